@@ -129,6 +129,8 @@ type Status struct {
 	Alarms  []state.Alarm
 	// DiskFull: this member's disk has no room for another segment of its log.
 	DiskFull bool
+	// Lineage identifies the history that this member holds; 0: none yet.
+	Lineage uint64
 }
 
 // AllAlarms are the alarms in the log, and NOSPACE for this member if its disk is full.

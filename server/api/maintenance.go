@@ -21,8 +21,9 @@ const emptyBytes = 20 << 10
 const joiningText = "etcdserver: the member doesn't vote yet, it is catching up"
 
 // Status describes this member.
-func (s *Service) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
+func (s *Service) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
 	st := s.backend.Status()
+	setLineageHeader(ctx, st.Lineage)
 	resp := &pb.StatusResponse{
 		Header:           headerPB(st.Head, st.Revision),
 		Version:          Version,

@@ -39,6 +39,7 @@ func (s *Service) Snapshot(_ *pb.SnapshotRequest, conn SnapshotConn) (err error)
 			err = ToGRPC(closeErr)
 		}
 	}()
+	setLineageHeader(conn.Context(), s.backend.Status().Lineage)
 	pieces, stop := readAhead(backup)
 	defer stop()
 	hash := sha256.New()
