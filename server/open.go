@@ -29,6 +29,9 @@ func (s *Server) prepare() (err error) {
 			return fmt.Errorf("data directory: %w", err)
 		}
 	}
+	if err := s.checkDataDir(); err != nil {
+		return err
+	}
 	s.warnOpenDir()
 	s.tls, err = front.OpenTLS(s.settings, s.log)
 	return err

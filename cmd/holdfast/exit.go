@@ -109,7 +109,8 @@ func startCode(err error) int {
 func serverCode(err error) int {
 	switch {
 	case unusable(err), errors.Is(err, replica.ErrIdentity), errors.Is(err, replica.ErrForgotten),
-		errors.Is(err, server.ErrInconsistent), errors.Is(err, server.ErrForeign), errors.Is(err, server.ErrRefused):
+		errors.Is(err, server.ErrInconsistent), errors.Is(err, server.ErrForeign), errors.Is(err, server.ErrRefused),
+		errors.Is(err, server.ErrImportIncomplete):
 		return exitData
 	case errors.Is(err, wal.ErrFailed), errors.Is(err, wal.ErrNoSpace), errors.Is(err, syscall.EIO), errors.Is(err, syscall.EROFS):
 		return exitDisk

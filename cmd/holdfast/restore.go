@@ -2,19 +2,16 @@ package main
 
 import (
 	"errors"
-	"flag"
-	"fmt"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/server"
-	"github.com/holdfast-db/holdfast/server/options"
 )
 
 const restoreHelp = `Bring a cluster back from a backup: make a stopped member's data anew from FILE, which
-"holdfast backup", "holdfast export" or "etcdctl snapshot save" has written.
+"holdfast backup", "holdfast export" or "etcdctl snapshot save" has written. FILE may be gzipped.
 
  1. Copy the same FILE to each machine, and stop all members.
  2. On every machine: holdfast restore FILE, with the flags, ETCD_* variables and
@@ -33,41 +30,25 @@ func newRestore() *cobra.Command {
 		Short: "Bring a cluster back from a backup, member by member",
 		Long:  restoreHelp,
 		Example: `  holdfast restore backup.db --config-file /etc/holdfast/holdfast.yaml
-  holdfast restore backup.db --name n1 --data-dir /var/lib/holdfast`,
-		DisableFlagParsing: true, // package options reads flags the way etcd does
-		ValidArgsFunction:  completeSettings,
+  holdfast restore backup.db.gz --name n1 --data-dir /var/lib/holdfast \
+    --initial-advertise-peer-urls http://10.0.0.1:2380 \
+    --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380`,
 	}
-	cmd.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
-		fmt.Fprintf(cmd.OutOrStdout(), "%s\n\nUsage:\n  %s\n\nExamples:\n%s\n", cmd.Long, cmd.UseLine(), cmd.Example)
-	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		file := ""
-		if len(args) > 0 && !strings.HasPrefix(args[0], "-") {
-			file, args = args[0], args[1:]
-		}
-		set := options.New()
-		err := set.Parse(args, os.Environ())
-		switch {
-		case errors.Is(err, flag.ErrHelp):
-			return cmd.Help()
-		case err != nil:
-			return err
-		case file == "":
-			return exitWith(exitUsage, fmt.Errorf("the backup is missing: usage is %s", cmd.UseLine()))
-		}
-		r, err := server.RestoreSnapshot(set.Config, file)
-		if err = errors.Join(err, keepOwner(r.DataDir, set.Config.WALDir)); err != nil {
+	var f snapshotFlags
+	f.bind(cmd, func(cfg server.Config, file string, p *printer) error {
+		r, err := server.RestoreSnapshotWith(cfg, file, f.options)
+		if err = errors.Join(err, keepOwner(r.DataDir, cfg.WALDir)); err != nil {
 			return exitWith(restoreCode(err), err)
 		}
+		f.warnFewerMembers(cmd, r.Imported)
 		old := "there was no earlier data"
 		if len(r.OldData) > 0 {
 			old = "the earlier data lies in " + strings.Join(r.OldData, ", ")
 		}
-		fmt.Fprintf(cmd.OutOrStdout(), `member %x of cluster %x in %s: %d keys, revisions go on at %d; %s
+		return p.print(installedOf(r), `member %x of cluster %x in %s: %d keys, revisions go on at %d; %s
 next: the same with the same file on every other machine, if there are any. Then start all members as before
 `, r.Member, r.Cluster, r.DataDir, r.Keys, r.Revision, old)
-		return nil
-	}
+	})
 	return cmd
 }
 

@@ -1,8 +1,11 @@
 package interchange
 
 import (
+	"bufio"
 	"bytes"
+	"compress/gzip"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -12,51 +15,74 @@ import (
 // SHA-256.
 const sectorBytes = 512
 
+// gzipMagic starts every gzip file. A database starts with its page number 0.
+const gzipMagic = "\x1f\x8b"
+
 // Unwrap copies the database out of a file that `etcdctl snapshot save` has
 // written, and compares the SHA-256 that follows it. A file without one, such
 // as a member's own member/snap/db, is accepted only if unchecked is set:
 // without it a copy that was made while etcd was writing can't be recognized.
+// The file may be compressed with gzip, and may be a pipe.
 func Unwrap(from, to string, unchecked bool) (err error) {
 	in, err := os.Open(from)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	info, err := in.Stat()
+	out, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
 		return err
 	}
-	size, digested := info.Size(), info.Size()%sectorBytes == sha256.Size
+	defer func() {
+		if err = errors.Join(err, out.Close()); err != nil {
+			err = errors.Join(err, os.Remove(to))
+		}
+	}()
+	size, err := decompress(out, bufio.NewReader(in))
 	switch {
-	case digested:
+	case err != nil:
+		return fmt.Errorf("copy %s: %w", from, err)
+	case size%sectorBytes == sha256.Size:
 		size -= sha256.Size
 	case size%sectorBytes != 0 || size == 0:
 		return fmt.Errorf("%w: %s has %d bytes, which is not a multiple of %d, with or without a SHA-256 of %d", ErrBadFile, from, size, sectorBytes, sha256.Size)
 	case !unchecked:
 		return fmt.Errorf("%w: %s has no SHA-256 at its end (a database copied from a data directory has none; --skip-hash-check accepts it)", ErrBadFile, from)
 	}
-	out, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
+	if !unchecked {
+		if err := compareDigest(out, size, from); err != nil {
+			return err
+		}
+	}
+	return out.Truncate(size)
+}
+
+// decompress copies in to out, through gzip if in is compressed.
+func decompress(out io.Writer, in *bufio.Reader) (size int64, err error) {
+	if magic, _ := in.Peek(len(gzipMagic)); string(magic) != gzipMagic {
+		return io.Copy(out, in)
+	}
+	plain, err := gzip.NewReader(in)
+	if err == nil {
+		size, err = io.Copy(out, plain)
+	}
+	if ioErr := (*os.PathError)(nil); err != nil && !errors.As(err, &ioErr) {
+		err = fmt.Errorf("%w: the gzip stream is damaged or truncated: %w", ErrBadFile, err)
+	}
+	return size, err
+}
+
+// compareDigest checks the SHA-256 that follows the first size bytes of a file.
+func compareDigest(file io.ReaderAt, size int64, name string) error {
+	hash, want := sha256.New(), make([]byte, sha256.Size)
+	if _, err := io.Copy(hash, io.NewSectionReader(file, 0, size)); err != nil {
 		return err
 	}
-	defer func() {
-		if closeErr := out.Close(); err == nil {
-			err = closeErr
-		}
-	}()
-	hash := sha256.New()
-	if _, err := io.CopyN(io.MultiWriter(out, hash), in, size); err != nil {
-		return fmt.Errorf("interchange: copy %s: %w", from, err)
-	}
-	if !digested || unchecked {
-		return nil
-	}
-	want, err := io.ReadAll(in)
-	if err != nil {
+	if _, err := file.ReadAt(want, size); err != nil {
 		return err
 	}
 	if got := hash.Sum(nil); !bytes.Equal(got, want) {
-		return fmt.Errorf("%w: %s: its SHA-256 is %x, but the file says %x", ErrBadFile, from, got, want)
+		return fmt.Errorf("%w: %s: its SHA-256 is %x, but the file says %x", ErrBadFile, name, got, want)
 	}
 	return nil
 }

@@ -1,11 +1,9 @@
 package interchange
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 
 	"go.etcd.io/bbolt"
@@ -61,16 +59,8 @@ func verifyDigest(path string) (size int64, err error) {
 	if size <= 0 || size%sectorBytes != 0 {
 		return info.Size(), fmt.Errorf("%w: %s has %d bytes, and no SHA-256 at its end", ErrBadFile, path, info.Size())
 	}
-	hash := sha256.New()
-	if _, err := io.CopyN(hash, file, size); err != nil {
+	if err := compareDigest(file, size, path); err != nil {
 		return info.Size(), err
-	}
-	want, err := io.ReadAll(file)
-	if err != nil {
-		return info.Size(), err
-	}
-	if !bytes.Equal(hash.Sum(nil), want) {
-		return info.Size(), fmt.Errorf("%w: %s: its SHA-256 doesn't match", ErrBadFile, path)
 	}
 	return info.Size(), checkPages(file, size)
 }

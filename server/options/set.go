@@ -113,6 +113,23 @@ func (s *Set) add(group string, o Option) {
 // Bool adds a flag that belongs to a command, not to a member's configuration.
 func (s *Set) Bool(name string) *bool { return s.flags.Bool(name, false, "") }
 
+// ParseCommand is Parse for a command that also has operands and flags of its own, in any
+// order. It returns the operands.
+func (s *Set) ParseCommand(own map[string]flag.Value, args, environ []string) (operands []string, err error) {
+	for name, value := range own {
+		s.flags.Var(value, name, "")
+	}
+	for len(args) > 0 {
+		if err := s.flags.Parse(args); err != nil {
+			return nil, s.explainFlags(args, err)
+		}
+		if args = s.flags.Args(); len(args) > 0 {
+			operands, args = append(operands, args[0]), args[1:]
+		}
+	}
+	return operands, s.Parse(nil, environ)
+}
+
 // Parse reads flags, then variables ("NAME=value"), then the file; each sets
 // only options that the ones before it left unset. flag.ErrHelp means that help
 // was requested.

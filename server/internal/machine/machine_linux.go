@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -37,4 +38,11 @@ func ReusePort(_, _ string, conn syscall.RawConn) error {
 		failed = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1)
 	})
 	return errors.Join(err, failed)
+}
+
+// UnchangedSince reports whether a file's inode change time is before t. Unlike the modification
+// time, the change time also advances when the file is moved, copied or unpacked.
+func UnchangedSince(name string, t time.Time) bool {
+	var st unix.Stat_t
+	return unix.Lstat(name, &st) == nil && time.Unix(st.Ctim.Unix()).Before(t)
 }

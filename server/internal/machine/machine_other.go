@@ -5,6 +5,7 @@ package machine
 import (
 	"errors"
 	"syscall"
+	"time"
 )
 
 // LockMemory returns an error: --memory-mlock needs Linux.
@@ -14,3 +15,6 @@ func LockMemory() error { return errors.New("--memory-mlock is not supported on 
 func ReusePort(string, string, syscall.RawConn) error {
 	return errors.New("--socket-reuse-port is not supported on this system")
 }
+
+// UnchangedSince reports false: inode change times are read only on Linux.
+func UnchangedSince(string, time.Time) bool { return false }

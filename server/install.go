@@ -1,0 +1,225 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/interchange"
+	"github.com/holdfast-db/holdfast/server/internal/identity"
+	"github.com/holdfast-db/holdfast/server/internal/machine"
+	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/wal"
+)
+
+// The commands that install a snapshot file. Only restore replaces existing data.
+const (
+	importCommand  = "import"
+	restoreCommand = "restore"
+)
+
+// lockFile is the file that wal.Lock creates. Nothing ever writes to the file.
+const lockFile = "LOCK"
+
+// installation turns a snapshot file into a member's data:
+//
+//  1. Write the marker. While the marker exists, the member refuses to start.
+//  2. Build the new data in identity.Prepared. An error undoes both steps.
+//  3. Swap the new data in, and set any old data aside.
+//  4. Remove the marker.
+//
+// The same command can be repeated after a crash at any point.
+type installation struct {
+	command, file string
+	options       ImportOptions
+	set           *settings.Settings
+	fs            disk.FS
+	dirs          []string // the data directory, and the WAL directory if separate
+}
+
+func install(command string, cfg Config, file string, o ImportOptions) (r Restored, err error) {
+	in, err := newInstallation(command, cfg, file, o)
+	if err != nil {
+		return r, err
+	}
+	created := slices.DeleteFunc(slices.Clone(in.dirs), func(dir string) bool {
+		_, err := in.fs.List(dir)
+		return !errors.Is(err, disk.ErrNotExist)
+	})
+	for _, dir := range in.dirs {
+		if err := in.fs.MkdirAll(dir); err != nil {
+			return r, err
+		}
+	}
+	if err := in.checkForeign(); err != nil {
+		return r, err
+	}
+	lock, err := wal.Lock(in.fs, in.set.WALDir)
+	if errors.Is(err, disk.ErrLocked) {
+		return r, fmt.Errorf("%w: %s", ErrRunning, in.set.WALDir)
+	}
+	if err != nil {
+		return r, err
+	}
+	if r, err = in.run(); err != nil {
+		for _, dir := range slices.Backward(created) {
+			_ = in.fs.Remove(filepath.Join(dir, lockFile)) // only the WAL directory has the file
+			_ = in.fs.Remove(dir)                          // fails unless the directory is empty
+		}
+	}
+	r.DataDir = in.set.DataDir
+	return r, errors.Join(err, lock.Close())
+}
+
+func newInstallation(command string, cfg Config, file string, o ImportOptions) (*installation, error) {
+	if cfg.InitialCluster == "" && (cfg.Discovery.Wanted() || cfg.DiscoverySRV != "") && !o.AllowFewerMembers {
+		return nil, fmt.Errorf("%s does not use discovery, so this member would form a cluster of one: %s", command, listAllMembers)
+	}
+	cfg.InitialClusterState, cfg.DiscoverySRV, cfg.Discovery = "new", "", DefaultConfig().Discovery
+	set, err := cfg.checkFounding()
+	if err != nil {
+		return nil, err
+	}
+	dirs := DataDirs{Data: filepath.Clean(set.DataDir), Log: filepath.Clean(set.WALDir)}
+	in := &installation{command: command, file: file, options: o, set: set, fs: set.Seams.FS, dirs: dirs.list()}
+	if in.fs == nil {
+		in.fs = disk.OS{}
+	}
+	return in, nil
+}
+
+// checkForeign refuses to restore beside etcd's member folder, since the member would not start.
+func (in *installation) checkForeign() error {
+	if in.command != restoreCommand {
+		return nil
+	}
+	found, err := hasEtcdData(in.fs, in.set.DataDir)
+	if err == nil && found {
+		err = fmt.Errorf("%w: %s holds etcd's database; stop etcd if it runs there, run `%s`, and repeat the restore",
+			ErrForeign, etcdFolder(in.set.DataDir), moveEtcdFolder(in.set.DataDir, freeEtcdFolder(in.set.DataDir)))
+	}
+	return err
+}
+
+// run performs the four steps. The directories are locked.
+func (in *installation) run() (r Restored, err error) {
+	repeated, err := hasInstallMarker(in.fs, in.set.DataDir)
+	if err != nil {
+		return r, err
+	}
+	if err := identity.CompleteReplacement(in.fs, in.dirs...); err != nil {
+		return r, err
+	}
+	if in.command == importCommand && !repeated {
+		if err := in.checkEmpty(); err != nil {
+			return r, err
+		}
+	}
+	if err = writeInstallMarker(in.fs, in.set.DataDir, in.commandLine()); err == nil {
+		r.Imported, err = in.prepare()
+	}
+	if err != nil {
+		err = errors.Join(err, identity.DropPrepared(in.fs, in.dirs...)) // the disk may be full
+		if !repeated {
+			err = errors.Join(err, removeInstallMarker(in.fs, in.set.DataDir))
+		}
+		return r, err
+	}
+	old, err := identity.Replace(in.fs, in.dirs...)
+	if err != nil {
+		return r, err
+	}
+	for _, dir := range old {
+		if _, missing := in.fs.List(dir); missing == nil {
+			r.OldData = append(r.OldData, dir)
+		}
+	}
+	return r, errors.Join(removeScratch(in.set.DataDir), removeInstallMarker(in.fs, in.set.DataDir))
+}
+
+func (in *installation) checkEmpty() error {
+	for _, dir := range in.dirs {
+		exists, err := wal.Exists(in.fs, dir)
+		if err != nil {
+			return err
+		}
+		if exists {
+			return fmt.Errorf("%w: %s; choose another directory, or replace the data with holdfast restore", replica.ErrHasData, dir)
+		}
+	}
+	return nil
+}
+
+// prepare builds the new data beside the old data.
+func (in *installation) prepare() (got Imported, err error) {
+	if err := identity.DropPrepared(in.fs, in.dirs...); err != nil {
+		return got, err
+	}
+	// The copy is made in the data directory, since the member's user can write there.
+	scratch := filepath.Join(in.set.DataDir, scratchDir)
+	if err := errors.Join(os.RemoveAll(scratch), os.Mkdir(scratch, 0o700)); err != nil {
+		return got, err
+	}
+	defer os.RemoveAll(scratch)
+	database := filepath.Join(scratch, "db")
+	if err := interchange.Unwrap(in.file, database, in.options.Unchecked); err != nil {
+		return got, err
+	}
+	former, err := in.checkClusterSize(database)
+	if err != nil {
+		return got, err
+	}
+	content, err := interchange.ReadRaised(database, mvcc.Options{}, int64(in.options.RaiseRevision))
+	if err != nil {
+		return got, fmt.Errorf("%s: %w", in.file, err)
+	}
+	c := replica.DefaultConfig()
+	c.FS, c.Dir, c.LogDir, c.Rand = in.fs, identity.Prepared(in.set.DataDir), identity.Prepared(in.set.WALDir), machine.NewRand()
+	c.Member, c.Cluster, c.Initial = raft.NodeID(in.set.Member), settings.ImportedClusterID(in.set.Cluster, content.Hash()), in.set.Initial
+	if err := replica.Restore(c, content); err != nil {
+		return got, err
+	}
+	auth := content.Auth.Share()
+	return Imported{
+		Member: in.set.Member, Cluster: c.Cluster, Voters: len(c.Initial.Members), FormerVoters: former,
+		Revision: content.Store.Revision(), CompactRevision: content.Store.CompactRevision(), Keys: int(content.Store.Keys()),
+		Leases: len(content.Leases), Users: auth.Users(), Roles: auth.Roles(), AuthEnabled: auth.Enabled(),
+	}, nil
+}
+
+const listAllMembers = "list every member in --initial-cluster, or add --allow-fewer-members if the smaller cluster is intended"
+
+// checkClusterSize refuses to shrink the cluster that this member belonged to: the same command on
+// each machine would create independent clusters that all accept writes. A copy under another
+// name and address is accepted, and so is an import that spells out its --initial-cluster, the
+// first step of etcd's procedure that restores one member and adds the others.
+func (in *installation) checkClusterSize(database string) (former int, err error) {
+	inFile, err := interchange.Voters(database)
+	if err != nil {
+		return 0, fmt.Errorf("%s: %w", in.file, err)
+	}
+	onDisk, _ := wal.LastKnown(in.fs, in.set.WALDir)
+	required := len(slices.DeleteFunc(onDisk.Members, func(m raft.Member) bool { return !m.Voter && !m.Joining }))
+	former = max(required, len(inFile))
+	if slices.ContainsFunc(inFile, in.isThisMember) && (in.command == restoreCommand || in.set.InitialCluster == "") {
+		required = former
+	}
+	if size := len(in.set.Initial.Members); size < required && !in.options.AllowFewerMembers {
+		return 0, fmt.Errorf("%s was one of %d voting members, but these settings describe a cluster of %d, which would accept writes independently of the others: %s",
+			in.set.Name, required, size, listAllMembers)
+	}
+	return former, nil
+}
+
+func (in *installation) isThisMember(m state.Member) bool {
+	return m.Name == in.set.Name || slices.ContainsFunc(settings.URLStrings(in.set.AdvertisePeer), func(u string) bool {
+		return slices.Contains(m.PeerURLs, u)
+	})
+}

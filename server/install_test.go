@@ -1,0 +1,237 @@
+package server
+
+import (
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/server/replica"
+)
+
+func noError(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func fileWith(t *testing.T, content []byte) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "backup.db")
+	noError(t, os.WriteFile(file, content, 0o600))
+	return file
+}
+
+func downloadSnapshot(t *testing.T, cli *clientv3.Client) []byte {
+	t.Helper()
+	stream, err := cli.Snapshot(within(t, 20*time.Second))
+	noError(t, err)
+	content, err := io.ReadAll(stream)
+	noError(t, err, stream.Close())
+	return content
+}
+
+// stoppedWithSnapshot returns the settings of a stopped member of n, and a snapshot with one key.
+func stoppedWithSnapshot(t *testing.T, n int) (Config, []byte) {
+	t.Helper()
+	c := newCluster(t, n)
+	cli := c.client(0)
+	_, err := cli.Put(within(t, 20*time.Second), "k", "v")
+	noError(t, err)
+	content := downloadSnapshot(t, cli)
+	c.stop()
+	return c.configs[0], content
+}
+
+func startError(cfg Config) error {
+	s, err := Start(cfg)
+	if err != nil {
+		return err
+	}
+	return s.Stop()
+}
+
+// After a kill or a power cut at any disk operation, the next start is refused, or the disk has
+// the new data, or the command has left no trace. Repeating the command then succeeds.
+func TestInstallCrashAtEveryOperation(t *testing.T) {
+	cfg, content := stoppedWithSnapshot(t, 1)
+	file := fileWith(t, content)
+	for _, c := range []struct {
+		command         string
+		oldData, walDir bool
+	}{{importCommand, false, false}, {importCommand, false, true}, {restoreCommand, false, false}, {restoreCommand, true, true}} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			cfg.DataDir = t.TempDir()
+			if cfg.WALDir = cfg.DataDir; c.walDir {
+				cfg.WALDir = t.TempDir()
+			}
+			before := disk.NewMem()
+			if c.oldData {
+				_, err := ImportSnapshot(onDisk(cfg, before), file, ImportOptions{})
+				noError(t, err)
+			}
+			crashInstall(t, c.command, cfg, file, before)
+		})
+	}
+}
+
+func onDisk(cfg Config, fs disk.FS) Config {
+	cfg.seams.FS = fs
+	return cfg
+}
+
+func crashInstall(t *testing.T, command string, cfg Config, file string, before *disk.Mem) {
+	options, refusals := ImportOptions{RaiseRevision: 100}, 0
+	installed := func(fs disk.FS) bool {
+		found, err := replica.Salvage(fs, cfg.DataDir, cfg.WALDir)
+		return err == nil && found.Revision == 102
+	}
+	names := func(fs disk.FS) []string {
+		list, _ := fs.List(cfg.DataDir) // the directory may be missing
+		return slices.DeleteFunc(list, func(name string) bool { return name == lockFile })
+	}
+	for k, done := 1, false; !done; k++ {
+		killed := before.Clone()
+		killed.SetInjector(disk.StopAt(k))
+		_, err := install(command, onDisk(cfg, killed), file, options)
+		done = err == nil
+		cut := killed.Crash(rand.New(rand.NewPCG(1, uint64(k))), disk.CrashOptions{})
+		killed.Kill()
+		killed.SetInjector(nil)
+		for _, fs := range []*disk.Mem{killed, cut} {
+			marked := slices.Contains(names(fs), installMarkerFile)
+			switch {
+			case !marked && installed(fs):
+				continue
+			case done:
+				t.Fatalf("the finished command is not durable: %q", names(fs))
+			case marked || !slices.Equal(names(fs), names(before)):
+				refusals++
+				if err := startError(onDisk(cfg, fs)); !errors.Is(err, ErrImportIncomplete) || !strings.Contains(err.Error(), "holdfast "+command) {
+					t.Fatalf("operation %d, files %q: start returned %v", k, names(fs), err)
+				}
+			}
+			if _, err := install(command, onDisk(cfg, fs), file, options); err != nil || !installed(fs) || slices.Contains(names(fs), installMarkerFile) {
+				t.Fatalf("operation %d: the repeated command left %q: %v", k, names(fs), err)
+			}
+		}
+	}
+	if refusals < 20 {
+		t.Errorf("only %d starts were refused", refusals)
+	}
+}
+
+func TestInstallLeftovers(t *testing.T) {
+	cfg, content := stoppedWithSnapshot(t, 1)
+	good, bad := fileWith(t, content), fileWith(t, content[1:])
+	if _, err := RestoreSnapshot(cfg, bad); !errors.Is(err, ErrBadSnapshot) {
+		t.Fatalf("restore of a bad file: %v", err)
+	}
+	if _, err := Import(cfg, good, false); !errors.Is(err, replica.ErrHasData) {
+		t.Fatalf("import over a member: %v", err)
+	}
+	noError(t, startError(cfg))
+	for _, leftover := range []string{installMarkerFile, "import-12345.tmp"} { // the second is an older release's
+		cfg.DataDir = t.TempDir()
+		noError(t, os.WriteFile(filepath.Join(cfg.DataDir, leftover), nil, 0o600))
+		if _, err := Import(cfg, bad, false); err == nil {
+			t.Fatal("a bad file was imported")
+		}
+		if err := startError(cfg); !errors.Is(err, ErrImportIncomplete) {
+			t.Fatalf("%s, after a failed second attempt: %v", leftover, err)
+		}
+		_, err := Import(cfg, good, false)
+		noError(t, err, startError(cfg))
+		if _, err := os.Stat(filepath.Join(cfg.DataDir, leftover)); err == nil {
+			t.Errorf("%s is still there", leftover)
+		}
+	}
+}
+
+func TestInstallGzip(t *testing.T) {
+	cfg, content := stoppedWithSnapshot(t, 1)
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	_, err := w.Write(content)
+	noError(t, err, w.Close())
+	want, err := RestoreSnapshot(cfg, fileWith(t, content))
+	noError(t, err)
+	if got, err := RestoreSnapshot(cfg, fileWith(t, packed.Bytes())); err != nil || got.Imported != want.Imported {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
+	for _, size := range []int{2, packed.Len() / 2, packed.Len() - 1} {
+		if _, err := RestoreSnapshotWith(cfg, fileWith(t, packed.Bytes()[:size]), ImportOptions{Unchecked: true}); !errors.Is(err, ErrBadSnapshot) {
+			t.Errorf("truncated to %d bytes: %v", size, err)
+		}
+	}
+}
+
+func TestInstallRefusesSmallerCluster(t *testing.T) {
+	member, content := stoppedWithSnapshot(t, 3)
+	file, self := fileWith(t, content), "n1="+member.InitialAdvertisePeerURLs
+	stranger := func(c *Config) { c.Name, c.InitialAdvertisePeerURLs = "drill", "http://127.0.0.1:1" }
+	for name, c := range map[string]struct {
+		command string
+		edit    func(*Config)
+		refused bool
+	}{
+		"over old data":          {restoreCommand, func(c *Config) { stranger(c); c.DataDir = member.DataDir }, true},
+		"same name":              {restoreCommand, func(c *Config) { stranger(c); c.Name = "n1" }, true},
+		"same URL":               {importCommand, func(c *Config) { c.Name = "other" }, true},
+		"founder lists itself":   {restoreCommand, func(c *Config) { c.InitialCluster = self }, true},
+		"discovery":              {restoreCommand, func(c *Config) { stranger(c); c.DiscoverySRV = "example.invalid" }, true},
+		"discovery and a list":   {restoreCommand, func(c *Config) { c.InitialCluster, c.DiscoverySRV = member.InitialCluster, "example.invalid" }, false},
+		"explicit import of one": {importCommand, func(c *Config) { c.InitialCluster = self }, false},
+		"drill":                  {restoreCommand, stranger, false},
+	} {
+		cfg := member
+		cfg.DataDir, cfg.InitialCluster = t.TempDir(), ""
+		c.edit(&cfg)
+		got, err := install(c.command, cfg, file, ImportOptions{})
+		if c.refused {
+			if err == nil || !strings.Contains(err.Error(), listAllMembers) {
+				t.Errorf("%s: want a refusal, got %v", name, err)
+			}
+			got, err = install(c.command, cfg, file, ImportOptions{AllowFewerMembers: true})
+		}
+		if err != nil || got.FormerVoters != 3 {
+			t.Errorf("%s: %+v, %v", name, got, err)
+		}
+	}
+}
+
+// An import into etcd's own directory starts with a warning, until etcd's database changes.
+func TestImportIntoEtcdDirectory(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs inode change times")
+	}
+	cfg, content := stoppedWithSnapshot(t, 1)
+	var log syncBuffer
+	cfg.DataDir, cfg.Logger = t.TempDir(), slog.New(slog.NewTextHandler(&log, nil))
+	database := etcdDatabase(etcdFolder(cfg.DataDir))
+	noError(t, os.MkdirAll(filepath.Dir(database), 0o700), os.WriteFile(database, content, 0o600))
+	time.Sleep(30 * time.Millisecond) // file times advance with the kernel's tick
+	_, err := Import(cfg, database, false)
+	noError(t, err, startError(cfg))
+	if !strings.Contains(log.String(), "etcd's member folder predates") {
+		t.Errorf("no warning in\n%s", &log)
+	}
+	noError(t, os.WriteFile(database, content, 0o600), os.Chtimes(database, time.Unix(1, 0), time.Unix(1, 0)))
+	if err := startError(cfg); !errors.Is(err, ErrForeign) {
+		t.Errorf("start with a replaced database: %v", err)
+	}
+}
