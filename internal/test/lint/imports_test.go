@@ -97,6 +97,7 @@ var rules = map[string]rule{
 	"server/grpcproxy": {[]string{"server/api/v3lockpb", "server/api/v3electionpb", "internal/oneport", "internal/pki", "internal/tlsconf", etcdAPI, etcdClient, grpc, protobuf, prometheus, zap},
 		"a client of the members and a server for clients, but of no member: it could stand before any etcd"},
 	"server/tcpproxy":    {[]string{"internal/oneport"}, "bytes between sockets; what they mean is not its affair"},
+	"internal/reason":    {nil, "codes that servers send and tools read"},
 	"internal/nearname":  {nil, "compares words"},
 	"internal/textfile":  {nil, "reads text, whatever it says"},
 	"internal/srv":       {nil, "asks DNS; what is done with the answer is not its affair"},
