@@ -15,7 +15,7 @@ var diskVerbs = []verb{
 		doTrouble("no space", disk.ErrNoSpace, []disk.OpKind{disk.OpWrite, disk.OpCreate, disk.OpAllocate}), "writes fail with \"no space\", though there may be some"},
 	{"diskfull", []param{pTarget, pCount("room"), pFor}, doDiskFull, "its disk has so many bytes left, or none"},
 	{"readonly", []param{pTarget, pFor}, doTrouble("read-only", errReadOnly, nil), "its file system becomes read-only"},
-	{"slowdisk", []param{pTarget, pMicros, pFor}, doSlowDisk, "each sync of its log takes so much longer"},
+	{"slowdisk", []param{pTarget, pMicros, pFor}, doSlowDisk, "each sync of a file or directory takes so much longer"},
 	{"hangsync", []param{pTarget, pFor}, doHangSync, "the next sync of its log does not return; after the duration an operator ends the process"},
 }
 

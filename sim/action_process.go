@@ -137,7 +137,13 @@ func doStop(w *World, a *Action) bool {
 	if n == nil || !n.up || n.disk.hung {
 		return false
 	}
-	err := n.closeCleanly()
+	if n.finishTasks(); !n.up {
+		return true // a disk fault ended the process first
+	}
+	var err error
+	if !n.disk.hung {
+		err = n.closeCleanly()
+	}
 	if n.diskStopped() {
 		n.crashAtDisk("a clean stop")
 		return true

@@ -16,6 +16,8 @@ type actor struct {
 	machine replica.Actor
 	queue   []replica.Event
 	spare   []replica.Event // the memory of the batch before
+	events  []replica.Event // of the current turn
+	info    turnInfo        // of the current turn
 	out     replica.Output  // of the turn whose output does not exist yet
 	running bool            // a turn or its output is scheduled
 	ticks   int             // that have passed since it was last told
@@ -25,10 +27,12 @@ type actor struct {
 	gap     standstill      // its last one
 	// What the schedule runs: made once, since there are hundreds of thousands.
 	take, give func()
+	task       task
 }
 
 func (a *actor) init(n *Node, id replica.ActorID, m replica.Actor) {
 	*a = actor{id: id, machine: m, emptied: n.w.now, take: func() { n.turn(a) }, give: func() { n.give(a) }}
+	a.task = task{run: func() { n.stepActor(a) }, done: func() { n.endTurn(a) }}
 	a.oneTick = replica.TickEvent{To: id, Ticks: 1}
 }
 
@@ -119,23 +123,36 @@ func (n *Node) turn(a *actor) {
 		return
 	}
 	n.checkQueue(a)
-	batch := a.batch(n)
-	a.taken(n, batch)
-	var t turnInfo
-	n.before(a, &t, batch)
+	a.events, a.info = a.batch(n), turnInfo{}
+	a.taken(n, a.events)
+	n.before(a, &a.info, a.events)
+	if a.id == replica.ToLog { // the only actor that syncs
+		n.runTask(a.task)
+		return
+	}
+	n.stepActor(a)
+	n.endTurn(a)
+}
+
+// stepActor gives an actor the events of its turn.
+func (n *Node) stepActor(a *actor) {
 	n.tellTime(a)
-	for _, ev := range batch {
+	for _, ev := range a.events {
 		a.machine.Step(ev, &a.out)
 	}
 	a.machine.Flush(&a.out)
+}
+
+// endTurn checks a turn and schedules its output.
+func (n *Node) endTurn(a *actor) {
 	for _, j := range a.out.Jobs {
 		n.jobs = append(n.jobs, &running{job: j})
 	}
-	if !n.after(a, &t, &a.out) {
+	if !n.after(a, &a.info, &a.out) {
 		return // it crashed inside this turn
 	}
-	clear(batch)
-	n.later(t.work, eventOutput, a.give)
+	clear(a.events)
+	n.later(a.info.work, eventOutput, a.give)
 }
 
 // batch takes events from the queue. They stay valid until the next turn:
@@ -214,34 +231,52 @@ type running struct {
 // is compares jobs by name: an owner has one of each kind at a time.
 func (r *running) is(j replica.Job) bool { return r.job.Name == j.Name && r.job.Owner == j.Owner }
 
+// jobRun drives one job. Its functions are allocated once, not for each step.
+type jobRun struct {
+	node *Node
+	job  replica.Job
+	done bool
+	err  error
+	task task
+	step func()
+}
+
 // runJob schedules the steps of a job until it is done.
 func (n *Node) runJob(j replica.Job) {
 	n.w.count.add("jobs " + j.Name)
-	n.later(n.w.nodeDraw.between(20, 500), eventJob, func() { n.stepJob(j) })
+	r := &jobRun{node: n, job: j}
+	r.step, r.task = r.beginStep, task{run: func() { r.done, r.err = r.job.Step() }, done: r.endStep}
+	n.later(n.w.nodeDraw.between(20, 500), eventJob, r.step)
 }
 
-func (n *Node) stepJob(j replica.Job) {
+func (r *jobRun) beginStep() {
+	n := r.node
 	if n.pausedUntil > n.w.now {
-		n.parked = append(n.parked, func() { n.stepJob(j) })
+		n.parked = append(n.parked, r.step)
 		return
 	}
-	done, err := j.Step()
-	for _, r := range n.jobs {
-		if r.is(j) && (done || err != nil) {
-			r.over, r.err = true, err
+	n.runTask(r.task)
+}
+
+// endStep schedules a job's next step, or reports the job's end to its owner.
+func (r *jobRun) endStep() {
+	n, over := r.node, r.done || r.err != nil
+	for _, listed := range n.jobs {
+		if over && listed.is(r.job) {
+			listed.over, listed.err = true, r.err
 		}
 	}
 	if n.diskStopped() {
-		n.crashAtDisk("job " + j.Name)
+		n.crashAtDisk("job " + r.job.Name)
 		return
 	}
-	if done && err == nil && j.Name == "snapshot" {
-		n.checkSnapshots("a snapshot is written")
+	if r.done && r.err == nil && r.job.Name == "snapshot" {
+		n.checkSnapshots(snapshotWritten)
 	}
 	delay := n.w.nodeDraw.between(20, 2000)
-	if !done && err == nil {
-		n.later(delay, eventJob, func() { n.stepJob(j) })
+	if !over {
+		n.later(delay, eventJob, r.step)
 		return
 	}
-	n.later(delay, eventJob, func() { n.enqueue(replica.JobDoneEvent{Job: j, Err: err}) })
+	n.later(delay, eventJob, func() { n.enqueue(replica.JobDoneEvent{Job: r.job, Err: r.err}) })
 }

@@ -1,22 +1,44 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
+// snapshotOrigin distinguishes the two snapshots that a member can store at the same time.
+type snapshotOrigin uint8
+
+const (
+	snapshotWritten snapshotOrigin = iota
+	snapshotReceived
+)
+
+func (o snapshotOrigin) String() string { return [...]string{"written", "received"}[o] }
+
+// noteSnapshotName records that a snapshot got its final name, which need not be durable
+// until the member reports the snapshot.
+func (d *diskState) noteSnapshotName(old, name string) {
+	origin := snapshotWritten
+	if strings.HasSuffix(old, ".part") {
+		origin = snapshotReceived
+	}
+	d.unreported[origin] = name
+}
+
 // checkSnapshots is a part of S1: a member that reports a snapshot as written,
 // or received, has it for good. No power loss takes the file or its name away
 // any more, so that the log may drop what the snapshot holds.
-func (n *Node) checkSnapshots(when string) {
+func (n *Node) checkSnapshots(origin snapshotOrigin) {
+	n.disk.unreported[origin] = ""
 	if n.damaged || n.disk.errors > 0 {
 		return // its disk loses writes that it has acknowledged, or has returned an error
 	}
 	for _, name := range n.fs.Volatile() {
-		if strings.HasSuffix(name, ".snap") {
-			n.w.unsafe("S1 a reported snapshot is durable", uint8(n.id), "%s, and a power loss could still take %s", when, name)
+		if strings.HasSuffix(name, ".snap") && !slices.Contains(n.disk.unreported[:], name) {
+			n.w.unsafe("S1 a reported snapshot is durable", uint8(n.id), "a snapshot was %v, and a power loss could still take %s", origin, name)
 		}
 	}
 	n.w.count.add("snapshots compared with the disk")

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -68,8 +69,12 @@ type diskState struct {
 	troubles []*trouble
 	// full: the machine's disk has no room to spare now.
 	full bool
-	// slow is added to every write of the log, µs; busy is when the last one ends.
-	slow, busy int64
+	// slow is added to every sync, µs.
+	slow int64
+	// blocked are the threads of the process that wait for a sync.
+	blocked []*thread
+	// unreported are the snapshots, by origin, that the process has named and not reported yet.
+	unreported [2]string
 
 	// unproven follows the newest write of the log that the disk has lost: until
 	// another one behind it was synced, the loss can't be detected.
@@ -87,8 +92,30 @@ type diskState struct {
 	logging bool
 }
 
-// inject decides about every operation of this machine's disk.
+// inject decides about every operation of this machine's disk. A sync blocks its thread,
+// also if the sync then fails.
 func (n *Node) inject(op disk.Op) disk.Fault {
+	f := n.faultOf(op)
+	t := n.w.threads.running
+	if t != nil && (op.Kind == disk.OpSync || op.Kind == disk.OpSyncDir) && !errors.Is(f.Err, disk.ErrStopped) {
+		f.Wait = t.wait
+	}
+	return f
+}
+
+// completed sees every operation of this machine's disk when it has taken effect or failed.
+func (n *Node) completed(op disk.Op, err error) {
+	switch d := &n.disk; {
+	case !n.up || err != nil:
+	case op.Kind == disk.OpSync:
+		d.unproven = d.unproven.after(op)
+	case op.Kind == disk.OpRename && strings.HasSuffix(op.NewName, ".snap"):
+		d.noteSnapshotName(op.Name, op.NewName)
+	}
+}
+
+// faultOf chooses the fault of an operation that begins.
+func (n *Node) faultOf(op disk.Op) disk.Fault {
 	d := &n.disk
 	if d.hit {
 		return disk.Fault{Err: disk.ErrStopped}
@@ -126,7 +153,7 @@ func (n *Node) inject(op disk.Op) disk.Fault {
 			return f
 		}
 	}
-	if n.up {
+	if n.up && op.Kind == disk.OpWrite {
 		d.unproven = d.unproven.after(op) // a start that finds nothing lost proves nothing
 	}
 	return disk.Fault{}
@@ -184,13 +211,16 @@ func (n *Node) checkSync(op disk.Op) {
 
 // attachInjector connects the disk with the machine's faults, after it was made
 // or its process ended.
-func (n *Node) attachInjector() { n.fs.SetInjector(n.inject) }
+func (n *Node) attachInjector() {
+	n.fs.SetInjector(n.inject)
+	n.fs.OnOp(n.completed)
+}
 
 // forgetProcess resets what belongs to the last process; faults of the disk
 // stay.
 func (d *diskState) forgetProcess() {
 	d.stop, d.hit, d.hang, d.hung = nil, false, false, false
-	d.errors, d.poisoned, d.busy = 0, nil, 0
+	d.errors, d.poisoned, d.unreported = 0, nil, [2]string{}
 }
 
 // removeTrouble ends a trouble.
@@ -205,7 +235,9 @@ func (n *Node) removeTrouble(t *trouble) {
 
 // stuck reports whether this process waits for its disk for so long that an
 // operator would end it.
-func (n *Node) stuck() bool { return n.up && (n.disk.hung || n.disk.busy > n.w.now+second) }
+func (n *Node) stuck() bool {
+	return n.up && (n.disk.hung || slices.ContainsFunc(n.disk.blocked, func(t *thread) bool { return t.until > n.w.now+second }))
+}
 
 // repairDisk ends all faults of the disk, and all planned stops.
 func (n *Node) repairDisk() {

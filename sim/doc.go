@@ -1,4 +1,4 @@
-// Package sim runs a whole Holdfast cluster on one goroutine, in virtual time,
+// Package sim runs a whole Holdfast cluster on one thread of control, in virtual time,
 // and breaks everything around it.
 //
 // The members are the real ones: the same replica.Replica that the server
@@ -20,11 +20,15 @@
 // gathered, and again a drawn time later its output exists: frames go to the
 // network, events to other queues, jobs and timers to the schedule.
 //
-//	0.118230 n1  actor   log: Persist{term 3, vote n1}     ← bytes are on the disk
+//	0.118230 n1  actor   log: Persist{term 3, vote n1}     ← bytes are in the page cache
+//	0.118990 n1  actor   the sync completes                ← bytes are durable
 //	0.119017 n1  output  Persisted                         ← raft is notified
 //
-// A power loss between the two lines leaves a vote on the disk that no message
-// has carried yet. One inside the first line leaves half of it. Both happen.
+// Each sync of a file or directory blocks its caller for a drawn time and takes effect at
+// the end of that time (thread.go). A power loss before the second line keeps, loses or tears
+// the vote. A power loss after the second line leaves a vote that no message has carried yet.
+// Only a process's start and its orderly stop take no virtual time; the power fails inside
+// them at a chosen operation instead ("start 1 sync 2").
 //
 // The phases are warm-up, chaos, converge and blackout. In the third no fault is
 // left (or, in a quarter of the runs, a minority stays broken for good and the

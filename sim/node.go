@@ -285,6 +285,7 @@ func (n *Node) stop() {
 	n.w.rec.stopped(n)
 	n.w.trace.mark(n.w.now, eventCrash, uint8(n.id), n.life, 0, 0)
 	n.up = false
+	n.abortTasks()
 	n.disk.forgetProcess()
 	n.life++
 	n.rep = nil

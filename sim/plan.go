@@ -110,8 +110,8 @@ type NetKnobs struct {
 
 // DiskKnobs describe every disk.
 type DiskKnobs struct {
-	SyncMean int64 // µs for a write and its sync
-	StallPPM int   // of writes that take up to StallMax instead
+	SyncMean int64 // µs for one sync
+	StallPPM int   // of syncs that take up to StallMax instead
 	StallMax int64
 	// TornPercent of the power losses strike between two disk operations of a
 	// write, instead of between writes.

@@ -55,9 +55,10 @@ func (p *Plan) text() string {
 }
 
 // Run runs one world to its end and judges it. It uses no clock and no
-// goroutine; equal options give equal results.
+// concurrency; equal options give equal results.
 func Run(o Options) (r Result) {
 	w := newWorld(o)
+	defer w.close()
 	defer func() {
 		if p := recover(); p != nil {
 			w.caught(p)
@@ -82,7 +83,11 @@ func (w *World) caught(p any) {
 	if w.goOn && w.failure != nil {
 		return // a check that has failed leaves its own notes wrong: so far one can look, no further
 	}
-	w.failure = &Failure{Class: Crashed, Check: "no panic", At: w.now, Text: fmt.Sprintf("%v\n%s", p, trimStack(debug.Stack()))}
+	stack := string(trimStack(debug.Stack()))
+	if t, ok := p.(threadPanic); ok {
+		p, stack = t.value, t.stack
+	}
+	w.failure = &Failure{Class: Crashed, Check: "no panic", At: w.now, Text: fmt.Sprintf("%v\n%s", p, stack)}
 }
 
 // trimStack drops the frames of the panic machinery itself.

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/transport"
@@ -21,6 +22,7 @@ type outgoing struct {
 	receiver         *snapshot.Receiver // the other end, once it has agreed
 	offset           int64
 	unreadable       bool // for the sender's own file
+	busy             bool // the receiver runs a task for this stream
 	// before is the chunk that was sent last; tainted: one was damaged before it
 	// got its frame.
 	before  []byte
@@ -72,7 +74,7 @@ func (s *outgoing) connect() {
 // receive opens the other end. One member receives one snapshot at a time.
 func (s *outgoing) receive() {
 	if old := s.to.receiving; old != nil {
-		if old.sending() {
+		if old.sending() || old.busy {
 			s.end(false) // the receiver is busy
 			return
 		}
@@ -108,7 +110,7 @@ func (s *outgoing) next() {
 		s.end(false)
 		return
 	}
-	s.from.later(pace, eventChunk, s.chunk)
+	s.atSender(pace, s.chunk)
 }
 
 // sending reports whether the sender is still the process that began.
@@ -148,18 +150,32 @@ func (s *outgoing) chunk() {
 		s.end(false) // the link is closed at the first bad frame
 		return
 	}
-	if !s.written(f.Payload) {
-		s.end(false)
-		return
-	}
-	s.offset += int64(n)
-	w.trace.mark(w.now, eventChunk, uint8(s.to.id), uint64(s.from.id), uint64(s.offset), 0)
-	s.next()
+	s.atReceiver(func() { err = s.receiver.Write(int64(binary.LittleEndian.Uint64(f.Payload)), f.Payload[8:]) }, func() {
+		if !s.written(err) {
+			s.end(false)
+			return
+		}
+		s.offset += int64(n)
+		w.trace.mark(w.now, eventChunk, uint8(s.to.id), uint64(s.from.id), uint64(s.offset), 0)
+		s.next()
+	})
 }
 
-// written gives a chunk to the receiver, and reports whether it was accepted.
-func (s *outgoing) written(payload []byte) bool {
-	err := s.receiver.Write(int64(binary.LittleEndian.Uint64(payload)), payload[8:])
+// atReceiver runs a task of the receiving process. Either process may end during its syncs.
+func (s *outgoing) atReceiver(run, done func()) {
+	s.busy = true
+	s.to.runTask(task{run: run, done: func() { s.busy = false; done() }, aborted: func() { s.end(false) }})
+}
+
+// atSender schedules an event of the sending process, unless that process has ended.
+func (s *outgoing) atSender(delay int64, run func()) {
+	if s.sending() {
+		s.from.later(delay, eventChunk, run)
+	}
+}
+
+// written checks the result of writing a chunk, and reports whether the chunk was accepted.
+func (s *outgoing) written(err error) bool {
 	switch {
 	case s.to.diskStopped():
 		s.to.crashAtDisk("writing a snapshot's chunk")
@@ -191,12 +207,19 @@ func (s *outgoing) frame() ([]byte, int, error) {
 
 // finish makes the received file durable and notifies both ends.
 func (s *outgoing) finish() {
-	w, to := s.from.w, s.to
 	if s.tainted {
 		s.finishTainted()
 		return
 	}
-	meta, err := s.receiver.Finish()
+	var meta raft.SnapshotMeta
+	var err error
+	incarnation := s.from.rep.Recovered().Incarnation
+	s.atReceiver(func() { meta, err = s.receiver.Finish() }, func() { s.finished(incarnation, meta, err) })
+}
+
+// finished verifies the file that the receiver has synced.
+func (s *outgoing) finished(incarnation raft.Incarnation, meta raft.SnapshotMeta, err error) {
+	w, to := s.from.w, s.to
 	if err == nil {
 		err = to.rep.VerifySnapshot(meta.Last)
 	}
@@ -218,9 +241,9 @@ func (s *outgoing) finish() {
 		return
 	}
 	w.count.add("snapshots received")
-	to.checkSnapshots("a snapshot was received")
+	to.checkSnapshots(snapshotReceived)
 	w.trace.line(w.now, eventChunk, uint8(to.id), "has received snapshot %v from n%d", meta.Last, s.from.id)
-	incarnation, bytes := s.from.rep.Recovered().Incarnation, s.receiver.Offset()
+	bytes := s.receiver.Offset()
 	to.later(w.net.delay(s.from.id, to.id, 64), eventChunk, func() {
 		to.enqueue(replica.SnapshotArrivedEvent{From: s.from.id, Incarnation: incarnation, Term: s.order.Term, Meta: meta, Bytes: bytes})
 	})
@@ -240,7 +263,7 @@ func (s *outgoing) verdictLost() bool {
 	}
 	s.from.w.count.add("snapshots sent once more")
 	s.receiver, s.offset = nil, 0
-	s.from.later(net.draw.between(10*millisecond, redialMax), eventChunk, s.connect)
+	s.atSender(net.draw.between(10*millisecond, redialMax), s.connect)
 	return true
 }
 
@@ -270,7 +293,7 @@ func (s *outgoing) end(ok bool) {
 		_ = s.receiver.Close() // what arrived stays, to be taken up again
 		s.to.receiving = nil
 	}
-	s.from.later(s.from.w.net.delay(s.from.id, s.order.To, 64), eventChunk, func() {
+	s.atSender(s.from.w.net.delay(s.from.id, s.order.To, 64), func() {
 		s.from.enqueue(replica.SnapshotSentEvent{To: s.order.To, Last: s.order.Last, OK: ok, Unreadable: s.unreadable})
 	})
 }

@@ -9,7 +9,7 @@ import (
 
 // turnInfo is the state before an actor's turn, to check the turn against.
 type turnInfo struct {
-	work       int64 // µs until the output exists
+	work       int64 // µs until the output exists, not counting syncs
 	raft       raft.Checkpoint
 	persist    []*raft.Persist
 	leaderTerm raft.Term // a candidate's term, if a message of its leader is in the batch
@@ -38,8 +38,6 @@ func (n *Node) before(a *actor, t *turnInfo, batch []replica.Event) {
 			}
 		}
 		if len(t.persist) > 0 {
-			t.work = n.syncMicros()
-			n.disk.busy = n.w.now + t.work
 			n.checkWrites(t.persist)
 			n.w.noteWrites(t.persist)
 			n.shadow.begin(t.persist)
@@ -55,16 +53,6 @@ func (n *Node) before(a *actor, t *turnInfo, batch []replica.Event) {
 	if a.id == replica.ToCore {
 		n.w.load.answering = n.w.now + t.work
 	}
-}
-
-// syncMicros draws how long a write and its sync take.
-func (n *Node) syncMicros() int64 {
-	k := n.w.plan.Disk
-	if n.w.phase == PhaseChaos && n.w.diskDraw.chance(k.StallPPM) {
-		n.w.count.add("disk stalls")
-		return n.w.diskDraw.between(k.SyncMean, k.StallMax)
-	}
-	return 20 + n.disk.slow + n.w.diskDraw.around(k.SyncMean)
 }
 
 // after checks what a turn did; false if the process ended during it, or will

@@ -8,7 +8,7 @@ import (
 )
 
 // World is one run: a cluster, its network and disks, its clients and the
-// checks that watch them, on one goroutine and one virtual clock.
+// checks that watch them, on one thread of control and one virtual clock.
 type World struct {
 	plan  Plan
 	now   int64 // µs
@@ -23,6 +23,7 @@ type World struct {
 	netDraw, diskDraw, faultDraw, loadDraw, nodeDraw, reactions draw
 
 	benches snapshot.Benches
+	threads threads
 
 	rec           *recorder                // nil: the run is not recorded
 	film          *camera                  // nil: it is not filmed

@@ -61,7 +61,7 @@ func (m *Mem) Clone() *Mem {
 		c.durable[name] = cloned(n)
 	}
 	for _, ch := range m.changes {
-		ch.node = cloned(ch.node)
+		ch.node, ch.op = cloned(ch.node), 0 // the copy numbers its own operations
 		c.changes = append(c.changes, ch)
 	}
 	return c

@@ -23,6 +23,10 @@ type Fault struct {
 	// Shift lets a read return what lies so many bytes further on (a misdirected
 	// read). Ignored when Err is set and for all but reads.
 	Shift int64
+	// Wait, if set, is called before the operation takes effect, without the
+	// Mem's lock: other operations and crashes may happen meanwhile. An error of
+	// Wait replaces Err.
+	Wait func() error
 }
 
 // Injector decides about each operation of a Mem before it happens. It is

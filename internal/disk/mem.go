@@ -49,6 +49,7 @@ type nameChange struct {
 	kind     OpKind // OpCreate, OpRename or OpRemove
 	old, new string // new is the name that is made; old the name that goes
 	node     *inode
+	op       uint64 // the number of the operation that made the change
 }
 
 // dir is the directory whose sync makes the change durable.
@@ -138,6 +139,11 @@ func (m *Mem) doLocked(op Op, run func(Fault) error) error {
 	if m.inject != nil {
 		fault = m.inject(op)
 	}
+	if fault.Wait != nil {
+		if err := m.unlocked(fault.Wait); err != nil {
+			fault.Err = err
+		}
+	}
 	err := fault.Err
 	if err == nil || op.Kind == OpWrite || op.Kind == OpSync {
 		// A failing write or sync still has effects.
@@ -154,6 +160,12 @@ func (m *Mem) doLocked(op Op, run func(Fault) error) error {
 	return err
 }
 
+func (m *Mem) unlocked(f func() error) error {
+	m.mu.Unlock()
+	defer m.mu.Lock()
+	return f()
+}
+
 // Create implements FS.
 func (m *Mem) Create(name string) (File, error) {
 	name = path.Clean(name)
@@ -167,7 +179,7 @@ func (m *Mem) Create(name string) (File, error) {
 		}
 		node := newInode(name, &m.pool)
 		m.names[name] = node
-		m.changes = append(m.changes, nameChange{kind: OpCreate, new: name, node: node})
+		m.changes = append(m.changes, nameChange{kind: OpCreate, new: name, node: node, op: m.ops})
 		f = m.handle(node)
 		return nil
 	})
@@ -234,7 +246,7 @@ func (m *Mem) Rename(oldname, newname string) error {
 		node.name = newname
 		delete(m.names, oldname)
 		m.names[newname] = node
-		m.changes = append(m.changes, nameChange{kind: OpRename, old: oldname, new: newname, node: node})
+		m.changes = append(m.changes, nameChange{kind: OpRename, old: oldname, new: newname, node: node, op: m.ops})
 		return nil
 	})
 }
@@ -250,7 +262,7 @@ func (m *Mem) Remove(name string) error {
 		m.used -= node.space()
 		node.linked = false
 		delete(m.names, name)
-		m.changes = append(m.changes, nameChange{kind: OpRemove, old: name, node: node})
+		m.changes = append(m.changes, nameChange{kind: OpRemove, old: name, node: node, op: m.ops})
 		return nil
 	})
 }
@@ -271,9 +283,10 @@ func (m *Mem) MkdirAll(dir string) error {
 	})
 }
 
-// SyncDir implements FS.
+// SyncDir implements FS. It covers only the names that changed before the call.
 func (m *Mem) SyncDir(dir string) error {
 	dir = path.Clean(dir)
+	began := m.Ops()
 	return m.do(Op{Kind: OpSyncDir, Name: dir}, func(f Fault) error {
 		if err := m.checkDir(dir); err != nil {
 			return err
@@ -281,7 +294,7 @@ func (m *Mem) SyncDir(dir string) error {
 		done := m.changes
 		m.changes = nil
 		for _, c := range done {
-			if c.dir() == dir {
+			if c.dir() == dir && c.op <= began {
 				applyName(m.durable, c)
 			} else {
 				m.changes = append(m.changes, c)
@@ -353,7 +366,7 @@ func (m *Mem) Lock(name string) (io.Closer, error) {
 		if m.names[name] == nil {
 			node := newInode(name, &m.pool)
 			m.names[name] = node
-			m.changes = append(m.changes, nameChange{kind: OpCreate, new: name, node: node})
+			m.changes = append(m.changes, nameChange{kind: OpCreate, new: name, node: node, op: m.ops})
 		}
 		l = &memLock{m: m, name: name}
 		m.locks[name] = l
