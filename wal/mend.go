@@ -20,10 +20,11 @@ type Mend struct {
 	lock    io.Closer
 	r       *replay
 	fetched map[raft.Index]raft.Entry
+	end     raft.Index // the log's last index before the repair
 }
 
-// OpenMend opens a damaged log for mending. If entries of other members can't mend it, the
-// error is the one of Open.
+// OpenMend opens a log that is damaged or has lost its snapshot. If other members can't repair
+// the log, the error is the one of Open.
 func OpenMend(o Options) (*Mend, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -38,7 +39,7 @@ func OpenMend(o Options) (*Mend, error) {
 	if err != nil && !(errors.As(err, &corrupt) && corrupt.Mendable()) {
 		return nil, errors.Join(err, lock.Close())
 	}
-	return &Mend{o: o, lock: lock, r: r, fetched: map[raft.Index]raft.Entry{}}, nil
+	return &Mend{o: o, lock: lock, r: r, fetched: map[raft.Index]raft.Entry{}, end: r.state.last.Index}, nil
 }
 
 // Mendable reports whether nothing but entries is missing, of which other members have copies.
@@ -148,11 +149,9 @@ func (m *Mend) read(l *Log) func(from, to raft.Index) ([]raft.Entry, error) {
 				all, from = append(all, e), from+1
 				continue
 			}
-			end := to
-			for _, f := range m.r.state.faults {
-				if f.First > from {
-					end = min(end, f.First-1)
-				}
+			end := from
+			for end < to && !m.has(end+1) {
+				end++
 			}
 			entries, err := l.readAll(from, end)
 			if err != nil {
