@@ -93,7 +93,7 @@ func TestConfigErrors(t *testing.T) {
 		{"two members, one URL", func(c *Config) { c.InitialCluster = "default=http://localhost:2380,b=http://localhost:2380" },
 			"--initial-cluster: b and default have the same peer URL http://localhost:2380"},
 		{"rotation of a log file", func(c *Config) { c.LogRotation, c.LogOutputs = true, "stderr,x.log" }, ""},
-		{"rotation without a file", func(c *Config) { c.LogRotation = true }, "--log-outputs requires a single file path when --log-rotate-config-json is defined"},
+		{"rotation without a file", func(c *Config) { c.LogRotation = true }, "--log-outputs requires a single file path when --log-rotation-config-json is defined"},
 		{"rotation without JSON", func(c *Config) { c.LogRotation, c.LogOutputs, c.LogRotationConfig = true, "x.log", "{" }, "improperly formatted log rotation config"},
 		{"log format", func(c *Config) { c.LogFormat = "konsole" }, "unknown log format: konsole"},
 		{"level", func(c *Config) { c.LogLevel = "loud" }, `--log-level must be debug, info, warn, error, panic or fatal (set to "loud")`},

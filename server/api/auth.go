@@ -27,7 +27,7 @@ const loginTries = 4
 // password and a wrong password have the same answer after the same time.
 func (s *Service) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
 	for try := 1; ; try++ {
-		view, err := s.backend.View(ctx, true)
+		view, err := s.loginView(ctx)
 		if err != nil {
 			return nil, ToGRPC(err)
 		}
@@ -68,6 +68,9 @@ func (s *Service) token(ctx context.Context, u *auth.User, view *state.View) (te
 		return text, view.Revision(), err
 	}
 	res, err := s.backend.Propose(ctx, &state.LoginRequest{User: u.Name, Since: u.Since, Prefix: keeper.Prefix()})
+	if errors.Is(err, ErrDataDirRemoved) {
+		return s.localToken(u, view.Auth()), view.Revision(), nil
+	}
 	if err == nil {
 		err = res.Err
 	}

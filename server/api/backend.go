@@ -129,6 +129,8 @@ type Status struct {
 	Alarms  []state.Alarm
 	// DiskFull: this member's disk has no room for another segment of its log.
 	DiskFull bool
+	// DataDirRemoved says which path was removed or replaced while the member ran; "": none.
+	DataDirRemoved string
 	// Lineage identifies the history that this member holds; 0: none yet.
 	Lineage uint64
 }

@@ -38,6 +38,9 @@ func (s *Service) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRe
 		IsLearner:        st.Learner,
 		DowngradeInfo:    &pb.DowngradeInfo{},
 	}
+	if problem := st.DataDirProblem(); problem != "" {
+		resp.Errors = append(resp.Errors, problem)
+	}
 	if !st.HasLeader {
 		resp.Errors = append(resp.Errors, "etcdserver: no leader")
 	}

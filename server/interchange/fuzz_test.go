@@ -2,10 +2,12 @@ package interchange
 
 import (
 	"bytes"
+	"compress/gzip"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"hash/fnv"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -109,6 +111,12 @@ func FuzzUnwrap(f *testing.F) {
 	f.Add(sector, true)
 	f.Add(sector, false)
 	f.Add(sum[:], true)
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	if _, err := w.Write(sector); errors.Join(err, w.Close()) != nil {
+		f.Fatal("cannot compress the seed")
+	}
+	f.Add(packed.Bytes(), true)
 	f.Fuzz(func(t *testing.T, content []byte, unchecked bool) {
 		from, to := filepath.Join(t.TempDir(), "from"), filepath.Join(t.TempDir(), "to")
 		if err := os.WriteFile(from, content, 0o600); err != nil {
@@ -119,6 +127,11 @@ func FuzzUnwrap(f *testing.F) {
 				t.Fatal(err)
 			}
 			return
+		}
+		if plain, err := gzip.NewReader(bytes.NewReader(content)); err == nil {
+			if content, err = io.ReadAll(plain); err != nil {
+				t.Fatalf("a damaged gzip stream was accepted: %v", err)
+			}
 		}
 		got, err := os.ReadFile(to)
 		rest, ok := bytes.CutPrefix(content, got)

@@ -66,6 +66,9 @@ type health struct {
 // unhealthy returns the reason why the member isn't healthy, "" if it is.
 func (h *healthHandler) unhealthy(ctx context.Context, excluded []string, serializable bool) string {
 	st := h.member.Status()
+	if !serializable && st.DataDirRemoved != "" { // a failed liveness probe would destroy the data in memory
+		return st.DataDirProblem()
+	}
 	for _, a := range st.AllAlarms() {
 		if name := pb.AlarmType(a.Kind).String(); !slices.Contains(excluded, name) {
 			return "ALARM " + name

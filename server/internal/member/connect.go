@@ -54,4 +54,4 @@ func (m *Member) hello() func() transport.Hello {
 func (m *Member) ServePeers(l net.Listener) error { return m.driver.network.Serve(l) }
 
 // Disconnect ends all links.
-func (m *Member) Disconnect() { m.driver.network.Close() }
+func (m *Member) Disconnect() { m.driver.closeOnce.Do(m.driver.network.Close) }

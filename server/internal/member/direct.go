@@ -109,12 +109,12 @@ func (m *Member) Renew(lease int64, ready func(ttl int64, err error)) bool {
 	return true
 }
 
-// ended reports whether requests are no longer answered.
+// ended reports whether direct requests are no longer answered.
 func (m *Member) ended() bool {
 	select {
 	case <-m.stopped:
 		return true
 	default:
-		return false
+		return m.dataDirRemoved()
 	}
 }

@@ -30,7 +30,7 @@ func (m *Member) publishHandOver(out *replica.Output) {
 	}
 	ticks := m.replica.Core.WriteTicks()
 	before := m.published.writeTicks.Swap(ticks)
-	if slow := uint64(settings.Ticks(m.set.ElectionMS)); before < slow && ticks >= slow {
+	if slow := uint64(settings.Ticks(m.set.ElectionMS)); before < slow && ticks >= slow && !m.dataDirRemoved() {
 		m.log.Warn("a write to the log takes long: the disk is slow, or hangs", "dir", m.logDir(), "ms", ticks*settings.TickMS)
 	}
 }

@@ -27,6 +27,8 @@ type driver struct {
 	network   *tcp.Transport
 	peers     peerBook
 	origin    stateOrigin
+	guard     *fileGuard
+	closeOnce sync.Once // of network
 	log       *slog.Logger
 	metrics   *metrics.Metrics
 
@@ -156,7 +158,9 @@ func (d *driver) step(id replica.ActorID, owner bool) (next actors) {
 	d.afterFlush(id, passed > 0, out)
 	if out.Fatal != nil {
 		t.ended = true
-		d.fail(out.Fatal)
+		if !d.outlives(id) {
+			d.fail(out.Fatal)
+		}
 		return 0
 	}
 	next = d.carryOut(id, out)

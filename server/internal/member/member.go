@@ -69,6 +69,7 @@ func (m *Member) StandAlone(fs disk.FS) (removed []string, err error) {
 
 // Open recovers the member from its disk. Close releases what Open acquired.
 func (m *Member) Open(fs disk.FS) (err error) {
+	fs, guard := m.guardFiles(fs)
 	if m.replica, err = replica.Open(m.replicaConfig(fs)); err != nil {
 		return err
 	}
@@ -77,7 +78,7 @@ func (m *Member) Open(fs disk.FS) (err error) {
 	if err := m.driver.origin.open(fs, m.set.DataDir); err != nil {
 		return errors.Join(err, m.replica.Close())
 	}
-	m.driver.afterFlush = m.publish
+	m.driver.afterFlush, m.driver.guard = m.publish, guard
 	m.driver.peers.stay = 2 * time.Duration(m.set.ElectionMS) * time.Millisecond
 	m.driver.peers.removed = m.published.removed
 	recovered := m.replica.Apply.State()
@@ -91,7 +92,10 @@ func (m *Member) Open(fs disk.FS) (err error) {
 }
 
 // Start lets the actors run. The member must be connected.
-func (m *Member) Start() { m.driver.start() }
+func (m *Member) Start() {
+	m.driver.start()
+	m.driver.actors.Go(m.watchDataDir)
+}
 
 // Failed is closed when the member can't go on; Err returns the reason.
 func (m *Member) Failed() <-chan struct{} { return m.driver.failed }

@@ -27,6 +27,7 @@ type published struct {
 	compactionLogged int64         // the apply actor's: the last compaction whose work is done
 	noSpace          atomic.Bool
 	corrupt          atomic.Bool
+	dataDirRemoved   atomic.Pointer[dataDirLoss]
 	diskFull         atomic.Bool
 	scrubbedBytes    atomic.Int64
 	scrubPasses      atomic.Int64

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
@@ -40,8 +41,14 @@ func (m *Member) publishReply(r replica.Reply) {
 
 // ask submits a request to the core and waits for its answer.
 func (m *Member) ask(ctx context.Context, request replica.Request) (replica.Reply, error) {
-	c := m.newCall(request)
-	m.driver.submit(&c.request)
+	return m.newCall(request).submit(ctx)
+}
+
+func (c *call) submit(ctx context.Context) (replica.Reply, error) {
+	if c.member.dataDirRemoved() {
+		return replica.Reply{}, api.ErrDataDirRemoved
+	}
+	c.member.driver.submit(&c.request)
 	return c.wait(ctx)
 }
 

@@ -29,8 +29,7 @@ func (m *Member) Propose(ctx context.Context, body state.Body) (*state.Result, e
 	m.metrics.Pending.Add(1)
 	c := m.newCall(replica.Request{Kind: replica.Write, Body: encoded, Caller: api.CallerOf(ctx)})
 	m.tracer.Event(ctx, "Send raft proposal")
-	m.driver.submit(&c.request)
-	reply, err := c.wait(ctx)
+	reply, err := c.submit(ctx)
 	m.metrics.Pending.Add(-1)
 	m.metrics.Proposed(body, reply.Result, err, began)
 	if err != nil {

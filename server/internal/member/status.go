@@ -85,7 +85,7 @@ func (m *Member) Head() api.Head {
 		Bytes:     p.bytes.Load(),
 		NoSpace:   p.noSpace.Load(),
 		Corrupt:   p.corrupt.Load(),
-		HasLeader: st != nil && st.Leader != 0,
+		HasLeader: st != nil && st.Leader != 0 && !m.dataDirRemoved(),
 		Learner:   p.learner.Load(),
 	}
 }
@@ -108,6 +108,7 @@ func (m *Member) Status() api.Status {
 	if since := m.published.leaderlessSince.Load(); since != nil {
 		st.LeaderlessMS = max(time.Since(*since).Milliseconds(), 1)
 	}
+	m.reportDataDir(&st)
 	return st
 }
 

@@ -16,6 +16,8 @@ func (m *Member) Waits() string {
 	writing := time.Duration(m.published.writeTicks.Load()*settings.TickMS) * time.Millisecond
 	own, _ := st.Raft.Config.Config.Find(raft.NodeID(m.set.Member))
 	switch {
+	case st.DataDirRemoved != "":
+		return st.DataDirProblem()
 	case writing >= time.Duration(m.set.ElectionMS)*time.Millisecond:
 		return fmt.Sprintf("the disk hangs or is slow: a write to the log in %s has lasted %v", m.logDir(), writing)
 	case !st.HasLeader:

@@ -1,0 +1,46 @@
+package api
+
+import (
+	"context"
+	"errors"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/state"
+)
+
+// DataDirRemovedTag starts the entry for Status.DataDirRemoved in the Status RPC's errors.
+const DataDirRemovedTag = "[data-dir-removed]"
+
+// ErrDataDirRemoved is a Backend's response to every request that needs Raft once
+// Status.DataDirRemoved is set. The request had no effect; another member may serve it.
+var ErrDataDirRemoved = status.Error(codes.Unavailable, "etcdserver: this member's data directory was removed or replaced")
+
+// DataDirProblem describes DataDirRemoved for operators; "" if the files are in place.
+func (s *Status) DataDirProblem() string {
+	if s.DataDirRemoved == "" {
+		return ""
+	}
+	return DataDirRemovedTag + " " + s.DataDirRemoved +
+		"; this member accepts no writes and its data may exist only in memory: run holdfast backup before stopping it"
+}
+
+// loginView returns the state against which a password is checked. A member without its data
+// directory uses its last state, since nobody could otherwise log in to take a backup.
+func (s *Service) loginView(ctx context.Context) (*state.View, error) {
+	view, err := s.backend.View(ctx, true)
+	if errors.Is(err, ErrDataDirRemoved) {
+		return s.backend.View(ctx, false)
+	}
+	return view, err
+}
+
+// localToken assigns a simple token that only this member accepts.
+func (s *Service) localToken(u *auth.User, users *auth.View) string {
+	keeper := s.backend.Tokens()
+	t := state.Token{Text: keeper.Prefix() + ".0", User: u.Name, Since: u.Since, EnabledAt: users.EnabledAt()}
+	keeper.Assigned(t)
+	return t.Text
+}

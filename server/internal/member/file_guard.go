@@ -1,0 +1,133 @@
+package member
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+)
+
+// fileGuard is a disk.FS that detects when another process removes or replaces what the member
+// needs for its next start. Writes to an unlinked file succeed, so no I/O error reveals that.
+//
+// The guard tracks every file that the member opens, and follows the member's own renames and
+// removals. After a loss the guard refuses to change any name, because the path may now hold
+// another member's data. The zero fileGuard tracks nothing and never reports a loss.
+type fileGuard struct {
+	disk.FS
+	dirs           []string
+	newestSnapshot func() string // a base name
+
+	mu       sync.Mutex
+	files    map[string]os.FileInfo
+	changing map[string]int // names that the member is creating, renaming or removing
+	loss     error          // permanent once set
+}
+
+func newFileGuard(fs disk.FS, newestSnapshot func() string, dirs ...string) *fileGuard {
+	return &fileGuard{FS: fs, dirs: dirs, newestSnapshot: newestSnapshot, files: map[string]os.FileInfo{}, changing: map[string]int{}}
+}
+
+// check returns an error that names the lost path, or nil.
+func (g *fileGuard) check() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.loss == nil {
+		g.loss = g.findLoss()
+	}
+	return g.loss
+}
+
+// findLoss compares inodes only for the WAL's files, which stay open: some file systems renumber
+// other inodes. Spare segments and older snapshots are not needed for a start.
+func (g *fileGuard) findLoss() error {
+	for _, dir := range g.dirs {
+		if _, err := os.Stat(dir); isGone(err) {
+			return fmt.Errorf("%s was removed", dir)
+		}
+	}
+	for name, known := range g.files {
+		inWAL := filepath.Base(name) == "super" || filepath.Ext(name) == ".wal"
+		if !inWAL && filepath.Base(name) != g.newestSnapshot() {
+			continue
+		}
+		switch now, err := os.Stat(name); {
+		case isGone(err):
+			return fmt.Errorf("%s was removed", name)
+		case err == nil && inWAL && !os.SameFile(known, now):
+			return fmt.Errorf("%s was replaced", name)
+		}
+	}
+	return nil
+}
+
+// isGone is false for errors that prove nothing, such as a denied permission.
+func isGone(err error) bool {
+	return errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+}
+
+// track needs mu.
+func (g *fileGuard) track(name string) {
+	if g.files[name] != nil || g.changing[name] > 0 {
+		return
+	}
+	if info, err := os.Stat(name); err == nil {
+		g.files[name] = info
+	}
+}
+
+// change runs an operation on names. The lock is not held meanwhile, since a removal can be slow.
+func (g *fileGuard) change(operation func() error, names ...string) error {
+	if err := g.check(); err != nil {
+		return err
+	}
+	g.mu.Lock()
+	for i := range names {
+		names[i] = filepath.Clean(names[i])
+		g.changing[names[i]]++
+		delete(g.files, names[i])
+	}
+	g.mu.Unlock()
+	err := operation()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, name := range names {
+		if g.changing[name]--; g.changing[name] == 0 {
+			delete(g.changing, name)
+		}
+		g.track(name)
+	}
+	return err
+}
+
+// Open implements disk.FS.
+func (g *fileGuard) Open(name string) (disk.File, error) {
+	if err := g.check(); err != nil {
+		return nil, err // the caller may be about to overwrite a spare segment
+	}
+	file, err := g.FS.Open(name)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.track(filepath.Clean(name))
+	return file, err
+}
+
+// Create implements disk.FS.
+func (g *fileGuard) Create(name string) (file disk.File, err error) {
+	err = g.change(func() (err error) { file, err = g.FS.Create(name); return err }, name)
+	return file, err
+}
+
+// Rename implements disk.FS.
+func (g *fileGuard) Rename(oldname, newname string) error {
+	return g.change(func() error { return g.FS.Rename(oldname, newname) }, oldname, newname)
+}
+
+// Remove implements disk.FS.
+func (g *fileGuard) Remove(name string) error {
+	return g.change(func() error { return g.FS.Remove(name) }, name)
+}
