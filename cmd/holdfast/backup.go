@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -31,6 +29,11 @@ type backupResult struct {
 	Versions int64    `json:"versions"`
 	Kept     int      `json:"kept"`
 	Removed  []string `json:"removed,omitempty"`
+	backupHistory
+	Protected    []protectedBackup `json:"protected,omitempty"`      // kept beyond --keep
+	WentBackFrom *backupRecord     `json:"went_back_from,omitempty"` // the previous backup, if its revision is higher
+	FromMemory   bool              `json:"from_memory,omitempty"`    // the member's data directory was removed
+	MayBeStale   bool              `json:"may_be_stale,omitempty"`   // no quorum confirmed the revision
 }
 
 func newBackup() *cobra.Command {
@@ -43,8 +46,12 @@ func newBackup() *cobra.Command {
 Only then are older ones removed, so that the newest --keep stay; other files in DIR are
 left alone. The snapshot has all that was acknowledged before the command began.
 
+Rotation never removes the newest backup of another cluster or lineage, nor the last backup
+before the revision went backwards. Delete those files when you no longer need them.
+
 It is made for cron: it prints one line, and the exit code is 0 only if there is a new,
-sound backup: 69 if no member with a majority can be asked, 65 if the file is damaged.
+sound backup: 69 if no member with a majority can be asked, 65 if the file is damaged,
+1 if the backup was saved but its revision is lower than the previous backup's.
 "holdfast restore" brings a cluster back from it.`,
 		Example: `  holdfast backup /var/backups/holdfast
   holdfast backup --keep 48 --endpoints 10.0.0.1:2379,10.0.0.2:2379 /mnt/backups`,
@@ -64,9 +71,32 @@ sound backup: 69 if no member with a majority can be asked, 65 if the file is da
 		if err != nil {
 			return err
 		}
-		return p.print(r, "saved revision %d to %s (%s); %s in all\n", r.Revision, r.File, bytesText(r.Bytes), plural(uint64(r.Kept), "backup"))
+		if r.FromMemory {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning: the member's data directory was removed or replaced, so this backup was taken from its memory; no older backup was removed")
+		}
+		return errors.Join(p.print(r, "%s\n", r.summary()), r.problem())
 	})
 	return cmd
+}
+
+func (r *backupResult) summary() string {
+	line := fmt.Sprintf("saved revision %d to %s (%s); %s in all", r.Revision, r.File, bytesText(r.Bytes), plural(uint64(r.Kept), "backup"))
+	for _, b := range r.Protected {
+		line += fmt.Sprintf("; not rotated: %s (%s)", b.Name, b.Reason)
+	}
+	return line
+}
+
+// problem returns the reason why a saved backup needs the operator's attention.
+func (r *backupResult) problem() (err error) {
+	if r.MayBeStale {
+		err = exitWith(exitUnavailable, errors.New("the backup was saved, but no quorum confirmed that it has every acknowledged write: if other members are running, add them to --endpoints and repeat"))
+	}
+	if old := r.WentBackFrom; old != nil {
+		err = errors.Join(err, fmt.Errorf("the revision went backwards from %d to %d: unless the cluster was restored on purpose, it has lost data; check the members' volumes and --endpoints. The new backup was saved, and %s is kept",
+			old.Revision, r.Revision, filepath.Join(filepath.Dir(r.File), old.Name)))
+	}
+	return err
 }
 
 func (f *clientFlags) backup(ctx context.Context, dir string, keep int) (r backupResult, err error) {
@@ -86,53 +116,26 @@ func (f *clientFlags) backup(ctx context.Context, dir string, keep int) (r backu
 		return r, err
 	}
 	r.File = filepath.Join(dir, backupPrefix+time.Now().UTC().Format(backupTime)+backupSuffix)
-	least, err := f.saveFromAny(ctx, r.File)
+	source, err := f.saveFromAny(ctx, r.File)
 	if err != nil {
 		return r, err
 	}
 	checked, err := server.VerifySnapshot(r.File)
-	if err == nil && checked.Revision < least {
-		err = fmt.Errorf("it ends at revision %d, and %d was acknowledged", checked.Revision, least)
+	if err == nil && checked.Revision < source.revision {
+		err = fmt.Errorf("it ends at revision %d, and %d was acknowledged", checked.Revision, source.revision)
 	}
 	if err != nil {
 		return r, exitWith(exitData, fmt.Errorf("the new backup is damaged and was removed, the older ones stay: %w", errors.Join(err, os.Remove(r.File))))
 	}
 	r.Bytes, r.Revision, r.Versions = checked.Bytes, checked.Revision, checked.Versions
-	r.Kept, r.Removed, err = removeOldBackups(dir, keep)
-	return r, errors.Join(err, fs.SyncDir(dir))
-}
-
-// saveFromAny takes the snapshot from the first endpoint that has a majority behind it. least
-// is a revision that was acknowledged before.
-func (f *clientFlags) saveFromAny(ctx context.Context, file string) (least int64, err error) {
-	var problems []error
-	for _, endpoint := range f.members() {
-		one := *f
-		one.endpoints = endpoint
-		if least, err = one.saveCurrent(ctx, file); err == nil {
-			return least, nil
-		}
-		problems = append(problems, fmt.Errorf("%s: %w", endpoint, err))
+	r.backupHistory, r.FromMemory, r.MayBeStale = source.history, source.fromMemory, !source.current
+	if r.FromMemory {
+		keep = 0 // copies of one frozen state must not displace the older backups
 	}
-	return 0, errors.Join(problems...)
-}
-
-func (f *clientFlags) saveCurrent(ctx context.Context, file string) (revision int64, err error) {
-	s, err := f.open(ctx)
-	if err != nil {
-		return 0, err
+	if err := r.rotate(keep); err != nil {
+		return r, fmt.Errorf("saved revision %d to %s, but cannot rotate the older backups: %w", r.Revision, r.File, err)
 	}
-	defer s.close()
-	within, cancel := context.WithTimeout(s.ctx, f.timeout)
-	defer cancel()
-	check := f.checkEndpoints(within, s.secure, f.members(), true) // another member is asked, instead of waiting for this one
-	defer check.stop()
-	now, err := s.Get(check.ctx, "\x00") // linearizable: the member has applied all that was acknowledged
-	if err != nil {
-		return 0, s.login.explain(check.explain(err))
-	}
-	_, err = export(s.ctx, s.Client, file, f.timeout)
-	return now.Header.Revision, s.explain(err)
+	return r, nil
 }
 
 // removeParts removes what interrupted backups have left. The directory is locked.
@@ -142,34 +145,4 @@ func removeParts(dir string) error {
 		err = errors.Join(err, os.Remove(part))
 	}
 	return err
-}
-
-// removeOldBackups keeps the newest ones; 0 keeps all.
-func removeOldBackups(dir string, keep int) (kept int, removed []string, err error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return 0, nil, err
-	}
-	var backups []string
-	for _, e := range entries {
-		if isBackup(e.Name()) {
-			backups = append(backups, e.Name())
-		}
-	}
-	slices.Sort(backups)
-	for keep > 0 && len(backups) > keep {
-		if err := os.Remove(filepath.Join(dir, backups[0])); err != nil {
-			return len(backups), removed, err
-		}
-		removed, backups = append(removed, backups[0]), backups[1:]
-	}
-	return len(backups), removed, nil
-}
-
-// isBackup reports whether a name is one that this command gives.
-func isBackup(name string) bool {
-	middle, found := strings.CutPrefix(name, backupPrefix)
-	middle, ended := strings.CutSuffix(middle, backupSuffix)
-	_, err := time.Parse(backupTime, middle)
-	return found && ended && err == nil
 }

@@ -9,10 +9,16 @@ import (
 	"hash"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/server/api"
 )
 
 func newExport() *cobra.Command {
@@ -34,7 +40,7 @@ FILE appears only when it is complete, checked and on disk.`,
 			return err
 		}
 		defer s.close()
-		n, err := export(s.ctx, s.Client, args[0], f.timeout)
+		n, _, err := export(s.ctx, s.Client, args[0], f.timeout)
 		err = s.explain(err)
 		if errors.Is(err, context.DeadlineExceeded) {
 			return fmt.Errorf("nothing came from %s for %v: %w", f.endpoints, f.timeout, err)
@@ -49,10 +55,10 @@ FILE appears only when it is complete, checked and on disk.`,
 }
 
 // export writes to path.part and renames that when it is complete. A snapshot may take
-// any time, but its next bytes only the timeout.
-func export(ctx context.Context, c *clientv3.Client, path string, timeout time.Duration) (n int64, err error) {
+// any time, but its next bytes only the timeout. lineage is 0 if the member reports none.
+func export(ctx context.Context, c *clientv3.Client, path string, timeout time.Duration) (n int64, lineage uint64, err error) {
 	if _, err := os.Stat(path); err == nil {
-		return 0, fmt.Errorf("%s exists already", path)
+		return 0, 0, fmt.Errorf("%s exists already", path)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -63,21 +69,22 @@ func export(ctx context.Context, c *clientv3.Client, path string, timeout time.D
 			err = context.DeadlineExceeded // the client reports that the request was canceled
 		}
 	}()
-	source, err := c.Snapshot(ctx)
+	// The client's own Snapshot method hides the response headers.
+	stream, err := pb.NewMaintenanceClient(c.ActiveConnection()).Snapshot(ctx, &pb.SnapshotRequest{}, grpc.WaitForReady(true))
 	if err != nil {
-		return 0, err
+		return 0, 0, clientv3.ContextError(ctx, err)
 	}
-	defer source.Close()
 	part := path + ".part"
 	file, err := os.OpenFile(part, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	tail := &tailHash{hash: sha256.New()}
-	n, err = io.Copy(io.MultiWriter(file, tail), &timedReader{source, silence, timeout})
-	if err == nil {
-		err = tail.check()
-	}
+	n, err = receiveSnapshot(file, func() (*pb.SnapshotResponse, error) {
+		silence.Reset(timeout)
+		defer silence.Stop()
+		chunk, err := stream.Recv()
+		return chunk, clientv3.ContextError(ctx, err)
+	})
 	if err == nil {
 		err = file.Sync()
 	}
@@ -85,22 +92,28 @@ func export(ctx context.Context, c *clientv3.Client, path string, timeout time.D
 		err = os.Rename(part, path)
 	}
 	if err != nil {
-		return 0, errors.Join(err, os.Remove(part))
+		return 0, 0, errors.Join(err, os.Remove(part))
 	}
-	return n, nil
+	header, err := stream.Header()
+	return n, api.LineageOf(header), errors.Join(err, disk.OS{}.SyncDir(filepath.Dir(path)))
 }
 
-// timedReader runs a timer while it waits for bytes.
-type timedReader struct {
-	source  io.Reader
-	silence *time.Timer
-	timeout time.Duration
-}
-
-func (r *timedReader) Read(p []byte) (int, error) {
-	r.silence.Reset(r.timeout)
-	defer r.silence.Stop()
-	return r.source.Read(p)
+// receiveSnapshot writes all chunks to file, and checks the SHA-256 at their end.
+func receiveSnapshot(file io.Writer, next func() (*pb.SnapshotResponse, error)) (n int64, err error) {
+	tail := &tailHash{hash: sha256.New()}
+	for {
+		chunk, err := next()
+		if errors.Is(err, io.EOF) {
+			return n, tail.check()
+		}
+		if err == nil {
+			_, err = io.MultiWriter(file, tail).Write(chunk.Blob)
+		}
+		if err != nil {
+			return n, err
+		}
+		n += int64(len(chunk.Blob))
+	}
 }
 
 // tailHash hashes a snapshot without its last 32 bytes, which are its SHA-256.
