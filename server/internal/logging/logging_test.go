@@ -32,7 +32,7 @@ func TestLogFlags(t *testing.T) {
 		{"default and a file", func(c *Flags) { c.Outputs = "default,x.log" }, `multi logoutput for "default" is not supported yet`},
 		{"stderr and a file", func(c *Flags) { c.Outputs = "stderr,x.log" }, ""},
 		{"rotation of a file", func(c *Flags) { c.Rotate, c.Outputs = true, "stderr,x.log" }, ""},
-		{"rotation of nothing", func(c *Flags) { c.Rotate = true }, "--log-outputs requires a single file path when --log-rotate-config-json is defined"},
+		{"rotation of nothing", func(c *Flags) { c.Rotate = true }, "--log-outputs requires a single file path when --log-rotation-config-json is defined"},
 		{"rotation of two", func(c *Flags) { c.Rotate, c.Outputs = true, "a.log,b.log" }, "--log-outputs requires a single file path"},
 		{"rotation, no JSON", func(c *Flags) { c.Rotate, c.Outputs, c.Rotation = true, "a.log", "{" }, "log rotation config: "},
 		{"rotation, not a number", func(c *Flags) {

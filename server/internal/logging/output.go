@@ -102,7 +102,7 @@ func (o *Output) parseRotation(config string) error {
 		}
 	}
 	if files != 1 {
-		return errors.New("--log-outputs requires a single file path when --log-rotate-config-json is defined")
+		return errors.New("--log-outputs requires a single file path when --log-rotation-config-json is defined")
 	}
 	o.rotation = &lumberjack.Logger{}
 	err := json.Unmarshal([]byte(config), o.rotation)
