@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 
@@ -29,6 +30,10 @@ type fileGuard struct {
 }
 
 func newFileGuard(fs disk.FS, newestSnapshot func() string, dirs ...string) *fileGuard {
+	dirs = slices.DeleteFunc(dirs, func(dir string) bool { // a directory that never existed cannot be lost
+		_, err := os.Stat(dir)
+		return err != nil
+	})
 	return &fileGuard{FS: fs, dirs: dirs, newestSnapshot: newestSnapshot, files: map[string]os.FileInfo{}, changing: map[string]int{}}
 }
 
