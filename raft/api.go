@@ -26,6 +26,14 @@ type Config struct {
 	// Nonce is drawn at random at each start (see Life); 0: messages don't carry the
 	// Life, and old copies of a disk go unnoticed.
 	Nonce uint64
+	// Lineages lets a leader introduce a Lineage once every peer has reported that it reads
+	// the format. The driver must then preserve stamps in SnapshotMeta and DiskState.
+	Lineages bool
+	// RevisionFloor is copied into the lineage if this member is the first leader after a restore.
+	RevisionFloor uint64
+	// ReportTicks bounds how long a starting member waits for the other voters' reports
+	// (Node.Report) before it votes or campaigns. 0: it doesn't wait.
+	ReportTicks int
 
 	// ElectionTicks is the base election timeout; each wait is drawn from
 	// [ElectionTicks, 2×ElectionTicks) (Raft §5.2, §9.3).
@@ -80,6 +88,8 @@ type DiskState struct {
 	Tail []Entry
 	// Peers is what this member remembered of the others (Node.PeerMarks).
 	Peers []PeerMark
+	// Stamps are those of the snapshot and of the entries after it.
+	Stamps Stamps
 }
 
 // Credit says how much work the driver can take now. Raft keeps the rest.
@@ -258,4 +268,12 @@ type Status struct {
 	Config      ConfigAt
 	Transferee  NodeID
 	Progress    []Progress // on the leader, sorted by ID
+
+	Incarnation Incarnation
+	// Committed is the configuration in force at Commit. It must not be modified.
+	Committed  ConfigAt
+	CommitTerm Term
+	Stamps     Stamps
+	// Conflict is the leader whose log contradicted this member's, or 0. The member has halted.
+	Conflict NodeID
 }

@@ -37,10 +37,6 @@ func (n *Node) onAppendEntries(m *Message) {
 		// An older message that also brings entries above commit: what is committed
 		// matches for sure, and the log may not even begin that early.
 		es = es[n.log.commit-m.Prev.Index:]
-		if es[0].Term < n.log.term(n.log.commit) {
-			n.drop(m, ReasonBelowCommit)
-			return
-		}
 	case !n.log.terms.holds(m.Prev):
 		n.rejectAppend(m)
 		return

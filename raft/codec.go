@@ -33,10 +33,19 @@ func EntryCRC(e Entry) uint32 {
 	return crc32.Update(^crc, castagnoli, e.Data)
 }
 
+// Version 2 of a configuration adds the lineage, and version 2 of snapshot metadata the stamps.
+// Values without them keep version 1, which every release reads.
 const (
-	configurationVersion = 1
-	snapshotMetaVersion  = 1
+	versionPlain    = 1
+	versionExtended = 2
 )
+
+func appendVersion(dst []byte, extended bool) []byte {
+	if extended {
+		return append(dst, versionExtended)
+	}
+	return append(dst, versionPlain)
+}
 
 // Flags of a member's row.
 const (
@@ -51,13 +60,15 @@ const (
 //
 //	┌─────────┬───────┬ each member ───────────────────────────────────────┬─────────────┐
 //	│ version │ count │ id │ incarnation │ flags │ address length │ address │ ctx len│ctx │
-//	│ 1 (=1)  │ uv    │ uv │ 8 LE        │ 1     │ uv             │ …       │ uv     │ …  │
+//	│ 1       │ uv    │ uv │ 8 LE        │ 1     │ uv             │ …       │ uv     │ …  │
 //	└─────────┴───────┴────┴─────────────┴───────┴────────────────┴─────────┴────────┴────┘
 //
 // uv: unsigned varint, shortest form. flags: 1 voter, 2 old voter, 4 leaving, 8
-// joining. One configuration has one encoding.
+// joining. Version 2 continues with the lineage: ID 8 LE, index uv, origin 1, revision floor uv.
+// One configuration has one encoding.
 func AppendConfiguration(dst []byte, c Configuration) []byte {
-	dst = append(dst, configurationVersion)
+	extended := c.Lineage != Lineage{}
+	dst = appendVersion(dst, extended)
 	dst = binary.AppendUvarint(dst, uint64(len(c.Members)))
 	for _, m := range c.Members {
 		dst = binary.AppendUvarint(dst, uint64(m.ID))
@@ -67,7 +78,13 @@ func AppendConfiguration(dst []byte, c Configuration) []byte {
 		dst = append(dst, m.Address...)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(c.Context)))
-	return append(dst, c.Context...)
+	dst = append(dst, c.Context...)
+	if extended {
+		dst = binary.LittleEndian.AppendUint64(dst, c.Lineage.ID)
+		dst = binary.AppendUvarint(dst, uint64(c.Lineage.Index))
+		dst = binary.AppendUvarint(append(dst, byte(c.Lineage.Origin)), c.Lineage.RevisionFloor)
+	}
+	return dst
 }
 
 func (m *Member) flags() byte {
@@ -99,26 +116,38 @@ func DecodeConfiguration(b []byte) (Configuration, error) {
 //
 //	┌─────────┬───────────┬────────────┬─────────────┬──────────────┬───────────────┐
 //	│ version │ last term │ last index │ config term │ config index │ configuration │
-//	│ 1 (=1)  │ uv        │ uv         │ uv          │ uv           │ as above      │
+//	│ 1       │ uv        │ uv         │ uv          │ uv           │ as above      │
 //	└─────────┴───────────┴────────────┴─────────────┴──────────────┴───────────────┘
+//
+// Version 2 continues with the stamps: count uv, then index uv and value 8 LE of each.
 func AppendSnapshotMeta(dst []byte, m SnapshotMeta) []byte {
-	dst = append(dst, snapshotMetaVersion)
+	dst = appendVersion(dst, len(m.Stamps) > 0)
 	for _, id := range [...]EntryID{m.Last, m.Config.At} {
 		dst = binary.AppendUvarint(dst, uint64(id.Term))
 		dst = binary.AppendUvarint(dst, uint64(id.Index))
 	}
-	return AppendConfiguration(dst, m.Config.Config)
+	dst = AppendConfiguration(dst, m.Config.Config)
+	if len(m.Stamps) > 0 {
+		dst = binary.AppendUvarint(dst, uint64(len(m.Stamps)))
+	}
+	for _, s := range m.Stamps {
+		dst = binary.LittleEndian.AppendUint64(binary.AppendUvarint(dst, uint64(s.Index)), s.Value)
+	}
+	return dst
 }
 
 // DecodeSnapshotMeta is the inverse of AppendSnapshotMeta; b must hold nothing
 // else. Errors wrap ErrMalformed. The result does not alias b.
 func DecodeSnapshotMeta(b []byte) (SnapshotMeta, error) {
 	d := decoder{b: b}
-	d.version(snapshotMetaVersion)
+	extended := d.version()
 	var m SnapshotMeta
 	m.Last = d.entryID()
 	m.Config.At = d.entryID()
 	m.Config.Config = d.configuration()
+	if extended {
+		m.Stamps = d.stamps()
+	}
 	if err := d.finish(); err != nil {
 		return SnapshotMeta{}, err
 	}
@@ -135,6 +164,9 @@ func (m *SnapshotMeta) Check() error {
 	}
 	if (m.Last.Index == 0) != (m.Last.Term == 0) {
 		return fmt.Errorf("%w: snapshot up to %s", ErrMalformed, m.Last)
+	}
+	if !m.Stamps.valid(m.Last.Index) {
+		return fmt.Errorf("%w: stamps out of order", ErrMalformed)
 	}
 	if m.Last.Index > indexMax {
 		return fmt.Errorf("%w: index out of range", ErrMalformed)
@@ -209,10 +241,32 @@ func (d *decoder) bytes(bytesMax int) []byte {
 	return d.take(int(n))
 }
 
-func (d *decoder) version(want byte) {
-	if v := d.byte(); d.err == nil && v != want {
-		d.fail(fmt.Sprintf("version %d, want %d", v, want))
+func (d *decoder) version() (extended bool) {
+	v := d.byte()
+	if d.err == nil && v != versionPlain && v != versionExtended {
+		d.fail(fmt.Sprintf("version %d, want %d or %d", v, versionPlain, versionExtended))
 	}
+	return v == versionExtended
+}
+
+func (d *decoder) lineage() Lineage {
+	l := Lineage{ID: d.uint64(), Index: Index(d.uvarint()), Origin: Origin(d.byte()), RevisionFloor: d.uvarint()}
+	if l == (Lineage{}) {
+		d.fail("empty lineage")
+	}
+	return l
+}
+
+func (d *decoder) stamps() (list Stamps) {
+	n := d.uvarint()
+	if n == 0 || n > stampsMax {
+		d.fail("number of stamps")
+		return nil
+	}
+	for range n {
+		list = append(list, Stamp{Index: Index(d.uvarint()), Value: d.uint64()})
+	}
+	return list
 }
 
 func (d *decoder) entryID() EntryID {
@@ -220,7 +274,7 @@ func (d *decoder) entryID() EntryID {
 }
 
 func (d *decoder) configuration() Configuration {
-	d.version(configurationVersion)
+	extended := d.version()
 	n := d.uvarint()
 	if n > MembersMax || n > uint64(len(d.b)) {
 		d.fail("number of members")
@@ -232,6 +286,9 @@ func (d *decoder) configuration() Configuration {
 	}
 	if b := d.bytes(ContextBytesMax); len(b) > 0 {
 		c.Context = append([]byte(nil), b...)
+	}
+	if extended {
+		c.Lineage = d.lineage()
 	}
 	if d.err != nil {
 		return Configuration{}

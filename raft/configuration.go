@@ -34,7 +34,7 @@ func (m Member) votes() bool { return m.Voter || m.OldVoter }
 
 // Clone returns a copy that shares nothing that could be written to.
 func (c Configuration) Clone() Configuration {
-	return Configuration{Members: slices.Clone(c.Members), Context: slices.Clone(c.Context)}
+	return Configuration{Members: slices.Clone(c.Members), Context: slices.Clone(c.Context), Lineage: c.Lineage}
 }
 
 // Check verifies the invariants and bounds; errors wrap ErrBadConfiguration. A
@@ -43,6 +43,9 @@ func (c Configuration) Clone() Configuration {
 func (c *Configuration) Check() error {
 	if len(c.Members) > MembersMax || len(c.Context) > ContextBytesMax {
 		return badConfiguration("too large")
+	}
+	if c.Lineage.Origin > Forced {
+		return badConfiguration("unknown origin of the lineage")
 	}
 	voters := 0
 	for i := range c.Members {
@@ -78,7 +81,7 @@ func badConfiguration(why string) error { return fmt.Errorf("%w: %s", ErrBadConf
 // change returns the target of a change to c, which is not joint: what will be
 // in force when the change is over.
 func (c *Configuration) change(ch ConfigChange) (Configuration, error) {
-	next := Configuration{Context: ch.Context}
+	next := Configuration{Context: ch.Context, Lineage: c.Lineage}
 	if !ch.distinct() {
 		return next, badConfiguration("a member is named twice")
 	}
@@ -167,7 +170,7 @@ func (c *Configuration) joint(next Configuration) Configuration {
 
 // final ends the joint phase (Raft §6, C-new).
 func (c *Configuration) final() Configuration {
-	f := Configuration{Context: slices.Clone(c.Context)}
+	f := Configuration{Context: slices.Clone(c.Context), Lineage: c.Lineage}
 	for _, m := range c.Members {
 		if !m.Leaving {
 			m.OldVoter = false

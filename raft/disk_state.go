@@ -9,6 +9,8 @@ func (d *DiskState) check() error {
 		return fmt.Errorf("raft: the log on disk holds [%d, %d], but %s comes before it", d.First, d.Last, d.Prev)
 	case d.Prev.Index > d.Snapshot.Last.Index || d.Last < d.Snapshot.Last.Index:
 		return fmt.Errorf("raft: the log on disk (%s, %d] does not reach snapshot %s", d.Prev, d.Last, d.Snapshot.Last)
+	case !d.Stamps.valid(d.Last):
+		return fmt.Errorf("raft: stamps %v do not fit the log on disk, which ends at %d", d.Stamps, d.Last)
 	case d.HardState.Commit > d.Last:
 		return fmt.Errorf("raft: commit index %d on disk is above the last entry %d", d.HardState.Commit, d.Last)
 	}
@@ -63,6 +65,7 @@ func (t *termTable) load(d DiskState) {
 
 func (l *entryLog) load(d DiskState) {
 	l.terms.load(d)
+	l.stamps = d.Stamps
 	l.tail.reset(d.Last + 1)
 	l.tail.entries = append(l.tail.entries, d.Tail...)
 	l.tail.evictable = min(l.tail.first()-1, d.Snapshot.Last.Index)

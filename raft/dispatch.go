@@ -55,7 +55,7 @@ func (t MessageType) fromLeader() bool {
 // Receive takes a message of a peer. A malformed, misrouted or stale one is
 // dropped with an Event. m.Entries must not be changed afterwards.
 func (n *Node) Receive(m Message) {
-	if n.fence != nil {
+	if n.halted() {
 		return
 	}
 	n.received = m
@@ -66,6 +66,10 @@ func (n *Node) Receive(m Message) {
 func (n *Node) receive(m *Message) {
 	if why := n.checkMessage(m); why != ReasonNone {
 		n.drop(m, why)
+		return
+	}
+	if n.otherLineage(m) {
+		n.drop(m, ReasonOtherLineage)
 		return
 	}
 	if m.Type == Disown {
@@ -80,7 +84,7 @@ func (n *Node) receive(m *Message) {
 	// A leader's messages need no proof of incarnation: a quorum has elected it,
 	// perhaps under a configuration that this member is yet to receive from it.
 	switch genuine := n.genuine(m.From, m.Incarnation); {
-	case !genuine && !m.Type.fromLeader():
+	case !genuine && !m.Type.fromLeader() && !n.mayBeRebound(m):
 		n.onWrongIncarnation(m)
 		return
 	case genuine && !n.admit(m):
@@ -91,6 +95,9 @@ func (n *Node) receive(m *Message) {
 	}
 	if m.Term < n.term {
 		n.onOldTerm(m)
+		return
+	}
+	if n.haltOnConflict(m) {
 		return
 	}
 	if m.Term > n.term && !n.enterTerm(m) {

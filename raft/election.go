@@ -70,6 +70,12 @@ func (n *Node) mayCampaign() Reason {
 		return ReasonForgotten
 	case !n.ownGenuine():
 		return ReasonWrongIncarnation
+	case n.conflict != 0:
+		return ReasonBelowCommit
+	case n.awaitsReports():
+		return ReasonStarted
+	case n.witnesses.behind(n.log.end()):
+		return ReasonLogBehind
 	}
 	for k := len(n.configs.stack) - 1; k >= 0; k-- {
 		c := &n.configs.stack[k]
@@ -187,7 +193,7 @@ func (n *Node) becomeLeader() {
 	n.leaderState = newLeaderState(n.log.last() + 1)
 	n.leaderState.uncommittedBytes = n.uncommittedInMemory()
 	n.syncProgress()
-	n.appendOwn(EntryNoop, nil)
+	n.appendOwn(EntryNoop, n.termStamp())
 	n.event(EventBecameLeader, ReasonElectionWon, 0, n.leaderState.noop)
 }
 

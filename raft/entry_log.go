@@ -13,6 +13,7 @@ package raft
 type entryLog struct {
 	terms  termTable
 	tail   tail
+	stamps Stamps
 	commit Index
 }
 
@@ -34,6 +35,7 @@ func (l *entryLog) id(i Index) EntryID { return EntryID{Term: l.term(i), Index: 
 func (l *entryLog) append(e Entry) {
 	l.terms.append(e.ID())
 	l.tail.append(e)
+	l.stamps = l.stamps.With(&e)
 }
 
 // truncate drops the entries from index from on, all above commit.
@@ -43,6 +45,7 @@ func (l *entryLog) truncate(from Index) {
 	}
 	l.terms.truncate(from)
 	l.tail.truncate(from)
+	l.stamps = l.stamps.UpTo(from - 1)
 }
 
 // reset replaces the log by a snapshot's position.

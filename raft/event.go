@@ -70,6 +70,9 @@ const (
 	EventMemberForgot
 	// EventDisowned: Peer has found that this member's disk is such a copy.
 	EventDisowned
+	// EventConflict: the log of the leader Peer contradicts this member's, which is
+	// committed up to Index. The member halts.
+	EventConflict
 	eventKinds
 )
 
@@ -81,7 +84,7 @@ var eventNames = [eventKinds]string{
 	"snapshot sent", "snapshot failed", "snapshot installed", "snapshot ignored",
 	"round failed", "message dropped", "transfer started", "transfer aborted",
 	"TimeoutNow sent", "peer closed", "incarnations bound", "write superseded",
-	"member dropped", "member forgot", "disowned",
+	"member dropped", "member forgot", "disowned", "history conflict",
 }
 
 // String names the kind in words.
@@ -137,7 +140,7 @@ const (
 	ReasonStale
 	// ReasonTwoLeaders: a second leader in one term. Never happens.
 	ReasonTwoLeaders
-	// ReasonBelowCommit: it contradicts committed entries. Never happens.
+	// ReasonBelowCommit: it contradicts committed entries, which takes disks that lost data.
 	ReasonBelowCommit
 	// ReasonMissing, ReasonConflict: no entry at Prev, or another term there.
 	ReasonMissing
@@ -161,6 +164,8 @@ const (
 	// ReasonForgotten: the member's disk doesn't hold what it has acknowledged, or
 	// the message is from a start of the member before that.
 	ReasonForgotten
+	// ReasonOtherLineage: the sender belongs to another history.
+	ReasonOtherLineage
 	reasons
 )
 
@@ -171,7 +176,7 @@ var reasonNames = [reasons]string{
 	"malformed", "misrouted", "unexpected", "not a member", "stale", "two leaders in a term",
 	"below commit", "entry missing", "conflict", "rejected", "unreachable", "compacted",
 	"timeout", "leader changed", "peer closed", "overloaded", "told",
-	"forgotten",
+	"forgotten", "other lineage",
 }
 
 // String names the reason in words.

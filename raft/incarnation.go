@@ -30,6 +30,15 @@ func (n *Node) genuine(from NodeID, inc Incarnation) bool {
 	return n.heard[k].incarnation == inc
 }
 
+// mayBeRebound reports whether m comes from a candidate that may have rejoined with a new disk
+// while this member was away. A member campaigns only if its own log accepts its incarnation,
+// and of two logs the more up-to-date one has the configuration that counts.
+func (n *Node) mayBeRebound(m *Message) bool {
+	row, _ := n.config().Find(m.From)
+	return (m.Type == RequestVote || m.Type == RequestPreVote) && row.Incarnation != 0 &&
+		m.LogEnd != n.log.end() && n.log.upToDate(m.LogEnd)
+}
+
 func (n *Node) findHeard(id NodeID) (int, bool) {
 	return slices.BinarySearchFunc(n.heard, id, func(b binding, id NodeID) int { return cmp.Compare(b.id, id) })
 }
@@ -51,7 +60,8 @@ func (n *Node) ownGenuine() bool {
 }
 
 // bindIncarnations proposes one entry that binds all incarnations known. It
-// waits until all are known, but no longer than an election timeout.
+// waits until all are known, but no longer than an election timeout. The same entry
+// introduces the lineage, if the cluster needs one.
 func (n *Node) bindIncarnations() {
 	if n.mayChangeConfig() != nil {
 		return
@@ -69,7 +79,7 @@ func (n *Node) bindIncarnations() {
 			missing++
 		}
 	}
-	if bound == 0 || missing > 0 && n.leaderState.ticks < n.cfg.ElectionTicks {
+	if bound == 0 && !n.needsLineage(&next) || missing > 0 && n.leaderState.ticks < n.cfg.ElectionTicks {
 		return
 	}
 	next.Context = nil // this is nobody's request

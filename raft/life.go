@@ -118,11 +118,12 @@ func (n *Node) admit(m *Message) bool {
 }
 
 // heard raises a mark by what a message says to be durable: its term, save where
-// that is one that nobody has begun, and what it acknowledges.
+// that is one that nobody has begun, and what it acknowledges. A leader acknowledges nothing, so it
+// reports its durable index. The entries that it sends prove nothing: a power cut may lose them.
 func (s *marks) heard(p *PeerMark, m *Message) {
 	switch {
 	case m.Type == RequestPreVote, m.Type == RequestPreVoteReply && !m.Reject:
-	case m.Type == AppendEntriesReply && !m.Reject:
+	case m.Type == AppendEntriesReply && !m.Reject, m.Type == AppendEntries, m.Type == Heartbeat:
 		s.raise(p, m.Term, m.Match)
 	default:
 		s.raise(p, m.Term, 0)
@@ -165,7 +166,7 @@ func (n *Node) MarksMoved() (turns, moves uint64) { return n.marks.turns, n.mark
 // Announce tells a member, or all with 0, of this life: whoever hears of it
 // will know a later start of an older copy of this disk.
 func (n *Node) Announce(to NodeID) {
-	if n.life.Nonce == 0 || n.fence != nil {
+	if n.life.Nonce == 0 || n.halted() {
 		return
 	}
 	for _, m := range n.config().Members {

@@ -79,6 +79,7 @@ func (n *Node) checkPromotions(now, next *Configuration) error {
 
 // appendConfig is the leader's: it appends the entry and obeys it at once.
 func (n *Node) appendConfig(c Configuration) EntryID {
+	n.addLineage(&c)
 	id := n.appendOwn(EntryConfig, AppendConfiguration(nil, c))
 	n.pushConfig(ConfigAt{At: id, Config: c})
 	return id
@@ -92,6 +93,7 @@ func (n *Node) pushConfig(c ConfigAt) {
 }
 
 func (n *Node) configChanged() {
+	n.updateLineage()
 	n.pruneHeard()
 	n.pruneMarks()
 	if n.role == Leader {
@@ -113,6 +115,7 @@ func (n *Node) configsCommitted(before Index) {
 		if c.At.Index <= n.log.commit {
 			n.event(EventConfigCommitted, ReasonNone, 0, c.At.Index)
 			n.pruneMarks()
+			n.updateLineage()
 		}
 	}
 	if n.role == Leader {

@@ -34,6 +34,9 @@ type Node struct {
 	heard       []binding // first incarnations of members that are not bound
 	life        Life
 	marks       marks
+	witnesses   witnesses
+	lineage     uint64 // the committed lineage ID, or 0
+	conflict    NodeID // see Status.Conflict
 	announced   bool
 	fence       *FenceNotice // set: this member has forgotten, and is out
 	noRoom      bool         // this member's disk is nearly full
@@ -66,6 +69,8 @@ func New(cfg Config, disk DiskState) (*Node, error) {
 	n.marks.load(disk.Peers, cfg.ID)
 	n.log.load(disk)
 	n.configs.load(disk)
+	n.updateLineage()
+	n.witnesses.waitTicks = cfg.ReportTicks
 	n.writer.start(disk.HardState, disk.Last)
 	n.applier = applier{handed: disk.Snapshot.Last.Index, applied: disk.Snapshot.Last.Index}
 	n.evictApplied()
@@ -93,7 +98,7 @@ func (c *Config) check() error {
 
 // Tick counts one tick of time.
 func (n *Node) Tick() {
-	if n.fence != nil {
+	if n.halted() {
 		return
 	}
 	if !n.announced {
@@ -101,13 +106,14 @@ func (n *Node) Tick() {
 		n.Announce(0)
 	}
 	n.electionElapsed++
+	n.witnesses.waitTicks = max(n.witnesses.waitTicks-1, 0)
 	n.tickReads()
 	n.tickCommit()
 	if n.role == Leader {
 		n.tickLeader()
 		return
 	}
-	if n.electionElapsed >= n.electionTimeout {
+	if n.electionElapsed >= n.electionTimeout && !n.awaitsReports() {
 		n.electionTimedOut(ReasonElectionTimeout)
 	}
 }
@@ -160,6 +166,7 @@ func (n *Node) follow(leader NodeID) {
 		n.event(EventLeaderLost, ReasonNone, n.leader, 0)
 	}
 	n.leader = leader
+	n.witnesses.waitTicks = 0 // the election that the reports were for is over
 	n.succession = succession{}
 	n.failAskedReads(ErrLeaderChanged)
 }
@@ -215,6 +222,7 @@ func (n *Node) send(m Message) {
 
 func (n *Node) stamp(m Message) Message {
 	m.From, m.Incarnation, m.Life = n.cfg.ID, n.cfg.Incarnation, n.life
+	m.Lineage = n.lineage
 	if m.Term == 0 {
 		m.Term = n.term
 	}

@@ -94,8 +94,10 @@ func (n *Node) sendNext(p *progress) bool {
 // sendAppend sends es, which start at p.next. The leader's own disk may still
 // be busy with them (thesis §10.2.1).
 func (n *Node) sendAppend(p *progress, es []Entry) {
+	stamp, _ := n.log.stamps.at(p.next - 1)
 	n.send(Message{
 		Type: AppendEntries, To: p.id, Prev: n.log.id(p.next - 1), Entries: es, Commit: n.log.commit,
+		Stamp: stamp, Match: n.writer.persisted,
 	})
 	p.commitSent = n.log.commit
 	if p.state == Probe {

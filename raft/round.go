@@ -22,7 +22,7 @@ func (n *Node) broadcastHeartbeat() {
 func (n *Node) sendHeartbeat(p *progress) {
 	commit := min(p.match, n.log.commit)
 	p.asked = n.leaderState.round
-	n.send(Message{Type: Heartbeat, To: p.id, Commit: commit, Round: p.asked})
+	n.send(Message{Type: Heartbeat, To: p.id, Commit: commit, Round: p.asked, Match: n.writer.persisted})
 	if p.departing && p.departRound == 0 && commit >= p.departAt {
 		p.departRound = p.asked
 	}

@@ -78,6 +78,7 @@ func (n *Node) onInstallSnapshot(m *Message) {
 func (n *Node) install(meta SnapshotMeta) {
 	n.event(EventSnapshotInstalled, ReasonNone, n.leader, meta.Last.Index)
 	n.log.reset(meta.Last)
+	n.log.stamps = meta.Stamps
 	n.writer.replaced(meta)
 	n.countWaiting()
 	n.applier.install(meta)

@@ -7,6 +7,9 @@ func (n *Node) Status() Status {
 		Commit: n.log.commit, Applied: n.applier.applied,
 		First: n.log.first(), Last: n.log.last(), Persisted: n.writer.persisted,
 		Config: ConfigAt{At: n.configs.active().At, Config: n.config().Clone()},
+
+		Incarnation: n.cfg.Incarnation, Committed: n.configs.at(n.log.commit), CommitTerm: n.log.term(n.log.commit),
+		Stamps: n.log.stamps, Conflict: n.conflict,
 	}
 	if n.role != Leader {
 		return s

@@ -37,7 +37,7 @@ func (id EntryID) String() string { return fmt.Sprintf("%d@%d", id.Index, id.Ter
 type EntryType uint8
 
 const (
-	// EntryNoop is the empty entry that opens a term (Raft §8).
+	// EntryNoop opens a term (Raft §8). Its data is empty, or a Stamp.
 	EntryNoop EntryType = iota
 	// EntryCommand holds commands of the replicated state machine.
 	EntryCommand
@@ -108,6 +108,8 @@ type Configuration struct {
 	// Context is opaque to raft: the request that asked for the change. It is
 	// copied from the joint to the final configuration.
 	Context []byte
+	// Lineage identifies the history; zero if the cluster has no lineage yet.
+	Lineage Lineage
 }
 
 // ConfigAt is a configuration and the identity of the entry that holds it;
@@ -121,6 +123,8 @@ type ConfigAt struct {
 type SnapshotMeta struct {
 	Last   EntryID
 	Config ConfigAt
+	// Stamps are those of the entries up to Last (see Config.Lineages).
+	Stamps Stamps
 }
 
 // ReadID names one linearizable read round. It is unique for ever: it carries
@@ -144,10 +148,10 @@ type MessageType uint8
 //	RequestPreVoteReply voter → any        Reject
 //	RequestVote         candidate → voter  LogEnd, Transfer          (Raft §5.2)
 //	RequestVoteReply    voter → candidate  Reject
-//	AppendEntries       leader → member    Prev, Entries, Commit     (Raft §5.3)
+//	AppendEntries       leader → member    Prev, Stamp, Entries, Commit, Match (Raft §5.3)
 //	AppendEntriesReply  member → leader    Match, Commit (if lazily told, lazy_commit.go);
 //	                                       Reject: Prev echoed in RejectedPrev, Hint
-//	Heartbeat           leader → member    Commit (≤ Match there), Round
+//	Heartbeat           leader → member    Commit (≤ the member's match), Round, Match
 //	HeartbeatReply      member → leader    Round; Reject: the member's disk is nearly full (room.go)
 //	InstallSnapshot     leader → member    Snapshot: the file was received by the driver (Raft §7)
 //	TimeoutNow          leader → voter     —                         (thesis §3.10)
@@ -192,6 +196,7 @@ type Message struct {
 	Incarnation Incarnation // the sender's
 	Term        Term        // the sender's; for RequestPreVote the term it would campaign in
 	Life        Life        // the sender's
+	Lineage     uint64      // the sender's committed lineage ID, or 0
 
 	// LogEnd is the sender's last entry (votes).
 	LogEnd EntryID
@@ -201,13 +206,15 @@ type Message struct {
 	// Prev is the entry just before Entries.
 	Prev    EntryID
 	Entries []Entry
+	// Stamp is the last stamp at or below Prev, or 0.
+	Stamp uint64
 	// Commit is the sender's commit index, or a ReadIndexReply's read index.
 	Commit Index
 
 	// Reject marks a refusal, of what the type's request asked for.
 	Reject bool
 	// Match is the last index at which the sender's log is durable and equal to the
-	// leader's.
+	// leader's. A leader reports its own durable index (life.go).
 	Match Index
 	// RejectedPrev is the Prev that did not match.
 	RejectedPrev EntryID

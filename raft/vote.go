@@ -17,6 +17,10 @@ func (n *Node) ignoresElections(m *Message) Reason {
 		return ReasonWrongIncarnation
 	case n.leaseHeld() && !m.Transfer:
 		return ReasonLeaseHeld
+	case n.awaitsReports():
+		return ReasonStarted
+	case n.witnesses.behind(m.LogEnd):
+		return ReasonLogBehind
 	}
 	return ReasonNone
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/server/internal/identity"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 )
 
 // The log is in --wal-dir and nowhere else. A start is refused if data
@@ -149,7 +149,7 @@ func TestDataDirectoryDecidesIdentity(t *testing.T) {
 	}
 	empty := c.configs[0]
 	empty.DataDir, empty.InitialClusterState = t.TempDir(), "existing"
-	if _, err := Start(empty); !errors.Is(err, identity.ErrJoin) {
+	if _, err := Start(empty); !errors.Is(err, recovery.ErrJoin) {
 		t.Errorf("joining with an empty directory: %v", err)
 	}
 	foreign := c.configs[0]

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
@@ -53,7 +54,7 @@ func holdsMember(fs disk.FS, d DataDirs) (bool, error) {
 	if err != nil || exists {
 		return exists, err
 	}
-	exists, err = identity.Interrupted(fs, d.Data)
+	exists, err = recovery.Interrupted(fs, d.Data)
 	if errors.Is(err, disk.ErrNotExist) {
 		return false, nil
 	}

@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/interchange"
-	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/replica"
@@ -31,7 +31,7 @@ const lockFile = "LOCK"
 // installation turns a snapshot file into a member's data:
 //
 //  1. Write the marker. While the marker exists, the member refuses to start.
-//  2. Build the new data in identity.Prepared. An error undoes both steps.
+//  2. Build the new data in recovery.Prepared. An error undoes both steps.
 //  3. Swap the new data in, and set any old data aside.
 //  4. Remove the marker.
 //
@@ -114,7 +114,7 @@ func (in *installation) run() (r Restored, err error) {
 	if err != nil {
 		return r, err
 	}
-	if err := identity.CompleteReplacement(in.fs, in.dirs...); err != nil {
+	if err := recovery.CompleteReplacement(in.fs, in.dirs...); err != nil {
 		return r, err
 	}
 	if in.command == importCommand && !repeated {
@@ -126,13 +126,13 @@ func (in *installation) run() (r Restored, err error) {
 		r.Imported, err = in.prepare()
 	}
 	if err != nil {
-		err = errors.Join(err, identity.DropPrepared(in.fs, in.dirs...)) // the disk may be full
+		err = errors.Join(err, recovery.DropPrepared(in.fs, in.dirs...)) // the disk may be full
 		if !repeated {
 			err = errors.Join(err, removeInstallMarker(in.fs, in.set.DataDir))
 		}
 		return r, err
 	}
-	old, err := identity.Replace(in.fs, in.dirs...)
+	old, err := recovery.Replace(in.fs, in.dirs...)
 	if err != nil {
 		return r, err
 	}
@@ -159,7 +159,7 @@ func (in *installation) checkEmpty() error {
 
 // prepare builds the new data beside the old data.
 func (in *installation) prepare() (got Imported, err error) {
-	if err := identity.DropPrepared(in.fs, in.dirs...); err != nil {
+	if err := recovery.DropPrepared(in.fs, in.dirs...); err != nil {
 		return got, err
 	}
 	// The copy is made in the data directory, since the member's user can write there.
@@ -176,13 +176,16 @@ func (in *installation) prepare() (got Imported, err error) {
 	if err != nil {
 		return got, err
 	}
-	content, err := interchange.ReadRaised(database, mvcc.Options{}, int64(in.options.RaiseRevision))
+	content, err := in.read(database)
 	if err != nil {
 		return got, fmt.Errorf("%s: %w", in.file, err)
 	}
 	c := replica.DefaultConfig()
-	c.FS, c.Dir, c.LogDir, c.Rand = in.fs, identity.Prepared(in.set.DataDir), identity.Prepared(in.set.WALDir), machine.NewRand()
+	c.FS, c.Dir, c.LogDir, c.Rand = in.fs, recovery.Prepared(in.set.DataDir), recovery.Prepared(in.set.WALDir), machine.NewRand()
 	c.Member, c.Cluster, c.Initial = raft.NodeID(in.set.Member), settings.ImportedClusterID(in.set.Cluster, content.Hash()), in.set.Initial
+	if in.command == restoreCommand {
+		c.Initial.Lineage.Origin = raft.Restored
+	}
 	if err := replica.Restore(c, content); err != nil {
 		return got, err
 	}
@@ -192,6 +195,18 @@ func (in *installation) prepare() (got Imported, err error) {
 		Revision: content.Store.Revision(), CompactRevision: content.Store.CompactRevision(), Keys: int(content.Store.Keys()),
 		Leases: len(content.Leases), Users: auth.Users(), Roles: auth.Roles(), AuthEnabled: auth.Enabled(),
 	}, nil
+}
+
+func (in *installation) read(database string) (*state.Import, error) {
+	raise := int64(in.options.RaiseRevision)
+	if raise == 0 && in.command == restoreCommand {
+		revision, err := interchange.LastChange(database)
+		if err != nil {
+			return nil, err
+		}
+		raise = recoveryRaise(revision)
+	}
+	return interchange.ReadRaised(database, mvcc.Options{}, raise)
 }
 
 const listAllMembers = "list every member in --initial-cluster, or add --allow-fewer-members if the smaller cluster is intended"

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,10 +15,12 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
-	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // prepareMember configures a member that isn't in the cluster yet, with the
@@ -242,7 +245,7 @@ func TestJoinRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := newFinder(s, cfg.Logger).TryJoin(); !errors.Is(err, identity.ErrJoin) || !strings.Contains(err.Error(), tt.want) {
+		if err := tryOnce(s, cfg.Logger); !errors.Is(err, recovery.ErrJoin) || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%v, want %q", err, tt.want)
 		}
 	}
@@ -274,15 +277,35 @@ func TestNewClusterWhereOneRuns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := newFinder(s, tt.cfg.Logger).TryFound(); !errors.Is(err, identity.ErrRuns) || !strings.Contains(err.Error(), tt.want) {
+		if err := tryOnce(s, tt.cfg.Logger); !errors.Is(err, recovery.ErrRuns) || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: %v, want %q", tt.name, err, tt.want)
 		}
 	}
 }
 
-// newFinder returns the Finder that Start uses.
-func newFinder(s *settings.Settings, log *slog.Logger) identity.Finder {
-	return identity.Finder{Settings: s, Peers: (&Server{settings: s, log: log}).peerClient(), Log: log}
+// impatient is a host on which every time limit has expired, and an unlimited wait is cancelled.
+type impatient struct {
+	recovery.Host
+	now time.Duration
+}
+
+func (h *impatient) Now() time.Duration {
+	h.now += time.Hour
+	return h.now
+}
+
+func (*impatient) Sleep(time.Duration) error { return context.Canceled }
+
+// tryOnce returns the error of an empty member's first attempt to found or join a cluster.
+func tryOnce(s *settings.Settings, log *slog.Logger) error {
+	finder := identity.Finder{Settings: s, Peers: (&Server{settings: s, log: log}).peerClient(), Log: log}
+	cfg := replica.Config{FS: disk.NewMem(), Dir: s.DataDir, Member: raft.NodeID(s.Member), Cluster: s.Cluster}
+	set, err := finder.Prepare(cfg.FS)
+	if err == nil {
+		set.NeverRejoin = true
+		_, err = recovery.Start(&impatient{Host: finder.Host()}, set, cfg)
+	}
+	return err
 }
 
 // A member without a quorum may list a joining member under an old id. It
@@ -301,12 +324,11 @@ func TestJoinNeedsQuorum(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	joining := newFinder(s, cfg.Logger)
-	err = joining.TryJoin()
-	if !errors.Is(err, peerhttp.ErrNoQuorum) || !strings.Contains(err.Error(), "could not be confirmed within 2s") {
+	err = tryOnce(s, cfg.Logger)
+	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "no quorum: the members could not be confirmed within 2s") {
 		t.Errorf("%v", err)
 	}
-	var known []peerhttp.ListedMember
+	var known []recovery.ListedMember
 	resp, err := http.Get(c.configs[2].InitialAdvertisePeerURLs + "/members")
 	if err != nil {
 		t.Fatal(err)
@@ -317,7 +339,7 @@ func TestJoinNeedsQuorum(t *testing.T) {
 	}
 	c.start(1)
 	c.ready(1)
-	if err := joining.TryJoin(); !errors.Is(err, identity.ErrJoin) || !strings.Contains(err.Error(), "has already been bootstrapped") {
+	if err := tryOnce(s, cfg.Logger); !errors.Is(err, recovery.ErrJoin) || !strings.Contains(err.Error(), "has already been bootstrapped") {
 		t.Errorf("a voter without its disk: %v", err)
 	}
 }

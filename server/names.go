@@ -5,10 +5,10 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
-	"github.com/holdfast-db/holdfast/server/internal/member"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/internal/upkeep"
 )
@@ -49,7 +49,7 @@ var ErrInconsistent = upkeep.ErrInconsistent
 
 // ErrRefused ends a member that is being started and that most members of its own
 // cluster refuse, for a reason that doesn't pass.
-var ErrRefused = member.ErrRefused
+var ErrRefused = recovery.ErrRefused
 
 // ErrForeign is returned for a data directory of etcd's.
 var ErrForeign = identity.ErrForeign

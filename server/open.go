@@ -1,17 +1,19 @@
 package server
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"os"
+	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/internal/test/testdisk"
 	"github.com/holdfast-db/holdfast/server/internal/front"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
 	"github.com/holdfast-db/holdfast/server/internal/member"
+	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // prepare makes the directories and reads the certificates.
@@ -43,48 +45,23 @@ func (s *Server) openMember(addresses *front.Addresses) (err error) {
 	if s.member, err = member.New(s.settings, s.log, s.metrics, s.tracer, s.stopRemoved); err != nil {
 		return err
 	}
-	finder := identity.Finder{Settings: s.settings, Peers: s.peerClient(), Log: s.log, Say: addresses.Say}
-	err = s.recoverMember(finder)
-	for range helpsMax {
-		if !finder.MayHelp(err) {
-			break
-		}
-		if err = s.getHelp(finder, err); err == nil {
-			err = s.member.Open(s.fs)
-		}
-	}
+	finder := identity.Finder{Settings: s.settings, Peers: s.peerClient(), Log: s.log, Say: addresses.Say, Listen: s.listenPeers}
+	set, err := finder.Prepare(s.fs)
 	if err != nil {
 		return err
 	}
-	if err := finder.Begun(s.fs); err != nil {
-		return errors.Join(err, s.member.Close())
-	}
-	return nil
-}
-
-// helpsMax bounds how often the others help at one start: a mended log may show more damage.
-const helpsMax = 3
-
-// getHelp has the others mend this member's log, or give it a new one.
-func (s *Server) getHelp(finder identity.Finder, why error) (err error) {
-	s.damaged = damagedEntries(why)
-	s.metrics.LogDamaged(s.damaged)
-	if s.restarted, err = finder.Help(s.fs, why, s.listenPeers); err == nil && s.restarted {
-		s.metrics.LogHealed(s.damaged) // a new log is complete later (dropSetAside)
-		s.damaged = 0
-	}
-	return err
-}
-
-// recoverMember opens what the disk holds, or begins a new member.
-func (s *Server) recoverMember(finder identity.Finder) (err error) {
-	if s.restarted, err = finder.Find(s.fs); err != nil {
-		return err
-	}
-	if err := s.standAlone(s.fs); err != nil {
-		return err
-	}
-	return s.member.Open(s.fs)
+	set.Damaged = s.metrics.LogDamaged
+	return s.member.Open(s.fs, func(cfg replica.Config) (_ *recovery.Started, err error) {
+		cfg.RevisionFloor = revisionFloor(time.Now())
+		if s.started, err = recovery.Start(finder.Host(), set, cfg); err != nil {
+			return nil, err
+		}
+		if !s.started.Rejoined { // otherwise the new WAL is complete later (reportRejoined)
+			s.metrics.LogHealed(s.started.DamagedEntries)
+		}
+		s.settings.Member, s.settings.Cluster = uint64(s.started.Config.Member), s.started.Config.Cluster
+		return s.started, nil
+	})
 }
 
 func (s *Server) listenPeers() ([]net.Listener, error) {
@@ -106,20 +83,6 @@ func (s *Server) disk() (disk.FS, error) {
 		return nil, fmt.Errorf("--test-disk: %w", err)
 	}
 	return fs, nil
-}
-
-// standAlone carries out --force-new-cluster: it makes this member the only one
-// of its cluster. A member without data begins a new cluster anyway.
-func (s *Server) standAlone(fs disk.FS) error {
-	if !s.settings.ForceNewCluster || !s.restarted {
-		return nil
-	}
-	removed, err := s.member.StandAlone(fs)
-	if err != nil {
-		return err
-	}
-	s.log.Warn("--force-new-cluster: this member is now the only one of its cluster; remove the flag before the next start", "removed-member-ids", removed)
-	return nil
 }
 
 // warnOpenDir logs a warning if other users can read the data directory: one

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/replica"
@@ -55,10 +55,6 @@ type Recovery struct {
 // ErrLoss: something is known to be missing, and nobody has accepted that.
 var ErrLoss = errors.New("this disk lacks something that was acknowledged")
 
-// recoveryRaise is how many revisions a recovered cluster skips. What clients have seen that
-// is lost must lie below the new ones; so many are never written between two backups.
-const recoveryRaise = 1_000_000_000
-
 // PlanRecovery reads a member's disk and changes nothing, save that it completes a Recover
 // that was interrupted.
 func PlanRecovery(d DataDirs) (r Recovery, err error) {
@@ -81,17 +77,17 @@ func Recover(d DataDirs, acceptLoss bool) (r Recovery, err error) {
 		if len(r.Missing) > 0 && !acceptLoss {
 			return fmt.Errorf("%w: %s", ErrLoss, strings.Join(r.Missing, "; "))
 		}
-		if err := identity.DropPrepared(fs, d.list()...); err != nil {
+		if err := recovery.DropPrepared(fs, d.list()...); err != nil {
 			return err
 		}
 		c := replica.DefaultConfig()
-		c.FS, c.Rand = fs, machine.NewRand()
-		c.Dir, c.LogDir, c.Cluster = identity.Prepared(d.Data), identity.Prepared(d.log()), c.Rand.Uint64()|1
-		if err := found.Begin(c, recoveryRaise); err != nil {
-			return errors.Join(err, identity.DropPrepared(fs, d.list()...)) // the disk may be full
+		c.FS, c.Rand, c.Lineages = fs, machine.NewRand(), true
+		c.Dir, c.LogDir, c.Cluster = recovery.Prepared(d.Data), recovery.Prepared(d.log()), c.Rand.Uint64()|1
+		if err := found.Begin(c, recoveryRaise(found.Revision)); err != nil {
+			return errors.Join(err, recovery.DropPrepared(fs, d.list()...)) // the disk may be full
 		}
 		r.NewCluster, r.NewRevision = settings.Hex(c.Cluster), found.Revision
-		r.OldData, err = identity.Replace(fs, d.list()...)
+		r.OldData, err = recovery.Replace(fs, d.list()...)
 		return err
 	})
 	return r, err
@@ -101,10 +97,10 @@ func Recover(d DataDirs, acceptLoss bool) (r Recovery, err error) {
 // returns where the old data is.
 func SetDataAside(d DataDirs) (old []string, err error) {
 	err = d.locked(func(fs disk.FS) error {
-		if err := identity.DropPrepared(fs, d.list()...); err != nil {
+		if err := recovery.DropPrepared(fs, d.list()...); err != nil {
 			return err
 		}
-		old, err = identity.Replace(fs, d.list()...)
+		old, err = recovery.Replace(fs, d.list()...)
 		return err
 	})
 	return old, err
@@ -116,7 +112,7 @@ func (d DataDirs) locked(f func(disk.FS) error) error {
 	fs := disk.OS{}
 	exists, err := wal.Exists(fs, d.log())
 	if err == nil && !exists {
-		exists, err = identity.Interrupted(fs, d.Data)
+		exists, err = recovery.Interrupted(fs, d.Data)
 	}
 	if err == nil && !exists {
 		err = fmt.Errorf("%w: %s; if the member has --wal-dir, that is needed here, too", wal.ErrNew, d.log())
@@ -131,7 +127,7 @@ func (d DataDirs) locked(f func(disk.FS) error) error {
 	if err != nil {
 		return err
 	}
-	err = identity.CompleteReplacement(fs, d.list()...)
+	err = recovery.CompleteReplacement(fs, d.list()...)
 	if err == nil {
 		err = f(fs)
 	}

@@ -1,102 +1,45 @@
 package server
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/internal/identity"
-	"github.com/holdfast-db/holdfast/server/internal/member"
-	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/wal"
 )
 
-// readmitter lets other members ask this one to be taken in again.
-type readmitter struct{ *member.Member }
+// rejoinedPause is how often a readmitted member checks whether it has caught up.
+const rejoinedPause = 100 * time.Millisecond
 
-// Readmit implements peerhttp.Member: it asks the leader for the changes that it takes
-// (replica.ReadmitMember).
-func (m readmitter) Readmit(ctx context.Context, asked peerhttp.Readmission) error {
-	change := replica.MemberChange{
-		Op: replica.ReadmitMember, ID: raft.NodeID(asked.Member), Incarnation: raft.Incarnation(asked.Incarnation), Learner: asked.Learner,
-	}
-	for {
-		_, err := m.ChangeMember(ctx, change)
-		switch {
-		case err == nil: // one of the changes
-		case errors.Is(err, replica.ErrMemberExists):
-			return nil
-		case errors.Is(err, replica.ErrMemberNotFound):
-			return peerhttp.ErrNotListed
-		case errors.Is(err, replica.ErrMemberRuns):
-			return fmt.Errorf("%w: the leader still hears another one", peerhttp.ErrElsewhere)
-		case errors.Is(err, replica.ErrBadMemberChange):
-			return fmt.Errorf("%w (the leader)", peerhttp.ErrOldVersion)
-		default:
-			return err
-		}
-	}
-}
-
-// damagedEntries counts the entries of the log that an error of a start says are damaged.
-func damagedEntries(err error) (n int) {
-	if corrupt := (*wal.CorruptError)(nil); errors.As(err, &corrupt) {
-		for _, f := range corrupt.Faults {
-			n += int(f.Last - f.First + 1)
-		}
-	}
-	return n
-}
-
-// setAsidePause is how often a member that was taken in again looks whether it votes.
-const setAsidePause = time.Second
-
-// dropSetAside removes the old data of a member that the cluster has taken in again, once
-// the member is what it was: until then the old data may be somebody's last hope.
-func (s *Server) dropSetAside() {
-	if s.settings.Incarnation == 0 && !identity.HasSetAside(s.fs, s.settings) {
+// reportRejoined logs when a readmitted member has its former role again.
+func (s *Server) reportRejoined() {
+	if !s.started.Rejoined {
 		return
 	}
-	select {
-	case <-s.ready:
-	case <-s.stopping:
-		return
-	}
-	end := identity.SetAsideEnd(s.fs, s.settings)
-	for !s.complete(end) {
+	for !hasRejoined(s.member.Status().Raft) {
 		select {
-		case <-time.After(setAsidePause):
+		case <-time.After(rejoinedPause):
 		case <-s.stopping:
 			return
 		}
 	}
-	s.metrics.LogHealed(s.damaged)
-	if err := identity.DropSetAside(s.fs, s.settings); err != nil {
-		s.log.Warn("cannot remove the old data that was set aside", "data-dir", s.settings.DataDir, "reason", err.Error())
-		return
-	}
-	s.log.Info("this member takes part again, and its old data is removed", "data-dir", s.settings.DataDir)
+	s.metrics.LogHealed(s.started.DamagedEntries)
+	s.log.Info("this member takes part again; any old data stays until `holdfast set-aside delete` removes it", "data-dir", s.settings.DataDir)
 }
 
-// forgetWrongState ends the count of wrong states in a row (identity.ForgetWrongState).
+// hasRejoined reports whether the new disk votes, or is a learner that is to remain one.
+func hasRejoined(st raft.Status) bool {
+	own, _ := st.Committed.Config.Find(st.ID)
+	return st.Votes() || own.Incarnation == st.Incarnation && own.Learner() && !own.Joining
+}
+
+// forgetWrongState ends the count of wrong states in a row (recovery.ForgetWrongState).
 func (s *Server) forgetWrongState() {
 	select {
-	case <-time.After(identity.StateLasts):
+	case <-time.After(recovery.StateLasts):
 	case <-s.stopping:
 		return
 	}
-	if err := identity.ForgetWrongState(s.fs, s.settings); err != nil {
+	if err := recovery.ForgetWrongState(s.fs, s.settings.DataDir); err != nil {
 		s.log.Warn("cannot forget that this member's state was wrong", "data-dir", s.settings.DataDir, "reason", err.Error())
 	}
-}
-
-// complete reports whether this member is a voter, or a learner that is to stay one, in a
-// cluster that has come at least as far as the old data.
-func (s *Server) complete(old raft.EntryID) bool {
-	st := s.member.Status().Raft
-	own, listed := st.Config.Config.Find(raft.NodeID(s.settings.Member))
-	return listed && !own.Joining && st.Config.At.Index <= st.Commit && st.Commit >= old.Index && st.Term >= old.Term
 }

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"cmp"
-
 	"github.com/holdfast-db/holdfast/server/interchange"
 )
 
@@ -30,9 +28,8 @@ func RestoreSnapshot(cfg Config, file string) (r Restored, err error) {
 	return RestoreSnapshotWith(cfg, file, ImportOptions{})
 }
 
-// RestoreSnapshotWith is RestoreSnapshot with options. A RaiseRevision of 0 means a billion.
+// RestoreSnapshotWith is RestoreSnapshot with options.
 func RestoreSnapshotWith(cfg Config, file string, o ImportOptions) (Restored, error) {
-	o.RaiseRevision = cmp.Or(o.RaiseRevision, recoveryRaise)
 	return install(restoreCommand, cfg, file, o)
 }
 

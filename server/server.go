@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/front"
@@ -35,15 +36,14 @@ type Server struct {
 	tracer   *tracing.Tracer // nil: off
 	tls      front.TLS
 
-	member    *member.Member
-	front     *front.Front     // for clients
-	peers     *peerhttp.Server // for members that ask over HTTP
-	upkeep    *upkeep.Upkeep
-	work      sync.WaitGroup
-	restarted bool // it had data when it was started
-	damaged   int  // entries of its log, for which the cluster has taken it in again
-	rejected  logging.Repeats
-	fs        disk.FS
+	member   *member.Member
+	front    *front.Front     // for clients
+	peers    *peerhttp.Server // for members that ask over HTTP
+	upkeep   *upkeep.Upkeep
+	work     sync.WaitGroup
+	started  *recovery.Started
+	rejected logging.Repeats
+	fs       disk.FS
 
 	stopping  chan struct{} // Stop was called, or the member failed
 	stopOnce  sync.Once
@@ -117,7 +117,7 @@ func (s *Server) open() (err error) {
 	s.front = front.New(s.settings, s.log, s.metrics, s.tracer, s.member, addresses)
 	opened = append(opened, s.front.Discard)
 	s.metrics.Observe(s.settings, s.member, s.front.ResponseBytes)
-	s.peers = peerhttp.NewServer(s.settings, s.log, readmitter{s.member}, s.peerClient())
+	s.peers = peerhttp.NewServer(s.settings, s.log, s.member, s.peerClient())
 	s.upkeep = upkeep.New(s.settings, s.log, s.member, s.peerClient(), s.stopping)
 	if err := s.member.Connect(tcp.Config{HTTP: s.peers.ServeConn, DialTLS: s.tls.DialPeer, Rejected: s.logRejectedPeer}); err != nil {
 		return err
@@ -154,7 +154,8 @@ func (s *Server) run() {
 	s.work.Go(func() { s.metrics.SampleRoundTrips(s.member, s.stopping) })
 	s.work.Go(s.becomeReady)
 	s.work.Go(func() { s.member.WatchStart(s.ready, s.stopping) })
-	s.work.Go(s.dropSetAside)
+	s.work.Go(func() { s.member.AskStrangers(s.peerClient().Members) })
+	s.work.Go(s.reportRejoined)
 	s.work.Go(s.followSnapshots)
 	s.work.Go(s.forgetWrongState)
 	go s.await()
@@ -178,7 +179,7 @@ func (s *Server) becomeReady() {
 		case <-time.After(publishRetry):
 		}
 	}
-	if s.restarted {
+	if s.started.HadData {
 		if err := s.upkeep.CheckAtStart(); err != nil {
 			s.member.Fail(err)
 			return
@@ -189,6 +190,7 @@ func (s *Server) becomeReady() {
 		return
 	default:
 	}
+	s.member.MarkServing()
 	s.front.Serve()
 	s.log.Info("ready to serve client requests", "member-id", settings.Hex(s.settings.Member))
 	s.readyOnce.Do(func() { close(s.ready) })

@@ -25,7 +25,8 @@ import (
 //	│ u16    │         │                                            │
 //	80       82        82+length
 //
-// The lowest bits of flags are Snapshot, EndOnly, EndsEarly and TakesAnswers. The first release knows
+// The lowest bits of flags are Snapshot, EndOnly, EndsEarly and TakesAnswers. The next bit
+// announces History, which follows config with a u16 length. The first release knows
 // only Snapshot, and ends with the URLs. Other bits, and bytes behind the known ones,
 // belong to later versions and are ignored, so that an old member can answer a newer
 // one in words.
@@ -42,6 +43,7 @@ const (
 	helloEndOnly
 	helloEndsEarly
 	helloTakesAnswers
+	helloHistory
 )
 
 // AppendHello appends the encoding of h. It panics if h.URLs is too long: the
@@ -64,7 +66,11 @@ func AppendHello(dst []byte, h Hello) []byte {
 	dst = le.AppendUint16(dst, uint16(len(h.URLs)))
 	dst = append(dst, h.URLs...)
 	dst = le.AppendUint64(dst, h.Nonce)
-	return le.AppendUint64(dst, uint64(h.Config))
+	dst = le.AppendUint64(dst, uint64(h.Config))
+	if h.History != "" {
+		dst = append(le.AppendUint16(dst, uint16(len(h.History))), h.History...)
+	}
+	return dst
 }
 
 func (h *Hello) flags() (flags uint32) {
@@ -79,6 +85,9 @@ func (h *Hello) flags() (flags uint32) {
 	}
 	if h.TakesAnswers {
 		flags |= helloTakesAnswers
+	}
+	if h.History != "" {
+		flags |= helloHistory
 	}
 	return flags
 }
@@ -104,6 +113,9 @@ func DecodeHello(b []byte) (Hello, error) {
 	h.URLs = decodeURLs(&c)
 	if len(c.rest) >= helloProcessBytes {
 		h.Nonce, h.Config = c.u64("nonce"), raft.Index(c.u64("config"))
+	}
+	if flags&helloHistory != 0 {
+		h.History = string(c.bytes(int(c.u16("history length")), "history"))
 	}
 	if c.err != nil {
 		return Hello{}, fmt.Errorf("hello: %w", c.err)
@@ -133,6 +145,8 @@ const (
 	RefusedSnapshot                           // a snapshot that is not wanted, or could not be stored
 	RefusedRemoved                            // the dialler was removed from the cluster, for good
 	RefusedCopy                               // another process answers at the dialler's address; only after a Hello with a nonce
+	RefusedLineage                            // the dialler's data is of another lineage; only after a Hello with a History
+	RefusedConflict                           // the dialler has committed different entries; likewise
 	refusalEnd
 )
 

@@ -31,6 +31,8 @@ import (
 //	11   Entries        see entries.go
 //	12   Life           boot u64, nonce u64, term u64, last u64
 //	13   Fence          nonce u64; mark: id u64, incarnation u64, boot u64, nonce u64, term u64, match u64
+//	14   Lineage        u64; sent only in a cluster that has a lineage, as is Stamp
+//	15   Stamp          u64
 //
 // A bit stands exactly for a non-zero field, so every message has one encoding
 // and every encoding at most one message. Which fields a type uses is defined
@@ -55,7 +57,8 @@ const (
 	hasEntries
 	hasLife
 	hasFence
-	fieldsEnd
+	hasLineage
+	hasStamp
 )
 
 // SnapshotMetaBytesMax bounds the description of a snapshot in a message.
@@ -123,6 +126,8 @@ func fieldsOf(m *raft.Message) fields {
 	set(hasEntries, len(m.Entries) != 0)
 	set(hasLife, m.Life != raft.Life{})
 	set(hasFence, m.Fence != nil)
+	set(hasLineage, m.Lineage != 0)
+	set(hasStamp, m.Stamp != 0)
 	return f
 }
 
@@ -163,6 +168,12 @@ func appendFields(dst []byte, f fields, m *raft.Message) []byte {
 	}
 	if f&hasFence != 0 {
 		dst = appendFence(dst, m.Fence)
+	}
+	if f&hasLineage != 0 {
+		dst = le.AppendUint64(dst, m.Lineage)
+	}
+	if f&hasStamp != 0 {
+		dst = le.AppendUint64(dst, m.Stamp)
 	}
 	return dst
 }

@@ -28,7 +28,7 @@ func DecodeMessage(b []byte) (raft.Message, error) {
 		c.fail("%d bytes behind the message", len(c.rest))
 	}
 	if c.err == nil && fieldsOf(&m) != f {
-		c.fail("a field is announced and zero (announced %014b, found %014b)", f, fieldsOf(&m))
+		c.fail("a field is announced and zero (announced %016b, found %016b)", f, fieldsOf(&m))
 	}
 	if c.err != nil {
 		return raft.Message{}, fmt.Errorf("message: %w", c.err)
@@ -41,8 +41,6 @@ func checkEnvelope(c *cursor, t raft.MessageType, f fields) {
 	case c.err != nil:
 	case !knownType(t):
 		c.fail("unknown type %d", t)
-	case f >= fieldsEnd:
-		c.fail("unknown fields %04x", uint16(f))
 	case t == raft.InstallSnapshot && f&hasSnapshot == 0:
 		c.fail("InstallSnapshot without a snapshot")
 	case t == raft.Disown && f&hasFence == 0:
@@ -87,6 +85,12 @@ func decodeFields(c *cursor, f fields, m *raft.Message) {
 	}
 	if f&hasFence != 0 {
 		m.Fence = decodeFence(c)
+	}
+	if f&hasLineage != 0 {
+		m.Lineage = c.u64("lineage")
+	}
+	if f&hasStamp != 0 {
+		m.Stamp = c.u64("stamp")
 	}
 }
 

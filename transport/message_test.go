@@ -42,10 +42,11 @@ func full() raft.Message {
 		Prev: raft.EntryID{Term: 7, Index: 8}, Commit: 9, Reject: true, Match: 10,
 		RejectedPrev: raft.EntryID{Term: 11, Index: 12}, Hint: raft.EntryID{Term: 13, Index: 14},
 		Round: 15, Read: raft.ReadID{Node: 16, Incarnation: 17, Boot: 18, Seq: 19},
-		Life:  raft.Life{Boot: 22, Nonce: 23, Term: 24, Last: 25},
+		Life:    raft.Life{Boot: 22, Nonce: 23, Term: 24, Last: 25},
+		Lineage: 33, Stamp: 34,
 		Fence: &raft.Fence{Nonce: 26, Mark: raft.PeerMark{ID: 27, Incarnation: 28, Boot: 29, Nonce: 30, Term: 31, Match: 32}},
 		Snapshot: &raft.SnapshotMeta{
-			Last: raft.EntryID{Term: 20, Index: 21},
+			Last: raft.EntryID{Term: 20, Index: 21}, Stamps: raft.Stamps{{Index: 2, Value: 35}},
 			Config: raft.ConfigAt{At: raft.EntryID{Term: 20, Index: 20}, Config: raft.Configuration{
 				Members: []raft.Member{{ID: 1, Incarnation: 3, Voter: true, Address: "http://a:2380"}},
 				Context: []byte("why"),
@@ -156,7 +157,7 @@ func TestMessageDamage(t *testing.T) {
 		{"type 0", "unknown type 0", damage(encode(example()), 0, 0)},
 		{"type unheard of", "unknown type 200", damage(encode(example()), 0, 200)},
 		{"reserved", "reserved", damage(encode(example()), 1, 1)},
-		{"unknown field", "unknown fields", damage(encode(example()), 3, 0x48)},
+		{"announced field is missing", "lineage", damage(encode(example()), 3, 0x48)},
 		{"announced and zero", "announced", damage(encode(example()), envelopeBytes+16, 0)},
 		{"one byte too many", "behind", append(encode(example()), 0)},
 		{"no entries", "0 entries", damage(encode(example()), entriesAt, 0)},

@@ -82,6 +82,9 @@ const (
 // HelloURLsBytesMax bounds Hello.URLs.
 const HelloURLsBytesMax = 2 << 10
 
+// HelloHistoryBytesMax bounds Hello.History.
+const HelloHistoryBytesMax = 1900
+
 // Hello opens every connection, both ways, before any other frame: a link is
 // refused, with a reason in words, if cluster, member or version don't fit.
 type Hello struct {
@@ -112,6 +115,9 @@ type Hello struct {
 	// TakesAnswers: the sender reads the answers to its frames on the connection that it
 	// has dialled. Others, as those of the first release, get them over a link.
 	TakesAnswers bool
+	// History summarizes the sender's log, in at most HelloHistoryBytesMax bytes that are
+	// opaque here. It is empty if the sender's version doesn't read lineages.
+	History string
 }
 
 // Process is one run of a member's process.

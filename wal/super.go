@@ -12,7 +12,10 @@ import (
 const (
 	superMagic   = 0x48465355_50455231 // "HFSUPER1"
 	superVersion = 1
-	superBlocks  = 4
+	// superVersionLineage has the same layout, and configurations with a lineage. An earlier
+	// release would take those for damage; the version makes it refuse the directory instead.
+	superVersionLineage = 2
+	superBlocks         = 4
 	// superFixedBytes come before the lists.
 	superFixedBytes = 208
 	peerBytes       = 48
@@ -101,7 +104,7 @@ func (s *superblock) encodeInto(b []byte, block uint32) error {
 	clear(b)
 	le := binary.LittleEndian
 	le.PutUint64(b[0:], superMagic)
-	le.PutUint32(b[8:], superVersion)
+	le.PutUint32(b[8:], s.format())
 	le.PutUint32(b[16:], block)
 	for i, v := range s.words() {
 		le.PutUint64(b[24+8*i:], v)
@@ -113,6 +116,13 @@ func (s *superblock) encodeInto(b []byte, block uint32) error {
 	}
 	le.PutUint32(b[12:], superCRC(b))
 	return nil
+}
+
+func (s *superblock) format() uint32 {
+	if none := (raft.Lineage{}); s.active.Config.Lineage == none && s.snapshot.Config.Config.Lineage == none {
+		return superVersion
+	}
+	return superVersionLineage
 }
 
 // words lists the 8-byte fields from byte 24 on; those that are not 8-byte
@@ -171,7 +181,7 @@ func decodeSuper(b []byte, block uint32) (*superblock, error) {
 	if len(b) < blockBytes || le.Uint64(b) != superMagic || le.Uint32(b[12:]) != superCRC(b) || le.Uint32(b[16:]) != block {
 		return nil, errBadSuper
 	}
-	if v := le.Uint32(b[8:]); v != superVersion {
+	if v := le.Uint32(b[8:]); v != superVersion && v != superVersionLineage {
 		return nil, fmt.Errorf("super format %d: %w", v, ErrVersion)
 	}
 	word := func(at int) uint64 { return le.Uint64(b[at:]) }

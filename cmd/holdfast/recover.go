@@ -31,7 +31,7 @@ Stop all members. Then, with each one's data directory for DIR:
  3. On the others: holdfast recover --set-aside DIR
     Start them as before; they join by themselves.
 
-The recovered cluster has a new id, and its revisions begin a billion higher, so that
+The recovered cluster has a new id, and its revisions continue far higher, so that
 clients' watches and caches begin anew. The old data stays in DIR/before-recovery.`,
 		Example: `  holdfast recover --plan /var/lib/holdfast
   holdfast recover /var/lib/holdfast`,
@@ -80,7 +80,7 @@ func recoverCluster(p *printer, dirs server.DataDirs, acceptLoss bool) error {
 	if err = errors.Join(err, keepOwner(dirs.Data, dirs.Log)); err != nil {
 		return recoverError(err)
 	}
-	return p.print(r, `member %s begins cluster %s at revision %d
+	return p.print(r, `member %s begins cluster %s above revision %d
 kept: all up to revision %d, of which all up to %d was certainly committed
 next: start this member as before. When it serves, on each other machine that has data:
   holdfast recover --set-aside DIR

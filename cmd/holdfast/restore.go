@@ -21,7 +21,7 @@ const restoreHelp = `Bring a cluster back from a backup: make a stopped member's
 If only some members have lost their data, nothing needs to be restored: start them, and
 the others bring them back.
 
-The restored cluster has a new id, and its revisions begin a billion higher, so that
+The restored cluster has a new lineage, and its revisions continue far higher, so that
 clients' watches and caches begin anew. The old data stays in DATA-DIR/before-recovery.`
 
 func newRestore() *cobra.Command {
@@ -45,7 +45,7 @@ func newRestore() *cobra.Command {
 		if len(r.OldData) > 0 {
 			old = "the earlier data lies in " + strings.Join(r.OldData, ", ")
 		}
-		return p.print(installedOf(r), `member %x of cluster %x in %s: %d keys, revisions go on at %d; %s
+		return p.print(installedOf(r), `member %x of cluster %x in %s: %d keys, revisions continue above %d; %s
 next: the same with the same file on every other machine, if there are any. Then start all members as before
 `, r.Member, r.Cluster, r.DataDir, r.Keys, r.Revision, old)
 	})

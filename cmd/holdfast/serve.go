@@ -16,9 +16,9 @@ import (
 	"google.golang.org/grpc/grpclog"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/options"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -93,7 +93,8 @@ func serve(cfg server.Config) error {
 		switch {
 		case err == nil:
 			return nil
-		case replica.Forgetful(err) && cfg.Rejoin != "never":
+		case errors.Is(err, recovery.ErrWithdrawn): // the next start serves no clients, and tells probes why
+		case recovery.Restartable(err) && cfg.Rejoin != "never":
 			// The others have found out that the disk is an older copy or the state wrong, or
 			// the log can't be read. The next start asks them to take the member in again.
 		default:

@@ -140,6 +140,11 @@ type Status struct {
 func (s *Status) AllAlarms() []state.Alarm { return withOwnAlarm(s.Alarms, s) }
 
 func withOwnAlarm(alarms []state.Alarm, s *Status) []state.Alarm {
+	alarms = slices.Clone(alarms)
+	for i := range alarms {
+		alarms[i] = alarms[i].Public()
+	}
+	alarms = slices.Compact(alarms)
 	own := state.Alarm{Member: s.Member, Kind: state.AlarmNoSpace}
 	if !s.DiskFull || slices.Contains(alarms, own) {
 		return alarms

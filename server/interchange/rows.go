@@ -91,6 +91,9 @@ func memberRows(put func(bucket, key, value []byte), v *state.View) error {
 
 func alarmRows(put func(bucket, key, value []byte), v *state.View) error {
 	for _, a := range v.Alarms() {
+		if a.Kind == state.AlarmConflict {
+			continue // it concerns another disk, not this data
+		}
 		key, err := proto.Marshal(&pb.AlarmMember{MemberID: a.Member, Alarm: pb.AlarmType(a.Kind)})
 		if err != nil {
 			return err

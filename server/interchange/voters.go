@@ -13,14 +13,7 @@ import (
 // Voters returns the voting members of the cluster that a database was taken from. The file
 // must meet the conditions of Read.
 func Voters(path string) (voters []state.Member, err error) {
-	if err := checkFile(path); err != nil {
-		return nil, err
-	}
-	db, err := bbolt.Open(path, 0o400, &bbolt.Options{ReadOnly: true})
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrBadFile, err)
-	}
-	err = db.View(func(tx *bbolt.Tx) error {
+	err = inspect(path, func(tx *bbolt.Tx) error {
 		return each(tx, bucketMembers, func(_, row []byte) error {
 			// Membership is not imported, so an unreadable row must not block a restore.
 			var m memberJSON
@@ -30,5 +23,29 @@ func Voters(path string) (voters []state.Member, err error) {
 			return nil
 		})
 	})
-	return voters, errors.Join(err, db.Close())
+	return voters, err
+}
+
+// LastChange returns the revision of the newest row in a database, or 0.
+func LastChange(path string) (revision int64, err error) {
+	err = inspect(path, func(tx *bbolt.Tx) error {
+		if keys := tx.Bucket(bucketKey); keys != nil {
+			last, _ := keys.Cursor().Last()
+			r, _, _ := decodeRevision(last) // Read reports a malformed row
+			revision = r.Main
+		}
+		return nil
+	})
+	return revision, err
+}
+
+func inspect(path string, read func(*bbolt.Tx) error) error {
+	if err := checkFile(path); err != nil {
+		return err
+	}
+	db, err := bbolt.Open(path, 0o400, &bbolt.Options{ReadOnly: true})
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrBadFile, err)
+	}
+	return errors.Join(db.View(read), db.Close())
 }

@@ -18,9 +18,8 @@ var ErrNotMember = errors.New("replica: the data directory belongs to a member t
 //
 // Identity and data stay. What the log holds is kept as a whole, also the end of it
 // that this member doesn't know to be committed: a majority that is gone may have
-// acknowledged it. Members that are left out count as removed from then on, and
-// learn that if they come back. They must not be running: they would go on as the
-// cluster that this one was.
+// acknowledged it. With Config.Lineages the member begins a new lineage, so it exchanges no
+// messages with the members that were left out.
 func StandAlone(cfg Config) (left []raft.Member, err error) {
 	r, err := Open(cfg)
 	if err != nil {
@@ -36,7 +35,7 @@ func (r *Replica) standAlone() (left []raft.Member, err error) {
 	if !ok {
 		return nil, fmt.Errorf("%w: %s", ErrNotMember, r.Core.cfg.Dir)
 	}
-	if len(active.Members) == 1 && self.Voter && !active.Joint() {
+	if len(active.Members) == 1 && self.Voter && !active.Joint() && !r.Core.cfg.Lineages {
 		return nil, nil
 	}
 	for _, m := range active.Members {
@@ -45,7 +44,17 @@ func (r *Replica) standAlone() (left []raft.Member, err error) {
 		}
 	}
 	alone := raft.Configuration{Members: []raft.Member{{ID: self.ID, Incarnation: self.Incarnation, Address: self.Address, Voter: true}}}
-	return left, r.Log.wal.Append(r.ownTerm(alone))
+	if !r.Core.cfg.Lineages && active.Lineage.ID == 0 {
+		return left, r.Log.wal.Append(r.ownTerm(alone))
+	}
+	alone.Members[0].Incarnation = r.recovered.Incarnation
+	alone.Lineage = raft.Lineage{ID: r.Core.cfg.Rand.Uint64() | 1, Index: r.recovered.Last + 1, Origin: raft.Forced}
+	if active.Lineage == (raft.Lineage{Origin: raft.Restored}) { // no leader has raised the revision yet
+		alone.Lineage.RevisionFloor = uint64(max(r.Core.cfg.RevisionFloor, 0))
+	}
+	write := r.ownTerm(alone)
+	write.HardState.Commit = alone.Lineage.Index // the lineage separates this member before its first message
+	return left, r.Log.wal.Append(write)
 }
 
 // ownTerm is what the leader of a new term, elected by this member alone, would

@@ -29,6 +29,12 @@ type Config struct {
 	Initial raft.Configuration
 	// Incarnation is that of a new member; 0: drawn. A readmitted one has asked for its own.
 	Incarnation raft.Incarnation
+	// Lineages says that the driver sends a PeerReportEvent for each connection. The cluster
+	// then gets a lineage, and a starting member waits for the reports before it votes.
+	Lineages bool
+	// RevisionFloor is the revision at which a restored cluster continues if this member is
+	// its first leader. It must exceed every revision of earlier restores of the same backup.
+	RevisionFloor int64
 	// Rand is the only source of randomness: incarnation, salts, timeouts.
 	Rand *rand.Rand
 
@@ -286,6 +292,8 @@ type (
 		Peer         raft.NodeID
 		FirstRelease bool
 	}
+	// PeerReportEvent carries what a peer said in its Hello.
+	PeerReportEvent struct{ Report raft.PeerReport }
 	// PeerRefusedEvent: the member refuses a connection, for it has applied that this
 	// one was removed. With Other it refuses this process alone, and says which one
 	// counts for this member.

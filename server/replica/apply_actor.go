@@ -36,6 +36,7 @@ type Apply struct {
 	// lessor follows once an entry of that term is applied.
 	leadTerm raft.Term
 	config   raft.ConfigAt // of the last configuration entry applied
+	stamps   raft.Stamps   // of the applied entries, for snapshots
 	hashes   []StateHash
 
 	unreported int // applied bytes whose credit isn't returned yet
@@ -167,8 +168,9 @@ func (a *Apply) applyEntry(e *raft.Entry) (err error) {
 	if e.Type == raft.EntryConfig {
 		err = a.applyConfig(e)
 	} else {
-		err = a.state.Apply(uint64(e.Index), uint64(e.Term), e.Data, a.reply)
+		err = a.state.Apply(uint64(e.Index), uint64(e.Term), commandsOf(e), a.reply)
 	}
+	a.stamps = a.stamps.With(e)
 	a.checkLead()
 	if err == nil {
 		a.noteHash(e)
@@ -183,7 +185,7 @@ func (a *Apply) applyConfig(e *raft.Entry) error {
 		return fmt.Errorf("replica: configuration in entry %v: %w", e.ID(), err)
 	}
 	a.config = raft.ConfigAt{At: e.ID(), Config: config}
-	return a.state.ApplyConfig(uint64(e.Index), uint64(e.Term), membership(config), a.reply)
+	return a.state.ApplyConfig(uint64(e.Index), uint64(e.Term), membershipAt(e.Index, config), a.reply)
 }
 
 // membership translates raft's configuration into what the state machine keeps.
@@ -328,6 +330,7 @@ func (a *Apply) restore(ev restoreEvent, out *Output) {
 		return
 	}
 	a.state, a.config, a.hashes, a.snapshotAt = s, meta.Config, nil, s.Store().Written()
+	a.stamps = meta.Stamps
 	a.hub.Reset(s.Store())
 	a.authChanged(s.Auth())
 	a.lessor.follow()
@@ -339,7 +342,7 @@ func (a *Apply) restore(ev restoreEvent, out *Output) {
 func (a *Apply) beginSnapshot(out *Output) {
 	meta := raft.SnapshotMeta{
 		Last:   raft.EntryID{Term: raft.Term(a.state.AppliedTerm()), Index: raft.Index(a.state.AppliedIndex())},
-		Config: a.config,
+		Config: a.config, Stamps: a.stamps,
 	}
 	a.snapshotAt = a.state.Store().Written()
 	out.Jobs = append(out.Jobs, a.snapshot(a.state, meta))

@@ -87,6 +87,8 @@ func (c *Core) Step(ev Event, out *Output) {
 		c.snapshotSent(ev, out)
 	case PeerClosedEvent, PeerUnreachableEvent, PeerRefusedEvent, PeerConnectedEvent:
 		c.noteLink(ev)
+	case PeerReportEvent:
+		c.node.Report(ev.Report)
 	case OtherDiskEvent:
 		if ev.By == 0 || c.founding() {
 			c.replaced(out)

@@ -122,7 +122,12 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 	}
 	r.Apply.snapshotAt = r.Apply.state.Store().Written()
 	r.Apply.hub = mvcc.NewHub(r.Apply.state.Store(), hubOptions(&cfg))
-	node, err := raft.New(raftConfig(&cfg, rec), diskState(rec, meta))
+	r.Apply.stamps = meta.Stamps
+	stored := diskState(rec, meta)
+	if stored.Stamps, err = readStamps(log, rec, meta); err != nil {
+		return nil, err
+	}
+	node, err := raft.New(raftConfig(&cfg, rec), stored)
 	if err != nil {
 		return nil, err
 	}
@@ -219,7 +224,12 @@ func (r *Replica) stateOptions(config raft.Configuration) state.Options {
 }
 
 func raftConfig(cfg *Config, rec *wal.Recovered) raft.Config {
+	reportTicks := 0
+	if cfg.Lineages {
+		reportTicks = cfg.ElectionTicks
+	}
 	return raft.Config{
+		Lineages: cfg.Lineages, ReportTicks: reportTicks, RevisionFloor: uint64(max(cfg.RevisionFloor, 0)),
 		ID: cfg.Member, Incarnation: rec.Incarnation, Boot: rec.Boot, Nonce: cfg.Rand.Uint64() | 1,
 		ElectionTicks: cfg.ElectionTicks, HeartbeatTicks: cfg.HeartbeatTicks, PeerClosedTicks: cfg.PeerClosedTick,
 		DisablePreVote:    cfg.DisablePreVote,

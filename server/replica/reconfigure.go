@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"errors"
+	"slices"
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/state"
@@ -171,7 +172,7 @@ func (c *Core) promoteJoined() {
 	status := c.node.Status()
 	for _, p := range status.Progress {
 		m, ok := status.Config.Config.Find(p.ID)
-		if !ok || !m.Joining || m.Incarnation == 0 || !p.RecentActive {
+		if !ok || !m.Joining || m.Incarnation == 0 || !p.RecentActive || !knowsBinding(&status, p.ID) {
 			continue
 		}
 		m.Joining, m.Voter = false, true
@@ -189,4 +190,10 @@ func joiningOf(config *raft.Configuration) (ids []raft.NodeID) {
 		}
 	}
 	return ids
+}
+
+// knowsBinding reports whether a member holds the active configuration. A readmitted member
+// refuses to vote until its log binds its new disk, so it must not be promoted earlier.
+func knowsBinding(status *raft.Status, id raft.NodeID) bool {
+	return slices.ContainsFunc(status.Progress, func(p raft.Progress) bool { return p.ID == id && p.Match >= status.Config.At.Index })
 }

@@ -146,10 +146,10 @@ func (s *Salvaged) apply(from raft.EntryID, log *wal.Salvage) error {
 				return err
 			}
 			s.config = config
-			if err := s.state.ApplyConfig(uint64(e.Index), uint64(e.Term), membership(config), noReply); err != nil {
+			if err := s.state.ApplyConfig(uint64(e.Index), uint64(e.Term), membershipAt(e.Index, config), noReply); err != nil {
 				return err
 			}
-		} else if err := s.state.Apply(uint64(e.Index), uint64(e.Term), e.Data, noReply); err != nil {
+		} else if err := s.state.Apply(uint64(e.Index), uint64(e.Term), commandsOf(&e), noReply); err != nil {
 			return err
 		}
 		s.Last = e.ID()
@@ -219,6 +219,9 @@ func (s *Salvaged) Begin(cfg Config, raise int64) error {
 		return fmt.Errorf("%w: %s", ErrNotMember, cfg.Dir)
 	}
 	cfg.Member = s.Member
+	if cfg.Lineages {
+		cfg.Initial.Lineage.Origin = raft.Restored
+	}
 	in := s.state.Content()
 	for _, m := range s.state.Members() {
 		if m.ID == uint64(s.Member) { // so whoever asks learns at once that this cluster has data

@@ -11,6 +11,14 @@ import (
 // that views may share it.
 type alarms []Alarm
 
+// Public returns the alarm as etcd's API lists and disarms it: that API has no kind for a conflict.
+func (a Alarm) Public() Alarm {
+	if a.Kind == AlarmConflict {
+		a.Kind = AlarmCorrupt
+	}
+	return a
+}
+
 func compareAlarms(a, b Alarm) int {
 	return cmp.Or(cmp.Compare(a.Member, b.Member), cmp.Compare(a.Kind, b.Kind))
 }
@@ -50,10 +58,11 @@ func (s *State) alarm(q *AlarmRequest) ([]Alarm, error) {
 		s.alarms = s.alarms.with(a)
 		return []Alarm{a}, nil
 	}
-	if _, found := slices.BinarySearchFunc(s.alarms, a, compareAlarms); !found {
+	meant := func(b Alarm) bool { return b == a || b.Public() == a }
+	if !slices.ContainsFunc(s.alarms, meant) {
 		return nil, nil
 	}
-	s.alarms = s.alarms.without(func(b Alarm) bool { return b == a })
+	s.alarms = s.alarms.without(meant)
 	return []Alarm{a}, nil
 }
 

@@ -162,7 +162,7 @@ func (r *reader) body() Body {
 	case kindAlarm:
 		return &AlarmRequest{
 			Activate: r.bool(),
-			Kind:     AlarmKind(r.enum("alarm kind", byte(AlarmCorrupt))),
+			Kind:     AlarmKind(r.enum("alarm kind", byte(AlarmConflict))),
 			Member:   r.fixed64(),
 		}
 	case kindAttributes:

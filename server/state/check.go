@@ -23,7 +23,7 @@ func CheckBody(body Body) error {
 			return fmt.Errorf("%w: lease id 0", ErrInvalidBody)
 		}
 	case *AlarmRequest:
-		if b.Kind > AlarmCorrupt {
+		if b.Kind > AlarmConflict {
 			return fmt.Errorf("%w: alarm kind %d", ErrInvalidBody, b.Kind)
 		}
 	case *LoginRequest:

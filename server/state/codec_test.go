@@ -337,7 +337,7 @@ func TestDecodeRefuses(t *testing.T) {
 		{"varint of eleven bytes", "04 ffffffffffffffffffff01", ErrMalformed},
 		{"boolean 2", "06 02 02", ErrMalformed},
 		{"lease 0", "05 00 02", ErrInvalidBody},
-		{"alarm kind 3", "08 01 03 0000000000000000", ErrUnknownFormat},
+		{"alarm kind 4", "08 01 04 0000000000000000", ErrUnknownFormat},
 		{"compare op 5", "03 01 05 00 01 61 00 00 00 00", ErrUnknownFormat},
 		{"compare target 5", "03 01 00 05 01 61 00 00 00 00", ErrUnknownFormat},
 		{"operation 5", "03 00 01 05 00", ErrUnknownFormat},
@@ -405,7 +405,7 @@ func TestCheckBody(t *testing.T) {
 	put := &mvcc.PutRequest{Key: []byte("k")}
 	bad := []Body{
 		nil, "put", mvcc.PutRequest{Key: []byte("k")},
-		&mvcc.PutRequest{}, &mvcc.DeleteRangeRequest{}, &LeaseGrantRequest{}, &AlarmRequest{Kind: 3}, deep,
+		&mvcc.PutRequest{}, &mvcc.DeleteRangeRequest{}, &LeaseGrantRequest{}, &AlarmRequest{Kind: 4}, deep,
 		&mvcc.TxnRequest{Compare: []mvcc.Compare{{}}},
 		&mvcc.TxnRequest{Compare: []mvcc.Compare{{Key: []byte("k"), Op: 5}}},
 		&mvcc.TxnRequest{Compare: []mvcc.Compare{{Key: []byte("k"), Target: 5}}},

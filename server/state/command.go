@@ -75,6 +75,9 @@ const (
 	AlarmNone AlarmKind = iota
 	AlarmNoSpace
 	AlarmCorrupt
+	// AlarmConflict records that a member holds committed entries which contradict the
+	// cluster's. It refuses no command. Only a cluster with a lineage may raise it.
+	AlarmConflict
 )
 
 // String returns etcd's name of the kind.
@@ -84,7 +87,7 @@ func (k AlarmKind) String() string {
 		return "NONE"
 	case AlarmNoSpace:
 		return "NOSPACE"
-	case AlarmCorrupt:
+	case AlarmCorrupt, AlarmConflict:
 		return "CORRUPT"
 	}
 	return fmt.Sprintf("AlarmKind(%d)", uint8(k))

@@ -31,7 +31,7 @@ func (s *State) Content() *Import {
 		return true
 	})
 	for _, a := range s.alarms {
-		if !slices.Contains(in.Alarms, Alarm{Kind: a.Kind}) {
+		if a.Kind != AlarmConflict && !slices.Contains(in.Alarms, Alarm{Kind: a.Kind}) {
 			in.Alarms = append(in.Alarms, Alarm{Kind: a.Kind})
 		}
 	}
@@ -95,4 +95,15 @@ func (s *State) attachAll() error {
 		s.leases.Attach(kv.Lease, kv.Key)
 	}
 	return nil
+}
+
+// raiseTo applies Membership.RevisionFloor.
+func (s *State) raiseTo(floor int64) error {
+	switch by := floor - s.store.Revision(); {
+	case floor == 0:
+		return nil
+	case by > 0:
+		return s.store.Raise(by)
+	}
+	return s.store.Raise(1e9) // the leader's clock is behind the backup
 }

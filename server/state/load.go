@@ -140,7 +140,7 @@ func (l *Loader) window(r *reader) error {
 }
 
 func (l *Loader) alarm(r *reader) error {
-	a := Alarm{Member: r.fixed64(), Kind: AlarmKind(r.enum("alarm kind", byte(AlarmCorrupt)))}
+	a := Alarm{Member: r.fixed64(), Kind: AlarmKind(r.enum("alarm kind", byte(AlarmConflict)))}
 	list := l.state.alarms
 	if r.err == nil && (a.Kind == AlarmNone || len(list) > 0 && compareAlarms(list[len(list)-1], a) >= 0) {
 		return fmt.Errorf("%w: alarm %+v out of order", ErrBadSnapshot, a)

@@ -25,6 +25,8 @@ type Membership struct {
 	Context []byte
 	// Final is false for a joint configuration: the change isn't complete.
 	Final bool
+	// RevisionFloor, if not 0, raises the revision to at least that value and compacts there.
+	RevisionFloor int64
 }
 
 // memberRow is a member with everything that is removed together with it.
@@ -223,6 +225,9 @@ func (s *State) ApplyConfig(index, term uint64, m Membership, reply func(Request
 	asker, err := DecodeRequestID(m.Context)
 	if err != nil {
 		return fmt.Errorf("state: context of configuration %d: %w", index, err)
+	}
+	if err := s.raiseTo(m.RevisionFloor); err != nil {
+		return fmt.Errorf("state: configuration %d: %w", index, err)
 	}
 	s.begin(index, term)
 	s.members.setConfig(m.Members)

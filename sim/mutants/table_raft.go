@@ -40,7 +40,7 @@ var raftMutants = []mutant{
 		{"raft/commit.go", "if i <= n.log.commit || n.log.term(i) != n.term {", "if i <= n.log.commit {"},
 	}},
 	{id: "7", name: "no entry of its own opens a leader's term", edits: []edit{
-		{"raft/election.go", "	n.appendOwn(EntryNoop, nil)\n", ""},
+		{"raft/election.go", "	n.appendOwn(EntryNoop, n.termStamp())\n", ""},
 		{"raft/election.go", "newLeaderState(n.log.last() + 1)", "newLeaderState(0)"},
 	}},
 	{id: "8a", name: "half of an even number of voters is a quorum", edits: []edit{

@@ -11,7 +11,7 @@ import (
 )
 
 // deterministic packages run under the simulator, where the same seed must give the same run.
-var deterministic = []string{"raft", "wal", "snapshot", "mvcc", "server/auth", "internal/statehash", "server/state", "server/replica", "internal/test/mvccmodel", "internal/test/authmodel", "sim"}
+var deterministic = []string{"raft", "wal", "snapshot", "mvcc", "server/auth", "internal/statehash", "server/state", "server/replica", "internal/recovery", "internal/test/mvccmodel", "internal/test/authmodel", "sim"}
 
 // banned imports of the standard library, with what to use instead.
 var banned = map[string]string{
@@ -33,8 +33,9 @@ var banned = map[string]string{
 
 // excepted imports, package by package, each for a reason.
 var excepted = map[string][]string{
-	"wal": {"time"}, // durations in a sync policy's settings and in what it reports; it reads no clock (see below)
-	"sim": {"time"}, // durations of options and of what a run took, as the command prints them
+	"wal":               {"time"}, // durations in a sync policy's settings and in what it reports; it reads no clock (see below)
+	"internal/recovery": {"time"}, // durations on the clock of its Host
+	"sim":               {"time"}, // durations of options and of what a run took, as the command prints them
 }
 
 func TestDeterministicImports(t *testing.T) {

@@ -2,23 +2,17 @@ package identity
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/url"
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )
 
-const (
-	namesTimeout = 30 * time.Second // etcd's; the names of containers appear while they start
-	namesPause   = time.Second
-)
-
-// errUnresolved is returned if a URL's host name has no address yet.
-var errUnresolved = errors.New("cannot look up a host name")
+const namesPause = time.Second
 
 func (f Finder) names() settings.NameService {
 	if f.Settings.Seams.Names != nil {
@@ -30,7 +24,7 @@ func (f Finder) names() settings.NameService {
 // waitForNames compares two lists of URLs, and tries again for a while if a host name
 // has no address yet.
 func (f Finder) waitForNames(a, b []string) (same bool, err error) {
-	ctx, cancel := context.WithTimeout(f.Settings.StartContext(), namesTimeout)
+	ctx, cancel := context.WithTimeout(f.Settings.StartContext(), recovery.NamesTimeout)
 	defer cancel()
 	for {
 		same, err = sameURLs(ctx, f.names(), a, b)
@@ -97,11 +91,11 @@ func sameAddress(ctx context.Context, names settings.NameService, a, b *url.URL)
 	}
 	first, err := names.LookupHost(ctx, a.Hostname())
 	if err != nil {
-		return false, fmt.Errorf("%w: %w", errUnresolved, err)
+		return false, fmt.Errorf("%w: %w", recovery.ErrUnresolved, err)
 	}
 	second, err := names.LookupHost(ctx, b.Hostname())
 	if err != nil {
-		return false, fmt.Errorf("%w: %w", errUnresolved, err)
+		return false, fmt.Errorf("%w: %w", recovery.ErrUnresolved, err)
 	}
 	return slices.ContainsFunc(first, func(address string) bool { return slices.Contains(second, address) }), nil
 }

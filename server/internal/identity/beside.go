@@ -1,79 +1,18 @@
 package identity
 
 import (
-	"errors"
-	"fmt"
-	"path"
-	"strings"
-
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 )
 
-// Beside is something that lies in a member's directories beside its data.
-type Beside struct {
-	Path string `json:"path"`
-	What string `json:"what"` // and what becomes of it
-}
+// Beside is declared here because the released API of package server names this type.
+type Beside recovery.Beside
 
-// ListBeside tells what a stopped member's directories hold beside its data: old data that
-// was set aside, and notes about what is under way.
+// ListBeside is recovery.ListBeside with that type.
 func ListBeside(fs disk.FS, dirs ...string) (list []Beside, err error) {
-	for _, dir := range dirs {
-		names, err := fs.List(dir)
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range names {
-			found, err := describeBeside(fs, dir, name)
-			if err != nil {
-				return nil, err
-			}
-			list = append(list, found...)
-		}
-	}
-	return list, nil
-}
-
-func describeBeside(fs disk.FS, dir, name string) ([]Beside, error) {
-	at := path.Join(dir, name)
-	switch {
-	case name == setAsideDir:
-		return eachNumber(fs, at, "old data of this member; it goes by itself once the cluster has taken the member in again")
-	case name == replacedDir:
-		return eachNumber(fs, at, "data from before a `holdfast recover` or `restore`; it stays until you remove it")
-	case name == preparedDir:
-		return []Beside{{at, "new data of a `holdfast recover` or `restore` that didn't end; the next one removes it"}}, nil
-	case name == replacementFile:
-		return []Beside{{at, "a `holdfast recover` or `restore` was interrupted while it exchanged the data; the next start completes it"}}, nil
-	case name == readmissionFile:
-		return describeReadmission(fs, at)
-	case name == wrongStateFile:
-		return []Beside{{at, "counts how often this member's state has come to differ from the others'; it goes after a day without that"}}, nil
-	case (strings.HasPrefix(name, "backup-") || strings.HasPrefix(name, "import-")) && strings.HasSuffix(name, ".tmp"):
-		return []Beside{{at, "left by a backup or an import that was interrupted; remove it"}}, nil
-	}
-	return nil, nil
-}
-
-func eachNumber(fs disk.FS, dir, what string) (list []Beside, err error) {
-	names, err := fs.List(dir)
-	for _, name := range names {
-		list = append(list, Beside{path.Join(dir, name), what})
+	found, err := recovery.ListBeside(fs, dirs...)
+	for _, b := range found {
+		list = append(list, Beside(b))
 	}
 	return list, err
-}
-
-func describeReadmission(fs disk.FS, name string) ([]Beside, error) {
-	var r readmission
-	found, err := loadNote(fs, name, &r)
-	switch {
-	case errors.Is(err, errDamagedNote):
-		return []Beside{{name, err.Error()}}, nil
-	case err != nil || !found:
-		return nil, err
-	case r.Accepted:
-		return []Beside{{name, fmt.Sprintf("cluster %s expects this member with a new log; the next start begins it, and sets the data here aside", settings.Hex(r.Cluster))}}, nil
-	}
-	return []Beside{{name, "this member waits until its cluster takes it in again; the next start goes on with that"}}, nil
 }

@@ -5,59 +5,54 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"path"
+	"net"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
 // Finder finds out a member's identity.
 type Finder struct {
-	Settings *settings.Settings // Find writes the identity here
+	Settings *settings.Settings // Prepare completes them
 	Peers    *peerhttp.Client   // asks a running cluster
 	Log      *slog.Logger
-	Say      func(why string) // tells probes what this member waits for
+	Say      func(why string)               // tells probes what this member waits for
+	Listen   func() ([]net.Listener, error) // binds the peer URLs
 }
 
-// Find writes this member's identity into the settings. restarted reports
-// whether it has data of an earlier start.
-func (f Finder) Find(fs disk.FS) (restarted bool, err error) {
-	if err := f.completeReplacement(fs); err != nil {
-		return false, fmt.Errorf("complete holdfast recover: %w", err)
+// Prepare checks and completes the settings, and returns those that recovery.Start needs.
+func (f Finder) Prepare(fs disk.FS) (recovery.Settings, error) {
+	set := f.Settings
+	empty, err := recovery.Prepare(fs, set.DataDir, set.WALDir)
+	switch {
+	case err != nil:
+	case empty:
+		err = f.prepareNew(fs)
+	default:
+		f.fromData(fs)
 	}
-	if resumed, err := f.resume(fs); err != nil || resumed {
-		return false, err
-	}
-	if restarted, err = wal.Exists(fs, f.Settings.WALDir); err != nil {
-		return false, err
-	}
-	if restarted {
-		return true, f.fromData(fs)
-	}
-	if err := errors.Join(f.checkStray(fs), CheckForeign(fs, f.Settings.DataDir), f.checkOthers(fs)); err != nil {
-		return false, err
+	return recovery.Settings{
+		Name: set.Name, Token: set.InitialClusterToken,
+		URLs: settings.URLStrings(set.AdvertisePeer), Others: set.OtherPeerURLs, Listed: set.PeerURLs,
+		Existing: set.Existing, Force: set.ForceNewCluster, NeverRejoin: set.Rejoin == settings.RejoinNever,
+		LearnersMax: set.MaxLearners, RejoinPauses: set.Seams.RejoinPauses,
+	}, err
+}
+
+func (f Finder) prepareNew(fs disk.FS) error {
+	if err := errors.Join(CheckForeign(fs, f.Settings.DataDir), f.checkOthers(fs)); err != nil {
+		return err
 	}
 	if err := f.checkFounding(); err != nil {
-		return false, err
+		return err
 	}
-	if err := f.discover(); err != nil {
-		return false, err
-	}
-	if f.Settings.Existing {
-		return false, f.join()
-	}
-	if err := f.waits(fs); err != nil {
-		return false, err
-	}
-	return false, f.found()
+	return f.discover()
 }
 
 // checkFounding checks the settings of a first start. The member may be listed by name
@@ -73,30 +68,6 @@ func (f Finder) checkFounding() error {
 		return fmt.Errorf("%w: %w", err, unresolved)
 	}
 	return err
-}
-
-// checkStray refuses to begin a new member over parts of another one: --wal-dir
-// has no log, but the data directory has a log or snapshots.
-func (f Finder) checkStray(fs disk.FS) error {
-	if f.Settings.WALDir != f.Settings.DataDir {
-		inside, err := wal.Exists(fs, f.Settings.DataDir)
-		if err == nil && inside {
-			err = fmt.Errorf("--wal-dir: there is no log in %s, but one in --data-dir %s: move super, *.wal and *.spare, or leave the flag out",
-				f.Settings.WALDir, f.Settings.DataDir)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	names, err := fs.List(path.Join(f.Settings.DataDir, replica.SnapshotDir))
-	if err != nil && !errors.Is(err, disk.ErrNotExist) {
-		return err
-	}
-	if slices.ContainsFunc(names, snapshot.IsName) {
-		return fmt.Errorf("there is no log in %s, but %s has snapshots: give --wal-dir if the log lies elsewhere, or remove what is left of another member",
-			f.Settings.WALDir, path.Join(f.Settings.DataDir, replica.SnapshotDir))
-	}
-	return nil
 }
 
 // checkOthers refuses to begin a new member while its data may lie in another
@@ -146,15 +117,10 @@ func CheckForeign(fs disk.FS, dir string) error {
 
 // fromData takes the identity from the member's data. The --initial flags may
 // say something else, because they describe the cluster's first start only.
-func (f Finder) fromData(fs disk.FS) error {
-	known, _ := wal.LastKnown(fs, f.Settings.WALDir)
-	f.findOthers(known)
+func (f Finder) fromData(fs disk.FS) {
 	id, err := wal.Identify(fs, f.Settings.WALDir)
-	if errors.Is(err, wal.ErrAmnesiac) {
-		return nil // recovery returns a better error
-	}
 	if err != nil {
-		return err
+		return // recovery handles the error
 	}
 	if problem := f.Settings.CheckFounding(slices.Equal); problem != nil {
 		f.Log.Warn("the member has data, so the settings of its first start are ignored", "reason", problem.Error(),
@@ -171,18 +137,4 @@ func (f Finder) fromData(fs disk.FS) error {
 		f.Settings.Initial = raft.Configuration{} // the member joined this cluster; the flags don't describe its start
 	}
 	f.Settings.Member, f.Settings.Cluster = id.Member, id.Cluster
-	return nil
-}
-
-// findOthers adds the peer URLs that the member's data has of the others: --initial-cluster
-// may be of another time, or left out.
-func (f Finder) findOthers(known raft.Configuration) {
-	own := settings.URLStrings(f.Settings.AdvertisePeer)
-	for _, m := range known.Members {
-		for _, u := range strings.Split(m.Address, ",") {
-			if u != "" && !slices.Contains(own, u) && !slices.Contains(f.Settings.OtherPeerURLs, u) {
-				f.Settings.OtherPeerURLs = append(f.Settings.OtherPeerURLs, u)
-			}
-		}
-	}
 }

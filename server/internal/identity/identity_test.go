@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )
 
@@ -77,21 +77,6 @@ func TestSRVRecords(t *testing.T) {
 	}
 }
 
-// --initial-cluster must list exactly the members of the cluster.
-func TestJoinRefusesOtherMemberList(t *testing.T) {
-	var s settings.Settings
-	finder := Finder{Settings: &s}
-	s.Name, s.PeerURLs = "b", map[string][]string{"a": {"http://a:1"}, "b": {"http://b:1"}}
-	err := finder.adopt(7, []peerhttp.ListedMember{{ID: 1, PeerURLs: []string{"http://x:1"}}, {ID: 2, PeerURLs: []string{"http://b:1"}}})
-	if err == nil || !strings.Contains(err.Error(), "PeerURLs: no match found for existing member (1, [http://x:1])") {
-		t.Errorf("%v", err)
-	}
-	err = finder.adopt(7, []peerhttp.ListedMember{{ID: 1, PeerURLs: []string{"http://a:1"}, IsLearner: true}, {ID: 2, PeerURLs: []string{"http://b:1"}}})
-	if err == nil || !strings.Contains(err.Error(), "too many learner") {
-		t.Errorf("%v", err)
-	}
-}
-
 // A member may be listed by name and advertise an address, or the other way round.
 func TestPeerURLsByNameAndByAddress(t *testing.T) {
 	names := &fakeDNS{hosts: map[string][]string{"a": {"10.0.0.1", "fd00::1"}, "b": {"10.0.0.2"}, "a.example.com": {"10.0.0.1"}}}
@@ -111,18 +96,12 @@ func TestPeerURLsByNameAndByAddress(t *testing.T) {
 		{"http://a:1", "https://10.0.0.1:1", false, nil},
 		{"http://a:1", "http://a:1,http://b:1", false, nil},
 		{"http://gone:1", "http://a:2", false, nil},
-		{"http://gone:1", "http://a:1", false, errUnresolved},
+		{"http://gone:1", "http://a:1", false, recovery.ErrUnresolved},
 		{"unix:///a", "unix:///b", false, nil},
 	} {
 		same, err := sameURLs(t.Context(), names, strings.Split(tt.a, ","), strings.Split(tt.b, ","))
 		if same != tt.same || !errors.Is(err, tt.err) {
 			t.Errorf("%s and %s: %t, %v", tt.a, tt.b, same, err)
 		}
-	}
-	s := settings.Settings{Config: settings.Config{Name: "b", Seams: settings.Seams{Names: names}}}
-	s.PeerURLs = map[string][]string{"a": {"http://a:1"}, "b": {"http://10.0.0.2:1"}}
-	err := Finder{Settings: &s}.adopt(7, []peerhttp.ListedMember{{ID: 1, PeerURLs: []string{"http://10.0.0.1:1"}}, {ID: 2, PeerURLs: []string{"http://b:1"}}})
-	if err != nil || s.Member != 2 || s.Cluster != 7 {
-		t.Errorf("joins as %d of %d: %v", s.Member, s.Cluster, err)
 	}
 }

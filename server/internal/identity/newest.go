@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/snapshot"
@@ -16,14 +17,14 @@ const newestFile = "newest.json"
 
 // NoteNewest remembers the newest snapshot by its file's name; "": there is none.
 func NoteNewest(fs disk.FS, set *settings.Settings, name string) error {
-	return saveNote(fs, path.Join(set.DataDir, replica.SnapshotDir, newestFile), name)
+	return recovery.SaveNote(fs, path.Join(set.DataDir, replica.SnapshotDir, newestFile), name)
 }
 
 // NotedNewest returns the snapshot that was the newest at the last start, and whether it is
 // lost. A note that can't be read is none.
 func NotedNewest(fs disk.FS, set *settings.Settings) (name string, lost bool) {
 	dir := path.Join(set.DataDir, replica.SnapshotDir)
-	if found, err := loadNote(fs, path.Join(dir, newestFile), &name); err != nil || !found {
+	if found, err := recovery.LoadNote(fs, path.Join(dir, newestFile), &name); err != nil || !found {
 		return "", false
 	}
 	names, err := fs.List(dir)

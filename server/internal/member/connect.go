@@ -3,9 +3,7 @@ package member
 import (
 	"net"
 
-	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
-	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
@@ -18,9 +16,9 @@ func (m *Member) Connect(c tcp.Config) (err error) {
 
 func (m *Member) linkConfig(c tcp.Config) tcp.Config {
 	set := m.set
-	c.Self, c.Advertise = m.hello(), settings.URLStrings(set.AdvertisePeer)
-	c.Handler = &peerHandler{driver: m.driver, rejoins: set.Rejoin != settings.RejoinNever}
-	c.Vet, c.Refused = m.vet, m.logRefused
+	c.Self, c.Advertise = m.hello, settings.URLStrings(set.AdvertisePeer)
+	c.Handler = &peerHandler{driver: m.driver, dialled: m.dialled}
+	c.Vet, c.Refused = m.vet, m.noteRefused
 	c.Logger = m.log
 	c.ReadTimeout, c.WriteTimeout = set.RaftReadTimeout, set.RaftWriteTimeout
 	c.SnapshotTimeout = set.SnapshotTimeout()
@@ -30,24 +28,6 @@ func (m *Member) linkConfig(c tcp.Config) tcp.Config {
 	}
 	c.LocalAddress = local
 	return c
-}
-
-// hello returns the function that makes this member's Hello for each new connection.
-func (m *Member) hello() func() transport.Hello {
-	id, began := m.replica.Recovered(), m.replica.Core.Status()
-	nonce := m.replica.Core.Nonce()
-	return func() transport.Hello {
-		h := transport.Hello{
-			Cluster: m.set.Cluster, From: raft.NodeID(m.set.Member),
-			Incarnation: id.Incarnation, Boot: id.Boot, Nonce: nonce, Term: raft.Term(m.published.term.Load()),
-		}
-		st := m.published.raft.Load()
-		if st == nil {
-			st = &began
-		}
-		h.Durable.Index, h.Config = st.Persisted, st.Config.At.Index
-		return h
-	}
 }
 
 // ServePeers accepts the other members' connections from a listener.

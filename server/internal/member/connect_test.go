@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/transport/tcp"
@@ -28,10 +27,6 @@ func TestLinkTimeouts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := m.Open(disk.NewMem()); err != nil {
-		t.Fatal(err)
-	}
-	defer m.Close()
 	if c := m.linkConfig(tcp.Config{}); c.ReadTimeout != 40*time.Second || c.WriteTimeout != 50*time.Second || c.SnapshotTimeout != 50*time.Second {
 		t.Errorf("read %v, write %v, snapshots %v", c.ReadTimeout, c.WriteTimeout, c.SnapshotTimeout)
 	}

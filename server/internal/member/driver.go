@@ -253,7 +253,7 @@ func (d *driver) fail(err error) {
 var infoEvents = []raft.EventKind{
 	raft.EventBecameLeader, raft.EventLeaderLost, raft.EventTruncated, raft.EventConfigCommitted,
 	raft.EventConfigRolledBack, raft.EventSnapshotNeeded, raft.EventSnapshotInstalled,
-	raft.EventTransferStarted, raft.EventTransferAborted, raft.EventMemberDropped,
+	raft.EventTransferStarted, raft.EventTransferAborted, raft.EventMemberDropped, raft.EventConflict,
 }
 
 // logRaftEvent counts an event of raft and logs it.

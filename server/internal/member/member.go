@@ -2,12 +2,12 @@ package member
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
@@ -36,7 +36,7 @@ type Member struct {
 	backups chan struct{} // holds a token while a backup is made
 	stopped chan struct{} // closed by EndRequests
 	refused logging.Repeats
-	vetted  time.Time // see vetAgain
+	monitor monitor
 }
 
 var _ api.Backend = (*Member)(nil)
@@ -53,26 +53,15 @@ func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, trac
 	}, nil
 }
 
-// StandAlone carries out --force-new-cluster: it makes this member the only one of
-// its cluster, on disk, before Open. It returns the ids of the removed members.
-func (m *Member) StandAlone(fs disk.FS) (removed []string, err error) {
-	left, err := replica.StandAlone(m.replicaConfig(fs))
-	if err != nil {
-		return nil, fmt.Errorf("--force-new-cluster: %w", err)
-	}
-	removed = make([]string, len(left))
-	for i, other := range left {
-		removed[i] = settings.Hex(uint64(other.ID))
-	}
-	return removed, nil
-}
-
-// Open recovers the member from its disk. Close releases what Open acquired.
-func (m *Member) Open(fs disk.FS) (err error) {
+// Open has start recover the member from its disk. Close releases what Open acquired.
+func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started, error)) error {
 	fs, guard := m.guardFiles(fs)
-	if m.replica, err = replica.Open(m.replicaConfig(fs)); err != nil {
+	started, err := start(m.replicaConfig(fs))
+	if err != nil {
 		return err
 	}
+	m.replica = started.Replica
+	m.monitor.rules, m.monitor.began, m.monitor.ask = started.Monitor, time.Now(), make(chan string, asksMax)
 	m.reportFound()
 	m.driver = newDriver(m.replica, m.log, m.metrics)
 	if err := m.driver.origin.open(fs, m.set.DataDir); err != nil {

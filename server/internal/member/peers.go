@@ -17,8 +17,8 @@ import (
 // changes of links into events for the core.
 type peerHandler struct {
 	driver *driver
-	// rejoins: the next start may ask the others to take this member in again.
-	rejoins bool
+	// dialled takes the result of each dial: a refusal, or nil.
+	dialled func(raft.NodeID, *transport.Refusal)
 
 	// receiving allows one snapshot at a time: two would only fight for the disk.
 	receiving sync.Mutex
@@ -49,6 +49,7 @@ func (h *peerHandler) OnFrame(from raft.NodeID, _ raft.Incarnation, f transport.
 // OnConnected makes the core announce this start of the member to the peer,
 // because earlier announcements may be lost. For the rest, raft probes by itself.
 func (h *peerHandler) OnConnected(id raft.NodeID, peer transport.Hello) {
+	h.dialled(id, nil)
 	h.driver.post(replica.PeerConnectedEvent{Peer: id, FirstRelease: peer.Nonce == 0})
 }
 
@@ -56,18 +57,8 @@ func (h *peerHandler) OnConnected(id raft.NodeID, peer transport.Hello) {
 // waiting for answers.
 func (h *peerHandler) OnUnreachable(id raft.NodeID, err error) {
 	var refusal *transport.Refusal
-	if errors.As(err, &refusal) {
-		switch refusal.Code {
-		case transport.RefusedRemoved:
-			h.driver.post(replica.PeerRefusedEvent{Peer: id})
-		case transport.RefusedCopy:
-			h.driver.post(replica.PeerRefusedEvent{Peer: id, Other: refusal.Reason})
-		case transport.RefusedIncarnation:
-			if h.rejoins {
-				h.driver.post(replica.OtherDiskEvent{By: id})
-			}
-		}
-	}
+	errors.As(err, &refusal)
+	h.dialled(id, refusal)
 	h.driver.log.Debug("peer unreachable", "peer", id.String(), "reason", err.Error()) // the transport logs it as a warning
 	h.driver.metrics.SendFailures.Inc()
 	h.driver.post(replica.PeerUnreachableEvent{Peer: id})

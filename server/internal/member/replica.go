@@ -17,7 +17,7 @@ func (m *Member) replicaConfig(fs disk.FS) replica.Config {
 	c := replica.DefaultConfig()
 	c.FS, c.Dir, c.LogDir = fs, set.DataDir, set.WALDir
 	c.Member, c.Cluster, c.Initial = raft.NodeID(set.Member), set.Cluster, set.Initial
-	c.Incarnation, c.Rand = set.Incarnation, machine.NewRand()
+	c.Rand = machine.NewRand()
 	c.TickMicros = settings.TickMS * 1000
 	c.ElectionTicks, c.HeartbeatTicks = settings.Ticks(set.ElectionMS), settings.Ticks(set.HeartbeatMS)
 	c.ShortFirstWait, c.DisablePreVote = set.ElectionTickAdvance, !set.PreVote

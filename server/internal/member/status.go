@@ -22,7 +22,7 @@ func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 		}
 		if ticked {
 			m.publishSnapshot()
-			m.vetAgain(time.Now())
+			m.tickMonitor(time.Now())
 		}
 		if out.Removed {
 			m.removed()
@@ -100,7 +100,7 @@ func (m *Member) Status() api.Status {
 	}
 	st.InUse, st.DiskFull = st.Bytes, m.published.diskFull.Load()
 	if r := m.published.raft.Load(); r != nil {
-		st.Raft = *r
+		st.Raft, st.Lineage = *r, r.Lineage()
 	}
 	if alarms := m.published.alarms.Load(); alarms != nil {
 		st.Alarms = *alarms

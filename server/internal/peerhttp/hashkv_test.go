@@ -8,8 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
@@ -24,9 +26,12 @@ func (s oneState) View(context.Context, bool) (*state.View, error) { return s.St
 
 func (s oneState) StateHashes() replica.MemberHashes { return replica.MemberHashes{} }
 
-func (s oneState) Readmit(context.Context, Readmission) error { return ErrNotListed }
+func (s oneState) Status() api.Status { return api.Status{} }
+func (s oneState) ChangeMember(context.Context, replica.MemberChange) (*state.Result, error) {
+	return nil, replica.ErrMemberNotFound
+}
 func (s oneState) Copies(context.Context, wal.Wanted) ([]raft.Entry, error) {
-	return nil, ErrNotListed
+	return nil, recovery.ErrNotListed
 }
 func (s oneState) NewestSnapshot() (*snapshot.Sender, error) { return nil, errNoSnapshot }
 

@@ -2,8 +2,8 @@ package peerhttp
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
@@ -25,14 +26,8 @@ const (
 	reasonMax  = 1 << 10 // the text of a refusal
 )
 
-// ListedMember is a member in etcd's JSON.
-type ListedMember struct {
-	ID         uint64   `json:"id"`
-	PeerURLs   []string `json:"peerURLs"`
-	IsLearner  bool     `json:"isLearner,omitempty"`
-	Name       string   `json:"name,omitempty"`
-	ClientURLs []string `json:"clientURLs,omitempty"`
-}
+// historyHeader has the sender's recovery.History in base64.
+const historyHeader = "X-Holdfast-History"
 
 // membersTimeout is how long a member tries to confirm its list with a quorum.
 // After that a joining member asks another one.
@@ -60,52 +55,59 @@ func (h *handler) serveMembers(w http.ResponseWriter, r *http.Request) {
 	} else {
 		members = h.member.Members()
 	}
-	list := []ListedMember{}
-	for _, m := range members {
-		list = append(list, memberToJSON(m))
-	}
-	w.Header().Set(clusterIDHeader, settings.Hex(h.set.Cluster))
+	roster := recovery.RosterOf(h.set.Cluster, h.member.Status().Raft, members)
+	setRosterHeaders(w.Header(), roster)
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(list) // a client that has left needs no answer
+	_ = json.NewEncoder(w).Encode(roster.Members) // a client that has left needs no answer
 }
 
-func memberToJSON(m state.Member) ListedMember {
-	return ListedMember{ID: m.ID, PeerURLs: m.PeerURLs, IsLearner: m.Learner, Name: m.Name, ClientURLs: m.ClientURLs}
+func setRosterHeaders(h http.Header, r recovery.Roster) {
+	h.Set(clusterIDHeader, settings.Hex(r.Cluster))
+	h.Set(historyHeader, base64.StdEncoding.EncodeToString([]byte(r.History.Encode())))
 }
 
-// ErrNoQuorum is the answer of a member that can't reach a quorum.
-var ErrNoQuorum = errors.New("it has no quorum")
+func readRosterHeaders(h http.Header) (r recovery.Roster, err error) {
+	if r.Cluster, err = strconv.ParseUint(h.Get(clusterIDHeader), 16, 64); err != nil {
+		return r, fmt.Errorf("%s: %w", clusterIDHeader, err)
+	}
+	encoded, err := base64.StdEncoding.DecodeString(h.Get(historyHeader))
+	if err != nil {
+		return r, fmt.Errorf("%s: %w", historyHeader, err)
+	}
+	r.History, err = recovery.DecodeHistory(string(encoded))
+	return r, err
+}
 
 // Members asks one member for the cluster's id and members, confirmed by a quorum.
-func (c *Client) Members(ctx context.Context, peerURL string) (cluster uint64, members []ListedMember, err error) {
+func (c *Client) Members(ctx context.Context, peerURL string) (r recovery.Roster, err error) {
 	return c.list(ctx, peerURL, "?linearizable=true")
 }
 
 // KnownMembers asks one member for the cluster's id and members as it knows them. It
 // answers at once, even without a quorum.
-func (c *Client) KnownMembers(ctx context.Context, peerURL string) (cluster uint64, members []ListedMember, err error) {
+func (c *Client) KnownMembers(ctx context.Context, peerURL string) (r recovery.Roster, err error) {
 	return c.list(ctx, peerURL, "")
 }
 
-func (c *Client) list(ctx context.Context, peerURL, query string) (cluster uint64, members []ListedMember, err error) {
+func (c *Client) list(ctx context.Context, peerURL, query string) (r recovery.Roster, err error) {
 	resp, err := c.send(ctx, http.MethodGet, peerURL, membersPath+query, nil)
 	if err != nil {
-		return 0, nil, err
+		return r, err
 	}
 	defer resp.Body.Close()
 	switch resp.StatusCode {
 	case http.StatusOK:
 	case http.StatusConflict:
-		return 0, nil, ErrHasData
+		r, _ = readRosterHeaders(resp.Header) // earlier releases send none
+		return r, recovery.ErrHasData
 	case http.StatusServiceUnavailable:
 		why, _ := io.ReadAll(io.LimitReader(resp.Body, reasonMax))
-		return 0, nil, fmt.Errorf("%w: %s", ErrNoQuorum, strings.TrimSpace(string(why)))
+		return r, fmt.Errorf("%w: %s", recovery.ErrNoQuorum, strings.TrimSpace(string(why)))
 	default:
-		return 0, nil, fmt.Errorf("status %s", resp.Status)
+		return r, fmt.Errorf("status %s", resp.Status)
 	}
-	if cluster, err = strconv.ParseUint(resp.Header.Get(clusterIDHeader), 16, 64); err != nil {
-		return 0, nil, fmt.Errorf("%s: %w", clusterIDHeader, err)
+	if r, err = readRosterHeaders(resp.Header); err == nil {
+		err = json.NewDecoder(io.LimitReader(resp.Body, membersMax)).Decode(&r.Members)
 	}
-	err = json.NewDecoder(io.LimitReader(resp.Body, membersMax)).Decode(&members)
-	return cluster, members, err
+	return r, err
 }

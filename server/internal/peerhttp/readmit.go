@@ -11,7 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
@@ -24,62 +26,19 @@ const readmitPath = "/members/readmit"
 // of the configuration; what is missing comes with the next request.
 const readmitTimeout = 4 * time.Second
 
-// Readmission is what a member asks for whose disk has forgotten.
-type Readmission struct {
-	Member      uint64 `json:"member"`
-	Incarnation uint64 `json:"incarnation"` // of its new disk
-	Learner     bool   `json:"learner,omitempty"`
-}
-
-// Errors of Client.Readmit and Member.Readmit.
-var (
-	// ErrNotListed: the member isn't in the cluster any more.
-	ErrNotListed = errors.New("the cluster doesn't list this member any more")
-	// ErrElsewhere: another process is, or may be, that member.
-	ErrElsewhere = errors.New("this process doesn't count for the member")
-	// ErrOldVersion: the member that was asked, or the leader, can't do it.
-	ErrOldVersion = errors.New("it runs a version that can't take a member in again")
-)
-
 var readmitStatus = []struct {
 	status int
 	err    error
 }{
-	{http.StatusGone, ErrNotListed},
-	{http.StatusConflict, ErrElsewhere},
-	{http.StatusNotImplemented, ErrOldVersion},
-	{http.StatusServiceUnavailable, ErrNoQuorum},
-}
-
-// ErrHasData is the answer of a member that waits to be taken in again, and has data: the
-// cluster that it belongs to must not be begun anew.
-var ErrHasData = errors.New("it has data, and waits for its cluster")
-
-// Waiting answers at the peer URLs of a member whose disk has forgotten, until it can take
-// part. asked returns what it asks the cluster for. data: its disk isn't empty; intact is then what
-// it has of that cluster.
-func Waiting(asked func() *Readmission, data bool, cluster uint64, intact Intact) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if data && (r.URL.Path == entriesPath || r.URL.Path == snapshotPath) {
-			serveIntact(w, r, cluster, intact)
-			return
-		}
-		if data && r.URL.Path == membersPath {
-			http.Error(w, ErrHasData.Error(), http.StatusConflict)
-			return
-		}
-		if r.Method != http.MethodGet || r.URL.Path != readmitPath {
-			http.Error(w, "this member waits until the cluster takes it in again", http.StatusServiceUnavailable)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(asked()) // a member that has left needs no answer
-	})
+	{http.StatusGone, recovery.ErrNotListed},
+	{http.StatusConflict, recovery.ErrElsewhere},
+	{http.StatusNotImplemented, recovery.ErrOldVersion},
+	{http.StatusServiceUnavailable, recovery.ErrNoQuorum},
 }
 
 // serveReadmit takes a member in again.
 func (h *handler) serveReadmit(w http.ResponseWriter, r *http.Request) {
-	var asked Readmission
+	var asked recovery.Readmission
 	if r.Method != http.MethodPost {
 		http.Error(w, "this member runs", http.StatusMethodNotAllowed)
 		return
@@ -92,7 +51,10 @@ func (h *handler) serveReadmit(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	err := h.checkAddress(ctx, asked)
 	if err == nil {
-		err = h.member.Readmit(ctx, asked)
+		err = recovery.Readmit(asked, h.member.Status().Raft, func(change replica.MemberChange) error {
+			_, err := h.member.ChangeMember(ctx, change)
+			return err
+		})
 	}
 	if err == nil {
 		h.log.Warn("a member whose disk has forgotten is taken in again: it is a learner until it has caught up", "member-id", settings.Hex(asked.Member))
@@ -112,13 +74,13 @@ func (h *handler) serveReadmit(w http.ResponseWriter, r *http.Request) {
 
 // checkAddress makes sure that the process which asks is the one at the member's listed
 // address. A process with the same settings on another machine must not take its place.
-func (h *handler) checkAddress(ctx context.Context, asked Readmission) error {
+func (h *handler) checkAddress(ctx context.Context, asked recovery.Readmission) error {
 	members := h.member.Members()
 	i := slices.IndexFunc(members, func(m state.Member) bool { return m.ID == asked.Member })
 	if i < 0 {
-		return ErrNotListed
+		return recovery.ErrNotListed
 	}
-	failures := []error{fmt.Errorf("%w: it isn't the one that answers at %s", ErrElsewhere, strings.Join(members[i].PeerURLs, ","))}
+	failures := []error{fmt.Errorf("%w: it isn't the one that answers at %s", recovery.ErrElsewhere, strings.Join(members[i].PeerURLs, ","))}
 	for _, u := range members[i].PeerURLs {
 		there, err := h.peers.waiting(ctx, u)
 		if err == nil && there == asked {
@@ -130,7 +92,7 @@ func (h *handler) checkAddress(ctx context.Context, asked Readmission) error {
 }
 
 // waiting asks which member waits at a peer URL to be taken in again.
-func (c *Client) waiting(ctx context.Context, peerURL string) (r Readmission, err error) {
+func (c *Client) waiting(ctx context.Context, peerURL string) (r recovery.Readmission, err error) {
 	status, text, err := c.do(ctx, http.MethodGet, peerURL, nil)
 	if err == nil && status != http.StatusOK {
 		err = fmt.Errorf("%s: status %d", peerURL, status)
@@ -143,7 +105,7 @@ func (c *Client) waiting(ctx context.Context, peerURL string) (r Readmission, er
 
 // Readmit asks one member to take this one in again. When it returns nil the cluster
 // expects the new disk.
-func (c *Client) Readmit(ctx context.Context, peerURL string, r Readmission) error {
+func (c *Client) Readmit(ctx context.Context, peerURL string, r recovery.Readmission) error {
 	body, err := json.Marshal(r)
 	if err != nil {
 		return err
@@ -164,7 +126,7 @@ func (c *Client) Readmit(ctx context.Context, peerURL string, r Readmission) err
 	return fmt.Errorf("status %d: %s", status, why)
 }
 
-// knows returns ErrOldVersion if a member doesn't have a page that takes a POST. A GET asks,
+// knows returns recovery.ErrOldVersion if a member doesn't have a page that takes a POST. A GET asks,
 // because the first release takes a POST for a broken connection, and logs a line for each.
 func (c *Client) knows(ctx context.Context, peerURL, path string) error {
 	resp, err := c.send(ctx, http.MethodGet, peerURL, path, nil)
@@ -173,7 +135,7 @@ func (c *Client) knows(ctx context.Context, peerURL, path string) error {
 	}
 	resp.Body.Close()
 	if resp.StatusCode == http.StatusNotFound {
-		return ErrOldVersion
+		return recovery.ErrOldVersion
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -22,13 +23,13 @@ func TestFirstReleaseGetsNoPost(t *testing.T) {
 	}))
 	defer first.Close()
 	c := &Client{Settings: &settings.Settings{}, DialTLS: func(string) (*tls.Config, error) { return nil, nil }}
-	if err := c.Readmit(t.Context(), first.URL, Readmission{Member: 1, Incarnation: 1}); !errors.Is(err, ErrOldVersion) {
+	if err := c.Readmit(t.Context(), first.URL, recovery.Readmission{Member: 1, Incarnation: 1}); !errors.Is(err, recovery.ErrOldVersion) {
 		t.Errorf("readmission: %v", err)
 	}
-	if _, err := c.Entries(t.Context(), first.URL, wal.Wanted{First: 1, Last: 2}); !errors.Is(err, ErrOldVersion) {
+	if _, err := c.Entries(t.Context(), first.URL, wal.Wanted{First: 1, Last: 2}); !errors.Is(err, recovery.ErrOldVersion) {
 		t.Errorf("entries: %v", err)
 	}
-	if _, err := c.sendWanted(t.Context(), time.Second, first.URL, snapshotPath, wal.Wanted{First: 1, Last: 2}); !errors.Is(err, ErrOldVersion) {
+	if _, err := c.sendWanted(t.Context(), time.Second, first.URL, snapshotPath, wal.Wanted{First: 1, Last: 2}); !errors.Is(err, recovery.ErrOldVersion) {
 		t.Errorf("snapshot: %v", err)
 	}
 }

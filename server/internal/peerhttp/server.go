@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-db/holdfast/internal/oneport"
+	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
@@ -37,9 +38,8 @@ type Member interface {
 	Members() []state.Member
 	// StateHashes returns the newest hashes of the member's state.
 	StateHashes() replica.MemberHashes
-	// Readmit has the cluster expect a member with a new disk. It returns nil, or an error
-	// of which Client.Readmit returns the kind.
-	Readmit(ctx context.Context, asked Readmission) error
+	Status() api.Status
+	ChangeMember(ctx context.Context, change replica.MemberChange) (*state.Result, error)
 	Intact
 }
 

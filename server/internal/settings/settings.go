@@ -23,7 +23,6 @@ type Settings struct {
 	ListenHTTP, ListenMetrics                                []*url.URL // may be empty
 
 	Cluster, Member uint64
-	Incarnation     raft.Incarnation    // of a member that the cluster takes in again; else 0
 	Initial         raft.Configuration  // of a new cluster; empty: the leader will send it
 	Existing        bool                // join a running cluster
 	PeerURLs        map[string][]string // --initial-cluster: sorted peer URLs by name

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,6 +22,8 @@ type Member interface {
 	View(ctx context.Context, linearizable bool) (*state.View, error)
 	Status() api.Status
 	Members() []state.Member
+	// Trusts reports whether a peer shares the member's history.
+	Trusts(peer uint64) bool
 	// StateHashes returns the newest hashes of the member's state; StateCompared tells it
 	// how they compare with those of the others.
 	StateHashes() replica.MemberHashes
@@ -42,12 +45,17 @@ type Upkeep struct {
 // sends requests to the other members.
 func New(set *settings.Settings, log *slog.Logger, member Member, peers *peerhttp.Client, stopping <-chan struct{}) *Upkeep {
 	hashes := func(ctx context.Context, revision int64) []peerhttp.Hash {
-		return peers.Hashes(ctx, member.Members(), revision)
+		return peers.Hashes(ctx, trusted(member), revision)
 	}
 	return &Upkeep{
 		set: set, log: log, member: member, stopping: stopping, corruption: newCorruptionCheck(set, log, member, hashes),
-		states: func(ctx context.Context) []replica.MemberHashes { return peers.States(ctx, member.Members()) },
+		states: func(ctx context.Context) []replica.MemberHashes { return peers.States(ctx, trusted(member)) },
 	}
+}
+
+// trusted lists the peers whose hashes count. Those of another history differ without any fault.
+func trusted(member Member) []state.Member {
+	return slices.DeleteFunc(slices.Clone(member.Members()), func(m state.Member) bool { return !member.Trusts(m.ID) })
 }
 
 // Run does the work that the settings ask for, until the member stops.

@@ -1,15 +1,11 @@
-package identity
+package recovery
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"path"
-	"sync"
 
-	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/snapshot"
@@ -21,45 +17,68 @@ import (
 // it still has are given to members that lack them: with each committed entry intact on some
 // disk, damaged members help each other, with no quorum.
 type damagedLog struct {
-	f    Finder
-	fs   disk.FS
+	s    *starter
 	mend *wal.Mend // nil: it lacks more than entries
 	lock io.Closer // nil: mend holds it
 
-	reading sync.Mutex
-	intact  *wal.Salvage // nil: nothing can be read
-	dir     *snapshot.Dir
-	from    map[string]int
+	intact *wal.Salvage // nil: nothing can be read
+	dir    *snapshot.Dir
+	// offersSnapshots: the member's state is not in doubt.
+	offersSnapshots bool
+	from            map[string]int
+
+	// cluster and history describe the data; they are zero if none is readable.
+	cluster uint64
+	history *History
 }
 
-func (f Finder) openDamaged(fs disk.FS, why error) (l *damagedLog, err error) {
-	l = &damagedLog{f: f, fs: fs, from: map[string]int{}}
+func (s *starter) openDamaged(why error) (l *damagedLog, err error) {
+	l = &damagedLog{s: s, from: map[string]int{}, history: &History{}}
 	corrupt := (*wal.CorruptError)(nil)
 	if errors.As(why, &corrupt) && corrupt.Mendable() {
-		l.mend, err = wal.OpenMend(wal.Options{FS: fs, Dir: f.Settings.WALDir, Salt: rand.Uint64})
+		l.mend, err = wal.OpenMend(wal.Options{FS: s.fs, Dir: s.cfg.LogDir, SegmentBytes: s.cfg.SegmentBytes, Salt: s.cfg.Rand.Uint64})
 	} else {
-		l.lock, err = wal.Lock(fs, f.Settings.WALDir)
+		l.lock, err = wal.Lock(s.fs, s.cfg.LogDir)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if l.intact, err = wal.OpenSalvage(fs, f.Settings.WALDir); err != nil {
-		l.intact = nil
+	if id, err := wal.Identify(s.fs, s.cfg.LogDir); err == nil {
+		l.cluster = id.Cluster
 	}
-	if l.mend == nil {
+	if l.intact, err = wal.OpenSalvage(s.fs, s.cfg.LogDir); err != nil && l.mend == nil {
 		return l, nil
 	}
-	l.dir, err = snapshot.OpenDir(snapshot.Options{FS: fs, Path: path.Join(f.Settings.DataDir, replica.SnapshotDir), Cluster: f.Settings.Cluster})
+	if err == nil {
+		l.cluster, l.offersSnapshots = l.intact.Super.Cluster, l.mend != nil
+		l.dir, err = snapshot.OpenDir(snapshot.Options{FS: s.fs, Path: path.Join(s.cfg.Dir, replica.SnapshotDir), Cluster: l.cluster, Benches: s.cfg.SnapshotBenches})
+	}
 	if err != nil {
 		return nil, errors.Join(err, l.close())
 	}
+	st := diskStatus(l.intact, l.dir)
+	l.history = HistoryOf(&st)
 	return l, nil
+}
+
+// repairable reports whether copies from peers can make the disk usable again.
+func (l *damagedLog) repairable() bool { return l.mend != nil }
+
+// sources lists the peers of this disk's history. In any other history the same index and term
+// name a different entry.
+func (l *damagedLog) sources() (urls []string) {
+	for i, r := range l.s.host.Survey(l.s.set.Others) {
+		// A waiting member of an earlier release sends no cluster ID, but checks that of a request.
+		known := r.Err == nil || errors.Is(r.Err, ErrHasData)
+		if known && (r.Cluster == l.cluster || r.Cluster == 0) && Relate(l.history, r.History) == Same {
+			urls = append(urls, l.s.set.Others[i])
+		}
+	}
+	return urls
 }
 
 // close gives the files up. It may be called twice.
 func (l *damagedLog) close() error {
-	l.reading.Lock()
-	defer l.reading.Unlock()
 	var errs []error
 	if l.mend != nil {
 		errs = append(errs, l.mend.Close())
@@ -77,18 +96,16 @@ func (l *damagedLog) close() error {
 // copiesBytesMax bounds the entries of one answer to another member.
 const copiesBytesMax = 1 << 20
 
-// NewestSnapshot implements peerhttp.Intact.
+// NewestSnapshot implements Intact.
 func (l *damagedLog) NewestSnapshot() (*snapshot.Sender, error) {
-	if l.dir == nil {
+	if !l.offersSnapshots {
 		return nil, errors.New("this member's snapshots are of no use")
 	}
 	return l.dir.OpenNewestToSend()
 }
 
-// Copies implements peerhttp.Intact.
-func (l *damagedLog) Copies(_ context.Context, wanted wal.Wanted) ([]raft.Entry, error) {
-	l.reading.Lock()
-	defer l.reading.Unlock()
+// Copies implements Intact.
+func (l *damagedLog) Copies(wanted wal.Wanted) ([]raft.Entry, error) {
 	if l.intact == nil {
 		return nil, errors.New("this member's log can't be read")
 	}
@@ -97,17 +114,18 @@ func (l *damagedLog) Copies(_ context.Context, wanted wal.Wanted) ([]raft.Entry,
 
 // fetch asks each of the others for what is missing, and mends the log if they have it.
 // unmended says what each answered, if they don't.
-func (l *damagedLog) fetch(ctx context.Context) (mended bool, unmended, err error) {
+func (l *damagedLog) fetch() (mended bool, unmended, err error) {
 	if l.mend == nil {
 		return false, nil, nil
 	}
 	var failures []error
-	for _, fetch := range []func(context.Context, string) error{l.fetchEntries, l.fetchSnapshot, l.fetchEntries} {
-		for _, u := range l.f.Settings.OtherPeerURLs {
+	sources := l.sources()
+	for _, fetch := range []func(string) error{l.fetchEntries, l.fetchSnapshot, l.fetchEntries} {
+		for _, u := range sources {
 			if len(l.mend.Missing()) == 0 {
 				break
 			}
-			if err := fetch(ctx, u); err != nil {
+			if err := fetch(u); err != nil {
 				failures = append(failures, fmt.Errorf("%s: %w", u, err))
 			}
 		}
@@ -117,14 +135,17 @@ func (l *damagedLog) fetch(ctx context.Context) (mended bool, unmended, err erro
 	}
 	err = l.mend.Finish()
 	l.mend = nil // it has given the log up
+	if err == nil {
+		l.s.host.Warn("the log is whole again", "entries-from", l.from)
+	}
 	return err == nil, nil, err
 }
 
 // fetchSnapshot takes one member's newest snapshot for entries that nobody has any more.
-func (l *damagedLog) fetchSnapshot(ctx context.Context, u string) error {
-	meta, err := l.f.Peers.Snapshot(ctx, u, l.mend.Missing()[0], l.dir, l.mend.Covers)
+func (l *damagedLog) fetchSnapshot(u string) error {
+	meta, err := l.s.host.Snapshot(u, l.mend.Missing()[0], l.dir, l.mend.Covers)
 	if err == nil {
-		err = replica.MarkCopied(l.fs, l.f.Settings.DataDir, meta.Last.Index)
+		err = replica.MarkCopied(l.s.fs, l.s.cfg.Dir, meta.Last.Index)
 	}
 	if err == nil && l.mend.Cover(meta) {
 		l.from[u+" (snapshot)"]++
@@ -133,9 +154,9 @@ func (l *damagedLog) fetchSnapshot(ctx context.Context, u string) error {
 }
 
 // fetchEntries takes from one member what it has.
-func (l *damagedLog) fetchEntries(ctx context.Context, u string) error {
+func (l *damagedLog) fetchEntries(u string) error {
 	for i := 0; i < len(l.mend.Missing()); {
-		entries, err := l.f.Peers.Entries(ctx, u, l.mend.Missing()[i])
+		entries, err := l.s.host.Entries(u, l.mend.Missing()[i])
 		if err != nil {
 			return err
 		}

@@ -1,10 +1,11 @@
-package identity
+package recovery
 
 import (
 	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 )
@@ -12,7 +13,8 @@ import (
 // A note is a small JSON file in the data directory that says what is being done with it,
 // so that the next start goes on after a crash.
 
-func loadNote(fs disk.FS, name string, v any) (found bool, err error) {
+// LoadNote reads a note into v, if the note exists.
+func LoadNote(fs disk.FS, name string, v any) (found bool, err error) {
 	file, err := fs.Open(name)
 	if errors.Is(err, disk.ErrNotExist) {
 		return false, nil
@@ -37,8 +39,8 @@ func loadNote(fs disk.FS, name string, v any) (found bool, err error) {
 
 var errDamagedNote = errors.New("is damaged, remove it")
 
-// saveNote replaces a note, or makes it. It is durable when this returns.
-func saveNote(fs disk.FS, name string, v any) error {
+// SaveNote replaces a note, or makes it. It is durable when this returns.
+func SaveNote(fs disk.FS, name string, v any) error {
 	text, err := json.Marshal(v)
 	if err != nil {
 		return err
@@ -60,9 +62,16 @@ func saveNote(fs disk.FS, name string, v any) error {
 
 // dropNote removes a note, if it is there.
 func dropNote(fs disk.FS, name string) error {
-	err := fs.Remove(name)
-	if errors.Is(err, disk.ErrNotExist) {
-		return nil
+	if found, err := hasFile(fs, path.Dir(name), path.Base(name)); err != nil || !found {
+		return err
 	}
-	return errors.Join(err, fs.SyncDir(path.Dir(name)))
+	return errors.Join(fs.Remove(name), fs.SyncDir(path.Dir(name)))
+}
+
+func hasFile(fs disk.FS, dir, name string) (bool, error) {
+	names, err := fs.List(dir)
+	if errors.Is(err, disk.ErrNotExist) {
+		return false, nil
+	}
+	return slices.Contains(names, name), err
 }

@@ -1,4 +1,4 @@
-package identity
+package recovery
 
 import (
 	"errors"
@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
@@ -32,65 +32,58 @@ var rejoinPauses = []time.Duration{0, time.Minute, 10 * time.Minute, time.Hour}
 const StateLasts = 24 * time.Hour
 
 // endCircle returns when a member with this reason may ask the others to take it in again.
-func (f Finder) endCircle(fs disk.FS, why error) error {
+func (s *starter) endCircle(why error) error {
 	if !errors.Is(why, replica.ErrOutvoted) {
 		return nil
 	}
-	past, err := f.loadWrongState(fs)
+	past, err := s.loadWrongState()
 	if err != nil {
 		return err
 	}
 	pauses := rejoinPauses
-	if f.Settings.Seams.RejoinPauses != nil {
-		pauses = f.Settings.Seams.RejoinPauses
+	if s.set.RejoinPauses != nil {
+		pauses = s.set.RejoinPauses
 	}
 	circle := fmt.Sprintf("the state of this member has come to differ from that of a majority %d times in a row", past.Times+1)
 	if past.Times >= len(pauses) {
 		text := fmt.Sprintf("%s, so the member stays out: replace the machine (holdfast member replace %s). If it is repaired, remove the file that this member's log names, and start it again",
-			circle, f.Settings.Name)
-		f.Say(text) // to whoever asks: paths are for the log
-		f.Log.Error("this member stays out", "reason", text, "file", f.wrongStatePath())
-		<-f.Settings.StartContext().Done()
-		return f.Settings.StartContext().Err()
+			circle, s.set.Name)
+		s.host.Error("this member stays out", "reason", text, "file", s.wrongStatePath())
+		return s.hold(reason.Condition{Code: reason.StateDiverged, Text: text})
 	}
 	if pauses[past.Times] == 0 {
 		return nil
 	}
 	text := fmt.Sprintf("%s: it joins again after %v. Test the machine's memory", circle, pauses[past.Times])
-	f.Say(text)
-	f.Log.Warn("this member's state differs again; it waits before it joins once more", "reason", text, "times-left", len(pauses)-past.Times)
-	select {
-	case <-time.After(pauses[past.Times]):
-		return nil
-	case <-f.Settings.StartContext().Done():
-		return f.Settings.StartContext().Err()
-	}
+	s.host.Report(reason.Condition{Code: reason.StateDiverged, Text: text})
+	s.host.Warn("this member's state differs again; it waits before it joins once more", "reason", text, "times-left", len(pauses)-past.Times)
+	return s.host.Sleep(pauses[past.Times])
 }
 
 // countCircle notes that the others have taken this member in again.
-func (f Finder) countCircle(fs disk.FS, why error) error {
+func (s *starter) countCircle(why error) error {
 	if !errors.Is(why, replica.ErrOutvoted) {
 		return nil
 	}
-	past, err := f.loadWrongState(fs)
+	past, err := s.loadWrongState()
 	if err != nil {
 		return err
 	}
 	past.Times++
-	return saveNote(fs, f.wrongStatePath(), past)
+	return SaveNote(s.fs, s.wrongStatePath(), past)
 }
 
-func (f Finder) wrongStatePath() string { return path.Join(f.Settings.DataDir, wrongStateFile) }
+func (s *starter) wrongStatePath() string { return path.Join(s.cfg.Dir, wrongStateFile) }
 
 // loadWrongState returns none where the note is damaged: it is about no data.
-func (f Finder) loadWrongState(fs disk.FS) (past wrongState, err error) {
-	if _, err = loadNote(fs, f.wrongStatePath(), &past); errors.Is(err, errDamagedNote) {
+func (s *starter) loadWrongState() (past wrongState, err error) {
+	if _, err = LoadNote(s.fs, s.wrongStatePath(), &past); errors.Is(err, errDamagedNote) {
 		return wrongState{}, nil
 	}
 	return past, err
 }
 
 // ForgetWrongState is for a member that has run for StateLasts.
-func ForgetWrongState(fs disk.FS, set *settings.Settings) error {
-	return dropNote(fs, path.Join(set.DataDir, wrongStateFile))
+func ForgetWrongState(fs disk.FS, dir string) error {
+	return dropNote(fs, path.Join(dir, wrongStateFile))
 }

@@ -1,4 +1,4 @@
-package member
+package recovery
 
 import (
 	"fmt"
@@ -7,9 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/transport"
-	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
 // TestRefusalsEndMember: which answers of the others end a member that is being
@@ -23,13 +21,14 @@ func TestRefusalsEndMember(t *testing.T) {
 		edit    func(*raft.Status)
 		want    time.Duration // 0: it goes on
 	}{
-		{"both others, and it is new", 3, []transport.RefusalCode{cluster, cluster}, nil, refusedNew},
-		{"both others, and it has data", 3, []transport.RefusalCode{version, version}, func(s *raft.Status) { s.Last = 9 }, refusedOld},
-		{"for two reasons", 3, []transport.RefusalCode{version, cluster}, nil, refusedNew},
+		{"both others, and it is new", 3, []transport.RefusalCode{cluster, cluster}, nil, refusedBriefly},
+		{"both others, and it has data", 3, []transport.RefusalCode{version, version}, func(s *raft.Status) { s.Last = 9 }, refusedLong},
+		{"for two reasons", 3, []transport.RefusalCode{version, cluster}, nil, refusedBriefly},
 		{"one of two", 3, []transport.RefusalCode{cluster, 0}, nil, 0},
 		{"the only other one", 2, []transport.RefusalCode{cluster}, nil, 0},
 		{"two of four", 5, []transport.RefusalCode{cluster, cluster, 0, 0}, nil, 0},
-		{"three of four", 5, []transport.RefusalCode{cluster, cluster, cluster, 0}, nil, refusedNew},
+		{"three of four", 5, []transport.RefusalCode{cluster, cluster, cluster, 0}, nil, refusedBriefly},
+		{"another lineage", 3, []transport.RefusalCode{transport.RefusedLineage, transport.RefusedConflict}, nil, 0},
 		{"for now", 3, []transport.RefusalCode{busy, busy}, nil, 0},
 		{"it has a leader", 3, []transport.RefusalCode{cluster, cluster}, func(s *raft.Status) { s.Leader = 1 }, 0},
 		{"it knows no members yet", 0, []transport.RefusalCode{cluster, cluster}, nil, 0},
@@ -42,21 +41,17 @@ func TestRefusalsEndMember(t *testing.T) {
 			if tt.edit != nil {
 				tt.edit(&st)
 			}
-			var links []tcp.PeerStats
+			var m Monitor
 			for i, code := range tt.answers {
-				row := tcp.PeerStats{ID: raft.NodeID(i + 2)}
 				if code != 0 {
-					row.Refusal = &transport.Refusal{Code: code, Reason: fmt.Sprint("reason ", code)}
+					m.Dialled(Self{}, raft.NodeID(i+2), &transport.Refusal{Code: code, Reason: fmt.Sprint("reason ", code)})
 				}
-				links = append(links, row)
 			}
-			began := time.Unix(0, 0)
-			j := joining{settings: &settings.Settings{}, began: began, accepted: began}
 			var ended time.Duration
-			for at := time.Duration(0); at < 2*refusedOld && ended == 0; at += time.Second {
-				if why := j.refused(st, links, began.Add(at)); why != nil {
+			for at := time.Duration(0); at < 2*refusedLong && ended == 0; at += time.Second {
+				if why := m.Tick(Self{Now: at, Raft: st}).Exit; why != nil {
 					ended = at
-					if !strings.Contains(why.Reason, "reason") {
+					if !strings.Contains(why.Error(), "reason") {
 						t.Error(why)
 					}
 				}
@@ -72,16 +67,15 @@ func TestRefusalsEndMember(t *testing.T) {
 func TestRefusalsMustLast(t *testing.T) {
 	st := raft.Status{Config: raft.ConfigAt{Config: raft.Configuration{Members: []raft.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}}}}
 	refusal := &transport.Refusal{Code: transport.RefusedCluster}
-	links := []tcp.PeerStats{{ID: 2, Refusal: refusal}, {ID: 3, Refusal: refusal}}
-	now := time.Unix(0, 0)
-	j := joining{settings: &settings.Settings{}, began: now, accepted: now}
+	m, self := Monitor{}, Self{Raft: st}
+	m.Dialled(self, 2, refusal)
 	for range 100 {
-		now = now.Add(refusedNew - time.Second)
-		if why := j.refused(st, links, now); why != nil {
-			t.Fatal(why)
-		}
-		if why := j.refused(st, links[:1], now); why != nil {
-			t.Fatal(why)
+		for _, response := range []*transport.Refusal{refusal, refusal, nil} {
+			self.Now += refusedBriefly - time.Second
+			m.Dialled(self, 3, response)
+			if err := m.Tick(self).Exit; err != nil {
+				t.Fatal(err)
+			}
 		}
 	}
 }

@@ -1,7 +1,6 @@
-package identity
+package recovery
 
 import (
-	"log/slog"
 	"math/rand/v2"
 	"path"
 	"strings"
@@ -9,8 +8,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -22,14 +20,13 @@ func TestSetAsideSurvivesPowerLoss(t *testing.T) {
 		writeFiles(t, begin, "/d", "old", "snap/1.snap", "snap/2.snap")
 		writeFiles(t, begin, walDir, "old", "super", "0000000000000001.wal", "0000000000000002.wal")
 		writeFiles(t, begin, path.Join("/d", setAsideDir, "1"), "odd", "super") // of an earlier time
-		set := &settings.Settings{Config: settings.Config{DataDir: "/d", WALDir: walDir}}
-		f := Finder{Settings: set, Log: slog.New(slog.DiscardHandler)}
-		r := readmission{Readmission: peerhttp.Readmission{Member: 3, Incarnation: 77}, Cluster: 5, Accepted: true, Aside: 2}
-		if err := f.saveReadmission(begin, r); err != nil {
+		r := readmission{Readmission: Readmission{Member: 3, Incarnation: 77}, Cluster: 5, Accepted: true, Aside: 2}
+		if err := SaveNote(begin, path.Join("/d", readmissionFile), r); err != nil {
 			t.Fatal(err)
 		}
 		newLog := func(fs disk.FS) error {
-			if _, err := f.resume(fs); err != nil {
+			s := newStarter(&fakeHost{}, Settings{}, replica.Config{FS: fs, Dir: "/d", LogDir: walDir})
+			if err := s.identify(); err != nil {
 				return err
 			}
 			exists, err := wal.Exists(fs, walDir)
@@ -37,7 +34,7 @@ func TestSetAsideSurvivesPowerLoss(t *testing.T) {
 				return err
 			}
 			return wal.Create(wal.Options{FS: fs, Dir: walDir, SegmentBytes: 64 << 10, Salt: rand.Uint64},
-				wal.Identity{Cluster: set.Cluster, Member: set.Member, Incarnation: set.Incarnation}, raft.SnapshotMeta{})
+				wal.Identity{Cluster: s.cfg.Cluster, Member: uint64(s.cfg.Member), Incarnation: s.cfg.Incarnation}, raft.SnapshotMeta{})
 		}
 		for k, done := 1, false; !done; k++ {
 			for seed := range uint64(4) {

@@ -1,4 +1,4 @@
-package identity
+package recovery
 
 import (
 	"fmt"
@@ -83,7 +83,7 @@ func TestReplaceSurvivesPowerLoss(t *testing.T) {
 					olds++
 				case now == fmt.Sprintf("%s/snap/1.snap=new %s/super=new", data, log) || now == fmt.Sprintf("%s/super=new %s/snap/1.snap=new", log, data):
 					news++
-					if found, err := loadNote(fs, path.Join(data, readmissionFile), new(readmission)); err != nil || found {
+					if found, err := LoadNote(fs, path.Join(data, readmissionFile), new(readmission)); err != nil || found {
 						t.Errorf("step %d: the new data would be set aside: %v", k, err)
 					}
 					kept := contents(t, fs, aside.oldIn(data))

@@ -1,4 +1,4 @@
-package identity
+package recovery
 
 import (
 	"errors"
@@ -29,6 +29,8 @@ type replacement struct {
 	Number int  `json:"number"` // of the directory for the old data
 	Moved  bool `json:"moved"`  // the old data is there; what else is found is new
 	Empty  bool `json:"empty"`  // nothing takes its place
+	// Peers are URLs of the cluster that has superseded the old data.
+	Peers []string `json:"peers,omitempty"`
 }
 
 // Prepared is where new data is to be made that Replace puts into a directory.
@@ -42,15 +44,16 @@ func Replace(fs disk.FS, dirs ...string) (old []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	next := replacement{Number: 1, Empty: len(prepared) == 0}
-	for _, dir := range dirs {
-		earlier, err := count(fs, path.Join(dir, replacedDir))
-		if err != nil {
-			return nil, err
-		}
-		next.Number = max(next.Number, earlier+1)
+	next := replacement{Empty: len(prepared) == 0}
+	if next.Number, err = nextNumber(fs, replacedDir, dirs); err != nil {
+		return nil, err
 	}
-	if err := saveNote(fs, path.Join(dirs[0], replacementFile), next); err != nil {
+	var other superseded
+	if _, err := LoadNote(fs, path.Join(dirs[0], supersededFile), &other); err != nil {
+		return nil, err
+	}
+	next.Peers = other.Peers
+	if err := SaveNote(fs, path.Join(dirs[0], replacementFile), next); err != nil {
 		return nil, err
 	}
 	for _, dir := range dirs {
@@ -73,17 +76,17 @@ func Interrupted(fs disk.FS, dir string) (bool, error) {
 func CompleteReplacement(fs disk.FS, dirs ...string) error {
 	note := path.Join(dirs[0], replacementFile)
 	var r replacement
-	if found, err := loadNote(fs, note, &r); err != nil || !found {
+	if found, err := LoadNote(fs, note, &r); err != nil || !found {
 		return err
 	}
 	if !r.Moved {
 		for _, dir := range dirs {
-			if err := errors.Join(moveData(fs, dir, r.oldIn(dir)), moveSetAside(fs, dir, r.oldIn(dir))); err != nil {
+			if err := moveData(fs, dir, r.oldIn(dir)); err != nil {
 				return err
 			}
 		}
 		r.Moved = true
-		if err := saveNote(fs, note, r); err != nil {
+		if err := SaveNote(fs, note, r); err != nil {
 			return err
 		}
 	}
@@ -92,17 +95,17 @@ func CompleteReplacement(fs disk.FS, dirs ...string) error {
 			return err
 		}
 	}
-	if err := errors.Join(DropPrepared(fs, dirs...), r.settleReadmission(fs, dirs[0])); err != nil {
+	if err := errors.Join(DropPrepared(fs, dirs...), r.settleReadmission(fs, dirs[0]), dropNote(fs, path.Join(dirs[0], supersededFile))); err != nil {
 		return err
 	}
 	return dropNote(fs, note)
 }
 
-// settleReadmission makes sure that an emptied member waits for its cluster (see waits), and
+// settleReadmission makes sure that an emptied member waits for its cluster, and
 // that new data isn't set aside for a readmission that the old one was under way to.
 func (r replacement) settleReadmission(fs disk.FS, dir string) error {
 	if r.Empty {
-		return saveNote(fs, path.Join(dir, readmissionFile), readmission{})
+		return SaveNote(fs, path.Join(dir, readmissionFile), readmission{Peers: r.Peers})
 	}
 	return dropNote(fs, path.Join(dir, readmissionFile))
 }
@@ -125,25 +128,13 @@ func DropPrepared(fs disk.FS, dirs ...string) error {
 }
 
 // completeReplacement does so before the member starts.
-func (f Finder) completeReplacement(fs disk.FS) (err error) {
-	if interrupted, err := Interrupted(fs, f.Settings.DataDir); err != nil || !interrupted {
+func completeReplacement(fs disk.FS, dir, logDir string) error {
+	if interrupted, err := Interrupted(fs, dir); err != nil || !interrupted {
 		return err
 	}
-	lock, err := wal.Lock(fs, f.Settings.WALDir)
+	lock, err := wal.Lock(fs, logDir)
 	if err != nil {
 		return err
 	}
-	return errors.Join(CompleteReplacement(fs, f.dirs()...), lock.Close())
-}
-
-// moveSetAside keeps what a readmission has set aside: the new data would let it go.
-func moveSetAside(fs disk.FS, dir, to string) error {
-	aside, err := fs.List(path.Join(dir, setAsideDir))
-	if errors.Is(err, disk.ErrNotExist) || len(aside) == 0 {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return errors.Join(fs.MkdirAll(to), fs.Rename(path.Join(dir, setAsideDir), path.Join(to, setAsideDir)), fs.SyncDir(to), fs.SyncDir(dir))
+	return errors.Join(CompleteReplacement(fs, slices.Compact([]string{dir, logDir})...), lock.Close())
 }

@@ -1,0 +1,49 @@
+package recovery
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/reason"
+	"github.com/holdfast-db/holdfast/raft"
+)
+
+func hex(id uint64) string { return strconv.FormatUint(id, 16) }
+
+// dirArguments returns the arguments with which a command finds this member's data.
+func (s *starter) dirArguments() string {
+	if s.cfg.LogDir != s.cfg.Dir {
+		return shellWord(s.cfg.Dir) + " --wal-dir " + shellWord(s.cfg.LogDir)
+	}
+	return shellWord(s.cfg.Dir)
+}
+
+func shellWord(word string) string {
+	if !strings.ContainsAny(word, " \t\n'\"\\$`&|;<>()*?[]{}#~!") {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// waysBack names the commands with which an operator chooses between two histories.
+func waysBack(dirs string) string {
+	return fmt.Sprintf("This member keeps its data and doesn't serve. If a wrong volume is mounted on any member, mount the right one. "+
+		"Otherwise stop this member and choose: `holdfast recover --set-aside %s` joins the peers; `holdfast recover %[1]s` makes a new cluster from this data", dirs)
+}
+
+// separated describes a member that can't join its peers because of their history.
+func separated(r Relation, peers, dirs string) reason.Condition {
+	if r == Conflict {
+		return reason.Condition{Code: reason.HistoryConflict, Text: fmt.Sprintf(
+			"this member and %s have committed different entries: members with wiped or reverted disks formed a quorum, and each side may hold acknowledged writes that the other lacks. %s",
+			peers, waysBack(dirs))}
+	}
+	return reason.Condition{Code: reason.OtherLineage, Text: fmt.Sprintf(
+		"this member and %s hold data of different lineages: one side was founded on empty disks, restored or forced. %s", peers, waysBack(dirs))}
+}
+
+func swapped(data, address raft.NodeID) reason.Condition {
+	return reason.Condition{Code: reason.SwappedDisk, Text: fmt.Sprintf(
+		"the data directory belongs to member %v, but the peer URL to member %v; stop this member and mount its own volume", data, address)}
+}

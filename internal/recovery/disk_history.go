@@ -1,0 +1,85 @@
+package recovery
+
+import (
+	"slices"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/wal"
+)
+
+// diskStatus reads as much of raft's status as a stopped, possibly damaged member's disk still
+// shows. dir may be nil.
+func diskStatus(log *wal.Salvage, dir *snapshot.Dir) raft.Status {
+	rec := log.Recovered()
+	base := newestMeta(rec, dir)
+	st := raft.Status{
+		ID: raft.NodeID(rec.Member), Incarnation: rec.Incarnation, First: rec.First, Last: rec.Last,
+		Config: base.Config, Committed: base.Config, Stamps: base.Stamps,
+	}
+	// Terms and stamps are certain only up to the first damaged entry.
+	commit := base.Last
+	if e := entryAt(log, min(rec.HardState.Commit, log.End(base.Last).Index)); e != nil && e.Index > commit.Index {
+		commit = e.ID()
+	}
+	st.Commit, st.CommitTerm = commit.Index, commit.Term
+	for _, i := range replica.StampIndexes(rec, base) {
+		if e := entryAt(log, i); e != nil {
+			st.Stamps = st.Stamps.With(e)
+		} else if i <= commit.Index {
+			st.Stamps = raft.Stamps{{Index: i}}
+		}
+	}
+	for _, c := range knownConfigs(log, rec) {
+		if c.At.Index > st.Config.At.Index {
+			st.Config = c
+		}
+		if c.At.Index > st.Committed.At.Index && c.At.Index <= rec.HardState.Commit {
+			st.Committed = c
+		}
+	}
+	if own, listed := st.Config.Config.Find(st.ID); listed && st.Incarnation == 0 { // the superblock is lost
+		st.Incarnation = own.Incarnation
+	}
+	return st
+}
+
+// knownConfigs adds the superblock's copy of the newest configuration if the entry may be damaged.
+func knownConfigs(log *wal.Salvage, rec *wal.Recovered) []raft.ConfigAt {
+	if log.Corrupt != nil && len(rec.Active.Config.Members) > 0 {
+		return append(rec.Configs, rec.Active)
+	}
+	return rec.Configs
+}
+
+// newestMeta returns the metadata of the newest snapshot within the log's range whose header
+// is readable. The fallback is the WAL's own copy, which has no stamps.
+func newestMeta(rec *wal.Recovered, dir *snapshot.Dir) raft.SnapshotMeta {
+	var infos []snapshot.Info
+	if dir != nil {
+		infos, _ = dir.List() // unreadable files show nothing
+	}
+	for _, info := range slices.Backward(infos) {
+		if info.Last.Index+1 < rec.First || info.Last.Index > rec.Last {
+			continue
+		}
+		if file, err := dir.Open(info.Last); err == nil {
+			defer file.Close()
+			return file.Meta()
+		}
+	}
+	meta := rec.Snapshot
+	if unknown := max(meta.Last.Index, rec.Prev.Index); unknown > 0 {
+		meta.Stamps = raft.Stamps{{Index: unknown}}
+	}
+	return meta
+}
+
+// entryAt returns nil if the entry is missing or damaged.
+func entryAt(log *wal.Salvage, i raft.Index) *raft.Entry {
+	if entries := log.Intact(wal.Wanted{First: i, Last: i}, 1); len(entries) > 0 {
+		return &entries[0]
+	}
+	return nil
+}

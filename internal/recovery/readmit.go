@@ -1,0 +1,47 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/replica"
+)
+
+// Readmission is the request of a member that has lost durable state to rejoin with a new disk.
+type Readmission struct {
+	Member       uint64 `json:"member"`
+	Incarnation  uint64 `json:"incarnation"` // of the new disk
+	Learner      bool   `json:"learner,omitempty"`
+	ReadsLineage bool   `json:"reads_lineage,omitempty"`
+}
+
+// Readmit handles a Readmission on a running member. change submits a membership change and
+// waits for the result. When Readmit returns nil, the cluster expects the new disk.
+func Readmit(asked Readmission, st raft.Status, change func(replica.MemberChange) error) error {
+	if st.Config.Config.Lineage != (raft.Lineage{}) && !asked.ReadsLineage {
+		return fmt.Errorf("%w: %s", ErrOldVersion, needsUpgrade(raft.NodeID(asked.Member)))
+	}
+	for {
+		err := change(replica.MemberChange{
+			Op: replica.ReadmitMember, ID: raft.NodeID(asked.Member), Incarnation: raft.Incarnation(asked.Incarnation), Learner: asked.Learner,
+		})
+		switch {
+		case err == nil: // readmission takes several changes
+		case errors.Is(err, replica.ErrMemberExists):
+			return nil
+		case errors.Is(err, replica.ErrMemberNotFound):
+			return ErrNotListed
+		case errors.Is(err, replica.ErrMemberRuns):
+			return fmt.Errorf("%w: the leader still hears another one", ErrElsewhere)
+		case errors.Is(err, replica.ErrBadMemberChange):
+			return fmt.Errorf("%w (the leader)", ErrOldVersion)
+		default:
+			return err
+		}
+	}
+}
+
+func needsUpgrade(id raft.NodeID) string {
+	return fmt.Sprintf("the cluster has a lineage ID, which the version of member %v can't read; upgrade that member", id)
+}

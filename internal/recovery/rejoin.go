@@ -1,0 +1,251 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/reason"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/wal"
+)
+
+// A member whose disk was emptied, reverted or damaged must not vote with its old incarnation
+// (docs/log-format.md, recovery step 11). If peers can't repair the disk, the member asks a
+// quorum of its own history to readmit it with a new incarnation. The old data is untouched
+// until the quorum agrees, and is then set aside.
+
+const (
+	// elsewhereTimeout is how long the cluster may claim that another process is this
+	// member: that process may have just exited.
+	elsewhereTimeout = time.Minute
+	rejoinPause      = time.Second
+)
+
+// rejoin is a member that waits for its peers' help.
+type rejoin struct {
+	*starter
+	why  error // the fault of the disk
+	log  *damagedLog
+	note readmission
+	// told is the request that peers read back from this member, until stop is called.
+	told Readmission
+	stop func()
+}
+
+// getHelp returns once the disk is repaired, or is ready for a new WAL that the cluster expects.
+func (s *starter) getHelp(why error) (err error) {
+	r := &rejoin{starter: s, why: why, stop: func() {}}
+	s.result.DamagedEntries += damagedEntries(why)
+	if s.set.Damaged != nil {
+		s.set.Damaged(damagedEntries(why))
+	}
+	if r.log, err = s.openDamaged(why); err != nil {
+		return err
+	}
+	defer func() {
+		r.stop()
+		err = errors.Join(err, r.log.close())
+	}()
+	if err := r.prepare(); err != nil {
+		return err
+	}
+	repaired, err := r.untilHelped()
+	if err != nil {
+		return fmt.Errorf("%w\nthe others can't mend that: %w", why, err)
+	}
+	if repaired {
+		return nil
+	}
+	r.stop()
+	if err := errors.Join(r.log.close(), s.countCircle(why)); err != nil {
+		return err
+	}
+	return s.begin(r.note)
+}
+
+// damagedEntries counts the entries that an error of replica.Open reports as damaged.
+func damagedEntries(err error) (n int) {
+	if corrupt := (*wal.CorruptError)(nil); errors.As(err, &corrupt) {
+		for _, f := range corrupt.Faults {
+			n += int(f.Last - f.First + 1)
+		}
+	}
+	return n
+}
+
+// prepare logs the fault and begins to respond to peers.
+func (r *rejoin) prepare() error {
+	switch {
+	case r.log.repairable():
+		r.host.Warn("entries of this member's log are damaged; it fetches them from the other members, and takes no part before", "reason", r.fault())
+	case r.set.NeverRejoin:
+		return fmt.Errorf("%w\n%w", r.why, r.errNever())
+	default:
+		r.host.Warn("this member's disk has forgotten what it promised; it neither votes nor counts until the cluster has taken it in again", "reason", r.fault())
+	}
+	if _, err := LoadNote(r.fs, r.readmissionPath(), &r.note); err != nil {
+		return err
+	}
+	if r.empty() { // the note keeps a later start from founding a cluster
+		if err := r.saveReadmission(r.note); err != nil {
+			return err
+		}
+	}
+	if err := r.listen(Readmission{}); err != nil {
+		return err
+	}
+	return r.endCircle(r.why)
+}
+
+func (r *rejoin) empty() bool { return errors.Is(r.why, errBootstrapped) }
+
+// listen responds at this member's peer URLs. By responding there, the process proves that it
+// is the one that counts for the member.
+func (r *rejoin) listen(request Readmission) error {
+	w := Waiting{Readmission: request, Response: Response{Err: ErrNoQuorum}}
+	if !r.empty() {
+		w.Intact, w.Response = r.log, Response{Roster{Cluster: r.log.cluster, History: r.log.history}, ErrHasData}
+	}
+	r.stop()
+	stop, err := r.host.Listen(w)
+	if err == nil {
+		r.told, r.stop = request, func() { stop(); r.stop = func() {} }
+	}
+	return err
+}
+
+func (r *rejoin) errNever() error {
+	return fmt.Errorf("--rejoin=never: the member doesn't join again by itself. Remove it from the cluster, move %s away, and add it as a new one "+
+		"(etcdctl member remove …; etcdctl member add …), or start it without that flag", r.cfg.Dir)
+}
+
+func (r *rejoin) fault() string {
+	if r.empty() {
+		return r.cfg.Dir + " is empty, and the cluster knows this member"
+	}
+	return r.why.Error()
+}
+
+// blocked is a reason for which only an operator may replace this member's data.
+type blocked struct{ reason.Condition }
+
+func (b blocked) Error() string { return b.Text }
+
+// report tells probes what the member waits for, given the last attempt's error.
+func (r *rejoin) report(err error) {
+	b := blocked{reason.Condition{Code: reason.Rejoining,
+		Text: "waiting for the others to mend this member's log, or to take it in again, which needs a quorum of them: " + r.fault()}}
+	if !errors.As(err, &b) && r.log.repairable() {
+		b.Code = reason.Repairing
+	}
+	r.host.Report(b.Condition)
+}
+
+// errOtherData: the disk isn't empty, and the peers run a cluster with another ID.
+var errOtherData = errors.New("the other members have a cluster of their own")
+
+// untilHelped asks the peers until they have repaired the disk, or expect a new disk.
+func (r *rejoin) untilHelped() (repaired bool, err error) {
+	r.report(nil)
+	for counted := r.host.Now(); ; { // counted: when the cluster last didn't claim another process
+		var missing error
+		if !r.note.Asked || r.set.NeverRejoin { // otherwise the cluster may expect the new disk already
+			if repaired, missing, err = r.log.fetch(); repaired || err != nil {
+				return repaired, err
+			}
+		}
+		if err = r.askPeers(); err == nil {
+			return false, nil
+		}
+		if !errors.Is(err, ErrElsewhere) {
+			counted = r.host.Now()
+		}
+		if errors.Is(err, errOtherData) {
+			r.host.Explain(err.Error())
+			r.host.Survey(r.set.Others) // for the peers' logs
+		}
+		if errors.Is(err, errOtherData) || errors.Is(err, ErrNotListed) || r.host.Now()-counted > elsewhereTimeout {
+			return false, err
+		}
+		r.report(err)
+		r.warn("waiting until the cluster takes this member in again, which needs a quorum of the others. "+
+			"If too few of them have their data left, or all disks are old: `holdfast recover --help` shows the way back", errors.Join(missing, err).Error())
+		if err := r.host.Sleep(rejoinPause); err != nil {
+			return false, err
+		}
+	}
+}
+
+// askPeers asks one peer after the other for readmission, until one has arranged it.
+func (r *rejoin) askPeers() error {
+	if r.set.NeverRejoin {
+		return r.errNever()
+	}
+	var failures []error
+	for _, u := range r.set.Others {
+		err := r.prepareRequest(u)
+		if err == nil {
+			err = r.ask(u)
+		}
+		if err == nil {
+			if r.note.Aside, err = nextNumber(r.fs, setAsideDir, r.dirs()); err != nil {
+				return err
+			}
+			r.note.Accepted = true
+			return r.saveReadmission(r.note)
+		}
+		failures = append(failures, fmt.Errorf("%s: %w", u, err))
+	}
+	return errors.Join(failures...)
+}
+
+// prepareRequest checks that a peer has a quorum of this disk's history, and finds this member
+// in the peer's roster.
+func (r *rejoin) prepareRequest(u string) error {
+	roster, err := r.host.Members(u)
+	if err != nil {
+		return err
+	}
+	if r.log.cluster != 0 && r.log.cluster != roster.Cluster {
+		return fmt.Errorf("%w: they run cluster %x, and %s has data of %x. If theirs was made with holdfast recover, run: holdfast recover --set-aside %s; then start this member again",
+			errOtherData, roster.Cluster, r.cfg.Dir, r.log.cluster, r.dirArguments())
+	}
+	if relation := Relate(r.log.history, roster.History); relation != Same {
+		return blocked{separated(relation, u, r.dirArguments())}
+	}
+	at := r.own(roster.Members)
+	if at < 0 {
+		return ErrNotListed
+	}
+	own := roster.Members[at]
+	if data := r.log.history.Disk.Member; data != 0 && uint64(data) != own.ID {
+		return blocked{swapped(data, raft.NodeID(own.ID))}
+	}
+	if r.note.Member != own.ID || r.note.Cluster != roster.Cluster {
+		r.note = readmission{Cluster: roster.Cluster, Peers: r.note.Peers, Readmission: Readmission{
+			Member: own.ID, Learner: own.IsLearner, Incarnation: r.cfg.Rand.Uint64() | 1,
+		}}
+	}
+	r.note.ReadsLineage = true
+	return nil
+}
+
+// ask sends the request to one peer. The note records whether the request may have had an effect.
+func (r *rejoin) ask(u string) error {
+	before := r.note.Asked
+	r.note.Asked = true
+	err := r.saveReadmission(r.note)
+	if err == nil && r.told != r.note.Readmission {
+		err = r.listen(r.note.Readmission)
+	}
+	if err != nil {
+		return err
+	}
+	err = r.host.Readmit(u, r.note.Readmission)
+	if errors.Is(err, ErrNotListed) || errors.Is(err, ErrElsewhere) || errors.Is(err, ErrOldVersion) {
+		r.note.Asked = before
+		return errors.Join(err, r.saveReadmission(r.note))
+	}
+	return err
+}

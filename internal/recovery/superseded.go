@@ -1,0 +1,36 @@
+package recovery
+
+import (
+	"fmt"
+	"path"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/reason"
+	"github.com/holdfast-db/holdfast/raft"
+)
+
+// supersededFile records that a sole voter has met a live quorum of another history that lists
+// it. A sole voter needs no peer to serve, so without the record it would serve after a restart.
+const supersededFile = "superseded.json"
+
+// superseded is the content of supersededFile.
+type superseded struct {
+	Incarnation raft.Incarnation `json:"incarnation"` // of the disk that must not serve
+	Peers       []string         `json:"peers"`       // URLs of the other cluster
+}
+
+func (n *superseded) condition(dirs string) reason.Condition {
+	return reason.Condition{Code: reason.Superseded, Text: fmt.Sprintf(
+		"this member was the only voter of its cluster, but a cluster with a quorum and a different history lists it (%s): its disk was emptied, reverted, restored or forced. %s",
+		strings.Join(n.Peers, ", "), waysBack(dirs))}
+}
+
+func (s *starter) holdIfSuperseded(disk raft.Incarnation) error {
+	var note superseded
+	if _, err := LoadNote(s.fs, path.Join(s.cfg.Dir, supersededFile), &note); err != nil || note.Incarnation != disk {
+		return err
+	}
+	c := note.condition(s.dirArguments())
+	s.host.Error("this member doesn't serve", "reason", c.Text)
+	return s.hold(c)
+}

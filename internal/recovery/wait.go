@@ -1,0 +1,74 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/reason"
+)
+
+// retry repeats an attempt until it succeeds, or has failed for longer than its error is
+// worth waiting for.
+func (s *starter) retry(waiting string, try func() error, patience func(error) time.Duration) error {
+	for began := s.host.Now(); ; {
+		err := try()
+		if err == nil || s.host.Now()-began > patience(err) {
+			return err
+		}
+		if why := (misfit{}); errors.As(err, &why) {
+			s.host.Explain(why.Error())
+		}
+		s.warn(waiting, err.Error())
+		if cancelled := s.host.Sleep(joinPause); cancelled != nil {
+			return fmt.Errorf("%w after: %v", cancelled, err)
+		}
+	}
+}
+
+// hold keeps the process alive, without serving, until it is stopped. An exit would only make
+// a service manager restart the member, and probes couldn't show the reason.
+func (s *starter) hold(c reason.Condition) error {
+	s.host.Report(c)
+	for {
+		if err := s.host.Sleep(time.Hour); err != nil {
+			return err
+		}
+	}
+}
+
+// untilRoom repeats a step for as long as it fails for lack of space beside set-aside data.
+func (s *starter) untilRoom(step func() error) error {
+	for {
+		err := step()
+		if !errors.Is(err, disk.ErrNoSpace) || !s.result.Rejoined && !s.hasSetAside() {
+			return err
+		}
+		text := fmt.Sprintf("the disk is full, and set-aside data is never deleted automatically; free some space, or run: holdfast set-aside delete %s", s.dirArguments())
+		s.host.Report(reason.Condition{Code: reason.NoRoomToRejoin, Text: text})
+		s.warn("waiting for disk space", text)
+		if err := s.host.Sleep(rejoinPause); err != nil {
+			return err
+		}
+	}
+}
+
+// warning is a log message that a waiting member repeats.
+type warning struct {
+	message     string
+	next, pause time.Duration
+}
+
+// warn logs a message at once, after a minute, and then at growing intervals of up to an hour.
+func (s *starter) warn(message, why string) {
+	i := slices.IndexFunc(s.warnings, func(w warning) bool { return w.message == message })
+	if i < 0 {
+		i, s.warnings = len(s.warnings), append(s.warnings, warning{message: message, pause: time.Minute})
+	}
+	if w, now := &s.warnings[i], s.host.Now(); now >= w.next {
+		w.next, w.pause = now+w.pause, min(2*w.pause, time.Hour)
+		s.host.Warn(message, "reason", why)
+	}
+}

@@ -1,0 +1,113 @@
+package raft
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// A Stamp is a random value in a log entry. Log Matching (Raft §5.3) assumes that a term has
+// one leader, but members with reverted disks can elect a second one. So, once a cluster has a
+// lineage, each term's first entry holds a stamp; the lineage ID is the first stamp. Logs with
+// the same stamps up to an index were written by the same leaders, and are equal up to there.
+type Stamp struct {
+	Index Index
+	Value uint64
+}
+
+// Stamps lists the stamps of a log in order, including those of compacted entries. A first
+// element with Value 0 means that the stamps up to its index are unknown. A list is never
+// modified, so it may be shared.
+type Stamps []Stamp
+
+// stampsMax bounds a list, and with it the number of terms over which logs can be compared.
+const stampsMax = 256
+
+// stampOf returns the stamp in an entry, or 0.
+func stampOf(e *Entry) uint64 {
+	switch {
+	case e.Type == EntryNoop && len(e.Data) == 8:
+		return binary.LittleEndian.Uint64(e.Data)
+	case e.Type == EntryConfig:
+		if c, err := DecodeConfiguration(e.Data); err == nil && c.Lineage.Index == e.Index {
+			return c.Lineage.ID
+		}
+	}
+	return 0
+}
+
+// termStamp returns the payload of the entry that opens this leader's term.
+func (n *Node) termStamp() []byte {
+	if n.config().Lineage.ID == 0 {
+		return nil
+	}
+	return binary.LittleEndian.AppendUint64(nil, n.cfg.Rand.Uint64()|1)
+}
+
+// With returns the stamps of the log after e was appended.
+func (s Stamps) With(e *Entry) Stamps {
+	if value := stampOf(e); value != 0 {
+		return append(slices.Clip(s), Stamp{e.Index, value}).Newest(stampsMax)
+	}
+	return s
+}
+
+// Newest returns a list of at most limit elements, in which older stamps are unknown.
+func (s Stamps) Newest(limit int) Stamps {
+	if len(s) <= limit {
+		return s
+	}
+	s = slices.Clone(s[len(s)-limit:])
+	s[0].Value = 0
+	return s
+}
+
+// UpTo returns the stamps of the log's prefix that ends at index i.
+func (s Stamps) UpTo(i Index) Stamps {
+	if i > 0 && s.unknownTo() > i {
+		return Stamps{{Index: i}}
+	}
+	return s[:s.count(i)]
+}
+
+// Differ reports whether the stamps prove that two logs, which both reach index i, differ at
+// or below i.
+func (s Stamps) Differ(other Stamps, i Index) bool {
+	unknown := max(s.unknownTo(), other.unknownTo())
+	return unknown < i && !slices.Equal(s[s.count(unknown):s.count(i)], other[other.count(unknown):other.count(i)])
+}
+
+// at returns the last stamp at or below index i, or 0 if there is none.
+func (s Stamps) at(i Index) (value uint64, known bool) {
+	if k := s.count(i); k > 0 {
+		value = s[k-1].Value
+	}
+	return value, value != 0 || s.unknownTo() == 0
+}
+
+// count returns the number of elements at or below index i.
+func (s Stamps) count(i Index) int {
+	k := len(s)
+	for k > 0 && s[k-1].Index > i {
+		k--
+	}
+	return k
+}
+
+func (s Stamps) unknownTo() Index {
+	if len(s) > 0 && s[0].Value == 0 {
+		return s[0].Index
+	}
+	return 0
+}
+
+// valid reports whether the list could belong to a log that ends at last.
+func (s Stamps) valid(last Index) bool {
+	before := Index(0)
+	for k, stamp := range s {
+		if stamp.Index <= before || k > 0 && stamp.Value == 0 {
+			return false
+		}
+		before = stamp.Index
+	}
+	return before <= last && len(s) <= stampsMax
+}

@@ -1,0 +1,54 @@
+package raft
+
+import "slices"
+
+// PeerReport is what a peer says about itself when a connection is made.
+type PeerReport struct {
+	ID NodeID
+	// Commit is the last entry that the peer knows to be committed. It is zero if the peer
+	// doesn't say, or belongs to another history.
+	Commit EntryID
+	// ReadsLineage: the peer's version decodes lineages and stamps.
+	ReadsLineage bool
+}
+
+// witnesses collects the peers' reports. A voter compares a candidate's log with its own log
+// (Raft §5.4.1), which is not enough if the voter's disk was reverted or wiped. So the voter
+// also compares it with the last entry that any peer knows to be committed. A candidate that
+// could win among intact disks holds that entry, so the rule costs no availability.
+type witnesses struct {
+	reports []PeerReport
+	floor   EntryID // the highest Commit
+	// waitTicks is how much longer a starting member waits for missing reports.
+	waitTicks int
+}
+
+// Report takes a peer's report. The driver calls it before the peer's first message.
+func (n *Node) Report(r PeerReport) {
+	w := &n.witnesses
+	w.reports = slices.DeleteFunc(w.reports, func(old PeerReport) bool {
+		return old.ID == r.ID || len(w.reports) >= MembersMax && !n.configs.lists(old.ID, n.log.commit)
+	})
+	w.reports = append(w.reports, r)
+	if !w.behind(r.Commit) {
+		w.floor = r.Commit
+	}
+}
+
+// behind reports whether a log that ends at end lacks a committed entry.
+func (w *witnesses) behind(end EntryID) bool {
+	return end.Term < w.floor.Term || end.Term == w.floor.Term && end.Index < w.floor.Index
+}
+
+func (w *witnesses) readsLineage(id NodeID) bool {
+	return slices.ContainsFunc(w.reports, func(r PeerReport) bool { return r.ID == id && r.ReadsLineage })
+}
+
+// awaitsReports reports whether this member has just started and a voter has yet to report.
+// Until then the member neither votes nor campaigns.
+func (n *Node) awaitsReports() bool {
+	w := &n.witnesses
+	return w.waitTicks > 0 && slices.ContainsFunc(n.config().Members, func(m Member) bool {
+		return m.votes() && m.ID != n.cfg.ID && !slices.ContainsFunc(w.reports, func(r PeerReport) bool { return r.ID == m.ID })
+	})
+}

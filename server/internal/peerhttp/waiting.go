@@ -1,0 +1,64 @@
+package peerhttp
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"sync"
+
+	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/wal"
+)
+
+// Waiting responds at the peer URLs of a member that can't start without its peers' help.
+type Waiting struct {
+	Member recovery.Waiting
+
+	mu     sync.Mutex // serializes reads of the damaged disk
+	closed bool
+}
+
+// ServeHTTP implements http.Handler.
+func (h *Waiting) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch hasData := h.Member.Intact != nil; {
+	case hasData && (r.URL.Path == entriesPath || r.URL.Path == snapshotPath):
+		serveIntact(w, r, h.Member.Response.Cluster, h)
+	case hasData && r.URL.Path == membersPath:
+		setRosterHeaders(w.Header(), h.Member.Response.Roster)
+		http.Error(w, recovery.ErrHasData.Error(), http.StatusConflict)
+	case r.Method == http.MethodGet && r.URL.Path == readmitPath:
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(h.Member.Readmission) // a peer that has left needs no response
+	default:
+		http.Error(w, "this member waits until the cluster takes it in again", http.StatusServiceUnavailable)
+	}
+}
+
+// Copies implements Intact.
+func (h *Waiting) Copies(_ context.Context, wanted wal.Wanted) ([]raft.Entry, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.closed {
+		return nil, http.ErrServerClosed
+	}
+	return h.Member.Intact.Copies(wanted)
+}
+
+// NewestSnapshot implements Intact.
+func (h *Waiting) NewestSnapshot() (*snapshot.Sender, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.closed {
+		return nil, http.ErrServerClosed
+	}
+	return h.Member.Intact.NewestSnapshot()
+}
+
+// Close waits for reads of the disk that are in progress, and refuses later ones.
+func (h *Waiting) Close() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.closed = true
+}
