@@ -123,6 +123,7 @@ func (n *Node) compareStates() {
 	outcome, at := replica.CompareStates(&config, hashes(n), others)
 	w.count.add("states " + outcome.String())
 	if outcome != replica.StatesOutvoted {
+		n.checkNotOutvoted(&config, others)
 		return
 	}
 	if n.memory != memorySpoilt {

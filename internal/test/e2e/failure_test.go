@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -207,47 +208,65 @@ func putUntilDone(ctx context.Context, t *testing.T, client *clientv3.Client, k,
 	}
 }
 
-// TestDeposedLeaderServesNoStaleRead pauses the leader until another one is elected. When the old leader resumes, it
-// still believes that it leads, and must not answer a linearizable read from its old data.
+// TestDeposedLeaderServesNoStaleRead pauses the leader until another leader has overwritten a key. When the old leader
+// resumes, only the missing quorum keeps it from serving the old value: its election timeout has not passed, and no
+// message of the new term reaches it.
 func TestDeposedLeaderServesNoStaleRead(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	ctx := timeout(t, 60*time.Second)
-	old := leaderOf(t, c)
-	must(connect(t, old.ClientURL).Put(ctx, "k", "old"))(t)
-	if err := old.Pause(); err != nil {
-		t.Fatal(err)
-	}
-	var others []string
-	for _, m := range c.Members {
-		if m != old {
-			others = append(others, m.ClientURL)
+	ctx := timeout(t, 90*time.Second)
+	old, others := c.Members[0], c.Members[1:]
+	check := func(errs ...error) {
+		t.Helper()
+		if err := errors.Join(errs...); err != nil {
+			t.Fatal(err)
 		}
 	}
-	client := connect(t, others...)
-	putUntilDone(ctx, t, client, "k2", "new")
+	check(old.Kill(), old.Start("--election-timeout=50000"), old.WaitReady(ctx))
+	deposed := connect(t, old.ClientURL)
+	putUntilDone(ctx, t, deposed, "ready", "")
+	id := must(deposed.Put(ctx, "k", "old"))(t).Header.MemberId
+	must(connect(t, leaderOf(t, c).ClientURL).MoveLeader(ctx, id))(t)
+	putUntilDone(ctx, t, deposed, "leads", "")
+
+	// Restarted members have no connection in which their messages could wait for the old leader.
+	check(old.Pause(), others[0].Kill(), others[1].Kill(), others[0].Start(), others[1].Start())
+	check(others[0].WaitReady(ctx), others[1].WaitReady(ctx))
+	client := connect(t, others[0].ClientURL, others[1].ClientURL)
+	putUntilDone(ctx, t, client, "elected", "")
 	must(client.Put(ctx, "k", "new"))(t)
-	asleep := connect(t, old.ClientURL)
-	answer := make(chan string, 1)
-	go func() { // sent during the pause, so that it is the first request after it
-		got, err := asleep.Get(ctx, "k")
-		if err != nil {
-			answer <- err.Error()
-			return
-		}
-		answer <- string(got.Kvs[0].Value)
-	}()
-	time.Sleep(100 * time.Millisecond)
-	if err := old.Resume(); err != nil {
-		t.Fatal(err)
+	check(others[0].Kill(), others[1].Kill(), old.Resume())
+
+	if got := must(deposed.Get(ctx, "k", clientv3.WithSerializable()))(t); string(got.Kvs[0].Value) != "old" {
+		t.Fatalf("the old leader is not cut off: %v", got.Kvs)
 	}
-	if got := <-answer; got == "old" {
-		t.Fatal("a leader that was replaced served a stale value as linearizable")
+	expectNoLinearizableRead(t, deposed, "k")
+
+	check(others[0].Start(), others[1].Start())
+	putUntilDone(ctx, t, deposed, "follows", "")
+	if got := must(deposed.Get(ctx, "k"))(t); string(got.Kvs[0].Value) != "new" {
+		t.Fatalf("with a quorum again: %v", got.Kvs)
 	}
-	if got := must(asleep.Get(ctx, "k"))(t); string(got.Kvs[0].Value) != "new" {
-		t.Fatalf("after it resumed: %v", got.Kvs)
-	}
+	check(c.WaitReady(ctx))
 	sameHashes(&user{T: t, cluster: c, client: client}, 0)
+}
+
+// expectNoLinearizableRead tries each kind of read that takes its own path through the server.
+func expectNoLinearizableRead(t *testing.T, client *clientv3.Client, key string) {
+	one, many := clientv3.OpGet(key), clientv3.OpGet(key, clientv3.WithPrefix())
+	ctx := timeout(t, time.Second)
+	var reads sync.WaitGroup
+	for name, op := range map[string]clientv3.Op{
+		"a key": one, "a key in a Txn": clientv3.OpTxn(nil, []clientv3.Op{one}, nil),
+		"a prefix": many, "a prefix in a Txn": clientv3.OpTxn(nil, []clientv3.Op{many}, nil),
+	} {
+		reads.Go(func() {
+			if _, err := client.Do(ctx, op); err == nil {
+				t.Errorf("a linearizable read of %s was served without a quorum", name)
+			}
+		})
+	}
+	reads.Wait()
 }
 
 // TestLaggingMemberGetsSnapshot: a member that missed more than the others keep in their logs gets a snapshot and ends
