@@ -100,7 +100,7 @@ examples: ## every example program, in all languages, against clusters whose lea
 sim: build ## run the simulator over SEEDS=1..5000
 	$(BIN)/holdfast sim --seeds $(SEEDS)
 
-mutants: ## plant known bugs, one at a time, and see that the simulator finds each: a table, an error for survivors (hours; goes on where it was ended)
+mutants: ## plant known bugs, one at a time, and see that the simulator finds each: a table, an error for survivors (needs a clean commit; resumes if interrupted)
 	$(GO) run ./sim/mutants; code=$$?; $(GO) run ./sim/mutants -readme && exit $$code
 
 clients: ## the libraries that people use (Go, Python, Node, Java), from their registries, against a server

@@ -17,13 +17,18 @@
 //	go run ./sim/mutants -readme                the measured table, README.md, from results.ndjson
 //	go run ./sim/mutants -bug 6                 for learners; `holdfast sim --bug` calls this
 //
-// Results go to results.ndjson at once. An interrupted campaign goes on from there:
-// a mutant is judged again only if the change or the code is another, or if more
-// seeds are to be tried.
+// Mutants share one build, in which an environment variable activates one mutant
+// (shared.go). Only a mutant that changes more than function bodies is compiled by itself.
+// A kill counts only if the same seed or test passes without the mutant.
+//
+// Each result goes to results.ndjson at once, with its commit, and an interrupted campaign
+// resumes from there. At a new commit the tests run again; the simulator runs again unless
+// all of its sources are unchanged. -readme refuses results that are incomplete, come from
+// several commits, or come from a tree with uncommitted changes.
 //
 // # Four kinds of rows
 //
-// Most mutants are the simulator's. A few are in code that it never reaches: a log
+// Most mutants are the simulator's. Some are in code that it rarely or never reaches: a log
 // that mistakes damage for its end looks right to it while disks are honest. Those
 // name the package whose tests must fail instead, and the table says so: they are no
 // credit to the simulator.

@@ -3,14 +3,13 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
-	"path"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
@@ -22,75 +21,106 @@ const patience = 2 * time.Minute
 
 // hunter builds mutants and runs the simulator or the tests on them.
 type hunter struct {
+	version
 	root  string        // of the module
-	code  string        // hash of what is built
 	seeds int           // to try at most
 	limit time.Duration // for one mutant
 	// compile only the packages that the mutant touches, and judge nothing.
 	compile bool
+
+	dir    string // holds the builds
+	shared *build
+	shares map[string]bool // the mutants in the shared build
+	passed map[string]bool // the command lines that passed without a mutant
 }
 
-// hunt judges one mutant. An error means that it could not be judged.
-func (h *hunter) hunt(m *mutant) (o outcome, err error) {
-	o = outcome{Mutant: m.id, Name: m.name, Harmless: m.harmless, Waits: m.waits, Faults: m.faults, Change: m.print(), Code: h.code}
-	dir, err := os.MkdirTemp("", "holdfast-mutant-")
+// prepare writes the shared build's sources.
+func (h *hunter) prepare(list []mutant) error {
+	files, ids, err := share(h.root, list)
 	if err != nil {
-		return o, err
+		return err
 	}
-	defer os.RemoveAll(dir)
-	overlay, err := m.overlay(h.root, dir)
+	h.shares, h.passed = ids, map[string]bool{}
+	h.shared, err = newBuild(h.root, h.dir, files)
+	return err
+}
+
+// hunt judges one mutant; last is its previous result, if any. An error means that the
+// mutant could not be judged.
+func (h *hunter) hunt(m *mutant, last outcome) (o outcome, err error) {
+	o = outcome{Mutant: m.id, Name: m.name, Harmless: m.harmless, Waits: m.waits, Faults: m.faults, Change: m.print(), Code: h.code, Commit: h.commit}
+	files, err := m.apply(h.root)
 	if err != nil || o.unjudged() {
 		return o, err
+	}
+	b := h.shared
+	if !h.shares[m.id] || h.compile {
+		if b, err = newBuild(h.root, h.dir, files); err != nil {
+			return o, err
+		}
+		defer os.RemoveAll(b.dir)
 	}
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), h.limit)
 	defer cancel()
 	switch {
 	case h.compile:
-		err = h.compiles(ctx, m, overlay)
+		err = b.compile("build", m.packages()...)
 	case m.tests != "":
-		err = h.runTests(ctx, m, overlay, &o)
+		err = h.runTests(ctx, b, m, &o)
 	default:
-		err = h.simulate(ctx, m, overlay, dir, &o)
+		err = h.simulate(ctx, b, m, last, &o)
 	}
 	o.Seconds = time.Since(began).Seconds()
-	return o, err
+	if err != nil {
+		return o, fmt.Errorf("mutant %s (%s): %w", m.id, m.name, err)
+	}
+	return o, nil
 }
 
-// compiles reports whether the changed packages still do, which is quicker than
-// building what uses them.
-func (h *hunter) compiles(ctx context.Context, m *mutant, overlay string) error {
-	args := []string{"build", "-overlay", overlay}
-	for _, e := range m.edits {
-		args = append(args, "./"+path.Dir(e.file))
+// control repeats a run that failed, without the mutant. A failure that the original has too
+// is no kill.
+func (h *hunter) control(pkg string, args ...string) error {
+	line := pkg + " " + strings.Join(args, " ")
+	if h.passed[line] {
+		return nil
 	}
-	return h.goCommand(ctx, m, args...)
-}
-
-// goCommand runs a step of the toolchain that is expected to succeed.
-func (h *hunter) goCommand(ctx context.Context, m *mutant, args ...string) error {
-	c := exec.CommandContext(ctx, "go", args...)
-	c.Dir = h.root
-	if out, err := c.CombinedOutput(); err != nil {
-		return fmt.Errorf("mutant %s (%s) does not compile: %w\n%s", m.id, m.name, err, out)
+	if out, err := h.shared.run(context.Background(), "", pkg, args...); err != nil {
+		return fmt.Errorf("%s fails without the mutant too; fix that first: %w\n%s", line, err, out)
 	}
+	h.passed[line] = true
 	return nil
 }
 
-// simulate runs seeds 1, 2, … in order, so that "seeds needed" means something.
-func (h *hunter) simulate(ctx context.Context, m *mutant, overlay, dir string, o *outcome) error {
-	binary := filepath.Join(dir, "seeds")
-	err := h.goCommand(ctx, m, "build", "-overlay", overlay, "-ldflags=-s -w", "-o", binary, "./sim/mutants/seeds")
-	if err != nil {
+// simulate runs seeds 1, 2, … until one fails. If the mutant needed many seeds before, the
+// seed that killed it goes first: a seed keeps its settings and faults when the code changes.
+func (h *hunter) simulate(ctx context.Context, b *build, m *mutant, last outcome, o *outcome) (err error) {
+	if last.KilledBy != "" && sampleNeeded < last.Seeds && last.Seeds <= h.seeds {
+		err = runSeeds(ctx, b, m, last.Seeds, last.Seeds, o)
+	}
+	if err == nil && o.KilledBy == "" {
+		err = runSeeds(ctx, b, m, 1, h.seeds, o)
+	}
+	if err != nil || o.KilledBy == "" {
 		return err
 	}
-	args := []string{"1", fmt.Sprint(h.seeds), patience.String()}
+	return h.control(seedsPackage, m.seedsArguments(o.Seeds, o.Seeds)...)
+}
+
+func (m *mutant) seedsArguments(first, last int) []string {
+	args := []string{fmt.Sprint(first), fmt.Sprint(last), patience.String()}
 	if m.faults != "" {
 		args = append(args, m.faults)
 	}
-	out, err := exec.CommandContext(ctx, binary, args...).Output()
+	return args
+}
+
+// runSeeds leaves the last seed that it ran in o.Seeds.
+func runSeeds(ctx context.Context, b *build, m *mutant, first, last int, o *outcome) error {
+	o.Seeds = first - 1
+	out, err := b.run(ctx, m.id, seedsPackage, m.seedsArguments(first, last)...)
 	if unreadable := readVerdicts(out, o); unreadable != nil {
-		return fmt.Errorf("mutant %s: %w", m.id, unreadable)
+		return unreadable
 	}
 	var exit *exec.ExitError
 	switch {
@@ -103,7 +133,7 @@ func (h *hunter) simulate(ctx context.Context, m *mutant, overlay, dir string, o
 		o.KilledBy, o.Verdict = "the end of the process: "+firstLine(exit.Stderr), "crashed"
 		return nil
 	}
-	return fmt.Errorf("mutant %s: %w", m.id, err)
+	return err
 }
 
 func firstLine(b []byte) string {
@@ -132,23 +162,24 @@ func readVerdicts(out []byte, o *outcome) error {
 
 var failedTest = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)`)
 
-// runTests runs a package's own tests on the mutant.
-func (h *hunter) runTests(ctx context.Context, m *mutant, overlay string, o *outcome) error {
-	test := exec.CommandContext(ctx, "go", "test", "-count=1", "-vet=off", "-failfast", "-overlay", overlay, m.tests)
-	test.Dir = h.root
-	out, err := test.CombinedOutput()
-	if err == nil {
+// runTests runs a package's own tests on the mutant. A timeout is an error, not a kill.
+func (h *hunter) runTests(ctx context.Context, b *build, m *mutant, o *outcome) error {
+	o.Verdict = "test"
+	pattern := m.run
+	out, err := b.run(ctx, m.id, m.tests, "-test.v", "-test.failfast", "-test.run", pattern)
+	var exit *exec.ExitError
+	switch found := failedTest.FindSubmatch(out); {
+	case err == nil && !bytes.Contains(out, []byte("--- PASS")):
+		return fmt.Errorf("no test of %s matches %q; correct the mutant's row", m.tests, pattern)
+	case err == nil:
 		return nil
-	}
-	found := failedTest.FindSubmatch(out)
-	switch {
 	case found != nil:
-		o.KilledBy = string(found[1])
-	case strings.Contains(string(out), "panic:"):
+		o.KilledBy, pattern = string(found[1]), cmp.Or(pattern, "^"+string(found[1])+"$")
+	case errors.As(err, &exit) && bytes.Contains(exit.Stderr, []byte("panic:")):
 		o.KilledBy = "a panic"
 	default:
-		return fmt.Errorf("mutant %s (%s) in %s: %w\n%s", m.id, m.name, m.tests, err, out)
+		return fmt.Errorf("tests of %s: %w\n%s", m.tests, cmp.Or(ctx.Err(), err), out)
 	}
-	o.KilledBy, o.Verdict = fmt.Sprintf("%s of %s", o.KilledBy, m.tests), "test"
-	return nil
+	o.KilledBy += " of " + m.tests
+	return h.control(m.tests, "-test.timeout", h.limit.String(), "-test.run", pattern)
 }

@@ -12,6 +12,11 @@ import (
 	"time"
 )
 
+const (
+	resultsFile = "sim/mutants/results.ndjson"
+	readmeFile  = "sim/mutants/README.md"
+)
+
 // settings are the command's flags.
 type settings struct {
 	seeds   int
@@ -35,9 +40,9 @@ func (s *settings) register(fs *flag.FlagSet) {
 	fs.BoolVar(&s.json, "json", false, "print JSON, one object a line")
 	fs.BoolVar(&s.compile, "compile", false, "only see that each mutant compiles")
 	fs.DurationVar(&s.limit, "limit", 30*time.Minute, "time for one mutant")
-	fs.StringVar(&s.results, "results", "sim/mutants/results.ndjson", "file that keeps the results, relative to the module; what it holds of this code is not judged again (\"\": none)")
+	fs.StringVar(&s.results, "results", resultsFile, "file that keeps the results, relative to the module; what it holds of this code is not judged again (\"\": none)")
 	fs.BoolVar(&s.again, "again", false, "judge also what the results hold already")
-	fs.BoolVar(&s.readme, "readme", false, "judge nothing; write sim/mutants/README.md from the results")
+	fs.BoolVar(&s.readme, "readme", false, "judge nothing; write sim/mutants/README.md from the results, which must all come from one commit")
 	fs.DurationVar(&s.sample, "sample", 0, "judge a sample that changes from day to day, for about so long; results are read, not written")
 	fs.StringVar(&s.bug, "bug", "", "for learners: run the simulator with this mistake built in until it notices (list: what there is)")
 	fs.BoolVar(&s.reveal, "reveal", false, "with -bug: show the change instead")
@@ -80,13 +85,31 @@ func (s *settings) run(w io.Writer) error {
 		b := lesson{root: root, seeds: s.seeds, known: known, out: w}
 		return b.run(s.bug, s.reveal)
 	case s.readme:
-		return os.WriteFile(filepath.Join(root, "sim", "mutants", "README.md"), readme(mutants, known), 0o644)
+		text, err := readme(mutants, known)
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(filepath.Join(root, readmeFile), text, 0o644)
 	}
-	code, err := codeHash(root)
-	if err != nil {
+	return s.measure(w, root, known)
+}
+
+// measure runs a sample or a campaign.
+func (s *settings) measure(w io.Writer, root string, known *results) (err error) {
+	h := hunter{root: root, seeds: s.seeds, limit: s.limit, compile: s.compile}
+	if h.version, err = versionOf(root); err != nil {
 		return err
 	}
-	h := hunter{root: root, code: code, seeds: s.seeds, limit: s.limit, compile: s.compile}
+	if h.commit == "" && s.only == "" && s.sample == 0 && !s.compile {
+		fmt.Fprintln(os.Stderr, "mutants: the tree is not a clean commit, so -readme will refuse these results; commit, then run again")
+	}
+	if h.dir, err = os.MkdirTemp("", "holdfast-mutants-"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(h.dir)
+	if err := h.prepare(mutants); err != nil { // always all mutants, so that the build cache serves the next command
+		return err
+	}
 	if s.sample > 0 {
 		return h.sample(w, known, int(time.Now().Unix()/(24*3600)), s.sample)
 	}
@@ -107,6 +130,9 @@ func (s *settings) campaign(w io.Writer, h *hunter, known *results) error {
 	var errs []error
 	for i := range list {
 		o, err := s.judge(h, &list[i], known)
+		if errors.Is(err, errTreeChanged) {
+			return err
+		}
 		if err != nil {
 			errs = append(errs, err)
 			continue
@@ -130,15 +156,20 @@ func (s *settings) campaign(w io.Writer, h *hunter, known *results) error {
 
 // judge takes a result that is known, or finds it out and keeps it.
 func (s *settings) judge(h *hunter, m *mutant, known *results) (outcome, error) {
-	if o, ok := known.known(m, h.code, h.seeds); ok && !s.again && !h.compile {
-		return o, nil
+	if o, ok := known.known(m, h.version, h.seeds); ok && !s.again && !h.compile {
+		return o, known.add(o)
 	}
-	o, err := h.hunt(m)
-	if err == nil && !h.compile {
-		err = known.add(o)
+	o, err := h.hunt(m, known.rows[m.id])
+	if err != nil || h.compile {
+		return o, err
 	}
-	return o, err
+	if commitOf(h.root) != h.commit {
+		return o, errTreeChanged
+	}
+	return o, known.add(o)
 }
+
+var errTreeChanged = errors.New("the tree changed during the campaign; run it again, in a checkout that nobody edits")
 
 func moduleRoot() (string, error) {
 	out, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}").Output()

@@ -20,6 +20,8 @@ type mutant struct {
 	// tests is the package whose tests must fail where the simulator can't see
 	// the mistake; then it isn't asked.
 	tests string
+	// run selects among those tests, as go test -run does; empty: all, which is slow.
+	run string
 	// faults, if not empty, are the only ones that the simulator lets happen,
 	// separated by commas: the situation that shows the mistake is rare where
 	// everything else breaks too. The table says so.
@@ -37,7 +39,7 @@ type edit struct{ file, old, new string }
 
 // mutants is the whole list, by area.
 var mutants = slices.Concat(raftMutants, readMutants, memberMutants, logMutants, lifeMutants, checkpointMutants, addressMutants, operatorMutants, recoveryMutants, secretMutants, snapshotMutants, lateSnapshotMutants, joinerMutants,
-	storeMutants, watchMutants, leaseMutants, diskMutants, mendMutants, lateMutants, creditMutants, otherMutants)
+	storeMutants, watchMutants, leaseMutants, diskMutants, mendMutants, lateMutants, creditMutants, shortcutMutants, requestMutants, otherMutants)
 
 // area is where the mistake sits: the package of its first edit.
 func (m *mutant) area() string {
@@ -45,6 +47,14 @@ func (m *mutant) area() string {
 		return ""
 	}
 	return path.Dir(m.edits[0].file)
+}
+
+// packages lists the packages that the mutant changes.
+func (m *mutant) packages() (list []string) {
+	for _, e := range m.edits {
+		list = append(list, "./"+path.Dir(e.file))
+	}
+	return list
 }
 
 // simulated reports whether the simulator is to notice the mutant.

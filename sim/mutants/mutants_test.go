@@ -102,7 +102,7 @@ func TestResults(t *testing.T) {
 		{&list[0], "x", 1000, true}, {&list[0], "y", 1000, false}, {&changed, "x", 1000, false},
 		{&list[1], "x", 100, true}, {&list[1], "x", 101, false}, {&list[2], "x", 1, false},
 	} {
-		if _, known := r.known(c.m, c.code, c.seeds); known != c.known {
+		if _, known := r.known(c.m, version{code: c.code}, c.seeds); known != c.known {
 			t.Errorf("case %d: known %v, want %v", i, known, c.known)
 		}
 	}
@@ -119,20 +119,24 @@ func TestResults(t *testing.T) {
 
 // TestReadme: every kind of row lands in its table, and the sums are right.
 func TestReadme(t *testing.T) {
-	list := []mutant{{id: "1"}, {id: "2"}, {id: "3"}, {id: "4"}, {id: "5"}, {id: "6"}, {id: "7b"}}
+	list := []mutant{{id: "1"}, {id: "2"}, {id: "3"}, {id: "4"}, {id: "5"}}
 	known := &results{rows: map[string]outcome{}}
-	for i, o := range []outcome{ // none for the last two
+	for i, o := range []outcome{
 		{Name: "a|b", KilledBy: "R1 x", Verdict: "unsafe", Seeds: 7}, {Name: "lives", Seeds: 1000}, {Name: "c", KilledBy: "TestX", Verdict: "test"},
 		{Name: "d", Harmless: "because"}, {Name: "e", Waits: "the lock service"},
 	} {
-		o.Mutant, o.Change = list[i].id, list[i].print()
+		o.Mutant, o.Change, o.Commit = list[i].id, list[i].print(), "abc"
 		known.rows[o.Mutant] = o
 	}
-	got := string(readme(list, known))
+	text, err := readme(list, known)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := string(text)
 	for _, want := range []string{
-		"7 mistakes, 3 of them judged: 1 killed by the simulator (seeds: median 7, most 7), 1 by tests of what it can't reach, 1 survived; 1 harmless, 1 wait for a feature. 1 of 2",
+		"5 mistakes, 3 of them judged: 1 killed by the simulator (seeds: median 7, most 7), 1 by tests of what it can't reach, 1 survived; 1 harmless, 1 wait for a feature. 1 of 2",
 		"| 1 | a\\|b | R1 x | 7 |", "| 2 | lives | nothing, so far | 1000 |", "| 3 | c | TestX |\n", "| 4 | d | because |", "| 5 | e | the lock service |",
-		"changed\n\n6, 7b\n",
+		"commit `abc`",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %q in\n%s", want, got)

@@ -34,6 +34,10 @@ func (m *mutant) overlay(root, dir string) (name string, err error) {
 	if err != nil {
 		return "", err
 	}
+	return writeOverlay(root, dir, changed)
+}
+
+func writeOverlay(root, dir string, changed map[string]string) (name string, err error) {
 	replace := map[string]string{}
 	for file, text := range changed {
 		copied := filepath.Join(dir, strings.ReplaceAll(file, "/", "_"))

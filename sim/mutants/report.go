@@ -39,6 +39,7 @@ func heading(w io.Writer) {
 // tally counts how mutants ended.
 type tally struct {
 	bySim, byTests, harmless, waiting, survived int
+	survivedTests                               int   // the part of survived that tests judged
 	seeds                                       []int // needed, in ascending order
 }
 
@@ -51,6 +52,9 @@ func count(list []outcome) (t tally) {
 			t.harmless++
 		case o.KilledBy == "":
 			t.survived++
+			if o.Verdict == "test" {
+				t.survivedTests++
+			}
 		case o.Verdict == "test":
 			t.byTests++
 		default:

@@ -3,14 +3,11 @@ package main
 import (
 	"bufio"
 	"bytes"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"strings"
 )
 
 // outcome is one row of the table.
@@ -21,7 +18,7 @@ type outcome struct {
 	KilledBy string `json:"killed_by,omitempty"`
 	// Verdict of the run that failed: crashed, unsafe, stuck, endless or test.
 	Verdict string `json:"verdict,omitempty"`
-	// Seeds needed, or tried in vain.
+	// Seeds is the seed that killed the mutant, or the number of seeds that it survived.
 	Seeds    int     `json:"seeds,omitempty"`
 	Seconds  float64 `json:"seconds"`
 	Harmless string  `json:"harmless,omitempty"`
@@ -32,6 +29,8 @@ type outcome struct {
 	// made in.
 	Change string `json:"change,omitempty"`
 	Code   string `json:"code,omitempty"`
+	// Commit for which the result holds; empty if the tree had uncommitted changes.
+	Commit string `json:"commit,omitempty"`
 }
 
 func (o *outcome) survived() bool { return o.KilledBy == "" && !o.unjudged() }
@@ -70,11 +69,14 @@ func readResults(name string) (*results, error) {
 	return r, lines.Err()
 }
 
-// known returns a result that need not be had again: of the same change in the
-// same code, and with at least as many seeds if the mutant survived.
-func (r *results) known(m *mutant, code string, seeds int) (outcome, bool) {
+// known returns a result that another run would only repeat. The simulator is deterministic,
+// so its verdict holds for every commit with the same sources, unless a survivor is to get more
+// seeds. The verdict of tests holds for one commit.
+func (r *results) known(m *mutant, v version, seeds int) (outcome, bool) {
 	o, ok := r.rows[m.id]
-	ok = ok && o.Change == m.print() && o.Code == code && (o.KilledBy != "" || o.Seeds >= seeds)
+	ok = ok && o.Change == m.print() && o.Code == v.code && (o.KilledBy != "" || o.Seeds >= seeds)
+	ok = ok && (m.simulated() || v.commit != "" && o.Commit == v.commit)
+	o.Name, o.Commit = m.name, v.commit
 	return o, ok
 }
 
@@ -114,29 +116,4 @@ func (r *results) inOrder(list []mutant) (rows []outcome) {
 		}
 	}
 	return rows
-}
-
-// codeHash identifies all that a mutant is built from.
-func codeHash(root string) (string, error) {
-	h := sha256.New()
-	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		base := d.Name()
-		switch {
-		case d.IsDir() && name != root && (strings.HasPrefix(base, ".") || base == "testdata" || base == "mutants" || base == "bin"):
-			return filepath.SkipDir
-		case d.IsDir(), strings.HasSuffix(base, "_test.go"), !strings.HasSuffix(base, ".go") && base != "go.mod":
-			return nil
-		}
-		b, err := os.ReadFile(name)
-		if err != nil {
-			return err
-		}
-		relative, err := filepath.Rel(root, name)
-		fmt.Fprintf(h, "%q %d\n%s", filepath.ToSlash(relative), len(b), b)
-		return err
-	})
-	return fmt.Sprintf("%x", h.Sum(nil)[:6]), err
 }

@@ -32,7 +32,7 @@ func (h *hunter) sample(w io.Writer, known *results, day int, budget time.Durati
 	h.seeds = min(h.seeds, sampleSeeds)
 	began, done := time.Now(), 0
 	for done < len(list) && (done == 0 || time.Since(began) < budget) {
-		o, err := h.hunt(&list[(day*sampleStride+done)%len(list)])
+		o, err := h.hunt(&list[(day*sampleStride+done)%len(list)], outcome{})
 		if err != nil {
 			return err
 		}

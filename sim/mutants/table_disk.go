@@ -8,16 +8,16 @@ var diskMutants = []mutant{
 	{id: "83b", name: "a leader whose disk hangs goes on leading", edits: []edit{
 		{"server/replica/hand_over.go", "	case h.late != 0 && ", "	case false && "},
 	}},
-	{id: "83c", name: "a full leader hands over before it knows who has room", tests: "./server/replica", edits: []edit{
+	{id: "83c", name: "a full leader hands over before it knows who has room", tests: "./server/replica", run: "TestNoQuorumWithRoom", edits: []edit{
 		{"raft/room.go", "func (p *progress) replied() bool { return p.round > 0 }", "func (p *progress) replied() bool { return true }"},
 	}},
-	{id: "83d", name: "a vote waits behind entries that find no room", tests: "./server/replica", edits: []edit{
+	{id: "83d", name: "a vote waits behind entries that find no room", tests: "./server/replica", run: "TestFullFollowerVotes", edits: []edit{
 		{"server/replica/promise.go", "	if !c.log.stuck {\n", "	if true {\n"},
 	}},
-	{id: "83e", name: "a write that waited for room takes back the vote that was kept apart", tests: "./wal", edits: []edit{
+	{id: "83e", name: "a write that waited for room takes back the vote that was kept apart", tests: "./wal", run: "TestPromiseOnAFullDisk", edits: []edit{
 		{"wal/job.go", "	l.super = s\n", "	l.super, l.promised = s, raft.HardState{}\n"},
 	}},
-	{id: "83f", name: "what waits for the leader's own disk has no bound", tests: "./raft", edits: []edit{
+	{id: "83f", name: "what waits for the leader's own disk has no bound", tests: "./raft", run: "TestScripts", edits: []edit{
 		{"raft/replicate.go", "max(n.leaderState.uncommittedBytes, n.writer.waitingBytes) >=", "n.leaderState.uncommittedBytes >="},
 	}},
 }

@@ -43,5 +43,5 @@ var creditMutants = []mutant{
 	}},
 	{id: "79f", name: "reads that wait for a state machine which stands still are not counted", edits: []edit{
 		{"server/replica/writes.go", " + int(c.reads.passedOn-c.reads.answered)", ""},
-	}, tests: "./server/replica"},
+	}, tests: "./server/replica", run: "TestStalledStateMachine"},
 }

@@ -8,7 +8,7 @@ var lateSnapshotMutants = []mutant{
 	}, faults: "late-acks"},
 	{id: "80b", name: "a snapshot takes the entries behind its end with it, though the log has that end", edits: []edit{
 		{"raft/snapshot.go", "	case n.log.terms.holds(meta.Last):\n", "	case n.log.terms.holds(meta.Last) && last == n.log.last():\n"},
-	}, faults: "late-acks"},
+	}, tests: "./raft", run: "TestRaft_7_SnapshotOfAPrefix"},
 	{id: "80c", name: "a log that is longer than a snapshot is kept, though it has another entry at the snapshot's end", edits: []edit{
 		{"raft/snapshot.go", "	case n.log.terms.holds(meta.Last):\n", "	case last <= n.log.last():\n"},
 	}, faults: "overtaken-leader"},

@@ -27,7 +27,7 @@ var checkpointMutants = []mutant{
 	}},
 	{id: "75b", name: "a checkpoint counts that was on its way when the lease was renewed", edits: []edit{
 		{"server/state/lease.go", " || c.Remaining > 0 && lease.Since > q.AsOf", ""},
-	}, tests: "./server/state"},
+	}, tests: "./server/state", run: "TestModel"},
 	{id: "75c", name: "a renewal forgets a checkpoint that is on its way", edits: []edit{
 		{"server/replica/apply_leases.go", " || a.lessor.deadline[id].checkpoint", ""},
 	}},
@@ -43,7 +43,7 @@ var addressMutants = []mutant{
 	}, faults: "members,isolate-leader,kill,power"},
 	{id: "77c", name: "one refusal ends a member as removed", edits: []edit{
 		{"server/replica/removal.go", "len(config.Members) > 0 && !config.Quorum(rest)", "config.Quorum(rest) || true"},
-	}, tests: "./server/replica"},
+	}, tests: "./server/replica", run: "TestRemovalNeedsMoreThanOneVoice"},
 }
 
 // secretMutants show keys to users without the permission to read them.

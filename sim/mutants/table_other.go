@@ -4,10 +4,12 @@ package main
 // that have to wait.
 var otherMutants = []mutant{
 	{id: "25", name: "lease reads go on while a transfer is under way, or after a clock has stepped", waits: "lease reads"},
-	{id: "44", name: "a damaged entry is answered like one that was never there", waits: "a damaged log that heals from its peers"},
+	{id: "44", name: "a damaged entry is treated like one that was never written", edits: []edit{
+		{"wal/verdict.go", "	if len(s.faults) > 0 || r.short", "	if len(s.faults) > 0 && s.faults[0].First > snap.Index {\n		s.truncate(s.faults[0].First - 1)\n		r.noteFrom(s.last.Index + 1)\n		s.faults, s.hard.Commit = nil, min(s.hard.Commit, s.last.Index)\n	}\n	if len(s.faults) > 0 || r.short"},
+	}, faults: "scattered-damage"},
 	{id: "68", name: "a lock is given before the own key is the first", edits: []edit{
 		{"server/api/lock.go", "len(owner) == 0 || owner[0].CreateRevision == mine {", "len(owner) == 0 || owner[0].CreateRevision <= mine {"},
-	}, tests: "./server/api"},
+	}, tests: "./server/api", run: "TestLockQueue"},
 	{id: "69a", name: "the operations inside an inner transaction are not checked for permission", edits: []edit{
 		{"server/state/permit.go", "		return p.txn(op.Txn)\n", "		return nil\n"},
 	}},
@@ -18,7 +20,7 @@ var otherMutants = []mutant{
 		{"transport/tcp/link.go", "	unlisted bool // under t.mu\n	stats    linkStats\n", "	unlisted bool // under t.mu\n	stats    linkStats\n	turn     sync.Mutex\n"},
 		{"transport/tcp/link.go", "		err := c.stream.send(batch...)\n", "		l.turn.Lock()\n		err := c.stream.send(batch...)\n		l.turn.Unlock()\n"},
 		{"transport/tcp/snapshot_send.go", "	verdict := make(chan error, 1)\n	go func() {\n		err := readVerdict(s)", "	x.t.mu.RLock()\n	l := x.t.links[x.to]\n	x.t.mu.RUnlock()\n	if l != nil {\n		l.turn.Lock()\n		defer l.turn.Unlock()\n	}\n	verdict := make(chan error, 1)\n	go func() {\n		err := readVerdict(s)"},
-	}, tests: "./transport/tcp"},
+	}, tests: "./transport/tcp", run: "TestHeartbeatsPassSnapshot"},
 	{id: "76", name: "a member forgets a request whose time is over, instead of answering it", edits: []edit{
 		{"server/replica/writes.go", "		if r.Done != nil {\n			r.Done(Reply{Err: c.timeout(r)})\n		}\n", ""},
 	}},

@@ -90,7 +90,7 @@ var raftMutants = []mutant{
 			"RequestVote: (*Node).onRequestVote, RequestVoteReply: (*Node).onVoteReply,\n		AppendEntries: (*Node).onAppendEntries, AppendEntriesReply: (*Node).onStale,\n		Heartbeat: (*Node).onHeartbeat, HeartbeatReply",
 			"RequestVote: (*Node).onRequestVote, RequestVoteReply: (*Node).onVoteReply,\n		AppendEntries: (*Node).onStale, AppendEntriesReply: (*Node).onStale,\n		Heartbeat: (*Node).onStale, HeartbeatReply"},
 	}},
-	{id: "14b", name: "a member that is behind in term gets no answer to its question", edits: []edit{
+	{id: "14b", name: "a member that is behind in term gets no answer to its question", tests: "./sim", run: "TestScenarios/lost-member-returns", edits: []edit{
 		{"raft/dispatch.go", "	case RequestPreVote, RequestVote:\n		n.refuseVote(m, ReasonLowerTerm)\n	case Heartbeat:\n", "	case Heartbeat:\n"},
 	}},
 	{id: "15a", name: "a repeated old rejection moves next below match", edits: []edit{
@@ -125,7 +125,7 @@ var readMutants = []mutant{
 	{id: "21", name: "a leader answers reads without a quorum round", edits: []edit{
 		{"raft/read.go", "if f.number == 0 || !n.config().quorum(n.echoed) {", "if f.number == 0 {"},
 	}},
-	{id: "21b", name: "a leader answers every member's question at once", tests: "./sim", edits: []edit{
+	{id: "21b", name: "a leader answers every member's question at once", tests: "./sim", run: "TestScenarios/stale-question", edits: []edit{
 		{"raft/read.go", "if n.log.commit >= l.noop && n.config().quorum(asks) {", "if asks(m.From) && n.log.commit >= l.noop {"},
 	}},
 	{id: "22", name: "reads before the first commit of the leader's term", edits: []edit{

@@ -85,7 +85,7 @@ var snapshotMutants = []mutant{
 	{id: "51", name: "a received block's hash is not compared", edits: []edit{
 		{"snapshot/receiver.go", "blockHash(c.hash, b[:blockHeaderBytes-hashBytes], b[blockHeaderBytes:n]) != h.hash {", "blockHash(c.hash, b[:blockHeaderBytes-hashBytes], b[blockHeaderBytes:n]) != h.hash && false {"},
 	}},
-	{id: "51b", name: "a snapshot that its sender can't read is offered again and again", edits: []edit{
+	{id: "51b", name: "a snapshot that its sender can't read is offered again and again", tests: "./sim", run: "TestScenarios/rotten-snapshot", edits: []edit{
 		{"server/replica/snapshots.go", "	if ev.Unreadable && ev.Last", "	if false && ev.Last"},
 	}},
 	{id: "51c", name: "damage that is found on a running member's disk is reported and left as it is", edits: []edit{
@@ -94,16 +94,20 @@ var snapshotMutants = []mutant{
 	{id: "51d", name: "a new snapshot is written, and the log still begins before what is damaged", edits: []edit{
 		{"server/replica/snapshots.go", "		first = max(first, s.damage.to+1)\n", ""},
 	}, faults: "cold-rot"},
-	{id: "85a", name: "any other member outvotes one whose state differs, not a majority", edits: []edit{
+	{id: "85a", name: "a member's own state hash counts as a majority", edits: []edit{
 		{"server/replica/state_hash.go", "majority := decides(", "majority := true || decides("},
 	}, faults: "spoilt-state"},
 	{id: "85b", name: "a member whose state differs from that of a majority goes on", edits: []edit{
 		{"server/replica/outvoted.go", "	if c.outvoted.at == 0 {\n", "	if false {\n"},
 	}, faults: "spoilt-state"},
-	{id: "85c", name: "a state that was copied from another member confirms that one's", tests: "./server/replica", edits: []edit{
+	{id: "85e", name: "any other member outvotes one whose state differs, not a majority", edits: []edit{
+		{"server/replica/state_hash.go", "case majority && hash != mine.Hash:", "case hash != mine.Hash:"},
+		{"server/replica/state_hash.go", "append([]MemberHashes{own}, others...)", "append(slices.Clone(others), own)"},
+	}, faults: "spoilt-state"},
+	{id: "85c", name: "a state that was copied from another member confirms that one's", tests: "./server/replica", run: "TestCompareStates", edits: []edit{
 		{"server/replica/state_hash.go", "have(id, false)", "have(id, true)"},
 	}},
-	{id: "85d", name: "an outvoted member with a damaged log has it mended, and gives others its snapshots", tests: "./server/replica", edits: []edit{
+	{id: "85d", name: "an outvoted member with a damaged log has it mended, and gives others its snapshots", tests: "./server/replica", run: "TestMemberWithWrongStateEnds", edits: []edit{
 		{"server/replica/open.go", "cmp.Or(checkOutvotedBefore(cfg), err)", "cmp.Or(err, checkOutvotedBefore(cfg))"},
 	}},
 	{id: "52", name: "a snapshot's state is an entry behind its name", edits: []edit{
