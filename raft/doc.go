@@ -81,7 +81,7 @@
 //
 // An entry is committed when a quorum holds it durably and it is of the leader's own
 // term (§5.4.2); the leader's copy counts like any other, when its write is done.
-// Every term begins with an empty entry, so there is soon one to count.
+// Every term begins with a no-op entry, so there is soon one to count.
 //
 // # The conversation with the disk (persist.go)
 //
@@ -137,7 +137,8 @@
 // binds all that it hears of, by an entry. Votes, acknowledgements and echoes of another
 // incarnation don't count, and its questions are refused. Until one is bound the first
 // that was heard counts. Messages that only a leader sends are taken from any: a quorum has
-// elected it, perhaps under a configuration that it is about to tell us. A voter can't be
+// elected it, perhaps under a configuration that it is about to tell us. For the same
+// reason a candidate whose log is ahead gets a vote with any incarnation. A voter can't be
 // bound anew; it is made a learner, bound, and promoted.
 //
 // # Disks that have forgotten (life.go)
@@ -147,18 +148,25 @@
 // start of the member, a nonce of the start, and the durable term and last index that the
 // start found. Each member keeps a mark of each other member, also on its disk: the last
 // Life, and the highest position that the member's messages proved (its term, and what it
-// acknowledged in that term). A later Life that began with less, or two Lives with the same
+// acknowledged in that term or, as the leader, reported durable).
+// A later Life that began with less, or two Lives with the same
 // number, prove the exchange. From then on nothing that this incarnation votes or
 // acknowledges counts, nor what it acknowledged before. A Disown message informs the member,
 // which then stops taking part and asks its driver to end it. A message of an earlier Life
 // may only be late; it is dropped and answered, but proves nothing. With its first tick a
 // member announces its Life to all others.
 //
-// Limit: a member that never received the lost vote or acknowledgement cannot detect the old
-// copy, and still counts the member. If the members that did receive it are down, a quorum
-// can lose a committed entry (any system without a third copy of each promise has that gap);
-// likewise if all disks are old copies. The positions are written to disk once a second;
-// Lives, terms and verdicts at once, but members act on them without waiting for the write.
+// The positions are written to disk once a second; Lives, terms and verdicts at once, but
+// members act on them without waiting for the write.
+//
+// # Histories (lineage.go, stamp.go, witness.go, conflict.go)
+//
+// Members that have lost data can form a quorum and continue from an earlier state, and then
+// terms and indexes repeat. Three rules limit the harm. A member votes only for a log that
+// holds every entry which a reachable peer knows to be committed. Messages of another
+// committed lineage are dropped. And a follower halts, with its log unchanged, if a leader's
+// entries or snapshot contradict its committed entries or its stamps. docs/recovery.md lists
+// the cases that no member can detect.
 //
 // # Where this departs from the paper, and why
 //

@@ -31,8 +31,26 @@ const (
 // needsLineage reports whether the leader is to introduce a lineage with c. Every member must
 // be able to decode the entry; the members of a restored cluster have stored the format already.
 func (n *Node) needsLineage(c *Configuration) bool {
-	unable := func(m Member) bool { return m.ID != n.cfg.ID && !n.witnesses.readsLineage(m.ID) }
+	unable := func(m Member) bool { return m.ID != n.cfg.ID && !n.readsLineage(m) }
 	return c.Lineage.ID == 0 && (c.Lineage.Origin == Restored || n.cfg.Lineages && !slices.ContainsFunc(c.Members, unable))
+}
+
+// absentTimeouts is for how many election timeouts a member that has never started delays the
+// lineage. Such a member has no data and no version yet, and may never come.
+const absentTimeouts = 60
+
+func (n *Node) readsLineage(m Member) bool {
+	if r, ok := n.witnesses.report(m.ID); ok {
+		return r.ReadsLineage
+	}
+	return m.Incarnation == 0 && n.leaderState.absentTicks(m.ID) >= absentTimeouts*n.cfg.ElectionTicks
+}
+
+func (l *leaderState) absentTicks(id NodeID) int {
+	if p := l.find(id); p != nil {
+		return p.silent
+	}
+	return 0
 }
 
 // addLineage introduces a lineage with c, which is the next entry, if the cluster needs one.

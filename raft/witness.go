@@ -40,8 +40,11 @@ func (w *witnesses) behind(end EntryID) bool {
 	return end.Term < w.floor.Term || end.Term == w.floor.Term && end.Index < w.floor.Index
 }
 
-func (w *witnesses) readsLineage(id NodeID) bool {
-	return slices.ContainsFunc(w.reports, func(r PeerReport) bool { return r.ID == id && r.ReadsLineage })
+func (w *witnesses) report(id NodeID) (PeerReport, bool) {
+	if i := slices.IndexFunc(w.reports, func(r PeerReport) bool { return r.ID == id }); i >= 0 {
+		return w.reports[i], true
+	}
+	return PeerReport{}, false
 }
 
 // awaitsReports reports whether this member has just started and a voter has yet to report.
@@ -49,6 +52,7 @@ func (w *witnesses) readsLineage(id NodeID) bool {
 func (n *Node) awaitsReports() bool {
 	w := &n.witnesses
 	return w.waitTicks > 0 && slices.ContainsFunc(n.config().Members, func(m Member) bool {
-		return m.votes() && m.ID != n.cfg.ID && !slices.ContainsFunc(w.reports, func(r PeerReport) bool { return r.ID == m.ID })
+		_, reported := w.report(m.ID)
+		return m.votes() && m.ID != n.cfg.ID && !reported
 	})
 }

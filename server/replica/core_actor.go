@@ -85,10 +85,8 @@ func (c *Core) Step(ev Event, out *Output) {
 		c.snapshotArrived(ev)
 	case SnapshotSentEvent:
 		c.snapshotSent(ev, out)
-	case PeerClosedEvent, PeerUnreachableEvent, PeerRefusedEvent, PeerConnectedEvent:
+	case PeerClosedEvent, PeerUnreachableEvent, PeerRefusedEvent, PeerConnectedEvent, PeerReportEvent:
 		c.noteLink(ev)
-	case PeerReportEvent:
-		c.node.Report(ev.Report)
 	case OtherDiskEvent:
 		if ev.By == 0 || c.founding() {
 			c.replaced(out)
@@ -136,6 +134,8 @@ func (c *Core) noteLink(ev Event) {
 	case PeerUnreachableEvent:
 		c.node.PeerUnreachable(ev.Peer)
 		c.removal.unreachable(ev.Peer)
+	case PeerReportEvent:
+		c.node.Report(ev.Report)
 	case PeerRefusedEvent:
 		c.removal.refusedBy(ev)
 	case PeerConnectedEvent:

@@ -6,7 +6,7 @@ var joinerMutants = []mutant{
 		{"server/replica/reconfigure.go", "		if !errors.Is(err, raft.ErrLearnerNotCaughtUp) { // the next one may have\n", "		if err != nil {\n"},
 	}, faults: "failed-joiner"},
 	{id: "81b", name: "a joiner that was never started keeps the next one waiting", edits: []edit{
-		{"server/replica/reconfigure.go", "!m.Joining || m.Incarnation == 0 || !p.RecentActive {\n			continue\n", "!m.Joining {\n			continue\n		}\n		if m.Incarnation == 0 || !p.RecentActive {\n			return\n"},
+		{"server/replica/reconfigure.go", "!m.Joining || m.Incarnation == 0 || !p.RecentActive || !knowsBinding(&status, p.ID) {\n			continue\n", "!m.Joining {\n			continue\n		}\n		if m.Incarnation == 0 || !p.RecentActive || !knowsBinding(&status, p.ID) {\n			return\n"},
 	}, faults: "failed-joiner"},
 	{id: "81c", name: "a table of members is accepted that the superblock can't hold", edits: []edit{
 		{"server/replica/member_change.go", "	return !grows || wal.ConfigurationFits(longest)\n", "	return !grows || wal.ConfigurationFits(longest) || len(longest.Members) > 0\n"},

@@ -1,0 +1,177 @@
+package raft
+
+import (
+	"encoding/binary"
+	"reflect"
+	"slices"
+	"testing"
+)
+
+// witness returns member 1 of three in lineage 77. Its log holds entries 1 to 4 of term 1 and 5
+// to 9 of term 2, which has stamp 55. Entry 8 is committed.
+func witness(t *testing.T, edit func(*Config, *DiskState)) *Node {
+	t.Helper()
+	config := conf("1v", "2v", "3v")
+	for i := range config.Members {
+		config.Members[i].Incarnation = Incarnation(101 + i)
+	}
+	config.Lineage = Lineage{ID: 77, Index: 2}
+	cfg, disk := remembering(t).cfg, DiskState{
+		HardState: HardState{Term: 2, Commit: 8}, First: 1, Last: 9, Terms: []EntryID{{1, 1}, {2, 5}},
+		Configs: []ConfigAt{{At: EntryID{1, 2}, Config: config}}, Stamps: Stamps{{2, 77}, {5, 55}},
+	}
+	if edit != nil {
+		edit(&cfg, &disk)
+	}
+	n, err := New(cfg, disk)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+func stamped(term Term, i Index, stamp uint64) []Entry {
+	return []Entry{{Term: term, Index: i, Data: binary.LittleEndian.AppendUint64(nil, stamp)}}
+}
+
+func TestConflictIsNeverMerged(t *testing.T) {
+	snapshot := func(stamps ...Stamp) *SnapshotMeta {
+		return &SnapshotMeta{Last: EntryID{3, 50}, Config: witness(t, nil).Status().Config, Stamps: stamps}
+	}
+	for name, c := range map[string]struct {
+		m        Message
+		conflict bool
+	}{
+		"the uncommitted tail is replaced":    {Message{Prev: EntryID{2, 8}, Stamp: 55, Entries: stamped(3, 9, 66)}, false},
+		"an old message":                      {Message{Prev: EntryID{1, 4}, Stamp: 77, Entries: stamped(2, 5, 55)}, false},
+		"the leader is far ahead":             {Message{Prev: EntryID{3, 40}, Stamp: 66}, false},
+		"a committed entry is replaced":       {Message{Prev: EntryID{2, 7}, Stamp: 55, Entries: stamped(3, 8, 66)}, true},
+		"the previous entry differs":          {Message{Prev: EntryID{3, 8}}, true},
+		"the leader lacks a committed term":   {Message{Prev: EntryID{1, 20}}, true},
+		"term 2 had another leader":           {Message{Prev: EntryID{2, 9}, Stamp: 56}, true},
+		"that leader's first entry":           {Message{Prev: EntryID{1, 4}, Stamp: 77, Entries: stamped(2, 5, 56)}, true},
+		"a snapshot that continues the log":   {Message{Snapshot: snapshot(Stamp{2, 77}, Stamp{5, 55}, Stamp{9, 66})}, false},
+		"a snapshot of a fork":                {Message{Snapshot: snapshot(Stamp{2, 77}, Stamp{5, 55}, Stamp{8, 66})}, true},
+		"a snapshot that lacks term 2":        {Message{Snapshot: snapshot(Stamp{2, 77}, Stamp{20, 66})}, true},
+		"a snapshot whose old stamps are cut": {Message{Snapshot: snapshot(Stamp{10, 0}, Stamp{20, 66})}, false},
+	} {
+		n, m := witness(t, nil), c.m
+		m.Type, m.From, m.To, m.Incarnation, m.Term = AppendEntries, 2, 1, 102, 3
+		if m.Snapshot != nil {
+			m.Type = InstallSnapshot
+		}
+		n.Receive(m)
+		n.Receive(Message{Type: Heartbeat, From: 2, To: 1, Incarnation: 102, Term: 3})
+		out := n.Output(Credit{Persist: true})
+		untouched := out.Persist == nil && len(out.Send) == 0
+		if halted := n.Status().Conflict == 2; halted != c.conflict || untouched != c.conflict {
+			t.Errorf("%s: halted %t, wrote and sent nothing %t", name, halted, untouched)
+		}
+	}
+}
+
+// grants reports whether n would vote for member 2.
+func grants(n *Node, m Message) bool {
+	m.Type, m.From, m.To, m.Term = RequestPreVote, 2, 1, 9
+	n.Receive(m)
+	return slices.ContainsFunc(sentBy(n, RequestPreVoteReply), func(m Message) bool { return !m.Reject })
+}
+
+func TestOnlyCommittedLineagesSeparate(t *testing.T) {
+	m := Message{Incarnation: 102, LogEnd: EntryID{2, 9}, Lineage: 88}
+	if grants(witness(t, nil), m) {
+		t.Error("a vote for another lineage")
+	}
+	if !grants(witness(t, func(_ *Config, d *DiskState) { d.HardState.Commit = 1 }), m) {
+		t.Error("an uncommitted lineage has refused a vote")
+	}
+}
+
+func TestVotesRespectPeersCommitIndex(t *testing.T) {
+	waits := func(c *Config, _ *DiskState) { c.ReportTicks = 5 }
+	equal, ahead := Message{Incarnation: 102, LogEnd: EntryID{2, 9}}, Message{Incarnation: 102, LogEnd: EntryID{2, 20}}
+	n := witness(t, waits)
+	n.Report(PeerReport{ID: 2})
+	if grants(n, ahead) {
+		t.Error("a vote before member 3 has reported")
+	}
+	n.Report(PeerReport{ID: 3, Commit: EntryID{2, 20}})
+	if n.Campaign(); n.Role() != Follower || grants(n, equal) || !grants(n, ahead) {
+		t.Error("exactly the logs that hold entry 20 may win")
+	}
+	n = witness(t, waits)
+	for range 5 {
+		n.Tick()
+	}
+	if !grants(n, equal) {
+		t.Error("the wait for reports is not bounded")
+	}
+}
+
+func TestRejoinedCandidateGetsVote(t *testing.T) {
+	for last, want := range map[Index]bool{8: false, 9: false, 10: true} {
+		if got := grants(witness(t, nil), Message{Incarnation: 202, LogEnd: EntryID{2, last}}); got != want {
+			t.Errorf("another incarnation whose log ends at %d: vote %t", last, got)
+		}
+	}
+}
+
+// A power cut may take entries that a leader has sent, but none that it has reported durable.
+func TestLeaderIsHeldToItsDurableIndex(t *testing.T) {
+	for last, want := range map[Index]bool{8: true, 9: false} {
+		n := witness(t, nil)
+		n.Receive(Message{Type: AppendEntries, From: 2, To: 1, Incarnation: 102, Term: 2, Life: Life{Boot: 1, Nonce: 1},
+			Prev: EntryID{2, 9}, Entries: []Entry{{Term: 2, Index: 10, Type: EntryCommand}}, Commit: 10, Match: 9})
+		n.Receive(Message{Type: Announce, From: 2, To: 1, Incarnation: 102, Term: 2, Life: Life{Boot: 2, Nonce: 2, Term: 2, Last: last}})
+		if got := n.marks.disowned(2); got != want {
+			t.Errorf("restart with %d entries: disowned %t", last, got)
+		}
+	}
+}
+
+func TestLineageWaitsForEveryVersion(t *testing.T) {
+	for name, c := range map[string]struct {
+		bound       Incarnation
+		report      PeerReport
+		early, late bool
+	}{
+		"a current peer":            {102, PeerReport{ID: 2, ReadsLineage: true}, true, true},
+		"an earlier release":        {0, PeerReport{ID: 2}, false, false},
+		"a peer that is down":       {102, PeerReport{}, false, false},
+		"a peer that never started": {0, PeerReport{}, false, true},
+	} {
+		n := witness(t, func(cfg *Config, d *DiskState) {
+			config := conf("1v", "2l")
+			config.Members[1].Incarnation = c.bound
+			cfg.Lineages, *d = true, DiskState{Snapshot: SnapshotMeta{Config: ConfigAt{Config: config}}}
+		})
+		n.Report(c.report)
+		run := func(timeouts int) bool {
+			for range timeouts * n.cfg.ElectionTicks {
+				n.Tick()
+				if write := n.Output(Credit{Persist: true}).Persist; write != nil {
+					n.Persisted(write.Write)
+				}
+			}
+			return n.Status().Lineage() != 0
+		}
+		if early, late := run(5), run(absentTimeouts); early != c.early || late != c.late {
+			t.Errorf("%s: a lineage at once %t, later %t", name, early, late)
+		}
+	}
+}
+
+func TestLineageAndStampsAreEncoded(t *testing.T) {
+	st := witness(t, nil).Status()
+	meta := SnapshotMeta{Last: EntryID{2, 8}, Config: st.Config, Stamps: st.Stamps}
+	meta.Config.Config.Lineage = Lineage{ID: 77, Index: 2, Origin: Restored, RevisionFloor: 1 << 45}
+	b := AppendSnapshotMeta(nil, meta)
+	if got, err := DecodeSnapshotMeta(b); err != nil || !reflect.DeepEqual(got, meta) {
+		t.Errorf("%+v, %v", got, err)
+	}
+	for size := range b {
+		if _, err := DecodeSnapshotMeta(b[:size]); err == nil {
+			t.Errorf("%d of %d bytes were accepted", size, len(b))
+		}
+	}
+}
