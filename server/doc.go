@@ -18,8 +18,8 @@
 //	logging, machine, etcdhttp: small parts that several of them use
 //
 // These packages act, and decide nothing that matters for correctness. The code
-// that does is deterministic and lives below, in server/replica and the
-// packages that it imports.
+// that does is deterministic and lives below, in internal/recovery, server/replica and the
+// packages that they import.
 //
 // # The heart, and what etcd has
 //

@@ -130,7 +130,7 @@ func features() []Option {
 
 func unsafeFeatures() []Option {
 	return []Option{
-		{Name: "force-new-cluster", Help: "Start a new cluster of only this member, with its data. The old cluster's other members must never run again.",
+		{Name: "force-new-cluster", Help: "Start a new cluster of only this member, with its data. Refused while the other members have a quorum, and ignored if the previous start had the flag too.",
 			bind: truth(func(c *server.Config) *bool { return &c.ForceNewCluster })},
 		{Name: "unsafe-no-fsync", Help: "Don't sync writes to disk: a power failure then loses acknowledged writes.",
 			bind: truth(func(c *server.Config) *bool { return &c.UnsafeNoFsync })},
