@@ -44,12 +44,12 @@ func TestMemberRejoins(t *testing.T) {
 			harm(t, dir, old)
 			c.put("without it", 0, 1)
 			c.startAgain(2)
-			c.await("three voters, no old data", func() bool {
-				_, err := os.Stat(filepath.Join(dir, "set-aside"))
-				return c.voters(0) == 3 && errors.Is(err, os.ErrNotExist)
-			})
+			c.await("the member votes", func() bool { return c.members[2].Status().Raft.Votes() })
 			c.halt(0)
 			c.put("with it", 1, 2)
+			if _, err := os.Stat(filepath.Join(dir, "set-aside", "1", "0000000000000001.wal")); err != nil && c.members[2].started.Rejoined && name != "emptied" {
+				t.Errorf("the old data is gone: %v", err)
+			}
 			c.start(0)
 		})
 	}

@@ -115,7 +115,7 @@ func addOthersAgain(t *testing.T, c *proc.Cluster, survivor *proc.Member) {
 }
 
 // TestForceNewClusterRefusesOldMembers: a member that was given up starts again with its old data. The new cluster
-// refuses it as removed, and it ends once it has reached no other member for a minute. The cluster of one is not disturbed.
+// refuses it, and it waits with its data. The cluster of one is not disturbed.
 func TestForceNewClusterRefusesOldMembers(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
@@ -130,11 +130,7 @@ func TestForceNewClusterRefusesOldMembers(t *testing.T) {
 	if err := old.Start(); err != nil {
 		t.Fatal(err)
 	}
-	select {
-	case <-old.Exited():
-	case <-time.After(100 * time.Second):
-		t.Errorf("%s still runs:\n%s", old.Name, old.LogTail(10))
-	}
+	drill{t}.expectWaiting(old, "other-lineage")
 	if !strings.Contains(string(must(survivor.Log())(t)), "--force-new-cluster: this member is now the only one of its cluster") {
 		t.Error("the log doesn't mention the flag")
 	}
@@ -142,7 +138,7 @@ func TestForceNewClusterRefusesOldMembers(t *testing.T) {
 }
 
 // TestForceNewClusterBesideMajority starts one member with --force-new-cluster while the other two go on: with the disk
-// that it had, and with an older copy. They don't notice.
+// that it had, and with an older copy. The start is refused, and they don't notice.
 func TestForceNewClusterBesideMajority(t *testing.T) {
 	t.Parallel()
 	for _, old := range []bool{false, true} {
@@ -186,7 +182,13 @@ func TestForceNewClusterBesideMajority(t *testing.T) {
 					t.Errorf("%s has ended:\n%s", other.Name, other.LogTail(5))
 				}
 			}
-			t.Logf("the forced member runs: %t", m.Running())
+			select {
+			case <-m.Exited():
+			case <-time.After(30 * time.Second):
+			}
+			if tail := m.LogTail(5); m.Running() || !strings.Contains(tail, "the other members have a quorum") {
+				t.Errorf("the start wasn't refused:\n%s", tail)
+			}
 		})
 	}
 }

@@ -1,0 +1,160 @@
+package e2e
+
+import (
+	"bytes"
+	"os"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/test/proc"
+)
+
+// drill runs the steps of a recovery scenario, and fails the test on any error.
+type drill struct{ t *testing.T }
+
+func (o drill) do(errs ...error) {
+	o.t.Helper()
+	for _, err := range errs {
+		if err != nil {
+			o.t.Fatal(err)
+		}
+	}
+}
+
+func (o drill) put(m *proc.Member, value string) int64 {
+	o.t.Helper()
+	o.get(m) // the client repeats a read while there is no leader
+	return must(connect(o.t, m.ClientURL).Put(timeout(o.t, 30*time.Second), "k", value))(o.t).Header.Revision
+}
+
+func (o drill) get(m *proc.Member) string {
+	o.t.Helper()
+	for _, kv := range must(connect(o.t, m.ClientURL).Get(timeout(o.t, time.Minute), "k"))(o.t).Kvs {
+		return string(kv.Value)
+	}
+	return ""
+}
+
+func (o drill) expect(m *proc.Member, want string) {
+	o.t.Helper()
+	if got := o.get(m); got != want {
+		o.t.Fatalf("%s has %q, want %q", m.Name, got, want)
+	}
+}
+
+// expectWaiting waits for a reason code in the log, and checks that not even a serializable read succeeds.
+func (o drill) expectWaiting(m *proc.Member, code string) {
+	o.t.Helper()
+	for end := time.Now().Add(time.Minute); !bytes.Contains(must(m.Log())(o.t), []byte("["+code+"]")); time.Sleep(100 * time.Millisecond) {
+		if time.Now().After(end) {
+			o.t.Fatalf("%s doesn't report %s:\n%s", m.Name, code, m.LogTail(10))
+		}
+	}
+	if _, err := connect(o.t, m.ClientURL).Get(timeout(o.t, time.Second), "k", clientv3.WithSerializable()); err == nil || !m.Running() {
+		o.t.Fatalf("%s: running %t, read: %v", m.Name, m.Running(), err)
+	}
+}
+
+func (o drill) run(args ...string) {
+	o.t.Helper()
+	if out, err := holdfast(o.t, args...); err != nil {
+		o.t.Fatalf("%v: %v\n%s", args, err, out)
+	}
+}
+
+// remount replaces a stopped member's data with the directory beside it.
+func (o drill) remount(m *proc.Member) {
+	o.do(os.RemoveAll(m.DataDir), os.Rename(m.DataDir+".volume", m.DataDir), m.Start())
+}
+
+func TestVolumesReturnToEmptyTwin(t *testing.T) {
+	t.Parallel()
+	o, c := drill{t}, startCluster(t, 3)
+	o.put(c.Members[0], "real")
+	o.do(c.KillAll())
+	for _, m := range c.Members {
+		o.do(os.Rename(m.DataDir, m.DataDir+".volume"), m.Start())
+	}
+	for _, m := range c.Members {
+		o.put(m, "twin")
+	}
+	o.do(c.Members[0].Kill())
+	o.remount(c.Members[0])
+	o.expectWaiting(c.Members[0], "other-lineage")
+	o.put(c.Members[1], "one disk of another lineage stops no majority")
+	o.do(c.Members[1].Kill())
+	o.remount(c.Members[1])
+	o.expect(c.Members[0], "real")
+}
+
+func TestConflictKeepsDataAndRaisesAlarm(t *testing.T) {
+	t.Parallel()
+	o, c := drill{t}, startCluster(t, 3)
+	reverted, witness := c.Members[:2], c.Members[2]
+	o.put(witness, "old")
+	o.do(c.KillAll())
+	for _, m := range c.Members {
+		copyDir(t, m.DataDir, m.DataDir+".volume")
+		o.do(m.Start())
+	}
+	o.put(witness, "acknowledged")
+	o.put(witness, "acknowledged")
+	o.do(c.KillAll())
+	for _, m := range reverted {
+		o.remount(m)
+	}
+	o.expect(reverted[0], "old")
+	o.do(witness.Start())
+	o.expectWaiting(witness, "history-conflict")
+	o.do(witness.Kill())
+	o.put(reverted[0], "the alarm refuses no write")
+	cli := connect(t, reverted[0].ClientURL)
+	if list := must(cli.AlarmList(timeout(t, 20*time.Second)))(t).Alarms; len(list) != 1 || list[0].Alarm != pb.AlarmType_CORRUPT {
+		t.Fatalf("alarms: %v", list)
+	}
+	o.do(reverted[0].Kill(), reverted[1].Kill())
+	o.run("recover", "--accept-loss", witness.DataDir)
+	o.do(witness.Start())
+	o.expect(witness, "acknowledged")
+}
+
+func TestEmptiedFounderYieldsToItsCluster(t *testing.T) {
+	t.Parallel()
+	o, c := drill{t}, startCluster(t, 3)
+	m := c.Members[0]
+	alone := "--initial-cluster=" + m.Name + "=" + m.PeerURL
+	o.put(m, "real")
+	o.do(m.Kill(), m.Wipe(), m.Start(alone))
+	o.expectWaiting(m, "superseded")
+	o.do(c.KillAll(), m.Start(alone))
+	o.expectWaiting(m, "superseded")
+	o.do(m.Kill(), c.Members[1].Start(), c.Members[2].Start())
+	o.run("recover", "--set-aside", m.DataDir)
+	o.do(m.Start(alone))
+	o.expect(m, "real")
+}
+
+// The second backup is of a restored cluster, whose revisions are clock readings already.
+func TestRepeatedRestoreNeverRepeatsRevisions(t *testing.T) {
+	t.Parallel()
+	o, m := drill{t}, startCluster(t, 1).Members[0]
+	seen := o.put(m, "v")
+	for range 2 {
+		backup := t.TempDir() + "/backup.db"
+		o.do(m.Kill())
+		o.run("salvage", m.DataDir, backup)
+		for range 2 {
+			o.do(m.Kill())
+			o.run("restore", backup, "--name", m.Name, "--data-dir", m.DataDir, "--initial-advertise-peer-urls", m.PeerURL)
+			o.do(m.Start())
+			now := o.put(m, "v")
+			if r := <-connect(t, m.ClientURL).Watch(timeout(t, 20*time.Second), "k", clientv3.WithRev(seen+1)); r.CompactRevision <= seen {
+				t.Fatalf("a watch that has seen revision %d isn't told of the restore, at revision %d", seen, now)
+			}
+			seen = now
+		}
+	}
+}
