@@ -42,6 +42,8 @@ type DataCheck struct {
 	Beside    []identity.Beside `json:"beside,omitempty"`
 
 	Verdict DataVerdict `json:"verdict"`
+	// Repairable qualifies DataNeedsCluster: copies from any peer suffice, without a quorum.
+	Repairable bool `json:"repairable,omitempty"`
 	// Reason is why the member can't start by itself, "" if it can.
 	Reason string `json:"reason,omitempty"`
 }
@@ -163,7 +165,7 @@ func (c *DataCheck) judge(why error, config raft.Configuration) {
 	case why == nil:
 		c.Verdict = DataMends
 	case replica.Forgetful(why) && others:
-		c.Verdict = DataNeedsCluster
+		c.Verdict, c.Repairable = DataNeedsCluster, replica.Repairable(why)
 	default:
 		c.Verdict = DataNeedsOperator
 	}

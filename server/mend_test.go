@@ -37,7 +37,7 @@ func TestDamagedMemberTakesSnapshot(t *testing.T) {
 	c.start(2)
 	c.ready(2)
 	c.put("with it", 0, 2)
-	if !strings.Contains(logs.String(), "(snapshot)") {
+	if !strings.Contains(logs.String(), "installed a snapshot to repair") {
 		t.Error("the log was mended without a snapshot")
 	}
 	copied := func() raft.Index { return c.members[2].member.StateHashes().Copied }

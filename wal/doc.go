@@ -108,6 +108,8 @@
 // copies are right. They are written behind the log's end, as repair batches, and recovery
 // puts them in their places. Log.Intact and Salvage.Intact are the other side: what a
 // member gives to one that has lost entries, even if its own log is damaged elsewhere.
+// A damaged entry without a copy is replaced only by a peer's committed entries or snapshot
+// (mend_committed.go).
 //
 // # Failing disks
 //

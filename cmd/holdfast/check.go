@@ -146,11 +146,19 @@ func writeNext(w io.Writer, c *server.DataCheck) {
 		}
 		fmt.Fprintf(w, "next       %sstart the member as before\n", first)
 	case server.DataNeedsCluster:
-		fmt.Fprintf(w, `next       start the member as before: if a quorum of the others has its data, they bring it back
+		help := "if a quorum of the others has its data, they bring it back"
+		if c.Repairable {
+			help = "if any running peer has the missing data, the member repairs itself"
+		}
+		fmt.Fprintf(w, `next       start the member as before: %s
            if not, compare all disks, and go on with the one that is furthest on:
              holdfast recover --plan %s
-`, dir)
+`, help, dir)
 	case server.DataNeedsOperator:
+		if c.Index == 0 && c.Log.First > 1 {
+			fmt.Fprintln(w, "next       no key can be read without a snapshot; restore your last backup: holdfast restore --help")
+			return
+		}
 		accept := ""
 		if len(c.Missing) > 0 {
 			accept = "--accept-loss "

@@ -83,3 +83,46 @@ func entryAt(log *wal.Salvage, i raft.Index) *raft.Entry {
 	}
 	return nil
 }
+
+// forkOf returns the first index at which a WAL provably differs from a log that has these
+// stamps up to index upTo, or 0. Unlike a History, it also looks beyond damaged entries and
+// beyond the commit index.
+func forkOf(log *wal.Salvage, stamps raft.Stamps, upTo raft.Index) raft.Index {
+	rec := log.Recovered()
+	var forks []raft.Index
+	compare := func(i raft.Index) {
+		if e := entryAt(log, i); e != nil && i <= upTo && (raft.Stamps{{Index: i - 1}}).With(e).Differ(stamps, i) {
+			forks = append(forks, i)
+		}
+	}
+	for _, first := range rec.Terms {
+		compare(first.Index)
+	}
+	for k, stamp := range stamps {
+		compare(stamp.Index)
+		// Each stamp after the first begins a term, so a damaged range within one term has none.
+		within := func(f wal.Fault) bool {
+			return rec.First <= f.First && f.First <= stamp.Index && stamp.Index <= f.Last && termAt(rec, f.First-1) == termAt(rec, f.Last)
+		}
+		if k > 0 && stamps[k-1].Value != 0 && slices.ContainsFunc(log.Faults, within) {
+			forks = append(forks, stamp.Index)
+		}
+	}
+	if len(forks) == 0 {
+		return 0
+	}
+	return slices.Min(forks)
+}
+
+// termAt returns the term of an entry, or 0 for an index outside the WAL.
+func termAt(rec *wal.Recovered, i raft.Index) raft.Term {
+	if i < rec.Prev.Index || i > rec.Last {
+		return 0
+	}
+	for _, first := range slices.Backward(rec.Terms) {
+		if first.Index <= i {
+			return first.Term
+		}
+	}
+	return rec.Prev.Term
+}

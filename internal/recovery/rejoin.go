@@ -78,7 +78,7 @@ func damagedEntries(err error) (n int) {
 func (r *rejoin) prepare() error {
 	switch {
 	case r.log.repairable():
-		r.host.Warn("entries of this member's log are damaged; it fetches them from the other members, and takes no part before", "reason", r.fault())
+		r.host.Warn("this member's WAL entries or snapshots are damaged; it won't vote until it has fetched copies from its peers", "reason", r.fault())
 	case r.set.NeverRejoin:
 		return fmt.Errorf("%w\n%w", r.why, r.errNever())
 	default:
@@ -150,8 +150,8 @@ func (r *rejoin) untilHelped() (repaired bool, err error) {
 	r.report(nil)
 	for counted := r.host.Now(); ; { // counted: when the cluster last didn't claim another process
 		var missing error
-		if !r.note.Asked || r.set.NeverRejoin { // otherwise the cluster may expect the new disk already
-			if repaired, missing, err = r.log.fetch(); repaired || err != nil {
+		if r.log.repairable() && (!r.note.Asked || r.set.NeverRejoin) { // otherwise the cluster may expect the new disk already
+			if repaired, missing, err = r.log.repair.fetch(); repaired || err != nil {
 				return repaired, err
 			}
 		}

@@ -3,167 +3,116 @@ package recovery
 import (
 	"errors"
 	"fmt"
-	"io"
 	"path"
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// damagedLog is the log of a member that can't start, locked: nobody recovers a cluster from
-// it meanwhile. Entries that are missing in it are fetched from other members, and those that
-// it still has are given to members that lack them: with each committed entry intact on some
-// disk, damaged members help each other, with no quorum.
-type damagedLog struct {
-	s    *starter
-	mend *wal.Mend // nil: it lacks more than entries
-	lock io.Closer // nil: mend holds it
+// repair fetches the entries and the snapshot that a disk lacks from peers of the same history
+// (docs/log-format.md, recovery step 9). The member keeps its incarnation, its vote and every
+// entry that may have committed, so the repair needs no quorum.
+type repair struct {
+	*starter
+	disk *damagedLog
+	mend *wal.Mend
+	// own reads the WAL as it was found. disk.intact belongs to the peers' requests, which
+	// the server handles concurrently.
+	own *wal.Salvage
 
-	intact *wal.Salvage // nil: nothing can be read
-	dir    *snapshot.Dir
-	// offersSnapshots: the member's state is not in doubt.
-	offersSnapshots bool
-	from            map[string]int
-
-	// cluster and history describe the data; they are zero if none is readable.
-	cluster uint64
-	history *History
+	snapshots []replica.CheckedSnapshot
+	// base is a fetched snapshot that ends before the WAL starts; zero if there is none.
+	base raft.EntryID
+	// failed is an error of this member's disk, which ends the start.
+	failed error
+	// from counts the fetched entries by peer URL.
+	from map[string]int
 }
 
-func (s *starter) openDamaged(why error) (l *damagedLog, err error) {
-	l = &damagedLog{s: s, from: map[string]int{}, history: &History{}}
-	corrupt := (*wal.CorruptError)(nil)
-	if errors.As(why, &corrupt) && corrupt.Mendable() {
-		l.mend, err = wal.OpenMend(wal.Options{FS: s.fs, Dir: s.cfg.LogDir, SegmentBytes: s.cfg.SegmentBytes, Salt: s.cfg.Rand.Uint64})
-	} else {
-		l.lock, err = wal.Lock(s.fs, s.cfg.LogDir)
-	}
-	if err != nil {
+func (s *starter) openRepair(l *damagedLog) (r *repair, err error) {
+	r = &repair{starter: s, disk: l, from: map[string]int{}}
+	if r.mend, err = wal.OpenMend(wal.Options{FS: s.fs, Dir: s.cfg.LogDir, SegmentBytes: s.cfg.SegmentBytes, Salt: s.cfg.Rand.Uint64}); err != nil {
 		return nil, err
 	}
-	if id, err := wal.Identify(s.fs, s.cfg.LogDir); err == nil {
-		l.cluster = id.Cluster
+	if r.own, err = wal.OpenSalvage(s.fs, s.cfg.LogDir); err != nil {
+		return nil, errors.Join(err, r.mend.Close())
 	}
-	if l.intact, err = wal.OpenSalvage(s.fs, s.cfg.LogDir); err != nil && l.mend == nil {
-		return l, nil
-	}
-	if err == nil {
-		l.cluster, l.offersSnapshots = l.intact.Super.Cluster, l.mend != nil
-		l.dir, err = snapshot.OpenDir(snapshot.Options{FS: s.fs, Path: path.Join(s.cfg.Dir, replica.SnapshotDir), Cluster: l.cluster, Benches: s.cfg.SnapshotBenches})
-	}
-	if err != nil {
-		return nil, errors.Join(err, l.close())
-	}
-	st := diskStatus(l.intact, l.dir)
-	l.history = HistoryOf(&st)
-	return l, nil
+	return r, nil
 }
 
-// repairable reports whether copies from peers can make the disk usable again.
-func (l *damagedLog) repairable() bool { return l.mend != nil }
-
-// sources lists the peers of this disk's history. In any other history the same index and term
-// name a different entry.
-func (l *damagedLog) sources() (urls []string) {
-	for i, r := range l.s.host.Survey(l.s.set.Others) {
-		// A waiting member of an earlier release sends no cluster ID, but checks that of a request.
-		known := r.Err == nil || errors.Is(r.Err, ErrHasData)
-		if known && (r.Cluster == l.cluster || r.Cluster == 0) && Relate(l.history, r.History) == Same {
-			urls = append(urls, l.s.set.Others[i])
-		}
-	}
-	return urls
+// Close releases the WAL and removes unused copies of peers' snapshots.
+func (r *repair) Close() error {
+	return errors.Join(removeAll(r.fs, path.Join(r.cfg.Dir, incomingDir)), r.own.Close(), r.mend.Close())
 }
 
-// close gives the files up. It may be called twice.
-func (l *damagedLog) close() error {
-	var errs []error
-	if l.mend != nil {
-		errs = append(errs, l.mend.Close())
-	}
-	if l.lock != nil {
-		errs = append(errs, l.lock.Close())
-	}
-	if l.intact != nil {
-		errs = append(errs, l.intact.Close())
-	}
-	l.mend, l.lock, l.intact = nil, nil, nil
-	return errors.Join(errs...)
-}
-
-// copiesBytesMax bounds the entries of one answer to another member.
-const copiesBytesMax = 1 << 20
-
-// NewestSnapshot implements Intact.
-func (l *damagedLog) NewestSnapshot() (*snapshot.Sender, error) {
-	if !l.offersSnapshots {
-		return nil, errors.New("this member's snapshots are of no use")
-	}
-	return l.dir.OpenNewestToSend()
-}
-
-// Copies implements Intact.
-func (l *damagedLog) Copies(wanted wal.Wanted) ([]raft.Entry, error) {
-	if l.intact == nil {
-		return nil, errors.New("this member's log can't be read")
-	}
-	return l.intact.Intact(wanted, copiesBytesMax), nil
-}
-
-// fetch asks each of the others for what is missing, and mends the log if they have it.
-// unmended says what each answered, if they don't.
-func (l *damagedLog) fetch() (mended bool, unmended, err error) {
-	if l.mend == nil {
-		return false, nil, nil
-	}
-	var failures []error
-	sources := l.sources()
-	for _, fetch := range []func(string) error{l.fetchEntries, l.fetchSnapshot, l.fetchEntries} {
-		for _, u := range sources {
-			if len(l.mend.Missing()) == 0 {
-				break
-			}
-			if err := fetch(u); err != nil {
-				failures = append(failures, fmt.Errorf("%s: %w", u, err))
+// fetch makes one attempt at the repair. If the attempt fails, missing explains why.
+func (r *repair) fetch() (repaired bool, missing, err error) {
+	sources, failures := r.sources()
+	// Entries are cheaper than a snapshot, and a snapshot may need entries after it.
+	for _, step := range []func(source) error{r.fetchEntries, r.overrule, r.fetchSnapshot, r.overrule, r.fetchEntries} {
+		for _, peer := range sources {
+			if err := step(peer); r.failed != nil {
+				return false, nil, r.failed
+			} else if err != nil {
+				failures = append(failures, fmt.Errorf("%s: %w", peer.url, err))
 			}
 		}
 	}
-	if left := l.mend.Missing(); len(left) > 0 {
-		return false, errors.Join(append(failures, fmt.Errorf("no member that answers has entries %d to %d", left[0].First, left[0].Last))...), nil
+	if !r.hasState() && len(sources) > 0 {
+		failures = append(failures, r.rebuildSnapshot(sources))
 	}
-	err = l.mend.Finish()
-	l.mend = nil // it has given the log up
-	if err == nil {
-		l.s.host.Warn("the log is whole again", "entries-from", l.from)
+	if lacks := r.lacks(); lacks != nil || r.failed != nil {
+		return false, errors.Join(lacks, errors.Join(failures...)), r.failed
 	}
-	return err == nil, nil, err
+	if err := r.mend.Finish(); err != nil {
+		return false, nil, err
+	}
+	r.host.Warn("the log is whole again", "entries-from", r.from)
+	return true, nil, nil
 }
 
-// fetchSnapshot takes one member's newest snapshot for entries that nobody has any more.
-func (l *damagedLog) fetchSnapshot(u string) error {
-	meta, err := l.s.host.Snapshot(u, l.mend.Missing()[0], l.dir, l.mend.Covers)
-	if err == nil {
-		err = replica.MarkCopied(l.s.fs, l.s.cfg.Dir, meta.Last.Index)
+// lacks returns nil once the member can start.
+func (r *repair) lacks() error {
+	if left := r.mend.Missing(); len(left) > 0 {
+		return fmt.Errorf("no reachable member has entries %d to %d, or has committed other entries in their place", left[0].First, left[0].Last)
 	}
-	if err == nil && l.mend.Cover(meta) {
-		l.from[u+" (snapshot)"]++
+	if !r.hasState() {
+		return fmt.Errorf("no reachable member has a snapshot and entries up to entry %d", r.mend.Start().Index)
 	}
-	return err
+	return nil
 }
 
-// fetchEntries takes from one member what it has.
-func (l *damagedLog) fetchEntries(u string) error {
-	for i := 0; i < len(l.mend.Missing()); {
-		entries, err := l.s.host.Entries(u, l.mend.Missing()[i])
+// fetchEntries takes a peer's copies of damaged entries.
+func (r *repair) fetchEntries(peer source) error {
+	for i := 0; i < len(r.mend.Missing()); {
+		entries, err := r.entries(peer, r.mend.Missing()[i])
 		if err != nil {
 			return err
 		}
-		kept := l.mend.Put(entries)
-		if l.from[u] += kept; kept == 0 {
-			i++ // it doesn't have these; the next ones may be there
+		kept := r.mend.Put(entries)
+		if r.from[peer.url] += kept; kept == 0 {
+			i++ // the peer may still have the next range
 		}
+	}
+	return nil
+}
+
+// overrule replaces a damaged tail if the peer has committed other entries in its place.
+func (r *repair) overrule(peer source) error {
+	var committed []raft.Entry
+	for wanted, ok := r.mend.Disputed(peer.commit); ok && wanted.First <= wanted.Last; {
+		entries, err := r.entries(peer, wanted)
+		if err != nil {
+			return err
+		}
+		if len(entries) == 0 {
+			break
+		}
+		committed, wanted.First = append(committed, entries...), entries[len(entries)-1].Index+1
+	}
+	if first := r.mend.Overrule(committed); first > 0 {
+		r.host.Warn("replacing entries that can't have committed: a peer has committed other entries in their place", "first-index", uint64(first), "peer", peer.url)
 	}
 	return nil
 }

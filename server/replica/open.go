@@ -192,7 +192,7 @@ func reachable(rec *wal.Recovered, infos []snapshot.Info) (list []snapshot.Info)
 
 // unreached makes the error of a member whose snapshots are all lost or damaged.
 func unreached(rec *wal.Recovered, damaged []error) error {
-	return fmt.Errorf("replica: the log starts at %d and no snapshot reaches it; restore this member from the others (remove it, wipe its directory, add it again): %w",
+	return fmt.Errorf("replica: the log starts at %d and no snapshot reaches it; a member with peers fetches a snapshot from them, and a sole member needs a backup: %w",
 		rec.First, errors.Join(append(damaged, errNoSnapshot)...))
 }
 

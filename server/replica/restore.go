@@ -53,6 +53,10 @@ func writeSnapshot(cfg Config, s *state.State, meta raft.SnapshotMeta) error {
 	if err != nil {
 		return err
 	}
+	return storeSnapshot(dir, s, meta)
+}
+
+func storeSnapshot(dir *snapshot.Dir, s *state.State, meta raft.SnapshotMeta) (err error) {
 	source := s.Export()
 	w := dir.Create(snapshot.Content{Meta: meta, StateHash: source.Hash(), Source: source})
 	for done := false; !done; {

@@ -123,10 +123,10 @@ func (s *Salvaged) read(fs disk.FS, dir string, log *wal.Salvage) error {
 		}
 		damaged = errors.Join(damaged, err)
 	}
+	s.config = log.Super.Active.Config
 	if log.First.Index > 1 {
 		return fmt.Errorf("replica: the log starts at %d and no snapshot reaches it: %w", log.First.Index, errors.Join(damaged, errNoSnapshot))
 	}
-	s.config = log.Super.Active.Config
 	s.state = state.New(salvageOptions(s.config))
 	return s.apply(raft.EntryID{}, log)
 }
@@ -139,20 +139,12 @@ func order(a, b raft.EntryID) int {
 // apply runs the log behind the state. What can't be read any more ends it.
 func (s *Salvaged) apply(from raft.EntryID, log *wal.Salvage) error {
 	s.Last, s.Committed = from, s.state.Revision()
+	meta := raft.SnapshotMeta{Config: raft.ConfigAt{Config: s.config}}
 	err := log.Each(from, func(e raft.Entry) error {
-		if e.Type == raft.EntryConfig {
-			config, err := raft.DecodeConfiguration(e.Data)
-			if err != nil {
-				return err
-			}
-			s.config = config
-			if err := s.state.ApplyConfig(uint64(e.Index), uint64(e.Term), membershipAt(e.Index, config), noReply); err != nil {
-				return err
-			}
-		} else if err := s.state.Apply(uint64(e.Index), uint64(e.Term), commandsOf(&e), noReply); err != nil {
+		if err := replayEntry(s.state, &meta, &e); err != nil {
 			return err
 		}
-		s.Last = e.ID()
+		s.Last, s.config = meta.Last, meta.Config.Config
 		if e.Index <= log.HardState.Commit {
 			s.Committed = s.state.Revision()
 		}

@@ -1,0 +1,162 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"path"
+	"slices"
+	"strconv"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/wal"
+)
+
+// incomingDir holds a peer's snapshot until it is complete and checked. The snapshot may have
+// the name of a damaged file, which must not be overwritten.
+const incomingDir = "snap.incoming"
+
+// takeStock records the member's snapshots. If the WAL is intact, replica.Open has failed to load
+// every snapshot that the WAL continues, even those with valid checksums.
+func (r *repair) takeStock(snapshots []replica.CheckedSnapshot, why error) {
+	for i, file := range snapshots {
+		if r.own.Corrupt == nil && r.mend.Continues(file.Last) {
+			snapshots[i].Err = why
+		}
+	}
+	r.snapshots = snapshots
+}
+
+// hasState reports whether the member can build the state that its WAL continues.
+func (r *repair) hasState() bool {
+	usable := func(file replica.CheckedSnapshot) bool { return file.Err == nil && r.mend.Continues(file.Last) }
+	return r.mend.Start().Index == 0 || slices.ContainsFunc(r.snapshots, usable)
+}
+
+// useful reports whether a snapshot that ends at last is worth its transfer.
+func (r *repair) useful(last raft.EntryID) bool {
+	closer := r.base.Index < last.Index && last.Index < r.mend.Start().Index
+	return r.mend.Advances(last) || !r.hasState() && (r.mend.Continues(last) || closer)
+}
+
+// fetchSnapshot takes a peer's newest snapshot, wherever it ends.
+func (r *repair) fetchSnapshot(peer source) error {
+	if r.lacks() == nil {
+		return nil
+	}
+	incoming, err := r.openSnapshots(incomingDir, r.disk.cluster)
+	if err != nil {
+		return err
+	}
+	meta, err := r.host.Snapshot(peer.url, wal.Wanted{First: 1, Last: 1}, incoming, func(last raft.EntryID) bool {
+		return r.useful(last) && !r.conflicts(peer.fork, last)
+	})
+	switch last := meta.Last; {
+	case err != nil:
+		return err
+	case r.foreign(peer, meta):
+		return errors.Join(errOtherHistory, incoming.Remove(last))
+	case last.Index < r.mend.Start().Index:
+		r.base = last
+		return nil
+	}
+	return r.install(meta, peer.url)
+}
+
+// rebuildSnapshot closes the gap between base and the start of the WAL with peers' entries.
+func (r *repair) rebuildSnapshot(sources []source) error {
+	incoming, err := r.openSnapshots(incomingDir, r.disk.cluster)
+	if err != nil {
+		return err
+	}
+	start := r.mend.Start()
+	gap := wal.Wanted{First: r.base.Index + 1, Last: start.Index, End: start}
+	meta, err := replica.RebuildSnapshot(incoming, r.base, start, r.stream(sources, gap))
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(sources, func(peer source) bool { return !r.foreign(peer, meta) }) {
+		return errOtherHistory
+	}
+	return r.install(meta, "the peers' entries")
+}
+
+// stream yields the wanted entries in order, until no source has the next entry.
+func (r *repair) stream(sources []source, wanted wal.Wanted) iter.Seq[raft.Entry] {
+	return func(yield func(raft.Entry) bool) {
+		for turn, misses := 0, 0; wanted.First <= wanted.Last && misses < len(sources); {
+			peer := sources[turn%len(sources)]
+			entries, _ := r.entries(peer, wanted) // the consumer reports the first missing entry
+			if len(entries) == 0 || entries[0].Index != wanted.First {
+				turn, misses = turn+1, misses+1
+				continue
+			}
+			for misses = 0; len(entries) > 0 && entries[0].Index == wanted.First; entries = entries[1:] {
+				if !yield(entries[0]) {
+					return
+				}
+				wanted.First++
+				r.from[peer.url]++
+			}
+		}
+	}
+}
+
+// install moves a snapshot out of incomingDir, after setting the damaged snapshots aside.
+func (r *repair) install(meta raft.SnapshotMeta, origin string) error {
+	err := r.setDamagedAside()
+	if err == nil {
+		err = replica.MarkCopied(r.fs, r.cfg.Dir, meta.Last.Index)
+	}
+	if err == nil {
+		err = r.moveSnapshot(meta.Last, incomingDir, replica.SnapshotDir)
+	}
+	if err != nil {
+		if !errors.Is(err, disk.ErrNoSpace) { // a failed sync is never retried
+			r.failed = fmt.Errorf("%w: install a peer's snapshot: %w", wal.ErrFailed, err)
+		}
+		return err
+	}
+	r.snapshots = append(r.snapshots, replica.CheckedSnapshot{Info: snapshot.Info{Last: meta.Last}})
+	r.mend.Install(meta) // false: the WAL continues the snapshot as it is
+	r.host.Warn("installed a snapshot to repair this member's data", "index", uint64(meta.Last.Index), "from", origin)
+	return nil
+}
+
+// setDamagedAside keeps the damaged snapshots: nothing proves that an unreadable file is a copy.
+func (r *repair) setDamagedAside() error {
+	number, err := nextNumber(r.fs, setAsideDir, r.dirs())
+	if err != nil {
+		return err
+	}
+	to := path.Join(setAsideDir, strconv.Itoa(number), replica.SnapshotDir)
+	for i, file := range slices.Backward(r.snapshots) {
+		if file.Err == nil {
+			continue
+		}
+		if err := r.moveSnapshot(file.Last, replica.SnapshotDir, to); err != nil {
+			return err
+		}
+		r.snapshots = slices.Delete(r.snapshots, i, i+1)
+		r.host.Warn("set a damaged snapshot aside; check the disk's health", "file", path.Join(r.cfg.Dir, to, file.Name()))
+	}
+	return nil
+}
+
+// moveSnapshot durably moves a snapshot between two folders of the data directory.
+func (r *repair) moveSnapshot(last raft.EntryID, from, to string) error {
+	from, to, name := path.Join(r.cfg.Dir, from), path.Join(r.cfg.Dir, to), snapshot.FileName(last)
+	if err := r.fs.MkdirAll(to); err != nil {
+		return err
+	}
+	if err := r.fs.Rename(path.Join(from, name), path.Join(to, name)); err != nil {
+		return err
+	}
+	if err := r.fs.SyncDir(to); err != nil {
+		return err
+	}
+	return r.fs.SyncDir(from)
+}

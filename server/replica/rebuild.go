@@ -1,0 +1,62 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/snapshot"
+)
+
+// Repairable reports whether Open failed only for lack of entries or of a snapshot. Any peer
+// with copies can repair such a disk, without a quorum: the member still knows its votes.
+func Repairable(err error) bool { return mendable(err) || errors.Is(err, errNoSnapshot) }
+
+// RebuildSnapshot writes the snapshot that ends at last into dir. It applies entries to the
+// snapshot in dir that ends at base, or to the empty state if base is zero.
+func RebuildSnapshot(dir *snapshot.Dir, base, last raft.EntryID, entries iter.Seq[raft.Entry]) (meta raft.SnapshotMeta, err error) {
+	var s *state.State
+	for e := range entries {
+		if s == nil { // loading is expensive, and a waiting member retries while no peer has entries
+			if s, meta, err = loadBase(dir, base); err != nil {
+				return meta, err
+			}
+		}
+		if e.Index != meta.Last.Index+1 || raft.EntryCRC(e) != e.CRC {
+			break
+		}
+		if err := replayEntry(s, &meta, &e); err != nil {
+			return meta, err
+		}
+	}
+	if meta.Last != last {
+		return meta, fmt.Errorf("replica: entry %d is missing for a snapshot at %v", max(meta.Last.Index, base.Index)+1, last)
+	}
+	if len(meta.Config.Config.Members) == 0 {
+		return meta, fmt.Errorf("replica: the entries up to %v contain no configuration", last)
+	}
+	return meta, storeSnapshot(dir, s, meta)
+}
+
+func loadBase(dir *snapshot.Dir, base raft.EntryID) (*state.State, raft.SnapshotMeta, error) {
+	if base.Index == 0 {
+		return state.New(state.Options{}), raft.SnapshotMeta{}, nil
+	}
+	return loadState(dir, base, nil, salvageOptions)
+}
+
+// replayEntry applies an entry outside a running member, and advances meta with the state.
+func replayEntry(s *state.State, meta *raft.SnapshotMeta, e *raft.Entry) error {
+	meta.Last, meta.Stamps = e.ID(), meta.Stamps.With(e)
+	if e.Type != raft.EntryConfig {
+		return s.Apply(uint64(e.Index), uint64(e.Term), commandsOf(e), noReply)
+	}
+	config, err := raft.DecodeConfiguration(e.Data)
+	if err != nil {
+		return err
+	}
+	meta.Config = raft.ConfigAt{At: e.ID(), Config: config}
+	return s.ApplyConfig(uint64(e.Index), uint64(e.Term), membershipAt(e.Index, config), noReply)
+}
