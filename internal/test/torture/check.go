@@ -28,6 +28,18 @@ var checks = []struct {
 	{"members", checkMembers},
 	{"state", checkState},
 	{"watches", checkWatchers},
+	{"disks", checkDisks},
+}
+
+// checkDisks checks that no member has rejoined. No fault of a round loses synced data, so a rejoin means that recovery
+// misjudged a disk, or hides a state divergence from checkMembers.
+func checkDisks(r *record) error {
+	for _, m := range r.Members {
+		if m.SetAside {
+			return fmt.Errorf("%s has set its data aside, although its disk lost no synced write", m.Member)
+		}
+	}
+	return nil
 }
 
 // checkAcknowledged checks that each acknowledged change is in the log, at the revision that the client was given.

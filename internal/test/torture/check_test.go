@@ -82,6 +82,7 @@ func TestEachCheckFindsItsFault(t *testing.T) {
 		{"a member's log ends early", func(r *record) { r.Members[1].Log = r.Members[1].Log[:4] }, "members"},
 		{"members differ in the state", func(r *record) { r.Members[1].State = r.Members[1].State[:1] }, "members"},
 		{"members differ in the hash", func(r *record) { r.Members[1].Hash = 8 }, "members"},
+		{"a member rejoined", func(r *record) { r.Members[1].SetAside = true }, "disks"},
 		{"state is not what the log says", func(r *record) { r.Members[0].State[1].Version, r.Members[1].State[1].Version = 9, 9 }, "state"},
 		{"watcher missed an event", func(r *record) { r.Watchers[1].streams[0].Responses[0].Changes = nil }, "watches"},
 		{"watcher saw an event twice", func(r *record) { r.Watchers[0].streams = append(r.Watchers[0].streams, r.Watchers[0].streams[1]) }, "watches"},

@@ -23,6 +23,7 @@
 //     trusts no revision.
 //   - watches: each watcher received every change of its keys once, in order, whole revisions at a time.
 //   - members: HashKV and the log of changes are equal on all of them.
+//   - disks: no member has set its data aside, since no fault loses a synced write.
 //
 // Rounds follow each other on one cluster. A round starts from the keys and revision that the previous one left, which
 // it reads first. Two more verdicts need no check: a member ended by itself, and the cluster did not serve again within

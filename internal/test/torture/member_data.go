@@ -3,6 +3,8 @@ package torture
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -13,10 +15,11 @@ import (
 
 // memberData is what one member holds of a round, read after all faults are mended.
 type memberData struct {
-	Member string
-	Log    []lin.Change   // every change after the base revision, in order
-	State  []lin.KeyValue // all keys at the end, from the member's own store
-	Hash   uint32         // HashKV at the end
+	Member   string
+	Log      []lin.Change   // every change after the base revision, in order
+	State    []lin.KeyValue // all keys at the end, from the member's own store
+	Hash     uint32         // HashKV at the end
+	SetAside bool           // the data directory has set-aside data
 }
 
 // readKeys reads all keys, and the revision at which it did, with a linearizable read.
@@ -52,7 +55,8 @@ func readMember(ctx context.Context, m *proc.Member, c, admin *clientv3.Client, 
 	if err != nil {
 		return e, fmt.Errorf("torture: HashKV of %s: %w", m.Name, err)
 	}
-	e.Hash = hash.Hash
+	_, err = os.Stat(filepath.Join(m.DataDir, "set-aside"))
+	e.Hash, e.SetAside = hash.Hash, err == nil
 	return e, nil
 }
 
