@@ -25,19 +25,15 @@ const advertised = "http://127.0.0.1:1"
 // start, and at a second one, which reads what today's server has written at the first.
 func TestDataOfReleases(t *testing.T) {
 	t.Parallel()
-	archives, err := filepath.Glob("testdata/data/*.tar.zst")
-	if err != nil || len(archives) == 0 {
-		t.Fatal("no data directories", err)
-	}
-	for _, archive := range archives {
-		name := strings.TrimSuffix(archive, ".tar.zst")
-		t.Run(filepath.Base(name), func(t *testing.T) {
+	for _, commit := range proc.Releases {
+		name := filepath.Join("testdata", "data", commit)
+		t.Run(commit, func(t *testing.T) {
 			want, err := os.ReadFile(name + ".txt")
 			if err != nil {
 				t.Fatal(err)
 			}
 			member := newMember(t)
-			if err := unpack(archive, member.DataDir); err != nil {
+			if err := unpack(name+".tar.zst", member.DataDir); err != nil {
 				t.Fatal(err)
 			}
 			for _, time := range []string{"first", "second"} {
@@ -60,7 +56,9 @@ func TestWriteData(t *testing.T) {
 	start(t, member)
 	fill(t, member)
 	text := describe(t, member.ClientURL)
-	stop(t, member)
+	if err := member.Kill(); err != nil { // the next release must also recover the WAL's tail
+		t.Fatal(err)
+	}
 	name := filepath.Join("testdata", "data", *release)
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		t.Fatal(err)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/test/proc"
 )
 
 const module = "github.com/holdfast-db/holdfast"
@@ -19,7 +21,13 @@ var excepted = map[string]string{
 // TestExportedNamesStay compares with the released packages: a program that imports them must still compile.
 func TestExportedNamesStay(t *testing.T) {
 	t.Parallel()
-	for _, change := range incompatible(t, "testdata/exported.zip", "../../..", module) {
+	for _, commit := range proc.Releases {
+		t.Run(commit, func(t *testing.T) { compareExported(t, filepath.Join("testdata", "exported", commit+".zip")) })
+	}
+}
+
+func compareExported(t *testing.T, released string) {
+	for _, change := range incompatible(t, released, "../../..", module) {
 		if excepted[change] == "" {
 			t.Errorf("%s\n\tPrograms use this name as it was released. Keep it: an alias or a forwarding function, marked Deprecated, in deprecated.go of its package. "+
 				"A type stays declared in its package; fields and methods of interfaces stay as they are.", change)

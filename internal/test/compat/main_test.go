@@ -37,6 +37,9 @@ func runMain(m *testing.M) (code int, err error) {
 	if serverBinary, err = proc.ServerUnderTest(context.Background(), dir); err != nil {
 		return 1, err
 	}
+	if err := proc.WaitInParallel(); err != nil {
+		return 1, err
+	}
 	return m.Run(), nil
 }
 

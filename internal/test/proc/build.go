@@ -79,6 +79,9 @@ func Peer(ctx context.Context, name string) (string, error) {
 // ErrNoCommit is returned where a commit can't be built, as in a shallow clone.
 var ErrNoCommit = errors.New("proc: the commit is not in this clone")
 
+// Releases lists the released commits, oldest first.
+var Releases = []string{"7d82ccf", "7399a92"}
+
 // Released builds Holdfast as it was at a commit, unless an earlier call has, and returns the path, bin/holdfast-COMMIT
 // in the project.
 func Released(ctx context.Context, commit string) (string, error) {

@@ -65,6 +65,10 @@ snapshot-catchup-entries: 5000
 force-new-cluster: false
 unsafe-no-fsync: false
 hardened: false
+rejoin: ""
+rpc-server: "holdfast"
+wal-sync: "group"
+scrub-interval: "24h0m0s"
 learner-watch: false
 response-memory-bytes: 536870912
 nospace-auto-disarm-percent: 0

@@ -1,0 +1,61 @@
+package compat
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/test/proc"
+	"github.com/holdfast-db/holdfast/sim"
+)
+
+// TestScenariosOfReleases parses the scenario files that each release shipped, and plays those
+// without background clients. The others take seconds each; package sim plays their successors.
+func TestScenariosOfReleases(t *testing.T) {
+	t.Parallel()
+	for _, commit := range proc.Releases {
+		dir := t.TempDir()
+		must(t, unpack(filepath.Join("testdata", "scenarios", commit+".tar.zst"), dir))
+		files, err := filepath.Glob(filepath.Join(dir, "*.txt"))
+		if err != nil || len(files) == 0 {
+			t.Fatalf("release %s has no scenarios: %v", commit, err)
+		}
+		for _, file := range files {
+			t.Run(commit+"/"+filepath.Base(file), func(t *testing.T) {
+				text, err := os.ReadFile(file)
+				must(t, err)
+				scenario, err := sim.ParseScenario(string(text))
+				must(t, err)
+				if scenario.Clients == 0 {
+					play(t, scenario)
+				}
+			})
+		}
+	}
+}
+
+// play requires a scenario to pass with its own seed or one of the next seeds. A seed gives the
+// same schedule only within one build, and some expectations depend on the schedule. A violated
+// invariant fails with any seed.
+func play(t *testing.T, scenario *sim.Scenario) {
+	for range 20 {
+		failure := sim.Run(sim.Options{Scenario: scenario}).Failure
+		if failure == nil {
+			return
+		}
+		t.Logf("seed %d: %v", scenario.Seed, failure)
+		if failure.Check != "scenario" {
+			break
+		}
+		scenario.Seed++
+	}
+	t.Fail()
+}
+
+// TestWriteScenarios stores the scenario files of this checkout.
+func TestWriteScenarios(t *testing.T) {
+	if *release == "" {
+		t.Skip("only with -release")
+	}
+	must(t, pack("../../../sim/scenarios", filepath.Join("testdata", "scenarios", *release+".tar.zst")))
+}
