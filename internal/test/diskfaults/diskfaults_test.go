@@ -83,6 +83,14 @@ func TestTwoDisksAtFault(t *testing.T) {
 	}
 }
 
+// TestDamagedUncommittedEntry: a former leader and one intact member serve again, without a readmission.
+func TestDamagedUncommittedEntry(t *testing.T) {
+	t.Parallel()
+	if r := try(t, "no quorum, killed: "+quorumFaults[1].Name); !r.good() {
+		t.Errorf("%+v", r)
+	}
+}
+
 // TestFailureIsSeen: a member that may not join again stays down, and the command's exit code says so.
 func TestFailureIsSeen(t *testing.T) {
 	t.Parallel()

@@ -82,7 +82,7 @@ func (s *series) votes(ctx context.Context) (bool, error) {
 // Both servers write JSON; Go's runtime writes what it has to say of a panic.
 var (
 	harmless = regexp.MustCompile(`"level":"(debug|info)"`)
-	damage   = regexp.MustCompile(`(?i)damage|corrupt|crc|checksum|unexpected eof|repair|forgotten|panic|fatal`)
+	damage   = regexp.MustCompile(`(?i)damage|corrupt|crc|checksum|unexpected eof|repair|forgotten|lost durable|panic|fatal`)
 )
 
 // tells returns the first line of a log that tells of damage, or else the last line.

@@ -12,8 +12,9 @@
 // back doesn't matter. The exit code is 1 if a member of Holdfast doesn't come back as a voter.
 //
 // In reading order: fault.go has the faults, place.go finds the place in a log, series.go makes trials, judge.go judges
-// them, pair.go has two disks at fault at once, report.go prints the tables. With -mix, mix_draw.go draws a round from
-// its seed, mix.go carries it out, mix_judge.go has the rules that must hold whatever was drawn.
+// them, pair.go has two disks at fault at once, no_quorum.go has faults that leave no quorum, report.go prints the
+// tables. With -mix, mix_draw.go draws a round from its seed, mix.go carries it out,
+// mix_judge.go has the rules that must hold whatever was drawn.
 package main
 
 import (
@@ -25,6 +26,8 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/holdfast-db/holdfast/internal/test/proc"
@@ -78,11 +81,7 @@ func mix(ctx context.Context, seed uint64, rounds, parallel int) error {
 	if err != nil {
 		return err
 	}
-	first, err := proc.Released(ctx, released)
-	if err != nil {
-		return err
-	}
-	return runMix(ctx, os.Stdout, binary, first, seed, rounds, parallel)
+	return runMix(ctx, os.Stdout, binary, seed, rounds, parallel)
 }
 
 func run(ctx context.Context, match *regexp.Regexp, parallel int, log *progress) ([]result, error) {
@@ -91,9 +90,14 @@ func run(ctx context.Context, match *regexp.Regexp, parallel int, log *progress)
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	ours, theirs, err := build(ctx, dir)
+	ours, theirs := holdfast(""), etcd("")
+	plan := newPlan(match, ours, theirs)
+	ours.binary, err = proc.ServerUnderTest(ctx, dir)
+	if err == nil && slices.ContainsFunc(plan, func(t trials) bool { return strings.HasPrefix(t.name, theirsName) }) {
+		theirs.binary, err = proc.Peer(ctx, "etcd")
+	}
 	if err != nil {
 		return nil, err
 	}
-	return runAll(ctx, newPlan(match, ours, theirs), parallel, dir, log)
+	return runAll(ctx, plan, parallel, dir, log)
 }

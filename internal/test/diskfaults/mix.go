@@ -11,7 +11,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/test/proc"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
 const (
@@ -26,7 +28,6 @@ type mixRound struct {
 	*draw
 	dir     string
 	binary  string
-	first   string // the first release's; "" if nothing needs it
 	args    []string
 	allowed time.Duration // until all members are back
 	cluster *proc.Cluster
@@ -38,10 +39,11 @@ type mixRound struct {
 
 // diskState is what the harness knows of a disk that a member starts with.
 type diskState struct {
-	copied int                       // acknowledged keys when the copy was taken
-	known  int                       // acknowledged keys when the disk was last in use
-	held   int                       // keys that are certainly on it
-	spoilt struct{ first, last int } // with damaged: the keys in that record
+	identity wal.Identity              // before the fault
+	copied   int                       // acknowledged keys when the copy was taken
+	known    int                       // acknowledged keys when the disk was last in use
+	held     int                       // keys that are certainly on it
+	spoilt   struct{ first, last int } // with damaged: the keys in that record
 }
 
 func (r *mixRound) run(ctx context.Context) (outcome string, err error) {
@@ -75,7 +77,11 @@ func (r *mixRound) begin(ctx context.Context) (err error) {
 	}
 	for i, m := range r.cluster.Members {
 		if r.releases == allOld || r.releases == oneOld && i == r.old {
-			m.SetBinary(r.first)
+			binary, err := proc.Released(ctx, r.release())
+			if err != nil {
+				return err
+			}
+			m.SetBinary(binary)
 		}
 	}
 	if err := r.cluster.StartAll(); err != nil {
@@ -113,14 +119,11 @@ func (r *mixRound) fill(ctx context.Context) error {
 	return nil
 }
 
-// write writes keys through the members that run, but for the exempt one. A put that failed may have been carried out;
-// it is repeated.
-func (r *mixRound) write(ctx context.Context, exempt ...*proc.Member) (err error) {
+// write writes keys through the members that run. A put that failed may have been carried out; it is repeated.
+func (r *mixRound) write(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	running := slices.DeleteFunc(slices.Clone(r.cluster.Members), func(m *proc.Member) bool {
-		return !m.Running() || slices.Contains(exempt, m)
-	})
+	running := slices.DeleteFunc(slices.Clone(r.cluster.Members), func(m *proc.Member) bool { return !m.Running() })
 	for end := r.keys.next + mixKeys; r.keys.next < end && ctx.Err() == nil; {
 		try, cancel := context.WithTimeout(ctx, 5*time.Second)
 		err = r.keys.write(try, running, end-r.keys.next)
@@ -188,7 +191,7 @@ func (r *mixRound) endOne(i int) error {
 }
 
 // endMembers ends them one after the other, and gives each the disk that was drawn.
-func (r *mixRound) endMembers(ctx context.Context) error {
+func (r *mixRound) endMembers(ctx context.Context) (err error) {
 	for i := range r.disks {
 		r.disks[i].held = r.keys.next
 	}
@@ -217,6 +220,9 @@ func (r *mixRound) endMembers(ctx context.Context) error {
 		if r.members[i].fate == runsOn {
 			r.disks[i].known = r.keys.next
 		}
+		if r.disks[i].identity, err = wal.Identify(disk.ReadOnly{}, r.cluster.Members[i].DataDir); err != nil {
+			return err
+		}
 		if err := r.exchange(i); err != nil {
 			return err
 		}
@@ -228,11 +234,8 @@ func (r *mixRound) endMembers(ctx context.Context) error {
 func (r *mixRound) exchange(i int) error {
 	m, disk, drawn := r.cluster.Members[i], &r.disks[i], r.members[i]
 	switch drawn.fate {
-	case older:
+	case older, forced:
 		disk.known, disk.held = disk.copied, disk.copied
-		return errors.Join(m.Wipe(), os.CopyFS(m.DataDir, os.DirFS(r.copyOf(i))))
-	case forced:
-		disk.known, disk.held = 0, 0
 		return errors.Join(m.Wipe(), os.CopyFS(m.DataDir, os.DirFS(r.copyOf(i))))
 	case emptied:
 		disk.known, disk.held = 0, 0
@@ -312,28 +315,22 @@ func (r *mixRound) startBeside(last bool) error {
 	return nil
 }
 
-// force starts a member with --force-new-cluster, sees that the others go on, and empties its disk.
+// force starts a member with --force-new-cluster while the others have a quorum. The member must refuse.
 func (r *mixRound) force(ctx context.Context, m *proc.Member) error {
-	if err := m.Start("--force-new-cluster"); err != nil {
+	if err := r.write(ctx); err != nil {
 		return err
-	}
-	for range 2 {
-		time.Sleep(idle / 2)
-		if err := r.write(ctx, m); err != nil {
-			return fmt.Errorf("the others don't go on beside a forced cluster: %w", err)
-		}
 	}
 	for i := range r.disks {
 		if r.cluster.Members[i] != m {
 			r.disks[i].known, r.disks[i].held = r.keys.next, r.keys.next
 		}
 	}
-	if m.Running() {
-		if err := m.Stop(patience); err != nil {
-			return err
-		}
+	ctx, cancel := context.WithTimeout(ctx, recoveryTime)
+	defer cancel()
+	if err := m.Restart(ctx, "--force-new-cluster"); err == nil || ctx.Err() != nil || !logged(m, "--force-new-cluster: ") {
+		return fmt.Errorf("%s didn't refuse --force-new-cluster beside a quorum", m.Name)
 	}
-	return m.Wipe()
+	return nil
 }
 
 func (r *mixRound) upgrade(m *proc.Member) error {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/proc"
 )
 
 // fate is what becomes of a member's disk while the member is down.
@@ -18,17 +20,17 @@ const (
 	emptied               // nothing is left
 	damaged               // in one place of its log
 	superLost             // the file that knows what was promised is gone
-	// forced: an operator starts the member on the older copy with --force-new-cluster, beside two sound ones, then
-	// sees the mistake, empties the disk and starts the member as before.
+	// forced: an operator starts the member on the older copy with --force-new-cluster, beside a quorum. The member
+	// refuses, and the operator starts it without the flag.
 	forced
 )
 
 var fateNames = [...]string{
 	"runs on", "has its disk", "has the older copy", "is emptied", "is damaged", "has no super",
-	"is started with --force-new-cluster on the older copy, then emptied",
+	"is started with --force-new-cluster on the older copy, then without",
 }
 
-// releases says which members are of the first release at the beginning. All are of today in the end, for only then may
+// releases says which members run a release at the beginning. All are of today in the end, for only then may
 // a member count on being taken in again.
 type releases int
 
@@ -42,7 +44,7 @@ const (
 type draw struct {
 	seed     uint64
 	releases releases
-	old      int // the member of the first release, with oneOld
+	old      int // the released member, with oneOld
 	// site: copies are taken of all disks at one moment, with no member running, and two or three of them are put back.
 	// Then nobody can know what came later. Else disks are copied one after the other, while the other members run.
 	site    bool
@@ -132,6 +134,9 @@ func (d *draw) fate(r *rand.Rand, i int) fate {
 	return one
 }
 
+// release is the commit of the round's released members.
+func (d *draw) release() string { return proc.Releases[d.seed%uint64(len(proc.Releases))] }
+
 func (d *draw) count(f fate) (n int) {
 	for _, m := range d.members {
 		if m.fate == f {
@@ -158,9 +163,9 @@ func (d *draw) String() string {
 	var b strings.Builder
 	switch d.releases {
 	case oneOld:
-		fmt.Fprintf(&b, "n%d is of %s, and upgraded last; ", d.old+1, released)
+		fmt.Fprintf(&b, "n%d is of %s, and upgraded last; ", d.old+1, d.release())
 	case allOld:
-		fmt.Fprintf(&b, "all are of %s, and upgraded while they are down; ", released)
+		fmt.Fprintf(&b, "all are of %s, and upgraded while they are down; ", d.release())
 	}
 	if d.large {
 		b.WriteString("snapshots and a short log; ")

@@ -6,13 +6,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/test/proc"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
 // The rules:
@@ -24,6 +29,7 @@ import (
 //     copy of its disk.
 //  3. Else either the same happens, or nobody serves, a log names the command, and the documented steps bring all back
 //     with what the best disk held.
+//  4. A member that rejoins with a new WAL keeps its old data under set-aside.
 
 // hopeless is how long nobody may serve before an operator steps in, if no quorum has sound disks.
 const hopeless = 8 * time.Second
@@ -51,7 +57,7 @@ func (r *mixRound) judge(ctx context.Context) (outcome string, err error) {
 		served = served || complete > 0
 		if state = r.allVote(ctx); complete == 3 && state == nil {
 			took := time.Since(r.began)
-			return fmt.Sprintf("back in %.0f s", took.Seconds()), errors.Join(r.nobodyEnded(manager), r.goesOn(ctx, expected))
+			return fmt.Sprintf("back in %.0f s", took.Seconds()), errors.Join(r.nobodyEnded(manager), r.goesOn(ctx, expected), r.keptData())
 		}
 		if !served && !r.mustComeBack() && now > hopeless {
 			return r.recover(ctx)
@@ -144,12 +150,41 @@ func (r *mixRound) allVote(ctx context.Context) error {
 		if voters != 3 || len(list.Members) != 3 {
 			return fmt.Errorf("%s counts %d voters among %d members", m.Name, voters, len(list.Members))
 		}
-		status, err := c.Status(ctx, m.ClientURL)
-		if err != nil {
+		if err := ready(ctx, m); err != nil {
 			return fmt.Errorf("%s: %w", m.Name, err)
 		}
-		if text := strings.Join(status.Errors, ", "); strings.Contains(text, "doesn't vote yet") {
-			return fmt.Errorf("%s: %s", m.Name, text)
+	}
+	return nil
+}
+
+// ready asks /readyz, which passes only once the member votes.
+func ready(ctx context.Context, m *proc.Member) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, m.ClientURL+"/readyz", nil)
+	if err != nil {
+		return err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("/readyz: %s", body)
+	}
+	return err
+}
+
+// keptData checks rule 4.
+func (r *mixRound) keptData() error {
+	for i, m := range r.cluster.Members {
+		now, err := wal.Identify(disk.ReadOnly{}, m.DataDir)
+		if err != nil {
+			return err
+		}
+		segments, _ := filepath.Glob(filepath.Join(m.DataDir, "set-aside", "*", "*.wal")) // the pattern is valid
+		if r.members[i].fate != emptied && now != r.disks[i].identity && len(segments) == 0 {
+			return fmt.Errorf("%s has rejoined, and its old data is gone", m.Name)
 		}
 	}
 	return nil

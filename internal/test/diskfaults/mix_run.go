@@ -11,7 +11,7 @@ import (
 )
 
 // runMix plays so many rounds, from a seed on, and prints a line for each.
-func runMix(ctx context.Context, w io.Writer, binary, first string, seed uint64, rounds, parallel int) error {
+func runMix(ctx context.Context, w io.Writer, binary string, seed uint64, rounds, parallel int) error {
 	var (
 		workers sync.WaitGroup
 		mu      sync.Mutex
@@ -22,7 +22,7 @@ func runMix(ctx context.Context, w io.Writer, binary, first string, seed uint64,
 		workers.Go(func() {
 			for seed := range next {
 				begin := time.Now()
-				outcome, err := playMix(ctx, binary, first, seed)
+				outcome, err := playMix(ctx, binary, seed)
 				mu.Lock()
 				if err != nil && ctx.Err() == nil {
 					outcome = "FAILED: " + err.Error()
@@ -47,13 +47,13 @@ func runMix(ctx context.Context, w io.Writer, binary, first string, seed uint64,
 const logLines = 100
 
 // playMix plays the round of a seed. An error has the last log lines of all processes.
-func playMix(ctx context.Context, binary, first string, seed uint64) (outcome string, err error) {
+func playMix(ctx context.Context, binary string, seed uint64) (outcome string, err error) {
 	dir, err := os.MkdirTemp("", "holdfast-mix-")
 	if err != nil {
 		return "", err
 	}
 	defer os.RemoveAll(dir)
-	r := &mixRound{draw: newDraw(seed), dir: dir, binary: binary, first: first, allowed: recoveryTime}
+	r := &mixRound{draw: newDraw(seed), dir: dir, binary: binary, allowed: recoveryTime}
 	if outcome, err = r.run(ctx); err != nil {
 		err = fmt.Errorf("%w\n%s", err, r.logTails())
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/proc"
 )
 
-// firstDraw returns the first seed's draw that has what a test is about. Members of the first release are left out, for
+// firstDraw returns the first seed's draw that has what a test is about. Released members are left out, for
 // they can't be built in a shallow clone.
 func firstDraw(has func(*draw) bool) *draw {
 	for seed := uint64(1); ; seed++ {
@@ -29,7 +29,7 @@ func TestMix(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := firstDraw(has)
-			outcome, err := playMix(t.Context(), serverBinary, "", d.seed)
+			outcome, err := playMix(t.Context(), serverBinary, d.seed)
 			if err != nil {
 				t.Fatalf("seed %d: %v: %v", d.seed, d, err)
 			}

@@ -9,7 +9,7 @@ import (
 
 // writeTables prints, in Markdown, the faults that both servers can have beside each other, then the others.
 func writeTables(w io.Writer, results []result) {
-	var both, own, beyond [][]string
+	var both, own, beyond, alone [][]string
 	for _, f := range logFaults {
 		both = append(both, []string{f.Name,
 			cell(results, oursName, last, f.Name), cell(results, oursName, middle, f.Name), cell(results, theirsName, last, f.Name), cell(results, theirsName, middle, f.Name)})
@@ -29,9 +29,13 @@ func writeTables(w io.Writer, results []result) {
 		name := (&pair{restored: restored}).name()
 		beyond = append(beyond, []string{name, cell(results, oursName, twoDisks, name), cell(results, theirsName, twoDisks, name)})
 	}
+	for _, f := range quorumFaults {
+		alone = append(alone, []string{f.Name, cell(results, oursName, noQuorum, f.Name)})
+	}
 	writeTable(w, []string{"fault in the log", "Holdfast, last segment", "Holdfast, middle", "etcd, last segment", "etcd, middle"}, both)
 	writeTable(w, []string{"fault in what only Holdfast has", "Holdfast"}, own)
 	writeTable(w, []string{"more than a file", "Holdfast", "etcd"}, beyond)
+	writeTable(w, []string{"fault that leaves no quorum", "Holdfast"}, alone)
 }
 
 // cell has the verdicts after a stop and after a kill; if all is well after both, the slower one.

@@ -37,7 +37,7 @@ func (r result) good() bool {
 
 func (r result) verdict() string {
 	switch {
-	case r.Where == twoDisks:
+	case r.Where == twoDisks, r.Where == noQuorum:
 		return fmt.Sprintf("%d of %d keys, %d of 3 members have all", r.Acknowledged-r.Missing, r.Acknowledged, r.Complete)
 	case r.Missing == r.Acknowledged:
 		return "stays down"

@@ -37,8 +37,12 @@ func newPlan(match *regexp.Regexp, ours, theirs *server) []trials {
 		p.oneByOne(ours, snapshot, killed, snapshotFaults)
 	}
 	for _, s := range []*server{ours, theirs} {
-		p.pair(&pair{server: s})
-		p.pair(&pair{server: s, restored: true})
+		for _, one := range []*pair{{server: s}, {server: s, restored: true}} {
+			p.single(one.trial(), one.run)
+		}
+	}
+	for _, f := range quorumFaults {
+		p.single(f.trial(ours), func(ctx context.Context, dir string, report func(result)) error { return f.run(ctx, ours, dir, report) })
 	}
 	return p.all
 }
@@ -61,9 +65,9 @@ func (p *plan) oneByOne(s *server, where where, killed bool, faults []fault) {
 	}
 }
 
-func (p *plan) pair(one *pair) {
-	if title := one.trial().title(); p.match.MatchString(title) {
-		p.all = append(p.all, trials{title, 1, one.run})
+func (p *plan) single(trial result, run func(context.Context, string, func(result)) error) {
+	if title := trial.title(); p.match.MatchString(title) {
+		p.all = append(p.all, trials{title, 1, run})
 	}
 }
 

@@ -38,6 +38,7 @@ const (
 	super    where = "superblock"
 	snapshot where = "snapshots" // there are two, and the log from the older one on
 	twoDisks where = "two disks" // see pair
+	noQuorum where = "no quorum" // see quorumFault
 )
 
 const (

@@ -1,15 +1,6 @@
 package main
 
-import (
-	"context"
-
-	"github.com/holdfast-db/holdfast/internal/test/proc"
-)
-
 const oursName, theirsName = "Holdfast", "etcd"
-
-// released is the first release. Its members stop for good when their log is damaged.
-const released = "7d82ccf"
 
 // server is one of the two stores.
 type server struct {
@@ -32,14 +23,4 @@ func holdfast(binary string) *server {
 func etcd(binary string) *server {
 	// The eighth byte of the length is that of the padding.
 	return &server{Name: theirsName, binary: binary, segmentBytes: 64_000_000, records: etcdRecords, lengthAt: 0, lengthBytes: 7}
-}
-
-// build returns both servers, built from this checkout into dir and at the pinned version.
-func build(ctx context.Context, dir string) (ours, theirs *server, err error) {
-	path, err := proc.ServerUnderTest(ctx, dir)
-	if err != nil {
-		return nil, nil, err
-	}
-	peer, err := proc.Peer(ctx, "etcd")
-	return holdfast(path), etcd(peer), err
 }

@@ -12,7 +12,7 @@ import (
 // binary, start, wait until the member is back. The second one's disk is damaged meanwhile.
 func TestUpgradeWithFaultyDisk(t *testing.T) {
 	t.Parallel()
-	old, err := proc.Released(t.Context(), released)
+	old, err := proc.Released(t.Context(), proc.Releases[0])
 	if errors.Is(err, proc.ErrNoCommit) {
 		t.Skip(err)
 	}
