@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/holdfast-db/holdfast/raft"
@@ -50,8 +49,10 @@ func (m *Mend) Overrule(committed []raft.Entry) raft.Index {
 	if prev.Index+raft.Index(len(tail)) < committed[at].Index {
 		return 0
 	}
+	for i := prev.Index + 1; i <= s.last.Index; i++ {
+		delete(m.fetched, i)
+	}
 	m.r.dropAbove(prev.Index)
-	m.forgetAbove(prev.Index)
 	for _, e := range tail {
 		if err := s.push(e.ID()); err != nil {
 			panic("wal: " + err.Error()) // runAfter checked the order
@@ -85,10 +86,6 @@ func validEntry(e raft.Entry) bool {
 		}
 	}
 	return e.Type != rowConfig && raft.EntryCRC(e) == e.CRC
-}
-
-func (m *Mend) forgetAbove(i raft.Index) {
-	maps.DeleteFunc(m.fetched, func(at raft.Index, _ raft.Entry) bool { return at > i })
 }
 
 // Start returns the entry before the log's first. The member needs a snapshot that ends there
