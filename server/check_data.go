@@ -20,6 +20,8 @@ import (
 type DataCheck struct {
 	DataDir string `json:"data_dir"`
 	WALDir  string `json:"wal_dir,omitempty"`
+	// SetAside is the name of the data if it was set aside, as "holdfast set-aside list" shows it.
+	SetAside string `json:"set_aside,omitempty"`
 
 	Member  string `json:"member_id"`
 	Name    string `json:"member_name,omitempty"`
@@ -107,6 +109,10 @@ func CheckData(d DataDirs) (c DataCheck, err error) {
 		c.Beside, err = identity.ListBeside(fs, d.list()...)
 		return err
 	})
+	c.Beside = slices.DeleteFunc(c.Beside, func(b identity.Beside) bool {
+		names, err := disk.ReadOnly{}.List(b.Path)
+		return err == nil && len(names) == 0 // deleted set-aside data leaves an empty directory
+	})
 	return c, err
 }
 
@@ -129,7 +135,7 @@ var ErrRunning = errors.New("a member has this directory open: it runs, or waits
 func (d DataDirs) describe(found *replica.Checkup) DataCheck {
 	config := found.Configuration()
 	c := DataCheck{
-		DataDir: d.Data, WALDir: d.Log,
+		DataDir: d.Data, WALDir: d.Log, SetAside: setAsideName(d.Data),
 		Member: hexID(found.Member), Cluster: settings.Hex(found.Cluster), Members: len(config.Members), Starts: found.Log.Super.Boot,
 		Term: uint64(found.Last.Term), Index: uint64(found.Last.Index), Revision: found.Revision, Committed: found.Committed, Missing: found.Missing,
 		Log: describeLog(found.Log),

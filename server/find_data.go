@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/internal/setaside"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
@@ -15,14 +16,17 @@ import (
 
 // FindData returns the directories of the member that somebody means who names dir: its data
 // directory, a folder in that one, or its --wal-dir alone. logDir is --wal-dir; "" means that
-// it wasn't given.
+// it wasn't given. If dir is set-aside data, the WAL is the one that was set aside with it.
 func FindData(dir, logDir string) (DataDirs, error) {
 	fs := disk.ReadOnly{}
 	d := DataDirs{Data: filepath.Clean(dir), Log: logDir}
 	if logDir != "" {
+		if setAsideName(logDir) == "" {
+			d.Log = filepath.Join(logDir, setAsideName(dir))
+		}
 		exists, err := holdsMember(fs, d)
 		if err == nil && !exists {
-			err = fmt.Errorf("%w: %s", wal.ErrNew, logDir)
+			err = fmt.Errorf("%w: %s; to read snapshots without a WAL: holdfast salvage --without-log", wal.ErrNew, d.Log)
 		}
 		return d, err
 	}
@@ -41,6 +45,15 @@ func FindData(dir, logDir string) (DataDirs, error) {
 		}
 	}
 	return d, explainMissing(fs, d.Data)
+}
+
+// setAsideName returns the name of the set-aside data in dir, or "" if dir holds other data.
+func setAsideName(dir string) string {
+	if absolute, err := filepath.Abs(dir); err == nil {
+		dir = absolute
+	}
+	_, name := setaside.Split(dir)
+	return name
 }
 
 // isInner reports whether a folder of that name lies in a data directory, Holdfast's or etcd's.
@@ -66,6 +79,9 @@ func explainMissing(fs disk.FS, dir string) error {
 	names, err := fs.List(dir)
 	if err != nil {
 		return err
+	}
+	if copies, err := setaside.List(dir, ""); err == nil && len(copies) > 0 {
+		return fmt.Errorf("%w: %s; add the member's --wal-dir if it has one, or name set-aside data such as %s", wal.ErrNew, dir, copies[len(copies)-1].Paths[0])
 	}
 	if slices.Contains(names, replica.SnapshotDir) {
 		return fmt.Errorf("%w: %s has snapshots only; add the member's --wal-dir. If that is lost: holdfast salvage --without-log", wal.ErrNew, dir)

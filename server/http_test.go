@@ -85,7 +85,7 @@ func TestMetricsURLs(t *testing.T) {
 			t.Errorf("%s: %.100s, want %s", path, got, want)
 		}
 	}
-	want := "503 [+]data_corruption ok\n[+]serializable_read ok\n[-]linearizable_read failed: etcdserver: no leader: waiting for the other members: none can be reached ("
+	want := "503 [+]data_corruption ok\n[+]serializable_read ok\n[-]linearizable_read failed: etcdserver: no leader: [peers-unreachable] waiting for the other members: none can be reached ("
 	for _, u := range []string{cfg.ListenMetricsURLs, cfg.ListenClientURLs} {
 		if got := fetch(t, u+"/readyz"); !strings.HasPrefix(got, want) {
 			t.Errorf("%s/readyz: %s", u, got)

@@ -22,7 +22,8 @@ The command says whose data it is, how far it goes, what is damaged, whether the
 can start from it, and what to do next. It changes nothing, and works on a disk that is
 mounted for reading only.
 
-DIR is the member's data directory. The exit code is 65 if something is damaged, even if
+DIR is the member's data directory, or set-aside data in it such as DIR/set-aside/1, which
+can be read while the member runs. The exit code is 65 if something is damaged, even if
 the member gets over it.`,
 		Example: `  holdfast check /var/lib/holdfast
   holdfast check -o json /var/lib/holdfast`,
@@ -121,6 +122,9 @@ func entriesText(first, last uint64) string {
 }
 
 func verdictText(c *server.DataCheck) string {
+	if c.SetAside != "" {
+		return strings.TrimSuffix("set-aside data, which the member no longer uses; "+c.Reason, "; ")
+	}
 	switch c.Verdict {
 	case server.DataStarts:
 		return "the member can start; nothing is damaged"
@@ -137,6 +141,14 @@ func writeNext(w io.Writer, c *server.DataCheck) {
 	dir := c.DataDir
 	if c.WALDir != "" {
 		dir += " --wal-dir " + c.WALDir
+	}
+	if c.SetAside != "" {
+		fmt.Fprintf(w, `next       if the cluster may lack some of this data, save it as a snapshot file:
+             holdfast salvage %s FILE
+           otherwise delete it, with the member's --data-dir for DIR:
+             holdfast set-aside delete DIR %s
+`, dir, c.SetAside)
+		return
 	}
 	switch c.Verdict {
 	case server.DataStarts, server.DataMends:

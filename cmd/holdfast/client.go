@@ -154,9 +154,8 @@ const (
 type session struct {
 	*clientv3.Client
 	*endpointCheck
-	login   *loginFlags
-	secure  *tls.Config
-	cluster uint64 // its id, once it has listed its members
+	login  *loginFlags
+	secure *tls.Config
 }
 
 // open connects, and logs in if there is a user. The caller closes the session.

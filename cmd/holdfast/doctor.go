@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/options"
 )
@@ -19,25 +20,29 @@ import (
 const doctorHelp = `Look at this machine, a member's settings and its cluster as an expert would: settings that
 can't work, a disk that is slow, nearly full or open to others, certificates near their
 end, too little memory, ports that can't be reached, clocks that differ, different
-versions, a quota that is nearly used up. Each finding says what to do.
+versions, a quota that is nearly used up, settings that are dangerous after the loss of a
+disk, set-aside data, and everything that "holdfast status" reports. Each finding says
+what to do.
 
 Run it on a member's machine and as the member's user, whether the member runs or not. It
 takes the settings from --config-file, ETCD_* variables and the flags behind "--", and asks
 the cluster with the member's certificates, unless --endpoints is given. It writes a small
 file beside the log to time the disk, and removes it.
 
-The exit code is 1 if something is to be done.`
+The exit code is 1 if there is a problem or a warning. A notice is advice only.`
 
 // finding is what one check has found.
 type finding struct {
-	Level string `json:"level"` // ok, warning or problem
-	About string `json:"about"`
-	Found string `json:"found"`
-	Do    string `json:"do,omitempty"` // the next step, unless all is well
+	Level  string      `json:"level"` // ok, notice, warning or problem
+	About  string      `json:"about"`
+	Found  string      `json:"found"`
+	Do     string      `json:"do,omitempty"` // the next step, unless all is well
+	Reason reason.Code `json:"reason,omitempty"`
 }
 
 const (
 	levelOK      = "ok"
+	levelNotice  = "notice"
 	levelWarning = "warning"
 	levelProblem = "problem"
 )
@@ -113,10 +118,15 @@ func (d *doctor) examine(ctx context.Context) {
 	d.checkMemory()
 	d.checkCertificates()
 	d.checkCluster(ctx)
+	d.checkRecovery()
 }
 
 func (d *doctor) add(level, about, found, do string) {
-	f := finding{level, about, visible(found), do}
+	d.addCoded(level, about, reason.Condition{Text: found}, do)
+}
+
+func (d *doctor) addCoded(level, about string, c reason.Condition, do string) {
+	f := finding{level, about, visible(c.Text), do, c.Code}
 	d.found = append(d.found, f)
 	if !d.out.json {
 		writeFinding(d.out.w, f)
@@ -126,7 +136,7 @@ func (d *doctor) add(level, about, found, do string) {
 func writeFinding(w io.Writer, f finding) {
 	fmt.Fprintf(w, "%-8s %-13s %s\n", f.Level, f.About, f.Found)
 	if f.Do != "" {
-		fmt.Fprintf(w, "%-22s → %s\n", "", f.Do)
+		fmt.Fprintf(w, "%-22s → %s\n", "", indented(f.Do, 25))
 	}
 }
 
@@ -138,7 +148,7 @@ func (d *doctor) finish() error {
 	}
 	open := 0
 	for _, f := range d.found {
-		if f.Level != levelOK {
+		if f.Level == levelWarning || f.Level == levelProblem {
 			open++
 		}
 	}

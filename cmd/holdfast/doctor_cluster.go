@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,10 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/reason"
 )
 
 const (
@@ -23,28 +28,47 @@ const (
 	quotaNear      = 0.85
 )
 
-func (d *doctor) checkCluster(ctx context.Context) {
-	s, err := d.flags.open(ctx)
-	var rows []memberStatus
-	if err == nil {
+// surveyCluster fills d.rows, and reports why they are incomplete if they are.
+func (d *doctor) surveyCluster(ctx context.Context, config clientv3.Config) {
+	s, openErr := d.flags.openWith(ctx, config)
+	if openErr == nil {
 		defer s.close()
-		rows, _, err = d.flags.survey(ctx, s, nil)
-		d.rows = rows
 	}
+	var err error
+	d.rows, _, err = d.flags.surveyor(s, config.TLS).survey(ctx, nil)
 	var refused *loginError
-	switch {
+	switch err = whyPartial(d.rows, cmp.Or(openErr, err)); {
 	case errors.As(err, &refused):
-		reason, _, _ := strings.Cut(err.Error(), "\n")
-		d.add(levelProblem, "cluster", reason, "log in with --user NAME, or with --cert and --key of a certificate whose common name is the user's")
+		why, _, _ := strings.Cut(err.Error(), "\n")
+		d.add(levelProblem, "cluster", why, "log in with --user NAME, or with --cert and --key of a certificate whose common name is the user's")
+	case errors.Is(err, errNoLogin):
+		d.add(levelNotice, "cluster", err.Error(), "give the client URLs of all members in --endpoints")
 	case err != nil:
 		d.add(levelProblem, "cluster", err.Error(), "start the members, or correct --endpoints and the certificates")
 	}
+}
+
+func (d *doctor) checkCluster(ctx context.Context) {
+	config, err := d.flags.config(ctx)
+	if err != nil {
+		d.add(levelProblem, "cluster", err.Error(), "correct --endpoints, the certificates or the login")
+	} else {
+		d.surveyCluster(ctx, config)
+	}
+	rows := d.rows
 	d.checkPeerPorts(ctx, rows)
+	for _, p := range problemsOf(rows) {
+		level := levelProblem
+		if p.State == "unlisted" {
+			level = levelNotice
+		}
+		d.addCoded(level, "member "+strings.Join(p.labels, ", "), reason.Condition{Code: p.Reason, Text: cmp.Or(p.Note, p.State)}, p.Next)
+	}
 	versions := map[string][]string{}
 	for i := range rows {
 		d.checkMember(&rows[i])
-		if rows[i].Role != unreachableRole {
-			version := d.askMember(ctx, s, &rows[i])
+		if answered(rows[i]) || rows[i].reported {
+			version := d.askMember(ctx, config.TLS, &rows[i])
 			versions[version] = append(versions[version], rows[i].label())
 		}
 	}
@@ -60,17 +84,26 @@ func (d *doctor) checkCluster(ctx context.Context) {
 	}
 }
 
-// checkMember takes over what holdfast status says.
+// checkMember reports a member's notices, and the member itself if it has no problem.
 func (d *doctor) checkMember(r *memberStatus) {
 	name := "member " + r.label()
 	switch {
 	case r.State != "ok":
-		d.add(levelProblem, name, cmp.Or(r.Note, r.State), r.Next)
 	case r.quota > 0 && float64(r.DBBytes) > quotaNear*float64(r.quota):
 		d.add(levelWarning, name, fmt.Sprintf("%s of a quota of %s are used", bytesText(r.DBBytes), bytesText(r.quota)),
 			"delete what you can and compact, or raise --quota-backend-bytes if the machines have the memory")
 	default:
 		d.add(levelOK, name, r.Role+" at revision "+fmt.Sprint(r.Revision), "")
+	}
+	for _, n := range r.Notices {
+		if r.Name == d.config.Name && d.checksLocally(n.Code) {
+			continue
+		}
+		level := levelWarning
+		if n.Code == reason.SetAsideData || n.Code == reason.NoLineage {
+			level = levelNotice
+		}
+		d.addCoded(level, name, n.Condition, n.Next)
 	}
 }
 
@@ -91,6 +124,9 @@ func (d *doctor) checkPeerPorts(ctx context.Context, rows []memberStatus) {
 			}
 		}
 	}
+	maps.DeleteFunc(peers, func(_, name string) bool { // closed on purpose, and a restart would lose the data in memory
+		return slices.ContainsFunc(rows, func(r memberStatus) bool { return r.label() == name && r.has(reason.DataDirRemoved) })
+	})
 	reached := 0
 	for _, u := range slices.Sorted(maps.Keys(peers)) {
 		took, err := reach(ctx, u)
@@ -132,19 +168,19 @@ type metricsPage struct {
 var buildLine = regexp.MustCompile(`(?m)^holdfast_build_info\{(.*)\} 1$`)
 
 // askMember reads the clock and the build from a member's metrics page, and keeps the page.
-func (d *doctor) askMember(ctx context.Context, s *session, r *memberStatus) (build string) {
+func (d *doctor) askMember(ctx context.Context, secure *tls.Config, r *memberStatus) (build string) {
 	const unknown = "another program, or an older build"
 	ctx, cancel := context.WithTimeout(ctx, d.flags.timeout)
 	defer cancel()
 	endpoint := r.Endpoint
 	if !strings.Contains(endpoint, "://") {
-		endpoint = "http://" + endpoint
+		endpoint = newProber("", secure).scheme + endpoint
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+"/metrics", nil)
 	if err != nil {
 		return unknown
 	}
-	web := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: s.secure}}
+	web := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: secure}}
 	answer, err := web.Do(request)
 	if err != nil {
 		return unknown

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 )
@@ -22,7 +23,8 @@ it asks what /readyz and /livez answer over HTTP, on the client URLs and on thos
 A member that starts or has lost its majority isn't ready, and a restart wouldn't help.
 To find out whether it needs one, use --live.
 
-Members answer this to everybody: no user needs to log in.`
+A member is ready once it serves clients and its vote counts. The probe needs no login.
+Each endpoint is checked by itself; "holdfast status" compares the endpoints.`
 
 func newHealth() *cobra.Command {
 	var (
@@ -54,10 +56,12 @@ func newHealth() *cobra.Command {
 		probe := newProber(path, config)
 		ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
 		defer cancel()
-		var problems []error
-		for _, e := range f.members() {
-			problems = append(problems, probe.ask(ctx, e))
+		problems := make([]error, len(f.members()))
+		var work sync.WaitGroup
+		for i, e := range f.members() {
+			work.Go(func() { problems[i] = probe.ask(ctx, e) })
 		}
+		work.Wait()
 		return exitWith(exitUnavailable, errors.Join(problems...))
 	})
 	return cmd
@@ -72,7 +76,7 @@ type prober struct {
 }
 
 func newProber(path string, secure *tls.Config) *prober {
-	p := &prober{path: path, scheme: "http://", client: http.Client{Transport: &http.Transport{TLSClientConfig: secure}}, secure: secure}
+	p := &prober{path: path, scheme: "http://", client: http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: secure}}, secure: secure}
 	if secure != nil {
 		p.scheme = "https://"
 	}
@@ -84,7 +88,7 @@ type unhealthyError struct{ url, status, text string }
 
 func (e *unhealthyError) Error() string {
 	reason := e.reason()
-	return fmt.Sprintf("%s says %s: %s\n  → %s", e.url, e.status, visible(reason), remedy(reason))
+	return fmt.Sprintf("%s says %s: %s\n  → %s", e.url, e.status, visible(reason), indented(remedy(reason), 4))
 }
 
 // reason is what a member says in words: "[-]linearizable_read failed: no leader" has "no leader".
@@ -97,25 +101,34 @@ func (e *unhealthyError) reason() string {
 
 // ask returns why a member isn't well, nil if it is.
 func (p *prober) ask(ctx context.Context, endpoint string) error {
+	_, err := p.get(ctx, endpoint)
+	return err
+}
+
+// probeBytesMax bounds the response of a probe.
+const probeBytesMax = 64 << 10
+
+// get returns the body of a successful response.
+func (p *prober) get(ctx context.Context, endpoint string) ([]byte, error) {
 	if !strings.Contains(endpoint, "://") {
 		endpoint = p.scheme + endpoint
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(endpoint, "/")+p.path, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	answer, err := p.client.Do(request)
 	if err != nil {
 		d := &diagnosis{endpoint: endpoint, secure: transport(p.secure, []string{endpoint})}
-		return d.webFault(ctx, err)
+		return nil, d.webFault(ctx, err)
 	}
 	defer answer.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(answer.Body, 4096))
+	text, err := io.ReadAll(io.LimitReader(answer.Body, probeBytesMax))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if answer.StatusCode != http.StatusOK {
-		return &unhealthyError{request.URL.String(), answer.Status, strings.TrimSpace(string(text))}
+		return nil, &unhealthyError{request.URL.String(), answer.Status, strings.TrimSpace(string(text[:min(len(text), 4096)]))}
 	}
-	return nil
+	return text, nil
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/reason"
 )
 
 // behindMax is how many entries a member may lack. Members are asked at slightly different times, and in a busy cluster
@@ -13,33 +15,98 @@ const behindMax = 5000
 
 // judge gives each member its state, and the next step if it has a problem.
 func judge(rows []memberStatus) {
-	newest := uint64(0)
-	for _, r := range rows {
-		newest = max(newest, r.Applied)
-	}
 	majority := hasMajority(rows)
 	for i := range rows {
 		r := &rows[i]
 		r.State = "ok"
-		switch name := r.label(); {
-		case r.Role == unreachableRole:
+		switch {
+		case r.judgeIdentity(rows):
+		case answered(*r):
+			r.judgeServing(rows, majority)
+		default:
 			r.judgeSilent(rows, majority)
-		case strings.Contains(r.Note, "doesn't vote yet") && !slices.Contains(r.alarms, "NOSPACE"):
-			r.State, r.Next = "joining", "nothing: it votes once it has caught up"
-		case slices.Contains(r.alarms, "CORRUPT"):
-			r.State = "damaged"
-			r.Next = fmt.Sprintf("its data differs from the others': stop it, then holdfast member replace %s, then etcdctl alarm disarm", quoted(name))
-		case strings.Contains(r.Note, "no leader"), r.Role == unknownRole && r.Note != "":
-			r.State, r.Next = "leaderless", r.findLeader(rows, majority)
-		case slices.Contains(r.alarms, "NOSPACE"):
-			r.State = "full"
-			r.judgeFull(rows)
-		case newest > r.Applied+behindMax:
-			r.State = "behind"
-			r.Note = strings.TrimPrefix(r.Note+fmt.Sprintf("; %d entries behind", newest-r.Applied), "; ")
-			r.Next = "it catches up by itself; if it doesn't, its disk or its network is too slow"
+		}
+		for _, c := range r.conditions {
+			// A member that is ok may still report a stalled disk, or a code of a later version.
+			if c.Code.Warning() || r.State == "ok" && c.Code != reason.CatchingUp {
+				r.Notices = append(r.Notices, notice{c, adviceFor(c.Code)})
+			}
 		}
 	}
+}
+
+// set gives the row a state, and the advice for the condition that causes the state.
+func (r *memberStatus) set(state string, c reason.Condition) {
+	r.State, r.Reason, r.Note, r.Next = state, c.Code, c.Text, adviceFor(c.Code)
+}
+
+// setIf calls set with the member's first condition that has one of the codes, if there is one.
+func (r *memberStatus) setIf(state string, codes ...reason.Code) bool {
+	i := slices.IndexFunc(r.conditions, func(c reason.Condition) bool { return slices.Contains(codes, c.Code) })
+	if i >= 0 {
+		r.set(state, r.conditions[i])
+	}
+	return i >= 0
+}
+
+// judgeServing is about a member that accepts client requests.
+func (r *memberStatus) judgeServing(rows []memberStatus, majority bool) {
+	newest := uint64(0)
+	for _, other := range rows {
+		if other.leader == r.leader && !r.foreignTo(other) {
+			newest = max(newest, other.Applied)
+		}
+	}
+	switch {
+	case r.setIf("damaged", reason.DataDirRemoved):
+	case r.setIf("full", reason.NoRoomToRejoin):
+	case r.hasAlarm(reason.AlarmCorrupt) && !r.has(reason.Joining):
+		r.set("damaged", reason.Condition{Code: reason.AlarmCorrupt, Text: "alarm CORRUPT"})
+		r.Next = fmt.Sprintf("its data differs from the others': stop it, then holdfast member replace %s, then etcdctl alarm disarm", quoted(r.label()))
+	case r.has(reason.NoLeader):
+		r.judgeLeaderless(rows, majority)
+	case r.hasAlarm(reason.AlarmNoSpace):
+		r.State, r.Reason = "full", reason.AlarmNoSpace
+		r.judgeFull(rows)
+	case r.setIf("full", reason.DiskFull):
+	case r.setIf("joining", reason.Joining):
+	case r.judgeClusterAlarm(rows):
+	case newest > r.Applied+behindMax:
+		r.set("behind", reason.Condition{Code: reason.CatchingUp, Text: fmt.Sprintf("%d entries behind", newest-r.Applied)})
+		r.Next = "it catches up by itself; if it doesn't, its disk or its network is too slow"
+		r.setIf("behind", reason.DiskStalled)
+	}
+}
+
+func (r *memberStatus) judgeLeaderless(rows []memberStatus, majority bool) {
+	cause, _ := reason.FirstProblem(r.conditions)
+	r.set("leaderless", cause)
+	if !strings.Contains(r.Note, "no leader") {
+		r.Note = "no leader: " + r.Note
+	}
+	if cause.Code == reason.NoLeader || cause.Code == reason.PeersUnreachable {
+		r.Next = r.findLeader(rows, majority)
+	}
+}
+
+// judgeClusterAlarm shows an alarm that no other row shows: a conflict, or the alarm of a member
+// that is down, was removed, or existed only in the cluster that a backup came from.
+func (r *memberStatus) judgeClusterAlarm(rows []memberStatus) bool {
+	for _, a := range r.alarms {
+		owner := "the whole cluster"
+		if a.Member != "" {
+			owner = "member " + a.Member
+		}
+		if i := slices.IndexFunc(rows, func(o memberStatus) bool { return o.ID == a.Member && o.ID != "" }); i >= 0 {
+			if a.Code != reason.AlarmConflict && answered(rows[i]) && rows[i].hasAlarm(a.Code) && !rows[i].has(reason.Joining) {
+				continue
+			}
+			owner = rows[i].label()
+		}
+		r.set("alarm", reason.Condition{Code: a.Code, Text: fmt.Sprintf("%s was raised for %s%s", alarmName(a.Code), owner, alarmEffects[a.Code])})
+		return true
+	}
+	return false
 }
 
 // hasMajority reports whether enough voters answer. One that was added and never started doesn't vote, one that is missing
@@ -48,7 +115,7 @@ func hasMajority(rows []memberStatus) bool {
 	if voters(rows, true) >= voters(rows, false)/2+1 {
 		return true
 	}
-	return someNeverStarted(rows) && slices.ContainsFunc(rows, func(r memberStatus) bool { return r.led })
+	return someNeverStarted(rows) && slices.ContainsFunc(rows, func(r memberStatus) bool { return r.leader != "" && !r.outsider })
 }
 
 func someNeverStarted(rows []memberStatus) bool {
@@ -69,15 +136,15 @@ func (r *memberStatus) findLeader(rows []memberStatus, majority bool) string {
 	}
 }
 
-// setAside brings a member into a cluster that was made anew without it.
-const setAside = "holdfast recover --set-aside DIR, with its --data-dir for DIR; then start it as before"
-
 // judgeSilent is about a member that doesn't answer.
 func (r *memberStatus) judgeSilent(rows []memberStatus, quorum bool) {
 	r.State, r.Note = "away", strings.ReplaceAll(r.problem.Error(), "\n", "; ")
 	answer := answerError{}
-	var waiting *waitingError
+	cause, waits := reason.FirstProblem(r.conditions)
+	waits = waits && errors.Is(r.problem, errSilent)
 	switch name := r.label(); {
+	case r.member == nil && r.outsider && !waits:
+		r.State, r.Next = "unlisted", "no member advertises this endpoint: correct --endpoints"
 	case errors.As(r.problem, &answer) && answer.next != "":
 		r.Next = answer.next
 	case errors.As(r.problem, &answer) && r.member != nil && slices.ContainsFunc(rows, answered):
@@ -89,13 +156,12 @@ func (r *memberStatus) judgeSilent(rows []memberStatus, quorum bool) {
 		r.Next = "start it (holdfast member add printed how), or take it back: holdfast member remove " + r.ID +
 			". If it was started, its log has the reason; in a cluster that was restored or recovered: " + setAside
 	case r.problem == errOtherData:
-		r.State, r.Next = "waiting", "stop it, and on its machine: "+setAside
-	case r.problem == errWaits && quorum:
-		r.State, r.Next = "waiting", "nothing: this takes seconds. If it lasts, its log has the reason"
-	case r.problem == errWaits:
-		r.State, r.Next = "waiting", "start the others; if all run and this lasts, too few have their data left: see holdfast recover --help"
-	case errors.As(r.problem, &waiting):
-		r.State, r.Note, r.Next = "waiting", waiting.reason, remedy(waiting.reason)
+		r.State, r.Reason, r.Next = "waiting", reason.OtherCluster, "stop it, and on its machine: "+setAside
+	case waits:
+		r.set("waiting", cause)
+		if cause.Code == reason.Rejoining && quorum {
+			r.Next = "nothing: this takes seconds. If it lasts, its log has the reason"
+		}
 	case errors.Is(r.problem, errSilent):
 		r.State, r.Next = "waiting", "its log says for what"
 	case r.member == nil:
@@ -111,13 +177,16 @@ func answered(r memberStatus) bool { return r.Role != unreachableRole }
 
 // judgeFull tells a used-up quota, which all members know of, from a full disk, which is the member's own affair.
 func (r *memberStatus) judgeFull(rows []memberStatus) {
-	alarm := r.alarmText("NOSPACE")
+	alarm := reason.Alarm{Code: reason.AlarmNoSpace, Member: r.ID}
 	quota, known := r.quota > 0 && r.DBBytes >= r.quota, false
 	for _, other := range rows {
 		if other.ID != r.ID && answered(other) {
-			quota, known = slices.Contains(other.said, alarm), true
+			quota, known = slices.Contains(other.alarms, alarm), true
 			break
 		}
+	}
+	if r.reported && !r.has(reason.DiskFull) && !r.has(reason.DiskStalled) {
+		quota = true
 	}
 	switch {
 	case quota:
@@ -125,8 +194,7 @@ func (r *memberStatus) judgeFull(rows []memberStatus) {
 		if r.quota > 0 {
 			r.Note += fmt.Sprintf(" (%s of %s)", bytesText(r.DBBytes), bytesText(r.quota))
 		}
-		r.Next = "delete keys (holdfast del PREFIX --prefix), forget their old versions (etcdctl compact with the REVISION that " +
-			"holdfast status shows then), or give all members a larger --quota-backend-bytes; then allow writes again: etcdctl alarm disarm"
+		r.Next = adviceFor(reason.AlarmNoSpace)
 	case known:
 		r.Note = "alarm NOSPACE: its disk is full; the other members take writes"
 		r.Next = "make room on its disk, and the alarm ends by itself"
@@ -142,16 +210,17 @@ func (r *memberStatus) label() string {
 	case r.Name != "":
 		return visible(r.Name)
 	case r.ID != "":
-		return r.ID
+		return visible(r.ID)
 	}
-	return r.Endpoint
+	return visible(r.Endpoint)
 }
 
 // voters counts the members that vote, or those of them that answer.
 func voters(rows []memberStatus, answering bool) (n int) {
 	for _, r := range rows {
 		learner := r.Role == "learner" || r.member != nil && r.member.IsLearner
-		if !learner && (!answering || r.Role != unreachableRole) {
+		unlisted := r.outsider && r.member == nil
+		if !learner && !unlisted && (!answering || answered(r) && !r.outsider) {
 			n++
 		}
 	}

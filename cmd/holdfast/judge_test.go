@@ -11,7 +11,7 @@ import (
 
 // rowOfMember is a voter that answers, unless edit says otherwise.
 func rowOfMember(id uint64, name string, edit ...func(*memberStatus)) memberStatus {
-	r := memberStatus{Endpoint: "http://" + name, Name: name, ID: hexID(id), number: id, Role: "follower", Applied: 100_000, member: &pb.Member{ID: id, Name: name}}
+	r := memberStatus{Endpoint: "http://" + name, Name: name, ID: hexID(id), Role: "follower", Applied: 100_000, member: &pb.Member{ID: id, Name: name}}
 	for _, e := range edit {
 		e(&r)
 	}
@@ -19,25 +19,19 @@ func rowOfMember(id uint64, name string, edit ...func(*memberStatus)) memberStat
 }
 
 func silent(why error) func(*memberStatus) {
-	return func(r *memberStatus) { r.Role, r.problem = unreachableRole, why }
+	return func(r *memberStatus) { r.fail(why) }
 }
 
 func noting(notes ...string) func(*memberStatus) {
 	return func(r *memberStatus) {
-		r.Note = strings.Join(notes, "; ")
-		r.said = notes
-		for _, n := range notes {
-			if kind, own := strings.CutPrefix(n, r.alarmText("")); own {
-				r.alarms = append(r.alarms, kind)
-			}
-		}
+		r.addErrors(notes)
 	}
 }
 
 // TestJudge: each problem has its name and its next step.
 func TestJudge(t *testing.T) {
 	down := errors.New("nobody listens")
-	leads := func(r *memberStatus) { r.led = true }
+	leads := func(r *memberStatus) { r.leader = "2" }
 	added := []memberStatus{rowOfMember(2, "b", leads), rowOfMember(3, "c", leads), rowOfMember(4, "", silent(errNotStarted)), rowOfMember(5, "", silent(errNotStarted))}
 	for _, c := range []struct {
 		name  string
@@ -85,12 +79,12 @@ func TestJudge(t *testing.T) {
 func TestLeaderlessClusterFails(t *testing.T) {
 	rows := []memberStatus{rowOfMember(1, "a", noting("etcdserver: no leader")), rowOfMember(2, "b", noting("etcdserver: no leader"))}
 	judge(rows)
-	if err := notServing(rows); err == nil || exitCode(err) != exitUnavailable || !strings.Contains(err.Error(), "2 of 2") {
+	if err := verdict(rows); err == nil || exitCode(err) != exitUnavailable || !strings.Contains(err.Error(), "2 of 2") {
 		t.Errorf("%v", err)
 	}
 	rows = []memberStatus{rowOfMember(1, "a"), rowOfMember(2, "b")}
 	judge(rows)
-	if err := notServing(rows); err != nil {
+	if err := verdict(rows); err != nil {
 		t.Error(err)
 	}
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/holdfast-db/holdfast/internal/reason"
 )
 
 const replaceHelp = `Give a member another machine or another disk: one whose machine is dead, or whose data is
@@ -17,7 +19,7 @@ lost. It keeps its name and its id. The command
 
   1. makes sure that the others have a majority without it, and that it doesn't answer any more;
   2. tells the cluster its new address, if --peer-urls gives one;
-  3. prints how to start it with an empty data directory, and waits until it takes part again.
+  3. prints how to start it with an empty data directory, and waits until its vote counts again.
 
 Ctrl-C ends only the waiting. The same command goes on where it is, however often it is typed.`
 
@@ -74,7 +76,7 @@ func newMemberReplace() *cobra.Command {
 
 // look returns the state of all members, and of the one that is replaced.
 func (r *replacement) look(ctx context.Context) (rows []memberStatus, own *memberStatus, err error) {
-	rows, members, err := r.flags.survey(ctx, r.session, nil)
+	rows, members, err := r.flags.surveyor(r.session, r.session.secure).survey(ctx, nil)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -97,8 +99,14 @@ func (r *replacement) prepare(ctx context.Context) (done bool, err error) {
 	r.learner = own.member.IsLearner
 	r.which = own.ID // its name may be given to another one meanwhile
 	name, moves := own.label(), len(r.urls) > 0 && !sameSet(r.urls, own.member.PeerURLs)
+	if i := slices.IndexFunc(rows, func(row memberStatus) bool { return row.State == "split" }); i >= 0 {
+		return false, exitWith(exitNo, fmt.Errorf("%s. Nothing was changed; holdfast status shows the next step", visible(rows[i].Note)))
+	}
+	if own.mayHoldUniqueData() {
+		return false, exitWith(exitNo, fmt.Errorf("%s runs with data that the others may lack: %s\n  → %s", name, visible(own.Note), indented(own.Next, 4)))
+	}
 	if own.Role != unreachableRole {
-		return own.State != "joining", r.refuseRunning(own, moves)
+		return !own.has(reason.Joining), r.refuseRunning(own, moves)
 	}
 	if err := enoughWithout(rows, own); err != nil {
 		return false, err
@@ -128,7 +136,9 @@ func (r *replacement) refuseRunning(own *memberStatus, moves bool) error {
 		return exitWith(exitNo, fmt.Errorf("%s runs at %s: stop it first, and type the command again", name, own.Endpoint))
 	case own.State == "damaged":
 		return exitWith(exitNo, fmt.Errorf("%s runs with damaged data: stop it first, and type the command again", name))
-	case own.State == "joining": // an earlier command has come so far
+	case own.State == "leaderless":
+		return exitWith(exitUnavailable, fmt.Errorf("%s runs and has no leader: holdfast status shows the next step", name))
+	case own.has(reason.Joining): // an earlier command has come so far
 		return nil
 	default:
 		r.say("joined", "%s takes part: there is nothing to replace. To give it another machine, stop it first.", name)
@@ -185,17 +195,19 @@ func (r *replacement) wait(ctx context.Context) error {
 			return err
 		case err != nil:
 			tell("The others don't answer: %v", err)
+		case own.mayHoldUniqueData(), own.Reason == reason.NoRoomToRejoin:
+			tell("%s can't rejoin: %s\n  → %s", own.label(), visible(own.Note), indented(own.Next, 4))
 		case own.Role == unreachableRole && own.State != "waiting" && time.Since(began) > hintAfter:
 			tell("%s isn't there yet. If it was started, its log has the reason.", own.label())
 		case own.Role == unreachableRole && own.State != "waiting":
 			tell("Waiting for %s (Ctrl-C ends only the waiting) …", own.label())
 		case own.Role == unreachableRole:
 			tell("%s waits until the others take it in again …", own.label())
-		case slices.Contains([]string{"ok", "full", "damaged"}, own.State) && (r.learner || !own.member.IsLearner):
+		case slices.Contains([]string{"ok", "full", "damaged", "alarm"}, own.State) && !own.has(reason.Joining) && (r.learner || !own.member.IsLearner):
 			if own.State == "damaged" { // the alarm is of its old data
 				r.say("alarm", "The cluster takes writes again after etcdctl alarm disarm.")
 			}
-			r.say("joined", "%s takes part again, with the data directory that it was started with. Any other copy of its data can be erased.", own.label())
+			r.say("joined", "%s takes part again, with the data directory that it was started with.", own.label())
 			return nil
 		default:
 			tell("%s catches up …", own.label())

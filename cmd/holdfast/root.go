@@ -44,7 +44,7 @@ func newRoot() *cobra.Command {
 	}
 	root.SetVersionTemplate(versionText())
 	root.AddCommand(newServe(), newLocal(), newCert(), newPut(), newGet(), newDel(), newWatch(), newStatus(), newMember(), newHealth(), newDoctor(), newSupport(), newConfig(), newGateway(), newGRPCProxy())
-	root.AddCommand(newImport(), newExport(), newBackup(), newRestore(), newRecover(), newCheck(), newSalvage(), newWAL())
+	root.AddCommand(newImport(), newExport(), newBackup(), newRestore(), newRecover(), newCheck(), newSalvage(), newSetAside(), newWAL())
 	root.AddCommand(newExplore(), newSimCommand(), newTorture(), newBench(), newVersion())
 	root.CompletionOptions.HiddenDefaultCmd = true
 	return root

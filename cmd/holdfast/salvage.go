@@ -19,9 +19,13 @@ func newSalvage() *cobra.Command {
 for "holdfast import" or "etcdutl snapshot restore": the newest sound snapshot, and the
 log behind it up to the first entry that is damaged. DIR stays as it is.
 
+DIR may also be set-aside data (see "holdfast set-aside list"), which can be read while
+the member runs. --wal-dir is the member's flag in that case, too.
+
 The command says up to which revision FILE goes, and what it may lack. Of several members
 take the one that "holdfast recover --plan" shows to be furthest on.`,
 		Example: `  holdfast salvage /var/lib/holdfast saved.db
+  holdfast salvage /var/lib/holdfast/set-aside/1 saved.db
   holdfast import saved.db --data-dir /var/lib/holdfast-new`,
 		Args: exactArgs(2),
 	}

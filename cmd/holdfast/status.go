@@ -2,22 +2,33 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/reason"
 )
 
-const statusHelp = `Show all members of the cluster that the endpoints belong to: who leads, who is behind,
-full, damaged or away, and below the table the next step for each problem. If a member
-doesn't answer or knows no leader, the exit code is 69.
+const statusHelp = `Show the endpoints and all members of their cluster: who leads, who is behind, full, damaged
+or away, and below the table the cause and the next step for each problem.
+
+The exit code is 69 if a member doesn't respond or has no leader, if an alarm is active, if
+disks are swapped, or if the endpoints belong to different clusters, lineages or leaders.
+Notices, such as set-aside data, don't change the exit code.
+
+The command needs no quorum. If no member can list the others, or no login is possible, the
+table has only the given endpoints, so give all of them.
 
 --watch shows it again every two seconds, or in the time given (--watch=10s).`
 
@@ -66,28 +77,22 @@ type statusView struct {
 	members []*pb.Member // of the last list
 }
 
-// show prints the state once. The error says how many members don't answer.
+// show prints the state once. The error summarizes the problems.
 func (v *statusView) show(ctx context.Context) error {
+	var openErr error
 	if v.session == nil {
-		s, err := v.flags.openWith(ctx, v.config)
-		if errors.Is(err, errNoMajority) { // then nobody can log in
-			return errors.Join(v.print(v.flags.surveyWithoutLogin(ctx, v.config.TLS)), exitWith(exitUnavailable, errNoLogin))
-		}
-		if err != nil {
-			return err
-		}
-		v.session = s
+		v.session, openErr = v.flags.openWith(ctx, v.config)
 	}
-	rows, members, err := v.flags.survey(ctx, v.session, v.members)
-	if v.session.ctx.Err() != nil || err != nil { // it can't be used any more
+	rows, members, err := v.flags.surveyor(v.session, v.config.TLS).survey(ctx, v.members)
+	if v.session != nil && (v.session.ctx.Err() != nil || err != nil) { // it can't be used any more
 		v.session.close()
 		v.session = nil
 	}
-	if err != nil || ctx.Err() != nil {
+	if ctx.Err() != nil {
 		return err
 	}
 	v.members = members
-	return errors.Join(v.print(rows), notServing(rows))
+	return errors.Join(v.print(rows), verdict(rows), whyPartial(rows, cmp.Or(openErr, err)))
 }
 
 func (v *statusView) print(rows []memberStatus) error {
@@ -97,7 +102,18 @@ func (v *statusView) print(rows []memberStatus) error {
 	return printStatus(v.out.w, rows, v.color)
 }
 
-var errNoLogin = errors.New("nobody can log in without a majority, so this is only what members tell everybody")
+var errNoLogin = errors.New("no login is possible without a quorum, so only the public reports of the endpoints are shown")
+
+// whyPartial returns the error of a failed connection or login, unless the rows explain it.
+func whyPartial(rows []memberStatus, err error) error {
+	switch {
+	case err == nil, !slices.ContainsFunc(rows, answered):
+		return nil
+	case !slices.ContainsFunc(rows, func(r memberStatus) bool { return answered(r) && r.State != "leaderless" }):
+		return errNoLogin
+	}
+	return err
+}
 
 // watch shows the state until ctx ends. On a terminal each replaces the one before; in a pipe they follow each other.
 func (v *statusView) watch(ctx context.Context, every time.Duration) error {
@@ -135,34 +151,76 @@ func (v *statusView) watch(ctx context.Context, every time.Duration) error {
 
 func printStatus(w io.Writer, rows []memberStatus, color bool) error {
 	table := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(table, "ENDPOINT\tNAME\tID\tROLE\tSTATE\tTERM\tINDEX\tAPPLIED\tREVISION\tSIZE")
+	fmt.Fprintln(table, "ENDPOINT\tNAME\tID\tROLE\tSTATE\tTERM\tINDEX\tAPPLIED\tREVISION\tSIZE\tCLUSTER\tLINEAGE")
 	for _, r := range rows {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s", visible(r.Endpoint), visible(r.Name), r.ID, r.Role, r.State)
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s", visible(r.Endpoint), visible(r.Name), visible(r.ID), r.Role, r.State)
 		if r.Term == 0 { // it says nothing
-			fmt.Fprint(table, "\t-\t-\t-\t-\t-\n")
-			continue
+			fmt.Fprint(table, "\t-\t-\t-\t-\t-")
+		} else {
+			fmt.Fprintf(table, "\t%d\t%d\t%d\t%d\t%s", r.Term, r.Index, r.Applied, r.Revision, bytesText(r.DBBytes))
 		}
-		fmt.Fprintf(table, "\t%d\t%d\t%d\t%d\t%s\n", r.Term, r.Index, r.Applied, r.Revision, bytesText(r.DBBytes))
+		fmt.Fprintf(table, "\t%s\t%s\n", visible(cmp.Or(r.Cluster, "-")), visible(cmp.Or(r.Lineage, "-")))
 	}
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	for _, r := range rows {
-		if r.State == "ok" {
-			continue
-		}
-		head := fmt.Sprintf("%s is %s", r.label(), r.State)
-		if answer := (answerError{}); errors.As(r.problem, &answer) {
-			head = r.label() + " can't be asked"
-		}
+	var text strings.Builder
+	explain := func(head, note, next string) {
+		fmt.Fprintf(&text, "\n%s: %s\n  → %s\n", head, visible(note), indented(next, 4))
+	}
+	for _, p := range problemsOf(rows) {
+		head := p.headline()
 		if color {
 			head = "\x1b[1;31m" + head + "\x1b[0m"
 		}
-		if _, err := fmt.Fprintf(w, "\n%s: %s\n  → %s\n", head, visible(r.Note), r.Next); err != nil {
-			return err
+		explain(head, p.Note, p.Next)
+	}
+	var notices []notice
+	labels := map[notice][]string{}
+	for _, r := range rows {
+		for _, n := range r.Notices {
+			if labels[n] == nil {
+				notices = append(notices, n)
+			}
+			labels[n] = append(labels[n], r.label())
 		}
 	}
-	return nil
+	for _, n := range notices {
+		explain("notice for "+strings.Join(labels[n], ", "), n.Text, n.Next)
+	}
+	_, err := io.WriteString(w, text.String())
+	return err
+}
+
+// sharedProblem is a problem of one member, or the same problem of several members.
+type sharedProblem struct {
+	memberStatus
+	labels []string
+}
+
+func problemsOf(rows []memberStatus) (problems []sharedProblem) {
+	for _, r := range rows {
+		i := slices.IndexFunc(problems, func(p sharedProblem) bool { return p.State == r.State && p.Note == r.Note && p.Next == r.Next })
+		if i >= 0 {
+			problems[i].labels = append(problems[i].labels, r.label())
+		} else if r.State != "ok" {
+			problems = append(problems, sharedProblem{r, []string{r.label()}})
+		}
+	}
+	return problems
+}
+
+func (p *sharedProblem) headline() string {
+	who := strings.Join(p.labels, ", ")
+	switch {
+	case errors.As(p.problem, &answerError{}):
+		return who + " can't be asked"
+	case p.State == "alarm":
+		return "alarm at " + who
+	case len(p.labels) > 1:
+		return who + " are " + p.State
+	}
+	return who + " is " + p.State
 }
 
 // bytesText prints a size with a unit.
@@ -178,16 +236,33 @@ func bytesText(n int64) string {
 	return fmt.Sprintf("%.1f %ciB", v, units[unit])
 }
 
-// notServing says how many members can't answer clients.
-func notServing(rows []memberStatus) error {
-	n := 0
-	for _, r := range rows {
-		if r.Role == unreachableRole || r.State == "leaderless" {
-			n++
+// verdict returns the error with which status exits, or nil if the cluster is healthy.
+func verdict(rows []memberStatus) error {
+	var found []string
+	add := func(holds bool, text string) {
+		if holds && !slices.Contains(found, text) {
+			found = append(found, text)
 		}
 	}
-	if n == 0 {
+	down, all := 0, 0
+	for _, r := range rows {
+		if r.State == "unlisted" {
+			continue
+		}
+		all++
+		if !answered(r) && r.State != "split" || r.State == "leaderless" || r.Reason == reason.DataDirRemoved {
+			down++
+		}
+		add(r.State == "split" || slices.ContainsFunc(rows, r.foreignTo), "the endpoints don't form one cluster")
+		add(r.State == "swapped", "a member runs on another member's disk")
+		add(r.State == "full" && len(r.alarms) == 0, "a disk is full")
+		for _, a := range r.alarms {
+			add(answered(r), "alarm "+alarmName(a.Code)+" is active")
+		}
+	}
+	add(down > 0, fmt.Sprintf("%d of %d members can't answer clients", down, all))
+	if len(found) == 0 {
 		return nil
 	}
-	return exitWith(exitUnavailable, fmt.Errorf("%d of %d members can't answer clients", n, len(rows)))
+	return exitWith(exitUnavailable, errors.New(strings.Join(found, "; ")))
 }

@@ -38,3 +38,8 @@ func assigned(word string) string {
 	}
 	return quoted(word)
 }
+
+// indented indents all lines of text but the first.
+func indented(text string, columns int) string {
+	return strings.ReplaceAll(text, "\n", "\n"+strings.Repeat(" ", columns))
+}

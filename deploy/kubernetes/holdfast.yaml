@@ -92,6 +92,8 @@ spec:
                 fieldRef: {fieldPath: metadata.name}
             - {name: ETCD_DATA_DIR, value: /var/lib/holdfast/data}
             - {name: ETCD_INITIAL_CLUSTER_TOKEN, value: holdfast}
+            # Change this to "existing" once the cluster runs: then pods on empty volumes never found a second cluster.
+            - {name: ETCD_INITIAL_CLUSTER_STATE, value: new}
             - name: ETCD_INITIAL_CLUSTER
               value: "holdfast-0=https://holdfast-0.holdfast-members.default.svc.cluster.local:2380,\
                 holdfast-1=https://holdfast-1.holdfast-members.default.svc.cluster.local:2380,\

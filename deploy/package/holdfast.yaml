@@ -24,7 +24,8 @@ initial-advertise-peer-urls: http://localhost:2380
 #initial-cluster: n1=https://10.0.0.1:2380,n2=https://10.0.0.2:2380,n3=https://10.0.0.3:2380
 #initial-cluster-token: my-cluster
 
-# "existing" lets this machine's member join a cluster that runs, after "etcdctl member add" there.
+# "existing" lets this machine's member join a cluster that runs, after "etcdctl member add" there. Set it on all
+# members once the cluster runs: then members that start on empty disks never found a second cluster.
 #initial-cluster-state: existing
 
 # Certificates, for https in the URLs above. "holdfast cert" makes them; the user holdfast must be able to read them.

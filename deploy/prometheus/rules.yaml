@@ -70,6 +70,30 @@ groups:
           summary: Members of {{ $labels.job }} have different states
           description: A machine's memory has failed, and no majority says whose. Compare the data, remove that member and add it again.
 
+      - alert: HoldfastLineagesDiffer
+        expr: count by (job) (count by (job, lineage) (holdfast_lineage_info{lineage!=""})) > 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Members of {{ $labels.job }} hold {{ $value }} different histories
+          description: Some members were founded again on empty disks, restored or forced. Delete no data; run holdfast status with all endpoints.
+
+      - alert: HoldfastNeedsOperator
+        expr: holdfast_condition{code=~"other-lineage|history-conflict|superseded|swapped-disk|no-room-to-rejoin|data-dir-removed|alarm-.*"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Member {{ $labels.instance }} of {{ $labels.job }} reports {{ $labels.code }}
+          description: This condition doesn't clear by itself. holdfast status names the cause and the next step.
+
+      - alert: HoldfastSetAsideData
+        expr: holdfast_set_aside_bytes > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: Member {{ $labels.instance }} of {{ $labels.job }} keeps {{ $value | humanize1024 }}B of set-aside data
+          description: The data is from before a rejoin, recovery or restore. Once you know that the cluster lacks nothing, run holdfast set-aside delete DIR.
+
       - alert: HoldfastDiskHangs
         expr: holdfast_disk_write_under_way_seconds > 10
         for: 30s

@@ -39,6 +39,25 @@ tests:
           - {labels: '{alertname="HoldfastQuotaNear", instance="n2"}', value: 1}
           - {labels: '{alertname="HoldfastMemberDown", instance="n3"}', value: 1}
           - {labels: '{alertname="HoldfastNoMajorityToSpare"}', value: 1}
+  - name: one member has another lineage, and one keeps set-aside data
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_lineage_info{job="holdfast", instance="n1", lineage="a1"}', values: 1x30}
+      - {series: 'holdfast_lineage_info{job="holdfast", instance="n2", lineage="b2"}', values: 1x30}
+      - {series: 'holdfast_lineage_info{job="holdfast-joining", instance="n1", lineage="c3"}', values: 1x30}
+      - {series: 'holdfast_lineage_info{job="holdfast-joining", instance="n2"}', values: 1x30}
+      - {series: 'holdfast_condition{job="holdfast", instance="n1", code="other-lineage"}', values: 1x30}
+      - {series: 'holdfast_condition{job="holdfast", instance="n2", code="other-lineage"}', values: 0x30}
+      - {series: 'holdfast_condition{job="holdfast", instance="n2", code="peer-other-lineage"}', values: 1x30}
+      - {series: 'holdfast_set_aside_bytes{job="holdfast", instance="n1"}', values: 0x30}
+      - {series: 'holdfast_set_aside_bytes{job="holdfast", instance="n2"}', values: 4096x30}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HoldfastLineagesDiffer"}', value: 1}
+          - {labels: '{alertname="HoldfastNeedsOperator", instance="n1"}', value: 1}
+          - {labels: '{alertname="HoldfastSetAsideData", instance="n2"}', value: 1}
   - name: all is well
     interval: 1m
     input_series:

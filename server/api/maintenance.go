@@ -7,6 +7,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/state"
 )
@@ -18,7 +19,7 @@ const emptyBytes = 20 << 10
 
 // joiningText is for a member that was added as a voter and has yet to catch up. etcd, which lets it vote at once, has
 // no field for that.
-const joiningText = "etcdserver: the member doesn't vote yet, it is catching up"
+const joiningText = "[" + string(reason.Joining) + "] etcdserver: the member doesn't vote yet, it is catching up"
 
 // Status describes this member.
 func (s *Service) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
@@ -44,7 +45,7 @@ func (s *Service) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRe
 	if !st.HasLeader {
 		resp.Errors = append(resp.Errors, "etcdserver: no leader")
 	}
-	if joins(&st.Raft.Config.Config, raft.NodeID(st.Member)) {
+	if st.Joining() {
 		resp.Errors = append(resp.Errors, joiningText)
 	}
 	for _, a := range st.AllAlarms() {
@@ -166,6 +167,17 @@ func (s *Service) setAlarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmRe
 // once. Operators run it from a schedule, so it must not fail.
 func (s *Service) Defragment(context.Context, *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
 	return &pb.DefragmentResponse{}, nil // without a header, as in etcd
+}
+
+// Joining reports whether the member is to be a voter, and the cluster can't rely on its vote yet.
+// A founder votes even before an entry binds its disk.
+func (s *Status) Joining() bool {
+	own, _ := s.Raft.Config.Config.Find(raft.NodeID(s.Member))
+	if committed, listed := s.Raft.Committed.Config.Find(own.ID); listed {
+		own = committed
+	}
+	founding := own.Voter && own.Incarnation == 0
+	return joins(&s.Raft.Config.Config, raft.NodeID(s.Member)) || s.HasLeader && !s.Learner && !founding && !s.Raft.Votes()
 }
 
 // joins reports whether a member is to vote and the others can't rely on that yet. In a joint

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"log/slog"
@@ -9,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/holdfast-db/holdfast/internal/reason"
+	"github.com/holdfast-db/holdfast/internal/setaside"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
@@ -26,16 +29,22 @@ type Addresses struct {
 	monitors  *http.Server // serves --listen-metrics-urls: probes and metrics, and no data
 	monitored []net.Listener
 
-	why    atomic.Pointer[string]        // what a member waits for that isn't open yet
-	probes atomic.Pointer[http.ServeMux] // replaced by the member's own once it is open
-	pages  http.Handler                  // all that clients get over HTTP; set before the splitter serves gRPC
+	name     string
+	setAside setAsideMeter
+	member   atomic.Pointer[Member] // nil until the member is open
+
+	why    atomic.Pointer[reason.Condition] // what a member waits for that isn't open yet
+	probes atomic.Pointer[http.ServeMux]    // replaced by the member's own once it is open
+	pages  http.Handler                     // all that clients get over HTTP; set before the splitter serves gRPC
 	work   sync.WaitGroup
 }
 
 // Bind binds the addresses and answers probes there. The caller closes them.
 func Bind(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, certificates TLS) (a *Addresses, err error) {
-	a = &Addresses{log: log, counts: counts, splitter: newSplitter(counts, certificates.Client, log, set)}
+	a = &Addresses{log: log, counts: counts, name: set.Name, splitter: newSplitter(counts, certificates.Client, log, set)}
 	a.Say("starting: the member reads its data")
+	a.setAside.list = func() ([]setaside.Copy, error) { return setaside.List(set.DataDir, set.WALDir) }
+	counts.ObserveReport(a.report)
 	a.probes.Store(a.waitingProbes())
 	a.web = &http.Server{
 		Handler: a.beforeServing(set), ConnContext: withConnInfo, ErrorLog: logging.ForHTTP(log),
@@ -78,8 +87,13 @@ func (a *Addresses) start() {
 	}
 }
 
-// Say sets what the member waits for, until it is open.
-func (a *Addresses) Say(why string) { a.why.Store(&why) }
+// Say sets what the member waits for, until it is open. why has the form of
+// reason.Condition.String; the default code is reason.Starting.
+func (a *Addresses) Say(why string) {
+	c := reason.Parse(why)
+	c.Code = cmp.Or(c.Code, reason.Starting)
+	a.why.Store(&c)
+}
 
 func (a *Addresses) probe(w http.ResponseWriter, r *http.Request) { a.probes.Load().ServeHTTP(w, r) }
 
@@ -106,12 +120,13 @@ func (a *Addresses) waitingProbes() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/"+livez.name, func(page http.ResponseWriter, _ *http.Request) { _, _ = page.Write([]byte("ok\n")) })
 	mux.HandleFunc("/"+readyz.name, func(page http.ResponseWriter, _ *http.Request) {
-		http.Error(page, "[-]linearizable_read failed: "+*a.why.Load(), http.StatusServiceUnavailable)
+		http.Error(page, "[-]linearizable_read failed: "+a.why.Load().String(), http.StatusServiceUnavailable)
 	})
 	mux.HandleFunc("/health", func(page http.ResponseWriter, _ *http.Request) {
-		body, _ := json.Marshal(health{"false", *a.why.Load()}) // two strings always marshal
+		body, _ := json.Marshal(health{"false", a.why.Load().String()}) // two strings always marshal
 		http.Error(page, string(body), http.StatusServiceUnavailable)
 	})
+	mux.HandleFunc(reason.ReportPath, a.serveReport)
 	mux.Handle("/metrics", a.counts.Handler())
 	return mux
 }

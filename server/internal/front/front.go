@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 
+	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/rpc"
@@ -41,8 +42,8 @@ type Front struct {
 // Member is what clients reach through a Front.
 type Member interface {
 	api.Backend
-	// Waits says in words what keeps the member from answering; "" if nothing does.
-	Waits() string
+	// Report describes the member and its conditions.
+	Report() reason.Report
 }
 
 // New returns the servers for a member's addresses.
@@ -69,6 +70,7 @@ func (f *Front) Discard() { f.grpc.Stop() } // it has goroutines since New
 func (f *Front) Start() {
 	mux := http.NewServeMux()
 	f.handleProbes(mux)
+	f.addresses.member.Store(&f.member)
 	f.addresses.probes.Store(mux)
 	f.work.Go(f.guard.Run)
 }

@@ -12,6 +12,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
@@ -19,7 +20,10 @@ import (
 
 // handleProbes serves health checks and metrics.
 func (f *Front) handleProbes(mux *http.ServeMux) {
-	h := &healthHandler{member: f.member, metrics: f.metrics, timeout: f.set.RequestTimeout(), leaderlessMS: 2 * int64(f.set.ElectionMS)}
+	h := &healthHandler{
+		member: f.member, serving: f.addresses.splitter.servesGRPC, metrics: f.metrics,
+		timeout: f.set.RequestTimeout(), leaderlessMS: 2 * int64(f.set.ElectionMS),
+	}
 	mux.HandleFunc("/health", h.health)
 	for _, probe := range []probe{livez, readyz} {
 		mux.HandleFunc("/"+probe.name, func(w http.ResponseWriter, r *http.Request) { h.probe(w, r, probe, "") })
@@ -27,12 +31,14 @@ func (f *Front) handleProbes(mux *http.ServeMux) {
 			h.probe(w, r, probe, r.PathValue("check"))
 		})
 	}
+	mux.HandleFunc(reason.ReportPath, f.addresses.serveReport)
 	mux.Handle("/metrics", f.metrics.Handler())
 }
 
 // healthHandler checks the member's health.
 type healthHandler struct {
 	member  Member
+	serving func() bool // whether client requests are accepted
 	metrics *metrics.Metrics
 	timeout time.Duration
 	// leaderlessMS is for how many milliseconds there may be no leader until a check fails
@@ -135,8 +141,10 @@ func (h *healthHandler) whileLed(ctx context.Context) (context.Context, func()) 
 }
 
 var (
-	errNoLeader = errors.New("etcdserver: no leader")
-	errNoRoom   = errors.New("the member can't store what the leader sends")
+	errNoLeader   = errors.New("etcdserver: no leader")
+	errNoRoom     = errors.New("the member can't store what the leader sends")
+	errNotServing = errors.New("the member doesn't serve clients yet")
+	errNoVote     = errors.New("the member doesn't vote yet")
 )
 
 // probe is one of Kubernetes' two kinds of probes, with its checks.
@@ -195,28 +203,61 @@ func (h *healthHandler) run(ctx context.Context, checks []string) (report string
 	return lines.String(), failed
 }
 
-// because says why a check fails, in words, if the member knows.
+// because returns the condition that explains a failed check. The line of data_corruption is
+// etcd's, and stays unchanged.
 func (h *healthHandler) because(check string) string {
-	if why := h.member.Waits(); why != "" && check != "data_corruption" {
-		return ": " + why
+	switch c, found := reason.FirstProblem(h.member.Report().Conditions); {
+	case check == "data_corruption":
+	case found:
+		return ": " + c.String()
+	case !h.serving():
+		return ": " + notServing.String()
 	}
 	return ""
 }
 
+// check runs one of etcd's checks. Operators wait for /readyz before they take down the next
+// member, so linearizable_read also requires that clients are served, and non_learner that the
+// member's vote counts.
 func (h *healthHandler) check(ctx context.Context, name string) error {
-	head := h.member.Head()
+	st := h.member.Status()
 	switch name {
 	case "data_corruption":
-		if head.Corrupt {
+		if st.Corrupt {
 			return fmt.Errorf("alarm activated: CORRUPT")
 		}
-		return nil
 	case "non_learner":
-		if head.Learner {
+		if st.Learner {
 			return fmt.Errorf("not supported for learner")
 		}
-		return nil
-	default:
-		return h.read(ctx, name == "serializable_read")
+		if st.Joining() || h.serving() && !h.awaitVote(ctx) {
+			return errNoVote
+		}
+	case "serializable_read":
+		return h.read(ctx, true)
+	case "linearizable_read":
+		if h.serving() {
+			return h.read(ctx, false)
+		}
+		if !st.HasLeader {
+			return errNoLeader
+		}
+		return errNotServing
 	}
+	return nil
+}
+
+// awaitVote reports whether a committed entry binds this member's disk as a voter's. A new
+// cluster commits that entry up to an election timeout after it begins to serve.
+func (h *healthHandler) awaitVote(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(h.leaderlessMS)*time.Millisecond)
+	defer cancel()
+	for !h.member.Status().Raft.Votes() {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(leaderPause):
+		}
+	}
+	return true
 }

@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/reason"
+	"github.com/holdfast-db/holdfast/internal/setaside"
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/state"
 )
@@ -20,19 +23,76 @@ func (m lagging) View(ctx context.Context, _ bool) (*state.View, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
-func (m lagging) Head() api.Head     { return api.Head{} }
 func (m lagging) Status() api.Status { return api.Status{DiskFull: m.full} }
-func (m lagging) Waits() string      { return "the disk is full" }
+func (m lagging) Report() reason.Report {
+	return reason.Report{Conditions: []reason.Condition{{Code: reason.DiskFull, Text: "the disk is full"}}}
+}
 
 // TestFullDiskIsTold: a probe has the reason long before its client gives up.
 func TestFullDiskIsTold(t *testing.T) {
 	for _, full := range []bool{true, false} {
-		h := &healthHandler{member: lagging{full: full}, timeout: 3 * fullPatience, leaderlessMS: 1000}
+		h := &healthHandler{member: lagging{full: full}, serving: func() bool { return true }, timeout: 3 * fullPatience, leaderlessMS: 1000}
 		began := time.Now()
 		report, failed := h.run(t.Context(), []string{"linearizable_read"})
 		early := time.Since(began) < 2*fullPatience
 		if !failed || early != full || !strings.Contains(report, "the disk is full") {
 			t.Errorf("full: %t; after %v: %s", full, time.Since(began), report)
+		}
+	}
+}
+
+// readable is a member at which all reads succeed.
+type readable struct {
+	Member
+	status     api.Status
+	conditions []reason.Condition
+}
+
+func (m readable) View(context.Context, bool) (*state.View, error) { return nil, nil }
+func (m readable) Status() api.Status                              { return m.status }
+func (m readable) Report() reason.Report                           { return reason.Report{Conditions: m.conditions} }
+
+func TestReadyOnlyWhenServingAndVoting(t *testing.T) {
+	voter, joiner := raft.Member{ID: 1, Incarnation: 7, Voter: true}, raft.Member{ID: 1, Incarnation: 7, Joining: true}
+	for name, c := range map[string]struct {
+		active, committed raft.Member
+		serving           bool
+		failure           string
+	}{
+		"voter":                      {voter, voter, true, ""},
+		"not serving":                {voter, voter, false, "[-]linearizable_read failed: the member doesn't serve clients yet: [catching-up] "},
+		"joining":                    {joiner, joiner, true, "[-]non_learner failed"},
+		"promotion not committed":    {voter, joiner, true, "[-]non_learner failed"},
+		"previous disk is the voter": {voter, raft.Member{ID: 1, Incarnation: 6, Voter: true}, true, "[-]non_learner failed"},
+		"disk not bound":             {voter, raft.Member{ID: 1, Voter: true}, true, "[-]non_learner failed"},
+	} {
+		m := readable{conditions: []reason.Condition{{Code: reason.ForceFlagIgnored, Text: "a warning"}}}
+		m.status.Head = api.Head{Member: 1, HasLeader: true}
+		m.status.Raft.Config.Config.Members = []raft.Member{c.active}
+		m.status.Raft.Committed.Config.Members = []raft.Member{c.committed}
+		m.status.Raft.ID, m.status.Raft.Incarnation = 1, 7
+		if want := c.committed != voter && c.committed.Incarnation != 0; m.status.Joining() != want {
+			t.Errorf("%s: Joining() is not %t", name, want)
+		}
+		h := &healthHandler{member: m, serving: func() bool { return c.serving }, timeout: time.Second}
+		report, failed := h.run(t.Context(), readyz.checks)
+		if failed != (c.failure != "") || !strings.Contains(report, c.failure) || strings.Contains(report, "a warning") {
+			t.Errorf("%s: /readyz:\n%s", name, report)
+		}
+		if report, failed := h.run(t.Context(), livez.checks); failed {
+			t.Errorf("%s: /livez:\n%s", name, report)
+		}
+	}
+}
+
+func TestStalledDiskDoesNotBlockReports(t *testing.T) {
+	results := make(chan []setaside.Copy, 1)
+	defer close(results)
+	m := setAsideMeter{list: func() ([]setaside.Copy, error) { return <-results, nil }}
+	results <- []setaside.Copy{{Bytes: 3}, {Bytes: 4}}
+	for _, scan := range []string{"finished", "stalled", "still stalled"} {
+		if got := m.bytes(); got != 7 {
+			t.Errorf("%s scan: %d bytes", scan, got)
 		}
 	}
 }

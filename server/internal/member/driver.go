@@ -32,6 +32,9 @@ type driver struct {
 	log       *slog.Logger
 	metrics   *metrics.Metrics
 
+	// noRoomForSnapshot is the index of the last incoming snapshot that didn't fit on the disk.
+	noRoomForSnapshot atomic.Uint64
+
 	// afterFlush publishes what an actor's Flush changed, in its turn.
 	afterFlush func(id replica.ActorID, ticked bool, out *replica.Output)
 	answered   atomic.Pointer[func()] // called after an actor's turn; nil: nobody listens

@@ -1,12 +1,9 @@
 package member
 
 import (
-	"fmt"
 	"time"
 
-	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
-	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
 const (
@@ -36,32 +33,4 @@ func (m *Member) WatchStart(ready, stopping <-chan struct{}) {
 			}
 		}
 	}
-}
-
-// describeWait says what a member waits for that doesn't serve yet, and how it stands
-// with each of the others.
-func describeWait(st raft.Status, links []tcp.PeerStats) (waits string, peers []string) {
-	connected, refusing := 0, 0
-	for _, l := range links {
-		how := l.LastError
-		switch {
-		case l.Connected:
-			how = "connected"
-			connected++
-		case l.Refusal != nil:
-			refusing++
-		}
-		peers = append(peers, fmt.Sprintf("%v: %s", l.ID, how))
-	}
-	switch {
-	case st.Leader != 0:
-		return "waiting for the log that the leader sends", peers
-	case len(st.Config.Config.Members) == 0:
-		return "waiting for the leader of the cluster that this member joins", peers
-	case refusing > 0:
-		return "waiting for a leader, but other members refuse this one", peers
-	case connected == 0:
-		return "waiting for the other members: none can be reached", peers
-	}
-	return "waiting for a leader: a majority of the members is needed", peers
 }

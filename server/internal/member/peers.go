@@ -79,11 +79,12 @@ func (h *peerHandler) OnSnapshot(from raft.NodeID, incarnation raft.Incarnation,
 	r, err := h.driver.replica.ReceiveSnapshot(snapshot.Incoming{Last: offer.Meta.Last, Size: offer.Size, Digest: offer.File})
 	if err != nil {
 		h.receiving.Unlock()
+		h.driver.snapshotFailed(offer.Meta.Last.Index, err)
 		h.driver.log.Warn("cannot receive a snapshot", "peer", from.String(), "error", err)
 		return nil, err
 	}
 	h.driver.log.Info("receiving snapshot", "peer", from.String(), "last", offer.Meta.Last.String(), "bytes", offer.Size, "offset", r.Offset())
-	return &incomingSnapshot{handler: h, from: from, incarnation: incarnation, term: offer.Term, receiver: r, done: h.driver.metrics.ReceivingSnapshot()}, nil
+	return &incomingSnapshot{handler: h, from: from, incarnation: incarnation, term: offer.Term, index: offer.Meta.Last.Index, receiver: r, done: h.driver.metrics.ReceivingSnapshot()}, nil
 }
 
 // incomingSnapshot is one transfer's sink.
@@ -92,6 +93,7 @@ type incomingSnapshot struct {
 	from        raft.NodeID
 	incarnation raft.Incarnation
 	term        raft.Term
+	index       raft.Index
 	receiver    *snapshot.Receiver
 	done        func() // counts the transfer as ended
 	over        bool
@@ -126,6 +128,7 @@ func (s *incomingSnapshot) Commit() error {
 // Abort keeps the bytes received so far; the next transfer goes on from there.
 func (s *incomingSnapshot) Abort(err error) {
 	s.handler.driver.log.Warn("snapshot transfer failed", "peer", s.from.String(), "error", err)
+	s.handler.driver.snapshotFailed(s.index, err)
 	_ = s.receiver.Close() // a file that can't be closed is checked again anyway
 	s.end()
 }

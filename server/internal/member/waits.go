@@ -1,38 +1,168 @@
 package member
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
+	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
-// Waits says in words what keeps this member from answering, as far as it knows; "" if nothing
-// does. A probe that fails prints it.
-func (m *Member) Waits() string {
+// Report describes the member for probes, metrics and tools. Report reads only published state.
+func (m *Member) Report() reason.Report {
 	st := m.Status()
-	writing := time.Duration(m.published.writeTicks.Load()*settings.TickMS) * time.Millisecond
-	own, _ := st.Raft.Config.Config.Find(raft.NodeID(m.set.Member))
-	switch {
-	case st.DataDirRemoved != "":
-		return st.DataDirProblem()
-	case writing >= time.Duration(m.set.ElectionMS)*time.Millisecond:
-		return fmt.Sprintf("the disk hangs or is slow: a write to the log in %s has lasted %v", m.logDir(), writing)
-	case !st.HasLeader:
-		waits, peers := describeWait(st.Raft, m.Links())
-		return waits + " (" + strings.Join(peers, "; ") + ")"
-	case st.DiskFull:
-		return "the disk is full: no room for another segment of the log in " + m.logDir()
-	case own.Joining:
-		return fmt.Sprintf("catching up, after which the member votes: entry %d of %d", st.Applied, st.Raft.Commit)
-	case st.Applied+behindMin < uint64(st.Raft.Commit):
-		return fmt.Sprintf("catching up: entry %d of %d", st.Applied, st.Raft.Commit)
+	report := reason.Report{
+		Member: optionalID(st.Member), Cluster: optionalID(st.Cluster), Lineage: optionalID(st.Lineage),
+		Leader: optionalID(uint64(st.Raft.Leader)), Learner: st.Learner,
+		Term: uint64(st.Raft.Term), Index: uint64(st.Raft.Commit), Applied: st.Applied, Revision: st.Revision, Bytes: st.Bytes,
+		Conditions: slices.Concat(m.diskWaits(&st), m.Conditions(), m.raftWaits(&st)),
 	}
-	return ""
+	alarms := st.Alarms // AllAlarms would show a conflict as CORRUPT
+	if own := (state.Alarm{Member: st.Member, Kind: state.AlarmNoSpace}); st.DiskFull && !slices.Contains(alarms, own) {
+		alarms = append(slices.Clone(alarms), own)
+	}
+	for _, a := range alarms {
+		report.Alarms = append(report.Alarms, reason.Alarm{Code: alarmCodes[a.Kind], Member: optionalID(a.Member)})
+	}
+	return report
 }
 
-// behindMin is by how many entries a member is behind that has to catch up. Under load some are
-// always on their way.
+var alarmCodes = map[state.AlarmKind]reason.Code{
+	state.AlarmNoSpace:  reason.AlarmNoSpace,
+	state.AlarmCorrupt:  reason.AlarmCorrupt,
+	state.AlarmConflict: reason.AlarmConflict,
+}
+
+func optionalID(id uint64) string {
+	if id == 0 {
+		return ""
+	}
+	return settings.Hex(id)
+}
+
+// waitFor returns a list of one condition. Released tools match fragments of these texts.
+func waitFor(code reason.Code, format string, args ...any) []reason.Condition {
+	return []reason.Condition{{Code: code, Text: fmt.Sprintf(format, args...)}}
+}
+
+// diskWaits returns the condition of the disk, if the disk keeps the member from making progress.
+func (m *Member) diskWaits(st *api.Status) []reason.Condition {
+	writing := time.Duration(m.published.writeTicks.Load()*settings.TickMS) * time.Millisecond
+	var needed string
+	switch {
+	case st.DataDirRemoved != "":
+		return []reason.Condition{reason.Parse(st.DataDirProblem())}
+	case writing >= time.Duration(m.set.ElectionMS)*time.Millisecond:
+		return waitFor(reason.DiskStalled, "the disk hangs or is slow: a write to the log in %s has lasted %v", m.logDir(), writing)
+	case st.DiskFull:
+		needed = "another segment of the log in " + m.logDir()
+	case st.Applied < m.driver.noRoomForSnapshot.Load():
+		needed = "the leader's snapshot in " + m.set.DataDir
+	default:
+		return nil
+	}
+	if !st.Learner && !st.Raft.Votes() {
+		return waitFor(reason.NoRoomToRejoin, "the disk is full: no room for %s, so the member can't rejoin; %s", needed, makeRoom)
+	}
+	return waitFor(reason.DiskFull, "the disk is full: no room for %s", needed)
+}
+
+const makeRoom = "free some space, or delete set-aside data with holdfast set-aside delete DIR"
+
+// snapshotFailed records that the incoming snapshot at index didn't fit on the disk, if err says
+// so. The condition clears when the member has applied that index.
+func (d *driver) snapshotFailed(index raft.Index, err error) {
+	if errors.Is(err, disk.ErrNoSpace) && d.noRoomForSnapshot.Swap(uint64(index)) != uint64(index) {
+		d.log.Warn("the disk is full: no room for the leader's snapshot", "action", makeRoom)
+	}
+}
+
+// raftWaits returns what the member needs from its peers, if anything.
+func (m *Member) raftWaits(st *api.Status) []reason.Condition {
+	switch {
+	case !st.HasLeader:
+		links := m.Links()
+		waits, peers := describeWait(st.Raft, links)
+		return waitFor(leaderlessCode(st.Raft, links), "%s (%s)", waits, strings.Join(peers, "; "))
+	case st.Joining():
+		return waitFor(reason.Joining, "catching up, after which the member votes: entry %d of %d", st.Applied, st.Raft.Commit)
+	case st.Applied+behindMin < uint64(st.Raft.Commit):
+		return waitFor(reason.CatchingUp, "catching up: entry %d of %d", st.Applied, st.Raft.Commit)
+	case st.Lineage == 0 && st.Raft.Votes():
+		return waitFor(reason.NoLineage, "the cluster has no lineage ID yet, so a forked history can go undetected")
+	}
+	return nil
+}
+
+// behindMin is the number of unapplied entries at which a member reports that it is catching up.
+// Under load some entries are always in flight.
 const behindMin = 1000
+
+// describeWait says what a member waits for that doesn't serve yet, and how it stands
+// with each of the others.
+func describeWait(st raft.Status, links []tcp.PeerStats) (waits string, peers []string) {
+	connected, refusing := 0, 0
+	for _, l := range links {
+		how := l.LastError
+		switch {
+		case l.Connected:
+			how = "connected"
+			connected++
+		case l.Refusal != nil:
+			refusing++
+		}
+		peers = append(peers, fmt.Sprintf("%v: %s", l.ID, how))
+	}
+	switch {
+	case st.Leader != 0:
+		return "waiting for the log that the leader sends", peers
+	case len(st.Config.Config.Members) == 0:
+		return "waiting for the leader of the cluster that this member joins", peers
+	case refusing > 0:
+		return "waiting for a leader, but other members refuse this one", peers
+	case connected == 0:
+		return "waiting for the other members: none can be reached", peers
+	}
+	return "waiting for a leader: a majority of the members is needed", peers
+}
+
+// leaderlessCode returns the most specific cause that the links show for the lack of a leader.
+func leaderlessCode(st raft.Status, links []tcp.PeerStats) reason.Code {
+	found := map[reason.Code]bool{reason.AwaitingLeader: len(st.Config.Config.Members) == 0}
+	for _, l := range links {
+		found[linkCode(l)] = true
+	}
+	for _, code := range []reason.Code{reason.PeerTLS, reason.OtherCluster, reason.PeersWaiting, reason.AwaitingLeader, reason.Refused, reason.NoLeader, reason.PeersUnreachable} {
+		if found[code] {
+			return code
+		}
+	}
+	return reason.NoLeader
+}
+
+// linkCode classifies one link. The transport keeps only the text of a dial error;
+// TestLeaderlessCode uses the real errors.
+func linkCode(l tcp.PeerStats) reason.Code {
+	switch {
+	case l.Connected:
+		return reason.NoLeader
+	case l.Refusal != nil && l.Refusal.Code == transport.RefusedCluster:
+		return reason.OtherCluster
+	case l.Refusal != nil:
+		return reason.Refused
+	case strings.Contains(l.LastError, "tls: "):
+		return reason.PeerTLS
+	case strings.Contains(l.LastError, "over HTTP"):
+		return reason.PeersWaiting
+	}
+	return reason.PeersUnreachable
+}

@@ -1,0 +1,119 @@
+package main
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/reason"
+)
+
+// setAside brings a member into a cluster that was made anew without it.
+const setAside = "holdfast recover --set-aside DIR, with its --data-dir for DIR; then start it as before"
+
+// The two ways out for a member whose history is not that of its peers.
+const (
+	keepOwnHistory = "stop all members; run holdfast recover DIR on this member and start it; then run holdfast recover --set-aside DIR on the others and start them"
+	joinTheOthers  = "if the others have the right data: stop this member and run " + setAside +
+		"\nneither way deletes data: holdfast salvage exports the side that was set aside"
+)
+
+const startOrRecover = "start the others; if all run and this lasts, too few have their data left: see holdfast recover --help"
+
+// advice has the next step for each reason code. A line break separates alternatives.
+var advice = map[reason.Code]string{
+	reason.Starting:         "nothing: this takes time",
+	reason.CatchingUp:       "nothing: this takes time",
+	reason.Joining:          "nothing: it votes once it has caught up. Don't stop another member until then",
+	reason.NoLeader:         "start more of the other members; if they run, they can't reach each other's peer URLs",
+	reason.AwaitingLeader:   "start the other members; if they run, they can't reach this one's peer URLs",
+	reason.PeersUnreachable: "start the other members; if they run, this one can't reach their peer URLs",
+	reason.PeersWaiting:     startOrRecover,
+	reason.PeerTLS:          "correct what the reasons in brackets say: the --peer-… certificates and CAs, or http and https in the peer URLs, of this member or the others",
+	reason.OtherCluster:     "check --endpoints and this member's --data-dir. If the others' cluster was restored or recovered, stop this member and run " + setAside,
+	reason.Refused:          "do what the reasons in brackets say, and start more of the other members",
+	reason.DiskStalled:      "look at that disk: holdfast bench fsync shows how long it takes to write",
+	reason.DiskFull:         "make room on that disk; holdfast set-aside list DIR shows old data that the member keeps",
+	reason.DataDirRemoved:   "unless a quorum of the others is healthy, first save the member's memory with holdfast backup DIR at its endpoint. Then restart the member",
+
+	reason.Repairing:      startOrRecover,
+	reason.Rejoining:      startOrRecover,
+	reason.StateDiverged:  "test that machine's memory, or put another machine in its place: holdfast member replace",
+	reason.NoRoomToRejoin: "make room on its disk, or review its old data with holdfast set-aside list DIR and run holdfast set-aside delete DIR; the member then continues by itself",
+	reason.OtherLineage: "one side was founded again on empty disks (such as volumes that weren't mounted), or was restored or forced. Don't delete this member's data" +
+		"\nif this member has the right data: restart the others on their original disks; the cluster serves once a majority is back" +
+		"\nif those disks are lost: " + keepOwnHistory + "\n" + joinTheOthers,
+	reason.HistoryConflict: "wiped or reverted disks formed a quorum, so each side may have acknowledged writes that the other lacks. Don't delete this member's data" +
+		"\nif this member has the right data: " + keepOwnHistory + "\n" + joinTheOthers,
+	reason.Superseded: "to rejoin the others: stop the member, list all members in its --initial-cluster, remove --force-new-cluster if it is set, and run " + setAside +
+		"\nto keep its data as a separate cluster: stop the member and run holdfast recover DIR",
+	reason.SwappedDisk: "stop the members concerned and give each its own disk back; holdfast check DIR names the owner of a disk. Don't delete either disk",
+	reason.SplitBrain: "if these are meant to be separate clusters, correct --endpoints. Otherwise stop the clients, run holdfast backup against each side, and choose the side to keep" +
+		"\non each member of the other sides: stop it, list all members in --initial-cluster, remove --force-new-cluster if it is set, and run holdfast recover --set-aside DIR" +
+		"\nthen start it with --initial-cluster-state=existing, after holdfast member add if the kept side doesn't list it",
+
+	reason.AlarmNoSpace: "delete keys (holdfast del PREFIX --prefix), forget their old versions (etcdctl compact with the REVISION that " +
+		"holdfast status shows then), or give all members a larger --quota-backend-bytes; then allow writes again: etcdctl alarm disarm",
+	reason.AlarmCorrupt:  "holdfast status names the member whose data differs. Keep a copy of that data; once the member is replaced or removed: etcdctl alarm disarm",
+	reason.AlarmConflict: "keep that member's data: it may have acknowledged writes that the cluster lacks, and holdfast salvage exports them. Once you have chosen a side: etcdctl alarm disarm",
+
+	reason.PeerOtherLineage:    "run holdfast status with that peer among the --endpoints, and keep the peer's data until you know which side is right",
+	reason.PeerHistoryConflict: "run holdfast status with that peer among the --endpoints, and keep the peer's data until you know which side is right",
+	reason.ForceFlagIgnored:    "remove --force-new-cluster from the member's flags, variables and configuration file",
+	reason.NoLineage:           "start all members, and upgrade those that run an older release",
+	reason.SetAsideData:        "on its machine, holdfast set-aside list DIR shows the data; holdfast set-aside delete DIR deletes it once you know that the cluster lacks nothing",
+}
+
+func adviceFor(code reason.Code) string {
+	return cmp.Or(advice[code], "the member's log has details")
+}
+
+// remedy returns what an operator can do about a member that says why it isn't ready.
+func remedy(text string) string { return adviceFor(conditionOf(text).Code) }
+
+// uncodedTexts maps the texts of etcd and of released members, which carry no code. The first
+// match counts. New conditions don't belong here.
+var uncodedTexts = []struct {
+	fragment string
+	code     reason.Code
+}{
+	{"CORRUPT", reason.AlarmCorrupt},
+	{"disk hangs", reason.DiskStalled},
+	{"disk is full", reason.DiskFull},
+	{"reads its data", reason.Starting},
+	{"doesn't vote yet", reason.Joining},
+	{"catching up", reason.CatchingUp},
+	{"the log that the leader sends", reason.CatchingUp},
+	{"differ from that of a majority", reason.StateDiverged},
+	{"take it in again", reason.Rejoining},
+	{"tls: ", reason.PeerTLS},
+	{"doesn't take part yet", reason.PeersWaiting},
+	{"none can be reached", reason.PeersUnreachable},
+	{"the leader of the cluster that this member joins", reason.AwaitingLeader},
+	{"--set-aside", reason.OtherCluster},
+	{"refuse this one", reason.Refused},
+	{"no leader", reason.NoLeader},
+}
+
+// conditionOf reads the text of a failed probe, or an error in a Status response.
+func conditionOf(text string) reason.Condition {
+	c := reason.Parse(text)
+	for _, known := range uncodedTexts {
+		if c.Code == "" && strings.Contains(text, known.fragment) {
+			c.Code = known.code
+		}
+	}
+	return c
+}
+
+var alarmEffects = map[reason.Code]string{
+	reason.AlarmNoSpace:  ": the cluster refuses writes",
+	reason.AlarmCorrupt:  ": the cluster refuses requests",
+	reason.AlarmConflict: ", which committed different entries than the cluster did; etcdctl shows the alarm as CORRUPT",
+}
+
+// alarmName returns "NOSPACE" for reason.AlarmNoSpace; alarmCode is the inverse.
+func alarmName(code reason.Code) string {
+	return visible(strings.ToUpper(strings.TrimPrefix(string(code), "alarm-")))
+}
+
+func alarmCode(name string) reason.Code { return reason.Code("alarm-" + strings.ToLower(name)) }

@@ -1,0 +1,35 @@
+package reason
+
+// ReportPath is the HTTP route of a member's Report. Like the probes, the route needs neither
+// a login nor a quorum, and responds from the beginning of a start.
+const ReportPath = "/conditions"
+
+// Report is a member's own view of its state. The report is public, so it contains no user
+// data. IDs are hexadecimal, and are absent until the member has opened its data.
+type Report struct {
+	Name    string `json:"name"`
+	Member  string `json:"member_id,omitempty"`
+	Cluster string `json:"cluster_id,omitempty"`
+	Lineage string `json:"lineage,omitempty"`
+	Leader  string `json:"leader_id,omitempty"`
+	Learner bool   `json:"learner,omitempty"`
+	// Serving is true once the member accepts client requests, even after the loss of its leader.
+	Serving bool `json:"serving"`
+
+	Term     uint64 `json:"term,omitempty"`
+	Index    uint64 `json:"index,omitempty"` // commit index
+	Applied  uint64 `json:"applied,omitempty"`
+	Revision int64  `json:"revision,omitempty"`
+	Bytes    int64  `json:"bytes,omitempty"` // counted against the quota
+
+	// Conditions lists causes before their consequences.
+	Conditions    []Condition `json:"conditions,omitempty"`
+	Alarms        []Alarm     `json:"alarms,omitempty"`
+	SetAsideBytes int64       `json:"set_aside_bytes,omitempty"`
+}
+
+// Alarm is an active alarm. Member may be empty, or the ID of a former member.
+type Alarm struct {
+	Code   Code   `json:"code"`
+	Member string `json:"member_id,omitempty"`
+}

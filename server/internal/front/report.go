@@ -1,0 +1,72 @@
+package front
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/reason"
+	"github.com/holdfast-db/holdfast/internal/setaside"
+	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
+)
+
+func (a *Addresses) serveReport(w http.ResponseWriter, r *http.Request) {
+	if !etcdhttp.AllowGet(w, r) {
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(a.report()) // fails only if the client has left
+}
+
+// report describes the member at any stage of its start.
+func (a *Addresses) report() (report reason.Report) {
+	if member := a.member.Load(); member != nil {
+		report = (*member).Report()
+	} else {
+		report.Conditions = []reason.Condition{*a.why.Load()}
+	}
+	report.Name, report.Serving = a.name, a.splitter.servesGRPC()
+	if _, explained := reason.FirstProblem(report.Conditions); !report.Serving && !explained {
+		report.Conditions = append(report.Conditions, notServing)
+	}
+	if report.SetAsideBytes = a.setAside.bytes(); report.SetAsideBytes > 0 {
+		report.Conditions = append(report.Conditions, reason.Condition{
+			Code: reason.SetAsideData,
+			Text: fmt.Sprintf("the member keeps %.1f MiB of set-aside data from before a rejoin, recovery or restore", float64(report.SetAsideBytes)/(1<<20)),
+		})
+	}
+	return report
+}
+
+var notServing = reason.Condition{Code: reason.CatchingUp, Text: "catching up, after which the member serves clients"}
+
+// setAsideMeter measures set-aside data on demand, because a command may delete the data at any
+// time. A stalled disk must not block metrics, so callers may get the previous result.
+type setAsideMeter struct {
+	list     func() ([]setaside.Copy, error)
+	scanning atomic.Bool
+	last     atomic.Int64
+}
+
+const setAsideScanTimeout = 500 * time.Millisecond
+
+func (m *setAsideMeter) bytes() int64 {
+	if !m.scanning.CompareAndSwap(false, true) {
+		return m.last.Load()
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer m.scanning.Store(false)
+		if copies, err := m.list(); err == nil {
+			m.last.Store(setaside.TotalBytes(copies))
+		}
+	}()
+	select {
+	case <-done:
+	case <-time.After(setAsideScanTimeout):
+	}
+	return m.last.Load()
+}

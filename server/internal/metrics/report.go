@@ -1,0 +1,45 @@
+package metrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/holdfast-db/holdfast/internal/reason"
+)
+
+var (
+	conditionDesc = prometheus.NewDesc("holdfast_condition", "Whether the condition or alarm with this reason code is active. 1 if so, 0 otherwise.", []string{"code"}, nil)
+	lineageDesc   = prometheus.NewDesc("holdfast_lineage_info", "Always 1. The label is the ID of the member's history, empty while there is none.", []string{"lineage"}, nil)
+	setAsideDesc  = prometheus.NewDesc("holdfast_set_aside_bytes", "Size of the old data that the member keeps until an operator deletes it.", nil, nil)
+)
+
+// ObserveReport registers the metrics of a member's report. They exist before the member has
+// opened its data.
+func (m *Metrics) ObserveReport(report func() reason.Report) {
+	m.registry.MustRegister(reportCollector{report})
+}
+
+type reportCollector struct{ report func() reason.Report }
+
+// Describe implements prometheus.Collector.
+func (reportCollector) Describe(out chan<- *prometheus.Desc) {
+	out <- conditionDesc
+	out <- lineageDesc
+	out <- setAsideDesc
+}
+
+// Collect implements prometheus.Collector.
+func (c reportCollector) Collect(out chan<- prometheus.Metric) {
+	report := c.report()
+	active := map[reason.Code]bool{}
+	for _, condition := range report.Conditions {
+		active[condition.Code] = true
+	}
+	for _, alarm := range report.Alarms {
+		active[alarm.Code] = true
+	}
+	for _, code := range reason.Codes() {
+		out <- prometheus.MustNewConstMetric(conditionDesc, prometheus.GaugeValue, flag(active[code]), string(code))
+	}
+	out <- prometheus.MustNewConstMetric(lineageDesc, prometheus.GaugeValue, 1, report.Lineage)
+	out <- prometheus.MustNewConstMetric(setAsideDesc, prometheus.GaugeValue, float64(report.SetAsideBytes))
+}

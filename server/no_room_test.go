@@ -1,0 +1,58 @@
+package server
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+)
+
+// A rejoining member whose disk has no room for the cluster's data says so, names the command
+// that makes room, and continues by itself.
+func TestNoRoomToRejoin(t *testing.T) {
+	t.Parallel()
+	for lacks, tt := range map[string]struct {
+		snapshotEvery int64
+		fill          func(*disk.Mem)
+	}{
+		"another segment": {1 << 30, func(mem *disk.Mem) { mem.SetSpace(20 << 20) }},
+		"the leader's snapshot": {4 << 20, func(mem *disk.Mem) {
+			mem.SetInjector(func(op disk.Op) disk.Fault {
+				if op.Kind == disk.OpWrite && strings.Contains(op.Name, "/snap/") {
+					return disk.Fault{Err: disk.ErrNoSpace}
+				}
+				return disk.Fault{}
+			})
+		}},
+	} {
+		t.Run(lacks, func(t *testing.T) {
+			c := newCluster(t, 3, func(cfg *Config) { cfg.seams.SnapshotLogBytes, cfg.CatchUpEntries = tt.snapshotEvery, 1 })
+			c.put("before")
+			c.halt(2)
+			cli := c.client(0, 1)
+			for range 40 {
+				if _, err := cli.Put(within(t, 20*time.Second), "large", strings.Repeat("x", 1<<20)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			mem := disk.NewMem()
+			tt.fill(mem)
+			c.configs[2].seams.FS, c.configs[2].DataDir = mem, "data"
+			c.start(2)
+			url := c.configs[2].ListenClientURLs
+			c.await("the reason", func() bool {
+				got := fetch(t, url+"/readyz")
+				return strings.Contains(got, "[no-room-to-rejoin]") && strings.Contains(got, lacks) && strings.Contains(got, "holdfast set-aside delete")
+			})
+			if !strings.Contains(fetch(t, url+"/metrics"), `holdfast_condition{code="no-room-to-rejoin"} 1`) {
+				t.Error("the metric doesn't show the condition")
+			}
+			mem.SetInjector(nil)
+			mem.SetSpace(1 << 30)
+			c.await("readiness", func() bool {
+				return fetch(t, url+"/readyz") == "200 ok\n" && !strings.Contains(fetch(t, url+"/conditions"), "no room")
+			})
+		})
+	}
+}
