@@ -1,11 +1,13 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 )
 
@@ -98,24 +100,30 @@ func TestURLsChangeWhileDown(t *testing.T) {
 	c.put("back", 0)
 }
 
-// One member is made a cluster of its own and refuses the others as removed. They
-// still count each other, so they go on; also when one of them is restarted.
+// One member is forced while the others are down, and refuses them when they return. A single
+// one of them stops nobody. Together they serve, and the forced member withdraws.
 func TestOneVoiceEndsNobody(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.put("before")
-	if err := c.members[0].Stop(); err != nil {
-		t.Fatal(err)
+	for i := range c.members {
+		c.halt(i)
 	}
 	c.configs[0].ForceNewCluster = true
 	c.start(0)
 	c.ready(0)
-	time.Sleep(time.Second)
-	if err := c.members[1].Stop(); err != nil {
-		t.Fatal(err)
-	}
+	c.start(2)
 	time.Sleep(3 * time.Second)
+	c.put("alone", 0)
 	c.start(1)
 	c.ready(1)
 	c.put("after", 1, 2)
+	select {
+	case <-c.members[0].Stopped():
+	case <-time.After(30 * time.Second):
+	}
+	if err := c.members[0].Stop(); !errors.Is(err, recovery.ErrWithdrawn) {
+		t.Errorf("the forced member stopped with %v", err)
+	}
+	c.members = c.members[1:]
 }

@@ -31,6 +31,6 @@ func (s *starter) holdIfSuperseded(disk raft.Incarnation) error {
 		return err
 	}
 	c := note.condition(s.dirArguments())
-	s.host.Error("this member doesn't serve", "reason", c.Text)
+	s.host.Error("this member doesn't serve", "reason", c.String())
 	return s.hold(c)
 }
