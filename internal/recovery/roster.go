@@ -43,7 +43,7 @@ func (r *Roster) relate(cluster uint64, own *History) Relation {
 // listsVoter reports whether the cluster counts on a member. If that member is absent and the
 // roster is confirmed, then at least two other disks agree: a single stale disk never does.
 func (r *Roster) listsVoter(id uint64) bool {
-	voters := slices.DeleteFunc(slices.Clone(r.Members), func(m ListedMember) bool { return m.IsLearner || !started(m) })
+	voters := slices.DeleteFunc(slices.Clone(r.Members), func(m ListedMember) bool { return m.IsLearner || m.ID != id && !started(m) })
 	return len(voters) > 2 && slices.ContainsFunc(voters, func(m ListedMember) bool { return m.ID == id })
 }
 

@@ -66,7 +66,8 @@ func (m *Monitor) Vet(self Self, peer transport.Hello) (*transport.Refusal, repl
 		return refusal, replica.PeerReportEvent{Report: report}
 	}
 	m.strangers = slices.DeleteFunc(m.strangers, from(peer.From))
-	if _, listed := self.Raft.Config.Config.Find(peer.From); history != nil && (listed || commonPast(own, history)) {
+	// Same is no proof of a common past: the peer may be a removed or joining member of another history.
+	if _, listed := self.Raft.Config.Config.Find(peer.From); history != nil && (listed && own.newcomer() || commonPast(own, history)) {
 		report.Commit = history.Commit
 	}
 	if self.Removed(peer.From) {
@@ -78,7 +79,8 @@ func (m *Monitor) Vet(self Self, peer transport.Hello) (*transport.Refusal, repl
 	return refusal, replica.PeerReportEvent{Report: report}
 }
 
-// OtherCluster notes a dialler that transport.CheckHello has refused for its cluster ID.
+// OtherCluster notes a dialler that transport.CheckHello has refused for its cluster ID, or because
+// it expects another member at this address. Only the dialler's roster can tell more.
 func (m *Monitor) OtherCluster(self Self, peer transport.Hello) {
 	m.strangers = remember(m.strangers, contact{hello: peer, relation: Foreign, seen: self.Now})
 }

@@ -13,7 +13,7 @@ import (
 
 // noteRefused tells the monitor and the operator of a peer that this member refuses.
 func (m *Member) noteRefused(peer transport.Hello, remote net.Addr, why *transport.Refusal) {
-	if why.Code == transport.RefusedCluster {
+	if why.Code == transport.RefusedCluster || why.Code == transport.RefusedMember {
 		m.monitored(func(r *recovery.Monitor, self recovery.Self) { r.OtherCluster(self, peer) })
 	}
 	times, due := m.refused.Due(fmt.Sprint(peer.From, why.Code), time.Now())
