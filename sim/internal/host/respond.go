@@ -1,0 +1,129 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/wal"
+)
+
+// This file takes the place of the HTTP handlers in server/internal/peerhttp, with their timeouts.
+const (
+	membersTimeout = 2 * time.Second
+	readmitTimeout = 4 * time.Second
+)
+
+var errNothingIntact = errors.New("the peer has no such data")
+
+// submit passes a request to the replica and blocks until the reply or the timeout.
+func (t *task) submit(r replica.Request, timeout time.Duration) replica.Reply {
+	reply := replica.Reply{Err: replica.ErrTimeout}
+	if timeout <= 0 {
+		return reply
+	}
+	t.await(timeout, func(wake func()) {
+		r.Done = func(got replica.Reply) {
+			reply = got
+			t.host.world.After(0, wake)
+		}
+		t.host.running.post(replica.SubmitEvent{Requests: []*replica.Request{&r}})
+	})
+	return reply
+}
+
+func (r *running) roster(members []state.Member) recovery.Roster {
+	return recovery.RosterOf(r.Config.Cluster, r.Replica.Core.Status(), members)
+}
+
+func (t *task) serveSurvey() (recovery.Roster, error) {
+	if r := t.host.running; r != nil {
+		return r.roster(r.Replica.Apply.State().Members()), nil
+	}
+	return t.host.waiting.Response.Roster, t.host.waiting.Response.Err
+}
+
+func (t *task) serveMembers() (recovery.Roster, error) {
+	if t.host.running == nil {
+		return t.serveSurvey()
+	}
+	reply := t.submit(replica.Request{Kind: replica.Read}, membersTimeout)
+	if reply.Err != nil {
+		return recovery.Roster{}, fmt.Errorf("%w: %v", recovery.ErrNoQuorum, reply.Err)
+	}
+	return t.host.running.roster(reply.View.Members()), nil
+}
+
+func (t *task) serveReadmit(asked recovery.Readmission) error {
+	r, deadline := t.host.running, t.Now()+readmitTimeout
+	if r == nil {
+		return recovery.ErrNoQuorum
+	}
+	if err := t.checkAddress(asked); err != nil {
+		return err
+	}
+	return recovery.Readmit(asked, r.Replica.Core.Status(), func(c replica.MemberChange) error {
+		return t.submit(replica.Request{Kind: replica.ChangeMember, Body: replica.AppendMemberChange(nil, c)}, deadline-t.Now()).Err
+	})
+}
+
+// checkAddress reads the request back from the member's listed address.
+func (t *task) checkAddress(asked recovery.Readmission) error {
+	members := t.host.running.Replica.Apply.State().Members()
+	i := slices.IndexFunc(members, func(m state.Member) bool { return m.ID == uint64(asked.Member) })
+	if i < 0 {
+		return recovery.ErrNotListed
+	}
+	for _, url := range members[i].PeerURLs {
+		same, err := call(t, url, func(peer *task) (bool, error) {
+			return peer.host.waiting != nil && peer.host.waiting.Readmission == asked, nil
+		})
+		if same && err == nil {
+			return nil
+		}
+	}
+	return recovery.ErrElsewhere
+}
+
+func (t *task) serveEntries(wanted wal.Wanted) ([]raft.Entry, error) {
+	h := t.host
+	if h.running == nil {
+		if h.waiting.Intact == nil {
+			return nil, errNothingIntact
+		}
+		return h.waiting.Intact.Copies(wanted)
+	}
+	var entries []raft.Entry
+	err := ErrNoRoute
+	t.await(requestTimeout, func(wake func()) {
+		h.running.post(replica.CopiesEvent{Wanted: wanted, Done: func(got []raft.Entry) {
+			entries, err = got, nil
+			h.world.After(0, wake)
+		}})
+	})
+	return entries, err
+}
+
+func (t *task) serveSnapshot(wanted wal.Wanted) (SnapshotFile, error) {
+	var sender *snapshot.Sender
+	err := errNothingIntact
+	if h := t.host; h.running != nil {
+		sender, err = h.running.Replica.NewestSnapshot()
+	} else if h.waiting.Intact != nil {
+		sender, err = h.waiting.Intact.NewestSnapshot()
+	}
+	if err != nil {
+		return SnapshotFile{}, err
+	}
+	file, err := ReadSnapshot(sender)
+	if err == nil && file.Last.Index < wanted.Last {
+		err = errNothingIntact
+	}
+	return file, err
+}
