@@ -100,6 +100,11 @@ examples: ## every example program, in all languages, against clusters whose lea
 sim: build ## run the simulator over SEEDS=1..5000
 	$(BIN)/holdfast sim --seeds $(SEEDS)
 
+.PHONY: sim-operators
+sim-operators: build ## run every sequence of up to DEPTH=3 operator actions, then the random ones of SEEDS
+	$(BIN)/holdfast sim operators --depth $(or $(DEPTH),3)
+	$(BIN)/holdfast sim operators --seeds $(SEEDS)
+
 mutants: ## plant known bugs, one at a time, and see that the simulator finds each: a table, an error for survivors (needs a clean commit; resumes if interrupted)
 	$(GO) run ./sim/mutants; code=$$?; $(GO) run ./sim/mutants -readme && exit $$code
 

@@ -85,7 +85,7 @@ func newSimCommand() *cobra.Command {
 	f.addHung(fs)
 	fs.BoolVar(&f.twice, "twice", false, "run each seed twice and compare the trace hashes")
 	fs.BoolVar(&f.keepGoing, "keep-going", false, "with several runs: go on after a failure")
-	c.AddCommand(newSimShrink(), newSimReplay(), newSimStories())
+	c.AddCommand(newSimShrink(), newSimReplay(), newSimStories(), newSimOperators())
 	addSimBug(c)
 	return c
 }

@@ -1,0 +1,176 @@
+package operator
+
+import (
+	"slices"
+
+	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/server/state"
+)
+
+// checkFork runs before e counts as committed. A lineage has one history, outside the limits.
+func (w *world) checkFork(p *process, e *entry) {
+	lost := e.parent.committedChild()
+	if lost == nil {
+		return
+	}
+	if !w.couldForget(e.parent) {
+		w.fail(forked, "%v commits %v in place of %v, although no disk that counts has forgotten anything", p, e, lost)
+	}
+	if q := w.witnessOf(p, lost, w.divergedAt(p, lost)); q != nil {
+		w.fail(forked, "%v commits %v in place of %v, although %v was reachable and knows that entry to be committed", p, e, lost, q)
+	}
+	w.logf("limit: %v commits %v in place of %v", p, e, lost)
+	w.limits.Forked = true
+	w.forkedEarly = w.forkedEarly || e.parent.config.Lineage.ID == 0
+}
+
+// checkFounding runs when a lineage begins. Empty disks must not ignore a peer that has data.
+func (w *world) checkFounding(p *process, e *entry) {
+	if e.forced || e.restored || len(w.heads) == 0 {
+		return
+	}
+	hasData := func(q *process, _ raft.Member) bool {
+		return slices.ContainsFunc(w.acks, func(a *ack) bool { return q.volume.known.includes(a.entry) })
+	}
+	if q := w.witness(p, e, e.upTo(1).created, hasData); q != nil {
+		w.fail(forked, "%v founds an empty cluster, although %v was reachable and has data", p, q)
+	}
+	w.logf("limit: %v founds another cluster", p)
+	w.limits.Refounded = true
+}
+
+// checkNotSpliced runs for each new node. A leader puts a write after exactly one log, so a second
+// node for the same placement is an entry of one history appended to another.
+func (w *world) checkNotSpliced(e *entry) {
+	for _, key := range e.keys {
+		if w.placed[placement{key, e.EntryID}] {
+			w.fail(merged, "entry %v, which holds %s, was appended to two different logs", e, key)
+		}
+	}
+	for _, key := range e.keys {
+		w.placed[placement{key, e.EntryID}] = true
+	}
+}
+
+// checkTruncation runs when p's log, which ended at before, has lost entries.
+func (w *world) checkTruncation(p *process, before *entry) {
+	v := p.volume
+	if !v.last.includes(v.known) && !v.known.includes(v.last) {
+		w.fail(merged, "%v overwrites entry %v, which it knows to be committed", p, v.known)
+	}
+	for _, a := range w.acks {
+		if before.includes(a.entry) && !v.last.includes(a.entry) && !v.known.includes(a.entry) {
+			a.truncated = true
+		}
+	}
+}
+
+// storedWrites returns a test for whether a mounted volume holds a write. Copies and unmounted
+// volumes do not count, because no member can rely on them. The test reads disks only for writes
+// that the given logs lack.
+func (w *world) storedWrites(ends ...*entry) func(*ack) bool {
+	unread := w.machines
+	return func(a *ack) bool {
+		for !slices.ContainsFunc(ends, func(e *entry) bool { return e.includes(a.entry) }) {
+			if len(unread) == 0 {
+				return false
+			}
+			v := unread[0].volume
+			if ends, unread = append(ends, w.readAll(v, dataDir)...), unread[1:]; v.interrupted {
+				ends = append(ends, v.last)
+			}
+		}
+		return true
+	}
+}
+
+// checkLastCopies verifies that no write has vanished since the operator last changed a disk.
+func (w *world) checkLastCopies() {
+	stored := w.storedWrites()
+	for _, a := range w.acks {
+		if !a.stored || stored(a) {
+			continue
+		}
+		if !a.truncated {
+			w.fail(lastCopy, "the last copy of %s, acknowledged at %v, was destroyed", a.key, a.entry)
+		}
+		w.logf("limit: the last copy of %s was truncated", a.key)
+		w.limits.Truncated = true
+	}
+}
+
+// recountCopies runs after the operator has changed a disk.
+func (w *world) recountCopies() {
+	var untouched []*entry
+	for _, p := range w.running() {
+		if p.alive() {
+			untouched = append(untouched, p.volume.last)
+		}
+	}
+	stored := w.storedWrites(untouched...)
+	for _, a := range w.acks {
+		a.stored, a.truncated = stored(a), false
+	}
+}
+
+// checkRead judges a linearizable read by the writes that were acknowledged before it began.
+func (w *world) checkRead(p *process, view *state.View, before []*ack) {
+	if l := p.link(p.Replica.Core.Status().Leader); p.open(l) && !l.peer.volume.last.agrees(p.applied) {
+		w.fail(merged, "%v serves a read at %v under leader %v, whose history is different", p, p.applied, l.peer)
+	}
+	for _, a := range before {
+		got, err := view.KV.Range(&mvcc.RangeRequest{Key: []byte(a.key)})
+		w.must(err)
+		switch {
+		case len(got.KVs) > 0:
+		case p.applied.includes(a.entry):
+			w.fail(missingWrite, "%v has applied %v, but a read lacks %s", p, a.entry, a.key)
+		case !p.applied.agrees(a.entry): // checkFork and checkFounding have judged the other history
+		case w.couldForget(p.applied) && w.witnessOf(p, a.entry, w.now) == nil:
+			w.limits.Forked = true
+		default:
+			w.fail(missingWrite, "a linearizable read on %v lacks %s, acknowledged at %v", p, a.key, a.entry)
+		}
+	}
+}
+
+// checkHashVotes compares state hashes as the server does. Memory never fails in this world, so
+// only the members of another history could outvote a member.
+func (w *world) checkHashVotes() {
+	hashes := func(p *process) replica.MemberHashes {
+		return replica.MemberHashes{Member: p.Config.Member, Hashes: p.Replica.Apply.StateHashes()}
+	}
+	running := w.running()
+	for _, p := range running {
+		var others []replica.MemberHashes
+		for _, q := range running {
+			row, _ := p.volume.last.rowAt(q.machine)
+			if q != p && row.ID == q.Config.Member && q.Config.Cluster == p.Config.Cluster && p.reaches(q.machine) && p.Monitor.Trusts(row.ID) {
+				others = append(others, hashes(q))
+			}
+		}
+		config := p.Replica.Core.Status().Config.Config
+		if outcome, at := replica.CompareStates(&config, hashes(p), others); outcome == replica.StatesOutvoted {
+			w.fail(merged, "%v is outvoted by state hash at %v", p, at)
+		}
+	}
+}
+
+// watchForce is called before a start with --force-new-cluster, and its result afterwards.
+func (w *world) watchForce(p *process) (check func()) {
+	v, began := p.volume, w.now
+	before, leftover, interrupted := w.contentOf(v), v.sawForce, v.interrupted
+	return func() {
+		switch {
+		case !v.last.forced || v.last == before.last || interrupted:
+		case leftover:
+			w.fail(forcedWrongly, "a leftover --force-new-cluster forces %v again", p)
+		case !v.last.includes(before.last):
+			w.fail(forcedWrongly, "the forced restart of %v drops entries up to %v", p, before.last)
+		case w.settled && w.rewired < began && w.quorumWithout(p, before.last, began):
+			w.fail(forcedWrongly, "%v is forced while the other members serve with a quorum", p)
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package operator
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/state"
+)
+
+// intact reports whether a machine has the very disk that a history expects at its address.
+func (w *world) intact(m *machine, head *entry) bool {
+	row, listed := head.rowAt(m)
+	if !listed || !m.enabled || m.volume.damaged || m.volume.interrupted {
+		return false
+	}
+	c := w.contentOf(m.volume)
+	return c.last != nil && c.Incarnation == row.Incarnation && !w.suspect[c.Incarnation] &&
+		c.last.lineage == head.lineage && head.includes(c.known)
+}
+
+// majority returns the intact voters of a history that satisfy a condition, or nil if they are no
+// quorum. They must also be a quorum in each uncommitted configuration that one of them holds.
+func (w *world) majority(head *entry, counts func(*machine) bool) (group []*machine) {
+	for _, m := range w.machines {
+		if row, _ := head.rowAt(m); (row.Voter || row.OldVoter) && counts(m) && w.intact(m, head) {
+			group = append(group, m)
+		}
+	}
+	present := func(id raft.NodeID) bool {
+		return slices.ContainsFunc(group, func(m *machine) bool { return m.volume.Member == uint64(id) })
+	}
+	blocked := func(m *machine) bool { return !head.includes(m.volume.last) && !m.volume.last.config.Quorum(present) }
+	if !head.config.Quorum(present) || slices.ContainsFunc(group, blocked) {
+		return nil
+	}
+	return group
+}
+
+// inMajority reports whether a machine belongs to an intact, connected majority of one history.
+func (w *world) inMajority(m *machine) bool {
+	return slices.ContainsFunc(w.heads, func(head *entry) bool { return slices.Contains(w.majority(head, m.reaches), m) })
+}
+
+// quorumWithout reports whether the peers that a log lists have served without p since a given time.
+func (w *world) quorumWithout(p *process, last *entry, since time.Duration) bool {
+	serves := func(m *machine) bool {
+		_, listed := last.rowAt(m)
+		return listed && p.reaches(m) && m.serving() && m.process.opened < since
+	}
+	return slices.ContainsFunc(w.heads, func(head *entry) bool { return head.agrees(last) && w.majority(head, serves) != nil })
+}
+
+func (m *machine) serving() bool { return m.process != nil && m.process.serves }
+
+// rivals lists the reachable processes of other histories that list p's address, or did so recently.
+func (w *world) rivals(p *process, recently time.Duration) []*process {
+	return slices.DeleteFunc(w.running(), func(q *process) bool {
+		_, listed := q.volume.known.rowAt(p.machine)
+		for e := q.volume.known; !listed && e.committed > w.now-recently; e = e.parent {
+			_, listed = e.parent.rowAt(p.machine)
+		}
+		return !listed || !p.reaches(q.machine) || q.volume.known.agrees(p.volume.known)
+	})
+}
+
+func (p *process) soleVoter() bool {
+	config := p.volume.last.config
+	return config != nil && config.Quorum(func(id raft.NodeID) bool { return id == p.Config.Member })
+}
+
+// observeExit verifies that nothing but a live quorum stops a member of a healthy cluster.
+func (w *world) observeExit(p *process, err error) {
+	if p.Started == nil || p.tripped {
+		return
+	}
+	hasQuorum := func(q *process) bool { return !q.soleVoter() && q.Replica.Core.Status().Leader != 0 }
+	if p.soleVoter() && slices.ContainsFunc(w.rivals(p, tick), hasQuorum) {
+		w.suspect[p.volume.Incarnation] = true
+	}
+	if row, _ := p.volume.last.rowAt(p.machine); row.Voter && p.serves && w.inMajority(p.machine) {
+		w.fail(unavailable, "%v serves in an intact majority, and exits: %v", p, err)
+	}
+}
+
+// overdue returns what the cluster has yet to do by itself, according to the last probe.
+func (w *world) overdue() *Failure {
+	for _, m := range w.machines {
+		if !m.serving() && w.inMajority(m) {
+			return failure(unavailable, "%v belongs to an intact, connected majority, and does not serve", m)
+		}
+	}
+	for _, p := range w.running() {
+		for _, q := range w.rivals(p, 0) {
+			if q.serves && p.serves && p.soleVoter() && !q.soleVoter() { // a single disk must stop no cluster
+				return failure(splitBrain, "%v serves as a sole voter, although the quorum of %v lists it", p, q)
+			}
+			if q.serves && conflicts(p, q) && !q.alarmed() {
+				return failure(noAlarm, "%v has committed other entries than %v, which raises no alarm", p, q)
+			}
+		}
+	}
+	return nil
+}
+
+// conflicts reports whether p, a rival of q, is q's peer in the same lineage.
+func conflicts(p, q *process) bool {
+	row, _ := q.volume.known.rowAt(p.machine)
+	return row.ID == p.Config.Member && p.volume.known.lineage == q.volume.known.lineage
+}
+
+func (p *process) alarmed() bool {
+	return slices.ContainsFunc(p.Replica.Apply.State().Alarms(), func(a state.Alarm) bool { return a.Kind == state.AlarmConflict })
+}

@@ -1,0 +1,105 @@
+package operator
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/replica"
+)
+
+const (
+	dataDir = "/data"
+	// tick is coarse, for speed. The election timeout is the server's default.
+	tick            = recovery.TickEvery
+	electionTimeout = time.Second
+)
+
+// machine has an address, flags, a volume and at most one process.
+type machine struct {
+	w      *world
+	number int
+	name   string
+	url    string
+	side   int // of a partition
+
+	listed   targets // --initial-cluster; empty on a spare machine
+	existing bool    // --initial-cluster-state=existing
+	force    bool    // --force-new-cluster
+
+	volume    *volume
+	unmounted *volume // the real volume, while the machine uses the empty mount point
+	copy      *volume
+
+	enabled bool // the supervisor restarts a process that has exited
+	fuse    int  // if positive, power fails at this disk change of the next process
+	process *process
+}
+
+func (m *machine) String() string { return m.name }
+
+func (m *machine) reaches(other *machine) bool { return m.side == other.side }
+
+func (m *machine) settings() recovery.Settings {
+	set := recovery.Settings{
+		Name: m.name, URLs: []string{m.url}, Listed: map[string][]string{},
+		Existing: m.existing, Force: m.force, LearnersMax: 1,
+	}
+	for _, other := range m.w.pick(m.listed) {
+		set.Listed[other.name] = []string{other.url}
+		if other != m {
+			set.Others = append(set.Others, other.url)
+		}
+	}
+	return set
+}
+
+// config derives the IDs from the flags alone, as the server does.
+func (m *machine) config() replica.Config {
+	w := m.w
+	c := replica.DefaultConfig()
+	c.FS, c.Dir, c.Rand = m.volume.fs, dataDir, rand.New(rand.NewPCG(w.rand.Uint64(), 0))
+	c.Member, c.Cluster = raft.NodeID(m.number), 0xc000|uint64(m.listed)
+	for _, other := range w.pick(m.listed) {
+		c.Initial.Members = append(c.Initial.Members, raft.Member{ID: raft.NodeID(other.number), Voter: true, Address: other.url})
+	}
+	c.TickMicros, c.HeartbeatTicks, c.PeerClosedTick = tick.Microseconds(), 1, 1
+	c.ElectionTicks, c.RequestTimeoutTicks, c.RemovalTicks = int(electionTimeout/tick), int(7*time.Second/tick), int(time.Minute/tick)
+	c.SegmentBytes, c.HistoryChunkBytes, c.ScrubTicks, c.HashEntries = 32<<10, 4<<10, 0, 4
+	c.CatchUpEntries, c.SnapshotBenches = 1, w.benches
+	c.Lineages, c.RevisionFloor = true, w.now.Microseconds()
+	switch {
+	case w.sequence.tiny:
+		c.SnapshotLogBytesMin, c.MessageEntriesMax = 512, 2
+	case slices.ContainsFunc(w.sequence.steps, func(st step) bool { return st.verb == "write" }):
+		c.SnapshotLogBytesMin = 128 << 10 // other sequences keep their whole log
+	}
+	return c
+}
+
+// supervise starts a process on every enabled machine that has none.
+func (w *world) supervise() {
+	for _, m := range w.machines {
+		if m.enabled && m.process == nil {
+			m.start()
+		}
+	}
+}
+
+// halt ends the machine's process, if there is one.
+func (m *machine) halt(how ending) {
+	if m.process != nil {
+		m.process.end(how)
+	}
+}
+
+func (w *world) pick(t targets) (list []*machine) {
+	for _, m := range w.machines {
+		if t.has(m.number) && (t != all || m.listed != 0) {
+			list = append(list, m)
+		}
+	}
+	return list
+}

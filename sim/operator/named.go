@@ -1,0 +1,38 @@
+package operator
+
+// named are sequences that once lost data, split a cluster or left it without service.
+var named = []struct{ name, text string }{
+	// All machines boot without their volumes, which are then remounted one by one.
+	{"twin", "fresh: unmount all; write; remount 1; refuses 1; remount 2; complete 1,2; remount 3; complete all"},
+	{"twin-unattended", "fresh: unmount all; write"},
+	// The leader's disk is reverted within its term. Member 2 stays up and has every write.
+	{"old-leader", "fresh: stop 3 +0s; copy 1; put; revert 1 +0s; start 3; complete all"},
+	// The same while member 2 is down, so the history forks. Member 2 returns to a longer log,
+	// to a snapshot, and to a log with the same terms as its own.
+	{"old-leader-long", "fresh: stop 3 +0s; copy 1; stop 1,2; revert 1; start 1,3; put; put; start 2; refuses 2; serves 1,3"},
+	{"old-leader-compacted", "fresh: stop 3 +0s; copy 1; stop 1,2; revert 1; start 1,3; write; start 2; refuses 2; serves 1,3"},
+	{"old-leader-same-term", "fresh: stop all; copy 1; start 1,2; stop 1,2; revert 1; start 1,3; put; put; start 2; refuses 2; serves 1,3"},
+	// Member 5 is down while member 2 rejoins. Later member 2 has the longest log of a majority.
+	{"wedge", "fresh members=5: stop 5; wipe 2; stop 3; kill 1,4 +0s; start 3,5; complete 2,3,5"},
+	// Member 2 never met member 3's first disk. Member 1 must keep the writes that both lack.
+	{"late-founder", "late: stop 2; start 3; kill 1,3; wipe 3; start 2,3; write; start 1; refuses 1"},
+	// Member 1 stays reachable, and is the only member that may lead.
+	{"late-founder-witnessed", "late: stop 2; start 3; kill 1,3; wipe 3; start 3; start 2 +500ms; start 1; complete 1,2"},
+	{"founder-emptied", "grown: wipe 1; refuses 1; complete 2,3; set-aside 1; complete all"},
+	{"force-flag-left", "fresh: stop all; force 1; add 2; add 3; stop all; start 1; start all; restart 1; serves all"},
+	{"force-refused", "fresh: force 1; complete all"},
+	{"forced-member-diverges", "fresh: stop all; force 1; stop 1; start 2,3; put; start 1; refuses 1; complete 2,3"},
+	// Each disk is replaced as soon as the previous member is ready.
+	{"rolling", "fresh: wipe 1 +0s; ready 1 +0s; wipe 2 +0s; ready 2 +0s; wipe 3 +0s; ready 3 +0s; wipe 1 +0s; ready 1 +0s; wipe 2; complete all"},
+	{"snapshots", "fresh: restore all; stop all; damage-snapshots 1,2; start all; serves all"},
+	{"uncommitted", "fresh: kill 2,3 +0s; put +1s; kill 1; start 2,3; stop 3; damage-entry 1; start 1; complete 1,2"},
+	// A removed member of another history reports a commit index that the real cluster never reaches.
+	{"removed-stranger", "late: unmount all; remove 2"},
+	// Only one member is restored or forced, and the other disks are emptied.
+	{"restored-alone", "fresh: stop all; restore 2; wipe 1,3; start all; refuses all; restore 1,3; serves all"},
+	{"forced-alone", "fresh: stop all; force 2; stop 2; wipe 1,3; start 1,3 +100ms; start 2; serves 2; refuses 1,3"},
+	// A forced disk runs at the address of another member.
+	{"forced-and-swapped", "grown members=5: isolate 1,4,5; force 1; swap 1,3"},
+	// A sole voter runs at the address of a voter that has never served.
+	{"forced-at-late-address", "late members=5: add 6; swap 5,6; kill 1,2,6; force 5"},
+}

@@ -1,0 +1,131 @@
+package operator
+
+import (
+	"flag"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var (
+	depth = flag.Int("depth", 2, "length of the enumerated sequences from the start state fresh; one less from the others")
+	seeds = flag.Uint64("seeds", 40, "number of random sequences")
+)
+
+func mustParse(t *testing.T, text string) Sequence {
+	t.Helper()
+	s, err := Parse(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func mustPass(t *testing.T, r *Runner, s Sequence) Result {
+	t.Helper()
+	result := r.Run(s)
+	if result.Failure != nil {
+		t.Fatalf("%v\nholdfast sim operators '%v'", result.Failure, s)
+	}
+	return result
+}
+
+// TestNamed tries each sequence with several timings. Only the listed sequences may meet a limit.
+func TestNamed(t *testing.T) {
+	t.Parallel()
+	limits := map[string]Limits{
+		"twin": {Refounded: true}, "twin-unattended": {Refounded: true}, "founder-emptied": {Refounded: true}, "removed-stranger": {Refounded: true},
+		"old-leader-long": {Forked: true}, "old-leader-compacted": {Forked: true}, "old-leader-same-term": {Forked: true},
+		"late-founder": {Forked: true},
+	}
+	var r Runner
+	for _, n := range named {
+		t.Run(n.name, func(t *testing.T) {
+			for s := mustParse(t, n.name); s.seed < 4; s.seed++ {
+				if got := mustPass(t, &r, s).Limits; got != limits[n.name] {
+					t.Errorf("%v: limits %+v, want %+v", s, got, limits[n.name])
+				}
+			}
+		})
+	}
+}
+
+func TestEnumerated(t *testing.T) {
+	t.Parallel()
+	var r Runner
+	for s := range Enumerate(3, *depth) {
+		if s.start == fresh || len(s.steps) < *depth {
+			mustPass(t, &r, s)
+		}
+	}
+}
+
+func TestRandom(t *testing.T) {
+	t.Parallel()
+	var r Runner
+	for seed := range *seeds {
+		mustPass(t, &r, Random(0, seed+1))
+	}
+}
+
+func TestPrintedSequenceReplaysTheRun(t *testing.T) {
+	trace := func(s Sequence) string {
+		var out strings.Builder
+		(&Runner{Trace: &out}).Run(s)
+		return out.String()
+	}
+	for seed := range uint64(5) {
+		s := Random(0, seed)
+		if first := trace(s); first == "" || first != trace(mustParse(t, s.String())) {
+			t.Errorf("%v: the traces differ", s)
+		}
+	}
+}
+
+func TestEnumerateDropsOnlyEquivalentSequences(t *testing.T) {
+	var texts []string
+	for s := range Enumerate(3, 3) {
+		texts = append(texts, s.String())
+	}
+	for text, want := range map[string]bool{
+		"fresh: wipe 2": true, "fresh: wipe 3": false, "grown: wipe 3": true, "fresh: stop 2; wipe 3": true,
+		"fresh: swap 1,2": true, "fresh: swap 1,3": false, "fresh: swap 2,3": true,
+		"fresh: start 1": false, "fresh: remount 1": false, "fresh: add 2": false, "fresh: remove 2; add 2": true,
+		"fresh: copy 1; write; revert 1": true, "fresh: copy 1; write; revert 2": false,
+		"fresh: stop all; wipe 1; revert 2": true, "fresh: stop all; revert 2; wipe 1": false,
+		"fresh: stop all; wipe 2; revert 3": true, "fresh: stop all; revert 1; wipe 1": false,
+	} {
+		if slices.Contains(texts, text) != want {
+			t.Errorf("%q enumerated: %v, want %v", text, !want, want)
+		}
+	}
+}
+
+func TestWriteMakesAnAbsentMemberNeedASnapshot(t *testing.T) {
+	var out strings.Builder
+	mustPass(t, &Runner{Trace: &out}, mustParse(t, "fresh: stop 3; write"))
+	if !strings.Contains(out.String(), "n3 receives snapshot") {
+		t.Error("member 3 caught up from the log")
+	}
+}
+
+func TestShrinkKeepsTheFailure(t *testing.T) {
+	var r Runner
+	s := mustParse(t, "fresh: put; stop 3 +5ms; restart 1; serves 3")
+	if got, f := r.Shrink(s, r.Run(s).Failure); got.String() != "fresh: stop 3; serves 3" || f.Check != unexpected.name {
+		t.Errorf("shrunk to %v, which fails with %v", got, f)
+	}
+}
+
+func TestParseRefuses(t *testing.T) {
+	for text, want := range map[string]string{
+		"twins": "choose from twin", ": stop 1": "no start state", "fresh members=4:": "unknown setting",
+		"fresh: halt 1": "unknown action", "fresh: stop": "at least one", "fresh: stop 5": "from 1 to 4", "fresh: stop 0": "from 1 to 4",
+		"fresh: swap 1,1": "name two", "fresh: force all": "name one", "fresh: heal 1": "name none",
+		"fresh: put +1": "invalid pause", "fresh: put +-1s": "invalid pause", "fresh: put +9h": "invalid pause",
+	} {
+		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("Parse(%q) = %v, want an error with %q", text, err, want)
+		}
+	}
+}

@@ -1,0 +1,164 @@
+package operator
+
+import (
+	"errors"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/sim/internal/host"
+)
+
+// process is one start of a member. It implements host.World.
+type process struct {
+	*machine
+	*recovery.Started // nil until recovery.Start has returned
+
+	host    *host.Host
+	ended   bool
+	tripped bool // power has failed during a disk operation
+	opened  time.Duration
+
+	queue []replica.Event
+	out   replica.Output
+	links []*link
+
+	published bool   // clients are let in
+	serves    bool   // the last probe succeeded
+	applied   *entry // the position of the state machine
+}
+
+func (p *process) Now() time.Duration              { return p.w.now }
+func (p *process) After(d time.Duration, f func()) { p.w.after(d, f) }
+
+func (p *process) Reach(url string) (*host.Host, error) {
+	switch m := p.w.machineAt(url); {
+	case !p.reaches(m):
+		return nil, host.ErrNoRoute
+	case m.process == nil:
+		return nil, host.ErrNobody
+	default:
+		return m.process.host, nil
+	}
+}
+
+func (p *process) alive() bool { return !p.ended && !p.tripped }
+
+// later schedules work that is dropped if the process ends first.
+func (p *process) later(d time.Duration, f func()) {
+	p.w.after(d, func() {
+		if p.alive() {
+			f()
+		}
+	})
+}
+
+func (m *machine) start() {
+	w := m.w
+	p := &process{machine: m}
+	p.host = host.New(p)
+	p.host.Latency += w.jitter(2 * time.Millisecond)
+	if w.trace != nil {
+		p.host.Log = func(line string) { w.logf("%v: %s", m, line) }
+	}
+	m.process, w.changed = p, w.now
+	checkOpened := w.observeStart(p)
+	p.armFuse()
+	p.later(w.jitter(10*time.Millisecond), func() {
+		p.host.Start(m.settings(), m.config(), func(s *recovery.Started, err error) {
+			if err != nil {
+				p.exit(err)
+				return
+			}
+			p.Started, p.opened, w.changed = s, w.now, w.now
+			checkOpened()
+			p.host.Serve(s, p.post)
+			p.setPeers(s.Replica.Core.Status().Config.Config)
+			p.later(w.jitter(tick), p.tick)
+			p.publish()
+		})
+	})
+}
+
+// armFuse cuts the power during the disk change that the machine's fuse selects.
+func (p *process) armFuse() {
+	if p.fuse == 0 {
+		return
+	}
+	stop := disk.StopAt(p.fuse)
+	p.fuse = 0
+	p.volume.fs.SetInjector(func(op disk.Op) disk.Fault {
+		if !op.Kind.Changes() {
+			return disk.Fault{} // the oracle reads this disk too
+		}
+		fault := stop(op)
+		if fault.Err != nil && !p.tripped {
+			p.w.logf("%v loses power at %v", p, op)
+			p.tripped, p.volume.interrupted = true, p.Started == nil
+			p.host.Kill()
+			p.w.after(0, func() { p.end(powerCut) })
+			p.w.after(tick, p.w.supervise)
+		}
+		return fault
+	})
+}
+
+// publish writes the member's client URLs through the log, then lets clients in.
+func (p *process) publish() {
+	attributes := &state.MemberAttributesRequest{Member: uint64(p.Config.Member), Name: p.name, ClientURLs: []string{p.url}}
+	p.submit(replica.Request{Kind: replica.Write, Body: state.AppendBody(nil, attributes)}, func(r replica.Reply) {
+		if p.published = r.Err == nil && r.Result.Err == nil; p.published {
+			p.w.logf("%v lets clients in", p)
+		} else {
+			p.later(tick, p.publish)
+		}
+	})
+}
+
+// ending is the way in which a process ends.
+type ending uint8
+
+const (
+	shutdown ending = iota
+	killed
+	powerCut
+)
+
+func (p *process) end(how ending) {
+	if p.ended {
+		return
+	}
+	w := p.w
+	if how == shutdown && p.Started != nil && !p.tripped {
+		if err := p.Replica.Close(); err != nil && !p.tripped {
+			w.fail(crashed, "%v cannot close its WAL: %v", p, err)
+		}
+	}
+	p.ended, p.machine.process = true, nil
+	p.host.Kill()
+	p.volume.fs.Kill()
+	if how == powerCut || p.tripped {
+		p.volume.fs.PowerLoss(w.rand, disk.CrashOptions{})
+	} else {
+		p.closeSockets()
+	}
+	p.volume.unread = true
+}
+
+var errRemoved = errors.New("the member was removed")
+
+// exit ends a process that gives up by itself.
+func (p *process) exit(err error) {
+	p.w.logf("%v exits: %v", p, err)
+	p.w.observeExit(p, err)
+	p.end(killed)
+	switch {
+	case errors.Is(err, recovery.ErrForceRefused):
+		p.force = false // as the message advises
+		p.start()
+	case p.Started != nil && recovery.Restartable(err):
+		p.start()
+	}
+}
