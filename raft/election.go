@@ -74,7 +74,7 @@ func (n *Node) mayCampaign() Reason {
 		return ReasonBelowCommit
 	case n.awaitsReports():
 		return ReasonStarted
-	case n.witnesses.behind(n.log.end()):
+	case n.witnesses.behind(n.log.end()), n.witnesses.foundingHeld && n.log.last() == 0:
 		return ReasonLogBehind
 	}
 	for k := len(n.configs.stack) - 1; k >= 0; k-- {

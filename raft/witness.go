@@ -21,7 +21,13 @@ type witnesses struct {
 	floor   EntryID // the highest Commit
 	// waitTicks is how much longer a starting member waits for missing reports.
 	waitTicks int
+	// foundingHeld: see HoldFounding.
+	foundingHeld bool
 }
+
+// HoldFounding keeps a member with an empty log from campaigning, or lets it campaign again. The
+// driver sets the hold while a peer's address belongs to a member with data of another cluster.
+func (n *Node) HoldFounding(hold bool) { n.witnesses.foundingHeld = hold }
 
 // Report takes a peer's report. The driver calls it before the peer's first message.
 func (n *Node) Report(r PeerReport) {

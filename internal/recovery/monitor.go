@@ -83,6 +83,7 @@ func (m *Monitor) Tick(self Self) (a Actions) {
 		}
 	}
 	m.checkRefusals(&self, &a)
+	m.holdFounding(&self, &a)
 	return a
 }
 

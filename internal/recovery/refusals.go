@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-db/holdfast/raft"
@@ -27,6 +28,7 @@ type refusals struct {
 	list     []refusal
 	majority bool          // a majority has refused this member
 	since    time.Duration // from then on
+	holding  bool          // the last HoldFoundingEvent
 }
 
 type refusal struct {
@@ -94,6 +96,24 @@ func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 		a.Events = append(a.Events, replica.OtherDiskEvent{}) // the next start asks for readmission
 	default:
 		a.Exit = fmt.Errorf("%w: %s. %s", ErrRefused, why.Reason, m.adviseRefused(why.Code))
+	}
+}
+
+// holdFounding keeps empty disks from founding a cluster next to a peer whose data the survey in
+// found has missed: the peer started later, or was restored and has not served yet. A peer that
+// refuses this member sends no Hello, so the peer counts as empty only if its own dial said so.
+func (m *Monitor) holdFounding(self *Self, a *Actions) {
+	r := &m.refusals
+	mayHaveData := func(id raft.NodeID) bool {
+		row, _ := self.Raft.Config.Config.Find(id)
+		return !slices.ContainsFunc(m.strangers, func(c contact) bool {
+			return c.hello.Durable.Index == 0 && (c.hello.From == id || overlap(c.urls(), strings.Split(row.Address, ",")))
+		})
+	}
+	peers := slices.Concat(r.from(transport.RefusedCluster), r.from(transport.RefusedMember), r.from(transport.RefusedRemoved))
+	if hold := self.Raft.Last == 0 && slices.ContainsFunc(peers, mayHaveData); hold != r.holding {
+		r.holding = hold
+		a.Events = append(a.Events, replica.HoldFoundingEvent{Hold: hold})
 	}
 }
 

@@ -294,6 +294,8 @@ type (
 	}
 	// PeerReportEvent carries what a peer said in its Hello.
 	PeerReportEvent struct{ Report raft.PeerReport }
+	// HoldFoundingEvent sets or clears the hold of raft.Node.HoldFounding.
+	HoldFoundingEvent struct{ Hold bool }
 	// PeerRefusedEvent: the member refuses a connection, for it has applied that this
 	// one was removed. With Other it refuses this process alone, and says which one
 	// counts for this member.

@@ -85,7 +85,7 @@ func (c *Core) Step(ev Event, out *Output) {
 		c.snapshotArrived(ev)
 	case SnapshotSentEvent:
 		c.snapshotSent(ev, out)
-	case PeerClosedEvent, PeerUnreachableEvent, PeerRefusedEvent, PeerConnectedEvent, PeerReportEvent:
+	case PeerClosedEvent, PeerUnreachableEvent, PeerRefusedEvent, PeerConnectedEvent, PeerReportEvent, HoldFoundingEvent:
 		c.noteLink(ev)
 	case OtherDiskEvent:
 		if ev.By == 0 || c.founding() {
@@ -136,6 +136,8 @@ func (c *Core) noteLink(ev Event) {
 		c.removal.unreachable(ev.Peer)
 	case PeerReportEvent:
 		c.node.Report(ev.Report)
+	case HoldFoundingEvent:
+		c.node.HoldFounding(ev.Hold)
 	case PeerRefusedEvent:
 		c.removal.refusedBy(ev)
 	case PeerConnectedEvent:
