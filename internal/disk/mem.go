@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 )
 
@@ -55,9 +56,18 @@ type nameChange struct {
 // dir is the directory whose sync makes the change durable.
 func (c nameChange) dir() string {
 	if c.new != "" {
-		return path.Dir(c.new)
+		return dirOf(c.new)
 	}
-	return path.Dir(c.old)
+	return dirOf(c.old)
+}
+
+// dirOf is path.Dir for a clean name. It saves cleaning the result, which a listing would do
+// for every file.
+func dirOf(name string) string {
+	if i := strings.LastIndexByte(name, '/'); i >= 0 {
+		return name[:max(i, 1)]
+	}
+	return "."
 }
 
 // NewMem returns an empty file system with a root directory.
@@ -171,7 +181,7 @@ func (m *Mem) Create(name string) (File, error) {
 	name = path.Clean(name)
 	var f File
 	err := m.do(Op{Kind: OpCreate, Name: name}, func(Fault) error {
-		if err := m.checkDir(path.Dir(name)); err != nil {
+		if err := m.checkDir(dirOf(name)); err != nil {
 			return err
 		}
 		if m.names[name] != nil || m.dirs[name] {
@@ -210,12 +220,12 @@ func (m *Mem) List(dir string) ([]string, error) {
 			return err
 		}
 		for name := range m.names {
-			if path.Dir(name) == dir {
+			if dirOf(name) == dir {
 				list = append(list, path.Base(name))
 			}
 		}
 		for name := range m.dirs {
-			if path.Dir(name) == dir && name != dir {
+			if dirOf(name) == dir && name != dir {
 				list = append(list, path.Base(name))
 			}
 		}
@@ -233,7 +243,7 @@ func (m *Mem) Rename(oldname, newname string) error {
 		if node == nil {
 			return ErrNotExist
 		}
-		if err := m.checkDir(path.Dir(newname)); err != nil {
+		if err := m.checkDir(dirOf(newname)); err != nil {
 			return err
 		}
 		if oldname == newname {
@@ -271,12 +281,12 @@ func (m *Mem) Remove(name string) error {
 func (m *Mem) MkdirAll(dir string) error {
 	dir = path.Clean(dir)
 	return m.do(Op{Kind: OpMkdir, Name: dir}, func(Fault) error {
-		for d := dir; !m.dirs[d]; d = path.Dir(d) {
+		for d := dir; !m.dirs[d]; d = dirOf(d) {
 			if m.names[d] != nil {
 				return fmt.Errorf("%s is a file: %w", d, ErrExist)
 			}
 		}
-		for d := dir; !m.dirs[d]; d = path.Dir(d) {
+		for d := dir; !m.dirs[d]; d = dirOf(d) {
 			m.dirs[d] = true
 		}
 		return nil
@@ -357,7 +367,7 @@ func (m *Mem) Lock(name string) (io.Closer, error) {
 	name = path.Clean(name)
 	var l *memLock
 	err := m.do(Op{Kind: OpLock, Name: name}, func(Fault) error {
-		if err := m.checkDir(path.Dir(name)); err != nil {
+		if err := m.checkDir(dirOf(name)); err != nil {
 			return err
 		}
 		if m.locks[name] != nil {
