@@ -95,7 +95,7 @@ func (h *hunter) control(pkg string, args ...string) error {
 // simulate runs seeds 1, 2, … until one fails. If the mutant needed many seeds before, the
 // seed that killed it goes first: a seed keeps its settings and faults when the code changes.
 func (h *hunter) simulate(ctx context.Context, b *build, m *mutant, last outcome, o *outcome) (err error) {
-	if last.KilledBy != "" && sampleNeeded < last.Seeds && last.Seeds <= h.seeds {
+	if last.KilledBy != "" && last.Faults == m.faults && sampleNeeded < last.Seeds && last.Seeds <= h.seeds {
 		err = runSeeds(ctx, b, m, last.Seeds, last.Seeds, o)
 	}
 	if err == nil && o.KilledBy == "" {

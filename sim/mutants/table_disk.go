@@ -7,7 +7,7 @@ var diskMutants = []mutant{
 	}},
 	{id: "83b", name: "a leader whose disk hangs goes on leading", edits: []edit{
 		{"server/replica/hand_over.go", "	case h.late != 0 && ", "	case false && "},
-	}},
+	}, faults: "hung-sync"},
 	{id: "83c", name: "a full leader hands over before it knows who has room", tests: "./server/replica", run: "TestNoQuorumWithRoom", edits: []edit{
 		{"raft/room.go", "func (p *progress) replied() bool { return p.round > 0 }", "func (p *progress) replied() bool { return true }"},
 	}},

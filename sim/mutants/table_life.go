@@ -5,7 +5,7 @@ var lifeMutants = []mutant{
 	{id: "73a", name: "an earlier count of starts, or one that was there before, is not noticed", edits: []edit{
 		{"raft/life.go", "	case p.Nonce == 0 || m.Life.Boot < p.Boot:\n", "	case p.Nonce == 0:\n"},
 		{"raft/life.go", "m.Life.Boot == p.Boot && m.Life.Nonce != p.Nonce || ", ""},
-	}},
+	}, faults: "old-disk,kill"},
 	{id: "73b", name: "a member that was told that it has lost state goes on", edits: []edit{
 		{"raft/life.go", "	n.out.Fenced = n.fence\n", "	n.fence = nil\n"},
 	}},

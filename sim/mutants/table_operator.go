@@ -10,7 +10,7 @@ var operatorMutants = []mutant{
 	}},
 	{id: "82d", name: "a change of members that comes twice is made twice", edits: []edit{
 		{"server/replica/repeated.go", "	if r.Kind != ChangeMember || r.id.Seq == 0", "	if r.Kind == ChangeMember || r.id.Seq == 0"},
-	}},
+	}, faults: "operator,replay"},
 	{id: "82c", name: "--force-new-cluster leaves out what the survivor doesn't know to be committed", edits: []edit{
 		{"server/replica/alone.go", "	e := raft.Entry{Index: rec.Last + 1,", "	truncate := rec.HardState.Commit + 1\n	e := raft.Entry{Index: truncate,"},
 		{"server/replica/alone.go", "	return &raft.Persist{\n", "	if truncate > rec.Last {\n		truncate = 0\n	}\n	return &raft.Persist{\n		Truncate: truncate,\n"},

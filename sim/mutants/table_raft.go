@@ -105,7 +105,7 @@ var raftMutants = []mutant{
 	}},
 	{id: "17", name: "a leader without a quorum goes on (no CheckQuorum)", edits: []edit{
 		{"raft/replicate.go", "	if !n.quorumActive() {", "	if false {"},
-	}},
+	}, faults: "bridge,one-way"},
 	{id: "18a", name: "a leader that hands over keeps taking proposals", edits: []edit{
 		{"raft/replicate.go", "	case n.leaderState.transferee != 0:\n		return EntryID{}, ErrTransferring\n", ""},
 	}},

@@ -12,5 +12,5 @@ var recoveryMutants = []mutant{
 	}, faults: "lost-write"},
 	{id: "74c", name: "a newest segment that was cut off is taken for whole", edits: []edit{
 		{"wal/scan.go", "return err == nil && h.seq == im.seq && im.size < min(h.size, batchBytesMax)", "return false && err == nil && h.seq == 0"},
-	}},
+	}, faults: "shortened-file,kill"},
 }

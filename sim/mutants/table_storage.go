@@ -19,7 +19,7 @@ var logMutants = []mutant{
 	}},
 	{id: "39", name: "a block of zeros ends the log", edits: []edit{
 		{"wal/scan.go", "		b := im.block(i)\n		if h, ok := decodeHeader(b, salt); ok && h.pos == (Pos{im.seq, i}) {", "		b := im.block(i)\n		if binary.LittleEndian.Uint64(b) == 0 {\n			break\n		}\n		if h, ok := decodeHeader(b, salt); ok && h.pos == (Pos{im.seq, i}) {"},
-	}},
+	}, faults: "lost-write,bit-rot,kill"},
 	{id: "40", name: "an entry's CRC covers neither type nor index", edits: []edit{
 		{"raft/codec.go", "	head[0] = byte(e.Type)\n	binary.LittleEndian.PutUint64(head[1:], uint64(e.Index))\n", ""},
 	}},
@@ -38,7 +38,7 @@ var logMutants = []mutant{
 	}, faults: "sync-error"},
 	{id: "45", name: "a full disk is overlooked when a segment is allocated", edits: []edit{
 		{"wal/segment.go", "	return p.file.Allocate(p.size)\n}\n\n// fit", "	_ = p.file.Allocate(p.size)\n	return nil\n}\n\n// fit"},
-	}},
+	}, faults: "disk-full"},
 }
 
 var snapshotMutants = []mutant{
