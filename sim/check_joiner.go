@@ -28,7 +28,7 @@ func (n *Node) checkWaiting(s *raft.Status, opened bool) {
 	free := led && opened && s.Config.At.Index <= s.Commit && !s.Config.Config.Joint() && s.Transferee == 0
 	for _, p := range s.Progress {
 		m, _ := s.Config.Config.Find(p.ID)
-		ready := free && m.Joining && m.Incarnation != 0 && p.RecentActive && p.Match >= s.Persisted-s.Persisted/promotionLag
+		ready := free && m.Joining && m.Incarnation != 0 && p.RecentActive && p.Match >= s.Config.At.Index && p.Match >= s.Persisted-s.Persisted/promotionLag
 		switch since := &n.joinerReady[p.ID]; {
 		case !ready:
 			*since = now
