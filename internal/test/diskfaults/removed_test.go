@@ -1,14 +1,14 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"testing"
-
-	"github.com/holdfast-db/holdfast/internal/test/proc"
+	"time"
 )
 
-// TestDirectoryRemovedUnderLoad removes the data directory of a member that runs. It is back as a voter in less than a
-// minute, and nobody has typed anything: a service manager starts it again if it ends.
+// TestDirectoryRemovedUnderLoad removes the data directory of a running member. The member fails /readyz and stays up,
+// since its memory may hold the last copy. After a restart it rejoins as a voter.
 func TestDirectoryRemovedUnderLoad(t *testing.T) {
 	t.Parallel()
 	u := newUnderLoad(t, serverBinary)
@@ -19,17 +19,20 @@ func TestDirectoryRemovedUnderLoad(t *testing.T) {
 	if err := os.RemoveAll(victim.DataDir); err != nil {
 		t.Fatal(err)
 	}
-	// Without its directory a member goes on until it needs a new file.
+	// The member would need new files for this much data.
 	if err := fill(t.Context(), u.others, 3*u.server.segmentBytes); err != nil {
 		t.Fatal(err)
 	}
-	manager := serviceManager{starts: map[*proc.Member]int{}}
-	err := manager.keep(t.Context(), recoveryTime, func() bool {
-		missing, err := u.keys.missing(t.Context(), victim)
-		return manager.starts[victim] > 0 && err == nil && missing == 0
-	}, victim)
-	if err != nil || manager.starts[victim] == 0 {
-		t.Fatalf("%d starts, %v", manager.starts[victim], err)
+	for deadline := time.Now().Add(recoveryTime); ready(t.Context(), victim) == nil; time.Sleep(100 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("the member is ready without its data directory")
+		}
+	}
+	if !victim.Running() {
+		t.Fatal("the member has exited, so no backup can be taken from its memory")
+	}
+	if err := errors.Join(victim.Stop(patience), victim.Start()); err != nil {
+		t.Fatal(err)
 	}
 	u.end(victim)
 }
