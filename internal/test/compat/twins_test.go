@@ -2,11 +2,15 @@ package compat
 
 import (
 	"context"
+	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/internal/test/proc"
 )
 
@@ -61,11 +65,16 @@ func wantApart(t *testing.T, cluster *proc.Cluster, majority, minority string, o
 			t.Errorf("%s serves %d of %d keys of its history, and %d of the other history", m.Name, own, twinKeys, foreign)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), settle)
-	defer cancel()
-	if outsider.WaitReady(ctx) == nil || !outsider.Running() {
-		t.Errorf("%s doesn't wait for a majority of its own history", outsider.Name)
-	}
+	eventually(t, func(ctx context.Context) error {
+		status, body, err := ask(ctx, http.MethodGet, outsider.ClientURL+"/readyz", "")
+		if status == http.StatusOK {
+			t.Fatalf("%s serves without a majority of its own history", outsider.Name)
+		}
+		if err == nil && !strings.Contains(body, "["+string(reason.OtherLineage)+"]") {
+			err = fmt.Errorf("%s doesn't report the other lineage: %s", outsider.Name, body)
+		}
+		return err
+	})
 	must(t, cluster.Stop(20*time.Second))
 	for _, m := range cluster.Members {
 		wantNothingSetAside(t, m)
