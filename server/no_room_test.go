@@ -17,7 +17,7 @@ func TestNoRoomToRejoin(t *testing.T) {
 		fill          func(*disk.Mem)
 	}{
 		"another segment": {1 << 30, func(mem *disk.Mem) { mem.SetSpace(20 << 20) }},
-		"the leader's snapshot": {4 << 20, func(mem *disk.Mem) {
+		"the leader's snapshot": {2 << 20, func(mem *disk.Mem) {
 			mem.SetInjector(func(op disk.Op) disk.Fault {
 				if op.Kind == disk.OpWrite && strings.Contains(op.Name, "/snap/") {
 					return disk.Fault{Err: disk.ErrNoSpace}
@@ -27,18 +27,22 @@ func TestNoRoomToRejoin(t *testing.T) {
 		}},
 	} {
 		t.Run(lacks, func(t *testing.T) {
-			c := newCluster(t, 3, func(cfg *Config) { cfg.seams.SnapshotLogBytes, cfg.CatchUpEntries = tt.snapshotEvery, 1 })
+			t.Parallel()
+			c := newCluster(t, 3, func(cfg *Config) {
+				cfg.seams.SnapshotLogBytes, cfg.CatchUpEntries = tt.snapshotEvery, 1
+				cfg.seams.FS, cfg.DataDir = disk.NewMem(), "data"
+			})
 			c.put("before")
 			c.halt(2)
 			cli := c.client(0, 1)
-			for range 40 {
+			for range 28 {
 				if _, err := cli.Put(within(t, 20*time.Second), "large", strings.Repeat("x", 1<<20)); err != nil {
 					t.Fatal(err)
 				}
 			}
 			mem := disk.NewMem()
 			tt.fill(mem)
-			c.configs[2].seams.FS, c.configs[2].DataDir = mem, "data"
+			c.configs[2].seams.FS = mem
 			c.start(2)
 			url := c.configs[2].ListenClientURLs
 			c.await("the reason", func() bool {

@@ -12,6 +12,7 @@ const setAside = "holdfast recover --set-aside DIR, with its --data-dir for DIR;
 
 // The two ways out for a member whose history is not that of its peers.
 const (
+	keepData       = "don't delete this member's data; holdfast check DIR shows its content once the member is stopped"
 	keepOwnHistory = "stop all members; run holdfast recover DIR on this member and start it; then run holdfast recover --set-aside DIR on the others and start them"
 	joinTheOthers  = "if the others have the right data: stop this member and run " + setAside +
 		"\nneither way deletes data: holdfast salvage exports the side that was set aside"
@@ -39,10 +40,10 @@ var advice = map[reason.Code]string{
 	reason.Rejoining:      startOrRecover,
 	reason.StateDiverged:  "test that machine's memory, or put another machine in its place: holdfast member replace",
 	reason.NoRoomToRejoin: "make room on its disk, or review its old data with holdfast set-aside list DIR and run holdfast set-aside delete DIR; the member then continues by itself",
-	reason.OtherLineage: "one side was founded again on empty disks (such as volumes that weren't mounted), or was restored or forced. Don't delete this member's data" +
+	reason.OtherLineage: keepData +
 		"\nif this member has the right data: restart the others on their original disks; the cluster serves once a majority is back" +
 		"\nif those disks are lost: " + keepOwnHistory + "\n" + joinTheOthers,
-	reason.HistoryConflict: "wiped or reverted disks formed a quorum, so each side may have acknowledged writes that the other lacks. Don't delete this member's data" +
+	reason.HistoryConflict: keepData +
 		"\nif this member has the right data: " + keepOwnHistory + "\n" + joinTheOthers,
 	reason.Superseded: "to rejoin the others: stop the member, list all members in its --initial-cluster, remove --force-new-cluster if it is set, and run " + setAside +
 		"\nto keep its data as a separate cluster: stop the member and run holdfast recover DIR",

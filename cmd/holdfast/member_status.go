@@ -138,7 +138,9 @@ func (r *memberStatus) addReport(report *reason.Report) {
 		return
 	}
 	r.ID, r.Cluster, r.Lineage, r.leader = report.Member, report.Cluster, report.Lineage, report.Leader
-	r.Term, r.Index, r.Applied, r.Revision, r.DBBytes = report.Term, report.Index, report.Applied, report.Revision, report.Bytes
+	if report.Serving { // a waiting member has not applied its whole WAL, and could look empty
+		r.Term, r.Index, r.Applied, r.Revision, r.DBBytes = report.Term, report.Index, report.Applied, report.Revision, report.Bytes
+	}
 	// Without a leader the RPC also fails when the login has expired.
 	if r.Role == unknownRole || report.Serving && errors.Is(r.problem, errNoMajority) && r.leader == "" {
 		r.problem = nil

@@ -1,0 +1,54 @@
+package e2e
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+// TestStatusNamesWrongDisks: a member returns with its original volume after the cluster was
+// founded again without volumes; later a member gets another member's disk.
+func TestStatusNamesWrongDisks(t *testing.T) {
+	t.Parallel()
+	needsHoldfast(t)
+	c := startCluster(t, 3)
+	j := &joiner{t, c, nil}
+	first, second, third := c.Members[0], c.Members[1], c.Members[2]
+	rename := func(from, to string) {
+		if err := os.Rename(from, to); err != nil {
+			t.Fatal(err)
+		}
+	}
+	stopWithLineage := func() {
+		for _, m := range c.Members {
+			awaitPage(t, m.ClientURL+"/conditions", 200, `"lineage":`)
+		}
+		stopAll(t, c)
+	}
+	stopWithLineage()
+	for _, m := range c.Members {
+		rename(m.DataDir, m.DataDir+".volume")
+	}
+	c.StartAllForTest(t)
+	stopWithLineage()
+	rename(first.DataDir, first.DataDir+".empty")
+	rename(first.DataDir+".volume", first.DataDir)
+	for _, m := range c.Members {
+		j.start(m)
+	}
+	awaitPage(t, first.ClientURL+"/readyz", 503, "[other-lineage]")
+	awaitPage(t, second.ClientURL+"/conditions", 200, "peer-other-lineage")
+	awaitPage(t, second.ClientURL+"/readyz", 200, "ok")
+	for command, code := range map[string]int{"status": 69, "member replace n1 --wait=false": 1} {
+		out, err := holdfast(t, append(strings.Fields(command), "--endpoints", second.ClientURL)...)
+		if exitCodeOf(err) != code || !strings.Contains(out, "restart the others on their original disks") {
+			t.Errorf("%s: %v\n%s", command, err, out)
+		}
+	}
+
+	stopAll(t, c)
+	rename(second.DataDir, second.DataDir+".own")
+	rename(third.DataDir, second.DataDir)
+	j.start(second)
+	awaitState(t, second, "n2", "swapped")
+}
