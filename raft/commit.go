@@ -36,5 +36,6 @@ func (n *Node) advanceCommit(i Index) {
 	}
 	before := n.log.commit
 	n.log.commit = i
+	n.witnesses.committed(i)
 	n.configsCommitted(before)
 }

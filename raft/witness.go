@@ -41,6 +41,14 @@ func (n *Node) Report(r PeerReport) {
 	}
 }
 
+// committed drops a floor that this member's own commit index has reached. If the floor came
+// from a fork with a higher term, it would otherwise block every later vote.
+func (w *witnesses) committed(i Index) {
+	if i >= w.floor.Index {
+		w.floor = EntryID{}
+	}
+}
+
 // behind reports whether a log that ends at end lacks a committed entry.
 func (w *witnesses) behind(end EntryID) bool {
 	return end.Term < w.floor.Term || end.Term == w.floor.Term && end.Index < w.floor.Index

@@ -34,6 +34,8 @@ func (d DataDirs) log() string { return d.list()[len(d.list())-1] }
 type Recovery struct {
 	Member  string `json:"member_id"`
 	Cluster string `json:"cluster_id"`
+	// Lineage is "0" if the disk has none. Positions of different lineages can't be compared.
+	Lineage string `json:"lineage"`
 	// Term and Index are those of the last entry that can be used. Of several disks the
 	// one with the highest, by term and then index, is furthest on.
 	Term  uint64 `json:"term"`

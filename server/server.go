@@ -154,7 +154,7 @@ func (s *Server) run() {
 	s.work.Go(func() { s.metrics.SampleRoundTrips(s.member, s.stopping) })
 	s.work.Go(s.becomeReady)
 	s.work.Go(func() { s.member.WatchStart(s.ready, s.stopping) })
-	s.work.Go(func() { s.member.AskStrangers(s.peerClient().Members) })
+	s.work.Go(func() { s.member.AskPeers(s.peerClient().Members) })
 	s.work.Go(s.reportRejoined)
 	s.work.Go(s.followSnapshots)
 	s.work.Go(s.forgetWrongState)

@@ -71,8 +71,8 @@ func planRecovery(p *printer, dirs server.DataDirs) error {
 	if len(r.Missing) > 0 {
 		missing = "missing: " + strings.Join(r.Missing, "; ")
 	}
-	return p.print(r, "term %d, entry %d, revision %d (up to %d certainly committed), member %s of cluster %s; %s\n",
-		r.Term, r.Index, r.Revision, r.Committed, r.Member, r.Cluster, missing)
+	return p.print(r, "term %d, entry %d, revision %d (up to %d certainly committed), member %s of cluster %s, lineage %s; %s\n",
+		r.Term, r.Index, r.Revision, r.Committed, r.Member, r.Cluster, r.Lineage, missing)
 }
 
 func recoverCluster(p *printer, dirs server.DataDirs, acceptLoss bool) error {

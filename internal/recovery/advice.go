@@ -28,7 +28,7 @@ func shellWord(word string) string {
 
 // waysBack names the commands with which an operator chooses between two histories.
 func waysBack(dirs string) string {
-	return fmt.Sprintf("This member keeps its data and doesn't serve. If a wrong volume is mounted on any member, mount the right one. "+
+	return fmt.Sprintf("This member keeps its data and doesn't serve. If a wrong volume is mounted on any member, mount the right one and restart this member. "+
 		"Otherwise stop this member and choose: `holdfast recover --set-aside %s` joins the peers; `holdfast recover %[1]s` makes a new cluster from this data", dirs)
 }
 

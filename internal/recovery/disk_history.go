@@ -18,10 +18,9 @@ func diskStatus(log *wal.Salvage, dir *snapshot.Dir) raft.Status {
 		ID: raft.NodeID(rec.Member), Incarnation: rec.Incarnation, First: rec.First, Last: rec.Last,
 		Config: base.Config, Committed: base.Config, Stamps: base.Stamps,
 	}
-	// Terms and stamps are certain only up to the first damaged entry.
 	commit := base.Last
-	if e := entryAt(log, min(rec.HardState.Commit, log.End(base.Last).Index)); e != nil && e.Index > commit.Index {
-		commit = e.ID()
+	if i := min(rec.HardState.Commit, certainEnd(log, rec, base)); i > commit.Index {
+		commit = raft.EntryID{Term: termAt(rec, i), Index: i}
 	}
 	st.Commit, st.CommitTerm = commit.Index, commit.Term
 	for _, i := range replica.StampIndexes(rec, base) {
@@ -43,6 +42,22 @@ func diskStatus(log *wal.Salvage, dir *snapshot.Dir) raft.Status {
 		st.Incarnation = own.Incarnation
 	}
 	return st
+}
+
+// certainEnd returns the index up to which the WAL's terms and stamps are known. Once there is
+// a lineage, damage within one term hides no stamp.
+func certainEnd(log *wal.Salvage, rec *wal.Recovered, base raft.SnapshotMeta) raft.Index {
+	end := log.End(base.Last)
+	for _, f := range log.Faults {
+		hasLineage := func(c raft.ConfigAt) bool { return c.Config.Lineage.ID != 0 && c.At.Index < f.First }
+		if f.First != end.Index+1 || !hasLineage(base.Config) && !slices.ContainsFunc(rec.Configs, hasLineage) {
+			continue
+		}
+		if next := entryAt(log, f.Last+1); next != nil && next.Term == end.Term || f.Known() && f.Terms[len(f.Terms)-1] == end.Term {
+			end = log.End(raft.EntryID{Term: end.Term, Index: f.Last})
+		}
+	}
+	return end.Index
 }
 
 // knownConfigs adds the superblock's copy of the newest configuration if the entry may be damaged.

@@ -79,7 +79,8 @@ func (s *starter) quorumOfOthers(st *raft.Status) (running []string) {
 		if related && (r.History == nil || !r.History.newcomer()) {
 			running = append(running, u)
 		}
-		if at := s.own(r.Members); related || at >= 0 && r.listsVoter(r.Members[at].ID) {
+		forced := r.Cluster == s.cfg.Cluster && r.History != nil && r.History.Forced // as with the flag in shared settings
+		if at := s.own(r.Members); related || forced || at >= 0 && r.listsVoter(r.Members[at].ID) {
 			if _, err := s.host.Members(u); err == nil {
 				return []string{u}
 			}

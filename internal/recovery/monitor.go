@@ -26,6 +26,11 @@ type Monitor struct {
 	accepted  []contact // the last accepted Hello of each peer
 	strangers []contact // peers of another history that were refused recently
 	refusals  refusals
+	// metOwnHistory: a peer has proven a common past with this disk.
+	metOwnHistory bool
+
+	silentDue time.Duration   // of the next requests to silent peers
+	reports   []replica.Event // from their responses, for the next Tick
 }
 
 // Self is the running member, as its driver sees it.
@@ -44,7 +49,8 @@ type Actions struct {
 	Events []replica.Event // for the core
 	// Relink lists peers whose connections are to be closed and dialled again.
 	Relink []raft.NodeID
-	// Ask lists URLs for Peers.Members. The driver passes each roster to Confirmed.
+	// Ask lists URLs for Peers.Members. The driver passes each roster to Confirmed, or to
+	// PeerWaits after ErrHasData.
 	Ask []string
 	// Exit, if set, stops the member.
 	Exit error
@@ -82,6 +88,7 @@ func (m *Monitor) Tick(self Self) (a Actions) {
 			m.react(&self, c, &a)
 		}
 	}
+	m.askSilent(&self, &a)
 	m.checkRefusals(&self, &a)
 	m.holdFounding(&self, &a)
 	return a
@@ -118,12 +125,12 @@ func (m *Monitor) Confirmed(self Self, url string, r Roster) error {
 	if i < 0 || !self.yieldsTo(relation) {
 		return nil
 	}
-	if !self.soleVoter() {
-		return withdrawn(separated(relation, url, m.dirs))
-	}
 	listedAs := uint64(m.strangers[i].hello.To) // the member that the peer expects at this address
 	if !r.listsVoter(listedAs) {
 		return nil
+	}
+	if !self.soleVoter() {
+		return withdrawn(separated(relation, url, m.dirs))
 	}
 	note := superseded{Incarnation: self.Raft.Incarnation}
 	for _, other := range r.Members {

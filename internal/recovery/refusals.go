@@ -91,7 +91,7 @@ func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 	}
 	switch {
 	case self.Now-r.since < patience:
-	case replaced && !m.set.NeverRejoin:
+	case replaced && !m.set.NeverRejoin && (m.metOwnHistory || self.Raft.Lineage() != 0 || HistoryOf(&self.Raft).newcomer()):
 		r.majority = false
 		a.Events = append(a.Events, replica.OtherDiskEvent{}) // the next start asks for readmission
 	default:
@@ -136,7 +136,7 @@ func (m *Monitor) adviseRefused(code transport.RefusalCode) string {
 			"--initial-cluster-token than the others: move the directory away and start with the right ones; a cluster that runs already takes a new member after "+
 			"`etcdctl member add`, with --initial-cluster-state=existing", m.dirs, m.cfg.Dir)
 	default:
-		return fmt.Sprintf("Start the member with the disk that it had; or remove it from the cluster, move %s away, and add it as a new one: "+
+		return fmt.Sprintf("Check that every member has its own volume mounted. Start the member with the disk that it had; or remove it from the cluster, move %s away, and add it as a new one: "+
 			"etcdctl member remove %v; etcdctl member add …", m.cfg.Dir, m.cfg.Member)
 	}
 }

@@ -211,8 +211,8 @@ func (r *rejoin) prepareRequest(u string) error {
 		return fmt.Errorf("%w: they run cluster %x, and %s has data of %x. If theirs was made with holdfast recover, run: holdfast recover --set-aside %s; then start this member again",
 			errOtherData, roster.Cluster, r.cfg.Dir, r.log.cluster, r.dirArguments())
 	}
-	if relation := Relate(r.log.history, roster.History); relation != Same {
-		return blocked{separated(relation, u, r.dirArguments())}
+	if err := r.checkHistory(u, roster.History); err != nil {
+		return err
 	}
 	at := r.own(roster.Members)
 	if at < 0 {
@@ -228,6 +228,26 @@ func (r *rejoin) prepareRequest(u string) error {
 		}}
 	}
 	r.note.ReadsLineage = true
+	return nil
+}
+
+// checkHistory refuses a peer of another history. The disk's summary may end at a damaged
+// entry, so the committed entries after the damage are compared too.
+func (r *rejoin) checkHistory(u string, peer *History) error {
+	relation := Relate(r.log.history, peer)
+	if relation == Same && peer != nil && r.log.intact != nil && len(r.log.intact.Faults) > 0 {
+		log, err := wal.OpenSalvage(r.fs, r.cfg.LogDir) // peers read r.log.intact concurrently
+		if err != nil {
+			return err
+		}
+		defer log.Close()
+		if fork := forkOf(log, peer.Stamps, peer.Commit.Index); fork > 0 && fork <= log.HardState.Commit {
+			relation = Conflict
+		}
+	}
+	if relation != Same {
+		return blocked{separated(relation, u, r.dirArguments())}
+	}
 	return nil
 }
 

@@ -57,26 +57,33 @@ func (m *Monitor) Vet(self Self, peer transport.Hello) (*transport.Refusal, repl
 	if err != nil {
 		return &transport.Refusal{Code: transport.RefusedVersion, Reason: err.Error()}, nil
 	}
-	own := HistoryOf(&self.Raft)
-	c := contact{hello: peer, history: history, relation: Relate(own, history), seen: self.Now}
-	report := raft.PeerReport{ID: peer.From, ReadsLineage: history != nil}
+	c, report := m.meet(&self, peer, history)
 	refusal := refuse(&self.Raft, &c)
-	if c.relation != Same {
-		m.strangers = remember(m.strangers, c)
-		return refusal, replica.PeerReportEvent{Report: report}
-	}
-	m.strangers = slices.DeleteFunc(m.strangers, from(peer.From))
-	// Same is no proof of a common past: the peer may be a removed or joining member of another history.
-	if _, listed := self.Raft.Config.Config.Find(peer.From); history != nil && (listed && own.newcomer() || commonPast(own, history)) {
-		report.Commit = history.Commit
-	}
-	if self.Removed(peer.From) {
+	if c.relation == Same && self.Removed(peer.From) {
 		refusal = &transport.Refusal{Code: transport.RefusedRemoved, Reason: "member " + peer.From.String() + " was removed from the cluster"}
 	}
 	if refusal == nil {
 		m.accepted = remember(m.accepted, c)
 	}
 	return refusal, replica.PeerReportEvent{Report: report}
+}
+
+// meet compares a peer's history with this member's, and returns what raft may learn from it.
+func (m *Monitor) meet(self *Self, peer transport.Hello, history *History) (contact, raft.PeerReport) {
+	own := HistoryOf(&self.Raft)
+	c := contact{hello: peer, history: history, relation: Relate(own, history), seen: self.Now}
+	report := raft.PeerReport{ID: peer.From, ReadsLineage: history != nil}
+	if c.relation != Same {
+		m.strangers = remember(m.strangers, c)
+		return c, report
+	}
+	m.strangers = slices.DeleteFunc(m.strangers, from(peer.From))
+	// Same is no proof of a common past: the peer may be a removed or joining member of another history.
+	if _, listed := self.Raft.Config.Config.Find(peer.From); history != nil && (listed && own.newcomer() || commonPast(own, history)) {
+		report.Commit = history.Commit
+		m.metOwnHistory = true
+	}
+	return c, report
 }
 
 // OtherCluster notes a dialler that transport.CheckHello has refused for its cluster ID, or because

@@ -17,7 +17,7 @@ var ErrForgotten = errors.New("replica: this data directory is an older copy of 
 // what the disk held, and what to do.
 func forgotten(cfg *Config, source string, mark raft.PeerMark, found raft.Life) error {
 	return fmt.Errorf("%w: %s start %d of member %x, with term %d and entry %d acknowledged in it; this is start %d, and %s held term %d and entry %d. "+
-		"(Two starts with the same number mean that two copies of this disk were in use.) The member may have voted for or acknowledged what its disk no longer holds, so it must not take part again. "+
+		"(If these positions agree, another copy of this disk has run meanwhile.) The member may have voted for or acknowledged what its disk no longer holds, so it must not take part again. "+
 		"Remove it from the cluster, move its data directory away, and add it as a new member: etcdctl member remove %x; etcdctl member add …. "+
 		"If the disks of all members are old, or this is the only one: holdfast recover --help",
 		ErrForgotten, source, mark.Boot, uint64(cfg.Member), mark.Term, mark.Match, found.Boot, cfg.Dir, found.Term, found.Last, uint64(cfg.Member))

@@ -120,6 +120,9 @@ func (p *process) tick() {
 	}
 	for _, url := range actions.Ask {
 		p.host.Members(url, func(roster recovery.Roster, err error) {
+			if errors.Is(err, recovery.ErrHasData) {
+				p.Monitor.PeerWaits(p.self(), roster)
+			}
 			if err != nil {
 				return
 			}

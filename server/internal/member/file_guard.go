@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // fileGuard is a disk.FS that detects when another process removes or replaces what the member
@@ -75,9 +76,16 @@ func isGone(err error) bool {
 	return errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
+// inUse is false for folders such as set-aside, which an operator may delete at any time.
+func (g *fileGuard) inUse(folder string) bool {
+	return slices.ContainsFunc(g.dirs, func(dir string) bool {
+		return folder == filepath.Clean(dir) || folder == filepath.Join(dir, replica.SnapshotDir)
+	})
+}
+
 // track needs mu.
 func (g *fileGuard) track(name string) {
-	if g.files[name] != nil || g.changing[name] > 0 {
+	if g.files[name] != nil || g.changing[name] > 0 || !g.inUse(filepath.Dir(name)) {
 		return
 	}
 	if info, err := os.Stat(name); err == nil {

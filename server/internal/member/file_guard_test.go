@@ -50,3 +50,11 @@ func TestFileGuardIgnoresOwnChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestFileGuardIgnoresSetAsideData(t *testing.T) {
+	dir := t.TempDir()
+	g, name, aside := newFileGuard(disk.OS{}, func() string { return "" }, dir), filepath.Join(dir, "super"), filepath.Join(dir, "set-aside", "1")
+	if err := errors.Join(createIn(g, name), g.MkdirAll(aside), g.Rename(name, filepath.Join(aside, "super")), os.RemoveAll(aside), g.check()); err != nil {
+		t.Error(err)
+	}
+}

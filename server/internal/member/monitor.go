@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,11 +22,12 @@ type monitor struct {
 	began   time.Time
 	ticked  time.Time // belongs to the core's turn
 	serving atomic.Bool
-	ask     chan string // URLs for AskStrangers
+	ask     chan string // URLs for AskPeers
 }
 
-// asksMax bounds the queued requests to refused peers. The monitor repeats dropped requests.
-const asksMax = 4
+// asksMax bounds the concurrent requests to peers, and the queued ones. The monitor repeats
+// dropped requests.
+const asksMax = 16
 
 // monitored calls f with exclusive use of the monitor.
 func (m *Member) monitored(f func(*recovery.Monitor, recovery.Self)) {
@@ -85,28 +87,39 @@ func (m *Member) tickMonitor(now time.Time) {
 	}
 }
 
-// AskStrangers asks refused peers whether they have a quorum, until the member stops.
-func (m *Member) AskStrangers(members func(context.Context, string) (recovery.Roster, error)) {
+// AskPeers fetches the rosters that the monitor wants, until the member stops.
+func (m *Member) AskPeers(members func(context.Context, string) (recovery.Roster, error)) {
 	ctx, cancel := context.WithCancel(context.Background())
-	go func() {
-		<-m.stopped
-		cancel()
-	}()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case url := <-m.monitor.ask:
-			roster, err := members(ctx, url)
-			if err != nil {
-				continue // no proof of a quorum
+	var workers sync.WaitGroup
+	for range asksMax {
+		workers.Go(func() {
+			for {
+				select {
+				case <-ctx.Done():
+					return
+				case url := <-m.monitor.ask:
+					roster, err := members(ctx, url)
+					m.responded(url, roster, err)
+				}
 			}
-			m.monitored(func(r *recovery.Monitor, self recovery.Self) { err = r.Confirmed(self, url, roster) })
-			if err != nil {
+		})
+	}
+	<-m.stopped
+	cancel()
+	workers.Wait()
+}
+
+func (m *Member) responded(url string, roster recovery.Roster, failure error) {
+	m.monitored(func(r *recovery.Monitor, self recovery.Self) {
+		switch {
+		case errors.Is(failure, recovery.ErrHasData):
+			r.PeerWaits(self, roster)
+		case failure == nil:
+			if err := r.Confirmed(self, url, roster); err != nil {
 				m.Fail(err)
 			}
 		}
-	}
+	})
 }
 
 // MarkServing is called before clients are let in.

@@ -1,0 +1,105 @@
+package recovery
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// running starts member 1 on a committed log, without peers.
+func running(t *testing.T, log testLog) (*Monitor, Self) {
+	t.Helper()
+	started, err := newRepairHost(t, nil).start(committed(log).store(t, 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return started.Monitor, Self{Raft: started.Replica.Core.Status(), Removed: func(raft.NodeID) bool { return false }}
+}
+
+func committed(log testLog) storedMember {
+	last := log[len(log)-1]
+	return storedMember{log: log, hard: raft.HardState{Term: last.Term, Commit: last.Index}}
+}
+
+// The damaged entry precedes the fork, so the history must reach beyond the damage.
+func TestWaitingPeerIsAWitness(t *testing.T) {
+	witness := committed(foundedLog(7).term(2, 5, 30))
+	witness.badEntries = []raft.Index{13}
+	roster := newRepairHost(t, []storedMember{witness}).Survey([]string{"http://n2"})[0].Roster
+
+	m, self := running(t, witness.log[:15])
+	m.Tick(self)
+	if self.Now += TickEvery; !slices.Contains(m.Tick(self).Ask, "http://n2") {
+		t.Error("a starting member doesn't ask a silent peer")
+	}
+	m.PeerWaits(self, roster)
+	if events := m.Tick(self).Events; len(events) != 1 || events[0].(replica.PeerReportEvent).Report.Commit.Index != 30 {
+		t.Errorf("a reverted member learns %+v", events)
+	}
+
+	m, self = running(t, witness.log[:15].term(3, 6, 40))
+	self.Raft.Leader = 1
+	m.PeerWaits(self, roster)
+	if !slices.ContainsFunc(m.Tick(self).Events, func(ev replica.Event) bool { _, alarm := ev.(replica.SubmitEvent); return alarm }) {
+		t.Error("the leader of a fork raises no alarm")
+	}
+}
+
+// quorumHost confirms its peers' rosters, and readmits every member.
+type quorumHost struct{ *repairHost }
+
+func (h quorumHost) Members(url string) (Roster, error) {
+	r := h.Survey([]string{url})[0].Roster
+	if r.History == nil {
+		return r, ErrNoQuorum
+	}
+	r.Members = []ListedMember{{ID: 1, PeerURLs: []string{"http://n1"}}}
+	return r, nil
+}
+
+func (quorumHost) Readmit(string, Readmission) error { return nil }
+
+func TestDamageHidesNoConflictFromRejoin(t *testing.T) {
+	for _, damaged := range []raft.Index{11, 16} {
+		own := committed(foundedLog(7).term(2, 5, 30))
+		own.badEntries = []raft.Index{damaged, 25}
+		host := quorumHost{newRepairHost(t, []storedMember{committed(own.log[:15].term(3, 6, 40))})}
+		if _, err := Start(host, Settings{URLs: []string{"http://n1"}}, repairConfig(own.store(t, 1), 1)); !errors.Is(err, errStillWaiting) {
+			t.Errorf("entry %d is damaged: %v", damaged, err)
+		}
+	}
+}
+
+// Peers of an earlier release can't prove a common past, and may be an empty twin.
+func TestRefusalWithoutProofReplacesNoData(t *testing.T) {
+	m, self := running(t, boundLog(7, raft.Lineage{}))
+	for _, peer := range []raft.NodeID{2, 3} {
+		m.Vet(self, transport.Hello{From: peer, Incarnation: 99})
+		m.Dialled(self, peer, &transport.Refusal{Code: transport.RefusedIncarnation})
+	}
+	m.Tick(self)
+	self.Now += time.Hour
+	if a := m.Tick(self); len(a.Events) > 0 || !errors.Is(a.Exit, ErrRefused) {
+		t.Errorf("%+v", a)
+	}
+}
+
+func TestVolumesOfDifferentHistoriesAreRefused(t *testing.T) {
+	for lineage, want := range map[uint64]error{7: nil, 8: replica.ErrIdentity} {
+		other := committed(foundedLog(lineage))
+		other.snapshots = []raft.Index{5}
+		fs, name := committed(foundedLog(7)).store(t, 1), "snap/"+snapshot.FileName(other.log[4].ID())
+		writeFiles(t, fs, "/volume", string(fileContent(other.store(t, 1), "/data/"+name)), name)
+		cfg := repairConfig(fs, 1)
+		cfg.Dir, cfg.LogDir = "/volume", "/data"
+		if _, err := Start(newRepairHost(t, nil), Settings{}, cfg); !errors.Is(err, want) {
+			t.Errorf("a snapshot of lineage %d: %v", lineage, err)
+		}
+	}
+}
