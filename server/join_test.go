@@ -16,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
@@ -293,6 +294,8 @@ func (h *impatient) Now() time.Duration {
 	h.now += time.Hour
 	return h.now
 }
+
+func (*impatient) Report(reason.Condition) {}
 
 func (*impatient) Sleep(time.Duration) error { return context.Canceled }
 

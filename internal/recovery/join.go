@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/reason"
 )
 
 const (
@@ -75,9 +77,12 @@ func (s *starter) tryJoin() error {
 	case errors.As(err, new(misfit)):
 		return fmt.Errorf("%w\n%s", err, s.advise(err))
 	case errors.Is(err, ErrNoQuorum):
-		return err
+		text := s.cfg.LogDir + " is empty, and the cluster has no quorum to admit this member. If the member had data, mount its volume; " +
+			"otherwise start the other members. If too few have their data left: holdfast recover --help"
+		s.host.Report(reason.Condition{Code: reason.Rejoining, Text: text})
+		return fmt.Errorf("%w\n%s", err, text)
 	default:
-		return fmt.Errorf("%w\nif no cluster runs yet, start all its members with --initial-cluster-state=new", err)
+		return fmt.Errorf("%w\nif this member had data, mount its volume at %s; if no cluster runs yet, start all its members with --initial-cluster-state=new", err, s.cfg.LogDir)
 	}
 }
 

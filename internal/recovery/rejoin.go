@@ -165,7 +165,10 @@ func (r *rejoin) untilHelped() (repaired bool, err error) {
 			r.host.Explain(err.Error())
 			r.host.Survey(r.set.Others) // for the peers' logs
 		}
-		if errors.Is(err, errOtherData) || errors.Is(err, ErrNotListed) || r.host.Now()-counted > elsewhereTimeout {
+		if errors.Is(err, ErrNotListed) {
+			return false, fmt.Errorf("%w\nto join, the member needs an empty data directory; %s", err, r.howToAdd())
+		}
+		if errors.Is(err, errOtherData) || r.host.Now()-counted > elsewhereTimeout {
 			return false, err
 		}
 		r.report(err)

@@ -160,7 +160,8 @@ func checkStray(fs disk.FS, dir, logDir string) error {
 		return err
 	}
 	if slices.ContainsFunc(names, snapshot.IsName) {
-		return fmt.Errorf("there is no log in %s, but %s has snapshots: give --wal-dir if the log lies elsewhere, or remove what is left of another member",
+		return fmt.Errorf("there is no log in %s, but %s has snapshots: give --wal-dir if the log lies elsewhere, and check that its volume is mounted. "+
+			"If the WAL is lost, save the data (holdfast salvage --without-log) and move the snapshots away",
 			logDir, path.Join(dir, replica.SnapshotDir))
 	}
 	return nil

@@ -50,7 +50,7 @@ func coverDamage(cfg *Config, options wal.Options) bool {
 		return false
 	}
 	infos, err := dir.List()
-	if err != nil {
+	if err != nil || cfg.FS.SyncDir(path.Join(cfg.Dir, SnapshotDir)) != nil { // the WAL is about to depend on a name
 		return false
 	}
 	stateOptions := func(c raft.Configuration) state.Options { return state.Options{Members: membership(c).Members} }

@@ -25,7 +25,7 @@ func MarkCopied(fs disk.FS, dir string, last raft.Index) error {
 	dir = path.Join(dir, SnapshotDir)
 	f, err := fs.Create(path.Join(dir, copiedName(last)))
 	if errors.Is(err, disk.ErrExist) {
-		return nil
+		return fs.SyncDir(dir) // an earlier process may have been killed before its sync
 	}
 	if err != nil {
 		return fmt.Errorf("replica: note whose state it is: %w", err)
