@@ -6,7 +6,7 @@ var named = []struct{ name, text string }{
 	{"twin", "fresh: unmount all; write; remount 1; refuses 1; remount 2; complete 1,2; remount 3; complete all"},
 	{"twin-unattended", "fresh: unmount all; write"},
 	// The leader's disk is reverted within its term. Member 2 stays up and has every write.
-	{"old-leader", "fresh: stop 3 +0s; copy 1; put; revert 1 +0s; start 3; complete all"},
+	{"old-leader", "fresh: stop 3 +0s; copy 1; put; unplug 1 +0s; revert 1 +0s; start 1,3; complete all"},
 	// The same while member 2 is down, so the history forks. Member 2 returns to a longer log,
 	// to a snapshot, and to a log with the same terms as its own.
 	{"old-leader-long", "fresh: stop 3 +0s; copy 1; stop 1,2; revert 1; start 1,3; put; put; start 2; refuses 2; serves 1,3"},

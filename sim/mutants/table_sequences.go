@@ -1,0 +1,72 @@
+package main
+
+const sequenceTests = "./sim/operator"
+
+// Protections that several of the rows below take out.
+var (
+	noFloor        = edit{"raft/witness.go", "		w.floor = r.Commit\n", ""}
+	noLeaderMarks  = edit{"raft/life.go", ", m.Type == AppendEntries, m.Type == Heartbeat:", ":"}
+	noRelation     = edit{"internal/recovery/history.go", "commonPast(own, peer), diverged(own, peer)", "true, false"}
+	noConflictHalt = edit{"raft/dispatch.go", "if n.haltOnConflict(m) {", "if false {"}
+	noLineageCheck = edit{"raft/dispatch.go", "if n.otherLineage(m) {", "if false {"}
+)
+
+// sequenceMutants each take out the fix of a recovery fault. A named sequence of operator actions must fail.
+var sequenceMutants = []mutant{
+	{id: "140a", name: "a disk of another lineage is taken for an older copy", edits: []edit{noRelation},
+		tests: sequenceTests, run: "TestNamed/^twin$"},
+	{id: "140b", name: "a disk of another lineage is taken for an older copy and deleted", edits: []edit{noRelation,
+		{"internal/recovery/set_aside.go", "return moveData(s.fs, dir, to) }", "return errors.Join(moveData(s.fs, dir, to), removeAll(s.fs, to)) }"},
+	}, tests: sequenceTests, run: "TestNamed/^twin-unattended$"},
+	{id: "141a", name: "a reverted leader is elected although a reachable member knows better", edits: []edit{noFloor, noLeaderMarks},
+		tests: sequenceTests, run: "TestNamed/^old-leader$"},
+	{id: "141b", name: "a voter ignores what a third member knows to be committed", edits: []edit{noFloor},
+		tests: sequenceTests, run: "TestNamed/^late-founder-witnessed$"},
+	{id: "142a", name: "a member appends entries of a conflicting history", edits: []edit{noRelation, noConflictHalt},
+		tests: sequenceTests, run: "TestNamed/^old-leader-long$"},
+	{id: "142b", name: "a snapshot of a conflicting history replaces committed entries", edits: []edit{noRelation, noConflictHalt},
+		tests: sequenceTests, run: "TestNamed/^old-leader-compacted$"},
+	{id: "142c", name: "histories are compared by term and index, without stamps", edits: []edit{
+		{"raft/election.go", "n.appendOwn(EntryNoop, n.termStamp())", "n.appendOwn(EntryNoop, nil)"},
+	}, tests: sequenceTests, run: "TestNamed/^old-leader-same-term$"},
+	{id: "142d", name: "a conflict raises no alarm", edits: []edit{
+		{"internal/recovery/monitor.go", "&state.AlarmRequest{Activate: true,", "&state.AlarmRequest{Activate: false,"},
+	}, tests: sequenceTests, run: "TestNamed/^old-leader-long$"},
+	{id: "142e", name: "state hashes of a conflicting history outvote a member", edits: []edit{
+		{"internal/recovery/vet.go", "return slices.ContainsFunc(m.accepted, from(id))", "return true || slices.ContainsFunc(m.accepted, from(id))"},
+	}, tests: sequenceTests, run: "TestNamed/^old-leader-same-term$"},
+	{id: "143", name: "a member that was away refuses its vote to a member that has rejoined", edits: []edit{
+		{"raft/dispatch.go", " && !n.mayBeRebound(m):", ":"},
+	}, tests: sequenceTests, run: "TestNamed/^wedge$"},
+	{id: "144", name: "the last holder of writes follows a cluster that a wiped late founder has forked", edits: []edit{noRelation, noConflictHalt, noLineageCheck},
+		tests: sequenceTests, run: "TestNamed/^late-founder$"},
+	{id: "145", name: "an emptied founder serves alongside the cluster that lists it", edits: []edit{
+		{"internal/recovery/monitor.go", "r != Same && s.soleVoter() || ", ""},
+	}, tests: sequenceTests, run: "TestNamed/^founder-emptied$"},
+	{id: "146a", name: "a leftover --force-new-cluster forces again", edits: []edit{
+		{"internal/recovery/start.go", "set.Force && !recorded", "set.Force"},
+	}, tests: sequenceTests, run: "TestNamed/^force-flag-left$"},
+	{id: "146b", name: "--force-new-cluster acts while the other members have a quorum", edits: []edit{
+		{"internal/recovery/force.go", "len(urls) > 0 {", "len(urls) < 0 {"},
+	}, tests: sequenceTests, run: "TestNamed/^force-refused$"},
+	{id: "146c", name: "a forced member keeps its links with the cluster that it has left", edits: []edit{noRelation, noConflictHalt, noLineageCheck},
+		tests: sequenceTests, run: "TestNamed/^forced-member-diverges$"},
+	{id: "147", name: "a member is ready before it votes", edits: []edit{
+		{"raft/lineage.go", " && m.Voter && (m.OldVoter || !c.Joint())", ""},
+	}, tests: sequenceTests, run: "TestNamed/^rolling$"},
+	{id: "148a", name: "a damaged snapshot is replaced only with a quorum", edits: []edit{
+		{"server/replica/rebuild.go", " || errors.Is(err, errNoSnapshot) }", " || false && errors.Is(err, errNoSnapshot) }"},
+	}, tests: sequenceTests, run: "TestNamed/^snapshots$"},
+	{id: "148b", name: "a damaged entry that never committed is awaited for ever", edits: []edit{
+		{"internal/recovery/repair.go", "r.mend.Overrule(committed)", "r.mend.Overrule(nil)"},
+	}, tests: sequenceTests, run: "TestNamed/^uncommitted$"},
+	{id: "149a", name: "a removed member of another history sets the vote floor", edits: []edit{
+		{"internal/recovery/vet.go", "listed && own.newcomer()", "listed"},
+	}, tests: sequenceTests, run: "TestNamed/^removed-stranger$"},
+	{id: "149b", name: "empty disks found a cluster next to a restored member", edits: []edit{
+		{"raft/election.go", ", n.witnesses.foundingHeld && n.log.last() == 0:", ":"},
+	}, tests: sequenceTests, run: "TestNamed/^restored-alone$"},
+	{id: "149c", name: "a sole voter ignores a quorum that lists it as a voter that has never served", edits: []edit{
+		{"internal/recovery/roster.go", "m.ID != id && !started(m)", "!started(m)"},
+	}, tests: sequenceTests, run: "TestNamed/^forced-at-late-address$"},
+}
