@@ -39,6 +39,10 @@ func (n *Node) Report(r PeerReport) {
 	if !w.behind(r.Commit) {
 		w.floor = r.Commit
 	}
+	// A founding leader would go on to write entries with the same terms and indexes as the peer's.
+	if n.role == Leader && n.ConfigAt().Index == 0 && w.behind(n.log.end()) {
+		n.becomeFollower(n.term, 0, ReasonLogBehind, r.ID)
+	}
 }
 
 // committed drops a floor that this member's own commit index has reached. If the floor came

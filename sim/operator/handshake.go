@@ -28,8 +28,8 @@ func (p *process) dial(l *link) {
 	l.due = p.w.now + p.backoff(p.w.now)
 	var refusal *transport.Refusal
 	for _, url := range l.route.Addresses() {
-		q := p.w.machineAt(url).process
-		if q == nil || q.Started == nil || !q.alive() || !p.reaches(q.machine) {
+		q := p.listener(url)
+		if q == nil {
 			continue
 		}
 		var accepted bool
@@ -52,6 +52,26 @@ func (p *process) dial(l *link) {
 	if l.peer == nil {
 		p.post(replica.PeerUnreachableEvent{Peer: l.id})
 	}
+}
+
+// seek tries the listed address of a member that is connected at another address.
+func (p *process) seek(l *link) {
+	q := p.listener(l.route.Listed[0])
+	if q == nil || l.route.Settled(l.route.Answered) {
+		return
+	}
+	if _, accepted := p.shakeHands(l, q); accepted {
+		l.route.Answered = q.url
+		p.disconnect(l)
+	}
+}
+
+// listener returns the running member that p reaches at a URL, or nil.
+func (p *process) listener(url string) *process {
+	if q := p.w.machineAt(url).process; q != nil && q.Started != nil && q.alive() && p.reaches(q.machine) {
+		return q
+	}
+	return nil
 }
 
 // shakeHands lets the acceptor q vet the dialler, then the reverse. The refusal is the acceptor's.

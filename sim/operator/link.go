@@ -75,6 +75,7 @@ func (p *process) maintainLinks() {
 			p.links = slices.DeleteFunc(p.links, func(other *link) bool { return other == l })
 		case p.open(l):
 			l.due = now + readTimeout
+			p.seek(l)
 		case now >= l.due:
 			p.dial(l)
 		}

@@ -31,6 +31,10 @@ var named = []struct{ name, text string }{
 	// Only one member is restored or forced, and the other disks are emptied.
 	{"restored-alone", "fresh: stop all; restore 2; wipe 1,3; start all; refuses all; restore 1,3; serves all"},
 	{"forced-alone", "fresh: stop all; force 2; stop 2; wipe 1,3; start 1,3 +100ms; start 2; serves 2; refuses 1,3"},
+	// A member with data starts just after empty disks have elected their first leader.
+	{"founding-overtaken", "late: unmount all; force 1; wipe 2"},
+	// The only member that knows the later commits waits for the repair of its WAL.
+	{"witness-damaged", "fresh: stop 3 +0s; copy 1; put; stop 1,2; damage-entry 2; start 2; revert 1; start 1,3; refuses 1,3"},
 	// A forced disk runs at the address of another member.
 	{"forced-and-swapped", "grown members=5: isolate 1,4,5; force 1; swap 1,3"},
 	// A sole voter runs at the address of a voter that has never served.

@@ -36,7 +36,7 @@ func TestNamed(t *testing.T) {
 	limits := map[string]Limits{
 		"twin": {Refounded: true}, "twin-unattended": {Refounded: true}, "founder-emptied": {Refounded: true}, "removed-stranger": {Refounded: true},
 		"old-leader-long": {Forked: true}, "old-leader-compacted": {Forked: true}, "old-leader-same-term": {Forked: true},
-		"late-founder": {Forked: true},
+		"late-founder": {Forked: true}, "founding-overtaken": {Refounded: true},
 	}
 	var r Runner
 	for _, n := range named {
