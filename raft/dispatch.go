@@ -100,6 +100,10 @@ func (n *Node) receive(m *Message) {
 	if n.haltOnConflict(m) {
 		return
 	}
+	if m.Type.fromLeader() && n.witnesses.deposed(m.Term) {
+		n.drop(m, ReasonLowerTerm)
+		return
+	}
 	if m.Term > n.term && !n.enterTerm(m) {
 		return
 	}

@@ -65,6 +65,10 @@ func (w *witnesses) report(id NodeID) (PeerReport, bool) {
 	return PeerReport{}, false
 }
 
+// deposed reports whether an entry of a later term than a leader's is committed. A member whose
+// disk has lost that term must not give the earlier leader a quorum.
+func (w *witnesses) deposed(term Term) bool { return term < w.floor.Term }
+
 // awaitsReports reports whether this member has just started and a voter has yet to report.
 // Until then the member neither votes nor campaigns.
 func (n *Node) awaitsReports() bool {
