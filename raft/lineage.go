@@ -58,7 +58,7 @@ func (n *Node) addLineage(c *Configuration) {
 	if !n.needsLineage(c) {
 		return
 	}
-	c.Lineage.ID, c.Lineage.Index = n.cfg.Rand.Uint64()|1, n.log.last()+1
+	c.Lineage.ID, c.Lineage.Index = n.ids.Uint64()|1, n.log.last()+1
 	if c.Lineage.Origin == Restored {
 		c.Lineage.RevisionFloor = n.cfg.RevisionFloor
 	}

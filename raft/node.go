@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 )
 
 // Node is one member's protocol state. Its methods are inputs; what follows
@@ -45,6 +46,10 @@ type Node struct {
 	electionElapsed int // ticks since the timer was reset
 	electionTimeout int // campaign when it gets here
 
+	// ids draws stamps and lineage IDs. It is seeded by the nonce, if there is one, so that a
+	// seed gives the same election timeouts with and without a lineage.
+	ids rand.Source
+
 	received Message // the message being handled; a field, so that it isn't allocated each time
 	out      Output
 }
@@ -62,8 +67,9 @@ func New(cfg Config, disk DiskState) (*Node, error) {
 	if err := disk.check(); err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, term: disk.HardState.Term, vote: disk.HardState.Vote}
+	n := &Node{cfg: cfg, term: disk.HardState.Term, vote: disk.HardState.Vote, ids: cfg.Rand}
 	if cfg.Nonce != 0 {
+		n.ids = rand.NewPCG(cfg.Nonce, uint64(cfg.Incarnation))
 		n.life = Life{Boot: cfg.Boot, Nonce: cfg.Nonce, Term: disk.HardState.Term, Last: disk.Last}
 	}
 	n.marks.load(disk.Peers, cfg.ID)

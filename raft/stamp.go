@@ -40,7 +40,7 @@ func (n *Node) termStamp() []byte {
 	if n.config().Lineage.ID == 0 {
 		return nil
 	}
-	return binary.LittleEndian.AppendUint64(nil, n.cfg.Rand.Uint64()|1)
+	return binary.LittleEndian.AppendUint64(nil, n.ids.Uint64()|1)
 }
 
 // With returns the stamps of the log after e was appended.
