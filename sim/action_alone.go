@@ -1,9 +1,6 @@
 package sim
 
-import (
-	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
-)
+import "github.com/holdfast-db/holdfast/raft"
 
 // A majority that is lost for good: operators make a cluster of one survivor.
 var aloneVerbs = []verb{
@@ -16,39 +13,40 @@ var aloneVerbs = []verb{
 // documentation says, and the one log that all checks rest on would end there.
 func doStandAlone(w *World, a *Action) bool {
 	n := w.target(a.Who)
-	if n == nil || n.life == 0 || !w.survives(n) {
+	if n == nil || n.life == 0 || n.force == forceAsked || !w.survives(n) {
 		return false
 	}
 	w.changeAskedAt = w.now
 	for _, o := range w.nodes {
-		if o != n && o.life > 0 && !o.removed {
+		if o != n && o.life > 0 {
 			o.removed, o.abandoned = true, true
 			o.kill()
 		}
 	}
 	n.kill()
-	n.repairDisk() // operators see to that first
-	// A first start ends what was under way on the disk.
-	if n.start(); !n.up || len(n.config0.Members) == 1 {
-		return true // it was made alone by the request before
+	n.repairDisk()            // operators see to that first
+	if n.force == forceLeft { // the flag acts again only after a start without it
+		n.force = forceUnset
+		n.start()
 	}
-	n.kill()
-	if _, err := replica.StandAlone(n.config()); err != nil {
-		w.fail(Crashed, "V1 a survivor goes on alone", uint8(n.id), "%v", err)
-	}
-	w.aloneAt = n.noteAlone()
-	n.disk.forgetProcess()
-	n.fs.Kill()
-	n.attachInjector()
+	n.force = forceAsked
 	n.start()
-	w.count.add("clusters made of a survivor")
 	return true
 }
+
+// forceFlag is the state of a member's --force-new-cluster.
+type forceFlag uint8
+
+const (
+	forceUnset forceFlag = iota
+	forceAsked
+	forceLeft // the operator has not removed the flag, which must not act again
+)
 
 // survives reports whether a member can go on without the others and lose nothing.
 func (w *World) survives(n *Node) bool {
 	m, listed := w.oracle.config.Find(n.id)
-	if !listed || !m.Voter || n.damaged || n.broken || n.removed || n.wipes > 0 || len(w.oracle.log) == 0 || w.oldDiskInUse() || w.oracle.config.Joint() {
+	if !listed || !m.Voter || n.damaged || n.broken || n.removed || len(w.oracle.log) == 0 || w.oracle.config.Joint() {
 		return false
 	}
 	last := len(w.oracle.log)
@@ -59,15 +57,25 @@ func (w *World) survives(n *Node) bool {
 	return knows && len(n.config0.Members) > 1 && !n.config0.Joint()
 }
 
-// noteAlone follows what replica.StandAlone writes: a configuration of the member alone,
-// in a term of its own. It returns that entry.
-func (n *Node) noteAlone() raft.EntryID {
-	self, _ := n.config0.Find(n.id)
-	alone := raft.Configuration{Members: []raft.Member{{ID: self.ID, Incarnation: self.Incarnation, Address: self.Address, Voter: true}}}
-	s := &n.shadow
-	e := raft.Entry{Index: s.last() + 1, Term: max(s.hard.Term, s.end().Term) + 1, Type: raft.EntryConfig, Data: raft.AppendConfiguration(nil, alone)}
-	e.CRC = raft.EntryCRC(e)
-	s.write(&raft.Persist{HardState: raft.HardState{Term: e.Term, Vote: n.id, Commit: s.hard.Commit}, Entries: []raft.Entry{e}})
-	n.w.elected.opened = max(n.w.elected.opened, e.Term)
-	return e.ID()
+// forced follows a start that has carried out --force-new-cluster.
+func (n *Node) forced(found raft.Status) {
+	w := n.w
+	if len(found.Config.Config.Members) != 1 {
+		w.fail(Crashed, "V1 a survivor goes on alone", uint8(n.id), "n%d starts in %v", n.id, found.Config.Config)
+	}
+	n.checkRewritten(found)
+	n.adoptShadow(found)
+	n.force, w.aloneAt = forceLeft, found.Config.At
+	w.elected.opened = max(w.elected.opened, found.Term)
+	w.count.add("clusters made of a survivor")
 }
+
+// forcedAt reports whether an operator asked for a configuration entry. A start that crashes
+// while it forces may leave more than one such entry.
+func (w *World) forcedAt(e *raft.Entry, c *raft.Configuration) bool {
+	return c.Lineage.Origin == raft.Forced && c.Lineage.Index == e.Index && e.Index <= w.aloneAt.Index
+}
+
+// predatesForce reports whether the member's disk is a copy from the lineage before
+// --force-new-cluster. Only an operator may replace such data.
+func (n *Node) predatesForce() bool { return n.oldDisk != nil && n.oldDisk.aloneAt != n.w.aloneAt }

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -240,61 +239,13 @@ func doMisread(w *World, a *Action) bool {
 	return true
 }
 
-// wipeIsDetectable reports whether the cluster could tell a member's next disk,
-// which is empty, from the present one. It can't once a quorum of the
-// configured members is without memory: they would elect each other as on the
-// first day. Without memory are wiped members, and those whose log doesn't
-// reach the entry that bound the wiped member's incarnation. The same must stay
-// true of the disks that were lost before.
-func (w *World) wipeIsDetectable(n *Node) bool {
-	for _, m := range w.nodes {
-		if m != n && m.wiped == nil {
-			continue
-		}
-		strange := func(o *Node) bool { return o == n || !o.knowsIncarnation(m.id) }
-		if w.quorum(&m.initial, strange) || w.quorum(&w.oracle.config, strange) {
-			return false
-		}
-	}
-	return true
-}
-
-// knowsIncarnation reports whether a member's disk holds the incarnation that
-// is bound to another member's name.
-func (n *Node) knowsIncarnation(id raft.NodeID) bool {
-	if m, ok := n.initial.Find(id); ok && m.Incarnation != 0 {
-		return true
-	}
-	for _, c := range n.w.oracle.configs {
-		if m, ok := c.config.Find(id); ok && m.Incarnation != 0 {
-			return n.wiped == nil && n.shadow.holds(raft.EntryID{Index: c.index, Term: n.w.oracle.log[c.index-1].term})
-		}
-	}
-	return false
-}
-
-// doWipe replaces a disk by an empty one. Enough other members must know the
-// old incarnation, or the empty disk could pass for the old one (DESIGN.md,
-// "Identity").
+// doWipe replaces a disk by an empty one.
 func doWipe(w *World, a *Action) bool {
 	n := w.damageable(a)
-	if n == nil || !w.wipeIsDetectable(n) {
+	if n == nil {
 		return false
 	}
-	n.kill()
-	w.faults.notifyClosed(n)
-	n.fs = disk.NewMem()
-	n.attachInjector()
-	if n.wiped == nil {
-		held := n.shadow.clone()
-		n.wiped = &held
-	}
-	n.shadow.init()
-	n.markDamaged()
-	n.wipes++
+	n.replaceDisk(&diskCopy{fs: disk.NewMem(), released: n.disks.released}, a.For)
 	w.count.add("disks wiped")
-	n.clientUp = false
-	w.faults.restartAfter(n, max(1, a.For))
-	w.faults.replace(n)
 	return true
 }

@@ -30,16 +30,15 @@ func doInherit(w *World, a *Action) bool {
 // returns starts a removed member on its old disk, as if nobody knew of the removal: it has
 // to learn of it, and end.
 func (n *Node) returns(address string) {
-	n.removed, n.staysOn, n.dialling, n.at.own = false, true, true, address
+	n.removed, n.staysOn, n.at.own = false, true, address
 	n.start()
-	n.leftRunning()
 	n.w.count.add("removed members started again")
 }
 
 // leftADisk reports whether this is a removed member whose disk is as it was when its
 // machine was switched off.
 func (n *Node) leftADisk() bool {
-	if n == nil || !n.removed || n.abandoned || n.up || n.damaged || n.wipes > 0 || n.life == 0 {
+	if n == nil || !n.removed || n.abandoned || n.up || n.damaged || n.life == 0 {
 		return false
 	}
 	_, listed := n.w.oracle.config.Find(n.id)
@@ -51,6 +50,6 @@ func (n *Node) joinsLate() bool {
 	if _, listed := n.w.oracle.config.Find(n.id); !n.absent || !listed {
 		return false
 	}
-	n.absent, n.initial = false, n.w.oracle.config.Clone()
+	n.absent = false
 	return true
 }

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 
 	"github.com/holdfast-db/holdfast/mvcc"
@@ -41,8 +40,11 @@ func doSpoil(w *World, a *Action) bool {
 	return true
 }
 
-// reachable reports whether clients reach the member.
-func (n *Node) reachable() bool { return n.clientUp && n.memory == memorySound }
+// reachable reports whether clients reach the member. The server admits clients only once it
+// has caught up; the checks need that only after the member has lost a disk.
+func (n *Node) reachable() bool {
+	return n.clientUp && n.memory == memorySound && (n.monitor.serving || !n.forgetful())
+}
 
 // spoil flips a bit in the value of the first put that it finds, if the memory fails now.
 func (n *Node) spoil(ev replica.Event) replica.Event {
@@ -115,7 +117,7 @@ func (n *Node) compareStates() {
 	}
 	var others []replica.MemberHashes
 	for _, o := range w.live() {
-		if o != n && o.pausedUntil <= w.now && w.net.open(n.id, o.id) && w.net.open(o.id, n.id) {
+		if o != n && o.pausedUntil <= w.now && w.net.openBothWays(n.id, o.id) && n.monitor.Trusts(o.id) {
 			others = append(others, hashes(o))
 		}
 	}
@@ -140,18 +142,6 @@ func (n *Node) compareStates() {
 
 // outvotedMax is how long an outvoted member may take to hand over and to write down why it ends.
 const outvotedMax = 10 * second
-
-// endOutvoted ends a process whose state was wrong. The next one asks the others to take the
-// member in again.
-func (n *Node) endOutvoted(err error) bool {
-	if !errors.Is(err, replica.ErrOutvoted) {
-		return false
-	}
-	n.w.count.add("members stopped for a wrong state")
-	n.w.trace.line(n.w.now, eventCrash, uint8(n.id), "stops: %v", err)
-	n.w.faults.readmit(n)
-	return true
-}
 
 // spoil strikes within the damage budget: a spoilt member counts as a damaged one.
 func (f *faultPlanner) spoil() bool {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -14,153 +15,103 @@ import (
 var oldDiskVerbs = []verb{
 	{"clone", []param{pTarget}, doClone, "a copy of the member's disk is taken, as it is at that moment; it replaces an earlier copy"},
 	{"restore", []param{pTarget, pFor}, doRestore,
-		"the machine is switched off, gets the copy of its disk that was taken before, and starts after the duration; done only if every other member has on its own disk what tells the copy from the present disk"},
+		"the machine is switched off, gets the copy of its disk that was taken before, and starts after the duration"},
 }
 
-// diskCopy is a disk at an earlier moment, and what it held.
+// diskCopy is a disk at an earlier moment, and what the checks knew about it.
 type diskCopy struct {
-	at     int64
-	fs     *disk.Mem
-	shadow shadow
-	// configs are the configurations that a process on this copy may start with.
-	configs []raft.Configuration
+	fs          *disk.Mem
+	shadow      shadow
+	incarnation raft.Incarnation
+	setAside    []string
+	released    int
+	aloneAt     raft.EntryID
 }
 
 func doClone(w *World, a *Action) bool {
 	n := w.damageable(a)
-	if n == nil || n.damaged {
+	if n == nil || n.damaged || n.force == forceAsked {
 		return false
 	}
 	held := n.shadow.clone()
-	held.inflight = slices.Clone(n.shadow.inflight)
-	n.oldCopy = &diskCopy{at: w.now, fs: n.fs.Clone(), shadow: held, configs: []raft.Configuration{w.oracle.config, n.config0}}
+	held.inflight, held.promise = slices.Clone(n.shadow.inflight), n.shadow.promise
+	n.oldCopy = &diskCopy{
+		fs: n.fs.Clone(), shadow: held, incarnation: n.incarnation, setAside: slices.Clone(n.setAside), released: n.disks.released, aloneAt: w.aloneAt,
+	}
 	return true
 }
 
-// doRestore exchanges a disk for its older copy. Like a wiped disk, a copy that
-// is older than its member's promises must be recognized by every member that
-// might count them. A peer that never saw the lost state cannot detect the copy
-// (raft.PeerMark), so the damage budget allows this fault only if every peer
-// can.
+// doRestore exchanges a disk for its older copy, whether or not any member can notice.
 func doRestore(w *World, a *Action) bool {
 	n := w.damageable(a)
-	if n == nil || n.damaged || n.oldCopy == nil || !w.copyIsDetectable(n) {
+	if n == nil || n.oldCopy == nil {
 		return false
 	}
+	old := n.oldCopy
+	old.fs = old.fs.Crash(w.diskDraw.Rand, disk.CrashOptions{})
+	n.replaceDisk(old, a.For)
+	n.oldDisk, n.oldCopy, w.restored = &oldDisk{aloneAt: old.aloneAt}, nil, true
+	w.count.add("disks exchanged for an older copy")
+	return true
+}
+
+// replaceDisk stops the machine, and starts it with another disk after an outage.
+func (n *Node) replaceDisk(with *diskCopy, outage int64) {
 	n.kill()
-	w.faults.notifyClosed(n)
-	if n.wiped == nil {
-		held := n.shadow.clone()
-		n.wiped = &held
-	}
-	n.fs, n.shadow = n.oldCopy.fs.Crash(w.diskDraw.Rand, disk.CrashOptions{}), n.oldCopy.shadow
+	n.w.faults.notifyClosed(n)
+	n.loseDisk()
+	n.fs, n.shadow, n.incarnation, n.setAside, n.disks.released = with.fs, with.shadow, with.incarnation, with.setAside, with.released
+	n.oldDisk, n.waitedWith, n.force, n.scattered, n.disk.unproven = nil, nil, forceUnset, false, proofThere
 	n.attachInjector()
 	n.markDamaged()
-	n.wipes++
-	n.oldDisk, n.oldCopy, n.clientUp, w.restored = oldDiskUnused, nil, false, true
-	w.count.add("disks exchanged for an older copy")
-	w.faults.restartAfter(n, max(1, a.For))
-	return true
+	n.w.faults.restartAfter(n, max(1, outage))
 }
 
-// oldDiskState is how far a member with an old disk has come.
-type oldDiskState uint8
-
-const (
-	oldDiskNone    oldDiskState = iota
-	oldDiskUnused               // its disk is old, no process has run on it yet
-	oldDiskRunning              // one has
-)
-
-// allowStart reports whether a member may start. An old disk gets one start:
-// started again and again, and ignored by its peers, its count of starts would
-// climb past the one that they remember (they condemn the disk for good only
-// after two starts of one count, or a position that is too low).
-func (n *Node) allowStart() bool {
-	switch n.oldDisk {
-	case oldDiskRunning:
-		n.retireDamaged()
-		return false
-	case oldDiskUnused:
-		n.oldDisk = oldDiskRunning
-	}
-	return true
+// oldDisk follows a copy that a member runs on.
+type oldDisk struct {
+	aloneAt raft.EntryID // World.aloneAt when the copy was taken
+	// nonce names the first process on the copy, and witnesses are the peers whose disks prove
+	// that this process has lost state.
+	nonce     uint64
+	witnesses []raft.NodeID
 }
 
-// oldDiskInUse reports whether a member runs, or may run, on an old disk.
-func (w *World) oldDiskInUse() bool {
-	return slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.oldDisk != oldDiskNone && !n.broken && !n.removed })
-}
-
-// copyIsDetectable reports whether every other member, whatever happens to it,
-// will recognize that a process on the copy has lost state. A single voter asks
-// no peer.
-func (w *World) copyIsDetectable(n *Node) bool {
-	report, err := wal.Verify(n.oldCopy.fs.Clone(), dataDir)
-	if err != nil {
-		return false
+// findWitnesses compares the first process on a copy with what each peer has stored about the member.
+func (n *Node) findWitnesses() {
+	life := raftOf(n.rep).Life()
+	n.oldDisk.nonce = life.Nonce
+	proves := func(p wal.PeerMark) bool {
+		return p.ID == n.id && p.Incarnation == n.incarnation &&
+			(p.Boot >= life.Boot || later(raft.EntryID{Term: p.Term, Index: p.Match}, raft.EntryID{Term: life.Term, Index: life.Last}))
 	}
-	for _, c := range append(n.oldCopy.configs, w.oracle.config, report.Super.Active.Config) {
-		if w.quorumWithoutMemory(n, &c) {
-			return false
-		}
-	}
-	for _, m := range w.oracle.config.Members {
-		o := w.node(m.ID)
-		if o == n || o.broken || o.wipes > 0 {
+	for _, o := range n.w.nodes {
+		if o == n || o.life == 0 || o.removed {
 			continue
 		}
-		if !o.detectsCopy(n, report.Super) {
-			return false
+		if _, report, ok := o.proven(); ok && slices.ContainsFunc(report.Super.Peers, proves) {
+			n.oldDisk.witnesses = append(n.oldDisk.witnesses, o.id)
 		}
 	}
-	return true
 }
 
-// quorumWithoutMemory reports whether a member with that configuration, today's
-// or its copy's, can become leader without a vote of a peer that remembers: as
-// a single voter, for example.
-func (w *World) quorumWithoutMemory(n *Node, c *raft.Configuration) bool {
-	voters, _ := w.faults.countVoters(*c)
-	return voters > 0 && w.quorum(c, func(o *Node) bool {
-		_, still := w.oracle.config.Find(o.id)
-		return o == n || o.wipes > 0 || !still
-	})
-}
-
-// detectsCopy reports whether this member's disk durably holds what tells
-// another member's copy from its present disk.
-func (n *Node) detectsCopy(other *Node, super wal.SuperRow) bool {
-	fs := n.fs.Clone()
-	fs.Kill()
-	report, err := wal.Verify(fs.Crash(n.w.diskDraw.Rand, disk.CrashOptions{DropAll: true}), dataDir)
-	if err != nil {
-		return false
+// checkIgnoresOld is S1 for a witness: it drops the announcement of the process on the copy.
+func (n *Node) checkIgnoresOld(batch []replica.Event, trace []raft.Event) {
+	if !n.w.restored || n.scarred || n.disowned == n.life {
+		return
 	}
-	i := slices.IndexFunc(report.Super.Peers, func(p wal.PeerMark) bool {
-		return p.ID == other.id && p.Incarnation == super.Incarnation
-	})
-	if i < 0 {
-		return false
-	}
-	p := report.Super.Peers[i]
-	if p.Nonce == 0 || p.Boot > super.Boot {
-		return true
-	}
-	for _, o := range other.oldCopy.shadow.outcomes(n.w.plan.Replica.Sync == "always") {
-		if !(o.hard.Term < p.Term || o.hard.Term == p.Term && o.last() < p.Match) {
-			return false
+	for _, ev := range batch {
+		m := replica.MessageOf(ev)
+		if m == nil || m.Type != raft.Announce || m.To != n.id {
+			continue
 		}
-	}
-	return true
-}
-
-// checkOld is S1 for an exchanged disk: when all members reach each other
-// again, this one has been told and has stopped.
-func (w *World) checkOld() {
-	for _, n := range w.nodes {
-		if n.oldDisk != oldDiskNone && n.up && !n.removed {
-			w.unsafe("S1 an old disk is found", uint8(n.id), "n%d runs on a copy of its disk that is older than its promises: the copy has %s, the disk had %s", n.id, n.shadow.text(), n.wiped.text())
+		old := n.w.node(m.From).oldDisk
+		if old == nil || old.nonce != m.Life.Nonce || !slices.Contains(old.witnesses, n.id) {
+			continue
+		}
+		bound, _ := n.config0.Find(m.From)
+		dropped := slices.ContainsFunc(trace, func(e raft.Event) bool { return e.Kind == raft.EventMessageDropped && e.Peer == m.From })
+		if !dropped && bound.Incarnation == m.Incarnation && raftOf(n.rep).ConfigAt() == n.configAt {
+			n.w.unsafe("S1 an old disk is found", uint8(m.From), "n%d accepts n%d, although its own disk proves that n%d has lost state", n.id, m.From, m.From)
 		}
 	}
 }
@@ -184,7 +135,7 @@ func (n *Node) checkDisowned(events []raft.Event) {
 func (f *faultPlanner) restoreDisk() bool {
 	n := f.damageTarget()
 	switch {
-	case n == nil || f.w.oldDiskInUse():
+	case n == nil:
 		return false
 	case n.oldCopy == nil || f.d.percent(15):
 		return f.w.perform(Action{Verb: "clone", Who: byID(n.id)})
@@ -209,7 +160,7 @@ func (f *faultPlanner) restoreAmongSlow(n *Node) {
 		}
 	}
 	f.w.strikeAfter(soon, func() {
-		if f.running && !n.damaged && (f.w.plan.BeyondBudget || f.withinBudget(n)) && !f.w.oldDiskInUse() {
+		if f.running && !n.damaged && (f.w.plan.BeyondBudget || f.withinBudget(n)) {
 			f.w.perform(restore)
 		}
 	})

@@ -26,7 +26,7 @@ var processVerbs = []verb{
 
 func doKill(w *World, a *Action) bool {
 	n := w.target(a.Who)
-	if n == nil || !n.up {
+	if n == nil || n.host == nil {
 		return false
 	}
 	n.kill()
@@ -93,6 +93,7 @@ func doStart(w *World, a *Action) bool {
 	if n == nil || n.up || n.removed || n.broken || n.life == 0 && !n.joinsLate() {
 		return false
 	}
+	n.kill() // a process that waits for its peers
 	n.arm(a)
 	n.start()
 	return true
@@ -125,11 +126,30 @@ func doCampaign(w *World, a *Action) bool {
 	if n == nil || !n.up || n.last.role == raft.Leader {
 		return false
 	}
+	// After an election timeout the handshakes are complete, and a member that has just
+	// started no longer waits for the peers that it can't reach.
+	w.connectAll()
+	node := raftOf(n.rep)
+	for _, m := range n.config0.Members {
+		if m.ID != n.id && !n.canDial(w.node(m.ID)) {
+			node.Report(raft.PeerReport{ID: m.ID, ReadsLineage: true})
+		}
+	}
+	term := node.Term()
+	n.campaign()
+	n.later(n.tickMicros, eventTimer, func() {
+		if s := node.Status(); s.Term > term && s.Role == raft.Follower && s.Vote == 0 && s.Leader == 0 {
+			n.campaign() // the first attempt only told the member the current term
+		}
+	})
+	return true
+}
+
+func (n *Node) campaign() {
 	raftOf(n.rep).Campaign()
 	// A hint about itself means nothing, but it gives the core a turn, in which
 	// the requests for votes leave.
 	n.enqueue(replica.PeerUnreachableEvent{Peer: n.id})
-	return true
 }
 
 func doStop(w *World, a *Action) bool {

@@ -23,7 +23,7 @@ func doHeal(w *World, _ *Action) bool {
 	f.repairs = nil
 	w.net.heal()
 	for _, n := range w.nodes {
-		n.clientUp = !n.broken && n.wipes == 0
+		n.clientUp = !n.broken
 		n.replaceMemory()
 		n.endPauses()
 		n.repairDisk()

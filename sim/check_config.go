@@ -15,7 +15,7 @@ func (o *oracle) checkSuccession(n *Node, e *raft.Entry, next raft.Configuration
 		o.w.unsafe("R9 configurations are sane", uint8(n.id), "%v: %v", e.ID(), err)
 	}
 	switch {
-	case e.ID() == o.w.aloneAt:
+	case o.w.forcedAt(e, &next):
 		// An operator has decided it, not the voters before.
 	case before.Joint() && next.Joint():
 		o.w.unsafe("R9 one change at a time", uint8(n.id), "joint %v follows joint %v at %v", next, before, e.ID())

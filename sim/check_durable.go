@@ -20,13 +20,18 @@ func (n *Node) checkCommitted(commit raft.Index) {
 	if led := n.last.role == raft.Leader && n.last.term == node.Term(); led && term != node.Term() {
 		n.w.unsafe("R5 leaders commit by counting in their own term only", uint8(n.id), "leader of term %d commits up to %v (§5.4.2, Figure 8)", node.Term(), id)
 	}
-	holds := func(o *Node) bool { return o.kept().holds(id) && !slices.Contains(n.disowns, o.id) }
-	if n.w.quorum(&n.config0, holds) {
+	if o := n.w.oracle; commit > o.newestCommit.Index {
+		o.newestCommit = id
+	}
+	durable := func(c *raft.Configuration) bool {
+		return n.w.quorum(c, func(o *Node) bool { return o.heldDurably(c, id) && !slices.Contains(n.disowns, o.id) })
+	}
+	if durable(&n.config0) {
 		return
 	}
 	// One turn may commit under a configuration and then append the next one.
 	now := node.Status().Config.Config
-	if !n.w.quorum(&now, holds) {
+	if !durable(&now) {
 		n.w.unsafe("R7 committed is durable", uint8(n.id), "leader of term %d commits %v in %v (%v before); durable: %s",
 			node.Term(), id, now, n.config0, n.w.durableText(&now))
 	}

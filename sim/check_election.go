@@ -10,24 +10,39 @@ type elections struct {
 	w       *World
 	leaders map[raft.Term]raft.NodeID
 	votes   map[ballot]raft.NodeID
-	newest  raft.Term // in which any member has led
-	since   int64     // when that began, µs
-	opened  raft.Term // the largest in which any member has stood
+	knew    map[ballot]raft.Index // the voter's hearsay when it voted
+	newest  raft.Term             // in which any member has led
+	since   int64                 // when that began, µs
+	opened  raft.Term             // the largest in which any member has stood
 }
 
 type ballot struct {
 	voter raft.NodeID
-	disks int // a vote is lost with its disk
-	wipes int
+	disk  int // a vote is lost with its disk
 	term  raft.Term
 }
 
+func (n *Node) ballot(term raft.Term) ballot {
+	return ballot{voter: n.id, disk: len(n.disks.lost), term: term}
+}
+
+// ballotFor finds a voter's durable vote for a candidate, on the newest disk that c accepts.
+func (e *elections) ballotFor(candidate *Node, term raft.Term, voter *Node, c *raft.Configuration) (ballot, bool) {
+	for b := voter.ballot(term); b.disk >= 0; b.disk-- {
+		if e.votes[b] == candidate.id && voter.accepted(c, b.disk) {
+			return b, true
+		}
+	}
+	return ballot{}, false
+}
+
 func newElections(w *World) *elections {
-	return &elections{w: w, leaders: map[raft.Term]raft.NodeID{}, votes: map[ballot]raft.NodeID{}}
+	return &elections{w: w, leaders: map[raft.Term]raft.NodeID{}, votes: map[ballot]raft.NodeID{}, knew: map[ballot]raft.Index{}}
 }
 
 // leads is called when a member becomes leader.
 func (e *elections) leads(n *Node, term raft.Term) {
+	e.judgeElection(n, term)
 	if other, ok := e.leaders[term]; ok && other != n.id {
 		e.w.unsafe("R1 election safety", uint8(n.id), "n%d and n%d lead in term %d", other, n.id, term)
 	}
@@ -65,7 +80,7 @@ func (e *elections) voted(n *Node, hard raft.HardState) {
 	if hard.Vote == 0 {
 		return
 	}
-	b := ballot{voter: n.id, disks: n.disks, wipes: n.wipes, term: hard.Term}
+	b := n.ballot(hard.Term)
 	if before, ok := e.votes[b]; ok && before != hard.Vote {
 		e.w.unsafe("R2 one vote a term", uint8(n.id), "voted for n%d and n%d in term %d", before, hard.Vote, hard.Term)
 	}
@@ -77,8 +92,10 @@ func (e *elections) voted(n *Node, hard raft.HardState) {
 // turn may win an election and append a configuration, so either counts.
 func (e *elections) checkVotes(n *Node, term raft.Term) {
 	before, now := n.config0, raftOf(n.rep).Status().Config.Config
-	voted := func(m *Node) bool { return e.votes[ballot{voter: m.id, disks: m.disks, term: term}] == n.id }
-	if !e.w.quorum(&before, voted) && !e.w.quorum(&now, voted) {
+	elected := func(c *raft.Configuration) bool {
+		return e.w.quorum(c, func(m *Node) bool { _, voted := e.ballotFor(n, term, m, c); return voted })
+	}
+	if !elected(&before) && !elected(&now) {
 		e.w.unsafe("R1 leaders are elected by a quorum", uint8(n.id), "n%d leads in term %d without the votes of a quorum of %v", n.id, term, now)
 	}
 }

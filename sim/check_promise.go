@@ -51,9 +51,9 @@ func (n *Node) checkOrder(m *raft.Message, to raft.NodeID) {
 	if node.Role() != raft.Leader || node.Term() != m.Term || other == nil || other.outForGood() || other.damaged || n.aborted || other.shadow.hard.Term > m.Term {
 		return
 	}
-	if last := endOf(node); !other.kept().holds(last) {
+	if last := endOf(node); !other.heldDurably(&n.config0, last) {
 		n.w.fail(Stuck, "V1 a member that is to take over can win", uint8(n.id), "n%d is ordered to take over in term %d, has %s, the leader's log ends at %v",
-			to, m.Term, other.kept().text(), last)
+			to, m.Term, other.shadow.text(), last)
 	}
 }
 

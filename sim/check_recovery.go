@@ -1,18 +1,71 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
+// checkStarted compares a member that has come up with what its disk held before.
+func (n *Node) checkStarted(s *recovery.Started) {
+	found := raftOf(n.rep).Status()
+	bound, _ := n.w.oracle.config.Find(n.id)
+	repaired := false
+	switch {
+	case n.force == forceAsked:
+		n.forced(found)
+	case found.Incarnation == n.incarnation:
+		repaired = len(n.waitedWith) > 0
+	case s.Rejoined || bound.Incarnation == found.Incarnation: // an earlier start may have crashed at its very end
+		n.rejoined()
+	}
+	n.incarnation, n.waitedWith = found.Incarnation, nil
+	n.checkRecovered(repaired)
+	if repaired {
+		n.w.count.add("damaged logs mended")
+	}
+	if repaired || n.scattered { // it holds again what it needs, or has never needed what was damaged
+		n.markRepaired()
+	}
+	if n.oldDisk != nil && n.oldDisk.nonce == 0 {
+		n.findWitnesses()
+	}
+}
+
+// rejoined follows a member that the cluster has accepted with a new, empty log.
+func (n *Node) rejoined() {
+	n.checkSetAside(n.waitedWith)
+	n.loseDisk()
+	n.shadow.init()
+	n.disks.released, n.oldDisk, n.memory = len(n.disks.lost), nil, memorySound
+	n.disk.unproven = proofThere
+	n.markRepaired()
+	n.w.count.add("members taken in again")
+}
+
+// markRepaired returns a disk to the damage budget, unless it has lost writes or is about to.
+func (n *Node) markRepaired() {
+	n.scattered, n.rotten = false, nil
+	n.damaged = n.forgetful() || slices.ContainsFunc(n.disk.troubles, func(t *trouble) bool { return t.lost && (t.left > 0 || n.disk.errors > 0) })
+}
+
+// adoptShadow makes the log that a start has found the shadow.
+func (n *Node) adoptShadow(found raft.Status) {
+	term := func(i raft.Index) raft.Term { t, _ := termAt(raftOf(n.rep), i); return t }
+	n.shadow = shadow{hard: raft.HardState{Term: found.Term, Vote: found.Vote}, base: raft.EntryID{Index: found.First - 1, Term: term(found.First - 1)}}
+	for i := found.First; i <= found.Last; i++ {
+		n.shadow.log = append(n.shadow.log, entryMark{term: term(i)})
+	}
+}
+
 // checkRecovered is S1 and the durable half of R2 and R8: a restarted member
 // finds on its disk what it had synced before, with each write that was cut
-// short there whole or not at all. false: the disk has lost data, nothing can
-// prove it, and the member was stopped.
-func (n *Node) checkRecovered() bool {
+// short there whole or not at all.
+func (n *Node) checkRecovered(repaired bool) {
 	w, node := n.w, raftOf(n.rep)
 	found := node.Status()
 	n.last = seen{role: found.Role, term: found.Term, commit: found.Commit, persisted: node.PersistedIndex(),
@@ -31,25 +84,26 @@ func (n *Node) checkRecovered() bool {
 			}
 			n.shadow = *o
 			w.elected.voted(n, o.hard)
-			return true
+			return
 		}
 		tried = append(tried, o.text())
 	}
-	if n.installed(found) {
-		return true
-	}
-	if n.disk.unproven != proofThere && n.shadow.keeps(found) {
+	switch {
+	case n.installed(found):
+	case n.disk.unproven != proofThere && n.shadow.keeps(found):
 		// The disk lost the newest batch before the mark that proves it
 		// (docs/log-format.md, recovery step 6): entries, never a term or a vote,
 		// which are written twice.
 		w.count.add("losses that nothing can tell")
-		n.kill()
-		n.retireDamaged()
-		return false
+		n.loseDisk()
+		n.adoptShadow(found)
+	case repaired:
+		n.checkRewritten(found)
+		n.adoptShadow(found)
+	default:
+		w.unsafe("S1 recovery finds what was synced", uint8(n.id), "term %d vote %v log [%d, %d] is none of: %s",
+			found.Term, found.Vote, found.First, found.Last, strings.Join(tried, "; "))
 	}
-	w.unsafe("S1 recovery finds what was synced", uint8(n.id), "term %d vote %v log [%d, %d] is none of: %s",
-		found.Term, found.Vote, found.First, found.Last, strings.Join(tried, "; "))
-	return false
 }
 
 func (n *Node) matches(o *shadow, found raft.Status) bool {

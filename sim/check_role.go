@@ -20,7 +20,7 @@ func (n *Node) termOfLeaderHeard(batch []replica.Event) raft.Term {
 		if m == nil || m.To != n.id || m.Term != node.Term() || n.w.elected.leaders[m.Term] != m.From {
 			continue
 		}
-		if (m.Type == raft.AppendEntries || m.Type == raft.Heartbeat) && !late(m, node, batch) {
+		if (m.Type == raft.AppendEntries || m.Type == raft.Heartbeat) && !late(m, node, batch) && !n.heardOfCommitAfter(m.Term) {
 			return m.Term
 		}
 	}
@@ -86,7 +86,7 @@ func (n *Node) checkPromoted(next *raft.Configuration) {
 			continue
 		}
 		o := n.w.node(m.ID)
-		if has := o.shadow.last(); has < mine-mine/promotionLag && o.oldDisk == oldDiskNone { // the leader may not have heard yet that a disk was exchanged
+		if has := o.shadow.last(); has < mine-mine/promotionLag && !o.forgetful() { // the leader may not have heard yet that a disk was exchanged
 			n.w.unsafe("R9 only caught-up learners are promoted", uint8(n.id), "n%d becomes a voter with its log at %d, the leader's is at %d", m.ID, has, mine)
 		}
 	}

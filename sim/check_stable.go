@@ -74,8 +74,7 @@ func (w *World) electable() bool {
 // ahead reports whether a member's log is more up to date than another's (Raft
 // §5.4.1), so that it would refuse it its vote.
 func (n *Node) ahead(other *Node) bool {
-	mine, theirs := endOf(raftOf(n.rep)), endOf(raftOf(other.rep))
-	return mine.Term > theirs.Term || mine.Term == theirs.Term && mine.Index > theirs.Index
+	return later(endOf(raftOf(n.rep)), endOf(raftOf(other.rep)))
 }
 
 // drawTopology chooses the links that are gone for good.

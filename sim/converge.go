@@ -58,9 +58,11 @@ func (w *World) awaitWrites(began int64) {
 }
 
 // outForGood reports whether this member won't take part, or not again: it was left
-// broken, was stopped by damage, has another disk than the one its peers know, or
+// broken, was stopped by damage, has a disk that only an operator may replace, or
 // was never started.
-func (n *Node) outForGood() bool { return n.broken || n.wipes > 0 || n.absent || n.removed }
+func (n *Node) outForGood() bool {
+	return n.broken || n.absent || n.removed || n.predatesForce() || n.forgetful() && n.w.plan.neverRejoin()
+}
 
 // beyondBudget reports whether so many disks are damaged that the rest need not
 // go on: in the committed configuration, or in one that a member's log holds,
@@ -70,7 +72,7 @@ func (w *World) beyondBudget() bool {
 	if !w.plan.BeyondBudget {
 		return false
 	}
-	whole := func(n *Node) bool { return !n.damaged && !n.broken }
+	whole := func(n *Node) bool { return !n.damaged && !n.broken && !n.abandoned }
 	if !w.quorum(&w.oracle.config, whole) {
 		return true
 	}
@@ -152,7 +154,9 @@ func (w *World) clusterStatus() string {
 			continue
 		}
 		fmt.Fprintf(&b, " n%d", n.id)
-		if !n.up {
+		if n.waiting() {
+			fmt.Fprintf(&b, " waits: %v", n.host.Condition)
+		} else if !n.up {
 			b.WriteString(" down")
 		} else {
 			s := raftOf(n.rep).Status()
@@ -194,7 +198,6 @@ func (w *World) checkEnd() {
 		}
 	}
 	w.checkRefusals()
-	w.checkOld()
 	w.checkBounded()
 	w.checkIdle()
 }

@@ -22,6 +22,7 @@ const (
 	CountConfigs       = "configuration changes"
 	CountTransfers     = "leadership transfers"
 	CountBeyond        = "runs beyond the budget"
+	CountForks         = "runs ended by an unavoidable fork"
 	CountKindsOn       = "fault kinds on"
 )
 

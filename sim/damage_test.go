@@ -10,6 +10,7 @@ import (
 func worldWithHistory(t *testing.T, seed uint64) *World {
 	t.Helper()
 	w := newWorld(Options{Seed: seed, Nodes: 3})
+	t.Cleanup(w.close)
 	w.build()
 	w.runUntil(3*second, nil)
 	if len(w.oracle.log) == 0 {
@@ -19,7 +20,7 @@ func worldWithHistory(t *testing.T, seed uint64) *World {
 }
 
 // TestDamageIsNoticed: after every kind of damage a member notices at its next start.
-// It comes back with what it had, or stays down; the other two go on.
+// It comes back with what it had, rejoins, or stays down; the other two go on.
 func TestDamageIsNoticed(t *testing.T) {
 	verbs := []Action{
 		{Verb: "lose", Word: "segment"}, {Verb: "lose", Word: "super"}, {Verb: "shorten", Word: "segment"},
@@ -44,14 +45,11 @@ func TestDamageIsNoticed(t *testing.T) {
 			n := w.node(2)
 			n.kill()
 			n.start()
-			waits := !n.up && !n.broken
-			if waits && !w.runUntil(w.now+20*second, func() bool { return n.up || n.broken }) {
+			if !w.runUntil(w.now+20*second, func() bool { return n.up || n.broken }) {
 				t.Errorf("neither up nor given up")
 			}
-			if waits && n.up {
-				mended++
-			}
-			if n.broken {
+			mended += int(w.count["damaged logs mended"])
+			if n.broken || w.count["members taken in again"] > 0 {
 				stopped++
 			}
 			if !w.runUntil(w.now+20*second, func() bool { return w.leader() != nil }) {
@@ -60,7 +58,7 @@ func TestDamageIsNoticed(t *testing.T) {
 		})
 	}
 	if struck < worlds*len(verbs)/2 || mended < 20 || stopped < 4 {
-		t.Errorf("%d of %d actions found a target, %d members mended their logs, %d stopped", struck, worlds*len(verbs), mended, stopped)
+		t.Errorf("%d of %d actions found a target, %d members mended their logs, %d rejoined or stopped", struck, worlds*len(verbs), mended, stopped)
 	}
 }
 
@@ -104,31 +102,5 @@ func TestDamageBudget(t *testing.T) {
 	w.changeAskedAt = w.now
 	if f.withinBudget(w.node(1)) {
 		t.Error("damage in the middle of a change")
-	}
-}
-
-// TestWipeNeedsPeersThatRemember: a disk is not wiped where no peer could tell
-// the empty disk from the old one.
-func TestWipeNeedsPeersThatRemember(t *testing.T) {
-	wipe := func(w *World, id int) bool {
-		return w.perform(Action{Verb: "wipe", Who: byID(w.nodes[id-1].id), For: 100 * millisecond})
-	}
-	w := worldWithHistory(t, 1)
-	if !wipe(w, 2) {
-		t.Error("two of three know who the second one was")
-	}
-	if wipe(w, 3) {
-		t.Error("the second and the third, both empty, would begin anew together")
-	}
-	w = worldWithHistory(t, 1)
-	w.node(1).shadow.init() // it never got the entry that binds the incarnations
-	if wipe(w, 2) {
-		t.Error("the first doesn't know who the second one was, and would vote with it")
-	}
-	alone := newWorld(Options{Seed: 1, Nodes: 1})
-	alone.build()
-	alone.runUntil(3*second, nil)
-	if wipe(alone, 1) {
-		t.Error("who began alone begins alone again")
 	}
 }

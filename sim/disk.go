@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
@@ -95,6 +96,7 @@ type diskState struct {
 // inject decides about every operation of this machine's disk. A sync blocks its thread,
 // also if the sync then fails.
 func (n *Node) inject(op disk.Op) disk.Fault {
+	n.checkKept(op)
 	f := n.faultOf(op)
 	t := n.w.threads.running
 	if t != nil && (op.Kind == disk.OpSync || op.Kind == disk.OpSyncDir) && !errors.Is(f.Err, disk.ErrStopped) {
@@ -260,19 +262,20 @@ func (n *Node) stopAfterError(err error) {
 		// The log reserves room before every write that can't be taken back (wal/doc.go).
 		n.w.fail(Crashed, "S1 a full disk stops no member", uint8(n.id), "%v", err)
 	}
-	if !n.mayStopFor(err) || errors.Is(err, replica.ErrForgotten) && n.oldDisk == oldDiskNone && n.disk.unproven == proofThere {
+	if !n.mayStopFor(err) || errors.Is(err, replica.ErrForgotten) && !n.forgetful() && n.disk.unproven == proofThere {
 		n.w.fail(Crashed, "S1 no member stops without a fault", uint8(n.id), "%v", err)
 	}
 	n.w.film.ends(n, err.Error())
-	if n.endOutvoted(err) {
-		return
-	}
-	if errors.Is(err, replica.ErrForgotten) {
-		n.w.count.add("members stopped for an old disk")
+	if counter := exitCounter(err); counter != "" {
+		n.w.count.add(counter)
 		n.w.trace.line(n.w.now, eventCrash, uint8(n.id), "stops: %v", err)
 		n.kill()
 		n.w.faults.notifyClosed(n)
-		n.retireDamaged()
+		if recovery.Restartable(err) {
+			n.w.faults.restartAfter(n, millisecond)
+		} else {
+			n.retireDamaged()
+		}
 		return
 	}
 	n.w.count.add("stops for a disk error")
@@ -289,6 +292,19 @@ func (n *Node) stopAfterError(err error) {
 		n.w.count.add("power losses after a failed sync")
 		n.powerLoss()
 	}
+}
+
+// exitCounter names the counter for an exit that the member's peers caused; "" for other errors.
+func exitCounter(err error) string {
+	switch {
+	case errors.Is(err, replica.ErrOutvoted):
+		return "members stopped for a wrong state"
+	case errors.Is(err, replica.ErrForgotten):
+		return "members stopped for an old disk"
+	case errors.Is(err, recovery.ErrRefused):
+		return "members stopped by refusals"
+	}
+	return ""
 }
 
 // restartIntoPowerLoss starts a process that finds in the page cache what the
@@ -309,23 +325,31 @@ func (n *Node) restartIntoPowerLoss() {
 
 // startFailed handles a process that did not start.
 func (n *Node) startFailed(err error) {
-	if !n.mayStopFor(err) && !n.disk.hung {
+	// A member without data gives up if its peers are away or its flags are outdated.
+	unjoined := n.incarnation == 0 && errors.Is(err, recovery.ErrJoin)
+	if !unjoined && !n.mayStopFor(err) && !n.disk.hung {
 		n.w.fail(Crashed, "S1 a member comes back from every crash", uint8(n.id), "start: %v", err)
 	}
-	n.w.count.add("starts refused by the disk")
+	if unjoined {
+		n.w.count.add("joins given up")
+	} else {
+		n.w.count.add("starts refused by the disk")
+	}
 	n.w.trace.line(n.w.now, eventCrash, uint8(n.id), "does not start: %v", err)
 	n.w.film.ends(n, err.Error())
-	final := n.damaged && n.disk.errors == 0 && !errors.Is(err, disk.ErrNoSpace)
+	_, listed := n.w.oracle.config.Find(n.id)
+	final := n.damaged && n.disk.errors == 0 && !errors.Is(err, disk.ErrNoSpace) &&
+		(n.w.plan.neverRejoin() || !listed || len(n.w.oracle.config.Members) == 1)
 	n.stop()
 	n.fs.Kill()
 	n.attachInjector()
 	if final {
-		if n.mend(err) {
-			return
-		}
 		n.w.countRefusal(err)
 		n.retireDamaged()
 		return
+	}
+	if unjoined && !n.takeListedAddress() && !listed {
+		n.w.faults.retire(n)
 	}
 	n.w.faults.restartLater(n)
 }

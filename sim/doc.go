@@ -2,7 +2,8 @@
 // and breaks everything around it.
 //
 // The members are the real ones: the same replica.Replica that the server
-// drives, with its raft, log, snapshots, state machine and watch hub. Simulated
+// drives, with its raft, log, snapshots, state machine and watch hub, and the same
+// package recovery, which starts a member and vets its peers. Simulated
 // is what a test can't otherwise command: the clock, the network, the disks, the
 // scheduler, the power, the operators, and the clients. All of that is drawn from
 // one seed, so a run can be repeated event by event, and a failure that took a
@@ -42,6 +43,14 @@
 // message in flight or a snapshot every few entries make rare paths common, and
 // all of them are settings of the production code, which has no test mode.
 //
+// # Starts and connections
+//
+// Every process begins in recovery.Start (start.go), which founds a cluster, joins one,
+// repairs the WAL, rejoins or forces a new cluster. It runs as a coroutine whose requests to
+// peers take virtual time (sim/internal/host). A running member has a recovery.Monitor
+// (monitor.go), and frames pass only after both monitors have accepted each other's Hello
+// (connection.go).
+//
 // # What is broken
 //
 //   - Network (network.go, fault_network.go): delay, loss, duplicates, reordering
@@ -62,8 +71,8 @@
 //     the wrong place; files vanish or lose their end; writes are acknowledged and
 //     lost; reads return the data of another place; a whole disk is wiped, or
 //     exchanged for an older copy of itself (action_old.go). At most a minority is
-//     hit (the damage budget: fault_damage.go), and the member must notice and
-//     stop, to be taken in again or replaced. In a few runs any number is hit; then all may stop,
+//     hit (the damage budget: fault_damage.go), and the member must repair its
+//     disk, rejoin, or be replaced. In a few runs any number is hit; then all may stop,
 //     but none may answer falsely.
 //   - Process (fault_process.go): kill, restart storms, pauses of a whole member
 //     or of one of its actors, all machines at once, clocks that run at different
@@ -97,13 +106,16 @@
 // watches, not on whether the oracle's log is the true one: that is what R1–R9 are
 // for.
 //
+// Disks are reverted and wiped whether or not a member can notice. If a quorum then depends
+// on a lost disk, fork.go decides from physical facts whether the fork was unavoidable. Such
+// a fork ends the run (Result.Fork); any other fork fails a check.
+//
 // Whether the checks find mistakes is itself tested: sim/mutants plants known ones.
 //
 // # What is left out
 //
-// Nodes are started by the simulator's own operators, so a member's command line
-// and its first contact with a cluster are left to the end-to-end tests, as are
-// gRPC, TLS and real sockets. Time is a number here: a bug that needs two threads
+// A member's command line, HTTP, gRPC, TLS and real sockets are left to the end-to-end tests.
+// Handshakes take no time. Time is a number here: a bug that needs two threads
 // at once in one actor's memory is left to the race detector.
 //
 // A clock that is set, an hour forward or back, is not simulated, for it reaches
@@ -114,18 +126,10 @@
 // clock's few readers are listed, with reasons, by a test of internal/test/lint: ids,
 // gauges, certificates, and the end of a JWT, which server/token tests.
 //
-// A backup is restored into a new cluster, with a log of its own, while all checks here
-// rest on one log: that is for the tests of server/replica and the end-to-end tests.
-//
-// An old disk is restored only where each of the other members has on its own disk
-// what tells the copy from the present disk: without that no member could detect it
-// (raft/doc.go).
-//
-// Copies of disks beside the originals, emptied majorities, whole clusters from old
-// disks, forced clusters and members of earlier releases are not drawn here. What
-// becomes of them is decided before a Replica exists, over HTTP (server/internal/identity),
-// and some of them end in two logs. internal/test/diskfaults draws them from a seed, with
-// real processes.
+// All checks here rest on one log. Restored backups, swapped disks, forced clusters that
+// lose writes, and whatever follows a fork are left to the enumeration of operator actions
+// (README.md). Copies of disks that run beside the originals, and members of earlier
+// releases, are left to internal/test/diskfaults, with real processes.
 //
 // # Sources
 //

@@ -71,9 +71,6 @@ func (f *faultPlanner) countVoters(c raft.Configuration) (voters, damaged int) {
 // changeWithinBudget reports whether a change of the membership keeps the
 // damaged members a minority.
 func (f *faultPlanner) changeWithinBudget(a Action) bool {
-	if f.w.oldDiskInUse() {
-		return false // a new voter has never seen the state that an old disk has lost
-	}
 	if _, damaged := f.countVoters(f.w.oracle.config); damaged == 0 {
 		return true
 	}
@@ -203,22 +200,11 @@ func (f *faultPlanner) replace(n *Node) {
 	if !f.w.plan.ReplaceDamaged {
 		return
 	}
-	wait, again := f.w.reactions.between(200*millisecond, 2*second), f.w.reactions.percent(50)
-	f.w.at(wait, eventRequest, 0, func() {
-		if again {
-			f.readmit(n)
-		} else {
-			f.replacing(n, nil)
-		}
-	})
+	f.w.at(f.w.reactions.between(200*millisecond, 2*second), eventRequest, 0, func() { f.replacing(n, nil) })
 }
 
 func (f *faultPlanner) replacing(n, fresh *Node) {
 	if !f.running {
-		return
-	}
-	if f.w.oldDiskInUse() {
-		f.w.at(500*millisecond, eventRequest, 0, func() { f.replacing(n, fresh) })
 		return
 	}
 	c := f.w.oracle.config

@@ -99,25 +99,19 @@ func (f *faultPlanner) configured(c raft.Configuration) {
 	for _, m := range c.Members {
 		member[m.ID] = true
 		if n := f.w.node(m.ID); n.life == 0 && !n.absent {
-			f.launch(n, c)
+			f.launch(n)
 		} else if !f.running && n.at.own != m.Address {
 			f.w.strikeAfter(0, n.finishLateMove)
 		}
 	}
 	for _, n := range f.w.nodes {
-		if n.life > 0 && !member[n.id] && !n.removed && n.staysOn {
-			if !n.dialling {
-				n.dialling = true
-				n.leftRunning()
-			}
-		} else if n.life > 0 && !member[n.id] && !n.removed {
+		if n.life > 0 && !member[n.id] && !n.removed && !n.staysOn {
 			f.w.at(f.w.reactions.between(0, 2*second), eventFault, uint8(n.id), func() { f.retire(n) })
 		}
 	}
 }
 
-func (f *faultPlanner) launch(n *Node, c raft.Configuration) {
-	n.initial = c.Clone()
+func (f *faultPlanner) launch(n *Node) {
 	n.life = 1 // only one start is under way
 	f.w.at(f.w.reactions.between(0, 300*millisecond), eventStart, uint8(n.id), func() {
 		if !n.up && !n.removed && n.life == 1 {

@@ -51,7 +51,7 @@ func (f *faultPlanner) scatteredDamage() bool {
 
 // soundVoters returns the voters if all of them are up and none has a damaged disk.
 func (f *faultPlanner) soundVoters() (voters []*Node) {
-	if !f.noChangePending() || f.w.oldDiskInUse() {
+	if !f.noChangePending() {
 		return nil
 	}
 	for _, m := range f.w.oracle.config.Members {

@@ -292,7 +292,7 @@ func (f *faultPlanner) cutOff(n *Node, deaf bool) {
 // blackout takes the power from all machines at once, at the end of every run.
 func (f *faultPlanner) blackout() {
 	for _, n := range f.w.nodes {
-		if n.up {
+		if n.host != nil {
 			n.powerLoss()
 		}
 	}
@@ -347,25 +347,10 @@ func (f *faultPlanner) notifyClosed(gone *Node) {
 // answersAfterAll ends a false alarm, as a link does: the process was only slow.
 func (f *faultPlanner) answersAfterAll(n, peer *Node) {
 	n.later(f.w.reactions.between(500, 20*millisecond), eventFrame, func() {
-		if peer.up && f.w.net.open(n.id, peer.id) && f.w.net.open(peer.id, n.id) {
-			n.enqueue(replica.PeerConnectedEvent{Peer: peer.id})
+		if n.canDial(peer) {
+			n.dial(peer)
 		}
 	})
-}
-
-// notifyConnected reports new links to two machines that reach each other; the
-// two ends see it at different times.
-func (f *faultPlanner) notifyConnected(a, b *Node) {
-	if a == b || !a.up || !b.up || !f.w.net.open(a.id, b.id) || !f.w.net.open(b.id, a.id) {
-		return
-	}
-	for _, end := range [2][2]*Node{{a, b}, {b, a}} {
-		n, peer := end[0], end[1].id
-		n.later(f.w.reactions.between(500, 20*millisecond), eventFrame, func() {
-			f.w.count.add("links made")
-			n.enqueue(replica.PeerConnectedEvent{Peer: peer})
-		})
-	}
 }
 
 func (f *faultPlanner) isolate(n *Node) (undo func()) {

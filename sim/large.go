@@ -96,7 +96,7 @@ func (f *faultPlanner) turnover() bool {
 // mayTurnOver reports whether no disk is damaged that the present voters make up for.
 func (f *faultPlanner) mayTurnOver() bool {
 	_, damaged := f.countVoters(f.w.oracle.config)
-	return damaged == 0 && !f.w.oldDiskInUse()
+	return damaged == 0
 }
 
 func (f *faultPlanner) learnersReady(count int) bool {

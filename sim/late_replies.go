@@ -21,6 +21,9 @@ func (n *Node) noteAnswer(m *raft.Message, to raft.NodeID, frame []byte) {
 	a := &n.answered[to]
 	switch m.Type {
 	case raft.AppendEntriesReply, raft.HeartbeatReply:
+		if n.forgetful() {
+			n.judgeResponse(m, n.w.node(to))
+		}
 		if m.Term > a.term {
 			*a = answers{term: m.Term, preVote: a.preVote}
 		}
@@ -35,7 +38,7 @@ func (n *Node) noteAnswer(m *raft.Message, to raft.NodeID, frame []byte) {
 	default:
 		return
 	}
-	n.w.net.late.keep(to, m, pastFrame{n.id, to, frame})
+	n.w.net.late.keep(to, m, pastFrame{n.id, to, frame, n.w.now})
 }
 
 // lateReplies are some of the answers that each member was sent, by type.
@@ -93,7 +96,7 @@ func doLateReplies(w *World, a *Action) bool {
 	for range max(a.Count, 1) {
 		f := list[w.net.draw.IntN(len(list))]
 		if w.net.open(f.from, f.to) {
-			w.at(w.net.draw.between(1, 2*millisecond), eventFrame, uint8(f.to), func() { w.net.arrive(f.from, f.to, f.bytes) })
+			w.at(w.net.draw.between(1, 2*millisecond), eventFrame, uint8(f.to), func() { w.net.arrive(f.from, f.to, f.bytes, f.sent) })
 		}
 	}
 	return true

@@ -138,21 +138,22 @@ const askedMax = 2048
 type pastFrame struct {
 	from, to raft.NodeID
 	bytes    []byte
+	sent     int64 // µs
 }
 
 // pastEvery of the frames one is kept, so that the memory reaches back for
 // several election timeouts.
 const pastEvery = 5
 
-func (p *past) note(from, to raft.NodeID, frame []byte) {
-	if transport.KindOf(frame) == transport.KindForward {
-		if p.asked = append(p.asked, pastFrame{from, to, frame}); len(p.asked) > askedMax {
+func (p *past) note(f pastFrame) {
+	if transport.KindOf(f.bytes) == transport.KindForward {
+		if p.asked = append(p.asked, f); len(p.asked) > askedMax {
 			p.asked = append(p.asked[:0:0], p.asked[askedMax/2:]...)
 		}
 		return
 	}
 	if p.seen++; p.seen%pastEvery == 0 {
-		p.frames[p.kept%len(p.frames)] = pastFrame{from, to, frame}
+		p.frames[p.kept%len(p.frames)] = f
 		p.kept++
 	}
 }
@@ -198,7 +199,7 @@ func (n *network) replay(id raft.NodeID, times int64) int {
 			f = asked[n.draw.IntN(len(asked))]
 		}
 		if n.open(f.from, f.to) {
-			n.w.at(n.draw.between(1, 20*millisecond), eventFrame, uint8(f.to), func() { n.arrive(f.from, f.to, f.bytes) })
+			n.w.at(n.draw.between(1, 20*millisecond), eventFrame, uint8(f.to), func() { n.arrive(f.from, f.to, f.bytes, f.sent) })
 			n.w.count.add("frames replayed")
 		}
 	}

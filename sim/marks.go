@@ -56,6 +56,7 @@ var marks = []string{
 	"stops for a disk error", "damage tolerated at a start", "members stopped for damage", "damaged members replaced", "members taken in again",
 	"damage found by a running member", "disks healed by a scrub", "states spoilt", "members stopped for a wrong state", "states different",
 	"disks wiped", "disks exchanged for an older copy", "members stopped for an old disk", "snapshot streams broken by a disk", CountBeyond,
+	"damaged logs mended", "files set aside", "lineages begun",
 	"refused: corrupt log", "refused: no super", "refused: no usable snapshot",
 	// Network.
 	"frames cut off", "frames dropped", "frames duplicated", "frames delayed long", "frames corrupted", "frames replayed",

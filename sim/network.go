@@ -62,7 +62,7 @@ func (n *network) send(from, to raft.NodeID, frame []byte) {
 		n.w.sent(from, to, frame, -1)
 		return
 	}
-	n.past.note(from, to, frame)
+	n.past.note(pastFrame{from, to, frame, n.w.now})
 	if !n.perfect && n.draw.chance(n.knobs.DropPPM) {
 		n.w.count.add("frames dropped")
 		n.w.sent(from, to, frame, -1)
@@ -89,11 +89,16 @@ func (n *network) linked(from, to raft.NodeID) bool {
 	if receiver.life == 0 {
 		return false
 	}
-	if sender.refuses(receiver) || receiver.refuses(sender) {
-		n.w.count.add("frames between a removed member and one that refuses it")
+	if !sender.finds(receiver) {
 		return false
 	}
-	return sender.finds(receiver)
+	if sender.connected(receiver) {
+		return true
+	}
+	if sender.staysOn || receiver.staysOn {
+		n.w.count.add("frames between a removed member and one that refuses it")
+	}
+	return false
 }
 
 func (n *network) carry(from, to raft.NodeID, frame []byte) {
@@ -121,13 +126,13 @@ func (n *network) carry(from, to raft.NodeID, frame []byte) {
 		return
 	}
 	n.w.sent(from, to, frame, delay)
-	resets := n.links[from][to].resets
+	resets, sent := n.links[from][to].resets, n.w.now
 	n.w.at(delay, eventFrame, uint8(to), func() {
 		if n.links[from][to].resets != resets {
 			n.w.count.add("frames lost with their connection")
 			return
 		}
-		n.arrive(from, n.receiver(to, frame), frame)
+		n.arrive(from, n.receiver(to, frame), frame, sent)
 	})
 }
 
@@ -149,9 +154,11 @@ func (n *network) delay(from, to raft.NodeID, size int) int64 {
 	return d
 }
 
-func (n *network) arrive(from, to raft.NodeID, frame []byte) {
+// arrive delivers a frame. Unlike TCP, the network delivers frames to later processes, which
+// Raft tolerates. It doesn't deliver them to a later disk, where terms can repeat.
+func (n *network) arrive(from, to raft.NodeID, frame []byte, sent int64) {
 	node := n.w.node(to)
-	if node == nil || !node.up {
+	if node == nil || !node.up || sent < node.disks.changedAt {
 		return
 	}
 	f, rest, err := transport.DecodeFrame(frame)
@@ -159,6 +166,9 @@ func (n *network) arrive(from, to raft.NodeID, frame []byte) {
 		n.w.unsafe("S2 frames decode", uint8(from), "a frame that was not damaged: %v, %d bytes left", err, len(rest))
 	}
 	if sender := n.w.node(from); sender != nil {
+		if sender != node && !sender.connected(node) {
+			return
+		}
 		node.heardFrom(sender)
 	}
 	n.w.trace.mark(n.w.now, eventFrame, uint8(to), uint64(from), xxhash.Sum64(frame), uint64(f.Kind))

@@ -4,7 +4,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
-	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/sim/internal/host"
 )
 
 // Node is one simulated machine: a disk, a clock that may drift, and the
@@ -13,32 +13,36 @@ type Node struct {
 	w       *World
 	id      raft.NodeID
 	initial raft.Configuration
-	// incarnation is that of the disk with which the cluster has taken it in again; else 0.
+	// incarnation is that of its disk; 0 until a process has come up on the disk.
 	incarnation raft.Incarnation
 	fs          *disk.Mem
 
-	up bool
+	host    *host.Host // of its process; nil: there is none
+	up      bool       // the process has opened its replica
+	monitor monitor
+	hearsay raft.Index // the highest commit index among the peers that the process has reached
+	force   forceFlag
 	// life numbers the processes; events that an earlier one scheduled are void.
 	life      uint64
 	rep       *replica.Replica
 	actors    [3]actor
-	at        addresses    // of members, as this machine knows them
-	removed   bool         // no longer a member; its machine is switched off
-	abandoned bool         // a survivor's cluster was begun without it
-	absent    bool         // it was added, and nobody starts its machine
-	staysOn   bool         // nobody switches its machine off once it is removed
-	dialling  bool         // it is removed, and dials the others
-	broken    bool         // stays down in the liveness phase
-	damaged   bool         // its disk doesn't hold all that was written to it
-	scattered bool         // each of the damaged entries is intact on the other disks
-	wipes     int          // disks that it has lost
-	disks     int          // with which the cluster has taken it in again
-	wiped     *shadow      // what was on the first one
-	oldCopy   *diskCopy    // an earlier state of its disk, if a copy was taken
-	oldDisk   oldDiskState // its disk is such a copy
-	rotten    *rotten      // its disk's only damage is one that scrubbing has to find
-	unhealed  int          // places that its process has found damaged and not healed yet
-	scarred   bool         // damage has struck its disk; what is harmless by now may still lie there
+	at        addresses // of members, as this machine knows them
+	removed   bool      // no longer a member; its machine is switched off
+	abandoned bool      // a survivor's cluster was begun without it
+	absent    bool      // it was added, and nobody starts its machine
+	staysOn   bool      // nobody switches its machine off once it is removed
+	broken    bool      // stays down in the liveness phase
+	damaged   bool      // its disk doesn't hold all that was written to it
+	scattered bool      // each of the damaged entries is intact on the other disks
+	disks     diskHistory
+	// waitedWith lists the data files of its damaged disk while a start waits for peers.
+	waitedWith []string
+	setAside   []string  // the data files that it has set aside
+	oldCopy    *diskCopy // an earlier state of its disk, if a copy was taken
+	oldDisk    *oldDisk  // its disk is such a copy
+	rotten     *rotten   // its disk's only damage is one that scrubbing has to find
+	unhealed   int       // places that its process has found damaged and not healed yet
+	scarred    bool      // damage has struck its disk; what is harmless by now may still lie there
 
 	// tickMicros is this machine's tick in true time; onTick is ticked.
 	tickMicros   int64
@@ -79,11 +83,6 @@ type Node struct {
 	joinersSeen int64
 	// killAt, if set, is the action that ends the process at a disk operation.
 	killAt *Action
-
-	// lostLinks are the lives after which links of a removed member have ended.
-	lostLinks [maxMembers + 1]uint64
-	// appliedRemoval is when this process was first seen to have applied a removal, µs.
-	appliedRemoval [maxMembers + 1]int64
 
 	// cutFor is the end of the newest snapshot for which the log lets entries go.
 	cutFor    raft.EntryID
@@ -133,57 +132,11 @@ func (n *Node) later(delay int64, kind EventKind, run func()) {
 	w.ahead.push(event{at: w.now + max(delay, 0), seq: w.seq, kind: kind, node: uint8(n.id), run: run, proc: n, life: n.life})
 }
 
-// start boots a process on what the disk holds.
-func (n *Node) start() {
-	w := n.w
-	if !n.allowStart() {
-		return
-	}
-	n.life++
-	n.receiving, n.unread, n.disowns, n.unhealed = nil, raft.EntryID{}, nil, 0
-	n.outvotedAt = 0
-	n.pausedUntil, n.stalledUntil, n.parked, n.jobs = 0, [3]int64{}, nil, nil
-	w.trace.mark(w.now, eventStart, uint8(n.id), n.life, 0, 0)
-	rep, err := replica.Open(n.config())
-	if n.diskStopped() {
-		n.up = true
-		n.crashAtDisk("recovery")
-		return
-	}
-	if err != nil {
-		n.startFailed(err)
-		return
-	}
-	n.rep, n.up = rep, true
-	n.at.routes, n.appliedRemoval = [maxMembers + 1]transport.Route{}, [maxMembers + 1]int64{}
-	n.at.follow(raftOf(rep).Status().Config.Config)
-	w.rec.started(n)
-	defer w.film.started(n)
-	for id, m := range machinesOf(rep) {
-		n.actors[id].init(n, replica.ActorID(id), m)
-	}
-	if !n.checkRecovered() {
-		return
-	}
-	if n.scattered { // it holds again what it needs, or has never needed what was damaged
-		n.damaged, n.scattered = false, false
-	}
-	if n.rotten != nil {
-		n.awaitPass()
-	}
-	w.count.add("starts")
-	w.trace.line(w.now, eventStart, uint8(n.id), "life %d, %s", n.life, n.shadow.text())
-	n.scheduleTick()
-	for _, o := range w.nodes {
-		w.faults.notifyConnected(n, o)
-	}
-}
-
 func (n *Node) config() replica.Config {
 	r, k := n.w.plan.Raft, n.w.plan.Replica
 	c := replica.DefaultConfig()
 	c.FS, c.Dir, c.SnapshotBenches = n.fs, dataDir, &n.w.benches
-	c.Member, c.Cluster, c.Initial, c.Incarnation = n.id, clusterID, n.initial, n.incarnation
+	c.Member, c.Cluster, c.Initial = n.id, clusterID, n.initial
 	c.Rand = newDraw(n.w.nodeDraw.Uint64(), "replica").Rand
 	c.RemovalTicks = int(removalWait / r.TickMicros)
 	c.TickMicros, c.ElectionTicks, c.HeartbeatTicks = r.TickMicros, r.ElectionTicks, r.HeartbeatTicks
@@ -257,7 +210,7 @@ func (n *Node) crashAtDisk(where string) {
 
 // kill ends the process; the machine and its page cache stay.
 func (n *Node) kill() {
-	if !n.up {
+	if n.host == nil {
 		return
 	}
 	n.stop()
@@ -269,7 +222,7 @@ func (n *Node) kill() {
 // powerLoss ends the process and loses the un-synced writes of the disk, or a
 // part of them.
 func (n *Node) powerLoss() {
-	if n.up {
+	if n.host != nil {
 		n.stop()
 		n.w.load.connectionsLost(n)
 	}
@@ -286,6 +239,8 @@ func (n *Node) stop() {
 	n.w.trace.mark(n.w.now, eventCrash, uint8(n.id), n.life, 0, 0)
 	n.up = false
 	n.abortTasks()
+	n.host.Kill()
+	n.host, n.hearsay = nil, 0
 	n.disk.forgetProcess()
 	n.life++
 	n.rep = nil

@@ -21,7 +21,9 @@ type oracle struct {
 	endings  map[uint64][]ending // of leases, by index
 	config   raft.Configuration  // the last committed one
 	configs  []committedConfig
-	slow     int64 // when an entry was last committed that had waited long for it
+	// newestCommit is the last entry that a leader has committed; log may not have it yet.
+	newestCommit raft.EntryID
+	slow         int64 // when an entry was last committed that had waited long for it
 }
 
 // committedEntry is one index of the log for all members and all times.
@@ -104,7 +106,7 @@ func (o *oracle) commit(n *Node, e *raft.Entry) {
 	switch {
 	case e.Type == raft.EntryConfig:
 		o.configure(n, e)
-	case len(e.Data) > 0:
+	case e.Type == raft.EntryCommand && len(e.Data) > 0:
 		o.commands(n, e)
 	}
 	o.log[e.Index-1].revision = o.model.Revision
@@ -176,6 +178,7 @@ func (o *oracle) configure(n *Node, e *raft.Entry) {
 		o.w.unsafe("S2 entries decode", uint8(n.id), "configuration %v: %v", e.ID(), err)
 	}
 	o.checkSuccession(n, e, config)
+	o.checkLineage(n, e, config)
 	o.checkOnce(n, e, config)
 	o.w.noteJoiners(&o.config, &config)
 	o.w.noteTable(&config)

@@ -1,58 +1,12 @@
 package sim
 
-import (
-	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
-)
+import "github.com/holdfast-db/holdfast/raft"
 
 // A removed member whose machine nobody switches off has to end by itself: it applies
-// its removal, or the others refuse it and say why. The server's links decide who is
-// refused (server/internal/member/peer_book.go); here that is modelled.
-
-// dialEvery is how often a removed member dials the others.
-const dialEvery = 50 * millisecond
+// its removal, or the others refuse it and say why.
 
 // removalWait is how long a member that only one other refuses waits for a third.
 const removalWait = 5 * second
-
-// leftRunning begins the dials of a removed member.
-func (n *Node) leftRunning() {
-	if n.removed || !n.staysOn {
-		return
-	}
-	if n.up && n.pausedUntil <= n.w.now { // a process that is paused doesn't dial
-		n.dialOthers()
-	}
-	n.w.at(dialEvery, eventFrame, uint8(n.id), n.leftRunning)
-}
-
-// dialOthers lets those that refuse this member say so. Links to machines that are gone
-// end.
-func (n *Node) dialOthers() {
-	for _, o := range n.w.nodes {
-		if o != n && o.life > 0 && !o.up && n.lostLinks[o.id] != o.life {
-			n.lostLinks[o.id] = o.life
-			n.enqueue(replica.PeerUnreachableEvent{Peer: o.id})
-		}
-		if o != n && o.refuses(n) && n.w.net.open(n.id, o.id) && n.w.net.open(o.id, n.id) {
-			n.w.count.add("removed members refused")
-			n.enqueue(replica.PeerRefusedEvent{Peer: o.id})
-		}
-	}
-}
-
-// refuses reports whether a member has no links to a removed one any more: it has
-// applied the removal, and the removed one had time to do so as well.
-func (n *Node) refuses(removed *Node) bool {
-	if !removed.staysOn || !n.up || !stateOf(n.rep).Removed(uint64(removed.id)) {
-		return false
-	}
-	if n.appliedRemoval[removed.id] == 0 {
-		n.appliedRemoval[removed.id] = n.w.now
-	}
-	stay := 2 * int64(n.w.plan.Raft.ElectionTicks) * n.w.plan.Raft.TickMicros
-	return n.w.now-n.appliedRemoval[removed.id] >= stay
-}
 
 // The counters of removed members that end, by how they know, and what that is to a reader.
 const (

@@ -18,6 +18,9 @@ type Result struct {
 	Count   Counters
 	Class   Class
 	Failure *Failure
+	// Fork, if not empty, explains why the run ended early: so much was lost from the disks
+	// that no member could keep the history from forking.
+	Fork string
 	// Recording is there if Options.Record asked for it, Film if Options.Film did.
 	Recording *Recording
 	Film      *Film
@@ -101,7 +104,7 @@ func trimStack(stack []byte) []byte {
 func (w *World) result() Result {
 	r := Result{
 		Seed: w.plan.Seed, Plan: w.plan.text(), Hash: w.trace.sum(), Events: w.trace.events,
-		Virtual: w.now, Count: w.count, Failure: w.failure, Script: w.script, History: w.clientHistory,
+		Virtual: w.now, Count: w.count, Failure: w.failure, Fork: w.fork, Script: w.script, History: w.clientHistory,
 	}
 	if w.clientHistory == nil { // the run was ended
 		r.History = w.history()

@@ -30,6 +30,7 @@ func TestMain(m *testing.M) {
 // What 200 seeds must have met, or they prove too little.
 var wanted = map[string]int64{
 	CountLeaderChanges: 20, CountTornTails: 20, CountInstalls: 20, CountConfigs: 20, CountTransfers: 20,
+	"lineages begun": 190, "members taken in again": 20, "damaged logs mended": 10,
 }
 
 // TestSeeds runs many seeds, all checks on.
@@ -44,7 +45,7 @@ func TestSeeds(t *testing.T) {
 				if r.Failure != nil {
 					t.Fatalf("%s%s%v\nreplay: holdfast sim --seed %d --trace seed-%d.txt", r.Plan, strings.Join(r.Recent, ""), r.Failure, seed, seed)
 				}
-				if ops, faults := r.Count[CountOps], r.Count[CountFaults]; r.Count[CountBeyond] == 0 && ops < opsMin || faults < faultsMin {
+				if ops, faults := r.Count[CountOps], r.Count[CountFaults]; r.Fork == "" && (r.Count[CountBeyond] == 0 && ops < opsMin || faults < faultsMin) {
 					t.Errorf("%d operations, %d faults; want at least %d and %d", ops, faults, opsMin, faultsMin)
 				}
 				mu.Lock()
@@ -60,6 +61,9 @@ func TestSeeds(t *testing.T) {
 	}
 	if n := total[countUndecided]; n > 1+int64(*seeds)/50 {
 		t.Errorf("%d of %d searches found no answer in time", n, *seeds)
+	}
+	if n := total[CountForks]; n > max(1, int64(*seeds)*3/100) {
+		t.Errorf("%d of %d runs ended early, at an unavoidable fork", n, *seeds)
 	}
 	missing := Missing(total)
 	t.Logf("%d kinds of faults, %.1f on in a run; %d of %d marks hit, not %q", FaultKinds(),

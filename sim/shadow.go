@@ -126,15 +126,6 @@ func (s *shadow) before(p *raft.Persist) shadow {
 	return c
 }
 
-// kept is the shadow of the disk that the other members know: what a member
-// acknowledged before its disk was wiped was true then.
-func (n *Node) kept() *shadow {
-	if n.wiped != nil {
-		return n.wiped
-	}
-	return &n.shadow
-}
-
 // keeps reports whether a member still has the term and the vote that it had
 // made durable.
 func (s *shadow) keeps(found raft.Status) bool {

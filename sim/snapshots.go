@@ -63,7 +63,7 @@ func (s *outgoing) begin() {
 
 // connect offers the file to the receiver.
 func (s *outgoing) connect() {
-	if s.to == nil || !s.to.up || s.to.removed || !s.from.w.net.open(s.from.id, s.order.To) {
+	if s.to == nil || !s.to.up || s.to.removed || !s.from.w.net.open(s.from.id, s.order.To) || !s.from.connected(s.to) {
 		s.end(false)
 		return
 	}

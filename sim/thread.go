@@ -157,6 +157,9 @@ func (w *World) close() {
 		for _, t := range n.disk.blocked {
 			t.discard()
 		}
+		if n.host != nil {
+			n.host.Kill()
+		}
 	}
 	for _, t := range w.threads.idle {
 		t.discard()

@@ -116,6 +116,7 @@ func (n *Node) afterCore(t *turnInfo, out *replica.Output) {
 	if err := raft.CheckStep(t.raft, node.Checkpoint()); err != nil {
 		w.unsafe("raft.CheckStep", uint8(n.id), "%v", err)
 	}
+	n.noteHearsay(out.Trace)
 	role, term, commit := node.Role(), node.Term(), node.Commit()
 	if role == raft.Leader && (n.last.role != raft.Leader || n.last.term != term) {
 		w.elected.leads(n, term)
@@ -131,6 +132,7 @@ func (n *Node) afterCore(t *turnInfo, out *replica.Output) {
 	n.checkCut(out.Events)
 	n.checkOffers(out.Snapshots)
 	n.checkDisowned(out.Trace)
+	n.checkIgnoresOld(n.actors[replica.ToCore].events, out.Trace)
 	n.checkMonotonic(term, commit)
 	n.checkLeads(role, commit)
 	n.checkConfigured(commit)
@@ -157,6 +159,7 @@ func (n *Node) afterCore(t *turnInfo, out *replica.Output) {
 			n.cutIn = ev.Term
 		}
 		w.count.add("raft " + ev.Kind.String())
+		n.checkConflict(&ev)
 		w.decided(n, ev)
 		w.film.decision(n, ev)
 		if w.trace.verbose() {

@@ -36,6 +36,10 @@ type World struct {
 	aloneAt       raft.EntryID             // the configuration of the last survivor that was made a cluster
 	// restored: a disk was exchanged for an older copy.
 	restored bool
+	// publishes: members publish their client URLs.
+	publishes bool
+	// fork explains the unavoidable fork that ended the run, if one did.
+	fork string
 
 	// Of a scenario: the names it gave, puts by their labels, how many clients it
 	// had, and which entries hold the requests (nil: no scenario).
@@ -102,7 +106,7 @@ func newWorld(o Options) *World {
 	if o.Film {
 		w.film = newCamera(w, o.FilmFrom, o.FilmTo)
 	}
-	w.goOn = o.GoOn
+	w.goOn, w.publishes = o.GoOn, publishes(o.Scenario)
 	if o.Scenario != nil {
 		w.placed = map[state.RequestID][]raft.EntryID{}
 	}
@@ -128,6 +132,7 @@ func (w *World) build() {
 	for i := 0; i < w.plan.Nodes; i++ {
 		w.addNode(config).start()
 	}
+	w.runUntil(0, nil) // the founders survey each other
 	w.load = newWorkload(w)
 	w.load.start()
 }

@@ -20,6 +20,7 @@ type simJSON struct {
 	Verdict string       `json:"verdict"`
 	Check   string       `json:"check,omitempty"`
 	Reason  string       `json:"reason,omitempty"`
+	Fork    string       `json:"unavoidable_fork,omitempty"`
 	Events  uint64       `json:"events"`
 	Virtual float64      `json:"simulated_seconds"`
 	Count   sim.Counters `json:"counters"`
@@ -28,7 +29,7 @@ type simJSON struct {
 func simRow(r *sim.Result) *simJSON {
 	j := &simJSON{
 		Seed: r.Seed, Hash: fmt.Sprintf("%016x", r.Hash), Verdict: r.Class.String(), Events: r.Events,
-		Virtual: float64(r.Virtual) / 1e6, Count: r.Count,
+		Virtual: float64(r.Virtual) / 1e6, Count: r.Count, Fork: r.Fork,
 	}
 	if r.Failure != nil {
 		j.Check, j.Reason = r.Failure.Check, r.Failure.Text
@@ -38,7 +39,7 @@ func simRow(r *sim.Result) *simJSON {
 
 // result restores a run's result, as far as its row has it.
 func (j *simJSON) result() *sim.Result {
-	r := &sim.Result{Seed: j.Seed, Count: j.Count}
+	r := &sim.Result{Seed: j.Seed, Count: j.Count, Fork: j.Fork}
 	for c := sim.Passed; c <= sim.Stuck; c++ {
 		if c.String() == j.Verdict {
 			r.Class = c
@@ -69,6 +70,9 @@ func (f *simFlags) print(w io.Writer, r *sim.Result) {
 
 // story is a run's verdict; after a failure also the commands that investigate it.
 func (f *simFlags) story(r *sim.Result) string {
+	if r.Failure == nil && r.Fork != "" {
+		return f.name(r) + " passed until an unavoidable fork: " + r.Fork
+	}
 	if r.Failure == nil {
 		return f.name(r) + " passed"
 	}

@@ -1,0 +1,92 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// TestForkVerdicts: the same loss is unavoidable or not, depending on who can be reached.
+func TestForkVerdicts(t *testing.T) {
+	const (
+		begin    = "expect leader\ntransfer leader 1\nexpect leader 1\nput x 1\nwait 1s\n"
+		reverted = "kill 3\nclone 1\nput x 2\nwait 2s\n%s\nrestore 1 for 100ms\nstart 3\nexpect value x 2"
+		wiped    = "%s\nwipe 2\nwipe 3\nexpect not leader 2 3 for 10s\nstand-alone 1\nexpect value x 1"
+		deposed  = "at 2 isolate 1\nfreeze 1 for 3s\nclone 3\nexpect leader not 1\nput x 2\nwait 1s\n%s\nrestore 3 for 1ms\nat 5 reconnect\ncut 1-2\nsend put x 3 on 1 as stale\nwait 1s"
+	)
+	for _, c := range []struct{ name, steps, variant, fork string }{
+		{"reverted leader, witness reachable", reverted, "", ""},
+		{"reverted leader, witness restarted", reverted, "crash 2 for 10ms", ""},
+		{"reverted leader, witness down", reverted, "kill 2", "without the committed entry"},
+		{"reverted leader, witness cut off", reverted, "isolate 2", "without the committed entry"},
+		{"wiped majority, witness reachable", wiped, "", ""},
+		{"wiped majority, witness down", wiped, "kill 1", "without the committed entry 1 "},
+		{"deposed leader, witness reachable", deposed, "", ""},
+		{"deposed leader, only the witness's Hello arrives", deposed, "loss 2>3 percent 100", ""},
+		{"deposed leader, witness down", deposed, "kill 2", "follows the deposed leader"},
+		{"the copy lacks nothing", "clone 1\n%s\nrestore 1 for 10ms\nexpect value x 1", "kill 2", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s, err := ParseScenario(begin + fmt.Sprintf(c.steps, c.variant))
+			if err != nil {
+				t.Fatal(err)
+			}
+			r := Run(Options{Scenario: s})
+			forked := c.fork != ""
+			if !strings.Contains(r.Fork, c.fork) || (r.Count[CountForks] == 1) != forked || (r.Failure != nil) != forked {
+				t.Errorf("fork %q, want %q; failure: %v", r.Fork, c.fork, r.Failure)
+			}
+		})
+	}
+}
+
+// TestRecoveryScenarios plays the scenarios whose outcome depends on who campaigns first.
+func TestRecoveryScenarios(t *testing.T) {
+	for _, file := range []string{"old-leader.txt", "wedge.txt"} {
+		for seed := uint64(1); seed <= 10; seed++ {
+			s := story(t, file)
+			s.Seed = seed
+			if r := Run(Options{Scenario: s}); r.Failure != nil || r.Fork != "" {
+				t.Errorf("%s, seed %d: %v %s", file, seed, r.Failure, r.Fork)
+			}
+		}
+	}
+}
+
+func TestHistoryChecksReportPlantedErrors(t *testing.T) {
+	for name, c := range map[string]struct {
+		check string
+		plant func(n *Node)
+	}{
+		"a rejoin that keeps nothing": {checkLastCopy, func(n *Node) {
+			n.noteFiles()
+			n.rejoined()
+		}},
+		"a set-aside file is removed": {checkLastCopy, func(n *Node) {
+			n.setAside = []string{setAsideDir + "/1/a.wal"}
+			_ = n.fs.Remove(n.setAside[0])
+		}},
+		"a repair drops a committed entry": {checkLastCopy, func(n *Node) {
+			found := raftOf(n.rep).Status()
+			for range 1000 {
+				n.w.oracle.log = append(n.w.oracle.log, committedEntry{term: found.Term})
+				n.shadow.log = append(n.shadow.log, entryMark{term: found.Term})
+			}
+			n.checkRewritten(found)
+		}},
+		"a refusal for a conflict": {checkOneHistory, func(n *Node) {
+			n.checkRefusal(n.w.node(2), &transport.Refusal{Code: transport.RefusedConflict})
+		}},
+		"a halted member": {checkOneHistory, func(n *Node) { n.checkConflict(&raft.Event{Kind: raft.EventConflict}) }},
+		"a lineage that no operator asked for": {checkOneHistory, func(n *Node) {
+			n.w.oracle.checkLineage(n, &raft.Entry{Index: 99}, raft.Configuration{Lineage: raft.Lineage{ID: 7, Index: 99, Origin: raft.Forced}})
+		}},
+	} {
+		if got := failedCheck(t, func(w *World) { c.plant(w.node(1)) }); got != c.check {
+			t.Errorf("%s: reported by %q, want %q", name, got, c.check)
+		}
+	}
+}

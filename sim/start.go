@@ -1,0 +1,166 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/sim/internal/host"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// start boots a process, in place of one that is still waiting. As in the server,
+// recovery.Start decides whether the member founds a cluster, joins, repairs its WAL or
+// rejoins. The member is up when recovery.Start has returned.
+func (n *Node) start() {
+	w := n.w
+	n.kill()
+	n.life++
+	n.receiving, n.unread, n.disowns, n.unhealed = nil, raft.EntryID{}, nil, 0
+	n.outvotedAt = 0
+	n.pausedUntil, n.stalledUntil, n.parked, n.jobs = 0, [3]int64{}, nil, nil
+	w.trace.mark(w.now, eventStart, uint8(n.id), n.life, 0, 0)
+	world := process{n, n.life}
+	n.host = host.New(world)
+	n.host.Log = func(line string) { w.trace.line(w.now, eventStart, uint8(n.id), "%s", line) }
+	n.host.Latency = time.Duration(w.plan.Net.DelayMin+w.plan.Net.DelayMean) * time.Microsecond
+	if w.load == nil || n.force == forceAsked {
+		n.host.Latency = 0 // the next line of a scenario expects the member to be up
+	}
+	set := n.settings()
+	if n.host.Start(set, n.config(), n.started); n.waiting() {
+		world.attend(set)
+	}
+}
+
+// waiting reports whether the member's process is inside recovery.Start.
+func (n *Node) waiting() bool { return n.host != nil && !n.up }
+
+// settings returns the member's flags. Operators keep --initial-cluster current, and set
+// --initial-cluster-state=existing once the members or their addresses have changed.
+func (n *Node) settings() recovery.Settings {
+	name := func(id raft.NodeID) string { return "n" + id.String() }
+	members := n.w.oracle.config.Members
+	set := recovery.Settings{
+		Name: name(n.id), URLs: []string{n.at.own}, Listed: map[string][]string{name(n.id): {n.at.own}},
+		Existing: !slices.EqualFunc(members, n.initial.Members, func(a, b raft.Member) bool { return a.ID == b.ID && a.Address == b.Address }),
+		Force:    n.force != forceUnset, NeverRejoin: n.w.plan.neverRejoin(),
+		LearnersMax: maxMembers, RejoinPauses: []time.Duration{0, time.Second},
+	}
+	for _, m := range members {
+		if m.ID != n.id {
+			set.Others, set.Listed[name(m.ID)] = append(set.Others, m.Address), []string{m.Address}
+		}
+	}
+	return set
+}
+
+// neverRejoin reports whether the members run with --rejoin=never, so that operators must
+// replace those that lose data.
+func (p *Plan) neverRejoin() bool { return p.ReplaceDamaged && p.Seed%2 == 1 }
+
+// started takes the result of recovery.Start.
+func (n *Node) started(s *recovery.Started, err error) {
+	w := n.w
+	if n.diskStopped() {
+		n.crashAtDisk("recovery")
+		return
+	}
+	if err != nil {
+		n.startFailed(err)
+		return
+	}
+	n.rep, n.up = s.Replica, true
+	n.host.Serve(s, n.enqueue)
+	n.at.routes = [maxMembers + 1]transport.Route{}
+	n.at.follow(raftOf(n.rep).Status().Config.Config)
+	w.rec.started(n)
+	for id, m := range machinesOf(n.rep) {
+		n.actors[id].init(n, replica.ActorID(id), m)
+	}
+	n.checkStarted(s)
+	if n.rotten != nil {
+		n.awaitPass()
+	}
+	w.count.add("starts")
+	w.trace.line(w.now, eventStart, uint8(n.id), "life %d, %s", n.life, n.shadow.text())
+	n.scheduleTick()
+	n.startMonitor(s.Monitor)
+	for _, o := range w.nodes {
+		w.faults.notifyConnected(n, o)
+	}
+	w.film.started(n)
+}
+
+// process is the world as the host of one process sees it.
+type process struct {
+	n    *Node
+	life uint64
+}
+
+func (p process) Now() time.Duration { return time.Duration(p.n.w.now) * time.Microsecond }
+
+func (p process) After(d time.Duration, f func()) {
+	n := p.n
+	n.w.at(d.Microseconds(), eventRequest, uint8(n.id), func() {
+		if n.life != p.life {
+			return
+		}
+		if n.waiting() && n.damaged {
+			n.noteFiles()
+		}
+		if f(); n.waiting() && n.diskStopped() {
+			n.crashAtDisk("recovery")
+		}
+	})
+}
+
+func (p process) Reach(url string) (*host.Host, error) {
+	w := p.n.w
+	for _, o := range w.nodes {
+		switch {
+		case o.at.own != url || o.host == nil:
+		case !w.net.openBothWays(p.n.id, o.id), o.pausedUntil > w.now:
+			return nil, host.ErrNoRoute
+		case o.up && o.memory == memorySpoilt: // see action_memory.go
+			return nil, host.ErrNoRoute
+		default:
+			return o.host, nil
+		}
+	}
+	return nil, host.ErrNobody
+}
+
+// attendAfter is how long a member waits in recovery.Start before an operator looks at it.
+const attendAfter = 6 * time.Second
+
+// attend lets an operator look after a waiting member: correct flags that have become
+// outdated, or replace a member that nobody repairs and that may not rejoin.
+func (p process) attend(set recovery.Settings) {
+	n := p.n
+	p.After(attendAfter, func() {
+		switch {
+		case n.up:
+		case set.NeverRejoin && n.damaged && !n.scattered:
+			n.kill()
+			n.retireDamaged()
+		case n.takeListedAddress() || !slices.Equal(set.Others, n.settings().Others):
+			n.start()
+		default:
+			p.attend(set)
+		}
+	})
+}
+
+// takeListedAddress moves a member that is not up to its listed address, and reports whether
+// the address changed. A member can join only from there.
+func (n *Node) takeListedAddress() bool {
+	m, listed := n.w.oracle.config.Find(n.id)
+	if !listed || m.Address == n.at.own {
+		return false
+	}
+	n.at.own = m.Address
+	return true
+}
