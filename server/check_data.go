@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
@@ -26,6 +27,7 @@ type DataCheck struct {
 	Member  string `json:"member_id"`
 	Name    string `json:"member_name,omitempty"`
 	Cluster string `json:"cluster_id"`
+	Lineage string `json:"lineage"` // "0" if the disk has none
 	Members int    `json:"cluster_members"`
 	Starts  uint64 `json:"starts"`
 
@@ -46,7 +48,10 @@ type DataCheck struct {
 	Verdict DataVerdict `json:"verdict"`
 	// Repairable qualifies DataNeedsCluster: copies from any peer suffice, without a quorum.
 	Repairable bool `json:"repairable,omitempty"`
-	// Reason is why the member can't start by itself, "" if it can.
+	// Superseded qualifies DataNeedsOperator: the data is intact, but a cluster with another
+	// history lists this sole voter.
+	Superseded bool `json:"superseded,omitempty"`
+	// Reason is why the member can't open its data by itself, "" if it can.
 	Reason string `json:"reason,omitempty"`
 }
 
@@ -106,14 +111,31 @@ func CheckData(d DataDirs) (c DataCheck, err error) {
 			return err
 		}
 		c = d.describe(found)
+		if c.Reason == "" && d.superseded(fs, found.Log.Super.Incarnation) {
+			c.Verdict, c.Superseded = DataNeedsOperator, true
+		}
 		c.Beside, err = identity.ListBeside(fs, d.list()...)
 		return err
 	})
 	c.Beside = slices.DeleteFunc(c.Beside, func(b identity.Beside) bool {
-		names, err := disk.ReadOnly{}.List(b.Path)
-		return err == nil && len(names) == 0 // deleted set-aside data leaves an empty directory
+		return holdsNoFile(b.Path) // deleted set-aside data leaves an empty directory
 	})
 	return c, err
+}
+
+// holdsNoFile reports whether dir is a tree of empty directories.
+func holdsNoFile(dir string) bool {
+	names, err := disk.ReadOnly{}.List(dir)
+	return err == nil && !slices.ContainsFunc(names, func(name string) bool { return !holdsNoFile(path.Join(dir, name)) })
+}
+
+// superseded reads the note with which package recovery keeps a disk from serving.
+func (d DataDirs) superseded(fs disk.FS, incarnation raft.Incarnation) bool {
+	var note struct {
+		Incarnation raft.Incarnation `json:"incarnation"`
+	}
+	found, err := recovery.LoadNote(fs, path.Join(d.Data, "superseded.json"), &note)
+	return found && err == nil && note.Incarnation == incarnation
 }
 
 // lockedForReading runs f while no member can open the directories.
@@ -138,7 +160,7 @@ func (d DataDirs) describe(found *replica.Checkup) DataCheck {
 		DataDir: d.Data, WALDir: d.Log, SetAside: setAsideName(d.Data),
 		Member: hexID(found.Member), Cluster: settings.Hex(found.Cluster), Members: len(config.Members), Starts: found.Log.Super.Boot,
 		Term: uint64(found.Last.Term), Index: uint64(found.Last.Index), Revision: found.Revision, Committed: found.Committed, Missing: found.Missing,
-		Log: describeLog(found.Log),
+		Log: describeLog(found.Log), Lineage: settings.Hex(config.Lineage.ID),
 	}
 	if v := found.View(); v != nil {
 		c.Keys = v.KV.Keys()

@@ -83,7 +83,7 @@ func explainMissing(fs disk.FS, dir string) error {
 	if copies, err := setaside.List(dir, ""); err == nil && len(copies) > 0 {
 		return fmt.Errorf("%w: %s; add the member's --wal-dir if it has one, or name set-aside data such as %s", wal.ErrNew, dir, copies[len(copies)-1].Paths[0])
 	}
-	if slices.Contains(names, replica.SnapshotDir) {
+	if hasSnapshots(fs, dir) {
 		return fmt.Errorf("%w: %s has snapshots only; add the member's --wal-dir. If that is lost: holdfast salvage --without-log", wal.ErrNew, dir)
 	}
 	for _, name := range names {
@@ -92,4 +92,9 @@ func explainMissing(fs disk.FS, dir string) error {
 		}
 	}
 	return fmt.Errorf("%w: %s; if the member has --wal-dir, that is needed here, too", wal.ErrNew, dir)
+}
+
+func hasSnapshots(fs disk.FS, dir string) bool {
+	names, _ := fs.List(filepath.Join(dir, replica.SnapshotDir)) // the folder may be missing
+	return slices.ContainsFunc(names, func(name string) bool { return filepath.Ext(name) == ".snap" })
 }

@@ -1,5 +1,7 @@
 package server
 
+import "io"
+
 // Imported summarizes the data that a new member begins with.
 type Imported struct {
 	Member, Cluster           uint64
@@ -25,6 +27,8 @@ type ImportOptions struct {
 	RaiseRevision uint64
 	// AllowFewerMembers accepts a new cluster that is smaller than the member's former cluster.
 	AllowFewerMembers bool
+	// Progress, if not nil, receives a line at the start of each phase.
+	Progress io.Writer
 }
 
 // ImportSnapshot makes the data directory of a member of a new cluster from an

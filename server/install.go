@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/recovery"
@@ -61,6 +62,11 @@ func install(command string, cfg Config, file string, o ImportOptions) (r Restor
 	if err := in.checkForeign(); err != nil {
 		return r, err
 	}
+	if cfg.WALDir == "" {
+		if err := in.checkNoSeparateWAL(); err != nil {
+			return r, err
+		}
+	}
 	lock, err := wal.Lock(in.fs, in.set.WALDir)
 	if errors.Is(err, disk.ErrLocked) {
 		return r, fmt.Errorf("%w: %s", ErrRunning, in.set.WALDir)
@@ -108,6 +114,43 @@ func (in *installation) checkForeign() error {
 	return err
 }
 
+// checkNoSeparateWAL refuses a data directory whose WAL seems to be elsewhere. The member would
+// start from that old WAL, without its snapshots, and ignore the new data.
+func (in *installation) checkNoSeparateWAL() error {
+	dir := in.set.DataDir
+	if command := markedCommand(in.fs, dir); strings.Contains(command, " --wal-dir=") {
+		return fmt.Errorf("the interrupted command in %s had a separate WAL directory: add the member's --wal-dir, as in `%s`", dir, command)
+	}
+	names, err := in.fs.List(dir)
+	if err != nil || !slices.Contains(names, replica.SnapshotDir) || slices.Contains(names, installMarkerFile) {
+		return err
+	}
+	if found, err := holdsMember(in.fs, DataDirs{Data: dir}); found || err != nil {
+		return nil // an unreadable WAL is set aside like any other
+	}
+	if slices.Contains(names, lockFile) && !hasSnapshots(in.fs, dir) {
+		return nil // an emptied directory that held the WAL
+	}
+	return fmt.Errorf("a member has used %s, but its WAL is not there: add the member's --wal-dir; if the member has no such flag and its WAL is lost, add --wal-dir=%s", dir, shellPath(dir))
+}
+
+// otherOwner returns the peer URLs of the existing data's member, unless this member has one of them.
+func (in *installation) otherOwner() string {
+	id, _ := wal.Identify(in.fs, in.set.WALDir) // an unreadable WAL has no known owner
+	config, _ := wal.LastKnown(in.fs, in.set.WALDir)
+	owner, _ := config.Find(raft.NodeID(id.Member))
+	if in.advertisesAny(strings.Split(owner.Address, ",")) {
+		return ""
+	}
+	return owner.Address
+}
+
+func (in *installation) progress(phase string) {
+	if w := in.options.Progress; w != nil {
+		fmt.Fprintf(w, "%s: %s\n", in.command, phase)
+	}
+}
+
 // run performs the four steps. The directories are locked.
 func (in *installation) run() (r Restored, err error) {
 	repeated, err := hasInstallMarker(in.fs, in.set.DataDir)
@@ -132,6 +175,7 @@ func (in *installation) run() (r Restored, err error) {
 		}
 		return r, err
 	}
+	r.OtherOwner = in.otherOwner()
 	old, err := recovery.Replace(in.fs, in.dirs...)
 	if err != nil {
 		return r, err
@@ -169,6 +213,7 @@ func (in *installation) prepare() (got Imported, err error) {
 	}
 	defer os.RemoveAll(scratch)
 	database := filepath.Join(scratch, "db")
+	in.progress("unpacking the file (1/3)")
 	if err := interchange.Unwrap(in.file, database, in.options.Unchecked); err != nil {
 		return got, err
 	}
@@ -176,6 +221,7 @@ func (in *installation) prepare() (got Imported, err error) {
 	if err != nil {
 		return got, err
 	}
+	in.progress("reading the keys (2/3)")
 	content, err := in.read(database)
 	if err != nil {
 		return got, fmt.Errorf("%s: %w", in.file, err)
@@ -186,6 +232,7 @@ func (in *installation) prepare() (got Imported, err error) {
 	if in.command == restoreCommand {
 		c.Initial.Lineage.Origin = raft.Restored
 	}
+	in.progress("writing the data directory (3/3)")
 	if err := replica.Restore(c, content); err != nil {
 		return got, err
 	}
@@ -223,18 +270,23 @@ func (in *installation) checkClusterSize(database string) (former int, err error
 	onDisk, _ := wal.LastKnown(in.fs, in.set.WALDir)
 	required := len(slices.DeleteFunc(onDisk.Members, func(m raft.Member) bool { return !m.Voter && !m.Joining }))
 	former = max(required, len(inFile))
-	if slices.ContainsFunc(inFile, in.isThisMember) && (in.command == restoreCommand || in.set.InitialCluster == "") {
-		required = former
+	source := "the existing data in " + in.set.DataDir
+	if len(inFile) > required && slices.ContainsFunc(inFile, in.isThisMember) && (in.command == restoreCommand || in.set.InitialCluster == "") {
+		source, required = in.file, former
 	}
 	if size := len(in.set.Initial.Members); size < required && !in.options.AllowFewerMembers {
-		return 0, fmt.Errorf("%s was one of %d voting members, but these settings describe a cluster of %d, which would accept writes independently of the others: %s",
-			in.set.Name, required, size, listAllMembers)
+		return 0, fmt.Errorf("%s lists %d voting members, but these settings describe a cluster of %d, which would accept writes independently of the others: %s",
+			source, required, size, listAllMembers)
 	}
 	return former, nil
 }
 
 func (in *installation) isThisMember(m state.Member) bool {
-	return m.Name == in.set.Name || slices.ContainsFunc(settings.URLStrings(in.set.AdvertisePeer), func(u string) bool {
-		return slices.Contains(m.PeerURLs, u)
+	return m.Name == in.set.Name || in.advertisesAny(m.PeerURLs)
+}
+
+func (in *installation) advertisesAny(peerURLs []string) bool {
+	return slices.ContainsFunc(settings.URLStrings(in.set.AdvertisePeer), func(u string) bool {
+		return slices.Contains(peerURLs, u)
 	})
 }

@@ -235,3 +235,34 @@ func TestImportIntoEtcdDirectory(t *testing.T) {
 		t.Errorf("start with a replaced database: %v", err)
 	}
 }
+
+func TestInstallWithoutWALDir(t *testing.T) {
+	forgot, content := stoppedWithSnapshot(t, 1)
+	file := fileWith(t, content)
+	_, err := SetDataAside(DataDirs{Data: forgot.DataDir})
+	noError(t, err)
+	_, err = RestoreSnapshot(forgot, file) // an emptied directory needs no flag
+	noError(t, err)
+
+	forgot.DataDir = t.TempDir()
+	member := forgot
+	member.WALDir = t.TempDir()
+	noError(t, startError(member))
+	for _, command := range []string{restoreCommand, importCommand} {
+		if _, err := install(command, forgot, file, ImportOptions{}); err == nil || !strings.Contains(err.Error(), "add the member's --wal-dir") {
+			t.Errorf("%s: %v", command, err)
+		}
+	}
+	super, err := os.ReadFile(filepath.Join(member.WALDir, "super"))
+	noError(t, err, os.WriteFile(filepath.Join(member.DataDir, "super"), super, 0o600))
+	noError(t, startError(member)) // a copy of the same WAL is accepted
+
+	forgot.WALDir = forgot.DataDir
+	_, err = RestoreSnapshot(forgot, file)
+	noError(t, err)
+	if err := startError(member); err == nil || !strings.Contains(err.Error(), "hold different WALs") {
+		t.Errorf("start with two WALs: %v", err)
+	}
+	_, err = RestoreSnapshot(member, file)
+	noError(t, err, startError(member))
+}

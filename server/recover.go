@@ -36,6 +36,8 @@ type Recovery struct {
 	Cluster string `json:"cluster_id"`
 	// Lineage is "0" if the disk has none. Positions of different lineages can't be compared.
 	Lineage string `json:"lineage"`
+	// Members counts the members that the disk lists. Only these can join without being added.
+	Members int `json:"cluster_members"`
 	// Term and Index are those of the last entry that can be used. Of several disks the
 	// one with the highest, by term and then index, is furthest on.
 	Term  uint64 `json:"term"`

@@ -17,6 +17,8 @@ type Restored struct {
 	DataDir string
 	// OldData is where the member's earlier data lies now; empty if there was none.
 	OldData []string
+	// OtherOwner has the peer URLs of the earlier data's member, if they are not this member's.
+	OtherOwner string
 }
 
 // RestoreSnapshot makes the data of a stopped member anew from a snapshot, with the settings

@@ -75,5 +75,6 @@ func describeSalvaged(s *replica.Salvaged) Recovery {
 	return Recovery{
 		Member: hexID(s.Member), Cluster: settings.Hex(s.Cluster), Term: uint64(s.Last.Term), Index: uint64(s.Last.Index),
 		Revision: s.Revision, Committed: s.Committed, Missing: s.Missing, Lineage: settings.Hex(s.Configuration().Lineage.ID),
+		Members: len(s.Configuration().Members),
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
 	"github.com/holdfast-db/holdfast/wal"
@@ -24,7 +26,34 @@ func (s *Server) checkDataDir() error {
 	if err := s.checkInstalled(hasWAL); err != nil {
 		return err
 	}
+	if err := s.checkSecondWAL(); err != nil {
+		return err
+	}
 	return s.checkEtcdFolder(hasWAL)
+}
+
+// checkSecondWAL looks for a WAL in the data directory of a member with a separate WAL directory.
+// Two cases only cause a warning, because released members run that way: the original of a WAL
+// that was copied to the WAL directory, and a WAL without a lineage.
+func (s *Server) checkSecondWAL() error {
+	dir, walDir := s.settings.DataDir, s.settings.WALDir
+	dirInfo, _ := os.Stat(dir) // SameFile is false after an error
+	walInfo, _ := os.Stat(walDir)
+	if dir == walDir || os.SameFile(dirInfo, walInfo) {
+		return nil
+	}
+	used, usedErr := wal.Identify(s.fs, walDir)
+	second, secondErr := wal.Identify(s.fs, dir)
+	if moving, _ := recovery.Interrupted(s.fs, dir); moving || usedErr != nil || secondErr != nil {
+		return nil // recovery handles a missing or unreadable WAL, and completes a move
+	}
+	if config, _ := wal.LastKnown(s.fs, dir); second == used || config.Lineage.ID == 0 && config.Lineage.Origin != raft.Restored {
+		s.log.Warn("the data directory holds a second WAL, which is not used; if a restore lacked --wal-dir, repeat the restore with that flag, otherwise move super, *.wal and *.spare out of the data directory",
+			"data-dir", dir, "wal-dir", walDir)
+		return nil
+	}
+	return fmt.Errorf("--data-dir %s and --wal-dir %s hold different WALs, as after a restore or a start without --wal-dir: repeat the restore with --wal-dir, or compare `holdfast check %s` with and without --wal-dir; "+
+		"to use the WAL directory, move super, *.wal and *.spare out of the data directory; to use the other WAL, omit --wal-dir", dir, walDir, shellPath(dir))
 }
 
 func (s *Server) checkInstalled(hasWAL bool) error {

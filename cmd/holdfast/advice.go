@@ -13,10 +13,17 @@ const setAside = "holdfast recover --set-aside DIR, with its --data-dir for DIR;
 // The two ways out for a member whose history is not that of its peers.
 const (
 	keepData       = "don't delete this member's data; holdfast check DIR shows its content once the member is stopped"
-	keepOwnHistory = "stop all members; run holdfast recover DIR on this member and start it; then run holdfast recover --set-aside DIR on the others and start them"
+	keepOwnHistory = "stop all members; run holdfast recover DIR on this member and start it; then run holdfast recover --set-aside DIR on the others and start them, after holdfast member add if this member doesn't list them"
 	joinTheOthers  = "if the others have the right data: stop this member and run " + setAside +
 		"\nneither way deletes data: holdfast salvage exports the side that was set aside"
 )
+
+const finishRestore = "if a restore has reached only some members: stop the rest, run holdfast restore with the same file on each, and start them"
+
+// restoreAll is the step after a backup from a member's memory.
+func restoreAll(file string) string {
+	return "stop all members, run holdfast restore " + file + " on each with its settings, and start them; without the restore, a single member starts empty"
+}
 
 const startOrRecover = "start the others; if all run and this lasts, too few have their data left: see holdfast recover --help"
 
@@ -30,17 +37,18 @@ var advice = map[reason.Code]string{
 	reason.PeersUnreachable: "start the other members; if they run, this one can't reach their peer URLs",
 	reason.PeersWaiting:     startOrRecover,
 	reason.PeerTLS:          "correct what the reasons in brackets say: the --peer-… certificates and CAs, or http and https in the peer URLs, of this member or the others",
-	reason.OtherCluster:     "check --endpoints and this member's --data-dir. If the others' cluster was restored or recovered, stop this member and run " + setAside,
+	reason.OtherCluster:     "check --endpoints and this member's --data-dir. If the others' cluster was restored or recovered, stop this member and run " + setAside + "\n" + finishRestore,
 	reason.Refused:          "do what the reasons in brackets say, and start more of the other members",
 	reason.DiskStalled:      "look at that disk: holdfast bench fsync shows how long it takes to write",
 	reason.DiskFull:         "make room on that disk; holdfast set-aside list DIR shows old data that the member keeps",
-	reason.DataDirRemoved:   "unless a quorum of the others is healthy, first save the member's memory with holdfast backup DIR at its endpoint. Then restart the member",
+	reason.DataDirRemoved: "if a quorum of the others is healthy: restart the member, and it rejoins" +
+		"\notherwise keep it running, and save its memory with holdfast backup DIR. Then " + restoreAll("FILE"),
 
 	reason.Repairing:      startOrRecover,
 	reason.Rejoining:      startOrRecover,
 	reason.StateDiverged:  "test that machine's memory, or put another machine in its place: holdfast member replace",
 	reason.NoRoomToRejoin: "make room on its disk, or review its old data with holdfast set-aside list DIR and run holdfast set-aside delete DIR; the member then continues by itself",
-	reason.OtherLineage: keepData +
+	reason.OtherLineage: keepData + "\n" + finishRestore +
 		"\nif this member has the right data: restart the others on their original disks; the cluster serves once a majority is back" +
 		"\nif those disks are lost: " + keepOwnHistory + "\n" + joinTheOthers,
 	reason.HistoryConflict: keepData +

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,6 +35,10 @@ type backupResult struct {
 	WentBackFrom *backupRecord     `json:"went_back_from,omitempty"` // the previous backup, if its revision is higher
 	FromMemory   bool              `json:"from_memory,omitempty"`    // the member's data directory was removed
 	MayBeStale   bool              `json:"may_be_stale,omitempty"`   // no quorum confirmed the revision
+	// HistoryChangedFrom is the previous backup, if it is of another cluster or lineage.
+	HistoryChangedFrom *backupRecord `json:"history_changed_from,omitempty"`
+	// ForeignEndpoints report another cluster or lineage than this backup's.
+	ForeignEndpoints []string `json:"foreign_endpoints,omitempty"`
 }
 
 func newBackup() *cobra.Command {
@@ -71,8 +76,8 @@ sound backup: 69 if no member with a majority can be asked, 65 if the file is da
 		if err != nil {
 			return err
 		}
-		if r.FromMemory {
-			fmt.Fprintln(cmd.ErrOrStderr(), "warning: the member's data directory was removed or replaced, so this backup was taken from its memory; no older backup was removed")
+		for _, warning := range r.warnings() {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
 		}
 		return errors.Join(p.print(r, "%s\n", r.summary()), r.problem())
 	})
@@ -85,6 +90,23 @@ func (r *backupResult) summary() string {
 		line += fmt.Sprintf("; not rotated: %s (%s)", b.Name, b.Reason)
 	}
 	return line
+}
+
+// warnings don't change the exit code.
+func (r *backupResult) warnings() (list []string) {
+	if r.FromMemory {
+		list = append(list, "the member's data directory was removed or replaced, so this backup was taken from its memory; no older backup was removed. "+
+			"Unless a quorum of the others is healthy, "+restoreAll(quoted(r.File)))
+	}
+	if old := r.HistoryChangedFrom; old != nil {
+		list = append(list, fmt.Sprintf("this backup is of %s, but the previous backup, %s, is of %s: unless the cluster was restored, recovered or forced on purpose, check the members' volumes and --endpoints. The previous backup is kept",
+			r.describe(), old.Name, old.describe()))
+	}
+	if len(r.ForeignEndpoints) > 0 {
+		list = append(list, fmt.Sprintf("the endpoints belong to different histories: this backup is of %s, and may lack the writes at %s; run holdfast status, and back up each side",
+			r.describe(), strings.Join(r.ForeignEndpoints, ", ")))
+	}
+	return list
 }
 
 // problem returns the reason why a saved backup needs the operator's attention.
@@ -116,7 +138,11 @@ func (f *clientFlags) backup(ctx context.Context, dir string, keep int) (r backu
 		return r, err
 	}
 	r.File = filepath.Join(dir, backupPrefix+time.Now().UTC().Format(backupTime)+backupSuffix)
-	source, err := f.saveFromAny(ctx, r.File)
+	config, err := f.config(ctx)
+	if err != nil {
+		return r, err
+	}
+	source, err := f.saveFromAny(ctx, config, r.File)
 	if err != nil {
 		return r, err
 	}
@@ -129,6 +155,7 @@ func (f *clientFlags) backup(ctx context.Context, dir string, keep int) (r backu
 	}
 	r.Bytes, r.Revision, r.Versions = checked.Bytes, checked.Revision, checked.Versions
 	r.backupHistory, r.FromMemory, r.MayBeStale = source.history, source.fromMemory, !source.current
+	r.ForeignEndpoints = f.foreignEndpoints(ctx, config, source)
 	if r.FromMemory {
 		keep = 0 // copies of one frozen state must not displace the older backups
 	}

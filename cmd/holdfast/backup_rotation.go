@@ -25,6 +25,18 @@ type backupHistory struct {
 	Lineage string `json:"lineage_id,omitempty"`
 }
 
+// foreignTo reports whether two histories are known to differ.
+func (h backupHistory) foreignTo(other backupHistory) bool {
+	return differ(h.Cluster, other.Cluster) || differ(h.Lineage, other.Lineage)
+}
+
+func (h backupHistory) describe() string {
+	if h.Lineage == "" {
+		return "cluster " + h.Cluster
+	}
+	return "cluster " + h.Cluster + ", lineage " + h.Lineage
+}
+
 type backupRecord struct {
 	Name string `json:"name"`
 	backupHistory
@@ -155,7 +167,11 @@ func (r *backupResult) rotate(keep int) error {
 	if err != nil {
 		return err
 	}
-	if previous := x.add(backupRecord{Name: name, backupHistory: r.backupHistory, Revision: r.Revision}); previous.Revision > r.Revision {
+	previous := x.add(backupRecord{Name: name, backupHistory: r.backupHistory, Revision: r.Revision})
+	if r.foreignTo(previous.backupHistory) {
+		r.HistoryChangedFrom = &previous
+	}
+	if previous.Revision > r.Revision {
 		r.WentBackFrom = &previous
 	}
 	if err := x.save(); err != nil {

@@ -25,11 +25,7 @@ type backupSource struct {
 
 // saveFromAny takes the snapshot from the first endpoint that has every acknowledged write. Failing
 // that, it takes the highest revision among the members whose data directory was removed.
-func (f *clientFlags) saveFromAny(ctx context.Context, file string) (backupSource, error) {
-	config, err := f.config(ctx)
-	if err != nil {
-		return backupSource{}, err
-	}
+func (f *clientFlags) saveFromAny(ctx context.Context, config clientv3.Config, file string) (backupSource, error) {
 	var problems []error
 	var fallbacks []backupSource
 	for _, endpoint := range config.Endpoints {
@@ -94,4 +90,25 @@ func (b *backupSource) inspect(ctx context.Context, c *clientv3.Client) error {
 		b.revision, b.current = now.Header.Revision, true
 	}
 	return err
+}
+
+// foreignEndpoints returns the endpoints whose public report shows another history than the source's.
+func (f *clientFlags) foreignEndpoints(ctx context.Context, config clientv3.Config, source backupSource) (foreign []string) {
+	var rows []memberStatus
+	for _, endpoint := range config.Endpoints {
+		if endpoint != source.endpoint {
+			rows = append(rows, memberStatus{Endpoint: endpoint})
+		}
+	}
+	eachRow(rows, func(r *memberStatus) {
+		if report := f.surveyor(nil, config.TLS).fetchReport(ctx, r.Endpoint); report != nil {
+			r.addReport(report)
+		}
+	})
+	for _, r := range rows {
+		if source.history.foreignTo(backupHistory{r.Cluster, r.Lineage}) {
+			foreign = append(foreign, r.Endpoint)
+		}
+	}
+	return foreign
 }

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/holdfast-db/holdfast/internal/test/servertest"
+	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/api"
 )
 
@@ -155,5 +156,23 @@ func TestBackupFromMemory(t *testing.T) {
 	}
 	if r, err := runBackup(t, dir, serve(2, 1)); err != nil || !r.FromMemory || r.Kept != 3 {
 		t.Errorf("single member: %+v, %v", r, err)
+	}
+}
+
+func TestBackupWarnsOfOtherHistory(t *testing.T) {
+	dir := t.TempDir()
+	for i, c := range []struct {
+		cluster, lineage string
+		warnings         int
+	}{{"A", "", 0}, {"A", "x", 0}, {"A", "y", 1}, {"A", "y", 0}, {"B", "y", 1}} {
+		r := backupResult{File: backupNamed(dir, i), backupHistory: backupHistory{c.cluster, c.lineage}, Revision: int64(i)}
+		if err := errors.Join(os.WriteFile(r.File, nil, 0o600), r.rotate(2)); err != nil || len(r.warnings()) != c.warnings {
+			t.Errorf("backup %d: %q, %v", i, r.warnings(), err)
+		}
+	}
+	one, _ := servertest.Start(t)
+	other, _ := servertest.Start(t, func(c *server.Config) { c.InitialClusterToken = "other" })
+	if r, err := runBackup(t, t.TempDir(), one, other); err != nil || !slices.Equal(r.ForeignEndpoints, []string{other}) || len(r.warnings()) != 1 {
+		t.Errorf("two clusters: %+v, %v", r, err)
 	}
 }

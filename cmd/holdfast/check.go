@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/internal/reason"
+	"github.com/holdfast-db/holdfast/internal/setaside"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -66,6 +69,7 @@ func dataCheckText(c *server.DataCheck) string {
 		who = fmt.Sprintf("one of %d members", c.Members)
 	}
 	line("member", "%s (%s), %s of cluster %s%s", cmp.Or(c.Name, "no name yet"), c.Member, who, c.Cluster, startsText(c.Starts))
+	line("lineage", "%s", lineageText(c.Lineage))
 	line("data", "up to revision %d (%d certainly committed), %d keys; entry %d of term %d", c.Revision, c.Committed, c.Keys, c.Index, c.Term)
 	for _, m := range c.Missing {
 		line("", "missing: %s", m)
@@ -80,6 +84,13 @@ func dataCheckText(c *server.DataCheck) string {
 	line("verdict", "%s", verdictText(c))
 	writeNext(&b, c)
 	return b.String()
+}
+
+func lineageText(id string) string {
+	if id == "0" {
+		return "none"
+	}
+	return id
 }
 
 // startsText is empty where nobody knows: the superblock is lost.
@@ -125,6 +136,9 @@ func verdictText(c *server.DataCheck) string {
 	if c.SetAside != "" {
 		return strings.TrimSuffix("set-aside data, which the member no longer uses; "+c.Reason, "; ")
 	}
+	if c.Superseded {
+		return "the member won't serve: it is superseded by a cluster with another history"
+	}
 	switch c.Verdict {
 	case server.DataStarts:
 		return "the member can start; nothing is damaged"
@@ -138,18 +152,38 @@ func verdictText(c *server.DataCheck) string {
 
 // writeNext prints the commands to type next.
 func writeNext(w io.Writer, c *server.DataCheck) {
-	dir := c.DataDir
-	if c.WALDir != "" {
-		dir += " --wal-dir " + c.WALDir
-	}
-	if c.SetAside != "" {
+	dir := memberDirs{c.DataDir, c.WALDir}.args("")
+	switch {
+	case c.SetAside != "":
 		fmt.Fprintf(w, `next       if the cluster may lack some of this data, save it as a snapshot file:
              holdfast salvage %s FILE
-           otherwise delete it, with the member's --data-dir for DIR:
-             holdfast set-aside delete DIR %s
-`, dir, c.SetAside)
+           otherwise delete it:
+             holdfast set-aside delete %s %s
+`, dir, memberDirs{setAsideRoot(c.DataDir), setAsideRoot(c.WALDir)}.args(""), c.SetAside)
 		return
+	case c.Superseded:
+		fmt.Fprintf(w, "next       %s\n", indented(adviceFor(reason.Superseded)+"\nDIR is "+dir, 11))
+		return
+	case len(c.Snapshots) == 0 && c.Log.First > 1:
+		fmt.Fprintf(w, "first      %s has no snapshot at all: check that it is the member's --data-dir, and that its volume is mounted\n", c.DataDir)
 	}
+	writeRepair(w, c, dir)
+}
+
+// setAsideRoot returns the member's directory that contains set-aside data, or "" for "".
+func setAsideRoot(dir string) string {
+	if dir == "" {
+		return ""
+	}
+	if absolute, err := filepath.Abs(dir); err == nil {
+		dir = absolute
+	}
+	root, _ := setaside.Split(dir)
+	return root
+}
+
+// writeRepair prints the next step for the verdict. dir names the member's directories for a shell.
+func writeRepair(w io.Writer, c *server.DataCheck, dir string) {
 	switch c.Verdict {
 	case server.DataStarts, server.DataMends:
 		first := ""
@@ -163,7 +197,7 @@ func writeNext(w io.Writer, c *server.DataCheck) {
 			help = "if any running peer has the missing data, the member repairs itself"
 		}
 		fmt.Fprintf(w, `next       start the member as before: %s
-           if not, compare all disks, and go on with the one that is furthest on:
+           if not, compare all disks of this lineage, and go on with the one that is furthest on:
              holdfast recover --plan %s
 `, help, dir)
 	case server.DataNeedsOperator:

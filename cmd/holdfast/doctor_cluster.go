@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -131,6 +132,8 @@ func (d *doctor) checkPeerPorts(ctx context.Context, rows []memberStatus) {
 	for _, u := range slices.Sorted(maps.Keys(peers)) {
 		took, err := reach(ctx, u)
 		switch heartbeat := time.Duration(d.config.HeartbeatMS) * time.Millisecond; {
+		case errors.Is(err, syscall.ECONNREFUSED) && slices.ContainsFunc(rows, func(r memberStatus) bool { return r.label() == peers[u] && r.waitsBeforeListening() }):
+			d.add(levelNotice, "peer port", fmt.Sprintf("%s of %s is closed while that member waits", u, peers[u]), "see the finding for that member")
 		case err != nil:
 			d.add(levelProblem, "peer port", fmt.Sprintf("%s of %s: %v", u, peers[u], err), "start that member; if it runs, look at firewalls between the two, and at its --listen-peer-urls")
 		case took > heartbeat:
@@ -143,6 +146,12 @@ func (d *doctor) checkPeerPorts(ctx context.Context, rows []memberStatus) {
 	if reached == len(peers) && reached > 0 {
 		d.add(levelOK, "peer ports", fmt.Sprintf("all %d can be reached from here", reached), "")
 	}
+}
+
+// waitsBeforeListening reports whether the member gives a reason to wait that a network fault can't cause.
+func (r *memberStatus) waitsBeforeListening() bool {
+	network := []reason.Code{reason.NoLeader, reason.AwaitingLeader, reason.PeersUnreachable}
+	return !answered(*r) && r.Reason != "" && !slices.Contains(network, r.Reason)
 }
 
 // reach opens a connection and says nothing.

@@ -125,6 +125,8 @@ func someNeverStarted(rows []memberStatus) bool {
 // findLeader is the next step for a member that answers and knows no leader.
 func (r *memberStatus) findLeader(rows []memberStatus, majority bool) string {
 	switch all := voters(rows, false); {
+	case !majority && slices.ContainsFunc(rows, memoryOnly):
+		return "members whose data directory was removed don't vote: start any stopped member; if no leader follows, back up and restore as advised for those members"
 	case r.member == nil:
 		return "start the other members; if they run, they can't reach each other's peer URLs"
 	case majority:
@@ -145,6 +147,9 @@ func (r *memberStatus) judgeSilent(rows []memberStatus, quorum bool) {
 	switch name := r.label(); {
 	case r.member == nil && r.outsider && !waits:
 		r.State, r.Next = "unlisted", "no member advertises this endpoint: correct --endpoints"
+		if someNeverStarted(rows) {
+			r.Next = "start the members that are new: a member advertises its endpoint only once it has started. If this endpoint is none of theirs, correct --endpoints"
+		}
 	case errors.As(r.problem, &answer) && answer.next != "":
 		r.Next = answer.next
 	case errors.As(r.problem, &answer) && r.member != nil && slices.ContainsFunc(rows, answered):
@@ -153,8 +158,9 @@ func (r *memberStatus) judgeSilent(rows []memberStatus, quorum bool) {
 		r.Next = "correct this command's flags"
 	case r.problem == errNotStarted:
 		r.State = "new"
-		r.Next = "start it (holdfast member add printed how), or take it back: holdfast member remove " + r.ID +
-			". If it was started, its log has the reason; in a cluster that was restored or recovered: " + setAside
+		r.Next = "start it; if it was started, its log has the reason" +
+			"\nafter a restore or a recovery it keeps its settings; if it still has the old data: " + setAside +
+			"\nif it was added, use the settings that holdfast member add printed, or take it back: holdfast member remove " + r.ID
 	case r.problem == errOtherData:
 		r.State, r.Reason, r.Next = "waiting", reason.OtherCluster, "stop it, and on its machine: "+setAside
 	case waits:
@@ -174,6 +180,8 @@ func (r *memberStatus) judgeSilent(rows []memberStatus, quorum bool) {
 }
 
 func answered(r memberStatus) bool { return r.Role != unreachableRole }
+
+func memoryOnly(r memberStatus) bool { return r.has(reason.DataDirRemoved) }
 
 // judgeFull tells a used-up quota, which all members know of, from a full disk, which is the member's own affair.
 func (r *memberStatus) judgeFull(rows []memberStatus) {
@@ -220,7 +228,7 @@ func voters(rows []memberStatus, answering bool) (n int) {
 	for _, r := range rows {
 		learner := r.Role == "learner" || r.member != nil && r.member.IsLearner
 		unlisted := r.outsider && r.member == nil
-		if !learner && !unlisted && (!answering || answered(r) && !r.outsider) {
+		if !learner && !unlisted && (!answering || answered(r) && !r.outsider && !memoryOnly(r)) {
 			n++
 		}
 	}

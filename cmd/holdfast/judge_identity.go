@@ -62,10 +62,7 @@ func (r *memberStatus) judgeSwapped(rows []memberStatus) bool {
 }
 
 func (r *memberStatus) history() string {
-	if r.Lineage == "" {
-		return "cluster " + r.Cluster
-	}
-	return "cluster " + r.Cluster + ", lineage " + r.Lineage
+	return backupHistory{r.Cluster, r.Lineage}.describe()
 }
 
 // describeSplit lists the sides that have a leader.

@@ -141,8 +141,9 @@ func (r *memberStatus) addReport(report *reason.Report) {
 	if report.Serving { // a waiting member has not applied its whole WAL, and could look empty
 		r.Term, r.Index, r.Applied, r.Revision, r.DBBytes = report.Term, report.Index, report.Applied, report.Revision, report.Bytes
 	}
-	// Without a leader the RPC also fails when the login has expired.
-	if r.Role == unknownRole || report.Serving && errors.Is(r.problem, errNoMajority) && r.leader == "" {
+	// Without a leader the RPC also fails when it needs a new login, with one of several errors.
+	leaderless := report.Serving && r.leader == "" && !errors.As(r.problem, &answerError{})
+	if r.Role == unknownRole || leaderless || memoryOnly(*r) {
 		r.problem = nil
 		r.setRole(report.Learner)
 		if r.leader == "" {

@@ -28,8 +28,11 @@ Stop all members. Then, with each one's data directory for DIR:
  2. On the one with the highest term, and of equal ones the highest entry:
     holdfast recover DIR
     Start this member as before, and wait until it serves.
+    This order holds only within one history. If the lineages differ or a conflict was
+    reported, compare the data (holdfast salvage) and choose.
  3. On the others: holdfast recover --set-aside DIR
-    Start them as before; they join by themselves.
+    Start them as before; they join by themselves. A member that the recovered disk
+    doesn't list, as after --force-new-cluster, first needs holdfast member add.
 
 The recovered cluster has a new id, and its revisions continue far higher, so that
 clients' watches and caches begin anew. The old data stays in DIR/before-recovery.`,
@@ -72,7 +75,7 @@ func planRecovery(p *printer, dirs server.DataDirs) error {
 		missing = "missing: " + strings.Join(r.Missing, "; ")
 	}
 	return p.print(r, "term %d, entry %d, revision %d (up to %d certainly committed), member %s of cluster %s, lineage %s; %s\n",
-		r.Term, r.Index, r.Revision, r.Committed, r.Member, r.Cluster, r.Lineage, missing)
+		r.Term, r.Index, r.Revision, r.Committed, r.Member, r.Cluster, lineageText(r.Lineage), missing)
 }
 
 func recoverCluster(p *printer, dirs server.DataDirs, acceptLoss bool) error {
@@ -80,14 +83,19 @@ func recoverCluster(p *printer, dirs server.DataDirs, acceptLoss bool) error {
 	if err = errors.Join(err, keepOwner(dirs.Data, dirs.Log)); err != nil {
 		return recoverError(err)
 	}
+	const add = "holdfast member add NAME --peer-urls URL"
+	others := fmt.Sprintf("and start the others as before. This disk lists %d members; any further member first needs\n  %s", r.Members, add)
+	if r.Members == 1 {
+		others = "this disk lists no other member, so add each one, and start it with the settings that this prints:\n  " + add
+	}
 	return p.print(r, `member %s begins cluster %s above revision %d
 kept: all up to revision %d, of which all up to %d was certainly committed
 next: start this member as before. When it serves, on each other machine that has data:
   holdfast recover --set-aside DIR
-and start the others as before
+%s
 old data: %s; to go back, stop all members and run
   holdfast recover --set-aside %s%s
-`, r.Member, r.NewCluster, r.NewRevision, r.Revision, r.Committed, strings.Join(r.OldData, ", "), dirs.Data, moveBack(dirs, r.OldData))
+`, r.Member, r.NewCluster, r.NewRevision, r.Revision, r.Committed, others, strings.Join(r.OldData, ", "), memberDirs{dirs.Data, dirs.Log}.args(""), moveBack(dirs, r.OldData))
 }
 
 func setDataAside(p *printer, dirs server.DataDirs) error {
@@ -95,18 +103,15 @@ func setDataAside(p *printer, dirs server.DataDirs) error {
 	if err = errors.Join(err, keepOwner(dirs.Data, dirs.Log)); err != nil {
 		return recoverError(err)
 	}
-	return p.print(map[string][]string{"old_data": old}, "old data: %s. Start the member as before; it joins its cluster by itself\n", strings.Join(old, ", "))
+	return p.print(map[string][]string{"old_data": old}, "old data: %s. Start the member as before; it joins its cluster by itself, after holdfast member add if the cluster doesn't list it\n", strings.Join(old, ", "))
 }
 
 // moveBack is what puts the old data back after the new one was set aside.
 func moveBack(dirs server.DataDirs, old []string) string {
 	to := []string{dirs.Data, dirs.Log}
 	commands := ""
-	if dirs.Log != "" {
-		commands = " --wal-dir " + dirs.Log
-	}
 	for i, from := range old {
-		commands += fmt.Sprintf("\n  mv %s/* %s/", from, to[i])
+		commands += fmt.Sprintf("\n  mv %s/* %s/", quoted(from), quoted(to[i]))
 	}
 	return commands
 }

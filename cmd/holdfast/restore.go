@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 
@@ -41,6 +42,10 @@ func newRestore() *cobra.Command {
 			return exitWith(restoreCode(err), err)
 		}
 		f.warnFewerMembers(cmd, r.Imported)
+		if r.OtherOwner != "" {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s held the data of the member at %s, which is not a peer URL of %s; unless the address has changed, check --name and --data-dir and repeat the restore\n",
+				r.DataDir, visible(r.OtherOwner), cfg.Name)
+		}
 		old := "there was no earlier data"
 		if len(r.OldData) > 0 {
 			old = "the earlier data lies in " + strings.Join(r.OldData, ", ")

@@ -23,7 +23,7 @@ DIR may also be set-aside data (see "holdfast set-aside list"), which can be rea
 the member runs. --wal-dir is the member's flag in that case, too.
 
 The command says up to which revision FILE goes, and what it may lack. Of several members
-take the one that "holdfast recover --plan" shows to be furthest on.`,
+with one history, take the one that "holdfast recover --plan" shows to be furthest on.`,
 		Example: `  holdfast salvage /var/lib/holdfast saved.db
   holdfast salvage /var/lib/holdfast/set-aside/1 saved.db
   holdfast import saved.db --data-dir /var/lib/holdfast-new`,
@@ -50,12 +50,12 @@ take the one that "holdfast recover --plan" shows to be furthest on.`,
 		if err != nil {
 			return walError(err)
 		}
-		lacks := cmp.Or(strings.Join(r.Missing, "\n  "), "nothing is known to; what other members acknowledged later")
+		lacks := cmp.Or(strings.Join(r.Missing, "\n  "), "writes that this disk never received; the disk knows of none")
 		return p.print(r, `saved %s to %s: %d keys, up to revision %d (%d certainly committed)
-what may lack:
+the file may lack:
   %s
 next: holdfast import %s --data-dir NEW-DIR; see holdfast import --help for a cluster of several members
-`, bytesText(r.Bytes), r.File, r.Keys, r.Revision, r.Committed, lacks, r.File)
+`, bytesText(r.Bytes), r.File, r.Keys, r.Revision, r.Committed, lacks, quoted(r.File))
 	})
 	return cmd
 }

@@ -39,7 +39,7 @@ func TestSetAsideData(t *testing.T) {
 	expectRun(t, "status", 0, "notice for default", "holdfast set-aside delete")
 	expectRun(t, "doctor -- --data-dir "+dirs, anyExit, "notice   set-aside", "holdfast check "+old)
 	expectRun(t, "set-aside list "+dirs, 0, log+"/before-recovery/1")
-	expectRun(t, "check "+old, 0, " 1 keys", "set-aside delete DIR before-recovery/1")
+	expectRun(t, "check "+old, 0, " 1 keys", "set-aside delete "+dirs+" before-recovery/1")
 	expectRun(t, "check "+old+"/before-recovery/1", 0, " 1 keys")
 
 	pipe(t, os.DevNull)

@@ -20,6 +20,9 @@ type snapshotFlags struct {
 	output  string
 }
 
+// progressBytesMin is the file size from which import and restore report their phases.
+const progressBytesMin = 8 << 20
+
 // bind makes cmd parse its command line and call do. Flags that cmd already has stay valid.
 func (f *snapshotFlags) bind(cmd *cobra.Command, do func(cfg server.Config, file string, p *printer) error) {
 	flags := cmd.Flags()
@@ -47,6 +50,9 @@ func (f *snapshotFlags) bind(cmd *cobra.Command, do func(cfg server.Config, file
 		p, err := newPrinter(cmd.OutOrStdout(), f.output)
 		if err != nil {
 			return err
+		}
+		if info, err := os.Stat(files[0]); err == nil && info.Size() >= progressBytesMin {
+			f.options.Progress = cmd.ErrOrStderr()
 		}
 		return do(set.Config, files[0], p)
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/internal/test/servertest"
@@ -149,6 +150,22 @@ func TestJudgeByCode(t *testing.T) {
 	for _, code := range reason.Codes() {
 		if advice[code] == "" {
 			t.Errorf("no advice for %s", code)
+		}
+	}
+}
+
+// With users and without a quorum, the login for the Status RPC can time out.
+func TestReportReplacesTimedOutRPC(t *testing.T) {
+	timedOut := func(id uint64, code reason.Code) (r memberStatus) {
+		r.fail(rpctypes.ErrTimeout)
+		r.addReport(&reason.Report{Member: hexID(id), Serving: true, Conditions: []reason.Condition{{Code: code}}})
+		return r
+	}
+	rows := []memberStatus{timedOut(1, reason.DataDirRemoved), timedOut(2, reason.DataDirRemoved), timedOut(3, reason.PeersUnreachable)}
+	judge(rows)
+	for i, want := range []string{"damaged", "damaged", "leaderless"} {
+		if r := rows[i]; r.State != want || !strings.Contains(r.Next, "restore") {
+			t.Errorf("member %s is %s: %s", r.ID, r.State, r.Next)
 		}
 	}
 }
