@@ -8,6 +8,11 @@ import (
 // request any more. A request that is left would be held for ever, and the next
 // million of them would exhaust the member.
 func (w *World) checkIdle() {
+	for _, n := range w.nodes {
+		if _, listed := w.oracle.config.Find(n.id); n.waiting() && (!listed || n.outForGood()) || n.predatesForce() {
+			n.kill() // a process that can't join keeps asking its peers, as a client would
+		}
+	}
 	// Requests whose client gave up end with their deadline.
 	ticks := int64(2*w.plan.Replica.RequestTimeoutTicks + 4*w.plan.Raft.ElectionTicks)
 	w.runUntil(w.now+ticks*w.plan.Raft.TickMicros*(1_000_000+w.plan.DriftPPM)/1_000_000, nil)

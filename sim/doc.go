@@ -128,7 +128,7 @@
 //
 // All checks here rest on one log. Restored backups, swapped disks, forced clusters that
 // lose writes, and whatever follows a fork are left to the enumeration of operator actions
-// (README.md). Copies of disks that run beside the originals, and members of earlier
+// (sim/operator). Copies of disks that run beside the originals, and members of earlier
 // releases, are left to internal/test/diskfaults, with real processes.
 //
 // # Sources

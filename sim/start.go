@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
@@ -108,7 +109,7 @@ func (p process) After(d time.Duration, f func()) {
 		if n.life != p.life {
 			return
 		}
-		if n.waiting() && n.damaged {
+		if n.waiting() && n.damaged && n.host.Condition.Code != reason.NoRoomToRejoin {
 			n.noteFiles()
 		}
 		if f(); n.waiting() && n.diskStopped() {

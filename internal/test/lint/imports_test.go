@@ -107,7 +107,7 @@ var rules = map[string]rule{
 	"server/options":     {[]string{"server", "wal", "internal/nearname", "internal/textfile", yaml}, "reads what an operator says into a server's configuration, and starts nothing"},
 	"server/interchange": {[]string{"mvcc", "server/auth", "server/state", etcdAPI, protobuf, bbolt}, "translates files; a cluster is not its business"},
 	"sim": {[]string{"raft", "wal", "snapshot", "mvcc", "transport", "server/auth", "server/state", "server/replica", "linearizability",
-		"internal/recovery", "sim/internal/host", "internal/disk", "internal/nearname", "internal/textfile", "internal/test/mvccmodel", "internal/test/authmodel", xxhash}, "the other driver of the same Replica: no real socket, no gRPC"},
+		"internal/reason", "internal/recovery", "sim/internal/host", "internal/disk", "internal/nearname", "internal/textfile", "internal/test/mvccmodel", "internal/test/authmodel", xxhash}, "the other driver of the same Replica: no real socket, no gRPC"},
 	"internal/explore":      {[]string{"sim"}, "shows runs of the simulator, to one reader on this machine"},
 	"internal/explore/site": {[]string{"internal/explore", "sim"}, "packs the explorer for those who have no server for it"},
 	"internal/explore/wasm": {[]string{"internal/explore"}, "the same answers, for a page without a server"},
