@@ -261,7 +261,7 @@ func TestRaisedRevision(t *testing.T) {
 	}
 }
 
-// A cluster of which only one member was imported doesn't mix: the others are of another cluster.
+// A cluster of which only one member was imported doesn't mix, and the others found no empty cluster beside it.
 func TestImportOfOneMemberOnly(t *testing.T) {
 	t.Parallel()
 	source := startCluster(t, 1)
@@ -283,14 +283,12 @@ func TestImportOfOneMemberOnly(t *testing.T) {
 		if err := m.Start(); err != nil {
 			t.Fatal(err)
 		}
-	}
-	for _, m := range c.Members[1:] {
-		if err := m.WaitReady(timeout(t, 20*time.Second)); err != nil {
-			t.Fatal(err)
+		if err := m.WaitReady(timeout(t, 3*time.Second)); err == nil {
+			t.Errorf("%s serves clients", m.Name)
 		}
 	}
-	if err := c.Members[0].WaitReady(timeout(t, 3*time.Second)); err == nil {
-		t.Error("a member with data serves clients beside two without")
+	for _, m := range c.Members {
+		drill{t}.expectWaiting(m, "other-lineage")
 	}
 	if log := must(c.Members[0].Log())(t); !strings.Contains(string(log), "belongs to cluster") {
 		t.Errorf("the imported member doesn't say why:\n%s", c.Members[0].LogTail(10))

@@ -142,12 +142,11 @@ func TestRepeatedRestoreNeverRepeatsRevisions(t *testing.T) {
 	t.Parallel()
 	o, m := drill{t}, startCluster(t, 1).Members[0]
 	seen := o.put(m, "v")
+	o.do(m.Kill())
 	for range 2 {
 		backup := t.TempDir() + "/backup.db"
-		o.do(m.Kill())
 		o.run("salvage", m.DataDir, backup)
 		for range 2 {
-			o.do(m.Kill())
 			o.run("restore", backup, "--name", m.Name, "--data-dir", m.DataDir, "--initial-advertise-peer-urls", m.PeerURL)
 			o.do(m.Start())
 			now := o.put(m, "v")
@@ -155,6 +154,7 @@ func TestRepeatedRestoreNeverRepeatsRevisions(t *testing.T) {
 				t.Fatalf("a watch that has seen revision %d isn't told of the restore, at revision %d", seen, now)
 			}
 			seen = now
+			o.do(m.Kill())
 		}
 	}
 }
