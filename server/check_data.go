@@ -111,7 +111,7 @@ func CheckData(d DataDirs) (c DataCheck, err error) {
 			return err
 		}
 		c = d.describe(found)
-		if c.Reason == "" && d.superseded(fs, found.Log.Super.Incarnation) {
+		if c.Reason == "" && recovery.Superseded(fs, d.Data, found.Log.Super.Incarnation) {
 			c.Verdict, c.Superseded = DataNeedsOperator, true
 		}
 		c.Beside, err = identity.ListBeside(fs, d.list()...)
@@ -127,15 +127,6 @@ func CheckData(d DataDirs) (c DataCheck, err error) {
 func holdsNoFile(dir string) bool {
 	names, err := disk.ReadOnly{}.List(dir)
 	return err == nil && !slices.ContainsFunc(names, func(name string) bool { return !holdsNoFile(path.Join(dir, name)) })
-}
-
-// superseded reads the note with which package recovery keeps a disk from serving.
-func (d DataDirs) superseded(fs disk.FS, incarnation raft.Incarnation) bool {
-	var note struct {
-		Incarnation raft.Incarnation `json:"incarnation"`
-	}
-	found, err := recovery.LoadNote(fs, path.Join(d.Data, "superseded.json"), &note)
-	return found && err == nil && note.Incarnation == incarnation
 }
 
 // lockedForReading runs f while no member can open the directories.

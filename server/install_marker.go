@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/reason"
 )
 
 const (
@@ -91,28 +92,19 @@ func (in *installation) commandLine() string {
 		}
 	}
 	add(set.WALDir != set.DataDir, "--wal-dir="+shellPath(set.WALDir))
-	add(set.Name != preset.Name, "--name="+shellWord(set.Name))
-	add(set.InitialAdvertisePeerURLs != preset.InitialAdvertisePeerURLs, "--initial-advertise-peer-urls="+shellWord(set.InitialAdvertisePeerURLs))
-	add(set.InitialCluster != "", "--initial-cluster="+shellWord(set.InitialCluster))
-	add(set.InitialClusterToken != preset.InitialClusterToken, "--initial-cluster-token="+shellWord(set.InitialClusterToken))
+	add(set.Name != preset.Name, "--name="+reason.ShellWord(set.Name))
+	add(set.InitialAdvertisePeerURLs != preset.InitialAdvertisePeerURLs, "--initial-advertise-peer-urls="+reason.ShellWord(set.InitialAdvertisePeerURLs))
+	add(set.InitialCluster != "", "--initial-cluster="+reason.ShellWord(set.InitialCluster))
+	add(set.InitialClusterToken != preset.InitialClusterToken, "--initial-cluster-token="+reason.ShellWord(set.InitialClusterToken))
 	add(in.options.Unchecked, "--skip-hash-check")
 	add(in.options.AllowFewerMembers, "--allow-fewer-members")
 	add(in.command == importCommand && in.options.RaiseRevision > 0, fmt.Sprintf("--bump-revision=%d --mark-compacted", in.options.RaiseRevision))
 	return strings.Join(words, " ")
 }
 
-var plainShellWord = regexp.MustCompile(`^[\w./:,=@%+-]+$`)
-
-func shellWord(word string) string {
-	if plainShellWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
-
 func shellPath(name string) string {
 	if absolute, err := filepath.Abs(name); err == nil {
 		name = absolute
 	}
-	return shellWord(name)
+	return reason.ShellWord(name)
 }

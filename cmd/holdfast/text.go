@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/holdfast-db/holdfast/internal/reason"
 )
 
 // visible returns text from a member as it can be shown on a terminal: characters that would do something there are
@@ -24,12 +26,7 @@ func plainWord(word string) bool {
 }
 
 // quoted is a word for a shell.
-func quoted(word string) string {
-	if plainWord(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
+func quoted(word string) string { return reason.ShellWord(word) }
 
 // assigned is what stands behind NAME= for a shell, in double quotes if it can, as etcdctl has it.
 func assigned(word string) string {

@@ -3,7 +3,6 @@ package recovery
 import (
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/raft"
@@ -14,16 +13,9 @@ func hex(id uint64) string { return strconv.FormatUint(id, 16) }
 // dirArguments returns the arguments with which a command finds this member's data.
 func (s *starter) dirArguments() string {
 	if s.cfg.LogDir != s.cfg.Dir {
-		return shellWord(s.cfg.Dir) + " --wal-dir " + shellWord(s.cfg.LogDir)
+		return reason.ShellWord(s.cfg.Dir) + " --wal-dir " + reason.ShellWord(s.cfg.LogDir)
 	}
-	return shellWord(s.cfg.Dir)
-}
-
-func shellWord(word string) string {
-	if !strings.ContainsAny(word, " \t\n'\"\\$`&|;<>()*?[]{}#~!") {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	return reason.ShellWord(s.cfg.Dir)
 }
 
 // waysBack names the commands with which an operator chooses between two histories.

@@ -5,6 +5,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/raft"
 )
@@ -25,9 +26,16 @@ func (n *superseded) condition(dirs string) reason.Condition {
 		strings.Join(n.Peers, ", "), waysBack(dirs))}
 }
 
-func (s *starter) holdIfSuperseded(disk raft.Incarnation) error {
+// Superseded reports whether Start would keep the disk with this incarnation from serving.
+func Superseded(fs disk.FS, dir string, incarnation raft.Incarnation) bool {
 	var note superseded
-	if _, err := LoadNote(s.fs, path.Join(s.cfg.Dir, supersededFile), &note); err != nil || note.Incarnation != disk {
+	found, _ := LoadNote(fs, path.Join(dir, supersededFile), &note) // Start reports an unreadable note
+	return found && note.Incarnation == incarnation
+}
+
+func (s *starter) holdIfSuperseded(incarnation raft.Incarnation) error {
+	var note superseded
+	if _, err := LoadNote(s.fs, path.Join(s.cfg.Dir, supersededFile), &note); err != nil || note.Incarnation != incarnation {
 		return err
 	}
 	c := note.condition(s.dirArguments())

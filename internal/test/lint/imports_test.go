@@ -92,7 +92,7 @@ var rules = map[string]rule{
 	"server/internal/rpc":    {[]string{"internal/bufferpool", "internal/socket", grpc, protobuf, xnet}, "carries calls; what services there are is not its affair"},
 	"server/internal/front": {[]string{"internal/reason", "internal/setaside", "raft", "server/internal/rpc", "server/api", "server/gateway", "server/tracing", "server/internal/settings", "server/internal/metrics", "server/internal/logging", "server/internal/machine", "server/internal/etcdhttp",
 		"internal/oneport", "internal/socket", "internal/pki", "internal/tlsconf", etcdAPI, grpc, protobuf, xnet}, "sockets and protocols for clients; the member behind them is an api.Backend"},
-	"server": {[]string{"internal/setaside", "internal/recovery", "raft", "wal", "mvcc", "transport/tcp", "server/state", "server/replica", "server/api", "server/interchange", "server/discovery", "server/tracing", "server/internal/...",
+	"server": {[]string{"internal/reason", "internal/setaside", "internal/recovery", "raft", "wal", "mvcc", "transport/tcp", "server/state", "server/replica", "server/api", "server/interchange", "server/discovery", "server/tracing", "server/internal/...",
 		"internal/test/testdisk", // the one harness in the server: --test-disk is for tests of the binary that people run
 		"internal/disk"}, "a member's life: starts its parts in order and ends them"},
 	"server/grpcproxy": {[]string{"server/api/v3lockpb", "server/api/v3electionpb", "internal/oneport", "internal/pki", "internal/tlsconf", etcdAPI, etcdClient, grpc, protobuf, prometheus, zap},
