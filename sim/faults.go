@@ -122,7 +122,7 @@ func init() {
 		faultShorten:       {"shortened-file", 15, second, 4 * second, (*faultPlanner).shortenFile},
 		faultLoseWrite:     {"lost-write", 20, second, 4 * second, (*faultPlanner).loseWrite},
 		faultMisread:       {"misread", 15, second, 4 * second, (*faultPlanner).misread},
-		faultWipe:          {"wiped-disk", 12, 2 * second, 6 * second, (*faultPlanner).wipe},
+		faultWipe:          {"wiped-disk", 35, 2 * second, 6 * second, (*faultPlanner).wipe},
 
 		faultBurstLoss:        {"burst-loss", 30, 500 * millisecond, 3 * second, (*faultPlanner).burstLoss},
 		faultThrottle:         {"throttle", 25, second, 4 * second, (*faultPlanner).throttle},
