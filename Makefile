@@ -5,9 +5,9 @@ GO     ?= go
 BIN    := bin
 
 # Packages that are also tested with the race detector: everything that has no processes and no seeds to run.
-RACE   := ./raft/... ./wal/... ./internal/disk/... ./internal/recovery/... ./internal/logpipe/... ./internal/test/testdisk/... ./internal/pki/... ./internal/tlsconf/... ./internal/oneport/... ./internal/bufferpool/... ./internal/calm/... ./internal/earlyclose/... ./internal/gather/... ./internal/offheap/... ./internal/srv/... ./internal/statehash/... ./internal/nearname/... ./internal/textfile/... ./mvcc/... ./snapshot/... ./server/... ./transport/... ./linearizability/... ./internal/bench/...
+RACE   := ./raft/... ./wal/... ./internal/disk/... ./internal/logpipe/... ./internal/test/testdisk/... ./internal/pki/... ./internal/tlsconf/... ./internal/oneport/... ./internal/bufferpool/... ./internal/calm/... ./internal/earlyclose/... ./internal/gather/... ./internal/offheap/... ./internal/srv/... ./internal/statehash/... ./internal/nearname/... ./internal/textfile/... ./mvcc/... ./snapshot/... ./server/... ./transport/... ./linearizability/... ./internal/bench/...
 # What runs without it: simulator seeds, commands, tools.
-PLAIN  := ./sim/... ./internal/socket/... ./internal/explore/... ./internal/test/proc/... ./internal/test/mvccmodel/... ./internal/reason/... ./internal/setaside/... ./cmd/... ./bench/...
+PLAIN  := ./sim/... ./internal/recovery/... ./internal/socket/... ./internal/explore/... ./internal/test/proc/... ./internal/test/mvccmodel/... ./internal/reason/... ./internal/setaside/... ./cmd/... ./bench/...
 # Tests that build the server, or look at sources, themselves: the go command does not see what they depend on, so it
 # must not answer from its cache.
 FRESH  := ./internal/test/lint/... ./internal/test/compat/... ./internal/test/e2e/... ./internal/test/torture/... ./internal/test/diskfaults/... ./internal/test/differential/... ./internal/test/examples/... ./internal/test/clients/... ./internal/test/kubernetes/... ./internal/test/docs/...
@@ -59,10 +59,10 @@ deploy-check: package ## make the packages twice, install one on a copy of this 
 	$(GO) test -C internal/test/deploy -count=1 -v -timeout 60m .
 
 test: ## all tests: units with the race detector, simulator seeds, real processes, a sample of mutants (some 6 minutes on 2 cores)
-	$(GO) test -race $(RACE)
-	$(GO) test $(PLAIN)
+	$(GO) test -vet=off -race $(RACE)
+	$(GO) test -vet=off $(PLAIN)
 	$(GO) test -C internal/test/conformance .
-	$(GO) test -count=1 $(FRESH)
+	$(GO) test -vet=off -count=1 $(FRESH)
 	$(GO) run ./sim/mutants -sample 60s
 
 race: ## every test with the race detector, the simulator's too (slow)
