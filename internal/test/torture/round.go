@@ -112,11 +112,23 @@ func (t *runner) heal(ctx context.Context, r *record) error {
 	if err := g.cluster.WaitReady(ctx); err != nil {
 		return t.notReady(err)
 	}
-	_, last, err := readKeys(ctx, g.clients.get(0, 0))
-	if err != nil {
-		return err
+	// A write whose client has given up may still commit, so the data counts only if the
+	// revision is the same before and after it was read.
+	for {
+		_, last, err := readKeys(ctx, g.clients.get(0, 0))
+		if err != nil || last == r.Last {
+			return err
+		}
+		r.Last = last
+		if err := t.collect(ctx, r); err != nil {
+			return err
+		}
 	}
-	r.Last = last
+}
+
+// collect reads each member's data, and each watcher's events, up to r.Last.
+func (t *runner) collect(ctx context.Context, r *record) error {
+	g := t.rig
 	r.Members = make([]memberData, len(g.cluster.Members))
 	errs := make([]error, len(g.cluster.Members)+len(r.Watchers))
 	var wg sync.WaitGroup
