@@ -42,16 +42,17 @@ func coveredPlaces(err error) (places []wal.Damage) {
 }
 
 // coverDamage looks for a sound snapshot on this disk behind all damaged entries: the log
-// depends on the older of two. It reports whether the log can be opened then. A failure is
-// none of the start: the damage itself is reported.
-func coverDamage(cfg *Config, options wal.Options) bool {
+// depends on the older of two. It reports whether the log can be opened then. A failed write or
+// sync is an error, since a later repair must not retry it. After any other failure the caller
+// reports the damage itself.
+func coverDamage(cfg *Config, options wal.Options) (covered bool, err error) {
 	dir, err := snapshot.OpenDir(snapshot.Options{FS: cfg.FS, Path: path.Join(cfg.Dir, SnapshotDir), Cluster: cfg.Cluster})
 	if err != nil {
-		return false
+		return false, nil
 	}
 	infos, err := dir.List()
 	if err != nil || cfg.FS.SyncDir(path.Join(cfg.Dir, SnapshotDir)) != nil { // the WAL is about to depend on a name
-		return false
+		return false, nil
 	}
 	stateOptions := func(c raft.Configuration) state.Options { return state.Options{Members: membership(c).Members} }
 	for _, info := range slices.Backward(infos) {
@@ -61,13 +62,14 @@ func coverDamage(cfg *Config, options wal.Options) bool {
 		}
 		m, err := wal.OpenMend(options)
 		if err != nil {
-			return false
+			return false, nil
 		}
 		if m.Cover(meta) && len(m.Missing()) == 0 {
-			return m.Finish() == nil
+			err := m.Finish()
+			return err == nil, unlessFull(err)
 		}
 		_ = m.Close() // the others may have the entries
-		return false
+		return false, nil
 	}
-	return false
+	return false, nil
 }

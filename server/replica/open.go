@@ -69,8 +69,10 @@ func openLog(cfg *Config) (*wal.Log, *wal.Recovered, error) {
 		}
 	}
 	log, rec, err := wal.Open(options)
-	if damage := err; mendable(damage) && coverDamage(cfg, options) {
-		if log, rec, err = wal.Open(options); err == nil {
+	if damage := err; mendable(damage) {
+		if covered, failed := coverDamage(cfg, options); !covered {
+			err = cmp.Or(failed, damage)
+		} else if log, rec, err = wal.Open(options); err == nil {
 			rec.Damage = append(rec.Damage, coveredPlaces(damage)...)
 		}
 	}
