@@ -116,7 +116,7 @@ func (n *Node) redial() {
 		_, listed := n.config0.Find(peer.id)
 		switch {
 		case peer == n:
-		case c.life == peer.life && !c.refused:
+		case n.hasConnection(peer):
 			if !listed && peer.up {
 				n.dismiss(peer)
 			}
@@ -126,8 +126,16 @@ func (n *Node) redial() {
 			c.life, c.refused = 0, false
 			n.post(n.monitor.Dialled(n.self(), peer.id, nil))
 			n.enqueue(replica.PeerUnreachableEvent{Peer: peer.id})
+		case !listed && peer.up && peer.hasConnection(n): // only the peer has dialled (tcp.Transport.Review)
+			n.dismiss(peer)
 		}
 	}
+}
+
+// hasConnection reports whether the peer's current process accepted this process's last dial.
+func (n *Node) hasConnection(peer *Node) bool {
+	c := &n.monitor.connections[peer.id]
+	return c.life == peer.life && !c.refused
 }
 
 // dismiss closes the connections with a removed peer once the peer has had time to learn of
