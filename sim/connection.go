@@ -36,12 +36,12 @@ func (n *Node) connected(peer *Node) bool {
 
 // dial makes a new connection to a running peer.
 func (n *Node) dial(peer *Node) {
-	refusal := n.handshake(peer)
+	accepted, refusal := n.handshake(peer)
 	c := &n.monitor.connections[peer.id]
-	c.life, c.refused = peer.life, refusal != nil
+	c.life, c.refused = peer.life, !accepted
 	n.post(n.monitor.Dialled(n.self(), peer.id, refusal))
 	switch {
-	case refusal != nil:
+	case !accepted:
 		n.enqueue(replica.PeerUnreachableEvent{Peer: peer.id})
 	case !c.scheduled && n.w.net.openBothWays(n.id, peer.id):
 		n.w.count.add("links made")
@@ -49,14 +49,15 @@ func (n *Node) dial(peer *Node) {
 	}
 }
 
-func (n *Node) handshake(peer *Node) *transport.Refusal {
+// handshake returns only the peer's refusal: the dialler's own is no verdict on the dialler.
+func (n *Node) handshake(peer *Node) (accepted bool, refusal *transport.Refusal) {
 	n.met(peer)
 	peer.met(n)
 	ours, theirs := n.hello(peer), peer.hello(n)
 	if refusal := peer.vet(theirs, ours); refusal != nil {
-		return refusal
+		return false, refusal
 	}
-	return n.vet(ours, theirs)
+	return n.vet(ours, theirs) == nil, nil
 }
 
 // hello returns this process's Hello as the peer decodes it.
