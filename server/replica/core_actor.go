@@ -47,6 +47,7 @@ type Core struct {
 	heard     bool // a frame has come: some member's link leads to this process
 	older     older
 	marks     savedMarks
+	verdict   bool // endWithVerdict was called
 }
 
 // logState is the core's view of the log actor.

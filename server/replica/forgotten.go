@@ -53,6 +53,10 @@ func (c *Core) replaced(out *Output) { c.endWithVerdict(raft.PeerMark{}, otherDi
 // endWithVerdict ends the process with an error, after the superblock has got a row about
 // this very member: it must not be started with this disk again.
 func (c *Core) endWithVerdict(own raft.PeerMark, err error, out *Output) {
+	if c.verdict {
+		return // the log keeps only the first, and each refused dial would queue another
+	}
+	c.verdict = true
 	list, _, _ := c.node.PeerMarks()
 	own.ID = c.cfg.Member
 	out.Events = append(out.Events, peerMarksEvent{Peers: append([]raft.PeerMark{own}, list...), Fenced: err})
