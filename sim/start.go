@@ -109,7 +109,7 @@ func (p process) After(d time.Duration, f func()) {
 		if n.life != p.life {
 			return
 		}
-		if n.waiting() && n.damaged && n.host.Condition.Code != reason.NoRoomToRejoin {
+		if n.waiting() && (n.damaged || n.disk.errors > 0) && n.host.Condition.Code != reason.NoRoomToRejoin {
 			n.noteFiles()
 		}
 		if f(); n.waiting() && n.diskStopped() {
