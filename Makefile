@@ -58,7 +58,7 @@ deploy-check: package ## make the packages twice, install one on a copy of this 
 	$(GO) test -C internal/packaging -count=1 -v . -packages ../../$(BIN)/packages
 	$(GO) test -C internal/test/deploy -count=1 -v -timeout 60m .
 
-test: ## all tests: units with the race detector, simulator seeds, real processes, a sample of mutants (some 6 minutes on 2 cores)
+test: ## all tests: units with the race detector, simulator seeds, real processes, a sample of mutants (up to 20 minutes on 2 cores)
 	$(GO) test -vet=off -race $(RACE)
 	$(GO) test -vet=off $(PLAIN)
 	$(GO) test -C internal/test/conformance .
