@@ -169,6 +169,11 @@ type input conn
 
 func (i *input) Read(p []byte) (int, error) {
 	c := (*conn)(i)
+	if !c.begun {
+		c.mu.Lock()
+		c.acknowledgeProbe()
+		c.mu.Unlock()
+	}
 	c.allBegun()
 	c.flushSoon()
 	n, err := c.socket.Read(p)

@@ -31,7 +31,7 @@
 //	metadata.go   gRPC metadata in headers; status.go has the trailers
 //	pieces.go     a large response that is encoded while it is sent
 //	timeouts.go   call deadlines, and streams whose client has stopped reading
-//	pings.go      keepalive pings, and the limit on a client's ping rate
+//	pings.go      keepalive pings, bandwidth probes, and the limit on a client's ping rate
 //	goodbye.go    graceful shutdown of a connection without losing a request
 //	methods.go    service registration; server.go has the settings
 //

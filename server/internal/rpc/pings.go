@@ -21,6 +21,7 @@ type pings struct {
 	last    time.Time
 	strikes int
 	excused bool // data or a header was sent since: clients measure the line after those
+	probed  bool // a bandwidthProbe has not been acknowledged yet
 }
 
 // strikesMax is how many pings may come too early until the client is disconnected.
@@ -39,8 +40,29 @@ func (c *conn) onPing(f *http2.PingFrame) error {
 		}
 		return nil
 	}
-	c.control.WritePing(true, f.Data)
+	c.acknowledgeProbe()
+	if f.Data == bandwidthProbe {
+		c.pings.probed = true
+	} else {
+		c.control.WritePing(true, f.Data)
+	}
 	return c.countPing(time.Now())
+}
+
+// bandwidthProbe is the payload of the PING with which a grpc-go client sizes its flow-control
+// windows. The client sends a probe whenever it receives data and has no probe outstanding, so a
+// sequential client sends one with nearly every request, and immediate acknowledgements would double
+// the writes to its socket. A probe has no timeout. If it arrives together with a direct call, its
+// acknowledgement therefore waits for the next write, which is at the latest the call's response.
+// Every other PING is acknowledged at once.
+var bandwidthProbe = [8]byte{2, 4, 16, 16, 9, 14, 7, 7}
+
+// acknowledgeProbe queues the acknowledgement of a waiting bandwidth probe. conn.mu is held.
+func (c *conn) acknowledgeProbe() {
+	if c.pings.probed {
+		c.pings.probed = false
+		c.control.WritePing(true, bandwidthProbe)
+	}
 }
 
 func (c *conn) countPing(now time.Time) error {

@@ -246,6 +246,9 @@ func (c *conn) writeReady() (more bool) {
 func (c *conn) takeReady() []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if len(c.ready) > 0 {
+		c.acknowledgeProbe()
+	}
 	frames := c.ready
 	c.ready = nil
 	return frames

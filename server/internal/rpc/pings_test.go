@@ -1,0 +1,67 @@
+package rpc
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"golang.org/x/net/http2"
+)
+
+// pingAndCall sends a PING and a call in one write, so that the server reads them together.
+func (r *rawClient) pingAndCall(payload [8]byte, id uint32) {
+	var frames bytes.Buffer
+	framer := r.framer
+	r.framer = http2.NewFramer(&frames, nil)
+	r.framer.WritePing(false, payload)
+	r.call(id, 10)
+	r.framer = framer
+	if _, err := r.conn.Write(frames.Bytes()); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// untilAcknowledged reads up to the acknowledgement of a PING, and returns the streams that ended before it.
+func (r *rawClient) untilAcknowledged(payload [8]byte) (ended []uint32) {
+	r.t.Helper()
+	for {
+		frame, err := r.framer.ReadFrame()
+		if err != nil {
+			r.t.Fatalf("PING %v was not acknowledged: %v", payload, err)
+		}
+		switch f := frame.(type) {
+		case *http2.MetaHeadersFrame:
+			if f.StreamEnded() {
+				ended = append(ended, f.StreamID)
+			}
+		case *http2.PingFrame:
+			if f.IsAck() && f.Data == payload {
+				return ended
+			}
+		}
+	}
+}
+
+func TestBandwidthProbeIsAcknowledgedWithTheResponse(t *testing.T) {
+	s, w := startDirect(t)
+	w.count.Store(2) // the worker itself answers the third call
+	r := s.raw(t)
+	r.framer.WritePing(false, bandwidthProbe)
+	r.untilAcknowledged(bandwidthProbe) // without a call, there is nothing to wait for
+
+	r.pingAndCall(bandwidthProbe, 1)
+	if ended := r.untilAcknowledged(bandwidthProbe); !slices.Equal(ended, []uint32{1}) {
+		t.Errorf("the streams %v ended before the acknowledgement, want stream 1", ended)
+	}
+}
+
+// A keepalive PING has a timeout, so its acknowledgement must not depend on the cluster.
+func TestKeepalivePingDoesNotWaitForACall(t *testing.T) {
+	s, w := startDirect(t)
+	w.hold.Store(true)
+	r := s.raw(t)
+	r.framer.WritePing(false, [8]byte{1})
+	r.untilAcknowledged([8]byte{1}) // the greeting is over
+	r.pingAndCall([8]byte{}, 1)
+	r.untilAcknowledged([8]byte{})
+}
