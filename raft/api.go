@@ -44,6 +44,9 @@ type Config struct {
 	ElectionSpreadTicks int
 	// HeartbeatTicks is the time between heartbeats, below ElectionTicks.
 	HeartbeatTicks int
+	// ReadTimeoutTicks is how long a follower waits for the response to a ReadIndex request
+	// before the read fails. It is raised to ElectionTicks if it is lower.
+	ReadTimeoutTicks int
 	// PeerClosedTicks spreads the campaigns that follow PeerClosed: the first voter
 	// doesn't wait, each other one rank × PeerClosedTicks plus a random part below
 	// it. 0 turns the rule off, as it must be where a leader's lease answers reads.

@@ -196,7 +196,7 @@ func (n *Node) tickReads() {
 	for k := range r.asked {
 		r.asked[k].ticks++
 	}
-	for len(r.asked) > 0 && r.asked[0].ticks >= n.cfg.ElectionTicks {
+	for len(r.asked) > 0 && r.asked[0].ticks >= max(n.cfg.ElectionTicks, n.cfg.ReadTimeoutTicks) {
 		n.failRead(r.asked[0].id, ReasonTimeout, ErrNoLeader)
 		r.asked = r.asked[1:]
 	}

@@ -418,6 +418,9 @@ type Request struct {
 	away     bool   // it was sent to the leader, another member
 	again    uint64 // 1 + the tick in which it was last sent again
 	term     raft.Term
+	// firstRound is the raft.ReadID.Seq of the first quorum round that began after the request
+	// arrived; 0: none yet. That round and every later round can confirm the request.
+	firstRound uint64
 	// newAt, of a ChangeMember: 1 + the index of the configuration up to which the
 	// request is known not to have been made.
 	newAt raft.Index

@@ -240,8 +240,8 @@ func raftConfig(cfg *Config, rec *wal.Recovered) raft.Config {
 		Rand:              rand.New(rand.NewPCG(cfg.Rand.Uint64(), cfg.Rand.Uint64())),
 		MessageEntriesMax: cfg.MessageEntriesMax, MessageBytesMax: cfg.MessageBytesMax,
 		InflightMessagesMax: cfg.InflightMessagesMax, InflightBytesMax: cfg.InflightBytesMax,
-		UncommittedBytesMax: cfg.UncommittedBytesMax,
-		TailBytesMax:        cfg.TailBytesMax, TailEntriesMax: cfg.TailEntriesMax,
+		UncommittedBytesMax: cfg.UncommittedBytesMax, ReadTimeoutTicks: cfg.RequestTimeoutTicks,
+		TailBytesMax: cfg.TailBytesMax, TailEntriesMax: cfg.TailEntriesMax,
 	}
 }
 

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"cmp"
+
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/state"
 )
@@ -20,8 +22,8 @@ type readQueue struct {
 }
 
 // readRetryTicks: a round without an answer for so long (half a second at the
-// default tick) is asked again under a fresh id; its old answer no longer
-// counts (etcd #20418).
+// default tick) is asked again under a fresh id, together with the requests that
+// have arrived since. See lateReadReady for the old answer.
 func (c *Core) readRetryTicks() uint64 { return uint64(max(c.cfg.ElectionTicks/2, 1)) }
 
 // flushReads begins a round for what waits.
@@ -43,6 +45,9 @@ func (c *Core) flushReads(out *Output) {
 		q.waiting = round // no leader: until there is one, or their deadline
 		return
 	}
+	for _, r := range round {
+		r.firstRound = cmp.Or(r.firstRound, id.Seq)
+	}
 	q.round, q.id, q.start, q.active = round, id, c.now, true
 }
 
@@ -50,6 +55,7 @@ func (c *Core) flushReads(out *Output) {
 func (c *Core) readReady(ready raft.ReadReady, out *Output) {
 	q := &c.reads
 	if !q.active || ready.ID != q.id {
+		c.lateReadReady(ready, out)
 		return
 	}
 	round := q.round
@@ -60,7 +66,34 @@ func (c *Core) readReady(ready raft.ReadReady, out *Output) {
 		}
 		return
 	}
-	q.passedOn += uint64(len(round))
+	c.passOnReads(round, ready, out)
+}
+
+// lateReadReady handles the response to a round that has been retried. Discarding the response
+// would starve reads whenever a round takes longer than readRetryTicks. It confirms only the
+// requests that had arrived before that round began: its index may precede a write that was
+// acknowledged before a later request arrived (etcd #20418).
+func (c *Core) lateReadReady(ready raft.ReadReady, out *Output) {
+	q := &c.reads
+	if ready.Err != nil {
+		return // the retry has its own outcome
+	}
+	var confirmed, later []*Request
+	for _, r := range q.round {
+		if r.firstRound <= ready.ID.Seq {
+			confirmed = append(confirmed, r)
+		} else {
+			later = append(later, r)
+		}
+	}
+	if len(confirmed) > 0 {
+		q.round, q.active = later, len(later) > 0
+		c.passOnReads(confirmed, ready, out)
+	}
+}
+
+func (c *Core) passOnReads(round []*Request, ready raft.ReadReady, out *Output) {
+	c.reads.passedOn += uint64(len(round))
 	out.Events = append(out.Events, readyEvent{Index: ready.Index, Term: ready.Term, Now: c.now, Requests: round})
 }
 

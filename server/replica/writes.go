@@ -47,6 +47,7 @@ func (c *Core) submit(r *Request) {
 		r.term = c.term
 		c.writes.own = append(c.writes.own, r)
 	case Read, KeepAlive, TimeToLive:
+		r.firstRound = 0
 		c.reads.waiting = append(c.reads.waiting, r)
 	case Reconfigure, ChangeMember:
 		r.term = c.term
