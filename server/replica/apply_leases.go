@@ -91,11 +91,13 @@ func (a *Apply) expireLeases(out *Output) {
 	retry := uint64(2 * a.cfg.ElectionTicks)
 	due := a.gaps.due(a.now)
 	for len(commands) < leasesPerTick {
-		id, ok := a.lessor.expired(due, a.now+retry)
+		id, again, ok := a.lessor.expired(due, a.now+retry)
 		if !ok {
 			break
 		}
-		a.expiries++
+		if !again {
+			a.expiries++
+		}
 		body := state.AppendBody(nil, &state.LeaseRevokeRequest{ID: id, Expired: true})
 		commands = append(commands, state.Encoded{Term: uint64(a.lessor.term), Body: body})
 	}

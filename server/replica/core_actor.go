@@ -24,6 +24,7 @@ type Core struct {
 	writes    writeQueue
 	reads     readQueue
 	asked     askedQueue
+	revoking  revocations
 	transfers []*Request // leadership transfers under way
 	snaps     snapshots
 	log       logState
@@ -129,10 +130,15 @@ func (c *Core) askAgain(ev askAgainEvent) {
 	c.reads.waiting = append(c.reads.waiting, ev.Request)
 }
 
-// queueInternal takes the apply actor's commands, unless their term is over.
+// queueInternal takes the apply actor's commands, unless their term is over or the log has
+// overtaken them.
 func (c *Core) queueInternal(ev proposeEvent) {
 	if c.node.Role() == raft.Leader && c.node.Term() == ev.Term {
-		c.writes.internal = append(c.writes.internal, ev.Commands...)
+		for _, command := range ev.Commands {
+			if !c.revoking.obsolete(command, c.applied) {
+				c.writes.internal = append(c.writes.internal, command)
+			}
+		}
 	}
 }
 
@@ -165,6 +171,7 @@ func (c *Core) noteApplied(ev AppliedEvent, out *Output) {
 	c.applyCredit += ev.Bytes
 	c.applied = max(c.applied, ev.Index)
 	c.pendingFrom = ev.PendingFrom
+	c.revoking.applied(ev.Index)
 	c.reads.answered, c.watched, c.snaps.manyChanges = ev.Answered, ev.Watched, ev.ManyChanges
 	c.node.Applied(ev.Index)
 	c.snaps.loaded(ev.Index, out)
@@ -228,6 +235,7 @@ func (c *Core) noticeChange(out *Output) bool {
 	changed := role != c.role || leader != c.leader || term != c.term
 	if changed {
 		led := c.role == raft.Leader
+		c.revoking = revocations{}
 		if role == raft.Leader && (!led || term != c.term) {
 			out.Events = append(out.Events, leadEvent{Term: term})
 			c.gate.Lead(uint64(term))

@@ -56,7 +56,8 @@
 //
 // A lease's ID, TTL and keys are replicated. Only the leader tracks its deadline
 // (lessor.go). When the lease expires, the leader proposes its revocation. The core
-// discards that proposal if the member has lost leadership in the meantime.
+// discards that proposal if the member has lost leadership in the meantime, or if the
+// log already ends the lease (revocations.go).
 //
 // # Time
 //

@@ -19,6 +19,7 @@ import (
 //     remainder) plus an election timeout, as etcd does;
 //   - a revocation carries the term it was decided in and is void in another
 //     (etcd #15247);
+//   - a revocation never follows a new grant of the same ID in the log (revocations);
 //   - a leader that stood still hears the renewals that wait before it ends what
 //     came due meanwhile (gaps);
 //   - once it is decided, keep-alives of that lease find it gone: one that
@@ -140,17 +141,18 @@ func (l *lessor) setCheckpointed(id int64, on bool) {
 }
 
 // expired returns a lease whose deadline was due by a tick and puts its next try at
-// another, in case the revocation is lost.
-func (l *lessor) expired(due, retry uint64) (id int64, ok bool) {
+// another, in case the revocation is lost. again is true for such a retry.
+func (l *lessor) expired(due, retry uint64) (id int64, again, ok bool) {
 	if l.term == 0 {
-		return 0, false
+		return 0, false, false
 	}
 	first, ok := l.queue.Min()
 	if !ok || first.tick() > due {
-		return 0, false
+		return 0, false, false
 	}
 	d, _ := l.get(first.id)
+	again = d.bits&leaseRevoking != 0
 	d.bits |= leaseRevoking
 	l.replace(d, true, d.id, retry)
-	return d.id, true
+	return d.id, again, true
 }

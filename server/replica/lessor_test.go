@@ -39,7 +39,7 @@ func lessorModel(t *rapid.T) {
 		"expire": func(t *rapid.T) {
 			now += rapid.Uint64Range(0, 10).Draw(t, "ticks")
 			var got, want []int64
-			for i, ok := l.expired(now, now+5); ok; i, ok = l.expired(now, now+5) {
+			for i, _, ok := l.expired(now, now+5); ok; i, _, ok = l.expired(now, now+5) {
 				got = append(got, i)
 			}
 			for i, tick := range model {
@@ -79,7 +79,7 @@ func TestLessorEnding(t *testing.T) {
 	if l.ending(7) {
 		t.Error("ending before its deadline")
 	}
-	if id, ok := l.expired(10, 15); !ok || id != 7 {
+	if id, again, ok := l.expired(10, 15); !ok || again || id != 7 {
 		t.Fatalf("expired %d %v", id, ok)
 	}
 	if left, ok := l.remaining(7, 10); !ok || left != 0 || !l.ending(7) {

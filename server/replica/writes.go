@@ -162,7 +162,9 @@ func (c *Core) propose(out *Output) {
 		c.unnumber(own)
 		return
 	}
-	c.gate.Proposed(len(commands), uint64(first.Index)+uint64(len(entries))-1)
+	last := first.Index + raft.Index(len(entries)) - 1
+	c.gate.Proposed(len(commands), uint64(last))
+	c.revoking.proposed(commands, last)
 	c.register(own, out)
 	w.proposed(ownCount, foreignCount)
 	if len(commands) < waiting {

@@ -200,6 +200,11 @@ func (r *reader) checkpoints() []LeaseCheckpoint {
 	return list
 }
 
+// IsLeaseGrant reports whether an encoded body grants a lease.
+func IsLeaseGrant(encoded []byte) bool {
+	return len(encoded) > 0 && bodyKind(encoded[0]) == kindLeaseGrant
+}
+
 // IsLeaseRevoke reports whether an encoded body ends a lease.
 func IsLeaseRevoke(encoded []byte) bool {
 	return len(encoded) > 0 && bodyKind(encoded[0]) == kindLeaseRevoke

@@ -1,0 +1,83 @@
+package replica
+
+import (
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/state"
+)
+
+// revocations tracks the lease revocations that this leader has appended and not yet applied.
+//
+// The apply actor decides from the applied state that a lease has expired, but the expiry goes to
+// the end of the log, and names only the lease's ID. If the entries in between revoke the lease and
+// grant the ID again, the expiry would revoke the new lease. The core discards such an expiry, and
+// also a repetition of an expiry that is in the log. If the lease survives those entries, the apply
+// actor retries. A client's revocation alone discards no expiry: the revocation may fail, and a
+// stream of failing requests must not keep a lease alive.
+//
+// Events from the apply actor arrive in order, so an expiry arrives before the AppliedEvent of any
+// entry that was not applied when the expiry was decided. Entries of earlier terms don't matter:
+// no lease expires until they are all applied (Apply.checkLead).
+type revocations struct {
+	byLease map[int64]revocation // the last revocation of each lease
+	order   []revocation         // all, by index
+}
+
+type revocation struct {
+	lease int64
+	index raft.Index // the last entry of the proposal
+	// blocked is the index of the lease's last revocation that is an expiry or that a grant
+	// follows. Expiries are discarded until that entry is applied.
+	blocked raft.Index
+}
+
+// proposed records commands that were appended in entries up to last.
+func (v *revocations) proposed(commands []state.Encoded, last raft.Index) {
+	for i := range commands {
+		encoded := commands[i].Body
+		if !state.IsLeaseRevoke(encoded) && (len(v.order) == 0 || !state.IsLeaseGrant(encoded)) {
+			continue
+		}
+		switch body, _ := state.DecodeBody(encoded); body := body.(type) {
+		case *state.LeaseRevokeRequest:
+			v.add(body, last)
+		case *state.LeaseGrantRequest:
+			if r, ok := v.byLease[body.ID]; ok {
+				r.blocked = r.index
+				v.byLease[body.ID] = r
+			}
+		}
+	}
+}
+
+func (v *revocations) add(q *state.LeaseRevokeRequest, index raft.Index) {
+	r := revocation{lease: q.ID, index: index, blocked: v.byLease[q.ID].blocked}
+	if q.Expired {
+		r.blocked = index
+	}
+	if v.byLease == nil {
+		v.byLease = map[int64]revocation{}
+	}
+	v.byLease[q.ID], v.order = r, append(v.order, r)
+}
+
+// applied forgets the revocations up to index.
+func (v *revocations) applied(index raft.Index) {
+	for ; len(v.order) > 0 && v.order[0].index <= index; v.order = v.order[1:] {
+		if lease := v.order[0].lease; v.byLease[lease].index <= index {
+			delete(v.byLease, lease)
+		}
+	}
+	if len(v.order) == 0 {
+		*v = revocations{} // releases the memory of a mass expiry
+	}
+}
+
+// obsolete reports whether a command of the apply actor is an expiry that must be discarded.
+func (v *revocations) obsolete(command state.Encoded, applied raft.Index) bool {
+	if len(v.order) == 0 || !state.IsLeaseRevoke(command.Body) {
+		return false
+	}
+	body, _ := state.DecodeBody(command.Body)
+	q, ok := body.(*state.LeaseRevokeRequest)
+	return ok && v.byLease[q.ID].blocked > applied
+}

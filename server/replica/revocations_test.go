@@ -1,0 +1,113 @@
+package replica
+
+import (
+	"testing"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// stopCommits loses the followers' acknowledgements, until deliver is set again. The leader keeps
+// its role, as with slow disks.
+func (c *cluster) stopCommits() {
+	lost := messageOfType(raft.AppendEntriesReply)
+	c.deliver = func(_, _ raft.NodeID, f transport.Frame) int {
+		if lost(f) {
+			return 0
+		}
+		return 1
+	}
+}
+
+// tickUntilExpired returns once the leader has decided that a lease has expired.
+func (c *cluster) tickUntilExpired(l *member, id int64) {
+	c.t.Helper()
+	for i := 0; !l.r.Apply.lessor.ending(id); i++ {
+		if c.tick(1); i == 100 {
+			c.t.Fatal("the lease doesn't expire")
+		}
+	}
+}
+
+// The log ends a lease and grants its ID again. An expiry that is decided before those entries are
+// applied must not revoke the new lease.
+func TestExpiryDoesNotRevokeNewLease(t *testing.T) {
+	for name, end := range map[string]func(*cluster, *member){
+		"expired": func(c *cluster, l *member) { c.tickUntilExpired(l, 7) },
+		"revoked": func(_ *cluster, l *member) { l.begin(write(&state.LeaseRevokeRequest{ID: 7})) },
+	} {
+		for role, pick := range map[string]func(*cluster) *member{"leader": (*cluster).leader, "follower": (*cluster).follower} {
+			t.Run(name+", granted on the "+role, func(t *testing.T) {
+				c := newCluster(t, 3, nil)
+				l, m := c.leader(), pick(c)
+				grant(c, l, 7, 2)
+				c.stopCommits()
+				end(c, l)
+				reply := m.begin(write(&state.LeaseGrantRequest{ID: 7, TTL: 600}))
+				c.tick(30)
+				c.deliver = nil
+				c.tick(30)
+				if r := *reply; r == nil || r.Err != nil || r.Result.Err != nil {
+					t.Fatalf("grant: %+v", r)
+				}
+				if _, there := l.r.Apply.State().Lease(7); !there {
+					t.Error("the new lease of 600 s was revoked at once")
+				}
+				if v := l.r.Core.revoking; len(v.byLease)+len(v.order) != 0 {
+					t.Errorf("applied revocations are still tracked: %+v", v)
+				}
+				c.checkEqual()
+			})
+		}
+	}
+}
+
+// However long an expiry takes to commit, it is appended once and counted once.
+func TestExpiryIsAppendedOnce(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	l := c.leader()
+	grant(c, l, 7, 2)
+	c.stopCommits()
+	c.tick(100)
+	before := l.r.Apply.State().AppliedIndex()
+	c.deliver = nil
+	c.tick(30)
+	_, there := l.r.Apply.State().Lease(7)
+	if entries, counted := l.r.Apply.State().AppliedIndex()-before, l.r.Apply.ExpiredLeases(); there || entries != 1 || counted != 1 {
+		t.Errorf("the lease exists: %t; %d entries, %d expiries counted", there, entries, counted)
+	}
+}
+
+// Requests that may leave the lease in place don't hold up its expiry, and a revocation that is
+// applied no longer matters.
+func TestRevocationsBlockOnlyWhileUnapplied(t *testing.T) {
+	command := func(b state.Body) state.Encoded { return state.Encoded{Body: state.AppendBody(nil, b)} }
+	expiry, revoke := command(&state.LeaseRevokeRequest{ID: 7, Expired: true}), command(&state.LeaseRevokeRequest{ID: 7})
+	regrant, other := command(&state.LeaseGrantRequest{ID: 7, TTL: 5}), command(&state.LeaseGrantRequest{ID: 8, TTL: 5})
+	for name, tt := range map[string]struct {
+		log     []state.Encoded // from index 1
+		applied raft.Index
+		want    bool
+	}{
+		"revocation":                  {[]state.Encoded{revoke}, 0, false},
+		"grant":                       {[]state.Encoded{regrant}, 0, false},
+		"grant, revocation":           {[]state.Encoded{regrant, revoke}, 0, false},
+		"revocation, other grant":     {[]state.Encoded{revoke, other}, 0, false},
+		"revocation, grant":           {[]state.Encoded{revoke, regrant}, 0, true},
+		"another revocation follows":  {[]state.Encoded{revoke, regrant, revoke}, 0, true},
+		"only that one is unapplied":  {[]state.Encoded{revoke, regrant, revoke}, 2, false},
+		"the second of two unapplied": {[]state.Encoded{revoke, revoke, regrant}, 1, true},
+		"expiry":                      {[]state.Encoded{expiry}, 0, true},
+		"applied expiry":              {[]state.Encoded{expiry}, 1, false},
+	} {
+		var v revocations
+		for i := range tt.log {
+			v.proposed(tt.log[i:i+1], raft.Index(i+1))
+		}
+		v.applied(tt.applied)
+		if got := v.obsolete(expiry, tt.applied); got != tt.want {
+			t.Errorf("%s: the expiry is discarded: %t", name, got)
+		}
+	}
+}
