@@ -170,6 +170,9 @@ func (c *Core) noteLink(ev Event) {
 func (c *Core) noteApplied(ev AppliedEvent, out *Output) {
 	c.applyCredit += ev.Bytes
 	c.applied = max(c.applied, ev.Index)
+	for seq := c.pendingFrom; seq < ev.PendingFrom && len(c.writes.refusedSeq) > 0; seq++ {
+		delete(c.writes.refusedSeq, seq)
+	}
 	c.pendingFrom = ev.PendingFrom
 	c.revoking.applied(ev.Index)
 	c.reads.answered, c.watched, c.snaps.manyChanges = ev.Answered, ev.Watched, ev.ManyChanges

@@ -104,7 +104,7 @@ func (r *Replica) Waiting() Waiting {
 	c, a := r.Core, r.Apply
 	w := Waiting{
 		Writes: len(c.writes.own) + len(c.writes.later) + len(c.writes.laterSeq) + len(c.writes.foreign) + len(c.writes.internal) +
-			len(c.writes.reconfigure) + len(c.writes.refused),
+			len(c.writes.reconfigure) + len(c.writes.refused) + len(c.writes.refusedSeq),
 		Reads: len(c.reads.waiting) + len(c.reads.round), Asked: len(c.asked.bySeq) + len(c.asked.order), Moves: len(c.transfers),
 		Streams: a.hub.Streams(), Sinks: len(a.sinks), Deadlines: a.lessor.count(),
 	}

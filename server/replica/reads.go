@@ -232,13 +232,28 @@ func (c *Core) answered(a answer, out *Output) {
 func (c *Core) writeRefused(a answer, out *Output) {
 	switch a.code {
 	case answerNotLeader:
-		out.Events = append(out.Events, refusedEvent{Seq: a.seq})
+		c.passOnRefusal(refusedEvent{Seq: a.seq}, out)
 	case answerTooMany:
 		c.noteRefused()
-		out.Events = append(out.Events, refusedEvent{Seq: a.seq, Later: true})
+		c.passOnRefusal(refusedEvent{Seq: a.seq, Later: true}, out)
 	default:
 		if a.code >= answerMember {
-			out.Events = append(out.Events, refusedEvent{Seq: a.seq, Err: a.code.err()})
+			c.passOnRefusal(refusedEvent{Seq: a.seq, Err: a.code.err()}, out)
 		}
 	}
+}
+
+// passOnRefusal gives the apply actor one refusal at a time for each request that may still wait,
+// so Config.PendingMax bounds the queued refusals. A peer can send any number: of requests that
+// timed out while it stood still, and of duplicates.
+func (c *Core) passOnRefusal(ev refusedEvent, out *Output) {
+	w := &c.writes
+	if ev.Seq < c.pendingFrom || ev.Seq > c.origin.Seq || w.refusedSeq[ev.Seq] {
+		return
+	}
+	if w.refusedSeq == nil {
+		w.refusedSeq = map[uint64]bool{}
+	}
+	w.refusedSeq[ev.Seq] = true
+	out.Events = append(out.Events, ev)
 }

@@ -14,6 +14,9 @@ type writeQueue struct {
 	// next tick.
 	later    []*Request
 	laterSeq map[uint64]bool // of later: each once
+	// refusedSeq are the requests whose refusal went to the apply actor, until they are retried
+	// or have ended.
+	refusedSeq map[uint64]bool
 	// foreign were sent by other members, which number them.
 	foreign      []state.Encoded
 	foreignBytes int
@@ -208,6 +211,7 @@ func (c *Core) entries(commands []state.Encoded) [][]byte {
 
 // retry takes back a request that the member that was asked did not propose.
 func (w *writeQueue) retry(ev retryEvent, now uint64) {
+	delete(w.refusedSeq, ev.Request.id.Seq)
 	ev.Request.deadline = now + ev.Left
 	if ev.Later {
 		w.sendLater(ev.Request)
