@@ -147,10 +147,10 @@ func TestTear(t *testing.T) {
 func TestStorageConditionsFail(t *testing.T) {
 	const before = "nodes 1\nexpect leader\nwatch x as w\nview wal\nput x 1\nsend get x revision 9 as r\nwait 100ms\nexpect "
 	for condition, want := range map[string]string{
-		"wal 1 x torn": `found "proven"`, "sectors 1 x 0": `found "0 7"`, "batch 1 x y": `found "none"`, "syncs 1 1": `found "2"`,
-		"recovery 1 torn 1-3": `found "clean 1-`, "snapshots 1 3": `found "none"`, "segments 1 none": `found "1-`,
-		"revision 1 3": `found "2"`, "compacted 1 2": `found "none"`, "versions 1 x 2=2": `found "2=1"`,
-		"cancelled w 2": `found "none"`, "history violated": `found "linearizable"`, "order r x": `found "x"`,
+		"wal 1 x torn": `is "proven"`, "sectors 1 x 0": `is "0 7"`, "batch 1 x y": `is "none"`, "syncs 1 1": `is "2"`,
+		"recovery 1 torn 1-3": `is "clean 1-`, "snapshots 1 3": `is "none"`, "segments 1 none": `is "1-`,
+		"revision 1 3": `is "2"`, "compacted 1 2": `is "none"`, "versions 1 x 2=2": `is "2=1"`,
+		"cancelled w 2": `is "none"`, "history violated": `is "linearizable"`, "order r x": `is "x"`,
 		"wal 7 x torn": "no such member", "wal 1 q torn": "q is not the label of a write", "cancelled x 2": "x is not the label of a watch",
 	} {
 		r := Run(Options{Scenario: parsed(t, before+condition+" within 1ms")})

@@ -64,17 +64,12 @@ func (o *Options) validate() error {
 func (r *Report) shrink(o Options) {
 	original := r.Result
 	s := Shrinker{Runs: int(min(shrinkRunsMax, shrinkEventsMax/max(1, original.Events)))}
-	s.Fails = func(script []Action) bool {
-		o.Script = append([]Action{}, script...) // nil would draw the faults again
-		played := Run(o)
-		if !SameFailure(played.Failure, original.Failure) {
-			return false
-		}
-		r.Result, r.Scenario = played, Script(o, script)
-		return true
-	}
-	if script := original.FailingScript(); s.Fails(script) {
-		s.Shrink(script)
+	least, played, ok := s.ShrinkRun(&original, func(script []Action) Result {
+		o.Script = script
+		return Run(o)
+	})
+	if ok {
+		r.Result, r.Scenario = played, Script(o, least)
 	}
 }
 

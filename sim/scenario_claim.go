@@ -3,7 +3,6 @@ package sim
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
@@ -33,8 +32,28 @@ func (c *claim) run(w *World, s *statement) {
 	}
 	c.cond.begin(w, s)
 	if c.cond.holds(w) == c.not {
-		w.scenarioFails(s, "the claim is false: %s", c.found(w))
+		w.scenarioFails(s, "the claim is false: %s%s", c.cond.found(w), c.advice())
 	}
+}
+
+// advice explains a claim whose condition can become true only as time passes.
+func (c *claim) advice() string {
+	switch c.cond.(type) {
+	case *valueIs, *decides, *arrival:
+		return "; a claim does not wait, so use expect for this condition"
+	}
+	return ""
+}
+
+// Narrated reports whether the scenario has a claim, tell or question line, as a lesson does.
+func (s *Scenario) Narrated() bool {
+	return slices.ContainsFunc(s.statements, func(st statement) bool {
+		switch st.do.(type) {
+		case *claim, *tellStep:
+			return true
+		}
+		return false
+	})
 }
 
 // memberStates are the words of the state condition that take no number.
@@ -87,19 +106,29 @@ func readState(t *tokens) (condition, error) {
 		members = append(members, m)
 	}
 	var tests []func(*Node) bool
+	var words []string
 	for len(tests) == 0 || !t.ends() {
+		words = append(words, t.peek())
 		test, err := t.stateTest()
 		if err != nil {
 			return nil, err
 		}
 		tests = append(tests, test)
 	}
-	return stateless(func(w *World) bool {
-		return !slices.ContainsFunc(members, func(m Target) bool {
+	differing := func(w *World) []Target {
+		return slices.DeleteFunc(slices.Clone(members), func(m Target) bool {
 			n := w.target(m)
-			return n == nil || slices.ContainsFunc(tests, func(test func(*Node) bool) bool { return !test(n) })
+			return n != nil && !slices.ContainsFunc(tests, func(test func(*Node) bool) bool { return !test(n) })
 		})
-	}), nil
+	}
+	found := func(w *World) string {
+		shown := differing(w)
+		if len(shown) == 0 {
+			shown = members
+		}
+		return foundOf(func(n *Node) string { return n.foundState(words) }, shown...)(w)
+	}
+	return stateless{found, func(w *World) bool { return len(differing(w)) == 0 }}, nil
 }
 
 func (t *tokens) stateTest() (func(*Node) bool, error) {
@@ -164,24 +193,34 @@ func (c *entryIs) begin(w *World, s *statement) {
 
 func (c *entryIs) holds(w *World) bool {
 	switch {
-	case c.label == noOp && w.oracle.entries[c.id].kind != raft.EntryNoop:
-		return false
-	case c.op != nil && (c.op.request == nil || !slices.Contains(w.placed[replica.RequestIDOf(c.op.request)], c.id)):
+	case !c.hasContent(w):
 		return false
 	case c.committed:
-		return int(c.id.Index) <= len(w.oracle.log) && w.oracle.log[c.id.Index-1].term == c.id.Term
+		return c.isCommitted(w)
 	}
 	return !slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.shadow.holds(c.id) != w.among(n.id, c.on) })
 }
 
-func (c *entryIs) found(w *World) string {
-	var disks []string
-	for _, n := range w.nodes {
-		if n.shadow.holds(c.id) {
-			disks = append(disks, "n"+n.id.String())
-		}
+func (c *entryIs) hasContent(w *World) bool {
+	if c.label == noOp {
+		return w.oracle.entries[c.id].kind == raft.EntryNoop
 	}
-	return fmt.Sprintf("the entry is on [%s], and %d entries are committed", strings.Join(disks, " "), len(w.oracle.log))
+	return c.op == nil || c.op.request != nil && slices.Contains(w.placed[replica.RequestIDOf(c.op.request)], c.id)
+}
+
+func (c *entryIs) isCommitted(w *World) bool {
+	return int(c.id.Index) <= len(w.oracle.log) && w.oracle.log[c.id.Index-1].term == c.id.Term
+}
+
+func (c *entryIs) found(w *World) string {
+	text := fmt.Sprintf("entry %d of term %d is %s, and is ", c.id.Index, c.id.Term, w.foundDisks(func(n *Node) bool { return n.shadow.holds(c.id) }))
+	if !c.isCommitted(w) {
+		text += "not "
+	}
+	if text += "committed"; !c.hasContent(w) {
+		text += "; its content is not " + c.label
+	}
+	return text
 }
 
 // readRead: "read LABEL VALUE": the client has received this value.
@@ -190,7 +229,7 @@ func readRead(t *tokens) (condition, error) {
 	if value == "" {
 		return nil, t.want("the label of a get and a value, or none")
 	}
-	return &aboutOp{label: label, is: func(_ *World, o *op) bool { return o.readResult() == value }}, nil
+	return &aboutOp{label: label, describe: foundOutcome, is: func(_ *World, o *op) bool { return o.readResult() == value }}, nil
 }
 
 // readTook: "took LABEL < 20ms": the client has received a response in less than this time.
@@ -203,7 +242,7 @@ func readTook(t *tokens) (condition, error) {
 		return nil, t.want("<")
 	}
 	limit, err := t.duration()
-	return &aboutOp{label: label, is: func(_ *World, o *op) bool { return o.answer != AnswerPending && o.ret-o.call < limit }}, err
+	return &aboutOp{label: label, describe: foundLatency, is: func(_ *World, o *op) bool { return o.answer != AnswerPending && o.ret-o.call < limit }}, err
 }
 
 // readLinked: "linked 1 2 3": member 1 has links in both directions to 2 and 3, and to no other member.
@@ -213,10 +252,10 @@ func readLinked(t *tokens) (condition, error) {
 		return nil, err
 	}
 	peers, err := t.targets()
-	return stateless(func(w *World) bool {
+	return stateless{foundOf((*Node).foundLinks, member), func(w *World) bool {
 		n := w.target(member)
 		return n != nil && !slices.ContainsFunc(w.nodes, func(o *Node) bool {
 			return o != n && w.net.openBothWays(n.id, o.id) != w.among(o.id, peers)
 		})
-	}), err
+	}}, err
 }

@@ -28,6 +28,8 @@ type expectation struct {
 type condition interface {
 	begin(w *World, s *statement)
 	holds(w *World) bool
+	// found states in one clause what is true of the condition's subject, whether or not the condition holds.
+	found(w *World) string
 }
 
 // conditions by their first word, and how to read the rest.
@@ -37,9 +39,9 @@ func init() {
 	conditions = map[string]func(t *tokens) (condition, error){
 		"leader":       readLeader,
 		"follower":     readRole(raft.Follower),
-		"up":           readMember(func(n *Node) bool { return n.up }),
-		"stopped":      readMember(func(n *Node) bool { return !n.up }),
-		"caught-up":    readMember((*Node).caughtUp),
+		"up":           readMember(func(n *Node) bool { return n.up }, (*Node).foundRole),
+		"stopped":      readMember(func(n *Node) bool { return !n.up }, (*Node).foundRole),
+		"caught-up":    readMember((*Node).caughtUp, (*Node).foundApplied),
 		"leads":        readRole(raft.Leader),
 		"decides":      readDecides,
 		"frame":        readArrival,
@@ -101,33 +103,29 @@ func (e *expectation) run(w *World, s *statement) {
 	met := func() bool { return e.cond.holds(w) != e.not }
 	if e.during > 0 {
 		if !met() || w.runUntil(w.now+e.during, func() bool { return !met() }) {
-			w.scenarioFails(s, "the condition no longer held after %s: %s", micros(w.now-began), w.clusterStatus())
+			w.scenarioFails(s, "the condition no longer held after %s: %s", micros(w.now-began), e.cond.found(w))
 			return
 		}
 		w.film.note(Note{Kind: NoteMet, Line: s.line, Text: s.text})
 		return
 	}
 	if !met() && !w.runUntil(w.now+e.within, met) {
-		w.scenarioFails(s, "the condition does not hold after %s: %s", micros(w.now-began), e.found(w))
+		w.scenarioFails(s, "the condition does not hold after %s: %s", micros(w.now-began), e.cond.found(w))
 		return
 	}
 	w.film.note(Note{Kind: NoteMet, Line: s.line, Text: s.text})
 	w.trace.line(w.now, eventPhase, 0, "line %d came true after %s: %s", s.line, micros(w.now-began), s.text)
 }
 
-// found says what is the case instead.
-func (e *expectation) found(w *World) string {
-	if c, ok := e.cond.(interface{ found(*World) string }); ok {
-		return c.found(w)
-	}
-	return w.clusterStatus()
+// stateless conditions need no beginning.
+type stateless struct {
+	describe func(w *World) string
+	is       func(w *World) bool
 }
 
-// stateless conditions need no beginning.
-type stateless func(w *World) bool
-
 func (stateless) begin(*World, *statement) {}
-func (f stateless) holds(w *World) bool    { return f(w) }
+func (c stateless) holds(w *World) bool    { return c.is(w) }
+func (c stateless) found(w *World) string  { return c.describe(w) }
 
 // ends reports whether the condition is over.
 func (t *tokens) ends() bool { return t.done() || t.peek() == "for" || t.peek() == "within" }
@@ -151,7 +149,7 @@ func readLeader(t *tokens) (condition, error) {
 	if err == nil && not && len(list) == 0 {
 		return nil, t.want("a member")
 	}
-	return stateless(func(w *World) bool {
+	return stateless{(*World).foundLeader, func(w *World) bool {
 		n := w.leader()
 		if n == nil || len(list) == 0 {
 			return n != nil
@@ -162,18 +160,18 @@ func readLeader(t *tokens) (condition, error) {
 			}
 		}
 		return not
-	}), err
+	}}, err
 }
 
-func readMember(holds func(n *Node) bool) func(t *tokens) (condition, error) {
+func readMember(holds func(n *Node) bool, found func(*Node) string) func(t *tokens) (condition, error) {
 	return func(t *tokens) (condition, error) {
 		target, err := t.target()
-		return stateless(func(w *World) bool { n := w.target(target); return n != nil && holds(n) }), err
+		return stateless{foundOf(found, target), func(w *World) bool { n := w.target(target); return n != nil && holds(n) }}, err
 	}
 }
 
 func readRole(role raft.Role) func(t *tokens) (condition, error) {
-	return readMember(func(n *Node) bool { return n.up && n.last.role == role })
+	return readMember(func(n *Node) bool { return n.up && n.last.role == role }, (*Node).foundRole)
 }
 
 // caughtUp reports whether a member has applied all that was ever committed.
@@ -194,10 +192,16 @@ type aboutOp struct {
 	label string
 	op    *op
 	is    func(w *World, o *op) bool
+	// describe returns the predicate of a clause whose subject is the request.
+	describe func(w *World, o *op) string
 }
 
 func (c *aboutOp) begin(w *World, s *statement) { c.op = w.labelled(s, c.label) }
 func (c *aboutOp) holds(w *World) bool          { return c.is(w, c.op) }
+
+func (c *aboutOp) found(w *World) string {
+	return fmt.Sprintf("request %s %s", c.label, c.describe(w, c.op))
+}
 
 func (t *tokens) label() (string, error) {
 	if t.done() {
@@ -217,7 +221,7 @@ func readLog(t *tokens) (condition, error) {
 		return nil, t.want("has or lacks")
 	}
 	label, err := t.label()
-	return &aboutOp{label: label, is: func(w *World, o *op) bool {
+	return &aboutOp{label: label, describe: (*World).foundCopies, is: func(w *World, o *op) bool {
 		n := w.target(target)
 		return n != nil && n.holds(o) != lacks
 	}}, err
@@ -228,10 +232,10 @@ func readLog(t *tokens) (condition, error) {
 func readCommitted(t *tokens) (condition, error) {
 	label, err := t.label()
 	if err != nil || !t.take("on") {
-		return &aboutOp{label: label, is: (*World).committed}, err
+		return &aboutOp{label: label, describe: foundCommit(), is: (*World).committed}, err
 	}
 	target, err := t.target()
-	return &aboutOp{label: label, is: func(w *World, o *op) bool {
+	return &aboutOp{label: label, describe: foundCommit(target), is: func(w *World, o *op) bool {
 		n := w.target(target)
 		return n != nil && w.committed(o) && n.knownCommit() >= w.oracle.outcomes[replica.RequestIDOf(o.request)].index
 	}}, err
@@ -253,7 +257,7 @@ func readAnswer(t *tokens) (condition, error) {
 	}
 	for a := AnswerPending; a <= AnswerAmbiguous; a++ {
 		if t.take(a.String()) {
-			return &aboutOp{label: label, is: func(_ *World, o *op) bool { return o.told() == a }}, nil
+			return &aboutOp{label: label, describe: foundOutcome, is: func(_ *World, o *op) bool { return o.told() == a }}, nil
 		}
 	}
 	return nil, t.want("pending, ok, refused or ambiguous")
@@ -268,7 +272,7 @@ func readMembers(voters bool) func(t *tokens) (condition, error) {
 		if err == nil && t.take("on") {
 			on, err = t.target()
 		}
-		return stateless(func(w *World) bool {
+		return stateless{foundConfiguration(on), func(w *World) bool {
 			config := &w.oracle.config
 			if on != (Target{}) {
 				n := w.target(on)
@@ -290,7 +294,7 @@ func readMembers(voters bool) func(t *tokens) (condition, error) {
 				found++
 			}
 			return found == len(list)
-		}), err
+		}}, err
 	}
 }
 
@@ -316,10 +320,10 @@ func readTerm(t *tokens) (condition, error) {
 	}
 	t.next()
 	b, err := t.target()
-	return stateless(func(w *World) bool {
+	return stateless{foundOf((*Node).foundTerm, a, b), func(w *World) bool {
 		n, o := w.target(a), w.target(b)
 		return n != nil && o != nil && cmp.Compare(n.last.term, o.last.term) == want
-	}), err
+	}}, err
 }
 
 // termChanges: the highest term of all rose by less than so much since then.
@@ -338,6 +342,10 @@ func readTerms(t *tokens) (condition, error) {
 
 func (c *termChanges) begin(w *World, _ *statement) { c.from = w.highestTerm() }
 func (c *termChanges) holds(w *World) bool          { return w.highestTerm() < c.from+c.below }
+
+func (c *termChanges) found(w *World) string {
+	return fmt.Sprintf("the highest term was %d at this line, and is now %d", c.from, w.highestTerm())
+}
 
 func (w *World) highestTerm() (t raft.Term) {
 	for _, n := range w.nodes {
@@ -450,6 +458,13 @@ func (c *valueIs) holds(w *World) bool {
 	return false
 }
 
+func (c *valueIs) found(w *World) string {
+	if c.asked.answer == AnswerOK {
+		return "the value is " + valueOf(c.asked.read)
+	}
+	return fmt.Sprintf("the read of %s %s", c.key, foundOutcome(w, c.asked))
+}
+
 func valueOf(r *mvcc.RangeResult) string {
 	if r == nil || len(r.KVs) == 0 {
 		return "none"
@@ -467,14 +482,25 @@ func readLocal(t *tokens) (condition, error) {
 		return nil, t.want("on and a member")
 	}
 	target, err := t.target()
-	return stateless(func(w *World) bool {
-		n := w.target(target)
-		if n == nil || !n.up {
-			return false
+	found := func(n *Node) string {
+		if got, ok := n.localValue(key); ok {
+			return fmt.Sprintf("has the value %s for %s", shortened(got, 40), key)
 		}
-		r, err := stateOf(n.rep).View().KV.Range(&mvcc.RangeRequest{Key: []byte(key)})
-		return err == nil && valueOf(r) == value
-	}), err
+		return n.foundRole()
+	}
+	return stateless{foundOf(found, target), func(w *World) bool {
+		got, ok := w.target(target).localValue(key)
+		return ok && got == value
+	}}, err
+}
+
+// localValue reads a key from the member's own state. It returns false if n is nil or can't be read.
+func (n *Node) localValue(key string) (string, bool) {
+	if n == nil || !n.up {
+		return "", false
+	}
+	r, err := stateOf(n.rep).View().KV.Range(&mvcc.RangeRequest{Key: []byte(key)})
+	return valueOf(r), err == nil
 }
 
 // decides: the raft of a member takes a decision, from here on. Its words are those
@@ -525,6 +551,13 @@ func (c *decides) begin(w *World, _ *statement) {
 
 func (c *decides) holds(*World) bool { return c.done }
 
+func (c *decides) found(w *World) string {
+	if c.done {
+		return fmt.Sprintf("n%d has made that decision", c.by.id)
+	}
+	return foundOf(func(n *Node) string { return n.foundRole() + ", and has not made that decision since this line" }, c.who)(w)
+}
+
 // decided tells the condition that the story waits for, if it waits for a decision.
 func (w *World) decided(n *Node, ev raft.Event) {
 	if c := w.awaited; c != nil && !c.done && c.by == n {
@@ -557,6 +590,13 @@ func (c *arrival) begin(w *World, _ *statement) {
 }
 
 func (c *arrival) holds(*World) bool { return c.done }
+
+func (c *arrival) found(*World) string {
+	if c.done {
+		return "such a frame has arrived"
+	}
+	return "no such frame has arrived since this line"
+}
 
 // arrived tells the condition that the story waits for, if it waits for a frame.
 func (w *World) arrived(from raft.NodeID, to *Node, f transport.Frame) {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -54,12 +55,16 @@ func (d *viewStep) run(w *World, s *statement) {
 }
 
 // changeStep is "delete KEY" or "compact REVISION", with the options of a put. The scenario
-// continues when the request is acknowledged.
+// continues when the request is acknowledged, or with "compact REVISION refused REASON" when it is refused.
 type changeStep struct {
-	kind opKind
-	body state.Body
-	ask  putStep
+	kind    opKind
+	body    state.Body
+	ask     putStep
+	refusal error // the expected error; nil: the request must succeed
 }
+
+// compactRefusals are the reasons that may follow "refused".
+var compactRefusals = map[string]error{"future": mvcc.ErrFutureRevision, "compacted": mvcc.ErrCompacted}
 
 func (t *tokens) changeStep() (step, error) {
 	d := &changeStep{}
@@ -76,13 +81,28 @@ func (t *tokens) changeStep() (step, error) {
 		return nil, err
 	}
 	d.kind, d.body = opCompact, &state.CompactRequest{Revision: revision}
+	if err := d.ask.more(t); err != nil || !t.take("refused") {
+		return d, err
+	}
+	if d.refusal = compactRefusals[t.peek()]; d.refusal == nil {
+		return nil, t.wantOf("the reason for the refusal", []string{"future", "compacted"})
+	}
+	t.next()
 	return d, d.ask.more(t)
 }
 
 func (d *changeStep) run(w *World, s *statement) {
 	o := &op{kind: d.kind, given: true, by: d.ask.by, body: d.body}
 	w.labels[d.ask.label] = o
-	w.askAndWait(s, o, d.ask.on)
+	if d.refusal == nil {
+		w.askAndWait(s, o, d.ask.on)
+		return
+	}
+	w.askMember(s, o, d.ask.on)
+	w.runUntil(w.now+stepTimeout, func() bool { return o.answer != AnswerPending })
+	if !errors.Is(o.why(), d.refusal) {
+		w.scenarioFails(s, "the compaction %s", foundOutcome(w, o))
+	}
 }
 
 // repeatedValueMax bounds the value of a put with "repeat", in bytes.

@@ -108,7 +108,13 @@ func (c *describedAs) begin(w *World, s *statement) {
 
 func (c *describedAs) holds(w *World) bool { return c.describe(w) == c.want }
 
-func (c *describedAs) found(w *World) string { return fmt.Sprintf("found %q", c.describe(w)) }
+func (c *describedAs) found(w *World) string {
+	subject := c.subject.name
+	if c.subject.member {
+		subject += " " + c.of.String()
+	}
+	return fmt.Sprintf("%q is %q", strings.TrimSpace(subject+" "+c.argument), c.describe(w))
+}
 
 func (c *describedAs) describe(w *World) string {
 	var n *Node

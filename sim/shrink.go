@@ -1,5 +1,7 @@
 package sim
 
+import "slices"
+
 // Shrinker cuts a failing run's script down until every line of it matters: the
 // delta debugging of "Simplifying and Isolating Failure-Inducing Input" (Zeller
 // and Hildebrandt, 2002), then shorter durations and fewer links. The result is
@@ -27,6 +29,48 @@ func (s *Shrinker) Shrink(script []Action) []Action {
 		// A simpler action may make another one superfluous.
 		script = s.fewer(next)
 	}
+}
+
+// ShrinkRun shrinks the actions of a failed run, and sets Fails itself; run repeats the failed run with another script.
+// ShrinkRun returns the script and its result, or false if the original actions don't repeat the failure.
+//
+// No action of the script follows the failure. Faults are healed after a script's last line, so a script whose failure
+// needs more time ends with the marker "end" ([CountActions]).
+func (s *Shrinker) ShrinkRun(failed *Result, run func(script []Action) Result) (least []Action, played Result, ok bool) {
+	s.Fails = func(script []Action) bool {
+		r := run(append([]Action{}, script...)) // nil would draw the faults again
+		if !SameFailure(r.Failure, failed.Failure) {
+			return false
+		}
+		least, played = script, r
+		return true
+	}
+	if !s.Fails(failed.FailingScript()) {
+		return nil, Result{}, false
+	}
+	s.Shrink(least) // its result is the last script that failed
+	s.dropAfter(least, played.Failure.At)
+	return least, played, true
+}
+
+// dropAfter looks for a failing script without the actions that follow the failure at the given time. Delta debugging
+// keeps such an action if the action postpones the healing. These few runs may exceed Runs.
+func (s *Shrinker) dropAfter(script []Action, at int64) {
+	end := Action{At: (at/millisecond + 1) * millisecond, Verb: "end"}
+	for i, a := range script {
+		if a.At < at {
+			continue
+		}
+		// An action at the instant of the failure may be its cause.
+		if s.Fails(script[:i]) || s.Fails(append(script[:i:i], end)) || a.At > at {
+			return
+		}
+	}
+}
+
+// CountActions returns the length of a script without the marker "end", which does nothing.
+func CountActions(script []Action) int {
+	return len(slices.DeleteFunc(slices.Clone(script), func(a Action) bool { return a.Verb == "end" }))
 }
 
 // try runs a candidate, if there may be one more run.

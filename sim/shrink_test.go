@@ -111,3 +111,39 @@ func TestShrinkRealRun(t *testing.T) {
 		return
 	}
 }
+
+// TestShrunkScriptEndsAtTheFailure uses a model of a run: it fails at a given time if n1 is isolated and the faults, which
+// are healed after the last action, last until then.
+func TestShrunkScriptEndsAtTheFailure(t *testing.T) {
+	script := []Action{
+		{At: second, Verb: "kill", Who: byID(2)}, {At: 2 * second, Verb: "isolate", Who: byID(1)},
+		{At: 2 * second, Verb: "kill", Who: byID(3)}, {At: 9 * second, Verb: "heal"},
+	}
+	for _, c := range []struct {
+		at   int64
+		runs int
+		want string
+	}{
+		{5 * second, 100, "isolate 2000000 end 5001000 "},
+		{2 * second, 100, "isolate 2000000 "},
+		{5 * second, 0, "kill 1000000 isolate 2000000 kill 2000000 end 5001000 "},
+		{2 * second, 0, "kill 1000000 isolate 2000000 "},
+	} {
+		run := func(script []Action) (r Result) {
+			if slices.ContainsFunc(script, func(a Action) bool { return a.Verb == "isolate" }) && script[len(script)-1].At >= c.at {
+				r.Failure = &Failure{Class: Unsafe, At: c.at}
+			}
+			r.Script = script
+			return r
+		}
+		failed := run(script)
+		least, played, ok := (&Shrinker{Runs: c.runs}).ShrinkRun(&failed, run)
+		got := ""
+		for _, a := range least {
+			got += fmt.Sprint(a.Verb, " ", a.At, " ")
+		}
+		if !ok || got != c.want || played.Failure == nil || len(played.Script) != len(least) {
+			t.Errorf("failure at %d, %d runs: got %q, want %q", c.at, c.runs, got, c.want)
+		}
+	}
+}
