@@ -171,8 +171,9 @@ experiments: build ## regenerate the plots of docs/experiments.md, and print its
 mutants: ## mutation testing: check that the simulator detects each injected bug (needs a clean commit; resumes)
 	$(GO) run ./sim/mutants; code=$$?; $(GO) run ./sim/mutants -readme && exit $$code
 
-labs: ## grade the production code, the empty workspace and wrong solutions in every lab (minutes)
+labs: ## grade the production code, the empty workspace and wrong solutions in every lab; try sim --bug (minutes)
 	$(GO) test -vet=off -count=1 -timeout 0 -v ./cmd/holdfast/internal/lab -labs
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestSimBugOutsideCheckout ./cmd/holdfast/internal/simcmd -labs
 
 torture: build ## kills, partitions, disk faults and power loss on real processes, FOR=10m; TORTURE_ARGS='--nodes 5'
 	$(BIN)/holdfast torture --for $(FOR) --report $(BIN)/torture $(TORTURE_ARGS)

@@ -8,15 +8,20 @@ import "embed"
 //
 //go:embed LICENSE go.mod go.sum sim/mutants/results.ndjson
 //go:embed cmd/holdfast/internal/explore/*[^t].go cmd/holdfast/internal/explore/*[^s]t.go cmd/holdfast/internal/explore/web
+//go:embed cmd/holdfast/internal/lab/unit/*[^t].go cmd/holdfast/internal/lab/unit/*[^s]t.go
 //go:embed cmd/holdfast/internal/rebuild/*[^t].go
 //go:embed cmd/holdfast/internal/rebuild/runner/*[^t].go
+//go:embed cmd/holdfast/internal/rebuild/simulator/*[^t].go
+//go:embed cmd/holdfast/internal/simcmd/*[^t].go cmd/holdfast/internal/simcmd/*[^s]t.go
 //go:embed internal/batching/*[^t].go
 //go:embed internal/checkout/*[^s]t.go
+//go:embed internal/cli/*[^t].go internal/cli/*[^s]t.go
 //go:embed internal/disk/*[^t].go internal/disk/*[^s]t.go
 //go:embed internal/look/*[^t].go internal/look/look.css
 //go:embed internal/lowload/*[^t].go
 //go:embed internal/model/authmodel/*[^t].go
 //go:embed internal/model/mvccmodel/*[^t].go
+//go:embed internal/page/*[^t].go internal/page/*[^s]t.go internal/page/page.html internal/page/plot.svg
 //go:embed internal/platform/*[^t].go
 //go:embed internal/reason/*[^t].go internal/reason/*[^s]t.go
 //go:embed internal/recovery/*[^t].go internal/recovery/*[^s]t.go internal/recovery/*[^e]st.go
@@ -38,6 +43,9 @@ import "embed"
 //go:embed sim/internal/model/*[^t].go
 //go:embed sim/internal/omit/*[^s]t.go
 //go:embed sim/mutants/*[^t].go sim/mutants/*[^s]t.go sim/mutants/*[^t]est.go
+//go:embed sim/operator/*[^t].go sim/operator/*[^s]t.go
+//go:embed sim/report/*[^t].go sim/report/*[^s]t.go sim/report/page.css sim/report/page.html sim/report/page.js
+//go:embed sim/sweep/*[^t].go sim/sweep/*[^s]t.go sim/sweep/experiments/*.txt
 //go:embed snapshot/*[^t].go snapshot/*[^s]t.go
 //go:embed transport/*[^t].go transport/*[^s]t.go
 //go:embed vfs/*[^t].go

@@ -12,7 +12,7 @@
 //	go run ./sim/mutants -compile               only check that all mutants apply and compile
 //	go run ./sim/mutants -json                  one JSON object per line
 //	go run ./sim/mutants -readme                generate README.md from results.ndjson
-//	go run ./sim/mutants -bug 6                 what `holdfast sim --bug 6` runs
+//	go run ./sim/mutants -bug 6 -build FILE     build Holdfast with one mutant
 //
 // The number of an ID is a class of bugs, and the letter a variant. No check refers to a
 // particular mutant.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"time"
 
@@ -31,6 +30,7 @@ type settings struct {
 	sample  time.Duration
 	bug     string
 	reveal  bool
+	faults  bool
 	build   string
 	target  string
 }
@@ -45,9 +45,10 @@ func (s *settings) register(fs *flag.FlagSet) {
 	fs.BoolVar(&s.again, "again", false, "also run mutants that already have a result")
 	fs.BoolVar(&s.readme, "readme", false, "only generate sim/mutants/README.md from the results, which must all come from one commit")
 	fs.DurationVar(&s.sample, "sample", 0, "run a sample that changes daily, for about this long; results are read, not written")
-	fs.StringVar(&s.bug, "bug", "", "simulate with this mutant until a check fails (list: print all mutants)")
-	fs.BoolVar(&s.reveal, "reveal", false, "with -bug: print the edit instead")
-	fs.StringVar(&s.build, "build", "", "with -bug: only build Holdfast with the mutant, into this file")
+	fs.StringVar(&s.bug, "bug", "", "the mutant for -reveal, -faults or -build (list: print all mutants)")
+	fs.BoolVar(&s.reveal, "reveal", false, "with -bug: print the edit")
+	fs.BoolVar(&s.faults, "faults", false, "with -bug: print the faults to which its simulation is restricted")
+	fs.StringVar(&s.build, "build", "", "with -bug: build Holdfast with the mutant, into this file")
 	fs.StringVar(&s.target, "package", "./cmd/holdfast", "with -build: the package to build")
 }
 
@@ -56,12 +57,11 @@ func main() {
 	s.register(flag.CommandLine)
 	flag.Parse()
 	err := s.run(os.Stdout)
-	var exit *exec.ExitError
-	if errors.As(err, &exit) && s.bug != "" {
-		os.Exit(exit.ExitCode()) // it has printed the reason
-	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "mutants:", err)
+		if errors.As(err, new(refusal)) {
+			os.Exit(exitRefusal)
+		}
 		os.Exit(1)
 	}
 }
@@ -82,9 +82,10 @@ func (s *settings) run(w io.Writer) error {
 	switch {
 	case s.build != "":
 		return buildBug(root, s.bug, s.target, s.build)
+	case s.faults:
+		return (&lesson{out: w}).faults(s.bug)
 	case s.bug != "":
-		b := lesson{root: root, seeds: s.seeds, known: known, out: w}
-		return b.run(s.bug, s.reveal)
+		return (&lesson{known: known, out: w}).run(s.bug, s.reveal)
 	case s.readme:
 		text, err := readme(mutants, known)
 		if err != nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"go/parser"
 	"go/token"
@@ -187,19 +188,18 @@ func TestBugListRevealsNothing(t *testing.T) {
 		t.Errorf("%v: no change in\n%s", err, out.String())
 	}
 	for _, name := range []string{"nobody", "12", "68"} {
-		if err := l.run(name, false); err == nil {
+		if err := l.faults(name); !errors.As(err, new(refusal)) {
 			t.Errorf("bug %s runs", name)
 		}
 	}
 }
 
-// TestSimulationNamesFaults: a row's own faults are those of every command that shows it.
+// TestSimulationNamesFaults: the search for a mutant gets the faults of its row.
 func TestSimulationNamesFaults(t *testing.T) {
-	for want, m := range map[string]mutant{
-		"sim --seed 1": {}, "sim --seed 1 --faults disk-full,slow-disk": {faults: "disk-full,slow-disk"},
-	} {
-		if got := strings.Join(m.simulation("--seed", "1"), " "); got != want {
-			t.Errorf("%q, want %q", got, want)
+	for _, m := range mutants {
+		var out bytes.Buffer
+		if err := (&lesson{out: &out}).faults(m.id); m.simulated() && (err != nil || out.String() != m.faults) {
+			t.Errorf("mutant %s: got %q, want %q: %v", m.id, out.String(), m.faults, err)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func TestPolicyProgram(t *testing.T) {
 		return string(out)
 	}
 	run("go", "build -buildvcs=false -ldflags=-w -o paced.exe")
-	for _, args := range []string{"sim --scenario put.txt", "bench wal --proposers 1 --rounds 1 --slice 1ms", "config show"} {
+	for _, args := range []string{"sim --scenario put.txt --verbose", "bench wal --proposers 1 --rounds 1 --slice 1ms", "config show"} {
 		if out := run(filepath.Join(dir, "paced.exe"), args+" --batch-policy paced"); !strings.Contains(out, "paced") {
 			t.Errorf("%s does not name the policy:\n%s", args, out)
 		}

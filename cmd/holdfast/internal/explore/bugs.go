@@ -99,7 +99,7 @@ func (b *bugs) begin(bug string) (made *building, err error) {
 	b.made[bug] = made
 	go func() {
 		defer close(made.done)
-		if _, err := b.sources.Go(b.ctx, "run", "./sim/mutants", "-bug", bug, "-package", rebuild.RunnerPackage, "-build", program); err != nil {
+		if err := b.sources.BuildMutant(b.ctx, bug, rebuild.RunnerPackage, program); err != nil {
 			made.err = fmt.Errorf("building bug %s: %w", bug, err)
 		}
 	}()

@@ -137,6 +137,5 @@ func (b *bugs) reveal(ctx context.Context, bug string) (string, error) {
 	if err := checkBug(bug); err != nil {
 		return "", err
 	}
-	out, err := b.sources.Go(ctx, "run", "./sim/mutants", "-bug", bug, "-reveal")
-	return string(out), err
+	return b.sources.Mutants(ctx, "-bug", bug, "-reveal")
 }

@@ -8,5 +8,5 @@
 //
 // To add a lab, add a row to labs.go, a handout to handouts/ and wrong solutions to solutions_test.go, then run
 // `make labs`. A correct solution may draw other timeouts than the production code, so a scenario in scenarios/ must
-// pass with every seed.
+// pass with every seed. A mistake that does no harm in a simulated cluster needs a check in package unit.
 package lab

@@ -8,13 +8,14 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/lab/unit"
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/rebuild"
 )
 
 // FullMarks is the score of a solution that passes every check.
 const FullMarks = 100
 
-// The verdicts of a Result, besides the simulator's "crashed", "unsafe" and "stuck".
+// The verdicts of a Result, besides the simulator's "crashed", "unsafe" and "stuck", and unit.Failed.
 const (
 	Passed    = "passed"
 	Unwritten = "unwritten" // the run reached a function that still has its placeholder
@@ -33,7 +34,7 @@ type Result struct {
 	// Invariant is the simulator's check that failed (sim/README.md).
 	Invariant string `json:"invariant,omitempty"`
 	Reason    string `json:"reason,omitempty"`
-	// Events is the length of the run; 0 if the process ended without a result.
+	// Events is the length of the run; 0 for a unit check, or if the process ended without a result.
 	Events uint64 `json:"events"`
 	// Stack has the innermost positions in the lab's package, for a panic or a hang.
 	Stack []string `json:"stack,omitempty"`
@@ -65,12 +66,13 @@ func (l *Lab) Report(results []Result) *Report {
 	return r
 }
 
-// ShortestFailure returns the failed run with the fewest events, or nil. The explorer can't show a run whose process
-// ended without a result, and a run that reached a placeholder has nothing to show.
+// ShortestFailure returns the failed run with the fewest events, or nil. The explorer can't show a unit check, or a run
+// whose process ended without a result. A run that reached a placeholder has nothing to show.
 func (r *Report) ShortestFailure() (shortest *Result) {
 	for i := range r.Checks {
 		c := &r.Checks[i]
-		if !slices.Contains([]string{Passed, Unwritten, Exited, Limit, Skipped}, c.Verdict) && (shortest == nil || c.Events < shortest.Events) {
+		_, isUnit := unit.Checks[c.Name]
+		if !slices.Contains([]string{Passed, Unwritten, Exited, Limit, Skipped}, c.Verdict) && !isUnit && (shortest == nil || c.Events < shortest.Events) {
 			shortest = c
 		}
 	}

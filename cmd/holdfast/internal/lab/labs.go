@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/lab/unit"
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/rebuild"
 )
 
@@ -24,6 +25,7 @@ type Lab struct {
 	Functions []string `json:"functions"`
 
 	scenarios []string
+	units     []string // keys of unit.Checks
 	// seeds are random runs with only these faults.
 	seeds  []uint64
 	faults string
@@ -44,6 +46,7 @@ var Labs = []*Lab{
 		Name: "vote", Topic: "elections", Level: 1, Title: "Granting a vote", Package: "raft",
 		Functions: []string{"entryLog.upToDate", "Node.onRequestVote"},
 		scenarios: []string{"three-members", "failover", "shorter-log", "longer-older-log", "rival-candidates", "isolated-follower"},
+		units:     []string{"repeated-vote", "voter-timer", "refused-candidate"},
 		seeds:     clusterSeeds, faults: "crash,network",
 	},
 	{
@@ -55,7 +58,8 @@ var Labs = []*Lab{
 	{
 		Name: "campaign", Topic: "elections", Level: 2, Title: "Running an election", Package: "raft",
 		Functions: []string{"Node.resetElectionTimer", "Node.becomeCandidate", "Node.countOwnVote", "Node.tally"},
-		scenarios: []string{"single-member", "three-members", "failover", "rival-candidates", "split-votes", "isolated-follower", "transfers"},
+		scenarios: []string{"single-member", "three-members", "failover", "rival-candidates", "split-votes", "isolated-follower", "transfers", "overlapping-campaigns"},
+		units:     []string{"lost-election"},
 		seeds:     clusterSeeds, faults: "crash,network",
 	},
 	{
@@ -68,12 +72,14 @@ var Labs = []*Lab{
 		Name: "append", Topic: "replication", Level: 3, Title: "AppendEntries on a follower", Package: "raft",
 		Functions: []string{"entryLog.firstConflict", "Node.appendReceived", "Node.acknowledge", "Node.onAppendEntries"},
 		scenarios: []string{"three-members", "lagging-follower", "divergent-logs", "unreliable-network", "power-cuts", "joint-consensus"},
+		units:     []string{"stale-suffix", "late-requests"},
 		seeds:     clusterSeeds, faults: "crash,network",
 	},
 	{
 		Name: "compaction", Topic: "MVCC", Level: 3, Title: "Compacting the history", Package: "mvcc",
 		Functions: []string{"Store.Compact", "item.kept"},
-		scenarios: []string{"few-keys", "many-keys", "watchers", "store-snapshots", "tombstones"},
+		scenarios: []string{"few-keys", "many-keys", "watchers", "store-snapshots", "tombstones", "refused-compactions"},
+		units:     []string{"queued-work", "compaction-hash"},
 		seeds:     []uint64{1, 2, 4, 5, 6, 7, 9, 10}, faults: "kill", // these workloads compact
 	},
 	{
@@ -91,7 +97,7 @@ var Labs = []*Lab{
 	{
 		Name: "recovery", Topic: "WAL recovery", Level: 5, Title: "Torn write or corruption", Package: "wal",
 		Functions: []string{"image.open", "synced", "replay.items"},
-		scenarios: []string{"clean-restart", "power-cuts", "torn-batches", "corrupt-payload", "recent-corruption", "corrupt-batches", "truncated-segment"},
+		scenarios: []string{"clean-restart", "power-cuts", "torn-batches", "corrupt-payload", "recent-corruption", "corrupt-batches", "truncated-segment", "lost-segment"},
 		seeds:     clusterSeeds, faults: "crash,bit-rot,lost-write",
 	},
 }
@@ -108,19 +114,22 @@ func Find(name string) (*Lab, error) {
 // File is the student's file, relative to the workspace.
 func (l *Lab) File() string { return l.Package + "/lab_" + l.Name + ".go" }
 
-// Check is one simulated run that a solution must pass.
+// Check is one simulated run, or one unit check, that a solution must pass.
 type Check struct {
 	Name  string
 	About string
 	Run   rebuild.Run
 }
 
-// Checks returns the lab's scenarios, then its seeds.
+// Checks returns the lab's scenarios, then its unit checks, then its seeds.
 func (l *Lab) Checks() (list []Check) {
 	for _, name := range l.scenarios {
 		text := embedded("scenarios/" + name + ".txt")
 		first, _, _ := strings.Cut(text, "\n")
 		list = append(list, Check{name, strings.TrimPrefix(first, "# "), rebuild.Run{Text: text}})
+	}
+	for _, name := range l.units {
+		list = append(list, Check{name, unit.Checks[name].About, rebuild.Run{Unit: name}})
 	}
 	for _, seed := range l.seeds {
 		about := "Random clients and faults (" + strings.ReplaceAll(l.faults, ",", ", ") + ")."

@@ -40,6 +40,12 @@ var wrong = map[string][]variant{
 		edit("logs are not compared", "!n.log.upToDate(m.LogEnd)", "false"),
 		edit("two votes in a term", "n.vote != 0 && n.vote != m.From || ", ""),
 		edit("the vote is not recorded", "n.vote = m.From\n", "\n"),
+		edit("a repeated request is refused", "n.vote != 0 && n.vote != m.From ||", "n.vote != 0 ||"),
+		edit("a grant doesn't reset the timer", "n.resetElectionTimer()", ""),
+		edit("a refusal resets the timer", "n.refuseVote(m, why)", "n.resetElectionTimer()\nn.refuseVote(m, why)"),
+		edit("the vote is recorded before the checks", "why := n.ignoresElections(m)", "why := n.ignoresElections(m)\nif n.vote == 0 { n.vote = m.From }"),
+		edit("a refusal is not sent", "n.refuseVote(m, why)", ""),
+		edit("ignoresElections is not called", "n.ignoresElections(m)", "ReasonNone"),
 	},
 	"revisions": {
 		edit("53 a transaction without writes creates a revision", "s.rev = s.writing()", "s.rev++"),
@@ -60,6 +66,12 @@ var wrong = map[string][]variant{
 		edit("pre-votes elect a leader", "n.role == PreCandidate", "false"),
 		edit("a transfer is not marked", "why == ReasonTimeoutNow", "false"),
 		edit("one vote wins", "n.ballot.won(n.config())", "len(n.ballot.granted) > 0"),
+		edit("the own vote counts before it is on disk", "d := n.writer.durable; n.role == Candidate && d.Term == n.term && d.Vote == n.cfg.ID", "n.role == Candidate"),
+		edit("the own vote of an earlier term counts", " && d.Term == n.term", ""),
+		edit("the timer keeps running", "n.electionElapsed = 0", ""),
+		edit("a lost election is not abandoned", "n.ballot.lost(n.config())", "false"),
+		edit("pre-votes count as votes", "n.leaveRole()", ""),
+		edit("the own vote is counted in every role", "n.role == Candidate && ", ""),
 	},
 	"commit": {
 		edit("6 entries of earlier terms are counted", "n.log.term(i) != n.term", "false"),
@@ -76,6 +88,12 @@ var wrong = map[string][]variant{
 		edit("conflicts are not found", "!l.terms.holds(es[k].ID())", "es[k].Index > l.last()"),
 		edit("the commit index is not bounded", "min(m.Commit, last)", "m.Commit"),
 		edit("configurations are ignored", "e.Type == EntryConfig", "false"),
+		edit("the commit index is bounded by the end of the log", "min(m.Commit, last)", "min(m.Commit, n.log.last())"),
+		edit("the whole log is acknowledged", "n.acknowledge(m.From, last)", "n.acknowledge(m.From, n.log.last())"),
+		edit("only heartbeats advance the commit index", "n.advanceCommit(min(m.Commit, last))", ""),
+		edit("the conflicting entry is kept", "n.truncate(from)", "n.truncate(from + 1)"),
+		edit("a stale request gets no response", "n.acknowledge(m.From, n.log.commit)", ""),
+		edit("committed entries are looked up", "case m.Prev.Index < n.log.commit:", "case false:"),
 	},
 	"compaction": {
 		edit("56 the newest version at the revision is dropped", "return i - 1", "return i"),
@@ -84,6 +102,14 @@ var wrong = map[string][]variant{
 		edit("nothing is discarded", "if i == 0 {", "if true {"),
 		edit("a compaction can be repeated", "rev <= s.compacted", "rev < s.compacted"),
 		edit("the compacted revision is not recorded", "s.compacted, s.reclaimed = rev, reclaimed", "s.reclaimed = reclaimed"),
+		edit("a future revision is accepted", "rev > s.rev", "false"),
+		edit("the current revision is refused", "rev > s.rev", "rev >= s.rev"),
+		edit("a repeated compaction succeeds without effect", "return ErrCompacted", "return nil"),
+		edit("readers keep the old view", "s.view = nil", ""),
+		edit("the hash is not updated", "s.state.compact(rev)", ""),
+		edit("the physical work is not queued", "s.compactor.queue = append(", "_ = append("),
+		edit("the queued work has no previous revision", "prev: s.compacted", "prev: rev"),
+		edit("the total size is queued", "reclaimed - s.reclaimed", "reclaimed"),
 	},
 	"backtrack": {
 		edit("15b a compacted conflict is probed forever", "min(agree.Index, below)", "min(agree.Index, m.Hint.Index)"),
@@ -112,6 +138,7 @@ var wrong = map[string][]variant{
 		edit("headers prove nothing", "later(p, it.h.synced)", "later(p, Pos{})"),
 		edit("a batch proves itself", "later(p, it.h.synced)", "later(p, it.h.end())"),
 		edit("the payload's CRC is not checked", "crc32.Checksum(it.payload, castagnoli) != h.payloadCRC", "false"),
+		edit("a file may end before a durable position", "if at < end {", "if false {"),
 	},
 }
 
@@ -217,7 +244,9 @@ func gradeVariants(t *testing.T, b *Build) {
 	})
 	for _, v := range wrong[l.Name] {
 		each(v.name, func(t *testing.T) {
-			for _, c := range l.Checks() {
+			checks := l.Checks()
+			slices.SortStableFunc(checks, func(a, b Check) int { return len(b.Run.Unit) - len(a.Run.Unit) }) // the cheapest first
+			for _, c := range checks {
 				if r := grade(t, b, []Check{c}).Checks[0]; r.Verdict != Passed {
 					t.Logf("fails %s: %s: %.100s", c.Name, r.Invariant, r.Reason)
 					return

@@ -20,8 +20,10 @@ import (
 // Runner is the file name of a build of RunnerPackage. Each call starts a process, so that no run affects another.
 type Runner string
 
-// Run selects a simulation: the text of a scenario, or else a seed with the permitted faults, separated by commas.
+// Run selects the name of a lab's unit check, the text of a scenario, or else a seed with the permitted faults,
+// separated by commas.
 type Run struct {
+	Unit   string `json:"unit,omitempty"`
 	Text   string `json:"text,omitempty"`
 	Seed   uint64 `json:"seed,omitempty"`
 	Faults string `json:"faults,omitempty"`

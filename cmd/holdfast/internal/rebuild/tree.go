@@ -1,5 +1,5 @@
 // Package rebuild compiles the simulator from the sources that the binary embeds, with some files changed, and runs the
-// result in child processes. Labs use it for a student's code, and the explorer's bug hunt for a mutant.
+// result in child processes. Labs use it for a student's code, and the explorer's bug hunt and `sim --bug` for a mutant.
 package rebuild
 
 import (

@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/explore"
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/simcmd"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/platform"
 	"github.com/holdfast-db/holdfast/sim"
@@ -36,6 +37,7 @@ cluster without a script. The page is served on a loopback address only.`
 type exploreFlags struct {
 	listen string
 	seed   uint64
+	bug    string
 	open   bool
 }
 
@@ -53,6 +55,7 @@ func newExplore() *cobra.Command {
 	}
 	f.addPage(c.Flags())
 	c.Flags().Uint64Var(&f.seed, "seed", 0, "show the run of this seed, as in \"holdfast sim --seed\"")
+	c.Flags().StringVar(&f.bug, "bug", "", "with --seed or a scenario: show the run with this mutant, as in \"holdfast sim --bug\"; needs Go")
 	c.AddCommand(newExploreFilm())
 	return c
 }
@@ -67,6 +70,12 @@ func (f *exploreFlags) run(c *cobra.Command, args []string) error {
 	fragment, err := f.fragment(args)
 	if err != nil {
 		return err
+	}
+	if f.bug != "" {
+		if fragment == "" {
+			return cli.ExitWith(cli.ExitUsage, errors.New("--bug selects no run; add --seed or a scenario"))
+		}
+		fragment += "&bug=" + url.QueryEscape(f.bug)
 	}
 	return f.serve(c, explore.NewServer(embedded), fragment)
 }
@@ -104,7 +113,7 @@ func (f *exploreFlags) fragment(args []string) (string, error) {
 	case args[0] == "sandbox":
 		return "#sandbox=5", nil
 	}
-	text, err := storyOrFile(args[0])
+	text, err := simcmd.ScenarioText(args[0])
 	if err != nil {
 		return "", err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast"
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/lab"
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/rebuild"
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/simcmd"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -96,7 +97,7 @@ which functions are left to write. DIR must be empty or absent; no file is ever 
 		}
 		handout, file := filepath.Join(dir, lab.HandoutFile), filepath.Join(dir, l.File())
 		return p.Print(map[string]string{"lab": l.Name, "handout": handout, "file": file},
-			"Lab %s: %s\n  read   %s\n  edit   %s\n  grade  %s lab grade %s\n", l.Name, l.Title, handout, file, program(), cli.Quoted(dir))
+			"Lab %s: %s\n  read   %s\n  edit   %s\n  grade  %s lab grade %s\n", l.Name, l.Title, handout, file, simcmd.Program(), cli.Quoted(dir))
 	})
 	return c
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/explore"
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/lab"
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/simcmd"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -169,7 +170,7 @@ func (g labGrade) summary() string {
 }
 
 func labExploreCommand(w *lab.Workspace, check string) string {
-	return fmt.Sprintf("%s lab explore %s %s", program(), cli.Quoted(w.Dir), check)
+	return fmt.Sprintf("%s lab explore %s %s", simcmd.Program(), cli.Quoted(w.Dir), check)
 }
 
 func newLabExplore() *cobra.Command {
@@ -182,6 +183,9 @@ as it was when the command started.`,
 			w, checks, err := openLab(args[0], args[1])
 			if err != nil {
 				return err
+			}
+			if checks[0].Run.Unit != "" {
+				return cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s runs without a cluster, so the explorer can't show it; run \"holdfast lab grade\" with --check %[1]s", args[1]))
 			}
 			ctx, cancel := cli.UntilSignal(cli.CommandContext(c))
 			defer cancel()

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/explore"
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/lab/unit"
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/rebuild"
 	"github.com/holdfast-db/holdfast/sim"
 )
@@ -47,6 +48,9 @@ func perform(job string, input *json.Decoder) (any, error) {
 	if err := input.Decode(&run); err != nil {
 		return nil, err
 	}
+	if run.Unit != "" {
+		return judgeUnit(unit.Checks[run.Unit]), nil
+	}
 	o, err := options(run)
 	if err != nil {
 		return nil, err
@@ -60,6 +64,18 @@ func perform(job string, input *json.Decoder) (any, error) {
 		outcome.Check, outcome.Reason, outcome.At = r.Failure.Check, r.Failure.Text, r.Failure.At
 	}
 	return outcome, nil
+}
+
+func judgeUnit(c unit.Check) (o rebuild.Outcome) {
+	defer func() {
+		if p := recover(); p != nil {
+			o = rebuild.Outcome{Verdict: sim.Crashed.String(), Reason: fmt.Sprintf("%v\n%s", p, debug.Stack())}
+		}
+	}()
+	if err := c.Run(); err != nil {
+		return rebuild.Outcome{Verdict: unit.Failed, Reason: err.Error()}
+	}
+	return rebuild.Outcome{Verdict: sim.Passed.String()}
 }
 
 // options leaves Porcupine off, as the explorer does, so that the explorer can show each failure.
@@ -82,16 +98,14 @@ func shrink(o sim.Options) (string, error) {
 	if r.Failure == nil {
 		return "", fmt.Errorf("seed %d passes: there is nothing to shrink", o.Seed)
 	}
-	s := sim.Shrinker{Runs: shrinkRuns, Fails: func(script []sim.Action) bool {
-		o := o
+	s := sim.Shrinker{Runs: shrinkRuns}
+	least, _, ok := s.ShrinkRun(&r, func(script []sim.Action) sim.Result {
 		o.Script = script
-		return sim.SameFailure(sim.Run(o).Failure, r.Failure)
-	}}
-	script := r.FailingScript()
-	if !s.Fails(script) {
+		return sim.Run(o)
+	})
+	if !ok {
 		return "", fmt.Errorf("seed %d does not fail in the same way when its actions are replayed, so it can't be shrunk", o.Seed)
 	}
-	least := s.Shrink(script)
-	head := fmt.Sprintf("# Seed %d, minimized from %d to %d actions. It fails the check %q.\n", o.Seed, len(script), len(least), r.Failure.Check)
+	head := fmt.Sprintf("# Seed %d, minimized from %d to %d actions. It fails the check %q.\n", o.Seed, sim.CountActions(r.Script), sim.CountActions(least), r.Failure.Check)
 	return head + sim.Script(o, least), nil
 }

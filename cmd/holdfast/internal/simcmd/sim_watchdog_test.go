@@ -1,4 +1,4 @@
-package simulate
+package simcmd
 
 import (
 	"bytes"
@@ -37,7 +37,7 @@ func hangAt(t *testing.T, seed uint64) (begun <-chan struct{}) {
 func hangs(t *testing.T, f *simFlags, begun <-chan struct{}, work func(*cobra.Command) error) (errOut string, err error) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	c := newSimCommand()
+	c := New(nil)
 	c.SetOut(&stdout)
 	c.SetErr(&stderr)
 	tick, ended := make(chan time.Time), make(chan struct{})

@@ -1,5 +1,5 @@
 //go:build !linux
 
-package simulate
+package simcmd
 
 func adviseLargePages([]byte) {}

@@ -1,4 +1,4 @@
-package simulate
+package simcmd
 
 import (
 	"bytes"
@@ -22,7 +22,7 @@ func runOn(t *testing.T, text, args string) (out, errOut string, err error) {
 		words[i] = strings.NewReplacer("FILE", file, "DIR", filepath.Dir(file)).Replace(words[i])
 	}
 	var stdout, stderr bytes.Buffer
-	c := newSimCommand()
+	c := New(nil)
 	c.SetOut(&stdout)
 	c.SetErr(&stderr)
 	c.SilenceUsage, c.SilenceErrors = true, true

@@ -1,4 +1,4 @@
-package simulate
+package simcmd
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/rebuild"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/sim"
 )
@@ -17,7 +18,8 @@ A run records its faults as actions: which member was killed, paused or isolated
 and for how long. "shrink" repeats the run with fewer and shorter actions (delta
 debugging), and keeps those that the same check needs in order to fail. The result is a
 scenario file for "holdfast sim replay FILE". The seed's settings, workload and
-background fault rates are unchanged.`
+background fault rates are unchanged. No action follows the failure; a last line "end"
+only keeps the faults in effect until the failure.`
 
 // shrinkFlags are the flags of "holdfast sim shrink"; some are those of sim.
 type shrinkFlags struct {
@@ -26,7 +28,7 @@ type shrinkFlags struct {
 	runs int
 }
 
-func newSimShrink() *cobra.Command {
+func newSimShrink(sources *rebuild.Tree) *cobra.Command {
 	f := &shrinkFlags{}
 	c := &cobra.Command{
 		Use: "shrink --seed N", Short: "Minimize the faults of a failing seed", Long: shrinkHelp,
@@ -38,6 +40,7 @@ func newSimShrink() *cobra.Command {
 	fs.StringVar(&f.file, "file", "", "file to write the scenario to (default seed-N.txt)")
 	fs.IntVar(&f.runs, "runs", 500, "maximum number of runs")
 	f.addHung(fs)
+	f.addBug(c, sources, bugUsage)
 	_ = c.MarkFlagRequired("seed") // it exists
 	return c
 }
@@ -52,42 +55,34 @@ func (f *shrinkFlags) shrink(c *cobra.Command) error {
 		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("seed %d passes: there is nothing to shrink", f.seed))
 	}
 	status := cli.NewStatusLine(c.ErrOrStderr())
-	status.Say(fmt.Sprintf("seed %d fails with %d actions: %v", f.seed, len(r.Script), r.Failure), false)
-	s := sim.Shrinker{Runs: f.runs, Fails: func(script []sim.Action) bool {
-		o := o
-		o.Script = script
-		played := f.simulate(o)
-		return sim.SameFailure(played.Failure, r.Failure)
-	}}
+	before := sim.CountActions(r.Script)
+	status.Say(fmt.Sprintf("seed %d fails with %d actions: %v", f.seed, before, r.Failure), false)
+	s := sim.Shrinker{Runs: f.runs}
 	s.Progress = func(script []sim.Action) {
-		status.Show(fmt.Sprintf("%d actions after %d runs", len(script), s.Tried), false)
+		status.Show(fmt.Sprintf("%d actions after %d runs", sim.CountActions(script), s.Tried), false)
 	}
-	script := r.FailingScript()
-	if !s.Fails(script) {
+	least, played, ok := s.ShrinkRun(&r, func(script []sim.Action) sim.Result {
+		o.Script = script
+		return f.simulate(o)
+	})
+	if !ok {
 		return cli.ExitWith(cli.ExitNo, fmt.Errorf("seed %d does not fail in the same way when its actions are replayed, so it can't be shrunk (%v)", f.seed, r.Failure))
 	}
-	least := s.Shrink(script)
 	status.Clear()
 	if f.file == "" {
 		f.file = fmt.Sprintf("seed-%d.txt", f.seed)
 	}
-	if err := os.WriteFile(f.file, []byte(f.scenarioText(o, len(script), least)), 0o644); err != nil {
+	after := sim.CountActions(least)
+	head := fmt.Sprintf("Seed %d%s, minimized from %d to %d actions. It fails with\n%v", f.seed, f.bugFlag(), before, after, played.Failure)
+	head = "# " + strings.ReplaceAll(strings.TrimSpace(head), "\n", "\n# ") + "\n"
+	if err := os.WriteFile(f.file, []byte(head+sim.Script(o, least)), 0o644); err != nil {
 		return cli.ExitWith(cli.ExitNo, err)
 	}
-	fmt.Fprintf(c.OutOrStdout(), "%d of %d actions remain after %d runs\nreplay: %s sim replay %s\n", len(least), len(script), s.Tried, program(), f.file)
+	fmt.Fprintf(c.OutOrStdout(), "%d of %d actions remain after %d runs\nreplay: %s sim replay %s%s\n", after, before, s.Tried, Program(), cli.Quoted(f.file), f.bugFlag())
 	return nil
 }
 
-// scenarioText is the scenario file: a comment with the failure, then the script.
-func (f *shrinkFlags) scenarioText(o sim.Options, before int, script []sim.Action) string {
-	o.Script = script
-	played := f.simulate(o)
-	head := fmt.Sprintf("Seed %d, minimized from %d to %d actions. It fails with\n%v\n", f.seed, before, len(script), played.Failure)
-	head = "# " + strings.ReplaceAll(strings.TrimSpace(head), "\n", "\n# ") + "\n"
-	return head + sim.Script(o, script)
-}
-
-func newSimReplay() *cobra.Command {
+func newSimReplay(sources *rebuild.Tree) *cobra.Command {
 	f := &simFlags{}
 	c := &cobra.Command{
 		Use: "replay FILE", Short: "Run a scenario file, written by hand or by shrink",
@@ -100,5 +95,6 @@ func newSimReplay() *cobra.Command {
 	}
 	f.addOutput(c.Flags())
 	f.addHung(c.Flags())
+	f.addBug(c, sources, bugUsage)
 	return c
 }

@@ -1,4 +1,4 @@
-package simulate
+package simcmd
 
 import (
 	"context"
@@ -111,7 +111,7 @@ func (f *sweepFlags) prepare() (g *sweep.Grid, o sweep.Options, err error) {
 	for name, list := range values {
 		lists[name] = strings.Split(list, ",")
 	}
-	if f.text, err = storyOrFile(f.scenario); err != nil {
+	if f.text, err = ScenarioText(f.scenario); err != nil {
 		return nil, o, err
 	}
 	if g, err = sweep.NewGrid(f.text, lists); err != nil {

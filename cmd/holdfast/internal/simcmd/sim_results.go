@@ -1,4 +1,4 @@
-package simulate
+package simcmd
 
 import (
 	"bytes"
@@ -30,6 +30,7 @@ type simSettings struct {
 	Scenario  string  `json:"scenario,omitempty"`
 
 	BatchPolicy string `json:"batch_policy,omitempty"`
+	Bug         string `json:"bug,omitempty"`
 }
 
 // openResults opens or creates the file, and calls seen with each result in it.

@@ -1,4 +1,4 @@
-package simulate
+package simcmd
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package simulate
+package simcmd
 
 import (
 	"encoding/json"
@@ -28,7 +28,7 @@ template for your own.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 1 {
-				text, err := storyOrFile(args[0])
+				text, err := ScenarioText(args[0])
 				fmt.Fprint(c.OutOrStdout(), text)
 				return err
 			}
@@ -67,8 +67,8 @@ func listStories(c *cobra.Command, output string) error {
 	return w.Flush()
 }
 
-// storyOrFile returns the text of a file, or of the story that has this name.
-func storyOrFile(name string) (string, error) {
+// ScenarioText returns the text of a file, or of the story that has this name.
+func ScenarioText(name string) (string, error) {
 	text, err := os.ReadFile(name)
 	if err == nil {
 		return string(text), nil

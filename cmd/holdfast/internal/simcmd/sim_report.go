@@ -1,4 +1,4 @@
-package simulate
+package simcmd
 
 import (
 	"fmt"
@@ -79,9 +79,13 @@ func (f *simFlags) commands(r *sim.Result) []string {
 		if f.scenario != "" {
 			look = cli.Quoted(f.scenario)
 		}
-		list = append(list, fmt.Sprintf("%s explore %s", program(), look))
+		list = append(list, fmt.Sprintf("%s explore %s%s", Program(), look, f.bugFlag()))
 	}
-	list = append(list, fmt.Sprintf("%s --trace %s.trace", f.replay(r.Seed), f.fileName(r.Seed)))
+	replay := f.replay(r.Seed)
+	if f.scenario != "" {
+		replay += " --verbose"
+	}
+	list = append(list, fmt.Sprintf("%s --trace %s", replay, cli.Quoted(f.fileName(r.Seed)+".trace")))
 	if f.scenario == "" && r.Failure != nil && len(f.do) == 0 {
 		list = append(list, strings.Replace(f.replay(r.Seed), " sim ", " sim shrink ", 1))
 	}

@@ -1,4 +1,4 @@
-package simulate
+package simcmd
 
 import (
 	"context"
@@ -82,7 +82,7 @@ func (k *operatorCampaign) run(c *cobra.Command) error {
 	for o := range k.start(ctx, out) {
 		if sum.add(o); o.Failure != nil {
 			status.Clear()
-			fmt.Fprintf(out, "%v\n  %s sim operators %s\n", o.Failure, program(), cli.Quoted(o.sequence.String()))
+			fmt.Fprintf(out, "%v\n  %s sim operators %s\n", o.Failure, Program(), cli.Quoted(o.sequence.String()))
 			if !k.flags.keepGoing {
 				stop()
 			}

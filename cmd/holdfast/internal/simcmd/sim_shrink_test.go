@@ -1,4 +1,4 @@
-package simulate
+package simcmd
 
 import (
 	"bytes"
@@ -36,7 +36,7 @@ func failingAt(verb string, run func(sim.Options) sim.Result) func(sim.Options) 
 func sub(t *testing.T, args ...string) (string, error) {
 	t.Helper()
 	var out bytes.Buffer
-	c := newSimCommand()
+	c := New(nil)
 	c.SetOut(&out)
 	c.SetErr(&out)
 	c.SilenceUsage, c.SilenceErrors = true, true

@@ -1,4 +1,4 @@
-package simulate
+package simcmd
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/rebuild"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/sim"
 )
@@ -21,6 +22,9 @@ Raft's invariants, durability, linearizability and liveness.
 
 The seed determines the cluster size, settings, faults and workload, which are printed
 first. On the same build, a seed always gives the same events and the same trace hash.
+
+A scenario prints only its verdict and trace hash, and its measurements if it passes and
+has no claims or narration. --verbose adds the settings, counters and last events.
 
 Exit codes: 0 passed, 10 the code under test panicked or exited unexpectedly, 11 a
 safety check failed, 12 a liveness check or a scenario's expectation failed, or the
@@ -40,7 +44,7 @@ const simExample = `  # one run; then the same run, with a trace of its events
   # a lesson without the rule that it teaches
   holdfast sim --scenario figure-8 --without-rule
 
-  # an exercise: find an injected bug (needs a checkout and Go)
+  # an exercise: find an injected bug (needs Go)
   holdfast sim --bug 6`
 
 // simFlags are the command's settings.
@@ -66,12 +70,18 @@ type simFlags struct {
 	faults    []string
 	policy    string
 	measure   bool // also the outages of a scenario without probes, in a second run
+	verbose   bool
+	narrated  bool // the scenario is a lesson
+	unclaimed bool // a lesson runs with another seed than its own
+	bug       string
+	reveal    bool
 	out       string
 	hung      time.Duration
 	dog       watchdog
 }
 
-func newSimCommand() *cobra.Command {
+// New returns the command. --bug compiles sources; nil means that this program is such a build.
+func New(sources *rebuild.Tree) *cobra.Command {
 	f := &simFlags{}
 	c := &cobra.Command{
 		Use: "sim", Short: "Run deterministic simulations with fault injection", Long: simHelp, Example: simExample,
@@ -94,8 +104,9 @@ func newSimCommand() *cobra.Command {
 	f.addHung(fs)
 	fs.BoolVar(&f.twice, "twice", false, "run each seed twice and compare the trace hashes")
 	fs.BoolVar(&f.keepGoing, "keep-going", false, "with --seeds or --for: continue after a failure")
-	c.AddCommand(newSimShrink(), newSimReplay(), newSimStories(), newSimSweep(), newSimOperators())
-	addSimBug(c)
+	c.AddCommand(newSimShrink(sources), newSimReplay(sources), newSimStories(), newSimSweep(), newSimOperators())
+	f.addBug(c, sources, bugUsage+". Unless a flag selects the runs, simulate until a check fails (list: print all mutants)")
+	fs.BoolVar(&f.reveal, "reveal", false, "with --bug: print the injected bug instead of simulating it")
 	return c
 }
 
@@ -113,6 +124,7 @@ func (f *simFlags) addOutput(fs *pflag.FlagSet) {
 	fs.StringVar(&f.trace, "trace", "", "write every event of the run to this file (.json or .ndjson: one JSON object per line)")
 	fs.StringVar(&f.report, "report", ".", "directory for the HTML report of a failing run; if set, a single passing run also gets a report")
 	fs.StringVarP(&f.output, "output", "o", "text", "text or json")
+	fs.BoolVarP(&f.verbose, "verbose", "v", false, "for a scenario, also print the settings, counters, measurements and last events")
 }
 
 // check refuses settings that can't work.
@@ -147,6 +159,9 @@ func (f *simFlags) run(c *cobra.Command) error {
 	if f.seeds == "" && f.duration == 0 {
 		if f.out != "" {
 			return cli.ExitWith(cli.ExitUsage, fmt.Errorf("--out needs --seeds or --for; use -o json for a single run"))
+		}
+		if f.hunts(c) {
+			return f.guarded(c, f.hunt)
 		}
 		return f.guarded(c, f.one)
 	}
@@ -193,7 +208,7 @@ func (f *simFlags) options(seed uint64) sim.Options {
 
 // settings are those that all runs of a campaign share.
 func (f *simFlags) settings() simSettings {
-	return simSettings{Nodes: f.nodes, Chaos: f.chaos.Seconds(), Faults: strings.Join(f.faults, ","), Porcupine: f.porcupine, Twice: f.twice, Scenario: f.scenario + f.paramFlags(), BatchPolicy: f.policy}
+	return simSettings{Nodes: f.nodes, Chaos: f.chaos.Seconds(), Faults: strings.Join(f.faults, ","), Porcupine: f.porcupine, Twice: f.twice, Scenario: f.scenario + f.paramFlags(), BatchPolicy: f.policy, Bug: f.bug}
 }
 
 // readScenario reads the file of --scenario, or the story of the library that it names.
@@ -204,7 +219,7 @@ func (f *simFlags) readScenario() (err error) {
 	if f.scenario == "" {
 		return f.checkRule(nil)
 	}
-	if f.text, err = storyOrFile(f.scenario); err != nil {
+	if f.text, err = ScenarioText(f.scenario); err != nil {
 		return err
 	}
 	s, err := f.parseScenario()
@@ -214,6 +229,8 @@ func (f *simFlags) readScenario() (err error) {
 	if !f.reseeded {
 		f.seed = s.Seed
 	}
+	f.narrated = s.Narrated()
+	f.unclaimed = f.narrated && f.seed != s.Seed
 	return f.checkRule(s)
 }
 
@@ -230,11 +247,11 @@ func (f *simFlags) checkRule(s *sim.Scenario) error {
 
 // replay is the command that repeats a run.
 func (f *simFlags) replay(seed uint64) string {
-	command := fmt.Sprintf("%s sim --seed %d", program(), seed)
+	command := fmt.Sprintf("%s sim --seed %d", Program(), seed)
 	if f.scenario != "" && !f.reseeded && len(f.do) == 0 && len(f.params) == 0 && !f.noRule && f.policy == "" {
-		command = program() + " sim replay " + cli.Quoted(f.scenario)
+		command = Program() + " sim replay " + cli.Quoted(f.scenario)
 	} else if f.scenario != "" {
-		command = program() + " sim --scenario " + cli.Quoted(f.scenario)
+		command = Program() + " sim --scenario " + cli.Quoted(f.scenario)
 		if f.reseeded {
 			command += fmt.Sprintf(" --seed %d", seed)
 		}
@@ -242,7 +259,7 @@ func (f *simFlags) replay(seed uint64) string {
 	if f.noRule {
 		command += " --without-rule"
 	}
-	command += f.paramFlags()
+	command += f.bugFlag() + f.paramFlags()
 	for _, line := range f.do {
 		command += " --do " + cli.Quoted(line)
 	}
@@ -279,7 +296,7 @@ func (f *simFlags) nameOf(seed uint64) string {
 // one runs a single seed and prints its result.
 func (f *simFlags) one(c *cobra.Command) error {
 	o := f.options(f.seed)
-	f.measure = true
+	f.measure = f.output == "json" || !f.brief() || !f.narrated
 	if f.trace != "" {
 		file, err := os.Create(f.trace)
 		if err != nil {
@@ -288,7 +305,7 @@ func (f *simFlags) one(c *cobra.Command) error {
 		defer file.Close()
 		o.Trace, o.TraceJSON = file, strings.HasSuffix(f.trace, "json")
 	}
-	if f.output == "text" {
+	if f.output == "text" && !f.brief() {
 		fmt.Fprint(c.OutOrStdout(), o.Plan())
 	}
 	r := f.play(o)
@@ -338,5 +355,5 @@ func (f *simFlags) verdict(c *cobra.Command, r *sim.Result, err error) error {
 		return err
 	}
 	f.drawReport(c, r)
-	return cli.ExitWith(r.Class.ExitCode(), fmt.Errorf("%s: %w", f.name(r), r.Failure))
+	return cli.ExitWith(r.Class.ExitCode(), fmt.Errorf("%s: %s", f.name(r), reason(r.Failure)))
 }

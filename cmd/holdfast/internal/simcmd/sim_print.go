@@ -1,4 +1,4 @@
-package simulate
+package simcmd
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/sweep"
 )
@@ -60,8 +61,24 @@ func printJSON(c *cobra.Command, row *simJSON) error {
 	return json.NewEncoder(c.OutOrStdout()).Encode(row)
 }
 
-// print prints the result of a single run, whose plan was printed before it.
+// brief reports whether a run's output omits the details. A scenario's author has chosen the settings, and wants the verdict.
+func (f *simFlags) brief() bool { return f.scenario != "" && !f.verbose }
+
+// print prints the result of a single run.
 func (f *simFlags) print(w io.Writer, r *sim.Result) {
+	if !f.brief() {
+		printDetails(w, r)
+	}
+	if r.Metrics != nil && (!f.brief() || r.Failure == nil && !f.narrated) {
+		fmt.Fprintf(w, "Measured until the last line, without the closing faults:\n%s\n", sweep.MetricsText(r.Metrics))
+	}
+	if f.unclaimed {
+		fmt.Fprintln(w, "claims were not checked, because they describe the run with the scenario's own seed")
+	}
+	fmt.Fprintf(w, "trace hash %016x\n%s\n", r.Hash, f.story(r))
+}
+
+func printDetails(w io.Writer, r *sim.Result) {
 	if r.Failure != nil {
 		fmt.Fprintln(w, "last events:")
 		for _, line := range r.Recent {
@@ -71,9 +88,16 @@ func (f *simFlags) print(w io.Writer, r *sim.Result) {
 	fmt.Fprintf(w, "%d events in %.1f simulated seconds\n", r.Events, float64(r.Virtual)/1e6)
 	r.Count.Print(w)
 	if r.Metrics != nil {
-		fmt.Fprintf(w, "\nMeasured until the last line, without the closing faults that the counters above include:\n%s\n", sweep.MetricsText(r.Metrics))
+		fmt.Fprintln(w)
 	}
-	fmt.Fprintf(w, "trace hash %016x\n%s\n", r.Hash, f.story(r))
+}
+
+// reason describes a failure. A scenario's line that is not true needs no class or check.
+func reason(failure *sim.Failure) string {
+	if failure.Check != "scenario" {
+		return failure.Error()
+	}
+	return fmt.Sprintf("%s (at %.6fs)", cli.Visible(failure.Text), float64(failure.At)/1e6)
 }
 
 // story is a run's verdict; after a failure also the commands that investigate it.
@@ -84,7 +108,7 @@ func (f *simFlags) story(r *sim.Result) string {
 	if r.Failure == nil {
 		return f.name(r) + " passed"
 	}
-	return fmt.Sprintf("%s failed: %v\n  %s", f.name(r), r.Failure, strings.Join(f.commands(r), "\n  "))
+	return fmt.Sprintf("%s failed: %s\n  %s", f.name(r), reason(r.Failure), strings.Join(f.commands(r), "\n  "))
 }
 
 // simTotals is the table under many runs.

@@ -1,4 +1,4 @@
-package simulate
+package simcmd
 
 import (
 	"bytes"
@@ -17,7 +17,7 @@ import (
 func runSim(t *testing.T, args ...string) (out, errOut string, err error) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	c := newSimCommand()
+	c := New(nil)
 	c.SetOut(&stdout)
 	c.SetErr(&stderr)
 	c.SilenceUsage, c.SilenceErrors = true, true
@@ -65,7 +65,7 @@ func TestSimPlanFirst(t *testing.T) {
 		before = out.String()
 		return sim.Result{Seed: o.Seed, Plan: o.Plan(), Count: sim.Counters{}}
 	}
-	c := newSimCommand()
+	c := New(nil)
 	c.SetOut(&out)
 	c.SetArgs([]string{"--seed", "5"})
 	if err := c.Execute(); err != nil {
@@ -121,7 +121,7 @@ func TestSimExitCodes(t *testing.T) {
 	f := &simFlags{report: t.TempDir()}
 	for class, want := range map[sim.Class]int{sim.Crashed: 10, sim.Unsafe: 11, sim.Stuck: 12} {
 		r := sim.Result{Seed: 9, Class: class, Failure: &sim.Failure{Class: class, Check: "R1", Text: "why"}}
-		err := f.verdict(newSimCommand(), &r, nil)
+		err := f.verdict(New(nil), &r, nil)
 		var known *cli.ExitError
 		if !errors.As(err, &known) || known.Code != want || !strings.Contains(err.Error(), "seed 9") {
 			t.Errorf("%v: %v", class, err)

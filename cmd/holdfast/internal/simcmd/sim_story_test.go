@@ -1,4 +1,4 @@
-package simulate
+package simcmd
 
 import (
 	"errors"
@@ -69,6 +69,32 @@ func TestSimStoryMistakes(t *testing.T) {
 		var known *cli.ExitError
 		if !errors.As(err, &known) || known.Code != c.code || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %s", c.name, err, c.want)
+		}
+	}
+}
+
+// A lesson prints its verdict without the details, which --verbose adds.
+func TestLessonVerdictIsBrief(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const failure = `mine.txt failed: line 3, "claim leads 2": the claim is false: n2 is a follower in term 1 (at `
+	for _, c := range []struct {
+		claim, flags string
+		code, lines  int // lines 0: many
+		want         string
+	}{
+		{"leads 1", "", 0, 2, "mine.txt passed\n"},
+		{"leads 2", "", 12, 5, failure},
+		{"leads 2", "--seed 2", 0, 3, "claims were not checked"},
+		{"leads 1", "--verbose", 0, 0, "Measured until the last line"},
+		{"leads 2", "-v", 12, 0, "last events:\n"},
+	} {
+		if err := os.WriteFile("mine.txt", []byte("campaign 1\nexpect leader\nclaim "+c.claim), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		out, err := sub(t, strings.Fields("--scenario mine.txt "+c.flags)...)
+		lines := strings.Count(out, "\n")
+		if (err == nil) != (c.code == 0) || err != nil && cli.ExitCode(err) != c.code || !strings.Contains(out, c.want) || c.lines > 0 && lines != c.lines || c.lines == 0 && lines < 20 {
+			t.Errorf("claim %s %s: %v\n%s", c.claim, c.flags, err, out)
 		}
 	}
 }
