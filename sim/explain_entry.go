@@ -110,7 +110,7 @@ func (x *explainer) uncommitted(e *Explanation, id raft.EntryID) {
 	e.cite("§5.3", "raft/commit.go")
 	switch l := x.leader(); {
 	case l == nil || raft.Term(l.Term) < id.Term:
-		e.say("Not committed, and there is no leader of term %d or later now. The log of the next leader decides whether the entry survives.", id.Term)
+		e.say("Not committed, and there is no leader of term %d or later now. A later leader may commit the entry or overwrite it.", id.Term)
 	case l.termAt(id.Index) != id.Term:
 		e.say("Not committed. n%d, the leader of term %d, does not have this entry. A follower deletes an entry that conflicts with one from its leader, so this entry can be committed only if a member that still has it is elected.", l.id, l.Term)
 		e.cite("§5.3", "raft/append.go")

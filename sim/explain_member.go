@@ -18,18 +18,21 @@ var reasonRules = []struct {
 	{raft.ReasonElectionTimeout, rule{"Its election timeout elapsed without a message from a leader.", "§5.2", "raft/election.go"}},
 	{raft.ReasonPreVoteWon, rule{"A majority granted its pre-vote request, so it incremented its term and voted for itself.", "thesis §9.6", "raft/election.go"}},
 	{raft.ReasonElectionWon, rule{"A majority voted for it in that term.", "§5.2", "raft/election.go"}},
-	{raft.ReasonElectionLost, rule{"So many voters refused that it could not reach a majority.", "§5.2", "raft/election.go"}},
+	{raft.ReasonElectionLost, rule{"So many voters refused that it could not reach a majority. Giving up is an addition to Raft, whose candidate waits for its timeout.", "", "raft/election.go"}},
 	{raft.ReasonHigherTerm, rule{"A message carried a higher term. A member adopts that term and becomes a follower.", "§5.1", "raft/dispatch.go"}},
 	{raft.ReasonLeaderHeard, rule{"It received a message from the leader of its term.", "§5.2", "raft/append.go"}},
 	{raft.ReasonLogBehind, rule{"A candidate's log must be at least as up-to-date as the voter's, or the candidate could lack a committed entry.", "§5.4.1", "raft/vote.go"}},
-	{raft.ReasonLeaseHeld, rule{"A member refuses to vote while it leads, or within the minimum election timeout of hearing from a leader.", "thesis §4.2.3", "raft/vote.go"}},
+	{raft.ReasonLeaseHeld, rule{"A member refuses to vote while it leads, or within the minimum election timeout of hearing from a leader, unless the leader has asked for the election.", "thesis §4.2.3", "raft/vote.go"}},
 	{raft.ReasonAlreadyVoted, rule{"It had already voted for another candidate in that term, or knew the term's leader.", "§5.2", "raft/vote.go"}},
 	{raft.ReasonQuorumLost, rule{"A leader steps down if a majority has not responded for an election timeout.", "thesis §6.2", "raft/replicate.go"}},
-	{raft.ReasonConflict, rule{"Its log had an entry of another term than the leader's at that index.", "§5.3", "raft/append.go"}},
+	{raft.ReasonConflict, rule{"Its log and the leader's had entries of different terms at the same index.", "§5.3", "raft/append.go"}},
 	{raft.ReasonMissing, rule{"Its log lacked the entry that precedes the leader's new entries.", "§5.3", "raft/append.go"}},
 	{raft.ReasonTimeoutNow, rule{"The leader transferred leadership by asking it to start an election at once.", "thesis §3.10", "raft/transfer.go"}},
 	{raft.ReasonAsked, rule{"The scenario or an operator requested that.", "", "raft/election.go"}},
 }
+
+// awaitsReportsRule explains ReasonStarted as the reason for a refused vote.
+var awaitsReportsRule = rule{"After a start, a member grants no vote until the other voters have reported their last committed entries, a leader is known, or a timeout has elapsed. This is an addition to Raft.", "", "raft/witness.go"}
 
 // explainedDecisions are the decisions about a member's own role, vote and log.
 var explainedDecisions = []string{
@@ -68,6 +71,10 @@ func (x *explainer) member(id raft.NodeID) *Explanation {
 		decision += " (" + note.Reason + ")"
 	}
 	e.say("At %s, in term %d: %s.", micros(note.At), note.Term, decision)
+	if note.Reason == raft.ReasonStarted.String() && note.What != raft.EventBecameFollower.String() {
+		e.quote(awaitsReportsRule)
+		return e
+	}
 	for _, r := range reasonRules {
 		if r.reason.String() == note.Reason {
 			e.quote(r.rule)
