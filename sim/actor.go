@@ -362,7 +362,7 @@ func (n *Node) after(a *actor, t *turnInfo, out *replica.Output) bool {
 		n.afterApply()
 		n.countVoidEnds()
 	}
-	n.w.film.look(n)
+	n.w.film.turned(n, a)
 	return true
 }
 

@@ -225,6 +225,7 @@ func (c *client) arrive(o *op) {
 		return // given up: the connection is gone
 	}
 	if !n.up {
+		o.arrived = c.w.now
 		c.finish(o, AnswerRefused, replica.ErrStopped)
 		c.node = 0
 		return
@@ -232,7 +233,7 @@ func (c *client) arrive(o *op) {
 	if !n.reachable() {
 		return // lost in a partition
 	}
-	o.life = n.life
+	o.life, o.arrived = n.life, c.w.now
 	o.caller = n.caller(c.user)
 	r := &replica.Request{Done: func(rep replica.Reply) { c.replied(o, rep) }, Lease: o.lease, Caller: o.caller}
 	o.request = r
@@ -320,8 +321,10 @@ func (c *client) respond(o *op, delay int64) {
 			w.count.add("answers lost on the way")
 			return
 		}
+		sent := w.now
 		w.at(w.load.travel()+c.distance(n), eventReply, uint8(n.id), func() {
 			if o.answer == AnswerPending {
+				o.responded = sent
 				c.finish(o, o.serverAnswer, o.err)
 			}
 		})

@@ -77,6 +77,8 @@ type op struct {
 	node      *Node
 	life      uint64
 	call, ret int64 // µs
+	// arrived and responded are the times at the member, as in FilmedAsk.
+	arrived, responded int64
 
 	body  state.Body         // writes
 	query *mvcc.RangeRequest // reads

@@ -22,12 +22,30 @@ func (x *explainer) request(s Subject) (*Explanation, error) {
 	switch {
 	case x.now < ask.At:
 		e.say("The client has not sent this request yet.")
+	case ask.Client >= operatorIDs:
+		x.change(e, x.ledger.w.film.changes[ask.Client-operatorIDs])
 	case k < 0:
 		e.quote(rule{"A watch delivers a change after its member has applied the entry.", "", "server/replica/apply_watch.go"})
 	default:
 		x.outcome(e, ops[k])
 	}
 	return e, nil
+}
+
+// change explains an operator's request to change the membership.
+func (x *explainer) change(e *Explanation, f *filmedChange) {
+	e.cite("§6", "server/replica/reconfigure.go")
+	switch {
+	case f.Answered < 0 || f.Answered > x.now:
+		e.say("The operator is waiting for a response from n%d.", f.Node)
+	case f.err == nil:
+		e.say("n%d responded successfully after %s.", f.Node, micros(f.Answered-f.At))
+	case f.Answer == AnswerRefused.String():
+		e.say("n%d refused the request (%v).", f.Node, f.err)
+	default:
+		e.say("The request failed (%v).", f.err)
+		e.say("The operator can't tell whether the change has taken effect or still will.")
+	}
 }
 
 func (x *explainer) outcome(e *Explanation, o *op) {

@@ -75,6 +75,8 @@ type FilmedFrame struct {
 	Text    string `json:"text"`
 	Entries int    `json:"entries,omitempty"` // that it carries
 	Refuses bool   `json:"refuses,omitempty"`
+	// Entry is the FilmedEntry.Text of its entry, if it carries exactly one.
+	Entry string `json:"entry,omitempty"`
 }
 
 // NoteKind is what a Note is about.
@@ -130,6 +132,10 @@ type FilmedAsk struct {
 	Text     string `json:"text"`
 	Answer   string `json:"answer"`
 	Value    string `json:"value,omitempty"`
+	// Arrived is when the request reached the member's machine, and Responded when the response that
+	// the client received left the member. Each is 0 if no such message travelled.
+	Arrived   int64 `json:"arrived,omitempty"`
+	Responded int64 `json:"responded,omitempty"`
 }
 
 // filmMax bounds each list of a film: some tens of megabytes as JSON.
@@ -143,10 +149,12 @@ type camera struct {
 	from  int64
 	to    int64
 	last  map[raft.NodeID]*filmed
+	next  filmed // the memory for the next look, most of which equal the last look
 	known map[raft.EntryID]bool
 	// rotten entries of each member, until it starts again: then it has mended them.
 	rotten  map[raft.NodeID][]uint64
 	storage *storageCamera
+	changes []*filmedChange
 }
 
 // filmed is what the last Look of a member showed.
@@ -195,22 +203,41 @@ func (c *camera) look(n *Node) {
 	c.network()
 }
 
+// turned follows the turn of an actor. In most turns only time passes, which changes nothing but the election timer.
+func (c *camera) turned(n *Node, a *actor) {
+	if !c.rolls() {
+		return
+	}
+	last, out := c.last[n.id], &a.out
+	switch {
+	case last == nil, len(a.events)+len(out.Events)+len(out.Frames)+len(out.Jobs)+len(out.Trace) > 0, last.look.faulty():
+		c.look(n)
+	case a.id == replica.ToCore:
+		c.timer(n)
+	}
+}
+
 func (c *camera) take(n *Node) {
 	before := c.last[n.id]
 	if before == nil {
 		before = nothingFilmed
 	}
+	if !n.up {
+		c.abandonChanges(n)
+	}
 	c.timer(n)
-	now := n.filmed()
+	now := &c.next
+	n.film(now)
 	l := &now.look
-	l.Keep, l.Rotten, l.Standing = sameUpTo(before, now), c.rotten[n.id], n.standing()
+	l.Keep, l.Rotten = sameUpTo(before, now), c.rotten[n.id]
 	if before != nothingFilmed && l.same(&before.look) && l.Keep >= before.end() && l.Keep >= now.end() {
 		return
 	}
 	l.At, l.Event = c.w.now, c.w.trace.events
-	l.Terms = now.terms[max(l.Keep+1, l.First)-l.First:]
-	c.last[n.id] = now
+	l.Terms = slices.Clone(now.terms[max(l.Keep+1, l.First)-l.First:])
+	c.last[n.id] = &filmed{*l, slices.Clone(now.terms)}
 	c.Looks = append(c.Looks, *l)
+	l.Voters, l.Progress = nil, nil // they now belong to the film
 }
 
 // same compares all but the log.
@@ -253,20 +280,24 @@ func sameUpTo(a, b *filmed) uint64 {
 	return max(i, 1) - 1
 }
 
-// filmed reads a member: its process, or its disk if none runs.
-func (n *Node) filmed() *filmed {
-	v := n.logView()
-	f := &filmed{terms: v.Terms, look: Look{
-		Node: v.Node, Up: v.Up, Role: v.Role, Term: v.Term, First: max(v.First, 1), Commit: v.Commit, Applied: v.Applied,
-	}}
-	f.look.Durable = uint64(n.shadow.last())
+// film reads a member into f, whose memory it reuses: the member's process, or its disk if none runs.
+func (n *Node) film(f *filmed) {
 	if !n.up || n.rep == nil {
-		f.look.Vote = uint8(n.shadow.hard.Vote)
-		f.look.Commit, f.look.Applied = 0, 0
-		return f
+		v := n.logView()
+		*f = filmed{terms: v.Terms, look: Look{
+			Node: v.Node, Up: v.Up, Term: v.Term, Vote: uint8(n.shadow.hard.Vote), First: max(v.First, 1), Durable: uint64(n.shadow.last()),
+			Standing: n.standing(nil, nil),
+		}}
+		return
 	}
-	s := raftOf(n.rep).Status()
-	f.look.Vote, f.look.Leader, f.look.Durable = uint8(s.Vote), uint8(s.Leader), uint64(s.Persisted)
+	node := raftOf(n.rep)
+	s := node.Status()
+	f.terms = appendTerms(f.terms[:0], node, s.First, s.Last)
+	f.look = Look{
+		Node: uint8(n.id), Up: true, Role: s.Role.String(), Term: uint64(s.Term), Vote: uint8(s.Vote), Leader: uint8(s.Leader),
+		First: max(uint64(s.First), 1), Durable: uint64(s.Persisted), Commit: uint64(s.Commit), Applied: n.last.applied,
+		Voters: f.look.Voters[:0], Standing: n.standing(&s, f.look.Progress[:0]),
+	}
 	for _, m := range s.Config.Config.Members {
 		if m.Voter {
 			f.look.Voters = append(f.look.Voters, int(m.ID))
@@ -282,7 +313,22 @@ func (n *Node) filmed() *filmed {
 	if writing > s.Persisted {
 		f.look.Writing = uint64(writing)
 	}
-	return f
+}
+
+// appendTerms appends the terms of a range of a log. It looks up only the ends of each run of equal terms.
+func appendTerms(terms []uint64, node *raft.Node, first, last raft.Index) []uint64 {
+	if first > last {
+		return terms
+	}
+	a, _ := termAt(node, first) // every index of the log has a term
+	if b, _ := termAt(node, last); a != b {
+		middle := first + (last-first)/2
+		return appendTerms(appendTerms(terms, node, first, middle), node, middle+1, last)
+	}
+	for range last - first + 1 {
+		terms = append(terms, uint64(a))
+	}
+	return terms
 }
 
 // frame records a message; delay is -1 if it is lost.
@@ -295,9 +341,13 @@ func (c *camera) frame(from, to raft.NodeID, frame []byte, delay int64) {
 		f.Arrives = c.w.now + delay
 	}
 	if d, _, err := transport.DecodeFrame(frame); err == nil {
-		f.Kind, f.Text = d.Kind.String(), frameText(d)
 		if m, err := transport.DecodeMessage(d.Payload); d.Kind == transport.KindRaft && err == nil {
-			f.Kind, f.Entries, f.Refuses = m.Type.String(), len(m.Entries), m.Reject
+			f.Kind, f.Text, f.Entries, f.Refuses = m.Type.String(), m.String(), len(m.Entries), m.Reject
+			if len(m.Entries) == 1 {
+				f.Entry = entryText(&m.Entries[0])
+			}
+		} else {
+			f.Kind, f.Text = d.Kind.String(), frameText(d)
 		}
 	}
 	c.Frames = append(c.Frames, f)
@@ -408,6 +458,7 @@ func (c *camera) finish() *Film {
 			continue
 		}
 		a := FilmedAsk{At: o.call, Answered: o.ret, Client: o.client, By: o.by, Node: uint8(o.node.id), Text: o.short(), Answer: o.told().String()}
+		a.Arrived, a.Responded = o.arrived, o.responded
 		if o.answer == AnswerPending {
 			a.Answered = -1
 		}
@@ -420,6 +471,9 @@ func (c *camera) finish() *Film {
 		c.Asked = append(c.Asked, a)
 	}
 	c.Asked = append(c.Asked, events...)
+	for _, f := range c.changes {
+		c.Asked = append(c.Asked, f.FilmedAsk)
+	}
 	slices.SortStableFunc(c.Asked, func(a, b FilmedAsk) int { return cmp.Compare(a.At, b.At) })
 	return &c.Film
 }

@@ -64,17 +64,19 @@ func (s *Standing) same(b *Standing) bool {
 		slices.Equal(s.OldVoters, b.OldVoters) && slices.Equal(s.Granted, b.Granted) && slices.Equal(s.Progress, b.Progress)
 }
 
-func (n *Node) standing() Standing {
-	s := Standing{Recovering: n.waiting(), Removed: n.removed, SlowDisk: n.disk.slow > 0}
-	if !n.up || n.rep == nil {
+// faulty reports a condition that can end without an event for the member's actors.
+func (s *Standing) faulty() bool { return s.Paused || s.SlowDisk || s.Armed || s.SnapshotFrom != 0 }
+
+// standing takes the member's status, nil if no replica runs, and appends a leader's progress to a buffer.
+func (n *Node) standing(status *raft.Status, progress []FilmedProgress) Standing {
+	s := Standing{Recovering: n.waiting(), Removed: n.removed, SlowDisk: n.disk.slow > 0, Progress: progress}
+	if status == nil {
 		return s
 	}
 	s.Paused, s.Armed = n.pausedUntil > n.w.now, n.armed()
 	if in := n.receiving; in != nil && in.sending() && in.taken() {
 		s.SnapshotFrom = uint8(in.from.id)
 	}
-	node := raftOf(n.rep)
-	status := node.Status()
 	for _, m := range status.Config.Config.Members {
 		if m.Learner() {
 			s.Learners = append(s.Learners, int(m.ID))
@@ -83,7 +85,7 @@ func (n *Node) standing() Standing {
 			s.OldVoters = append(s.OldVoters, int(m.ID))
 		}
 	}
-	for _, id := range node.Votes() {
+	for _, id := range raftOf(n.rep).Votes() {
 		s.Granted = append(s.Granted, int(id))
 	}
 	for _, p := range status.Progress {

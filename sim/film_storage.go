@@ -45,6 +45,9 @@ type storageCamera struct {
 	looks, early int
 	sectors      map[string]int
 	judged       *judgement
+	// wasDense and ops are as of the last event after which all members were looked at.
+	wasDense bool
+	ops      int
 }
 
 // filmedMember is what the camera remembers of one member.
@@ -60,10 +63,21 @@ func newStorageCamera(w *World) *storageCamera {
 	return &storageCamera{w: w, sectors: map[string]int{}, storageFilm: storageFilm{Sectors: []filmedSector{{}}}}
 }
 
-// lookAtStorage follows each event.
-func (c *camera) lookAtStorage() {
-	if c != nil && c.storage != nil && c.rolls() {
-		c.storage.look(c.storage.dense())
+// lookAtStorage follows each event. A member's own work changes no other member, and no client's history.
+func (c *camera) lookAtStorage(e *event) {
+	if c == nil || c.storage == nil || !c.rolls() {
+		return
+	}
+	s := c.storage
+	dense, own := s.dense(), e.kind == eventTick || e.kind == eventActor || e.kind == eventOutput || e.kind == eventFrame
+	switch {
+	case !own || e.node == 0 || int(e.node) > len(s.members) || dense != s.wasDense || c.w.load == nil || len(c.w.load.ops) != s.ops:
+		s.look(dense)
+		if s.wasDense = dense; c.w.load != nil {
+			s.ops = len(c.w.load.ops)
+		}
+	case e.kind == eventActor:
+		s.lookAt(c.w.nodes[e.node-1], dense)
 	}
 }
 
@@ -99,26 +113,30 @@ func (c *storageCamera) look(take bool) {
 		if i == len(c.members) {
 			c.members = append(c.members, &filmedMember{places: map[walPlace]*filmedPlace{}})
 		}
-		m, span := c.members[i], lookSpan{Node: uint8(n.id), At: c.w.now}
-		switch version := n.diskVersion(); {
-		case version == m.diskVersion:
-		case take:
-			c.looks++
-			m.diskVersion = version
-			m.disk = addLook(&c.Disks, m.disk, c.diskLook(n, m), span)
-		case m.disk != nil:
-			m.disk.outdate(c.w.now)
-		}
-		switch version := n.storeVersion(); {
-		case version == m.storeVersion:
-		case take:
-			m.storeVersion = version
-			m.store = addLook(&c.Stores, m.store, n.storeLook(), span)
-		case m.store != nil:
-			m.store.outdate(c.w.now)
-		}
+		c.lookAt(n, take)
 	}
 	c.lookAtHistory()
+}
+
+func (c *storageCamera) lookAt(n *Node, take bool) {
+	m, span := c.members[n.id-1], lookSpan{Node: uint8(n.id), At: c.w.now}
+	switch version := n.diskVersion(); {
+	case version == m.diskVersion:
+	case take:
+		c.looks++
+		m.diskVersion = version
+		m.disk = addLook(&c.Disks, m.disk, c.diskLook(n, m), span)
+	case m.disk != nil:
+		m.disk.outdate(c.w.now)
+	}
+	switch version := n.storeVersion(); {
+	case version == m.storeVersion:
+	case take:
+		m.storeVersion = version
+		m.store = addLook(&c.Stores, m.store, n.storeLook(), span)
+	case m.store != nil:
+		m.store.outdate(c.w.now)
+	}
 }
 
 func (s *lookSpan) outdate(now int64) {

@@ -25,7 +25,7 @@ func (t *tokens) stepOf(text string) (step, error) {
 }
 
 // stepNames are the words that begin a step, beside the actions.
-var stepNames = []string{"put", "send", "expect", "claim", "wait", "name", "lease", "keep", "revoke", "delete", "compact", "view", "watch", "user", "auth", "tell", "question", "branch"}
+var stepNames = []string{"put", "send", "expect", "claim", "wait", "name", "lease", "keep", "revoke", "delete", "compact", "view", "show", "watch", "user", "auth", "tell", "question", "branch"}
 
 // step reads a step that does something.
 func (t *tokens) step() (step, error) {
@@ -45,6 +45,8 @@ func (t *tokens) step() (step, error) {
 		return t.changeStep()
 	case "view":
 		return t.viewStep()
+	case "show":
+		return t.showStep()
 	case "watch":
 		return t.watchStep()
 	case "user":

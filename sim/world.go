@@ -201,7 +201,7 @@ func (w *World) runUntil(end int64, done func() bool) bool {
 		}
 		if !e.void() {
 			e.run()
-			w.film.lookAtStorage()
+			w.film.lookAtStorage(&e)
 		}
 		// What draws faults goes on when there are none any more. A recorded run has no such event, and
 		// must end its phases at the same moments.

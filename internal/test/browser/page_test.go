@@ -30,10 +30,14 @@ const overflow = `[
 // throughLesson presses Page Down up to a lesson's last step, and lists the problems of its steps.
 const throughLesson = `(() => {
 	const text = (id) => document.getElementById(id).textContent, told = new Set(), problems = new Set();
+	let last = {};
 	for (let presses = 0; presses < 100; presses++) {
 		told.add(text("tell"));
-		const problem = ` + overflow + ` || document.querySelector("#verdict.failed, #tell.past")?.textContent;
+		const problem = ` + overflow + ` || ` + overlaps + ` || document.querySelector("#verdict.failed, #tell.past")?.textContent;
 		if (problem) problems.add("step " + told.size + ": " + problem);
+		const now = {tell: text("tell"), asks: text("answers"), picture: ` + pictureText + `};
+		if (now.tell !== last.tell && !now.asks && !last.asks && now.picture === last.picture) problems.add("step " + told.size + " has the picture of the step before");
+		last = now;
 		if (text("next") !== "Next" && text("next") !== "Answer") break;
 		document.body.dispatchEvent(new KeyboardEvent("keydown", {key: "PageDown", bubbles: true}));
 	}
@@ -41,7 +45,7 @@ const throughLesson = `(() => {
 })()`
 
 // TestLessons goes through both variants of every lesson with Page Down, as a presenter's clicker does, outside a
-// checkout. Each step must fit the window.
+// checkout. Each step must fit the window. Only a question shares its picture with the step before or after it.
 func TestLessons(t *testing.T) {
 	p := open(t, explore(t, binary(t)))
 	p.await(query("#tales optgroup"))
@@ -234,7 +238,7 @@ func TestDelay(t *testing.T) {
 	x, y := p.center(query(message))
 	p.do(chromedp.MouseEvent(input.MousePressed, x, y, chromedp.ButtonLeft),
 		chromedp.MouseEvent(input.MouseMoved, x, y+30, chromedp.ButtonLeft), chromedp.MouseEvent(input.MouseMoved, x, y+80, chromedp.ButtonLeft))
-	p.await(query(".pill.dragged") + `?.textContent === "AE +10 ms"`)
+	p.await(query(".pill.dragged") + `?.textContent === "x=2 +10 ms"`)
 	p.do(chromedp.MouseEvent(input.MouseReleased, x, y+80, chromedp.ButtonLeft))
 	p.await(loaded + " && " + query("#done li"))
 	if line := p.text("#done code"); !regexp.MustCompile(`^at [\d.]+ delay \d>\d 10ms$`).MatchString(line) {

@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"testing"
@@ -31,7 +32,7 @@ func TestSandbox(t *testing.T) {
 		"at 4.000000 tear 4", "at 4.000000 send put x 2 on 2 by You", "at 4.500000 start 4", "at 5.000000 rot 2 payload garbage pick 5",
 		"at 5.100000 crash 2", "at 5.200000 start 2", "at 6.000000 pause 3 1s", "at 8.000000 add 6", "at 9.000000 send get x on 6 by You",
 	}})
-	if read := a.Film.Asked[2]; read.Value != "2" || a.Command != "holdfast sim --scenario scenario.txt" {
+	if read := a.Film.Asked[3]; read.Value != "2" || a.Command != "holdfast sim --scenario scenario.txt" {
 		t.Errorf("%+v, %s", read, a.Command)
 	}
 	for _, q := range []Request{
@@ -67,5 +68,37 @@ func TestCrashInLesson(t *testing.T) {
 		if got := narration(a); len(got) != len(steps) {
 			t.Errorf("%s has %d steps, want %d", tale.Name, len(got), len(steps))
 		}
+	}
+}
+
+// longSandbox is a sandbox of the greatest size and length, with actions at equal intervals. Half of them are writes.
+func longSandbox(actions int) *Request {
+	q := &Request{Sandbox: 9, Until: freeMax}
+	for i := range actions {
+		n := i/8%9 + 1
+		write := fmt.Sprintf("send put x %d on %d by You", i, n%9+1)
+		step := []string{write, fmt.Sprint("crash ", n), write, fmt.Sprint("start ", n), write, fmt.Sprint("isolate ", n), write, "reconnect"}[i%8]
+		q.Acts = append(q.Acts, fmt.Sprintf("at %.6f %s", 1+58*float64(i+1)/float64(actions), step))
+	}
+	return q
+}
+
+// BenchmarkSandbox measures the response to the last action of a long run.
+func BenchmarkSandbox(b *testing.B) {
+	for _, actions := range []int{1, 40, 200} {
+		b.Run(fmt.Sprint("actions=", actions), func(b *testing.B) {
+			for b.Loop() {
+				a, err := Play(longSandbox(actions))
+				if err != nil || a.Failure != nil {
+					b.Fatal(err, a)
+				}
+				text, err := json.Marshal(a)
+				if err != nil {
+					b.Fatal(err)
+				}
+				b.ReportMetric(float64(len(text)), "JSON-bytes")
+				b.ReportMetric(float64(a.Events), "events")
+			}
+		})
 	}
 }

@@ -7,12 +7,21 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"runtime/debug"
 	"syscall/js"
 
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/explore"
 )
 
+// The collector shares the simulator's only thread, so it runs rarely: when the heap reaches heapLimit, or has grown fivefold.
+const (
+	gcPercent = 400
+	heapLimit = 400 << 20
+)
+
 func main() {
+	debug.SetGCPercent(gcPercent)
+	debug.SetMemoryLimit(heapLimit)
 	js.Global().Set("holdfast", js.FuncOf(func(_ js.Value, args []js.Value) any {
 		value, err := answer(args[0].String())
 		reply := map[string]any{"value": value}

@@ -146,7 +146,7 @@ function project(f, time) {
   panels.load(f);
   const pace = place.sandbox ? steady : place.acts?.length ? (/** @type {number} */ µs) => Math.max(steady(µs) / 4, elastic(µs)) : elastic;
   const stops = f.beats.length || f.freeFrom < Infinity ? f.beats.filter((n) => n.at <= story.changedAt) : f.notes.filter((n) => n.kind === "failure").slice(0, 1);
-  player.load(f.moments, stops.map((n) => n.at), pace, time);
+  player.load(f, stops.map((n) => n.at), pace, time);
   const marks = f.notes.filter((n) => n.at <= f.ends && (["tell", "question", "action"].includes(n.kind) || n.kind === "failure" && (n.what !== "scenario" || n.at < story.changedAt && !place.sandbox)));
   $("marks").replaceChildren(...marks.slice(-500).map((n) => el("i", {class: n.kind, style: `left:${100 * player.positionOf(n.at) / player.length}%`})));
 }
@@ -237,10 +237,13 @@ function redraw() {
 function draw() {
   if (!film) return;
   const {time} = player, moment = upTo(film.moments, time, (t) => t);
+  // A user who selects something, chooses a view or acts sees the whole picture.
+  const thing = thingOf(film, place.select), hidden = thing || marked || place.view || time >= story.changedAt ? [] : film.hidden(time);
   /** @type {Scene} */
-  const scene = {film, time, cluster: film.cluster(time), thing: thingOf(film, place.select), selected: place.select || "", marked};
+  const scene = {film, time, cluster: film.cluster(time), thing, selected: place.select || "", marked, hidden};
   if (moment !== drawn) {
     drawn = moment;
+    document.body.dataset.hidden = hidden.join(" ");
     panels.draw(scene, place.view);
     ring.draw(scene, drawClients(scene, actions));
     hand.draw(scene);

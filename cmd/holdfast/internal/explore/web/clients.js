@@ -5,11 +5,11 @@
 import {$, button, el, span, update} from "./dom.js";
 import {upTo} from "./film.js";
 
-const ROWS = 5;
+const ROWS = 4;
 const LINGERS = 300_000; // how long the result of an unnamed client stays, µs
 
 /** @param {Ask} a @param {number} time */
-const isPending = (a, time) => a.answered < 0 || a.answered > time;
+export const isPending = (a, time) => a.answered < 0 || a.answered > time;
 
 /**
  * Chooses the requests to show: the last request of every named client, then the newest of the others.
@@ -25,7 +25,7 @@ export function requestsAt(film, time) {
 }
 
 /** @param {Ask} a @param {number} time */
-function resultOf(a, time) {
+export function resultOf(a, time) {
   if (isPending(a, time)) return "waiting";
   if (a.answer === "ok") return a.value === undefined ? "OK" : `got ${a.value}`;
   if (a.answer === "refused") return "refused";
@@ -33,7 +33,7 @@ function resultOf(a, time) {
 }
 
 /**
- * Draws the list, and returns the labels of the clients at each member.
+ * Draws the list, and returns the requests that are pending or have a recent result.
  * @param {Scene} scene
  * @param {Actions} actions
  */
@@ -42,16 +42,12 @@ export function drawClients({film, time}, actions) {
   // A result is old once a whole step of the narration, or a second of a run without a script, has passed.
   const since = time >= film.freeFrom ? time - 1e6 : film.beats.findLast((b) => b.at < time)?.at ?? 0;
   const isOld = (/** @type {Ask} */ a) => !isPending(a, time) && a.answered < since;
-  $("clients").classList.toggle("many", shown.length > ROWS);
+  $("clients").classList.toggle("many", shown.length >= ROWS);
   update($("clients"), [...shown.map((ask) => button(`ask-${film.asked.indexOf(ask)}`, () => actions.select({kind: "ask", ask}), {
     class: `ask ${isPending(ask, time) ? "pending" : ask.answer}${ask.value === undefined ? "" : " read"}${isOld(ask) ? " old" : ""}`,
     title: `${ask.text} at n${ask.node}`,
   }, el("span", {}, el("b", {}, ask.by || "Client"), ` ${ask.by === "You" ? ask.text.replace(/^(write|read)s/, "$1") : ask.text} at n${ask.node}`),
   el("span", {class: "result"}, resultOf(ask, time), !isPending(ask, time) && ask.answer !== "ambiguous" && ask.answered > ask.at ? el("small", {class: "hint"}, ` ${span(ask.answered - ask.at)}`) : ""))),
   ...waiting ? [el("span", {class: "hint"}, `${waiting} more waiting`)] : []]);
-  const current = Map.groupBy(shown.filter((a) => !isOld(a) && (a.by || film.member(a.node, time)?.up)), (a) => a.node);
-  return new Map([...current].map(([node, list]) => {
-    const who = [...new Set(list.map((a) => a.by || "client"))];
-    return [node, {text: who.length > 1 && who.join().length > 8 ? `${who.length} clients` : who.join(", "), waiting: list.some((a) => isPending(a, time))}];
-  }));
+  return shown.filter((a) => !isOld(a));
 }

@@ -29,6 +29,15 @@ export const timeOfAct = (line) => Math.round(Number(line.split(" ")[1]) * 1e6);
 /** The time from which the cluster runs without a script. @param {Request} request */
 export const freeFrom = (request) => (request.sandbox ? 0 : request.acts?.length ? timeOfAct(request.acts[0]) : Infinity);
 
+/** The parts of the picture that a scenario's show steps introduce (sim/scenario_show.go). Only "all" shows the details. */
+const PARTS = ["roles", "clients", "logs", "messages", "commits", "terms", "timers", "details"];
+
+/** The request's way to the member and the response's way back, as far as they were completed. @param {Ask} a */
+export const tripsOf = (a) => [
+  ...a.arrived ? [{sent: a.at, arrives: a.arrived, response: false}] : [],
+  ...a.responded ? [{sent: a.responded, arrives: a.answered, response: true}] : [],
+];
+
 export class Film {
   /** @param {Run} run @param {Request} request */
   constructor(run, request) {
@@ -53,6 +62,11 @@ export class Film {
     this.beats = this.notes.filter((n) => n.kind === "tell" || n.kind === "question");
     /** @type {Ask[]} */
     this.asked = film.asked || [];
+    /** The trips of the named clients' messages, for which playback slows down. */
+    this.trips = this.asked.filter((a) => a.by).flatMap(tripsOf).sort((a, b) => a.sent - b.sent);
+    this.shows = this.notes.filter((n) => n.kind === "show");
+    /** The longest election timeout, which a full circle stands for. */
+    this.timeoutMax = (film.timers || []).reduce((most, t) => Math.max(most, t.timeout), 1);
     this.labels = new Map((film.entries || []).map((e) => [`${e.index}@${e.term}`, e.text]));
     this.longest = this.frames.reduce((most, f) => Math.max(most, f.arrives - f.sent), 0);
     /** How long a lost message is shown: half of a typical flight. */
@@ -60,6 +74,8 @@ export class Film {
     /** The members use more than one configuration during the run. */
     this.reconfigures = new Set((film.looks || []).filter((l) => l.voters).map((l) => `${l.voters}/${l.learners}`)).size > 1;
     this.moments = this.#moments();
+    /** The names of the clients, in order of appearance. The unnamed clients count as one. */
+    this.clients = [...new Set(this.asked.filter((a) => a.at <= this.ends).map((a) => a.by || "Client"))];
   }
 
   /** A machine that was switched off before the film begins, and no longer votes, is none of it. @param {number} node */
@@ -97,6 +113,7 @@ export class Film {
     for (const ask of this.asked) {
       times.add(ask.at);
       if (ask.answered >= 0) times.add(ask.answered);
+      for (const trip of tripsOf(ask)) times.add(trip.sent).add(trip.arrives);
     }
     for (const network of this.run.film.networks || []) times.add(network.at);
     for (const time of storageMoments(this.run)) times.add(time);
@@ -156,14 +173,26 @@ export class Film {
   }
 
   /**
-   * The part of a member's election timeout that remains, from 1 to 0; undefined if the member can't time out.
+   * The time until a member's election timeout, and the whole timeout; undefined if the member can't time out.
    * @param {Member} m
    * @param {number} time
    */
   timer(m, time) {
     const list = this.timers.get(m.node) || [], t = list[upTo(list, time, at) - 1];
     if (!t || !m.up || m.role === "leader" || !votes(m, m.node)) return undefined;
-    return Math.max(0, 1 - (t.elapsed + (t.stopped ? 0 : time - t.at)) / t.timeout);
+    return {left: Math.max(0, t.timeout - t.elapsed - (t.stopped ? 0 : time - t.at)), timeout: t.timeout, stopped: Boolean(t.stopped)};
+  }
+
+  /** The parts of the picture that the scenario has not introduced by a time. @param {number} time */
+  hidden(time) {
+    const shown = this.shows.filter((n) => n.at <= time).flatMap((n) => n.what?.split(" ") || []);
+    return this.shows.length && !shown.includes("all") ? PARTS.filter((part) => !shown.includes(part)) : [];
+  }
+
+  /** The duration of the latest trip if that trip is under way at a time, or else Infinity. @param {number} time */
+  tripAt(time) {
+    const trip = this.trips[upTo(this.trips, time, (t) => t.sent) - 1];
+    return trip && time < trip.arrives ? trip.arrives - trip.sent : Infinity;
   }
 
   /**

@@ -67,10 +67,10 @@ export class Logs {
 
   /** @param {Scene} scene */
   draw(scene) {
-    const {film, cluster, thing} = scene;
+    const {film, cluster, thing} = scene, plain = scene.hidden.includes("details");
     // While a deposed leader still runs, there are two leaders; selecting one shows its indexes.
-    const leader = cluster.find((m) => m.up && m.role === "leader" && thing?.kind === "member" && thing.node === m.node) || leaderOf(cluster);
-    const width = $("logs").clientWidth / parseFloat(getComputedStyle(document.documentElement).fontSize), narrow = width < 30;
+    const leader = plain ? undefined : cluster.find((m) => m.up && m.role === "leader" && thing?.kind === "member" && thing.node === m.node) || leaderOf(cluster);
+    const width = $("logs").clientWidth / parseFloat(getComputedStyle(document.documentElement).fontSize), narrow = plain || width < 30;
     const head = narrow ? 4.4 : 8.3, numbers = narrow ? 0 : 2.3;
     const room = Math.max(9, width - head - 2 * numbers - 5 * GAP - (film.reconfigures ? 6 : 0));
     /** @type {Map<number, number>} */
@@ -103,7 +103,7 @@ export class Logs {
   /** @param {Member} m @param {Member[]} cluster */
   #head(m, cluster) {
     return button(`log-${m.node}`, () => this.actions.select({kind: "member", node: m.node}), {class: "who", tabindex: -1},
-      el("b", {}, `n${m.node} `), el("span", {}, m.paused ? "paused" : roleOf(m, cluster)), el("small", {}, `term ${m.term}${m.up ? `, commit ${m.commit}` : ""}`));
+      el("b", {}, `n${m.node} `), el("span", {"data-part": "roles"}, m.paused ? "paused" : roleOf(m, cluster)), el("small", {"data-part": "details"}, `term ${m.term}${m.up ? `, commit ${m.commit}` : ""}`));
   }
 
   /** @param {Scene} scene @param {Member} m @param {number[]} columns */
@@ -119,7 +119,7 @@ export class Logs {
       const text = {"": "no-op", members: "config", command: "cmd"}[label] ?? label, title = `entry ${index}, term ${term}, ${text}: ${words}`;
       cells.push(button(key, () => this.actions.select({kind: "entry", node: m.node, index}), {
         class: `entry ${state} term-${term % 7}`, style, tabindex: index === last ? 0 : -1, "aria-pressed": String(selected === key), "aria-label": title, title,
-      }, el("i", {}, String(term)), el("span", {}, sign), el("b", {class: text === label ? undefined : "internal"}, text)));
+      }, el("i", {"data-part": "terms"}, String(term)), el("span", {"data-part": "commits"}, sign), el("b", {class: text === label ? undefined : "internal"}, text)));
     });
     return cells;
   }
@@ -127,12 +127,12 @@ export class Logs {
 
 /** @param {Member[]} cluster @param {Member | undefined} leader */
 function legend(cluster, leader) {
-  const item = (/** @type {(Node | string)[]} */ ...parts) => el("span", {}, ...parts);
+  const item = (/** @type {string} */ part, /** @type {(Node | string)[]} */ ...words) => el("span", {"data-part": part}, ...words);
   return el("p", {class: "key"},
-    item(el("b", {}, "Number, color:"), " term"), item(el("i"), " on disk"), item(el("i", {class: "unsynced"}), " not synced"),
-    item(el("b", {}, "✓"), " up to this member's commit index"),
-    ...cluster.some((m) => m.rotten) ? [item(el("b", {}, "✗"), " corrupted")] : [],
-    ...leader?.progress ? [item(el("b", {class: "mark"}, "●"), " match and ", el("b", {class: "mark"}, "▲"), ` next index, as n${leader.node} records them`)] : []);
+    item("terms", el("b", {}, "Number, color:"), " term"), item("logs", el("i"), " on disk"), item("logs", el("i", {class: "unsynced"}), " not synced"),
+    item("commits", el("b", {}, "✓"), " up to this member's commit index"),
+    ...cluster.some((m) => m.rotten) ? [item("logs", el("b", {}, "✗"), " corrupted")] : [],
+    ...leader?.progress ? [item("details", el("b", {class: "mark"}, "●"), " match and ", el("b", {class: "mark"}, "▲"), ` next index, as n${leader.node} records them`)] : []);
 }
 
 /** Moves the focus within a log by the arrow keys, so that Tab passes a log in one step. @param {KeyboardEvent} e */

@@ -1,21 +1,13 @@
 // The network: the members on a ring, their links and election timers, the messages in flight, and the clients.
 
-/** @import {Actions, Frame, Member, Network, Scene} from "./types.js" */
+/** @import {Actions, Ask, Frame, Member, Network, Scene} from "./types.js" */
+/** @import {Point} from "./layout.js" */
 import {$, button, el, svg, update} from "./dom.js";
 import {draggable} from "./drag.js";
 import {isCut} from "./film.js";
+import {HEIGHT, Layout, along, distance, placed} from "./layout.js";
+import {Routes} from "./routes.js";
 import {describe, messageOf, names, roleOf} from "./words.js";
-
-/** @typedef {{x: number, y: number}} Point in a drawing of 100 by 100 */
-
-/** The point at a part of the way from a to b, moved to the right of the way. @param {Point} a @param {Point} b @param {number} part */
-function along(a, b, part, right = 0) {
-  const dx = b.x - a.x, dy = b.y - a.y, length = Math.hypot(dx, dy) || 1;
-  return {x: a.x + dx * part - dy / length * right, y: a.y + dy * part + dx / length * right};
-}
-
-/** @param {Point} p */
-const placed = (p) => `left:${p.x.toFixed(2)}%;top:${p.y.toFixed(2)}%`;
 
 /** @param {Point} a @param {Point} b @param {string} style */
 const line = (a, b, style) => svg("line", {x1: a.x, y1: a.y, x2: b.x, y2: b.y, class: style});
@@ -25,7 +17,7 @@ const cross = (p) => svg("path", {class: "blocked", d: `M${p.x - 1.2} ${p.y - 1.
 
 /** An arrowhead on the way from a to b. @param {Point} a @param {Point} b @param {number} part @param {number} right @param {string} style */
 function arrow(a, b, part, right, style) {
-  const back = part - 2 / Math.hypot(b.x - a.x, b.y - a.y);
+  const back = part - 2 / distance(a, b);
   const points = [along(a, b, back, right - 1.2), along(a, b, part, right), along(a, b, back, right + 1.2)];
   return svg("path", {class: style, d: `M${points.map((p) => `${p.x} ${p.y}`).join("L")}`});
 }
@@ -46,7 +38,7 @@ function detail(m, cluster) {
   if (!m.up) return "";
   if (m.paused) return roleOf(m, cluster);
   if (m.snapshotFrom) return "receiving snapshot";
-  if (m.role === "candidate" && !m.granted?.includes(m.node)) return "syncing its own vote";
+  if (m.role === "candidate" && !m.granted?.includes(m.node)) return "syncing vote";
   if (m.role?.endsWith("candidate")) {
     const granted = m.granted || [], count = (/** @type {number[]} */ voters) => `${voters.filter((v) => granted.includes(v)).length}/${voters.length}`;
     return `${m.role === "candidate" ? "votes" : "pre-votes"} ${[m.oldVoters, m.voters].filter((v) => v !== undefined).map(count).join(", ")}`;
@@ -61,12 +53,13 @@ export class Ring {
   /** @param {Actions} actions */
   constructor(actions) {
     this.actions = actions;
-    this.layers = {sides: svg("g"), links: svg("g"), timers: svg("g"), members: el("div"), clients: el("div"), messages: el("div", {"aria-hidden": "true"})};
-    const {sides, links, timers, members, clients, messages} = this.layers;
-    $("ring").append(svg("svg", {viewBox: "0 0 100 100", "aria-hidden": "true"}, sides, links, timers), members, clients, messages);
-    /** @type {Map<number, Point>} */
-    this.points = new Map();
-    this.radius = 9;
+    this.layers = {
+      sides: svg("g"), links: svg("g"), timers: svg("g", {"data-part": "timers"}), members: el("div"), messages: el("div", {"data-part": "messages", "aria-hidden": "true"}),
+    };
+    const {sides, links, timers, members, messages} = this.layers, routes = this.routes = new Routes(actions);
+    $("ring").style.aspectRatio = `100 / ${HEIGHT}`;
+    $("ring").append(svg("svg", {viewBox: `0 0 100 ${HEIGHT}`, "aria-hidden": "true"}, sides, links, routes.lines, timers), members, routes.clients, messages, routes.messages);
+    this.layout = new Layout([]);
     /** @type {Map<Frame, HTMLElement>} */
     this.pills = new Map();
     /** @type {Frame | undefined} the message that the user is dragging */
@@ -74,47 +67,50 @@ export class Ring {
   }
 
   /** @param {number} node */
-  #at(node) { return this.points.get(node) || {x: 50, y: 50}; }
+  #at(node) { return this.layout.at(node); }
 
-  /** Draws the parts that change only at a moment of the film. @param {Scene} scene @param {Map<number, {text: string, waiting: boolean}>} visitors */
-  draw({film, time, cluster, selected, marked}, visitors) {
-    const nodes = cluster.map((m) => m.node), network = film.network(time);
-    this.#layout(nodes);
-    const groups = sides(nodes, network);
+  /** Draws the parts that change only at a moment of the film. @param {Scene} scene @param {Ask[]} asks the clients' current requests */
+  draw(scene, asks) {
+    const {film, time, cluster, selected, marked} = scene, nodes = cluster.map((m) => m.node), network = film.network(time);
+    const layout = this.layout = new Layout(nodes), groups = sides(nodes, network);
+    $("ring").style.setProperty("--r", String(layout.radius));
+    $("ring").style.setProperty("--outer", String(layout.outer));
+    $("ring").classList.toggle("crowded", nodes.length > 7);
     update(this.layers.sides, groups.length < 2 ? [] : groups.map((g) => svg("path", {
-      class: "side", "stroke-width": 2 * this.radius + 8, "data-members": names(g), d: `M${g.map((n) => `${this.#at(n).x} ${this.#at(n).y}`).join("L")}Z`,
+      class: "side", "stroke-width": 2 * layout.outer + 2.5, "data-members": names(g), d: `M${g.map((n) => `${this.#at(n).x} ${this.#at(n).y}`).join("L")}Z`,
     })));
     update(this.layers.links, cluster.flatMap((a, i) => cluster.slice(i + 1).map((b) => this.#link(a, b, network, selected))));
     update(this.layers.members, cluster.map((m) => this.#member(m, cluster, network, marked ? marked.includes(m.node) : selected === `member-${m.node}`)));
-    update(this.layers.clients, [...visitors].filter(([node]) => this.points.has(node)).map(([node, {text, waiting}]) => {
-      // The label of the role is on the outside of the ring, so the clients go beside the member, or opposite to the label.
-      const {x, y} = this.#at(node), beside = Math.abs(x - 50) < 22, east = x > 49;
-      const at = beside ? {x: x + (east ? 1 : -1) * (this.radius + 3), y} : {x: x + (x - 50) * 0.15, y: y + (y < 50 ? 1 : -1) * (this.radius + 3.8)};
-      return el("span", {class: `visitor${waiting ? " waiting" : ""}${beside ? (east ? " east" : " west") : ""}`, style: placed(at)}, text);
-    }));
-  }
-
-  /** @param {number[]} nodes */
-  #layout(nodes) {
-    const count = nodes.length, orbit = count > 1 ? 36 : 0;
-    this.radius = count <= 5 ? 9.4 : Math.min(8.4, 62 / count);
-    $("ring").style.setProperty("--r", String(this.radius));
-    // An odd ring has no member at the bottom, and moves down to stay centered.
-    const middle = 51 + (count % 2 ? orbit * (1 - Math.cos(Math.PI / count)) / 2 : 0);
-    this.points = new Map(nodes.map((node, i) => {
-      const angle = 2 * Math.PI * (count % 2 ? i : i - 0.5) / count;
-      return [node, {x: 50 + orbit * Math.sin(angle), y: middle - orbit * Math.cos(angle)}];
-    }));
+    this.routes.draw(scene, layout, asks);
   }
 
   /** @param {Member} m @param {Member[]} cluster @param {Network} network @param {boolean} pressed */
   #member(m, cluster, network, pressed) {
-    const role = m.paused ? "paused" : roleOf(m, cluster), more = detail(m, cluster);
+    const role = m.paused ? "paused" : roleOf(m, cluster), more = detail(m, cluster), at = this.#at(m.node);
     const cut = cluster.map((o) => o.node).filter((o) => isCut(network, m.node, o));
+    // The label moves away from the center, and so from the neighbor's timer.
+    const label = el("span", {class: "role", "data-part": "roles", style: `margin-left:${((at.x - 50) / 12).toFixed(2)}cqw`},
+      el("span", {}, role), el("small", {"data-part": "details"}, more));
     return button(`member-${m.node}`, () => this.actions.select({kind: "member", node: m.node}), {
-      class: `member ${m.up ? role : "down"} term-${m.term % 7}${this.#at(m.node).y < 50 ? " upper" : ""}`, style: placed(this.#at(m.node)), "aria-pressed": String(pressed),
+      class: `member ${m.up ? role : "down"} term-${m.term % 7}${this.layout.isUpper(m.node) ? " upper" : ""}`, style: placed(at), "aria-pressed": String(pressed),
       "aria-label": [`n${m.node}`, role, `term ${m.term}`, more, cut.length ? `can't send to ${names(cut)}` : ""].filter(Boolean).join(", "),
-    }, el("b", {}, `n${m.node}`), el("span", {}, `term ${m.term}`), el("span", {class: "role"}, el("span", {}, role), el("small", {}, more)));
+    }, el("b", {}, `n${m.node}`), el("span", {class: "term", "data-part": "terms", style: `--digits:${String(m.term).length}`}, "term", el("b", {}, String(m.term))), label);
+  }
+
+  /** All timers have one scale, so the shortest arc ends first. That arc is marked once a third of its timeout has passed. @param {Scene} scene */
+  #timers({film, time, cluster}) {
+    const timers = cluster.flatMap((m) => {
+      const timer = film.timer(m, time);
+      return timer ? [{...timer, node: m.node}] : [];
+    });
+    const least = Math.min(...timers.filter((t) => !t.stopped).map((t) => t.left)), {outer, band} = this.layout;
+    return timers.flatMap(({node, left, timeout}) => {
+      const {x, y} = this.#at(node), circle = {cx: x, cy: y, r: outer - band / 2, "stroke-width": band};
+      return [svg("circle", {class: "dial", ...circle}), svg("circle", {
+        class: `timer${left === least && left < timeout * 2 / 3 ? " next" : ""}`, "data-key": `timer-${node}`, ...circle,
+        pathLength: 1, "stroke-dasharray": `${(left / film.timeoutMax).toFixed(3)} 2`, transform: `rotate(-90 ${x} ${y})`,
+      })];
+    });
   }
 
   /** A link is one line, or one line for each direction if only one is cut. @param {Member} m @param {Member} o @param {Network} network @param {string} selected */
@@ -126,7 +122,7 @@ export class Ring {
       parts.push(line(p, q, there ? "cut" : transfer ? "transfer" : degraded ? "degraded" : ""));
       if (there) parts.push(cross(along(p, q, 0.5)));
     } else {
-      const [from, to] = there ? [p, q] : [q, p], head = 1 - (this.radius + 4) / Math.hypot(p.x - q.x, p.y - q.y);
+      const [from, to] = there ? [p, q] : [q, p], head = 1 - (this.layout.outer + 1) / distance(p, q);
       parts.push(line(along(from, to, 0, 1.1), along(from, to, 1, 1.1), "cut"), cross(along(from, to, 0.5, 1.1)), arrow(from, to, head, 1.1, "blocked"),
         line(along(to, from, 0, 1.1), along(to, from, 1, 1.1), ""), arrow(to, from, head, 1.1, ""));
     }
@@ -136,25 +132,21 @@ export class Ring {
   }
 
   /** Draws the parts that move between moments. @param {Scene} scene @param {Frame[]} frames */
-  animate({film, time, cluster}, frames) {
-    update(this.layers.timers, cluster.flatMap((m) => {
-      const left = film.timer(m, time), {x, y} = this.#at(m.node);
-      return left === undefined ? [] : [svg("circle", {
-        class: `timer${left < 0.2 ? " late" : ""}`, "data-key": `timer-${m.node}`, cx: x, cy: y, r: this.radius + 1.2,
-        pathLength: 1, "stroke-dasharray": `${left.toFixed(3)} 2`, transform: `rotate(${y < 50 ? 90 : -90} ${x} ${y})`,
-      })];
-    }));
-    const shown = frames.filter((f) => this.points.has(f.from) && this.points.has(f.to));
+  animate(scene, frames) {
+    const {film, time} = scene;
+    update(this.layers.timers, this.#timers(scene));
+    this.routes.animate(time);
+    const shown = frames.filter((f) => this.layout.points.has(f.from) && this.layout.points.has(f.to));
     for (const [frame, pill] of this.pills) {
       if (shown.includes(frame) || frame === this.held) continue;
       pill.remove();
       this.pills.delete(frame);
     }
     for (const frame of shown) {
-      const from = this.#at(frame.from), to = this.#at(frame.to), edge = (this.radius + 3.5) / Math.hypot(to.x - from.x, to.y - from.y);
+      const from = this.#at(frame.from), to = this.#at(frame.to), edge = (this.layout.outer + 2) / distance(from, to);
       const part = frame.arrives < 0 ? 0.5 * (time - frame.sent) / film.lostFor : (time - frame.sent) / Math.max(1, frame.arrives - frame.sent);
       const {x, y} = along(from, to, edge + part * (1 - 2 * edge), 1.1);
-      Object.assign(this.#pill(frame).style, {left: `${x}%`, top: `${y}%`});
+      Object.assign(this.#pill(frame).style, {left: `${x}cqw`, top: `${y}cqw`});
     }
     update($("flights"), this.#captions(shown));
   }
@@ -194,6 +186,7 @@ export class Ring {
   /** Forgets the elements that refer to the messages of the previous run. */
   reset() {
     this.pills.clear();
+    this.routes.reset();
     this.layers.messages.replaceChildren();
     $("flights").replaceChildren();
   }

@@ -4,6 +4,7 @@
 import {upTo} from "./film.js";
 
 const SCENE = 7000; // ms on the screen between two steps of a narration, at most
+const TRIP = 900; // ms on the screen for a message between a named client and a member, at least
 
 /** @typedef {(µs: number) => number} Pace the ms on the screen for the time between two moments */
 
@@ -39,11 +40,12 @@ export class Player {
     this.frame = 0;
   }
 
-  /** @param {number[]} moments @param {number[]} stops @param {Pace} pace @param {number} time */
-  load(moments, stops, pace, time) {
-    this.moments = moments.length ? moments : [0];
+  /** @param {import("./film.js").Film} film @param {number[]} stops @param {Pace} pace @param {number} time */
+  load(film, stops, pace, time) {
+    this.moments = film.moments.length ? film.moments : [0];
+    const between = (/** @type {number} */ from, /** @type {number} */ to) => Math.max(pace(to - from), TRIP * (to - from) / film.tripAt(from));
     let position = 0;
-    this.positions = this.moments.map((t, i) => position += i ? pace(t - this.moments[i - 1]) : 0);
+    this.positions = this.moments.map((t, i) => position += i ? between(this.moments[i - 1], t) : 0);
     this.stops = stops;
     this.go(time);
   }

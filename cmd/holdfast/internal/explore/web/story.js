@@ -7,6 +7,9 @@ import {upTo} from "./film.js";
 
 const SANDBOX = "This cluster runs Holdfast's production code in slow motion. Select a member or click a link to inject a fault. Rewind and act again to start another branch.";
 
+/** A narration whose texts have at most this many characters is set in large type. */
+const SHORT = 120;
+
 /** The time from which the user's actions have changed a scenario. @param {Film} film */
 function changedAt({request, freeFrom, notes}) {
   if (request.sandbox || request.seed) return Infinity;
@@ -31,6 +34,7 @@ export class Story {
     this.changedAt = changedAt(film);
     $("answers").replaceChildren();
     $("story").classList.toggle("brief", !film.beats.length);
+    $("story").classList.toggle("large", film.beats.length > 0 && film.beats.every((b) => b.text.length <= SHORT));
     $("rule").hidden = !rule;
     $("rule").textContent = film.withoutRule ? "Restore the rule" : "Remove the rule";
     $("rule").onclick = () => this.actions.change({bug: film.withoutRule ? undefined : rule?.Bug, acts: undefined, do: undefined, t: undefined, select: undefined});
@@ -61,6 +65,7 @@ export class Story {
     const [verdict, failed] = verdictAt(film, time, changed);
     setText($("verdict"), verdict);
     $("verdict").classList.toggle("failed", failed);
+    $("story").classList.toggle("changed", changed);
     $("return").hidden = !changed;
     $("next").hidden = changed;
     $("previous").hidden = !narrated;

@@ -46,13 +46,14 @@
  * @property {string} text
  * @property {number} [entries]
  * @property {boolean} [refuses]
+ * @property {string} [entry]
  */
 
 /**
  * @typedef {object} Note something that happened at one moment
  * @property {number} at
  * @property {number} event
- * @property {"action"|"decision"|"step"|"met"|"tell"|"question"|"failure"|"end"|"phase"|"view"} kind
+ * @property {"action"|"decision"|"step"|"met"|"tell"|"question"|"failure"|"end"|"phase"|"view"|"show"} kind
  * @property {number} [node]
  * @property {string} text
  * @property {number} [line]
@@ -76,6 +77,8 @@
  * @property {string} text
  * @property {string} answer
  * @property {string} [value]
+ * @property {number} [arrived]
+ * @property {number} [responded]
  */
 
 /**
@@ -153,6 +156,7 @@
  * @property {Thing | undefined} thing the selection
  * @property {string} selected the key of the selection
  * @property {number[] | undefined} marked one side of a partition, while the user chooses it
+ * @property {string[]} hidden the parts of the picture that the lesson has not introduced yet
  */
 
 /**

@@ -28,7 +28,7 @@ export function messageOf(f) {
   const [symbol, style, name] = MESSAGES[request] || ["·", "", request];
   const answers = style === "vote" ? ["granted", "refused"] : style === "append" ? ["accepted", "rejected"] : ["response", "refused"];
   return {
-    symbol: !reply || style === "heartbeat" ? symbol : f.refuses ? "✗" : "✓",
+    symbol: f.entry?.includes("=") && f.entry.length <= 6 ? f.entry : !reply || style === "heartbeat" ? symbol : f.refuses ? "✗" : "✓",
     style: [style, reply && "reply", f.refuses && "refuses", lost && "lost"].filter(Boolean).join(" "),
     name: `${name}${reply ? ` ${answers[f.refuses ? 1 : 0]}` : ""}${lost ? " (lost)" : ""}`,
   };

@@ -1,0 +1,146 @@
+package browser
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+)
+
+// overlaps describes the labels in the ring that touch an election timer or another label.
+const overlaps = `(() => {
+	const labels = [...document.querySelectorAll(".role > *, .client")].filter((e) => e.textContent && e.checkVisibility()).map((e) => ({e, box: e.getBoundingClientRect()}));
+	const covered = [...document.querySelectorAll(".timer")].filter((t) => t.checkVisibility()).flatMap((t) => {
+		const m = t.getScreenCTM(), c = new DOMPoint(t.cx.baseVal.value, t.cy.baseVal.value).matrixTransform(m);
+		const outer = (t.r.baseVal.value + parseFloat(getComputedStyle(t).strokeWidth) / 2) * Math.hypot(m.a, m.b);
+		return labels.filter(({box}) => Math.hypot(Math.max(box.left - c.x, 0, c.x - box.right), Math.max(box.top - c.y, 0, c.y - box.bottom)) < outer)
+			.map(({e}) => e.textContent + " covers " + t.dataset.key);
+	});
+	const meet = (a, b) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1 && Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 1;
+	return [...covered, ...labels.flatMap((a, i) => labels.slice(0, i).filter((b) => meet(a.box, b.box)).map((b) => a.e.textContent + " covers " + b.e.textContent))].join(", ");
+})()`
+
+// pictureText is what the picture shows, without the timers and the places of the messages.
+const pictureText = `["left", "panels"].map((id) => document.getElementById(id).innerText).join() + [...document.querySelectorAll(".link, .entry")].map((e) => e.dataset.state || e.className)`
+
+// TestLabelsLeaveTimersFree gives every member the widest labels, in rings of each size.
+func TestLabelsLeaveTimersFree(t *testing.T) {
+	p := open(t, explore(t, binary(t)))
+	for nodes := 2; nodes <= 9; nodes++ {
+		p.show(fragmentOf(fmt.Sprintf("nodes %d\nsend put x 1 on 1 by Ann\nsend put x 2 on 2 by Ben\nwait 10ms\ntell Now.", nodes)))
+		if got := p.count(".timer"); got != nodes {
+			t.Fatalf("%d timers of %d members", got, nodes)
+		}
+		for _, size := range [][2]int64{{375, 700}, {1920, 1080}, {1024, 768}} {
+			p.do(emulation.SetDeviceMetricsOverride(size[0], size[1], 1, false))
+			problems := ask[string](t, p.ctx, `(() => {
+				for (const role of document.querySelectorAll(".role")) {
+					role.closest(".member").classList.add("pre-candidate");
+					role.children[0].textContent = "pre-candidate";
+					role.children[1].textContent = "pre-votes 1/7";
+				}
+				return `+overlaps+`;
+			})()`)
+			if problems != "" {
+				t.Errorf("%d members at %v: %s", nodes, size, problems)
+			}
+		}
+	}
+}
+
+// TestShortestTimerEndsFirst: the member with the marked arc, which is the shortest, becomes the first candidate.
+func TestShortestTimerEndsFirst(t *testing.T) {
+	p := open(t, explore(t, binary(t), "election"))
+	shortest := ask[string](t, p.ctx, `[...document.querySelectorAll(".timer")].sort((a, b) => parseFloat(a.getAttribute("stroke-dasharray")) - parseFloat(b.getAttribute("stroke-dasharray")))[0].dataset.key`)
+	marked := p.count(".timer.next") == 1 && p.count(".timer.next[data-key="+shortest+"]") == 1
+	p.stepUntil(".member.candidate")
+	if first := p.text(".member.candidate > b"); !marked || "timer-"+first[1:] != shortest {
+		t.Errorf("%s is the first candidate; the shortest arc is %s, marked: %v", first, shortest, marked)
+	}
+}
+
+// TestFirstLesson follows a request from its client to the leader, and the response back, in a picture that grows.
+func TestFirstLesson(t *testing.T) {
+	p := open(t, explore(t, binary(t)))
+	const visible = `[".member", ".role", ".entry", ".term", "[data-part=timers]", "#inspector"].filter((s) => document.querySelector(s)?.getBoundingClientRect().width).join(" ")`
+	if got := ask[string](t, p.ctx, visible); got != ".member" || p.count("#story.large") != 1 {
+		t.Errorf("the first step shows %q", got)
+	}
+	p.click("[data-key=member-2]")
+	if got := ask[string](t, p.ctx, visible); got != ".member .role .entry .term [data-part=timers] #inspector" {
+		t.Errorf("a selection shows %q", got)
+	}
+	p.press(kb.Escape)
+	// The leader is above the client. One event follows the step, while the message is still under way.
+	for _, trip := range []struct {
+		selector, text string
+		up             bool
+	}{{".letter.request", "x = old", true}, {".letter.response", "OK", false}} {
+		p.stepUntil(trip.selector)
+		for !p.is(query(trip.selector) + ".checkVisibility()") {
+			p.click("#forth")
+		}
+		_, before := p.center(query(trip.selector))
+		p.press(kb.PageDown)
+		if _, after := p.center(query(trip.selector)); after == before || after < before != trip.up || p.text(trip.selector) != trip.text {
+			t.Errorf("%q moves from the height %v to %v", p.text(trip.selector), before, after)
+		}
+	}
+}
+
+// TestRefusedChange: the picture shows that a leader refuses an operator, and the explanation has the reason.
+func TestRefusedChange(t *testing.T) {
+	p := open(t, explore(t, binary(t), "membership-2015"))
+	p.stepUntil(`.route.refused[data-node="2"]`)
+	p.click(".client.refused")
+	p.await(query("#why") + `.textContent.includes("has not committed in its term")`)
+}
+
+var screenshots = flag.String("screenshots", "", "a directory for TestScreenshots")
+
+// TestScreenshots saves every step of both variants of every lesson as an image, and their texts in one file.
+func TestScreenshots(t *testing.T) {
+	if *screenshots == "" {
+		t.Skip("needs -screenshots DIR")
+	}
+	save := func(name string, content []byte) {
+		if err := os.WriteFile(filepath.Join(*screenshots, name), content, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.MkdirAll(*screenshots, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	p := open(t, explore(t, binary(t)))
+	p.await(query("#tales optgroup"))
+	var narration strings.Builder
+	for i, lesson := range ask[[]string](t, p.ctx, `[...document.querySelectorAll("#tales optgroup[label=Lessons] option")].map((o) => o.value)`) {
+		p.show("#story=" + lesson)
+		for _, variant := range []string{"with-rule", "without-rule"} {
+			for step, more := 1, true; more; step++ {
+				if p.text("#next") == "Answer" {
+					p.press(kb.PageDown)
+				}
+				var image []byte
+				p.do(chromedp.CaptureScreenshot(&image))
+				name := fmt.Sprintf("%02d-%s-%s-%02d.png", i+1, lesson, variant, step)
+				save(name, image)
+				fmt.Fprintf(&narration, "%s\n%s\n\n", name, ask[string](t, p.ctx, query("#words")+`.innerText.replace(/\n+/g, "\n")`))
+				if more = p.text("#next") == "Next"; more {
+					p.press(kb.PageDown)
+				}
+			}
+			if p.is(query("#rule") + ".hidden") {
+				break
+			}
+			p.click("#rule")
+		}
+	}
+	save("narration.txt", []byte(narration.String()))
+}

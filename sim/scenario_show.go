@@ -1,0 +1,31 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+)
+
+// noteShow: the scenario introduces parts of the explorer's picture. Note.What lists the parts.
+const noteShow NoteKind = "show"
+
+// partNames are the parts that the explorer can hide (web/film.js), and "all".
+var partNames = []string{"roles", "clients", "logs", "messages", "commits", "terms", "timers", "all"}
+
+// showStep is "show [PART …]". In a scenario with this step, the explorer hides each part until a step names the part.
+type showStep struct{ parts []string }
+
+func (t *tokens) showStep() (step, error) {
+	t.next()
+	d := &showStep{}
+	for !t.done() {
+		if !slices.Contains(partNames, t.peek()) {
+			return nil, t.wantOf("a part of the picture ("+strings.Join(partNames, ", ")+")", partNames)
+		}
+		d.parts = append(d.parts, t.next())
+	}
+	return d, nil
+}
+
+func (d *showStep) run(w *World, s *statement) {
+	w.film.note(Note{Kind: noteShow, What: strings.Join(d.parts, " "), Line: s.line, Text: s.text})
+}
