@@ -86,7 +86,7 @@ func (x *explainer) write(e *Explanation, o *op) {
 		}
 	}
 	if id.Index == 0 {
-		e.quote(rule{"No member has begun to store the write. Only a leader appends entries; other members forward writes to the leader.", "§5.3", "server/replica/writes.go"})
+		e.quote(rule{"No member has begun to store the write. Only a leader appends entries; other members forward writes to the leader.", "thesis §6.2", "server/replica/writes.go"})
 		return
 	}
 	e.say("The write was appended as entry %d in term %d.", id.Index, id.Term)
@@ -101,9 +101,9 @@ func (x *explainer) read(e *Explanation, o *op, answer Answer) {
 	case o.unconfirmed:
 		e.quote(rule{"In this run a leader serves a read without confirming that it is still the leader, so the result can be stale.", "§8", "raft/read.go"})
 	case answer == AnswerPending && m != nil && m.leads() && m.Commit >= m.First && uint64(m.termAt(raft.Index(m.Commit))) < m.Term:
-		e.say("n%d has not committed an entry in term %d yet, so it does not know which entries are committed, and can't serve a linearizable read.", m.id, m.Term)
+		e.say("n%d has not committed an entry in term %d yet, so it may not know which entries are committed, and can't serve a linearizable read.", m.id, m.Term)
 		e.cite("§8", "raft/read.go")
 	default:
-		e.quote(rule{"For a linearizable read, the leader confirms with a majority that it is still the leader. The member responds once it has applied the log up to that leader's commit index.", "thesis §6.4", "raft/read.go"})
+		e.quote(rule{"For a linearizable read, the leader confirms with a majority that it is still the leader. The member responds once it has applied the log up to the commit index that the leader noted for the read.", "thesis §6.4", "raft/read.go"})
 	}
 }

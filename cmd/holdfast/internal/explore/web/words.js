@@ -61,7 +61,7 @@ const DECISIONS = {
 const EVIDENT = ["election won", "pre-vote won", "leader heard", "asked"];
 
 /** Reasons whose name in the code would mislead: no lease is granted to a leader. @type {Record<string, string>} */
-const REASONS = {"leader's lease held": "it has a live leader"};
+const REASONS = {"leader's lease held": "it leads, or recently heard from a leader"};
 
 /** The common actions as sentences; the others keep their form in the scenario language. @type {[RegExp, string][]} */
 const ACTIONS = [
