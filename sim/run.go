@@ -129,8 +129,9 @@ func (p *Plan) text() string {
 
 // Run runs one world to its end and judges it. Nothing runs in parallel, and equal
 // options give equal results.
-func Run(o Options) (r Result) {
-	w := newWorld(o)
+func Run(o Options) Result { return newWorld(o).runAndJudge(o) }
+
+func (w *World) runAndJudge(o Options) (r Result) {
 	defer w.close()
 	defer w.program.close()
 	defer func() {

@@ -273,9 +273,9 @@ func (w *World) followScenario(s *Scenario) {
 	}
 	w.beginChaos()
 	w.faults.running = true
-	for i := range s.statements {
-		st := &s.statements[i]
-		w.unplayed = s.statements[i:]
+	for w.unplayed = s.statements; len(w.unplayed) > 0; w.unplayed = w.unplayed[1:] {
+		w.standby.await()
+		st := &w.unplayed[0]
 		if st.at >= 0 {
 			if st.at < w.now {
 				w.scenarioFails(st, "that time has passed: the run is already at %s", secondsText(w.now))

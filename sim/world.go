@@ -44,6 +44,8 @@ type World struct {
 	unplayed []statement
 	// branch is the line of a scenario that will abandon the current statement, or nil.
 	branch *branchStep
+	// standby suspends the run; nil: the run is not a Standby.
+	standby *Standby
 	// fork explains the unavoidable fork that ended the run, if one did.
 	fork string
 

@@ -5,7 +5,10 @@ import (
 	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"github.com/chromedp/chromedp/kb"
 )
 
 // TestSite checks both forms of the page without a server: the simulator in the browser gives the same runs as the command.
@@ -31,9 +34,14 @@ func TestSite(t *testing.T) {
 		if p.text("#hash") == first || p.count("#story.without") == 0 {
 			t.Errorf("%s: removing the rule changes nothing", address)
 		}
-		p.show("#sandbox=3&t=1000000")
+		p.show("#sandbox=3&t=6000000")
 		p.click("#write")
 		p.stepUntil(".ask.ok")
 		p.replays(p.save())
+		// The simulator has continued a suspended run, and has not sent the past again.
+		p.press(kb.PageUp)
+		if clock := p.text("#clock"); !strings.HasPrefix(clock, "0.0") || p.count(".member") == 0 {
+			t.Errorf("%s: the run begins at %s", address, clock)
+		}
 	}
 }

@@ -28,7 +28,7 @@ set Disk.SyncMean 5000
 // savedFile is the name under which the page saves a scenario (web/panels.js).
 const savedFile = "scenario.txt"
 
-// freeMax bounds how long a cluster runs without a script, µs. Each action simulates all of that time again.
+// freeMax bounds how long a cluster runs without a script, µs. An action simulates all of that time again, unless Prepare has done so.
 const freeMax = 60_000_000
 
 var actLine = regexp.MustCompile(`^at ([0-9]+(?:\.[0-9]+)?) [^\r\n]+$`)

@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -55,6 +56,10 @@ type Answer struct {
 	// NarrationOff is the first action of Request.Do in a scenario. The film has no narration from then on.
 	NarrationOff *Moment          `json:"narrationOff,omitempty"`
 	Why          *sim.Explanation `json:"why,omitempty"`
+
+	// Kept is set by Abridge. Up to the time unchanged, the film equals that of the previous Answer with a film.
+	Kept      *Kept `json:"kept,omitempty"`
+	unchanged int64
 }
 
 // Failure is the first check that failed.
@@ -92,36 +97,42 @@ func (q *Request) withoutRule() bool {
 	if q.Bug == "" || q.Seed != 0 {
 		return false
 	}
-	s, _, err := q.scenario()
+	s, err := q.scenario()
 	return err == nil && s.Rule.Bug == q.Bug && s.Rule.BuiltIn()
 }
 
-func play(q *Request) (*Answer, error) {
-	o := sim.Options{Seed: q.Seed, Do: q.Do, WithoutRule: q.withoutRule(), Film: true, FilmFrom: q.From, GoOn: true}
-	if err := sim.CheckDo(q.Do); err != nil {
-		return nil, err
-	}
+// options returns the options of the request's run. Each call parses the scenario again, because its steps keep state.
+func (q *Request) options() (o sim.Options, err error) {
+	o = sim.Options{Seed: q.Seed, Do: q.Do, WithoutRule: q.withoutRule(), Film: true, FilmFrom: q.From, GoOn: true}
 	if q.Faults != "" {
 		o.Faults = strings.Split(q.Faults, ",")
 	}
-	if err := sim.CheckFaults(o.Faults); err != nil {
+	if err := cmp.Or(sim.CheckDo(q.Do), sim.CheckFaults(o.Faults)); err != nil || q.Seed != 0 {
+		return o, err
+	}
+	o.Scenario, err = q.scenario()
+	return o, err
+}
+
+func play(q *Request) (*Answer, error) {
+	o, err := q.options()
+	if err != nil {
 		return nil, err
 	}
 	a := &Answer{Title: fmt.Sprintf("seed %d", q.Seed), Bug: q.Bug, Faults: q.Faults, Command: q.command()}
-	if q.Seed == 0 {
-		s, text, err := q.scenario()
-		if err != nil {
-			return nil, err
-		}
-		o.Scenario = s
-		a.Title, a.About, a.Text, a.Lesson = s.Title, s.About, text, s.Lesson
+	if s := o.Scenario; s != nil {
+		a.Title, a.About, a.Lesson = s.Title, s.About, s.Lesson
+		a.Text, _ = q.text() // options has checked the text
 		if s.Rule.Bug != "" {
 			a.Rule = &s.Rule
 		}
 	} else {
 		o.FilmFrom, o.FilmTo = part(q, o)
 	}
-	r := sim.Run(o)
+	r, unchanged := run(q, o)
+	if !lastRun.unseen {
+		a.unchanged = unchanged
+	}
 	a.More = o.FilmTo != 0 && r.Virtual > o.FilmTo
 	a.Seed, a.Hash, a.Events, a.Verdict, a.Film = r.Seed, fmt.Sprintf("%016x", r.Hash), r.Events, r.Class.String(), r.Film
 	if f := r.Failure; f != nil {
@@ -132,7 +143,7 @@ func play(q *Request) (*Answer, error) {
 	}
 	a.editNotes(q)
 	a.Summary = a.summarize(a.Rule != nil && a.Rule.Bug == q.Bug)
-	lastRun.key, lastRun.result = q.runKey(), &r
+	lastRun.key, lastRun.result, lastRun.unseen = q.runKey(), &r, false
 	return a, nil
 }
 
@@ -149,23 +160,27 @@ func part(q *Request, o sim.Options) (from, to int64) {
 	return 0, partLength
 }
 
-func (q *Request) scenario() (*sim.Scenario, string, error) {
+// text returns the scenario with the user's actions.
+func (q *Request) text() (string, error) {
 	text := q.Text
 	if q.Story != "" {
 		var ok bool
 		if text, ok = sim.Story(q.Story); !ok {
-			return nil, "", fmt.Errorf("unknown scenario %q; the library has %s", q.Story, strings.Join(sim.Stories(), ", "))
+			return "", fmt.Errorf("unknown scenario %q; the library has %s", q.Story, strings.Join(sim.Stories(), ", "))
 		}
 	}
 	if text == "" && q.Sandbox == 0 {
-		return nil, "", errors.New("the request names no run; give a scenario's name, its text, or a seed")
+		return "", errors.New("the request names no run; give a scenario's name, its text, or a seed")
 	}
-	text, err := q.withActs(text)
+	return q.withActs(text)
+}
+
+func (q *Request) scenario() (*sim.Scenario, error) {
+	text, err := q.text()
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
-	s, err := sim.ParseScenario(text)
-	return s, text, err
+	return sim.ParseScenario(text)
 }
 
 // command repeats the run in a terminal.

@@ -12,6 +12,7 @@ var lastRun struct {
 	sync.Mutex
 	key    string
 	result *sim.Result
+	unseen bool // the run served only an explanation, and no Answer has its film
 }
 
 // runKey is equal for requests that select the same run and film.
@@ -31,6 +32,7 @@ func explain(q *Request) (*Answer, error) {
 		if _, err := play(q); err != nil {
 			return nil, err
 		}
+		lastRun.unseen = true
 	}
 	why, err := lastRun.result.Explain(*q.Why)
 	if err != nil {

@@ -7,8 +7,10 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"runtime"
 	"runtime/debug"
 	"syscall/js"
+	"time"
 
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/explore"
 )
@@ -16,12 +18,16 @@ import (
 // The collector shares the simulator's only thread, so it runs rarely: when the heap reaches heapLimit, or has grown fivefold.
 const (
 	gcPercent = 400
-	heapLimit = 400 << 20
+	heapLimit = 512 << 20
 )
+
+// pause is the time between two parts of the preparation for the next action.
+const pause = 2 * time.Millisecond
 
 func main() {
 	debug.SetGCPercent(gcPercent)
 	debug.SetMemoryLimit(heapLimit)
+	answered := make(chan struct{}, 1)
 	js.Global().Set("holdfast", js.FuncOf(func(_ js.Value, args []js.Value) any {
 		value, err := answer(args[0].String())
 		reply := map[string]any{"value": value}
@@ -32,10 +38,20 @@ func main() {
 		if err != nil {
 			panic(err) // all that is answered has a JSON form
 		}
+		select {
+		case answered <- struct{}{}:
+		default:
+		}
 		return string(b)
 	}))
 	js.Global().Call("postMessage", map[string]any{"ready": true})
-	select {}
+	for range answered {
+		// The worker sends its answer, and receives the next request, only while all goroutines wait.
+		for more := true; more; more = explore.Prepare() {
+			time.Sleep(pause)
+		}
+		runtime.GC() // rather now than during the next action
+	}
 }
 
 func answer(request string) (*explore.Answer, error) {
@@ -46,5 +62,9 @@ func answer(request string) (*explore.Answer, error) {
 	if q.NeedsBuild() {
 		return nil, fmt.Errorf("mutant %s needs another build of the simulator; open the run with holdfast explore", q.Bug)
 	}
-	return explore.Play(q)
+	a, err := explore.Play(q)
+	if err == nil {
+		a.Abridge() // web/worker-source.js restores the film
+	}
+	return a, err
 }

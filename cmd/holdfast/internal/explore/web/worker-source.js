@@ -33,6 +33,8 @@ class Simulator {
     /** @type {Map<number, (answer: string) => void>} */
     this.waiting = new Map();
     this.calls = 0;
+    /** @type {Run["film"] | undefined} the latest film. The next answer omits the items that it keeps from this film. */
+    this.film = undefined;
     this.worker = this.#start(saved);
   }
 
@@ -61,6 +63,10 @@ class Simulator {
     this.waiting.delete(id);
     const {error, value} = JSON.parse(answer);
     if (error) throw new Error(error);
+    for (const [list, count] of Object.entries(value.kept || {})) {
+      value.film[list] = (this.film?.[/** @type {"looks" | "frames" | "timers"} */ (list)] || []).slice(0, count).concat(value.film[list] || []);
+    }
+    this.film = value.film || this.film;
     return value;
   }
 }
