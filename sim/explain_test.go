@@ -41,7 +41,7 @@ func watchedRun(o Options, film *Film) (w *World, samples []truth) {
 	for i, look := range film.Looks {
 		if i == 0 || look.At > film.Looks[i-1].At {
 			// With sequence number 0, the event is the first of the next instant.
-			w.ahead.push(event{at: look.At + 1, kind: eventFault, run: func() { samples = append(samples, sample(w, look.At)) }})
+			w.ahead.push(look.At+1, 0, eventFault, 0, func() { samples = append(samples, sample(w, look.At)) })
 		}
 	}
 	w.run(o)

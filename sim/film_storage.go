@@ -64,20 +64,20 @@ func newStorageCamera(w *World) *storageCamera {
 }
 
 // lookAtStorage follows each event. A member's own work changes no other member, and no client's history.
-func (c *camera) lookAtStorage(e *event) {
+func (c *camera) lookAtStorage(kind EventKind, node uint8) {
 	if c == nil || c.storage == nil || !c.rolls() {
 		return
 	}
 	s := c.storage
-	dense, own := s.dense(), e.kind == eventTick || e.kind == eventActor || e.kind == eventOutput || e.kind == eventFrame
+	dense, own := s.dense(), kind == eventTick || kind == eventActor || kind == eventOutput || kind == eventFrame
 	switch {
-	case !own || e.node == 0 || int(e.node) > len(s.members) || dense != s.wasDense || c.w.load == nil || len(c.w.load.ops) != s.ops:
+	case !own || node == 0 || int(node) > len(s.members) || dense != s.wasDense || c.w.load == nil || len(c.w.load.ops) != s.ops:
 		s.look(dense)
 		if s.wasDense = dense; c.w.load != nil {
 			s.ops = len(c.w.load.ops)
 		}
-	case e.kind == eventActor:
-		s.lookAt(c.w.nodes[e.node-1], dense)
+	case kind == eventActor:
+		s.lookAt(c.w.nodes[node-1], dense)
 	}
 }
 

@@ -139,7 +139,8 @@ func (n *Node) localMicros(d int64) int64 { return d * n.tickMicros / n.w.plan.R
 func (n *Node) later(delay int64, kind EventKind, run func()) {
 	w := n.w
 	w.seq++
-	w.ahead.push(event{at: w.now + max(delay, 0), seq: w.seq, kind: kind, node: uint8(n.id), run: run, proc: n, life: n.life})
+	e := w.ahead.push(w.now+max(delay, 0), w.seq, kind, uint8(n.id), run)
+	e.proc, e.life = n, n.life
 }
 
 func (n *Node) config() replica.Config {

@@ -40,8 +40,8 @@ type eventKey struct {
 	slot uint32
 }
 
-func (k *eventKey) before(other *eventKey) bool {
-	return k.at < other.at || k.at == other.at && k.seq < other.seq
+func (k *eventKey) before(at int64, seq uint64) bool {
+	return k.at < at || k.at == at && k.seq < seq
 }
 
 func (s *schedule) len() int { return len(s.keys) }
@@ -49,33 +49,37 @@ func (s *schedule) len() int { return len(s.keys) }
 // next is when the first event happens; there must be one.
 func (s *schedule) next() int64 { return s.keys[len(s.keys)-1].at }
 
-func (s *schedule) push(e event) {
-	k := eventKey{at: e.at, seq: e.seq, slot: s.store(e)}
-	s.keys = append(s.keys, k)
+// push schedules an event. The result is valid until the next push.
+//
+// Events are built and read in their slots: copying them was 2 % of a run.
+func (s *schedule) push(at int64, seq uint64, kind EventKind, node uint8, run func()) *event {
+	k := eventKey{at: at, seq: seq, slot: s.freeSlot()}
+	s.keys = append(s.keys, eventKey{})
 	i := len(s.keys) - 1
-	for ; i > 0 && s.keys[i-1].before(&k); i-- {
+	for ; i > 0 && s.keys[i-1].before(at, seq); i-- {
 		s.keys[i] = s.keys[i-1]
 	}
 	s.keys[i] = k
+	e := &s.slots[k.slot]
+	e.at, e.seq, e.kind, e.node, e.run, e.proc = at, seq, kind, node, run, nil
+	return e
 }
 
-func (s *schedule) store(e event) uint32 {
+func (s *schedule) freeSlot() uint32 {
 	if n := len(s.free); n > 0 {
 		slot := s.free[n-1]
 		s.free = s.free[:n-1]
-		s.slots[slot] = e
 		return slot
 	}
-	s.slots = append(s.slots, e)
+	s.slots = append(s.slots, event{})
 	return uint32(len(s.slots) - 1)
 }
 
-func (s *schedule) pop() event {
+// pop removes the next event. The result is valid until the next push.
+func (s *schedule) pop() *event {
 	last := len(s.keys) - 1
 	slot := s.keys[last].slot
 	s.keys = s.keys[:last]
-	e := s.slots[slot]
-	s.slots[slot].run = nil // drop the closure
 	s.free = append(s.free, slot)
-	return e
+	return &s.slots[slot]
 }

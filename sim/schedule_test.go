@@ -14,9 +14,8 @@ func TestScheduleOrder(t *testing.T) {
 		var s schedule
 		var want []event
 		for i, at := range rapid.SliceOfN(rapid.Int64Range(0, 9), 0, 60).Draw(t, "times") {
-			e := event{at: at, seq: uint64(i)}
-			s.push(e)
-			want = append(want, e)
+			s.push(at, uint64(i), eventNone, 0, nil)
+			want = append(want, event{at: at, seq: uint64(i)})
 		}
 		slices.SortStableFunc(want, func(a, b event) int { return int(a.at - b.at) })
 		for i := range want {

@@ -174,14 +174,14 @@ func (w *World) node(id raft.NodeID) *Node {
 // at schedules run after a delay.
 func (w *World) at(delay int64, kind EventKind, node uint8, run func()) {
 	w.seq++
-	w.ahead.push(event{at: w.now + max(delay, 0), seq: w.seq, kind: kind, node: node, run: run})
+	w.ahead.push(w.now+max(delay, 0), w.seq, kind, node, run)
 }
 
 // strikeAfter schedules a fault. Of all events of one instant faults come last,
 // so that a recorded list of them finds the world in the same state.
 func (w *World) strikeAfter(delay int64, run func()) {
 	w.seq++
-	w.ahead.push(event{at: w.now + max(delay, 0), seq: w.seq | 1<<63, kind: eventFault, run: run})
+	w.ahead.push(w.now+max(delay, 0), w.seq|1<<63, eventFault, 0, run)
 }
 
 // runUntil runs events up to a virtual time, or until done returns true.
@@ -201,13 +201,14 @@ func (w *World) runUntil(end int64, done func() bool) bool {
 		if w.seq > eventsMax && w.seq > eventsMax+w.eventsExplained() {
 			w.fail(Stuck, "V4 bounded work", e.node, "the run exceeds its limit with %d events; the last is of kind %s", w.seq, e.kind)
 		}
+		kind, node := e.kind, e.node // run may reuse the event's slot
 		if !e.void() {
 			e.run()
-			w.film.lookAtStorage(&e)
+			w.film.lookAtStorage(kind, node)
 		}
 		// What draws faults goes on when there are none any more. A recorded run has no such event, and
 		// must end its phases at the same moments.
-		if done != nil && e.kind != eventFault && done() {
+		if done != nil && kind != eventFault && done() {
 			return true
 		}
 	}

@@ -44,6 +44,7 @@ const syncBytes = 4 << 20
 type Writer struct {
 	dir     *Dir
 	content Content
+	path    string // of the finished file
 
 	next       func() error // what the next Step does; nil: done
 	err        error        // the first failure; the writer is dead
@@ -106,7 +107,7 @@ func (d *Dir) Create(c Content) *Writer {
 	if c.Source == nil {
 		panic("snapshot: Create requires a non-nil Content.Source")
 	}
-	w := &Writer{dir: d, content: c}
+	w := &Writer{dir: d, content: c, path: d.path(snapName(c.Meta.Last))}
 	w.footer.stateHash = c.StateHash
 	w.next = w.open
 	return w
@@ -141,7 +142,7 @@ func (w *Writer) Abort() {
 var errAborted = errors.New("aborted")
 
 func (w *Writer) fail(err error) {
-	w.err = fmt.Errorf("snapshot: write %s: %w", w.dir.path(snapName(w.content.Meta.Last)), err)
+	w.err = fmt.Errorf("snapshot: write %s: %w", w.path, err)
 	w.next = nil
 	w.release()
 	if w.file != nil {
@@ -161,7 +162,7 @@ func (w *Writer) release() {
 	}
 }
 
-func (w *Writer) tempPath() string { return w.dir.path(snapName(w.content.Meta.Last) + tempSuffix) }
+func (w *Writer) tempPath() string { return w.path + tempSuffix }
 
 // open creates the temporary file, in place of one that a crash left behind.
 func (w *Writer) open() error {
@@ -282,7 +283,7 @@ func (w *Writer) rename() error {
 		return err
 	}
 	w.next, w.renamed = w.syncDir, true
-	return w.dir.fs.Rename(w.tempPath(), w.dir.path(snapName(w.content.Meta.Last)))
+	return w.dir.fs.Rename(w.tempPath(), w.path)
 }
 
 func (w *Writer) syncDir() error {

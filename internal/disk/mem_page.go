@@ -26,8 +26,10 @@ func isZero(b []byte) bool { return bytes.Equal(b, zeros[:len(b)]) }
 func newPage(b []byte) page {
 	tail := max(len(b)-tailBytes, 0)
 	head := tail
-	for head >= tailBytes && isZero(b[head-tailBytes:head]) {
-		head -= tailBytes
+	for _, step := range [...]int{8 * tailBytes, tailBytes} {
+		for head >= step && isZero(b[head-step:head]) {
+			head -= step
+		}
 	}
 	var both strings.Builder // one allocation
 	both.Grow(head + len(b) - tail)

@@ -1,9 +1,6 @@
 package disk
 
-import (
-	"maps"
-	"slices"
-)
+import "slices"
 
 // Volatile lists the files that a power loss at this moment could take away or
 // change: something that was written to them is not synced, or their name isn't,
@@ -12,12 +9,12 @@ func (m *Mem) Volatile() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var names []string
-	for _, name := range slices.Sorted(maps.Keys(m.names)) {
-		n := m.names[name]
+	for name, n := range m.names {
 		if m.durable[name] != n || len(n.pending) > 0 || len(n.stale) > 0 || m.renamed(name) {
 			names = append(names, name)
 		}
 	}
+	slices.Sort(names)
 	return names
 }
 
