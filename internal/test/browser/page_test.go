@@ -27,13 +27,19 @@ const overflow = `[
 		r.getBoundingClientRect().bottom > document.getElementById("panels").getBoundingClientRect().bottom + 1 && "the log of n" + r.dataset.node + " is cut off"),
 ].filter(Boolean).join(", ")`
 
+// clipped describes the results that are cut off: in the clients' boxes, and in a list of up to four requests.
+const clipped = `[
+	...[...document.querySelectorAll(".client small")].filter((e) => e.scrollWidth > e.clientWidth),
+	...[...document.querySelectorAll("#clients:not(:has(> :nth-child(5))) .ask")].filter((e) => e.getBoundingClientRect().bottom > e.parentNode.getBoundingClientRect().bottom + 1),
+].map((e) => e.textContent + " is cut off").join(", ")`
+
 // throughLesson presses Page Down up to a lesson's last step, and lists the problems of its steps.
 const throughLesson = `(() => {
 	const text = (id) => document.getElementById(id).textContent, told = new Set(), problems = new Set();
 	let last = {};
 	for (let presses = 0; presses < 100; presses++) {
 		told.add(text("tell"));
-		const problem = ` + overflow + ` || ` + overlaps + ` || document.querySelector("#verdict.failed, #tell.past")?.textContent;
+		const problem = ` + overflow + ` || ` + overlaps + ` || ` + clipped + ` || document.querySelector("#verdict.failed, #tell.past")?.textContent;
 		if (problem) problems.add("step " + told.size + ": " + problem);
 		const now = {tell: text("tell"), asks: text("answers"), picture: ` + pictureText + `};
 		if (now.tell !== last.tell && !now.asks && !last.asks && now.picture === last.picture) problems.add("step " + told.size + " has the picture of the step before");

@@ -117,13 +117,14 @@ export class Ring {
   #link(m, o, network, selected) {
     const a = m.node, b = o.node, p = this.#at(a), q = this.#at(b), there = isCut(network, a, b), back = isCut(network, b, a);
     const degraded = network.degraded?.some((l) => l.includes(a) && l.includes(b)), transfer = m.snapshotFrom === b || o.snapshotFrom === a;
-    const parts = [];
+    // The clients' routes run up the center line, where a cross would seem to cut them.
+    const parts = [], middle = Math.abs(p.x + q.x - 100) < 1 ? 0.39 : 0.5;
     if (there === back) {
       parts.push(line(p, q, there ? "cut" : transfer ? "transfer" : degraded ? "degraded" : ""));
-      if (there) parts.push(cross(along(p, q, 0.5)));
+      if (there) parts.push(cross(along(p, q, middle)));
     } else {
       const [from, to] = there ? [p, q] : [q, p], head = 1 - (this.layout.outer + 1) / distance(p, q);
-      parts.push(line(along(from, to, 0, 1.1), along(from, to, 1, 1.1), "cut"), cross(along(from, to, 0.5, 1.1)), arrow(from, to, head, 1.1, "blocked"),
+      parts.push(line(along(from, to, 0, 1.1), along(from, to, 1, 1.1), "cut"), cross(along(from, to, middle, 1.1)), arrow(from, to, head, 1.1, "blocked"),
         line(along(to, from, 0, 1.1), along(to, from, 1, 1.1), ""), arrow(to, from, head, 1.1, ""));
     }
     const key = `link-${a}-${b}`, state = there && back ? "cut" : there ? `cut from n${a} to n${b}` : back ? `cut from n${b} to n${a}` : degraded ? "slow or lossy" : "connected";

@@ -35,7 +35,7 @@ export class Routes {
     // Every client of the run has its own place, so that no client moves when another appears.
     const names = film.clients.length > CLIENTS_MAX ? [...film.clients.slice(0, CLIENTS_MAX - 1), "Others"] : film.clients;
     const slotOf = (/** @type {Ask} */ a) => Math.min(film.clients.indexOf(a.by || "Client"), names.length - 1);
-    const width = Math.min(Math.max(17, ...names.map((name) => 2.6 * name.length + 4)), 27, 100 / names.length);
+    const width = Math.min(Math.max(21, ...names.map((name) => 2.6 * name.length + 4)), 27, 100 / names.length);
     const placeOf = (/** @type {number} */ slot) => layout.client(slot, names.length, width);
     // A route ends with the member's process, although the client may still wait.
     const asks = current.filter((a) => layout.points.has(a.node) && !film.lives.get(a.node)?.some((l) => !l.up && a.at < l.at && l.at <= time));

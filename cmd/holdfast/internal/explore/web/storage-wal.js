@@ -62,7 +62,7 @@ function firstChoice(batches, batch, disk) {
 
 /** @param {Disk} disk */
 function counters(disk) {
-  return el("p", {class: "st-figures"}, el("small", {}, `Since ${(disk.since / 1e6).toFixed(3)} s:`),
+  return el("p", {class: "st-figures"}, el("small", {}, `Since ${(Math.floor(disk.since / 1e3) / 1e3).toFixed(3)} s:`),
     figure(disk.syncs, disk.syncs === 1 ? "sync" : "syncs", "st-syncs"),
     disk.failed ? figure(disk.failed, "failed", "st-bad") : "",
     disk.writes >= 0 ? figure(disk.writes, `${disk.writes === 1 ? "write" : "writes"} stored`, "st-writes") : "");
