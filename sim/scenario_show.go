@@ -19,7 +19,7 @@ func (t *tokens) showStep() (step, error) {
 	d := &showStep{}
 	for !t.done() {
 		if !slices.Contains(partNames, t.peek()) {
-			return nil, t.wantOf("a part of the picture ("+strings.Join(partNames, ", ")+")", partNames)
+			return nil, t.wantOf("a part of the picture", partNames)
 		}
 		d.parts = append(d.parts, t.next())
 	}

@@ -24,7 +24,7 @@ type viewStep struct {
 func (t *tokens) viewStep() (step, error) {
 	t.next()
 	if !slices.Contains(viewNames, t.peek()) {
-		return nil, t.wantOf("a view ("+strings.Join(viewNames, ", ")+")", viewNames)
+		return nil, t.wantOf("a view", viewNames)
 	}
 	d := &viewStep{name: t.next()}
 	if t.done() {
