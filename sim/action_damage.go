@@ -21,7 +21,9 @@ var damageVerbs = []verb{
 	{"cut-log", []param{pTarget, pCount("pick")}, doCutLog, "truncates the newest WAL segment at the start of one of its last batches"},
 	{"losewrite", []param{pTarget, pPart, pErrors}, doLoseWrite, "acknowledges a write and its sync, but keeps the old content"},
 	{"misread", []param{pTarget, pPart, pErrors, pFor}, doMisread, "makes reads return the following block"},
-	{"wipe", []param{pTarget, pFor}, doWipe, "restarts the member with an empty disk"},
+	{"wipe", []param{pTarget, pFor}, doWipe, "restarts the member with an empty disk. In a scenario with this step, every member writes its client URLs to the log at each start, as the server does"},
+	{"replace-disk", []param{pTarget, pFor}, doReplaceDisk,
+		"is `wipe` without those log entries, so the run before it is unchanged: the simulator tells the peers which members have served clients"},
 }
 
 var (
@@ -247,6 +249,15 @@ func doWipe(w *World, a *Action) bool {
 	}
 	n.replaceDisk(&diskCopy{fs: disk.NewMem(), released: n.disks.released}, a.For)
 	w.count.add("disks wiped")
+	return true
+}
+
+// doReplaceDisk is doWipe for a run whose members may not have published their client URLs.
+func doReplaceDisk(w *World, a *Action) bool {
+	if !doWipe(w, a) {
+		return false
+	}
+	w.diskReplaced = true
 	return true
 }
 

@@ -28,6 +28,8 @@ type Node struct {
 	host    *host.Host // of its process; nil: there is none
 	up      bool       // the process has opened its replica
 	monitor monitor
+	// served: a process of this member would have published its client URLs, in a run that publishes none.
+	served  bool
 	hearsay raft.Index // the highest commit index among the peers that the process has reached
 	force   forceFlag
 	// life numbers the processes; events that an earlier one scheduled are void.

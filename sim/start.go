@@ -27,6 +27,7 @@ func (n *Node) start() {
 	world := process{n, n.life}
 	n.host = host.New(world)
 	n.host.Log = func(line string) { w.trace.line(w.now, eventStart, uint8(n.id), "%s", line) }
+	n.host.Published = w.countsAsPublished
 	n.host.Latency = time.Duration(w.plan.Net.DelayMin+w.plan.Net.DelayMean) * time.Microsecond
 	if w.load == nil || n.force == forceAsked {
 		n.host.Latency = 0 // the next line of a scenario expects the member to be up
@@ -246,6 +247,7 @@ func (n *Node) publish() {
 	case m.serving || m.publishing:
 	case !n.w.publishes:
 		m.serving = raftOf(n.rep).Status().Leader != 0 && n.last.applied == uint64(n.last.commit)
+		n.served = n.served || m.serving
 	default:
 		m.publishing = true
 		name := "n" + n.id.String()
@@ -259,7 +261,8 @@ func (n *Node) publish() {
 
 // publishes reports whether the members of a run publish their client URLs. A written
 // scenario counts on its log holding only its own writes, so its members publish only if
-// that matters: when it wipes a disk.
+// that matters: when it has a wipe line. The explorer uses replace-disk instead, because an
+// action of its user must not change the run before that action.
 func publishes(s *Scenario) bool {
 	if s == nil || s.Swarm {
 		return true
@@ -270,4 +273,12 @@ func publishes(s *Scenario) bool {
 		}
 	}
 	return false
+}
+
+// countsAsPublished reports whether rosters list client URLs for a member although the log has
+// none. After a replace-disk, they do for each member that would have published its URLs. Its
+// peers then know that the member has had data, and the member rejoins as it does in production.
+func (w *World) countsAsPublished(id raft.NodeID) bool {
+	n := w.node(id)
+	return w.diskReplaced && n != nil && n.served
 }

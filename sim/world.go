@@ -40,6 +40,8 @@ type World struct {
 	restored bool
 	// publishes: members publish their client URLs.
 	publishes bool
+	// diskReplaced: a replace-disk action has run.
+	diskReplaced bool
 	// unplayed are the statements of a scenario that have not finished, the current one first.
 	unplayed []statement
 	// branch is the line of a scenario that will abandon the current statement, or nil.

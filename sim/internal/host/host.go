@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
@@ -39,6 +40,8 @@ type Host struct {
 	Log func(line string)
 	// Latency is the one-way delay of requests and responses.
 	Latency time.Duration
+	// Published, if not nil, reports whether rosters list a client URL for a member that has published none.
+	Published func(raft.NodeID) bool
 	// Condition is the last reason that recovery.Start gave for waiting.
 	Condition reason.Condition
 

@@ -38,13 +38,19 @@ func (t *task) submit(r replica.Request, timeout time.Duration) replica.Reply {
 	return reply
 }
 
-func (r *running) roster(members []state.Member) recovery.Roster {
-	return recovery.RosterOf(r.Config.Cluster, r.Replica.Core.Status(), members)
+func (h *Host) roster(r *running, members []state.Member) recovery.Roster {
+	roster := recovery.RosterOf(r.Config.Cluster, r.Replica.Core.Status(), members)
+	for i, m := range roster.Members {
+		if id := raft.NodeID(m.ID); len(m.ClientURLs) == 0 && h.Published != nil && h.Published(id) {
+			roster.Members[i].ClientURLs = []string{"http://n" + id.String() + ":2379"}
+		}
+	}
+	return roster
 }
 
 func (t *task) serveSurvey() (recovery.Roster, error) {
 	if r := t.host.running; r != nil {
-		return r.roster(r.Replica.Apply.State().Members()), nil
+		return t.host.roster(r, r.Replica.Apply.State().Members()), nil
 	}
 	return t.host.waiting.Response.Roster, t.host.waiting.Response.Err
 }
@@ -57,7 +63,7 @@ func (t *task) serveMembers() (recovery.Roster, error) {
 	if reply.Err != nil {
 		return recovery.Roster{}, fmt.Errorf("%w: %v", recovery.ErrNoQuorum, reply.Err)
 	}
-	return t.host.running.roster(reply.View.Members()), nil
+	return t.host.roster(t.host.running, reply.View.Members()), nil
 }
 
 func (t *task) serveReadmit(asked recovery.Readmission) error {

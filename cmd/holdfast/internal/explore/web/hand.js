@@ -15,7 +15,7 @@ function memberTools({cluster}, m, write) {
   /** @type {Tool} */
   const corrupt = ["Corrupt a sector", "Overwrites a sector of a synced WAL batch. The member finds the damage when it next reads the batch, as in a restart.", `rot ${n} payload garbage pick ${m.durable}`];
   if (m.removed || m.joining) return [];
-  if (!m.up) return [["Restart", "Starts the member from its disk.", `start ${n}`], ["Replace the disk", "Starts the member with an empty disk. The whole run is simulated again, with members that publish their client URLs.", `wipe ${n} for 1ms`], corrupt];
+  if (!m.up) return [["Restart", "Starts the member from its disk.", `start ${n}`], ["Replace the disk", "Starts the member with an empty disk.", `replace-disk ${n} for 1ms`], corrupt];
   /** @type {(Tool | false | undefined)[]} */
   const list = [
     ["Crash", "Cuts the power. Unsynced writes may be lost.", `crash ${n}`],
