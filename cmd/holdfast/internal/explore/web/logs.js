@@ -71,12 +71,12 @@ export class Logs {
     // While a deposed leader still runs, there are two leaders; selecting one shows its indexes.
     const leader = plain ? undefined : cluster.find((m) => m.up && m.role === "leader" && thing?.kind === "member" && thing.node === m.node) || leaderOf(cluster);
     const width = $("logs").clientWidth / parseFloat(getComputedStyle(document.documentElement).fontSize), narrow = plain || width < 30;
-    const head = narrow ? 4.4 : 8.3, numbers = narrow ? 0 : 2.3;
+    const head = plain ? 4.8 : narrow ? 4.4 : 8.3, numbers = narrow ? 0 : 2.3;
     const room = Math.max(9, width - head - 2 * numbers - 5 * GAP - (film.reconfigures ? 6 : 0));
     /** @type {Map<number, number>} */
     const widths = new Map([[0, 1]]);
     const widthOf = (/** @type {number} */ i) => widths.get(i) ?? widths.set(i, columnWidth(film, cluster, i)).get(i) ?? 0;
-    const wanted = [...thing?.kind === "entry" && thing.index <= Math.max(...cluster.map(lastOf)) ? [thing.index] : [], ...leader?.progress?.map((p) => p.next) || []];
+    const wanted = [...thing?.kind === "entry" && thing.index <= Math.max(...cluster.map(lastOf)) ? [thing.index] : [], ...leader?.progress?.flatMap((p) => (p.match ? [p.next, p.match + 1] : [p.next])) || []];
     const columns = columnsOf(cluster, wanted, this.expanded ? Infinity : room, widthOf);
     const template = `${head}rem auto ${columns.map((i) => (i ? `minmax(${widthOf(i)}rem, ${Math.max(3.8, 1.25 * widthOf(i))}rem)` : "1rem")).join(" ")} minmax(0, 1fr) repeat(2, ${numbers}rem)`;
     const progress = (/** @type {(string | Node)[]} */ cells) => (narrow ? [] : cells.map((c, i) => el("span", {class: "number", style: `grid-column:${columns.length + 4 + i}`}, c)));
