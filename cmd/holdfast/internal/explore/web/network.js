@@ -38,7 +38,7 @@ function detail(m, cluster) {
   if (!m.up) return "";
   if (m.paused) return roleOf(m, cluster);
   if (m.snapshotFrom) return "receiving snapshot";
-  if (m.role === "candidate" && !m.granted?.includes(m.node)) return "syncing vote";
+  if (m.role === "candidate" && !m.granted?.includes(m.node)) return "syncing term";
   if (m.role?.endsWith("candidate")) {
     const granted = m.granted || [], count = (/** @type {number[]} */ voters) => `${voters.filter((v) => granted.includes(v)).length}/${voters.length}`;
     return `${m.role === "candidate" ? "votes" : "pre-votes"} ${[m.oldVoters, m.voters].filter((v) => v !== undefined).map(count).join(", ")}`;
@@ -90,7 +90,7 @@ export class Ring {
     const cut = cluster.map((o) => o.node).filter((o) => isCut(network, m.node, o));
     // The label moves away from the center, and so from the neighbor's timer.
     const label = el("span", {class: "role", "data-part": "roles", style: `margin-left:${((at.x - 50) / 12).toFixed(2)}cqw`},
-      el("span", {}, role), el("small", {"data-part": "details"}, more));
+      el("span", {}, role), el("small", {"data-part": "terms"}, more));
     return button(`member-${m.node}`, () => this.actions.select({kind: "member", node: m.node}), {
       class: `member ${m.up ? role : "down"} term-${m.term % 7}${this.layout.isUpper(m.node) ? " upper" : ""}`, style: placed(at), "aria-pressed": String(pressed),
       "aria-label": [`n${m.node}`, role, `term ${m.term}`, more, cut.length ? `can't send to ${names(cut)}` : ""].filter(Boolean).join(", "),
@@ -117,8 +117,8 @@ export class Ring {
   #link(m, o, network, selected) {
     const a = m.node, b = o.node, p = this.#at(a), q = this.#at(b), there = isCut(network, a, b), back = isCut(network, b, a);
     const degraded = network.degraded?.some((l) => l.includes(a) && l.includes(b)), transfer = m.snapshotFrom === b || o.snapshotFrom === a;
-    // The clients' routes run up the center line, where a cross would seem to cut them.
-    const parts = [], middle = Math.abs(p.x + q.x - 100) < 1 ? 0.39 : 0.5;
+    // The clients' routes run up the center line, where a cross would seem to cut them. In a ring of five, two links cross at 0.38.
+    const parts = [], middle = Math.abs(p.x + q.x - 100) < 1 ? 0.45 : 0.5;
     if (there === back) {
       parts.push(line(p, q, there ? "cut" : transfer ? "transfer" : degraded ? "degraded" : ""));
       if (there) parts.push(cross(along(p, q, middle)));
