@@ -59,7 +59,7 @@ var Labs = []*Lab{
 		Name: "campaign", Topic: "elections", Level: 2, Title: "Running an election", Package: "raft",
 		Functions: []string{"Node.resetElectionTimer", "Node.becomeCandidate", "Node.countOwnVote", "Node.tally"},
 		scenarios: []string{"single-member", "three-members", "failover", "rival-candidates", "split-votes", "isolated-follower", "transfers", "overlapping-campaigns"},
-		units:     []string{"lost-election"},
+		units:     []string{"lost-election", "timeout-range", "vote-requests"},
 		seeds:     clusterSeeds, faults: "crash,network",
 	},
 	{
@@ -79,7 +79,7 @@ var Labs = []*Lab{
 		Name: "compaction", Topic: "MVCC", Level: 3, Title: "Compacting the history", Package: "mvcc",
 		Functions: []string{"Store.Compact", "item.kept"},
 		scenarios: []string{"few-keys", "many-keys", "watchers", "store-snapshots", "tombstones", "refused-compactions"},
-		units:     []string{"queued-work", "compaction-hash"},
+		units:     []string{"queued-work", "compaction-hash", "fresh-view"},
 		seeds:     []uint64{1, 2, 4, 5, 6, 7, 9, 10}, faults: "kill", // these workloads compact
 	},
 	{

@@ -61,6 +61,9 @@ var wrong = map[string][]variant{
 	},
 	"campaign": {
 		edit("19 timeouts are not random", " + n.cfg.Rand.IntN(n.cfg.ElectionTicks)", ""),
+		edit("a timeout can be twice the minimum", "IntN(n.cfg.ElectionTicks)", "IntN(n.cfg.ElectionTicks+1)"),
+		edit("learners are asked for votes", "m.votes() && ", ""),
+		edit("every election is a transfer", "why == ReasonTimeoutNow", "true"),
 		edit("requests don't wait for the disk", "n.sendInTerm(", "n.send("),
 		edit("the own vote is never counted", "n.ballot.answer(n.cfg.ID, true)", ""),
 		edit("pre-votes elect a leader", "n.role == PreCandidate", "false"),

@@ -53,3 +53,18 @@ func compactionHash() error {
 	}
 	return err
 }
+
+func freshView() error {
+	s, _, err := compacted()
+	if err != nil {
+		return err
+	}
+	s.View()
+	if err := s.Compact(3); err != nil {
+		return fmt.Errorf("a store at revision 6 refused to compact at revision 3: %w", err)
+	}
+	if rev := s.View().CompactRevision(); rev != 3 {
+		return fmt.Errorf("after a compaction at revision 3, readers got a view with the compacted revision %d, so they can still read the discarded history", rev)
+	}
+	return nil
+}

@@ -2,6 +2,8 @@ package unit
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 
 	"github.com/holdfast-db/holdfast/raft"
 )
@@ -90,6 +92,47 @@ func lostElection() error {
 		return errors.New("a candidate did not wait for the third voter after one refusal")
 	case refuse(3) != raft.Follower:
 		return errors.New("a candidate that two of three voters have refused did not give up, so it waits for a whole election timeout")
+	}
+	return nil
+}
+
+func timeoutRange() error {
+	config := raft.DefaultConfig(1, 1, 1)
+	config.ElectionTicks, config.HeartbeatTicks = 10, 1
+	m, drawn := startMember(config, 0), map[int]bool{}
+	for range 1000 {
+		if m.Tick(); !m.grants(2) { // each grant resets the timer
+			return errors.New("a member that granted a vote after every tick started an election, so its election timer was not reset")
+		}
+		_, timeout := m.ElectionTimer()
+		if timeout < 10 || timeout >= 20 {
+			return fmt.Errorf("with ElectionTicks 10, a member chose an election timeout of %d ticks; the timeout must be 10 to 19 ticks", timeout)
+		}
+		drawn[timeout] = true
+	}
+	if len(drawn) < 5 {
+		return fmt.Errorf("1000 election timeouts had only %d of the 10 possible values, so candidates often start together", len(drawn))
+	}
+	return nil
+}
+
+func voteRequests() error {
+	m := startMember(raft.DefaultConfig(1, 1, 1), 3, raft.Member{ID: 4})
+	m.Campaign()
+	var asked []raft.NodeID
+	for _, request := range m.receive(raft.Message{Type: raft.RequestPreVoteReply, From: 2, Term: 2}) {
+		switch {
+		case request.Type != raft.RequestVote:
+			continue
+		case request.LogEnd != raft.EntryID{Index: 3, Term: 1}:
+			return fmt.Errorf("a candidate with the last entry 3@1 requested a vote with the LogEnd %d@%d", request.LogEnd.Index, request.LogEnd.Term)
+		case request.Transfer:
+			return errors.New("a candidate set Transfer although no leader had asked for the election, so it can depose a leader that is alive")
+		}
+		asked = append(asked, request.To)
+	}
+	if slices.Sort(asked); !slices.Equal(asked, []raft.NodeID{2, 3}) {
+		return fmt.Errorf("candidate 1 requested votes from the members %v; the other voters are 2 and 3, and 4 is a learner", asked)
 	}
 	return nil
 }

@@ -10,14 +10,19 @@ type member struct {
 
 // newMember starts the member in term 1. A snapshot covers its log, whose entries up to index committed have term 1.
 func newMember(committed raft.Index, reportTicks int) *member {
-	voters := raft.Configuration{Members: []raft.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}}
+	config := raft.DefaultConfig(1, 1, 1)
+	config.ElectionSpreadTicks = 1 // every timeout is ElectionTicks
+	config.ReportTicks = reportTicks
+	return startMember(config, committed)
+}
+
+// startMember is newMember with any configuration, and with members beside the three voters.
+func startMember(config raft.Config, committed raft.Index, others ...raft.Member) *member {
+	voters := raft.Configuration{Members: append([]raft.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}, others...)}
 	disk := raft.DiskState{HardState: raft.HardState{Term: 1, Commit: committed}, Snapshot: raft.SnapshotMeta{Config: raft.ConfigAt{Config: voters}}}
 	if committed > 0 {
 		disk.Snapshot.Last = raft.EntryID{Index: committed, Term: 1}
 	}
-	config := raft.DefaultConfig(1, 1, 1)
-	config.ElectionSpreadTicks = 1 // every timeout is ElectionTicks
-	config.ReportTicks = reportTicks
 	node, err := raft.New(config, disk)
 	if err != nil {
 		panic(err) // the arguments are constants

@@ -19,6 +19,9 @@ var Checks = map[string]Check{
 	"voter-timer":       {"One member grants a vote, and later refuses one, shortly before its election timeout.", voterTimer},
 	"refused-candidate": {"One voter must refuse a candidate, and can then vote in the same term.", refusedCandidate},
 	"lost-election":     {"One candidate is refused by both other voters.", lostElection},
+	"timeout-range":     {"One member resets its election timer many times.", timeoutRange},
+	"vote-requests":     {"One candidate requests votes in a cluster with a learner.", voteRequests},
+	"fresh-view":        {"One store is read before and after a compaction.", freshView},
 	"queued-work":       {"One store is compacted twice before the physical work begins.", queuedWork},
 	"compaction-hash":   {"One of two stores misses a compaction.", compactionHash},
 }
