@@ -78,7 +78,11 @@ func (f *shrinkFlags) shrink(c *cobra.Command) error {
 	if err := os.WriteFile(f.file, []byte(head+sim.Script(o, least)), 0o644); err != nil {
 		return cli.ExitWith(cli.ExitNo, err)
 	}
-	fmt.Fprintf(c.OutOrStdout(), "%d of %d actions remain after %d runs\nreplay: %s sim replay %s%s\n", after, before, s.Tried, Program(), cli.Quoted(f.file), f.bugFlag())
+	fmt.Fprintf(c.OutOrStdout(), "%d of %d actions remain after %d runs\n", after, before, s.Tried)
+	if after == 0 {
+		fmt.Fprintln(c.OutOrStdout(), "the failure needs no action; the seed's workload, background fault rates and closing faults are unchanged")
+	}
+	fmt.Fprintf(c.OutOrStdout(), "replay: %s sim replay %s%s\n", Program(), cli.Quoted(f.file), f.bugFlag())
 	return nil
 }
 
