@@ -60,7 +60,7 @@ func (t *tokens) step() (step, error) {
 		return t.claim()
 	}
 	if verbNamed(t.peek()) == nil {
-		return nil, t.wantOf("a step or an action", slices.Concat(verbNames(), stepNames, experimentWords))
+		return nil, t.wantOf("an action or another step", slices.Concat(verbNames(), stepNames, experimentWords))
 	}
 	a, err := t.action()
 	return &actionStep{a}, err
