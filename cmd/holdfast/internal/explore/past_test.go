@@ -95,8 +95,13 @@ put x 2 on 3`)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := sim.Run(sim.Options{Scenario: s}); r.Failure != nil {
+		var trace strings.Builder
+		if r := sim.Run(sim.Options{Scenario: s, Trace: &trace}); r.Failure != nil {
 			t.Errorf("%s: %s", name, r.Failure.Text)
+		}
+		// A member that has served must not start as a founder again. The early one has not served.
+		if known := strings.Contains(trace.String(), "member 3 has already been bootstrapped"); known != (name != "early") {
+			t.Errorf("%s: the peers know that the member has had data: %v", name, known)
 		}
 	}
 }
