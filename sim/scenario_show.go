@@ -8,8 +8,9 @@ import (
 // noteShow: the scenario introduces parts of the explorer's picture. Note.What lists the parts.
 const noteShow NoteKind = "show"
 
-// partNames are the parts that the explorer can hide (web/film.js), and "all".
-var partNames = []string{"roles", "clients", "logs", "messages", "commits", "terms", "timers", "all"}
+// partNames are the parts that the explorer can hide (web/film.js), "all" of them, and the heartbeats, which are
+// otherwise drawn only if the user asks for them.
+var partNames = []string{"roles", "clients", "logs", "messages", "commits", "terms", "timers", "all", "heartbeats"}
 
 // showStep is "show [PART …]". In a scenario with this step, the explorer hides each part until a step names the part.
 type showStep struct{ parts []string }

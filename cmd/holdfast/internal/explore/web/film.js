@@ -183,9 +183,14 @@ export class Film {
     return {left: Math.max(0, t.timeout - t.elapsed - (t.stopped ? 0 : time - t.at)), timeout: t.timeout, stopped: Boolean(t.stopped)};
   }
 
+  /** @param {number} time */
+  #introduced(time) {
+    return this.shows.filter((n) => n.at <= time).flatMap((n) => n.what?.split(" ") || []);
+  }
+
   /** The parts of the picture that the scenario has not introduced by a time. @param {number} time */
   hidden(time) {
-    const shown = this.shows.filter((n) => n.at <= time).flatMap((n) => n.what?.split(" ") || []);
+    const shown = this.#introduced(time);
     return this.shows.length && !shown.includes("all") ? PARTS.filter((part) => !shown.includes(part)) : [];
   }
 
@@ -198,10 +203,10 @@ export class Film {
   /**
    * The messages that are under way.
    * @param {number} time
-   * @param {boolean} all heartbeats, too
+   * @param {boolean} heartbeats include them even if the scenario has not introduced them
    */
-  flights(time, all) {
-    const list = [];
+  flights(time, heartbeats) {
+    const list = [], all = heartbeats || this.#introduced(time).includes("heartbeats");
     for (let i = upTo(this.frames, time, (f) => f.sent) - 1; i >= 0 && this.frames[i].sent >= time - Math.max(this.longest, this.lostFor); i--) {
       const frame = this.frames[i];
       const until = frame.arrives < 0 ? frame.sent + this.lostFor : frame.arrives; // a lost one is seen to leave
