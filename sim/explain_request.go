@@ -86,7 +86,7 @@ func (x *explainer) write(e *Explanation, o *op) {
 		}
 	}
 	if id.Index == 0 {
-		e.quote(rule{"No member has begun to store the write. Only a leader appends entries; other members forward writes to the leader.", "thesis §6.2", "server/replica/writes.go"})
+		e.quote(rule{"No member has begun to store the write. Only a leader creates entries; other members forward writes to the leader.", "thesis §6.2", "server/replica/writes.go"})
 		return
 	}
 	e.say("The write was appended as entry %d in term %d.", id.Index, id.Term)

@@ -22,6 +22,7 @@ func TestHunt(t *testing.T) {
 		return p.text("#hunt-text")
 	}
 	p.do(chromedp.Evaluate(`void (Math.random = () => 0.5)`, nil)) // the same hunt in every run
+	p.click("[data-key=member-2]")                                 // the first lesson hides the tabs until something is selected
 	p.click("[data-key=tab-hunt]")
 	found := run("#hunt-begin")
 	marks := ask[[]string](t, p.ctx, `[...document.querySelectorAll("#suspects button")].map(b => (b.click(), b.textContent))`)
