@@ -57,6 +57,7 @@ func TestLabelsLeaveTimersFree(t *testing.T) {
 // TestShortestTimerEndsFirst: the member with the marked arc, which is the shortest, becomes the first candidate.
 func TestShortestTimerEndsFirst(t *testing.T) {
 	p := open(t, explore(t, binary(t), "election"))
+	p.press(kb.PageDown) // the second step introduces the timers
 	shortest := ask[string](t, p.ctx, `[...document.querySelectorAll(".timer")].sort((a, b) => parseFloat(a.getAttribute("stroke-dasharray")) - parseFloat(b.getAttribute("stroke-dasharray")))[0].dataset.key`)
 	marked := p.count(".timer.next") == 1 && p.count(".timer.next[data-key="+shortest+"]") == 1
 	p.stepUntil(".member.candidate")
