@@ -115,7 +115,7 @@ func (x *explainer) uncommitted(e *Explanation, id raft.EntryID) {
 		e.say("Not committed. n%d, the leader of term %d, does not have this entry. A follower deletes an entry that conflicts with one from its leader, so this entry can be committed only if a member that still has it is elected.", l.id, l.Term)
 		e.cite("§5.3", "raft/append.go")
 	case raft.Term(l.Term) > id.Term:
-		e.say("Not committed. The entry is from term %d, and n%d leads term %d. However many replicas it has, it commits only when a majority stores a later entry from the leader's own term.", id.Term, l.id, l.Term)
+		e.say("Not committed. The entry is from term %d, and n%d leads term %d. However many replicas it has, this leader commits it only when a majority stores a later entry from the leader's own term.", id.Term, l.id, l.Term)
 		e.cite("§5.4.2", "raft/commit.go")
 		x.threat(e, id)
 	case x.ledger.configAt(l.id, x.now).Joint():
