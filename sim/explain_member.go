@@ -21,7 +21,7 @@ var reasonRules = []struct {
 	{raft.ReasonElectionLost, rule{"So many voters refused that it could not reach a majority. Giving up is an addition to Raft, whose candidate waits for its timeout.", "", "raft/election.go"}},
 	{raft.ReasonHigherTerm, rule{"A message carried a higher term. A member adopts that term and becomes a follower.", "§5.1", "raft/dispatch.go"}},
 	{raft.ReasonLeaderHeard, rule{"It received a message from the leader of its term.", "§5.2", "raft/append.go"}},
-	{raft.ReasonLogBehind, rule{"A candidate's log must be at least as up-to-date as the voter's, or the candidate could lack a committed entry. Holdfast also compares it with the commit index that other members have reported.", "§5.4.1", "raft/vote.go"}},
+	{raft.ReasonLogBehind, rule{"A candidate's log must be at least as up-to-date as the voter's, or the candidate could lack a committed entry. Holdfast also compares it with the last committed entry that other members have reported.", "§5.4.1", "raft/vote.go"}},
 	{raft.ReasonLeaseHeld, rule{"A member refuses to vote while it leads, or within the minimum election timeout of hearing from a leader, unless the leader has asked for the election.", "thesis §4.2.3", "raft/vote.go"}},
 	{raft.ReasonAlreadyVoted, rule{"It had already voted for another candidate in that term, or knew the term's leader. The second reason is an addition to Raft.", "§5.2", "raft/vote.go"}},
 	{raft.ReasonQuorumLost, rule{"A leader steps down if a majority has not responded for an election timeout.", "thesis §6.2", "raft/replicate.go"}},
