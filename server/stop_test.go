@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"runtime/pprof"
 	"slices"
 	"strings"
 	"testing"
@@ -49,6 +50,7 @@ func awaitStop(t *testing.T, s *Server, limit time.Duration) {
 	select {
 	case <-s.Stopped():
 	case <-time.After(limit):
+		pprof.Lookup("goroutine").WriteTo(t.Output(), 1) // shows which step of the stop is blocked
 		t.Fatalf("the member has not stopped within %v", limit)
 	}
 }

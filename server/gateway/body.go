@@ -5,8 +5,13 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 	"sync"
+	"time"
 )
+
+// restTimeout is how long the rest of a body may take to arrive after its stream has ended.
+const restTimeout = 100 * time.Millisecond
 
 // streamBody is the body of a request stream.
 //
@@ -18,18 +23,56 @@ type streamBody struct {
 	io.ReadCloser
 	endStream context.CancelFunc // ends the stream
 	skipOnce  sync.Once
+
+	reading  sync.Mutex // held during a read
+	finished bool       // grpc-gateway's goroutine may not read any more; guarded by reading
 }
 
 // newStream returns the request with a context and a body for its stream. The
 // caller calls end when the stream has ended.
-func newStream(r *http.Request) (stream *http.Request, end context.CancelFunc) {
-	ctx, end := context.WithCancel(r.Context())
+func newStream(w http.ResponseWriter, r *http.Request) (stream *http.Request, end func()) {
+	ctx, cancel := context.WithCancel(r.Context())
+	body := &streamBody{ReadCloser: r.Body, endStream: cancel}
 	stream = r.WithContext(ctx)
-	stream.Body = &streamBody{ReadCloser: r.Body, endStream: end}
-	return stream, end
+	stream.Body = body
+	return stream, func() {
+		cancel()
+		if r.ProtoMajor == 1 { // HTTP/2 resets the stream
+			body.finish(w)
+		}
+	}
+}
+
+// finish discards the rest of the body, or closes the connection if the body does not end soon.
+// Otherwise net/http would wait for the end of the body without a limit, which delays a stop, or
+// would parse the rest of the body as the next request.
+func (b *streamBody) finish(w http.ResponseWriter) {
+	conn, deadline := http.NewResponseController(w), time.Now().Add(restTimeout)
+	if conn.SetReadDeadline(deadline) != nil {
+		return // a WebSocket, or a closed connection
+	}
+	b.reading.Lock()
+	defer b.reading.Unlock()
+	b.finished = true
+	_, err := io.Copy(io.Discard, b.ReadCloser)
+	// An expired deadline may have failed net/http's own read, which cancels all later requests.
+	if err != nil || conn.SetReadDeadline(time.Time{}) != nil || time.Now().After(deadline) {
+		closeAfterResponse(w)
+	}
+}
+
+// closeAfterResponse makes net/http close the connection after a response whose header may have
+// been sent. An exceeded MaxBytesReader is the only way to request that.
+func closeAfterResponse(w http.ResponseWriter) {
+	_, _ = io.ReadAll(http.MaxBytesReader(w, io.NopCloser(strings.NewReader(" ")), 0))
 }
 
 func (b *streamBody) Read(p []byte) (int, error) {
+	b.reading.Lock()
+	defer b.reading.Unlock()
+	if b.finished {
+		return 0, io.EOF
+	}
 	n, err := b.ReadCloser.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
 		b.endStream()

@@ -56,8 +56,8 @@ func New(conn *Conn) http.Handler {
 			// Answers must not wait for the end of the requests. With HTTP/2
 			// they never do, and the call returns an error that doesn't matter.
 			_ = http.NewResponseController(w).EnableFullDuplex()
-			var end context.CancelFunc
-			r, end = newStream(r)
+			var end func()
+			r, end = newStream(w, r)
 			defer end()
 		} else { // grpc-gateway reads the rest of a body, however long
 			r.Body = http.MaxBytesReader(w, r.Body, bodyMax)
