@@ -76,7 +76,7 @@ func (n *inode) clone() *inode {
 		pages:       slices.Clone(n.pages),
 		size:        n.size,
 		durableSize: n.durableSize,
-		saved:       maps.Clone(n.saved),
+		saved:       n.saved.clone(),
 		stale:       maps.Clone(n.stale),
 		pending:     slices.Clone(n.pending),
 		pendingSize: n.pendingSize,
@@ -118,6 +118,7 @@ func (m *Mem) loseUnsynced(d *dice) {
 		m.used += n.space()
 	}
 	m.names = maps.Clone(m.durable)
+	clear(m.listings)
 }
 
 // crash leaves a file with its durable content and some of the rest.
@@ -153,16 +154,16 @@ func (n *inode) crash(d *dice) {
 // revert puts the durable pages back. A page whose sync failed may have
 // reached the disk before the failure.
 func (n *inode) revert(d *dice) {
-	for i, durable := range n.saved {
-		n.pages[i] = durable
+	for _, durable := range n.saved.list {
+		n.pages[durable.number] = durable.page
 	}
 	for _, i := range slices.Sorted(maps.Keys(n.stale)) {
-		if _, again := n.saved[i]; !again && !d.rareKeep() {
+		if n.saved.find(i) == nil && !d.rareKeep() {
 			n.pages[i] = n.stale[i]
 		}
 	}
 	n.stale = nil
-	clear(n.saved)
+	n.saved.clear()
 	n.size = int64(len(n.pages)) * pageBytes
 }
 

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 )
@@ -32,6 +31,8 @@ type Mem struct {
 	dirs    map[string]bool
 	changes []nameChange
 	locks   map[string]*memLock
+	// listings caches the result of List by directory. link and unlink keep the cache current.
+	listings map[string][]string
 
 	// generation counts the kills; a handle of an older one is dead.
 	generation uint64
@@ -60,7 +61,13 @@ func (c nameChange) dir() string {
 }
 
 // clean accepts the separator of the system, as OS does.
-func clean(name string) string { return path.Clean(filepath.ToSlash(name)) }
+func clean(name string) string {
+	name = filepath.ToSlash(name)
+	if name != "" && name[0] != '.' && name[len(name)-1] != '/' && !strings.Contains(name, "/.") && !strings.Contains(name, "//") {
+		return name // nearly every name is clean, and this test is faster than path.Clean
+	}
+	return path.Clean(name)
+}
 
 // dirOf is path.Dir for a clean name. It saves cleaning the result, which a listing would do
 // for every file.
@@ -79,6 +86,8 @@ func NewMem() *Mem {
 		dirs:    map[string]bool{".": true, "/": true},
 		locks:   map[string]*memLock{},
 		space:   -1,
+
+		listings: map[string][]string{},
 	}
 }
 
@@ -192,7 +201,7 @@ func (m *Mem) Create(name string) (File, error) {
 			return ErrExist
 		}
 		node := newInode(name)
-		m.names[name] = node
+		m.link(name, node)
 		m.changes = append(m.changes, nameChange{kind: OpCreate, new: name, node: node, op: m.ops})
 		f = m.handle(node)
 		return nil
@@ -223,17 +232,7 @@ func (m *Mem) List(dir string) ([]string, error) {
 		if err := m.checkDir(dir); err != nil {
 			return err
 		}
-		for name := range m.names {
-			if dirOf(name) == dir {
-				list = append(list, path.Base(name))
-			}
-		}
-		for name := range m.dirs {
-			if dirOf(name) == dir && name != dir {
-				list = append(list, path.Base(name))
-			}
-		}
-		slices.Sort(list)
+		list = append(list, m.listing(dir)...)
 		return nil
 	})
 	return list, err
@@ -264,8 +263,8 @@ func (m *Mem) Rename(oldname, newname string) error {
 			replaced.linked = false
 		}
 		node.name = newname
-		delete(m.names, oldname)
-		m.names[newname] = node
+		m.unlink(oldname)
+		m.link(newname, node)
 		m.changes = append(m.changes, nameChange{kind: OpRename, old: oldname, new: newname, node: node, op: m.ops})
 		return nil
 	})
@@ -281,7 +280,7 @@ func (m *Mem) Remove(name string) error {
 		}
 		m.used -= node.space()
 		node.linked = false
-		delete(m.names, name)
+		m.unlink(name)
 		m.changes = append(m.changes, nameChange{kind: OpRemove, old: name, node: node, op: m.ops})
 		return nil
 	})
@@ -298,6 +297,7 @@ func (m *Mem) MkdirAll(dir string) error {
 		}
 		for d := dir; !m.dirs[d]; d = dirOf(d) {
 			m.dirs[d] = true
+			delete(m.listings, dirOf(d))
 		}
 		return nil
 	})
@@ -311,15 +311,16 @@ func (m *Mem) SyncDir(dir string) error {
 		if err := m.checkDir(dir); err != nil {
 			return err
 		}
-		done := m.changes
-		m.changes = nil
-		for _, c := range done {
+		left := m.changes[:0]
+		for _, c := range m.changes {
 			if c.dir() == dir && c.op <= began {
 				applyName(m.durable, c)
 			} else {
-				m.changes = append(m.changes, c)
+				left = append(left, c)
 			}
 		}
+		clear(m.changes[len(left):])
+		m.changes = left
 		return nil
 	})
 }
@@ -366,7 +367,7 @@ func (m *Mem) Lock(name string) (io.Closer, error) {
 		}
 		if m.names[name] == nil {
 			node := newInode(name)
-			m.names[name] = node
+			m.link(name, node)
 			m.changes = append(m.changes, nameChange{kind: OpCreate, new: name, node: node, op: m.ops})
 		}
 		l = &memLock{m: m, name: name}

@@ -29,7 +29,7 @@ type inode struct {
 	pages       []page
 	size        int64
 	durableSize int64
-	saved       map[int]page
+	saved       savedPages
 	stale       map[int]page
 	pending     []change
 	pendingSize int64
@@ -60,7 +60,7 @@ func (c change) data() []byte {
 }
 
 func newInode(name string) *inode {
-	return &inode{name: name, linked: true, saved: map[int]page{}}
+	return &inode{name: name, linked: true}
 }
 
 // space is what the file occupies, in bytes: whole pages, holes counted.
@@ -85,13 +85,13 @@ func (n *inode) setPage(i int, p page) {
 
 // dirty replaces page i, after saving its durable content.
 func (n *inode) dirty(i int, p page) {
-	if _, ok := n.saved[i]; !ok {
+	if n.saved.find(i) == nil {
 		durable := n.page(i)
 		if old, ok := n.stale[i]; ok {
 			durable = old
 			delete(n.stale, i)
 		}
-		n.saved[i] = durable
+		n.saved.add(i, durable)
 	}
 	n.setPage(i, p)
 }
@@ -99,19 +99,14 @@ func (n *inode) dirty(i int, p page) {
 // put copies data to off in what readers see, without touching the size. It returns a copy of
 // data, split at the page boundaries.
 func (n *inode) put(data []byte, off int64) []page {
-	pieces := make([]page, 0, (off%pageBytes+int64(len(data))+pageBytes-1)/pageBytes)
-	for len(data) > 0 {
+	pieces := splitPages(data, off)
+	for _, piece := range pieces {
 		i, at, k := inPage(off, len(data))
-		var piece page
-		if !isZero(data[:k]) {
-			piece = newPage(data[:k])
-		}
 		if k == pageBytes {
 			n.dirty(i, piece)
 		} else {
 			n.dirty(i, n.page(i).patched(at, data[:k]))
 		}
-		pieces = append(pieces, piece)
 		data, off = data[k:], off+int64(k)
 	}
 	return pieces
@@ -183,7 +178,7 @@ func (n *inode) record(c change) {
 // sync makes everything durable except pages whose earlier sync failed and
 // that were not written since: the kernel takes them for clean.
 func (n *inode) sync() {
-	clear(n.saved)
+	n.saved.clear()
 	clear(n.pending)
 	n.pending = n.pending[:0]
 	n.pendingSize = 0
@@ -197,9 +192,9 @@ func (n *inode) syncFailed() {
 	if n.stale == nil {
 		n.stale = map[int]page{}
 	}
-	for i, p := range n.saved {
-		if _, ok := n.stale[i]; !ok {
-			n.stale[i] = p
+	for _, durable := range n.saved.list {
+		if _, ok := n.stale[durable.number]; !ok {
+			n.stale[durable.number] = durable.page
 		}
 	}
 	n.sync()
@@ -209,10 +204,11 @@ func (n *inode) syncFailed() {
 func (n *inode) poke(data []byte, off int64) {
 	for len(data) > 0 {
 		i, at, k := inPage(off, len(data))
-		for _, hidden := range []map[int]page{n.saved, n.stale} {
-			if p, ok := hidden[i]; ok {
-				hidden[i] = p.patched(at, data[:k])
-			}
+		if p := n.saved.find(i); p != nil {
+			*p = p.patched(at, data[:k])
+		}
+		if p, ok := n.stale[i]; ok {
+			n.stale[i] = p.patched(at, data[:k])
 		}
 		n.setPage(i, n.page(i).patched(at, data[:k]))
 		data, off = data[k:], off+int64(k)

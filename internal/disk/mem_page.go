@@ -24,18 +24,62 @@ func isZero(b []byte) bool { return bytes.Equal(b, zeros[:len(b)]) }
 
 // newPage copies b, which has 1 to pageBytes bytes. The result is never a hole.
 func newPage(b []byte) page {
-	tail := max(len(b)-tailBytes, 0)
-	head := tail
+	head := headLength(b)
+	var memory strings.Builder
+	memory.Grow(head + tailLength(b))
+	return appendPage(&memory, b, head)
+}
+
+// splitPages copies data that is written at off, split at the page boundaries. A piece that holds
+// only zeros is a hole. The pieces share one allocation.
+func splitPages(data []byte, off int64) []page {
+	const hole = -1
+	heads, size := make([]int, 0, 64), 0
+	for done := 0; done < len(data); {
+		_, _, k := inPage(off+int64(done), len(data)-done)
+		b, head := data[done:done+k], hole
+		if !isZero(b) {
+			head = headLength(b)
+			size += head + tailLength(b)
+		}
+		heads, done = append(heads, head), done+k
+	}
+	var memory strings.Builder
+	memory.Grow(size)
+	pieces := make([]page, len(heads))
+	for i, head := range heads {
+		_, _, k := inPage(off, len(data))
+		if head != hole {
+			pieces[i] = appendPage(&memory, data[:k], head)
+		}
+		data, off = data[k:], off+int64(k)
+	}
+	return pieces
+}
+
+func tailLength(b []byte) int { return min(len(b), tailBytes) }
+
+// headLength returns how many bytes of b precede the zeros that a page omits.
+func headLength(b []byte) int {
+	head := len(b) - tailLength(b)
+	if head > 0 && b[head-1] != 0 {
+		return head
+	}
 	for _, step := range [...]int{8 * tailBytes, tailBytes} {
 		for head >= step && isZero(b[head-step:head]) {
 			head -= step
 		}
 	}
-	var both strings.Builder // one allocation
-	both.Grow(head + len(b) - tail)
-	both.Write(b[:head])
-	both.Write(b[tail:])
-	return page{head: both.String()[:head], tail: both.String()[head:]}
+	return head
+}
+
+// appendPage copies the head and the tail of b to memory.
+func appendPage(memory *strings.Builder, b []byte, head int) page {
+	start := memory.Len()
+	memory.Write(b[:head])
+	memory.Write(b[len(b)-tailLength(b):])
+	both := memory.String()[start:]
+	return page{head: both[:head], tail: both[head:]}
 }
 
 func (p page) hole() bool { return p.tail == "" }

@@ -67,7 +67,7 @@ func (m *Mem) Delete(name string) error {
 	return m.atRest(name, func(n *inode) error {
 		m.used -= n.space()
 		n.linked = false
-		delete(m.names, name)
+		m.unlink(name)
 		delete(m.durable, name)
 		later := m.changes[:0:0]
 		for _, c := range m.changes {
