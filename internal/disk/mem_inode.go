@@ -1,5 +1,7 @@
 package disk
 
+import "slices"
+
 const (
 	// pageBytes is the unit of copying and of the page cache's dirt.
 	pageBytes = 4096
@@ -100,6 +102,8 @@ func (n *inode) dirty(i int, p page) {
 // data, split at the page boundaries.
 func (n *inode) put(data []byte, off int64) []page {
 	pieces := splitPages(data, off)
+	n.pages = slices.Grow(n.pages, max(0, int(off/pageBytes)+len(pieces)-len(n.pages)))
+	n.saved.list = slices.Grow(n.saved.list, len(pieces))
 	for _, piece := range pieces {
 		i, at, k := inPage(off, len(data))
 		if k == pageBytes {

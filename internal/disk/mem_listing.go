@@ -7,13 +7,12 @@ import (
 
 // link gives a file a name, in place of the file that has the name.
 func (m *Mem) link(name string, node *inode) {
-	m.names[name] = node
 	dir, base := dirOf(name), path.Base(name)
-	if list, cached := m.listings[dir]; cached {
-		if i, found := slices.BinarySearch(list, base); !found {
-			m.listings[dir] = slices.Insert(list, i, base)
-		}
+	if list, cached := m.listings[dir]; cached && m.names[name] == nil {
+		i, _ := slices.BinarySearch(list, base)
+		m.listings[dir] = slices.Insert(list, i, base)
 	}
+	m.names[name] = node
 }
 
 // unlink removes the name of a file.

@@ -2,6 +2,7 @@ package disk
 
 import (
 	"bytes"
+	"cmp"
 	"strings"
 )
 
@@ -18,7 +19,10 @@ type page struct {
 // tailBytes is the length of a page's tail, and the unit in which zeros are omitted.
 const tailBytes = 128
 
-var zeros [pageBytes]byte
+var (
+	zeros    [pageBytes]byte
+	zeroTail = string(zeros[:tailBytes])
+)
 
 func isZero(b []byte) bool { return bytes.Equal(b, zeros[:len(b)]) }
 
@@ -103,6 +107,9 @@ func (p page) read(b []byte, at, size int) {
 
 // patched returns the whole page p with data at offset at.
 func (p page) patched(at int, data []byte) page {
+	if at >= len(p.head) && at+len(data) <= pageBytes-tailBytes { // an append
+		return page{head: p.head + string(zeros[len(p.head):at]) + string(data), tail: cmp.Or(p.tail, zeroTail)}
+	}
 	var b [pageBytes]byte
 	p.read(b[:], 0, pageBytes)
 	copy(b[at:], data)
