@@ -22,16 +22,28 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 //	│  1   │     8     │    8     │         │
 //	└──────┴───────────┴──────────┴─────────┘
 func EntryCRC(e Entry) uint32 {
-	var head [17]byte
-	head[0] = byte(e.Type)
-	binary.LittleEndian.PutUint64(head[1:], uint64(e.Index))
-	binary.LittleEndian.PutUint64(head[9:], uint64(e.Term))
-	// By hand, since head would escape to the heap for each entry otherwise.
-	crc := ^uint32(0)
-	for _, b := range head {
-		crc = castagnoli[byte(crc)^b] ^ crc>>8
-	}
+	// By hand, since the 17 bytes would escape to the heap for each entry otherwise.
+	crc := castagnoli[^byte(e.Type)] ^ 0xffffff
+	crc = crcWord(crcWord(crc, uint64(e.Index)), uint64(e.Term))
 	return crc32.Update(^crc, castagnoli, e.Data)
+}
+
+// crcSlices[k][b] is the CRC register after the byte b and k zero bytes (slicing-by-8).
+var crcSlices = func() (t [8]crc32.Table) {
+	t[0] = *castagnoli
+	for k := 1; k < len(t); k++ {
+		for b, crc := range t[k-1] {
+			t[k][b] = castagnoli[byte(crc)] ^ crc>>8
+		}
+	}
+	return t
+}()
+
+// crcWord feeds a little-endian word to the CRC register.
+func crcWord(crc uint32, word uint64) uint32 {
+	w, t := word^uint64(crc), &crcSlices
+	return t[7][byte(w)] ^ t[6][byte(w>>8)] ^ t[5][byte(w>>16)] ^ t[4][byte(w>>24)] ^
+		t[3][byte(w>>32)] ^ t[2][byte(w>>40)] ^ t[1][byte(w>>48)] ^ t[0][byte(w>>56)]
 }
 
 // Version 2 of a configuration adds the lineage, and version 2 of snapshot metadata the stamps.

@@ -47,7 +47,7 @@ func (c *Configuration) Check() error {
 	if c.Lineage.Origin > Forced {
 		return badConfiguration("unknown origin of the lineage")
 	}
-	voters := 0
+	voters, leaving := 0, false
 	for i := range c.Members {
 		m := &c.Members[i]
 		switch {
@@ -65,12 +65,12 @@ func (c *Configuration) Check() error {
 		if m.Voter {
 			voters++
 		}
+		leaving = leaving || m.Leaving
 	}
 	if len(c.Members) > 0 && voters == 0 {
 		return badConfiguration("no voter")
 	}
-	leaving := func(m Member) bool { return m.Leaving }
-	if slices.ContainsFunc(c.Members, leaving) && !c.Joint() {
+	if leaving && !c.Joint() {
 		return badConfiguration("a member is leaving outside a joint configuration")
 	}
 	return nil

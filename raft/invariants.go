@@ -29,21 +29,15 @@ func (n *Node) Checkpoint() Checkpoint {
 	}
 }
 
-// check is a row of the tables below: what must hold, and whether it does.
-type check struct {
-	ok   bool
-	what string
-}
+// failure names the first invariant that does not hold; "" while all hold.
+type failure string
 
-// firstFailure names the first row that does not hold; "" if all do. Only then is
-// there something to print: the tables are gone through after every step.
-func firstFailure(checks []check) string {
-	for i := range checks {
-		if !checks[i].ok {
-			return checks[i].what
-		}
+// unless records a violation if ok is false. The call is inlined, which matters because the
+// simulator checks every invariant after every step.
+func (f *failure) unless(ok bool, invariant string) {
+	if !ok && *f == "" {
+		*f = failure(invariant)
 	}
-	return ""
 }
 
 func violated(id NodeID, what string, numbers any) error {
@@ -55,24 +49,23 @@ func violated(id NodeID, what string, numbers any) error {
 func CheckStep(before, after Checkpoint) error {
 	sameTerm := before.Term == after.Term
 	led := sameTerm && before.Role == Leader && after.Role == Leader
-	what := firstFailure([]check{
-		{before.ID == after.ID, "the member ID is constant"},
-		{after.Term >= before.Term, "the term never decreases"},
-		{!sameTerm || before.Vote == 0 || after.Vote == before.Vote, "one vote per term"},
-		{!sameTerm || before.Leader == 0 || after.Leader == 0 || after.Leader == before.Leader, "one leader per term"},
-		{after.Commit >= before.Commit, "the commit index never decreases"},
-		{after.Handed >= before.Handed && after.Applied >= before.Applied, "the applied index never decreases"},
-		{after.Prev.Index >= before.Prev.Index, "the first index never decreases"},
-		{!led || after.End.Index >= before.End.Index, "a leader only appends (Leader Append-Only)"},
-		{after.End.Index >= before.Commit, "committed entries are never removed"},
-		{after.Durable.Term >= before.Durable.Term, "the durable term never decreases"},
-		{after.Issued >= before.Issued, "write numbers never decrease"},
-		{after.Role != Leader || before.Role == Leader && sameTerm || after.End.Term == after.Term, "a new leader appends an entry of its term"},
-	})
-	if what == "" {
+	var failed failure
+	failed.unless(before.ID == after.ID, "the member ID is constant")
+	failed.unless(after.Term >= before.Term, "the term never decreases")
+	failed.unless(!sameTerm || before.Vote == 0 || after.Vote == before.Vote, "one vote per term")
+	failed.unless(!sameTerm || before.Leader == 0 || after.Leader == 0 || after.Leader == before.Leader, "one leader per term")
+	failed.unless(after.Commit >= before.Commit, "the commit index never decreases")
+	failed.unless(after.Handed >= before.Handed && after.Applied >= before.Applied, "the applied index never decreases")
+	failed.unless(after.Prev.Index >= before.Prev.Index, "the first index never decreases")
+	failed.unless(!led || after.End.Index >= before.End.Index, "a leader only appends (Leader Append-Only)")
+	failed.unless(after.End.Index >= before.Commit, "committed entries are never removed")
+	failed.unless(after.Durable.Term >= before.Durable.Term, "the durable term never decreases")
+	failed.unless(after.Issued >= before.Issued, "write numbers never decrease")
+	failed.unless(after.Role != Leader || before.Role == Leader && sameTerm || after.End.Term == after.Term, "a new leader appends an entry of its term")
+	if failed == "" {
 		return nil
 	}
-	return violated(after.ID, what, [2]Checkpoint{before, after})
+	return violated(after.ID, string(failed), [2]Checkpoint{before, after})
 }
 
 // CheckState verifies the invariants of a Node at rest: between any two calls
@@ -80,27 +73,26 @@ func CheckStep(before, after Checkpoint) error {
 func CheckState(n *Node) error {
 	c := n.Checkpoint()
 	w, t := &n.writer, &n.log.tail
-	what := firstFailure([]check{
-		{c.Prev.Index <= c.Commit && c.Commit <= c.End.Index, "log start ≤ commit ≤ last"},
-		{c.Applied <= c.Handed && c.Handed <= c.Commit, "applied ≤ handed ≤ commit"},
-		{c.End.Term <= c.Term, "no entry of a later term"},
-		{w.persisted < w.next && w.next <= n.log.last()+1, "persisted < next to write ≤ last+1"},
-		{t.next == n.log.last()+1, "the tail ends with the log"},
-		{t.first() >= n.log.first() || len(t.entries) == 0, "the tail is within the log"},
-		{t.first() <= w.next, "unwritten entries are in memory"},
-		{w.durable.Term <= w.handed.Term && w.handed.Term <= c.Term, "durable term ≤ issued term ≤ current term"},
-		{w.durable.Term < c.Term || w.durable.Vote == 0 || w.durable.Vote == c.Vote, "the durable vote is unchanged within its term"},
-		{(n.role == Leader) == (n.leaderState != nil), "only a leader has progress"},
-		{n.role != Leader || c.Leader == c.ID, "a leader follows itself"},
-		{n.role != Leader || w.durable.Term == c.Term, "a leader's term is durable"},
-		{n.role == Follower || n.role == Leader || c.Leader == 0, "a candidate has no leader"},
-		{n.role != Candidate || c.Vote == c.ID, "a candidate votes for itself"},
-		{c.Config.Index <= c.End.Index, "the configuration is in the log"},
-		{n.configs.stack[0].At.Index <= c.Commit, "the lowest configuration is committed"},
-		{w.waitingBytes >= 0, "the count of non-durable bytes is not negative"},
-	})
-	if what != "" {
-		return violated(c.ID, what, c)
+	var failed failure
+	failed.unless(c.Prev.Index <= c.Commit && c.Commit <= c.End.Index, "log start ≤ commit ≤ last")
+	failed.unless(c.Applied <= c.Handed && c.Handed <= c.Commit, "applied ≤ handed ≤ commit")
+	failed.unless(c.End.Term <= c.Term, "no entry of a later term")
+	failed.unless(w.persisted < w.next && w.next <= n.log.last()+1, "persisted < next to write ≤ last+1")
+	failed.unless(t.next == n.log.last()+1, "the tail ends with the log")
+	failed.unless(t.first() >= n.log.first() || len(t.entries) == 0, "the tail is within the log")
+	failed.unless(t.first() <= w.next, "unwritten entries are in memory")
+	failed.unless(w.durable.Term <= w.handed.Term && w.handed.Term <= c.Term, "durable term ≤ issued term ≤ current term")
+	failed.unless(w.durable.Term < c.Term || w.durable.Vote == 0 || w.durable.Vote == c.Vote, "the durable vote is unchanged within its term")
+	failed.unless((n.role == Leader) == (n.leaderState != nil), "only a leader has progress")
+	failed.unless(n.role != Leader || c.Leader == c.ID, "a leader follows itself")
+	failed.unless(n.role != Leader || w.durable.Term == c.Term, "a leader's term is durable")
+	failed.unless(n.role == Follower || n.role == Leader || c.Leader == 0, "a candidate has no leader")
+	failed.unless(n.role != Candidate || c.Vote == c.ID, "a candidate votes for itself")
+	failed.unless(c.Config.Index <= c.End.Index, "the configuration is in the log")
+	failed.unless(n.configs.stack[0].At.Index <= c.Commit, "the lowest configuration is committed")
+	failed.unless(w.waitingBytes >= 0, "the count of non-durable bytes is not negative")
+	if failed != "" {
+		return violated(c.ID, string(failed), c)
 	}
 	if err := n.config().Check(); err != nil {
 		return err
@@ -113,14 +105,14 @@ func CheckState(n *Node) error {
 
 func (n *Node) checkLeader() error {
 	l := n.leaderState
-	if what := firstFailure([]check{
-		{l.noop <= n.log.last(), "the no-op is in the log"},
-		{n.log.commit < l.noop || n.config().quorumIndex(n.acknowledgedBy) >= l.noop || n.configs.active().At.Index > n.log.commit,
-			"a quorum holds what the leader committed"},
-		{l.uncommittedBytes >= 0, "the count of uncommitted bytes is not negative"},
-		{l.reads.current.number <= l.round, "the read round has begun"},
-	}); what != "" {
-		return violated(n.cfg.ID, what, n.Checkpoint())
+	var failed failure
+	failed.unless(l.noop <= n.log.last(), "the no-op is in the log")
+	failed.unless(n.log.commit < l.noop || n.config().quorumIndex(n.acknowledgedBy) >= l.noop || n.configs.active().At.Index > n.log.commit,
+		"a quorum holds what the leader committed")
+	failed.unless(l.uncommittedBytes >= 0, "the count of uncommitted bytes is not negative")
+	failed.unless(l.reads.current.number <= l.round, "the read round has begun")
+	if failed != "" {
+		return violated(n.cfg.ID, string(failed), n.Checkpoint())
 	}
 	for _, m := range n.config().Members {
 		if m.ID != n.cfg.ID && l.find(m.ID) == nil {
@@ -140,16 +132,15 @@ func (n *Node) checkProgress(k int, p *progress) error {
 	for _, f := range p.inflight {
 		bytes += f.bytes
 	}
-	what := firstFailure([]check{
-		{k == 0 || n.leaderState.progress[k-1].id < p.id, "progress is sorted"},
-		{p.match < p.next && p.next <= n.log.last()+1, "match < next ≤ last+1"},
-		{p.state == Replicate || len(p.inflight) == 0, "only a pipeline has messages in flight"},
-		{bytes == p.inflightBytes, "bytes in flight are counted"},
-		{len(p.inflight) <= n.cfg.InflightMessagesMax, "messages in flight are bounded"},
-		{p.round <= n.leaderState.round, "no response to a future read round"},
-	})
-	if what == "" {
+	var failed failure
+	failed.unless(k == 0 || n.leaderState.progress[k-1].id < p.id, "progress is sorted")
+	failed.unless(p.match < p.next && p.next <= n.log.last()+1, "match < next ≤ last+1")
+	failed.unless(p.state == Replicate || len(p.inflight) == 0, "only a pipeline has messages in flight")
+	failed.unless(bytes == p.inflightBytes, "bytes in flight are counted")
+	failed.unless(len(p.inflight) <= n.cfg.InflightMessagesMax, "messages in flight are bounded")
+	failed.unless(p.round <= n.leaderState.round, "no response to a future read round")
+	if failed == "" {
 		return nil
 	}
-	return violated(n.cfg.ID, what, *p)
+	return violated(n.cfg.ID, string(failed), *p)
 }

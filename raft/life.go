@@ -1,8 +1,8 @@
 package raft
 
 import (
-	"cmp"
 	"slices"
+	"sort"
 )
 
 // Life is one run of a member's process. Every message tells of which one it
@@ -52,7 +52,8 @@ type marks struct {
 }
 
 func (s *marks) search(id NodeID) (int, bool) {
-	return slices.BinarySearchFunc(s.list, id, func(p PeerMark, id NodeID) int { return cmp.Compare(p.ID, id) })
+	k := sort.Search(len(s.list), func(k int) bool { return s.list[k].ID >= id })
+	return k, k < len(s.list) && s.list[k].ID == id
 }
 
 func (s *marks) find(id NodeID) *PeerMark {

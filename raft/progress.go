@@ -1,8 +1,8 @@
 package raft
 
 import (
-	"cmp"
 	"slices"
+	"sort"
 )
 
 // leaderState is the state that only a leader has.
@@ -36,7 +36,8 @@ func (l *leaderState) find(id NodeID) *progress {
 }
 
 func (l *leaderState) search(id NodeID) (int, bool) {
-	return slices.BinarySearchFunc(l.progress, id, func(p *progress, id NodeID) int { return cmp.Compare(p.id, id) })
+	k := sort.Search(len(l.progress), func(k int) bool { return l.progress[k].id >= id })
+	return k, k < len(l.progress) && l.progress[k].id == id
 }
 
 // progress is what a leader knows of another member.
