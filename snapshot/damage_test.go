@@ -144,7 +144,7 @@ func TestMisplacedBlocksAreDetected(t *testing.T) {
 func forge(block blockHeader, frame []byte, sections []Section, blocks uint32) []byte {
 	h := header{cluster: testCluster, meta: testMeta(9, 2)}
 	b := appendHeader(nil, &h)
-	b = appendBlock(b, &block, h.hash, frame)
+	b = append(appendBlockHeader(b, &block, h.hash, frame), frame...)
 	f := footer{blocks: blocks, sections: sections}
 	f.size = uint64(len(b) + footerSize(len(sections)))
 	return appendFooter(b, &f, block.hash)

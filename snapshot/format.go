@@ -147,8 +147,8 @@ func nameOf(section string) (n sectionName) {
 
 func (n sectionName) String() string { return string(bytes.TrimRight(n[:], "\x00")) }
 
-// appendBlock appends header and frame, and sets the hash.
-func appendBlock(dst []byte, h *blockHeader, previous uint64, frame []byte) []byte {
+// appendBlockHeader appends the header of a block with a frame, and sets the hash.
+func appendBlockHeader(dst []byte, h *blockHeader, previous uint64, frame []byte) []byte {
 	start := len(dst)
 	dst = append(dst, blockMagic...)
 	dst = binary.LittleEndian.AppendUint32(dst, h.number)
@@ -156,8 +156,7 @@ func appendBlock(dst []byte, h *blockHeader, previous uint64, frame []byte) []by
 	dst = binary.LittleEndian.AppendUint32(dst, h.raw)
 	dst = binary.LittleEndian.AppendUint32(dst, h.stored)
 	h.hash = blockHash(previous, dst[start:], frame)
-	dst = binary.LittleEndian.AppendUint64(dst, h.hash)
-	return append(dst, frame...)
+	return binary.LittleEndian.AppendUint64(dst, h.hash)
 }
 
 func blockHash(previous uint64, head, frame []byte) uint64 {

@@ -75,8 +75,7 @@ type workspace struct {
 	encoder *zstd.Encoder
 	raw     []byte // framed records of the open section
 	scratch []byte
-	frame   []byte
-	out     []byte
+	out     []byte // a block: header and frame
 }
 
 // take returns an idle one, or a new one if all are in use.
@@ -201,20 +200,21 @@ func (w *Writer) writeBlock() error {
 		w.next = w.writeFooter
 		return nil
 	}
-	w.frame = w.encoder.EncodeAll(w.raw[w.at:w.at+n], w.frame[:0])
+	w.out = w.encoder.EncodeAll(w.raw[w.at:w.at+n], grow(w.out, blockHeaderBytes))
+	frame := w.out[blockHeaderBytes:]
 	w.at += n
 	h := blockHeader{
 		number:  w.footer.blocks,
 		section: nameOf(w.section),
 		raw:     uint32(n),
-		stored:  uint32(len(w.frame)),
+		stored:  uint32(len(frame)),
 	}
-	w.out = appendBlock(w.out[:0], &h, w.hash, w.frame)
+	appendBlockHeader(w.out[:0], &h, w.hash, frame) // in the room before the frame
 	w.hash = h.hash
 	w.footer.blocks++
 	s := &w.footer.sections[len(w.footer.sections)-1]
 	s.Raw += uint64(n)
-	s.Stored += uint64(len(w.frame))
+	s.Stored += uint64(len(frame))
 	return w.write(w.out)
 }
 

@@ -92,10 +92,9 @@ func AppendMessageFrame(dst []byte, m *raft.Message) []byte {
 
 // MessageBytesHint is the size of m's frame, near enough to size a buffer.
 func MessageBytesHint(m *raft.Message) int {
-	size := FrameHeaderBytes + envelopeBytes + 16*bits.OnesCount16(uint16(fieldsOf(m)))
-	if m.Read != (raft.ReadID{}) || m.Life != (raft.Life{}) || m.Fence != nil {
-		size += 16 + 16 + 40 // these three fields have more than 16 bytes
-	}
+	f := fieldsOf(m)
+	size := FrameHeaderBytes + envelopeBytes + 16*bits.OnesCount16(uint16(f))
+	size += 16*bits.OnesCount16(uint16(f&(hasRead|hasLife))) + 40*bits.OnesCount16(uint16(f&hasFence)) // more than 16 bytes
 	for i := range m.Entries {
 		size += entryHeaderBytes + len(m.Entries[i].Data)
 	}

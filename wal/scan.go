@@ -121,8 +121,8 @@ type item struct {
 // scan lists what is found from block 1 to block end, in order, without
 // judging: gaps and damaged batches stand between whole ones.
 func (im *image) scan(salt uint64, end uint32) []item {
-	var items []item
 	end = min(end, im.blocks())
+	items := make([]item, 0, min(end, 64))
 	for at := uint32(1); at < end; {
 		it := im.find(salt, at, end)
 		if it.from > at {

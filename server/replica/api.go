@@ -196,15 +196,14 @@ type Output struct {
 // Reset empties the output and keeps its memory, for the next turn. What it held
 // must have been carried out or copied.
 func (o *Output) Reset() {
-	clear(o.Events)
-	clear(o.Frames)
-	clear(o.Jobs)
-	clear(o.Timers)
-	clear(o.Snapshots)
-	*o = Output{
-		Events: o.Events[:0], Frames: o.Frames[:0], Jobs: o.Jobs[:0],
-		Timers: o.Timers[:0], Snapshots: o.Snapshots[:0], Trace: o.Trace[:0],
-	}
+	events, frames, jobs, timers, snapshots, trace := o.Events, o.Frames, o.Jobs, o.Timers, o.Snapshots, o.Trace
+	clear(events)
+	clear(frames)
+	clear(jobs)
+	clear(timers)
+	clear(snapshots)
+	*o = Output{} // faster than copying a literal
+	o.Events, o.Frames, o.Jobs, o.Timers, o.Snapshots, o.Trace = events[:0], frames[:0], jobs[:0], timers[:0], snapshots[:0], trace[:0]
 }
 
 // OutFrame is an encoded frame on its way to a member.

@@ -79,8 +79,11 @@ func CompareStates(config *raft.Configuration, own MemberHashes, others []Member
 			}
 			majority := decides(config, func(id raft.NodeID, copies bool) bool {
 				return slices.ContainsFunc(all, func(m MemberHashes) bool {
+					if m.Member != id {
+						return false
+					}
 					h, known := m.after(mine.At)
-					return m.Member == id && known && h == hash && (copies || m.Copied == 0)
+					return known && h == hash && (copies || m.Copied == 0)
 				})
 			})
 			switch {
