@@ -124,7 +124,8 @@ func (n *Node) turn(a *actor) {
 		return
 	}
 	n.checkQueue(a)
-	a.events, a.info = a.batch(n), turnInfo{}
+	a.events = a.batch(n)
+	a.info = turnInfo{}
 	a.taken(n, a.events)
 	n.before(a, &a.info, a.events)
 	if a.id == replica.ToLog { // the only actor that syncs

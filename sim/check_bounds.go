@@ -74,24 +74,24 @@ func (n *Node) checkQueue(a *actor) {
 	// since the queue was last empty: an actor that has stood still may take a part of it
 	// first, and links come and go while its machine's clock stands.
 	others := 64 + 4*len(n.w.nodes) + 2*int((n.w.now-a.emptied)/n.tickMicros)
-	for _, c := range [...]struct {
-		what      string
-		got, most int
-	}{
-		{"writes", q.Writes, 1},
-		{"loads of older entries", q.Loads, 2 * (len(n.w.nodes) + 1)}, // each may be asked for anew, once refused
-		{"peer marks", q.Marks, 2},                                    // the second one is the last: the member's own verdict
-		{"bytes of committed entries", q.EntryBytes, k.ApplyBytesMax + q.LargestEntry},
-		{"requests in flight", q.Registered, k.PendingMax},
-		{"refusals", q.Refused, k.PendingMax + others},
-		{"pending reads", q.Reads, k.PendingMax},
-		{"other events", q.Others, others},
-	} {
-		if c.got > c.most {
-			n.w.fail(Stuck, "V4 bounded queues", uint8(n.id), "%d %s are queued for n%d's %s actor; the limit is %d (%d ticks since its last batch)",
-				c.got, c.what, n.id, actorNames[a.id], c.most, a.ticks)
+	bounded := func(what string, got, most int) {
+		if got > most {
+			n.queueTooLong(a, what, got, most)
 		}
 	}
+	bounded("writes", q.Writes, 1)
+	bounded("loads of older entries", q.Loads, 2*(len(n.w.nodes)+1)) // each may be asked for anew, once refused
+	bounded("peer marks", q.Marks, 2)                                // the second one is the last: the member's own verdict
+	bounded("bytes of committed entries", q.EntryBytes, k.ApplyBytesMax+q.LargestEntry)
+	bounded("requests in flight", q.Registered, k.PendingMax)
+	bounded("refusals", q.Refused, k.PendingMax+others)
+	bounded("pending reads", q.Reads, k.PendingMax)
+	bounded("other events", q.Others, others)
+}
+
+func (n *Node) queueTooLong(a *actor, what string, got, most int) {
+	n.w.fail(Stuck, "V4 bounded queues", uint8(n.id), "%d %s are queued for n%d's %s actor; the limit is %d (%d ticks since its last batch)",
+		got, what, n.id, actorNames[a.id], most, a.ticks)
 }
 
 // checkEntryMemory is V4 for the entries that raft holds, whatever stalls. A limit may be exceeded

@@ -3,6 +3,7 @@ package sim
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/auth"
@@ -233,7 +234,9 @@ func (c *client) value() []byte {
 	c.values++
 	v := fmt.Appendf(nil, "c%d-%d-", c.id, c.values)
 	if d := c.w.loadDraw; d.percent(25) {
-		for range d.IntN(2500) {
+		letters := d.IntN(2500)
+		v = slices.Grow(v, letters)
+		for range letters {
 			v = append(v, 'a'+byte(d.IntN(26)))
 		}
 	}

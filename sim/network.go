@@ -37,6 +37,7 @@ type network struct {
 	misrouted [maxMembers + 1]raft.NodeID
 	past      past
 	late      lateReplies
+	delivered []*delivery // free for reuse
 	// perfect: frames are no longer lost, only delayed.
 	perfect bool
 }
@@ -129,14 +130,39 @@ func (n *network) carry(from, to raft.NodeID, frame []byte) {
 		return
 	}
 	n.w.sent(from, to, frame, delay)
-	resets, sent := n.links[from][to].resets, n.w.now
-	n.w.at(delay, eventFrame, uint8(to), func() {
-		if n.links[from][to].resets != resets {
-			n.w.count.add("frames lost with their connection")
-			return
-		}
-		n.arrive(from, n.receiver(to, frame), frame, sent)
-	})
+	d := n.newDelivery()
+	d.from, d.to, d.frame, d.resets, d.sent = from, to, frame, n.links[from][to].resets, n.w.now
+	n.w.at(delay, eventFrame, uint8(to), d.run)
+}
+
+// delivery is an intact frame in flight. Deliveries are reused, since a run has so many.
+type delivery struct {
+	from, to raft.NodeID
+	frame    []byte
+	resets   int // of the link when the frame was sent
+	sent     int64
+	run      func()
+}
+
+func (n *network) newDelivery() *delivery {
+	if last := len(n.delivered) - 1; last >= 0 {
+		d := n.delivered[last]
+		n.delivered = n.delivered[:last]
+		return d
+	}
+	d := &delivery{}
+	d.run = func() { n.deliver(d) }
+	return d
+}
+
+func (n *network) deliver(d *delivery) {
+	if n.links[d.from][d.to].resets != d.resets {
+		n.w.count.add("frames lost with their connection")
+	} else {
+		n.arrive(d.from, n.receiver(d.to, d.frame), d.frame, d.sent)
+	}
+	d.frame = nil
+	n.delivered = append(n.delivered, d)
 }
 
 // delay draws how long a frame travels.

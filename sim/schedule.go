@@ -36,12 +36,7 @@ type schedule struct {
 
 type eventKey struct {
 	at   int64
-	seq  uint64
 	slot uint32
-}
-
-func (k *eventKey) before(at int64, seq uint64) bool {
-	return k.at < at || k.at == at && k.seq < seq
 }
 
 func (s *schedule) len() int { return len(s.keys) }
@@ -53,13 +48,16 @@ func (s *schedule) next() int64 { return s.keys[len(s.keys)-1].at }
 //
 // Events are built and read in their slots: copying them was 2 % of a run.
 func (s *schedule) push(at int64, seq uint64, kind EventKind, node uint8, run func()) *event {
-	k := eventKey{at: at, seq: seq, slot: s.freeSlot()}
-	s.keys = append(s.keys, eventKey{})
-	i := len(s.keys) - 1
-	for ; i > 0 && s.keys[i-1].before(at, seq); i-- {
-		s.keys[i] = s.keys[i-1]
+	k := eventKey{at: at, slot: s.freeSlot()}
+	s.keys = append(s.keys, k)
+	keys, i := s.keys, len(s.keys)-1
+	for ; i > 0 && keys[i-1].at < at; i-- {
+		keys[i] = keys[i-1]
 	}
-	s.keys[i] = k
+	for ; i > 0 && keys[i-1].at == at && s.slots[keys[i-1].slot].seq < seq; i-- {
+		keys[i] = keys[i-1]
+	}
+	keys[i] = k
 	e := &s.slots[k.slot]
 	e.at, e.seq, e.kind, e.node, e.run, e.proc = at, seq, kind, node, run, nil
 	return e

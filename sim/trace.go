@@ -143,19 +143,28 @@ func formatLine(at int64, kind EventKind, node uint8, text string) string {
 
 // ring keeps the last lines, for the report of a failure.
 type ring struct {
-	lines [64]string
+	lines [64]ringLine
 	next  int
 }
 
+// ringLine is formatted only if the run fails.
+type ringLine struct {
+	at   int64
+	kind EventKind
+	node uint8
+	text string
+}
+
 func (r *ring) add(at int64, kind EventKind, node uint8, text string) {
-	r.lines[r.next%len(r.lines)] = formatLine(at, kind, node, text)
+	r.lines[r.next%len(r.lines)] = ringLine{at, kind, node, text}
 	r.next++
 }
 
 func (r *ring) list() []string {
 	var out []string
 	for i := max(0, r.next-len(r.lines)); i < r.next; i++ {
-		out = append(out, r.lines[i%len(r.lines)])
+		l := &r.lines[i%len(r.lines)]
+		out = append(out, formatLine(l.at, l.kind, l.node, l.text))
 	}
 	return out
 }

@@ -32,10 +32,20 @@ func (h *Host) spawn(body func(*task), done func()) {
 			}
 		}()
 		t.yield = yield
+		growStack(0)
 		body(t)
 	})
 	h.tasks = append(h.tasks, t)
 	t.resume()
+}
+
+// growStack grows a new coroutine's stack in one step, while the stack is empty. Recovery would
+// otherwise grow it several times, and each time copy all its frames.
+//
+//go:noinline
+func growStack(i int) byte {
+	var frame [12 << 10]byte
+	return frame[i]
 }
 
 func (t *task) resume() {
