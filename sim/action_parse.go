@@ -7,7 +7,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/holdfast-db/holdfast/internal/suggest"
 	"github.com/holdfast-db/holdfast/raft"
 )
 
@@ -25,7 +24,8 @@ func (e *ParseError) Error() string {
 type tokens struct {
 	line  int
 	words []token
-	end   int // column behind the last word
+	end   int      // column behind the last word
+	names []string // the words that were read as names of members
 }
 
 type token struct {
@@ -126,7 +126,7 @@ func (t *tokens) want(what string) error {
 
 // wantOf is want where one of some words belongs. A word that is nearly one of them was probably meant to be it.
 func (t *tokens) wantOf(what string, words []string) error {
-	if near := suggest.DidYouMean(t.peek(), words, ""); near != "" {
+	if near := didYouMean(t.peek(), words); near != "" {
 		return t.fail("unexpected %q: expected %s%s", t.peek(), what, near)
 	}
 	return t.want(what + " (" + strings.Join(words, ", ") + ")")
@@ -142,12 +142,21 @@ func (t *tokens) number() (int64, error) {
 }
 
 func (t *tokens) target() (Target, error) {
-	w, ok := parseMember(t.peek())
+	w, ok := t.member(t.peek())
 	if !ok {
 		return w, t.want(fmt.Sprintf("a member (1 to %d, leader, or a name)", maxMembers))
 	}
 	t.next()
 	return w, nil
+}
+
+// member is parseMember, and records a name.
+func (t *tokens) member(s string) (Target, bool) {
+	m, ok := parseMember(s)
+	if ok && m.Name != "" {
+		t.names = append(t.names, m.Name)
+	}
+	return m, ok
 }
 
 // parseMember reads an id or a name: a letter, then letters and digits.
@@ -226,8 +235,8 @@ func parseLinks(t *tokens, a *Action) error {
 	for !t.done() && strings.ContainsAny(t.peek(), "<>-") {
 		s := t.peek()
 		i := strings.IndexAny(s, "<>-")
-		x, ok := parseMember(s[:i])
-		y, ok2 := parseMember(s[i+1:])
+		x, ok := t.member(s[:i])
+		y, ok2 := t.member(s[i+1:])
 		if !ok || !ok2 || x == y {
 			return t.want("a link (1>2 one way, 1-2 both)")
 		}

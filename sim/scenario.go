@@ -49,6 +49,8 @@ type Scenario struct {
 	statements []statement
 	inserted   []insertion // in order of their events
 	only       string      // while parsing: the variant of the current section
+	defined    []string    // while parsing: the names that name steps have defined
+	ruleAt     place       // of the rule's ID
 }
 
 // setting overrides one field of the plan.
@@ -68,6 +70,8 @@ type statement struct {
 	cause bool
 	// only is withRule or withoutRule if the statement belongs to one variant.
 	only string
+	// names are its words for members, other than numbers; defined are the names that earlier lines define.
+	names, defined []string
 }
 
 // step is what a statement does: an Action, or one of scenario_step.go.
@@ -125,8 +129,9 @@ func (s *Scenario) line(t *tokens, text string) error {
 		return err
 	}
 	if section, err := s.section(t); section {
-		return err
+		return first(s.checkRule(), err)
 	}
+	begin := *t
 	st := statement{line: t.line, text: text, at: -1, only: s.only}
 	if t.take("at") {
 		if t.take("event") {
@@ -142,27 +147,40 @@ func (s *Scenario) line(t *tokens, text string) error {
 	st.cause = t.take("cause")
 	do, err := s.stepOf(t, text)
 	if err != nil {
+		// More words can begin a line than a step.
+		if words := slices.Concat(verbNames(), stepNames, experimentWords, setupWords, lineWords); !slices.Contains(words, begin.peek()) {
+			return begin.wantOf("an action or another step", words)
+		}
 		return err
 	}
 	if !t.done() {
 		return t.want("the end of the line")
 	}
-	if a, ok := do.(*actionStep); ok {
-		a.Action.At = max(st.at, 0)
-	}
-	if c, ok := do.(*claim); ok {
-		c.seed = s.Seed
-	}
-	st.do = do
+	st.do, st.names, st.defined = do, t.names, s.defined
 	s.statements = append(s.statements, st)
+	switch do := do.(type) {
+	case *actionStep:
+		do.Action.At = max(st.at, 0)
+	case *nameStep:
+		s.defined = append(s.defined, do.name)
+	case *claim:
+		do.seed = s.Seed
+		return s.checkRule()
+	case *showStep, *viewStep:
+		return s.checkRule()
+	}
 	return nil
 }
 
+// setupWords begin the lines of the head, and lineWords a section or the prefix of a step.
+var (
+	setupWords = []string{"seed", "nodes", "clients", "swarm", "faults", "set", "rule", "lesson"}
+	lineWords  = []string{"at", "cause", withRule + ":", withoutRule + ":", "both:"}
+)
+
 // setup reads a line of the head; false: the line is a statement.
 func (s *Scenario) setup(t *tokens) (bool, error) {
-	switch t.peek() {
-	case "seed", "nodes", "clients", "swarm", "faults", "set", "rule", "lesson":
-	default:
+	if !slices.Contains(setupWords, t.peek()) {
 		return false, nil
 	}
 	if len(s.statements) > 0 {
@@ -174,6 +192,7 @@ func (s *Scenario) setup(t *tokens) (bool, error) {
 		s.Lesson = int(v)
 		return true, first(err, t.rest())
 	case "rule":
+		s.ruleAt = t.place()
 		s.Rule.Bug, s.Rule.Text = t.next(), strings.Join(t.left(), " ")
 		if s.Rule.Text == "" {
 			return true, t.want("a mutant ID and the text of the rule")
@@ -300,7 +319,7 @@ const scenarioCheck = "scenario"
 // scenarioFails ends a run in which a scenario's line did not come true, or notes it
 // if the run goes on after failures.
 func (w *World) scenarioFails(st *statement, format string, args ...any) {
-	w.fail(Stuck, scenarioCheck, 0, "line %d, %q: "+format, append([]any{st.line, st.text}, args...)...)
+	w.fail(Stuck, scenarioCheck, 0, "line %d, %q: %s%s", st.line, st.text, fmt.Sprintf(format, args...), w.nameHint(st))
 }
 
 // Script writes actions as a scenario that repeats them: the swarm's settings
@@ -491,7 +510,7 @@ func (s *setting) apply(p *Plan) error {
 			return s.wrong("unknown setting %q", s.name)
 		}
 		if v = v.FieldByName(name); !v.IsValid() {
-			return s.wrong("unknown setting %q", s.name)
+			return s.wrong("unknown setting %q%s", s.name, didYouMean(s.name, settingNames()))
 		}
 	}
 	switch v.Kind() {
@@ -513,6 +532,19 @@ func (s *setting) apply(p *Plan) error {
 		return s.wrong("%s can't be set", s.name)
 	}
 	return nil
+}
+
+// settingNames lists the names that apply can resolve.
+func settingNames() (names []string) {
+	for _, group := range reflect.VisibleFields(reflect.TypeFor[Plan]()) {
+		if group.Type.Kind() != reflect.Struct || !group.IsExported() {
+			continue
+		}
+		for _, f := range reflect.VisibleFields(group.Type) {
+			names = append(names, group.Name+"."+f.Name)
+		}
+	}
+	return names
 }
 
 func (s *setting) wrong(format string, args ...any) error {
@@ -554,6 +586,7 @@ func (s *Scenario) insertion(t *tokens, st statement) error {
 	if err := t.rest(); err != nil {
 		return err
 	}
+	st.names, st.defined = t.names, s.defined
 	s.inserted = append(s.inserted, insertion{event: uint64(event), statement: st})
 	return nil
 }

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
@@ -28,6 +29,10 @@ func (t *tokens) claim() (step, error) {
 func (c *claim) run(w *World, s *statement) {
 	w.runUntil(w.now, nil) // the explorer shows the state after all events of an instant
 	if w.plan.Seed != c.seed {
+		return
+	}
+	if name := w.unknownName(s); name != "" { // with "not", the claim would hold for no reason
+		w.scenarioFails(s, "no member is named %s", name)
 		return
 	}
 	c.cond.begin(w, s)
@@ -138,7 +143,7 @@ func (t *tokens) stateTest() (func(*Node) bool, error) {
 	}
 	field := memberNumbers[t.peek()]
 	if field == nil {
-		return nil, t.want("one of " + stateWords)
+		return nil, t.want("one of " + stateWords + didYouMean(t.peek(), strings.Split(stateWords, ", ")))
 	}
 	t.next()
 	want, err := t.number()

@@ -522,6 +522,10 @@ func readDecides(t *tokens) (condition, error) {
 	c := &decides{who: who, words: t.phrase()}
 	known := slices.ContainsFunc(decisions(), func(name string) bool { return strings.HasPrefix(c.words, name) })
 	if !known {
+		decision, _, _ := strings.Cut(c.words, " (")
+		if near := didYouMean(decision, decisions()); near != "" {
+			return nil, before.fail("unexpected %q: expected a Raft decision%s", decision, near)
+		}
 		return nil, before.want("a Raft decision (" + strings.Join(decisions(), ", ") + ")")
 	}
 	return c, nil
@@ -577,10 +581,12 @@ type arrival struct {
 func readArrival(t *tokens) (condition, error) {
 	a := Action{}
 	before := *t
-	if err := parseLinks(&tokens{line: t.line, words: t.words[:min(1, len(t.words))], end: t.end}, &a); err != nil || len(a.Links) != 1 {
+	link := &tokens{line: t.line, words: t.words[:min(1, len(t.words))], end: t.end}
+	if err := parseLinks(link, &a); err != nil || len(a.Links) != 1 {
 		return nil, before.want("a link (1>2)")
 	}
 	t.next()
+	t.names = append(t.names, link.names...)
 	return &arrival{link: a.Links[0], words: t.phrase()}, nil
 }
 

@@ -23,7 +23,7 @@ type experiment struct {
 var experimentSettings = []string{"param", "region", "rtt", "plot", "election", "prevote", "checkquorum", "fsync", "probe", "closing"}
 
 // experimentWords adds the first words of the steps, for suggestions.
-var experimentWords = append([]string{"load", "measure"}, experimentSettings...)
+var experimentWords = append([]string{"load", "measure", "end"}, experimentSettings...)
 
 // experimentSetting reads one of experimentSettings, or a load that precedes the first step. It
 // returns false for any other line.
@@ -32,7 +32,7 @@ func (s *Scenario) experimentSetting(t *tokens, text string) (bool, error) {
 	if rest := *t; len(s.statements) == 0 && rest.take("load") && rest.peek() != "off" {
 		l, err := rest.loadStep()
 		if err == nil {
-			l.statement = statement{line: t.line, text: text}
+			l.statement = statement{line: t.line, text: text, names: rest.names}
 			e.loads, e.stated.ordered = append(e.loads, l), true
 		}
 		return true, err

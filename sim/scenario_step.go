@@ -125,7 +125,7 @@ func (t *tokens) nameStep() (step, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.name = name.Name
+	d.name, t.names = name.Name, nil // this step defines the name
 	d.target, err = t.target()
 	return d, err
 }
