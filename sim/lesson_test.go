@@ -226,3 +226,68 @@ func TestLessonSyntaxErrors(t *testing.T) {
 		}
 	}
 }
+
+var awaitedRefusal = regexp.MustCompile(`^expect decides (\d+) .*(refused|rejected)`)
+
+// TestRefusalsAreDrawn: if a lesson waits for a member to refuse, the refusal is in flight at the next text. A member
+// decides some microseconds before it sends its response, and the explorer draws only the response.
+func TestRefusalsAreDrawn(t *testing.T) {
+	checked := 0
+	for _, l := range lessonRuns(t) {
+		o := l.options(t)
+		if !slices.ContainsFunc(o.Scenario.statements, func(st statement) bool { return awaitedRefusal.MatchString(st.text) }) {
+			continue
+		}
+		film := Run(o).Film
+		var refusers []string
+		for _, n := range film.Notes {
+			if m := awaitedRefusal.FindStringSubmatch(n.Text); m != nil && n.Kind == NoteMet {
+				refusers = append(refusers, m[1])
+			}
+			if n.Kind != NoteTell && n.Kind != NoteQuestion {
+				continue
+			}
+			for _, member := range refusers {
+				checked++
+				if !slices.ContainsFunc(film.Frames, func(f FilmedFrame) bool {
+					return f.Refuses && fmt.Sprint(f.From) == member && f.Sent <= n.At && n.At < f.Arrives
+				}) {
+					t.Errorf("%s, line %d: the refusal of n%s is not in flight; adjust the wait before the text", l, n.Line, member)
+				}
+			}
+			refusers = nil
+		}
+	}
+	if checked == 0 {
+		t.Error("no lesson waits for a refusal")
+	}
+}
+
+// TestPartsAreIntroducedSingly: a step of a lesson adds at most one part to the picture, so "all" may add only the details.
+// The roles don't count, because the text about another part may need their names: a timer belongs to a follower.
+func TestPartsAreIntroducedSingly(t *testing.T) {
+	for _, l := range lessonRuns(t) {
+		shown := []string{"roles"}
+		var added []string
+		narrated := false
+		for _, st := range story(t, l.file).variant(l.without).statements {
+			if show, ok := st.do.(*showStep); ok {
+				parts := show.parts
+				if slices.Contains(parts, "all") {
+					parts = slices.DeleteFunc(slices.Clone(partNames), func(p string) bool { return p == "heartbeats" })
+				}
+				for _, part := range parts {
+					if !slices.Contains(shown, part) {
+						shown, added = append(shown, part), append(added, part)
+					}
+				}
+			}
+			if isNarration(st) {
+				if narrated && len(added) > 1 {
+					t.Errorf("%s, line %d: the step introduces %v; give each part its own step", l, st.line, added)
+				}
+				narrated, added = true, nil
+			}
+		}
+	}
+}

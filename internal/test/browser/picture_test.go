@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -103,7 +104,55 @@ func TestRefusedChange(t *testing.T) {
 	p.await(query("#why") + `.textContent.includes("has not committed in its term")`)
 }
 
-var screenshots = flag.String("screenshots", "", "a directory for TestScreenshots")
+// pageUntil goes through a lesson's steps until the text contains a phrase.
+func (p tab) pageUntil(phrase string) {
+	p.Helper()
+	for !strings.Contains(p.text("#tell"), phrase) {
+		if next := p.text("#next"); next != "Next" && next != "Answer" {
+			p.Fatalf("no step says %q", phrase)
+		}
+		p.press(kb.PageDown)
+	}
+}
+
+// TestPictureShowsTheText: the slow links and the messages that a step speaks of are in its picture.
+func TestPictureShowsTheText(t *testing.T) {
+	p := open(t, explore(t, binary(t)))
+	for _, c := range []struct {
+		lesson, phrase, selector string
+		count                    int
+	}{
+		{"election", "may it vote for n5", `.link:is([data-key=link-1-3], [data-key=link-3-5]) .degraded`, 2},
+		{"bridge", "n3 refuses", ".pill.refuses", 1},
+		{"stale-read", "sends heartbeats", ".pill.heartbeat.lost", 2},
+	} {
+		p.show("#story=" + c.lesson)
+		p.pageUntil(c.phrase)
+		if got := p.count(c.selector); got != c.count {
+			t.Errorf("%s: the step with %q has %d of %s, want %d", c.lesson, c.phrase, got, c.selector, c.count)
+		}
+	}
+}
+
+// TestNoTermColorsBeforeTerms: members and entries are gray, the color of term 0, until a lesson introduces terms.
+func TestNoTermColorsBeforeTerms(t *testing.T) {
+	p := open(t, explore(t, binary(t)))
+	const colored = `[...document.querySelectorAll(".member, .entry")].map((e) => getComputedStyle(e)).some((s) => s.getPropertyValue("--term") !== s.getPropertyValue("--t0"))`
+	for lesson, phrase := range map[string]string{"election": "election timer", "first-minute": "keeps a log"} {
+		p.show("#story=" + lesson)
+		if p.pageUntil(phrase); p.is(colored) {
+			t.Errorf("%s has the color of a term before it introduces terms", lesson)
+		}
+		if p.pageUntil("a new term"); !p.is(colored) {
+			t.Errorf("%s has no color after it has introduced terms", lesson)
+		}
+	}
+}
+
+var (
+	screenshots = flag.String("screenshots", "", "a directory for TestScreenshots")
+	lessons     = flag.String("lessons", "", "limit TestScreenshots to these lessons, separated by commas")
+)
 
 // TestScreenshots saves every step of both variants of every lesson as an image, and their texts in one file.
 func TestScreenshots(t *testing.T) {
@@ -122,6 +171,9 @@ func TestScreenshots(t *testing.T) {
 	p.await(query("#tales optgroup"))
 	var narration strings.Builder
 	for i, lesson := range ask[[]string](t, p.ctx, `[...document.querySelectorAll("#tales optgroup[label=Lessons] option")].map((o) => o.value)`) {
+		if *lessons != "" && !slices.Contains(strings.Split(*lessons, ","), lesson) {
+			continue
+		}
 		p.show("#story=" + lesson)
 		for _, variant := range []string{"with-rule", "without-rule"} {
 			for step, more := 1, true; more; step++ {
@@ -142,6 +194,9 @@ func TestScreenshots(t *testing.T) {
 			}
 			p.click("#rule")
 		}
+	}
+	if narration.Len() == 0 {
+		t.Fatalf("no lesson is named %q; use names such as election,bridge", *lessons)
 	}
 	save("narration.txt", []byte(narration.String()))
 }
