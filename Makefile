@@ -29,6 +29,9 @@ SEED       ?= 1
 CLIENTS    ?= required
 BENCH_ARGS ?=
 CONFORMANCE ?=
+# PGO is the profile for make build. A build with PROFILE simulates faster, but shares no build cache with the tests.
+PROFILE    := cmd/holdfast/sim.pgo
+PGO        ?= off
 ROWS       ?= quick
 # bench/peers only pins tools, and vet fails in a module without packages.
 MODULES    ?= $(filter-out ./bench/peers,$(patsubst %/go.mod,%,$(shell find . -name go.mod -not -path '*/testdata/*' -not -path '*/node_modules/*' -not -path './bin/*' | sort)))
@@ -39,7 +42,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-operators experiments mutants torture torture-tls disk-faults conformance differential clients grpc-check
 .PHONY: kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
-.PHONY: calibration console-etcd labs peers pages secure
+.PHONY: sim-profile calibration console-etcd labs peers pages secure
 
 help:
 	@awk -F ':.*## ' '/^##@/ {print "\n" substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -48,7 +51,7 @@ help:
 
 build: ## build bin/holdfast
 	@mkdir -p $(BIN)
-	$(GO) build -o $(BIN)/holdfast ./cmd/holdfast
+	$(GO) build -pgo=$(PGO) -o $(BIN)/holdfast ./cmd/holdfast
 
 run: build ## start one member on 127.0.0.1:2379, with data in default.etcd
 	$(BIN)/holdfast
@@ -57,7 +60,7 @@ local: build ## start three members on this machine and print their addresses
 	$(BIN)/holdfast local --nodes 3 $(LOCAL_ARGS)
 
 install: ## install holdfast with go install
-	$(GO) install ./cmd/holdfast
+	$(GO) install -pgo=$(PROFILE) ./cmd/holdfast
 
 package: ## build archives for PLATFORMS, .deb and .rpm, checksums and an SBOM from the last commit, in bin/packages
 	@mkdir -p $(BIN)
@@ -150,6 +153,8 @@ deploy-check: package ## test the packages and deploy/ with systemd, Prometheus 
 
 ##@ Simulation and fault injection
 
+sim sim-operators: PGO = $(PROFILE)
+
 sim: build ## simulate SEEDS=1..5000
 	$(BIN)/holdfast sim --seeds $(SEEDS)
 
@@ -229,6 +234,10 @@ bench-zookeeper: ## ZooKeeper from Maven Central, etcd and Holdfast: create, set
 	$(GO) run ./bench/zookeeper $(BENCH_ARGS)
 
 ##@ Generated files
+
+sim-profile: ## record the simulator's CPU profile, with which make sim, install and package optimize the binary
+	@mkdir -p $(BIN)
+	$(GO) test -trimpath -vet=off -run '^$$' -bench '^BenchmarkProfile$$' -benchtime 200x -o $(BIN)/sim.test -cpuprofile $(PROFILE) ./sim
 
 reference: ## generate docs/commands.md and docs/configuration.md from the help texts, and the list of embedded sources
 	$(GO) test -vet=off -count=1 -run '^TestEmbeddedSources$$' ./internal/test/lint -rewrite

@@ -4,11 +4,17 @@ import "testing"
 
 // BenchmarkRun runs one world after another, all checks on. It reports
 // simulated seconds and operations a second of one core: of two, twice that.
-func BenchmarkRun(b *testing.B) {
+func BenchmarkRun(b *testing.B) { benchmarkSeeds(b, 1) }
+
+// BenchmarkProfile is the workload of make sim-profile. Its seeds differ from those on which the
+// speed is measured.
+func BenchmarkProfile(b *testing.B) { benchmarkSeeds(b, 1_000_001) }
+
+func benchmarkSeeds(b *testing.B, first uint64) {
 	b.ReportAllocs()
 	var virtual, ops int64
 	for i := range b.N {
-		r := Run(Options{Seed: uint64(i + 1), Porcupine: true})
+		r := Run(Options{Seed: first + uint64(i), Porcupine: true})
 		if r.Failure != nil {
 			b.Fatalf("seed %d: %v", r.Seed, r.Failure)
 		}
