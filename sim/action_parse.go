@@ -22,10 +22,10 @@ func (e *ParseError) Error() string {
 
 // tokens are the words of one line.
 type tokens struct {
-	line  int
-	words []token
-	end   int      // column behind the last word
-	names []string // the words that were read as names of members
+	line    int
+	words   []token
+	end     int      // column behind the last word
+	members []Target // that were read
 }
 
 type token struct {
@@ -150,11 +150,11 @@ func (t *tokens) target() (Target, error) {
 	return w, nil
 }
 
-// member is parseMember, and records a name.
+// member is parseMember, and records the member.
 func (t *tokens) member(s string) (Target, bool) {
 	m, ok := parseMember(s)
-	if ok && m.Name != "" {
-		t.names = append(t.names, m.Name)
+	if ok {
+		t.members = append(t.members, m)
 	}
 	return m, ok
 }

@@ -70,8 +70,9 @@ type statement struct {
 	cause bool
 	// only is withRule or withoutRule if the statement belongs to one variant.
 	only string
-	// names are its words for members, other than numbers; defined are the names that earlier lines define.
-	names, defined []string
+	// members are those that the statement names; defined are the names that earlier lines define.
+	members []Target
+	defined []string
 }
 
 // step is what a statement does: an Action, or one of scenario_step.go.
@@ -156,7 +157,7 @@ func (s *Scenario) line(t *tokens, text string) error {
 	if !t.done() {
 		return t.want("the end of the line")
 	}
-	st.do, st.names, st.defined = do, t.names, s.defined
+	st.do, st.members, st.defined = do, t.members, s.defined
 	s.statements = append(s.statements, st)
 	switch do := do.(type) {
 	case *actionStep:
@@ -304,7 +305,7 @@ func (w *World) followScenario(s *Scenario) {
 		if _, told := st.do.(*tellStep); !told {
 			w.film.note(Note{Kind: NoteStep, Line: st.line, Text: st.text})
 		}
-		st.do.run(w, st)
+		w.runStep(st, false)
 	}
 	w.unplayed = nil
 	w.stopMeter()
@@ -586,7 +587,7 @@ func (s *Scenario) insertion(t *tokens, st statement) error {
 	if err := t.rest(); err != nil {
 		return err
 	}
-	st.names, st.defined = t.names, s.defined
+	st.members, st.defined = t.members, s.defined
 	s.inserted = append(s.inserted, insertion{event: uint64(event), statement: st})
 	return nil
 }
@@ -624,13 +625,13 @@ func insertions(o *Options) []insertion {
 	return list
 }
 
-// insert does what belongs to this moment.
+// insert does what belongs to this moment. Steps wait until the world is built.
 func (w *World) insert() {
-	for len(w.inserted) > 0 && w.trace.events >= w.inserted[0].event {
+	for len(w.inserted) > 0 && w.trace.events >= w.inserted[0].event && w.load != nil {
 		st := &w.inserted[0].statement
 		w.inserted = w.inserted[1:]
 		w.film.note(Note{Kind: NoteStep, Line: st.line, Text: st.text})
-		st.do.run(w, st)
+		w.runStep(st, true)
 	}
 }
 

@@ -31,10 +31,6 @@ func (c *claim) run(w *World, s *statement) {
 	if w.plan.Seed != c.seed {
 		return
 	}
-	if name := w.unknownName(s); name != "" { // with "not", the claim would hold for no reason
-		w.scenarioFails(s, "no member is named %s", name)
-		return
-	}
 	c.cond.begin(w, s)
 	if c.cond.holds(w) == c.not {
 		w.scenarioFails(s, "the claim is false: %s%s", c.cond.found(w), c.advice())

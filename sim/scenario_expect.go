@@ -586,7 +586,10 @@ func readArrival(t *tokens) (condition, error) {
 		return nil, before.want("a link (1>2)")
 	}
 	t.next()
-	t.names = append(t.names, link.names...)
+	t.members = append(t.members, link.members...)
+	if err := t.checkMessageType(); err != nil {
+		return nil, err
+	}
 	return &arrival{link: a.Links[0], words: t.phrase()}, nil
 }
 

@@ -32,7 +32,7 @@ func (s *Scenario) experimentSetting(t *tokens, text string) (bool, error) {
 	if rest := *t; len(s.statements) == 0 && rest.take("load") && rest.peek() != "off" {
 		l, err := rest.loadStep()
 		if err == nil {
-			l.statement = statement{line: t.line, text: text, names: rest.names}
+			l.statement = statement{line: t.line, text: text, members: rest.members}
 			e.loads, e.stated.ordered = append(e.loads, l), true
 		}
 		return true, err

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/suggest"
+	"github.com/holdfast-db/holdfast/raft"
 )
 
 // The functions in this file tell the author of a scenario what a mistyped word should have been.
@@ -38,9 +39,9 @@ var drawnMember = regexp.MustCompile(`^[nN]([1-9][0-9]*)$`)
 
 // unknownName returns the first of a statement's names for members that no name step has defined, or "".
 func (w *World) unknownName(st *statement) string {
-	for _, name := range st.names {
-		if name != leaderName && w.names[name] == 0 {
-			return name
+	for _, m := range st.members {
+		if m.ID == 0 && m.Name != leaderName && w.names[m.Name] == 0 {
+			return m.Name
 		}
 	}
 	return ""
@@ -58,6 +59,22 @@ func (w *World) nameHint(st *statement) string {
 		known = append(known, strings.Split(stateWords, ", ")...)
 	}
 	return didYouMean(name, known)
+}
+
+// checkMessageType refuses a capitalized word that is part of no message type. No frame could match the word, so a
+// negated condition would always hold.
+func (t *tokens) checkMessageType() error {
+	word := t.peek()
+	if word == "" || word[0] < 'A' || word[0] > 'Z' {
+		return nil
+	}
+	var types []string
+	for m := raft.MessageNone + 1; m <= raft.Disown; m++ {
+		if types = append(types, m.String()); strings.Contains(m.String(), word) {
+			return nil
+		}
+	}
+	return t.wantOf("a message type", types)
 }
 
 // builtInRules are the keys of variants, in order.

@@ -201,6 +201,8 @@ func (d *figureExpectation) run(w *World, s *statement) {
 		window.Outages = window.Members[i].Outages
 	}
 	switch got, ok := d.figure.Of(&window); {
+	case d.figure.needsProbes() && window.Duration() == 0:
+		w.scenarioFails(s, "%s has no value, because no time has passed in the window %s; add a wait", d.figure.Name, d.window)
 	case !ok:
 		w.scenarioFails(s, "%s has no value, because no request was acknowledged in the window %s", d.figure.Name, d.window)
 	case !slices.Contains(relations[d.relation], cmp.Compare(got, d.value)):

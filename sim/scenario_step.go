@@ -72,7 +72,12 @@ func (t *tokens) step() (step, error) {
 type actionStep struct{ Action }
 
 func (d *actionStep) run(w *World, s *statement) {
-	if !w.perform(d.Action) && !w.plan.Drawn {
+	switch {
+	case w.perform(d.Action):
+	case w.plan.Drawn:
+		w.count.add("actions skipped without a target")
+		w.trace.line(w.now, eventFault, 0, "skipped, because the action has no target%s: %s", w.missing(&d.Action), s.text)
+	default:
 		w.scenarioFails(s, "the action has no target%s", w.missing(&d.Action))
 	}
 }
@@ -125,7 +130,7 @@ func (t *tokens) nameStep() (step, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.name, t.names = name.Name, nil // this step defines the name
+	d.name, t.members = name.Name, nil // this step defines the name
 	d.target, err = t.target()
 	return d, err
 }

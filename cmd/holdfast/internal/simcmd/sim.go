@@ -71,8 +71,9 @@ type simFlags struct {
 	policy    string
 	measure   bool // also the outages of a scenario without probes, in a second run
 	verbose   bool
-	narrated  bool // the scenario is a lesson
-	unclaimed bool // a lesson runs with another seed than its own
+	narrated  bool   // the scenario is a lesson
+	unclaimed bool   // a lesson runs with another seed than its own
+	ownSeed   uint64 // of the scenario
 	bug       string
 	reveal    bool
 	out       string
@@ -85,7 +86,7 @@ func New(sources *rebuild.Tree) *cobra.Command {
 	f := &simFlags{}
 	c := &cobra.Command{
 		Use: "sim", Short: "Run deterministic simulations with fault injection", Long: simHelp, Example: simExample,
-		Args: cobra.NoArgs,
+		Args: noScenarioArgument,
 		RunE: func(c *cobra.Command, _ []string) error { return f.run(c) },
 	}
 	fs := c.Flags()
@@ -153,12 +154,16 @@ func (f *simFlags) run(c *cobra.Command) error {
 		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("--workers must be at least 1"))
 	}
 	defer runtime.KeepAlive(steadyHeap(f.workers))
+	f.noteIgnoredFlags(c)
 	if f.output != "text" && f.output != "json" {
 		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("--output must be text or json"))
 	}
 	if f.seeds == "" && f.duration == 0 {
 		if f.out != "" {
 			return cli.ExitWith(cli.ExitUsage, fmt.Errorf("--out needs --seeds or --for; use -o json for a single run"))
+		}
+		if f.narrated && f.output == "json" { // the text output says so itself
+			noteSkippedClaims(c, f.ownSeed, f.seed, f.seed)
 		}
 		if f.hunts(c) {
 			return f.guarded(c, f.hunt)
@@ -174,6 +179,9 @@ func (f *simFlags) run(c *cobra.Command) error {
 	}
 	if f.noRule {
 		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("--without-rule needs a single run, without --seeds and --for"))
+	}
+	if f.narrated {
+		noteSkippedClaims(c, f.ownSeed, first, last)
 	}
 	return f.guarded(c, func(c *cobra.Command) error { return f.many(c, first, last) })
 }
@@ -229,7 +237,7 @@ func (f *simFlags) readScenario() (err error) {
 	if !f.reseeded {
 		f.seed = s.Seed
 	}
-	f.narrated = s.Narrated()
+	f.narrated, f.ownSeed = s.Narrated(), s.Seed
 	f.unclaimed = f.narrated && f.seed != s.Seed
 	return f.checkRule(s)
 }

@@ -129,6 +129,9 @@ func (f *sweepFlags) sweep(c *cobra.Command) error {
 		return cli.ExitWith(cli.ExitUsage, err)
 	}
 	defer runtime.KeepAlive(steadyHeap(f.workers))
+	if s, err := sim.ParseScenario(f.text); err == nil && s.Narrated() {
+		noteSkippedClaims(c, s.Seed, o.First, o.Last)
+	}
 	o.Measure = func(p sweep.Point, run sim.Options) sim.Result {
 		defer f.dog.watch(f.at(g, p).nameOf(run.Seed))()
 		return sim.Measure(run)
