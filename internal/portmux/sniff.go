@@ -39,6 +39,9 @@ type Conn struct {
 // WriteNow is socket.WriteNow.
 func (c *Conn) WriteNow(p []byte) int { return socket.WriteNow(c.Conn, p) }
 
+// CloseWrite is socket.CloseWrite.
+func (c *Conn) CloseWrite() error { return socket.CloseWrite(c.Conn) }
+
 // Read implements net.Conn.
 func (c *Conn) Read(p []byte) (int, error) {
 	if len(c.Head) > 0 {

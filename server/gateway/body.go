@@ -62,7 +62,8 @@ func (b *streamBody) finish(w http.ResponseWriter) {
 }
 
 // closeAfterResponse makes net/http close the connection after a response whose header may have
-// been sent. An exceeded MaxBytesReader is the only way to request that.
+// been sent. An exceeded MaxBytesReader is the only way to request that. net/http closes the sending
+// side at once, and the rest after 500 ms, so that unread input can't make TCP discard the response.
 func closeAfterResponse(w http.ResponseWriter) {
 	_, _ = io.ReadAll(http.MaxBytesReader(w, io.NopCloser(strings.NewReader(" ")), 0))
 }

@@ -116,6 +116,9 @@ const writeBytesMax = 256 << 10
 // next Write renews that.
 func (c *clientConn) WriteNow(p []byte) int { return socket.WriteNow(c.Conn, p) }
 
+// CloseWrite is socket.CloseWrite.
+func (c *clientConn) CloseWrite() error { return socket.CloseWrite(c.Conn) }
+
 // Close implements net.Conn.
 func (c *clientConn) Close() error {
 	if c.released.CompareAndSwap(false, true) {
