@@ -3,6 +3,8 @@
 SHELL  := /bin/bash
 GO     ?= go
 BIN    := bin
+# A build with this profile simulates faster, but shares no build cache with the tests.
+PROFILE := cmd/holdfast/sim.pgo
 
 # make test runs each package in one of four groups. A new package gets the race detector unless it is listed here.
 # FRESH: tests that build the server or read sources. The go command doesn't see those inputs, so it must not use its cache.
@@ -29,9 +31,6 @@ SEED       ?= 1
 CLIENTS    ?= required
 BENCH_ARGS ?=
 CONFORMANCE ?=
-# PGO is the profile for make build. A build with PROFILE simulates faster, but shares no build cache with the tests.
-PROFILE    := cmd/holdfast/sim.pgo
-PGO        ?= off
 ROWS       ?= quick
 # bench/peers only pins tools, and vet fails in a module without packages.
 MODULES    ?= $(filter-out ./bench/peers,$(patsubst %/go.mod,%,$(shell find . -name go.mod -not -path '*/testdata/*' -not -path '*/node_modules/*' -not -path './bin/*' | sort)))
@@ -42,7 +41,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-operators experiments mutants torture torture-tls disk-faults conformance differential clients grpc-check
 .PHONY: kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
-.PHONY: sim-profile calibration console-etcd labs peers pages secure
+.PHONY: build-optimized sim-profile calibration console-etcd labs peers pages secure
 
 help:
 	@awk -F ':.*## ' '/^##@/ {print "\n" substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -51,7 +50,11 @@ help:
 
 build: ## build bin/holdfast
 	@mkdir -p $(BIN)
-	$(GO) build -pgo=$(PGO) -o $(BIN)/holdfast ./cmd/holdfast
+	$(GO) build -o $(BIN)/holdfast ./cmd/holdfast
+
+build-optimized: ## build bin/holdfast with profile-guided optimization, as make install and make package do
+	@mkdir -p $(BIN)
+	$(GO) build -pgo=$(PROFILE) -o $(BIN)/holdfast ./cmd/holdfast
 
 run: build ## start one member on 127.0.0.1:2379, with data in default.etcd
 	$(BIN)/holdfast
@@ -153,12 +156,10 @@ deploy-check: package ## test the packages and deploy/ with systemd, Prometheus 
 
 ##@ Simulation and fault injection
 
-sim sim-operators: PGO = $(PROFILE)
-
-sim: build ## simulate SEEDS=1..5000
+sim: build-optimized ## simulate SEEDS=1..5000
 	$(BIN)/holdfast sim --seeds $(SEEDS)
 
-sim-operators: build ## simulate every sequence of up to DEPTH=3 operator actions, then random sequences for SEEDS
+sim-operators: build-optimized ## simulate every sequence of up to DEPTH=3 operator actions, then random sequences for SEEDS
 	$(BIN)/holdfast sim operators --depth $(or $(DEPTH),3)
 	$(BIN)/holdfast sim operators --seeds $(SEEDS)
 
