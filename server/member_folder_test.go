@@ -318,6 +318,11 @@ func TestMemberFolderRemovedWhileRunning(t *testing.T) {
 	if _, err := c.client().Put(within(t, time.Second), "k", "v"); err == nil {
 		t.Error("the member acknowledged a write that its next start sets aside")
 	}
+	// The WAL may have been preparing its next segment, which the member refuses after the removal.
+	if err := c.members[0].Stop(); err != nil && !strings.Contains(err.Error(), "was removed") {
+		t.Errorf("stop: %v", err)
+	}
+	c.members = nil
 }
 
 // After a kill or a power cut at any disk operation of a start, the next start has the same result

@@ -54,13 +54,17 @@ func newBusyCluster(t *testing.T) *cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	watch := cli.Watch(ctx, "k")
+	watch := cli.Watch(t.Context(), "k") // must still exist when the caller reads the metrics
 	for i := range 20 {
 		if _, err := cli.Put(ctx, "k", fmt.Sprint(i)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	<-watch
+	select {
+	case <-watch:
+	case <-ctx.Done():
+		t.Fatal("the watch has no event")
+	}
 	for _, do := range []func() error{
 		func() error { _, err := cli.Get(ctx, "k"); return err },
 		func() error { _, err := cli.KeepAliveOnce(ctx, lease.ID); return err },
@@ -109,6 +113,10 @@ func TestAllMetricsOfEtcdExist(t *testing.T) {
 // testDashboards checks that each metric in etcd's published dashboard and
 // alerts has a value, summed over the members.
 func testDashboards(t *testing.T, c *cluster) {
+	var members []map[string]*dto.MetricFamily
+	for _, s := range c.members {
+		members = append(members, gather(t, s))
+	}
 	for _, q := range []struct {
 		name   string
 		labels string
@@ -159,8 +167,8 @@ func testDashboards(t *testing.T, c *cluster) {
 		{"os_fd_limit", "", true},
 	} {
 		total, samples := 0.0, 0
-		for _, s := range c.members {
-			v, n := value(gather(t, s)[q.name], strings.Fields(q.labels)...)
+		for _, families := range members {
+			v, n := value(families[q.name], strings.Fields(q.labels)...)
 			total, samples = total+v, samples+n
 		}
 		if samples == 0 || q.more && total == 0 {
