@@ -35,12 +35,30 @@ func (c *cluster) move(i int, via ...int) {
 
 // put writes through some members, through any by default. If a member has just ended that
 // led, a request could still go to it and time out, as etcd's do. So the members that are
-// named must know who leads.
+// named must know who leads. Without named members, put returns when the write is durable on all
+// running members: a majority acknowledges it, but callers go on to stop or damage any member.
 func (c *cluster) put(value string, via ...int) {
 	c.t.Helper()
 	c.await("leader that runs", func() bool { return !slices.ContainsFunc(via, func(i int) bool { return !c.led(i) }) })
-	if _, err := c.client(via...).Put(within(c.t, 20*time.Second), "k", value); err != nil {
+	resp, err := c.client(via...).Put(within(c.t, 20*time.Second), "k", value)
+	if err != nil {
 		c.t.Fatalf("put %s: %v", value, err)
+	}
+	if len(via) == 0 {
+		c.await("copy on each member", func() bool {
+			return !slices.ContainsFunc(c.members, func(s *Server) bool { return lacks(s, resp.Header.Revision) })
+		})
+	}
+}
+
+// lacks reports whether a running member has yet to apply a revision, or to sync its entry.
+func lacks(s *Server, revision int64) bool {
+	select {
+	case <-s.Stopped():
+		return false
+	default:
+		st := s.Status()
+		return st.Revision < revision || uint64(st.Raft.Persisted) < st.Applied
 	}
 }
 
