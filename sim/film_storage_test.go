@@ -151,7 +151,7 @@ func TestStorageConditionsFail(t *testing.T) {
 		"recovery 1 torn 1-3": `is "clean 1-`, "snapshots 1 3": `is "none"`, "segments 1 none": `is "1-`,
 		"revision 1 3": `is "2"`, "compacted 1 2": `is "none"`, "versions 1 x 2=2": `is "2=1"`,
 		"cancelled w 2": `is "none"`, "history violated": `is "linearizable"`, "order r x": `is "x"`,
-		"wal 7 x torn": "no such member", "wal 1 q torn": "q is not the label of a write", "cancelled x 2": "x is not the label of a watch",
+		"wal 7 x torn": "there is no member 7", "wal 1 q torn": "q is not the label of a write", "cancelled x 2": "x is not the label of a watch",
 	} {
 		r := Run(Options{Scenario: parsed(t, before+condition+" within 1ms")})
 		if r.Failure == nil || !strings.Contains(r.Failure.Text, want) {

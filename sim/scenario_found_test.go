@@ -28,7 +28,6 @@ func TestFalseClaimSaysWhatIsTrue(t *testing.T) {
 		"leader 2":                     "n1 is the leader in term 1",
 		"not leader":                   "n1 is the leader in term 1",
 		"leads 2":                      "n2 is a follower in term 1",
-		"leads 9":                      "there is no member 9",
 		"follower 1":                   "n1 is the leader in term 1",
 		"up 3":                         "n3 is down",
 		"stopped 2":                    "n2 is a follower in term 1",

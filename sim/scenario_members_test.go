@@ -15,6 +15,7 @@ func TestVacuousLinesFail(t *testing.T) {
 		"wait until leader n2":                             "no member is named n2",
 		"expect not state 7 leader":                        "there is no member 7, only 1 to 3",
 		"expect not local a 1 on 7":                        "there is no member 7",
+		"claim leads 9":                                    "there is no member 9",
 		"claim not up 4":                                   "there is no member 4",
 		"partition 1 | 2 n3":                               "no member is named n3",
 		"partition 1 | 2 4":                                "there is no member 4",
