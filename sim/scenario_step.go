@@ -92,12 +92,10 @@ func (w *World) missing(a *Action) string {
 		n := w.target(t)
 		switch {
 		case t == (Target{}):
-		case t.ID != 0 && n == nil:
-			return fmt.Sprintf(": there is no member %d, only 1 to %d", t.ID, len(w.nodes))
 		case n == nil && t.Name == leaderName:
 			return ": there is no leader"
 		case n == nil:
-			return fmt.Sprintf(": no member is named %s", t.Name)
+			return ": " + w.absence([]Target{t})
 		case n.removed:
 			return fmt.Sprintf(": member %d was removed, and its machine is switched off", n.id)
 		case a.Verb == "start" && n.up:

@@ -195,7 +195,8 @@ func TestManual(t *testing.T) {
 const manualEnd = "\nA fault with `for` heals after that duration; others last until `heal`, or for links until `reconnect`. An action without\n" +
 	"a target fails the scenario. With `swarm` it is skipped instead, because `holdfast sim shrink` deletes lines; the trace and\n" +
 	"the counter `actions skipped without a target` report that. A member that does not exist yet is an error in a condition, in\n" +
-	"a list of members or links, and in every `at event` line.\n"
+	"a list of members or links (without `swarm`), and in every `at event` line. While an `at event` line is pending, a\n" +
+	"condition may name any member by number.\n"
 
 // FuzzParseScenario: no input makes the reader panic.
 func FuzzParseScenario(f *testing.F) {
