@@ -98,12 +98,23 @@ func TestRecycles(t *testing.T) {
 			if err := w.Step(); err != nil {
 				t.Fatal(err)
 			}
+			awaitJobs(t, w)
 		}
 		if files, _ := os.ReadDir(w.dir); (len(files) > 10) != fresh {
 			t.Errorf("fresh=%v: %d files after ten segments", fresh, len(files))
 		}
 		if err := w.Close(); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+// awaitJobs lets the background worker catch up. A writer that outruns the worker has to create segments.
+func awaitJobs(t *testing.T, w *writer) {
+	t.Helper()
+	for ; w.worker.out > 0; time.Sleep(100 * time.Microsecond) {
+		if err := w.worker.Exchange(w.log); err != nil {
+			t.Fatal(err)
 		}
 	}
 }
