@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -63,8 +64,10 @@ func TestPipeWithoutReader(t *testing.T) {
 }
 
 // TestLinesStayWhole: lines of many goroutines are written one after the other, and
-// Flush returns when all are.
-func TestLinesStayWhole(t *testing.T) {
+// Flush returns when all are. In virtual time, Flush can't give up on an output that only lacks a CPU.
+func TestLinesStayWhole(t *testing.T) { synctest.Test(t, testLinesStayWhole) }
+
+func testLinesStayWhole(t *testing.T) {
 	var out bytes.Buffer
 	w := New(&out, nil)
 	var writers sync.WaitGroup

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -38,13 +39,17 @@ func planOf(rounds int, open ...func(int) (Worker, error)) *Plan {
 	return p
 }
 
-func TestRun(t *testing.T) {
+// TestRun uses virtual time, in which both workers advance at the same pace.
+func TestRun(t *testing.T) { synctest.Test(t, testRun) }
+
+func testRun(t *testing.T) {
 	closed := 0
 	steps := func(n int, err error) func(int) (Worker, error) {
 		return func(worker int) (Worker, error) { return &counter{n + 1000*worker, err, &closed}, nil }
 	}
 	missing := func(int) (Worker, error) { return nil, fmt.Errorf("no such call: %w", errors.ErrUnsupported) }
 	p := planOf(3, steps(5, nil), missing, steps(0, fmt.Errorf("refused: %w", errors.ErrUnsupported)))
+	p.Virtual = true
 	var seen []string
 	p.Progress = func(at Progress) { seen = append(seen, fmt.Sprint(at.Round, at.Case.Name())) }
 	results, err := p.Run(t.Context())
@@ -56,7 +61,7 @@ func TestRun(t *testing.T) {
 	}
 	r := &results[0]
 	// The first worker has 5 steps a round, and the second ends with it.
-	if n := r.Latency.TotalCount(); len(r.Rounds) != 3 || n < 15 || n > 60 {
+	if n := r.Latency.TotalCount(); len(r.Rounds) != 3 || n < 30 || n > 33 {
 		t.Errorf("%d steps in %d rounds", n, len(r.Rounds))
 	}
 	if r.Percentile(50) < time.Millisecond || r.Percentile(100) < r.Percentile(50) || r.PerSecond() <= 0 || r.PerSecond() > 2000 {

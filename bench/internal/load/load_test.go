@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -85,18 +86,12 @@ var keys = Keys{Prefix: "bench/x/", Count: 1000, ValueBytes: 200}
 // loop with one client sees a single slow answer.
 func TestStallIsSeen(t *testing.T) {
 	for _, open := range []bool{true, false} {
-		var gate sync.Mutex
+		var stall sync.Once
 		p := connect(t, &store{put: func(*etcdserverpb.PutRequest) error {
-			gate.Lock()
-			defer gate.Unlock()
+			stall.Do(func() { time.Sleep(200 * time.Millisecond) }) // later requests wait for the first
 			return nil
 		}}, 2)
-		time.AfterFunc(100*time.Millisecond, func() {
-			gate.Lock()
-			time.Sleep(200 * time.Millisecond)
-			gate.Unlock()
-		})
-		r := &Run{Sender: p.Calls(keys.Put()), For: 500 * time.Millisecond, Patience: 5 * time.Second}
+		r := &Run{Sender: p.Calls(keys.Put()), For: 500 * time.Millisecond, Patience: time.Minute}
 		if open {
 			r.Rate = 1000
 		} else {
@@ -129,7 +124,7 @@ func (hasty) Start(_ int, buf []byte, done grpcclient.Receiver) ([]byte, error) 
 }
 
 func TestAnswerBeforeTheStartReturns(t *testing.T) {
-	o := do(t, &Run{Sender: hasty{}, Clients: 8, Requests: 5000, For: 10 * time.Second, Patience: time.Second})
+	o := do(t, &Run{Sender: hasty{}, Clients: 8, Requests: 5000, For: time.Minute, Patience: time.Minute})
 	if o.Sent != 5000 || o.Failed != 0 {
 		t.Errorf("%d requests, %d failed", o.Sent, o.Failed)
 	}
@@ -146,7 +141,7 @@ func TestErrorsAreNamed(t *testing.T) {
 		}
 		return nil
 	}}, 1)
-	o := do(t, &Run{Sender: p.Calls(keys.Put()), Rate: 1000, For: 200 * time.Millisecond, Patience: 5 * time.Second})
+	o := do(t, &Run{Sender: p.Calls(keys.Put()), Rate: 1000, For: 200 * time.Millisecond, Patience: time.Minute})
 	if o.Failed != 50 || o.Errors["no room (ResourceExhausted)"] != 50 || o.Answered() != 150 {
 		t.Errorf("%+v", o)
 	}
@@ -169,18 +164,26 @@ func TestConnectionsComeBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	start := func(l net.Listener) *grpc.Server {
-		server := grpc.NewServer()
-		etcdserverpb.RegisterKVServer(server, &store{put: func(*etcdserverpb.PutRequest) error { return nil }})
+	// start returns a server, and a channel that is closed once the server has received that many puts.
+	start := func(l net.Listener, puts int64) (*grpc.Server, <-chan struct{}) {
+		server, reached := grpc.NewServer(), make(chan struct{})
+		var count atomic.Int64
+		etcdserverpb.RegisterKVServer(server, &store{put: func(*etcdserverpb.PutRequest) error {
+			if count.Add(1) == puts {
+				close(reached)
+			}
+			return nil
+		}})
 		go server.Serve(l)
-		return server
+		return server, reached
 	}
-	first := start(l)
+	first, used := start(l, 100)
 	second, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer start(second).Stop()
+	replacement, replaced := start(second, 500)
+	defer replacement.Stop()
 	addresses := []string{l.Addr().String(), second.Addr().String()}
 	p, err := Connect(t.Context(), 1, func(ctx context.Context, _, attempt int) (*grpcclient.Conn, error) {
 		return grpcclient.Dial(ctx, grpcclient.Options{Address: addresses[attempt%2]})
@@ -189,9 +192,12 @@ func TestConnectionsComeBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Close()
-	time.AfterFunc(100*time.Millisecond, first.Stop)
-	o := do(t, &Run{Sender: p.Calls(keys.Put()), Rate: 1000, For: time.Second, Patience: 5 * time.Second})
-	if o.Answered() < 500 {
+	go func() {
+		<-used
+		first.Stop()
+	}()
+	o := do(t, &Run{Sender: p.Calls(keys.Put()), Rate: 1000, For: 30 * time.Second, Until: replaced, Patience: 30 * time.Second})
+	if !closed(replaced) || o.Answered() < 500 {
 		t.Errorf("%d answered, errors %v", o.Answered(), o.Errors)
 	}
 }
@@ -209,7 +215,7 @@ func TestRequests(t *testing.T) {
 	for name, operation := range map[string]Operation{
 		"put": keys.Fill(), "txn": keys.Txn(), "get": keys.Get(true),
 	} {
-		if o := do(t, &Run{Sender: p.Calls(operation), Rate: 5000, For: 200 * time.Millisecond, Patience: 5 * time.Second}); o.Failed > 0 || o.Sent != 1000 {
+		if o := do(t, &Run{Sender: p.Calls(operation), Rate: 5000, For: 200 * time.Millisecond, Patience: time.Minute}); o.Failed > 0 || o.Sent != 1000 {
 			t.Errorf("%s: %+v", name, o)
 		}
 	}
