@@ -41,7 +41,7 @@ func FreePort() (int, error) {
 		if err != nil {
 			continue // another program listens there
 		}
-		l.Close()
+		closeProbe(l)
 		return port, nil
 	}
 }
