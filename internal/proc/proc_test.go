@@ -22,9 +22,9 @@ func TestMain(m *testing.M) {
 	case "":
 		os.Exit(m.Run())
 	case "good":
-		fmt.Println(`{"msg":"` + readyLine + `"}`)
 		stop := make(chan os.Signal, 1)
-		signal.Notify(stop, syscall.SIGTERM, os.Interrupt)
+		signal.Notify(stop, syscall.SIGTERM, os.Interrupt) // a signal may follow the ready line at once
+		fmt.Println(`{"msg":"` + readyLine + `"}`)
 		<-stop
 		os.Exit(3)
 	case "deaf":
@@ -90,11 +90,17 @@ func TestMemberStartsAgainAfterKillAndStop(t *testing.T) {
 }
 
 func TestWaitReadyReportsWhyNot(t *testing.T) {
-	for role, want := range map[string]string{"broken": "no such flag", "mute": "not ready"} {
+	for role, tt := range map[string]struct {
+		wait time.Duration
+		want string
+	}{
+		"broken": {time.Minute, "no such flag"}, // the exit ends the wait
+		"mute":   {300 * time.Millisecond, "not ready"},
+	} {
 		m := fakeCluster(t, role, 1).Members[0]
-		err := m.Restart(within(t, 300*time.Millisecond))
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: error %v, want one with %q", role, err, want)
+		err := m.Restart(within(t, tt.wait))
+		if err == nil || !strings.Contains(err.Error(), tt.want) {
+			t.Errorf("%s: error %v, want one with %q", role, err, tt.want)
 		}
 	}
 }
