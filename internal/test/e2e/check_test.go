@@ -25,9 +25,13 @@ func TestCheckExplains(t *testing.T) {
 			t.Parallel()
 			c := startCluster(t, members)
 			m := c.Members[0]
+			if members > 1 { // every put then waits for the disk of m, and gets a block of its own there
+				check(t, c.Members[2].Stop(time.Minute))
+			}
 			for i := range 60 {
 				must(connect(t, m.ClientURL).Put(timeout(t, 20*time.Second), fmt.Sprint("k", i), "v"))(t)
 			}
+			c.StartAllForTest(t)
 			if out, err := holdfast(t, "check", m.DataDir); err == nil || !strings.Contains(out, "stop the member first") {
 				t.Fatalf("while it runs: %v\n%s", err, out)
 			}

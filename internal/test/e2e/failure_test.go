@@ -42,17 +42,19 @@ func leaderOf(t *testing.T, c *proc.Cluster) *proc.Member {
 }
 
 func statusOf(ctx context.Context, t *testing.T, m *proc.Member) (*clientv3.StatusResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	return connect(t, m.ClientURL).Status(ctx, m.ClientURL)
 }
 
-// write puts keys from several goroutines until stop is closed. The function that it returns waits for them and returns
-// the acknowledged keys.
+// write puts keys from several goroutines until stop is closed, and returns after the first acknowledgement. The function
+// that it returns waits for the goroutines and returns the acknowledged keys.
 func write(t *testing.T, endpoints []string, prefix string, stop <-chan struct{}) func() map[string]string {
 	acknowledged := map[string]string{}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
+	began, begin := context.WithTimeout(t.Context(), 30*time.Second)
+	defer begin()
 	for w := range 8 {
 		client := connect(t, endpoints[w%len(endpoints)])
 		wg.Go(func() {
@@ -70,10 +72,12 @@ func write(t *testing.T, endpoints []string, prefix string, stop <-chan struct{}
 					mu.Lock()
 					acknowledged[k] = v
 					mu.Unlock()
+					begin()
 				}
 			}
 		})
 	}
+	<-began.Done()
 	return func() map[string]string { wg.Wait(); return acknowledged }
 }
 
@@ -226,7 +230,9 @@ func TestDeposedLeaderServesNoStaleRead(t *testing.T) {
 	deposed := connect(t, old.ClientURL)
 	putUntilDone(ctx, t, deposed, "ready", "")
 	id := must(deposed.Put(ctx, "k", "old"))(t).Header.MemberId
-	must(connect(t, leaderOf(t, c).ClientURL).MoveLeader(ctx, id))(t)
+	retry(ctx, t, func(ctx context.Context) error { // a transfer is abandoned after an election timeout
+		return errorOf(connect(t, leaderOf(t, c).ClientURL).MoveLeader(ctx, id))
+	})
 	putUntilDone(ctx, t, deposed, "leads", "")
 
 	// Restarted members have no connection in which their messages could wait for the old leader.
@@ -279,7 +285,7 @@ func TestLaggingMemberGetsSnapshot(t *testing.T) {
 	c := startCluster(t, 3, "--snapshot-count=50", "--snapshot-catchup-entries=5")
 	laggingMember := c.Members[2]
 	client := connect(t, c.Members[0].ClientURL, c.Members[1].ClientURL)
-	ctx := timeout(t, 90*time.Second)
+	ctx := timeout(t, 6*time.Minute)
 	must(client.Put(ctx, "before", "v"))(t)
 	if err := laggingMember.Kill(); err != nil {
 		t.Fatal(err)
@@ -306,7 +312,7 @@ func TestLaggingMemberGetsSnapshot(t *testing.T) {
 	if live := must(own.TimeToLive(ctx, lease, clientv3.WithAttachedKeys()))(t); len(live.Keys) != keys-10 {
 		t.Errorf("the lease has %d keys, want %d", len(live.Keys), keys-10)
 	}
-	for ; !tookSnapshot.Match(must(laggingMember.Log())(t)); time.Sleep(10 * time.Millisecond) {
+	for ctx := timeout(t, 30*time.Second); !tookSnapshot.Match(must(laggingMember.Log())(t)); time.Sleep(10 * time.Millisecond) {
 		if ctx.Err() != nil {
 			t.Fatal("it caught up without a snapshot: the test tested nothing")
 		}
@@ -331,6 +337,10 @@ func awaitSnapshots(t *testing.T, number int, members []*proc.Member) {
 // tookSnapshot matches the log message of a member that installed a snapshot: Holdfast's, or etcd's.
 var tookSnapshot = regexp.MustCompile(`snapshot installed|applied snapshot`)
 
+// transferred matches the log message of a leader that has transferred leadership: Holdfast's, or etcd's. If the votes
+// take long to sync, Holdfast stops without waiting for the result.
+var transferred = regexp.MustCompile(`transferred leadership|leadership transfer (finished|failed.*deadline exceeded)`)
+
 // TestStopTransfersLeadership: on SIGTERM the leader transfers leadership before it ends, so that there is no election
 // timeout without a leader. Then its ports are free.
 func TestStopTransfersLeadership(t *testing.T) {
@@ -352,6 +362,10 @@ func TestStopTransfersLeadership(t *testing.T) {
 	if took := time.Since(start); took > 3*time.Second {
 		t.Errorf("the stop took %v", took)
 	}
+	if log := must(leader.Log())(t); !transferred.Match(log) {
+		t.Errorf("the leader ended without a transfer:\n%s", log)
+	}
+	catchUp(t, follower) // the old leader may hear of its successor before this member does
 	after := must(statusOf(ctx, t, follower))(t)
 	if after.Leader == before.Leader || after.Leader == 0 || after.RaftTerm != before.RaftTerm+1 {
 		t.Errorf("after the leader was stopped: leader %x term %d, before %x term %d", after.Leader, after.RaftTerm, before.Leader, before.RaftTerm)

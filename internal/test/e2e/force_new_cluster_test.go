@@ -102,7 +102,9 @@ func addOthersAgain(t *testing.T, c *proc.Cluster, survivor *proc.Member) {
 			t.Fatal(err)
 		}
 	}
-	time.Sleep(time.Second) // a voter that was added counts once it has caught up
+	for _, m := range c.Members[:2] {
+		awaitPage(t, m.ClientURL+"/readyz", 200, "ok") // a voter that was added counts once it has caught up
+	}
 	if err := survivor.Kill(); err != nil {
 		t.Fatal(err)
 	}

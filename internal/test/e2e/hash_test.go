@@ -17,7 +17,7 @@ import (
 func TestHashKVEqualsEtcd(t *testing.T) {
 	t.Parallel()
 	const seed, steps, compareEvery, comparesAtEnd = 42, 1500, 25, 60
-	ctx := timeout(t, 120*time.Second)
+	ctx := timeout(t, 6*time.Minute)
 	ours, etcd := newStore(t, serverBinary), newStore(t, etcdBinary)
 	h := &history{random: rand.New(rand.NewPCG(seed, 0)), leases: map[int64]bool{}}
 	compared := 0

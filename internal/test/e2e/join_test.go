@@ -30,6 +30,7 @@ func TestMemberThatCannotJoinEnds(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			j := &joiner{t, startCluster(t, 3), []string{"--rejoin=never"}}
+			catchUp(t, j.cluster.Members...) // each member knows that the others have started
 			m := tt.start(j)
 			if code := j.exitCode(m); code != tt.code {
 				t.Errorf("exit code %d, want %d", code, tt.code)
@@ -44,6 +45,7 @@ func TestMemberThatCannotJoinEnds(t *testing.T) {
 			t.Run(tt.name+", etcd", func(t *testing.T) {
 				t.Parallel()
 				j := &joiner{t, startBinary(t, etcdBinary, 3), nil}
+				catchUp(t, j.cluster.Members...)
 				m := tt.start(j)
 				if code := j.exitCode(m); code == 0 {
 					t.Error("exit code 0")
@@ -152,11 +154,11 @@ func (j *joiner) exitCode(m *proc.Member) int {
 	return m.ExitCode()
 }
 
-// expectLine waits until a member's log has these words.
+// expectLine waits until a member has logged these words since its last start.
 func (j *joiner) expectLine(m *proc.Member, words string) {
 	j.Helper()
 	for end := time.Now().Add(20 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		if log := must(os.ReadFile(m.LogPath))(j); strings.Contains(string(log), words) {
+		if log := must(m.Log())(j); strings.Contains(string(log), words) {
 			return
 		}
 		if time.Now().After(end) {

@@ -75,14 +75,15 @@ func leaseExpiry(u *user) {
 func leaseKeepAlive(u *user) {
 	ctx := timeout(u.T, 60*time.Second)
 	endpoints := u.cluster.Endpoints()
-	granted := must(u.client.Grant(ctx, 2))(u)
+	const ttl = 4 // seconds; a renewal may be two seconds late
+	granted := must(u.client.Grant(ctx, ttl))(u)
 	must(u.client.Put(ctx, u.key("k"), "v", clientv3.WithLease(granted.ID)))(u)
 	keeping, stop := context.WithCancel(ctx)
 	defer stop()
 	replies := must(connect(u.T, endpoints[len(endpoints)-1]).KeepAlive(keeping, granted.ID))(u)
-	for until := time.Now().Add(4 * time.Second); time.Now().Before(until); {
+	for until := time.Now().Add((ttl + 1) * time.Second); time.Now().Before(until); {
 		r, open := <-replies
-		if !open || r.TTL != 2 {
+		if !open || r.TTL != ttl {
 			u.Fatalf("keep-alive: open %t, %+v", open, r)
 		}
 	}

@@ -76,6 +76,15 @@ func connect(t *testing.T, endpoints ...string) *clientv3.Client {
 	return c
 }
 
+// catchUp returns when each of the members has applied all that was acknowledged: a write needs only a quorum, but a
+// linearizable read waits for the member that serves it.
+func catchUp(t *testing.T, members ...*proc.Member) {
+	t.Helper()
+	for _, m := range members {
+		must(connect(t, m.ClientURL).Get(timeout(t, 30*time.Second), "any"))(t)
+	}
+}
+
 // timeout returns a context that ends after d, or with the test.
 func timeout(t *testing.T, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), d)

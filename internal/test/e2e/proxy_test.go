@@ -148,12 +148,12 @@ func TestGRPCProxyServesClients(t *testing.T) {
 	if got := strings.Join(keys, ", "); got != "PUT a1, PUT a2, DELETE a1" {
 		t.Error(got)
 	}
-	session := must(concurrency.NewSession(client, concurrency.WithTTL(2)))(t)
+	session := must(concurrency.NewSession(client, concurrency.WithTTL(4)))(t) // a renewal may be two seconds late
 	m := concurrency.NewMutex(session, "lock")
 	if err := m.Lock(ctx); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(3 * time.Second) // longer than the lease lasts by itself
+	time.Sleep(5 * time.Second) // longer than the lease lasts by itself
 	if n := must(client.Get(ctx, m.Key()))(t).Count; n != 1 {
 		t.Error("the lock was lost")
 	}

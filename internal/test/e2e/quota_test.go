@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -142,7 +143,14 @@ func freeSpace(t *testing.T, c *proc.Cluster, lease clientv3.LeaseID) {
 	rev := must(cli.Get(ctx, "k"))(t).Header.Revision
 	must(cli.Compact(ctx, rev, clientv3.WithCompactPhysical()))(t)
 	for _, m := range c.Members {
-		must(cli.Defragment(ctx, m.ClientURL))(t)
+		// A physical compaction waits only for the member that serves the request.
+		retry(ctx, t, func(context.Context) error {
+			must(cli.Defragment(ctx, m.ClientURL))(t)
+			if s := must(cli.Status(ctx, m.ClientURL))(t); s.DbSize >= 53248 {
+				return fmt.Errorf("%s: %d bytes after compaction and defragmentation", m.Name, s.DbSize)
+			}
+			return nil
+		})
 	}
 	if _, err := cli.Put(ctx, "k", "small"); err == nil || err.Error() != "etcdserver: mvcc: database space exceeded" {
 		t.Errorf("the alarm ended by itself: %v", err)

@@ -26,6 +26,7 @@ func TestRecoverFromRollingBackup(t *testing.T) {
 	m, backup := j.cluster.Members, t.TempDir()
 	put("before", m...)
 	for i := range m {
+		catchUp(t, m[i])
 		if err := m[i].Stop(10 * time.Second); err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +132,7 @@ func TestEmptiedMajorityStartsWithSurvivor(t *testing.T) {
 		}
 	}
 	for _, m := range m {
-		j.start(m)
+		j.start(m, "--election-timeout=5000") // for so long the two wait for the third, whose start may be slow
 	}
 	for _, m := range m[1:] {
 		j.expectLine(m, "holdfast recover --help")

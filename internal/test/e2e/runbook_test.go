@@ -134,6 +134,7 @@ func TestEntryPointScripts(t *testing.T) {
 	check(t, m.Stop(time.Minute))
 	must(c.Get(timeout(t, 20*time.Second), "k"))(t)
 	must(c.MemberRemove(timeout(t, 20*time.Second), id))(t)
+	catchUp(t, cluster.Members[:2]...) // a member accepts the removed one until it has applied the removal
 	check(t, m.Start())
 	awaitExit(t, m)
 	if logged(accepted) || !logged(removed) {
