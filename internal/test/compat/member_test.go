@@ -65,14 +65,20 @@ func startProxy(t *testing.T, endpoint string) (url string) {
 			t.Logf("proxy:\n%s", output.String())
 		}
 	})
-	for range 200 {
-		if status, _, err := ask(t.Context(), http.MethodGet, url+"/proxy/health", ""); err == nil && status == http.StatusOK {
-			return url
+	awaitPage(t, url+"/proxy/health", "")
+	return url
+}
+
+// awaitPage waits until a page has status 200 and contains the words.
+func awaitPage(t *testing.T, url, words string) {
+	t.Helper()
+	eventually(t, func(ctx context.Context) error {
+		status, text, err := ask(ctx, http.MethodGet, url, "")
+		if err == nil && (status != http.StatusOK || !strings.Contains(text, words)) {
+			err = fmt.Errorf("%s: status %d, want 200 with %q", url, status, words)
 		}
-		time.Sleep(25 * time.Millisecond)
-	}
-	t.Fatal("the proxy doesn't answer")
-	return ""
+		return err
+	})
 }
 
 // memberVariables are the variables of the release, or of today's flags when lists are written. Each is empty, which
@@ -150,6 +156,11 @@ func compareRoutes(t *testing.T, servers map[string]string) {
 				body = `{"create_request":{"key":"eA=="}}`
 			}
 			status, _, err := ask(t.Context(), method, servers[server]+path, body)
+			// A health check fails if its read is slow: the proxy allows only a second.
+			for end := time.Now().Add(30 * time.Second); status == http.StatusServiceUnavailable && time.Now().Before(end); {
+				time.Sleep(100 * time.Millisecond)
+				status, _, err = ask(t.Context(), method, servers[server]+path, body)
+			}
 			if err != nil {
 				t.Errorf("%s: %v", line, err)
 			}
@@ -177,6 +188,7 @@ func compareMetrics(t *testing.T, servers map[string]string) {
 			t.Errorf("%s: %d %s %v", request, status, answer, err)
 		}
 	}
+	awaitPage(t, servers["client"]+"/metrics", "etcd_network_peer_round_trip_time_seconds_bucket") // sampled periodically
 	var offered []string
 	for server, path := range map[string]string{"client": "/metrics", "proxy": "/proxy/metrics"} {
 		_, text, err := ask(t.Context(), http.MethodGet, servers[server]+path, "")
@@ -208,8 +220,12 @@ func compareMethods(t *testing.T, servers map[string]string) {
 // labels are the names of a family's labels, all of its lines together.
 func labels(text, name, kind string) []string {
 	var names []string
-	for _, m := range regexp.MustCompile(`(?m)^`+name+`(?:_bucket)?\{(.*)\} `).FindAllStringSubmatch(text, -1) {
-		for _, l := range label.FindAllStringSubmatch(m[1], -1) {
+	for line := range strings.Lines(text) {
+		rest, found := strings.CutPrefix(line, name)
+		if !found || !strings.HasPrefix(strings.TrimPrefix(rest, "_bucket"), "{") {
+			continue
+		}
+		for _, l := range label.FindAllStringSubmatch(rest, -1) {
 			if l[1] != "le" || kind != "histogram" {
 				names = append(names, l[1])
 			}

@@ -115,8 +115,11 @@ func wantJoinRefused(t *testing.T, cluster *proc.Cluster, released string) {
 	joiner, err := cluster.Join()
 	must(t, err)
 	var id uint64
-	eventually(t, func(ctx context.Context) error {
-		added, err := client.MemberAddAsLearner(ctx, []string{joiner.PeerURL})
+	// A change that the client abandons may still be applied, and then its repetition is refused.
+	patient, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
+	eventually(t, func(context.Context) error {
+		added, err := client.MemberAddAsLearner(patient, []string{joiner.PeerURL})
 		if err == nil {
 			id = added.Member.ID
 		}
@@ -128,8 +131,8 @@ func wantJoinRefused(t *testing.T, cluster *proc.Cluster, released string) {
 	_ = joiner.Kill() // the process may have exited
 	joiner.SetBinary(serverBinary)
 	start(t, joiner)
-	eventually(t, func(ctx context.Context) error {
-		_, err := client.MemberPromote(ctx, id)
+	eventually(t, func(context.Context) error {
+		_, err := client.MemberPromote(patient, id)
 		return err
 	})
 }
