@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -26,7 +27,7 @@ type Pair struct {
 	etcd, ours *target
 	clusters   [2]*proc.Cluster
 	revision   int64         // the newest in etcd's replies
-	past       time.Time     // when a watcher that begins in the past was last made
+	past       time.Time     // when a watcher that begins in the past was last made; zero once etcd has served it
 	coverage   *Coverage     // nil for none
 	slowest    time.Duration // the longest time that a step took on both servers: remaining TTLs may differ by as much
 }
@@ -103,7 +104,7 @@ func (d *Difference) String() string {
 
 // Do sends a step to both servers. It returns etcd's outcome, and the difference if there is one.
 func (p *Pair) Do(ctx context.Context, s Step) (outcome, *Difference) {
-	p.pause(s)
+	p.pause(ctx, s)
 	begin := time.Now()
 	a, b := p.etcd.do(ctx, s), p.ours.do(ctx, s)
 	p.slowest = max(p.slowest, time.Since(begin))
@@ -121,9 +122,9 @@ func (p *Pair) slack() int64 { return ttlSlack + int64(p.slowest/time.Second) }
 func (t *target) do(ctx context.Context, s Step) outcome { return s.do(ctx, t) }
 
 // pause waits before a step that affects watchers that begin in the past, until etcd has served them.
-func (p *Pair) pause(s Step) {
+func (p *Pair) pause(ctx context.Context, s Step) {
 	if _, request := requestOf(s); isCompaction(request) {
-		time.Sleep(time.Until(p.past.Add(resync)))
+		p.awaitResync(ctx)
 	}
 	switch s := s.(type) {
 	case Watch:
@@ -131,12 +132,29 @@ func (p *Pair) pause(s Step) {
 			p.past = time.Now()
 		}
 		if s.Request.GetCreateRequest() == nil {
-			time.Sleep(time.Until(p.past.Add(resync)))
+			p.awaitResync(ctx)
 		}
 	case CloseWatch:
-		time.Sleep(time.Until(p.past.Add(resync)))
+		p.awaitResync(ctx)
 	}
 }
+
+// awaitResync waits for resync, and on a busy machine until etcd reports that no watcher is behind. If etcd never does,
+// the next step shows the difference.
+func (p *Pair) awaitResync(ctx context.Context) {
+	if p.past.IsZero() {
+		return
+	}
+	time.Sleep(time.Until(p.past.Add(resync)))
+	p.past = time.Time{}
+	for begin := time.Now(); time.Since(begin) < settleTimeout; time.Sleep(10 * time.Millisecond) {
+		if page := p.etcd.http(ctx, HTTP{Method: "GET", Path: "/metrics"}); !watchersBehind.MatchString(page.text) {
+			return
+		}
+	}
+}
+
+var watchersBehind = regexp.MustCompile(`etcd_debugging_mvcc_slow_watcher_total [1-9]`)
 
 func isCompaction(m proto.Message) bool { _, ok := m.(*pb.CompactionRequest); return ok }
 

@@ -53,7 +53,7 @@ func (g *QueueGenerator) Next() Step {
 	case n < 84:
 		return g.byJSON(Call{"Resign", &v3electionpb.ResignRequest{Leader: g.leaderKey()}})
 	case n < 88 && (len(g.queues[name]) > 0 || g.oneIn(10)):
-		return Observe{&v3electionpb.LeaderRequest{Name: []byte(name)}}
+		return Observe{&v3electionpb.LeaderRequest{Name: []byte(name)}, len(g.queues[name]) == 0}
 	case n < 94:
 		return g.byJSON(Call{"Range", &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}})
 	default:

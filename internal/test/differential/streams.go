@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -30,28 +31,49 @@ type Waiting struct {
 func (s Waiting) String() string { return fmt.Sprintf("waiting: %s", s.Call) }
 
 func (s Waiting) do(ctx context.Context, t *target) outcome {
-	short, cancel := context.WithTimeout(ctx, waitTime)
-	defer cancel()
-	o := t.call(short, s.Call)
-	for begin := time.Now(); o.err != nil && time.Since(begin) < stepTimeout; time.Sleep(5 * time.Millisecond) {
-		left := t.call(ctx, Call{"Range", &pb.RangeRequest{Key: s.Queue, CountOnly: true}})
-		if left.err != nil {
-			return left
+	waiting, giveUp := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		if s.awaitKeys(waiting, t, 1) { // a request that ends earlier may change nothing
+			time.Sleep(waitTime)
+			giveUp()
 		}
-		if left.message.(*pb.RangeResponse).Count == 0 {
-			return o
-		}
+	})
+	o := t.call(waiting, s.Call)
+	giveUp()
+	watcher.Wait()
+	if o.err != nil && s.awaitKeys(ctx, t, 0) {
+		return o
 	}
 	return outcome{text: fmt.Sprintf("%v; and %q stays in the queue", o, s.Queue)}
 }
 
-// Observe reads the first response of a stream about an election, if there is one soon.
-type Observe struct{ Request *v3electionpb.LeaderRequest }
+// awaitKeys reports whether the request's key comes to exist (count 1) or to be absent (count 0) within stepTimeout.
+func (s Waiting) awaitKeys(ctx context.Context, t *target, count int64) bool {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	for ; ; time.Sleep(5 * time.Millisecond) {
+		r, err := pb.NewKVClient(t.conn).Range(ctx, &pb.RangeRequest{Key: s.Queue, CountOnly: true})
+		if err != nil || r.Count == count {
+			return err == nil
+		}
+	}
+}
+
+// Observe reads the first response of a stream about an election.
+type Observe struct {
+	Request *v3electionpb.LeaderRequest
+	Vacant  bool // the election has no leader, so the step waits only for waitTime
+}
 
 func (s Observe) String() string { return "Observe " + show(s.Request) }
 
 func (s Observe) do(ctx context.Context, t *target) outcome {
-	ctx, cancel := context.WithTimeout(ctx, waitTime)
+	limit := stepTimeout
+	if s.Vacant {
+		limit = waitTime
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	stream, err := v3electionpb.NewElectionClient(t.conn).Observe(ctx, s.Request)
 	if err != nil {
