@@ -21,14 +21,17 @@ func TestLeaderWithFullDisk(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(leader.Dir, "disk.control"), []byte("full"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for written, leading := int64(0), true; leading; written += 1 << 20 {
-		if written > 3*u.server.segmentBytes { // the log has up to two segments in reserve
-			t.Fatal("the full member still leads")
-		}
+	// The log has up to two segments in reserve.
+	for written := int64(0); written <= 3*u.server.segmentBytes && must(leads(t.Context(), leader))(t); written += 1 << 20 {
 		if err := fill(t.Context(), []*proc.Member{u.victim}, 1<<20); err != nil {
 			t.Fatal(err)
 		}
-		leading = must(leads(t.Context(), leader))(t)
+	}
+	// The followers commit without the leader's disk, so the leader may reach the end of its reserve later.
+	for deadline := time.Now().Add(5 * time.Second); must(leads(t.Context(), leader))(t); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("the full member still leads")
+		}
 	}
 	time.Sleep(time.Second)
 	if err := os.Remove(filepath.Join(leader.Dir, "disk.control")); err != nil {
