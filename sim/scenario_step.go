@@ -104,6 +104,9 @@ func (w *World) missing(a *Action) string {
 			return fmt.Sprintf(": member %d is down", n.id)
 		}
 	}
+	if a.Verb == "partition" {
+		return ": every two of its members share a group, so no link is cut"
+	}
 	return ""
 }
 

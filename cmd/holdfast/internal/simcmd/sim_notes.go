@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/sim"
 )
 
 // The functions in this file tell the user which parts of a command have no effect.
@@ -21,6 +22,16 @@ func (f *simFlags) noteIgnoredFlags(c *cobra.Command) {
 		if c.Flags().Changed(name) {
 			fmt.Fprintf(c.ErrOrStderr(), "--%s has no effect with --scenario; change the scenario file instead\n", name)
 		}
+	}
+	if s, err := f.parseScenario(); err == nil {
+		noteIgnoredLines(c, s)
+	}
+}
+
+// noteIgnoredLines names the lines of a scenario that have no effect. Released builds accept them too.
+func noteIgnoredLines(c *cobra.Command, s *sim.Scenario) {
+	if len(s.Faults) > 0 && !s.Swarm {
+		fmt.Fprintln(c.ErrOrStderr(), "the faults line has no effect without a swarm line; write each fault as an action, such as crash 1")
 	}
 }
 

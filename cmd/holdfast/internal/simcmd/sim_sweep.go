@@ -129,8 +129,11 @@ func (f *sweepFlags) sweep(c *cobra.Command) error {
 		return cli.ExitWith(cli.ExitUsage, err)
 	}
 	defer runtime.KeepAlive(steadyHeap(f.workers))
-	if s, err := sim.ParseScenario(f.text); err == nil && s.Narrated() {
-		noteSkippedClaims(c, s.Seed, o.First, o.Last)
+	if s, err := sim.ParseScenario(f.text); err == nil {
+		noteIgnoredLines(c, s)
+		if s.Narrated() {
+			noteSkippedClaims(c, s.Seed, o.First, o.Last)
+		}
 	}
 	o.Measure = func(p sweep.Point, run sim.Options) sim.Result {
 		defer f.dog.watch(f.at(g, p).nameOf(run.Seed))()
