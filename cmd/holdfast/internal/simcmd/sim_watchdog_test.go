@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,21 +17,31 @@ import (
 )
 
 // hangAt makes the run of one seed hang until the test is over. The channel is closed
-// when that run has begun.
-func hangAt(t *testing.T, seed uint64) (begun <-chan struct{}) {
+// when the given number of runs, which includes that run, has begun.
+func hangAt(t *testing.T, seed uint64, runs int32) (begun <-chan struct{}) {
 	t.Helper()
 	plain, release, began := runSimulation, make(chan struct{}), make(chan struct{})
 	done := make(chan struct{})
 	t.Cleanup(func() { close(release); <-done; runSimulation = plain })
+	var count atomic.Int32
 	runSimulation = func(o sim.Options) sim.Result {
-		if o.Seed == seed {
+		if count.Add(1) == runs {
 			close(began)
+		}
+		if o.Seed == seed {
 			<-release
 			defer close(done)
 		}
 		return sim.Result{Seed: o.Seed, Count: sim.Counters{}}
 	}
 	return began
+}
+
+// watched returns the number of runs that have not ended.
+func (d *watchdog) watched() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.running)
 }
 
 // hangs runs the work, and lets the watchdog look until the work is given up.
@@ -43,6 +54,10 @@ func hangs(t *testing.T, f *simFlags, begun <-chan struct{}, work func(*cobra.Co
 	tick, ended := make(chan time.Time), make(chan struct{})
 	go func() {
 		<-begun
+		// The ticks take no time, so any run that they meet would look hung.
+		for end := time.Now().Add(time.Minute); f.dog.watched() > 1 && time.Now().Before(end); {
+			time.Sleep(time.Millisecond)
+		}
 		for {
 			select {
 			case tick <- time.Time{}:
@@ -59,7 +74,7 @@ func hangs(t *testing.T, f *simFlags, begun <-chan struct{}, work func(*cobra.Co
 // A run that never returns is first named as slow, then given up, with exit code 12
 // and a file that shows where it hangs.
 func TestSimHangs(t *testing.T) {
-	begun := hangAt(t, 3)
+	begun := hangAt(t, 3, 1)
 	f := &simFlags{seed: 3, output: "text", hung: 10 * time.Minute, report: t.TempDir()}
 	errOut, err := hangs(t, f, begun, f.one)
 	checkHung(t, f, errOut, err)
@@ -67,7 +82,7 @@ func TestSimHangs(t *testing.T) {
 
 // In a campaign the same happens, although the other runs end.
 func TestSimCampaignHangs(t *testing.T) {
-	begun := hangAt(t, 3)
+	begun := hangAt(t, 3, 5)
 	f := &simFlags{output: "json", hung: 10 * time.Minute, report: t.TempDir(), workers: 2}
 	errOut, err := hangs(t, f, begun, func(c *cobra.Command) error { return f.many(c, 1, 5) })
 	checkHung(t, f, errOut, err)
