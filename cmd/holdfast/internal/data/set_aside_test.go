@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/test/clitest"
@@ -45,7 +46,16 @@ func TestSetAsideData(t *testing.T) {
 		}
 		return strings.Contains(string(page), "\nholdfast_set_aside_bytes 0\n")
 	}
-	if metricIsZero() {
+	// The member reports its previous measurement while a scan of the directory is slow.
+	awaitMetric := func(zero bool) bool {
+		for end := time.Now().Add(10 * time.Second); metricIsZero() != zero; time.Sleep(10 * time.Millisecond) {
+			if time.Now().After(end) {
+				return false
+			}
+		}
+		return true
+	}
+	if !awaitMetric(false) {
 		t.Error("the metric doesn't show the data")
 	}
 	expectRun(t, "status", 0, "notice for n1", "holdfast set-aside delete")
@@ -71,7 +81,7 @@ func TestSetAsideData(t *testing.T) {
 		t.Error("an empty reply confirmed the deletion")
 	}
 	expectRun(t, "salvage "+old+" "+root+"/saved.db", 0, " 1 keys")
-	if err := confirm("delete\n"); err != nil || !metricIsZero() {
+	if err := confirm("delete\n"); err != nil || !awaitMetric(true) {
 		t.Errorf("the data is still there: %v", err)
 	}
 	expectRun(t, "set-aside list -o json "+dirs, 0, "[]")
