@@ -84,7 +84,9 @@ public class Check {
 
     static void watch(Client client) throws Exception {
         BlockingQueue<String> events = new LinkedBlockingQueue<>();
-        var option = WatchOption.builder().isPrefix(true).withPrevKV(true).build();
+        // jetcd creates the watch in the background, possibly after the put.
+        long next = get(client.getKVClient().get(bytes("/java/w"))).getHeader().getRevision() + 1;
+        var option = WatchOption.builder().isPrefix(true).withPrevKV(true).withRevision(next).build();
         try (var watcher = client.getWatchClient().watch(bytes("/java/w"), option, response -> {
             for (WatchEvent e : response.getEvents()) {
                 events.add(e.getEventType() + " " + e.getKeyValue().getKey());
