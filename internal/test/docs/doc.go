@@ -12,6 +12,7 @@
 //   - "holdfast serve", "etcd", and any command that ends in "# until Ctrl-C" keep running until the end of the page.
 //     The comment <!-- test: stop --> between blocks, or a line "# Ctrl-C" in a block, stops the newest of them;
 //   - "# prints: TEXT" requires the preceding command to print that text;
+//   - "# prints soon: TEXT" repeats the preceding command until it prints that text, for an asynchronous effect;
 //   - "# prints later: TEXT" requires a long-running command to print that text before the end of the page;
 //   - "# fails: TEXT" requires the command to exit with a nonzero code and print that text.
 //

@@ -19,6 +19,7 @@ type command struct {
 	stays  bool     // until Ctrl-C
 	prints []string // what it must print before the next command is run
 	later  []string // what it must print before the end of the page
+	soon   bool     // it is repeated until it prints what it must
 	fails  bool
 	stop   bool // no command, but Ctrl-C in the terminal of the last one that stays
 }
@@ -71,7 +72,10 @@ func add(commands []command, c command, line string) ([]command, error) {
 	if f, ok := strings.CutPrefix(line, "# fails: "); ok {
 		expected, c.fails = f, true
 	}
-	switch answer := prints || printsLater || c.fails; {
+	if s, ok := strings.CutPrefix(line, "# prints soon: "); ok {
+		expected, c.soon = s, true
+	}
+	switch answer := prints || printsLater || c.soon || c.fails; {
 	case answer && len(commands) == 0:
 		return nil, fmt.Errorf("%s:%d: no command stands above %q", c.page, c.line, line)
 	case printsLater:
@@ -79,7 +83,7 @@ func add(commands []command, c command, line string) ([]command, error) {
 		last.later = append(last.later, later)
 	case answer:
 		last := &commands[len(commands)-1]
-		last.prints, last.fails = append(last.prints, expected), last.fails || c.fails
+		last.prints, last.soon, last.fails = append(last.prints, expected), last.soon || c.soon, last.fails || c.fails
 	case line == "# Ctrl-C":
 		c.text, c.stop = line, true
 		commands = append(commands, c)
@@ -132,6 +136,10 @@ holdfast serve --help
 holdfast serve --name=a
 '''
 <!-- test: stop -->
+'''sh
+date
+# prints soon: 0
+'''
 `, "'''", "```"))
 	want := []command{
 		{page: "P", line: 3, text: "make run", stays: true, later: []string{"x", "y"}},
@@ -143,6 +151,7 @@ holdfast serve --name=a
 		{page: "P", line: 25, text: "holdfast serve --help"},
 		{page: "P", line: 26, text: "holdfast serve --name=a", stays: true},
 		{page: "P", line: 28, text: stopMark, stop: true},
+		{page: "P", line: 30, text: "date", prints: []string{"0"}, soon: true},
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%#v (%v)", got, err)

@@ -195,8 +195,26 @@ func (r *reader) onThisMachine(t *testing.T, text string) string {
 // commandTimeout bounds the time until a command ends or has printed what it should. Many are compiled first.
 const commandTimeout = 3 * time.Minute
 
-// run runs one command.
+// repeatEvery keeps a repeated command below the request rates that the pages configure.
+const repeatEvery = 500 * time.Millisecond
+
+// run runs one command, and checks its output.
 func (r *reader) run(t *testing.T, c command) {
+	t.Helper()
+	for end := time.Now().Add(commandTimeout); ; time.Sleep(repeatEvery) {
+		out := r.runOnce(t, c)
+		what := r.missing(t, c, out)
+		if what == "" {
+			return
+		}
+		if !c.soon || time.Now().After(end) {
+			t.Fatalf("%s\nhas not printed %q, but:\n%s", c, what, out)
+		}
+	}
+}
+
+// runOnce returns a command's output when the command has ended or, if it stays, has printed what it should.
+func (r *reader) runOnce(t *testing.T, c command) *proc.Output {
 	t.Helper()
 	if c.stays && server.MatchString(c.text) {
 		c.prints = append(c.prints, ready)
@@ -239,9 +257,7 @@ func (r *reader) run(t *testing.T, c command) {
 	if c.stays {
 		r.staying = append(r.staying, running{c, out, cmd.Process, ended})
 	}
-	if what := r.missing(t, c, out); what != "" {
-		t.Fatalf("%s\nhas not printed %q, but:\n%s", c, what, out)
-	}
+	return out
 }
 
 // missing returns the first text that a command should print and has not printed yet, "" for none.
