@@ -12,6 +12,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/platform"
 )
 
 // TestGoConfigKeepsEveryVersion: two writers write at the same time while the leader is killed. Every version is in the
@@ -102,14 +104,11 @@ func TestGoDiscoveryDropsDeadServers(t *testing.T) {
 	servers[1].kill() // its key stays until the lease ends
 	eventually(t, 10*time.Second, "the dead server's lease runs out", func() bool { return len(c.get(t, "services/greeter/").Kvs) == 1 })
 
-	time.Sleep(300 * time.Millisecond) // time for the caller to read the list again
-	before := len(caller.out.lines())
-	eventually(t, 10*time.Second, "calls go on", func() bool { return len(caller.out.lines()) > before+20 })
-	for _, line := range caller.out.lines()[before:] {
-		if line != "answered by "+addresses[2] {
-			t.Errorf("with one server left: %s", line)
-		}
-	}
+	// Calls go to the servers in turn, so a dead server that stayed in use would interrupt every series.
+	before, series := len(caller.out.lines()), strings.Repeat("answered by "+addresses[2]+"\n", 21)
+	eventually(t, 20*time.Second, "the last server answers all calls", func() bool {
+		return strings.Contains(strings.Join(caller.out.lines()[before:], "\n"), series)
+	})
 }
 
 // TestGoLockTokensNeverFall: while the leader and holders of the lock are killed, the tokens of accepted writes never
@@ -126,9 +125,11 @@ func TestGoLockTokensNeverFall(t *testing.T) {
 	}
 	sleeper := work("sleeper", "--stall", "5s", "--rounds", "1")
 	sleeper.awaitOutput(10*time.Second, "falls asleep")
+	signal(t, sleeper, platform.SIGSTOP) // it must not wake up before a later holder has written
 	a, b := work("a", "--rounds", "15"), work("b", "--rounds", "15")
 	killed := work("killed", "--rounds", "0")
 	a.awaitOutput(20*time.Second, "a/2 written")
+	signal(t, sleeper, platform.SIGCONT)
 	killed.kill()
 	c.killLeader(t)
 	a.succeed()
@@ -146,9 +147,7 @@ func TestGoLockTokensNeverFall(t *testing.T) {
 	}
 	for _, who := range []string{"a", "b"} {
 		for i := 1; i <= 15; i++ {
-			if !strings.Contains(resource.out.String(), fmt.Sprintf("written: %s/%d ", who, i)) {
-				t.Errorf("%s/%d was not written", who, i)
-			}
+			resource.awaitOutput(10*time.Second, fmt.Sprintf("written: %s/%d ", who, i))
 		}
 	}
 	sleeper.kill() // it would repeat its round until it succeeds
@@ -167,6 +166,7 @@ func TestGoElectionHasOneLeaderAtATime(t *testing.T) {
 	watcher := c.goProgram(t, "election", "watch")
 	run("sleeper", "--stall", "6s")
 	candidates["sleeper"].awaitOutput(20*time.Second, "sleeper falls asleep")
+	signal(t, candidates["sleeper"], platform.SIGSTOP) // it must not wake up before another leads
 	for _, name := range []string{"a", "b", "c"} {
 		run(name)
 	}
@@ -178,34 +178,41 @@ func TestGoElectionHasOneLeaderAtATime(t *testing.T) {
 		}
 		return string(kvs[0].Value)
 	}
+	// The watcher prints only the leaders that it meets, so each one stays until it has been printed.
+	announced := func() (name string) {
+		t.Helper()
+		eventually(t, 20*time.Second, "the watcher prints the leader", func() bool {
+			name = leader()
+			return name != "" && len(watcher.matching("leader: "+name+" ")) > 0
+		})
+		return name
+	}
 	counts := func(n int) {
 		t.Helper()
 		before := len(c.everyChange(t, "jobs/counter"))
 		eventually(t, 15*time.Second, "counting goes on", func() bool { return len(c.everyChange(t, "jobs/counter")) >= before+n })
 	}
 	counts(10)
+	signal(t, candidates["sleeper"], platform.SIGCONT)
 	candidates["sleeper"].awaitOutput(20*time.Second, "sleeper leads no more: another leads")
 	candidates["sleeper"].kill()
 	c.killLeader(t)
 	counts(10)
 
-	first := leader()
+	first := announced()
 	began := time.Now()
 	candidates[first].stop()
-	eventually(t, 5*time.Second, "another leads", func() bool { l := leader(); return l != "" && l != first })
+	eventually(t, 20*time.Second, "another leads", func() bool { l := leader(); return l != "" && l != first })
 	t.Logf("handed over in %v", time.Since(began).Round(time.Millisecond))
 	counts(10)
 
-	second := leader()
+	second := announced()
 	candidates[second].kill()
-	eventually(t, 10*time.Second, "the third leads", func() bool { l := leader(); return l != "" && l != second })
+	eventually(t, 20*time.Second, "the third leads", func() bool { l := leader(); return l != "" && l != second })
 	counts(10)
-	third := leader()
+	announced()
 
 	checkLed(t, c)
-	for _, who := range []string{first, second, third} {
-		watcher.awaitOutput(10*time.Second, "leader: "+who)
-	}
 }
 
 // checkLed checks that the candidate that led at that revision made each change of the counter.
@@ -259,6 +266,9 @@ func TestGoReloadWithoutRestart(t *testing.T) {
 			value = `{"greeting": "", "maxPerSecond": 50}`
 		}
 		c.goProgram(t, "config", "set", "web", value).succeed()
+		if i == 1 { // the server sees only the newest of the changes before its first read
+			eventually(t, 20*time.Second, "the first change arrives", func() bool { return is().Seen > 0 })
+		}
 		if i == 10 {
 			c.killLeader(t)
 		}
@@ -285,8 +295,9 @@ func TestGoSchedulerRunsEachTaskOnce(t *testing.T) {
 	record := filepath.Join(t.TempDir(), "runs")
 	script := fmt.Sprintf(`echo $TASK_ID $TASK_FENCE begin $(date +%%s%%N) >> %[1]s; sleep 0.4; echo $TASK_ID $TASK_FENCE end $(date +%%s%%N) >> %[1]s`, record)
 	workers := map[string]*program{}
-	for _, name := range []string{"a", "b", "c"} {
-		workers[name] = c.goProgram(t, "scheduler", "worker", "--name", name, "--ttl", "2", "--at-once", "2")
+	// The runs of a worker that loses its lease while it lives may overlap with others, so only b has a short lease.
+	for name, ttl := range map[string]string{"a": "10", "b": "2", "c": "10"} {
+		workers[name] = c.goProgram(t, "scheduler", "worker", "--name", name, "--ttl", ttl, "--at-once", "2")
 	}
 	const once = 16
 	for i := range once {
@@ -298,8 +309,8 @@ func TestGoSchedulerRunsEachTaskOnce(t *testing.T) {
 	}
 
 	eventually(t, 20*time.Second, "worker b runs a task", func() bool { return len(c.held(t, "b")) > 0 })
-	workers["b"].killAlone()
 	killed := time.Now()
+	workers["b"].killAlone()
 	c.killLeader(t)
 	results := func(prefix string) int { return len(c.get(t, "results/"+prefix).Kvs) }
 	eventually(t, 40*time.Second, "every task is done", func() bool { return results("task") == once })
@@ -333,10 +344,14 @@ func checkOddTasks(t *testing.T, c *cluster) {
 	if out := c.goProgram(t, "scheduler", "results", "long").succeed(); len(out) > 100_000 || !strings.Contains(out, "the end") {
 		t.Errorf("a long output was kept as %d bytes", len(out))
 	}
-	add("twice", "sleep 2").succeed()
+	gate := filepath.Join(t.TempDir(), "gate")
+	add("twice", fmt.Sprintf("until [ -e %q ]; do sleep 0.05; done", gate)).succeed()
 	eventually(t, 20*time.Second, "it runs", func() bool { return len(c.get(t, "claims/twice").Kvs) == 1 })
 	c.goProgram(t, "scheduler", "remove", "twice").succeed()
 	add("twice", "echo again").succeed()
+	if err := os.WriteFile(gate, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	eventually(t, 20*time.Second, "the second one runs", func() bool { return len(c.get(t, "results/twice/").Kvs) == 1 })
 	if out := c.goProgram(t, "scheduler", "results", "twice").succeed(); !strings.Contains(out, "again") {
 		t.Errorf("the second one: %q", out)

@@ -169,10 +169,9 @@ func timeout(t *testing.T, d time.Duration) context.Context {
 // eventually waits until a condition holds.
 func eventually(t *testing.T, within time.Duration, what string, is func() bool) {
 	t.Helper()
-	for end := time.Now().Add(within); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if is() {
-			return
+	for end := time.Now().Add(within); !is(); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("not within %v: %s", within, what)
 		}
 	}
-	t.Fatalf("not within %v: %s", within, what)
 }

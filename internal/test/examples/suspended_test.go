@@ -2,11 +2,13 @@ package examples
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
@@ -49,9 +51,13 @@ func (c *cluster) remove(t *testing.T, key string) {
 func (c *cluster) compactAll(t *testing.T) {
 	t.Helper()
 	now := c.get(t, "none").Header.Revision
-	if _, err := c.Compact(timeout(t, 10*time.Second), now); err != nil {
-		t.Fatal(err)
-	}
+	c.retry(t, func(ctx context.Context) error {
+		_, err := c.Compact(ctx, now)
+		if errors.Is(err, rpctypes.ErrCompacted) { // by an earlier attempt
+			return nil
+		}
+		return err
+	})
 	for _, m := range c.Members {
 		c.awaitCommitted(t, m)
 	}
