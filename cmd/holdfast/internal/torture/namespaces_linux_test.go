@@ -22,6 +22,9 @@ import (
 // silence is how long a test waits for bytes that must not arrive.
 const silence = 300 * time.Millisecond
 
+// patience is how long a test waits for bytes that must arrive. After a cut, that includes TCP's retransmission backoff.
+const patience = 30 * time.Second
+
 // testNamespaces makes namespaces for three members, and skips the test on a machine that doesn't support any.
 func testNamespaces(t *testing.T) *namespaces {
 	t.Helper()
@@ -96,7 +99,7 @@ func TestCutInNamespacesIsSilent(t *testing.T) {
 			n.call(t, 0, third).Want("nor are other members")
 			n.call(t, 2, second).Want("nor they from this one")
 			n.SetCut(false, false, cut...)
-			if got, err := c.Receive(5 * time.Second); got != "held" {
+			if got, err := c.Receive(patience); got != "held" {
 				t.Fatalf("received %q, %v after the cut", got, err)
 			}
 			n.call(t, 0, second).Want("after")
@@ -118,11 +121,15 @@ func TestOneWayCutInNamespaces(t *testing.T) {
 		}
 		t.Cleanup(func() { sockets[i].Close() })
 	}
-	passes := func(from, to int) bool {
+	passes := func(from, to int, expected bool) bool {
 		if _, err := sockets[from].WriteTo([]byte("x"), sockets[to].LocalAddr()); err != nil {
 			t.Fatal(err)
 		}
-		_ = sockets[to].SetReadDeadline(time.Now().Add(silence))
+		wait := silence
+		if expected {
+			wait = patience
+		}
+		_ = sockets[to].SetReadDeadline(time.Now().Add(wait))
 		_, _, err := sockets[to].ReadFrom(make([]byte, 9))
 		return err == nil
 	}
@@ -137,7 +144,7 @@ func TestOneWayCutInNamespaces(t *testing.T) {
 	} {
 		n.Heal()
 		n.SetCut(true, false, c.cut...)
-		if there, back := passes(0, 1), passes(1, 0); there != c.there || back != c.back {
+		if there, back := passes(0, 1, c.there), passes(1, 0, c.back); there != c.there || back != c.back {
 			t.Errorf("with %v cut, what is sent arrives there: %v, back: %v", c.cut, there, back)
 		}
 	}
@@ -301,11 +308,10 @@ func TestSecureClusterInNamespaces(t *testing.T) {
 	testNamespaces(t) // skips a machine without them
 	c := secureConfig(t)
 	c.Network, c.Faults, c.Length = Namespaces, []Fault{Cut, Delay, Kill, Renew}, 8*time.Second
-	round := passes(t, c).Rounds[0]
-	t.Log(round)
-	if f := round.Faults; f[cutOff]+f[cutOneWay]+f[cutPair] == 0 || round.Elections == 0 || round.Tally.OK < 500 {
-		t.Errorf("too little happened to mean anything: %v, %v", round, f)
-	}
+	passes(t, c, func(sum Round) bool {
+		f := sum.Faults
+		return f[cutOff]+f[cutOneWay]+f[cutPair] > 0 && sum.Elections > 0 && sum.Tally.OK >= 500
+	})
 }
 
 // killedVariable makes the test binary act as the run that is killed.

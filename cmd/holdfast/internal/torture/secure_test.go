@@ -32,9 +32,8 @@ func TestSecureClusterUnderRotation(t *testing.T) {
 	if os.Getenv(proc.BinaryVariable) != "" { // etcd reads its authorities at its start only
 		c.Faults, want = []Fault{Roll, Rebuild}, want[:2]
 	}
-	result := passes(t, c)
+	result := passes(t, c, func(sum Round) bool { return sum.Tally.OK >= 500 && sum.Events >= 500 && sum.Resumes > 0 })
 	round := result.Rounds[0]
-	t.Log(round)
 	for _, e := range result.Events {
 		t.Logf("%v to %v: %s (%s)", e.At.Round(time.Millisecond), e.Until.Round(time.Millisecond), e.Kind, e.Detail)
 	}
@@ -42,9 +41,6 @@ func TestSecureClusterUnderRotation(t *testing.T) {
 		if round.Faults[kind] == 0 {
 			t.Errorf("the round had no %s: %v", kind, round.Faults)
 		}
-	}
-	if round.Tally.OK < 500 || round.Events < 500 || round.Resumes == 0 {
-		t.Errorf("too little happened to mean anything: %v", round)
 	}
 }
 
@@ -63,8 +59,15 @@ func TestRevokedCertificateIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// mustRefuse takes a late response for a refusal, so only an acceptance is final.
+	awaitAcceptance := func(what string, certs []*tls.Certificate) (err error) {
+		for end := time.Now().Add(renewTimeout); err == nil && time.Now().Before(end); {
+			err = n.mustRefuse(what, certs)
+		}
+		return err
+	}
 	var broken *verdictError
-	if err := n.mustRefuse("a certificate that was replaced and not revoked", old); !errors.As(err, &broken) || broken.class != Unsafe {
+	if err := awaitAcceptance("a certificate that was replaced and not revoked", old); !errors.As(err, &broken) || broken.class != Unsafe {
 		t.Errorf("it is still accepted, but mustRefuse returned %v", err)
 	}
 	n.ca.Revoke(old[0])
@@ -74,7 +77,7 @@ func TestRevokedCertificateIsRefused(t *testing.T) {
 	if err := n.mustRefuse("a revoked one", old[:1]); err != nil {
 		t.Error(err)
 	}
-	if err := n.mustRefuse("the other one", old[1:]); err == nil {
+	if err := awaitAcceptance("the other one", old[1:]); err == nil {
 		t.Error("revoking one certificate made members refuse another")
 	}
 	if err := n.mustRefuse("no certificate", []*tls.Certificate{{Leaf: old[1].Leaf}}); err != nil {

@@ -1,6 +1,7 @@
 package torture
 
 import (
+	"context"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -16,7 +17,6 @@ func TestRoundWithAllFaults(t *testing.T) {
 	t.Setenv("ETCD_CLIENT_DEBUG", "fatal")
 	c := Defaults()
 	c.Dir, c.KeepDir = t.TempDir(), t.TempDir()
-	c.OnRound = func(r Round) { t.Log(r) }
 	if os.Getenv(proc.BinaryVariable) != "" {
 		c.Faults = FaultsOfAnyServer()
 	}
@@ -24,26 +24,37 @@ func TestRoundWithAllFaults(t *testing.T) {
 	if c.Binary, err = proc.ServerUnderTest(t.Context(), c.Dir); err != nil {
 		t.Fatal(err)
 	}
-	result := passes(t, c)
-	round := result.Rounds[0]
-	if f := round.Faults; f.Total() < 5 || f[killOne]+f[killLeader]+f[killMajority]+f[killCluster] == 0 {
-		t.Errorf("too few faults to mean anything: %+v", f)
-	}
-	if round.Tally.OK < 500 || round.Events < 500 || round.Resumes == 0 || round.Elections == 0 {
-		t.Errorf("too little happened to mean anything: %v", round)
-	}
+	result := passes(t, c, func(sum Round) bool {
+		f := sum.Faults
+		return f.Total() >= 5 && f[killOne]+f[killLeader]+f[killMajority]+f[killCluster] > 0 &&
+			sum.Tally.OK >= 500 && sum.Events >= 500 && sum.Resumes > 0 && sum.Elections > 0
+	})
 	checkReport(t, c.KeepDir, result)
 }
 
-// passes runs torture, which must pass.
-func passes(t *testing.T, c Config) Result {
+// passes runs rounds until enough has happened to mean something. Every round must pass. The first round is usually
+// enough, but a round has a fixed length, so less happens in it on a busy machine.
+func passes(t *testing.T, c Config, enough func(sum Round) bool) Result {
 	t.Helper()
-	result, err := Run(t.Context(), c)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	var sofar Result
+	c.Rounds = 5
+	c.OnRound = func(r Round) {
+		t.Log(r)
+		if sofar.Rounds = append(sofar.Rounds, r); enough(sofar.Sum()) {
+			stop()
+		}
+	}
+	result, err := Run(ctx, c)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !result.OK() {
 		t.Fatalf("%v: %s", result.Class, result.Reason)
+	}
+	if sum := result.Sum(); !enough(sum) {
+		t.Errorf("too little happened in %d rounds to mean anything; the faults: %v", len(result.Rounds), sum.Faults)
 	}
 	return result
 }
@@ -72,7 +83,7 @@ func checkReport(t *testing.T, dir string, r Result) {
 	if err := json.Unmarshal(text, &figures); err != nil {
 		t.Fatal(err)
 	}
-	if figures.Verdict != "passed" || len(figures.Events) != len(r.Events) || figures.Sum.Operations != r.Rounds[0].Tally {
+	if figures.Verdict != "passed" || len(figures.Events) != len(r.Events) || figures.Sum.Operations != r.Sum().Tally {
 		t.Errorf("figures %+v", figures)
 	}
 }
