@@ -52,16 +52,21 @@ func (s store) set(ctx context.Context, name, value, note string) (number int, e
 	}
 	err = connect.Retry(ctx, func(ctx context.Context) error {
 		for {
+			needsNumber := number == 0
 			if number > 0 {
-				if there, err := s.read(ctx, name, number); err != nil || there.ID == mine.ID {
+				there, err := s.read(ctx, name, number)
+				if err != nil || there.ID == mine.ID {
 					return err
 				}
+				needsNumber = there != version{}
 			}
-			last, err := s.last(ctx, name)
-			if err != nil {
-				return err
+			if needsNumber {
+				last, err := s.last(ctx, name)
+				if err != nil {
+					return err
+				}
+				number = last + 1
 			}
-			number = last + 1
 			done, err := s.client.Txn(ctx).
 				If(absent(entry(name, number))).
 				Then(clientv3.OpPut(entry(name, number), string(encoded)), clientv3.OpPut(current(name), value)).
