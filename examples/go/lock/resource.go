@@ -28,6 +28,7 @@ func (g *guarded) write(token int64, content string) error {
 		return fmt.Errorf("token %d is out of date: token %d was here", token, g.token)
 	}
 	g.token, g.content = token, content
+	fmt.Println("written:", content, "token", token) // under the mutex, so that the lines have the order of the writes
 	return nil
 }
 
@@ -61,9 +62,7 @@ func (g *guarded) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if err := g.write(token, string(content)); err != nil {
 			fmt.Println("refused:", string(content), "-", err)
 			http.Error(w, err.Error(), http.StatusPreconditionFailed)
-			return
 		}
-		fmt.Println("written:", string(content), "token", token)
 	default:
 		http.Error(w, "GET and PUT only", http.StatusMethodNotAllowed)
 	}
