@@ -8,14 +8,21 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
+// awaitWayBack waits until answers use the connection that the asker has dialled. That happens only if
+// m has listed the asker before the asker dials.
+func (m *member) awaitWayBack(asker *member) {
+	m.t.Helper()
+	m.await("the way back", func() bool { return m.link(asker.id).back.Load() != nil })
+}
+
 // TestAnswersComeBack: they arrive in order, over the connection that the asking member has dialled.
 func TestAnswersComeBack(t *testing.T) {
 	a, b := start(t, 1, loopback), start(t, 2, loopback)
-	a.peers(b)
 	b.peers(a)
+	a.peers(b)
 	a.awaitEvent("connected 2 boot 1")
 	b.awaitEvent("connected 1 boot 1")
-	b.await("the way back", func() bool { return b.link(1).back.Load() != nil })
+	b.awaitWayBack(a)
 	const count = 300
 	b.onFrame = func(from raftNodeID, f transport.Frame) error {
 		answer := transport.AppendFrame(nil, transport.KindForwardReply, f.Payload)
@@ -35,6 +42,8 @@ func TestAnswersComeBack(t *testing.T) {
 			t.Fatalf("answer %d is %q", i, payload)
 		}
 	}
+	// An answer is counted after it is sent.
+	b.await("the end of its last handler", func() bool { return len(b.frames[1]) == count })
 	if over := b.link(1).stats.framesSent.Load(); over != 0 {
 		t.Errorf("%d answers went over the link that b has dialled", over)
 	}
@@ -58,12 +67,12 @@ func TestAnswersToFirstRelease(t *testing.T) {
 func TestAnswersAfterConnectionEnded(t *testing.T) {
 	a, b := start(t, 1, loopback), start(t, 2, loopback)
 	p, seen := proxyTo(t, b)
-	a.peers(seen)
 	b.peers(a)
-	b.await("the way back", func() bool { l := b.link(1); return l != nil && l.back.Load() != nil })
+	a.peers(seen)
+	b.awaitWayBack(a)
 	a.await("the other connection", func() bool { return a.inbounds.has(2) })
 	p.mu.Lock()
-	p.target = "127.0.0.1:1" // nobody listens there
+	p.target = "" // no dial succeeds
 	p.mu.Unlock()
 	p.cut()
 	b.await("its end", func() bool { return b.link(1).back.Load() == nil })
@@ -79,10 +88,10 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 	block := make(chan struct{})
 	a.onFrame = func(raftNodeID, transport.Frame) error { <-block; return nil }
 	t.Cleanup(func() { close(block) })
-	a.peers(b)
 	b.peers(a)
+	a.peers(b)
 	b.awaitEvent("connected 1 boot 1")
-	b.await("the way back", func() bool { return b.link(1).back.Load() != nil })
+	b.awaitWayBack(a)
 	frame := transport.AppendFrame(nil, transport.KindForwardReply, make([]byte, 64<<10))
 	began := time.Now()
 	for range 2000 {
@@ -106,10 +115,10 @@ func TestSlowReaderDoesNotJudgeItsPeer(t *testing.T) {
 		t.Cleanup(func() { close(thaw) })
 		a.onFrame = func(raftNodeID, transport.Frame) error { taking <- struct{}{}; time.Sleep(slow); return nil }
 		b.onFrame = func(raftNodeID, transport.Frame) error { close(froze); <-thaw; return nil }
-		a.peers(b)
 		b.peers(a)
+		a.peers(b)
 		a.awaitEvent("connected 2 boot 1")
-		b.await("the way back", func() bool { l := b.link(1); return l != nil && l.back.Load() != nil })
+		b.awaitWayBack(a)
 		b.Answer(1, transport.AppendFrame(nil, transport.KindForwardReply, []byte("answer")))
 		<-taking
 		if frozen {

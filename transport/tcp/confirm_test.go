@@ -63,7 +63,7 @@ func TestRestartDoesNotWait(t *testing.T) {
 	began := time.Now()
 	again.peers(a)
 	again.say(a, "after")
-	if took := time.Since(began); took > 2*time.Second {
+	if took := time.Since(began); took > patience/2 {
 		t.Errorf("heard after %v", took)
 	}
 }

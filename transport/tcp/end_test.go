@@ -3,6 +3,7 @@ package tcp
 import (
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
@@ -18,6 +19,23 @@ func needsHolder(t *testing.T, m *member) {
 	}
 }
 
+// suspicious makes a member give up soon on a process whose end is suspected.
+var suspicious = with(func(c *Config) { c.AnswerWithin = 5 * time.Millisecond })
+
+// block returns when the peer has stopped reading the link from m. The peer goes on when release is closed.
+func (m *member) block(peer *member, release <-chan struct{}) {
+	peer.t.Helper()
+	peer.note(func() {
+		peer.onFrame = func(raft.NodeID, transport.Frame) error {
+			peer.event("blocked")
+			<-release
+			return nil
+		}
+	})
+	m.Send(peer.id, transport.AppendFrame(nil, transport.KindForward, []byte("takes long")))
+	peer.awaitEvent("blocked")
+}
+
 // TestKilledProcessIsNoticedWhileItsLinkStands: when a process is killed, the connections
 // that its holder has end, and nobody reads its links any more, which stand.
 func TestKilledProcessIsNoticedWhileItsLinkStands(t *testing.T) {
@@ -25,15 +43,12 @@ func TestKilledProcessIsNoticedWhileItsLinkStands(t *testing.T) {
 		t.Run(url, func(t *testing.T) {
 			stuck := make(chan struct{})
 			secure, _ := withTLS(t)
-			a, b := start(t, 1, url, secure), start(t, 2, url, secure)
+			a, b := start(t, 1, url, secure, suspicious), start(t, 2, url, secure)
 			defer close(stuck)
 			needsHolder(t, b)
 			a.peers(b)
 			a.say(b, "hello")
-			b.note(func() {
-				b.onFrame = func(raft.NodeID, transport.Frame) error { <-stuck; return nil }
-			})
-			a.Send(b.id, transport.AppendFrame(nil, transport.KindForward, []byte("never read")))
+			a.block(b, stuck)
 			b.holder.Close()
 			a.awaitEvent("closed 2")
 			if !a.stats(2).Connected {
@@ -45,7 +60,7 @@ func TestKilledProcessIsNoticedWhileItsLinkStands(t *testing.T) {
 
 // TestLivingProcessIsNotClosed: a proxy may cut any connection. The process answers on its link.
 func TestLivingProcessIsNotClosed(t *testing.T) {
-	a, b := start(t, 1, loopback, with(func(c *Config) { c.AnswerWithin = patience })), start(t, 2, loopback)
+	a, b := start(t, 1, loopback), start(t, 2, loopback)
 	needsHolder(t, b)
 	a.peers(b)
 	a.say(b, "hello")
@@ -60,12 +75,11 @@ func TestLivingProcessIsNotClosed(t *testing.T) {
 // TestSlowProcessIsConnectedAgain: one that answers too late was only slow.
 func TestSlowProcessIsConnectedAgain(t *testing.T) {
 	busy := make(chan struct{})
-	a, b := start(t, 1, loopback, with(func(c *Config) { c.ReadTimeout = patience })), start(t, 2, loopback)
+	a, b := start(t, 1, loopback, suspicious), start(t, 2, loopback)
 	needsHolder(t, b)
 	a.peers(b)
 	a.say(b, "hello")
-	b.note(func() { b.onFrame = func(raft.NodeID, transport.Frame) error { <-busy; return nil } })
-	a.Send(b.id, transport.AppendFrame(nil, transport.KindForward, []byte("takes long")))
+	a.block(b, busy)
 	b.holder.Close()
 	a.awaitEvent("closed 2")
 	close(busy)

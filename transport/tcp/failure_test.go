@@ -190,7 +190,7 @@ func TestFrozenLinkRecovers(t *testing.T) {
 	for _, c := range []struct{ forth, back bool }{{true, false}, {false, true}, {true, true}} {
 		t.Run(fmt.Sprintf("forth=%v/back=%v", c.forth, c.back), func(t *testing.T) {
 			t.Parallel()
-			a, b := start(t, 1, loopback), start(t, 2, loopback)
+			a, b := start(t, 1, loopback, readTimeout(time.Second)), start(t, 2, loopback, readTimeout(time.Second))
 			p, seen := proxyTo(t, b)
 			a.peers(seen)
 			b.peers(a)
@@ -212,10 +212,10 @@ func TestFrozenLinkRecovers(t *testing.T) {
 // TestHalfOpenConnectionEnds: the dialler is gone without closing; the acceptor
 // notices.
 func TestHalfOpenConnectionEnds(t *testing.T) {
-	a := start(t, 1, loopback)
+	a := start(t, 1, loopback, readTimeout(time.Second))
+	began := time.Now()
 	conn := stranger(t, a)
 	greetAs(t, conn, transport.Hello{Version: 1, Cluster: 0xc, From: 3, To: 1})
-	began := time.Now()
 	hungUp(t, conn)
 	if took := time.Since(began); took < 900*time.Millisecond {
 		t.Errorf("closed after %v, the read timeout is 1 s", took)
@@ -275,10 +275,7 @@ func TestSilentPeerIsDialledAgain(t *testing.T) {
 // reported.
 func TestSlowReaderDelaysNoOtherPeer(t *testing.T) {
 	const framesMax, frameBytes = 50, 64 << 10
-	a := start(t, 1, loopback, with(func(c *Config) {
-		c.QueueFramesMax = framesMax
-		c.WriteTimeout, c.ReadTimeout = patience, patience
-	}))
+	a := start(t, 1, loopback, with(func(c *Config) { c.QueueFramesMax = framesMax }))
 	b, c := start(t, 2, loopback), start(t, 3, loopback)
 	block := make(chan struct{})
 	b.onFrame = func(_ raftNodeID, _ transport.Frame) error { <-block; return nil }
@@ -303,7 +300,7 @@ func TestSlowReaderDelaysNoOtherPeer(t *testing.T) {
 
 // TestFullQueueIsReported: a queue that overflows makes raft probe again.
 func TestFullQueueIsReported(t *testing.T) {
-	a := start(t, 1, loopback, with(func(c *Config) { c.QueueFramesMax = 1; c.ReadTimeout, c.WriteTimeout = patience, patience }))
+	a := start(t, 1, loopback, with(func(c *Config) { c.QueueFramesMax = 1 }))
 	b := start(t, 2, loopback)
 	a.peers(b)
 	a.awaitEvent("connected 2 boot 1")
@@ -321,8 +318,7 @@ func TestFullQueueIsReported(t *testing.T) {
 
 // TestWriteTimeout: a link on which nothing can be written ends.
 func TestWriteTimeout(t *testing.T) {
-	slow := with(func(c *Config) { c.ReadTimeout = 3 * patience })
-	a, b := start(t, 1, loopback, slow), start(t, 2, loopback, slow)
+	a, b := start(t, 1, loopback, with(func(c *Config) { c.WriteTimeout = time.Second })), start(t, 2, loopback)
 	p, seen := proxyTo(t, b)
 	a.peers(seen)
 	a.say(b, "before")

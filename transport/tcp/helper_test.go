@@ -1,6 +1,7 @@
 package tcp
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -45,8 +46,11 @@ func (m *member) note(change func()) {
 }
 
 func (m *member) OnFrame(from raft.NodeID, _ raft.Incarnation, f transport.Frame) error {
-	if m.onFrame != nil {
-		if err := m.onFrame(from, f); err != nil {
+	m.mu.Lock()
+	onFrame := m.onFrame
+	m.mu.Unlock()
+	if onFrame != nil {
+		if err := onFrame(from, f); err != nil {
 			return err
 		}
 	}
@@ -149,12 +153,21 @@ type option func(*Config, *transport.Hello)
 // start makes a member that listens on an URL of its own.
 func start(t *testing.T, id raft.NodeID, listen string, options ...option) *member {
 	t.Helper()
+	m := newMember(t, id, options...)
+	m.url = m.listen(listen)
+	return m
+}
+
+// newMember makes a member that does not listen. Its timeouts are so long that a pause of the
+// process neither ends a link nor makes a peer seem dead. A test of a timeout shortens that timeout.
+func newMember(t *testing.T, id raft.NodeID, options ...option) *member {
+	t.Helper()
 	m := &member{t: t, id: id, changed: make(chan struct{}), frames: map[raft.NodeID][]string{}}
 	hello := transport.Hello{Cluster: 0xc, From: id, Incarnation: raft.Incarnation(id) * 100, Boot: 1}
 	config := Config{
 		Handler:      m,
-		PingInterval: 20 * time.Millisecond, ReadTimeout: time.Second,
-		WriteTimeout: time.Second, HandshakeTimeout: patience,
+		PingInterval: 20 * time.Millisecond, ReadTimeout: 3 * patience,
+		WriteTimeout: 3 * patience, HandshakeTimeout: patience, AnswerWithin: patience,
 		BackoffMin: 5 * time.Millisecond, BackoffMax: 50 * time.Millisecond,
 	}
 	for _, o := range options {
@@ -166,7 +179,6 @@ func start(t *testing.T, id raft.NodeID, listen string, options ...option) *memb
 		t.Fatal(err)
 	}
 	t.Cleanup(m.Close)
-	m.url = m.listen(listen)
 	return m
 }
 
@@ -199,6 +211,20 @@ const loopback = "http://127.0.0.1:0"
 func boot(n uint64) option        { return func(_ *Config, h *transport.Hello) { h.Boot = n } }
 func cluster(id uint64) option    { return func(_ *Config, h *transport.Hello) { h.Cluster = id } }
 func with(f func(*Config)) option { return func(c *Config, _ *transport.Hello) { f(c) } }
+
+func readTimeout(d time.Duration) option { return with(func(c *Config) { c.ReadTimeout = d }) }
+
+// pipeTo makes a member dial the peer in memory, for a test that runs on the clock of synctest.
+func pipeTo(peer *member) option {
+	peer.url = "http://pipe:1"
+	return with(func(c *Config) {
+		c.Dial = func(context.Context, string, string) (net.Conn, error) {
+			near, far := net.Pipe()
+			peer.receive(far)
+			return near, nil
+		}
+	})
+}
 
 // stranger is a bare connection to a member, for bytes that no Transport sends.
 func stranger(t *testing.T, to *member) net.Conn {

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-db/holdfast/raft"
@@ -197,18 +198,21 @@ func TestSnapshotRefused(t *testing.T) {
 // TestSnapshotSlowCommit: a receiver that syncs its disk for longer than any
 // timeout is not given up, because it sends pings.
 func TestSnapshotSlowCommit(t *testing.T) {
-	short := with(func(c *Config) { c.SnapshotTimeout = 500 * time.Millisecond })
-	a, b := start(t, 1, loopback, short), start(t, 2, loopback, short)
-	offer, data := snapshot(100)
-	sink := &memorySink{commit: func() error { time.Sleep(1200 * time.Millisecond); return nil }}
-	b.onSnapshot = func(raft.NodeID, SnapshotOffer) (SnapshotSink, error) { return sink, nil }
-	a.peers(b)
-	if err := a.SendSnapshot(t.Context(), 2, offer, bytes.NewReader(data)); err != nil || !sink.committed {
-		t.Errorf("committed %v: %v", sink.committed, err)
-	}
-	if len(sink.offsets) != 1 {
-		t.Errorf("%d transfers for one file", len(sink.offsets))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		short := with(func(c *Config) { c.SnapshotTimeout = 500 * time.Millisecond })
+		b := newMember(t, 2, short)
+		a := newMember(t, 1, short, pipeTo(b))
+		offer, data := snapshot(100)
+		sink := &memorySink{commit: func() error { time.Sleep(1200 * time.Millisecond); return nil }}
+		b.onSnapshot = func(raft.NodeID, SnapshotOffer) (SnapshotSink, error) { return sink, nil }
+		a.peers(b)
+		if err := a.SendSnapshot(t.Context(), 2, offer, bytes.NewReader(data)); err != nil || !sink.committed {
+			t.Errorf("committed %v: %v", sink.committed, err)
+		}
+		if len(sink.offsets) != 1 {
+			t.Errorf("%d transfers for one file", len(sink.offsets))
+		}
+	})
 }
 
 // TestHeartbeatsPassSnapshot: frames arrive promptly while a snapshot is stuck
