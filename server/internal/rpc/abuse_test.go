@@ -5,8 +5,10 @@ import (
 	"math/rand/v2"
 	"net"
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -104,7 +106,6 @@ func TestRapidReset(t *testing.T) {
 		}
 	})
 	r := s.raw(t)
-	r.conn.SetWriteDeadline(time.Now().Add(time.Second))
 	go func() {
 		for id := uint32(1); id < 100_000; id += 2 {
 			r.call(id, 5)
@@ -113,10 +114,12 @@ func TestRapidReset(t *testing.T) {
 			}
 		}
 	}()
-	time.Sleep(500 * time.Millisecond)
-	if n := running.Load(); n < abandonedMax || n > abandonedMax+10 {
+	waitFor(t, "too few handlers run", func() bool { return running.Load() >= abandonedMax })
+	time.Sleep(400 * time.Millisecond) // for more to come
+	if n := running.Load(); n > abandonedMax+10 {
 		t.Errorf("%d handlers run", n)
 	}
+	r.conn.SetWriteDeadline(time.Now()) // the client sends no more
 	close(finish)
 	waitAtMost(t, "handlers at the end", 0, func() int { return int(running.Load()) })
 }
@@ -201,20 +204,24 @@ func TestStopDoesntWaitForHandlers(t *testing.T) {
 // A complete response holds memory until its client takes it. One that goes on taking it, however
 // slowly, gets all.
 func TestStalledResponse(t *testing.T) {
-	s := startServer(t, func(s *testServer) { s.StallTimeout = 300 * time.Millisecond })
-	r := s.raw(t, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 10})
-	r.call(1, 100)
-	if got := r.outcome(1); got != "reset INTERNAL_ERROR" {
-		t.Error(got)
-	}
-	r.call(3, 100)
-	go func() {
-		for range 12 {
-			time.Sleep(100 * time.Millisecond)
-			r.framer.WriteWindowUpdate(3, 20)
+	synctest.Test(t, func(t *testing.T) {
+		s := startPipeServer(t, func(s *testServer) { s.StallTimeout = 300 * time.Millisecond })
+		r := s.raw(t, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 10})
+		r.call(1, 100)
+		if got := r.outcome(1); got != "reset INTERNAL_ERROR" {
+			t.Error(got)
 		}
-	}()
-	if got := r.outcome(3); got != "status 0" {
-		t.Error(got)
-	}
+		r.call(3, 100)
+		var updates sync.WaitGroup
+		defer updates.Wait()
+		updates.Go(func() {
+			for range 12 {
+				time.Sleep(100 * time.Millisecond)
+				r.framer.WriteWindowUpdate(3, 20)
+			}
+		})
+		if got := r.outcome(3); got != "status 0" {
+			t.Error(got)
+		}
+	})
 }

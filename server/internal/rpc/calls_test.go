@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -180,36 +181,38 @@ func TestConcurrentCalls(t *testing.T) {
 
 // A handler's context ends with the deadline, the client's call, or the connection.
 func TestContextsEnd(t *testing.T) {
-	ended := make(chan error, 1)
-	s := startServer(t, func(s *testServer) {
-		s.Unary = func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-			response, err := handler(ctx, r)
-			ended <- err
-			return response, err
+	synctest.Test(t, func(t *testing.T) {
+		ended := make(chan error, 1)
+		s := startPipeServer(t, func(s *testServer) {
+			s.Unary = func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+				response, err := handler(ctx, r)
+				ended <- err
+				return response, err
+			}
+		})
+		client := s.client(t)
+		if _, err := client.EmptyCall(within(t, 100*time.Millisecond), &testpb.Empty{}); status.Code(err) != codes.DeadlineExceeded {
+			t.Error(err)
+		}
+		if err := <-ended; !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) { // the client's reset may come first
+			t.Error(err)
+		}
+		ctx, cancel := context.WithCancel(context.Background())
+		time.AfterFunc(50*time.Millisecond, cancel)
+		if _, err := client.EmptyCall(ctx, &testpb.Empty{}); status.Code(err) != codes.Canceled {
+			t.Error(err)
+		}
+		if err := <-ended; !errors.Is(err, context.Canceled) {
+			t.Error(err)
+		}
+		time.AfterFunc(50*time.Millisecond, s.Stop)
+		if _, err := client.EmptyCall(within(t, 20*time.Second), &testpb.Empty{}); status.Code(err) != codes.Unavailable {
+			t.Error(err)
+		}
+		if err := <-ended; !errors.Is(err, context.Canceled) {
+			t.Error(err)
 		}
 	})
-	client := s.client(t)
-	if _, err := client.EmptyCall(within(t, 100*time.Millisecond), &testpb.Empty{}); status.Code(err) != codes.DeadlineExceeded {
-		t.Error(err)
-	}
-	if err := <-ended; !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) { // the client's reset may come first
-		t.Error(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	time.AfterFunc(50*time.Millisecond, cancel)
-	if _, err := client.EmptyCall(ctx, &testpb.Empty{}); status.Code(err) != codes.Canceled {
-		t.Error(err)
-	}
-	if err := <-ended; !errors.Is(err, context.Canceled) {
-		t.Error(err)
-	}
-	time.AfterFunc(50*time.Millisecond, s.Stop)
-	if _, err := client.EmptyCall(within(t, 20*time.Second), &testpb.Empty{}); status.Code(err) != codes.Unavailable {
-		t.Error(err)
-	}
-	if err := <-ended; !errors.Is(err, context.Canceled) {
-		t.Error(err)
-	}
 }
 
 // A graceful stop answers the calls that have begun, and no client sees an error.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -106,6 +107,10 @@ func (k *work) answer() {
 func startDirect(t *testing.T) (*testServer, *worker) {
 	t.Helper()
 	s := startServer(t)
+	return s, startWorker(t, s)
+}
+
+func startWorker(t *testing.T, s *testServer) *worker {
 	w := &worker{server: s.Server}
 	s.Direct(testpb.TestService_UnaryCall_FullMethodName, w.begin)
 	s.Begun = w.begun
@@ -113,7 +118,7 @@ func startDirect(t *testing.T) (*testServer, *worker) {
 	var running sync.WaitGroup
 	running.Go(func() { w.run(ctx) })
 	t.Cleanup(func() { stop(); running.Wait() })
-	return s, w
+	return w
 }
 
 // Clients can't tell how their calls are served.
@@ -208,16 +213,19 @@ func TestDirectCallsWithoutClient(t *testing.T) {
 
 // A client that leaves its deadline to the server hears of it.
 func TestDirectCallAfterDeadline(t *testing.T) {
-	s, w := startDirect(t)
-	w.hold.Store(true)
-	r := s.raw(t)
-	r.open(1, ":method", "POST", ":scheme", "http", ":path", testpb.TestService_UnaryCall_FullMethodName, "content-type", "application/grpc", "grpc-timeout", "1m")
-	r.framer.WriteData(1, true, framed(&testpb.SimpleRequest{}))
-	time.Sleep(20 * time.Millisecond)
-	w.hold.Store(false)
-	if got := r.outcome(1); !strings.Contains(got, "4") {
-		t.Errorf("%s, want grpc-status 4", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := startPipeServer(t)
+		w := startWorker(t, s)
+		w.hold.Store(true)
+		r := s.raw(t)
+		r.open(1, ":method", "POST", ":scheme", "http", ":path", testpb.TestService_UnaryCall_FullMethodName, "content-type", "application/grpc", "grpc-timeout", "1m")
+		r.framer.WriteData(1, true, framed(&testpb.SimpleRequest{}))
+		time.Sleep(20 * time.Millisecond)
+		w.hold.Store(false)
+		if got := r.outcome(1); !strings.Contains(got, "4") {
+			t.Errorf("%s, want grpc-status 4", got)
+		}
+	})
 }
 
 // When nobody will do the work any more, all that wait for it are told.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -30,12 +31,12 @@ type rawClient struct {
 // rawConnect connects without a preface.
 func (s *testServer) rawConnect(t testing.TB) *rawClient {
 	t.Helper()
-	conn, err := net.Dial("tcp", s.address)
+	conn, err := s.connect(t.Context(), "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(10 * time.Second))
+	conn.SetDeadline(time.Now().Add(hangLimit))
 	r := &rawClient{t: t, conn: conn, framer: http2.NewFramer(conn, conn)}
 	r.framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 	r.coder = hpack.NewEncoder(&r.block)
@@ -262,84 +263,90 @@ func TestTooManyPings(t *testing.T) {
 
 // A client that has vanished is found out by a ping without an answer; one that answers stays.
 func TestSilentClient(t *testing.T) {
-	s := startServer(t, func(s *testServer) { s.PingInterval, s.PingTimeout = 50*time.Millisecond, 300*time.Millisecond })
-	r := s.raw(t)
-	pings, began := 0, time.Now()
-	for {
-		f, err := r.framer.ReadFrame()
-		if err != nil {
-			break
-		}
-		if ping, ok := f.(*http2.PingFrame); ok && !ping.IsAck() {
-			if pings++; pings <= 5 {
-				r.framer.WritePing(true, ping.Data)
+	synctest.Test(t, func(t *testing.T) {
+		s := startPipeServer(t, func(s *testServer) { s.PingInterval, s.PingTimeout = 50*time.Millisecond, 300*time.Millisecond })
+		r := s.raw(t)
+		pings, began := 0, time.Now()
+		for {
+			f, err := r.framer.ReadFrame()
+			if err != nil {
+				break
+			}
+			if ping, ok := f.(*http2.PingFrame); ok && !ping.IsAck() {
+				if pings++; pings <= 5 {
+					r.framer.WritePing(true, ping.Data)
+				}
 			}
 		}
-	}
-	if took := time.Since(began); pings != 6 || took > 5*time.Second {
-		t.Errorf("disconnected after %d pings and %v", pings, took)
-	}
+		if took := time.Since(began); pings != 6 || took > 5*time.Second {
+			t.Errorf("disconnected after %d pings and %v", pings, took)
+		}
+	})
 }
 
 // Without an interval there are no pings, and without a timeout a client may stay silent.
 func TestPingsSwitchedOff(t *testing.T) {
-	for _, c := range []struct {
-		interval, timeout time.Duration
-		pings             bool
-	}{{0, 0, false}, {0, time.Millisecond, false}, {20 * time.Millisecond, 0, true}} {
-		r := startServer(t, func(s *testServer) { s.PingInterval, s.PingTimeout = c.interval, c.timeout }).raw(t)
-		r.conn.SetReadDeadline(time.Now().Add(300 * time.Millisecond))
-		pings := 0
-		for {
-			f, err := r.framer.ReadFrame()
-			if errors.Is(err, os.ErrDeadlineExceeded) {
-				break
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range []struct {
+			interval, timeout time.Duration
+			pings             bool
+		}{{0, 0, false}, {0, time.Millisecond, false}, {20 * time.Millisecond, 0, true}} {
+			r := startPipeServer(t, func(s *testServer) { s.PingInterval, s.PingTimeout = c.interval, c.timeout }).raw(t)
+			r.conn.SetReadDeadline(time.Now().Add(300 * time.Millisecond))
+			pings := 0
+			for {
+				f, err := r.framer.ReadFrame()
+				if errors.Is(err, os.ErrDeadlineExceeded) {
+					break
+				}
+				if err != nil {
+					t.Fatalf("interval %v, timeout %v: %v", c.interval, c.timeout, err)
+				}
+				if ping, ok := f.(*http2.PingFrame); ok && !ping.IsAck() {
+					pings++
+				}
 			}
-			if err != nil {
-				t.Fatalf("interval %v, timeout %v: %v", c.interval, c.timeout, err)
-			}
-			if ping, ok := f.(*http2.PingFrame); ok && !ping.IsAck() {
-				pings++
+			if c.pings != (pings > 1) {
+				t.Errorf("interval %v, timeout %v: %d pings", c.interval, c.timeout, pings)
 			}
 		}
-		if c.pings != (pings > 1) {
-			t.Errorf("interval %v, timeout %v: %d pings", c.interval, c.timeout, pings)
-		}
-	}
+	})
 }
 
 // The windows of a client are respected, and an answer goes on as they open (§6.9).
 func TestClientsWindows(t *testing.T) {
-	r := startServer(t).raw(t, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 10})
-	r.call(1, 100)
-	read := func() (total int) {
-		r.conn.SetReadDeadline(time.Now().Add(200 * time.Millisecond))
-		defer r.conn.SetReadDeadline(time.Now().Add(10 * time.Second))
-		for {
-			f, err := r.framer.ReadFrame()
-			if err != nil {
-				return total
-			}
-			if data, ok := f.(*http2.DataFrame); ok {
-				total += len(data.Data())
+	synctest.Test(t, func(t *testing.T) {
+		r := startPipeServer(t).raw(t, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 10})
+		r.call(1, 100)
+		read := func() (total int) {
+			r.conn.SetReadDeadline(time.Now().Add(200 * time.Millisecond))
+			defer r.conn.SetReadDeadline(time.Now().Add(hangLimit))
+			for {
+				f, err := r.framer.ReadFrame()
+				if err != nil {
+					return total
+				}
+				if data, ok := f.(*http2.DataFrame); ok {
+					total += len(data.Data())
+				}
 			}
 		}
-	}
-	if n := read(); n != 10 {
-		t.Errorf("%d bytes in a window of 10", n)
-	}
-	r.framer.WriteWindowUpdate(1, 7)
-	if n := read(); n != 7 {
-		t.Errorf("%d bytes after 7 more", n)
-	}
-	r.framer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 30}) // 20 more for all streams
-	if n := read(); n != 20 {
-		t.Errorf("%d bytes after 20 more", n)
-	}
-	r.framer.WriteWindowUpdate(1, 1000)
-	if got := r.outcome(1); got != "status 0" {
-		t.Error(got)
-	}
+		if n := read(); n != 10 {
+			t.Errorf("%d bytes in a window of 10", n)
+		}
+		r.framer.WriteWindowUpdate(1, 7)
+		if n := read(); n != 7 {
+			t.Errorf("%d bytes after 7 more", n)
+		}
+		r.framer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 30}) // 20 more for all streams
+		if n := read(); n != 20 {
+			t.Errorf("%d bytes after 20 more", n)
+		}
+		r.framer.WriteWindowUpdate(1, 1000)
+		if got := r.outcome(1); got != "status 0" {
+			t.Error(got)
+		}
+	})
 }
 
 // Data that a larger window lets go follows the answer to its SETTINGS: until then gRPC's C core

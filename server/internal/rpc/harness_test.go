@@ -22,7 +22,11 @@ type testServer struct {
 	*Server
 	address string
 	web     http.Handler
+	pipes   bool // clients connect in memory, see startPipeServer
 }
+
+// hangLimit ends a test that hangs. Some tests compute for seconds under the race detector.
+const hangLimit = time.Minute
 
 func testOptions() Options {
 	return Options{
@@ -32,13 +36,37 @@ func testOptions() Options {
 	}
 }
 
-func startServer(t testing.TB, change ...func(*testServer)) *testServer {
-	t.Helper()
+func newTestServer(change ...func(*testServer)) *testServer {
 	s := &testServer{Server: New(testOptions())}
 	for _, f := range change {
 		f(s)
 	}
 	testpb.RegisterTestServiceServer(s, &testService{})
+	return s
+}
+
+// startPipeServer starts a server without sockets, for a test that runs on the clock of synctest. That
+// clock advances only while all goroutines wait, so a pause of the process expires no timeout.
+func startPipeServer(t testing.TB, change ...func(*testServer)) *testServer {
+	s := newTestServer(change...)
+	s.address, s.pipes = "passthrough:///pipe", true
+	t.Cleanup(s.Stop)
+	return s
+}
+
+// connect opens a client's connection.
+func (s *testServer) connect(context.Context, string) (net.Conn, error) {
+	if !s.pipes {
+		return net.Dial("tcp", s.address)
+	}
+	client, server := net.Pipe()
+	go s.Serve(addressed{server}, Client{Web: s.web})
+	return client, nil
+}
+
+func startServer(t testing.TB, change ...func(*testServer)) *testServer {
+	t.Helper()
+	s := newTestServer(change...)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -82,7 +110,7 @@ func (s *testServer) client(t testing.TB, options ...grpc.DialOption) testpb.Tes
 
 func (s *testServer) dial(t testing.TB, options ...grpc.DialOption) *grpc.ClientConn {
 	t.Helper()
-	conn, err := grpc.NewClient(s.address, append(options, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
+	conn, err := grpc.NewClient(s.address, append(options, grpc.WithContextDialer(s.connect), grpc.WithTransportCredentials(insecure.NewCredentials()))...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +127,7 @@ func within(t testing.TB, limit time.Duration) context.Context {
 // waitFor fails the test with a text if what it waits for doesn't come.
 func waitFor(t testing.TB, otherwise string, come func() bool) {
 	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !come(); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(hangLimit); !come(); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatal(otherwise)
 		}

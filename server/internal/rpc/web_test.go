@@ -48,7 +48,13 @@ func webClients(t *testing.T, s *testServer) map[string]*http.Client {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before := &http.Server{Handler: proxy}
+	before := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Otherwise net/http discards the rest of an HTTP/1.1 request's body when the response begins.
+		if err := http.NewResponseController(w).EnableFullDuplex(); err != nil {
+			t.Error(err)
+		}
+		proxy.ServeHTTP(w, r)
+	})}
 	go before.Serve(l)
 	t.Cleanup(func() { before.Close() })
 	through := &http.Transport{Proxy: func(*http.Request) (*url.URL, error) { return nil, nil }, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
