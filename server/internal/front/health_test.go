@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/reason"
@@ -30,15 +31,17 @@ func (m lagging) Report() reason.Report {
 
 // TestFullDiskIsTold: a probe has the reason long before its client gives up.
 func TestFullDiskIsTold(t *testing.T) {
-	for _, full := range []bool{true, false} {
-		h := &healthHandler{member: lagging{full: full}, serving: func() bool { return true }, timeout: 3 * fullPatience, leaderlessMS: 1000}
-		began := time.Now()
-		report, failed := h.run(t.Context(), []string{"linearizable_read"})
-		early := time.Since(began) < 2*fullPatience
-		if !failed || early != full || !strings.Contains(report, "the disk is full") {
-			t.Errorf("full: %t; after %v: %s", full, time.Since(began), report)
+	synctest.Test(t, func(t *testing.T) {
+		for _, full := range []bool{true, false} {
+			h := &healthHandler{member: lagging{full: full}, serving: func() bool { return true }, timeout: 3 * fullPatience, leaderlessMS: 1000}
+			began := time.Now()
+			report, failed := h.run(t.Context(), []string{"linearizable_read"})
+			early := time.Since(began) < 2*fullPatience
+			if !failed || early != full || !strings.Contains(report, "the disk is full") {
+				t.Errorf("full: %t; after %v: %s", full, time.Since(began), report)
+			}
 		}
-	}
+	})
 }
 
 // readable is a member at which all reads succeed.
@@ -86,13 +89,15 @@ func TestReadyOnlyWhenServingAndVoting(t *testing.T) {
 }
 
 func TestStalledDiskDoesNotBlockReports(t *testing.T) {
-	results := make(chan []setaside.Copy, 1)
-	defer close(results)
-	m := setAsideMeter{list: func() ([]setaside.Copy, error) { return <-results, nil }}
-	results <- []setaside.Copy{{Bytes: 3}, {Bytes: 4}}
-	for _, scan := range []string{"finished", "stalled", "still stalled"} {
-		if got := m.bytes(); got != 7 {
-			t.Errorf("%s scan: %d bytes", scan, got)
+	synctest.Test(t, func(t *testing.T) {
+		results := make(chan []setaside.Copy, 1)
+		defer close(results)
+		m := setAsideMeter{list: func() ([]setaside.Copy, error) { return <-results, nil }}
+		results <- []setaside.Copy{{Bytes: 3}, {Bytes: 4}}
+		for _, scan := range []string{"finished", "stalled", "still stalled"} {
+			if got := m.bytes(); got != 7 {
+				t.Errorf("%s scan: %d bytes", scan, got)
+			}
 		}
-	}
+	})
 }
