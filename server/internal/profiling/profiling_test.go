@@ -9,6 +9,7 @@ import (
 	"runtime/pprof"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/pprof/profile"
 )
@@ -40,10 +41,15 @@ func TestLikeTheStandardLibrary(t *testing.T) {
 			t.Errorf("%s: %v", c.path, err)
 		}
 	}
-	for _, path := range []string{"profile?seconds=0.01", "allocs?seconds=0.01"} {
-		if p, err := profile.Parse(request(mux, path, "").Body); err != nil || p.DurationNanos < 1e7 {
-			t.Errorf("%s: %v, %v", path, p, err)
-		}
+	if p, err := profile.Parse(request(mux, "allocs?seconds=0.01", "").Body); err != nil || p.DurationNanos < 1e7 {
+		t.Errorf("allocs: %v, %v", p, err)
+	}
+	// A CPU profile states a duration that begins only when the runtime's writer goroutine first runs.
+	began := time.Now()
+	cpu := request(mux, "profile?seconds=0.01", "")
+	took := time.Since(began)
+	if p, err := profile.Parse(cpu.Body); err != nil || p.PeriodType.Type != "cpu" || took < 10*time.Millisecond {
+		t.Errorf("profile, after %v: %v, %v", took, p, err)
 	}
 }
 
