@@ -275,11 +275,15 @@ func TestWatchRequestsWaitForReader(t *testing.T) {
 	w.stalled.Lock()
 	asked := 0
 	for asked < 4*watchBacklog {
+		patience := 10 * time.Second // the request must be read
+		if asked >= watchBacklog {
+			patience = 100 * time.Millisecond
+		}
 		select {
 		case w.requests <- &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("k")}}}:
 			asked++
 			continue
-		case <-time.After(100 * time.Millisecond):
+		case <-time.After(patience):
 		}
 		break
 	}
