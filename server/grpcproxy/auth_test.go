@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/metadata"
 )
 
 // withAuth enables authentication, with the users root, and alice, who may use keys that begin with a.
@@ -70,23 +71,16 @@ func TestRefusedRenewalEndsNoOther(t *testing.T) {
 	ctx := testContext(t)
 	foreign := must(root.Grant(ctx, 60))(t).ID
 	must(root.Put(ctx, "secret", "", clientv3.WithLease(foreign)))(t)
-	own := must(alice.Grant(ctx, 2))(t).ID
-	ch := must(alice.KeepAlive(t.Context(), own))(t)
-	<-ch
-	if _, err := alice.KeepAliveOnce(ctx, foreign); err != rpctypes.ErrPermissionDenied {
+	own := must(alice.Grant(ctx, 60))(t).ID
+	// Only streams with the same token share a stream to the member, and the client library logs in for each stream.
+	login := must(anonymous.Authenticate(ctx, "alice", "alice"))(t)
+	ctx = metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, login.Token)
+	stream := renewals(ctx, t, anonymous)
+	renew(t, stream, own, 60)
+	if _, err := anonymous.KeepAliveOnce(ctx, foreign); err != rpctypes.ErrPermissionDenied {
 		t.Fatalf("a lease on a key that alice may not write: %v", err)
 	}
-	for deadline := time.After(3 * time.Second); ; {
-		select {
-		case r, ok := <-ch:
-			if !ok || r.TTL != 2 {
-				t.Fatalf("%+v, %t", r, ok)
-			}
-			continue
-		case <-deadline:
-		}
-		break
-	}
+	renew(t, stream, own, 60)
 }
 
 // TestRevokedPermissionEndsWatch: a watch ends when its caller may no longer read the key.

@@ -58,7 +58,7 @@ func startBehindProxy(t *testing.T, change ...func(*Config)) (p *Proxy, through,
 	return p, connect(t, p.Addr()), connect(t, member)
 }
 
-// testContext ends after 20 seconds, so that a test that hangs fails.
+// testContext ends after two minutes, so that a test that hangs fails.
 func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
@@ -109,9 +109,13 @@ func scrape(t *testing.T, url, name string) float64 {
 	return v
 }
 
-// memberWatchers is the number of watches at a member.
+// memberWatchers is the number of watches at a member. The member publishes that number after it has answered a
+// watch's request, and before it answers the next request about a lease.
 func memberWatchers(t *testing.T, member string) (n int) {
 	t.Helper()
+	c := connect(t, member)
+	defer c.Close()
+	must(c.TimeToLive(testContext(t), 1))(t)
 	return int(scrape(t, "http://"+member+"/metrics", "etcd_debugging_mvcc_watcher_total"))
 }
 

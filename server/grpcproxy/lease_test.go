@@ -12,33 +12,57 @@ import (
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
-// TestRenewals: renewed leases stay, others end, and the renewals of all clients use one stream to the member.
+// TestRenewals: renewals extend leases, other leases end, and the renewals of all clients use one stream to the member.
 func TestRenewals(t *testing.T) {
+	const ttl = 60 // seconds; no pause of the process ends such a lease
 	member := servertest.Start(t, 1).Addr(0)
 	p := startProxy(t, member)
 	direct := connect(t, member)
 	ctx := testContext(t)
-	leases := map[clientv3.LeaseID]bool{} // by whether it is renewed
 	streams := func() float64 {
 		return scrape(t, "http://"+member+"/metrics", `grpc_server_started_total\{grpc_method="LeaseKeepAlive",grpc_service="etcdserverpb.Lease",grpc_type="bidi_stream"\}`)
 	}
 	before := streams()
+	kept := map[clientv3.LeaseID]pb.Lease_LeaseKeepAliveClient{}
+	var left []clientv3.LeaseID
 	for range 3 {
 		c := connect(t, p.Addr())
-		kept, left := must(c.Grant(ctx, 2))(t).ID, must(c.Grant(ctx, 2))(t).ID
-		leases[kept], leases[left] = true, false
-		if ch := must(c.KeepAlive(t.Context(), kept))(t); (<-ch).TTL != 2 {
-			t.Error("no first renewal")
+		lease := must(c.Grant(ctx, ttl))(t).ID
+		kept[lease] = renewals(ctx, t, c)
+		renew(t, kept[lease], lease, ttl)
+		left = append(left, must(c.Grant(ctx, 2))(t).ID)
+	}
+	for _, lease := range left {
+		eventually(t, "a lease without renewals ends", func() bool { return must(direct.TimeToLive(ctx, lease))(t).TTL == -1 })
+	}
+	// Each kept lease has lost two seconds by now, and a renewal gives them back.
+	for lease, s := range kept {
+		began := time.Now()
+		renew(t, s, lease, ttl)
+		got := must(direct.TimeToLive(ctx, lease))(t).TTL // rounded down to a second, on a clock of ticks
+		if age := time.Since(began); float64(got) < ttl-1.5-age.Seconds() {
+			t.Errorf("lease %x has %d s left, %v after its renewal", lease, got, age)
 		}
 	}
 	if n := streams() - before; n != 1 {
 		t.Errorf("%v streams for three clients", n)
 	}
-	time.Sleep(4 * time.Second)
-	for lease, kept := range leases {
-		if ttl := must(direct.TimeToLive(ctx, lease))(t).TTL; (ttl > 0) != kept {
-			t.Errorf("lease %x has %d s left; renewed: %t", lease, ttl, kept)
-		}
+}
+
+// renewals opens a stream without the client library, which would hide its end.
+func renewals(ctx context.Context, t *testing.T, c *clientv3.Client) pb.Lease_LeaseKeepAliveClient {
+	t.Helper()
+	return must(pb.NewLeaseClient(c.ActiveConnection()).LeaseKeepAlive(ctx))(t)
+}
+
+// renew renews a lease and checks the TTL in the response.
+func renew(t *testing.T, s pb.Lease_LeaseKeepAliveClient, lease clientv3.LeaseID, ttl int64) {
+	t.Helper()
+	if err := s.Send(&pb.LeaseKeepAliveRequest{ID: int64(lease)}); err != nil {
+		t.Fatal(err)
+	}
+	if r := must(s.Recv())(t); r.ID != int64(lease) || r.TTL != ttl {
+		t.Fatalf("renewal of lease %x: %v, want TTL %d", lease, r, ttl)
 	}
 }
 

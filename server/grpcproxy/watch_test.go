@@ -77,9 +77,8 @@ func TestSameWatchesShareOne(t *testing.T) {
 	if n := memberWatchers(t, member) - before; n != 1 {
 		t.Errorf("%d watches at the member for three of clients", n)
 	}
-	if n := value(t, p.metrics.watchersCoalescing); n != 2 {
-		t.Errorf("%v clients' watches beyond the first", n)
-	}
+	// A watch that joins is counted after its response is queued.
+	eventually(t, "two watches beyond the first are counted", func() bool { return value(t, p.metrics.watchersCoalescing) == 2 })
 	must(writer.Put(ctx, "a", "1"))(t)
 	must(writer.Delete(ctx, "a"))(t)
 	plain.expect("PUT a=1", "DELETE a=")
