@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/proc"
 )
 
 func TestDefaultCommand(t *testing.T) {
@@ -29,7 +30,7 @@ func TestExitCodes(t *testing.T) {
 		"wal ls /does/not/exist": cli.ExitNo,
 		"serve --log-level loud": cli.ExitConfig,
 		"--election-timeout 1":   cli.ExitConfig,
-		"get k --timeout 100ms --endpoints 127.0.0.1:1": cli.ExitUnavailable,
+		"get k --timeout 100ms --endpoints " + proc.UnusedAddress(t): cli.ExitUnavailable,
 		"local --nodes 0":                cli.ExitUsage,
 		"config show --nonsense":         cli.ExitUsage,
 		"config show --max-txn-ops 0":    cli.ExitConfig,

@@ -3,6 +3,7 @@ package proc
 import (
 	"context"
 	"flag"
+	"fmt"
 	"time"
 )
 
@@ -73,4 +74,14 @@ func WaitInParallel() error {
 		return nil
 	}
 	return flag.Set("test.parallel", "6")
+}
+
+// UnusedAddress returns a loopback host:port that belongs to this process and has no listener.
+func UnusedAddress(t T) string {
+	t.Helper()
+	port, err := FreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprint("127.0.0.1:", port)
 }

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/holdfast-db/holdfast/internal/proc"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 	"github.com/holdfast-db/holdfast/server/servertest"
@@ -37,7 +38,7 @@ func TestAdminCallsAreForwarded(t *testing.T) {
 	if got := must(through.MemberList(ctx))(t); len(got.Members) != 1 || got.Members[0].ID != want.Header.MemberId {
 		t.Errorf("%v", got.Members)
 	}
-	added := must(through.MemberAddAsLearner(ctx, []string{"http://127.0.0.1:1"}))(t).Member.ID
+	added := must(through.MemberAddAsLearner(ctx, []string{"http://" + proc.UnusedAddress(t)}))(t).Member.ID
 	if _, err := through.MemberPromote(ctx, added); err == nil || !strings.Contains(err.Error(), "learner") {
 		t.Errorf("promote: %v", err)
 	}

@@ -12,6 +12,7 @@ import (
 // requests that no server should accept, such as too large ones.
 type AdminGenerator struct {
 	*Generator
+	port     int // of the added members
 	urlsMade int // by freshURL
 }
 
@@ -19,12 +20,13 @@ type AdminGenerator struct {
 // and the current second, so a member added again within that second would pass for the removed one.
 func (g *AdminGenerator) freshURL() string {
 	g.urlsMade++
-	return fmt.Sprintf("http://127.1.%d.%d:1", g.urlsMade/256, g.urlsMade%256)
+	return fmt.Sprintf("http://127.1.%d.%d:%d", g.urlsMade/256, g.urlsMade%256, g.port)
 }
 
-// NewAdminGenerator returns a generator whose steps depend on the seed, and on what etcd answers.
-func NewAdminGenerator(seed uint64) *AdminGenerator {
-	return &AdminGenerator{Generator: NewGenerator(seed)}
+// NewAdminGenerator returns a generator whose steps depend on the seed, and on what etcd answers. The servers
+// try to reach added members at the port, which must have no listener.
+func NewAdminGenerator(seed uint64, port int) *AdminGenerator {
+	return &AdminGenerator{Generator: NewGenerator(seed), port: port}
 }
 
 // Next draws a step.
@@ -79,8 +81,8 @@ func (g *AdminGenerator) member() Step {
 	case 4, 5:
 		return Call{"MemberRemove", &pb.MemberRemoveRequest{ID: pick[uint64](g.Generator, learner, learner, learner, noMember, 0)}}
 	case 6:
-		p := g.freshURL()
-		urls := [][]string{{p}, {p, p + "2"}, {ownURL}}[g.random.IntN(3)]
+		p, q := g.freshURL(), g.freshURL()
+		urls := [][]string{{p}, {p, q}, {ownURL}}[g.random.IntN(3)]
 		return Call{"MemberUpdate", &pb.MemberUpdateRequest{ID: pick[uint64](g.Generator, learner, learner, noMember, 0), PeerURLs: urls}}
 	case 7, 8:
 		return Call{"MemberPromote", &pb.MemberPromoteRequest{ID: g.memberID()}}
@@ -90,8 +92,8 @@ func (g *AdminGenerator) member() Step {
 }
 
 func (g *AdminGenerator) urls() []string {
-	p := g.freshURL()
-	return [][]string{{p}, {p}, {p}, {p + "2", p}, {ownURL}, {"127.0.0.1:1"},
+	p, q := g.freshURL(), g.freshURL()
+	return [][]string{{p}, {p}, {p}, {q, p}, {ownURL}, {"127.0.0.1:1"},
 		{"http://127.0.0.1"}, {"ftp://127.0.0.1:1"}, {"http://127.0.0.1:1/path"}, {}}[g.random.IntN(10)]
 }
 

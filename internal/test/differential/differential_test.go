@@ -23,6 +23,9 @@ var (
 
 var etcdBinary, holdfastBinary string
 
+// unusedPort belongs to this process, and has no listener.
+var unusedPort int
+
 func TestMain(m *testing.M) {
 	code, err := runMain(m)
 	if err != nil {
@@ -39,6 +42,9 @@ func runMain(m *testing.M) (int, error) {
 		return 1, err
 	}
 	defer os.RemoveAll(dir)
+	if unusedPort, err = proc.FreePort(); err != nil {
+		return 1, err
+	}
 	ctx := context.Background()
 	if holdfastBinary, err = proc.ServerUnderTest(ctx, dir); err != nil {
 		return 1, err
@@ -63,7 +69,7 @@ var sources = []struct {
 	{"keys", func(seed uint64) stepSource { return NewGenerator(seed) }},
 	{"auth", func(seed uint64) stepSource { return NewAuthGenerator(seed) }},
 	{"queues", func(seed uint64) stepSource { return NewQueueGenerator(seed) }},
-	{"admin", func(seed uint64) stepSource { return NewAdminGenerator(seed) }},
+	{"admin", func(seed uint64) stepSource { return NewAdminGenerator(seed, unusedPort) }},
 }
 
 // TestRandomStepsAgree sends random steps to both servers and fails at the first difference. With -requests it also

@@ -19,12 +19,12 @@ func TestBackupAndRestore(t *testing.T) {
 	backup := func(endpoints string) (string, error) {
 		return holdfast(t, "backup", "--keep", "2", "--endpoints", endpoints, dir)
 	}
-	if out, err := backup("127.0.0.1:1"); exitCodeOf(err) != 69 {
+	if out, err := backup(proc.UnusedAddress(t)); exitCodeOf(err) != 69 {
 		t.Fatalf("without a cluster: %v\n%s", err, out)
 	}
 	for _, key := range []string{"k1", "k2", "k3"} {
 		put(key)
-		if out, err := backup("127.0.0.1:1," + strings.Join(c.Endpoints(), ",")); err != nil || !strings.HasPrefix(out, "saved revision ") {
+		if out, err := backup(proc.UnusedAddress(t) + "," + strings.Join(c.Endpoints(), ",")); err != nil || !strings.HasPrefix(out, "saved revision ") {
 			t.Fatalf("%v\n%s", err, out)
 		}
 		time.Sleep(time.Second) // names differ by the second

@@ -38,7 +38,7 @@ func TestDiscovery(t *testing.T) {
 func TestMemberWaitingForDiscoveryStops(t *testing.T) {
 	t.Parallel()
 	c := proc.NewForTest(t, proc.Options{Binary: serverBinary, Members: 1,
-		Args: []string{"--initial-cluster=", "--discovery-token", "t", "--discovery-endpoints", "127.0.0.1:1"}})
+		Args: []string{"--initial-cluster=", "--discovery-token", "t", "--discovery-endpoints", proc.UnusedAddress(t)}})
 	m := c.Members[0]
 	if err := m.Start(); err != nil {
 		t.Fatal(err)
@@ -112,7 +112,7 @@ func restartWithoutService(t *testing.T, ctx context.Context, c *proc.Cluster) {
 	if err := c.Members[0].Kill(); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Members[0].Restart(ctx, "--discovery-endpoints", "127.0.0.1:1"); err != nil {
+	if err := c.Members[0].Restart(ctx, "--discovery-endpoints", proc.UnusedAddress(t)); err != nil {
 		t.Error(err)
 	}
 }

@@ -24,7 +24,7 @@ func TestReconfigurationPrintsWhatEtcdDoes(t *testing.T) {
 		for name, binary := range map[string]string{"holdfast": serverBinary, "etcd": etcdBinary} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				d := &operator{T: t, cluster: startBinary(t, binary, 3)}
+				d := &operator{T: t, cluster: startBinary(t, binary, 3), unused: proc.UnusedAddress(t)}
 				d.run()
 				mu.Lock()
 				defer mu.Unlock()
@@ -43,22 +43,23 @@ type operator struct {
 	cluster    *proc.Cluster
 	transcript strings.Builder
 	added      uint64
+	unused     string // an address without a member
 }
 
 // run adds a learner to a cluster, promotes it, moves leadership to it, and removes it.
 func (o *operator) run() {
-	o.ctl("member add early --peer-urls=http://127.0.0.1:1")
+	o.ctl("member add early --peer-urls=http://" + o.unused)
 	time.Sleep(5500 * time.Millisecond) // etcd's HealthInterval
 	o.ctl("member add bad --peer-urls=nonsense")
 	o.ctl("member add twice --peer-urls=" + o.cluster.Members[0].PeerURL)
 	o.ctl("member remove 123")
-	o.ctl("member update 123 --peer-urls=http://127.0.0.1:1")
+	o.ctl("member update 123 --peer-urls=http://" + o.unused)
 	o.ctl("member promote 123")
 	o.ctl("member promote " + hexID(o.id("n1")))
 	learner := o.join()
 	o.ctl("member add learner --learner --peer-urls=" + learner.PeerURL)
 	o.added = o.id("")
-	o.ctl("member add another --learner --peer-urls=http://127.0.0.1:1")
+	o.ctl("member add another --learner --peer-urls=http://" + o.unused)
 	o.ctl("member promote " + hexID(o.added))
 	if err := learner.Restart(timeout(o.T, 30*time.Second)); err != nil {
 		o.Fatal(err)
@@ -178,7 +179,7 @@ func (o *operator) note(s string) {
 }
 
 func (o *operator) replacer() *strings.Replacer {
-	pairs := []string{os.TempDir(), "<tmp>"}
+	pairs := []string{os.TempDir(), "<tmp>", o.unused, "<unused>"}
 	for _, m := range o.cluster.Members {
 		pairs = append(pairs, host(m.ClientURL), "<"+m.Name+" client>", host(m.PeerURL), "<"+m.Name+" peer>")
 	}
