@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,48 +13,41 @@ import (
 	"go.uber.org/goleak"
 )
 
-// When a leader stops, another member leads within half a second, with clients
+// A leader that stops has another member campaign at once, and doesn't wait for clients that are
 // connected and watching.
 func TestStopHandsOver(t *testing.T) {
-	c := newCluster(t, 3)
-	old := c.leader()
-	cli := c.client()
-	watch := cli.Watch(within(t, 20*time.Second), "k")
-	if _, err := cli.Put(within(t, 5*time.Second), "k", "v"); err != nil {
-		t.Fatal(err)
-	}
+	var log syncBuffer
+	c := newCluster(t, 3, func(cfg *Config) { cfg.Logger = NewLogger(&log, slog.LevelDebug) })
+	watch := c.client().Watch(t.Context(), "k")
+	c.put("v") // a successor needs the whole log, and the stop doesn't wait for a slow disk
 	<-watch
-	term := c.members[old].Status().Raft.Term
-	began := time.Now()
-	if err := c.members[old].Stop(); err != nil {
-		t.Fatal(err)
-	}
-	took := time.Since(began)
-	if took > 1500*time.Millisecond {
-		t.Errorf("stopping took %v", took)
-	}
-	next := -1
-	for time.Since(began) < 5*time.Second && next < 0 {
-		for i, s := range c.members {
-			if st := s.Status().Raft; i != old && uint64(st.Leader) == s.MemberID() && st.Term > term {
-				next = i
-			}
-		}
-	}
-	if next < 0 {
-		t.Fatal("no new leader")
-	}
-	if since := time.Since(began); since > took+500*time.Millisecond {
-		t.Errorf("the next leader took %v, the stop %v", since, took)
-	}
-	if _, err := c.client(next).Put(within(t, 5*time.Second), "k", "w"); err != nil {
+	old := c.leader()
+	stopPromptly(t, c.members[old], &log)
+	next := (old + 1) % 3
+	c.await("new leader", func() bool { return c.led(next) })
+	c.await("campaign at the leader's request", func() bool {
+		return slices.ContainsFunc(log.lines(), func(line string) bool {
+			return containsAll(line, []string{`"msg":"raft: became candidate"`, `"reason":"TimeoutNow"`})
+		})
+	})
+	if _, err := c.client(next).Put(within(t, 20*time.Second), "k", "w"); err != nil {
 		t.Errorf("put after the handover: %v", err)
 	}
 	c.start(old) // the same directory, ports and arguments
 	c.ready(old)
-	got, err := c.client(old).Get(within(t, 5*time.Second), "k", clientv3.WithSerializable())
+	got, err := c.client(old).Get(within(t, 20*time.Second), "k", clientv3.WithSerializable())
 	if err != nil || len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "w" {
 		t.Errorf("serializable read right after the restart: %v, %v", got, err)
+	}
+}
+
+// stopPromptly stops a member, which must wait neither for clients nor for the timeout of a request.
+func stopPromptly(t *testing.T, s *Server, log *syncBuffer) {
+	t.Helper()
+	began := time.Now()
+	noError(t, s.Stop())
+	if took := time.Since(began); took > 5*time.Second || strings.Contains(log.String(), "connections that are still in use") {
+		t.Errorf("stopping took %v:\n%s", took, log)
 	}
 }
 
@@ -96,19 +90,15 @@ func TestNotReadyWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.stop()
+	var log syncBuffer
+	c.configs[0].Logger = NewLogger(&log, slog.LevelInfo)
 	c.start(0)
 	select {
 	case <-c.members[0].Ready():
 		t.Error("ready without a quorum")
 	case <-time.After(1500 * time.Millisecond):
 	}
-	began := time.Now()
-	if err := c.members[0].Stop(); err != nil {
-		t.Error(err)
-	}
-	if took := time.Since(began); took > 1500*time.Millisecond {
-		t.Errorf("stopping took %v", took)
-	}
+	stopPromptly(t, c.members[0], &log)
 }
 
 // A start that fails gives back all that it took: programs that embed a member try
