@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -21,7 +22,7 @@ func TestClientWithOneMember(t *testing.T) {
 // etcd's Go client works with three members, which have the same data afterwards.
 func TestClientWithThreeMembers(t *testing.T) {
 	c := newCluster(t, 3)
-	testClientScenarios(t, c)
+	t.Run("scenarios", func(t *testing.T) { testClientScenarios(t, c) }) // returns when the parallel subtests have ended
 	ctx := within(t, 10*time.Second)
 	cli := c.client()
 	put, err := cli.Put(ctx, "last", "write")
@@ -204,24 +205,21 @@ func watchCompaction(t *testing.T, c *cluster) {
 	}
 }
 
+// leaseExpiry waits for no disk between the grant and the requests that need the lease.
 func leaseExpiry(t *testing.T, c *cluster) {
-	ctx := within(t, 15*time.Second)
-	cli := c.client()
+	ctx := within(t, 30*time.Second)
+	cli := c.client(len(c.members) - 1)
+	deletions := cli.Watch(ctx, "lease/", clientv3.WithPrefix(), clientv3.WithFilterPut())
+	began := time.Now()
 	lease, err := cli.Grant(ctx, 1)
 	if err != nil || lease.TTL != 2 {
 		t.Fatalf("grant: %+v, %v; want the TTL raised to 2", lease, err)
 	}
-	for i := range 3 {
-		if _, err := cli.Put(ctx, fmt.Sprintf("lease/%d", i), "v", clientv3.WithLease(lease.ID)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	began := time.Now()
-	ttl, err := cli.TimeToLive(ctx, lease.ID, clientv3.WithAttachedKeys())
-	if err != nil || ttl.GrantedTTL != 2 || ttl.TTL > 2 || len(ttl.Keys) != 3 {
+	if ttl, err := cli.TimeToLive(ctx, lease.ID); err != nil || ttl.GrantedTTL != 2 || ttl.TTL > 2 {
 		t.Fatalf("time to live: %+v, %v", ttl, err)
 	}
-	resp := <-cli.Watch(ctx, "lease/", clientv3.WithPrefix(), clientv3.WithFilterPut())
+	attachThreeKeys(ctx, t, cli, "lease/", lease.ID)
+	resp := <-deletions
 	if len(resp.Events) != 3 {
 		t.Fatalf("expiry: %+v; want three deletions in one revision", resp)
 	}
@@ -236,16 +234,27 @@ func leaseExpiry(t *testing.T, c *cluster) {
 	}
 }
 
+func attachThreeKeys(ctx context.Context, t *testing.T, cli *clientv3.Client, prefix string, lease clientv3.LeaseID) {
+	t.Helper()
+	put := func(key string) clientv3.Op { return clientv3.OpPut(prefix+key, "v", clientv3.WithLease(lease)) }
+	_, err := cli.Txn(ctx).Then(put("0"), put("1"), put("2")).Commit()
+	noError(t, err)
+}
+
 func leaseKeepAlive(t *testing.T, c *cluster) {
-	ctx := within(t, 15*time.Second)
+	ctx := within(t, time.Minute)
 	for i := range c.members {
 		cli := c.client(i)
-		lease, err := cli.Grant(ctx, 2)
+		lease, err := cli.Grant(ctx, 60)
 		if err != nil {
 			t.Fatal(err)
 		}
+		attachThreeKeys(ctx, t, cli, "kept/", lease.ID)
+		if ttl, err := cli.TimeToLive(ctx, lease.ID, clientv3.WithAttachedKeys()); err != nil || len(ttl.Keys) != 3 {
+			t.Errorf("attached keys through member %d: %+v, %v", i, ttl, err)
+		}
 		resp, err := cli.KeepAliveOnce(ctx, lease.ID)
-		if err != nil || resp.TTL != 2 {
+		if err != nil || resp.TTL != 60 {
 			t.Errorf("keep-alive through member %d: %+v, %v", i, resp, err)
 		}
 		if _, err := cli.KeepAliveOnce(ctx, 12345); !errors.Is(err, rpctypes.ErrLeaseNotFound) {

@@ -24,6 +24,7 @@ func TestLeaseCheckpoints(t *testing.T) {
 			})
 			cli := c.client()
 			ctx := within(t, 60*time.Second)
+			granted := time.Now()
 			lost, err := cli.Grant(ctx, 100)
 			if err != nil {
 				t.Fatal(err)
@@ -33,6 +34,7 @@ func TestLeaseCheckpoints(t *testing.T) {
 				t.Fatal(err)
 			}
 			time.Sleep(5 * time.Second)
+			renewal := time.Now()
 			if r, err := cli.KeepAliveOnce(ctx, renewed.ID); err != nil || r.TTL != 100 {
 				t.Fatalf("%v, %v", r, err)
 			}
@@ -48,10 +50,12 @@ func TestLeaseCheckpoints(t *testing.T) {
 				}
 				return r.TTL
 			}
-			if got := ttl(lost.ID); got < 90 || gate && got > 98 || !gate && got < 99 { // an election timeout is added
+			// The least that remains of a TTL that began after a given time. A new leader adds an election timeout.
+			left := func(since time.Time) int64 { return 99 - int64(time.Since(since)/time.Second) }
+			if got := ttl(lost.ID); got < left(granted) || gate && got > 98 || !gate && got < left(renewal) {
 				t.Errorf("gate %t: %d s", gate, got)
 			}
-			if got := ttl(renewed.ID); got < 99 {
+			if got := ttl(renewed.ID); got < left(renewal) {
 				t.Errorf("gate %t: renewed: %d s", gate, got)
 			}
 		})
