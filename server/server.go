@@ -34,6 +34,8 @@ type Server struct {
 	tracer   *tracing.Tracer // nil: off
 	tls      front.TLS
 
+	flushTraces time.Duration // tracesTimeout, except in tests
+
 	member   *member.Member
 	front    *front.Front     // for clients
 	peers    *peerhttp.Server // for members that ask over HTTP
@@ -66,7 +68,7 @@ func Start(cfg Config) (*Server, error) {
 	}
 	s := &Server{
 		settings: set, log: cfg.Logger, closeLog: func() error { return nil }, metrics: metrics.New(set.WarningApply),
-		stopping: make(chan struct{}), ready: make(chan struct{}), stopped: make(chan struct{}),
+		stopping: make(chan struct{}), ready: make(chan struct{}), stopped: make(chan struct{}), flushTraces: tracesTimeout,
 	}
 	if s.log == nil {
 		set.Log.Unbuffered = set.Seams.UnbufferedLog

@@ -131,7 +131,7 @@ func (s *Server) teardown() {
 }
 
 func (s *Server) stopTracing() {
-	ctx, cancel := context.WithTimeout(context.Background(), tracesTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), s.flushTraces)
 	defer cancel()
 	s.tracer.Stop(ctx)
 }

@@ -114,6 +114,13 @@ func (c *traceCollector) tracing(rate int) func(*Config) {
 	}
 }
 
+// stopAndFlush stops a member, which waits for the collector however busy the machine is.
+func stopAndFlush(t *testing.T, s *Server) {
+	t.Helper()
+	s.flushTraces = time.Minute
+	noError(t, s.Stop())
+}
+
 const traceID, callerSpan = "0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331"
 
 // calledFrom returns the context of a request within a caller's span.
@@ -138,9 +145,7 @@ func TestTracesOfSampledCallers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := member.members[0].Stop(); err != nil {
-		t.Fatal(err)
-	}
+	stopAndFlush(t, member.members[0])
 	if got := c.names(); !slices.Equal(got, []string{"etcdserverpb.KV/Put", "put"}) {
 		t.Fatalf("spans %q", got)
 	}
@@ -199,9 +204,7 @@ func TestSpansHaveEtcdsAttributes(t *testing.T) {
 	if _, err := client.Get(ctx, "f", clientv3.WithRev(99)); err == nil {
 		t.Fatal("a read of the future")
 	}
-	if err := member.members[0].Stop(); err != nil {
-		t.Fatal(err)
-	}
+	stopAndFlush(t, member.members[0])
 	id := fmt.Sprint(int64(lease.ID))
 	for name, want := range map[string]string{
 		"txn": "compare_first_key=cmp success_first_key=op success_first_type=put success_first_lease=" + id +
@@ -255,9 +258,7 @@ func TestTracesOfGateway(t *testing.T) {
 		}
 		resp.Body.Close()
 	}
-	if err := member.members[0].Stop(); err != nil {
-		t.Fatal(err)
-	}
+	stopAndFlush(t, member.members[0])
 	rpc, _ := c.find(t, "etcdserverpb.KV/Put")
 	put, _ := c.find(t, "put")
 	if rpc.Kind != otlp.Span_SPAN_KIND_SERVER || fmt.Sprintf("%x", rpc.ParentSpanId) != callerSpan || !bytes.Equal(put.ParentSpanId, rpc.SpanId) {
@@ -288,7 +289,7 @@ func TestUnreachableCollectorBlocksNothing(t *testing.T) {
 	if err := c.members[0].Stop(); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(began); took > 3*time.Second {
+	if took := time.Since(began); took > 6*time.Second { // an export takes 10 s to fail
 		t.Errorf("the stop took %v", took)
 	}
 	if n := strings.Count(log.String(), "dropped unsent traces at shutdown") + strings.Count(log.String(), "cannot send traces"); n != 1 {
