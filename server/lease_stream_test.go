@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,6 +36,7 @@ func TestRenewalsOfSlowReader(t *testing.T) {
 				}
 				sent := make(chan int64)
 				stop := make(chan struct{})
+				var renewals atomic.Int64
 				go func() {
 					n := int64(0)
 					for ; ; n++ {
@@ -54,9 +56,11 @@ func TestRenewalsOfSlowReader(t *testing.T) {
 							sent <- n
 							return
 						}
+						renewals.Add(1)
 					}
 				}()
 				time.Sleep(time.Second)
+				eventually(t, func() bool { return renewals.Load() >= 2000 })
 				if _, err := cli.Put(ctx, "k", "v"); err != nil {
 					t.Errorf("another request on the connection: %v", err)
 				}
@@ -74,7 +78,7 @@ func TestRenewalsOfSlowReader(t *testing.T) {
 						t.Fatalf("answer %d: %v", got, r)
 					}
 				}
-				if n := <-sent; n != got || n < 2000 {
+				if n := <-sent; n != got {
 					t.Errorf("%d answers to %d renewals", got, n)
 				}
 			}

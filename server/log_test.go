@@ -49,8 +49,12 @@ func TestFewSlowRequestsAreLogged(t *testing.T) {
 	var log syncBuffer
 	c := newCluster(t, 1, func(cfg *Config) { cfg.Logger, cfg.WarningUnary = NewLogger(&log, slog.LevelInfo), time.Nanosecond })
 	cli := c.client()
+	const leftOut = `"msg":"some slow requests were not logged because of rate limiting","left out":`
 	began, requests := time.Now(), 0
-	for ; time.Since(began) < 1500*time.Millisecond; requests++ {
+	for ; time.Since(began) < 1500*time.Millisecond || !strings.Contains(log.String(), leftOut); requests++ {
+		if time.Since(began) > 30*time.Second {
+			t.Fatal("nothing says how many were left out")
+		}
 		if _, err := cli.Get(within(t, 5*time.Second), "key"); err != nil {
 			t.Fatal(err)
 		}
@@ -62,9 +66,6 @@ func TestFewSlowRequestsAreLogged(t *testing.T) {
 	all := strings.Join(log.lines(), "\n")
 	if n := strings.Count(all, `"msg":"request stats"`); n < 10 || n > 10*seconds {
 		t.Errorf("%d lines about %d slow requests in %d seconds", n, 2*requests, seconds)
-	}
-	if !strings.Contains(all, `"msg":"some slow requests were not logged because of rate limiting","left out":`) {
-		t.Error("nothing says how many were left out")
 	}
 }
 

@@ -48,7 +48,7 @@ func value(f *dto.MetricFamily, labels ...string) (sum float64, samples int) {
 func newBusyCluster(t *testing.T) *cluster {
 	t.Helper()
 	c := newCluster(t, 3)
-	ctx := within(t, 20*time.Second)
+	ctx := within(t, time.Minute)
 	cli := c.client(0, 1, 2)
 	lease, err := cli.Grant(ctx, 60)
 	if err != nil {
@@ -76,7 +76,10 @@ func newBusyCluster(t *testing.T) *cluster {
 			t.Fatal(err)
 		}
 	}
-	time.Sleep(1500 * time.Millisecond) // round trips are sampled each second
+	c.await("sample of a round trip", func() bool {
+		n, _ := value(gather(t, c.members[0])["etcd_network_peer_round_trip_time_seconds"])
+		return n > 0
+	})
 	return c
 }
 

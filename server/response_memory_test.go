@@ -35,6 +35,7 @@ func TestHugeRangesAreBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	eventually(t, func() bool { return s.front.ResponseBytes() >= bound/4 })
 	most, mostHeap := int64(0), uint64(0)
 	for end := time.Now().Add(2 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		most, mostHeap = max(most, s.front.ResponseBytes()), max(mostHeap, memory())
@@ -42,7 +43,7 @@ func TestHugeRangesAreBounded(t *testing.T) {
 			t.Fatalf("a small request: %v, %v", got, err)
 		}
 	}
-	if most < bound/4 || most > bound {
+	if most > bound {
 		t.Errorf("%d bytes were held, the bound is %d", most, bound)
 	}
 	if grown := int64(mostHeap) - int64(before); grown > 4*bound { // the garbage collector needs some, too
