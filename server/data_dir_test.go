@@ -79,7 +79,9 @@ func TestFilesAreForTheOwner(t *testing.T) {
 			return err
 		}
 		info, err := d.Info()
-		if err != nil {
+		if errors.Is(err, fs.ErrNotExist) { // the WAL has renamed the segment that it was preparing
+			return nil
+		} else if err != nil {
 			return err
 		}
 		want := fs.FileMode(0o600)

@@ -121,21 +121,27 @@ func TestDiscoveryIsCancelled(t *testing.T) {
 	if _, err := service.client().Put(ctx, "/_etcd/registry/t/_config/size", "2"); err != nil {
 		t.Fatal(err)
 	}
-	for _, endpoints := range []string{service.configs[0].AdvertiseClientURLs, freeURL(t)} {
+	for _, tt := range []struct {
+		endpoints, waiting string
+		requestTimeout     time.Duration
+	}{
+		{service.configs[0].AdvertiseClientURLs, "waiting for peers", 20 * time.Second},
+		{freeURL(t), "retry connecting", 200 * time.Millisecond},
+	} {
 		var log syncBuffer
 		starting, cancel := context.WithCancel(ctx)
 		c := newDiscoveringCluster(t, 1, func(c *Config) {
-			c.Discovery.Token, c.Discovery.Endpoints, c.Discovery.RequestTimeout, c.Starting = "t", endpoints, 200*time.Millisecond, starting
+			c.Discovery.Token, c.Discovery.Endpoints, c.Discovery.RequestTimeout, c.Starting = "t", tt.endpoints, tt.requestTimeout, starting
 			c.Logger = NewLogger(&log, slog.LevelInfo)
 		})
 		go func() {
-			for ctx.Err() == nil && !strings.Contains(log.String(), "waiting for peers") && !strings.Contains(log.String(), "retry connecting") {
+			for ctx.Err() == nil && !strings.Contains(log.String(), tt.waiting) {
 				time.Sleep(5 * time.Millisecond)
 			}
 			cancel()
 		}()
 		if errs := c.startAll(); !errors.Is(errs[0], context.Canceled) {
-			t.Errorf("%s: %v\n%s", endpoints, errs[0], log.String())
+			t.Errorf("%s: %v\n%s", tt.endpoints, errs[0], log.String())
 		}
 	}
 	keys, err := service.client().Get(ctx, "/_etcd/registry/t/members/", clientv3.WithPrefix())

@@ -15,6 +15,8 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-db/holdfast/raft"
 )
 
 // promisesNoEffect returns whether the manual lists an error's text under "No effect".
@@ -159,7 +161,10 @@ func TestAbandonedPutIsNotProposedLater(t *testing.T) {
 	if err := c.members[1].Stop(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool { return c.members[0].Status().Raft.Leader == 0 })
+	eventually(t, func() bool { // a candidate may still win with the vote of the stopped member
+		st := c.members[0].Status().Raft
+		return st.Leader == 0 && st.Role != raft.Candidate
+	})
 	if _, err := cli.Put(within(t, 200*time.Millisecond), "late", ""); err != context.DeadlineExceeded {
 		t.Fatal(err)
 	}

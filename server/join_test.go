@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -257,6 +258,7 @@ func TestJoinRefused(t *testing.T) {
 func TestNewClusterWhereOneRuns(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
+	c.put("v") // all members have applied the entry that shows the third as started
 	lost := c.configs[2]
 	lost.DataDir = t.TempDir()
 	token := lost
@@ -293,6 +295,17 @@ type impatient struct {
 func (h *impatient) Now() time.Duration {
 	h.now += time.Hour
 	return h.now
+}
+
+// Survey repeats a survey that has timed out: in these tests a peer responds or refuses the connection.
+func (h *impatient) Survey(urls []string) (responses []recovery.Response) {
+	for range 20 {
+		responses = h.Host.Survey(urls)
+		if !slices.ContainsFunc(responses, func(r recovery.Response) bool { return errors.Is(r.Err, context.DeadlineExceeded) }) {
+			break
+		}
+	}
+	return responses
 }
 
 func (*impatient) Report(reason.Condition) {}

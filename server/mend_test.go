@@ -33,6 +33,7 @@ func TestDamagedMemberTakesSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	c.await("compaction of the log", func() bool { return len(glob(t, c.configs[0].DataDir, "0000000000000001.wal")) == 0 })
 	c.halt(1)
 	c.start(2)
 	c.ready(2)
@@ -81,7 +82,9 @@ func TestDamagedMembersMendEachOther(t *testing.T) {
 		t.Errorf("%d logs were mended", mended)
 	}
 	for i := range c.members {
-		if voters := c.voters(i); voters != 3 {
+		voters := 0
+		c.await("committed configuration", func() bool { voters = c.voters(i); return voters > 0 }) // the status lags by a tick
+		if voters != 3 {
 			t.Errorf("member %d sees %d voters", i, voters)
 		}
 	}

@@ -17,6 +17,7 @@ func TestNoSpaceIsDisarmedAfterCompaction(t *testing.T) {
 	ctx := within(t, 30*time.Second)
 	fillQuota(t, cli, "k", 4096)
 	member := c.members[0].MemberID()
+	eventually(t, func() bool { return c.members[0].Status().NoSpace }) // the refusal doesn't wait for a slow disk
 	if alarms, err := cli.AlarmList(ctx); err != nil || len(alarms.Alarms) != 1 || alarms.Alarms[0].MemberID != member {
 		t.Fatalf("%v, %v", alarms, err)
 	}

@@ -164,9 +164,7 @@ func TestMemberWithBadMemoryStaysOut(t *testing.T) {
 	}()
 	const want = "3 times in a row, so automatic rejoin has stopped: replace the machine (holdfast member replace n3)"
 	c.await("the reason in the log", func() bool { return strings.Contains(logs.String(), want) })
-	if got := fetch(t, third.ListenClientURLs+"/readyz"); !strings.Contains(got, want) {
-		t.Errorf("/readyz: %q", got)
-	}
+	c.await("the reason in /readyz", func() bool { return strings.Contains(fetch(t, third.ListenClientURLs+"/readyz"), want) })
 	stop()
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("it ended with %v", err)
