@@ -20,7 +20,17 @@ var ErrRuns = errors.New("cannot bootstrap a new cluster (--initial-cluster-stat
 // The others may be processes of an earlier cluster that are just being stopped, so
 // a failed check is repeated for a while.
 func (s *starter) found() error {
-	return s.retry("a cluster appears to be running already; checking again", s.tryFound, func(err error) time.Duration {
+	repeated := false
+	try := func() error {
+		responses := s.host.Survey(s.set.Others)
+		// A peer responded a moment ago. One pause of this process must not count as that peer's exit.
+		if repeated && !slices.ContainsFunc(responses, responded) {
+			responses = s.host.Survey(s.set.Others)
+		}
+		repeated = true
+		return s.tryFound(responses)
+	}
+	return s.retry("a cluster appears to be running already; checking again", try, func(err error) time.Duration {
 		if errors.Is(err, errInvited) {
 			return math.MaxInt64
 		}
@@ -28,15 +38,17 @@ func (s *starter) found() error {
 	})
 }
 
+func responded(r Response) bool { return r.Err == nil || errors.Is(r.Err, ErrHasData) }
+
 // errInvited: a cluster that expects this member can't confirm that yet.
 var errInvited = errors.New("waiting for the recovered cluster that lists this member")
 
-// tryFound asks all other members at once whether they run a cluster. Those that
+// tryFound decides from a survey whether the other members run a cluster. Those that
 // don't answer are being started, like this one. If they run another cluster, which
 // expects this member, it joins that one (holdfast recover).
-func (s *starter) tryFound() error {
+func (s *starter) tryFound(responses []Response) error {
 	var conflicts []error
-	for i, r := range s.host.Survey(s.set.Others) {
+	for i, r := range responses {
 		switch u := s.set.Others[i]; {
 		case errors.Is(r.Err, ErrHasData):
 			conflicts = append(conflicts, fmt.Errorf("%s: %w; its cluster %w", u, r.Err, errBootstrapped))
