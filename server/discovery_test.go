@@ -81,7 +81,7 @@ func TestMembersDiscoverEachOther(t *testing.T) {
 	if err := c.members[0].Stop(); err != nil {
 		t.Fatal(err)
 	}
-	c.configs[0].Discovery.Endpoints = "127.0.0.1:1"
+	c.configs[0].Discovery.Endpoints = freeURL(t)
 	c.start(0)
 	c.ready(0)
 	if got := c.members[0].MemberID(); got != id {
@@ -191,7 +191,7 @@ func TestDiscoveryLogin(t *testing.T) {
 func TestDiscoveryRefused(t *testing.T) {
 	service := newCluster(t, 1)
 	kv, ctx := service.client(), within(t, 30*time.Second)
-	for key, value := range map[string]string{"bad/_config/size": "none", "same/_config/size": "2", "same/members/1": "s1=http://127.0.0.1:1"} {
+	for key, value := range map[string]string{"bad/_config/size": "none", "same/_config/size": "2", "same/members/1": "s1=" + freeURL(t)} {
 		if _, err := kv.Put(ctx, "/_etcd/registry/"+key, value); err != nil {
 			t.Fatal(err)
 		}

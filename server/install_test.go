@@ -184,7 +184,7 @@ func TestInstallGzip(t *testing.T) {
 func TestInstallRefusesSmallerCluster(t *testing.T) {
 	member, content := stoppedWithSnapshot(t, 3)
 	file, self := fileWith(t, content), "n1="+member.InitialAdvertisePeerURLs
-	stranger := func(c *Config) { c.Name, c.InitialAdvertisePeerURLs = "drill", "http://127.0.0.1:1" }
+	stranger := func(c *Config) { c.Name, c.InitialAdvertisePeerURLs = "drill", freeURL(t) }
 	for name, c := range map[string]struct {
 		command string
 		edit    func(*Config)

@@ -192,7 +192,7 @@ func TestLearnerIsPromoted(t *testing.T) {
 	}
 	_, err = first.MemberPromote(ctx, added.Member.ID)
 	expectError("promote one that isn't there", err, rpctypes.ErrGRPCLearnerNotReady)
-	_, err = first.MemberAddAsLearner(ctx, []string{"http://127.0.0.1:1"})
+	_, err = first.MemberAddAsLearner(ctx, []string{freeURL(t)})
 	expectError("a second learner", err, rpctypes.ErrGRPCTooManyLearners)
 	c.start(i)
 	c.ready(i)
