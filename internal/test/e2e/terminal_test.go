@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -65,6 +66,9 @@ func endsOn(cmd *exec.Cmd, s os.Signal, within time.Duration) int {
 // TestNohup: a member that was started with SIGHUP ignored survives its terminal; any other stops cleanly.
 func TestNohup(t *testing.T) {
 	t.Parallel()
+	if signal.Ignored(syscall.SIGHUP) { // the tests run under nohup; a child inherits an ignored signal, but not a handler
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	cmd, client := startAlone(t, `trap "" HUP; `, nil)
 	if err := cmd.Process.Signal(syscall.SIGHUP); err != nil {
 		t.Fatal(err)
