@@ -35,6 +35,7 @@ func Listen(set *settings.Settings, urls []*url.URL, source *tlsconf.Source) (ou
 // machine has them, because clients resolve it to either; so one URL may have
 // two listeners.
 func listen(set *settings.Settings, u *url.URL) ([]net.Listener, error) {
+	awaitDescriptorCopies()
 	if settings.IsSocket(u) {
 		return listenSocket(u.Host + u.Path)
 	}
@@ -46,6 +47,13 @@ func listen(set *settings.Settings, u *url.URL) ([]net.Listener, error) {
 		return []net.Listener{l}, nil
 	}
 	return listenLocalhost(set, u.Port())
+}
+
+// awaitDescriptorCopies waits until a listener that this process has closed no longer listens. The start of a child
+// process, or of another member in this process, briefly copies all descriptors, and holds syscall.ForkLock meanwhile.
+func awaitDescriptorCopies() {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 }
 
 // bind listens with the options that --socket-reuse-port sets.

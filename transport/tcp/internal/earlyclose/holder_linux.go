@@ -108,8 +108,11 @@ func (h *Holder) Close() {
 
 // separateFiles gives the calling thread a table of files of its own. In it stay control, the standard files, and those by
 // which Go's scheduler waits for the network: it may do so on any thread. For some milliseconds the table has copies of all
-// files, so that one that the process closes meanwhile ends only then.
+// files, so that one that the process closes meanwhile ends only then. A fork has the same effect, so separateFiles holds
+// syscall.ForkLock, by which other code can wait for the copies to close.
 func separateFiles(control int) error {
+	syscall.ForkLock.Lock()
+	defer syscall.ForkLock.Unlock()
 	if err := unix.CloseRange(math.MaxUint32, math.MaxUint32, unix.CLOSE_RANGE_UNSHARE); err != nil {
 		return err
 	}
