@@ -31,6 +31,8 @@ type rejoin struct {
 	// told is the request that peers read back from this member, until stop is called.
 	told Readmission
 	stop func()
+	// sawQuorum: a peer was ready to readmit this member.
+	sawQuorum bool
 }
 
 // getHelp returns once the disk is repaired, or is ready for a new WAL that the cluster expects.
@@ -151,13 +153,16 @@ func (r *rejoin) untilHelped() (repaired bool, err error) {
 	r.report(nil)
 	for counted := r.host.Now(); ; { // counted: when the cluster last didn't claim another process
 		var missing error
-		if r.log.repairable() && (!r.note.Asked || r.set.NeverRejoin) { // otherwise the cluster may expect the new disk already
+		if r.mayRepair() {
 			if repaired, missing, err = r.log.repair.fetch(); repaired || err != nil {
 				return repaired, err
 			}
 		}
 		if err = r.askPeers(); err == nil {
 			return false, nil
+		}
+		if errors.Is(err, errRepairFirst) {
+			continue
 		}
 		if !errors.Is(err, ErrElsewhere) {
 			counted = r.host.Now()
@@ -181,6 +186,14 @@ func (r *rejoin) untilHelped() (repaired bool, err error) {
 	}
 }
 
+// mayRepair is false once the cluster may expect a new disk.
+func (r *rejoin) mayRepair() bool {
+	return r.log.repairable() && (!r.note.Asked || r.set.NeverRejoin)
+}
+
+// errRepairFirst: the peers have a quorum, and may have started only after the last attempt at a repair.
+var errRepairFirst = errors.New("the repair is attempted again before a rejoin")
+
 // askPeers asks one peer after the other for readmission, until one has arranged it.
 func (r *rejoin) askPeers() error {
 	if r.set.NeverRejoin {
@@ -189,6 +202,10 @@ func (r *rejoin) askPeers() error {
 	var failures []error
 	for _, u := range r.set.Others {
 		err := r.prepareRequest(u)
+		if err == nil && r.mayRepair() && !r.sawQuorum {
+			r.sawQuorum = true
+			return errRepairFirst
+		}
 		if err == nil {
 			err = r.ask(u)
 		}
