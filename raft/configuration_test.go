@@ -120,7 +120,8 @@ func FuzzQuorum(f *testing.F) { fuzz.Model(f, quorumModel) }
 func quorumModel(t *rapid.T) {
 	var c Configuration
 	match := map[NodeID]Index{}
-	for id := NodeID(1); id <= NodeID(rapid.IntRange(1, 9).Draw(t, "members")); id++ {
+	members := rapid.IntRange(1, 40).Draw(t, "members") // some sides exceed the 16 voters that majority keeps on the stack
+	for id := NodeID(1); id <= NodeID(members); id++ {
 		c.Members = append(c.Members, Member{ID: id, Voter: rapid.Bool().Draw(t, "voter"), OldVoter: rapid.Bool().Draw(t, "old")})
 		match[id] = Index(rapid.IntRange(0, 6).Draw(t, "match"))
 	}
