@@ -45,6 +45,8 @@ type member struct {
 	// found and healed is what it told about damage on its disk.
 	found  []Damage
 	healed Healed
+	// snapshotsBegun counts the snapshots that it began to write.
+	snapshotsBegun int
 }
 
 func newCluster(t *testing.T, n int, tweak func(*Config)) *cluster {
@@ -156,6 +158,11 @@ func (m *member) step(ev Event) {
 	m.found = append(m.found, out.Damage...)
 	if out.Healed.Places > 0 {
 		m.healed = out.Healed
+	}
+	for _, ev := range out.Events {
+		if _, begun := ev.(snapshotEvent); begun {
+			m.snapshotsBegun++
+		}
 	}
 	m.queue = append(m.queue, out.Events...)
 	for _, f := range out.Frames {

@@ -94,7 +94,11 @@ func TestScrubHeals(t *testing.T) {
 			if err := m.fs.Zero(name, min(8<<10, size/2), 512); err != nil {
 				t.Fatal(err)
 			}
+			before := m.snapshotsBegun
 			m.c.tick(300)
+			if written := m.snapshotsBegun - before; written != 1 {
+				t.Errorf("the repair took %d snapshots, want 1", written)
+			}
 			if len(m.found) != 1 || !strings.HasSuffix(name, m.found[0].File) || m.found[0].What == "" {
 				t.Errorf("found %+v", m.found)
 			}
