@@ -8,10 +8,10 @@ var joinerMutants = []mutant{
 	{id: "81b", name: "a joiner that was never started keeps the next one waiting", edits: []edit{
 		{"server/replica/reconfigure.go", "!m.Joining || m.Incarnation == 0 || !p.RecentActive || !knowsBinding(&status, p.ID) {\n			continue\n", "!m.Joining {\n			continue\n		}\n		if m.Incarnation == 0 || !p.RecentActive || !knowsBinding(&status, p.ID) {\n			return\n"},
 	}, faults: "failed-joiner"},
-	{id: "81c", name: "a member table that exceeds the superblock is accepted", edits: []edit{
+	{id: "81c", name: "a member table that exceeds the superblock is accepted", tests: "./server/replica", run: "TestLongURLsAreRefused", edits: []edit{
 		{"server/replica/member_change.go", "	return !grows || wal.ConfigurationFits(longest)\n", "	return !grows || wal.ConfigurationFits(longest) || len(longest.Members) > 0\n"},
-	}, faults: "full-table"},
-	{id: "81d", name: "only the first seven voters count", edits: []edit{
+	}},
+	{id: "81d", name: "only the first seven voters count", tests: "./raft", run: "TestQuorumMatchesModel", edits: []edit{
 		{"raft/quorum.go", "side(m) {\n", "side(m) && len(v) < 7 {\n"},
-	}, faults: "crash,network"},
+	}},
 }

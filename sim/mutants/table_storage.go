@@ -57,7 +57,7 @@ var snapshotMutants = []mutant{
 	{id: "47a", name: "the log is compacted before it durably reaches the snapshot's last entry", edits: []edit{
 		{"server/replica/snapshots.go", "s.ready != nil && !s.compacting && c.node.PersistedIndex() >= s.ready.meta.Last.Index {", "s.ready != nil && !s.compacting {"},
 	}, faults: "disk-full,slow-disk"},
-	{id: "47b", name: "segments are recycled before the superblock records the new log start", edits: []edit{
+	{id: "47b", name: "segments are recycled before the superblock records the new log start", tests: "./wal", run: "TestSegmentsOutliveSuper", edits: []edit{
 		{"wal/compact.go", "	l.stats.BytesSinceSnapshot = 0\n", "	for len(l.segments) > 1 && l.segments[0].seq < l.super.start {\n		l.retire(0, 1)\n	}\n	l.stats.BytesSinceSnapshot = 0\n"},
 	}},
 	{id: "48", name: "a snapshot claims one more entry than it holds", edits: []edit{
@@ -91,9 +91,9 @@ var snapshotMutants = []mutant{
 	{id: "51c", name: "damage found on a running member's disk is reported but not repaired", edits: []edit{
 		{"server/replica/damage.go", "func (d *snapshotDamage) found() bool { return d.unreadable || d.to > 0 }", "func (d *snapshotDamage) found() bool { return d.unreadable }"},
 	}},
-	{id: "51d", name: "a new snapshot is written, but the log still starts before the damage", edits: []edit{
+	{id: "51d", name: "a new snapshot is written, but the log still starts before the damage", tests: "./server/replica", run: "TestScrubHeals", edits: []edit{
 		{"server/replica/snapshots.go", "		first = max(first, s.damage.to+1)\n", ""},
-	}, faults: "cold-rot"},
+	}},
 	{id: "85a", name: "a member's own state hash counts as a majority", edits: []edit{
 		{"server/replica/state_hash.go", "majority := decides(", "majority := true || decides("},
 	}, faults: "spoilt-state"},
