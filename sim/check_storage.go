@@ -130,17 +130,22 @@ func (n *Node) matches(o *shadow, found raft.Status) bool {
 
 // installed reports whether the log was reset to the snapshot that the member
 // has loaded, by a write that the shadow has not seen completed
-// (docs/log-format.md, recovery step 10).
+// (docs/log-format.md, recovery steps 9 and 10). A snapshot from a later term
+// brings that term, without a vote.
 func (n *Node) installed(found raft.Status) bool {
 	applied := raft.Index(stateOf(n.rep).AppliedIndex())
 	log := n.w.oracle.log
 	if found.Last != applied || found.First != found.Last+1 || applied <= n.shadow.last() || int(applied) > len(log) {
 		return false
 	}
-	if found.Term != n.shadow.hard.Term || found.Vote != n.shadow.hard.Vote {
+	last, hard := raft.EntryID{Index: applied, Term: log[applied-1].term}, n.shadow.hard
+	if last.Term > hard.Term {
+		hard.Term, hard.Vote = last.Term, 0
+	}
+	if found.Term != hard.Term || found.Vote != hard.Vote {
 		return false
 	}
-	n.shadow.base = raft.EntryID{Index: applied, Term: log[applied-1].term}
+	n.shadow.base, n.shadow.hard = last, hard
 	n.shadow.log, n.shadow.inflight = nil, nil
 	return true
 }

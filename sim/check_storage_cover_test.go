@@ -1,0 +1,41 @@
+package sim
+
+import "testing"
+
+// While its WAL is stalled, member 3 applies entries of a new term and writes a snapshot. After a crash, that snapshot
+// covers a corrupt entry and brings the new term. S1 must accept this recovery.
+func TestOwnSnapshotOfLaterTermIsNoLoss(t *testing.T) {
+	s, err := ParseScenario(`
+set Replica.SnapshotLogBytesMin 131072
+set Raft.MessageBytesMax 1048576
+set Raft.InflightBytesMax 4194304
+expect leader
+transfer leader 1
+expect leader 1
+put a 1
+wait 100ms
+isolate 3
+transfer 1 2
+expect leader 2
+put b x repeat 50000
+put c x repeat 50000
+put d x repeat 50000
+stall 3 log 10s
+reconnect
+# The transfer makes the leader send the entries without waiting for a heartbeat response.
+transfer 2 3
+wait 1s
+expect snapshots 3 8 within 1ms
+crash 3
+rot 3 payload bit
+start 3
+expect count damage-tolerated-at-a-start >= 1 within 1ms
+expect caught-up 3
+`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := Run(Options{Scenario: s, Porcupine: true}); r.Failure != nil {
+		t.Fatal(r.Failure)
+	}
+}
