@@ -20,14 +20,13 @@ var ErrRuns = errors.New("cannot bootstrap a new cluster (--initial-cluster-stat
 // The others may be processes of an earlier cluster that are just being stopped, so
 // a failed check is repeated for a while.
 func (s *starter) found() error {
-	repeated := false
+	var previous []Response
 	try := func() error {
 		responses := s.host.Survey(s.set.Others)
-		// A peer responded a moment ago. One pause of this process must not count as that peer's exit.
-		if repeated && !slices.ContainsFunc(responses, responded) {
+		if fellSilent(previous, responses) { // one timeout must not count as a peer's exit
 			responses = s.host.Survey(s.set.Others)
 		}
-		repeated = true
+		previous = responses
 		return s.tryFound(responses)
 	}
 	return s.retry("a cluster appears to be running already; checking again", try, func(err error) time.Duration {
@@ -38,7 +37,16 @@ func (s *starter) found() error {
 	})
 }
 
-func responded(r Response) bool { return r.Err == nil || errors.Is(r.Err, ErrHasData) }
+// fellSilent reports whether a peer responded to the previous survey, but not to the current one.
+func fellSilent(previous, current []Response) bool {
+	responded := func(r Response) bool { return r.Err == nil || errors.Is(r.Err, ErrHasData) }
+	for i := range previous {
+		if responded(previous[i]) && !responded(current[i]) {
+			return true
+		}
+	}
+	return false
+}
 
 // errInvited: a cluster that expects this member can't confirm that yet.
 var errInvited = errors.New("waiting for the recovered cluster that lists this member")

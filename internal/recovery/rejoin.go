@@ -20,6 +20,8 @@ const (
 	// member: that process may have just exited.
 	elsewhereTimeout = time.Minute
 	rejoinPause      = time.Second
+	// postponedMax bounds errRepairFirst, because some peers never qualify as a source.
+	postponedMax = 10
 )
 
 // rejoin is a member that waits for its peers' help.
@@ -31,8 +33,8 @@ type rejoin struct {
 	// told is the request that peers read back from this member, until stop is called.
 	told Readmission
 	stop func()
-	// sawQuorum: a peer was ready to readmit this member.
-	sawQuorum bool
+	// postponed counts the requests for readmission that gave way to another attempt at the repair.
+	postponed int
 }
 
 // getHelp returns once the disk is repaired, or is ready for a new WAL that the cluster expects.
@@ -191,7 +193,8 @@ func (r *rejoin) mayRepair() bool {
 	return r.log.repairable() && (!r.note.Asked || r.set.NeverRejoin)
 }
 
-// errRepairFirst: the peers have a quorum, and may have started only after the last attempt at a repair.
+// errRepairFirst: a peer has a quorum, but was no source in the last attempt at the repair. The
+// peer may have started since.
 var errRepairFirst = errors.New("the repair is attempted again before a rejoin")
 
 // askPeers asks one peer after the other for readmission, until one has arranged it.
@@ -202,8 +205,8 @@ func (r *rejoin) askPeers() error {
 	var failures []error
 	for _, u := range r.set.Others {
 		err := r.prepareRequest(u)
-		if err == nil && r.mayRepair() && !r.sawQuorum {
-			r.sawQuorum = true
+		if err == nil && r.mayRepair() && !r.log.repair.consulted(u) && r.postponed < postponedMax {
+			r.postponed++
 			return errRepairFirst
 		}
 		if err == nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
@@ -28,6 +29,8 @@ type repair struct {
 	failed error
 	// from counts the fetched entries by peer URL.
 	from map[string]int
+	// asked are the sources of the last attempt.
+	asked []source
 }
 
 func (s *starter) openRepair(l *damagedLog) (r *repair, err error) {
@@ -49,6 +52,7 @@ func (r *repair) Close() error {
 // fetch makes one attempt at the repair. If the attempt fails, missing explains why.
 func (r *repair) fetch() (repaired bool, missing, err error) {
 	sources, failures := r.sources()
+	r.asked = sources
 	// Entries are cheaper than a snapshot, and a snapshot may need entries after it.
 	for _, step := range []func(source) error{r.fetchEntries, r.overrule, r.fetchSnapshot, r.overrule, r.fetchEntries} {
 		for _, peer := range sources {
@@ -70,6 +74,11 @@ func (r *repair) fetch() (repaired bool, missing, err error) {
 	}
 	r.host.Warn("WAL repair complete", "entries-from", r.from)
 	return true, nil, nil
+}
+
+// consulted reports whether a peer was a source in the last attempt.
+func (r *repair) consulted(url string) bool {
+	return slices.ContainsFunc(r.asked, func(s source) bool { return s.url == url })
 }
 
 // lacks returns nil once the member can start.
