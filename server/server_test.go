@@ -1,6 +1,8 @@
 package server
 
 import (
+	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"path/filepath"
@@ -39,6 +41,40 @@ func TestStopHandsOver(t *testing.T) {
 	if err != nil || len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "w" {
 		t.Errorf("serializable read right after the restart: %v, %v", got, err)
 	}
+}
+
+// A leader's stop takes at most 1.5 s, and another member leads within half a second after it.
+func TestStopHandsOverQuickly(t *testing.T) {
+	c := newCluster(t, 3)
+	quickOnce(t, func() error {
+		c.put("v")
+		old := c.leader()
+		began := time.Now()
+		c.halt(old)
+		stop := time.Since(began)
+		c.await("new leader", func() bool { return c.led((old + 1) % 3) })
+		gap := time.Since(began) - stop
+		c.start(old)
+		c.ready(old)
+		if stop > 1500*time.Millisecond || gap > 500*time.Millisecond {
+			return fmt.Errorf("the stop took %v, and the next leader %v more", stop, gap)
+		}
+		return nil
+	})
+}
+
+// quickOnce checks the fastest of several measurements: a busy machine can only add time.
+func quickOnce(t *testing.T, measure func() error) {
+	t.Helper()
+	var slow []error
+	for range 8 {
+		err := measure()
+		if err == nil {
+			return
+		}
+		slow = append(slow, err)
+	}
+	t.Error(errors.Join(slow...))
 }
 
 // stopPromptly stops a member, which must wait neither for clients nor for the timeout of a request.
@@ -99,6 +135,15 @@ func TestNotReadyWithoutQuorum(t *testing.T) {
 	case <-time.After(1500 * time.Millisecond):
 	}
 	stopPromptly(t, c.members[0], &log)
+	quickOnce(t, func() error {
+		c.start(0)
+		began := time.Now()
+		c.halt(0)
+		if took := time.Since(began); took > 1500*time.Millisecond {
+			return fmt.Errorf("the stop took %v", took)
+		}
+		return nil
+	})
 }
 
 // A start that fails gives back all that it took: programs that embed a member try

@@ -46,9 +46,9 @@ func TestLikeTheStandardLibrary(t *testing.T) {
 	}
 	// A CPU profile states a duration that begins only when the runtime's writer goroutine first runs.
 	began := time.Now()
-	cpu := request(mux, "profile?seconds=0.01", "")
+	cpu := request(mux, "profile?seconds=0.5", "")
 	took := time.Since(began)
-	if p, err := profile.Parse(cpu.Body); err != nil || p.PeriodType.Type != "cpu" || took < 10*time.Millisecond {
+	if p, err := profile.Parse(cpu.Body); err != nil || p.PeriodType.Type != "cpu" || took < 500*time.Millisecond {
 		t.Errorf("profile, after %v: %v, %v", took, p, err)
 	}
 }
