@@ -100,7 +100,7 @@ func (w *World) missing(a *Action) string {
 			return fmt.Sprintf(": member %d was removed, and its machine is switched off", n.id)
 		case a.Verb == "start" && n.up:
 			return fmt.Sprintf(": member %d is already running", n.id)
-		case !n.up:
+		case !n.up && a.Verb != "partition":
 			return fmt.Sprintf(": member %d is down", n.id)
 		}
 	}

@@ -39,6 +39,7 @@ func TestScenarioFails(t *testing.T) {
 		"put x 1\nexpect value y 2":                             "the value is none",
 		"expect leader\ntransfer leader 9":                      "there is no member 9",
 		"start 1":                                               "the action has no target",
+		"crash 1\npartition 1 | 1":                              "no link is cut",
 		"partition 1 | 1":                                       "no link is cut",
 		"wait 2s\nat 1 heal":                                    "already at 2",
 		"expect committed x":                                    "no put or get has the label x",
