@@ -54,11 +54,11 @@ func (s store) set(ctx context.Context, name, value, note string) (number int, e
 		for {
 			needsNumber := number == 0
 			if number > 0 {
-				there, err := s.read(ctx, name, number)
+				there, exists, err := s.read(ctx, name, number)
 				if err != nil || there.ID == mine.ID {
 					return err
 				}
-				needsNumber = there != version{}
+				needsNumber = exists
 			}
 			if needsNumber {
 				last, err := s.last(ctx, name)
@@ -79,16 +79,16 @@ func (s store) set(ctx context.Context, name, value, note string) (number int, e
 	return number, err
 }
 
-// read returns one version; the zero version if that number doesn't exist.
-func (s store) read(ctx context.Context, name string, number int) (v version, err error) {
+// read returns one version, and whether it exists.
+func (s store) read(ctx context.Context, name string, number int) (v version, exists bool, err error) {
 	r, err := s.client.Get(ctx, entry(name, number))
 	if err != nil || len(r.Kvs) == 0 {
-		return version{}, err
+		return version{}, false, err
 	}
 	if err := json.Unmarshal(r.Kvs[0].Value, &v); err != nil {
-		return version{}, fmt.Errorf("%s: %w", r.Kvs[0].Key, err)
+		return version{}, false, fmt.Errorf("%s: %w", r.Kvs[0].Key, err)
 	}
-	return v, nil
+	return v, true, nil
 }
 
 // last returns the number of the newest version; 0 if there is none.
