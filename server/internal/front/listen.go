@@ -49,8 +49,8 @@ func listen(set *settings.Settings, u *url.URL) ([]net.Listener, error) {
 	return listenLocalhost(set, u.Port())
 }
 
-// awaitDescriptorCopies waits until a listener that this process has closed no longer listens. The start of a child
-// process, or of another member in this process, briefly copies all descriptors, and holds syscall.ForkLock meanwhile.
+// awaitDescriptorCopies waits for the start of another member in this process. That member's transport briefly copies
+// all descriptors, which keeps a closed listener's port in use, and holds syscall.ForkLock meanwhile.
 func awaitDescriptorCopies() {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
