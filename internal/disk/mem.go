@@ -50,6 +50,8 @@ type nameChange struct {
 	old, new string // new is the name that is made; old the name that goes
 	node     *inode
 	op       uint64 // the number of the operation that made the change
+	// overtaken: a later rename of the file into another directory is durable.
+	overtaken bool
 }
 
 // dir is the directory whose sync makes the change durable.
@@ -315,6 +317,7 @@ func (m *Mem) SyncDir(dir string) error {
 		for _, c := range m.changes {
 			if c.dir() == dir && c.op <= began {
 				applyName(m.durable, c)
+				markOvertaken(left, c)
 			} else {
 				left = append(left, c)
 			}
@@ -323,6 +326,18 @@ func (m *Mem) SyncDir(dir string) error {
 		m.changes = left
 		return nil
 	})
+}
+
+// markOvertaken marks the earlier changes that must not take a file's durable name back.
+func markOvertaken(earlier []nameChange, durable nameChange) {
+	if durable.kind != OpRename {
+		return
+	}
+	for i := range earlier {
+		if earlier[i].node == durable.node {
+			earlier[i].overtaken = true
+		}
+	}
 }
 
 // handle opens an inode.
@@ -346,6 +361,10 @@ func applyName(names map[string]*inode, c nameChange) {
 		if names[c.old] == c.node {
 			delete(names, c.old)
 		}
+		return
+	}
+	if c.overtaken { // only the file that the change replaced is affected
+		delete(names, c.new)
 		return
 	}
 	if names[c.node.durableName] == c.node {
