@@ -27,7 +27,7 @@ var checkpointMutants = []mutant{
 	}},
 	{id: "75b", name: "a checkpoint counts although the lease was renewed while it was in flight", edits: []edit{
 		{"server/state/lease.go", " || c.Remaining > 0 && lease.Since > q.AsOf", ""},
-	}, tests: "./server/state", run: "TestModel"},
+	}, tests: "./server/state", run: "TestLeaseCheckpoint"},
 	{id: "75c", name: "a renewal ignores a checkpoint in flight", edits: []edit{
 		{"server/replica/apply_leases.go", " || a.lessor.checkpointed(id)", ""},
 	}},

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -223,8 +224,10 @@ func TestHeartbeatsPassSnapshot(t *testing.T) {
 	slow := make(chan struct{})
 	release := sync.OnceFunc(func() { close(slow) })
 	t.Cleanup(release) // or a test that fails would hang
+	var stalled atomic.Bool
 	sink := &memorySink{write: func(have int) error {
 		if have == chunkBytesMax {
+			stalled.Store(true)
 			<-slow
 		}
 		return nil
@@ -234,6 +237,7 @@ func TestHeartbeatsPassSnapshot(t *testing.T) {
 	a.awaitEvent("connected 2 boot 1")
 	sent := make(chan error, 1)
 	go func() { sent <- a.SendSnapshot(context.Background(), 2, offer, bytes.NewReader(data)) }()
+	b.await("the stall of the snapshot", stalled.Load)
 	for i := range 20 {
 		a.say(b, strings.Repeat("beat", i+1))
 	}
