@@ -116,7 +116,8 @@ func (n *Node) checkRecovered(repaired bool) {
 }
 
 func (n *Node) matches(o *shadow, found raft.Status) bool {
-	if found.Term != o.hard.Term || found.Vote != o.hard.Vote || found.Last != o.last() {
+	// The last entry's term counts even if the log is empty: a snapshot can replace a log that ends at the same index.
+	if found.Term != o.hard.Term || found.Vote != o.hard.Vote || endOf(raftOf(n.rep)) != o.end() {
 		return false
 	}
 	for i := max(found.First, o.base.Index+1); i <= found.Last; i++ {

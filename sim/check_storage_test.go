@@ -1,0 +1,76 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+)
+
+func wantScenarioPasses(t *testing.T, text string) {
+	t.Helper()
+	s, err := ParseScenario(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := Run(Options{Scenario: s, Porcupine: true}); r.Failure != nil {
+		t.Fatal(r.Failure)
+	}
+}
+
+// While its WAL is stalled, member 3 applies entries of a new term and writes a snapshot. After a crash, that snapshot
+// covers a corrupt entry and brings the new term. S1 must accept this recovery.
+func TestOwnSnapshotOfLaterTermIsNoLoss(t *testing.T) {
+	wantScenarioPasses(t, `
+set Replica.SnapshotLogBytesMin 131072
+set Raft.MessageBytesMax 1048576
+set Raft.InflightBytesMax 4194304
+expect leader
+transfer leader 1
+expect leader 1
+put a 1
+wait 100ms
+isolate 3
+transfer 1 2
+expect leader 2
+put b x repeat 50000
+put c x repeat 50000
+put d x repeat 50000
+stall 3 log 10s
+reconnect
+# The transfer makes the leader send the entries without waiting for a heartbeat response.
+transfer 2 3
+wait 1s
+expect snapshots 3 8 within 1ms
+crash 3
+rot 3 payload bit
+start 3
+expect count damage-tolerated-at-a-start >= 1 within 1ms
+expect caught-up 3
+`)
+}
+
+// Member 1's log ends with 10@2, which never committed. Member 1 is killed while it resets the log to the snapshot 10@3,
+// and the reset survives. The checks must tell the two logs apart, although both end at index 10.
+func TestResetAtSameIndexIsNoMismatch(t *testing.T) {
+	wantScenarioPasses(t, `
+set Replica.SnapshotLogBytesMin 131072
+set Replica.CatchUpEntries 0
+set Raft.TailEntriesMax 4
+expect leader
+transfer leader 1
+expect leader 1
+wait 100ms
+isolate 1
+`+strings.Repeat("send put lost v on 1\nwait 5ms\n", 7)+`
+expect leader 2 3
+`+strings.Repeat("put key x repeat 50000\n", 7)+`
+wait 1s
+reconnect
+expect decides 1 snapshot installed
+expect snapshots 1 10 within 1ms
+killsync 1 1ms sync 1 for 100ms
+expect stopped 1
+expect caught-up 1
+put after 1
+expect caught-up 1
+`)
+}
