@@ -74,6 +74,9 @@ func (r *replay) run() error {
 			r.short = fmt.Sprintf("%s is unreadable from byte %d to its end; its contents after the superblock's durable position are unknown", g.file, g.offset)
 		}
 	}
+	if r.hidden != "" && r.short == "" {
+		r.short = fmt.Sprintf("%s may be the newest segment, but reading its first batch fails with an I/O error; its contents are unknown", r.hidden)
+	}
 	return r.verdict()
 }
 
@@ -85,6 +88,9 @@ func (r *replay) part(p *part, in *reading, oldest, newest bool) error {
 			r.short = fmt.Sprintf("%s is truncated at byte %d; the missing contents are unknown", im.name, im.size)
 		}
 		r.proven = later(r.proven, synced(items))
+		if !p.missing {
+			r.checkEnd(im, items)
+		}
 		r.chooseBase(p, items)
 	}
 	if p.end > 0 {
@@ -94,6 +100,22 @@ func (r *replay) part(p *part, in *reading, oldest, newest bool) error {
 		r.startAt(items)
 	}
 	return r.items(im, p, items)
+}
+
+// checkEnd requires that the disk reads the block at which the newest segment's next batch would begin.
+func (r *replay) checkEnd(im *image, items []item) {
+	next := uint32(1)
+	if r.proven.Seq == im.seq {
+		next = max(next, r.proven.Block)
+	}
+	for _, it := range items {
+		if it.h != nil {
+			next = max(next, it.to)
+		}
+	}
+	if im.unreadable[next] {
+		r.short = fmt.Sprintf("%s at byte %d can't be read", im.name, int64(next)*blockBytes)
+	}
 }
 
 // startAt begins the log where the oldest segment begins.
@@ -161,10 +183,10 @@ func (r *replay) vouches(it item) bool {
 
 // tornAt ends the log before a batch that nothing proves to have been durable.
 func (r *replay) tornAt(im *image, it item, batches int) error {
-	if im.unreadable[it.from] {
+	if block, refused := im.refused(it); refused {
 		// Not torn: the disk refuses to read it, and it may have been acknowledged.
 		r.note(im, it)
-		return r.corrupt(fmt.Sprintf("%s at byte %d can't be read", im.name, int64(it.from)*blockBytes))
+		return r.corrupt(fmt.Sprintf("%s at byte %d can't be read", im.name, int64(block)*blockBytes))
 	}
 	if it.h != nil || batches > 0 {
 		r.torn = &Torn{File: im.name, Offset: int64(it.from) * blockBytes, Batches: batches}

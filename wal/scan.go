@@ -179,6 +179,17 @@ func (im *image) open(h header, trailer bool) item {
 
 var zeroBlock [blockBytes]byte
 
+// refused returns a block of a batch that the disk failed to read. Of a gap, only the first block counts: the next batch
+// would begin there.
+func (im *image) refused(it item) (block uint32, ok bool) {
+	for block = it.from; block == it.from || it.h != nil && block < it.to; block++ {
+		if im.unreadable[block] {
+			return block, true
+		}
+	}
+	return 0, false
+}
+
 // describe says what a gap looks like.
 func (im *image) describe(from, to uint32) string {
 	zero := true

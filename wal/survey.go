@@ -27,6 +27,8 @@ type survey struct {
 	seqMax uint64
 	damage []Damage
 	torn   *Torn
+	// hidden names a file that may be the newest segment, but whose open the disk refuses to read.
+	hidden string
 	buf    []byte
 }
 
@@ -44,6 +46,8 @@ type part struct {
 	// end is where the next segment goes on from: all before it is proven.
 	// 0 for the newest segment, and for one whose successor's link is guessed.
 	end uint32
+	// refused: the disk failed to read a block of the open.
+	refused bool
 }
 
 func (s *survey) path(seq uint64) string { return path.Join(s.dir, segmentName(seq)) }
@@ -181,6 +185,7 @@ func (s *survey) load(seq uint64) (p *part, counts bool, err error) {
 	}
 	floor := s.super.floor.At
 	counts = Pos{seq, 1}.Before(floor) && floor.Seq == seq || im.short()
+	p.refused = im.unreadable[1]
 	salt, headerOK, err := im.salt(s.super.id.Cluster, s.super.id.Member)
 	if errors.Is(err, ErrVersion) {
 		return nil, false, fmt.Errorf("wal: %s: %w", segmentName(seq), err)
@@ -198,6 +203,7 @@ func (s *survey) load(seq uint64) (p *part, counts bool, err error) {
 	if len(items) > 0 && items[0].h != nil {
 		p.open, p.link = items[0].h, items[0].h.synced
 		counts = counts || items[0].whole
+		_, p.refused = im.refused(items[0])
 	}
 	counts = counts || Pos{seq, 1}.Before(synced(items))
 	if !counts && anyHeader(items) {
@@ -269,6 +275,9 @@ func (s *survey) top(seqs []uint64) (*part, error) {
 		p, counts, err := s.load(seq)
 		if err != nil || counts {
 			return p, err
+		}
+		if p.refused {
+			s.hidden = segmentName(seq)
 		}
 	}
 	if floor == 0 {
