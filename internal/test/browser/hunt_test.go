@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -21,7 +22,7 @@ func TestHunt(t *testing.T) {
 		p.do(chromedp.Evaluate(query(button)+".click()", nil), chromedp.Poll("!!"+query("#hunt[aria-busy=false]"), nil, chromedp.WithPollingTimeout(0)))
 		return p.text("#hunt-text")
 	}
-	p.do(chromedp.Evaluate(`void (Math.random = () => 0.5)`, nil)) // the same hunt in every run
+	p.do(chromedp.Evaluate(`void (Math.random = () => 0.6)`, nil)) // the same hunt in every run
 	p.click("[data-key=member-2]")                                 // the first lesson hides the tabs until something is selected
 	p.click("[data-key=tab-hunt]")
 	found := run("#hunt-begin")
@@ -31,7 +32,9 @@ func TestHunt(t *testing.T) {
 	}
 	p.do(chromedp.KeyEvent(kb.ArrowRight, chromedp.KeyModifiers(input.ModifierShift))) // to the failure
 	p.await(query("#verdict.failed"))
-	if hint := run("#hunt-hint"); !strings.Contains(hint, "at ") || !strings.Contains(hint, "seed ") {
+	// The mutant depends on the recorded results, and some mutants fail without any action.
+	hint := run("#hunt-hint")
+	if !strings.Contains(hint, fmt.Sprintf(" to %d action", strings.Count(hint, "\nat "))) || !strings.Contains(hint, "\nseed ") {
 		t.Errorf("the hint is %q", hint)
 	}
 	answer := run("#hunt-reveal")
