@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
 // update gives a member another peer URL, which it still has to be restarted with.
@@ -75,8 +76,21 @@ func (c *cluster) led(i int) bool {
 	})
 }
 
+// awaitRestartRecorded waits until every other member has the second start of member i on its disk.
+// Ready proves only that a quorum knows of the start.
+func (c *cluster) awaitRestartRecorded(i int) {
+	c.t.Helper()
+	restarted := func(p wal.PeerMark) bool { return uint64(p.ID) == c.members[i].MemberID() && p.Boot == 2 }
+	for j, cfg := range c.configs {
+		if j != i {
+			c.await("record of the restart", func() bool { return slices.ContainsFunc(wal.Remembered(nil, cfg.DataDir), restarted) })
+		}
+	}
+}
+
 // The peer URLs of all members change before any is restarted, the leader's too.
-// Writes go on, and a member may also come back at its old URL.
+// Writes go on, and a member may also come back at its old URL. Only a peer that was running
+// meanwhile accepts it there, so each restart waits for all peers to record the previous restart.
 func TestURLsChangeBeforeRestart(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{2, 3} {
@@ -96,6 +110,7 @@ func TestURLsChangeBeforeRestart(t *testing.T) {
 				}
 				c.start(i)
 				c.ready(i)
+				c.awaitRestartRecorded(i)
 			}
 			c.put("restarted where it was")
 		})
