@@ -78,6 +78,9 @@ type CorruptError struct {
 	Damage []Damage
 }
 
+// checkDisk is the first step after an I/O error: the other remedies give up data that may be intact.
+const checkDisk = "the disk returned I/O errors, so the data may be intact: first check the disk and restart the member"
+
 // Error lists the affected files, offsets and indexes, and the next step.
 func (e *CorruptError) Error() string {
 	var b strings.Builder

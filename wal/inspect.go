@@ -20,7 +20,8 @@ type FileRow struct {
 	Name  string
 	Bytes int64
 	// Role is "super", "segment" (part of the log), "unused" (has a segment's
-	// name, but holds nothing of the log), "spare" or "other".
+	// name, but holds nothing of the log), "unknown" (may be the newest segment,
+	// but reading its first batch fails), "spare" or "other".
 	Role string
 	// Batches and First to Last are what a segment holds; First = Last+1 if it
 	// has no entries.
@@ -139,6 +140,8 @@ func (s *survey) describeFile(name string) (FileRow, error) {
 		row.Role = "super"
 	case slices.Contains(s.spares, name):
 		row.Role = "spare"
+	case slices.Contains(s.hidden, name):
+		row.Role = "unknown"
 	case isSegment && i < 0:
 		row.Role = "unused"
 	case isSegment:
@@ -175,6 +178,12 @@ func Cat(fs vfs.FS, dir string, f func(BatchRow) error) error {
 			return err
 		}
 	}
+	for _, name := range slices.Backward(s.hidden) {
+		seq, _ := parseName(name, segmentSuffix)
+		if err := f(BatchRow{At: Pos{seq, 1}, Gap: true, Problem: readFailed}); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -192,7 +201,7 @@ func (s *survey) catPart(p *part, f func(BatchRow) error) error {
 	}
 	items := im.scan(p.salt, end)
 	for i, it := range items {
-		if it.h == nil && i == len(items)-1 && p.end == 0 {
+		if it.h == nil && i == len(items)-1 && p.end == 0 && it.problem != readFailed {
 			break // the newest segment's free room
 		}
 		if err := f(batchRow(im, it)); err != nil {

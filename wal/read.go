@@ -1,8 +1,10 @@
 package wal
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 	"sort"
 
@@ -55,7 +57,11 @@ func (l *Log) readAll(from, to raft.Index) ([]raft.Entry, error) {
 }
 
 func (l *Log) readError(s span, err error) error {
-	return &CorruptError{Dir: l.o.Dir, Reason: err.Error(), Faults: []Fault{{
+	reason := err.Error()
+	if errors.As(err, new(*fs.PathError)) {
+		reason += "; " + checkDisk
+	}
+	return &CorruptError{Dir: l.o.Dir, Reason: reason, Faults: []Fault{{
 		File: segmentName(s.at.Seq), Offset: s.at.Offset(), First: s.first, Last: s.last,
 	}}}
 }

@@ -25,7 +25,7 @@ func TestReadErrorHidesNoSyncedBatch(t *testing.T) {
 				continue
 			}
 			check := func(from, to int64) {
-				if err := openWithReadErrors(d, testDir+"/"+name, from, to); err != nil {
+				if err := openWithReadErrors(d, unreadable(name, from, to)); err != nil {
 					t.Fatalf("after %d appends, bytes %d to %d of %s are unreadable: %v", appends, from, to, name, err)
 				}
 			}
@@ -40,24 +40,113 @@ func TestReadErrorHidesNoSyncedBatch(t *testing.T) {
 	}
 }
 
-// openWithReadErrors opens a copy of the log after a power loss. It returns an error if Open accepts a wrong log.
-func openWithReadErrors(d *driver, name string, from, to int64) error {
-	f := d.fork(1)
-	f.fs = f.fs.Crash(f.rng, disk.CrashOptions{DropAll: true})
-	f.fs.SetInjector(func(op disk.Op) disk.Fault {
-		if op.Kind == disk.OpRead && op.Name == name && op.Offset < to && from < op.Offset+op.Size {
+// Recovery reads a segment more than once. If only the first reads fail, the later ones must not take the batches for free room.
+func TestTransientReadErrorHidesNoSyncedBatch(t *testing.T) {
+	d := unprovenLog(t)
+	for times := 1; times <= 40; times++ {
+		if err := openWithReadErrors(d, disk.FailOn(disk.OpRead, segmentName(1), 1, times, disk.ErrIO)); err != nil {
+			t.Fatalf("the first %d reads of the segment fail: %v", times, err)
+		}
+	}
+}
+
+// On a full disk, only the newest version of the superblock has the vote.
+func TestReadErrorHidesNoPromisedVote(t *testing.T) {
+	d := unprovenLog(t)
+	for range 2 { // once in each pair of blocks
+		must(t, d.promise(raft.HardState{Term: d.acked.hard.Term + 1, Vote: 2}))
+		for blocks := range 1 << superBlocks {
+			err := openWithReadErrors(d, func(op disk.Op) disk.Fault {
+				if op.Kind == disk.OpRead && op.Name == testDir+"/"+superName && blocks>>(op.Offset/blockBytes)&1 == 1 {
+					return disk.Fault{Err: disk.ErrIO}
+				}
+				return disk.Fault{}
+			})
+			if err != nil {
+				t.Errorf("blocks %04b of the superblock are unreadable: %v", blocks, err)
+			}
+		}
+	}
+}
+
+// A new log would recycle the segments.
+func TestUnreadableSegmentIsNoNewLog(t *testing.T) {
+	d := unprovenLog(t)
+	d.fs.Kill()
+	must(t, d.fs.Remove(testDir+"/"+superName))
+	d.fs.SetInjector(unreadable(segmentName(1), 0, d.o.SegmentBytes))
+	if err := Create(d.o, testID, testInitial()); !errors.Is(err, ErrExists) {
+		t.Errorf("Create returned %v", err)
+	}
+}
+
+func TestInspectionShowsReadErrors(t *testing.T) {
+	d := unprovenLog(t)
+	d.fs.SetInjector(unreadable(segmentName(1), 2*blockBytes, d.o.SegmentBytes))
+	var last BatchRow
+	must(t, Cat(d.fs, testDir, func(b BatchRow) error { last = b; return nil }))
+	if !last.Gap || !strings.Contains(last.Problem, "I/O error") {
+		t.Errorf("Cat ends with %+v", last)
+	}
+	salvage, err := OpenSalvage(d.fs, testDir)
+	must(t, err)
+	must(t, salvage.Close())
+	if reason := salvage.Corrupt.Reason; !strings.Contains(reason, "check the disk") { // holdfast check prints only the reason
+		t.Errorf("the reason is %q", reason)
+	}
+	if _, err := d.log.Read(1, 1, 1); err == nil || !strings.Contains(err.Error(), "check the disk") {
+		t.Errorf("Read returned %v", err)
+	}
+
+	d.fs.SetInjector(nil)
+	next := d.acked.last().Index + 1
+	must(t, d.append(&raft.Persist{HardState: d.acked.hard, Entries: entries(next, next, 1, 4*blockBytes), MustSync: true}))
+	newest := segmentName(d.log.current().seq)
+	d.fs.SetInjector(unreadable(newest, 0, d.o.SegmentBytes))
+	rows, err := List(d.fs, testDir)
+	must(t, err)
+	for _, row := range rows {
+		if row.Name == newest && row.Role != "unknown" {
+			t.Errorf("List gives the newest segment the role %q", row.Role)
+		}
+	}
+}
+
+// unprovenLog has synced batches in segment 1, after the superblock's durable position.
+func unprovenLog(t *testing.T) *driver {
+	d := newDriver(1)
+	d.o.SegmentBytes = 8 * blockBytes
+	must(t, d.open())
+	for i := raft.Index(1); i <= 2; i++ {
+		must(t, d.append(&raft.Persist{HardState: raft.HardState{Term: 1, Vote: 2}, Entries: entries(i, i, 1, 100), MustSync: true}))
+	}
+	return d
+}
+
+// unreadable fails every read that touches a range of a file.
+func unreadable(name string, from, to int64) disk.Injector {
+	return func(op disk.Op) disk.Fault {
+		if op.Kind == disk.OpRead && op.Name == testDir+"/"+name && op.Offset < to && from < op.Offset+op.Size {
 			return disk.Fault{Err: disk.ErrIO}
 		}
 		return disk.Fault{}
-	})
+	}
+}
+
+// openWithReadErrors opens a copy of the log after a power loss. It returns an error if Open accepts a wrong log, or if a
+// refusal changes what a later Open recovers.
+func openWithReadErrors(d *driver, faults disk.Injector) error {
+	f := d.fork(1)
+	f.fs = f.fs.Crash(f.rng, disk.CrashOptions{DropAll: true})
+	f.fs.SetInjector(faults)
 	f.o.FS = f.fs
 	log, found, err := Open(f.o)
-	if errors.Is(err, ErrCorrupt) || errors.Is(err, disk.ErrIO) {
-		return nil
+	f.fs.SetInjector(nil)
+	if errors.Is(err, ErrCorrupt) || errors.Is(err, ErrAmnesiac) || errors.Is(err, disk.ErrIO) {
+		log, found, err = Open(f.o)
 	}
 	if err != nil {
 		return err
 	}
-	f.fs.SetInjector(nil)
 	return f.acked.check(log, found)
 }

@@ -67,6 +67,12 @@ func (in *reading) read(s *survey, p *part) (err error) {
 			return fmt.Errorf("wal: %w", err)
 		}
 	}
+	if p.saltUnread {
+		// The disk may read the file now. Under a wrong salt, its batches would pass for free room.
+		if p.salt, _, err = in.im.salt(s.super.id.Cluster, s.super.id.Member); errors.Is(err, ErrVersion) {
+			return fmt.Errorf("wal: %s: %w", segmentName(p.seq), err)
+		}
+	}
 	end := in.im.blocks()
 	if p.end > 0 {
 		end = p.end

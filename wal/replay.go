@@ -32,6 +32,8 @@ type replay struct {
 	// short tells that the newest segment has lost its end. Nothing proves what
 	// came behind the floor in it, votes too.
 	short string
+	// ioErrors: the disk failed to read a block of the walk.
+	ioErrors bool
 }
 
 // gap is a proven place of unknown content, up to end.
@@ -74,8 +76,8 @@ func (r *replay) run() error {
 			r.short = fmt.Sprintf("%s is unreadable from byte %d to its end; its contents after the superblock's durable position are unknown", g.file, g.offset)
 		}
 	}
-	if r.hidden != "" && r.short == "" {
-		r.short = fmt.Sprintf("%s may be the newest segment, but reading its first batch fails with an I/O error; its contents are unknown", r.hidden)
+	if len(r.hidden) > 0 && r.short == "" {
+		r.short = fmt.Sprintf("%s may be the newest segment, but reading its first batch fails with an I/O error; its contents are unknown", r.hidden[0])
 	}
 	return r.verdict()
 }
@@ -83,6 +85,7 @@ func (r *replay) run() error {
 // part applies one segment.
 func (r *replay) part(p *part, in *reading, oldest, newest bool) error {
 	im, items := in.im, in.items
+	r.ioErrors = r.ioErrors || len(im.unreadable) > 0
 	if newest {
 		if !p.missing && im.short() {
 			r.short = fmt.Sprintf("%s is truncated at byte %d; the missing contents are unknown", im.name, im.size)

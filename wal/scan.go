@@ -190,12 +190,14 @@ func (im *image) refused(it item) (block uint32, ok bool) {
 	return 0, false
 }
 
+const readFailed = "I/O error on read"
+
 // describe says what a gap looks like.
 func (im *image) describe(from, to uint32) string {
 	zero := true
 	for i := from; i < to; i++ {
 		if im.unreadable[i] {
-			return "I/O error on read"
+			return readFailed
 		}
 		zero = zero && bytes.Equal(im.block(i), zeroBlock[:])
 	}

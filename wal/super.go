@@ -73,6 +73,9 @@ type superblock struct {
 	snapshot raft.SnapshotMeta
 	active   raft.ConfigAt
 	peers    []PeerMark
+
+	// maybeOutdated is not stored: the disk failed to read both blocks that would hold the next version.
+	maybeOutdated bool
 }
 
 // contextBytes is room for the context of a configuration, which the next one

@@ -20,14 +20,21 @@ const (
 // than their twin: the version was being written.
 func readSuper(f vfs.File) (newest *superblock, bad, behind []uint32, err error) {
 	var found [superBlocks]*superblock
+	var refused [2]int // blocks with I/O errors, by parity
 	buf := make([]byte, blockBytes)
 	for block := range uint32(superBlocks) {
-		s, err := readSuperBlock(f, block, buf)
+		clear(buf) // the file may be short
+		if _, err := f.ReadAt(buf, int64(block)*blockBytes); err != nil && err != io.EOF {
+			bad = append(bad, block)
+			refused[block%2]++
+			continue
+		}
+		s, err := decodeSuper(buf, block)
 		if errors.Is(err, ErrVersion) {
 			return nil, nil, nil, fmt.Errorf("wal: %w", err)
 		}
 		if err != nil {
-			bad = append(bad, block) // an unreadable block is a bad one; its twin decides
+			bad = append(bad, block) // its twin decides
 			continue
 		}
 		if found[block] = s; newest == nil || s.version > newest.version {
@@ -39,16 +46,10 @@ func readSuper(f vfs.File) (newest *superblock, bad, behind []uint32, err error)
 			behind = append(behind, uint32(block))
 		}
 	}
-	return newest, bad, behind, nil
-}
-
-// readSuperBlock uses b, which is blockBytes long.
-func readSuperBlock(f vfs.File, block uint32, b []byte) (*superblock, error) {
-	clear(b) // the file may be short
-	if _, err := f.ReadAt(b, int64(block)*blockBytes); err != nil && err != io.EOF {
-		return nil, err
+	if newest != nil {
+		newest.maybeOutdated = refused[(newest.version+1)%2] == 2
 	}
-	return decodeSuper(b, block)
+	return newest, bad, behind, nil
 }
 
 // loadSuper reads super. missing: there is no such file. If s is nil and

@@ -27,8 +27,8 @@ type survey struct {
 	seqMax uint64
 	damage []Damage
 	torn   *Torn
-	// hidden names a file that may be the newest segment, but whose open the disk refuses to read.
-	hidden string
+	// hidden names the files that may be the newest segment, but whose open the disk refuses to read.
+	hidden []string
 	buf    []byte
 }
 
@@ -48,6 +48,8 @@ type part struct {
 	end uint32
 	// refused: the disk failed to read a block of the open.
 	refused bool
+	// saltUnread: I/O errors kept the survey from finding the salt.
+	saltUnread bool
 }
 
 func (s *survey) path(seq uint64) string { return path.Join(s.dir, segmentName(seq)) }
@@ -67,6 +69,9 @@ func newSurvey(fs disk.FS, dir string) (*survey, error) {
 	}
 	if s.super == nil {
 		return nil, s.withoutSuper(names, missing)
+	}
+	if s.super.maybeOutdated {
+		return nil, fmt.Errorf("%w: the newest version of %s may be among its unreadable blocks; %s", ErrAmnesiac, path.Join(dir, superName), checkDisk)
 	}
 	return s, s.findWalk(names)
 }
@@ -93,17 +98,20 @@ func (s *survey) withoutSuper(names []string, missing bool) error {
 			continue
 		}
 		if found, err := s.anyBatch(seq); err != nil || found {
-			return errors.Join(fmt.Errorf("%w: %s contains batches", ErrAmnesiac, name), err)
+			return errors.Join(fmt.Errorf("%w: %s contains batches or is unreadable", ErrAmnesiac, name), err)
 		}
 	}
 	return fmt.Errorf("%w: %s", ErrNew, s.dir)
 }
 
-// anyBatch looks for a batch of any member in a segment file.
+// anyBatch looks for a batch of any member in a segment file. An unreadable block may hold one.
 func (s *survey) anyBatch(seq uint64) (bool, error) {
 	im, err := s.read(seq)
 	if err != nil || im.blocks() == 0 {
 		return false, err
+	}
+	if len(im.unreadable) > 0 {
+		return true, nil
 	}
 	h, _ := decodeSegmentHeader(im.block(0)) // zero ids if it is damaged
 	salt, _, err := im.salt(h.cluster, h.member)
@@ -191,6 +199,7 @@ func (s *survey) load(seq uint64) (p *part, counts bool, err error) {
 		return nil, false, fmt.Errorf("wal: %s: %w", segmentName(seq), err)
 	}
 	if err != nil {
+		p.saltUnread = len(im.unreadable) > 0
 		return p, counts, nil
 	}
 	p.salt = salt
@@ -277,7 +286,7 @@ func (s *survey) top(seqs []uint64) (*part, error) {
 			return p, err
 		}
 		if p.refused {
-			s.hidden = segmentName(seq)
+			s.hidden = append(s.hidden, segmentName(seq))
 		}
 	}
 	if floor == 0 {

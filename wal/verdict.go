@@ -62,6 +62,9 @@ func (s *state) cover(meta raft.SnapshotMeta) {
 }
 
 func (r *replay) corrupt(reason string) error {
+	if reason != "" && (r.ioErrors || len(r.hidden) > 0) { // an empty reason means Mendable
+		reason += "; " + checkDisk
+	}
 	return &CorruptError{Dir: r.dir, Reason: reason, Faults: slices.Clone(r.state.faults), Damage: slices.Clone(r.damage)}
 }
 
