@@ -38,6 +38,11 @@ type readmission struct {
 func (s *starter) begin(r readmission) error {
 	s.result.HadData, s.result.Rejoined = false, true
 	id, err := wal.Identify(s.fs, s.cfg.LogDir)
+	if err != nil && !errors.Is(err, wal.ErrNew) {
+		if err := s.avoidOverwrite(&r); err != nil {
+			return err
+		}
+	}
 	if err != nil || id.Incarnation != raft.Incarnation(r.Incarnation) { // else the new log is there already
 		for _, dir := range s.dirs() {
 			to := path.Join(dir, setAsideDir, strconv.Itoa(r.Aside))
@@ -50,6 +55,23 @@ func (s *starter) begin(r readmission) error {
 	s.cfg.Incarnation = raft.Incarnation(r.Incarnation)
 	s.host.Info("rejoining the cluster", "member-id", hex(r.Member), "cluster-id", hex(r.Cluster), "old-data", path.Join(s.cfg.Dir, setAsideDir))
 	return nil
+}
+
+// avoidOverwrite chooses another directory if the old WAL is set aside already. The unreadable
+// WAL is then the new WAL of an interrupted start, whose files have the same names.
+func (s *starter) avoidOverwrite(r *readmission) error {
+	moved, err := dataIn(s.fs, path.Join(s.cfg.LogDir, setAsideDir, strconv.Itoa(r.Aside)))
+	if err != nil || !slices.Contains(moved, "super") {
+		return err
+	}
+	left, err := dataIn(s.fs, s.cfg.LogDir)
+	if err != nil || !slices.Contains(left, "super") {
+		return err
+	}
+	if r.Aside, err = nextNumber(s.fs, setAsideDir, s.dirs()); err != nil {
+		return err
+	}
+	return s.saveReadmission(*r)
 }
 
 // dirs lists the data directory and that of the log, if it is another.

@@ -59,3 +59,25 @@ func TestSetAsideSurvivesPowerLoss(t *testing.T) {
 		}
 	}
 }
+
+// A start was interrupted after it had created the new WAL. If the next start can't read that WAL, moving it
+// aside must not replace the old files, which have the same names.
+func TestReadErrorKeepsSetAsideData(t *testing.T) {
+	fs, aside := disk.NewMem(), path.Join("/d", setAsideDir, "1")
+	writeFiles(t, fs, aside, "old", "super", "0000000000000001.wal")
+	r := readmission{Readmission: Readmission{Member: 3, Incarnation: 77}, Cluster: 5, Accepted: true, Aside: 1}
+	if err := SaveNote(fs, path.Join("/d", readmissionFile), r); err != nil {
+		t.Fatal(err)
+	}
+	options := wal.Options{FS: fs, Dir: "/d", SegmentBytes: 64 << 10}
+	if err := wal.Create(options, wal.Identity{Cluster: 5, Member: 3, Incarnation: 77}, raft.SnapshotMeta{}); err != nil {
+		t.Fatal(err)
+	}
+	fs.SetInjector(disk.FailOn(disk.OpRead, "/d/super", 1, 4, disk.ErrIO))
+	if err := newStarter(&fakeHost{}, Settings{}, replica.Config{FS: fs, Dir: "/d"}).identify(); err != nil {
+		t.Fatal(err)
+	}
+	if kept := strings.Count(contents(t, fs, aside), "=old"); kept != 2 {
+		t.Errorf("%d of 2 old files are left", kept)
+	}
+}
