@@ -83,6 +83,12 @@ func (s *starter) openSnapshots(folder string, cluster uint64) (*snapshot.Dir, e
 // repairable reports whether copies from peers can make the disk usable again.
 func (l *damagedLog) repairable() bool { return l.repair != nil }
 
+// readsAgain reports whether the WAL failed to open, but the inspection then found it intact.
+func (l *damagedLog) readsAgain(why error) bool {
+	refused := errors.Is(why, wal.ErrCorrupt) || errors.Is(why, wal.ErrAmnesiac)
+	return refused && !l.repairable() && l.intact != nil && l.intact.Corrupt == nil
+}
+
 // close releases the files. It may be called twice.
 func (l *damagedLog) close() (err error) {
 	if l.lock != nil {

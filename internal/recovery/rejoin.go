@@ -37,7 +37,7 @@ type rejoin struct {
 	postponed int
 }
 
-// getHelp returns once the disk is repaired, or is ready for a new WAL that the cluster expects.
+// getHelp returns once the disk is repaired or readable again, or is ready for a new WAL that the cluster expects.
 func (s *starter) getHelp(why error) (err error) {
 	r := &rejoin{starter: s, why: why, stop: func() {}}
 	s.result.DamagedEntries += damagedEntries(why)
@@ -51,6 +51,14 @@ func (s *starter) getHelp(why error) (err error) {
 		r.stop()
 		err = errors.Join(err, r.log.close())
 	}()
+	if !s.reread && r.log.readsAgain(why) {
+		s.reread = true // only once: Open reads more than the inspection does, and may fail again
+		s.host.Warn("the WAL was unreadable, but a second read found it intact; opening it again. Check the disk", "reason", why.Error())
+		if s.result.HadData {
+			return s.fromData() // the identity may have been unreadable too
+		}
+		return nil
+	}
 	if err := r.prepare(); err != nil {
 		return err
 	}

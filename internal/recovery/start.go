@@ -36,6 +36,8 @@ type starter struct {
 	fs       disk.FS
 	result   Started
 	warnings []warning
+	// reread: the WAL was opened again after a read error that did not recur.
+	reread bool
 }
 
 // Start decides who this member is, gets the peers' help if its disk needs any, and opens it.

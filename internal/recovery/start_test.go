@@ -19,3 +19,39 @@ func TestFailedSyncEndsTheStart(t *testing.T) {
 		t.Errorf("Start returned %v", err)
 	}
 }
+
+// A member that waits for a rejoin never reads its WAL again, and needs a quorum of the others.
+// So one failed read must not make it wait: the same fault on two members would stop the cluster.
+func TestTransientReadErrorNeedsNoPeers(t *testing.T) {
+	own := committed(foundedLog(7))
+	stored, host := own.store(t, 1), newRepairHost(t, nil)
+	for n, failed := 1, true; failed; n++ {
+		fs, fail := stored.Clone(), disk.FailOn(disk.OpRead, ".wal", n, 1, disk.ErrIO)
+		failed = false
+		fs.SetInjector(func(op disk.Op) disk.Fault {
+			fault := fail(op)
+			failed = failed || fault.Err != nil
+			return fault
+		})
+		started, err := host.start(fs)
+		if err != nil {
+			t.Fatalf("read %d fails: %v", n, err)
+		}
+		if err := started.Replica.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// The member's identity is in the superblock, so a second attempt must begin there.
+func TestTransientSuperblockErrorKeepsIdentity(t *testing.T) {
+	fs := committed(foundedLog(7)).store(t, 1)
+	fs.SetInjector(disk.FailOn(disk.OpRead, "super", 1, 12, disk.ErrIO)) // LastKnown, Identify and Open
+	cfg := repairConfig(fs, 1)
+	cfg.Cluster++ // the flags describe only the first start
+	started, err := Start(newRepairHost(t, nil), Settings{URLs: []string{"http://n1"}, Others: []string{"http://n2"}}, cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer started.Replica.Close()
+}
