@@ -147,3 +147,33 @@ func TestHeavyTailEndsWithFaults(t *testing.T) {
 		t.Errorf("%d µs after it, election timeout %d", most, timeout)
 	}
 }
+
+// performAll performs actions, and lets some time pass after each.
+func performAll(t *testing.T, w *World, pause int64, actions ...Action) {
+	t.Helper()
+	for _, a := range actions {
+		if !w.perform(a) {
+			t.Fatalf("%v was not done", a)
+		}
+		w.runUntil(w.now+pause, nil)
+	}
+}
+
+// TestOldCopyFindsMovedPeers: a member runs on a copy from before its last rejoin, and both peers
+// have moved since. It learns their addresses from their Hellos, is refused there, and rejoins.
+func TestOldCopyFindsMovedPeers(t *testing.T) {
+	w := worldWithHistory(t, 2)
+	w.faults.running = true // or each update would move its member at once
+	n := w.node(3)
+	performAll(t, w, 3*second,
+		Action{Verb: "clone", Who: byID(3)}, Action{Verb: "wipe", Who: byID(3)},
+		Action{Verb: "update", Who: byID(1)}, Action{Verb: "move", Who: byID(1)},
+		Action{Verb: "update", Who: byID(2)}, Action{Verb: "move", Who: byID(2)})
+	if n.forgetful() {
+		t.Fatal("n3 has not rejoined after the wipe")
+	}
+	performAll(t, w, second, Action{Verb: "restore", Who: byID(3)})
+	if !w.runUntil(w.now+20*second, func() bool { return !n.forgetful() }) {
+		t.Errorf("n3 has not rejoined: %s", w.clusterStatus())
+	}
+}

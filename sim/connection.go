@@ -57,7 +57,11 @@ func (n *Node) handshake(peer *Node) (accepted bool, refusal *transport.Refusal)
 	if refusal := peer.vet(theirs, ours); refusal != nil {
 		return false, refusal
 	}
-	return n.vet(ours, theirs) == nil, nil
+	if n.vet(ours, theirs) != nil {
+		peer.heardFrom(n) // the peer has accepted the Hello, although no frame follows (tcp.Transport.helloAccepted)
+		return false, nil
+	}
+	return true, nil
 }
 
 // hello returns this process's Hello as the peer decodes it.
