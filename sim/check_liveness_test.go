@@ -177,3 +177,43 @@ func TestOldCopyFindsMovedPeers(t *testing.T) {
 		t.Errorf("n3 has not rejoined: %s", w.clusterStatus())
 	}
 }
+
+// TestRemovedMembersKeepEachOther: two removed members reach each other and one peer that refuses
+// them. V1 lets them run, but not if a majority can refuse them or one of them is alone.
+func TestRemovedMembersKeepEachOther(t *testing.T) {
+	for name, change := range map[string]func(w *World, mend func()){
+		"a majority refuses": func(_ *World, mend func()) { mend() },
+		"the other exits":    func(w *World, _ func()) { w.node(5).kill() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(Options{Seed: 1, Nodes: 5})
+			t.Cleanup(w.close)
+			w.build()
+			w.runUntil(3*second, nil)
+			cutFrom := func(peers ...raft.NodeID) func() {
+				var links [][2]raft.NodeID
+				for _, id := range peers {
+					links = append(links, [][2]raft.NodeID{{id, 4}, {4, id}, {id, 5}, {5, id}}...)
+				}
+				return w.faults.cut(links)
+			}
+			mend, mendThird := cutFrom(1, 2), cutFrom(3)
+			w.runUntil(w.now+3*second, nil)
+			performAll(t, w, 2*second, Action{Verb: "remove", Who: byID(4), Word: "running"}, Action{Verb: "remove", Who: byID(5), Word: "running"})
+			mendThird()
+			w.node(4).start() // a cut alone closes no connection
+			w.node(5).start()
+			w.runUntil(w.now+2*removalWait, nil)
+			n := w.node(4)
+			if !n.runsRemoved() || !w.node(5).runsRemoved() || n.goesOn() {
+				t.Fatalf("n4 must exit: %v; %s", n.goesOn(), w.clusterStatus())
+			}
+			if change(w, mend); !n.goesOn() {
+				t.Error("V1 lets n4 run")
+			}
+			if !w.runUntil(w.now+2*removalWait, func() bool { return !n.up }) {
+				t.Error("n4 does not exit")
+			}
+		})
+	}
+}

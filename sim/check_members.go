@@ -149,15 +149,54 @@ func (n *Node) endRemoved(how string) {
 }
 
 // goesOn reports whether a removed member runs though one that it reaches could tell it
-// of its removal.
+// of its removal, and the member would have to believe that.
 func (n *Node) goesOn() bool {
-	if _, listed := n.w.oracle.config.Find(n.id); listed || !n.staysOn || !n.up {
-		return false // a removal that was asked for may have failed
+	if !n.runsRemoved() {
+		return false
 	}
 	for _, m := range n.config0.Members {
 		o := n.w.node(m.ID)
 		if o != n && o.up && !o.staysOn && n.w.net.open(n.id, o.id) && n.w.net.open(o.id, n.id) && n.knowsAddressOf(o) {
-			return true
+			return !slices.Contains(n.w.removedForEver(), n)
+		}
+	}
+	return false
+}
+
+// runsRemoved reports whether a removed member was left running. A removal that was asked for
+// may have failed.
+func (n *Node) runsRemoved() bool {
+	_, listed := n.w.oracle.config.Find(n.id)
+	return !listed && n.staysOn && n.up
+}
+
+// removedForEver lists the removed members that need never exit. A member exits once the peers
+// that don't refuse it are no quorum, or once it is refused and reaches no peer that accepts it
+// (docs/differences.md). So removed members can keep each other running.
+func (w *World) removedForEver() []*Node {
+	list := slices.DeleteFunc(w.live(), func(n *Node) bool { return !n.runsRemoved() })
+	exits := func(n *Node) bool {
+		refuses := func(o *Node) bool { return o != n && n.canDial(o) && o.learnsRemovalOf(n) }
+		accepts := func(o *Node) bool { return o != n && n.canDial(o) && !o.learnsRemovalOf(n) }
+		return slices.ContainsFunc(w.nodes, refuses) &&
+			(!w.quorum(&n.config0, func(o *Node) bool { return !refuses(o) }) || !slices.ContainsFunc(list, accepts))
+	}
+	for i := slices.IndexFunc(list, exits); i >= 0; i = slices.IndexFunc(list, exits) {
+		list = slices.Delete(list, i, i+1)
+	}
+	return list
+}
+
+// learnsRemovalOf reports whether this member has applied another's removal, or is still listed
+// and so will apply it.
+func (n *Node) learnsRemovalOf(removed *Node) bool {
+	if _, listed := n.w.oracle.config.Find(n.id); listed {
+		return true
+	}
+	configs := n.w.oracle.configs
+	for i := len(configs) - 1; i > 0; i-- {
+		if _, listed := configs[i-1].config.Find(removed.id); listed {
+			return n.last.applied >= uint64(configs[i].index)
 		}
 	}
 	return false
