@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -562,18 +563,61 @@ func (w *World) awaitSlowCommit(limit int64) {
 func (w *World) watchSlowLeader(span, pause int64) {
 	term, committed := w.elected.newest, len(w.oracle.log)
 	var terms []raft.Term
-	for end := w.now + span; w.now < end; w.runUntil(w.now+pause, nil) {
-		n := w.leader()
-		if n == nil {
-			continue
+	watchUntil := func(end int64) {
+		for ; w.now < end; w.runUntil(w.now+pause, nil) {
+			n := w.leader()
+			if n == nil {
+				continue
+			}
+			if n.last.term != term && !slices.Contains(terms, n.last.term) {
+				terms = append(terms, n.last.term)
+			}
+			w.oneShotClient(n).send(&op{kind: opPut, given: true, body: &mvcc.PutRequest{Key: []byte("slow"), Value: []byte(micros(w.now).String())}})
 		}
-		if n.last.term != term && !slices.Contains(terms, n.last.term) {
-			terms = append(terms, n.last.term)
-		}
-		w.oneShotClient(n).send(&op{kind: opPut, given: true, body: &mvcc.PutRequest{Key: []byte("slow"), Value: []byte(micros(w.now).String())}})
+	}
+	began := w.now
+	watchUntil(began + span)
+	if len(w.oracle.log) == committed {
+		span += w.furtherSyncs(raft.Index(committed + 1))
+		watchUntil(began + span)
 	}
 	if len(terms) > 1 || len(w.oracle.log) == committed {
 		w.fail(Stuck, "V7 a leader on slow disks stays and commits", 0, "%d new leaders and %d commits within %s: %s",
 			len(terms), len(w.oracle.log)-committed, micros(span), w.clusterStatus())
 	}
+}
+
+// furtherSyncs returns how much longer a quorum needs to write an entry than with group commit, µs.
+// V7's limits count one sync for a write. Under the policy "always" a write takes a sync for each
+// of its entries, and Raft acknowledges only whole writes. The result is 0 unless a quorum holds
+// the entry or is writing it.
+func (w *World) furtherSyncs(i raft.Index) int64 {
+	if !w.plan.policy().Sync.OneByOne() {
+		return 0
+	}
+	var writers []*Node
+	for _, n := range w.live() {
+		if _, ok := n.furtherSyncs(i); ok {
+			writers = append(writers, n)
+		}
+	}
+	further := func(n *Node) int64 { µs, _ := n.furtherSyncs(i); return µs }
+	slices.SortStableFunc(writers, func(a, b *Node) int { return cmp.Compare(further(a), further(b)) })
+	for k, slowest := range writers {
+		if w.quorum(&w.oracle.config, func(n *Node) bool { return slices.Contains(writers[:k+1], n) }) {
+			return further(slowest)
+		}
+	}
+	return 0
+}
+
+// furtherSyncs returns the time for one sync per entry, after the first, of the unfinished write
+// that has this entry. ok: there is such a write, or the entry is durable.
+func (n *Node) furtherSyncs(i raft.Index) (µs int64, ok bool) {
+	for _, p := range n.shadow.inflight {
+		if slices.ContainsFunc(p.Entries, func(e raft.Entry) bool { return e.Index == i }) {
+			return int64(len(p.Entries)-1) * n.disk.slow, true
+		}
+	}
+	return 0, n.shadow.last() >= i
 }

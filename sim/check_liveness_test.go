@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 )
 
@@ -213,6 +215,55 @@ func TestRemovedMembersKeepEachOther(t *testing.T) {
 			}
 			if !w.runUntil(w.now+2*removalWait, func() bool { return !n.up }) {
 				t.Error("n4 does not exit")
+			}
+		})
+	}
+}
+
+// TestSlowCommitOfLongWrite: with a sync for each entry, V7 waits for a write of many entries,
+// and still fails if that write commits nothing.
+func TestSlowCommitOfLongWrite(t *testing.T) {
+	for _, test := range []struct {
+		name, policy string
+		cut          bool // the followers write the entries, but the leader never learns that
+		waits        bool
+	}{
+		{"always", "always", false, true},
+		{"always, without a commit", "always", true, true},
+		{"group, without a commit", "group", true, false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			var waited bool
+			check := failedCheck(t, func(w *World) {
+				w.load.quiet()
+				w.plan.Replica.Sync = test.policy
+				w.plan.Raft.MessageEntriesMax, w.plan.Raft.InflightMessagesMax = 64, 64
+				w.plan.Raft.InflightBytesMax, w.plan.Raft.UncommittedBytesMax = 1<<20, 1<<20
+				for _, n := range w.nodes {
+					n.start()
+				}
+				w.runUntil(w.now+5*second, nil)
+				const sync = second
+				for _, n := range w.nodes {
+					n.disk.slow = sync
+				}
+				for range 40 { // the first put occupies the disks, and the others form one write
+					w.oneShotClient(w.leader()).send(&op{kind: opPut, given: true, body: &mvcc.PutRequest{Key: []byte("slow"), Value: []byte(micros(w.now).String())}})
+					w.runUntil(w.now+20*millisecond, nil)
+				}
+				w.runUntil(w.now+6*sync, nil)
+				if test.cut {
+					w.faults.cut([][2]raft.NodeID{{1, 2}, {2, 1}, {1, 3}, {3, 1}, {2, 3}, {3, 2}})
+				}
+				if test.policy == "group" { // nothing is pending, so V7's own puts must commit
+					w.runUntil(w.now+6*sync, nil)
+				}
+				began := w.now
+				defer func() { waited = w.now > began+21*sync }()
+				w.watchSlowLeader(20*sync, sync)
+			})
+			if strings.HasPrefix(check, "V7") != test.cut || !test.cut && check != "" || waited != test.waits {
+				t.Errorf("failed check %q, waited longer: %v", check, waited)
 			}
 		})
 	}
