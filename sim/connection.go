@@ -57,11 +57,13 @@ func (n *Node) handshake(peer *Node) (accepted bool, refusal *transport.Refusal)
 	if refusal := peer.vet(theirs, ours); refusal != nil {
 		return false, refusal
 	}
-	if n.vet(ours, theirs) != nil {
-		peer.heardFrom(n) // the peer has accepted the Hello, although no frame follows (tcp.Transport.helloAccepted)
-		return false, nil
+	own := n.vet(ours, theirs)
+	if own != nil && own.Code == transport.RefusedIncarnation {
+		// The peer is still listed, so the transport keeps dialling it. The peer accepts each Hello
+		// and notes the address (tcp.Transport.helloAccepted), although no frame follows.
+		peer.heardFrom(n)
 	}
-	return true, nil
+	return own == nil, nil
 }
 
 // hello returns this process's Hello as the peer decodes it.
