@@ -38,6 +38,8 @@ type starter struct {
 	warnings []warning
 	// reread: the WAL was opened again after a read error that did not recur.
 	reread bool
+	// unidentified: the superblock was unreadable when the member's identity was needed.
+	unidentified bool
 }
 
 // Start decides who this member is, gets the peers' help if its disk needs any, and opens it.
@@ -96,10 +98,18 @@ func (s *starter) recover(force bool) error {
 }
 
 func (s *starter) open() error {
-	return s.untilRoom(func() (err error) {
+	err := s.untilRoom(func() (err error) {
 		s.result.Replica, err = replica.Open(s.cfg)
 		return err
 	})
+	if err != nil || !s.unidentified {
+		return err
+	}
+	// The superblock is readable now, so make the check that fromData had to skip.
+	if err := s.holdIfSuperseded(raft.Incarnation(s.result.Replica.Recovered().Incarnation)); err != nil {
+		return errors.Join(err, s.result.Replica.Close())
+	}
+	return nil
 }
 
 // identify sets the member and cluster IDs.
@@ -175,7 +185,7 @@ func (s *starter) fromData() error {
 	known, _ := wal.LastKnown(s.fs, s.cfg.LogDir)
 	s.addMembers(known)
 	id, err := wal.Identify(s.fs, s.cfg.LogDir)
-	if errors.Is(err, wal.ErrAmnesiac) {
+	if s.unidentified = errors.Is(err, wal.ErrAmnesiac); s.unidentified {
 		return nil // replica.Open returns a better error
 	}
 	if err != nil {

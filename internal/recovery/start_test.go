@@ -2,10 +2,12 @@ package recovery
 
 import (
 	"errors"
+	"path"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
 // The member's own snapshot covers the damage. If recording that fails, a repair from peers
@@ -54,4 +56,24 @@ func TestTransientSuperblockErrorKeepsIdentity(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer started.Replica.Close()
+}
+
+// A superseded sole voter must not serve, however many reads of its superblock fail.
+func TestSuperblockErrorKeepsSupersededMemberStopped(t *testing.T) {
+	stored := committed(foundedLog(7)).store(t, 1)
+	id, err := wal.Identify(stored, repairConfig(stored, 1).Dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	note := superseded{Incarnation: raft.Incarnation(id.Incarnation)}
+	if err := SaveNote(stored, path.Join(repairConfig(stored, 1).Dir, supersededFile), note); err != nil {
+		t.Fatal(err)
+	}
+	for failures := 1; failures <= 16; failures++ {
+		fs := stored.Clone()
+		fs.SetInjector(disk.FailOn(disk.OpRead, "super", 1, failures, disk.ErrIO))
+		if _, err := newRepairHost(t, nil).start(fs); err == nil {
+			t.Errorf("the member starts after %d failed reads", failures)
+		}
+	}
 }
