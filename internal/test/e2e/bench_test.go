@@ -49,7 +49,7 @@ func TestBenchKV(t *testing.T) {
 		t.Fatalf("%s, %v", out, err)
 	}
 	c := proc.StartForTest(t, proc.Options{Binary: serverBinary, Members: 1, Scheme: "https", Args: []string{
-		"--cert-file=" + dir + "/server.crt", "--key-file=" + dir + "/server.key",
+		"--cert-file=" + dir + "/server.crt", "--key-file=" + dir + "/server.key", "--bcrypt-cost=4",
 		"--peer-cert-file=" + dir + "/peer.crt", "--peer-key-file=" + dir + "/peer.key", "--peer-trusted-ca-file=" + dir + "/ca.crt",
 	}})
 	endpoints := "--endpoints=" + c.Members[0].ClientURL

@@ -230,7 +230,7 @@ func TestUserCertificateOpensNoPeerPort(t *testing.T) {
 func TestStatusWithoutMajority(t *testing.T) {
 	t.Parallel()
 	needsHoldfast(t)
-	c := startCluster(t, 2)
+	c := startCluster(t, 2, "--bcrypt-cost=4")
 	client := connect(t, c.Endpoints()...)
 	ctx := timeout(t, 30*time.Second)
 	must(client.UserAdd(ctx, "root", "secret"))(t)

@@ -257,7 +257,7 @@ func checkSeen(t *testing.T, watcher int, seen, acknowledged []string) {
 // without a login has none.
 func TestGRPCProxyKeepsPermissions(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
+	c := startCluster(t, 3, "--bcrypt-cost=4")
 	p := startGRPCProxy(t, c, "--namespace", "app/")
 	admin := connect(t, c.Members[0].ClientURL)
 	ctx := timeout(t, 60*time.Second)
