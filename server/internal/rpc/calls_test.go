@@ -27,7 +27,7 @@ func TestUnaryCall(t *testing.T) {
 	for _, options := range [][]grpc.CallOption{nil, {grpc.UseCompressor(gzip.Name)}} {
 		for _, size := range []int32{0, 1, 1000, frameBytes - 5, frameBytes, 70_000, 3 << 20, 20 << 20} {
 			request := &testpb.SimpleRequest{ResponseSize: size, Payload: payload(min(size, 3<<20))}
-			response, err := client.UnaryCall(within(t, 20*time.Second), request, options...)
+			response, err := client.UnaryCall(within(t, 2*time.Minute), request, options...) // gzip takes seconds under the race detector
 			if err != nil {
 				t.Fatalf("%d bytes: %v", size, err)
 			}
