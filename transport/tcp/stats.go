@@ -15,6 +15,9 @@ import (
 // PeerStats is what is known of one member's links.
 type PeerStats struct {
 	ID raft.NodeID
+	// Path is how frames reach the member. Via is the relay of transport.PathRelayed.
+	Path transport.Path
+	Via  raft.NodeID
 	// Connected: the link dialled to the member stands, since ActiveSince.
 	// (etcd's strict reconfiguration check wants it to be 5 s old.)
 	Connected   bool
@@ -57,6 +60,14 @@ func (t *Transport) Stats() []PeerStats {
 		row := l.stats.row(l.id)
 		row.QueuedFrames, row.QueuedBytes = l.queue.depth()
 		row.Inbound = t.inbounds.has(l.id)
+		switch {
+		case row.Connected && row.Inbound:
+			row.Path = transport.PathDirect
+		case row.Connected:
+			row.Path = transport.PathOutbound
+		case row.Inbound:
+			row.Path = transport.PathInbound
+		}
 		rows = append(rows, row)
 	}
 	slices.SortFunc(rows, func(a, b PeerStats) int { return cmp.Compare(a.ID, b.ID) })
