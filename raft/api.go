@@ -29,7 +29,7 @@ type Config struct {
 	// Lineages lets a leader introduce a Lineage once every peer has reported that it reads
 	// the format. The driver must then preserve stamps in SnapshotMeta and DiskState.
 	Lineages bool
-	// RevisionFloor is copied into the lineage if this member is the first leader after a restore.
+	// RevisionFloor is the lowest Lineage.RevisionFloor if this member is the first leader after a restore.
 	RevisionFloor uint64
 	// ReportTicks bounds how long a starting member waits for the other voters' reports
 	// (Node.Report) before it votes or campaigns. 0: it doesn't wait.

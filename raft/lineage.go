@@ -11,7 +11,8 @@ type Lineage struct {
 	// Index is that of the configuration entry that introduced the ID.
 	Index  Index
 	Origin Origin
-	// RevisionFloor is opaque to raft: Config.RevisionFloor of the first leader after a restore.
+	// RevisionFloor is opaque to raft. In a restored member's initial configuration, it is that
+	// member's own bound. The first leader chooses the highest bound that it knows.
 	RevisionFloor uint64
 }
 
@@ -60,7 +61,10 @@ func (n *Node) addLineage(c *Configuration) {
 	}
 	c.Lineage.ID, c.Lineage.Index = n.ids.Uint64()|1, n.log.last()+1
 	if c.Lineage.Origin == Restored {
-		c.Lineage.RevisionFloor = n.cfg.RevisionFloor
+		c.Lineage.RevisionFloor = max(c.Lineage.RevisionFloor, n.cfg.RevisionFloor)
+		for _, r := range n.witnesses.reports {
+			c.Lineage.RevisionFloor = max(c.Lineage.RevisionFloor, r.RevisionFloor)
+		}
 	}
 }
 

@@ -10,6 +10,8 @@ type PeerReport struct {
 	Commit EntryID
 	// ReadsLineage: the peer's version decodes lineages and stamps.
 	ReadsLineage bool
+	// RevisionFloor is the Lineage.RevisionFloor of a restored peer that has had no leader yet.
+	RevisionFloor uint64
 }
 
 // witnesses collects the peers' reports. A voter compares a candidate's log with its own log

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/recovery"
@@ -41,6 +43,7 @@ type installation struct {
 	set           *settings.Settings
 	fs            disk.FS
 	dirs          []string // the data directory, and the WAL directory if separate
+	revisionFloor int64    // of a restore; see revision.go
 }
 
 func install(command string, cfg Config, file string, o ImportOptions) (r Restored, err error) {
@@ -165,7 +168,7 @@ func (in *installation) run() (r Restored, err error) {
 		}
 	}
 	if err = writeInstallMarker(in.fs, in.set.DataDir, in.commandLine()); err == nil {
-		r.Imported, err = in.prepare()
+		r, err = in.prepareWithFloor()
 	}
 	if err != nil {
 		err = errors.Join(err, recovery.DropPrepared(in.fs, in.dirs...)) // the disk may be full
@@ -207,6 +210,21 @@ func (in *installation) checkEmpty() error {
 	return nil
 }
 
+// prepareWithFloor is prepare, with the revision floor that a restore needs.
+func (in *installation) prepareWithFloor() (r Restored, err error) {
+	if in.command != restoreCommand {
+		r.Imported, err = in.prepare()
+		return r, err
+	}
+	earlier := DataDirs{Data: in.set.DataDir, Log: in.set.WALDir}.earlierRevision(in.fs)
+	debug.FreeOSMemory() // the snapshot's content is loaded next
+	in.revisionFloor = floorAbove(earlier, time.Now())
+	r.Imported, err = in.prepare()
+	r.RevisionMin = max(r.Revision, in.revisionFloor)
+	r.RevisionsMayRepeat = in.revisionFloor < r.Revision && in.options.RaiseRevision == 0
+	return r, err
+}
+
 // prepare builds the new data beside the old data.
 func (in *installation) prepare() (got Imported, err error) {
 	if err := recovery.DropPrepared(in.fs, in.dirs...); err != nil {
@@ -243,7 +261,7 @@ func (in *installation) build(database string, member, cluster uint64, initial r
 	c.FS, c.Dir, c.LogDir, c.Rand = in.fs, recovery.Prepared(in.set.DataDir), recovery.Prepared(in.set.WALDir), machine.NewRand()
 	c.Member, c.Cluster, c.Initial = raft.NodeID(member), settings.ImportedClusterID(cluster, content.Hash()), initial
 	if in.command == restoreCommand {
-		c.Initial.Lineage.Origin = raft.Restored
+		c.Initial.Lineage = raft.Lineage{Origin: raft.Restored, RevisionFloor: uint64(in.revisionFloor)}
 	}
 	in.progress("writing the data directory (3/3)")
 	if err := replica.Restore(c, content); err != nil {

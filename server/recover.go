@@ -1,9 +1,11 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/recovery"
@@ -54,6 +56,8 @@ type Recovery struct {
 	NewCluster  string   `json:"new_cluster_id,omitempty"`
 	NewRevision int64    `json:"new_revision,omitempty"`
 	OldData     []string `json:"old_data,omitempty"`
+	// RevisionMin is the lowest revision at which the new cluster continues.
+	RevisionMin int64 `json:"min_revision,omitempty"`
 }
 
 // ErrLoss: something is known to be missing, and nobody has accepted that.
@@ -73,12 +77,26 @@ func PlanRecovery(d DataDirs) (r Recovery, err error) {
 // of the old one join it once they start without data. Until all of the new data is on the
 // disk the old one stays as it is; then it is set aside.
 func Recover(d DataDirs, acceptLoss bool) (r Recovery, err error) {
+	return RecoverWith(d, RecoverOptions{AcceptLoss: acceptLoss})
+}
+
+// RecoverOptions are the flags of "holdfast recover".
+type RecoverOptions struct {
+	// AcceptLoss proceeds although acknowledged data is known to be missing.
+	AcceptLoss bool
+	// RaiseRevision, if not 0, is the least amount by which the revision rises.
+	RaiseRevision uint64
+}
+
+// RecoverWith is Recover with options.
+func RecoverWith(d DataDirs, o RecoverOptions) (r Recovery, err error) {
 	err = d.locked(func(fs disk.FS) error {
+		earlier := max(d.storedFloor(fs), d.setAsideRevision(fs))
 		var found *replica.Salvaged
 		if found, r, err = d.salvage(fs); err != nil {
 			return err
 		}
-		if len(r.Missing) > 0 && !acceptLoss {
+		if len(r.Missing) > 0 && !o.AcceptLoss {
 			return fmt.Errorf("%w: %s", ErrLoss, strings.Join(r.Missing, "; "))
 		}
 		if err := recovery.DropPrepared(fs, d.list()...); err != nil {
@@ -87,10 +105,12 @@ func Recover(d DataDirs, acceptLoss bool) (r Recovery, err error) {
 		c := replica.DefaultConfig()
 		c.FS, c.Rand, c.Lineages = fs, machine.NewRand(), true
 		c.Dir, c.LogDir, c.Cluster = recovery.Prepared(d.Data), recovery.Prepared(d.log()), c.Rand.Uint64()|1
-		if err := found.Begin(c, recoveryRaise(found.Revision)); err != nil {
+		floor := floorAbove(max(earlier, found.Revision), time.Now())
+		c.Initial.Lineage.RevisionFloor = uint64(floor)
+		if err := found.Begin(c, cmp.Or(int64(o.RaiseRevision), recoveryRaise(found.Revision))); err != nil {
 			return errors.Join(err, recovery.DropPrepared(fs, d.list()...)) // the disk may be full
 		}
-		r.NewCluster, r.NewRevision = settings.Hex(c.Cluster), found.Revision
+		r.NewCluster, r.NewRevision, r.RevisionMin = settings.Hex(c.Cluster), found.Revision, max(found.Revision, floor)
 		r.OldData, err = d.replace(fs)
 		return err
 	})

@@ -19,6 +19,13 @@ type Restored struct {
 	OldData []string
 	// OtherOwner has the peer URLs of the earlier data's member, if they are not this member's.
 	OtherOwner string
+	// RevisionMin is the lowest revision at which the cluster continues, if this member runs when
+	// the first leader is elected.
+	RevisionMin int64
+	// RevisionsMayRepeat is true if neither the clock nor the member's earlier data is ahead of the
+	// snapshot, and ImportOptions.RaiseRevision is 0. An earlier restore may then have used the
+	// same revisions.
+	RevisionsMayRepeat bool
 }
 
 // RestoreSnapshot makes the data of a stopped member anew from a snapshot, with the settings

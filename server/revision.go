@@ -1,22 +1,94 @@
 package server
 
-import "time"
+import (
+	"path/filepath"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/setaside"
+	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/wal"
+)
 
 // A restored cluster must continue above every revision that clients have seen, or their watches
-// would silently miss writes. The backup doesn't show earlier restores of itself, so the first
-// leader raises the revision to a reading of its clock, through the log.
+// would silently miss writes. Two sources bound those revisions: a member's earlier data, and the
+// clock, which also covers earlier restores that no remaining disk shows.
+//
+// All members must store the same content, so each member stores its bound separately, as the
+// revision floor of its initial configuration. The first leader commits the highest floor among
+// its own, its peers' and its clock reading.
 
-// revisionEpoch keeps revisions below 2^53, which JSON clients need, for 285 years.
 var revisionEpoch = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
-// revisionFloor counts microseconds: no cluster sustains a million revisions per second.
-func revisionFloor(now time.Time) int64 { return max(now.UnixMicro()-revisionEpoch.UnixMicro(), 1) }
+const (
+	// revisionsPerSecond is the rate of the clock reading. Lua clients keep only 14 digits, so
+	// revisions must stay below 10^14.
+	revisionsPerSecond = 25_000
+	// clockReadingMax is the reading in the year 2140. A later date is treated as a wrong clock.
+	clockReadingMax = 9e13
+	// clockReadingMin separates clock readings from revisions that only writes have produced.
+	clockReadingMin = 1e11
+	// revisionMargin covers the writes that a backup or a disk has missed.
+	revisionMargin = 1e9
+)
+
+// revisionFloor converts the time to a revision. It returns 1 if the clock is implausible.
+func revisionFloor(now time.Time) int64 {
+	const step = time.Second / revisionsPerSecond
+	reading := int64(now.Sub(revisionEpoch) / step) // Sub saturates
+	if reading < 1 || reading > clockReadingMax {
+		return 1
+	}
+	return reading
+}
+
+// floorAbove returns a revision floor that exceeds an earlier revision. It prefers the clock
+// reading, because a later restore onto empty disks exceeds only revisions below the clock.
+func floorAbove(earlier int64, now time.Time) int64 {
+	if reading := revisionFloor(now); reading > earlier {
+		return reading
+	}
+	return earlier + revisionMargin
+}
 
 // recoveryRaise is the number of revisions that restore and recover skip on the disk, before any
 // leader runs. A revision that is a clock reading already must not get ahead of the clock.
 func recoveryRaise(revision int64) int64 {
-	if clockReadingMin := int64(1e12); revision >= clockReadingMin {
+	if revision >= clockReadingMin {
 		return 1
 	}
-	return 1e9
+	return revisionMargin
+}
+
+// earlierRevision returns the highest revision that a member's data or set-aside data shows, or 0.
+func (d DataDirs) earlierRevision(fs disk.FS) int64 {
+	return max(d.dataRevision(fs), d.setAsideRevision(fs))
+}
+
+func (d DataDirs) setAsideRevision(fs disk.FS) (highest int64) {
+	copies, _ := setaside.List(d.Data, d.Log) // unreadable data shows no revision
+	for _, c := range copies {
+		dirs := DataDirs{Data: filepath.Join(d.Data, c.Name), Log: filepath.Join(d.log(), c.Name)}
+		highest = max(highest, dirs.dataRevision(fs))
+	}
+	return highest
+}
+
+// dataRevision ignores errors, because damaged data must not prevent a restore.
+func (d DataDirs) dataRevision(fs disk.FS) int64 {
+	found, err := replica.Salvage(fs, d.Data, d.log())
+	if err != nil {
+		found, err = replica.SalvageSnapshot(fs, d.Data)
+	}
+	if err != nil {
+		return d.storedFloor(fs)
+	}
+	return max(found.Revision, d.storedFloor(fs))
+}
+
+// storedFloor returns the floor of an earlier restore. The floor exceeds the data's revision if
+// the member has not started since, or if the entry that raised the revision is damaged.
+func (d DataDirs) storedFloor(fs disk.FS) int64 {
+	config, _ := wal.LastKnown(fs, d.log())
+	return int64(config.Lineage.RevisionFloor)
 }

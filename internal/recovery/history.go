@@ -17,6 +17,8 @@ type History struct {
 	Forced      bool // the lineage began with --force-new-cluster
 	// Restored: the data came from a backup, and no leader has continued it yet.
 	Restored bool
+	// RevisionFloor is the revision that the first leader must reach. It is 0 unless Restored.
+	RevisionFloor uint64
 	// Halted: the member has found that a leader's log contradicts its own.
 	Halted bool
 	Commit raft.EntryID
@@ -44,6 +46,9 @@ func HistoryOf(st *raft.Status) *History {
 		Disk: Disk{st.ID, st.Incarnation}, Lineage: config.Lineage.ID, Established: st.Lineage() != 0,
 		Forced: config.Lineage.Origin == raft.Forced, Restored: st.Config.At.Index == 0 && st.First > 1, Halted: st.Conflict != 0,
 		Commit: raft.EntryID{Term: st.CommitTerm, Index: st.Commit}, Stamps: st.Stamps.UpTo(st.Commit).Newest(stampsMax),
+	}
+	if h.Restored {
+		h.RevisionFloor = config.Lineage.RevisionFloor
 	}
 	for _, m := range config.Members {
 		if m.Incarnation != 0 && (len(h.Bound) < boundMax-1 || m.ID == st.ID) {

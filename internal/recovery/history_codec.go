@@ -12,7 +12,8 @@ import (
 // bytes belong to later versions and are ignored.
 //
 //	member, incarnation │ lineage, flags │ commit term, index │ stamp count, disk count │
-//	index, value of each stamp │ member, incarnation of each disk
+//	index, value of each stamp │ member, incarnation of each disk │
+//	revision floor, 0 (only if Restored; release 916dbc68 omits and ignores this pair)
 const (
 	pairBytes  = 16
 	fixedPairs = 4
@@ -46,6 +47,9 @@ func (h *History) Encode() string {
 	for _, d := range h.Bound {
 		put(uint64(d.Member), uint64(d.Incarnation))
 	}
+	if h.Restored {
+		put(h.RevisionFloor, 0)
+	}
 	return string(b)
 }
 
@@ -78,6 +82,9 @@ func DecodeHistory(encoded string) (*History, error) {
 	}
 	for range disks {
 		h.Bound = append(h.Bound, Disk{raft.NodeID(next()), raft.Incarnation(next())})
+	}
+	if h.Restored && len(b) >= pairBytes {
+		h.RevisionFloor = next()
 	}
 	return h, nil
 }

@@ -49,8 +49,8 @@ func (r *Replica) standAlone() (left []raft.Member, err error) {
 	}
 	alone.Members[0].Incarnation = r.recovered.Incarnation
 	alone.Lineage = raft.Lineage{ID: r.Core.cfg.Rand.Uint64() | 1, Index: r.recovered.Last + 1, Origin: raft.Forced}
-	if active.Lineage == (raft.Lineage{Origin: raft.Restored}) { // no leader has raised the revision yet
-		alone.Lineage.RevisionFloor = uint64(max(r.Core.cfg.RevisionFloor, 0))
+	if active.Lineage.ID == 0 && active.Lineage.Origin == raft.Restored { // no leader has raised the revision yet
+		alone.Lineage.RevisionFloor = max(active.Lineage.RevisionFloor, uint64(max(r.Core.cfg.RevisionFloor, 0)))
 	}
 	write := r.ownTerm(alone)
 	write.HardState.Commit = alone.Lineage.Index // the lineage separates this member before its first message

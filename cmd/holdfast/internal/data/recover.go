@@ -14,7 +14,8 @@ import (
 
 func newRecover() *cobra.Command {
 	var dirs server.DataDirs
-	var plan, setAside, acceptLoss bool
+	var plan, setAside bool
+	var options server.RecoverOptions
 	output := ""
 	cmd := &cobra.Command{
 		Use:   "recover DIR",
@@ -44,10 +45,12 @@ their watches and reload their caches. The old data is kept in DIR/before-recove
 	flags := cmd.Flags()
 	flags.BoolVar(&plan, "plan", false, "only print the last term, entry and revision on the disk")
 	flags.BoolVar(&setAside, "set-aside", false, "only set the data aside, so that the member joins the recovered cluster")
-	flags.BoolVar(&acceptLoss, "accept-loss", false, "proceed even if acknowledged writes are missing")
+	flags.BoolVar(&options.AcceptLoss, "accept-loss", false, "proceed even if acknowledged writes are missing")
+	flags.Uint64Var(&options.RaiseRevision, "bump-revision", 0, "raise the revision by at least this amount")
 	flags.StringVar(&dirs.Log, "wal-dir", "", "the member's --wal-dir, if set")
 	flags.StringVarP(&output, "output", "o", "text", "output format: text or json")
 	cmd.MarkFlagsMutuallyExclusive("plan", "set-aside", "accept-loss")
+	cmd.MarkFlagsMutuallyExclusive("plan", "set-aside", "bump-revision")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
 		p, err := cli.NewPrinter(cmd.OutOrStdout(), output)
 		if err != nil {
@@ -60,7 +63,7 @@ their watches and reload their caches. The old data is kept in DIR/before-recove
 		case setAside:
 			return setDataAside(p, dirs)
 		default:
-			return recoverCluster(p, dirs, acceptLoss)
+			return recoverCluster(cmd, p, dirs, options)
 		}
 	})
 	return cmd
@@ -79,11 +82,12 @@ func planRecovery(p *cli.Printer, dirs server.DataDirs) error {
 		r.Term, r.Index, r.Revision, r.Committed, r.Member, r.Cluster, lineageText(r.Lineage), missing)
 }
 
-func recoverCluster(p *cli.Printer, dirs server.DataDirs, acceptLoss bool) error {
-	r, err := server.Recover(dirs, acceptLoss)
+func recoverCluster(cmd *cobra.Command, p *cli.Printer, dirs server.DataDirs, o server.RecoverOptions) error {
+	r, err := server.RecoverWith(dirs, o)
 	if err = errors.Join(err, keepOwner(dirs.Data, dirs.Log)); err != nil {
 		return recoverError(err)
 	}
+	warnLongRevision(cmd, r.RevisionMin)
 	const add = "holdfast member add NAME --peer-urls URL"
 	others := fmt.Sprintf("and start the others as before. This disk lists %d members; any further member first needs\n  %s", r.Members, add)
 	if r.Members == 1 {
@@ -97,7 +101,7 @@ next: start this member as before. Once it serves clients, run on each other mac
 %s
 old data: %s; to undo the recovery, stop all members and run
   holdfast recover --set-aside %s%s
-`, r.Member, r.NewCluster, r.NewRevision, r.Revision, r.Committed, revisionText(r.NewRevision), others, strings.Join(r.OldData, ", "), memberDirs{dirs.Data, dirs.Log}.args(""), moveBack(dirs, r.OldData))
+`, r.Member, r.NewCluster, r.NewRevision, r.Revision, r.Committed, revisionText(r.NewRevision, r.RevisionMin), others, strings.Join(r.OldData, ", "), memberDirs{dirs.Data, dirs.Log}.args(""), moveBack(dirs, r.OldData))
 }
 
 func setDataAside(p *cli.Printer, dirs server.DataDirs) error {

@@ -26,7 +26,11 @@ If a quorum of members still has its data, no restore is needed: start the other
 they rejoin automatically.
 
 The restored cluster has a new lineage and a much higher revision, which makes clients restart
-their watches and reload their caches. The old data is kept in DATA-DIR/before-recovery.`
+their watches and reload their caches. The old data is kept in DATA-DIR/before-recovery.
+
+The new revision exceeds a reading of the clock and the revisions in the members' earlier data.
+If that data is lost and clients may have seen higher revisions, pass the same --bump-revision
+on every member.`
 
 func newRestore() *cobra.Command {
 	cmd := &cobra.Command{
@@ -39,12 +43,16 @@ func newRestore() *cobra.Command {
     --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380`,
 	}
 	var f snapshotFlags
+	cmd.Flags().Uint64Var(&f.options.RaiseRevision, "bump-revision", 0, "raise the revision by at least this amount; use the same value on every member")
+	cmd.Flags().Bool("mark-compacted", false, "accepted for compatibility with etcdutl; a restore always compacts")
 	f.bind(cmd, func(cfg server.Config, file string, p *cli.Printer) error {
 		r, err := server.RestoreSnapshotWith(cfg, file, f.options)
 		if err = errors.Join(err, keepOwner(r.DataDir, cfg.WALDir)); err != nil {
 			return cli.ExitWith(restoreCode(err), err)
 		}
 		f.warnFewerMembers(cmd, r.Imported)
+		warnRepeatedRevisions(cmd, r)
+		warnLongRevision(cmd, r.RevisionMin)
 		if r.OtherOwner != "" {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s held the data of the member at %s, which is not a peer URL of %s; unless the address has changed, check --name and --data-dir and repeat the restore\n",
 				r.DataDir, cli.Visible(r.OtherOwner), cfg.Name)
@@ -56,14 +64,27 @@ func newRestore() *cobra.Command {
 		return p.Print(installedOf(r), `member %x of cluster %x in %s: %d keys; %s
 %s
 next: repeat this with the same file for every other member, if any. Then start all members as before
-`, r.Member, r.Cluster, r.DataDir, r.Keys, old, revisionText(r.Revision))
+`, r.Member, r.Cluster, r.DataDir, r.Keys, old, revisionText(r.Revision, r.RevisionMin))
 	})
 	return cmd
 }
 
 // revisionText explains the revision that restore or recover has stored. Clients usually see a much higher revision.
-func revisionText(stored int64) string {
-	return fmt.Sprintf("revision: %d on disk; the first leader raises it to its clock's microseconds since 2026, if that is higher", stored)
+func revisionText(stored, lowest int64) string {
+	return fmt.Sprintf("revision: %d on disk; the first leader raises it to %d or more. If clients have seen a higher revision, repeat the command with --bump-revision", stored, lowest)
+}
+
+func warnRepeatedRevisions(cmd *cobra.Command, r server.Restored) {
+	if r.RevisionsMayRepeat {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: neither the clock nor earlier data in %s is ahead of the snapshot, so revisions may repeat if the cluster was restored after the snapshot was taken; "+
+			"unless another member has the latest data, repeat the restore on every member with a --bump-revision that raises revision %d above all that clients have seen\n", r.DataDir, r.Revision)
+	}
+}
+
+func warnLongRevision(cmd *cobra.Command, revision int64) {
+	if revision >= 1e14 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: revision %d has more than 14 digits, which Lua clients such as APISIX round\n", revision)
+	}
 }
 
 func restoreCode(err error) int {

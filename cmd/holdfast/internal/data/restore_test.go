@@ -41,7 +41,7 @@ func TestSnapshotCommandsReadServeSettings(t *testing.T) {
 // The revision that restore prints is not the revision that clients see after the start, and the output says so.
 func TestRestoreAnnouncesRevisionJump(t *testing.T) {
 	out := succeeds(t, "restore", snapshotWithKey(t, "v"), "--data-dir", t.TempDir())
-	if !strings.Contains(out, " on disk; the first leader raises it to its clock's microseconds since 2026") {
+	if !strings.Contains(out, " on disk; the first leader raises it to ") || !strings.Contains(out, "--bump-revision") || strings.Contains(out, "warning") {
 		t.Error(out)
 	}
 }

@@ -1,0 +1,109 @@
+package server
+
+import (
+	"os"
+	"testing"
+	"time"
+)
+
+func TestRevisionFloorHasAtMost14Digits(t *testing.T) {
+	year := func(y int) time.Time { return time.Date(y, time.June, 1, 0, 0, 0, 0, time.UTC) }
+	for y := 2027; y <= 2139; y++ {
+		if before, now := revisionFloor(year(y-1)), revisionFloor(year(y)); now <= before || now >= 1e14 {
+			t.Fatalf("year %d: %d after %d", y, now, before)
+		}
+	}
+	for _, y := range []int{1, 1970, 2026, 2100, 2141, 2400, 9999} {
+		for _, earlier := range []int64{0, 5, 3e13, 9e13} {
+			if floor := floorAbove(earlier, year(y)); floor <= earlier || floor >= 1e14 {
+				t.Errorf("year %d, earlier revision %d: floor %d", y, earlier, floor)
+			}
+		}
+	}
+}
+
+// aheadOfClock is a revision that the clock reading reaches in 2127.
+const aheadOfClock = 8e13
+
+func (c *cluster) revisionAfterStart(t *testing.T) int64 {
+	t.Helper()
+	for i := range c.members {
+		c.start(i)
+	}
+	for i := range c.members {
+		c.ready(i)
+	}
+	defer c.stop()
+	put, err := c.client().Put(within(t, 20*time.Second), "k", "v")
+	noError(t, err)
+	return put.Header.Revision
+}
+
+// Only one member has the earlier data, and the other member may be the first leader.
+func TestRestoreExceedsAnyMembersEarlierData(t *testing.T) {
+	c := newCluster(t, 2)
+	file := fileWith(t, downloadSnapshot(t, c.client(0)))
+	c.stop()
+	for _, keeper := range c.configs {
+		noError(t, os.RemoveAll(c.configs[0].DataDir), os.RemoveAll(c.configs[1].DataDir))
+		_, err := ImportSnapshot(keeper, file, ImportOptions{RaiseRevision: aheadOfClock})
+		noError(t, err)
+		for _, cfg := range c.configs {
+			_, err := RestoreSnapshot(cfg, file)
+			noError(t, err)
+		}
+		if got := c.revisionAfterStart(t); got <= aheadOfClock || got >= 1e14 {
+			t.Errorf("%s had the earlier data: revision %d", keeper.Name, got)
+		}
+	}
+}
+
+func TestRevisionsRiseAheadOfClock(t *testing.T) {
+	c := newCluster(t, 1)
+	file := fileWith(t, downloadSnapshot(t, c.client(0)))
+	c.stop()
+	cfg, dirs := c.configs[0], DataDirs{Data: c.configs[0].DataDir}
+	restore := func() error { _, err := RestoreSnapshot(cfg, file); return err }
+	seen := int64(0)
+	check := func(step string, rise int64, errs ...error) {
+		t.Helper()
+		noError(t, errs...)
+		got := c.revisionAfterStart(t)
+		if got <= seen+rise {
+			t.Fatalf("%s: revision %d after %d", step, got, seen)
+		}
+		seen = got
+	}
+	_, err := RestoreSnapshotWith(cfg, file, ImportOptions{RaiseRevision: aheadOfClock})
+	check("raised restore", aheadOfClock, err)
+	check("two restores without a start", 0, restore(), restore())
+	_, err = SetDataAside(dirs)
+	check("restore beside set-aside data", 0, err, restore())
+	_, err = RecoverWith(dirs, RecoverOptions{RaiseRevision: 1e12})
+	check("raised recovery", 1e12, err)
+	c.configs[0].ForceNewCluster = true
+	check("forced start after a restore", 0, restore())
+}
+
+func TestRestoreReportsThatRevisionsMayRepeat(t *testing.T) {
+	cfg, content := stoppedWithSnapshot(t, 1)
+	behind, ahead := fileWith(t, content), t.TempDir()+"/ahead.db"
+	_, err := RestoreSnapshotWith(cfg, behind, ImportOptions{RaiseRevision: aheadOfClock})
+	_, saveErr := Salvage(DataDirs{Data: cfg.DataDir}, SalvageOptions{File: ahead})
+	noError(t, err, saveErr)
+	for name, c := range map[string]struct {
+		file, dir string
+		raise     uint64
+		want      bool
+	}{
+		"clock is ahead": {behind, t.TempDir(), 0, false},
+		"earlier data":   {ahead, cfg.DataDir, 0, false},
+		"raised":         {ahead, t.TempDir(), 5, false},
+		"no bound":       {ahead, t.TempDir(), 0, true},
+	} {
+		cfg.DataDir = c.dir
+		if r, err := RestoreSnapshotWith(cfg, c.file, ImportOptions{RaiseRevision: c.raise}); err != nil || r.RevisionsMayRepeat != c.want {
+			t.Errorf("%s: %+v, %v", name, r, err)
+		}
+	}
+}
