@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-
 	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/etcdhttp"
@@ -69,14 +67,18 @@ type health struct {
 	Reason string `json:"reason"`
 }
 
+// unhealthyAlarms has etcd's names of the alarms under which a member refuses requests. A conflict
+// alarm is not among them: it describes another member's disk.
+var unhealthyAlarms = map[reason.Code]string{reason.AlarmNoSpace: "NOSPACE", reason.AlarmCorrupt: "CORRUPT"}
+
 // unhealthy returns the reason why the member isn't healthy, "" if it is.
 func (h *healthHandler) unhealthy(ctx context.Context, excluded []string, serializable bool) string {
 	st := h.member.Status()
 	if !serializable && st.DataDirRemoved != "" { // a failed liveness probe would destroy the data in memory
 		return st.DataDirProblem()
 	}
-	for _, a := range st.AllAlarms() {
-		if name := pb.AlarmType(a.Kind).String(); !slices.Contains(excluded, name) {
+	for _, a := range h.member.Report().Alarms {
+		if name := unhealthyAlarms[a.Code]; name != "" && !slices.Contains(excluded, name) {
 			return "ALARM " + name
 		}
 	}

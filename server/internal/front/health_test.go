@@ -49,11 +49,14 @@ type readable struct {
 	Member
 	status     api.Status
 	conditions []reason.Condition
+	alarms     []reason.Alarm
 }
 
 func (m readable) View(context.Context, bool) (*state.View, error) { return nil, nil }
 func (m readable) Status() api.Status                              { return m.status }
-func (m readable) Report() reason.Report                           { return reason.Report{Conditions: m.conditions} }
+func (m readable) Report() reason.Report {
+	return reason.Report{Conditions: m.conditions, Alarms: m.alarms}
+}
 
 func TestReadyOnlyWhenServingAndVoting(t *testing.T) {
 	voter, joiner := raft.Member{ID: 1, Incarnation: 7, Voter: true}, raft.Member{ID: 1, Incarnation: 7, Joining: true}
@@ -84,6 +87,30 @@ func TestReadyOnlyWhenServingAndVoting(t *testing.T) {
 		}
 		if report, failed := h.run(t.Context(), livez.checks); failed {
 			t.Errorf("%s: /livez:\n%s", name, report)
+		}
+	}
+}
+
+// A conflict alarm describes another member's disk, and the cluster keeps serving.
+func TestOnlyAlarmsThatRefuseRequestsFailHealth(t *testing.T) {
+	codes := map[state.AlarmKind]reason.Code{
+		state.AlarmNoSpace: reason.AlarmNoSpace, state.AlarmCorrupt: reason.AlarmCorrupt, state.AlarmConflict: reason.AlarmConflict,
+	}
+	conflict := state.Alarm{Member: 2, Kind: state.AlarmConflict}
+	for want, alarms := range map[string][]state.Alarm{
+		"":              {conflict},
+		"ALARM CORRUPT": {{Member: 2, Kind: state.AlarmCorrupt}, conflict},
+		"ALARM NOSPACE": {conflict, {Member: 3, Kind: state.AlarmNoSpace}},
+	} {
+		m := readable{status: api.Status{Head: api.Head{Member: 1, HasLeader: true}, Alarms: alarms}}
+		for _, a := range alarms {
+			m.alarms = append(m.alarms, reason.Alarm{Code: codes[a.Kind]})
+		}
+		h := &healthHandler{member: m, timeout: time.Second}
+		for _, serializable := range []bool{false, true} {
+			if got := h.unhealthy(t.Context(), nil, serializable); got != want {
+				t.Errorf("alarms %v: %q, want %q", alarms, got, want)
+			}
 		}
 	}
 }
