@@ -131,7 +131,7 @@ func (s *Source) newServer(g *generation) *tls.Config {
 	if s.requiresCertificate() {
 		c.ClientAuth = tls.RequireAndVerifyClientCert
 		c.VerifyConnection = func(state tls.ConnectionState) error {
-			if err := s.verify(g, &state, true); err != nil {
+			if err := s.verify(g, &state); err != nil {
 				return err
 			}
 			return s.checkMember(g, state.PeerCertificates[0])
@@ -188,6 +188,6 @@ func (s *Source) Client(host string) *tls.Config {
 			return g.dialing, nil
 		},
 	}
-	c.VerifyConnection = func(state tls.ConnectionState) error { return s.verify(g, &state, !s.options.SelfMade) }
+	c.VerifyConnection = func(state tls.ConnectionState) error { return s.verify(g, &state) }
 	return c
 }

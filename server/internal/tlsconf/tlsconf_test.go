@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"log/slog"
 	"net"
@@ -423,6 +424,31 @@ func TestResumedSessionIsVerified(t *testing.T) {
 	now = now.Add(2 * year)
 	if err, _ := meet(t, server, client); !says(err, "expired") {
 		t.Errorf("a resumed session with an expired certificate: %v", err)
+	}
+}
+
+// A certificate file may contain certificates that the chain doesn't need (RFC 8446 §4.4.2).
+func TestExpiredSpareCertificateIsIgnored(t *testing.T) {
+	h := newTestCA(t)
+	expired, err := pki.NewAuthority("CA", time.Now().Add(-2*year), year)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plain, bundled := h.issue("plain", year, "127.0.0.1"), h.issue("bundled", year, "127.0.0.1")
+	leaf, err := os.ReadFile(bundled.Cert)
+	if err != nil {
+		t.Fatal(err)
+	}
+	spare := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: expired.Cert.Raw})
+	if err := os.WriteFile(bundled.Cert, append(leaf, spare...), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for sender, files := range map[string][2]Files{"client": {plain, bundled}, "server": {bundled, plain}} {
+		server := source(t, Options{Files: files[0], CheckAddress: true, MembersOnly: true}).Server()
+		client := source(t, Options{Files: files[1]}).Client("127.0.0.1")
+		if serverErr, clientErr := meet(t, server, client); serverErr != nil || clientErr != nil {
+			t.Errorf("the %s sends the spare certificate: %v, %v", sender, serverErr, clientErr)
+		}
 	}
 }
 

@@ -18,14 +18,17 @@ const lookupTimeout = 5 * time.Second
 // errNotAllowed has etcd's text, which operators search for in logs.
 var errNotAllowed = errors.New("client certificate authentication failed")
 
-// verify checks a connection's certificates after crypto/tls has verified the
-// chain (if verified). No other function does. It also runs for resumed
-// sessions, whose chains were verified some time ago.
-func (s *Source) verify(g *generation, state *tls.ConnectionState, verified bool) error {
-	for _, cert := range state.PeerCertificates {
-		if err := s.checkCertificate(g, cert, verified); err != nil {
-			return err
+// verify checks a connection's certificates after crypto/tls has built the verified chains, of
+// which there are none with self-signed certificates. It also runs for resumed sessions, whose
+// chains were verified some time ago.
+func (s *Source) verify(g *generation, state *tls.ConnectionState) error {
+	for _, cert := range state.PeerCertificates { // all that were sent, as in etcd
+		if g.revoked[string(cert.SerialNumber.Bytes())] {
+			return fmt.Errorf("transport: certificate serial %x revoked", cert.SerialNumber.Bytes())
 		}
+	}
+	if err := checkValidity(state.VerifiedChains, s.options.Now()); err != nil {
+		return err
 	}
 	if len(s.options.AllowedCNs)+len(s.options.AllowedHostnames) == 0 {
 		return nil
@@ -38,16 +41,19 @@ func (s *Source) verify(g *generation, state *tls.ConnectionState, verified bool
 	return errNotAllowed
 }
 
-func (s *Source) checkCertificate(g *generation, cert *x509.Certificate, verified bool) error {
-	if g.revoked[string(cert.SerialNumber.Bytes())] {
-		return fmt.Errorf("transport: certificate serial %x revoked", cert.SerialNumber.Bytes())
-	}
-	if now := s.options.Now(); verified && (now.After(cert.NotAfter) || now.Before(cert.NotBefore)) {
-		return x509.CertificateInvalidError{Cert: cert, Reason: x509.Expired, Detail: fmt.Sprintf(
+// checkValidity returns an error if every chain has a certificate that is not valid at now.
+// Certificates that were sent but are in no chain don't matter (RFC 8446 §4.4.2).
+func checkValidity(chains [][]*x509.Certificate, now time.Time) (err error) {
+	for _, chain := range chains {
+		i := slices.IndexFunc(chain, func(c *x509.Certificate) bool { return now.After(c.NotAfter) || now.Before(c.NotBefore) })
+		if i < 0 {
+			return nil
+		}
+		err = x509.CertificateInvalidError{Cert: chain[i], Reason: x509.Expired, Detail: fmt.Sprintf(
 			"current time %s is outside %s to %s", now.UTC().Format(time.RFC3339),
-			cert.NotBefore.UTC().Format(time.RFC3339), cert.NotAfter.UTC().Format(time.RFC3339))}
+			chain[i].NotBefore.UTC().Format(time.RFC3339), chain[i].NotAfter.UTC().Format(time.RFC3339))}
 	}
-	return nil
+	return err
 }
 
 // errNoServer is about a user's certificate, which the members' authority may have signed as well.

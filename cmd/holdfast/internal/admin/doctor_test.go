@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"crypto/x509"
 	"encoding/pem"
 	"os"
 	"path/filepath"
@@ -22,6 +23,37 @@ info  ready
 	got := string(readLog("-", strings.NewReader(log)))
 	if strings.Contains(got, "secret") || strings.Count(got, "left out\n") != 2 || !strings.HasSuffix(got, "info  ready\n") {
 		t.Error(got)
+	}
+}
+
+func TestExpiredCertificateInBundle(t *testing.T) {
+	const year = 365 * 24 * time.Hour
+	now := time.Now()
+	authority := func(name string, from time.Time) *pki.Authority {
+		ca, err := pki.NewAuthority(name, from, year)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return ca
+	}
+	current, previous, unrelated := authority("ca", now), authority("ca", now.Add(-2*year)), authority("other", now.Add(-2*year))
+	expiredLeaf := &x509.Certificate{NotAfter: now.Add(-time.Hour)}
+	validLeaf := &x509.Certificate{NotAfter: now.Add(year)}
+	for name, c := range map[string]struct {
+		certs []*x509.Certificate
+		level string
+	}{
+		"renewed CA":        {[]*x509.Certificate{previous.Cert, current.Cert}, levelOK},
+		"spare certificate": {[]*x509.Certificate{validLeaf, unrelated.Cert}, levelWarning},
+		"one of two CAs":    {[]*x509.Certificate{unrelated.Cert, current.Cert}, levelWarning},
+		"all CAs":           {[]*x509.Certificate{unrelated.Cert, previous.Cert}, levelProblem},
+		"leaf":              {[]*x509.Certificate{expiredLeaf, current.Cert}, levelProblem},
+	} {
+		var text bytes.Buffer
+		(&doctor{out: &cli.Printer{W: &text}}).checkExpiry("file", c.certs, now)
+		if !strings.HasPrefix(text.String(), c.level) {
+			t.Errorf("%s: want %s: %s", name, c.level, &text)
+		}
 	}
 }
 
