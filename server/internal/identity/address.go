@@ -40,10 +40,15 @@ func (f Finder) waitForNames(a, b []string) (same bool, err error) {
 	}
 }
 
+// sameLiterally compares two lists of URLs without a name service.
+func sameLiterally(a, b []string) bool {
+	return slices.Equal(settings.CanonicalURLs(a), settings.CanonicalURLs(b))
+}
+
 // sameURLs reports whether two lists of URLs lead to the same addresses: each URL of
 // one has its own in the other, by name or by address (as in etcd).
 func sameURLs(ctx context.Context, names settings.NameService, a, b []string) (bool, error) {
-	a, b = slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b))
+	a, b = settings.CanonicalURLs(a), settings.CanonicalURLs(b)
 	if len(a) != len(b) || slices.Equal(a, b) {
 		return len(a) == len(b), nil
 	}
@@ -86,7 +91,7 @@ func sameAddress(ctx context.Context, names settings.NameService, a, b *url.URL)
 		return a.String() == b.String(), nil
 	case a.Port() != b.Port():
 		return false, nil
-	case a.Hostname() == b.Hostname():
+	case settings.CanonicalHost(a.Hostname()) == settings.CanonicalHost(b.Hostname()):
 		return true, nil
 	}
 	first, err := names.LookupHost(ctx, a.Hostname())
@@ -97,5 +102,7 @@ func sameAddress(ctx context.Context, names settings.NameService, a, b *url.URL)
 	if err != nil {
 		return false, fmt.Errorf("%w: %w", recovery.ErrUnresolved, err)
 	}
-	return slices.ContainsFunc(first, func(address string) bool { return slices.Contains(second, address) }), nil
+	return slices.ContainsFunc(first, func(x string) bool {
+		return slices.ContainsFunc(second, func(y string) bool { return settings.CanonicalHost(x) == settings.CanonicalHost(y) })
+	}), nil
 }

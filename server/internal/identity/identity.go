@@ -123,7 +123,7 @@ func (f Finder) fromData(fs disk.FS) {
 	if err != nil {
 		return // recovery handles the error
 	}
-	if problem := f.Settings.CheckFounding(slices.Equal); problem != nil {
+	if problem := f.Settings.CheckFounding(sameLiterally); problem != nil {
 		f.Log.Warn("the member already has data; ignoring the bootstrap settings", "reason", problem.Error(),
 			"member-id", settings.Hex(id.Member), "cluster-id", settings.Hex(id.Cluster))
 	} else if !f.Settings.Discovers() && (id.Member != f.Settings.Member || id.Cluster != f.Settings.Cluster) {

@@ -26,6 +26,31 @@ func TestDerivedSettings(t *testing.T) {
 }
 
 // A retention without a unit counts revisions, or hours.
+func TestSpellingsOfOneAddress(t *testing.T) {
+	for _, c := range []struct {
+		a, b string
+		same bool
+	}{
+		{"http://[::0001]:1", "http://[::1]:1", true},
+		{"http://[FE80::A%25eth0]:1", "http://[fe80::a%25eth0]:1", true},
+		{"http://[::ffff:10.0.0.1]:1", "http://10.0.0.1:01", true},
+		{"http://LOCALHOST:1", "http://localhost:1", true},
+		{"http://[::02]:1,http://[::1]:1", "http://[::1]:1,http://[::2]:1", true},
+		{"http://[::1]:1", "http://[::10]:1", false},
+		{"http://[::1]:1", "https://[::1]:1", false},
+		{"unix://A:1", "unix://a:1", false},
+	} {
+		if got := MayBeSame(items(c.a), items(c.b)); got != c.same {
+			t.Errorf("%s and %s: %t", c.a, c.b, got)
+		}
+	}
+	// As in etcd, IDs are derived from the spelling in --initial-cluster.
+	byName, err := parseCluster("a=http://[::0001]:1")
+	if err != nil || byName["a"][0] != "http://[::0001]:1" {
+		t.Errorf("%v, %v", byName, err)
+	}
+}
+
 func TestCompactionRetention(t *testing.T) {
 	for _, tt := range []struct {
 		mode, retention string

@@ -1,9 +1,11 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -92,10 +94,32 @@ func checkBind(flag string, urls []*url.URL) error {
 	return nil
 }
 
+// CanonicalHost returns one spelling for all spellings of a host name or IP address.
+func CanonicalHost(host string) string {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return ip.Unmap().String()
+	}
+	return strings.ToLower(host)
+}
+
+// CanonicalURLs returns the URLs sorted, with one spelling for each host and port. The result is
+// only for comparisons: IDs are derived from the original spelling, which is also the stored one.
+func CanonicalURLs(urls []string) []string {
+	out := slices.Clone(urls)
+	for i, raw := range urls {
+		if u, err := url.Parse(raw); err == nil && !IsSocket(u) && u.Port() != "" {
+			u.Host = net.JoinHostPort(CanonicalHost(u.Hostname()), cmp.Or(strings.TrimLeft(u.Port(), "0"), "0"))
+			out[i] = u.String()
+		}
+	}
+	slices.Sort(out)
+	return out
+}
+
 // MayBeSame reports whether two lists of URLs may lead to the same addresses, as far as
 // that can be told without a name service.
 func MayBeSame(a, b []string) bool {
-	if slices.Equal(a, b) {
+	if a, b = CanonicalURLs(a), CanonicalURLs(b); slices.Equal(a, b) {
 		return true
 	}
 	portsA, namedA := ports(a)
