@@ -40,7 +40,7 @@ func memberBasics() []Option {
 			Help:       "Maximum number of snapshot files to keep. Deprecated.", bind: natural(nowhere[uint](5))},
 		{Name: "max-wals", Class: Inert, Why: "the WAL keeps the entries that recovery from a snapshot and slow followers need (--snapshot-catchup-entries)",
 			Help: "Maximum number of WAL files to keep.", bind: natural(nowhere[uint](5))},
-		{Name: "memory-mlock", Class: Adapted, Why: "all memory of the process is locked, which needs an unlimited RLIMIT_MEMLOCK or root (Linux only)",
+		{Name: "memory-mlock", Class: Adapted, Why: "all memory of the process is locked, which needs an unlimited RLIMIT_MEMLOCK or CAP_IPC_LOCK (Linux only)",
 			Help: "Keep the data in RAM.", bind: truth(func(c *server.Config) *bool { return &c.MemoryLock })},
 		{Name: "quota-backend-bytes", Class: Adapted, Why: "the quota limits the total size of all versions of all keys, not the size of a file",
 			Help: "Maximum size of the key space in bytes; 0 means 2 GiB (512 MiB on a 32-bit system), " +

@@ -3,28 +3,38 @@ package machine
 import (
 	"errors"
 	"fmt"
-	"os"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// errMlock names what --memory-mlock needs. With a limit, new mappings would
-// fail later and crash the running member; it is better not to start.
-var errMlock = errors.New("--memory-mlock needs an unlimited RLIMIT_MEMLOCK (ulimit -l, LimitMEMLOCK=infinity) or root")
+// errMlock names what --memory-mlock needs. With a finite limit, a later allocation would fail
+// and crash the running member.
+var errMlock = errors.New("--memory-mlock needs an unlimited RLIMIT_MEMLOCK (ulimit -l, LimitMEMLOCK=infinity) or the capability CAP_IPC_LOCK")
 
-// LockMemory keeps all current and future memory of the process in RAM, each
-// page from its first use on.
+// LockMemory keeps all current and future memory of the process in RAM, each page from its first
+// use on.
 func LockMemory() error {
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_MEMLOCK, &limit); err != nil {
 		return fmt.Errorf("--memory-mlock: %w", err)
 	}
-	if limit.Cur != unix.RLIM_INFINITY && os.Geteuid() != 0 {
-		return errMlock
+	// At a soft limit of 0, mlockall succeeds only for a process that no limit applies to (mlock(2)).
+	// Neither the user ID nor the capability sets show that inside a user namespace.
+	if limit.Max == unix.RLIM_INFINITY {
+		limit.Cur = unix.RLIM_INFINITY
+	} else {
+		defer unix.Setrlimit(unix.RLIMIT_MEMLOCK, new(limit)) // can't fail: the hard limit is unchanged
+		limit.Cur = 0
 	}
-	if err := unix.Mlockall(unix.MCL_CURRENT | unix.MCL_FUTURE | unix.MCL_ONFAULT); err != nil {
+	if err := unix.Setrlimit(unix.RLIMIT_MEMLOCK, &limit); err != nil {
+		return fmt.Errorf("--memory-mlock: %w", err)
+	}
+	switch err := unix.Mlockall(unix.MCL_CURRENT | unix.MCL_FUTURE | unix.MCL_ONFAULT); {
+	case errors.Is(err, unix.EPERM):
+		return errMlock
+	case err != nil:
 		return fmt.Errorf("--memory-mlock: mlockall: %w", err)
 	}
 	return nil
