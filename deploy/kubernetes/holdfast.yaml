@@ -129,8 +129,10 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 6
           resources:
-            requests: {cpu: 500m, memory: 1Gi}
-            limits: {memory: 4Gi} # at least 1.75 × quota + 256 MiB; --quota-backend-bytes is 2 GiB
+            # Memory: at least 1.75 × quota + 256 MiB; --quota-backend-bytes is 2 GiB. Keep the request equal to the limit:
+            # all members grow together, and a node under memory pressure evicts the pods that exceed their requests.
+            requests: {cpu: 500m, memory: 4Gi}
+            limits: {memory: 4Gi}
           volumeMounts:
             - {name: data, mountPath: /var/lib/holdfast}
             - {name: tls, mountPath: /etc/holdfast/tls, readOnly: true}

@@ -77,6 +77,17 @@ tests:
       - {series: 'os_fd_limit{job="holdfast", instance="n1"}', values: 1000x30}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 20m, exp_samples: []}
+  - name: an etcd cluster in another job has problems
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd", instance="n1"}', values: 0x30}
+      - {series: 'etcd_server_has_leader{job="etcd", instance="n1"}', values: 0x30}
+      - {series: 'etcd_server_leader_changes_seen_total{job="etcd", instance="n1"}', values: 0+1x30}
+      - {series: 'etcd_server_proposals_failed_total{job="etcd", instance="n1"}', values: 0+60x30}
+      - {series: 'os_fd_used{job="etcd", instance="n1"}', values: 900x30}
+      - {series: 'os_fd_limit{job="etcd", instance="n1"}', values: 1000x30}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 25m, exp_samples: []}
   - name: leaders change, and the disk is slow, hangs and makes requests fail
     interval: 1m
     input_series:

@@ -92,6 +92,14 @@ func TestManifestsFitTogether(t *testing.T) {
 	}
 }
 
+// A member fills memory up to its limit, so the scheduler must reserve that much.
+func TestMemoryRequestEqualsLimit(t *testing.T) {
+	resources := readManifests(t).members.Spec.Template.Spec.Containers[0].Resources
+	if request, limit := resources.Requests.Memory(), resources.Limits.Memory(); !request.Equal(*limit) {
+		t.Errorf("a member requests %v of memory, and may use %v", request, limit)
+	}
+}
+
 // TestCertificatesHaveEveryName: the command in the manifest's first lines makes certificates for every name at which
 // clients reach the service, and members each other.
 func TestCertificatesHaveEveryName(t *testing.T) {
