@@ -57,7 +57,7 @@ func (s *Server) openMember(addresses *front.Addresses) (err error) {
 	set.Damaged = s.metrics.LogDamaged
 	return s.member.Open(s.fs, func(cfg replica.Config) (_ *recovery.Started, err error) {
 		cfg.RevisionFloor = revisionFloor(time.Now())
-		if s.started, err = recovery.Start(finder.Host(), set, cfg); err != nil {
+		if s.started, err = s.startOrClone(finder.Host(), set, cfg); err != nil {
 			return nil, err
 		}
 		if !s.started.Rejoined { // otherwise the new WAL is complete later (reportRejoined)

@@ -22,6 +22,13 @@ const forceIgnored = "--force-new-cluster was already set at the previous start 
 // ErrForceRefused means that forcing would create a second writable cluster.
 var ErrForceRefused = errors.New("refused because the other members have a quorum")
 
+// UnlistedCopy is an ErrForceRefused about a process that cannot be mistaken for a member: no peer
+// lists its name or address, and its disk doesn't list its address. The driver may give the data
+// a new identity, and start again.
+type UnlistedCopy struct{ error }
+
+func (u UnlistedCopy) Unwrap() error { return u.error }
+
 // ForceRecorded reports whether --force-new-cluster would be ignored at the next start.
 func ForceRecorded(fs disk.FS, dir string) (bool, error) { return hasFile(fs, dir, forcedFile) }
 
@@ -51,8 +58,14 @@ func (s *starter) force() error {
 		return err
 	}
 	s.addMembers(st.Config.Config)
-	if urls := s.quorumOfOthers(&st); len(urls) > 0 {
-		return fmt.Errorf("%w (%s); nothing was changed. Remove the flag, or stop the other members first", ErrForceRefused, strings.Join(urls, ", "))
+	responses := s.host.Survey(s.set.Others)
+	if urls := s.quorumOfOthers(&st, responses); len(urls) > 0 {
+		err := fmt.Errorf("%w (%s); nothing was changed. Remove the flag, or stop the other members first. "+
+			"To clone the cluster from a copy, use a --name and --initial-advertise-peer-urls that no member has", ErrForceRefused, strings.Join(urls, ", "))
+		if s.unlisted(st.Config.Config, responses) {
+			return UnlistedCopy{err}
+		}
+		return err
 	}
 	left, err := replica.StandAlone(s.cfg)
 	if err != nil {
@@ -69,9 +82,9 @@ func (s *starter) force() error {
 
 // quorumOfOthers returns the URLs of peers that show a quorum without this member, if any.
 // Either enough of them are running, perhaps in an election, or one confirms a newer membership.
-func (s *starter) quorumOfOthers(st *raft.Status) (running []string) {
+func (s *starter) quorumOfOthers(st *raft.Status, responses []Response) (running []string) {
 	own := HistoryOf(st)
-	for i, r := range s.host.Survey(s.set.Others) {
+	for i, r := range responses {
 		if r.Err != nil {
 			continue
 		}
@@ -94,6 +107,21 @@ func (s *starter) quorumOfOthers(st *raft.Status) (running []string) {
 		return nil
 	}
 	return running
+}
+
+// unlisted reports whether this process's name and address differ from those of all known members.
+func (s *starter) unlisted(config raft.Configuration, responses []Response) bool {
+	var known []ListedMember
+	for _, m := range config.Members {
+		known = append(known, ListedMember{PeerURLs: strings.Split(m.Address, ",")})
+	}
+	for _, r := range responses {
+		known = append(known, r.Members...)
+	}
+	return !slices.ContainsFunc(known, func(m ListedMember) bool {
+		same, _ := s.host.SameURLs(s.set.URLs, m.PeerURLs) // a name without an address leads to no member
+		return same || overlap(s.set.URLs, m.PeerURLs) || m.Name == s.set.Name
+	})
 }
 
 func overlap(a, b []string) bool {

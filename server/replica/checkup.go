@@ -54,6 +54,9 @@ func Check(fs vfs.FS, dir, logDir string) (*Checkup, error) {
 // Configuration lists the members that the cluster had.
 func (s *Salvaged) Configuration() raft.Configuration { return s.config }
 
+// Content returns the data at Last, for Restore. Begin and View must not be called afterwards.
+func (s *Salvaged) Content() *state.Import { return s.state.Content() }
+
 // View returns the data at Last; nil if none can be read.
 func (s *Salvaged) View() *state.View {
 	if s.state == nil {
