@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -60,7 +61,7 @@ func install(command string, cfg Config, file string, o ImportOptions) (r Restor
 			return r, err
 		}
 	}
-	if err := in.checkForeign(); err != nil {
+	if err := in.checkFolder(); err != nil {
 		return r, err
 	}
 	if cfg.WALDir == "" {
@@ -102,13 +103,17 @@ func newInstallation(command string, cfg Config, file string, o ImportOptions) (
 	return in, nil
 }
 
-// checkForeign refuses to restore beside etcd's member folder, since the member would not start.
-func (in *installation) checkForeign() error {
+// checkFolder refuses to create data beside the member's volume, and to restore beside etcd's member
+// folder, since the member would not start.
+func (in *installation) checkFolder() error {
+	f := folderOf(in.fs, in.set)
+	state, err := f.Examine()
+	if state == datadir.VolumeOnly {
+		return refuseFolder(f.Dirs, state)
+	}
 	if in.command != restoreCommand {
 		return nil
 	}
-	f := folderOf(in.fs, in.set)
-	state, err := f.Examine()
 	if err == nil && (state == datadir.EtcdOnly || state == datadir.EtcdBeside || state == datadir.ImportedInPlace) {
 		err = fmt.Errorf("%w: %s holds etcd's database; stop etcd if it runs there, run `%s`, and repeat the restore",
 			ErrForeign, f.Folder(), moveFolder(f.Dirs, freeEtcdFolder(f.Data)))
@@ -187,7 +192,8 @@ func (in *installation) run() (r Restored, err error) {
 			r.OldData = append(r.OldData, dir)
 		}
 	}
-	if err := folderOf(in.fs, in.set).Mark(0); err != nil {
+	folder := folderOf(in.fs, in.set)
+	if err := cmp.Or(folder.Mark(0), folder.MarkUnused()); err != nil {
 		return r, err
 	}
 	return r, errors.Join(removeScratch(in.set.DataDir), removeInstallMarker(in.fs, in.set.DataDir))

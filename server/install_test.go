@@ -231,7 +231,9 @@ func TestImportIntoEtcdDirectory(t *testing.T) {
 	if !strings.Contains(log.String(), "etcd's member folder predates") {
 		t.Errorf("no warning in\n%s", &log)
 	}
-	noError(t, os.WriteFile(database, content, 0o600), os.Chtimes(database, time.Unix(1, 0), time.Unix(1, 0)))
+	// An import by a released version has no record, until the next start adds the record.
+	noError(t, os.Remove(datadir.Dirs{Data: cfg.DataDir}.Record()), startError(cfg), os.Chmod(database, 0o660), startError(cfg))
+	noError(t, os.WriteFile(database, append(content, 0), 0o600), os.Chtimes(database, time.Unix(1, 0), time.Unix(1, 0)))
 	if err := startError(cfg); !errors.Is(err, ErrForeign) {
 		t.Errorf("start with a replaced database: %v", err)
 	}

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"runtime/debug"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -51,6 +53,9 @@ func (s *Server) checkMemberFolder() error {
 	if state == datadir.ImportedInPlace {
 		s.log.Warn("etcd's member folder predates this member's data and is not used; move the folder away", "command", moveFolder(f.Dirs, freeEtcdFolder(f.Data)))
 	}
+	if err == nil && f.FolderElsewhere() {
+		s.log.Warn("the member folder is a mount point or symbolic link, but Holdfast stores the data next to that folder; make sure that the whole data directory is on a persistent volume", "data-dir", f.Data)
+	}
 	return err
 }
 
@@ -69,10 +74,21 @@ func (s *Server) settleMemberFolder() error {
 			}
 		}
 		if f.HasWAL() {
-			s.warnUnmarked(f.Mark(1))
+			s.warnUnmarked(cmp.Or(f.Mark(1), f.markEarlierImport()))
 		}
 		return nil
 	})
+}
+
+// markEarlierImport completes an import into etcd's data directory that a released version made.
+func (f memberFolder) markEarlierImport() error {
+	if _, err := os.Stat(f.Marker()); err == nil || f.MarkedUnused() {
+		return nil
+	}
+	if state, err := f.Examine(); state != datadir.ImportedInPlace {
+		return err
+	}
+	return f.MarkUnused()
 }
 
 func (s *Server) resetOrImport(f memberFolder) error {

@@ -26,22 +26,30 @@ func refuseFolder(d datadir.Dirs, state datadir.State) error {
 	folder, keep := shellPath(d.Folder()), "rm "+shellPath(d.Record())
 	switch state {
 	case datadir.RemovedEarlier:
-		dirs := shellPath(d.Data)
-		if d.WAL != d.Data {
-			dirs += " --wal-dir=" + shellPath(d.WAL)
-		}
 		return fmt.Errorf("%w: %s was removed, but the data may have been used or replaced since, for example by an earlier release; "+
 			"to keep the data, run `%s`; to reset the member, run `holdfast recover --set-aside %s && rm -r %s`",
-			ErrMemberFolder, folder, keep, dirs, folder)
+			ErrMemberFolder, folder, keep, dirArguments(d.Data, d.WAL), folder)
 	case datadir.FolderOnly:
 		return fmt.Errorf("%w: %s exists without the data, which Holdfast stores next to that folder; copy or mount the whole data directory; to start empty, run `rm -r %s`",
 			ErrMemberFolder, folder, folder)
+	case datadir.VolumeOnly:
+		return fmt.Errorf("%w: %s is a mount point or symbolic link, but Holdfast stores the data next to that folder, outside that volume; "+
+			"to store the data on the volume, pass --data-dir=%s; if the volume holds etcd's data, first run `holdfast import` with that flag",
+			ErrMemberFolder, folder, shellPath(filepath.Join(d.Folder(), "holdfast")))
 	case datadir.OtherFolder:
 		return fmt.Errorf("%w: %s is an older copy or belongs to another member, and restores no data, because Holdfast stores the data next to that folder; "+
 			"%srestore the whole data directory or a snapshot; to serve the current data, run `%s`",
 			ErrMemberFolder, folder, earlierReset(d), keep)
 	}
 	return nil
+}
+
+// dirArguments names a member's directories on the command line of holdfast recover.
+func dirArguments(dataDir, walDir string) string {
+	if walDir == dataDir {
+		return shellPath(dataDir)
+	}
+	return shellPath(dataDir) + " --wal-dir=" + shellPath(walDir)
 }
 
 // earlierReset returns a clause that names where a reset may have put the data, or "".

@@ -285,6 +285,60 @@ var folderStories = map[string]func(m *folderMember){
 		m.follow(m.refuses(ErrForeign)[0])
 		m.serves("new", "new")
 	},
+	"folder on its own volume": func(m *folderMember) {
+		volume := filepath.Join(m.TempDir(), "volume")
+		log := new(syncBuffer)
+		m.cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
+		noError(m.T, os.Rename(m.Folder(), volume), os.Symlink(volume, m.Folder()))
+		m.serves("old", "new")
+		if !strings.Contains(log.String(), "mount point or symbolic link") {
+			m.Error("the existing member logged no warning")
+		}
+		fresh := newFolderMember(m.T, false)
+		noError(m.T, os.Symlink(m.TempDir(), fresh.Folder()))
+		fresh.refuses(ErrMemberFolder)
+		if _, err := Import(fresh.cfg, m.backup(), false); !errors.Is(err, ErrMemberFolder) {
+			m.Errorf("import: %v", err)
+		}
+		fresh.cfg.DataDir, fresh.cfg.WALDir = filepath.Join(fresh.Folder(), "holdfast"), ""
+		fresh.serves("", "new")
+	},
+	"import in place, then changed file times": func(m *folderMember) {
+		m = newFolderMember(m.T, false)
+		m.addEtcdFiles("stopped")
+		_, err := Import(m.cfg, m.Database(), true)
+		noError(m.T, err, os.Chmod(m.Database(), 0o660), os.Chmod(m.Folder(), 0o770), os.Chtimes(m.Database(), time.Now(), time.Now()))
+		m.serves("later", "new")
+		m.serves("new", "new")
+		copied := newFolderMember(m.T, false)
+		noError(m.T, os.CopyFS(copied.Data, os.DirFS(m.Data)), startError(copied.listening()))
+		m.addEtcdFiles("restored")
+		noError(m.T, os.Chtimes(filepath.Join(m.WAL, datadir.LockFile), time.Time{}, time.Now().Add(time.Hour)))
+		m.refuses(ErrForeign)
+	},
+	"superblock copied after the WAL": func(m *folderMember) {
+		saved := m.TempDir()
+		c := &cluster{t: m.T, configs: []Config{m.listening()}, members: make([]*Server, 1)}
+		c.start(0)
+		c.ready(0)
+		segments, err := filepath.Glob(filepath.Join(m.Data, "*.wal"))
+		for _, name := range segments {
+			content, err := os.ReadFile(name)
+			if !os.IsNotExist(err) { // the start recycles a segment
+				noError(m.T, err, os.WriteFile(filepath.Join(saved, filepath.Base(name)), content, 0o600))
+			}
+		}
+		noError(m.T, err)
+		c.put("later")
+		c.stop()
+		noError(m.T, os.Rename(filepath.Join(m.Data, "super"), filepath.Join(saved, "super")), os.RemoveAll(m.Data), os.Rename(saved, m.Data))
+		if err := startError(m.listening()); !strings.Contains(fmt.Sprint(err), "copied while the member ran") {
+			m.Fatal(err)
+		}
+		_, err = Recover(m.dirs(), true)
+		noError(m.T, err)
+		m.serves("old", "new")
+	},
 	"etcd's files beside the data": func(m *folderMember) {
 		m.addEtcdFiles("restored")
 		m.follow(m.refuses(ErrForeign)[0])

@@ -58,7 +58,7 @@ func (s *Server) openMember(addresses *front.Addresses) (err error) {
 	return s.member.Open(s.fs, func(cfg replica.Config) (_ *recovery.Started, err error) {
 		cfg.RevisionFloor = revisionFloor(time.Now())
 		if s.started, err = s.startOrClone(finder.Host(), set, cfg); err != nil {
-			return nil, err
+			return nil, s.explainMixedCopy(err)
 		}
 		if !s.started.Rejoined { // otherwise the new WAL is complete later (reportRejoined)
 			s.metrics.LogHealed(s.started.DamagedEntries)

@@ -52,6 +52,17 @@ func (s *Server) checkSecondWAL() error {
 		"move super, *.wal and *.spare out of the data directory; to use the other WAL, omit --wal-dir", dir, walDir, shellPath(dir))
 }
 
+// explainMixedCopy names the ordinary causes of an incomplete WAL. The start is refused all the same,
+// because the files look exactly like those of a disk that has lost acknowledged writes.
+func (s *Server) explainMixedCopy(err error) error {
+	if !errors.Is(err, wal.ErrCorrupt) {
+		return err
+	}
+	return fmt.Errorf("%w. A directory also fails this way if it was copied while the member ran, or if a copy was written over newer files: "+
+		"in those cases run `holdfast recover --accept-loss %s`, or put a copy of the stopped member into an empty directory",
+		err, dirArguments(s.settings.DataDir, s.settings.WALDir))
+}
+
 func (s *Server) checkInstalled(hasWAL bool) error {
 	dir := s.settings.DataDir
 	names, err := s.fs.List(dir)

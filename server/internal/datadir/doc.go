@@ -12,5 +12,6 @@
 // was written by a released version, and is never reset.
 //
 // examine.go decides what a start must do, marks.go writes both files, change.go performs resets
-// and imports, and etcd.go and etcd_wal.go read etcd's files.
+// and imports, volume.go detects a folder on its own volume, and etcd.go and etcd_wal.go read etcd's
+// files.
 package datadir

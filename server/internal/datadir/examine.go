@@ -33,10 +33,15 @@ const (
 	FolderOnly
 	// OtherFolder: the folder was replaced by an older copy, or by another member's folder.
 	OtherFolder
+	// VolumeOnly: there is no data yet, and only the folder is on a volume (see FolderElsewhere).
+	VolumeOnly
 )
 
 // Examine reads the directories and changes nothing.
 func (d Dirs) Examine() (State, error) {
+	if d.FolderElsewhere() && !d.used() {
+		return VolumeOnly, nil
+	}
 	m, err := d.load()
 	if err != nil {
 		return 0, err
@@ -51,7 +56,7 @@ func (d Dirs) Examine() (State, error) {
 	switch {
 	case etcd && unmarked && !d.used():
 		return EtcdOnly, nil
-	case etcd && unmarked && d.HasWAL() && d.predatesData():
+	case etcd && unmarked && d.HasWAL() && d.predatesData(m.record.Unused):
 		return ImportedInPlace, nil
 	case etcd && removed && !usedSince && !m.record.Imported.sameFile(d.Database()):
 		return EtcdOnly, nil
@@ -72,7 +77,7 @@ func (d Dirs) Examine() (State, error) {
 // ChangeDue reports whether the state is Removed or EtcdOnly. Unlike Examine, ChangeDue does not
 // read an imported database.
 func (d Dirs) ChangeDue() bool {
-	if m, err := d.load(); err != nil || m.marker.ID != 0 {
+	if m, err := d.load(); err != nil || m.marker.ID != 0 || m.record.ID == 0 && d.used() {
 		return false
 	}
 	state, _ := d.Examine() // Plain after an error
@@ -110,9 +115,27 @@ func (d Dirs) used() bool {
 // LockFile is the file that wal.Lock creates. Nothing ever writes to the file.
 const LockFile = "LOCK"
 
-// predatesData reports whether etcd's folder has been untouched since before the member's data
-// was created, as after `holdfast import` into etcd's own data directory.
-func (d Dirs) predatesData() bool {
+// predatesData reports whether etcd's database is still as it was when the member's data was
+// created, as after `holdfast import` into etcd's own data directory. The content decides, because
+// chown, chmod, touch and cp change the file's times.
+func (d Dirs) predatesData(unused fingerprint) bool {
+	if unused == (fingerprint{}) {
+		return d.untouchedSinceLock()
+	}
+	now, err := fingerprintOf(d.Database())
+	switch {
+	case err != nil:
+		return d.untouchedSinceLock()
+	case now.Hash == unused.Hash && now.Modified != unused.Modified:
+		_, notRestore := d.ReadRestore() // etcdutl may have restored the same snapshot again
+		return notRestore != nil
+	}
+	return now == unused
+}
+
+// untouchedSinceLock compares change times. It serves if etcd's user owns the database, or if a
+// released version made the import.
+func (d Dirs) untouchedSinceLock() bool {
 	lock, err := os.Stat(filepath.Join(d.WAL, LockFile))
 	if err != nil || !machine.UnchangedSince(d.Folder(), lock.ModTime()) {
 		return false

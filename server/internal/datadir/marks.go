@@ -58,6 +58,9 @@ type record struct {
 	Boot        uint64           `json:"boot"`
 	// Importing takes this record's place as soon as the WAL has its incarnation.
 	Importing *record `json:"importing,omitempty"`
+	// Unused identifies etcd's database in state ImportedInPlace. All other fields are then zero,
+	// which released versions read as no record.
+	Unused fingerprint `json:"unused,omitzero"`
 }
 
 // marks is the content of both files and of the superblock. A missing part is zero.
@@ -112,6 +115,9 @@ func (d Dirs) Mark(opens uint64) error {
 		return err
 	}
 	if found, err := d.hasDatabase(); err != nil || found && m.marker.Imported == (fingerprint{}) {
+		if m.record.Unused != (fingerprint{}) && m.record.Importing == nil {
+			return err
+		}
 		return cmp.Or(err, recovery.DropNote(d.FS, d.Record()))
 	}
 	next := folder{ID: cmp.Or(m.record.ID, m.marker.ID, newID()), Serial: max(m.record.Serial, m.marker.Serial) + 1, Imported: m.marker.Imported}
@@ -122,6 +128,27 @@ func (d Dirs) Mark(opens uint64) error {
 		return err
 	}
 	return recovery.SaveNote(d.FS, d.Record(), record{folder: next, Incarnation: m.incarnation, Boot: m.boot + opens})
+}
+
+// MarkUnused records that the member's data supersedes the database in a folder that belongs to
+// etcd. It does nothing if there is no such database, or if the database is unreadable.
+func (d Dirs) MarkUnused() error {
+	m, err := d.load()
+	if err != nil || m.marker.ID != 0 || m.record.ID != 0 {
+		return err
+	}
+	unused, err := fingerprintOf(d.Database())
+	if err != nil || unused == m.record.Unused {
+		return nil
+	}
+	return recovery.SaveNote(d.FS, d.Record(), record{Unused: unused})
+}
+
+// MarkedUnused reports whether MarkUnused wrote the record. The folder then has no marker.
+func (d Dirs) MarkedUnused() bool {
+	var r record
+	_, err := recovery.LoadNote(d.FS, d.Record(), &r)
+	return err == nil && r.Unused != fingerprint{}
 }
 
 // Outdated reports whether there is a WAL that the record does not describe. Outdated is false

@@ -81,7 +81,10 @@ func (g *fileGuard) findLoss() error {
 func (g *fileGuard) watchMarker(d datadir.Dirs) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if _, err := os.Stat(d.Record()); err == nil && g.FS != nil {
+	if d.FS = g.FS; d.FS == nil {
+		return
+	}
+	if _, err := os.Stat(d.Record()); err == nil && !d.MarkedUnused() {
 		g.marker = d.Marker()
 	}
 }
