@@ -58,7 +58,7 @@ func (s *Server) clone(fs disk.FS, dirs DataDirs, found *replica.Salvaged, set r
 	if err != nil {
 		return fmt.Errorf("--force-new-cluster: install the clone: %w", err)
 	}
-	s.log.Warn("--force-new-cluster: the original cluster is running and lists neither this name nor this address, so this copy becomes a separate cluster",
+	s.log.Warn("cloned a running cluster: the original lists neither this name nor this address, so --force-new-cluster made this copy a separate cluster",
 		"cluster-id", settings.Hex(c.Cluster), "original-cluster-id", settings.Hex(found.Cluster), "revision", found.Revision, "missing", found.Missing, "old-data", old)
 	return nil
 }

@@ -34,8 +34,7 @@ const (
 
 // revisionFloor converts the time to a revision. It returns 1 if the clock is implausible.
 func revisionFloor(now time.Time) int64 {
-	const step = time.Second / revisionsPerSecond
-	reading := int64(now.Sub(revisionEpoch) / step) // Sub saturates
+	reading := (now.UnixMicro() - revisionEpoch.UnixMicro()) / (1e6 / revisionsPerSecond)
 	if reading < 1 || reading > clockReadingMax {
 		return 1
 	}
