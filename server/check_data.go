@@ -24,6 +24,10 @@ type DataCheck struct {
 	// SetAside is the name of the data if it was set aside, as "holdfast set-aside list" shows it.
 	SetAside string `json:"set_aside,omitempty"`
 
+	// ReadErrors has the first I/O error of each file. The other fields treat unreadable data as
+	// lost, although it may be intact: check the disk before you act on them.
+	ReadErrors []string `json:"read_errors,omitempty"`
+
 	Member  string `json:"member_id"`
 	Name    string `json:"member_name,omitempty"`
 	Cluster string `json:"cluster_id"`
@@ -108,13 +112,8 @@ func (c *DataCheck) Damaged() bool {
 // CheckData reads all of a stopped member's data and changes nothing.
 func CheckData(d DataDirs) (c DataCheck, err error) {
 	err = d.lockedForReading(func(fs disk.FS) error {
-		found, err := replica.Check(fs, d.Data, d.log())
-		if err != nil {
+		if c, err = d.check(fs); err != nil {
 			return err
-		}
-		c = d.describe(found)
-		if c.Reason == "" && recovery.Superseded(fs, d.Data, found.Log.Super.Incarnation) {
-			c.Verdict, c.Superseded = DataNeedsOperator, true
 		}
 		if c.FolderNotice, err = d.FolderNotice(); err != nil {
 			return err
@@ -126,6 +125,23 @@ func CheckData(d DataDirs) (c DataCheck, err error) {
 		return holdsNoFile(b.Path) // deleted set-aside data leaves an empty directory
 	})
 	return c, err
+}
+
+// check verifies the WAL and the snapshots.
+func (d DataDirs) check(fs disk.FS) (DataCheck, error) {
+	reads := disk.RecordReadErrors(fs)
+	found, err := replica.Check(reads, d.Data, d.log())
+	if err != nil {
+		return DataCheck{}, disk.AfterReadErrors(reads.Failed(), err)
+	}
+	c := d.describe(found)
+	if c.ReadErrors = reads.Failed(); c.ReadErrors != nil && c.Reason != "" {
+		c.Reason = disk.ErrUnreadable.Error()
+	}
+	if c.Reason == "" && recovery.Superseded(fs, d.Data, found.Log.Super.Incarnation) {
+		c.Verdict, c.Superseded = DataNeedsOperator, true
+	}
+	return c, nil
 }
 
 // holdsNoFile reports whether dir is a tree of empty directories.

@@ -50,6 +50,8 @@ type Recovery struct {
 	Committed int64 `json:"committed_revision"`
 	// Missing says what is known to have been acknowledged and isn't on this disk.
 	Missing []string `json:"missing,omitempty"`
+	// ReadErrors has the first I/O error of each file. Missing data may then be intact.
+	ReadErrors []string `json:"read_errors,omitempty"`
 
 	// NewCluster and NewRevision are those that the member begins with after Recover, and
 	// OldData is where its old data lies.
@@ -97,7 +99,7 @@ func RecoverWith(d DataDirs, o RecoverOptions) (r Recovery, err error) {
 			return err
 		}
 		if len(r.Missing) > 0 && !o.AcceptLoss {
-			return fmt.Errorf("%w: %s", ErrLoss, strings.Join(r.Missing, "; "))
+			return disk.AfterReadErrors(r.ReadErrors, fmt.Errorf("%w: %s", ErrLoss, strings.Join(r.Missing, "; ")))
 		}
 		if err := recovery.DropPrepared(fs, d.list()...); err != nil {
 			return err
@@ -172,11 +174,7 @@ func (d DataDirs) locked(f func(disk.FS) error) error {
 }
 
 func (d DataDirs) salvage(fs disk.FS) (*replica.Salvaged, Recovery, error) {
-	s, err := replica.Salvage(fs, d.Data, d.log())
-	if err != nil {
-		return nil, Recovery{}, err
-	}
-	return s, describeSalvaged(s), nil
+	return readSalvaged(fs, func(fs disk.FS) (*replica.Salvaged, error) { return replica.Salvage(fs, d.Data, d.log()) })
 }
 
 func hexID(id raft.NodeID) string { return settings.Hex(uint64(id)) }

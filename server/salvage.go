@@ -34,24 +34,36 @@ func Salvage(d DataDirs, o SalvageOptions) (SalvageResult, error) {
 		return SalvageResult{}, err
 	}
 	r := SalvageResult{File: o.File}
-	found, err := d.readIntact(o.WithoutLog)
+	found, described, err := d.readIntact(o.WithoutLog)
 	if err != nil {
 		return r, err
 	}
-	r.Recovery, r.Keys = describeSalvaged(found), found.View().KV.Keys()
+	r.Recovery, r.Keys = described, found.View().KV.Keys()
 	r.Bytes, err = interchange.Save(o.File, found.View())
 	return r, err
 }
 
-func (d DataDirs) readIntact(withoutLog bool) (found *replica.Salvaged, err error) {
+func (d DataDirs) readIntact(withoutLog bool) (found *replica.Salvaged, r Recovery, err error) {
 	if withoutLog {
-		return replica.SalvageSnapshot(disk.ReadOnly{}, d.Data)
+		return readSalvaged(disk.ReadOnly{}, func(fs disk.FS) (*replica.Salvaged, error) { return replica.SalvageSnapshot(fs, d.Data) })
 	}
 	err = d.lockedForReading(func(fs disk.FS) error {
-		found, err = replica.Salvage(fs, d.Data, d.log())
+		found, r, err = d.salvage(fs)
 		return err
 	})
-	return found, err
+	return found, r, err
+}
+
+// readSalvaged calls read, and describes the result together with the reads that failed.
+func readSalvaged(fs disk.FS, read func(disk.FS) (*replica.Salvaged, error)) (*replica.Salvaged, Recovery, error) {
+	reads := disk.RecordReadErrors(fs)
+	found, err := read(reads)
+	if err != nil {
+		return nil, Recovery{}, disk.AfterReadErrors(reads.Failed(), err)
+	}
+	r := describeSalvaged(found)
+	r.ReadErrors = reads.Failed()
+	return found, r, nil
 }
 
 func (d DataDirs) checkOutside(file string) error {

@@ -80,7 +80,7 @@ func SalvageSnapshot(fs vfs.FS, dir string) (*Salvaged, error) {
 		s.Revision, s.Committed = from.Revision(), from.Revision()
 		return s, nil
 	}
-	return nil, fmt.Errorf("%w in %s (%d are damaged) %s", errNoSnapshot, path.Join(dir, SnapshotDir), len(infos), strings.Join(s.Missing[1:], "; "))
+	return nil, fmt.Errorf("%w in %s (%d are unreadable) %s", errNoSnapshot, path.Join(dir, SnapshotDir), len(infos), strings.Join(s.Missing[1:], "; "))
 }
 
 func salvageOptions(c raft.Configuration) state.Options {
@@ -170,7 +170,7 @@ func (s *Salvaged) findMissing(log *wal.Salvage) {
 		s.Missing = append(s.Missing, c.Reason)
 	}
 	if known := max(log.Last.Index, log.HardState.Commit); known > s.Last.Index {
-		what := fmt.Sprintf("entries %d to %d are damaged or follow damaged entries", s.Last.Index+1, known)
+		what := fmt.Sprintf("entries %d to %d are unreadable or follow unreadable entries", s.Last.Index+1, known)
 		if commit := log.HardState.Commit; commit > s.Last.Index {
 			what += fmt.Sprintf("; those up to %d were committed", commit)
 		}

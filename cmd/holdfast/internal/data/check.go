@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/advice"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/platform"
 	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/internal/setaside"
@@ -29,7 +31,8 @@ start, and the next step. It modifies nothing and works on a read-only mount.
 
 DIR is the member's data directory, or set-aside data such as DIR/set-aside/1, which can be
 read while the member runs. The exit code is 65 if anything is damaged, even if the member
-can repair the damage.`,
+can repair the damage. It is 74 if data can't be read because of I/O errors; such data may
+be intact, so check the disk first.`,
 		Example: `  holdfast check /var/lib/holdfast
   holdfast check -o json /var/lib/holdfast`,
 		Args: cli.ExactArgs(1),
@@ -49,22 +52,50 @@ can repair the damage.`,
 		if err != nil {
 			return walError(err)
 		}
-		if err := p.Print(c, "%s", dataCheckText(&c)); err != nil {
-			return err
-		}
-		if c.Damaged() {
-			return cli.ExitWith(cli.ExitData, fmt.Errorf("%s is damaged", c.DataDir))
-		}
-		return nil
+		return printCheck(p, &c)
 	})
 	return cmd
 }
 
-// dataCheckText explains a check, what to do last.
+// stepLabels matches the left column of the text output.
+var stepLabels = regexp.MustCompile(`(?m)^[a-z]* {2,}`)
+
+// printCheck returns the error with which the command exits.
+func printCheck(p *cli.Printer, c *server.DataCheck) error {
+	var next strings.Builder
+	writeNext(&next, c)
+	steps := next.String()
+	if len(c.ReadErrors) > 0 && (c.Reason != "" || len(c.Missing) > 0) {
+		steps = afterDiskCheck(steps)
+	}
+	report := struct {
+		*server.DataCheck
+		Next string `json:"next"`
+	}{c, stepLabels.ReplaceAllString(strings.TrimSpace(steps), "")}
+	switch err := p.Print(report, "%s%s", dataCheckText(c), steps); {
+	case err != nil || !c.Damaged():
+		return err
+	case len(c.ReadErrors) > 0:
+		return cli.ExitWith(cli.ExitDisk, fmt.Errorf("%s: %w", c.DataDir, disk.ErrUnreadable))
+	}
+	return cli.ExitWith(cli.ExitData, fmt.Errorf("%s is damaged", c.DataDir))
+}
+
+// afterDiskCheck makes the steps conditional on read errors that persist.
+func afterDiskCheck(steps string) string {
+	return `next       check the disk (kernel log, cables, the volume's attachment, file permissions), then repeat
+           this command; accept no loss before that
+then       only if the errors persist: ` + strings.TrimPrefix(steps, "next       ")
+}
+
+// dataCheckText describes the data and the verdict.
 func dataCheckText(c *server.DataCheck) string {
 	var b strings.Builder
 	line := func(what, format string, args ...any) {
 		fmt.Fprintf(&b, "%-10s "+format+"\n", append([]any{what}, args...)...)
+	}
+	for _, failed := range c.ReadErrors {
+		line("I/O error", "%s", failed)
 	}
 	who := "the only member"
 	if c.Members > 1 {
@@ -76,7 +107,7 @@ func dataCheckText(c *server.DataCheck) string {
 	for _, m := range c.Missing {
 		line("", "missing: %s", m)
 	}
-	writeLogCheck(line, &c.Log)
+	writeLogCheck(line, c)
 	for _, s := range c.Snapshots {
 		line("snapshot", "%s (%s, up to entry %d): %s", s.File, cli.BytesText(s.Bytes), s.Index, cmp.Or(s.Damage, "intact"))
 	}
@@ -84,7 +115,6 @@ func dataCheckText(c *server.DataCheck) string {
 		line("other", "%s: %s", beside.Path, beside.What)
 	}
 	line("verdict", "%s", verdictText(c))
-	writeNext(&b, c)
 	return b.String()
 }
 
@@ -103,9 +133,12 @@ func startsText(n uint64) string {
 	return "; started " + cli.Plural(n, "time")
 }
 
-func writeLogCheck(line func(string, string, ...any), log *server.LogCheck) {
-	state := "intact"
-	if len(log.Lost) > 0 {
+func writeLogCheck(line func(string, string, ...any), c *server.DataCheck) {
+	log, state := &c.Log, "intact"
+	switch {
+	case len(log.Lost) > 0 && len(c.ReadErrors) > 0:
+		state = "partly unreadable"
+	case len(log.Lost) > 0:
 		state = "damaged"
 	}
 	line("wal", "entries %d to %d in %s: %s", log.First, log.Last, cli.Plural(uint64(log.Segments), "segment"), state)
@@ -136,6 +169,9 @@ func verdictText(c *server.DataCheck) string {
 	}
 	if c.Superseded {
 		return "the member won't serve: it is superseded by a cluster with another history"
+	}
+	if len(c.ReadErrors) > 0 && c.Reason == "" {
+		return "the member can start, but the disk returned I/O errors; check the disk's health"
 	}
 	switch c.Verdict {
 	case server.DataStarts:

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/server"
 )
 
@@ -78,8 +79,8 @@ func planRecovery(p *cli.Printer, dirs server.DataDirs) error {
 	if len(r.Missing) > 0 {
 		missing = "missing: " + strings.Join(r.Missing, "; ")
 	}
-	return p.Print(r, "term %d, entry %d, revision %d (up to %d certainly committed), member %s of cluster %s, lineage %s; %s\n",
-		r.Term, r.Index, r.Revision, r.Committed, r.Member, r.Cluster, lineageText(r.Lineage), missing)
+	return p.Print(r, "%sterm %d, entry %d, revision %d (up to %d certainly committed), member %s of cluster %s, lineage %s; %s\n",
+		readErrorsText(r.ReadErrors), r.Term, r.Index, r.Revision, r.Committed, r.Member, r.Cluster, lineageText(r.Lineage), missing)
 }
 
 func recoverCluster(cmd *cobra.Command, p *cli.Printer, dirs server.DataDirs, o server.RecoverOptions) error {
@@ -93,7 +94,7 @@ func recoverCluster(cmd *cobra.Command, p *cli.Printer, dirs server.DataDirs, o 
 	if r.Members == 1 {
 		others = "this disk lists no other member, so add each one, and start it with the settings that this prints:\n  " + add
 	}
-	return p.Print(r, `member %s starts cluster %s above revision %d
+	return p.Print(r, `%smember %s starts cluster %s above revision %d
 kept: everything up to revision %d (up to %d certainly committed)
 %s
 next: start this member as before. Once it serves clients, run on each other machine that has data:
@@ -101,7 +102,7 @@ next: start this member as before. Once it serves clients, run on each other mac
 %s
 old data: %s; to undo the recovery, stop all members and run
   holdfast recover --set-aside %s%s
-`, r.Member, r.NewCluster, r.NewRevision, r.Revision, r.Committed, revisionText(r.NewRevision, r.RevisionMin), others, strings.Join(r.OldData, ", "), memberDirs{dirs.Data, dirs.Log}.args(""), moveBack(dirs, r.OldData))
+`, readErrorsText(r.ReadErrors), r.Member, r.NewCluster, r.NewRevision, r.Revision, r.Committed, revisionText(r.NewRevision, r.RevisionMin), others, strings.Join(r.OldData, ", "), memberDirs{dirs.Data, dirs.Log}.args(""), moveBack(dirs, r.OldData))
 }
 
 func setDataAside(p *cli.Printer, dirs server.DataDirs) error {
@@ -123,6 +124,9 @@ func moveBack(dirs server.DataDirs, old []string) string {
 }
 
 func recoverError(err error) error {
+	if errors.Is(err, server.ErrLoss) && errors.Is(err, disk.ErrUnreadable) {
+		return walError(fmt.Errorf("%w\nIf the errors persist, compare the other disks with --plan. If this disk is the most up to date, repeat the command with --accept-loss", err))
+	}
 	if errors.Is(err, server.ErrLoss) {
 		return cli.ExitWith(cli.ExitData, fmt.Errorf("%w\nCompare the other disks with --plan. If this disk is the most up to date, repeat the command with --accept-loss", err))
 	}

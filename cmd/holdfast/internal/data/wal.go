@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -67,32 +68,41 @@ func newWALVerify() *cobra.Command {
 report any damage. "holdfast check" also explains the result and gives the next step.`,
 		Args: cli.ExactArgs(1),
 		RunE: cli.Run(func(cmd *cobra.Command, args []string) error {
-			report, err := wal.Verify(disk.ReadOnly{}, args[0])
-			if err != nil {
-				return walError(err)
+			fs := disk.RecordReadErrors(disk.ReadOnly{})
+			err := verifyWAL(cmd.OutOrStdout(), fs, args[0])
+			if err != nil && fs.Failed() != nil {
+				return walError(disk.AfterReadErrors(fs.Failed(), err))
 			}
-			damaged, err := verifySnapshots(cmd.OutOrStdout(), args[0], report.Super.Cluster)
-			if err != nil {
-				return err
-			}
-			if err := wal.WriteReport(cmd.OutOrStdout(), report); err != nil {
-				return err
-			}
-			switch {
-			case !report.OK():
-				return cli.ExitWith(cli.ExitData, errors.New("the WAL is damaged"))
-			case damaged:
-				return cli.ExitWith(cli.ExitData, errors.New("a snapshot is damaged"))
-			}
-			return nil
+			return err
 		}),
 	}
 }
 
+func verifyWAL(w io.Writer, fs disk.FS, dir string) error {
+	report, err := wal.Verify(fs, dir)
+	if err != nil {
+		return walError(err)
+	}
+	damaged, err := verifySnapshots(w, fs, dir, report.Super.Cluster)
+	if err != nil {
+		return err
+	}
+	if err := wal.WriteReport(w, report); err != nil {
+		return err
+	}
+	switch {
+	case !report.OK():
+		return cli.ExitWith(cli.ExitData, errors.New("the WAL is damaged"))
+	case damaged:
+		return cli.ExitWith(cli.ExitData, errors.New("a snapshot is damaged"))
+	}
+	return nil
+}
+
 // verifySnapshots reads and prints the snapshots in a data directory. Beside a log in a
 // directory of its own (--wal-dir) there are none.
-func verifySnapshots(w io.Writer, dir string, cluster uint64) (damaged bool, err error) {
-	list, err := replica.CheckSnapshots(disk.ReadOnly{}, dir, cluster)
+func verifySnapshots(w io.Writer, fs disk.FS, dir string, cluster uint64) (damaged bool, err error) {
+	list, err := replica.CheckSnapshots(fs, dir, cluster)
 	for _, s := range list {
 		state := "intact"
 		if s.Err != nil {
@@ -108,6 +118,8 @@ func walError(err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, disk.ErrUnreadable):
+		return cli.ExitWith(cli.ExitDisk, err)
 	case errors.Is(err, wal.ErrNew), errors.Is(err, disk.ErrNotExist):
 		return cli.ExitWith(cli.ExitNo, fmt.Errorf("no WAL found: %w", err))
 	case serve.Unusable(err):
@@ -115,4 +127,12 @@ func walError(err error) error {
 	default:
 		return err
 	}
+}
+
+// readErrorsText is the first line of a command's output if reads have failed, and otherwise "".
+func readErrorsText(failed []string) string {
+	if len(failed) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("I/O error: %s. Missing data may be intact: check the disk and repeat the command before you accept any loss\n", strings.Join(failed, "; "))
 }
