@@ -193,7 +193,7 @@ func TestMetricsDocumentIsComplete(t *testing.T) {
 	families := gather(t, newCluster(t, 1).members[0])
 	later := []string{ // registered once there are peers
 		"etcd_network_active_peers", "etcd_network_peer_sent_bytes_total", "etcd_network_peer_received_bytes_total", "etcd_network_peer_sent_failures_total",
-		"etcd_network_peer_received_failures_total", "etcd_network_peer_round_trip_time_seconds", "holdfast_peer_round_trip_seconds",
+		"etcd_network_peer_received_failures_total", "etcd_network_peer_round_trip_time_seconds", "holdfast_peer_round_trip_seconds", "holdfast_peer_path",
 		"etcd_server_client_requests_total",                                                    // once there were requests
 		"promhttp_metric_handler_requests_in_flight", "promhttp_metric_handler_requests_total", // and scrapes
 	}

@@ -48,6 +48,14 @@ groups:
           summary: Member {{ $labels.instance }} of {{ $labels.job }} has no connection to member {{ $labels.Remote }}
           description: If the peer is running, check the network, firewalls and certificates between the two members.
 
+      - alert: HoldfastLinkNotDirect
+        expr: holdfast_peer_path{job=~".*holdfast.*", path=~"inbound|relayed"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Member {{ $labels.instance }} of {{ $labels.job }} cannot dial member {{ $labels.To }}
+          description: The members use a one-way or relayed link. holdfast status shows the error; check firewalls, DNS and the peer URLs.
+
       - alert: HoldfastMemberLags
         expr: max by (job) (etcd_server_proposals_applied_total{job=~".*holdfast.*"}) - on (job) group_right () etcd_server_proposals_applied_total{job=~".*holdfast.*"} > 10000
         for: 5m

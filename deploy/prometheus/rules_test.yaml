@@ -58,6 +58,17 @@ tests:
           - {labels: '{alertname="HoldfastLineagesDiffer"}', value: 1}
           - {labels: '{alertname="HoldfastNeedsOperator", instance="n1"}', value: 1}
           - {labels: '{alertname="HoldfastSetAsideData", instance="n2"}', value: 1}
+  - name: only n1 can dial n2
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_peer_path{job="holdfast", instance="n1", To="b", path="outbound"}', values: 1x30}
+      - {series: 'holdfast_peer_path{job="holdfast", instance="n1", To="c", path="direct"}', values: 1x30}
+      - {series: 'holdfast_peer_path{job="holdfast", instance="n2", To="a", path="inbound"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HoldfastLinkNotDirect", instance="n2"}', value: 1}
   - name: all is well
     interval: 1m
     input_series:

@@ -26,6 +26,18 @@ type Report struct {
 	Conditions    []Condition `json:"conditions,omitempty"`
 	Alarms        []Alarm     `json:"alarms,omitempty"`
 	SetAsideBytes int64       `json:"set_aside_bytes,omitempty"`
+	Links         []Link      `json:"links,omitempty"`
+}
+
+// Link is a member's view of its connection with one peer.
+type Link struct {
+	Peer string `json:"peer_id"`
+	// Path is the name of a transport.Path: direct, outbound, inbound, relayed or down.
+	Path string `json:"path"`
+	// Via is the member that relays the connection.
+	Via string `json:"via_id,omitempty"`
+	// Error is why this member can't dial the peer, if that is known.
+	Error string `json:"error,omitempty"`
 }
 
 // Alarm is an active alarm. Member may be empty, or the ID of a former member.

@@ -30,7 +30,10 @@ func NewProber(path string, secure *tls.Config) *Prober {
 }
 
 // UnhealthyError is a probe's response with a status other than 200.
-type UnhealthyError struct{ url, status, text string }
+type UnhealthyError struct {
+	Code              int // HTTP status
+	url, status, text string
+}
 
 func (e *UnhealthyError) Error() string {
 	return fmt.Sprintf("%s returned %s: %s", e.url, e.status, cli.Visible(e.Reason()))
@@ -73,7 +76,7 @@ func (p *Prober) get(ctx context.Context, endpoint string) ([]byte, error) {
 		return nil, err
 	}
 	if answer.StatusCode != http.StatusOK {
-		return nil, &UnhealthyError{request.URL.String(), answer.Status, strings.TrimSpace(string(text[:min(len(text), 4096)]))}
+		return nil, &UnhealthyError{answer.StatusCode, request.URL.String(), answer.Status, strings.TrimSpace(string(text[:min(len(text), 4096)]))}
 	}
 	return text, nil
 }

@@ -166,6 +166,7 @@ func (c *consoleTest) clusterView() {
 		return ""
 	})
 	c.shows("#cluster", "1 of 3 members can't serve clients", "2 of 3", "of the 2.0 GiB quota", "Alarms none")
+	c.holds("#links", `e.querySelectorAll(".good").length === 1 && e.querySelectorAll(".bad").length === 2`)
 	c.holds("#members", `/(leader|follower)\s+ok\s+\d+\s+\d+\s+0\s+[\d.]+ (Ki)?B of/.test(e.innerText)`)
 	consoleAwait(c.t, func() string {
 		status, _ := exec.Command(c.cluster.holdfast, append([]string{"status"}, c.cluster.flags...)...).Output() // a member is down

@@ -33,6 +33,11 @@ func (m *Member) Report() reason.Report {
 	for _, a := range alarms {
 		report.Alarms = append(report.Alarms, reason.Alarm{Code: alarmCodes[a.Kind], Member: optionalID(a.Member)})
 	}
+	for _, l := range m.Links() {
+		report.Links = append(report.Links, reason.Link{
+			Peer: optionalID(uint64(l.ID)), Path: l.Path.String(), Via: optionalID(uint64(l.Via)), Error: l.LastError,
+		})
+	}
 	return report
 }
 

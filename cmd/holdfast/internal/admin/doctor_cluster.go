@@ -68,6 +68,9 @@ func (d *doctor) checkCluster(ctx context.Context) {
 		}
 		d.addCoded(level, "member "+strings.Join(p.labels, ", "), reason.Condition{Code: p.Reason, Text: cmp.Or(p.Note, p.State)}, p.Next)
 	}
+	for _, f := range linkFindings(rows) {
+		d.add(levelWarning, "links", f.Headline+": "+f.Cause, f.Next)
+	}
 	versions := map[string][]string{}
 	for i := range rows {
 		d.checkMember(&rows[i])
@@ -137,6 +140,8 @@ func (d *doctor) checkPeerPorts(ctx context.Context, rows []memberStatus) {
 		switch heartbeat := time.Duration(d.config.HeartbeatMS) * time.Millisecond; {
 		case platform.Is(err, syscall.ECONNREFUSED) && slices.ContainsFunc(rows, func(r memberStatus) bool { return r.label() == peers[u] && r.waitsBeforeListening() }):
 			d.add(levelNotice, "peer port", fmt.Sprintf("%s of %s is closed while that member waits", u, peers[u]), "see the finding for that member")
+		case err != nil && slices.ContainsFunc(rows, func(r memberStatus) bool { return r.label() == peers[u] && r.State == "ok" }):
+			d.add(levelWarning, "peer port", fmt.Sprintf("%s of %s: %v", u, peers[u], err), "that member serves clients: check firewalls, DNS and its --listen-peer-urls")
 		case err != nil:
 			d.add(levelProblem, "peer port", fmt.Sprintf("%s of %s: %v", u, peers[u], err), "start that member; if it is running, check firewalls and its --listen-peer-urls")
 		case took > heartbeat:

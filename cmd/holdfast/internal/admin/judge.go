@@ -27,7 +27,7 @@ func judge(rows []memberStatus) {
 		case answered(*r):
 			r.judgeServing(rows, majority)
 		default:
-			r.judgeSilent(rows, majority)
+			r.judgeSilent(rows, majority && hasQuorum(rows))
 		}
 		for _, c := range r.conditions {
 			// A member that is ok may still report a stalled disk, or a code of a later version.
@@ -65,7 +65,7 @@ func (r *memberStatus) judgeServing(rows []memberStatus, majority bool) {
 	case r.setIf("full", reason.NoRoomToRejoin):
 	case r.hasAlarm(reason.AlarmCorrupt) && !r.has(reason.Joining):
 		r.set("damaged", reason.Condition{Code: reason.AlarmCorrupt, Text: "alarm CORRUPT"})
-		r.Next = fmt.Sprintf("the member's data differs from its peers': stop the member, run holdfast member replace %s, then etcdctl alarm disarm", cli.Quoted(r.label()))
+		r.Next = r.replaceDamaged(rows)
 	case r.has(reason.NoLeader):
 		r.judgeLeaderless(rows, majority)
 	case r.hasAlarm(reason.AlarmNoSpace):
@@ -73,6 +73,8 @@ func (r *memberStatus) judgeServing(rows []memberStatus, majority bool) {
 		r.judgeFull(rows)
 	case r.setIf("full", reason.DiskFull):
 	case r.setIf("full", reason.MemoryFull):
+	case r.readErr != nil:
+		r.judgeStalled()
 	case r.setIf("joining", reason.Joining):
 	case r.judgeClusterAlarm(rows):
 	case newest > r.Applied+behindMax:
@@ -80,6 +82,42 @@ func (r *memberStatus) judgeServing(rows []memberStatus, majority bool) {
 		r.Next = "the member catches up automatically; if the lag persists, its disk or network is too slow"
 		r.setIf("behind", reason.DiskStalled)
 	}
+}
+
+// replaceDamaged is the next step for a member with a CORRUPT alarm. The member can rejoin only if
+// the others have a quorum without it.
+func (r *memberStatus) replaceDamaged(rows []memberStatus) string {
+	replace := fmt.Sprintf("stop the member, run holdfast member replace %s, then etcdctl alarm disarm", cli.Quoted(r.label()))
+	self := voters([]memberStatus{*r}, true)
+	switch all := voters(rows, false); {
+	case voters(rows, true)-self > all/2:
+		return "the member's data differs from its peers': " + replace
+	case all-self > all/2:
+		return "the member's data differs from its peers': first start the other members, which need a quorum without it; then " + replace
+	case all > 1:
+		return fmt.Sprintf("the member's data differs from its peer's, which has no quorum without it: run holdfast member remove %s, then etcdctl alarm disarm; keep its data, and add the member again with a new data directory", cli.Quoted(r.label()))
+	}
+	return "no other voter has the data: restore a backup (holdfast restore --help), or run etcdctl alarm disarm to continue with this data"
+}
+
+// judgeStalled is about a member that has a leader, but can't complete a linearizable read.
+func (r *memberStatus) judgeStalled() {
+	r.State, r.Note = "stalled", "a linearizable read fails: "+r.readErr.Error()
+	r.Next = "check that this member and the leader can reach each other's peer URLs, and that the leader's disk responds"
+	if cause, found := reason.FirstProblem(r.conditions); found && cause.Code != "" {
+		r.Reason, r.Next = cause.Code, advice.For(cause.Code)
+		if !strings.Contains(r.Note, cause.Text) {
+			r.Note += "; " + cause.Text
+		}
+	}
+}
+
+// hasQuorum reports whether some member can commit a command, such as a membership change. A
+// majority that responds may still have no leader.
+func hasQuorum(rows []memberStatus) bool {
+	return slices.ContainsFunc(rows, func(r memberStatus) bool {
+		return answered(r) && !r.outsider && !r.has(reason.NoLeader) && !memoryOnly(r) && r.readErr == nil
+	})
 }
 
 func (r *memberStatus) judgeLeaderless(rows []memberStatus, majority bool) {
@@ -133,6 +171,8 @@ func (r *memberStatus) findLeader(rows []memberStatus, majority bool) string {
 		return "members whose data directory was removed don't vote: start any stopped member; if no leader follows, back up and restore as advised for those members"
 	case r.member == nil:
 		return "start the other members; if they are running, check that they can reach each other's peer URLs"
+	case majority && slices.ContainsFunc(rows, func(other memberStatus) bool { return other.leader != "" }) && hasQuorum(rows):
+		return "the others have a leader; if this persists, check that this member and the others can reach each other's peer URLs"
 	case majority:
 		return "an election takes seconds; if this persists, check that the members can reach each other's peer URLs"
 	case someNeverStarted(rows):
@@ -164,7 +204,10 @@ func (r *memberStatus) judgeSilent(rows []memberStatus, quorum bool) {
 		r.State = "new"
 		r.Next = "start the member; if it was already started, check its log" +
 			"\nafter a restore or recovery, keep its settings; if the member still has the old data, run " + advice.SetAside +
-			"\nif the member was added, use the settings that holdfast member add printed, or undo the addition: holdfast member remove " + r.ID
+			"\nif the member was added, use the settings that holdfast member add printed"
+		if quorum {
+			r.Next += ", or undo the addition: holdfast member remove " + r.ID
+		}
 	case r.problem == errOtherData:
 		r.State, r.Reason, r.Next = "waiting", reason.OtherCluster, "stop the member, and on its machine run "+advice.SetAside
 	case waits:
@@ -172,12 +215,15 @@ func (r *memberStatus) judgeSilent(rows []memberStatus, quorum bool) {
 		if cause.Code == reason.Rejoining && quorum {
 			r.Next = "wait: rejoining takes seconds. If this persists, check the member's log"
 		}
+		if cause.Code == reason.StateDiverged && !quorum {
+			r.Next = "test that machine's memory, and start the other members: this member can be replaced only while they have a quorum"
+		}
 	case errors.Is(r.problem, conn.ErrSilent):
 		r.State, r.Next = "waiting", "check the member's log for the cause"
 	case r.member == nil:
 		r.Next = "start the member, or correct --endpoints"
 	case !quorum:
-		r.Next = "start the member: the cluster is unavailable without a quorum"
+		r.Next = "start the member: the cluster is unavailable without a quorum\nif too many machines or disks are lost: see holdfast recover --help"
 	default:
 		r.Next = fmt.Sprintf("start the member; if its machine or disk is lost: holdfast member replace %s", cli.Quoted(name))
 	}

@@ -71,11 +71,28 @@ func TestJudge(t *testing.T) {
 		{"memory of the quorum", []memberStatus{rowOfMember(1, "a", noting("[memory-full] no quorum of connected members has memory")), rowOfMember(2, "b")}, "full", "is down: start it"},
 		{"quota, raised by two", []memberStatus{rowOfMember(2, "b", noting("memberID:1 alarm:NOSPACE", "memberID:2 alarm:NOSPACE")), rowOfMember(1, "a", noting("memberID:1 alarm:NOSPACE", "memberID:2 alarm:NOSPACE"))}, "full", "etcdctl alarm disarm"},
 		{"another one's quota", []memberStatus{rowOfMember(1, "a", noting("memberID:2 alarm:NOSPACE")), rowOfMember(2, "b", noting("memberID:2 alarm:NOSPACE"))}, "ok", ""},
-		{"damaged", []memberStatus{rowOfMember(1, "a", noting("memberID:1 alarm:CORRUPT")), rowOfMember(2, "b")}, "damaged", "member replace a"},
+		{"damaged", []memberStatus{rowOfMember(1, "a", noting("memberID:1 alarm:CORRUPT")), rowOfMember(2, "b")}, "damaged", "member remove a"},
+		{"one of three is damaged", []memberStatus{rowOfMember(1, "a", noting("memberID:1 alarm:CORRUPT")), rowOfMember(2, "b"), rowOfMember(3, "c")}, "damaged", "peers': stop the member, run holdfast member replace a"},
+		{"damaged, and one is away", []memberStatus{rowOfMember(1, "a", noting("memberID:1 alarm:CORRUPT")), rowOfMember(2, "b"), rowOfMember(3, "c", silent(down))}, "damaged", "first start the other members"},
+		{"the only voter is damaged", []memberStatus{rowOfMember(1, "a", noting("memberID:1 alarm:CORRUPT"))}, "damaged", "restore a backup"},
 	} {
 		judge(c.rows)
 		if got := c.rows[0]; got.State != c.state || !strings.Contains(got.Next, c.next) || (c.state == "ok") != (got.Next == "") {
 			t.Errorf("%s: %s, %q; want %s, %q", c.name, got.State, got.Next, c.state, c.next)
+		}
+	}
+}
+
+// A majority that responds can't change the membership unless it has a working leader.
+func TestNoMembershipAdviceWithoutQuorum(t *testing.T) {
+	diverged := &conn.WaitingError{Address: "a", Reason: "[state-diverged] the state differs"}
+	for _, others := range []func(*memberStatus){noting("etcdserver: no leader"), func(r *memberStatus) { r.readErr = errors.New("timeout") }} {
+		for _, absent := range []error{errors.New("refused"), errNotStarted, diverged} {
+			rows := []memberStatus{rowOfMember(1, "a", silent(absent)), rowOfMember(2, "b", others), rowOfMember(3, "c", others)}
+			judge(rows)
+			if next := rows[0].Next; strings.Contains(next, "member replace") || strings.Contains(next, "member remove") {
+				t.Errorf("%v, while the others are %s: %s", absent, rows[1].State, next)
+			}
 		}
 	}
 }

@@ -140,6 +140,8 @@ func (r *replacement) refuseRunning(own *memberStatus, moves bool) error {
 		return cli.ExitWith(cli.ExitNo, fmt.Errorf("%s is running with damaged data: stop it first, then repeat the command", name))
 	case own.State == "leaderless":
 		return cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("%s is running but has no leader: holdfast status shows the next step", name))
+	case own.State == "stalled" && !own.has(reason.Joining):
+		return cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("%s is running but can't complete a read: holdfast status shows the next step", name))
 	case own.has(reason.Joining): // an earlier command has come so far
 		return nil
 	default:

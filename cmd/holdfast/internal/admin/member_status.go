@@ -29,8 +29,8 @@ type memberStatus struct {
 	Revision int64  `json:"revision,omitempty"`
 	DBBytes  int64  `json:"db_bytes,omitempty"`
 	Note     string `json:"note,omitempty"`
-	// State is one word: ok, away, waiting, joining, leaderless, behind, full, damaged, new, alarm,
-	// split, swapped or unlisted.
+	// State is one word: ok, away, waiting, joining, leaderless, stalled, behind, full, damaged, new,
+	// alarm, split, swapped or unlisted.
 	State string `json:"state"`
 	// Reason is the cause of a state other than ok, if the cause is known.
 	Reason reason.Code `json:"reason,omitempty"`
@@ -38,6 +38,8 @@ type memberStatus struct {
 	Next          string   `json:"next,omitempty"`
 	Notices       []notice `json:"notices,omitempty"`
 	SetAsideBytes int64    `json:"set_aside_bytes,omitempty"`
+	// Links is empty for etcd, and for members that don't report their links.
+	Links []reason.Link `json:"links,omitempty"`
 
 	member     *pb.Member   // the listed member that advertises the endpoint, or nil
 	lists      []*pb.Member // the endpoint's own member list, or nil
@@ -49,6 +51,7 @@ type memberStatus struct {
 	alarms     []reason.Alarm // of all members
 	quota      int64
 	problem    error // why the endpoint doesn't serve
+	readErr    error // why a linearizable read failed although the member has a leader
 	denied     error // why the endpoint refused this user
 }
 
@@ -132,7 +135,7 @@ func (r *memberStatus) addReport(report *reason.Report) {
 	if r.ID != "" && r.ID != report.Member {
 		return // a load balancer chose two members
 	}
-	r.reported, r.Name, r.SetAsideBytes = true, report.Name, report.SetAsideBytes
+	r.reported, r.Name, r.SetAsideBytes, r.Links = true, report.Name, report.SetAsideBytes, report.Links
 	r.conditions, r.alarms = slices.Concat(report.Conditions, r.conditions), report.Alarms
 	if r.ID != "" {
 		r.Lineage = cmp.Or(r.Lineage, report.Lineage) // a proxy may drop the header

@@ -22,6 +22,7 @@ func NewMonitor(flags *conn.ClientFlags, config clientv3.Config) *Monitor {
 // Overview is the result of one survey.
 type Overview struct {
 	Members  []MemberOverview `json:"members"`
+	Links    []LinkOverview   `json:"links"`
 	Findings []Finding        `json:"findings"`
 	Alarms   []string         `json:"alarms"`
 	Verdict  string           `json:"verdict"` // the error with which status would exit, or ""
@@ -33,6 +34,12 @@ type MemberOverview struct {
 	Responds bool    `json:"responds"`
 	Quota    int64   `json:"quota,omitempty"` // bytes; 0 if unknown
 	Lag      *uint64 `json:"lag,omitempty"`   // applied entries behind the most advanced member; nil if unknown
+}
+
+// LinkOverview is the link between two members.
+type LinkOverview struct {
+	Name  string `json:"name"`
+	State string `json:"state"` // direct, one-way, down, or "relayed by" and a member
 }
 
 // Survey queries all members. The connection is kept for later surveys, and closed when ctx ends.
@@ -49,6 +56,9 @@ func (m *Monitor) Survey(ctx context.Context) Overview {
 				o.Alarms = append(o.Alarms, name)
 			}
 		}
+	}
+	for _, l := range linksOf(rows) {
+		o.Links = append(o.Links, LinkOverview{l.name(), l.state()})
 	}
 	for i := range o.Members {
 		r := &o.Members[i]

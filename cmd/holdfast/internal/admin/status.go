@@ -25,9 +25,13 @@ import (
 const statusHelp = `Show the role, state and progress of the given endpoints and of every member of their
 cluster. Below the table, each problem is listed with its cause and the next step.
 
-The exit code is 69 if a member doesn't respond or has no leader, if an alarm is active, if
-disks are swapped, or if the endpoints belong to different clusters, lineages or leaders.
-Notices, such as set-aside data, don't change the exit code.
+The exit code is 69 if a member doesn't respond, has no leader or can't complete a
+linearizable read within --timeout, if an alarm is active, if disks are swapped, or if the
+endpoints belong to different clusters, lineages or leaders. Notices, such as set-aside
+data, don't change the exit code.
+
+The links between members are listed if any is one-way, relayed or down. Such a link is a
+warning, and doesn't change the exit code either.
 
 The command needs no quorum. If no member can list the others, or login is impossible, the
 table shows only the given endpoints, so pass all of them.
@@ -176,6 +180,9 @@ func printStatus(w io.Writer, rows []memberStatus, color bool) error {
 		return err
 	}
 	var text strings.Builder
+	if line := linksLine(linksOf(rows)); line != "" {
+		fmt.Fprintf(&text, "\n%s\n", line)
+	}
 	for _, f := range findingsOf(rows) {
 		if color && f.Problem {
 			f.Headline = "\x1b[1;31m" + f.Headline + "\x1b[0m"
@@ -194,11 +201,12 @@ type Finding struct {
 	Next     string `json:"next"`
 }
 
-// findingsOf returns the problems, then the notices.
+// findingsOf returns the problems, then the links that aren't direct, then the notices.
 func findingsOf(rows []memberStatus) (findings []Finding) {
 	for _, p := range problemsOf(rows) {
 		findings = append(findings, Finding{true, p.headline(), cli.Visible(p.Note), p.Next})
 	}
+	findings = append(findings, linkFindings(rows)...)
 	var notices []notice
 	labels := map[notice][]string{}
 	for _, r := range rows {
@@ -260,7 +268,7 @@ func verdict(rows []memberStatus) error {
 			continue
 		}
 		all++
-		if !answered(r) && r.State != "split" || r.State == "leaderless" || r.Reason == reason.DataDirRemoved {
+		if !answered(r) && r.State != "split" || r.State == "leaderless" || r.State == "stalled" || r.Reason == reason.DataDirRemoved {
 			down++
 		}
 		add(r.State == "split" || slices.ContainsFunc(rows, r.foreignTo), "the endpoints don't form one cluster")

@@ -45,7 +45,7 @@ func (s surveyor) survey(ctx context.Context, known []*pb.Member) (rows []member
 	if reference.lists != nil {
 		rows = s.askMembers(ctx, reference, rows)
 	}
-	s.confirmLeaders(ctx, rows)
+	s.checkReads(ctx, rows)
 	judge(rows)
 	return rows, reference.lists, err
 }
@@ -140,21 +140,4 @@ func endpointOf(m *pb.Member) string {
 		return "(not started)"
 	}
 	return m.ClientURLs[0]
-}
-
-// confirmLeaders tells a split brain from an election that happened during the survey. Once two
-// leaders have been seen, a deposed leader can't complete a linearizable read in its old term.
-func (s surveyor) confirmLeaders(ctx context.Context, rows []memberStatus) {
-	seen := slices.Clone(rows)
-	eachRow(rows, func(r *memberStatus) {
-		rival := func(other memberStatus) bool {
-			return other.leader != "" && other.leader != r.leader && !r.foreignTo(other)
-		}
-		if r.leader == "" || !slices.ContainsFunc(seen, rival) || !s.readsWithQuorum(ctx, r) {
-			return
-		}
-		again := memberStatus{Endpoint: r.Endpoint}
-		s.ask(ctx, &again)
-		r.confirmed = again.leader == r.leader && again.Term == r.Term
-	})
 }

@@ -89,20 +89,3 @@ func (s surveyor) askReady(ctx context.Context, row *memberStatus) {
 		row.fail(err)
 	}
 }
-
-// readsWithQuorum reports whether a linearizable read succeeds at the endpoint.
-func (s surveyor) readsWithQuorum(ctx context.Context, row *memberStatus) bool {
-	if row.reported || s.session == nil {
-		_, err := s.flags.GetPublic(ctx, s.secure, row.Endpoint, "/readyz/linearizable_read")
-		return err == nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.flags.Timeout)
-	defer cancel()
-	conn, err := s.session.Dial(row.Endpoint)
-	if err != nil {
-		return false
-	}
-	defer conn.Close()
-	_, err = pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
-	return err == nil
-}

@@ -18,7 +18,9 @@
  * @typedef {{endpoint: string, name?: string, id?: string, role: string, state: string, term?: number, revision?: number,
  *   db_bytes?: number, quota?: number, lag?: number, responds: boolean}} Member
  * @typedef {{problem: boolean, headline: string, cause: string, next: string}} Finding
- * @typedef {{members: Member[] | null, findings: Finding[] | null, alarms: string[] | null, verdict: string}} Overview
+ * @typedef {{name: string, state: string}} Link
+ * @typedef {{members: Member[] | null, links: Link[] | null, findings: Finding[] | null, alarms: string[] | null,
+ *   verdict: string}} Overview
  */
 
 /**

@@ -11,14 +11,14 @@ const view = byId("cluster");
 const task = new Task(async signal => {
   const overview = await call("cluster", {}, signal);
   const members = (overview.members ?? []).sort((a, b) => nameOf(a).localeCompare(nameOf(b), "en", {numeric: true}));
-  const findings = overview.findings ?? [], alarms = overview.alarms ?? [];
+  const findings = overview.findings ?? [], alarms = overview.alarms ?? [], links = overview.links ?? [];
   const leader = members.filter(m => m.role === "leader").sort((a, b) => (b.term ?? 0) - (a.term ?? 0))[0];
   const responding = members.filter(m => m.responds).length;
   const fullest = members.filter(m => m.db_bytes).sort((a, b) => usage(b) - usage(a))[0];
-  const troubled = findings.some(finding => finding.problem);
+  const attention = findings.some(finding => finding.problem) ? "a member" : links.some(link => link.state !== "direct") ? "a link" : "";
   update(view,
     h("div", {id: "health", role: "status"}, overview.verdict ? banner("bad", h("b", {}, "Unhealthy: "), overview.verdict)
-      : banner(troubled ? "warn" : "good", h("b", {}, troubled ? "The cluster serves clients, but a member needs attention." : "The cluster is healthy."))),
+      : banner(attention ? "warn" : "good", h("b", {}, attention ? `The cluster serves clients, but ${attention} needs attention.` : "The cluster is healthy."))),
     h("div", {class: "figures"},
       figure("leader", "Leader", leader ? nameOf(leader) : "none", !leader, leader && `term ${leader.term}`),
       figure("responding", "Members responding", `${responding} of ${members.length}`, responding < members.length),
@@ -27,6 +27,7 @@ const task = new Task(async signal => {
       figure("alarms", "Alarms", alarms.join(", ") || (responding ? "none" : "unknown"), alarms.length > 0)),
     findings.length > 0 && h("div", {id: "findings", class: "stack"}, ...findings.map(findingView)),
     h("div", {id: "members"}, table(["Member", "Role", "State", "Term", "Revision", "Lag", "Size"], members.map(memberRow))),
+    links.length > 0 && h("div", {id: "links", class: "card"}, h("span", {class: "hint"}, "Links"), ...links.map(linkView)),
     h("p", {id: "surveyed", class: "hint"}, `Surveyed at ${new Date().toLocaleTimeString()}. Lag is the number of log entries that a member has yet to apply, compared with the most advanced member.`));
 }, () => {}, every(1000));
 
@@ -55,6 +56,12 @@ function figure(id, label, value, alarming, detail) {
 function findingView(finding) {
   return h("div", {class: "finding banner " + (finding.problem ? "bad" : "warn")},
     h("h3", {}, finding.headline), h("p", {}, finding.cause), h("p", {}, h("b", {}, "Next step: "), finding.next));
+}
+
+/** @param {import("./api.js").Link} link */
+function linkView(link) {
+  const tone = link.state === "direct" ? "good" : link.state === "down" ? "bad" : "warn";
+  return h("span", {}, link.name, " ", h("b", {class: tone}, link.state));
 }
 
 /** @param {Member} m */
