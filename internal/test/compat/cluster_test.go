@@ -20,20 +20,29 @@ import (
 // settle is how long a test watches for something that must not happen: two election timeouts.
 const settle = 2 * time.Second
 
+// The first two releases predate lineages. An upgrade from any later release is reversible.
+var withoutLineages, reversible = proc.Releases[:2], proc.Releases[2:]
+
 // forEachRelease runs a test on a three-member cluster of each released binary.
-func forEachRelease(t *testing.T, test func(t *testing.T, cluster *proc.Cluster, binary string)) {
+func forEachRelease(t *testing.T, commits []string, test func(t *testing.T, cluster *proc.Cluster, binary string)) {
 	t.Parallel()
-	for _, commit := range proc.Releases {
+	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			binary, err := proc.Released(t.Context(), commit)
-			if errors.Is(err, proc.ErrNoCommit) {
-				t.Skip(err)
-			}
-			must(t, err)
+			binary := releasedBinary(t, commit)
 			test(t, proc.StartForTest(t, proc.Options{Binary: binary, Members: 3}), binary)
 		})
 	}
+}
+
+func releasedBinary(t *testing.T, commit string) string {
+	t.Helper()
+	binary, err := proc.Released(t.Context(), commit)
+	if errors.Is(err, proc.ErrNoCommit) {
+		t.Skip(err)
+	}
+	must(t, err)
+	return binary
 }
 
 func must(t *testing.T, err error) {

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,7 +23,8 @@ var release = flag.String("release", "", "write a data directory under this name
 const advertised = "http://127.0.0.1:1"
 
 // TestDataOfReleases opens data directories that releases have written, and wants all that is in them: at the first
-// start, and at a second one, which reads what today's server has written at the first.
+// start, and at a second one, which reads what today's server has written at the first. A release
+// with a reversible upgrade must then find the same.
 func TestDataOfReleases(t *testing.T) {
 	t.Parallel()
 	for _, commit := range proc.Releases {
@@ -36,7 +38,14 @@ func TestDataOfReleases(t *testing.T) {
 			if err := unpack(name+".tar.zst", member.DataDir); err != nil {
 				t.Fatal(err)
 			}
-			for _, time := range []string{"first", "second"} {
+			times := []string{"first", "second"}
+			if slices.Contains(reversible, commit) {
+				times = append(times, "rollback")
+			}
+			for _, time := range times {
+				if time == "rollback" {
+					member.SetBinary(releasedBinary(t, commit))
+				}
 				start(t, member)
 				if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(describe(t, member.ClientURL), "\n")); diff != "" {
 					t.Errorf("%s start: the release had (-), today's server has (+)\n%s", time, diff)

@@ -12,7 +12,8 @@
 //	routes.txt            HTTP paths, with the response to a plain request
 //	methods.txt           gRPC methods
 //	metrics.txt           metrics with types and labels
-//	data/                 a member's data directory from each release, and its expected contents
+//	data/                 a member's data directory from each release, and its expected contents;
+//	                      also a directory that 916dbc68 restored
 //	scenarios/            the simulator's scenario files
 //	program/              a program that uses the packages, and is never adapted to them
 //

@@ -11,7 +11,7 @@ import (
 // A release ignores the removal of the member folder. A later upgrade must not act on that removal,
 // since the member has acknowledged writes in between.
 func TestMemberFolderAfterRollback(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, cluster *proc.Cluster, released string) {
+	forEachRelease(t, withoutLineages, func(t *testing.T, cluster *proc.Cluster, released string) {
 		m := cluster.Members[0]
 		restartWith(t, m, serverBinary)
 		folder := filepath.Join(m.DataDir, "member")

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
@@ -9,8 +10,11 @@ import (
 	"github.com/holdfast-db/holdfast/sim"
 )
 
+const scenarioDir = "../../../sim/scenarios"
+
 // TestScenariosOfReleases parses the scenario files that each release shipped, and plays those
-// without background clients. The others take seconds each; package sim plays their successors.
+// without background clients. The others take seconds each; package sim plays their successors,
+// and every file that is still unchanged.
 func TestScenariosOfReleases(t *testing.T) {
 	t.Parallel()
 	for _, commit := range proc.Releases {
@@ -26,7 +30,8 @@ func TestScenariosOfReleases(t *testing.T) {
 				must(t, err)
 				scenario, err := sim.ParseScenario(string(text))
 				must(t, err)
-				if scenario.Clients == 0 {
+				current, _ := os.ReadFile(filepath.Join(scenarioDir, filepath.Base(file))) // the file may be gone
+				if scenario.Clients == 0 && !bytes.Equal(text, current) {
 					play(t, scenario)
 				}
 			})
@@ -57,5 +62,5 @@ func TestWriteScenarios(t *testing.T) {
 	if *release == "" {
 		t.Skip("only with -release")
 	}
-	must(t, pack("../../../sim/scenarios", filepath.Join("testdata", "scenarios", *release+".tar.zst")))
+	must(t, pack(scenarioDir, filepath.Join("testdata", "scenarios", *release+".tar.zst")))
 }

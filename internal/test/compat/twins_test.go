@@ -20,7 +20,7 @@ const twinKeys = 20
 // so both histories have the same IDs and no lineage. With the current build, the history that
 // has a majority of the mounted disks serves, and the other history keeps its data.
 func TestReleasedTwinsStayApart(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, cluster *proc.Cluster, _ string) {
+	forEachRelease(t, withoutLineages, func(t *testing.T, cluster *proc.Cluster, _ string) {
 		fillAndUnmount(t, cluster, "real")
 		cluster.StartAllForTest(t)
 		fillAndUnmount(t, cluster, "twin")

@@ -18,7 +18,7 @@ import (
 
 // TestRollingUpgrade upgrades a cluster under load, then tries to bring the release back.
 func TestRollingUpgrade(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, cluster *proc.Cluster, released string) {
+	forEachRelease(t, withoutLineages, func(t *testing.T, cluster *proc.Cluster, released string) {
 		finish := keepWriting(t, cluster, "load")
 		last := cluster.Members[2]
 		upgradeAllButLast(t, cluster, released)

@@ -68,9 +68,12 @@ hardened: false
 rejoin: ""
 rpc-server: "holdfast"
 wal-sync: "group"
+batch-policy: ""
+max-inflight-appends: 0
 scrub-interval: "24h0m0s"
 learner-watch: false
 response-memory-bytes: 536870912
+memory-limit-bytes: 0
 nospace-auto-disarm-percent: 0
 enable-v3alpha: false
 socket-options:
