@@ -39,22 +39,21 @@ func (c *cluster) revisionAfterStart(t *testing.T) int64 {
 	return put.Header.Revision
 }
 
-// Only one member has the earlier data, and the other member may be the first leader.
+// Only one member has the earlier data. Its long election timeout makes the other member the leader.
 func TestRestoreExceedsAnyMembersEarlierData(t *testing.T) {
 	c := newCluster(t, 2)
 	file := fileWith(t, downloadSnapshot(t, c.client(0)))
 	c.stop()
-	for _, keeper := range c.configs {
-		noError(t, os.RemoveAll(c.configs[0].DataDir), os.RemoveAll(c.configs[1].DataDir))
-		_, err := ImportSnapshot(keeper, file, ImportOptions{RaiseRevision: aheadOfClock})
+	noError(t, os.RemoveAll(c.configs[0].DataDir), os.RemoveAll(c.configs[1].DataDir))
+	c.configs[0].ElectionMS = 50_000
+	_, err := ImportSnapshot(c.configs[0], file, ImportOptions{RaiseRevision: aheadOfClock})
+	noError(t, err)
+	for _, cfg := range c.configs {
+		_, err := RestoreSnapshot(cfg, file)
 		noError(t, err)
-		for _, cfg := range c.configs {
-			_, err := RestoreSnapshot(cfg, file)
-			noError(t, err)
-		}
-		if got := c.revisionAfterStart(t); got <= aheadOfClock || got >= 1e14 {
-			t.Errorf("%s had the earlier data: revision %d", keeper.Name, got)
-		}
+	}
+	if got := c.revisionAfterStart(t); got <= aheadOfClock || got >= 1e14 {
+		t.Errorf("revision %d", got)
 	}
 }
 
