@@ -47,9 +47,5 @@ func (n *proxies) caller(c *net.TCPConn) int {
 	if members == nil {
 		return unknownMember
 	}
-	var pids []int
-	for _, m := range *members {
-		pids = append(pids, m.Pid())
-	}
-	return socketOwner(c.RemoteAddr().(*net.TCPAddr).Port, c.LocalAddr().(*net.TCPAddr).Port, pids)
+	return faultnet.Dialer(c, *members)
 }
