@@ -22,6 +22,7 @@ packages = $(subst github.com/holdfast-db/holdfast,.,$(shell $(GO) list -f '{{if
 FOR        ?= 10m
 TORTURE_ARGS ?=
 DISK_FAULTS_ARGS ?=
+PROCEDURES_ARGS ?=
 MIX        ?=
 LOCAL_ARGS ?=
 SEEDS      ?= 1..5000
@@ -39,7 +40,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .DEFAULT_GOAL := help
 .PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-simulator test-others
 .PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
-.PHONY: deploy-check sim sim-operators experiments mutants torture torture-tls disk-faults conformance differential clients grpc-check
+.PHONY: deploy-check sim sim-operators experiments mutants torture torture-tls disk-faults procedures conformance differential clients grpc-check
 .PHONY: kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
 .PHONY: build-optimized sim-profile calibration console-etcd labs peers pages secure
 
@@ -191,6 +192,9 @@ disk-faults: ## damage each part of a member's files, for Holdfast and etcd (10 
 	$(GO) run ./internal/test/diskfaults $(if $(MIX),-mix $(MIX) -seed $(SEED)) $(DISK_FAULTS_ARGS)
 
 ##@ Compatibility with etcd
+
+procedures: ## operators' procedures on Holdfast and etcd; PROCEDURES_ARGS='-run restore -v'
+	$(GO) run ./internal/test/procedures $(PROCEDURES_ARGS)
 
 conformance: ## etcd's client test suite; CONFORMANCE='-run TestKV -v'
 	$(GO) test -C internal/test/conformance/embedding -count=1 .

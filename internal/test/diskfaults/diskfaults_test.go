@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/campaign"
 )
 
 // serverBinary is the server under test.
@@ -44,7 +45,7 @@ func try(t *testing.T, title string, args ...string) result {
 	s := holdfast(serverBinary)
 	s.args = append(s.args, args...)
 	plan := newPlan(regexp.MustCompile("^"+regexp.QuoteMeta("Holdfast, "+title)+"$"), s, etcd(""))
-	results, err := runAll(t.Context(), plan, 1, t.TempDir(), &progress{w: t.Output()})
+	results, err := runAll(t.Context(), plan, 1, t.TempDir(), &campaign.Progress{Output: t.Output()})
 	if err != nil || len(results) != 1 {
 		t.Fatalf("%d results: %v", len(results), err)
 	}

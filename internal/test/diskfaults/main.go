@@ -32,6 +32,7 @@ import (
 	"syscall"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/campaign"
 )
 
 func main() {
@@ -57,7 +58,7 @@ func main() {
 		}
 		return
 	}
-	results, err := run(ctx, match, *parallel, &progress{w: os.Stderr, verbose: *verbose})
+	results, err := run(ctx, match, *parallel, &campaign.Progress{Output: os.Stderr, Verbose: *verbose})
 	if *output == "json" {
 		encoder := json.NewEncoder(os.Stdout)
 		encoder.SetIndent("", "  ")
@@ -85,7 +86,7 @@ func mix(ctx context.Context, seed uint64, rounds, parallel int) error {
 	return runMix(ctx, os.Stdout, binary, seed, rounds, parallel)
 }
 
-func run(ctx context.Context, match *regexp.Regexp, parallel int, log *progress) ([]result, error) {
+func run(ctx context.Context, match *regexp.Regexp, parallel int, log *campaign.Progress) ([]result, error) {
 	dir, err := os.MkdirTemp("", "holdfast-disk-faults-")
 	if err != nil {
 		return nil, err

@@ -1,10 +1,11 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/test/campaign"
 )
 
 // writeTables prints, in Markdown, the faults that both servers can have beside each other, then the others.
@@ -32,10 +33,10 @@ func writeTables(w io.Writer, results []result) {
 	for _, f := range quorumFaults {
 		alone = append(alone, []string{f.Name, cell(results, oursName, noQuorum, f.Name)})
 	}
-	writeTable(w, []string{"fault in the WAL", "Holdfast, last segment", "Holdfast, middle", "etcd, last segment", "etcd, middle"}, both)
-	writeTable(w, []string{"fault in a Holdfast-specific structure", "Holdfast"}, own)
-	writeTable(w, []string{"whole-disk or multi-member fault", "Holdfast", "etcd"}, beyond)
-	writeTable(w, []string{"fault that leaves no quorum", "Holdfast"}, alone)
+	campaign.WriteTable(w, []string{"fault in the WAL", "Holdfast, last segment", "Holdfast, middle", "etcd, last segment", "etcd, middle"}, both)
+	campaign.WriteTable(w, []string{"fault in a Holdfast-specific structure", "Holdfast"}, own)
+	campaign.WriteTable(w, []string{"whole-disk or multi-member fault", "Holdfast", "etcd"}, beyond)
+	campaign.WriteTable(w, []string{"fault that leaves no quorum", "Holdfast"}, alone)
 }
 
 // cell has the verdicts after a stop and after a kill; if all is well after both, the slower one.
@@ -55,27 +56,4 @@ func cell(results []result, server string, where where, fault string) string {
 		verdicts = append(verdicts, r.verdict())
 	}
 	return strings.Join(slices.Compact(verdicts), "; killed: ")
-}
-
-// writeTable leaves out rows without a result, and a table without rows.
-func writeTable(w io.Writer, heading []string, rows [][]string) {
-	rows = slices.DeleteFunc(rows, func(row []string) bool { return strings.Join(row[1:], "") == "" })
-	if len(rows) == 0 {
-		return
-	}
-	widths := make([]int, len(heading))
-	rule := make([]string, len(heading))
-	for i := range heading {
-		for _, row := range append(rows, heading) {
-			widths[i] = max(widths[i], len(row[i]))
-		}
-		rule[i] = strings.Repeat("-", widths[i])
-	}
-	for _, row := range slices.Concat([][]string{heading, rule}, rows) {
-		for i, text := range row {
-			fmt.Fprintf(w, "| %-*s ", widths[i], text)
-		}
-		fmt.Fprintln(w, "|")
-	}
-	fmt.Fprintln(w)
 }

@@ -2,13 +2,11 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"os"
 	"regexp"
 	"slices"
-	"sync"
+
+	"github.com/holdfast-db/holdfast/internal/test/campaign"
 )
 
 // trials are run on one cluster.
@@ -73,59 +71,20 @@ func (p *plan) single(trial result, run func(context.Context, string, func(resul
 
 // runAll runs trials on so many clusters at the same time, each in a folder of its own below dir. The results are in the
 // order of the trials.
-func runAll(ctx context.Context, all []trials, parallel int, dir string, log *progress) ([]result, error) {
+func runAll(ctx context.Context, all []trials, parallel int, dir string, log *campaign.Progress) ([]result, error) {
 	for _, t := range all {
-		log.trials += t.count
+		log.Total += t.count
 	}
-	results, errs := make([][]result, len(all)), make([]error, len(all))
-	next := make(chan int)
-	var workers sync.WaitGroup
-	for range parallel {
-		workers.Go(func() {
-			for i := range next {
-				errs[i] = all[i].runIn(ctx, dir, func(r result) {
-					results[i] = append(results[i], r)
-					log.add(r)
-				})
-			}
+	results := make([][]result, len(all))
+	err := campaign.Run(ctx, len(all), parallel, dir, func(i int, dir string) error {
+		err := all[i].run(ctx, dir, func(r result) {
+			results[i] = append(results[i], r)
+			log.Add(r.title(), r.verdict(), r.Line)
 		})
-	}
-	for i := range all {
-		if ctx.Err() == nil {
-			next <- i
+		if err != nil {
+			return fmt.Errorf("%s: %w", all[i].name, err)
 		}
-	}
-	close(next)
-	workers.Wait()
-	return slices.Concat(results...), errors.Join(append(errs, ctx.Err())...)
-}
-
-func (t *trials) runIn(ctx context.Context, parent string, report func(result)) error {
-	dir, err := os.MkdirTemp(parent, "")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	if err := t.run(ctx, dir, report); err != nil {
-		return fmt.Errorf("%s: %w", t.name, err)
-	}
-	return nil
-}
-
-// progress prints a line for each trial that has ended.
-type progress struct {
-	sync.Mutex
-	w             io.Writer
-	verbose       bool
-	trials, ended int
-}
-
-func (p *progress) add(r result) {
-	p.Lock()
-	defer p.Unlock()
-	p.ended++
-	fmt.Fprintf(p.w, "%3d of %d  %s: %s\n", p.ended, p.trials, r.title(), r.verdict())
-	if p.verbose && r.Line != "" {
-		fmt.Fprintf(p.w, "            %s\n", r.Line)
-	}
+		return nil
+	})
+	return slices.Concat(results...), err
 }

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"fmt"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/proc"
+)
+
+// TestManual checks that the manual's tables list exactly the program's exceptions and procedures.
+func TestManual(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/procedures.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var exceptions, all []string
+	var order []*exception
+	names := map[*exception][]string{}
+	for _, p := range procedures {
+		if (p.exception == nil) != (p.wayOut == nil) {
+			t.Errorf("%s: an exception and a way out need each other", p.name)
+		}
+		if p.exception != nil && names[p.exception] == nil {
+			order = append(order, p.exception)
+		}
+		names[p.exception] = append(names[p.exception], "`"+p.name+"`")
+		all = append(all, manualRow(t, p))
+	}
+	for _, e := range order {
+		exceptions = append(exceptions, fmt.Sprintf("| %s | %s | %s |", strings.Join(names[e], ", "), e.prevents, e.wayOut))
+	}
+	for heading, want := range map[string][]string{"Exceptions": exceptions, "Procedures": all} {
+		_, section, _ := strings.Cut(strings.ReplaceAll(string(page), "\r", ""), "\n## "+heading+"\n")
+		section, _, _ = strings.Cut(section, "\n## ")
+		got := slices.DeleteFunc(strings.Split(section, "\n"), func(line string) bool { return !strings.HasPrefix(line, "| `") })
+		if !slices.Equal(got, want) {
+			t.Errorf("the table under %q in docs/procedures.md must have these rows:\n%s", heading, strings.Join(want, "\n"))
+		}
+	}
+}
+
+func manualRow(t *testing.T, p procedure) string {
+	mark, source := "", ""
+	if p.beyondEtcd {
+		mark = " †"
+	}
+	if p.source != "" {
+		u, err := url.Parse(p.source)
+		if err != nil {
+			t.Fatal(err)
+		}
+		label := strings.TrimPrefix(u.Host, "www.")
+		if label == "github.com" {
+			label = strings.Join(strings.Split(u.Path, "/")[1:3], "/")
+		}
+		source = fmt.Sprintf("[%s](%s) ", label, p.source)
+	}
+	return fmt.Sprintf("| `%s`%s | %s | %s|", p.name, mark, p.summary, source)
+}
+
+func TestFailure(t *testing.T) {
+	members := func(states ...string) *outcome {
+		o := &outcome{}
+		for i, state := range states {
+			o.Members = append(o.Members, memberState{Name: fmt.Sprint("n", i+1), State: state})
+		}
+		return o
+	}
+	after := func(o, wayOut *outcome) *outcome { o.WayOut = wayOut; return o }
+	stuck := &outcome{FailedStep: "put: timeout", Members: members(serves, serves).Members}
+	plain, beyond, excepted := procedure{}, procedure{beyondEtcd: true}, procedure{exception: &exception{}}
+	both := members(serves, serves)
+	for _, c := range []struct {
+		name         string
+		p            procedure
+		ours, theirs *outcome
+		fails        bool
+	}{
+		{"both serve", plain, both, both, false},
+		{"only etcd serves", plain, members(serves, exits), both, true},
+		{"the same member fails", plain, members(serves, exits), members(serves, noWrite), false},
+		{"another member fails", plain, members(serves, exits), members(noWrite, serves), true},
+		{"no member is left", plain, members(), both, true},
+		{"without etcd", plain, members(serves, noRead), nil, true},
+		{"without Holdfast", plain, nil, members(exits), false},
+		{"beyond etcd", beyond, members(serves, exits), members(serves, exits), true},
+		{"both lose keys", plain, members(lacksKeys), members(lacksKeys), true},
+		{"a step fails on Holdfast", plain, stuck, members(exits, exits), true},
+		{"a step fails on etcd", plain, both, stuck, true},
+		{"a step fails on etcd, beyond etcd", beyond, both, stuck, false},
+		{"the way out works", excepted, after(members(exits, exits), both), both, false},
+		{"the way out fails", excepted, after(members(exits, exits), members(serves, exits)), both, true},
+		{"wrong data before the way out", excepted, after(members(notUndone), both), both, true},
+	} {
+		if got := failure(c.p, c.ours, c.theirs); (got != "") != c.fails {
+			t.Errorf("%s: failure is %q, want a failure: %t", c.name, got, c.fails)
+		}
+	}
+}
+
+// TestVerdictDetectsLoss runs a real member that loses its disk, and so starts empty.
+func TestVerdictDetectsLoss(t *testing.T) {
+	binary, err := proc.ServerUnderTest(t.Context(), t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	run := newTrial(t.Context(), holdfast, programs{holdfast: binary}, t.TempDir())
+	got := run.run(procedure{steps: func(t *trial) {
+		t.boot(1)
+		t.kill(1)
+		t.wipe(1)
+		t.start(1)
+	}})
+	if err := run.close("", ""); err != nil {
+		t.Error(err)
+	}
+	if want := "n1 " + lacksKeys; got.String() != want {
+		t.Errorf("got %q, want %q\n%s", got, want, strings.Join(got.details(), "\n"))
+	}
+}

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/test/campaign"
+)
+
+// outcome is the state of one server's members after a procedure.
+type outcome struct {
+	FailedStep string        `json:"failed_step,omitempty"`
+	Members    []memberState `json:"members"`
+	Seconds    float64       `json:"seconds"`           // of the steps and the verdict
+	WayOut     *outcome      `json:"way_out,omitempty"` // after the steps of an exception
+}
+
+func (o *outcome) serves() bool {
+	return o.FailedStep == "" && len(o.Members) > 0 && allServe(o.Members)
+}
+
+func (o *outcome) String() string {
+	if o == nil {
+		return ""
+	}
+	var parts []string
+	if step, _, _ := strings.Cut(o.FailedStep, ":"); step != "" {
+		parts = append(parts, `fails at "`+step+`"`)
+	}
+	for _, m := range o.Members {
+		if m.State != serves && (o.FailedStep == "" || m.wrongData()) {
+			parts = append(parts, m.Name+" "+m.State)
+		}
+	}
+	switch {
+	case o.serves():
+		return serves
+	case o.WayOut != nil:
+		return strings.Join(parts, ", ") + "; after the way out: " + o.WayOut.String()
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (o *outcome) details() []string {
+	lines := []string{o.FailedStep}
+	for _, m := range o.Members {
+		if m.State != serves {
+			lines = append(lines, m.Name+" "+m.State+": "+m.Error, m.Log)
+		}
+	}
+	if o.WayOut != nil {
+		lines = append(lines, o.WayOut.details()...)
+	}
+	return lines
+}
+
+// result compares the servers after one procedure. The outcome of a server that didn't run is nil.
+type result struct {
+	Name     string   `json:"name"`
+	Summary  string   `json:"summary"`
+	Source   string   `json:"source,omitempty"`
+	Holdfast *outcome `json:"holdfast,omitempty"`
+	Etcd     *outcome `json:"etcd,omitempty"`
+	Failure  string   `json:"failure,omitempty"`
+}
+
+func compare(p procedure, ours, theirs *outcome) result {
+	return result{p.name, p.summary, p.source, ours, theirs, failure(p, ours, theirs)}
+}
+
+// failure returns the reason why a procedure fails the run, or "".
+func failure(p procedure, ours, theirs *outcome) string {
+	switch {
+	case ours != nil && !acceptable(p, ours, theirs):
+		return "Holdfast: " + ours.String()
+	case theirs != nil && theirs.FailedStep != "" && !p.beyondEtcd:
+		return "etcd didn't complete the steps, so there is no comparison: " + theirs.FailedStep
+	}
+	return ""
+}
+
+// acceptable reports whether Holdfast served wherever it must. Wrong data is never acceptable.
+func acceptable(p procedure, ours, theirs *outcome) bool {
+	switch {
+	case ours.serves():
+		return true
+	case slices.ContainsFunc(ours.Members, memberState.wrongData):
+		return false
+	case p.exception != nil:
+		return ours.WayOut != nil && ours.WayOut.serves()
+	case ours.FailedStep != "" || p.beyondEtcd || theirs == nil:
+		return false
+	}
+	for _, m := range theirs.Members {
+		if m.State == serves && !slices.ContainsFunc(ours.Members, func(s memberState) bool { return s.Name == m.Name && s.State == serves }) {
+			return false
+		}
+	}
+	return true
+}
+
+func writeTable(w io.Writer, results []result) {
+	var rows [][]string
+	for _, r := range results {
+		status := "ok"
+		if r.Failure != "" {
+			status = "FAIL"
+		} else if r.Holdfast != nil && r.Holdfast.WayOut != nil {
+			status = "exception"
+		}
+		rows = append(rows, []string{r.Name, status, r.Holdfast.String(), r.Etcd.String()})
+	}
+	campaign.WriteTable(w, []string{"procedure", "result", "Holdfast", "etcd"}, rows)
+}
