@@ -4,6 +4,8 @@
 //
 // Every decision about a peer is based on one rule, Relate (history.go), which compares summaries
 // of two disks. Start (start.go) runs before a Replica exists, as sequential code over a Host.
+// While it waits, it reads the disk again (reread.go), and continues a cluster whose disks were
+// reverted (resume.go).
 // Monitor (monitor.go) is a state machine that runs alongside the Replica. Replace (replace.go)
 // executes the operator's commands.
 //

@@ -25,6 +25,8 @@ type History struct {
 	Stamps raft.Stamps // up to Commit
 	// Bound are the disks that the newest configuration binds.
 	Bound []Disk
+	// Standing is nil unless the member waits with intact data because disks were reverted.
+	Standing *Standing
 }
 
 // Disk identifies a member's data directory, and every copy of it.

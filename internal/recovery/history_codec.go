@@ -14,9 +14,18 @@ import (
 //	member, incarnation │ lineage, flags │ commit term, index │ stamp count, disk count │
 //	index, value of each stamp │ member, incarnation of each disk │
 //	revision floor, 0 (only if Restored; release 916dbc68 omits and ignores this pair)
+//
+// With flagStanding, a Standing follows:
+//
+//	last term, index │ acknowledged term, index │ term, boot │ token, voter count │
+//	member, zero of each voter
 const (
-	pairBytes  = 16
-	fixedPairs = 4
+	pairBytes     = 16
+	fixedPairs    = 4
+	standingPairs = 4
+
+	flagStanding = 1 << 4
+	flagReverted = 1 << 5
 )
 
 var errBadHistory = errors.New("malformed history summary")
@@ -37,6 +46,12 @@ func (h *History) Encode() string {
 			flags |= 1 << bit
 		}
 	}
+	if h.Standing != nil {
+		flags |= flagStanding
+	}
+	if h.Standing != nil && h.Standing.Reverted {
+		flags |= flagReverted
+	}
 	put(uint64(h.Disk.Member), uint64(h.Disk.Incarnation))
 	put(h.Lineage, flags)
 	put(uint64(h.Commit.Term), uint64(h.Commit.Index))
@@ -49,6 +64,15 @@ func (h *History) Encode() string {
 	}
 	if h.Restored {
 		put(h.RevisionFloor, 0)
+	}
+	if s := h.Standing; s != nil {
+		put(uint64(s.Last.Term), uint64(s.Last.Index))
+		put(uint64(s.Acknowledged.Term), uint64(s.Acknowledged.Index))
+		put(uint64(s.Term), s.Boot)
+		put(s.Token, uint64(len(s.Voters)))
+		for _, id := range s.Voters {
+			put(uint64(id), 0)
+		}
 	}
 	return string(b)
 }
@@ -85,6 +109,26 @@ func DecodeHistory(encoded string) (*History, error) {
 	}
 	if h.Restored && len(b) >= pairBytes {
 		h.RevisionFloor = next()
+		next()
 	}
+	if flags&flagStanding == 0 {
+		return h, nil
+	}
+	if len(b) < standingPairs*pairBytes {
+		return nil, errBadHistory
+	}
+	s := &Standing{Reverted: flags&flagReverted != 0}
+	s.Last = raft.EntryID{Term: raft.Term(next()), Index: raft.Index(next())}
+	s.Acknowledged = raft.EntryID{Term: raft.Term(next()), Index: raft.Index(next())}
+	s.Term, s.Boot, s.Token = raft.Term(next()), next(), next()
+	voters := next()
+	if voters > uint64(len(b)/pairBytes) {
+		return nil, errBadHistory
+	}
+	for range voters {
+		s.Voters = append(s.Voters, raft.NodeID(next()))
+		next()
+	}
+	h.Standing = s
 	return h, nil
 }

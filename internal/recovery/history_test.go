@@ -83,6 +83,7 @@ func TestLargestHistoryFitsIntoHello(t *testing.T) {
 func FuzzHistory(f *testing.F) {
 	f.Add(member(2).Encode())
 	f.Add(member(2).Encode()[:70])
+	f.Add((&History{Restored: true, Standing: &Standing{Reverted: true, Term: 3, Voters: []raft.NodeID{1, 2}}}).Encode())
 	f.Fuzz(func(t *testing.T, encoded string) {
 		h, err := DecodeHistory(encoded)
 		if err != nil || h == nil {

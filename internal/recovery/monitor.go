@@ -22,12 +22,15 @@ type Monitor struct {
 	dirs         string // starter.dirArguments
 	boot, nonce  uint64
 	forceIgnored bool
+	resumed      string // starter.resumed
 
 	accepted  []contact // the last accepted Hello of each peer
 	strangers []contact // peers of another history that were refused recently
 	refusals  refusals
 	// metOwnHistory: a peer has proven a common past with this disk.
 	metOwnHistory bool
+
+	reverted revertedPeers
 
 	silentDue time.Duration   // of the next requests to silent peers
 	reports   []replica.Event // from their responses, for the next Tick
@@ -66,13 +69,13 @@ const (
 	strangerPause = time.Second
 )
 
-// ErrWithdrawn stops a member whose data contradicts that of a quorum. After a restart the
-// member keeps its data, reports the condition and serves no clients.
+// ErrWithdrawn stops a member whose data contradicts that of a quorum, or whose peers' disks were
+// reverted. After a restart the member keeps its data, reports the condition and serves no clients.
 var ErrWithdrawn = errors.New("this member has stopped serving")
 
 func newMonitor(s *starter, forceIgnored bool) *Monitor {
 	r := s.result.Replica
-	return &Monitor{set: s.set, cfg: s.cfg, dirs: s.dirArguments(), boot: r.Recovered().Boot, nonce: r.Core.Nonce(), forceIgnored: forceIgnored}
+	return &Monitor{set: s.set, cfg: s.cfg, dirs: s.dirArguments(), boot: r.Recovered().Boot, nonce: r.Core.Nonce(), forceIgnored: forceIgnored, resumed: s.resumed}
 }
 
 // Tick reacts to the contacts since the last call.
@@ -91,6 +94,7 @@ func (m *Monitor) Tick(self Self) (a Actions) {
 	m.askSilent(&self, &a)
 	m.checkRefusals(&self, &a)
 	m.holdFounding(&self, &a)
+	m.checkReverted(&self, &a)
 	return a
 }
 
@@ -125,8 +129,12 @@ func (m *Monitor) Confirmed(self Self, url string, r Roster) error {
 	if i < 0 || !self.yieldsTo(relation) {
 		return nil
 	}
-	listedAs := uint64(m.strangers[i].hello.To) // the member that the peer expects at this address
-	if !r.listsVoter(listedAs) {
+	// The peer has dialled this address, and expected the member in its Hello. That alone may be a typo.
+	listedAs, expected := uint64(self.Raft.ID), uint64(m.strangers[i].hello.To)
+	if slices.ContainsFunc(r.Members, func(l ListedMember) bool { return l.ID == expected && l.Name != "" && l.Name == m.set.Name }) {
+		listedAs = expected
+	}
+	if !r.listsVoter(listedAs) && !r.listsVoter(uint64(self.Raft.ID)) {
 		return nil
 	}
 	if !self.soleVoter() {
@@ -134,14 +142,14 @@ func (m *Monitor) Confirmed(self Self, url string, r Roster) error {
 	}
 	note := superseded{Incarnation: self.Raft.Incarnation}
 	for _, other := range r.Members {
-		if other.ID != listedAs {
+		if other.ID != expected {
 			note.Peers = append(note.Peers, other.PeerURLs...)
 		}
 	}
 	if err := SaveNote(m.cfg.FS, path.Join(m.cfg.Dir, supersededFile), note); err != nil {
-		return fmt.Errorf("%v: cannot record this condition: %w", note.condition(m.dirs), err) // a restart would serve again
+		return fmt.Errorf("%v: cannot record this condition: %w", note.condition(m.cfg.Dir, m.dirs), err) // a restart would serve again
 	}
-	return withdrawn(note.condition(m.dirs))
+	return withdrawn(note.condition(m.cfg.Dir, m.dirs))
 }
 
 func withdrawn(c reason.Condition) error { return fmt.Errorf("%w: %v", ErrWithdrawn, c) }
@@ -163,6 +171,9 @@ func (m *Monitor) Conditions(self Self) (list []reason.Condition) {
 		default:
 			list = append(list, reason.Condition{Code: reason.PeerOtherLineage, Text: "refusing " + peers + ", whose data has a different lineage"})
 		}
+	}
+	if m.resumed != "" {
+		list = append(list, reason.Condition{Code: reason.DisksReverted, Text: m.resumed})
 	}
 	if m.forceIgnored {
 		list = append(list, reason.Condition{Code: reason.ForceFlagIgnored, Text: forceIgnored})

@@ -103,3 +103,28 @@ func TestVolumesOfDifferentHistoriesAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestQuorumStopsOnlyTheSoleVoterThatItLists(t *testing.T) {
+	config := raft.Configuration{Members: []raft.Member{{ID: 1, Incarnation: 1, Voter: true, Address: "http://n1"}}}
+	log := testLog{}.add(raft.Entry{Term: 1, Type: raft.EntryConfig, Data: raft.AppendConfiguration(nil, config)}, 10)
+	served := []string{"http://client"}
+	for name, c := range map[string]struct {
+		dialled, second ListedMember // the first has this member's address
+		stops           bool
+	}{
+		"the address":                    {ListedMember{ID: 9, Name: "other", ClientURLs: served}, ListedMember{ID: 8, ClientURLs: served}, false},
+		"the address, and no name yet":   {ListedMember{ID: 9}, ListedMember{ID: 8, ClientURLs: served}, false},
+		"the name at another address":    {ListedMember{ID: 9, Name: "other", ClientURLs: served}, ListedMember{ID: 8, Name: "n1", ClientURLs: served}, false},
+		"the name and the address":       {ListedMember{ID: 9, Name: "n1", ClientURLs: served}, ListedMember{ID: 8, ClientURLs: served}, true},
+		"the ID, which has never served": {ListedMember{ID: 1}, ListedMember{ID: 8, ClientURLs: served}, true},
+		"the ID at another address":      {ListedMember{ID: 9, ClientURLs: served}, ListedMember{ID: 1, ClientURLs: served}, true},
+	} {
+		m, self := running(t, log)
+		m.set.Name = "n1"
+		m.OtherCluster(self, transport.Hello{From: 7, To: raft.NodeID(c.dialled.ID), URLs: "http://n7"})
+		err := m.Confirmed(self, "http://n7", Roster{Cluster: 0xc2, Members: []ListedMember{c.dialled, c.second, {ID: 7, ClientURLs: served}}})
+		if errors.Is(err, ErrWithdrawn) != c.stops {
+			t.Errorf("a quorum lists %s: %v", name, err)
+		}
+	}
+}

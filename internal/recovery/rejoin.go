@@ -35,29 +35,27 @@ type rejoin struct {
 	stop func()
 	// postponed counts the requests for readmission that gave way to another attempt at the repair.
 	postponed int
+	// sawQuorum: a peer had a quorum of this disk's history during the last askPeers.
+	sawQuorum bool
+	reread    rereadTimer
+	// obstacle is why the last tryResume did not continue from this disk.
+	obstacle error
 }
 
-// getHelp returns once the disk is repaired or readable again, or is ready for a new WAL that the cluster expects.
+// getHelp returns nil once the disk is repaired or can continue, or is ready for a new WAL that the
+// cluster expects. It returns errReadAgain if the fault may have passed.
 func (s *starter) getHelp(why error) (err error) {
 	r := &rejoin{starter: s, why: why, stop: func() {}}
-	s.result.DamagedEntries += damagedEntries(why)
-	if s.set.Damaged != nil {
-		s.set.Damaged(damagedEntries(why))
-	}
 	if r.log, err = s.openDamaged(why); err != nil {
 		return err
 	}
-	defer func() {
-		r.stop()
-		err = errors.Join(err, r.log.close())
-	}()
-	if !s.reread && r.log.readsAgain(why) {
-		s.reread = true // only once: Open reads more than the inspection does, and may fail again
-		s.host.Warn("the WAL was unreadable, but a second read found it intact; opening it again. Check the disk", "reason", why.Error())
-		if s.result.HadData {
-			return s.fromData() // the identity may have been unreadable too
-		}
-		return nil
+	defer func() { err = errors.Join(err, r.close()) }()
+	if s.reopens(r.log.findings) {
+		return errReadAgain
+	}
+	s.result.DamagedEntries += damagedEntries(why)
+	if s.set.Damaged != nil {
+		s.set.Damaged(damagedEntries(why))
 	}
 	if err := r.prepare(); err != nil {
 		return err
@@ -69,11 +67,16 @@ func (s *starter) getHelp(why error) (err error) {
 	if repaired {
 		return nil
 	}
-	r.stop()
-	if err := errors.Join(r.log.close(), s.countCircle(why)); err != nil {
+	if err := errors.Join(r.close(), s.countCircle(why)); err != nil {
 		return err
 	}
 	return s.begin(r.note)
+}
+
+// close stops responding to peers and releases the disk. It may be called twice.
+func (r *rejoin) close() error {
+	r.stop()
+	return r.log.close()
 }
 
 // damagedEntries counts the entries that an error of replica.Open reports as damaged.
@@ -117,7 +120,7 @@ func (r *rejoin) empty() bool { return errors.Is(r.why, errBootstrapped) }
 func (r *rejoin) listen(request Readmission) error {
 	w := Waiting{Readmission: request, Response: Response{Err: ErrNoQuorum}}
 	if !r.empty() {
-		w.Intact, w.Response = r.log, Response{Roster{Cluster: r.log.cluster, History: r.log.history}, ErrHasData}
+		w.Intact, w.Response = r.log, Response{Roster{Cluster: r.log.cluster, History: r.log.summary()}, ErrHasData}
 	}
 	r.stop()
 	stop, err := r.host.Listen(w)
@@ -149,6 +152,9 @@ func (b blocked) Error() string { return b.Text }
 func (r *rejoin) report(err error) {
 	b := blocked{reason.Condition{Code: reason.Rejoining,
 		Text: "waiting for peers to repair this member's WAL, or for a quorum to take it in again (rejoin): " + r.fault()}}
+	if r.obstacle != nil {
+		b.Text += fmt.Sprintf(" (%v)", r.obstacle)
+	}
 	if !errors.As(err, &b) && r.log.repairable() {
 		b.Code = reason.Repairing
 	}
@@ -187,11 +193,19 @@ func (r *rejoin) untilHelped() (repaired bool, err error) {
 		if errors.Is(err, errOtherData) || r.host.Now()-counted > elsewhereTimeout {
 			return false, err
 		}
+		if r.obstacle = nil; errors.Is(err, ErrHasData) && r.log.standing != nil {
+			if resumed, failed := r.tryResume(r.host.Survey(r.set.Others)); resumed || failed != nil {
+				return resumed, failed
+			}
+		}
 		r.report(err)
 		r.warn("waiting to rejoin the cluster, which needs a quorum of the other members. "+
-			"If a majority has lost its data, or all disks are old copies, see `holdfast recover --help`", errors.Join(missing, err).Error())
+			"If a majority has lost its data, see `holdfast recover --help`", errors.Join(missing, r.obstacle, err).Error())
 		if err := r.host.Sleep(rejoinPause); err != nil {
 			return false, err
+		}
+		if r.readsDifferently() {
+			return false, errReadAgain
 		}
 	}
 }
@@ -211,8 +225,10 @@ func (r *rejoin) askPeers() error {
 		return r.errNever()
 	}
 	var failures []error
+	r.sawQuorum = false
 	for _, u := range r.set.Others {
 		err := r.prepareRequest(u)
+		r.sawQuorum = r.sawQuorum || err == nil
 		if err == nil && r.mayRepair() && !r.log.repair.consulted(u) && r.postponed < postponedMax {
 			r.postponed++
 			return errRepairFirst

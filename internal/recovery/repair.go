@@ -6,8 +6,8 @@ import (
 	"path"
 	"slices"
 
+	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -22,10 +22,9 @@ type repair struct {
 	// the server handles concurrently.
 	own *wal.Salvage
 
-	snapshots []replica.CheckedSnapshot
 	// base is a fetched snapshot that ends before the WAL starts; zero if there is none.
 	base raft.EntryID
-	// failed is an error of this member's disk, which ends the start.
+	// failed ends the repair: errReadAgain, or an error of this member's disk.
 	failed error
 	// from counts the fetched entries by peer URL.
 	from map[string]int
@@ -33,12 +32,12 @@ type repair struct {
 	asked []source
 }
 
-func (s *starter) openRepair(l *damagedLog) (r *repair, err error) {
+func (s *starter) openRepair(fs disk.FS, l *damagedLog) (r *repair, err error) {
 	r = &repair{starter: s, disk: l, from: map[string]int{}}
-	if r.mend, err = wal.OpenMend(wal.Options{FS: s.fs, Dir: s.cfg.LogDir, SegmentBytes: s.cfg.SegmentBytes, Salt: s.cfg.Rand.Uint64}); err != nil {
+	if r.mend, err = wal.OpenMend(wal.Options{FS: fs, Dir: s.cfg.LogDir, SegmentBytes: s.cfg.SegmentBytes, Salt: s.cfg.Rand.Uint64}); err != nil {
 		return nil, err
 	}
-	if r.own, err = wal.OpenSalvage(s.fs, s.cfg.LogDir); err != nil {
+	if r.own, err = wal.OpenSalvage(fs, s.cfg.LogDir); err != nil {
 		return nil, errors.Join(err, r.mend.Close())
 	}
 	return r, nil

@@ -19,21 +19,10 @@ import (
 // the name of a damaged file, which must not be overwritten.
 const incomingDir = "snap.incoming"
 
-// takeStock records the member's snapshots. If the WAL is intact, replica.Open has failed to load
-// every snapshot that the WAL continues, even those with valid checksums.
-func (r *repair) takeStock(snapshots []replica.CheckedSnapshot, why error) {
-	for i, file := range snapshots {
-		if r.own.Corrupt == nil && r.mend.Continues(file.Last) {
-			snapshots[i].Err = why
-		}
-	}
-	r.snapshots = snapshots
-}
-
 // hasState reports whether the member can build the state that its WAL continues.
 func (r *repair) hasState() bool {
 	usable := func(file replica.CheckedSnapshot) bool { return file.Err == nil && r.mend.Continues(file.Last) }
-	return r.mend.Start().Index == 0 || slices.ContainsFunc(r.snapshots, usable)
+	return r.mend.Start().Index == 0 || slices.ContainsFunc(r.disk.snapshots, usable)
 }
 
 // useful reports whether a snapshot that ends at last is worth its transfer.
@@ -107,6 +96,9 @@ func (r *repair) stream(sources []source, wanted wal.Wanted) iter.Seq[raft.Entry
 
 // install moves a snapshot out of incomingDir, after setting the damaged snapshots aside.
 func (r *repair) install(meta raft.SnapshotMeta, origin string) error {
+	if r.failed = r.confirmDamage(); r.failed != nil {
+		return r.failed
+	}
 	err := r.setDamagedAside()
 	if err == nil {
 		err = replica.MarkCopied(r.fs, r.cfg.Dir, meta.Last.Index)
@@ -120,9 +112,17 @@ func (r *repair) install(meta raft.SnapshotMeta, origin string) error {
 		}
 		return err
 	}
-	r.snapshots = append(r.snapshots, replica.CheckedSnapshot{Info: snapshot.Info{Last: meta.Last}})
+	r.disk.snapshots = append(r.disk.snapshots, replica.CheckedSnapshot{Info: snapshot.Info{Last: meta.Last}})
 	r.mend.Install(meta) // false: the WAL continues the snapshot as it is
 	r.host.Warn("installed a snapshot to repair this member's data", "index", uint64(meta.Last.Index), "from", origin)
+	return nil
+}
+
+// confirmDamage returns errReadAgain if a snapshot that was unreadable is intact now.
+func (r *repair) confirmDamage() error {
+	if slices.ContainsFunc(r.disk.snapshots, damaged) && r.readAgain(r.disk.why).restores(r.disk.snapshots) {
+		return errReadAgain
+	}
 	return nil
 }
 
@@ -133,14 +133,14 @@ func (r *repair) setDamagedAside() error {
 		return err
 	}
 	to := path.Join(setAsideDir, strconv.Itoa(number), replica.SnapshotDir)
-	for i, file := range slices.Backward(r.snapshots) {
+	for i, file := range slices.Backward(r.disk.snapshots) {
 		if file.Err == nil {
 			continue
 		}
 		if err := r.moveSnapshot(file.Last, replica.SnapshotDir, to); err != nil {
 			return err
 		}
-		r.snapshots = slices.Delete(r.snapshots, i, i+1)
+		r.disk.snapshots = slices.Delete(r.disk.snapshots, i, i+1)
 		r.host.Warn("set a damaged snapshot aside; check the disk's health", "file", path.Join(r.cfg.Dir, to, file.Name()))
 	}
 	return nil

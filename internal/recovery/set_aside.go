@@ -31,6 +31,8 @@ type readmission struct {
 	Aside    int    `json:"aside"`    // number of the directory for the old data
 	// Peers are URLs of the cluster that the flags may not list (see superseded).
 	Peers []string `json:"peers,omitempty"`
+	// PeersReverted makes the next start check whether reverted peers leave no quorum (see awaitResume).
+	PeersReverted bool `json:"peers_reverted,omitempty"`
 }
 
 // begin sets what is in the directories aside, and takes the identity with which the

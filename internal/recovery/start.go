@@ -36,8 +36,12 @@ type starter struct {
 	fs       disk.FS
 	result   Started
 	warnings []warning
-	// reread: the WAL was opened again after a read error that did not recur.
-	reread bool
+	// reopened counts the attempts to open the member that followed a failed attempt without a pause.
+	reopened int
+	// resumed describes how the cluster has continued from this disk; "" if it has not.
+	resumed string
+	// peersReverted: the previous process exited with errPeersReverted.
+	peersReverted bool
 	// unidentified: the superblock was unreadable when the member's identity was needed.
 	unidentified bool
 }
@@ -82,17 +86,28 @@ func (s *starter) recover(force bool) error {
 			return fmt.Errorf("--force-new-cluster: %w", err)
 		}
 	}
+	if err == nil && s.peersReverted && !s.result.Forced {
+		err = s.awaitResume()
+	}
 	if err == nil {
 		err = s.open()
 	}
-	for range helpsMax {
-		if len(s.set.Others) == 0 || !replica.Forgetful(err) && !errors.Is(err, errBootstrapped) {
-			break
+	for helps := 0; helps < helpsMax && (replica.Forgetful(err) || errors.Is(err, errBootstrapped)); err = s.open() {
+		if len(s.set.Others) > 0 {
+			err = s.getHelp(err)
+		} else {
+			err = s.checkAlone(err)
 		}
-		if err := s.getHelp(err); err != nil {
+		switch {
+		case err == nil:
+			helps++
+		case !errors.Is(err, errReadAgain):
 			return err
+		case s.result.HadData: // the identity may have been unreadable too
+			if err := s.fromData(); err != nil {
+				return err
+			}
 		}
-		err = s.open()
 	}
 	return err
 }
@@ -102,6 +117,13 @@ func (s *starter) open() error {
 		s.result.Replica, err = replica.Open(s.cfg)
 		return err
 	})
+	if s.unidentified && errors.Is(err, replica.ErrIdentity) && s.reopened < reopenedMax { // the superblock is readable now
+		s.reopened++
+		if err := s.fromData(); err != nil {
+			return err
+		}
+		return s.open()
+	}
 	if err != nil || !s.unidentified {
 		return err
 	}
@@ -127,6 +149,7 @@ func (s *starter) identify() error {
 	case r.Accepted: // an earlier start was interrupted
 		return s.begin(r)
 	case !empty:
+		s.peersReverted = r.PeersReverted
 		return s.fromData()
 	case s.set.Existing && len(r.Peers) == 0:
 		return s.join()

@@ -22,8 +22,7 @@ func TestFailedSyncEndsTheStart(t *testing.T) {
 	}
 }
 
-// A member that waits for a rejoin never reads its WAL again, and needs a quorum of the others.
-// So one failed read must not make it wait: the same fault on two members would stop the cluster.
+// One failed read must not make a member wait, or ask for a rejoin.
 func TestTransientReadErrorNeedsNoPeers(t *testing.T) {
 	own := committed(foundedLog(7))
 	stored, host := own.store(t, 1), newRepairHost(t, nil)

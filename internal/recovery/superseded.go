@@ -20,10 +20,12 @@ type superseded struct {
 	Peers       []string         `json:"peers"`       // URLs of the other cluster
 }
 
-func (n *superseded) condition(dirs string) reason.Condition {
+// condition also covers the notes of release 916dbc68, which stopped a member for its address alone.
+func (n *superseded) condition(dir, dirs string) reason.Condition {
 	return reason.Condition{Code: reason.Superseded, Text: fmt.Sprintf(
-		"this member was the only voter of its cluster, but a cluster with a quorum and a different history lists it (%s): its disk was emptied, reverted, restored or forced. %s",
-		strings.Join(n.Peers, ", "), waysBack(dirs))}
+		"this member was the only voter of its cluster, but a cluster with a quorum and a different history lists it (%s): its disk was emptied, reverted, restored or forced. %s. "+
+			"If this member never belonged to that cluster, correct that cluster's member list and delete %s; the member then serves its data again",
+		strings.Join(n.Peers, ", "), waysBack(dirs), reason.ShellWord(path.Join(dir, supersededFile)))}
 }
 
 // Superseded reports whether Start would keep the disk with this incarnation from serving.
@@ -33,12 +35,19 @@ func Superseded(fs disk.FS, dir string, incarnation raft.Incarnation) bool {
 	return found && note.Incarnation == incarnation
 }
 
+// holdIfSuperseded waits until an operator removes the note. The other cluster's silence proves nothing.
 func (s *starter) holdIfSuperseded(incarnation raft.Incarnation) error {
-	var note superseded
-	if _, err := LoadNote(s.fs, path.Join(s.cfg.Dir, supersededFile), &note); err != nil || note.Incarnation != incarnation {
-		return err
+	for reported := false; ; reported = true {
+		var note superseded
+		if _, err := LoadNote(s.fs, path.Join(s.cfg.Dir, supersededFile), &note); err != nil || note.Incarnation != incarnation {
+			return err
+		}
+		if c := note.condition(s.cfg.Dir, s.dirArguments()); !reported {
+			s.host.Error("this member does not serve clients", "reason", c.String())
+			s.host.Report(c)
+		}
+		if err := s.host.Sleep(rejoinPause); err != nil {
+			return err
+		}
 	}
-	c := note.condition(s.dirArguments())
-	s.host.Error("this member does not serve clients", "reason", c.String())
-	return s.hold(c)
 }

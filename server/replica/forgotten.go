@@ -19,7 +19,7 @@ func forgotten(cfg *Config, source string, mark raft.PeerMark, found raft.Life) 
 	return fmt.Errorf("%w: %s boot %d of member %x at term %d with entry %d acknowledged; this is boot %d, and %s had term %d and entry %d. "+
 		"(If these positions match, another copy of this directory has run in the meantime.) The member may have lost votes or acknowledged entries, so it must not participate with this data. "+
 		"Remove it from the cluster, move its data directory away, and add it as a new member: etcdctl member remove %x; etcdctl member add …. "+
-		"If all members were rolled back, or this is the only member, see holdfast recover --help",
+		"If all members were rolled back, start them all; if they keep waiting, or this is the only member, see holdfast recover --help",
 		ErrForgotten, source, mark.Boot, uint64(cfg.Member), mark.Term, mark.Match, found.Boot, cfg.Dir, found.Term, found.Last, uint64(cfg.Member))
 }
 

@@ -68,7 +68,7 @@ var sequenceMutants = []mutant{
 	}, tests: sequenceTests, run: "TestNamed/^restored-alone$"},
 	{id: "149c", name: "a sole voter ignores a quorum that lists it as a voter that has never served", edits: []edit{
 		{"internal/recovery/roster.go", "m.ID != id && !started(m)", "!started(m)"},
-	}, tests: sequenceTests, run: "TestNamed/^forced-at-late-address$"},
+	}, tests: "./internal/recovery", run: "TestQuorumStopsOnlyTheSoleVoterThatItLists"},
 	{id: "149d", name: "the first leader of a new cluster continues although a peer has committed entries", edits: []edit{
 		{"raft/witness.go", "if n.role == Leader && n.ConfigAt().Index == 0", "if false && n.ConfigAt().Index == 0"},
 	}, tests: sequenceTests, run: "TestNamed/^founding-overtaken$"},

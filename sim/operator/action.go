@@ -52,6 +52,7 @@ var actions = []action{
 	{"heal", noMachine, 4, (*world).partition},
 	{"damage-snapshots", anyMachines, 0, offline(each((*machine).damageSnapshots))},
 	{"damage-entry", anyMachines, 0, offline(each((*machine).damageEntry))},
+	{"misdirect", oneMachine, 0, each((*machine).misdirect)},
 	{"ready", anyMachines, 0, func(w *world, st step) { w.awaitVotes(st.targets) }},
 	{"serves", anyMachines, 0, expect("does not serve", (*machine).serving)},
 	{"refuses", anyMachines, 0, expect("serves", func(m *machine) bool { return !m.serving() })},
@@ -131,7 +132,7 @@ func (w *world) partition(st step) {
 			m.side = 1
 		}
 	}
-	w.rewired = w.now
+	w.rewired, w.disturbed = w.now, w.now
 }
 
 // forceNewCluster restarts the member with --force-new-cluster, and leaves the flag in place.
@@ -174,6 +175,21 @@ func (m *machine) remove() {
 	for _, p := range m.w.accessible() {
 		if row, listed := p.applied.rowAt(m); listed && p.machine != m {
 			p.changeMember(replica.MemberChange{Op: replica.RemoveMember, ID: row.ID})
+			return
+		}
+	}
+}
+
+// misdirect starts an unrelated cluster of one on the spare machine, and updates the peer URL of
+// this machine's member to the spare's address.
+func (m *machine) misdirect() {
+	w, spare := m.w, m.w.machines[len(m.w.machines)-1]
+	spare.listed, spare.enabled = only(spare.number), true
+	w.supervise()
+	w.awaitVotes(spare.listed)
+	for _, p := range w.accessible() {
+		if row, listed := p.applied.rowAt(m); listed && p.machine != m {
+			p.changeMember(replica.MemberChange{Op: replica.UpdateMember, ID: row.ID, URLs: []string{spare.url}})
 			return
 		}
 	}

@@ -64,6 +64,22 @@ func (w *world) rivals(p *process, recently time.Duration) []*process {
 	})
 }
 
+// lists reports whether p's cluster has a voter with the ID of other, or with its name and address.
+func (p *process) lists(other *process) bool {
+	return slices.ContainsFunc(p.Replica.Apply.State().Members(), func(m state.Member) bool {
+		return !m.Learner && (m.ID == uint64(other.Config.Member) || m.Name == other.name && slices.Contains(m.PeerURLs, other.url))
+	})
+}
+
+// hasListed also allows for a change of members while the response to other was in flight.
+func (p *process) hasListed(other *process) bool {
+	e := p.volume.known
+	for e.committed > p.w.now-tick && e.config == e.parent.config {
+		e = e.parent
+	}
+	return p.lists(other) || e.committed > p.w.now-tick
+}
+
 func (p *process) soleVoter() bool {
 	config := p.volume.last.config
 	return config != nil && config.Quorum(func(id raft.NodeID) bool { return id == p.Config.Member })
@@ -75,7 +91,7 @@ func (w *world) observeExit(p *process, err error) {
 		return
 	}
 	hasQuorum := func(q *process) bool { return !q.soleVoter() && q.Replica.Core.Status().Leader != 0 }
-	if p.soleVoter() && slices.ContainsFunc(w.rivals(p, tick), hasQuorum) {
+	if p.soleVoter() && slices.ContainsFunc(w.rivals(p, tick), func(q *process) bool { return hasQuorum(q) && q.hasListed(p) }) {
 		w.suspect[p.volume.Incarnation] = true
 	}
 	if row, _ := p.volume.last.rowAt(p.machine); row.Voter && p.serves && w.inMajority(p.machine) {
@@ -89,10 +105,13 @@ func (w *world) overdue() *Failure {
 		if !m.serving() && w.inMajority(m) {
 			return failure(unavailable, "%v belongs to an intact, connected majority, and does not serve", m)
 		}
+		if w.mustResume(m) {
+			return failure(unavailable, "all voters have just started with one history, %v has the most advanced disk, and no member serves", m)
+		}
 	}
 	for _, p := range w.running() {
 		for _, q := range w.rivals(p, 0) {
-			if q.serves && p.serves && p.soleVoter() && !q.soleVoter() { // a single disk must stop no cluster
+			if q.serves && p.serves && p.soleVoter() && !q.soleVoter() && q.lists(p) { // a single disk must stop no cluster
 				return failure(splitBrain, "%v serves as a sole voter, although the quorum of %v lists it", p, q)
 			}
 			if q.serves && conflicts(p, q) && !q.alarmed() {

@@ -39,4 +39,16 @@ var named = []struct{ name, text string }{
 	{"forced-and-swapped", "grown members=5: isolate 1,4,5; force 1; swap 1,3"},
 	// A sole voter runs at the address of a voter that has never served.
 	{"forced-at-late-address", "late members=5: add 6; swap 5,6; kill 1,2,6; force 5"},
+	// A cluster lists the address of an unrelated sole voter.
+	{"stranger", "fresh: stop 3; misdirect 3; serves 4; restart 4; serves 4"},
+	// All disks are put back from copies of different ages. Member 1 leads, and has the newest or the middle copy.
+	{"all-reverted", "fresh: copy 2; copy 3; copy 1; stop all; revert all; start 1; start 2; start 3; serves all"},
+	{"all-reverted-together", "fresh: copy 2; copy 1; copy 3; stop all; revert all; start all; serves all; restart all; serves all"},
+	{"all-reverted-five", "fresh members=5: copy 2,3; copy 4; copy 1,5; stop all; revert all; start 1,5; start all; serves all"},
+	// Each copy is of a stopped member, so the other disks remember its next start.
+	{"all-reverted-cold", "fresh: stop 1; copy 1; start 1; stop 2; copy 2; start 2; stop 3; copy 3; start 3; stop all; revert all; start 3; start all; serves all"},
+	// Two disks are reverted while the third member runs. That member must restart first.
+	{"majority-reverted", "fresh: stop 2,3 +0s; revert 2,3; start 2,3; refuses all; restart 1; complete all"},
+	// A voter is missing, and its disk may be the most advanced.
+	{"reverted-and-absent", "fresh members=5: stop all; revert 2,3,4; start 1; start 2,3,4; refuses 1,2,3,4; start 5; complete all"},
 }

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"flag"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -36,7 +37,8 @@ func TestNamed(t *testing.T) {
 	limits := map[string]Limits{
 		"twin": {Refounded: true}, "twin-unattended": {Refounded: true}, "founder-emptied": {Refounded: true}, "removed-stranger": {Refounded: true},
 		"old-leader-long": {Forked: true}, "old-leader-compacted": {Forked: true}, "old-leader-same-term": {Forked: true},
-		"late-founder": {Forked: true}, "founding-overtaken": {Refounded: true},
+		"late-founder": {Forked: true}, "founding-overtaken": {Refounded: true}, "stranger": {Refounded: true},
+		"all-reverted": {Forked: true}, "all-reverted-together": {Forked: true}, "all-reverted-five": {Forked: true}, "all-reverted-cold": {Forked: true},
 	}
 	var r Runner
 	for _, n := range named {
@@ -47,6 +49,18 @@ func TestNamed(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Member 1 leads. The two members that start first may form a quorum before the third has started.
+func TestAllDisksRevertedInEveryOrder(t *testing.T) {
+	t.Parallel()
+	var r Runner
+	for _, copies := range []string{"copy 1; copy 2; copy 3", "copy 2; copy 1; copy 3", "copy 2; copy 3; copy 1"} {
+		for _, n := range [][]any{{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}} {
+			starts := fmt.Sprintf("start %d; start %d; start %d; serves %[1]d,%[2]d", n...)
+			mustPass(t, &r, mustParse(t, "fresh: "+copies+"; kill all; revert all; "+starts))
+		}
 	}
 }
 

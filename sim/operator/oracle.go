@@ -54,6 +54,7 @@ func (w *world) observeStart(p *process) (opened func()) {
 	} else {
 		v.sawForce = false
 	}
+	before, interrupted := w.contentOf(v).last, v.interrupted
 	return func() {
 		v.unread, v.interrupted, v.damaged = true, false, false
 		c := w.contentOf(v)
@@ -62,7 +63,11 @@ func (w *world) observeStart(p *process) (opened func()) {
 		if checkForce != nil {
 			checkForce()
 		}
+		if c.last.resumed && c.last != before && !interrupted {
+			w.checkResumed(p, before)
+		}
 		v.sawForce = p.force
+		w.spreadHorizon()
 	}
 }
 
@@ -99,6 +104,7 @@ func (w *world) observePersist(p *process, persist *raft.Persist) {
 	if !v.last.includes(before) {
 		w.checkTruncation(p, before)
 	}
+	w.spreadHorizon()
 }
 
 func (w *world) observeApplied(p *process, e *entry) {

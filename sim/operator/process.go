@@ -136,7 +136,7 @@ func (p *process) end(how ending) {
 			w.fail(crashed, "%v cannot close its WAL: %v", p, err)
 		}
 	}
-	p.ended, p.machine.process = true, nil
+	p.ended, p.machine.process, w.disturbed = true, nil, w.now
 	p.host.Kill()
 	p.volume.fs.Kill()
 	if how == powerCut || p.tripped {

@@ -21,6 +21,7 @@ type entry struct {
 	// history: the first configuration after a root, or a forced configuration.
 	lineage  *entry
 	forced   bool
+	resumed  bool // the configuration with which one disk continued after disks were reverted
 	restored bool // the log descends from a restore or a recovery
 	keys     []string
 
@@ -102,8 +103,13 @@ func (w *world) extend(parent *entry, next raft.Entry) (e *entry, isNew bool) {
 	return e, true
 }
 
-// markForced begins a lineage at a configuration that no leader has proposed.
-func (w *world) markForced(e *entry) {
+// markUnproposed records a configuration that no leader has proposed. It either continues the
+// lineage after reverted disks, or is a forced restart and begins a lineage.
+func (w *world) markUnproposed(e *entry) {
+	if before := e.parent.config; before != nil && before.Lineage.ID == e.config.Lineage.ID {
+		e.resumed = true
+		return
+	}
 	e.forced, e.lineage = true, e
 	for kept := e.parent; kept != nil && kept.committed == 0; kept = kept.parent {
 		kept.adopted = true

@@ -21,6 +21,9 @@ type volume struct {
 	damaged     bool // a bit was flipped, and no start has succeeded since
 	interrupted bool // power failed during a start, so files may be halfway through a move
 	sawForce    bool // the last start had --force-new-cluster
+	// horizon bounds what the disk can know about other disks: the most advanced log position of
+	// any process that ran together with the disk's process.
+	horizon raft.EntryID
 }
 
 // content is the data of one member. Its entries are nil if there is none.
@@ -70,7 +73,7 @@ func (w *world) read(v *volume, dir string) (c content) {
 	w.must(log.Each(c.base.EntryID, func(next raft.Entry) error {
 		var isNew bool
 		if c.last, isNew = w.extend(c.last, next); isNew && next.Type == raft.EntryConfig {
-			w.markForced(c.last)
+			w.markUnproposed(c.last)
 		}
 		return nil
 	}))

@@ -25,9 +25,10 @@ type world struct {
 	backup   *entry // the log that every restore goes back to
 	added    int    // members added so far
 
-	changed time.Duration // the last start or log write
-	rewired time.Duration // the last change of a partition
-	settled bool          // the cluster had settled before the current step
+	changed   time.Duration // the last start or log write
+	disturbed time.Duration // the last end of a process, or change of a partition
+	rewired   time.Duration // the last change of a partition
+	settled   bool          // the cluster had settled before the current step
 
 	oracle
 }

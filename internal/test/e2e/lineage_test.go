@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,14 +46,19 @@ func (o drill) expect(m *proc.Member, want string) {
 	}
 }
 
+func (o drill) expectLogged(m *proc.Member, text string) {
+	o.t.Helper()
+	for end := time.Now().Add(time.Minute); !bytes.Contains(must(m.Log())(o.t), []byte(text)); time.Sleep(100 * time.Millisecond) {
+		if time.Now().After(end) {
+			o.t.Fatalf("%s doesn't log %q:\n%s", m.Name, text, m.LogTail(10))
+		}
+	}
+}
+
 // expectWaiting waits for a reason code in the log, and checks that not even a serializable read succeeds.
 func (o drill) expectWaiting(m *proc.Member, code string) {
 	o.t.Helper()
-	for end := time.Now().Add(time.Minute); !bytes.Contains(must(m.Log())(o.t), []byte("["+code+"]")); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(end) {
-			o.t.Fatalf("%s doesn't report %s:\n%s", m.Name, code, m.LogTail(10))
-		}
-	}
+	o.expectLogged(m, "["+code+"]")
 	if _, err := connect(o.t, m.ClientURL).Get(timeout(o.t, time.Second), "k", clientv3.WithSerializable()); err == nil || !m.Running() {
 		o.t.Fatalf("%s: running %t, read: %v", m.Name, m.Running(), err)
 	}
@@ -119,6 +125,40 @@ func TestConflictKeepsDataAndRaisesAlarm(t *testing.T) {
 	o.run("recover", "--accept-loss", witness.DataDir)
 	o.do(witness.Start())
 	o.expect(witness, "acknowledged")
+}
+
+// The newest copy remembers a later start of both other members.
+func TestClusterResumesFromRevertedDisks(t *testing.T) {
+	t.Parallel()
+	o, c := drill{t}, startCluster(t, 3)
+	o.put(c.Members[0], "old")
+	o.do(c.KillAll())
+	for _, m := range c.Members {
+		copyDir(t, m.DataDir, m.DataDir+".volume")
+	}
+	o.do(c.StartAll())
+	newest := c.Members[0]
+	for _, m := range c.Members {
+		o.put(m, "kept")
+	}
+	o.do(newest.Stop(time.Minute), os.RemoveAll(newest.DataDir+".volume"))
+	copyDir(t, newest.DataDir, newest.DataDir+".volume")
+	lost := o.put(c.Members[1], "lost")
+	o.do(c.KillAll())
+	o.remount(newest)
+	o.remount(c.Members[1])
+	o.expectLogged(c.Members[1], "rolled back") // otherwise the older disks may form a quorum
+	o.remount(c.Members[2])
+	for _, m := range c.Members {
+		o.expect(m, "kept")
+	}
+	if r := <-connect(t, newest.ClientURL).Watch(timeout(t, 20*time.Second), "k", clientv3.WithRev(lost+1)); r.CompactRevision <= lost {
+		t.Errorf("a watch that has seen revision %d continues: %+v", lost, r)
+	}
+	if out, _ := holdfast(t, "status", "--endpoints", newest.ClientURL); !strings.Contains(out, "disks were reverted") {
+		t.Errorf("holdfast status:\n%s", out)
+	}
+	o.run("salvage", c.Members[1].DataDir+"/set-aside/1", t.TempDir()+"/old.db")
 }
 
 func TestEmptiedFounderYieldsToItsCluster(t *testing.T) {

@@ -59,7 +59,8 @@ var ByCode = map[reason.Code]string{
 	reason.HistoryConflict: keepData +
 		"\nif this member has the right data: " + keepOwnHistory + "\n" + joinTheOthers,
 	reason.Superseded: "to rejoin the others: stop the member, list all members in its --initial-cluster, remove --force-new-cluster if it is set, and run " + SetAside +
-		"\nto keep its data as a separate cluster: stop the member and run holdfast recover DIR",
+		"\nto keep its data as a separate cluster: stop the member and run holdfast recover DIR" +
+		"\nif it never belonged to that cluster: correct that cluster's member list, and delete DIR/superseded.json",
 	reason.SwappedDisk: "stop the members concerned and give each its own disk back; holdfast check DIR names the owner of a disk. Don't delete either disk",
 	reason.SplitBrain: "if these are meant to be separate clusters, correct --endpoints. Otherwise stop the clients, run holdfast backup against each side, and choose the side to keep" +
 		"\non each member of the other sides: stop it, list all members in --initial-cluster, remove --force-new-cluster if it is set, and run holdfast recover --set-aside DIR" +
@@ -72,6 +73,7 @@ var ByCode = map[reason.Code]string{
 
 	reason.PeerOtherLineage:    "run holdfast status with that peer among the --endpoints, and keep the peer's data until you know which side is right",
 	reason.PeerHistoryConflict: "run holdfast status with that peer among the --endpoints, and keep the peer's data until you know which side is right",
+	reason.DisksReverted:       "if the disks were not reverted on purpose, keep the original volumes: they hold the lost writes, which holdfast salvage DIR FILE exports. The warning ends when this member restarts",
 	reason.ForceFlagIgnored:    "remove --force-new-cluster from the member's flags, variables and configuration file",
 	reason.NoLineage:           "start all members, and upgrade those that run an older release",
 	reason.SetAsideData:        "on its machine, holdfast set-aside list DIR shows the data; holdfast set-aside delete DIR deletes it once you know that the cluster lacks nothing",

@@ -22,7 +22,7 @@ func newRecover() *cobra.Command {
 		Use:   "recover DIR",
 		Short: "Recover a cluster that has lost quorum from its members' disks",
 		Long: `Recover a cluster that has permanently lost quorum: too few members still have their
-data, or all disks are older copies, for example restored from a disk backup.
+data, or the disks are older copies from which the cluster can't continue by itself.
 
 Stop all members. Then, with DIR as each member's data directory:
 

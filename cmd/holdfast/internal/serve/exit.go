@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/platform"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
@@ -34,6 +35,8 @@ func StartCode(err error) int {
 // serverCode returns the exit code for the error that ended a server.
 func serverCode(err error) int {
 	switch {
+	case errors.Is(err, recovery.ErrReadFailed): // the data may be intact, so a supervisor must retry
+		return cli.ExitDisk
 	case Unusable(err), errors.Is(err, replica.ErrIdentity), errors.Is(err, replica.ErrForgotten),
 		errors.Is(err, server.ErrInconsistent), errors.Is(err, server.ErrForeign), errors.Is(err, server.ErrRefused),
 		errors.Is(err, server.ErrImportIncomplete), errors.Is(err, server.ErrMemberFolder):

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -27,6 +28,7 @@ func TestServerCode(t *testing.T) {
 		{path(wal.ErrNoSpace), cli.ExitDisk},
 		{path(syscall.EIO), cli.ExitDisk},
 		{path(syscall.EROFS), cli.ExitDisk},
+		{errors.Join(recovery.ErrReadFailed, &wal.CorruptError{}), cli.ExitDisk},
 		{&wal.CorruptError{}, cli.ExitData},
 		{fmt.Errorf("open: %w", wal.ErrAmnesiac), cli.ExitData},
 		{fmt.Errorf("open: %w", wal.ErrVersion), cli.ExitData},

@@ -1,0 +1,223 @@
+package recovery
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/wal"
+)
+
+// Disks that are put back from snapshots of different ages expose each other as older copies, until
+// too few voters are left to readmit the rest. The cluster then resumes from its most advanced disk:
+//
+//  1. The remaining voters close their data too (reverted_peers.go). Now no voter's disk changes,
+//     and each voter shows its Standing at its listed address.
+//  2. Every voter compares all standings, so all choose the same disk.
+//  3. That member appends a configuration in which it is the only voter. The entry is a single
+//     write, keeps the lineage ID, and raises the revision.
+//  4. The other members rejoin, or catch up, and are promoted as usual.
+
+// Standing is how far the disk of a waiting member has got, and what it knows about other disks.
+type Standing struct {
+	// Reverted: a peer has found this disk to be an older copy.
+	Reverted bool
+	Last     raft.EntryID
+	// Acknowledged is the highest position in the disk's peer marks.
+	Acknowledged raft.EntryID
+	// Term is the highest term on the disk, including the peer marks.
+	Term raft.Term
+	Boot uint64
+	// Token, if not 0, tells this process from a copy.
+	Token uint64
+	// Voters are those of the committed configuration and of all later configurations.
+	Voters []raft.NodeID
+}
+
+func standingOf(rec *wal.Recovered, st *raft.Status, reverted bool) *Standing {
+	s := &Standing{Reverted: reverted, Last: raft.EntryID{Term: termAt(rec, rec.Last), Index: rec.Last}, Boot: rec.Boot}
+	s.Term = max(rec.HardState.Term, s.Last.Term)
+	for _, mark := range rec.Peers {
+		s.Term = max(s.Term, mark.Term)
+		if at := (raft.EntryID{Term: mark.Term, Index: mark.Match}); mark.Match > 0 && compareEnds(at, s.Acknowledged) > 0 {
+			s.Acknowledged = at
+		}
+	}
+	for _, m := range votersOf(rec, st) {
+		s.Voters = append(s.Voters, m.ID)
+	}
+	return s
+}
+
+// votersOf returns the newest row of each member that votes in the committed configuration or later.
+func votersOf(rec *wal.Recovered, st *raft.Status) (voters []raft.Member) {
+	for _, c := range slices.Backward(slices.Concat([]raft.ConfigAt{st.Committed}, rec.Configs)) {
+		for _, m := range c.Config.Members {
+			known := slices.ContainsFunc(voters, func(v raft.Member) bool { return v.ID == m.ID })
+			if c.At.Index >= st.Committed.At.Index && (m.Voter || m.OldVoter) && !known {
+				voters = append(voters, m)
+			}
+		}
+	}
+	return voters
+}
+
+// compareEnds orders two logs by their last entries (Raft §5.4.1).
+func compareEnds(a, b raft.EntryID) int {
+	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
+}
+
+// waitingAt returns the summary of a member that waits at its listed address with a Standing, or nil.
+func (r *rejoin) waitingAt(m raft.Member, survey []Response) *History {
+	if m.ID == r.cfg.Member {
+		return r.log.summary()
+	}
+	for i, response := range survey {
+		h, listed := response.History, slices.Contains(strings.Split(m.Address, ","), r.set.Others[i])
+		if listed && response.Cluster == r.log.cluster && h != nil && h.Standing != nil && h.Disk.Member == m.ID {
+			return h
+		}
+	}
+	return nil
+}
+
+// tryResume continues the cluster from this disk if the survey of all peers allows that. Otherwise it
+// sets r.obstacle. After a success the member responds to no peer, and its disk is closed.
+func (r *rejoin) tryResume(survey []Response) (resumed bool, err error) {
+	rec, st := r.log.recovered, r.log.status
+	var disks []*History
+	for _, m := range votersOf(rec, st) {
+		h := r.waitingAt(m, survey)
+		if h == nil {
+			r.obstacle = fmt.Errorf("%w: member %v does not wait at %s with intact data; start or upgrade it, or restart it if it has been serving", errNoResume, m.ID, m.Address)
+			return false, nil
+		}
+		disks = append(disks, h)
+	}
+	if r.obstacle = r.checkDisks(disks); r.obstacle != nil {
+		return false, nil
+	}
+	if confirmed, err := r.confirmAddress(); !confirmed {
+		r.obstacle = fmt.Errorf("%w: this process does not respond at the listed address of member %v", errNoResume, st.ID)
+		return false, err
+	}
+	if err := r.close(); err != nil {
+		return false, err
+	}
+	return true, r.untilRoom(func() error { return r.resume(rec, st.Config.Config, disks) })
+}
+
+var errNoResume = errors.New("the cluster can't continue from reverted disks yet")
+
+// checkDisks returns nil if this member has the most advanced of the voters' disks, and that disk
+// lacks nothing that another disk knows to be acknowledged.
+func (r *rejoin) checkDisks(disks []*History) error {
+	own, st := r.log.standing, *r.log.status
+	if row, _ := st.Config.Config.Find(st.ID); len(disks) < 2 || !row.Voter || st.Lineage() == 0 {
+		return fmt.Errorf("%w: this member is not one of several voters of a cluster with a lineage ID", errNoResume)
+	}
+	best := slices.MaxFunc(disks, func(a, b *History) int {
+		return cmp.Or(compareEnds(a.Standing.Last, b.Standing.Last), cmp.Compare(b.Disk.Member, a.Disk.Member))
+	})
+	chosen := best.Disk.Member == st.ID
+	if chosen { // the whole log is about to be committed
+		st.Commit, st.CommitTerm = own.Last.Index, own.Last.Term
+	}
+	history := HistoryOf(&st)
+	for _, h := range disks {
+		id, voters := h.Disk.Member, h.Standing.Voters
+		switch {
+		case !h.Established || Relate(history, h) != Same || h.Commit.Index > best.Standing.Last.Index:
+			return fmt.Errorf("%w: member %v has another history, and each side may hold writes that the other lacks. %s", errNoResume, id, r.howToRecover())
+		case !chosen:
+		// If a disk doesn't list this member, its own voters may choose another disk at the same time.
+		case !slices.Contains(voters, st.ID) || slices.ContainsFunc(voters, func(v raft.NodeID) bool { return !slices.Contains(own.Voters, v) }):
+			return fmt.Errorf("%w: the disk of member %v lists other voters. %s", errNoResume, id, r.howToRecover())
+		case compareEnds(h.Standing.Acknowledged, own.Last) > 0:
+			return fmt.Errorf("%w: member %v knows that entry %v was acknowledged, but the most advanced disk ends at entry %v. Mount a newer disk if there is one. %s",
+				errNoResume, id, h.Standing.Acknowledged, own.Last, r.howToRecover())
+		}
+	}
+	if !chosen {
+		return fmt.Errorf("%w: member %v has the most advanced disk, and reports the reason", errNoResume, best.Disk.Member)
+	}
+	return nil
+}
+
+func (r *rejoin) howToRecover() string {
+	return fmt.Sprintf("To continue from this disk, stop all members, run `holdfast recover --accept-loss %s` here, and `holdfast recover --set-aside DIR` on the other members", r.dirArguments())
+}
+
+// confirmAddress reports whether this process is the one at the member's listed address. A copy of
+// this disk elsewhere receives the same responses from the peers.
+func (r *rejoin) confirmAddress() (bool, error) {
+	own := r.log.standing
+	if own.Token == 0 {
+		own.Token = r.cfg.Rand.Uint64() | 1
+		if err := r.listen(r.told); err != nil {
+			return false, err
+		}
+	}
+	row, _ := r.log.status.Config.Config.Find(r.cfg.Member)
+	return slices.ContainsFunc(r.host.Survey(strings.Split(row.Address, ",")), func(response Response) bool {
+		return response.History != nil && response.History.Standing != nil && response.History.Standing.Token == own.Token
+	}), nil
+}
+
+// resume makes this member the only voter, in a term that no disk has seen. The entry is durable
+// before the superblock drops a verdict about this disk, so a crash in between repeats the choice.
+func (r *rejoin) resume(rec *wal.Recovered, active raft.Configuration, disks []*History) error {
+	config := raft.Configuration{Lineage: active.Lineage}
+	config.Lineage.Index, config.Lineage.RevisionFloor = rec.Last+1, uint64(max(r.cfg.RevisionFloor, 1))
+	for _, m := range active.Members {
+		if self := m.ID == r.cfg.Member; !m.Leaving {
+			config.Members = append(config.Members, raft.Member{
+				ID: m.ID, Incarnation: m.Incarnation, Address: m.Address, Voter: self, Joining: !self && (m.Voter || m.Joining),
+			})
+		}
+	}
+	e := raft.Entry{Index: rec.Last + 1, Type: raft.EntryConfig, Data: raft.AppendConfiguration(nil, config)}
+	for _, h := range disks {
+		e.Term = max(e.Term, h.Standing.Term+1)
+	}
+	e.CRC = raft.EntryCRC(e)
+
+	log, opened, err := wal.Open(wal.Options{FS: r.fs, Dir: r.cfg.LogDir, SegmentBytes: r.cfg.SegmentBytes, Salt: r.cfg.Rand.Uint64})
+	if err != nil {
+		return err
+	}
+	if opened.Last != rec.Last { // the disk was unlocked for a moment
+		return errors.Join(fmt.Errorf("the WAL in %s has changed during the start", r.cfg.LogDir), log.Close())
+	}
+	r.resumed = fmt.Sprintf("the members' disks were reverted to older copies, and the cluster continues from the most advanced disk, that of member %v: "+
+		"any writes after entry %d are lost, and the revision is raised so that clients reload", r.cfg.Member, rec.Last)
+	r.host.Warn("disks were reverted, and later writes are lost; the cluster continues from this member's disk", "reason", r.resumed, "term", uint64(e.Term))
+	err = log.Append(&raft.Persist{
+		HardState: raft.HardState{Term: e.Term, Vote: r.cfg.Member, Commit: opened.HardState.Commit},
+		Entries:   []raft.Entry{e}, Configs: []raft.ConfigAt{{At: e.ID(), Config: config}}, MustSync: true,
+	})
+	if err == nil {
+		log.SetPeers(marksAfterResume(rec, disks))
+	}
+	return errors.Join(err, log.Close())
+}
+
+// marksAfterResume drops the verdict about this disk. It disowns each peer whose last entry this log
+// doesn't hold, so that the peer sets its data aside instead of overwriting it.
+func marksAfterResume(rec *wal.Recovered, disks []*History) []raft.PeerMark {
+	marks := slices.Clone(rec.Peers)
+	drop := func(id raft.NodeID) {
+		marks = slices.DeleteFunc(marks, func(m raft.PeerMark) bool { return m.ID == id })
+	}
+	drop(raft.NodeID(rec.Member))
+	for _, h := range disks {
+		if s := h.Standing; termAt(rec, s.Last.Index) != s.Last.Term {
+			drop(h.Disk.Member)
+			marks = append(marks, raft.PeerMark{ID: h.Disk.Member, Incarnation: h.Disk.Incarnation, Boot: s.Boot, Term: s.Last.Term, Match: s.Last.Index})
+		}
+	}
+	return marks
+}

@@ -1,0 +1,70 @@
+package operator
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/holdfast-db/holdfast/raft"
+)
+
+func compareEnds(a, b raft.EntryID) int {
+	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
+}
+
+// spreadHorizon assumes that every running process learns the position of all others at once.
+func (w *world) spreadHorizon() {
+	var furthest raft.EntryID
+	running := w.running()
+	for _, p := range running {
+		furthest = slices.MaxFunc([]raft.EntryID{furthest, p.volume.horizon, p.volume.last.EntryID}, compareEnds)
+	}
+	for _, p := range running {
+		p.volume.horizon = furthest
+	}
+}
+
+// votersAfter lists the machines at the addresses of the voters in the configuration after e.
+func (w *world) votersAfter(e *entry) []*machine {
+	return slices.DeleteFunc(slices.Clone(w.machines), func(m *machine) bool {
+		row, _ := e.rowAt(m)
+		return !row.Voter && !row.OldVoter
+	})
+}
+
+// mustResume reports whether the cluster has to continue from this machine's disk, whichever disks
+// were reverted. Every voter has just started on its own disk, all know one configuration to be
+// committed, and none has ever run beside a log that is more advanced than this one.
+func (w *world) mustResume(best *machine) bool {
+	end := w.contentOf(best.volume).last
+	voters := w.votersAfter(end)
+	if len(voters) < 2 || !slices.Contains(voters, best) || end.config.Lineage.ID == 0 || end.config.Joint() {
+		return false
+	}
+	return !slices.ContainsFunc(voters, func(m *machine) bool {
+		v := m.volume
+		if m.process == nil || m.process.published || !m.reaches(best) || v.damaged || v.interrupted || w.contentOf(v).last == nil {
+			return true
+		}
+		row, _ := end.rowAt(m)
+		return v.Incarnation != row.Incarnation || v.known.config != end.config || v.last.config != end.config ||
+			!end.includes(v.known) || compareEnds(v.horizon, end.EntryID) > 0
+	})
+}
+
+// checkResumed runs when p has continued alone from a log that ended at end.
+func (w *world) checkResumed(p *process, end *entry) {
+	if !w.reverted {
+		w.fail(forked, "%v continues alone, although no disk was reverted", p)
+	}
+	for _, m := range w.votersAfter(end) {
+		switch c := w.contentOf(m.volume); {
+		case w.disturbed > w.now-tick: // the peers' responses may be outdated
+		case m.process == nil || m.process.published || !m.reaches(p.machine):
+			w.fail(forked, "%v continues alone, although %v is unreachable or has served", p, m)
+		case m != p.machine && (!end.includes(c.known) || compareEnds(c.last.EntryID, end.EntryID) > 0):
+			w.fail(forked, "%v continues alone from %v, although the log of %v ends at %v", p, end, m, c.last)
+		}
+	}
+	w.logf("%v continues alone from %v", p, end)
+	delete(w.suspect, p.volume.Incarnation)
+}
