@@ -18,6 +18,7 @@ func (n *Node) checkStarted(s *recovery.Started) {
 	found := raftOf(n.rep).Status()
 	bound, _ := n.w.oracle.config.Find(n.id)
 	repaired := false
+	n.endIfResumed(found.Config.Config.Lineage)
 	switch {
 	case n.force == forceAsked:
 		n.forced(found)

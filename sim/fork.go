@@ -160,6 +160,19 @@ func (n *Node) judgeResponse(m *raft.Message, leader *Node) {
 	}
 }
 
+// endIfResumed ends the run if a member continues alone after disks were reverted, which moves the
+// start of its lineage. Package sim/operator checks such histories.
+func (n *Node) endIfResumed(found raft.Lineage) {
+	w := n.w
+	if known := w.oracle.config.Lineage; found.ID == 0 || found.ID != known.ID || found.Index == known.Index {
+		return
+	}
+	if !w.restored {
+		w.unsafe(checkOneHistory, uint8(n.id), "n%d continues alone, although no disk was reverted", n.id)
+	}
+	w.endForked("n%d continues alone, because reverted disks have left no quorum", n.id)
+}
+
 // endForked ends a run at an unavoidable fork. A written scenario fails, because its remaining
 // expectations can't be checked. Without syncs a fork is an expected outcome, so the scenario
 // fails only if an expectation remains.
