@@ -69,6 +69,13 @@ func (s *marks) disowned(id NodeID) bool {
 	return p != nil && p.Nonce == 0
 }
 
+func (s *marks) drop(id NodeID) {
+	if k, ok := s.search(id); ok {
+		s.list = slices.Delete(s.list, k, k+1)
+		s.turned()
+	}
+}
+
 // load takes what was remembered before this start. The own row, if any, tells
 // of what others remembered; it is the driver's.
 func (s *marks) load(boot []PeerMark, own NodeID) {

@@ -8,6 +8,9 @@ type PeerReport struct {
 	// Commit is the last entry that the peer knows to be committed. It is zero if the peer
 	// doesn't say, or belongs to another history.
 	Commit EntryID
+	// Resumed: the cluster has continued from reverted disks, and the peer has the entry that records
+	// this while this member does not. What this member remembers of the peer no longer counts.
+	Resumed bool
 	// ReadsLineage: the peer's version decodes lineages and stamps.
 	ReadsLineage bool
 	// RevisionFloor is the Lineage.RevisionFloor of a restored peer that has had no leader yet.
@@ -38,6 +41,9 @@ func (n *Node) Report(r PeerReport) {
 		return old.ID == r.ID || len(w.reports) >= MembersMax && !n.configs.lists(old.ID, n.log.commit)
 	})
 	w.reports = append(w.reports, r)
+	if r.Resumed {
+		n.marks.drop(r.ID)
+	}
 	if !w.behind(r.Commit) {
 		w.floor = r.Commit
 	}

@@ -15,6 +15,8 @@ type History struct {
 	Lineage     uint64
 	Established bool
 	Forced      bool // the lineage began with --force-new-cluster
+	// LineageIndex is that of the entry that began the lineage, or resumed it after disks were reverted.
+	LineageIndex raft.Index
 	// Restored: the data came from a backup, and no leader has continued it yet.
 	Restored bool
 	// RevisionFloor is the revision that the first leader must reach. It is 0 unless Restored.
@@ -45,7 +47,7 @@ const (
 func HistoryOf(st *raft.Status) *History {
 	config := &st.Config.Config
 	h := &History{
-		Disk: Disk{st.ID, st.Incarnation}, Lineage: config.Lineage.ID, Established: st.Lineage() != 0,
+		Disk: Disk{st.ID, st.Incarnation}, Lineage: config.Lineage.ID, LineageIndex: config.Lineage.Index, Established: st.Lineage() != 0,
 		Forced: config.Lineage.Origin == raft.Forced, Restored: st.Config.At.Index == 0 && st.First > 1, Halted: st.Conflict != 0,
 		Commit: raft.EntryID{Term: st.CommitTerm, Index: st.Commit}, Stamps: st.Stamps.UpTo(st.Commit).Newest(stampsMax),
 	}
@@ -109,6 +111,11 @@ func diverged(a, b *History) bool {
 		a.Established && b.Established && a.Lineage != b.Lineage ||
 		outOfOrder(a.Commit, b.Commit) || outOfOrder(b.Commit, a.Commit) ||
 		a.Stamps.Differ(b.Stamps, min(a.Commit.Index, b.Commit.Index))
+}
+
+// resumedSince reports whether the lineage has resumed from reverted disks since the other log.
+func (h *History) resumedSince(other *History) bool {
+	return h.Lineage == other.Lineage && h.LineageIndex > other.LineageIndex
 }
 
 // newcomer reports whether the disk is empty, or only holds a copy of entries from before its time.

@@ -15,7 +15,7 @@ import (
 //	index, value of each stamp │ member, incarnation of each disk │
 //	revision floor, 0 (only if Restored; release 916dbc68 omits and ignores this pair)
 //
-// With flagStanding, a Standing follows:
+// With flagLineageIndex, the pair (lineage index, 0) follows. With flagStanding, a Standing follows:
 //
 //	last term, index │ acknowledged term, index │ term, boot │ token, voter count │
 //	member, zero of each voter
@@ -24,8 +24,9 @@ const (
 	fixedPairs    = 4
 	standingPairs = 4
 
-	flagStanding = 1 << 4
-	flagReverted = 1 << 5
+	flagStanding     = 1 << 4
+	flagReverted     = 1 << 5
+	flagLineageIndex = 1 << 6
 )
 
 var errBadHistory = errors.New("malformed history summary")
@@ -46,6 +47,9 @@ func (h *History) Encode() string {
 			flags |= 1 << bit
 		}
 	}
+	if h.LineageIndex != 0 {
+		flags |= flagLineageIndex
+	}
 	if h.Standing != nil {
 		flags |= flagStanding
 	}
@@ -64,6 +68,9 @@ func (h *History) Encode() string {
 	}
 	if h.Restored {
 		put(h.RevisionFloor, 0)
+	}
+	if h.LineageIndex != 0 {
+		put(uint64(h.LineageIndex), 0)
 	}
 	if s := h.Standing; s != nil {
 		put(uint64(s.Last.Term), uint64(s.Last.Index))
@@ -109,6 +116,10 @@ func DecodeHistory(encoded string) (*History, error) {
 	}
 	if h.Restored && len(b) >= pairBytes {
 		h.RevisionFloor = next()
+		next()
+	}
+	if flags&flagLineageIndex != 0 && len(b) >= pairBytes {
+		h.LineageIndex = raft.Index(next())
 		next()
 	}
 	if flags&flagStanding == 0 {

@@ -66,6 +66,7 @@ func TestLargestHistoryFitsIntoHello(t *testing.T) {
 		st.Config.Config.Members = append(st.Config.Config.Members, raft.Member{ID: raft.NodeID(i + 1), Incarnation: 1})
 		st.Stamps = append(st.Stamps, raft.Stamp{Index: raft.Index(i + 1), Value: 1})
 	}
+	st.Config.Config.Lineage.Index, st.First = 1, 2 // all optional pairs
 	h := HistoryOf(&st)
 	if size := len(h.Encode()); size > transport.HelloHistoryBytesMax || h.newcomer() {
 		t.Errorf("%d bytes, own disk missing: %t", size, h.newcomer())
@@ -83,7 +84,7 @@ func TestLargestHistoryFitsIntoHello(t *testing.T) {
 func FuzzHistory(f *testing.F) {
 	f.Add(member(2).Encode())
 	f.Add(member(2).Encode()[:70])
-	f.Add((&History{Restored: true, Standing: &Standing{Reverted: true, Term: 3, Voters: []raft.NodeID{1, 2}}}).Encode())
+	f.Add((&History{Restored: true, LineageIndex: 2, Standing: &Standing{Reverted: true, Term: 3, Voters: []raft.NodeID{1, 2}}}).Encode())
 	f.Fuzz(func(t *testing.T, encoded string) {
 		h, err := DecodeHistory(encoded)
 		if err != nil || h == nil {

@@ -19,7 +19,8 @@ import (
 //  2. Every voter compares all standings, so all choose the same disk.
 //  3. That member appends a configuration in which it is the only voter. The entry is a single
 //     write, keeps the lineage ID, and raises the revision.
-//  4. The other members rejoin, or catch up, and are promoted as usual.
+//  4. The other members rejoin, or drop their marks about that member and catch up
+//     (raft.PeerReport.Resumed). They are promoted as usual.
 
 // Standing is how far the disk of a waiting member has got, and what it knows about other disks.
 type Standing struct {
@@ -116,8 +117,8 @@ var errNoResume = errors.New("the cluster can't continue from reverted disks yet
 // lacks nothing that another disk knows to be acknowledged.
 func (r *rejoin) checkDisks(disks []*History) error {
 	own, st := r.log.standing, *r.log.status
-	if row, _ := st.Config.Config.Find(st.ID); len(disks) < 2 || !row.Voter || st.Lineage() == 0 {
-		return fmt.Errorf("%w: this member is not one of several voters of a cluster with a lineage ID", errNoResume)
+	if row, _ := st.Config.Config.Find(st.ID); len(disks) < 2 || !row.Voter {
+		return fmt.Errorf("%w: this member is not one of several voters", errNoResume)
 	}
 	best := slices.MaxFunc(disks, func(a, b *History) int {
 		return cmp.Or(compareEnds(a.Standing.Last, b.Standing.Last), cmp.Compare(b.Disk.Member, a.Disk.Member))
@@ -130,9 +131,11 @@ func (r *rejoin) checkDisks(disks []*History) error {
 	for _, h := range disks {
 		id, voters := h.Disk.Member, h.Standing.Voters
 		switch {
-		case !h.Established || Relate(history, h) != Same || h.Commit.Index > best.Standing.Last.Index:
+		case h.newcomer() || Relate(history, h) != Same || h.Commit.Index > best.Standing.Last.Index:
 			return fmt.Errorf("%w: member %v has another history, and each side may hold writes that the other lacks. %s", errNoResume, id, r.howToRecover())
 		case !chosen:
+		case st.Config.Config.Lineage.ID == 0:
+			return fmt.Errorf("%w: the cluster has no lineage ID. %s", errNoResume, r.howToRecover())
 		// If a disk doesn't list this member, its own voters may choose another disk at the same time.
 		case !slices.Contains(voters, st.ID) || slices.ContainsFunc(voters, func(v raft.NodeID) bool { return !slices.Contains(own.Voters, v) }):
 			return fmt.Errorf("%w: the disk of member %v lists other voters. %s", errNoResume, id, r.howToRecover())

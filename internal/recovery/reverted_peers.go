@@ -68,7 +68,7 @@ func (m *Monitor) checkReverted(self *Self, a *Actions) {
 	own, _ := st.Config.Config.Find(st.ID)
 	committed, _ := st.Committed.Config.Find(st.ID)
 	switch votes := own.Voter || own.OldVoter || committed.Voter || committed.OldVoter; {
-	case p.due == 0 || st.Leader != 0 || st.Lineage() == 0 || !votes || m.set.NeverRejoin:
+	case p.due == 0 || st.Leader != 0 || HistoryOf(st).newcomer() || !votes || m.set.NeverRejoin:
 		p.ids, p.due = nil, self.Now+revertedPause
 	case leaveNoQuorum(p.ids, &st.Config.Config) && m.justStarted(self):
 		if err := SaveNote(m.cfg.FS, path.Join(m.cfg.Dir, readmissionFile), readmission{PeersReverted: true}); err != nil {

@@ -81,7 +81,7 @@ func (m *Monitor) meet(self *Self, peer transport.Hello, history *History) (cont
 	// Same is no proof of a common past: the peer may be a removed or joining member of another history.
 	if _, listed := self.Raft.Config.Config.Find(peer.From); history != nil && (listed && own.newcomer() || commonPast(own, history)) {
 		report.Commit, report.RevisionFloor = history.Commit, history.RevisionFloor
-		m.metOwnHistory = true
+		report.Resumed, m.metOwnHistory = history.resumedSince(own), true
 	}
 	return c, report
 }
