@@ -130,8 +130,10 @@ func (r *rejoin) checkDisks(disks []*History) error {
 	history := HistoryOf(&st)
 	for _, h := range disks {
 		id, voters := h.Disk.Member, h.Standing.Voters
+		// Stamps don't show a fork from before the lineage ID, but the terms in the WAL do.
+		term := termAt(r.log.recovered, h.Commit.Index)
 		switch {
-		case h.newcomer() || Relate(history, h) != Same || h.Commit.Index > best.Standing.Last.Index:
+		case h.newcomer() || chosen && term != 0 && term != h.Commit.Term || Relate(history, h) != Same || h.Commit.Index > best.Standing.Last.Index:
 			return fmt.Errorf("%w: member %v has another history, and each side may hold writes that the other lacks. %s", errNoResume, id, r.howToRecover())
 		case !chosen:
 		case st.Config.Config.Lineage.ID == 0:
@@ -196,8 +198,8 @@ func (r *rejoin) resume(rec *wal.Recovered, active raft.Configuration, disks []*
 		return errors.Join(fmt.Errorf("the WAL in %s has changed during the start", r.cfg.LogDir), log.Close())
 	}
 	r.resumed = fmt.Sprintf("the members' disks were reverted to older copies, and the cluster continues from the most advanced disk, that of member %v: "+
-		"any writes after entry %d are lost, and the revision is raised so that clients reload", r.cfg.Member, rec.Last)
-	r.host.Warn("disks were reverted, and later writes are lost; the cluster continues from this member's disk", "reason", r.resumed, "term", uint64(e.Term))
+		"later writes that this disk lacks are lost, and the revision is raised so that clients reload", r.cfg.Member)
+	r.host.Warn("disks were reverted, and later writes are lost; the cluster continues from this member's disk", "reason", r.resumed, "term", uint64(e.Term), "index", uint64(e.Index))
 	err = log.Append(&raft.Persist{
 		HardState: raft.HardState{Term: e.Term, Vote: r.cfg.Member, Commit: opened.HardState.Commit},
 		Entries:   []raft.Entry{e}, Configs: []raft.ConfigAt{{At: e.ID(), Config: config}}, MustSync: true,

@@ -90,6 +90,7 @@ func TestResumeIsRefused(t *testing.T) {
 		{"was acknowledged", func(_ *revertedHost, l *damagedLog) { l.standing.Acknowledged = raft.EntryID{Term: 2, Index: 21} }},
 		{"lists other voters", func(_ *revertedHost, l *damagedLog) { l.standing.Voters = []raft.NodeID{1, 2, 3, 4} }},
 		{"lists other voters", func(_ *revertedHost, l *damagedLog) { l.standing.Voters = []raft.NodeID{2, 3} }},
+		{"another history", func(_ *revertedHost, l *damagedLog) { l.history.Commit.Term = 1 }}, // equal stamps
 		{"another history", func(_ *revertedHost, l *damagedLog) {
 			l.history.Stamps = raft.Stamps{{Index: 1, Value: 7}, {Index: 11, Value: 6}}
 		}},

@@ -61,7 +61,9 @@ func (w *world) checkResumed(p *process, end *entry) {
 		case w.disturbed > w.now-tick: // the peers' responses may be outdated
 		case m.process == nil || m.process.published || !m.reaches(p.machine):
 			w.fail(forked, "%v continues alone, although %v is unreachable or has served", p, m)
-		case m != p.machine && (!end.includes(c.known) || compareEnds(c.last.EntryID, end.EntryID) > 0):
+		case m != p.machine && !end.includes(c.known):
+			w.fail(merged, "%v continues alone from %v, although %v has committed %v", p, end, m, c.known)
+		case m != p.machine && compareEnds(c.last.EntryID, end.EntryID) > 0:
 			w.fail(forked, "%v continues alone from %v, although the log of %v ends at %v", p, end, m, c.last)
 		}
 	}

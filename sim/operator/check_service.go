@@ -64,20 +64,22 @@ func (w *world) rivals(p *process, recently time.Duration) []*process {
 	})
 }
 
-// lists reports whether p's cluster has a voter with the ID of other, or with its name and address.
+// lists reports whether p's cluster has a voter at the address of other, with its ID or its name.
 func (p *process) lists(other *process) bool {
 	return slices.ContainsFunc(p.Replica.Apply.State().Members(), func(m state.Member) bool {
-		return !m.Learner && (m.ID == uint64(other.Config.Member) || m.Name == other.name && slices.Contains(m.PeerURLs, other.url))
+		return !m.Learner && slices.Contains(m.PeerURLs, other.url) && (m.ID == uint64(other.Config.Member) || m.Name == other.name)
 	})
 }
 
-// hasListed also allows for a change of members while the response to other was in flight.
-func (p *process) hasListed(other *process) bool {
+// mayStop also allows for the ID at another address, and for a change of members while the response
+// to other was in flight.
+func (p *process) mayStop(other *process) bool {
 	e := p.volume.known
 	for e.committed > p.w.now-tick && e.config == e.parent.config {
 		e = e.parent
 	}
-	return p.lists(other) || e.committed > p.w.now-tick
+	_, hasID := e.config.Find(other.Config.Member)
+	return hasID || p.lists(other) || e.committed > p.w.now-tick
 }
 
 func (p *process) soleVoter() bool {
@@ -91,7 +93,7 @@ func (w *world) observeExit(p *process, err error) {
 		return
 	}
 	hasQuorum := func(q *process) bool { return !q.soleVoter() && q.Replica.Core.Status().Leader != 0 }
-	if p.soleVoter() && slices.ContainsFunc(w.rivals(p, tick), func(q *process) bool { return hasQuorum(q) && q.hasListed(p) }) {
+	if p.soleVoter() && slices.ContainsFunc(w.rivals(p, tick), func(q *process) bool { return hasQuorum(q) && q.mayStop(p) }) {
 		w.suspect[p.volume.Incarnation] = true
 	}
 	if row, _ := p.volume.last.rowAt(p.machine); row.Voter && p.serves && w.inMajority(p.machine) {
