@@ -40,7 +40,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .DEFAULT_GOAL := help
 .PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-simulator test-others
 .PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
-.PHONY: deploy-check sim sim-operators experiments mutants torture torture-tls disk-faults procedures conformance differential clients grpc-check
+.PHONY: deploy-check sim sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential clients grpc-check
 .PHONY: kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
 .PHONY: build-optimized sim-profile calibration console-etcd labs peers pages secure
 
@@ -163,6 +163,11 @@ sim: build-optimized ## simulate SEEDS=1..5000
 sim-operators: build-optimized ## simulate every sequence of up to DEPTH=3 operator actions, then random sequences for SEEDS
 	$(BIN)/holdfast sim operators --depth $(or $(DEPTH),3)
 	$(BIN)/holdfast sim operators --seeds $(SEEDS)
+
+sim-networks: build-optimized ## simulate every graph of who can dial whom among three and five members, then random changes for SEEDS
+	$(BIN)/holdfast sim operators --networks
+	$(BIN)/holdfast sim operators --networks --members 5
+	$(BIN)/holdfast sim operators --networks --seeds $(SEEDS)
 
 # Each experiment with its number of seeds, as docs/experiments.md states them.
 EXPERIMENTS = figure-16-top:100 figure-16-bottom:100 quorum-loss:20 constrained-election:20 chained:20 \

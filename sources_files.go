@@ -22,6 +22,7 @@ import "embed"
 //go:embed internal/model/authmodel/*[^t].go
 //go:embed internal/model/mvccmodel/*[^t].go
 //go:embed internal/page/*[^t].go internal/page/*[^s]t.go internal/page/page.html internal/page/plot.svg
+//go:embed internal/peering/*[^t].go internal/peering/*[^s]t.go
 //go:embed internal/platform/*[^t].go
 //go:embed internal/reason/*[^t].go internal/reason/*[^s]t.go
 //go:embed internal/recovery/*[^t].go internal/recovery/*[^s]t.go internal/recovery/*[^e]st.go
@@ -42,6 +43,7 @@ import "embed"
 //go:embed sim/internal/host/*[^t].go sim/internal/host/*[^s]t.go sim/internal/host/*[^e]st.go
 //go:embed sim/internal/model/*[^t].go
 //go:embed sim/internal/omit/*[^s]t.go
+//go:embed sim/internal/wire/*[^t].go sim/internal/wire/*[^s]t.go
 //go:embed sim/mutants/*[^t].go sim/mutants/*[^s]t.go sim/mutants/*[^t]est.go
 //go:embed sim/operator/*[^t].go sim/operator/*[^s]t.go
 //go:embed sim/report/*[^t].go sim/report/*[^s]t.go sim/report/page.css sim/report/page.html sim/report/page.js

@@ -34,7 +34,8 @@
 // A majority that is connected only through one member is not enough. If that
 // member's log is behind the others' logs, the others refuse it their votes
 // (§5.4.1) and cannot reach a quorum themselves, so there is no leader until a link
-// returns. docs/experiments.md shows this "constrained election".
+// returns. docs/experiments.md shows this "constrained election". Package transport/tcp
+// avoids it by relaying connections through that member.
 //
 // The package assumes that a disk retains acknowledged writes, and that messages
 // may be lost, delayed, duplicated and reordered, but not forged. Liveness also

@@ -159,6 +159,11 @@ type Config struct {
 	// Rejoin says what a member does whose disk was emptied, is damaged or is an older
 	// copy: "auto" (or "") lets the cluster take it in again, "never" ends it.
 	Rejoin string
+	// PeerRelay lets members that can't dial each other connect through a common neighbor.
+	PeerRelay bool
+	// VouchPeerURL, if set, is one of InitialAdvertisePeerURLs. The operator asserts that no other
+	// process runs as this member, so peers count this process without further checks.
+	VouchPeerURL string
 
 	// ScrubInterval is the time between two passes in which the member reads its log and
 	// snapshots from the disk and replaces what is damaged; 0 means none, and less than
@@ -278,6 +283,7 @@ func DefaultConfig() Config {
 		AuthTokenTTL:             300,
 		AutoCompactionMode:       "periodic",
 		AutoCompactionRetention:  "0",
+		PeerRelay:                true,
 		StrictReconfigCheck:      true,
 		MaxLearners:              1,
 		ScrubInterval:            24 * time.Hour,

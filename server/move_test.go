@@ -90,7 +90,7 @@ func (c *cluster) awaitRestartRecorded(i int) {
 
 // The peer URLs of all members change before any is restarted, the leader's too.
 // Writes go on, and a member may also come back at its old URL. Only a peer that was running
-// meanwhile accepts it there, so each restart waits for all peers to record the previous restart.
+// meanwhile knows that URL, so each restart waits for all peers to record the previous restart.
 func TestURLsChangeBeforeRestart(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{2, 3} {

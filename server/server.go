@@ -113,10 +113,10 @@ func (s *Server) open() (err error) {
 	s.front = front.New(s.settings, s.log, s.metrics, s.tracer, s.member, addresses)
 	opened = append(opened, s.front.Discard)
 	s.metrics.Observe(s.settings, s.member, s.front.ResponseBytes)
-	s.peers = peerhttp.NewServer(s.settings, s.log, s.member, s.peerClient())
-	s.upkeep = upkeep.New(s.settings, s.log, s.member, s.peerClient(), s.stopping)
-	s.memory = memguard.New(s.settings, s.log, s.member, s.peerClient().Capacity)
-	if err := s.member.Connect(tcp.Config{HTTP: s.peers.ServeConn, DialTLS: s.tls.DialPeer, Rejected: s.logRejectedPeer}); err != nil {
+	s.peers = peerhttp.NewServer(s.settings, s.log, s.member, s.peerClient()) // readmission must dial the listed address
+	s.upkeep = upkeep.New(s.settings, s.log, s.member, s.memberClient(), s.stopping)
+	s.memory = memguard.New(s.settings, s.log, s.member, s.memberClient().Capacity)
+	if err := s.member.Connect(s.linkConfig()); err != nil {
 		return err
 	}
 	opened = append(opened, s.member.Disconnect)
@@ -124,13 +124,16 @@ func (s *Server) open() (err error) {
 	if err != nil {
 		return err
 	}
-	opened = append(opened, func() { front.CloseAll(listeners) })
-	for _, l := range listeners {
-		if err := s.member.ServePeers(l); err != nil {
-			return err
-		}
-	}
+	s.member.ServePeers(listeners)
 	return nil
+}
+
+func (s *Server) linkConfig() tcp.Config {
+	c := tcp.Config{HTTP: s.peers.ServeConn, DialTLS: s.tls.DialPeer, Rejected: s.logRejectedPeer}
+	if s.tls.Peer != nil {
+		c.ListenTLS = func() (*tls.Config, error) { return s.tls.Peer.Server(), nil }
+	}
+	return c
 }
 
 func (s *Server) logRejectedPeer(conn *tls.Conn, err error) {
@@ -140,6 +143,13 @@ func (s *Server) logRejectedPeer(conn *tls.Conn, err error) {
 // peerClient returns a client for the HTTP pages on other members' peer URLs.
 func (s *Server) peerClient() *peerhttp.Client {
 	return &peerhttp.Client{Settings: s.settings, DialTLS: s.tls.DialPeer, Log: s.log}
+}
+
+// memberClient is a peerClient that also reaches members over one-way links and relays.
+func (s *Server) memberClient() *peerhttp.Client {
+	c := s.peerClient()
+	c.Indirect = s.member.DialIndirect
+	return c
 }
 
 // run starts the member's goroutines.
@@ -152,7 +162,7 @@ func (s *Server) run() {
 	s.work.Go(func() { s.metrics.SampleRoundTrips(s.member, s.stopping) })
 	s.work.Go(s.becomeReady)
 	s.work.Go(func() { s.member.WatchStart(s.ready, s.stopping) })
-	s.work.Go(func() { s.member.AskPeers(s.peerClient().Members) })
+	s.work.Go(func() { s.member.AskPeers(s.memberClient().Members) })
 	s.work.Go(s.reportRejoined)
 	s.work.Go(s.followSnapshots)
 	s.work.Go(s.forgetWrongState)

@@ -206,6 +206,7 @@ func (n *Node) emit(out *replica.Output) {
 	}
 	if out.Peers != nil {
 		n.at.follow(*out.Peers)
+		n.setPeers(*out.Peers)
 	}
 	for _, f := range out.Frames {
 		n.checkPromise(f.To, f.Frame)

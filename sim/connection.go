@@ -24,7 +24,7 @@ func (n *network) openBothWays(a, b raft.NodeID) bool { return n.open(a, b) && n
 // connected reports whether frames pass to a peer. The first frame for a process follows a
 // handshake, which takes no time.
 func (n *Node) connected(peer *Node) bool {
-	if !n.up || !peer.up {
+	if !n.up || !peer.up || n.monitor.sockets != nil {
 		return true // the frame may still meet the next process
 	}
 	c := &n.monitor.connections[peer.id]
@@ -36,6 +36,10 @@ func (n *Node) connected(peer *Node) bool {
 
 // dial makes a new connection to a running peer.
 func (n *Node) dial(peer *Node) {
+	if n.monitor.sockets != nil {
+		n.enqueue(replica.PeerConnectedEvent{Peer: peer.id}) // ends a false alarm
+		return
+	}
 	accepted, refusal := n.handshake(peer)
 	c := &n.monitor.connections[peer.id]
 	c.life, c.refused = peer.life, !accepted
@@ -159,12 +163,15 @@ func (n *Node) dismiss(peer *Node) {
 
 // disconnect closes the connections in both directions.
 func (n *Node) disconnect(peer *Node) {
+	if s := n.monitor.sockets; s != nil {
+		s.endpoint.HangUp(peer.id)
+	}
 	n.monitor.connections[peer.id].life, peer.monitor.connections[n.id].life = 0, 0
 }
 
 // notifyConnected lets two machines that reach each other dial, each after its own delay.
 func (f *faultPlanner) notifyConnected(a, b *Node) {
-	if a == b || !a.up || !b.up || !f.w.net.openBothWays(a.id, b.id) {
+	if a == b || !a.up || !b.up || f.w.plan.stated.withRelay() || !f.w.net.openBothWays(a.id, b.id) {
 		return
 	}
 	for _, end := range [2][2]*Node{{a, b}, {b, a}} {

@@ -338,6 +338,10 @@ func (f *faultPlanner) restartLater(n *Node) {
 // notifyClosed tells the peers of a member that its process has ended while its
 // machine is up: their links to it close, and a redial is refused.
 func (f *faultPlanner) notifyClosed(gone *Node) {
+	if s := gone.monitor.sockets; s != nil {
+		s.endpoint.CloseSockets()
+		return
+	}
 	for _, n := range f.w.live() {
 		if n != gone && f.w.net.open(n.id, gone.id) && f.w.net.open(gone.id, n.id) {
 			n.later(f.w.reactions.between(500, 20*millisecond), eventFrame, func() {

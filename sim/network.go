@@ -57,6 +57,9 @@ func (n *network) send(from, to raft.NodeID, frame []byte) {
 		n.w.unsafe("S2 frames go to members", uint8(from), "frame addressed to the unknown member %d", to)
 	}
 	n.w.meter.noteMessage(frame)
+	if n.w.plan.stated.withRelay() && !n.route(from, to, frame) {
+		return
+	}
 	if !n.open(from, to) {
 		n.w.count.add("frames cut off")
 		n.w.sent(from, to, frame, -1)
@@ -93,7 +96,7 @@ func (n *network) linked(from, to raft.NodeID) bool {
 	if receiver.life == 0 {
 		return false
 	}
-	if !sender.finds(receiver) {
+	if sender.monitor.sockets == nil && !sender.finds(receiver) {
 		return false
 	}
 	if sender.connected(receiver) {
@@ -208,8 +211,10 @@ func (n *network) arrive(from, to raft.NodeID, frame []byte, sent int64) {
 	if err != nil {
 		n.w.unsafe("S2 frames decode", uint8(from), "an intact frame fails to decode: %v", err)
 	}
-	n.w.arrived(from, node, f)
-	node.enqueue(ev)
+	node.admit(from, f, func() {
+		n.w.arrived(from, node, f)
+		node.enqueue(ev)
+	})
 }
 
 func frameText(f transport.Frame) string {

@@ -256,6 +256,7 @@ func (n *Node) stop() {
 	n.w.rec.stopped(n)
 	n.w.trace.mark(n.w.now, eventCrash, uint8(n.id), n.life, 0, 0)
 	n.up = false
+	n.monitor.sockets.end()
 	n.abortTasks()
 	n.host.Kill()
 	n.host, n.hearsay = nil, 0

@@ -20,7 +20,7 @@ type experiment struct {
 }
 
 // experimentSettings are the first words of these settings.
-var experimentSettings = []string{"param", "region", "rtt", "plot", "election", "prevote", "checkquorum", "fsync", "probe", "closing"}
+var experimentSettings = []string{"param", "region", "rtt", "plot", "election", "prevote", "checkquorum", "relay", "fsync", "probe", "closing"}
 
 // experimentWords adds the first words of the steps, for suggestions.
 var experimentWords = append([]string{"load", "measure", "end"}, experimentSettings...)
@@ -83,6 +83,10 @@ func (e *experiment) readOnce(word string, at place, t *tokens) (err error) {
 		e.stated.preVoteStated = true
 	case "checkquorum":
 		e.stated.checkQuorumOff, err = t.off()
+	case "relay":
+		var off bool
+		off, err = t.off()
+		e.stated.relay = !off
 	case "closing":
 		e.closingOff, err = t.off()
 	}

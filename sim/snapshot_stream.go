@@ -63,7 +63,7 @@ func (s *outgoing) begin() {
 
 // connect offers the file to the receiver.
 func (s *outgoing) connect() {
-	if s.to == nil || !s.to.up || s.to.removed || !s.from.w.net.open(s.from.id, s.order.To) || !s.from.connected(s.to) {
+	if s.to == nil || !s.to.up || s.to.removed || !s.from.w.net.open(s.from.id, s.order.To) && !s.from.relays(s.to) || !s.from.connected(s.to) {
 		s.end(false)
 		return
 	}
@@ -124,7 +124,7 @@ func (s *outgoing) taken() bool {
 // chunk carries one frame of the stream.
 func (s *outgoing) chunk() {
 	w, net := s.from.w, s.from.w.net
-	if !s.taken() || !net.open(s.from.id, s.to.id) || !net.open(s.to.id, s.from.id) {
+	if !s.taken() || !net.openBothWays(s.from.id, s.to.id) && !s.from.relays(s.to) {
 		w.count.add("snapshot streams interrupted")
 		s.end(false)
 		return

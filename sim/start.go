@@ -139,6 +139,9 @@ func (p process) Reach(url string) (*host.Host, error) {
 	return nil, host.ErrNobody
 }
 
+// Callers returns nothing, because the operators of this world keep --initial-cluster current.
+func (p process) Callers() []string { return nil }
+
 // attendAfter is how long a member waits in recovery.Start before an operator looks at it.
 const attendAfter = 6 * time.Second
 
@@ -179,10 +182,13 @@ type monitor struct {
 	publishing bool
 	// connections are those that this process dialled, by peer.
 	connections [maxMembers + 1]connection
+	// sockets replaces connections in a scenario with "relay on".
+	sockets *sockets
 }
 
 func (n *Node) startMonitor(m *recovery.Monitor) {
 	n.monitor = monitor{Monitor: m}
+	n.openSockets()
 	n.publish()
 	n.later(n.w.nodeDraw.between(1, recovery.TickEvery.Microseconds()), eventTimer, n.tickMonitor)
 }
@@ -216,7 +222,11 @@ func (n *Node) tickMonitor() {
 		n.monitorExits(actions.Exit)
 		return
 	}
-	n.redial()
+	if s := n.monitor.sockets; s != nil {
+		s.tick()
+	} else {
+		n.redial()
+	}
 }
 
 // confirm gives the monitor a peer's roster after a linearizable read.

@@ -19,6 +19,7 @@ type stated struct {
 
 	preVoteStated, preVoteOff bool
 	checkQuorumOff            bool
+	relay                     bool // see relay.go
 
 	syncStated bool
 	sync       span
@@ -253,6 +254,8 @@ func (s *stated) spreadTicks() int {
 
 func (s *stated) withoutCheckQuorum() bool { return s != nil && s.checkQuorumOff }
 
+func (s *stated) withRelay() bool { return s != nil && s.relay }
+
 // addDistances lengthens the links between members.
 func (n *network) addDistances(s *stated) {
 	if s == nil || len(s.trips) == 0 && s.otherTrips == nil {
@@ -290,6 +293,9 @@ func (s *stated) print(w io.Writer) {
 	}
 	if s.checkQuorumOff {
 		parts = append(parts, "checkquorum off")
+	}
+	if s.relay {
+		parts = append(parts, "relay on")
 	}
 	if s.syncStated {
 		parts = append(parts, "fsync "+s.sync.String())

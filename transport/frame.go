@@ -110,7 +110,7 @@ func parseHeader(header []byte) (kind Kind, length int, err error) {
 	n := binary.LittleEndian.Uint32(header)
 	switch {
 	case string(header[:5]) == "HTTP/":
-		return 0, 0, fmt.Errorf("%w: received a response over HTTP, from a member that doesn't take part yet or from another program", ErrMalformed)
+		return 0, 0, fmt.Errorf("%w: received a response over HTTP, from a member that doesn't take part yet or from another program; a proxy between peers must forward TCP, not HTTP", ErrMalformed)
 	case header[0] == tlsHandshake && header[1] == tlsMajor && (kind == 0 || kind >= kindEnd || flags):
 		return 0, 0, fmt.Errorf("%w: received a TLS handshake: this member's peer URLs use http, but the peer dialed https", ErrMalformed)
 	case kind == 0 || kind >= kindEnd:

@@ -26,10 +26,10 @@ import (
 //	80       82        82+length
 //
 // The lowest bits of flags are Snapshot, EndOnly, EndsEarly and TakesAnswers. The next bit
-// announces History, which follows config with a u16 length. The first release knows
-// only Snapshot, and ends with the URLs. Other bits, and bytes behind the known ones,
-// belong to later versions and are ignored, so that an old member can answer a newer
-// one in words.
+// announces History, which follows config with a u16 length. Duplex and Unlisted follow.
+// The first release knows only Snapshot, and ends with the URLs. Other bits and trailing
+// bytes belong to later versions and are ignored, so that an old member can still respond
+// to a newer member.
 const helloBytesMin = 82
 
 // helloProcessBytes is the length of nonce and config.
@@ -44,6 +44,8 @@ const (
 	helloEndsEarly
 	helloTakesAnswers
 	helloHistory
+	helloDuplex
+	helloUnlisted
 )
 
 // AppendHello appends the encoding of h. It panics if h.URLs is too long: the
@@ -89,6 +91,12 @@ func (h *Hello) flags() (flags uint32) {
 	if h.History != "" {
 		flags |= helloHistory
 	}
+	if h.Duplex {
+		flags |= helloDuplex
+	}
+	if h.Unlisted {
+		flags |= helloUnlisted
+	}
 	return flags
 }
 
@@ -102,7 +110,7 @@ func DecodeHello(b []byte) (Hello, error) {
 	h := Hello{Version: c.u32("version")}
 	flags := c.u32("flags")
 	h.Snapshot, h.EndOnly, h.EndsEarly = flags&helloSnapshot != 0, flags&helloEndOnly != 0, flags&helloEndsEarly != 0
-	h.TakesAnswers = flags&helloTakesAnswers != 0
+	h.TakesAnswers, h.Duplex, h.Unlisted = flags&helloTakesAnswers != 0, flags&helloDuplex != 0, flags&helloUnlisted != 0
 	h.Cluster = c.u64("cluster")
 	h.From = raft.NodeID(c.u64("from"))
 	h.To = raft.NodeID(c.u64("to"))

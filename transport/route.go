@@ -19,17 +19,17 @@ type Route struct {
 	Told []string
 }
 
-// Tell takes the addresses that the member names in its Hello. They count if it knows a
-// newer configuration than the one that lists it here, for it may have moved meanwhile; or
-// if it is the process that counted last, which has yet to be restarted at its new address.
-// Any other process is a copy of the member, or was moved before the cluster was told.
+// Tell takes the addresses in the member's Hello. They count if a newer configuration lists
+// them, because the member may have moved meanwhile. They also count if the sender is the process
+// that counted last, which has yet to restart at its new address. Any other process is a copy of
+// the member, or was moved before the cluster was told.
 func (r *Route) Tell(addresses []string, peer *Hello, newest raft.Index, last Process) {
 	r.Told = nil
 	same := peer.Process() == last
 	if peer.Nonce == 0 { // the first release doesn't say what it knows
 		same = peer.Incarnation == last.Incarnation && peer.Boot == last.Boot
 	}
-	if same || peer.Config > newest {
+	if same || peer.Config > newest && !peer.Unlisted {
 		r.Told = addresses
 	}
 }

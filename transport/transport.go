@@ -32,6 +32,10 @@ const (
 	KindHello
 	// KindRefusal answers a Hello instead of one (AppendRefusal).
 	KindRefusal
+	// KindStanding tells the other end of a duplex connection whether either process counts.
+	KindStanding
+	// KindTunnel requests or opens a connection to a member that can't be dialed.
+	KindTunnel
 	kindEnd
 )
 
@@ -40,7 +44,7 @@ func (k Kind) String() string {
 	if k == 0 || k >= kindEnd {
 		return "unknown"
 	}
-	return [...]string{"", "raft", "forward", "forward-reply", "ping", "snapshot", "hello", "refusal"}[k]
+	return [...]string{"", "raft", "forward", "forward-reply", "ping", "snapshot", "hello", "refusal", "standing", "tunnel"}[k]
 }
 
 // PayloadMax is the largest payload of a kind in bytes, 0 for an unknown kind.
@@ -55,7 +59,7 @@ func (k Kind) PayloadMax() int {
 		return 0
 	case KindSnapshot:
 		return 1 << 20
-	case KindHello, KindRefusal:
+	case KindHello, KindRefusal, KindStanding, KindTunnel:
 		return 4 << 10
 	default:
 		return 0
@@ -115,6 +119,11 @@ type Hello struct {
 	// TakesAnswers: the sender reads the answers to its frames on the connection that it
 	// has dialled. Others, as those of the first release, get them over a link.
 	TakesAnswers bool
+	// Duplex: the sender reads every kind of frame on this connection, whichever side has dialed,
+	// and knows KindStanding and KindTunnel. Releases up to 916dbc68 don't.
+	Duplex bool
+	// Unlisted: the sender's own configuration lists none of URLs for the sender.
+	Unlisted bool
 	// History summarizes the sender's log, in at most HelloHistoryBytesMax bytes that are
 	// opaque here. It is empty if the sender's version doesn't read lineages.
 	History string

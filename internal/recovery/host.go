@@ -42,6 +42,9 @@ type Host interface {
 	Report(reason.Condition)
 	// Listen responds to peers from w, at this member's peer URLs, until stop has returned.
 	Listen(w Waiting) (stop func(), err error)
+	// Callers returns the URLs of the peers in this cluster that have dialed the listening member.
+	// They may have moved since the disk was written.
+	Callers() []string
 	// SameURLs reports whether two lists of URLs lead to the same addresses. The error
 	// wraps ErrUnresolved if a host name has no address yet.
 	SameURLs(a, b []string) (bool, error)
@@ -81,6 +84,9 @@ const SurveyTimeout = time.Second
 type Response struct {
 	Roster
 	Err error
+	// Undialed: the response came over the peer's own connection, so it doesn't show which process
+	// is at the URL.
+	Undialed bool
 }
 
 // Waiting is what a member tells its peers while it can't start.

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/reason"
+	"github.com/holdfast-db/holdfast/raft"
 )
 
 const (
@@ -113,6 +115,9 @@ func (s *starter) joinListed(cluster uint64, members []ListedMember) error {
 		return errors.New("membership: too many learner members in cluster")
 	}
 	s.adopt(cluster, self)
+	for _, m := range members {
+		s.result.Joined.Members = append(s.result.Joined.Members, raft.Member{ID: raft.NodeID(m.ID), Address: strings.Join(m.PeerURLs, ","), Voter: !m.IsLearner})
+	}
 	return nil
 }
 

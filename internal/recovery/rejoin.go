@@ -120,7 +120,7 @@ func (r *rejoin) empty() bool { return errors.Is(r.why, errBootstrapped) }
 func (r *rejoin) listen(request Readmission) error {
 	w := Waiting{Readmission: request, Response: Response{Err: ErrNoQuorum}}
 	if !r.empty() {
-		w.Intact, w.Response = r.log, Response{Roster{Cluster: r.log.cluster, History: r.log.summary()}, ErrHasData}
+		w.Intact, w.Response = r.log, Response{Roster: Roster{Cluster: r.log.cluster, History: r.log.summary()}, Err: ErrHasData}
 	}
 	r.stop()
 	stop, err := r.host.Listen(w)
@@ -168,6 +168,7 @@ var errOtherData = errors.New("the other members belong to a different cluster")
 func (r *rejoin) untilHelped() (repaired bool, err error) {
 	r.report(nil)
 	for counted := r.host.Now(); ; { // counted: when the cluster last didn't claim another process
+		r.addOthers(r.host.Callers())
 		var missing error
 		if r.mayRepair() {
 			if repaired, missing, err = r.log.repair.fetch(); repaired || err != nil {

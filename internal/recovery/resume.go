@@ -78,7 +78,7 @@ func (r *rejoin) waitingAt(m raft.Member, survey []Response) *History {
 	}
 	for i, response := range survey {
 		h, listed := response.History, slices.Contains(strings.Split(m.Address, ","), r.set.Others[i])
-		if listed && response.Cluster == r.log.cluster && h != nil && h.Standing != nil && h.Disk.Member == m.ID {
+		if listed && !response.Undialed && response.Cluster == r.log.cluster && h != nil && h.Standing != nil && h.Disk.Member == m.ID {
 			return h
 		}
 	}
@@ -168,7 +168,7 @@ func (r *rejoin) confirmAddress() (bool, error) {
 	}
 	row, _ := r.log.status.Config.Config.Find(r.cfg.Member)
 	return slices.ContainsFunc(r.host.Survey(strings.Split(row.Address, ",")), func(response Response) bool {
-		return response.History != nil && response.History.Standing != nil && response.History.Standing.Token == own.Token
+		return !response.Undialed && response.History != nil && response.History.Standing != nil && response.History.Standing.Token == own.Token
 	}), nil
 }
 

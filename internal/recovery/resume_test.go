@@ -48,7 +48,7 @@ func (h *revertedHost) Members(url string) (Roster, error) {
 func (h *revertedHost) Survey(urls []string) (responses []Response) {
 	for _, url := range urls {
 		roster, err := h.Members(url)
-		responses = append(responses, Response{roster, err})
+		responses = append(responses, Response{Roster: roster, Err: err})
 	}
 	return responses
 }

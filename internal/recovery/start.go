@@ -24,6 +24,9 @@ type Started struct {
 	// HadData: the member continues an earlier WAL. Rejoined: the cluster has readmitted it
 	// with a new WAL. Forced: it has begun a lineage of its own.
 	HadData, Rejoined, Forced bool
+	// Joined lists the members of the cluster that a new member has joined. The member dials them until
+	// it has a configuration, because they may be unable to dial the member.
+	Joined raft.Configuration
 	// DamagedEntries counts the entries that were repaired, or that made the member rejoin.
 	DamagedEntries int
 }

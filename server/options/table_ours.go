@@ -20,6 +20,14 @@ func ours() []Option {
 				"'auto' (the same as an empty value): a quorum of the other members readmits the member, " +
 				"as a learner until it has caught up. 'never': the member exits with an error that explains the cause.",
 			bind: oneOf(func(c *server.Config) *string { return &c.Rejoin }, "auto", "never")},
+		{Name: "peer-relay",
+			Help: "Reach a member through a common neighbor if neither can dial the other, and relay such connections for other members.",
+			bind: truth(func(c *server.Config) *bool { return &c.PeerRelay })},
+		{Name: "vouch-peer-url",
+			Help: "Assert that this process, at this advertised peer URL, is the only one that runs as this member. Peers then count the process " +
+				"although they can't dial it and some voter is down. Use the flag only to regain a quorum, then run 'member update' and remove the flag: " +
+				"if a copy of the data directory runs too, acknowledged writes can be lost.",
+			bind: text(func(c *server.Config) *string { return &c.VouchPeerURL })},
 		{Name: "rpc-server",
 			Help: "gRPC server implementation for client requests: 'holdfast', the built-in server, or 'grpc-go', the server that etcd uses, which takes more CPU time.",
 			bind: oneOf(func(c *server.Config) *string { return &c.RPCServer }, "holdfast", "grpc-go")},

@@ -17,8 +17,8 @@ var otherMutants = []mutant{
 		{"server/state/permit.go", "	if b.PrevKV {\n		return p.keys(auth.Read, b.Key, nil)\n	}\n	return nil\n}\n\nfunc (p permitter) delete", "	return nil\n}\n\nfunc (p permitter) delete"},
 	}},
 	{id: "71", name: "snapshots and heartbeats share one queue", edits: []edit{
-		{"transport/tcp/link.go", "	unlisted bool // under t.mu\n	stats    linkStats\n", "	unlisted bool // under t.mu\n	stats    linkStats\n	turn     sync.Mutex\n"},
-		{"transport/tcp/link.go", "		err := c.stream.send(batch...)\n", "		l.turn.Lock()\n		err := c.stream.send(batch...)\n		l.turn.Unlock()\n"},
+		{"transport/tcp/link.go", "	stats  linkStats\n", "	stats  linkStats\n	turn   sync.Mutex\n"},
+		{"transport/tcp/connection.go", "		err := c.stream.send(batch...)\n", "		c.link.turn.Lock()\n		err := c.stream.send(batch...)\n		c.link.turn.Unlock()\n"},
 		{"transport/tcp/snapshot_send.go", "	verdict := make(chan error, 1)\n	go func() {\n		err := readVerdict(s)", "	x.t.mu.RLock()\n	l := x.t.links[x.to]\n	x.t.mu.RUnlock()\n	if l != nil {\n		l.turn.Lock()\n		defer l.turn.Unlock()\n	}\n	verdict := make(chan error, 1)\n	go func() {\n		err := readVerdict(s)"},
 	}, tests: "./transport/tcp", run: "TestHeartbeatsPassSnapshot"},
 	{id: "76", name: "a member drops a timed-out request without responding", edits: []edit{

@@ -80,6 +80,6 @@ var requestMutants = []mutant{
 		{"transport/tcp/handshake.go", "t.vet(ours, peer); refusal != nil", "t.vet(ours, peer); false"},
 	}},
 	{id: "105b", name: "responses return on the connection of a release that doesn't read them", tests: "./transport/tcp", run: "TestAnswersToFirstRelease", edits: []edit{
-		{"transport/tcp/back.go", "l != nil && peer.TakesAnswers", "l != nil"},
+		{"internal/peering/path.go", "!c.Duplex && c.Peer.TakesAnswers", "!c.Duplex"},
 	}},
 }

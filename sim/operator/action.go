@@ -15,6 +15,7 @@ const (
 	oneMachine
 	twoMachines
 	anyMachines
+	someDials
 )
 
 // action is a verb of the notation. An action that does not apply, such as the remount of a
@@ -53,6 +54,11 @@ var actions = []action{
 	{"damage-snapshots", anyMachines, 0, offline(each((*machine).damageSnapshots))},
 	{"damage-entry", anyMachines, 0, offline(each((*machine).damageEntry))},
 	{"misdirect", oneMachine, 0, each((*machine).misdirect)},
+	{"block", someDials, 0, (*world).block},
+	{"move", anyMachines, 0, each((*machine).move)},
+	{"vouch", oneMachine, 0, each((*machine).vouch)},
+	{"clone", oneMachine, 0, each((*machine).clone)},
+	{"connected", noMachine, 0, (*world).checkNetwork},
 	{"ready", anyMachines, 0, func(w *world, st step) { w.awaitVotes(st.targets) }},
 	{"serves", anyMachines, 0, expect("does not serve", (*machine).serving)},
 	{"refuses", anyMachines, 0, expect("serves", func(m *machine) bool { return !m.serving() })},
@@ -198,8 +204,8 @@ func (m *machine) misdirect() {
 // lead transfers leadership to the machine's member.
 func (m *machine) lead() {
 	if p := m.process; p != nil && p.published {
-		if l := p.link(p.Replica.Core.Status().Leader); p.open(l) {
-			l.peer.request(replica.Request{Kind: replica.TransferLeader, Member: p.Config.Member})
+		if leader := p.leader(); leader != nil {
+			leader.request(replica.Request{Kind: replica.TransferLeader, Member: p.Config.Member})
 		}
 	}
 }

@@ -117,8 +117,8 @@ func (w *world) recountCopies() {
 
 // checkRead judges a linearizable read by the writes that were acknowledged before it began.
 func (w *world) checkRead(p *process, view *state.View, before []*ack) {
-	if l := p.link(p.Replica.Core.Status().Leader); p.open(l) && !l.peer.volume.last.agrees(p.applied) {
-		w.fail(merged, "%v serves a read at %v under leader %v, whose history is different", p, p.applied, l.peer)
+	if leader := p.leader(); leader != nil && !leader.volume.last.agrees(p.applied) {
+		w.fail(merged, "%v serves a read at %v under leader %v, whose history is different", p, p.applied, leader)
 	}
 	for _, a := range before {
 		got, err := view.KV.Range(&mvcc.RangeRequest{Key: []byte(a.key)})
@@ -134,6 +134,17 @@ func (w *world) checkRead(p *process, view *state.View, before []*ack) {
 			w.fail(missingWrite, "a linearizable read on %v lacks %s, acknowledged at %v", p, a.key, a.entry)
 		}
 	}
+}
+
+// checkReadOrder verifies that a read shows everything that an earlier read has shown, acknowledged or not.
+// With checkRead and one committed log, that makes the history linearizable.
+func (w *world) checkReadOrder(p *process, view *state.View, seen int64) {
+	got, err := view.KV.Range(&mvcc.RangeRequest{Key: []byte(keyPrefix)})
+	w.must(err)
+	if got.Revision < seen && !w.reverted && !w.wiped && len(w.heads) == 1 {
+		w.fail(missingWrite, "a linearizable read on %v shows revision %d, after an earlier read has shown %d", p, got.Revision, seen)
+	}
+	w.readUpTo = max(w.readUpTo, got.Revision)
 }
 
 // checkHashVotes compares state hashes as the server does. Memory never fails in this world, so

@@ -48,10 +48,11 @@ func (p *process) write(value []byte, done func(ok bool)) {
 }
 
 func (p *process) read(done func(ok bool)) {
-	before := p.w.acks
+	before, seen := p.w.acks, p.w.readUpTo
 	p.submit(replica.Request{Kind: replica.Read}, func(r replica.Reply) {
 		if r.Err == nil {
 			p.w.checkRead(p, r.View, before)
+			p.w.checkReadOrder(p, r.View, seen)
 		}
 		done(r.Err == nil)
 	})

@@ -61,7 +61,7 @@ func (p *process) carryOut(out *replica.Output) {
 		}
 	}
 	if out.Peers != nil {
-		p.setPeers(*out.Peers)
+		p.sockets.SetConfig(p.Config.Member, *out.Peers)
 	}
 	p.queue = append(p.queue, out.Events...)
 	for _, f := range out.Frames {
@@ -116,7 +116,7 @@ func (p *process) tick() {
 		p.post(ev)
 	}
 	for _, id := range actions.Relink {
-		p.hangUp(id)
+		p.sockets.HangUp(id)
 	}
 	for _, url := range actions.Ask {
 		p.host.Members(url, func(roster recovery.Roster, err error) {
@@ -131,5 +131,6 @@ func (p *process) tick() {
 			}
 		})
 	}
-	p.maintainLinks()
+	p.sockets.Dismiss(2*electionTimeout, p.removed)
+	p.sockets.Tick()
 }

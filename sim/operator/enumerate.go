@@ -29,11 +29,11 @@ func alphabet(members int) (steps []step) {
 		arity := actionNamed(verb).arity
 		for t := range firstN(members+1) + 1 {
 			if arity.accepts(t) && (arity != anyMachines || t.count() == 1) {
-				steps = append(steps, step{verb, t, settle})
+				steps = append(steps, step{verb: verb, targets: t, pause: settle})
 			}
 		}
 		if arity == anyMachines {
-			steps = append(steps, step{verb, all, settle})
+			steps = append(steps, step{verb: verb, targets: all, pause: settle})
 		}
 	}
 	return steps

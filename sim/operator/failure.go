@@ -31,6 +31,7 @@ var (
 	splitBrain    = check{sim.Unsafe, "sole voter"}
 	forcedWrongly = check{sim.Unsafe, "force"}
 	unavailable   = check{sim.Stuck, "majority serves"}
+	disconnected  = check{sim.Stuck, "two hops"}
 	unexpected    = check{sim.Stuck, "expectation"}
 )
 

@@ -56,7 +56,7 @@ func firstContact(p, q *process) time.Duration {
 	if q.opened <= p.opened || ours.ID == p.Config.Member && theirs.ID == q.Config.Member && p.Config.Cluster == q.Config.Cluster {
 		return q.opened + 2*dialDelayMax
 	}
-	return q.opened + p.backoff(q.opened) + 2*tick
+	return q.opened + p.sockets.Backoff(q.opened) + 2*tick
 }
 
 // witnessOf returns a witness that knows an entry to be committed, in that entry's lineage.

@@ -2,126 +2,144 @@ package operator
 
 import (
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/peering"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/sim/internal/host"
+	"github.com/holdfast-db/holdfast/sim/internal/wire"
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// This file and handshake.go take the place of the sockets in transport/tcp.
+// This file connects a process to its simulated sockets. The process implements wire.Process.
+
 const (
 	dialDelayMax = 50 * time.Millisecond // before a link's first attempt
-	redialPause  = time.Second
-	readTimeout  = time.Second
+	redialPause  = wire.RedialPause
+	// movedSuffix turns a machine's URL into the address that the action "move" gives it.
+	movedSuffix = "-moved"
 )
 
-// link is the connection that a process dials to one member.
-type link struct {
-	id      raft.NodeID
-	route   transport.Route
-	listed  bool          // false: the member is known only from its Hello
-	leaving time.Duration // if not 0, when the configuration dropped the member
-
-	peer    *process          // nil: not connected
-	last    transport.Process // the process that responded last
-	due     time.Duration     // of the next dial or, if connected, of the read timeout
-	refusal string            // the last one that was traced
-}
-
-func (p *process) link(id raft.NodeID) *link {
-	for _, l := range p.links {
-		if l.id == id {
-			return l
-		}
+func (p *process) openSockets() {
+	w := p.w
+	timing := wire.Timing{Latency: p.host.Latency, Read: time.Second, FirstDial: func() time.Duration { return w.jitter(dialDelayMax) }}
+	if w.sequence.changesDials() { // other sequences use short timeouts, for speed
+		timing.Read, timing.Dial = wire.ReadTimeout, wire.DialTimeout
 	}
-	return nil
+	p.sockets = wire.New(p, p.Replica.Core.Raft(), peering.Config{Vouched: p.vouched, NoRelay: w.sequence.noRelay}, timing)
+	p.sockets.SetConfig(p.Config.Member, p.Joined)
+	p.sockets.SetConfig(p.Config.Member, p.Replica.Core.Status().Config.Config)
 }
 
 func (p *process) removed(id raft.NodeID) bool { return p.Replica.Apply.State().Removed(uint64(id)) }
 
-func (p *process) setPeers(config raft.Configuration) {
-	for _, l := range p.links {
-		if _, found := config.Find(l.id); !found && l.listed && l.leaving == 0 {
-			l.leaving = p.w.now
-		}
+// address is where the machine's process listens.
+func (m *machine) address() string {
+	if m.moved {
+		return m.url + movedSuffix
 	}
-	for _, m := range config.Members {
-		if m.ID == p.Config.Member {
-			continue
-		}
-		l := p.link(m.ID)
-		if l == nil {
-			l = &link{id: m.ID, due: p.w.now + redialPause}
-			p.links = append(p.links, l)
-			p.later(p.w.jitter(dialDelayMax), func() { p.dial(l) })
-		}
-		l.listed, l.leaving, l.route.Listed = true, 0, []string{m.Address}
+	return m.url
+}
+
+// listening returns the process that a dial of a URL reaches.
+func (p *process) listening(url string) (*process, error) {
+	switch m := p.w.machineAt(strings.TrimSuffix(url, movedSuffix)); {
+	case !p.canDial(m):
+		return nil, host.ErrNoRoute
+	case m.process == nil || m.address() != url:
+		return nil, host.ErrNobody
+	default:
+		return m.process, nil
 	}
 }
 
-// open reports whether frames on a link arrive.
-func (p *process) open(l *link) bool {
-	return l != nil && l.peer != nil && l.peer.alive() && p.reaches(l.peer.machine)
+func (p *process) Listener(url string) (*wire.Endpoint, error) {
+	q, err := p.listening(url)
+	if err != nil {
+		return nil, err
+	}
+	if q.Started == nil || !q.alive() {
+		return nil, host.ErrNobody
+	}
+	return q.sockets, nil
 }
 
-func (p *process) maintainLinks() {
-	now := p.w.now
-	for _, l := range slices.Clone(p.links) {
-		switch {
-		case !l.listed && (l.peer == nil || p.removed(l.id)), l.leaving != 0 && now > l.leaving+2*electionTimeout && p.removed(l.id):
-			p.hangUp(l.id)
-			p.links = slices.DeleteFunc(p.links, func(other *link) bool { return other == l })
-		case p.open(l):
-			l.due = now + readTimeout
-			p.seek(l)
-		case now >= l.due:
-			p.dial(l)
+func (p *process) Carries(peer wire.Process) bool { return p.canDial(peer.(*process).machine) }
+
+// Reach also finds a running peer that p can't dial: over a connection with that peer or, while p
+// waits, over the peer's next dial.
+func (p *process) Reach(url string) (*host.Host, error) {
+	q, err := p.listening(url)
+	if err == nil {
+		return q.host, nil
+	}
+	for _, q := range p.callers() {
+		if q.address() == url {
+			return q.host, nil
 		}
 	}
+	return nil, err
 }
 
-func (p *process) disconnect(l *link) {
-	if l != nil && l.peer != nil {
-		l.peer, l.due = nil, p.w.now
-		p.post(replica.PeerUnreachableEvent{Peer: l.id})
+// callers lists the running members of p's cluster that dial p while p waits.
+func (p *process) callers() []*process {
+	if p.Started != nil || p.volume.last == nil {
+		return nil
 	}
+	return slices.DeleteFunc(p.w.running(), func(q *process) bool {
+		row, _ := q.volume.last.rowAt(p.machine)
+		return row.ID == 0 || p.moved || !q.canDial(p.machine) || q.Config.Cluster != p.volume.Cluster
+	})
 }
 
-// hangUp closes the connections to and from a member.
-func (p *process) hangUp(id raft.NodeID) {
-	p.disconnect(p.link(id))
-	for _, q := range p.w.running() {
-		if back := q.link(p.Config.Member); q.Config.Member == id && back != nil && back.peer == p {
-			q.disconnect(back)
+func (p *process) Callers() (urls []string) {
+	for _, q := range p.callers() {
+		urls = append(urls, q.address())
+	}
+	return urls
+}
+
+func (p *process) Hello(to raft.NodeID) transport.Hello {
+	h := p.Monitor.Hello(p.self())
+	h.Version, h.To, h.URLs = transport.ProtocolVersion, to, p.address()
+	return h
+}
+
+func (p *process) Vet(ours, peer transport.Hello) *transport.Refusal {
+	if refusal := transport.CheckHello(ours, peer); refusal != nil {
+		if refusal.Code == transport.RefusedCluster || refusal.Code == transport.RefusedMember {
+			p.Monitor.OtherCluster(p.self(), peer)
 		}
+		return refusal
 	}
+	refusal, ev := p.Monitor.Vet(p.self(), peer)
+	p.post(ev)
+	return refusal
 }
 
-// closeSockets does what the kernel does after a process has exited.
-func (p *process) closeSockets() {
-	for _, q := range p.w.running() {
-		for _, l := range q.links {
-			if l.peer == p && q.reaches(p.machine) {
-				q.disconnect(l)
-				q.later(p.host.Latency, func() { q.post(replica.PeerClosedEvent{Peer: l.id}) })
-			}
-		}
-	}
+func (p *process) Dialled(peer raft.NodeID, why *transport.Refusal) {
+	p.post(p.Monitor.Dialled(p.self(), peer, why))
+}
+
+func (p *process) Post(ev replica.Event) { p.post(ev) }
+
+func (p *process) Logf(format string, args ...any) { p.w.logf(p.String()+" "+format, args...) }
+
+// leader returns the process that p follows and reaches, or nil.
+func (p *process) leader() *process {
+	peer, _ := p.sockets.Reaches(p.Replica.Core.Status().Leader, false)
+	q, _ := peer.(*process)
+	return q
 }
 
 func (p *process) send(f replica.OutFrame) {
-	l := p.link(f.To)
-	if !p.open(l) {
-		return
-	}
 	frame, _, err := transport.DecodeFrame(f.Frame)
 	p.w.must(err)
 	ev, err := replica.DecodeFrame(p.Config.Member, frame)
 	p.w.must(err)
-	to := l.peer
-	p.w.after(p.host.Latency, func() { to.post(ev) })
+	p.sockets.Send(f.To, f.Answers, frame, func(to wire.Process) { to.Post(ev) })
 }
 
 // sendSnapshot transfers a snapshot on a connection of its own.
@@ -132,10 +150,9 @@ func (p *process) sendSnapshot(order replica.SnapshotOrder) {
 	if err == nil {
 		file, err = host.ReadSnapshot(sender)
 	}
-	sent.Unreadable = err != nil
-	if l := p.link(order.To); err == nil && p.open(l) {
-		if _, accepted := p.shakeHands(l, l.peer); accepted {
-			sent.OK = l.peer.receiveSnapshot(p, order.Term, file)
+	if sent.Unreadable = err != nil; err == nil {
+		if to := p.sockets.Stream(order.To); to != nil {
+			sent.OK = to.(*process).receiveSnapshot(p, order.Term, file)
 		}
 	}
 	p.post(sent)

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -23,11 +24,15 @@ type machine struct {
 	number int
 	name   string
 	url    string
-	side   int // of a partition
+	side   int  // of a partition
+	moved  bool // the process listens at an address that no configuration lists
+	// original is set on a spare machine that runs a copy of another machine.
+	original *machine
 
 	listed   targets // --initial-cluster; empty on a spare machine
 	existing bool    // --initial-cluster-state=existing
 	force    bool    // --force-new-cluster
+	vouched  bool    // --vouch-peer-url
 
 	volume    *volume
 	unmounted *volume // the real volume, while the machine uses the empty mount point
@@ -38,9 +43,7 @@ type machine struct {
 	process *process
 }
 
-func (m *machine) String() string { return m.name }
-
-func (m *machine) reaches(other *machine) bool { return m.side == other.side }
+func (m *machine) String() string { return fmt.Sprint("n", m.number) }
 
 func (m *machine) settings() recovery.Settings {
 	set := recovery.Settings{
@@ -97,7 +100,7 @@ func (m *machine) halt(how ending) {
 
 func (w *world) pick(t targets) (list []*machine) {
 	for _, m := range w.machines {
-		if t.has(m.number) && (t != all || m.listed != 0) {
+		if t.has(m.number) && (t != all || m.listed != 0 && m.original == nil) {
 			list = append(list, m)
 		}
 	}

@@ -39,6 +39,21 @@ var named = []struct{ name, text string }{
 	{"forced-and-swapped", "grown members=5: isolate 1,4,5; force 1; swap 1,3"},
 	// A sole voter runs at the address of a voter that has never served.
 	{"forced-at-late-address", "late members=5: add 6; swap 5,6; kill 1,2,6; force 5"},
+	// Nobody can dial the leader; nobody can dial a follower that restarts, and then the third member stops.
+	{"leader-inbound-blocked", "fresh: block 2>1,3>1 +0s; connected +0s; complete all"},
+	{"follower-inbound-blocked", "fresh: block 1>3,2>3 +0s; restart 3 +0s; connected +0s; stop 2 +0s; complete 1,3"},
+	// Two members return at new addresses. With the third member down, a moved member needs the operator's word.
+	{"moved-two", "fresh: stop all; move 2,3; start all; complete all"},
+	{"moved-alone", "fresh: stop all; move 3; start 1,3; refuses 1,3; vouch 3; complete 1,3"},
+	// Only a member with an outdated log reaches a majority. Without relays, Raft elects nobody.
+	{"constrained-election", "fresh members=5: block 1-2,2-3,2-4,2-5 +6s; put +1s; kill 1 +0s; block 3-4,3-5,4-5 +0s; connected +0s; complete 2,3,4,5"},
+	{"constrained-no-relay", "fresh members=5 no-relay: block 1-2,2-3,2-4,2-5 +6s; put +1s; kill 1 +0s; block 3-4,3-5,4-5 +20s; refuses 2,3,4,5 +0s"},
+	// A copy of the leader reaches only member 3, and the leader only member 2.
+	{"copy-beside-partition", "fresh no-relay: clone 1 +0s; block 1-3,2-3,4-2 +20s; put +1s; refuses 3,4 +0s; complete 1,2 +0s"},
+	// An outdated copy starts while the member is down. The member must not have to rejoin.
+	{"stale-copy", "fresh: block 4-1,4-2 +0s; clone 3; put; stop 3; block +20s; refuses 4; stop 2; start 3; complete 1,3"},
+	// A damaged member can't dial any peer.
+	{"repair-one-way", "fresh: block 3>1,3>2 +10s; damage-entry 3 +0s; complete all +0s"},
 	// A cluster lists the address of an unrelated sole voter.
 	{"stranger", "fresh: stop 3; misdirect 3; serves 4; restart 4; serves 4"},
 	// All disks are put back from copies of different ages. Member 1 leads, and has the newest or the middle copy.

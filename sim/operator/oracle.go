@@ -14,8 +14,9 @@ type oracle struct {
 	snapshots map[uint64]*entry // by digest
 	placed    map[placement]bool
 
-	writes int    // submitted so far
-	acks   []*ack // in order of acknowledgement
+	writes   int    // submitted so far
+	acks     []*ack // in order of acknowledgement
+	readUpTo int64  // the highest revision that a read has shown
 
 	reverted, wiped, bitRot bool // what the operator has done to any disk
 	// suspect disks may refuse to serve: they are older copies, or sole voters that a quorum has superseded.

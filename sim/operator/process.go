@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/sim/internal/host"
+	"github.com/holdfast-db/holdfast/sim/internal/wire"
 )
 
 // process is one start of a member. It implements host.World.
@@ -21,28 +22,18 @@ type process struct {
 	tripped bool // power has failed during a disk operation
 	opened  time.Duration
 
-	queue []replica.Event
-	out   replica.Output
-	links []*link
+	queue   []replica.Event
+	out     replica.Output
+	sockets *wire.Endpoint
 
 	published bool   // clients are let in
 	serves    bool   // the last probe succeeded
+	counts    bool   // the network has let the process prove its identity
 	applied   *entry // the position of the state machine
 }
 
 func (p *process) Now() time.Duration              { return p.w.now }
 func (p *process) After(d time.Duration, f func()) { p.w.after(d, f) }
-
-func (p *process) Reach(url string) (*host.Host, error) {
-	switch m := p.w.machineAt(url); {
-	case !p.reaches(m):
-		return nil, host.ErrNoRoute
-	case m.process == nil:
-		return nil, host.ErrNobody
-	default:
-		return m.process.host, nil
-	}
-}
 
 func (p *process) alive() bool { return !p.ended && !p.tripped }
 
@@ -75,7 +66,7 @@ func (m *machine) start() {
 			p.Started, p.opened, w.changed = s, w.now, w.now
 			checkOpened()
 			p.host.Serve(s, p.post)
-			p.setPeers(s.Replica.Core.Status().Config.Config)
+			p.openSockets()
 			p.later(w.jitter(tick), p.tick)
 			p.publish()
 		})
@@ -97,7 +88,9 @@ func (p *process) armFuse() {
 		if fault.Err != nil && !p.tripped {
 			p.w.logf("%v loses power at %v", p, op)
 			p.tripped, p.volume.interrupted = true, p.Started == nil
-			p.host.Kill()
+			if p.host.Kill(); p.sockets != nil {
+				p.sockets.End()
+			}
 			p.w.after(0, func() { p.end(powerCut) })
 			p.w.after(tick, p.w.supervise)
 		}
@@ -139,10 +132,13 @@ func (p *process) end(how ending) {
 	p.ended, p.machine.process, w.disturbed = true, nil, w.now
 	p.host.Kill()
 	p.volume.fs.Kill()
+	if p.sockets != nil {
+		p.sockets.End()
+	}
 	if how == powerCut || p.tripped {
 		p.volume.fs.PowerLoss(w.rand, disk.CrashOptions{})
-	} else {
-		p.closeSockets()
+	} else if p.sockets != nil {
+		p.sockets.CloseSockets()
 	}
 	p.volume.unread = true
 }

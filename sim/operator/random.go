@@ -18,7 +18,7 @@ func Random(members int, seed uint64) Sequence {
 	deck, haste := randomDeck(r), r.IntN(4)
 	for length := 5 + r.IntN(16); len(o.steps) < length; {
 		a := deck[r.IntN(len(deck))]
-		st := step{a.verb, randomTargets(r, a.arity, members+1), settle}
+		st := step{verb: a.verb, targets: randomTargets(r, a.arity, members+1), pause: settle}
 		if r.IntN(4) < haste {
 			st.pause = time.Duration(r.IntN(1<<r.IntN(13))) * time.Millisecond
 		}

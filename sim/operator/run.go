@@ -100,6 +100,9 @@ func (w *world) build() {
 }
 
 func (w *world) closingSteps() (steps []step) {
+	if w.blocked != 0 {
+		steps = append(steps, step{verb: "block", pause: serviceWithin})
+	}
 	if slices.ContainsFunc(w.machines, func(m *machine) bool { return m.side != 0 }) {
 		steps = append(steps, step{verb: "heal", pause: settle})
 	}
@@ -118,6 +121,7 @@ func (w *world) play(st step) {
 	w.logf("== %v", st)
 	actionNamed(st.verb).do(w, st)
 	w.supervise()
+	w.noteTakeover()
 	if st.pause == settle {
 		w.settle()
 		return
@@ -171,7 +175,7 @@ func (w *world) united() bool {
 // voting reports whether the enabled machines among t would pass /readyz.
 func (w *world) voting(t targets) bool {
 	for _, m := range w.machines {
-		if !m.enabled || !t.has(m.number) {
+		if !m.enabled || !t.has(m.number) || m.original != nil {
 			continue
 		}
 		if m.process == nil || !m.process.published {

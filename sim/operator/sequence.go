@@ -17,6 +17,7 @@ type Sequence struct {
 	start   string
 	members int
 	seed    uint64
+	noRelay bool
 	tiny    bool // snapshot thresholds and message sizes
 	steps   []step
 }
@@ -35,6 +36,7 @@ type step struct {
 	verb    string
 	targets targets
 	pause   time.Duration
+	blocked dials // of "block"
 }
 
 const (
@@ -67,7 +69,7 @@ func (t targets) String() string {
 }
 
 func (st step) String() string {
-	text := strings.TrimSpace(st.verb + " " + st.targets.String())
+	text := strings.TrimSpace(st.verb + " " + st.targets.String() + st.blocked.String())
 	if st.pause != settle {
 		text += " +" + st.pause.String()
 	}
@@ -85,6 +87,9 @@ func (s Sequence) String() string {
 	}
 	if s.tiny {
 		head += " tiny"
+	}
+	if s.noRelay {
+		head += " no-relay"
 	}
 	steps := make([]string, len(s.steps))
 	for i, st := range s.steps {
@@ -131,12 +136,14 @@ func parseHead(words []string) (Sequence, error) {
 		switch n, err := strconv.ParseUint(value, 10, 64); {
 		case word == "tiny":
 			s.tiny = true
+		case word == "no-relay":
+			s.noRelay = true
 		case name == "seed" && err == nil:
 			s.seed = n
 		case name == "members" && (n == 3 || n == 5):
 			s.members = int(n)
 		default:
-			return s, fmt.Errorf("unknown setting %q: use members=3, members=5, seed=NUMBER or tiny", word)
+			return s, fmt.Errorf("unknown setting %q: use members=3, members=5, seed=NUMBER, tiny or no-relay", word)
 		}
 	}
 	return s, nil
@@ -157,6 +164,10 @@ func parseStep(words []string, machines int) (st step, err error) {
 			return st, fmt.Errorf("invalid pause: write a duration up to %v, such as +20ms", pauseMax)
 		}
 		words = words[:len(words)-1]
+	}
+	if a.arity == someDials {
+		st.blocked, err = parseDials(strings.Join(words[1:], " "), machines)
+		return st, err
 	}
 	if st.targets, err = parseTargets(strings.Join(words[1:], " "), machines); err != nil {
 		return st, err

@@ -23,7 +23,8 @@ type world struct {
 
 	machines []*machine
 	backup   *entry // the log that every restore goes back to
-	added    int    // members added so far
+	blocked  dials
+	added    int // members added so far
 
 	changed   time.Duration // the last start or log write
 	disturbed time.Duration // the last end of a process, or change of a partition

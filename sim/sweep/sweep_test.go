@@ -194,9 +194,9 @@ func TestExperiments(t *testing.T) {
 	}{
 		"figure-16-top":        {values{"timeout": {"150ms..150ms", "150ms..300ms"}}, 3, "failover", "leaderless", [][2]float64{{2, 10}, {0.075, 1}}},
 		"figure-16-bottom":     {values{"timeout": {"12ms..24ms"}}, 5, "failover", "leaderless", [][2]float64{{0.02, 0.2}}},
-		"quorum-loss":          {values{"extensions": {"on"}}, 1, "partition", "unavailable", [][2]float64{{0.5, 3}}},
-		"constrained-election": {nil, 1, "partition", "unavailable", [][2]float64{{9.9, 10}, {9.9, 10}}},
-		"chained":              {nil, 1, "partition", "elections", [][2]float64{{1, 100}, {0, 0}}},
+		"quorum-loss":          {values{"extensions": {"on"}}, 1, "partition", "unavailable", [][2]float64{{0.5, 3}, {0.5, 3}}},
+		"constrained-election": {nil, 1, "partition", "unavailable", [][2]float64{{9.9, 10}, {5, 8}, {9.9, 10}, {5, 8}}},
+		"chained":              {nil, 1, "partition", "elections", [][2]float64{{1, 100}, {1, 100}, {0, 0}, {0, 0}}},
 		"prevote-checkquorum":  {values{"prevote": {"on"}}, 1, "deaf-leader", "unavailable", [][2]float64{{4.9, 5}, {0.5, 3}}},
 		"group-commit-rate":    {values{"rate": {"400/s"}}, 1, "steady", "throughput", [][2]float64{{0, 210}, {340, 460}}},
 		"three-regions":        {values{"leader": {"1"}}, 1, "steady", "p50", [][2]float64{{0.071, 0.076}, {0.141, 0.146}, {0.161, 0.166}}},

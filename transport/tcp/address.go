@@ -94,15 +94,25 @@ func (t *Transport) Listen(raw string) (net.Addr, error) {
 		return nil, fmt.Errorf("tcp: listen on %s: %w", raw, err)
 	}
 	if secure {
-		listener = tls.NewListener(listener, &tls.Config{
-			MinVersion:         tls.VersionTLS12,
-			GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return t.config.ListenTLS() },
-		})
+		listener = tls.NewListener(listener, t.serverTLS())
 	}
 	if err := t.Serve(listener); err != nil {
 		return nil, err
 	}
 	return listener.Addr(), nil
+}
+
+// serverTLS returns a configuration that asks Config.ListenTLS at each handshake.
+func (t *Transport) serverTLS() *tls.Config {
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		config, err := t.config.ListenTLS()
+		if err == nil && config.GetConfigForClient != nil { // crypto/tls would ignore it
+			if own, err := config.GetConfigForClient(hello); own != nil || err != nil {
+				return own, err
+			}
+		}
+		return config, err
+	}}
 }
 
 // removeStaleSocket removes the socket file of a process that was killed. One

@@ -32,8 +32,18 @@ type Config struct {
 	// the bound one; nil accepts the peer.
 	Vet func(peer transport.Hello) *transport.Refusal
 
+	// NoRelay keeps this member from requesting, forwarding and accepting relayed connections.
+	NoRelay bool
+	// Vouched makes peers count this process although they can't dial it, and without a report from
+	// every voter. The caller asserts that no other process runs as this member.
+	Vouched bool
+	// Mark, if set, returns what raft.Node.PeerMarks has for a member. A process that can't be dialed,
+	// and whose disk is behind that mark, is then ignored. Mark must not block or call the Transport.
+	Mark func(raft.NodeID) raft.PeerMark
+
 	// DialTLS and ListenTLS are asked at every https connection, so that
-	// certificates can change while the process runs. nil: no https.
+	// certificates can change while the process runs. nil: no https. ListenTLS also
+	// serves relayed connections, whose remote address has the network "relay".
 	DialTLS   func(host string) (*tls.Config, error)
 	ListenTLS func() (*tls.Config, error)
 	// Rejected, if set, is called for accepted connections whose TLS handshake
@@ -149,6 +159,8 @@ type Peer struct {
 	URLs []string
 	// Last is the process of the member that counted before this one was started.
 	Last transport.Process
+	// Learner is set for a member that doesn't vote.
+	Learner bool
 }
 
 // parseURL accepts what etcd accepts as a peer URL: http, https, unix, unixs,

@@ -2,9 +2,11 @@ package tcp
 
 import (
 	"net"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
 )
 
@@ -97,18 +99,37 @@ func TestRestartBehindHungConnection(t *testing.T) {
 	b.say(a, "back again")
 }
 
-// A process at an address that the configuration doesn't list is not heard, unless it
-// knows a newer configuration.
+// A process at an unlisted address is not heard while a voter is missing, unless a newer
+// configuration lists the address, or the operator vouches for the process.
 func TestMovedBeforeTheClusterWasTold(t *testing.T) {
-	a := start(t, 1, loopback, nonce(11), with(func(c *Config) { c.HandshakeTimeout = 200 * time.Millisecond }),
-		func(_ *Config, h *transport.Hello) { h.Config = 7 })
-	b := start(t, 2, loopback, nonce(12), func(_ *Config, h *transport.Hello) { h.Config = 7 })
-	b.config.Advertise = []string{b.url}
-	a.list(b, nowhere(t))
-	b.peers(a)
-	b.await("the reason", b.refusedAs(transport.RefusedBusy))
-	newer := start(t, 2, loopback, boot(2), nonce(13), func(_ *Config, h *transport.Hello) { h.Config = 8 })
-	newer.config.Advertise = []string{newer.url}
-	newer.peers(a)
-	newer.say(a, "moved while you were down")
+	config := func(index raft.Index) option { return func(_ *Config, h *transport.Hello) { h.Config = index } }
+	for name, c := range map[string]struct {
+		option        option
+		listed, heard bool
+	}{
+		"same configuration":         {config(7), false, false},
+		"newer configuration":        {config(8), true, true},
+		"newer, without the address": {config(8), false, false},
+		"vouched for":                {with(func(c *Config) { c.Vouched = true }), false, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, b := start(t, 1, loopback, nonce(11), config(7)), start(t, 2, loopback, nonce(12), c.option)
+			old, absent := &member{id: 2, url: nowhere(t)}, &member{id: 3, url: nowhere(t)}
+			b.config.Advertise = []string{b.url}
+			if a.peers(a, old, absent); c.listed {
+				old = b
+			}
+			b.peers(a, old, absent)
+			if c.heard {
+				b.say(a, "moved")
+				a.say(b, "welcome")
+				return
+			}
+			b.await("the reason", func() bool { return strings.Contains(b.Unconfirmed(), "voter 3 is unreachable") })
+			a.await("the connection", func() bool { return a.stats(2).Unconfirmed })
+			if a.stats(2).Connected || a.counted("connected 2 boot 1") > 0 {
+				t.Errorf("the process counts: %+v", a.stats(2))
+			}
+		})
+	}
 }

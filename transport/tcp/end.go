@@ -43,10 +43,9 @@ func purposeOf(h *transport.Hello) purpose {
 const renewAfter = 20 * time.Second
 
 // awaitEnd has a connection beside c, for as long as the link stands.
-func (l *link) awaitEnd(ctx context.Context, c *connected) {
-	defer l.t.work.Done()
+func (l *link) awaitEnd(ctx context.Context, c *connection) {
 	for pause := newBackoff(&l.t.config); ; {
-		beside, err := l.t.open(ctx, l.id, c.url, forEnd, &l.stats.counters)
+		beside, err := l.t.open(ctx, l.id, c.URL, forEnd)
 		switch {
 		case err != nil:
 			if !pause.wait(ctx, nil) {
@@ -62,7 +61,7 @@ func (l *link) awaitEnd(ctx context.Context, c *connected) {
 }
 
 // endsWithin hangs up after that time.
-func (c *connected) endsWithin(ctx context.Context, d time.Duration) bool {
+func (c *connection) endsWithin(ctx context.Context, d time.Duration) bool {
 	defer c.stream.hangUp()
 	defer context.AfterFunc(ctx, c.stream.hangUp)()
 	if c.stream.conn.SetDeadline(time.Now().Add(d)) != nil {
@@ -74,15 +73,13 @@ func (c *connected) endsWithin(ctx context.Context, d time.Duration) bool {
 
 // besideEnded calls OnPeerClosed if nobody answers on the link, which still stands. A
 // process that does so later was only slow, and is connected as before.
-func (l *link) besideEnded(c *connected) {
-	a := l.lastAnswer()
-	patience := max(l.t.config.AnswerWithin, 4*l.stats.distance())
-	if a.current != c || l.answers(a, patience) || l.lastAnswer().current != c {
+func (l *link) besideEnded(c *connection) {
+	if c.responds(max(l.t.config.AnswerWithin, 4*l.stats.distance())) || c.ended() {
 		return
 	}
-	l.t.config.Handler.OnPeerClosed(l.id)
-	if l.answers(a, l.t.config.ReadTimeout) {
-		l.t.config.Handler.OnConnected(l.id, c.peer)
+	l.notify(func(h Handler) { h.OnPeerClosed(l.id) })
+	if c.responds(l.t.config.ReadTimeout) {
+		l.notify(func(h Handler) { h.OnConnected(l.id, c.Peer) })
 	}
 }
 

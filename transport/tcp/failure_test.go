@@ -197,10 +197,12 @@ func TestFrozenLinkRecovers(t *testing.T) {
 			a.say(b, "before")
 			b.say(a, "before")
 			p.freeze(c.forth, c.back)
-			a.await("the loss", func() bool { return a.count("unreachable 2") > 0 && !a.stats(2).Connected })
-			// The other direction has a connection of its own, and works.
+			a.await("the loss", func() bool { return a.count("unreachable 2") > 0 && a.stats(2).Path == transport.PathInbound })
+			// The connection that b has dialed carries both directions.
 			b.say(a, "meanwhile")
+			a.say(b, "meanwhile")
 			p.freeze(false, false)
+			a.await("a new connection", func() bool { return a.stats(2).URL != "" })
 			a.say(b, "after")
 			if n := a.counted("closed 2"); n != 0 {
 				t.Errorf("closed reported %d times", n)
@@ -220,7 +222,7 @@ func TestHalfOpenConnectionEnds(t *testing.T) {
 	if took := time.Since(began); took < 900*time.Millisecond {
 		t.Errorf("closed after %v, the read timeout is 1 s", took)
 	}
-	if a.inbounds.has(3) {
+	if a.stats(3).Inbound {
 		t.Error("still counted as connected")
 	}
 }
@@ -457,7 +459,7 @@ func FuzzConnection(f *testing.F) {
 		defer tr.Close()
 		ours, theirs := net.Pipe()
 		defer ours.Close()
-		tr.receive(theirs)
+		tr.receive(theirs, origin{})
 		go io.Copy(io.Discard, ours)
 		if greet {
 			ours.Write(transport.AppendFrame(nil, transport.KindHello, transport.AppendHello(nil,

@@ -6,7 +6,7 @@ import (
 )
 
 // Handler is the driver's side. Its methods are called from the goroutines of
-// links: those about one link in order, others at the same time. They may call
+// links. A connection's frames arrive in order, and so does the news about one peer. They may call
 // Send, SetPeers and Stats, but not Close, and should only hand things over:
 // as long as OnFrame runs, nothing more is read from that peer.
 type Handler interface {
@@ -15,10 +15,11 @@ type Handler interface {
 	// payload belongs to the handler. It returns an error if the frame is
 	// malformed or not from that member; the connection is then closed.
 	OnFrame(from raft.NodeID, incarnation raft.Incarnation, f transport.Frame) error
-	// OnConnected: the link dialled to the member stands; peer is its Hello.
+	// OnConnected: frames reach the member, directly or through a relay; peer is its Hello.
 	OnConnected(id raft.NodeID, peer transport.Hello)
-	// OnUnreachable: frames to the member were or will be lost: the link ended,
-	// a dial failed, or the queue is full (reported once until it drains).
+	// OnUnreachable: frames to the member were or will be lost. Their connection has ended, a
+	// dial has failed and no other connection remains, or the queue is full (reported once until
+	// the queue drains).
 	OnUnreachable(id raft.NodeID, err error)
 	// OnPeerClosed: the member's process is gone. The link dialled to it ended, and
 	// an immediate redial was refused or met another boot. Or it seems to be gone: a

@@ -4,14 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/peering"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// hello is this member's Hello to the member to.
+// errWaiting is the result of a dial that the peer has used for a request of its own.
+var errWaiting = errors.New("tcp: the member doesn't take part yet, and asks for help over HTTP")
+
+// hello returns this member's Hello to a peer, before the table completes it.
 func (t *Transport) hello(to raft.NodeID, use purpose) transport.Hello {
 	h := t.config.Self()
 	h.Version = transport.ProtocolVersion
@@ -21,31 +27,53 @@ func (t *Transport) hello(to raft.NodeID, use purpose) transport.Hello {
 	return h
 }
 
-// greet is the dialler's half of the handshake: Hello out, Hello or Refusal in.
-func (t *Transport) greet(ctx context.Context, s *stream, to raft.NodeID, use purpose) (transport.Hello, error) {
-	stop := context.AfterFunc(ctx, func() { s.hangUp() })
-	defer stop()
-	s.patient.until = time.Now().Add(t.config.HandshakeTimeout)
-	// The first write makes TLS's handshake, which reads, too: a write deadline
-	// alone would wait for ever for an answer that never comes.
-	if err := s.conn.SetDeadline(s.patient.until); err != nil {
-		return transport.Hello{}, err
+// greet is the dialer's half of the handshake. It disposes of conn after an error.
+func (t *Transport) greet(ctx context.Context, conn net.Conn, to raft.NodeID, use purpose) (c *connection, err error) {
+	defer context.AfterFunc(ctx, func() { hangUp(conn) })()
+	defer func() {
+		if err != nil && err != errWaiting {
+			hangUp(conn)
+		}
+	}()
+	// The first write performs the TLS handshake, which also reads, so a write deadline is not enough.
+	deadline := time.Now().Add(t.config.HandshakeTimeout)
+	if err := conn.SetDeadline(deadline); err != nil {
+		return nil, err
 	}
 	ours := t.hello(to, use)
-	if err := s.send(transport.AppendFrame(nil, transport.KindHello, transport.AppendHello(nil, ours))); err != nil {
-		return transport.Hello{}, err
+	t.mu.RLock()
+	t.table.Greet(&ours)
+	t.mu.RUnlock()
+	if _, err := conn.Write(helloFrame(ours)); err != nil {
+		return nil, err
 	}
+	response, protocol, err := sniff(conn)
+	if err != nil {
+		return nil, err
+	}
+	if protocol == speaksHTTP && t.config.HTTP != nil {
+		t.config.HTTP(response)
+		return nil, errWaiting
+	}
+	s := t.newStream(response, use)
+	s.patient.until = deadline
+	peer, err := t.readResponse(s, ours)
+	s.patient.until = time.Time{}
+	return t.newConnection(s, peering.Conn{Peer: peer, Dialed: true, Duplex: peer.Duplex}), err
+}
+
+// readResponse reads and checks the acceptor's Hello.
+func (t *Transport) readResponse(s *stream, ours transport.Hello) (transport.Hello, error) {
 	peer, err := readHello(s)
 	if err != nil {
-		return transport.Hello{}, err
+		return peer, err
 	}
-	if peer.From != to {
-		return transport.Hello{}, fmt.Errorf("tcp: dialed member %v, but member %v responded", to, peer.From)
+	if peer.From != ours.To {
+		return peer, fmt.Errorf("tcp: dialed member %v, but member %v responded", ours.To, peer.From)
 	}
 	if refusal := t.vet(ours, peer); refusal != nil {
-		return transport.Hello{}, fmt.Errorf("tcp: member %v is not accepted: %s", to, refusal.Reason)
+		return peer, fmt.Errorf("tcp: member %v is not accepted: %s", ours.To, refusal.Reason)
 	}
-	s.patient.until = time.Time{}
 	return peer, nil
 }
 
@@ -55,11 +83,7 @@ func readHello(s *stream) (transport.Hello, error) {
 		return transport.Hello{}, err
 	}
 	if f.Kind == transport.KindRefusal {
-		refusal, err := transport.DecodeRefusal(f.Payload)
-		if err != nil {
-			return transport.Hello{}, err
-		}
-		return transport.Hello{}, &refusal
+		return transport.Hello{}, refusalIn(f)
 	}
 	return transport.DecodeHello(f.Payload)
 }
@@ -75,27 +99,44 @@ func (t *Transport) vet(ours, peer transport.Hello) *transport.Refusal {
 	return nil
 }
 
-// welcome is the accepting half: it answers a Hello with ours, or with a
-// refusal, which is also returned.
-func (t *Transport) welcome(s *stream) (transport.Hello, error) {
+// welcome is the acceptor's half of the handshake. It responds with a Hello, or with a refusal that
+// it also returns.
+func (t *Transport) welcome(s *stream) (rules peering.Conn, err error) {
 	s.patient.until = time.Now().Add(t.config.HandshakeTimeout)
-	peer, err := readHello(s)
-	if err != nil {
-		return transport.Hello{}, err
+	if rules.Peer, err = readHello(s); err != nil {
+		return rules, err
 	}
-	ours := t.hello(peer.From, purposeOf(&peer))
-	refusal := t.vet(ours, peer)
-	if refusal == nil && t.listed(peer.From) == nil {
-		refusal = t.inbounds.check(peer)
+	peer := &rules.Peer
+	ours := t.hello(peer.From, purposeOf(peer))
+	refusal := t.vet(ours, *peer)
+	if refusal == nil {
+		refusal = consult(t, func(table *peering.Table) *transport.Refusal { return table.Welcome(&ours, peer, hasTLS(s.conn)) })
 	}
 	if refusal != nil {
-		return peer, errors.Join(refusal, s.send(refusalFrame(refusal)))
+		return rules, errors.Join(refusal, s.send(refusalFrame(refusal)))
 	}
-	err = s.send(transport.AppendFrame(nil, transport.KindHello, transport.AppendHello(nil, ours)))
+	if slices.ContainsFunc(peering.URLsOf(peer), func(u string) bool { return CheckURL(u) != nil }) {
+		peer.URLs = ""
+	}
+	rules.Duplex = ours.Duplex && peer.Duplex
+	err = s.send(helloFrame(ours))
 	s.patient.until = time.Time{}
-	return peer, err
+	return rules, err
+}
+
+func helloFrame(h transport.Hello) []byte {
+	return transport.AppendFrame(nil, transport.KindHello, transport.AppendHello(nil, h))
 }
 
 func refusalFrame(r *transport.Refusal) []byte {
 	return transport.AppendFrame(nil, transport.KindRefusal, transport.AppendRefusal(nil, *r))
+}
+
+// refusalIn returns the *transport.Refusal in a frame, or the error of decoding it.
+func refusalIn(f transport.Frame) error {
+	refusal, err := transport.DecodeRefusal(f.Payload)
+	if err != nil {
+		return err
+	}
+	return &refusal
 }

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 
+	"github.com/holdfast-db/holdfast/internal/peering"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
 )
@@ -74,10 +76,13 @@ func (m *member) OnUnreachable(id raft.NodeID, err error) {
 func (m *member) OnPeerClosed(id raft.NodeID) { m.event("closed %v", id) }
 
 func (m *member) OnSnapshot(from raft.NodeID, _ raft.Incarnation, offer SnapshotOffer) (SnapshotSink, error) {
-	if m.onSnapshot == nil {
+	m.mu.Lock()
+	onSnapshot := m.onSnapshot
+	m.mu.Unlock()
+	if onSnapshot == nil {
 		return nil, errors.New("no snapshots here")
 	}
-	return m.onSnapshot(from, offer)
+	return onSnapshot(from, offer)
 }
 
 // await waits until the condition holds; it is asked after each event.
@@ -97,7 +102,7 @@ func (m *member) await(what string, holds func() bool) {
 		case <-deadline:
 			m.mu.Lock()
 			defer m.mu.Unlock()
-			m.t.Fatalf("member %v: %s does not come; events %q, last error %v", m.id, what, m.events, m.last)
+			m.t.Fatalf("member %v: %s does not come; events %q, last error %v", m.id, what, slices.Compact(m.events), m.last)
 		}
 	}
 }
@@ -146,6 +151,21 @@ func (m *member) stats(id raft.NodeID) PeerStats {
 		}
 	}
 	return PeerStats{}
+}
+
+func (m *member) awaitPath(to *member, want transport.Path) {
+	m.t.Helper()
+	m.await(fmt.Sprintf("a %v path to %v", want, to.id), func() bool { return m.stats(to.id).Path == want })
+}
+
+// connection returns the connection that this member has dialed to a peer, or accepted from that peer.
+func (m *member) connection(id raft.NodeID, dialed bool) *connection {
+	for _, c := range consult(m.Transport, (*peering.Table).Conns) {
+		if c.Peer.From == id && c.Dialed == dialed {
+			return connectionOf(c)
+		}
+	}
+	return nil
 }
 
 type option func(*Config, *transport.Hello)
@@ -220,7 +240,7 @@ func pipeTo(peer *member) option {
 	return with(func(c *Config) {
 		c.Dial = func(context.Context, string, string) (net.Conn, error) {
 			near, far := net.Pipe()
-			peer.receive(far)
+			peer.receive(far, origin{})
 			return near, nil
 		}
 	})

@@ -1,73 +1,57 @@
 package tcp
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/peering"
 	"github.com/holdfast-db/holdfast/internal/socket"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// inbounds keeps the connections that were accepted: those that still shake
-// hands, bounded in number, and at most one link and one snapshot stream a peer.
+// inbounds tracks the accepted connections: a bounded number that are still in their handshake, and
+// at most one snapshot stream for each peer. The table tracks the connections that carry frames.
 type inbounds struct {
 	handshakesMax int
 
-	mu     sync.Mutex
-	closed bool
-	// shaking are the connections that still shake hands, the oldest first.
-	shaking  []net.Conn
-	open     map[net.Conn]bool
-	admitted map[inboundKey]inbound
-	// receiving holds, by sender, what is closed when its transfer has ended.
+	mu sync.Mutex
+	// shaking are the connections in their handshake, the oldest first.
+	shaking   []net.Conn
+	snapshots map[raft.NodeID]net.Conn
+	// receiving holds, by sender, a channel that is closed when the sender's transfer has ended.
 	receiving map[raft.NodeID]chan struct{}
 }
 
-type inboundKey struct {
-	from     raft.NodeID
-	snapshot bool
-}
-
-type inbound struct {
-	conn  net.Conn
-	hello transport.Hello
+// origin says how an accepted connection came about. The zero value is a peer's direct dial.
+type origin struct {
+	via        raft.NodeID // the relay
+	calledBack bool        // this member dialed, at the peer's request
 }
 
 func newInbounds(handshakesMax int) *inbounds {
-	return &inbounds{
-		handshakesMax: handshakesMax,
-		open:          map[net.Conn]bool{},
-		admitted:      map[inboundKey]inbound{},
-		receiving:     map[raft.NodeID]chan struct{}{},
-	}
+	return &inbounds{handshakesMax: handshakesMax, snapshots: map[raft.NodeID]net.Conn{}, receiving: map[raft.NodeID]chan struct{}{}}
 }
 
 // enter registers a connection that will shake hands. If too many do, the
 // oldest is closed: a member needs milliseconds, so the connection that has
 // taken longest is most likely from a silent stranger, which must not keep
 // members out.
-func (in *inbounds) enter(conn net.Conn) bool {
+func (in *inbounds) enter(conn net.Conn) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.closed {
-		return false
-	}
 	if len(in.shaking) >= in.handshakesMax {
 		hangUp(in.shaking[0])
 		in.shaking = slices.Delete(in.shaking, 0, 1)
 	}
 	in.shaking = append(in.shaking, conn)
-	in.open[conn] = true
-	return true
 }
 
 // greeted ends the handshake of a connection, however it went.
@@ -79,72 +63,28 @@ func (in *inbounds) greeted(conn net.Conn) {
 	}
 }
 
-// check refuses a process of an unlisted member that is older than the connected one: the
-// member was started twice, and its first start still runs somewhere. For listed members
-// confirm decides.
-func (in *inbounds) check(peer transport.Hello) *transport.Refusal {
+// admitSnapshot closes the sender's previous stream, which the sender has abandoned.
+func (in *inbounds) admitSnapshot(from raft.NodeID, conn net.Conn) (leave func()) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	old, ok := in.admitted[inboundKey{from: peer.From}]
-	if !ok || old.hello.Incarnation != peer.Incarnation || old.hello.Boot <= peer.Boot {
-		return nil
+	if old := in.snapshots[from]; old != nil {
+		hangUp(old)
 	}
-	return &transport.Refusal{Code: transport.RefusedIncarnation, Reason: fmt.Sprintf(
-		"boot %d of member %v is already connected; this connection is from the older boot %d", old.hello.Boot, peer.From, peer.Boot)}
-}
-
-// admit lets a connection in. The one that it replaces is closed: its dialler
-// would not dial again if it still used it.
-func (in *inbounds) admit(conn net.Conn, peer transport.Hello) {
-	key := inboundKey{from: peer.From, snapshot: peer.Snapshot}
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	if old, ok := in.admitted[key]; ok {
-		hangUp(old.conn)
-	}
-	in.admitted[key] = inbound{conn: conn, hello: peer}
-}
-
-// leave forgets a connection.
-func (in *inbounds) leave(conn net.Conn, key inboundKey) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	delete(in.open, conn)
-	if in.admitted[key].conn == conn {
-		delete(in.admitted, key)
-	}
-}
-
-// has reports whether the member's link to this one stands.
-func (in *inbounds) has(id raft.NodeID) bool {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	_, ok := in.admitted[inboundKey{from: id}]
-	return ok
-}
-
-func (in *inbounds) closeFrom(id raft.NodeID) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	for _, snapshot := range [...]bool{false, true} {
-		if old, ok := in.admitted[inboundKey{from: id, snapshot: snapshot}]; ok {
-			hangUp(old.conn)
+	in.snapshots[from] = conn
+	return func() {
+		in.mu.Lock()
+		defer in.mu.Unlock()
+		if in.snapshots[from] == conn {
+			delete(in.snapshots, from)
 		}
 	}
 }
 
-// list returns the connections that were let in.
-func (in *inbounds) list() []inbound {
+// closeFrom closes a member's snapshot stream.
+func (in *inbounds) closeFrom(id raft.NodeID) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	return slices.Collect(maps.Values(in.admitted))
-}
-
-func (in *inbounds) closeAll() {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	in.closed = true
-	for conn := range in.open {
+	if conn := in.snapshots[id]; conn != nil {
 		hangUp(conn)
 	}
 }
@@ -158,7 +98,7 @@ func (t *Transport) accept(listener net.Listener) {
 		switch {
 		case err == nil:
 			pause.reset()
-			t.receive(socket.New(conn))
+			t.receive(socket.New(conn), origin{})
 		case errors.Is(err, net.ErrClosed):
 			return
 		default: // e.g. no file descriptors left: it may pass
@@ -170,66 +110,86 @@ func (t *Transport) accept(listener net.Listener) {
 	}
 }
 
-func (t *Transport) receive(conn net.Conn) {
-	if !t.inbounds.enter(conn) || t.begin() != nil {
+// receive serves a connection on a new goroutine.
+func (t *Transport) receive(conn net.Conn, from origin) {
+	if t.begin() != nil {
 		hangUp(conn)
 		return
 	}
+	t.inbounds.enter(conn)
 	go func() {
 		defer t.work.Done()
-		t.serve(conn)
+		t.serve(conn, from)
 	}()
 }
 
-// serve shakes hands and reads until the connection ends.
-func (t *Transport) serve(conn net.Conn) {
-	var unknown atomic.Uint64
-	secured := t.secured(conn)
-	first, request := t.peekHTTP(conn, secured)
-	if !secured || request {
+// serve finds out what a connection is for, and hands it over.
+func (t *Transport) serve(conn net.Conn, from origin) {
+	stop := context.AfterFunc(t.ctx, func() { hangUp(conn) })
+	defer stop()
+	first, protocol, tunnel, err := t.identify(conn)
+	if err != nil || protocol != speaksFrames {
 		t.inbounds.greeted(conn)
-		t.inbounds.leave(conn, inboundKey{})
-		if request {
-			t.config.HTTP(first)
-		} else {
-			hangUp(conn)
-		}
-		return
 	}
-	defer hangUp(conn)
-	s := newStream(first, t.config.ReadTimeout, t.config.WriteTimeout, &unknown, &unknown)
-	peer, err := t.welcome(s)
-	t.inbounds.greeted(conn)
-	key := inboundKey{from: peer.From, snapshot: peer.Snapshot}
-	defer t.inbounds.leave(conn, key)
-	if err == nil && peer.EndOnly {
-		if err := t.holdForEnd(conn); err != nil {
+	switch {
+	case err != nil, protocol == speaksHTTP && t.config.HTTP == nil:
+		hangUp(conn)
+	case protocol == speaksHTTP:
+		t.config.HTTP(first)
+	case protocol == speaksTunnel:
+		if err := t.serveTunnel(conn, tunnel, from); err != nil {
+			t.config.Logger.Debug("failed to open a tunnel", "remote", conn.RemoteAddr().String(), "error", err.Error())
+		}
+	default:
+		defer hangUp(conn)
+		s := t.newStream(first, forFrames)
+		rules, err := t.welcome(s)
+		t.inbounds.greeted(conn)
+		if err == nil {
+			err = t.servePeer(s, rules, from)
+		}
+		t.logEnd(conn, rules.Peer, err)
+	}
+}
+
+// identify performs the TLS handshake, and reads the first bytes. A tunnel frame is consumed; first
+// replays any other bytes.
+func (t *Transport) identify(conn net.Conn) (first net.Conn, p protocol, tunnel peering.Tunnel, err error) {
+	if !t.secured(conn) {
+		return nil, p, tunnel, net.ErrClosed
+	}
+	if err = conn.SetReadDeadline(time.Now().Add(t.config.HandshakeTimeout)); err == nil {
+		first, p, err = sniff(conn)
+	}
+	if err == nil && p == speaksTunnel {
+		tunnel, err = readTunnel(first)
+	}
+	return first, p, tunnel, errors.Join(err, conn.SetReadDeadline(time.Time{}))
+}
+
+// servePeer runs a connection after its handshake.
+func (t *Transport) servePeer(s *stream, rules peering.Conn, from origin) error {
+	peer := rules.Peer
+	switch {
+	case peer.Snapshot:
+		return t.serveSnapshot(s, peer)
+	case from.calledBack, from.via != 0 && (peer.EndOnly || !rules.Duplex):
+		return fmt.Errorf("%w: unexpected Hello in a tunnel", transport.ErrMalformed)
+	case peer.EndOnly:
+		if err := t.holdForEnd(s.conn); err != nil {
 			t.config.Logger.Debug("failed to hold a peer's early-close connection", "peer", peer.From.String(), "error", err.Error())
 		}
-		return
+		return nil
 	}
-	if err == nil {
-		t.helloAccepted(peer)
-		if why := t.confirm(peer); why != nil {
-			t.dismiss(s, peer, why)
-			err = why
-		}
-	}
-	if err == nil {
-		t.inbounds.admit(conn, peer)
-		if t.foreign(peer) { // since it was vetted
-			hangUp(conn)
-		}
-		err = t.readPeer(s, peer)
-		t.inbounds.leave(conn, key)
-		t.connectionEnded(peer.From)
-	}
-	var refusal *transport.Refusal
-	if errors.As(err, &refusal) && t.config.Refused != nil {
+	rules.Via = from.via
+	return t.newConnection(s, rules).carry(t.ctx)
+}
+
+// logEnd reports why an accepted connection has ended.
+func (t *Transport) logEnd(conn net.Conn, peer transport.Hello, err error) {
+	if refusal := refusalOf(err); refusal != nil && t.config.Refused != nil {
 		t.config.Refused(peer, conn.RemoteAddr(), refusal)
-		return
-	}
-	if err != nil && t.ctx.Err() == nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
+	} else if err != nil && t.ctx.Err() == nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
 		t.config.Logger.Warn("inbound peer connection failed", "peer", peer.From.String(),
 			"remote", conn.RemoteAddr().String(), "error", err.Error())
 	}
@@ -254,48 +214,6 @@ func (t *Transport) secured(conn net.Conn) bool {
 		t.config.Rejected(c, err)
 	}
 	return false
-}
-
-func (t *Transport) readPeer(s *stream, peer transport.Hello) error {
-	counted := t.inboundCounters(peer.From)
-	s.patient.sent, s.patient.arrived = &counted.sent, &counted.received
-	if peer.Snapshot {
-		s.patient.read, s.patient.write = t.config.SnapshotTimeout, t.config.SnapshotTimeout
-		return t.receiveSnapshot(s, peer)
-	}
-	return t.readFrames(s, peer, counted)
-}
-
-// inboundCounters are those of the peer's row in Stats, if it has one.
-func (t *Transport) inboundCounters(id raft.NodeID) *counters {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	if l := t.links[id]; l != nil {
-		return &l.stats.inbound
-	}
-	return &counters{}
-}
-
-// readFrames hands frames over and answers pings, until something is wrong.
-func (t *Transport) readFrames(s *stream, peer transport.Hello, counted *counters) error {
-	back, stop := t.wayBack(s, peer)
-	defer stop()
-	for {
-		f, err := s.reader.NextOf(transport.KindRaft, transport.KindForward, transport.KindForwardReply, transport.KindPing)
-		if err != nil {
-			return err
-		}
-		if f.Kind == transport.KindPing {
-			back.putAnyway(pingFrame)
-		} else {
-			counted.framesReceived.Add(1)
-			f.More = s.reader.Buffered() > 0
-			err = t.config.Handler.OnFrame(peer.From, peer.Incarnation, f)
-		}
-		if err != nil {
-			return err
-		}
-	}
 }
 
 // keepAlive sends pings until the returned function is called, which waits for

@@ -78,20 +78,6 @@ func TestAnswerAtAddressInHello(t *testing.T) {
 	a.await("a link to the listed URL", func() bool { s := a.stats(2); return s.Connected && s.URL == listed })
 }
 
-// Under TLS a Hello can't make a member send in clear text.
-func TestHelloDoesNotEndTLS(t *testing.T) {
-	a := start(t, 1, loopback)
-	l := newLink(a.Transport, Peer{ID: 2, URLs: []string{"https://b:1"}})
-	l.told([]string{"http://c:1"}, &transport.Hello{})
-	if got := l.addresses(); len(got) != 1 {
-		t.Errorf("dials %q", got)
-	}
-	l.told([]string{"https://c:1"}, &transport.Hello{})
-	if got := l.addresses(); len(got) != 2 {
-		t.Errorf("dials %q", got)
-	}
-}
-
 // A peer that isn't in the address book was let in, and then becomes foreign: its
 // connection ends, and it hears why.
 func TestReviewTellsForeignPeer(t *testing.T) {

@@ -16,6 +16,19 @@ const lingerTime = 2 * time.Second
 // ErrBusy may be returned by Handler.OnSnapshot: the sender asks again.
 var ErrBusy = errors.New("tcp: another snapshot is being received")
 
+// serveSnapshot runs an accepted snapshot stream, if its sender counts.
+func (t *Transport) serveSnapshot(s *stream, peer transport.Hello) error {
+	s.patient.read, s.patient.write = t.config.SnapshotTimeout, t.config.SnapshotTimeout
+	if err := t.awaitCounted(&peer); err != nil {
+		return t.refuseSnapshot(s, err)
+	}
+	defer t.inbounds.admitSnapshot(peer.From, s.conn)()
+	if l := t.link(peer.From); l != nil {
+		s.countOn(&l.stats)
+	}
+	return t.receiveSnapshot(s, peer)
+}
+
 // receiveSnapshot is the receiving half of a snapshot stream. Whatever ends it,
 // the sink gets exactly one Commit or Abort (both, if Commit fails).
 func (t *Transport) receiveSnapshot(s *stream, peer transport.Hello) error {
@@ -57,7 +70,7 @@ func (t *Transport) receiveSnapshot(s *stream, peer transport.Hello) error {
 }
 
 // beginReceiving waits until an earlier transfer of the same sender has ended,
-// whose connection admit has closed: the chunks in its buffers must not be
+// whose connection admitSnapshot has closed: the chunks in its buffers must not be
 // written while this one writes. A long Commit is not waited for.
 func (t *Transport) beginReceiving(from raft.NodeID) (end func(), err error) {
 	patience := time.NewTimer(t.config.HandshakeTimeout)

@@ -99,27 +99,23 @@ func (x *transfer) try(ctx context.Context) (progress bool, err error) {
 	return progress, x.stream(c.stream, offset)
 }
 
-func (x *transfer) connect(ctx context.Context) (*connected, error) {
+func (x *transfer) connect(ctx context.Context) (*connection, error) {
+	if c := x.t.indirect(x.to); c != nil {
+		conn, err := x.t.streamBeside(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		return x.t.greet(ctx, conn, x.to, forSnapshot)
+	}
 	failure := fmt.Errorf("tcp: member %v has no address", x.to)
-	for _, u := range x.t.urlsOf(x.to) {
-		var unlisted counters // links only are counted
-		c, err := x.t.open(ctx, x.to, u, forSnapshot, &unlisted)
+	for _, u := range x.t.route(x.to).Addresses() {
+		c, err := x.t.open(ctx, x.to, u, forSnapshot)
 		if err == nil {
 			return c, nil
 		}
 		failure = err
 	}
 	return nil, failure
-}
-
-func (t *Transport) urlsOf(id raft.NodeID) []string {
-	t.mu.RLock()
-	l := t.links[id]
-	t.mu.RUnlock()
-	if l == nil {
-		return nil
-	}
-	return l.addresses()
 }
 
 // stream sends the file from offset on and waits for the receiver's verdict,
@@ -172,11 +168,7 @@ func nextAnswer(s *stream) ([]byte, error) {
 		case f.Kind == transport.KindSnapshot:
 			return f.Payload, nil
 		case f.Kind == transport.KindRefusal:
-			refusal, err := transport.DecodeRefusal(f.Payload)
-			if err != nil {
-				return nil, err
-			}
-			return nil, &refusal
+			return nil, refusalIn(f)
 		}
 	}
 }

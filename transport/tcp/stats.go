@@ -2,12 +2,12 @@ package tcp
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/peering"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
 )
@@ -18,14 +18,16 @@ type PeerStats struct {
 	// Path is how frames reach the member. Via is the relay of transport.PathRelayed.
 	Path transport.Path
 	Via  raft.NodeID
-	// Connected: the link dialled to the member stands, since ActiveSince.
+	// Connected: frames reach the member over some path, since ActiveSince.
 	// (etcd's strict reconfiguration check wants it to be 5 s old.)
 	Connected   bool
 	ActiveSince time.Time
-	// Inbound: the member has dialled a connection to this one. Its frames come
-	// over that, but for answers.
+	// Inbound: the member has dialed a direct connection to this one.
 	Inbound bool
-	// Incarnation, Boot and URL are of the last connection dialled to it.
+	// Unconfirmed: a process of the member is connected, but doesn't count.
+	Unconfirmed bool
+	// Incarnation, Boot and URL are of the last connection that carried frames to it. URL is
+	// empty unless this member dialed that connection directly.
 	Incarnation raft.Incarnation
 	Boot        uint64
 	URL         string
@@ -41,7 +43,7 @@ type PeerStats struct {
 	QueuedFrames, QueuedBytes int
 	// RoundTrip is the last ping's, 0 before the first answer.
 	RoundTrip time.Duration
-	// LastError is why the link ended or can't be made; "" while it stands.
+	// LastError is why the member can't be dialed; "" while a dialed connection stands.
 	LastError string
 	// Refusal is the member's answer to the last dial, if it was one.
 	Refusal *transport.Refusal
@@ -50,23 +52,15 @@ type PeerStats struct {
 // Stats returns one row for each member of the address book, sorted by id.
 func (t *Transport) Stats() []PeerStats {
 	t.mu.RLock()
-	links := make([]*link, 0, len(t.links))
-	for _, l := range t.links {
-		links = append(links, l)
-	}
-	t.mu.RUnlock()
-	rows := make([]PeerStats, 0, len(links))
-	for _, l := range links {
-		row := l.stats.row(l.id)
-		row.QueuedFrames, row.QueuedBytes = l.queue.depth()
-		row.Inbound = t.inbounds.has(l.id)
-		switch {
-		case row.Connected && row.Inbound:
-			row.Path = transport.PathDirect
-		case row.Connected:
-			row.Path = transport.PathOutbound
-		case row.Inbound:
-			row.Path = transport.PathInbound
+	defer t.mu.RUnlock()
+	rows, conns := make([]PeerStats, 0, len(t.links)), t.table.Conns()
+	for id, l := range t.links {
+		row := l.stats.row(id)
+		row.Path, row.Via = t.table.Path(id)
+		row.Connected, row.Unconfirmed = row.Path != transport.PathDown, t.table.Waits(id)
+		row.Inbound = !row.Unconfirmed && slices.ContainsFunc(conns, func(c *peering.Conn) bool { return c.Peer.From == id && !c.Dialed && c.Via == 0 })
+		if c := l.send.Load(); c != nil {
+			row.QueuedFrames, row.QueuedBytes = c.queue.depth()
 		}
 		rows = append(rows, row)
 	}
@@ -74,18 +68,11 @@ func (t *Transport) Stats() []PeerStats {
 	return rows
 }
 
-// counters of one connection after another; they only grow.
-type counters struct {
+// linkStats covers all connections with one peer. The counters only grow.
+type linkStats struct {
 	sent, received             atomic.Uint64 // bytes
 	framesSent, framesReceived atomic.Uint64
-}
-
-// linkStats belongs to the link dialled to a member; inbound counts the one that the
-// member has dialled.
-type linkStats struct {
-	counters
-	inbound counters
-	dropped atomic.Uint64
+	dropped                    atomic.Uint64
 
 	mu     sync.Mutex
 	state  PeerStats
@@ -95,20 +82,28 @@ type linkStats struct {
 	nearest time.Duration
 }
 
-func (s *linkStats) connected(c *connected) {
+// rerouted records the connection that carries frames from now on, which may be nil.
+func (s *linkStats) rerouted(c *connection, reached bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.state = PeerStats{
-		Connected: true, ActiveSince: time.Now(),
-		Incarnation: c.peer.Incarnation, Boot: c.peer.Boot, Config: c.peer.Config, URL: c.url,
+	if c == nil {
+		s.state.ActiveSince = time.Time{}
+		return
 	}
-	s.pingAt, s.nearest = time.Time{}, 0
+	if reached {
+		s.state.ActiveSince = time.Now()
+	}
+	s.state.Incarnation, s.state.Boot, s.state.Config, s.state.URL = c.Peer.Incarnation, c.Peer.Boot, c.Peer.Config, c.URL
 }
 
-func (s *linkStats) disconnected() {
+// dialed records a successful dial, and reports whether the previous dial was refused.
+func (s *linkStats) dialed() (wasRefused bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.state.Connected, s.state.ActiveSince = false, time.Time{}
+	wasRefused = s.state.Refusal != nil
+	s.state.LastError, s.state.Refusal, s.state.RoundTrip = "", nil, 0
+	s.pingAt, s.nearest = time.Time{}, 0
+	return wasRefused
 }
 
 // failed records why there is no link, and reports whether that is a new
@@ -117,8 +112,7 @@ func (s *linkStats) failed(err error) (news bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	news = s.state.LastError != err.Error()
-	s.state.LastError, s.state.Refusal = err.Error(), nil
-	errors.As(err, &s.state.Refusal)
+	s.state.LastError, s.state.Refusal = err.Error(), refusalOf(err)
 	return news
 }
 
@@ -153,8 +147,8 @@ func (s *linkStats) row(id raft.NodeID) PeerStats {
 	row := s.state
 	s.mu.Unlock()
 	row.ID = id
-	row.BytesSent, row.FramesSent = s.sent.Load()+s.inbound.sent.Load(), s.framesSent.Load()+s.inbound.framesSent.Load()
-	row.BytesReceived, row.FramesReceived = s.received.Load()+s.inbound.received.Load(), s.framesReceived.Load()+s.inbound.framesReceived.Load()
+	row.BytesSent, row.FramesSent = s.sent.Load(), s.framesSent.Load()
+	row.BytesReceived, row.FramesReceived = s.received.Load(), s.framesReceived.Load()
 	row.FramesDropped = s.dropped.Load()
 	return row
 }

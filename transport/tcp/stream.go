@@ -31,9 +31,9 @@ type stream struct {
 
 // patientConn renews the deadline with each piece that is read or written.
 type patientConn struct {
-	conn          net.Conn
-	read, write   time.Duration
-	sent, arrived *atomic.Uint64
+	conn        net.Conn
+	read, write time.Duration
+	counters    atomic.Pointer[linkStats]
 	// until, if set, is a deadline that no piece renews: a handshake must not
 	// last for ever by sending a byte at a time.
 	until time.Time
@@ -46,12 +46,19 @@ func (p *patientConn) deadline(patience time.Duration) time.Time {
 	return time.Now().Add(patience)
 }
 
-func newStream(conn net.Conn, read, write time.Duration, sent, arrived *atomic.Uint64) *stream {
-	s := &stream{conn: conn, patient: patientConn{conn: conn, read: read, write: write, sent: sent, arrived: arrived}}
+func (t *Transport) newStream(conn net.Conn, use purpose) *stream {
+	s := &stream{conn: conn, patient: patientConn{conn: conn, read: t.config.ReadTimeout, write: t.config.WriteTimeout}}
+	if use == forSnapshot {
+		s.patient.read, s.patient.write = t.config.SnapshotTimeout, t.config.SnapshotTimeout
+	}
+	s.patient.counters.Store(new(linkStats))
 	s.reader = transport.NewReader(&s.patient)
 	s.writer = bufio.NewWriterSize(&s.patient, coalesceBytes)
 	return s
 }
+
+// countOn adds the stream's later bytes to a link's statistics.
+func (s *stream) countOn(stats *linkStats) { s.patient.counters.Store(stats) }
 
 // Read implements io.Reader.
 func (p *patientConn) Read(b []byte) (int, error) {
@@ -59,7 +66,7 @@ func (p *patientConn) Read(b []byte) (int, error) {
 		return 0, err
 	}
 	n, err := p.conn.Read(b)
-	p.arrived.Add(uint64(n))
+	p.counters.Load().received.Add(uint64(n))
 	return n, err
 }
 
@@ -72,7 +79,7 @@ func (p *patientConn) Write(b []byte) (int, error) {
 		}
 		n, err := p.conn.Write(b[written:min(len(b), written+pieceBytes)])
 		written += n
-		p.sent.Add(uint64(n))
+		p.counters.Load().sent.Add(uint64(n))
 		if err != nil {
 			return written, err
 		}
@@ -90,20 +97,16 @@ func (s *stream) send(frames ...[]byte) error {
 	return s.writer.Flush()
 }
 
-// atOnce returns what writes as much of a frame as the socket takes without waiting,
-// and counts whole frames in frames, if that is set; nil if this connection has no such
-// way: TLS makes records.
-func (s *stream) atOnce(frames *atomic.Uint64) func([]byte) int {
+// atOnce returns a function that writes as much of a frame as the socket takes without blocking. The
+// result is nil if the connection has no such write, as with TLS.
+func (s *stream) atOnce() func([]byte) int {
 	conn, ok := begun(s.conn).(*socket.Conn)
 	if !ok {
 		return nil
 	}
 	return func(frame []byte) int {
 		n := conn.WriteNow(frame)
-		s.patient.sent.Add(uint64(n))
-		if n == len(frame) && frames != nil {
-			frames.Add(1)
-		}
+		s.patient.counters.Load().sent.Add(uint64(n))
 		return n
 	}
 }
@@ -123,12 +126,22 @@ func begun(conn net.Conn) net.Conn {
 	return conn
 }
 
+// belowTLS returns the socket of a connection. A relayed connection may have two layers of TLS.
 func belowTLS(conn net.Conn) net.Conn {
-	conn = begun(conn)
-	if secured, ok := conn.(*tls.Conn); ok {
-		conn = secured.NetConn()
+	switch c := begun(conn).(type) {
+	case *tls.Conn:
+		return belowTLS(c.NetConn())
+	case relayedConn:
+		return belowTLS(c.Conn)
+	default:
+		return c
 	}
-	return conn
+}
+
+// hasTLS reports whether a connection is encrypted from end to end.
+func hasTLS(conn net.Conn) bool {
+	_, secured := begun(conn).(*tls.Conn)
+	return secured
 }
 
 var pingFrame = transport.AppendFrame(nil, transport.KindPing)

@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 	"net"
-	"slices"
-	"strings"
 	"sync"
 
+	"github.com/holdfast-db/holdfast/internal/peering"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/transport/tcp/internal/earlyclose"
@@ -15,9 +14,6 @@ import (
 
 // ErrClosed is returned after Close.
 var ErrClosed = errors.New("tcp: transport is closed")
-
-// unlistedMax bounds the links to peers that are not in the address book.
-const unlistedMax = 16
 
 // Transport is a member's network. All methods may be called from any
 // goroutine.
@@ -28,9 +24,14 @@ type Transport struct {
 	work     sync.WaitGroup
 	inbounds *inbounds
 
+	relaying, calling slots
+	calls             sync.Map // from the token of a requested call back to its chan net.Conn
+
 	// mu is held shortly, and by Send for reading only.
 	mu        sync.RWMutex
 	closed    bool
+	table     *peering.Table
+	decided   chan struct{} // closed and replaced after each update of the table
 	links     map[raft.NodeID]*link
 	listeners []net.Listener
 	holder    *earlyclose.Holder // from the first Serve on; nil where there is none
@@ -45,13 +46,14 @@ func New(config Config) (*Transport, error) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	t := &Transport{config: config, ctx: ctx, cancel: cancel, links: map[raft.NodeID]*link{}}
-	t.inbounds = newInbounds(config.HandshakesMax)
+	t.inbounds, t.relaying, t.calling = newInbounds(config.HandshakesMax), make(slots, tunnelsMax), make(slots, tunnelsMax)
+	t.table = peering.New(peering.Config{NoRelay: config.NoRelay, Vouched: config.Vouched, Mark: config.Mark})
+	t.decided = make(chan struct{})
 	return t, nil
 }
 
-// Send implements transport.Network: it queues the frame for the link dialled
-// to the member. Without a link, or with a full queue, the frame is lost and
-// counted.
+// Send implements transport.Network: it queues the frame on the best connection with the
+// member. Without a connection, or with a full queue, the frame is lost and counted.
 func (t *Transport) Send(to raft.NodeID, frame []byte) { t.send(to, frame, false) }
 
 // SendNow is Send for a member that has little to do: if nothing is queued, a small
@@ -65,6 +67,18 @@ func (t *Transport) send(to raft.NodeID, frame []byte, now bool) {
 	}
 }
 
+// Answer is Send for a response to one of the member's frames. It may overtake earlier frames.
+func (t *Transport) Answer(to raft.NodeID, frame []byte) { t.answer(to, frame, false) }
+
+// AnswerNow is to Answer what SendNow is to Send.
+func (t *Transport) AnswerNow(to raft.NodeID, frame []byte) { t.answer(to, frame, true) }
+
+func (t *Transport) answer(to raft.NodeID, frame []byte, now bool) {
+	if l := t.link(to); l != nil {
+		l.putReply(frame, now)
+	}
+}
+
 // link returns the link to a member, nil if there is none.
 func (t *Transport) link(to raft.NodeID) *link {
 	t.mu.RLock()
@@ -72,125 +86,42 @@ func (t *Transport) link(to raft.NodeID) *link {
 	return t.links[to]
 }
 
-// SetPeers replaces the address book. A link to a new member is dialled at
-// once; one whose URL is gone from its row stays until the member answers at a new
-// one; connections to and from members that are no longer listed end. This member's own row is ignored.
-// A URL that can't be parsed is an error, and then nothing has changed.
+// SetPeers replaces the address book, which may include this member. A new member is dialed at once.
+// A connection to a URL that is no longer listed stays until the member responds at a new URL. The
+// connections with members that are no longer listed close. If a URL is invalid, nothing changes.
 func (t *Transport) SetPeers(peers []Peer) error {
-	for _, p := range peers {
+	members := make([]peering.Member, len(peers))
+	for i, p := range peers {
 		for _, u := range p.URLs {
 			if _, err := parseURL(u); err != nil {
 				return err
 			}
 		}
+		members[i] = peering.Member{ID: p.ID, URLs: p.URLs, Voter: !p.Learner, Last: p.Last}
 	}
-	self := t.config.Self().From
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.closed {
-		return ErrClosed
-	}
-	listed := map[raft.NodeID]bool{}
-	for _, p := range peers {
-		if p.ID != self {
-			listed[p.ID] = true
-			t.setPeer(p)
-		}
-	}
-	for id, l := range t.links {
-		if !listed[id] && !l.unlisted {
-			l.cancel()
-			delete(t.links, id)
-			t.inbounds.closeFrom(id)
-		}
-	}
-	return nil
+	self, err := t.config.Self().From, ErrClosed
+	t.decide(nil, func(table *peering.Table) {
+		table.SetMembers(self, members)
+		err = nil
+	})
+	return err
 }
 
-func (t *Transport) setPeer(p Peer) {
-	if l := t.links[p.ID]; l != nil {
-		l.unlisted = false
-		l.setURLs(p.URLs)
-		return
-	}
-	t.startLink(p, false)
-}
-
-// startLink needs mu.
-func (t *Transport) startLink(p Peer, unlisted bool) *link {
-	l := newLink(t, p)
-	l.unlisted = unlisted
-	t.links[p.ID] = l
-	t.work.Add(1)
-	go l.run()
-	return l
-}
-
-// helloAccepted is called for each Hello that was accepted on a listener. The
-// peer is alive, so a link that waits to dial it dials now, and also the URLs in
-// its Hello if no listed one answers. If the peer is not in the address book, those
-// URLs are dialled as long as its connection stands. Otherwise a member that was
-// down during configuration changes couldn't answer the leader that brings it up
-// to date.
-func (t *Transport) helloAccepted(peer transport.Hello) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	urls := strings.Split(peer.URLs, ",")
-	badURL := func(u string) bool { _, err := parseURL(u); return err != nil }
-	valid := !slices.ContainsFunc(urls, badURL)
-	if l := t.links[peer.From]; l != nil {
-		if valid {
-			l.told(urls, &peer)
-		}
-		l.wakeUp()
-		return
-	}
-	unlisted := 0
-	for _, l := range t.links {
-		if l.unlisted {
-			unlisted++
-		}
-	}
-	if t.closed || unlisted >= unlistedMax || !valid {
-		return
-	}
-	t.config.Logger.Info("peer is not in this member's configuration; dialing its advertised URLs", "peer", peer.From.String(), "urls", peer.URLs)
-	t.startLink(Peer{ID: peer.From, URLs: urls}, true)
-}
-
-// Review closes the connections of peers that are not in the address book and that
-// Config.Vet no longer accepts. They dial again, and are told why.
+// Review closes the connections of peers that are not in the address book and that Config.Vet no
+// longer accepts. Such a peer dials again, and learns the reason.
 func (t *Transport) Review() {
-	for _, c := range t.inbounds.list() {
-		if t.foreign(c.hello) {
-			hangUp(c.conn)
+	for _, c := range consult(t, (*peering.Table).Conns) {
+		if t.foreign(c.Peer) {
+			connectionOf(c).stream.hangUp()
+			t.inbounds.closeFrom(c.Peer.From)
 		}
 	}
 }
 
-// foreign reports whether a peer that was let in would be refused now.
+// foreign reports whether an unlisted peer that was accepted would be refused now.
 func (t *Transport) foreign(peer transport.Hello) bool {
-	return t.listed(peer.From) == nil && t.config.Vet != nil && t.config.Vet(peer) != nil
-}
-
-// listed returns the link to a member of the address book, nil for any other peer.
-func (t *Transport) listed(id raft.NodeID) *link {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	if l := t.links[id]; l != nil && !l.unlisted {
-		return l
-	}
-	return nil
-}
-
-// connectionEnded ends the link to an unlisted peer with its last connection.
-func (t *Transport) connectionEnded(id raft.NodeID) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if l := t.links[id]; l != nil && l.unlisted && !t.inbounds.has(id) {
-		l.cancel()
-		delete(t.links, id)
-	}
+	listed := consult(t, func(table *peering.Table) bool { return table.Listed(peer.From) })
+	return !listed && t.config.Vet != nil && t.config.Vet(peer) != nil
 }
 
 // Serve accepts peers on the listener until Close, which closes it too.
@@ -220,7 +151,6 @@ func (t *Transport) Close() {
 	t.listeners = nil
 	clear(t.links)
 	t.mu.Unlock()
-	t.inbounds.closeAll()
 	t.work.Wait()
 	if t.holder != nil {
 		t.holder.Close()

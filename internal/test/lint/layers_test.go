@@ -16,6 +16,7 @@ var layers = []string{
 var upward = map[string]rule{
 	"internal/recovery": {[]string{"raft", "wal", "snapshot", "transport", "server/state", "server/replica"},
 		"server and sim both drive it, and sim can't import server/internal"},
+	"internal/peering":         {[]string{"raft", "transport"}, "transport/tcp, server and sim all drive it, and users don't need it"},
 	"internal/model/mvccmodel": {[]string{"mvcc"}, "an oracle for the tests of mvcc and for sim; it shares only types with mvcc"},
 	"internal/model/authmodel": {[]string{"server/auth"}, "an oracle for the tests of server/auth and for sim; it shares only types with server/auth"},
 	"internal/batching":        {[]string{"raft", "wal", "server/batch"}, "server, sim and bench all use it, and only server could import server/internal"},

@@ -1,12 +1,14 @@
 package identity
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
 	"sync"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/portmux"
 	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/raft"
@@ -19,9 +21,10 @@ import (
 // host implements recovery.Host with the real clock, DNS, and HTTP on the peer URLs.
 type host struct {
 	*slog.Logger
-	f     Finder
-	ctx   context.Context
-	began time.Time
+	f       Finder
+	ctx     context.Context
+	began   time.Time
+	callers *peerhttp.Callers
 }
 
 // lookupTimeout bounds the DNS queries of one comparison of URLs.
@@ -29,7 +32,9 @@ const lookupTimeout = 2 * time.Second
 
 // Host returns the environment in which recovery.Start runs on this machine.
 func (f Finder) Host() recovery.Host {
-	return host{Logger: f.Log, f: f, ctx: f.Settings.StartContext(), began: time.Now()}
+	callers, client := new(peerhttp.Callers), *f.Peers
+	client.Indirect, client.Failed, f.Peers = callers.Dial, callers.Failed, &client
+	return host{Logger: f.Log, f: f, ctx: f.Settings.StartContext(), began: time.Now(), callers: callers}
 }
 
 func (h host) Now() time.Duration { return time.Since(h.began) }
@@ -53,15 +58,22 @@ func (h host) Listen(w recovery.Waiting) (stop func(), err error) {
 	handler := &peerhttp.Waiting{Member: w}
 	server := http.Server{Handler: handler, ErrorLog: logging.ForHTTP(h.Logger), ReadTimeout: h.f.Settings.HandshakeTimeout()}
 	var serving sync.WaitGroup
+	requests := portmux.NewHandoff()
+	serving.Go(func() { _ = server.Serve(requests) }) // returns after Close, and closes requests
 	for _, l := range listeners {
-		serving.Go(func() { _ = server.Serve(l) }) // returns after Close, and closes l
+		serving.Go(func() { h.callers.Accept(l, cmp.Or(w.Response.Cluster, h.f.Settings.Cluster), requests.Give) })
 	}
 	return func() {
+		for _, l := range listeners {
+			l.Close()
+		}
 		server.Close()
 		serving.Wait()
 		handler.Close()
 	}, nil
 }
+
+func (h host) Callers() []string { return h.callers.URLs() }
 
 func (h host) SameURLs(a, b []string) (bool, error) {
 	ctx, cancel := context.WithTimeout(h.ctx, lookupTimeout)
@@ -75,6 +87,7 @@ func (h host) Survey(urls []string) []recovery.Response {
 	responses := make([]recovery.Response, len(urls))
 	var asked sync.WaitGroup
 	for i, u := range urls {
+		responses[i].Undialed = h.callers.Awaits(u)
 		asked.Go(func() { responses[i].Roster, responses[i].Err = h.f.Peers.KnownMembers(ctx, u) })
 	}
 	asked.Wait()

@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"log/slog"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -40,6 +41,8 @@ type driver struct {
 	answered   atomic.Pointer[func()] // called after an actor's turn; nil: nobody listens
 	begun      atomic.Uint32          // actors whose mailboxes Member.Begun sees to
 
+	listeners []net.Listener
+
 	began   time.Time     // ticks count from here, for all actors
 	stop    chan struct{} // closed: actors end after their current batch
 	actors  sync.WaitGroup
@@ -64,6 +67,9 @@ func newDriver(r *replica.Replica, log *slog.Logger, m *metrics.Metrics) *driver
 // start lets the actors run. The network must be set.
 func (d *driver) start() {
 	d.setPeers(d.replica.Core.Status().Config.Config) // changes come as Output.Peers
+	for _, l := range d.listeners {
+		_ = d.network.Serve(l) // fails only after Disconnect, and then closes l
+	}
 	for _, id := range []replica.ActorID{replica.ToCore, replica.ToLog, replica.ToApply} {
 		d.actors.Go(func() { d.run(id) })
 	}

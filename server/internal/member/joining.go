@@ -24,6 +24,9 @@ func (m *Member) WatchStart(ready, stopping <-chan struct{}) {
 		case <-time.After(pause):
 		}
 		waits, peers := describeWait(m.Status().Raft, m.Links())
+		if unconfirmed := m.unconfirmed(); unconfirmed != "" {
+			waits = "waiting for the other members to count this process: " + unconfirmed
+		}
 		if _, due := lines.Due(waits, time.Now()); due {
 			m.log.Warn(waits, "peers", peers)
 		}

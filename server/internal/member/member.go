@@ -67,6 +67,7 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	m.replica = started.Replica
 	m.replica.Recovered().Tail = nil // Raft has these entries, and must be able to free them
 	m.monitor.rules, m.monitor.began, m.monitor.ask = started.Monitor, time.Now(), make(chan string, asksMax)
+	m.publishMarks()
 	m.reportFound()
 	m.driver = newDriver(m.replica, m.log, m.metrics)
 	if err := m.driver.origin.open(fs, m.set.DataDir); err != nil {
@@ -74,6 +75,7 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	}
 	m.driver.afterFlush, m.driver.guard = m.publish, guard
 	m.driver.peers.stay = 2 * time.Duration(m.set.ElectionMS) * time.Millisecond
+	m.driver.peers.config = started.Joined
 	m.driver.peers.removed = m.published.removed
 	recovered := m.replica.Apply.State()
 	m.auth.view.Store(recovered.Auth())

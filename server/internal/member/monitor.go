@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/peering"
 	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/raft"
@@ -22,7 +23,8 @@ type monitor struct {
 	began   time.Time
 	ticked  time.Time // belongs to the core's turn
 	serving atomic.Bool
-	ask     chan string // URLs for AskPeers
+	marks   atomic.Pointer[[]raft.PeerMark] // as of the last tick
+	ask     chan string                     // URLs for AskPeers
 }
 
 // asksMax bounds the concurrent requests to peers, and the queued ones. The monitor repeats
@@ -67,6 +69,7 @@ func (m *Member) tickMonitor(now time.Time) {
 		return
 	}
 	m.monitor.ticked = now
+	m.publishMarks()
 	var a recovery.Actions
 	m.monitored(func(r *recovery.Monitor, self recovery.Self) { a = r.Tick(self) })
 	for _, ev := range a.Events {
@@ -85,6 +88,16 @@ func (m *Member) tickMonitor(now time.Time) {
 	if a.Exit != nil {
 		m.Fail(a.Exit)
 	}
+}
+
+// publishMarks is called in the core's turn.
+func (m *Member) publishMarks() {
+	marks, _, _ := m.replica.Core.Raft().PeerMarks()
+	m.monitor.marks.Store(&marks)
+}
+
+func (m *Member) peerMark(id raft.NodeID) raft.PeerMark {
+	return peering.MarkOf(*m.monitor.marks.Load(), id)
 }
 
 // AskPeers fetches the rosters that the monitor wants, until the member stops.

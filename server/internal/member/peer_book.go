@@ -36,6 +36,9 @@ type leavingMember struct {
 
 // change takes a new configuration.
 func (b *peerBook) change(config raft.Configuration, now time.Time) {
+	if len(config.Members) == 0 {
+		return // a joining member keeps the roster that it has joined
+	}
 	listed := func(id raft.NodeID) bool { _, ok := config.Find(id); return ok }
 	b.leaving = slices.DeleteFunc(b.leaving, func(m leavingMember) bool { return listed(m.ID) })
 	for _, m := range b.config.Members {
@@ -58,7 +61,7 @@ func (b *peerBook) dismiss(now time.Time) bool {
 func (b *peerBook) members() []raft.Member {
 	all := slices.Clone(b.config.Members)
 	for _, m := range b.leaving {
-		all = append(all, m.Member)
+		all = append(all, raft.Member{ID: m.ID, Address: m.Address})
 	}
 	return all
 }
@@ -89,7 +92,7 @@ func (d *driver) relink(ids []raft.NodeID) {
 func (d *driver) dial(members []raft.Member) {
 	peers := make([]tcp.Peer, 0, len(members))
 	for _, m := range members {
-		peers = append(peers, tcp.Peer{ID: m.ID, URLs: d.dialableURLs(m), Last: d.lastProcess(m.ID)})
+		peers = append(peers, tcp.Peer{ID: m.ID, URLs: d.dialableURLs(m), Last: d.lastProcess(m.ID), Learner: !m.Voter && !m.OldVoter})
 	}
 	if err := d.network.SetPeers(peers); err != nil && !errors.Is(err, tcp.ErrClosed) {
 		d.log.Error("cannot use the peer URLs in the cluster configuration", "error", err)

@@ -97,6 +97,9 @@ func (m *Member) raftWaits(st *api.Status) []reason.Condition {
 	case !st.HasLeader:
 		links := m.Links()
 		waits, peers := describeWait(st.Raft, links)
+		if unconfirmed := m.unconfirmed(); unconfirmed != "" {
+			return waitFor(reason.Refused, "%s (%s)", unconfirmed, strings.Join(peers, "; "))
+		}
 		return waitFor(leaderlessCode(st.Raft, links), "%s (%s)", waits, strings.Join(peers, "; "))
 	case st.Joining():
 		return waitFor(reason.Joining, "catching up before voting: entry %d of %d", st.Applied, st.Raft.Commit)
@@ -106,6 +109,17 @@ func (m *Member) raftWaits(st *api.Status) []reason.Condition {
 		return waitFor(reason.NoLineage, "the cluster has no lineage ID yet, so a forked history can go undetected")
 	}
 	return nil
+}
+
+// unconfirmed explains why the connected peers don't count this process, or returns "".
+func (m *Member) unconfirmed() string {
+	obstacle := m.driver.network.Unconfirmed()
+	if obstacle == "" {
+		return ""
+	}
+	return fmt.Sprintf("no peer has reached this member at its listed peer URL, and %s. Make that URL reachable, or start the missing voters. "+
+		"If this member has moved and the others have a quorum, run `holdfast member update` through one of them. "+
+		"Otherwise make sure that no copy of this member is running, and restart it with --vouch-peer-url=%s", obstacle, m.set.AdvertisePeer[0])
 }
 
 // behindMin is the number of unapplied entries at which a member reports that it is catching up.
@@ -122,6 +136,10 @@ func describeWait(st raft.Status, links []tcp.PeerStats) (waits string, peers []
 		case l.Connected:
 			how = "connected"
 			connected++
+		case l.Unconfirmed:
+			how = "connected to a process that can't be dialed at its listed URL, and doesn't count yet: " + how
+		case how == "":
+			how = "connected, but the peer doesn't count this process yet"
 		case l.Refusal != nil:
 			refusing++
 		}

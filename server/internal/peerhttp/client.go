@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"log/slog"
 	"net"
 	"net/http"
@@ -23,6 +24,11 @@ type Client struct {
 	// Rejected, if not "", is why this member couldn't join after it was last answered.
 	// The members that it asks again write it into their logs.
 	Rejected string
+	// Indirect, if not nil, returns a connection to a peer that can't be dialed, past any TLS
+	// handshake. If both results are nil, the peer is dialed.
+	Indirect func(ctx context.Context, peerURL *url.URL) (net.Conn, error)
+	// Failed, if not nil, is called when a request gets no response.
+	Failed func(peerURL string)
 }
 
 // send sends a request to a peer URL. Its connection ends with the answer's body, which the
@@ -37,11 +43,8 @@ func (c *Client) sendWithin(ctx context.Context, limit time.Duration, method, pe
 	if err != nil {
 		return nil, err
 	}
-	client, err := c.httpClient(u)
-	if err != nil {
-		return nil, err
-	}
-	client.Timeout = limit
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return c.dial(ctx, u) }
+	client := &http.Client{Timeout: limit, Transport: &http.Transport{DisableKeepAlives: true, DialContext: dial, DialTLSContext: dial}}
 	r, err := http.NewRequestWithContext(ctx, method, requestURL(u, path), bytes.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -51,30 +54,44 @@ func (c *Client) sendWithin(ctx context.Context, limit time.Duration, method, pe
 		r.Header.Set("Content-Type", "application/json")
 	}
 	c.tellRejected(r)
-	return client.Do(r)
+	response, err := client.Do(r)
+	if err != nil && c.Failed != nil {
+		c.Failed(peerURL)
+	}
+	return response, err
 }
 
-// httpClient returns an HTTP/1.1 client for one peer URL.
-func (c *Client) httpClient(u *url.URL) (*http.Client, error) {
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		network, address := tcp.Address(u)
-		if dial := c.Settings.Seams.DialPeer; dial != nil {
-			return dial(ctx, network, address)
+// dial connects to a peer URL, with TLS if the URL asks for it.
+func (c *Client) dial(ctx context.Context, u *url.URL) (conn net.Conn, err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.Settings.HandshakeTimeout())
+	defer cancel()
+	if c.Indirect != nil {
+		if conn, err = c.Indirect(ctx, u); conn != nil || err != nil {
+			return conn, err
 		}
-		return (&net.Dialer{}).DialContext(ctx, network, address)
-	}}
-	if settings.IsTLS(u) {
-		config, err := c.DialTLS(u.Hostname())
-		if err != nil {
-			return nil, err
-		}
-		transport.TLSClientConfig = config
 	}
-	return &http.Client{Transport: transport}, nil
+	dial := c.Settings.Seams.DialPeer
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	network, address := tcp.Address(u)
+	if conn, err = dial(ctx, network, address); err != nil || !settings.IsTLS(u) {
+		return conn, err
+	}
+	config, err := c.DialTLS(u.Hostname())
+	if err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	secured := tls.Client(conn, config)
+	if err := secured.HandshakeContext(ctx); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return secured, nil
 }
 
 // requestURL returns the URL of a request; its host is only a header, because
-// httpClient dials the peer URL.
+// dial connects to the peer URL.
 func requestURL(u *url.URL, path string) string {
 	scheme := "http"
 	if settings.IsTLS(u) {

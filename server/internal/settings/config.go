@@ -89,6 +89,8 @@ type Config struct {
 	LearnerWatch        bool
 	ForceNewCluster     bool
 	Rejoin              string
+	PeerRelay           bool
+	VouchPeerURL        string
 
 	ScrubInterval        time.Duration
 	CorruptCheckTime     time.Duration

@@ -202,7 +202,16 @@ func (s *Settings) parseURLs() (err error) {
 			return err
 		}
 	}
-	return nil
+	return s.checkVouch()
+}
+
+// checkVouch makes the operator name the address, so that the flag has no effect on a copy elsewhere.
+func (s *Settings) checkVouch() error {
+	if s.VouchPeerURL == "" || slices.Contains(CanonicalURLs(URLStrings(s.AdvertisePeer)), CanonicalURLs([]string{s.VouchPeerURL})[0]) {
+		return nil
+	}
+	return fmt.Errorf("--vouch-peer-url=%s is not in --initial-advertise-peer-urls=%s; set both to this member's current peer URL, or remove --vouch-peer-url",
+		s.VouchPeerURL, s.InitialAdvertisePeerURLs)
 }
 
 // parseCluster derives the ids and the first configuration of a new cluster. What is

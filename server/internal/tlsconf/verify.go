@@ -82,7 +82,8 @@ func (s *Source) allowed(leaf *x509.Certificate) bool {
 
 // checkAddress is etcd's rule for peers, with its texts.
 func (s *Source) checkAddress(leaf *x509.Certificate, remote net.Addr) error {
-	if remote.Network() == "unix" || len(leaf.IPAddresses) == 0 && len(leaf.DNSNames) == 0 {
+	// A relay has checked the address of the member whose connection it forwards (package transport/tcp).
+	if remote.Network() == "unix" || remote.Network() == "relay" || len(leaf.IPAddresses) == 0 && len(leaf.DNSNames) == 0 {
 		return nil
 	}
 	host, _, err := net.SplitHostPort(remote.String())

@@ -25,6 +25,8 @@ type World interface {
 	// Reach returns the process that listens at a peer URL. It returns ErrNoRoute if packets
 	// are dropped in either direction, and ErrNobody if no process is there.
 	Reach(url string) (*Host, error)
+	// Callers implements recovery.Host.
+	Callers() []string
 }
 
 // Errors of World.Reach. A request fails at once with ErrNobody, and after its timeout with
@@ -108,6 +110,8 @@ func (t *task) Listen(w recovery.Waiting) (stop func(), err error) {
 	t.host.waiting = &w
 	return func() { t.host.waiting = nil }, nil
 }
+
+func (t *task) Callers() []string { return t.host.world.Callers() }
 
 // SameURLs compares text: simulated hosts have one name each.
 func (t *task) SameURLs(a, b []string) (bool, error) {

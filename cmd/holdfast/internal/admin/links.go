@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/advice"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/reason"
 )
@@ -131,7 +132,7 @@ func (r *memberStatus) peerAddress() string {
 // moveAdvice is the step for a member whose address may have changed. Updating a member needs a quorum.
 func moveAdvice(moved *memberStatus, rows []memberStatus) string {
 	if !hasQuorum(rows) {
-		return fmt.Sprintf("if %s has a new address: its peer URLs can be updated once the cluster has a quorum", moved.label())
+		return fmt.Sprintf("if %s has a new address: %s", moved.label(), advice.Vouch)
 	}
 	return fmt.Sprintf("if %s has a new address: holdfast member update %s --peer-urls URL", moved.label(), cli.Quoted(moved.label()))
 }

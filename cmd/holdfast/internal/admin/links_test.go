@@ -34,7 +34,7 @@ func TestLinksAreWarnings(t *testing.T) {
 		"one-way, from one report": {b: edits{sees("1", "outbound", "", "")}, want: "link b → a is one-way: a can't dial b"},
 		"one-way without a quorum": {
 			a: edits{leaderless, sees("2", "inbound", "", "")}, b: edits{leaderless}, c: edits{leaderless},
-			want: "if b has a new address: its peer URLs can be updated once", never: "member update", fails: true,
+			want: "if b has a new address: make sure that no copy of the member runs, and restart the member with --vouch-peer-url", never: "member update", fails: true,
 		},
 		"relayed":       {a: edits{sees("2", "relayed", "3", "")}, want: "link a – b is relayed by c"},
 		"down":          {a: edits{sees("2", "direct", "", "")}, b: edits{sees("1", "down", "", "")}, want: "link a – b is down"},

@@ -13,6 +13,12 @@ import (
 // SetAside is the step that makes a member join a cluster that was restored or recovered without it.
 const SetAside = "holdfast recover --set-aside DIR, where DIR is its --data-dir; then start the member as before"
 
+// Vouch is the step for a member that has moved while the cluster has no quorum to update its peer URLs.
+const Vouch = "make sure that no copy of the member runs, and restart the member with --vouch-peer-url=URL; " +
+	"once the cluster serves, update its peer URLs and remove the flag"
+
+const ifMoved = "\nif this member has a new address, and the others have no quorum without it: " + Vouch
+
 // The two ways out for a member whose history is not that of its peers.
 const (
 	keepData       = "don't delete this member's data; holdfast check DIR shows its content once the member is stopped"
@@ -35,13 +41,13 @@ var ByCode = map[reason.Code]string{
 	reason.Starting:         "wait: no action is needed",
 	reason.CatchingUp:       "wait: no action is needed",
 	reason.Joining:          "wait: the member votes once it has caught up. Don't stop another member until then",
-	reason.NoLeader:         "start more of the other members; if they are running, check that they can reach each other's peer URLs",
+	reason.NoLeader:         "start more of the other members; if they are running, check that they can reach each other's peer URLs" + ifMoved,
 	reason.AwaitingLeader:   "start the other members; if they are running, check that they can reach this member's peer URLs",
 	reason.PeersUnreachable: "start the other members; if they are running, check that this member can reach their peer URLs",
 	reason.PeersWaiting:     startOrRecover,
 	reason.PeerTLS:          "fix the errors shown in parentheses: check the --peer-… certificates and CAs, and the scheme (http or https) of the peer URLs, on this member and its peers",
 	reason.OtherCluster:     "check --endpoints and this member's --data-dir. If the others' cluster was restored or recovered, stop this member and run " + SetAside + "\n" + finishRestore,
-	reason.Refused:          "fix the errors shown in parentheses, and start more of the other members",
+	reason.Refused:          "fix what the member reports, and start more of the other members",
 	reason.DiskStalled:      "check the disk: holdfast bench fsync measures its latency",
 	reason.DiskFull:         "free space on that disk; holdfast set-aside list DIR shows old data that the member keeps",
 	reason.MemoryFull: "delete keys and run etcdctl compact, or raise the memory limit of the members that are full; writes resume automatically" +

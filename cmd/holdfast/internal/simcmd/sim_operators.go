@@ -23,11 +23,16 @@ equivalent ones. Each further level takes about 30 times as long. --seeds runs l
 random sequences, which also cut power and partition the network. A SEQUENCE, as a
 failure prints it or by its name, is replayed with a trace.
 
+--networks instead enumerates who can dial whom: all 64 graphs of three members, or all
+34 undirected graphs of five, with each first leader, each following graph, restarts,
+and a running copy of a disk. With --seeds, it changes the network at random.
+
 Exit codes: 0 passed, 10 the code under test crashed, 11 a safety check failed, 12 a
 cluster did not serve, or a run did not finish.`
 
 const simOperatorsExample = `  holdfast sim operators --depth 2
   holdfast sim operators --seeds 1..1000 --members 5
+  holdfast sim operators --networks --members 5
   holdfast sim operators 'fresh: stop 3; revert 1 +0s; start 3'
   holdfast sim operators twin`
 
@@ -38,6 +43,7 @@ const operatorsDepthMax = 5
 type operatorFlags struct {
 	simFlags
 	depth, members int
+	networks       bool
 }
 
 func newSimOperators() *cobra.Command {
@@ -49,7 +55,8 @@ func newSimOperators() *cobra.Command {
 	fs := c.Flags()
 	fs.IntVar(&f.depth, "depth", 2, "run every sequence of up to this many actions")
 	fs.StringVar(&f.seeds, "seeds", "", "run the random sequences of the seeds A..B instead")
-	fs.IntVar(&f.members, "members", 0, "initial number of members, 3 or 5 (0: three with --depth, both with --seeds)")
+	fs.BoolVar(&f.networks, "networks", false, "run sequences of partial partitions instead")
+	fs.IntVar(&f.members, "members", 0, "initial number of members, 3 or 5 (0: both with --seeds, otherwise three)")
 	fs.IntVar(&f.workers, "workers", runtime.NumCPU(), "number of concurrent runs")
 	fs.Lookup("workers").DefValue = "one for each core"
 	fs.BoolVar(&f.keepGoing, "keep-going", false, "continue after a failure")
@@ -61,8 +68,10 @@ func newSimOperators() *cobra.Command {
 func (f *operatorFlags) check(c *cobra.Command, replay bool) error {
 	given := c.Flags().Changed
 	switch {
-	case replay && slices.ContainsFunc([]string{"depth", "seeds", "members"}, given):
-		return errors.New("a sequence determines the whole run; omit --depth, --seeds and --members")
+	case replay && slices.ContainsFunc([]string{"depth", "seeds", "members", "networks"}, given):
+		return errors.New("a sequence determines the whole run; omit --depth, --seeds, --members and --networks")
+	case given("depth") && f.networks:
+		return errors.New("--depth and --networks select different sequences: give only one of them")
 	case given("depth") && given("seeds"):
 		return errors.New("--depth and --seeds select different sequences: give only one of them")
 	case given("seeds") && f.seeds == "":
@@ -98,15 +107,21 @@ func (f *operatorFlags) sequences(args []string) (all iter.Seq[operator.Sequence
 		return slices.Values([]operator.Sequence{s}), 1, err
 	}
 	if f.seeds == "" {
-		all = operator.Enumerate(max(f.members, 3), f.depth)
+		if all = operator.Enumerate(max(f.members, 3), f.depth); f.networks {
+			all = operator.Networks(max(f.members, 3))
+		}
 		for range all {
 			total++
 		}
 		return all, total, nil
 	}
+	random := operator.Random
+	if f.networks {
+		random = operator.RandomNetwork
+	}
 	first, last, err := f.span()
 	return func(yield func(operator.Sequence) bool) {
-		for seed := first; yield(operator.Random(f.members, seed)) && seed < last; {
+		for seed := first; yield(random(f.members, seed)) && seed < last; {
 			seed++
 		}
 	}, last - first + 1, err

@@ -77,7 +77,11 @@ func (f *linkAndDiskFaults) victim() int {
 
 // cutFor cuts directions for a while.
 func (f *linkAndDiskFaults) cutFor(ctx context.Context, kind, detail string, members []int, ds ...direction) error {
-	length, sever := f.between(500*time.Millisecond, 4*time.Second), f.random.IntN(3) == 0
+	longest := 4 * time.Second
+	if kind == cutPair { // members connect through a relay only after their read timeout
+		longest = max(longest, f.config.Length/2)
+	}
+	length, sever := f.between(500*time.Millisecond, longest), f.random.IntN(3) == 0
 	if sever {
 		detail += ", connections reset"
 	}

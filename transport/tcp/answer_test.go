@@ -12,7 +12,7 @@ import (
 // m has listed the asker before the asker dials.
 func (m *member) awaitWayBack(asker *member) {
 	m.t.Helper()
-	m.await("the way back", func() bool { return m.link(asker.id).back.Load() != nil })
+	m.await("the way back", func() bool { return m.link(asker.id).reply.Load() != nil })
 }
 
 // TestAnswersComeBack: they arrive in order, over the connection that the asking member has dialled.
@@ -20,8 +20,8 @@ func TestAnswersComeBack(t *testing.T) {
 	a, b := start(t, 1, loopback), start(t, 2, loopback)
 	b.peers(a)
 	a.peers(b)
-	a.awaitEvent("connected 2 boot 1")
-	b.awaitEvent("connected 1 boot 1")
+	a.awaitPath(b, transport.PathDirect)
+	b.awaitPath(a, transport.PathDirect)
 	b.awaitWayBack(a)
 	const count = 300
 	b.onFrame = func(from raftNodeID, f transport.Frame) error {
@@ -44,7 +44,7 @@ func TestAnswersComeBack(t *testing.T) {
 	}
 	// An answer is counted after it is sent.
 	b.await("the end of its last handler", func() bool { return len(b.frames[1]) == count })
-	if over := b.link(1).stats.framesSent.Load(); over != 0 {
+	if over := a.connection(2, false).handled.Load() / 2; over != 0 {
 		t.Errorf("%d answers went over the link that b has dialled", over)
 	}
 	if asked, answered := a.stats(2), b.stats(1); asked.FramesReceived != count || answered.FramesSent != count {
@@ -58,7 +58,7 @@ func TestAnswersToFirstRelease(t *testing.T) {
 	a.peers(old)
 	a.awaitEvent("connected 3 boot 1")
 	greetAs(t, stranger(t, a), transport.Hello{Version: 1, Cluster: 0xc, From: 3, To: 1, Incarnation: 300, Boot: 1})
-	a.await("its connection", func() bool { return a.inbounds.has(3) })
+	a.await("its connection", func() bool { return a.stats(3).Inbound })
 	a.AnswerNow(3, transport.AppendFrame(nil, transport.KindForwardReply, []byte("answer")))
 	old.await("the answer", func() bool { return len(old.frames[1]) == 1 })
 }
@@ -70,12 +70,12 @@ func TestAnswersAfterConnectionEnded(t *testing.T) {
 	b.peers(a)
 	a.peers(seen)
 	b.awaitWayBack(a)
-	a.await("the other connection", func() bool { return a.inbounds.has(2) })
+	a.await("the other connection", func() bool { return a.stats(2).Inbound })
 	p.mu.Lock()
 	p.target = "" // no dial succeeds
 	p.mu.Unlock()
 	p.cut()
-	b.await("its end", func() bool { return b.link(1).back.Load() == nil })
+	b.await("its end", func() bool { return b.link(1).reply.Load() == nil })
 	b.Answer(1, transport.AppendFrame(nil, transport.KindForwardReply, []byte("answer")))
 	a.await("the answer", func() bool { return len(a.frames[2]) == 1 })
 }
@@ -117,7 +117,7 @@ func TestSlowReaderDoesNotJudgeItsPeer(t *testing.T) {
 		b.onFrame = func(raftNodeID, transport.Frame) error { close(froze); <-thaw; return nil }
 		b.peers(a)
 		a.peers(b)
-		a.awaitEvent("connected 2 boot 1")
+		a.awaitPath(b, transport.PathDirect)
 		b.awaitWayBack(a)
 		b.Answer(1, transport.AppendFrame(nil, transport.KindForwardReply, []byte("answer")))
 		<-taking
@@ -126,8 +126,7 @@ func TestSlowReaderDoesNotJudgeItsPeer(t *testing.T) {
 			a.Send(2, transport.AppendFrame(nil, transport.KindForward, []byte("freeze")))
 			<-froze
 		}
-		l := a.link(2)
-		if alive := l.answers(l.lastAnswer(), slow/2); alive == frozen {
+		if alive := a.connection(2, true).responds(slow / 2); alive == frozen {
 			t.Errorf("frozen: %v, seems alive: %v", frozen, alive)
 		}
 	}

@@ -1,0 +1,92 @@
+package peering
+
+import (
+	"slices"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// EffectKind says what the driver must do.
+type EffectKind uint8
+
+const (
+	// AddPeer: dial Peer at Table.Route, and through Table.Relays, until RemovePeer.
+	AddPeer EffectKind = iota
+	// RemovePeer: forget Peer, whose connections have been closed.
+	RemovePeer
+	// Dial: don't wait before the next dial of Peer.
+	Dial
+	// Close: close Conn.
+	Close
+	// Refuse: send Refusal on Conn, and read nothing more. The Table has dropped Conn.
+	Refuse
+	// Probe: ping Conn. Call Table.Alive if the peer responds promptly, and close Conn otherwise.
+	Probe
+	// SetGate: from now on, read from Conn what Gate permits.
+	SetGate
+	// Tell: send Standing on Conn, before any later frame.
+	Tell
+	// Reroute: send Peer's frames on Conn, and responses on Reply. Either may be nil.
+	Reroute
+)
+
+// Effect is an instruction for the driver. Effects must be performed in order.
+type Effect struct {
+	Kind        EffectKind
+	Peer        raft.NodeID
+	Conn, Reply *Conn
+	Refusal     *transport.Refusal
+	Gate        Gate
+	Standing    Standing
+	// Lost and Reached qualify Reroute. Lost: frames that were sent earlier may never arrive.
+	// Reached: Conn leads to a process that had no path before.
+	Lost, Reached bool
+}
+
+// Gate is the set of frames that a member reads from a connection. Other frames are dropped.
+type Gate uint8
+
+const (
+	// GateClosed admits no frame.
+	GateClosed Gate = iota
+	// GateAnnounce admits only raft.Announce. The driver then calls Table.Announced.
+	GateAnnounce
+	// GateOpen admits all frames.
+	GateOpen
+)
+
+// Admits reports whether a frame may be passed to the replica.
+func (g Gate) Admits(f transport.Frame) bool {
+	if g != GateAnnounce || f.Kind != transport.KindRaft {
+		return g == GateOpen
+	}
+	m, err := transport.DecodeMessage(f.Payload)
+	return err == nil && m.Type == raft.Announce
+}
+
+func (t *Table) emit(e Effect) { t.effects = append(t.effects, e) }
+
+// Update applies the rules to the events since the last call, and returns the effects.
+func (t *Table) Update() []Effect {
+	for _, p := range slices.Clone(t.peers) {
+		if !p.listed && !slices.ContainsFunc(p.conns, func(c *Conn) bool { return !c.Dialed }) {
+			t.remove(p)
+			continue
+		}
+		t.chooseProcess(p)
+		t.probeForRivals(p)
+	}
+	t.advance()
+	for _, p := range t.peers {
+		t.closeUnusedRelay(p)
+		for _, c := range p.conns {
+			t.setGate(p, c)
+			t.tell(p, c)
+		}
+		t.reroute(p)
+	}
+	effects := t.effects
+	t.effects = nil
+	return effects
+}

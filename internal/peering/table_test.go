@@ -1,0 +1,154 @@
+package peering
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// The enumerations in sim/operator test the rules on whole clusters. These tests cover what that world
+// lacks: TLS, older releases, and single steps of the confirmation.
+
+// tableOf returns member 1's table in a cluster of three.
+func tableOf(scheme string, config Config) *Table {
+	t := New(config)
+	var members []Member
+	for id := raft.NodeID(1); id <= 3; id++ {
+		members = append(members, Member{ID: id, URLs: []string{scheme + "://n" + id.String() + ":1"}, Voter: true})
+	}
+	t.SetMembers(1, members)
+	t.Update()
+	return t
+}
+
+func hello(id raft.NodeID, urls string) transport.Hello {
+	return transport.Hello{From: id, Incarnation: 7, Boot: 2, Nonce: 9, Duplex: true, URLs: urls}
+}
+
+func open(t *Table, c *Conn) *Conn {
+	t.Open(c, 0)
+	t.Update()
+	return c
+}
+
+func TestHelloDoesNotEndTLS(t *testing.T) {
+	for advertised, want := range map[string]int{"http://c:1": 1, "https://c:1": 2} {
+		table, peer := tableOf("https", Config{}), hello(2, advertised)
+		peer.Config = 5
+		open(table, &Conn{Peer: peer})
+		if route := table.Route(2); len(route.Addresses()) != want {
+			t.Errorf("after a Hello with %s, dials %q", advertised, route.Addresses())
+		}
+	}
+}
+
+func TestPlainConnectionCarriesNoRequestsForTLSPeer(t *testing.T) {
+	for _, c := range []struct {
+		own            string
+		secure, duplex bool
+	}{{"http://n1:1", false, false}, {"http://n1:1", true, true}, {"https://n1:1", false, true}} {
+		ours, theirs := hello(1, c.own), hello(2, "https://n2:1")
+		if tableOf("https", Config{}).Welcome(&ours, &theirs, c.secure); ours.Duplex != c.duplex {
+			t.Errorf("%+v: duplex is %v", c, ours.Duplex)
+		}
+	}
+}
+
+func TestOlderReleaseCountsOnlyAtItsAddress(t *testing.T) {
+	table, peer := tableOf("http", Config{}), hello(2, "http://n2:1")
+	peer.Duplex = false
+	inbound := open(table, &Conn{Peer: peer})
+	if inbound.gate != GateClosed || table.state == Confirmed {
+		t.Fatalf("gate %v, state %v", inbound.gate, table.state)
+	}
+	dialed := open(table, &Conn{Peer: peer, Dialed: true, URL: "http://n2:1"})
+	if path, _ := table.Path(2); inbound.gate != GateOpen || path != transport.PathDirect {
+		t.Fatalf("gate %v, path %v", inbound.gate, path)
+	}
+	table.Closed(dialed)
+	table.Update()
+	if path, _ := table.Path(2); path != transport.PathDown {
+		t.Errorf("path %v on a connection from which the peer reads only responses", path)
+	}
+}
+
+// Member 1 has dialed both peers, and nobody has dialed member 1.
+func TestConfirmation(t *testing.T) {
+	digest := tableOf("http", Config{}).digest(1)
+	clear := Standing{State: Confirmed, Verdict: NoRival, Voters: digest}
+	with := func(s Standing, change func(*Standing)) Standing { change(&s); return s }
+	announced := with(clear, func(s *Standing) { s.Announced = true })
+	for name, c := range map[string]struct {
+		second, third Standing
+		want          State
+		obstacle      string
+	}{
+		"no rival":                  {clear, clear, Claiming, ""},
+		"announced to one voter":    {announced, clear, Claiming, ""},
+		"announced to all":          {announced, announced, Confirmed, ""},
+		"a rival":                   {announced, with(clear, func(s *Standing) { s.Verdict = Rival }), Unconfirmed, "another process"},
+		"an outdated disk":          {announced, with(clear, func(s *Standing) { s.Verdict = Outdated }), Unconfirmed, "later state"},
+		"other voters":              {announced, with(clear, func(s *Standing) { s.Voters++ }), Unconfirmed, "different voters"},
+		"an unconfirmed witness":    {announced, with(announced, func(s *Standing) { s.State = Unconfirmed }), Unconfirmed, "not confirmed either"},
+		"the dial is still running": {announced, with(clear, func(s *Standing) { s.Verdict = Undecided }), Unconfirmed, "still dialing"},
+	} {
+		table := tableOf("http", Config{})
+		table.Received(open(table, &Conn{Peer: hello(2, ""), Dialed: true, Duplex: true}), c.second)
+		table.Received(open(table, &Conn{Peer: hello(3, ""), Dialed: true, Duplex: true}), c.third)
+		if table.Update(); table.state != c.want || !strings.Contains(table.Unconfirmed(), c.obstacle) {
+			t.Errorf("%s: state %v, obstacle %q", name, table.state, table.Unconfirmed())
+		}
+	}
+}
+
+// A claim must reach every voter's peer marks before the process can vote or acknowledge anywhere.
+func TestClaimAdmitsOnlyAnnounce(t *testing.T) {
+	table := tableOf("http", Config{})
+	c := open(table, &Conn{Peer: hello(2, ""), Duplex: true})
+	admitted := func() (types []raft.MessageType) {
+		table.Update()
+		for _, kind := range []raft.MessageType{raft.Announce, raft.RequestVoteReply} {
+			f, _, _ := transport.DecodeFrame(transport.AppendMessageFrame(nil, &raft.Message{Type: kind, From: 2, To: 1, Term: 1}))
+			if c.gate.Admits(f) {
+				types = append(types, kind)
+			}
+		}
+		return types
+	}
+	table.Received(c, Standing{State: Claiming})
+	if got := admitted(); got != nil {
+		t.Errorf("before the address was dialed: %v", got)
+	}
+	table.DialFailed(2, false)
+	if got := admitted(); !slices.Equal(got, []raft.MessageType{raft.Announce}) || c.ours.Announced {
+		t.Errorf("during the claim: %v, %+v", got, c.ours)
+	}
+	table.Received(c, Standing{State: Confirmed})
+	if got := admitted(); len(got) != 2 {
+		t.Errorf("after the confirmation: %v", got)
+	}
+}
+
+func FuzzStanding(f *testing.F) {
+	f.Add(Standing{State: Claiming, Verdict: NoRival, Vacant: true, Voters: 5}.Frame()[transport.FrameHeaderBytes:])
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if s, err := DecodeStanding(b); err == nil {
+			if again, err := DecodeStanding(s.Frame()[transport.FrameHeaderBytes:]); err != nil || again != s {
+				t.Fatalf("%+v decodes to %+v, %v", s, again, err)
+			}
+		}
+	})
+}
+
+func FuzzTunnel(f *testing.F) {
+	f.Add(Tunnel{Op: Relay, Secure: true, From: 1, To: 2, Nonce: 3}.Frame()[transport.FrameHeaderBytes:])
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if tunnel, err := DecodeTunnel(b); err == nil && !bytes.Equal(tunnel.Frame()[transport.FrameHeaderBytes:], b) {
+			t.Fatalf("%x decodes to %+v", b, tunnel)
+		}
+	})
+}

@@ -1,0 +1,178 @@
+package peerhttp
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/peering"
+	"github.com/holdfast-db/holdfast/internal/portmux"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+const (
+	// callWithin is how long a request waits for a peer's next dial. A running peer redials every second.
+	callWithin = 2 * time.Second
+	// retryAfter is how long requests wait for a peer's dials before this member dials again.
+	retryAfter = 10 * time.Second
+	// helloWithin bounds the wait for the first bytes of a connection.
+	helloWithin = 5 * time.Second
+)
+
+// Callers are the running peers that dial a member while the member waits for repair or readmission.
+// Their Hellos show where they are now. If the member can't reach such a peer, the member sends its
+// request on the peer's next connection. The zero value is ready for use.
+type Callers struct {
+	mu      sync.Mutex
+	callers []*caller
+}
+
+// caller is a URL that a Hello has advertised.
+type caller struct {
+	url    string
+	ours   bool      // the Hello had this member's cluster ID
+	failed time.Time // of the last direct request, if that request has failed
+	conns  chan net.Conn
+}
+
+// URLs returns the peer URLs that members of this cluster have advertised.
+func (c *Callers) URLs() (urls []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, caller := range c.callers {
+		if caller.ours {
+			urls = append(urls, caller.url)
+		}
+	}
+	return urls
+}
+
+func (c *Callers) find(url string) *caller {
+	if i := slices.IndexFunc(c.callers, func(caller *caller) bool { return caller.url == url }); i >= 0 {
+		return c.callers[i]
+	}
+	return nil
+}
+
+// Accept sorts the connections of a listener until the listener is closed. Connections that no request
+// needs go to rest, unread.
+func (c *Callers) Accept(l net.Listener, cluster uint64, rest func(net.Conn)) {
+	var sorting sync.WaitGroup
+	var open portmux.Conns
+	defer sorting.Wait()
+	defer open.End()
+	for {
+		conn, err := l.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil { // for example, no file descriptor is free
+			time.Sleep(100 * time.Millisecond)
+			continue
+		}
+		open.Add(conn)
+		sorting.Go(func() {
+			hello, unread := peekHello(conn)
+			if open.Remove(conn); hello == nil || !c.offer(conn, hello, hello.Cluster == cluster) {
+				rest(unread)
+			}
+		})
+	}
+}
+
+// peekHello returns the Hello with which a connection begins, or nil, and a connection that replays it.
+func peekHello(conn net.Conn) (*transport.Hello, net.Conn) {
+	var head bytes.Buffer
+	_ = conn.SetDeadline(time.Now().Add(helloWithin)) // a closed connection fails in the next read
+	f, err := transport.NewReader(io.TeeReader(conn, &head)).NextOf(transport.KindHello)
+	_ = conn.SetDeadline(time.Time{})
+	if head.Len() == 0 {
+		return nil, conn // the HTTP server logs a failed TLS handshake
+	}
+	unread := &portmux.Conn{Conn: conn, Head: head.Bytes()}
+	if err != nil {
+		return nil, unread
+	}
+	hello, err := transport.DecodeHello(f.Payload)
+	if err != nil {
+		return nil, unread
+	}
+	return &hello, unread
+}
+
+// offer notes a Hello's URLs, and reports whether a waiting request has taken the connection. A
+// connection with TLS never stands for a URL without TLS, nor the reverse.
+func (c *Callers) offer(conn net.Conn, hello *transport.Hello, ours bool) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, secure := conn.(*tls.Conn)
+	for _, u := range peering.URLsOf(hello) {
+		if peering.IsTLS(u) != secure {
+			continue
+		}
+		found := c.find(u)
+		if found == nil {
+			found = &caller{url: u, conns: make(chan net.Conn)}
+			c.callers = append(c.callers[max(0, len(c.callers)-raft.MembersMax+1):], found)
+		}
+		if found.ours = ours; !hello.Duplex || hello.Snapshot || hello.EndOnly {
+			continue
+		}
+		select {
+		case found.conns <- conn:
+			return true
+		default:
+		}
+	}
+	return false
+}
+
+// Failed makes the next requests to a URL wait for the peer's dial. If such a request fails too, the
+// following request dials again.
+func (c *Callers) Failed(peerURL string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch found := c.find(peerURL); {
+	case found == nil:
+	case time.Since(found.failed) < retryAfter:
+		found.failed = time.Time{}
+	default:
+		found.failed = time.Now()
+	}
+}
+
+// Awaits reports whether the next request to a URL may wait for the peer's dial.
+func (c *Callers) Awaits(peerURL string) bool { return c.awaited(peerURL) != nil }
+
+func (c *Callers) awaited(peerURL string) *caller {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if found := c.find(peerURL); found != nil && time.Since(found.failed) < retryAfter {
+		return found
+	}
+	return nil
+}
+
+// Dial implements Client.Indirect.
+func (c *Callers) Dial(ctx context.Context, peerURL *url.URL) (net.Conn, error) {
+	found := c.awaited(peerURL.String())
+	if found == nil {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	defer cancel()
+	select {
+	case conn := <-found.conns:
+		return conn, nil
+	case <-ctx.Done():
+		return nil, errors.New("the peer can't be dialed, and has not dialed this member")
+	}
+}

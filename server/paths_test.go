@@ -1,0 +1,126 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/pki/testca"
+	"github.com/holdfast-db/holdfast/internal/reason"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/tcp"
+)
+
+func (c *cluster) awaitPath(from, to int, want transport.Path) {
+	c.t.Helper()
+	c.await(fmt.Sprintf("%v path from member %d to member %d", want, from, to), func() bool {
+		return slices.ContainsFunc(c.members[from].member.Links(), func(l tcp.PeerStats) bool {
+			return l.ID == raft.NodeID(c.members[to].MemberID()) && l.Path == want
+		})
+	})
+}
+
+var errBlocked = errors.New("blocked by the test")
+
+// Each certificate names its member's own IP address, and only member 2 can dial the others. The relay's
+// source address matches neither end's certificate.
+func TestRelayWithMutualTLS(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs the addresses 127.0.0.2 to 127.0.0.4")
+	}
+	t.Parallel()
+	ca, err := testca.New()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := newCluster(t, 3, func(cfg *Config) {
+		host, dir := fmt.Sprintf("127.0.0.%d", 1+cfg.Name[1]-'0'), t.TempDir()
+		if err := ca.Write(dir, host, true); err != nil {
+			t.Fatal(err)
+		}
+		cfg.ListenPeerURLs = strings.Replace(cfg.ListenPeerURLs, "http://127.0.0.1", "https://"+host, 1)
+		cfg.InitialAdvertisePeerURLs = cfg.ListenPeerURLs
+		cfg.PeerTLS = TLS{
+			CertFile: filepath.Join(dir, testca.PeerCert), KeyFile: filepath.Join(dir, testca.PeerKey), TrustedCAFile: filepath.Join(dir, testca.TrustedCAs),
+		}
+		cfg.seams.DialPeer = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if host != "127.0.0.3" && !strings.HasPrefix(address, "127.0.0.3:") {
+				return nil, errBlocked
+			}
+			return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(host)}}).DialContext(ctx, network, address)
+		}
+	})
+	c.awaitPath(0, 2, transport.PathRelayed)
+	c.awaitPath(2, 0, transport.PathRelayed)
+	c.put("through one end", 0)
+	c.put("through the other end", 2)
+	if _, err := c.members[0].memberClient().Members(t.Context(), c.configs[2].InitialAdvertisePeerURLs); err != nil {
+		t.Errorf("HTTP through the relay: %v", err)
+	}
+}
+
+// A new member's name may resolve only once the member is ready.
+func TestJoinWithoutBeingDialed(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, func(cfg *Config) { cfg.StrictReconfigCheck = false })
+	c.put("before")
+	i := c.prepareMember()
+	if _, err := c.client(0).MemberAdd(t.Context(), []string{c.configs[i].InitialAdvertisePeerURLs}); err != nil {
+		t.Fatal(err)
+	}
+	c.configs[i].ListenPeerURLs = freeURL(t)
+	c.start(i)
+	c.ready(i)
+	c.awaitPath(0, i, transport.PathInbound)
+	c.await("promotion", func() bool { return c.voters(0) == 3 })
+}
+
+func TestRepairWithoutDialing(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	for i := range 30 {
+		c.put(fmt.Sprint(i))
+	}
+	c.halt(2)
+	overwrite(t, filepath.Join(c.configs[2].DataDir, "0000000000000001.wal"), 20*4096, make([]byte, 3*4096))
+	c.configs[2].seams.DialPeer = func(context.Context, string, string) (net.Conn, error) { return nil, errBlocked }
+	c.start(2)
+	c.ready(2)
+	if started := c.members[2].started; started.DamagedEntries == 0 || started.Rejoined {
+		t.Errorf("%d damaged entries; rejoined: %v", started.DamagedEntries, started.Rejoined)
+	}
+}
+
+// A member moves while another member is down, and follows the advice that it reports.
+func TestVouchForMove(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	c.put("before")
+	c.halt(1)
+	c.halt(2)
+	url := freeURL(t)
+	c.configs[2].ListenPeerURLs, c.configs[2].InitialAdvertisePeerURLs = url, url
+	c.start(2)
+	c.await("advice", func() bool {
+		return slices.ContainsFunc(c.members[2].member.Report().Conditions, func(found reason.Condition) bool {
+			return found.Code == reason.Refused && strings.Contains(found.Text, "--vouch-peer-url="+url)
+		})
+	})
+	c.halt(2)
+	c.configs[2].VouchPeerURL = freeURL(t)
+	if err := c.configs[2].Check(); err == nil || !strings.Contains(err.Error(), "is not in --initial-advertise-peer-urls") {
+		t.Errorf("vouching for another URL: %v", err)
+	}
+	c.configs[2].VouchPeerURL = url
+	c.start(2)
+	c.ready(2)
+	c.update(2, url, 2)
+	c.awaitPath(0, 2, transport.PathDirect)
+}

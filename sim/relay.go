@@ -1,0 +1,127 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/peering"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/sim/internal/host"
+	"github.com/holdfast-db/holdfast/sim/internal/wire"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// By default the network is that of the Raft paper: it carries single frames, and a cut link stays
+// cut. With "relay on", members instead have the server's connections. A connection needs both
+// directions of its link, and members that lose it connect through a common neighbor.
+
+// sockets are the connections of one process. The type implements wire.Process.
+type sockets struct {
+	process
+	endpoint *wire.Endpoint
+}
+
+func (n *Node) openSockets() {
+	if !n.w.plan.stated.withRelay() {
+		return
+	}
+	s := &sockets{process: process{n, n.life}}
+	s.endpoint = wire.New(s, raftOf(n.rep), peering.Config{}, wire.Timing{
+		Latency: time.Duration(n.w.plan.Net.DelayMin) * time.Microsecond, Read: wire.ReadTimeout, Dial: wire.DialTimeout,
+		FirstDial: func() time.Duration { return 0 },
+	})
+	n.monitor.sockets = s
+	n.setPeers(raftOf(n.rep).Status().Config.Config)
+}
+
+func (n *Node) setPeers(config raft.Configuration) {
+	if s := n.monitor.sockets; s != nil {
+		s.endpoint.SetConfig(n.id, config)
+	}
+}
+
+func (s *sockets) end() {
+	if s != nil {
+		s.endpoint.End()
+	}
+}
+
+func (s *sockets) tick() {
+	r := &s.n.w.plan.Raft
+	s.endpoint.Dismiss(2*time.Duration(int64(r.ElectionTicks)*r.TickMicros)*time.Microsecond, s.n.self().Removed)
+	s.endpoint.Tick()
+}
+
+// route reports whether a frame takes the direct link. Otherwise the frame has been relayed or lost.
+func (n *network) route(from, to raft.NodeID, frame []byte) (direct bool) {
+	peer, via := n.w.node(from).monitor.sockets.endpoint.Reaches(to, false)
+	switch {
+	case peer == nil:
+		n.w.count.add("frames cut off")
+		n.w.sent(from, to, frame, -1)
+	case via != 0:
+		sent, delay := n.w.now, n.delay(from, via, len(frame))+n.delay(via, to, len(frame))
+		n.w.sent(from, to, frame, delay)
+		n.w.at(delay, eventFrame, uint8(to), func() { n.arrive(from, to, frame, sent) })
+	}
+	return peer != nil && via == 0
+}
+
+// relays reports whether a third member connects this member with a peer.
+func (n *Node) relays(peer *Node) bool {
+	if s := n.monitor.sockets; s != nil {
+		_, via := s.endpoint.Reaches(peer.id, false)
+		return via != 0
+	}
+	return false
+}
+
+// admit calls deliver, unless the member ignores the frame's sender.
+func (n *Node) admit(from raft.NodeID, f transport.Frame, deliver func()) {
+	if s := n.monitor.sockets; s != nil {
+		s.endpoint.Admit(n.w.node(from).monitor.sockets.endpoint, f, deliver)
+	} else {
+		deliver()
+	}
+}
+
+func (s *sockets) After(d time.Duration, f func()) {
+	s.n.w.at(d.Microseconds(), eventFrame, uint8(s.n.id), f)
+}
+
+func (s *sockets) Listener(url string) (*wire.Endpoint, error) {
+	for _, o := range s.n.w.nodes {
+		switch {
+		case o.at.own != url:
+		case !s.reaches(o):
+			return nil, host.ErrNoRoute
+		case o.up:
+			return o.monitor.sockets.endpoint, nil
+		}
+	}
+	return nil, host.ErrNobody
+}
+
+func (s *sockets) Carries(peer wire.Process) bool { return s.reaches(peer.(*sockets).n) }
+
+func (s *sockets) reaches(o *Node) bool {
+	w := s.n.w
+	return w.net.openBothWays(s.n.id, o.id) && max(s.n.pausedUntil, o.pausedUntil) <= w.now
+}
+
+func (s *sockets) Hello(to raft.NodeID) transport.Hello { return s.n.hello(s.n.w.node(to)) }
+
+func (s *sockets) Vet(ours, peer transport.Hello) *transport.Refusal {
+	s.n.met(s.n.w.node(peer.From))
+	return s.n.vet(ours, peer)
+}
+
+func (s *sockets) Dialled(peer raft.NodeID, why *transport.Refusal) {
+	s.n.post(s.n.monitor.Dialled(s.n.self(), peer, why))
+}
+
+func (s *sockets) Post(ev replica.Event) { s.n.post(ev) }
+
+func (s *sockets) Logf(format string, args ...any) {
+	s.n.w.trace.line(s.n.w.now, eventFrame, uint8(s.n.id), format, args...)
+}

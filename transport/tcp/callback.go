@@ -1,0 +1,106 @@
+package tcp
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/url"
+	"slices"
+
+	"github.com/holdfast-db/holdfast/internal/peering"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// Snapshots, HTTP requests and relays need a connection of their own. If only the peer can dial, this
+// member asks the peer to call back (peering.Tunnel).
+
+// streamBeside opens a byte stream to the other end of a connection, along the same path.
+func (t *Transport) streamBeside(ctx context.Context, c *connection) (net.Conn, error) {
+	switch {
+	case c.Via != 0:
+		return t.dialRelayed(ctx, c.Peer.From, c.Via)
+	case c.Dialed:
+		return t.dialURL(ctx, c.URL)
+	}
+	return t.requestCall(ctx, c)
+}
+
+// indirect returns the connection that carries a peer's frames, or nil if this member has dialed
+// that connection directly, or there is none.
+func (t *Transport) indirect(id raft.NodeID) *connection {
+	if l := t.link(id); l != nil {
+		if c := l.send.Load(); c != nil && (!c.Dialed || c.Via != 0) {
+			return c
+		}
+	}
+	return nil
+}
+
+// DialIndirect opens a connection to the member with a listed peer URL, if that member is connected
+// but can't be dialed. The connection has passed its TLS handshake, if any, and reaches the member's
+// Config.HTTP. Both results are nil if the caller should dial the URL itself.
+func (t *Transport) DialIndirect(ctx context.Context, peerURL *url.URL) (net.Conn, error) {
+	for _, row := range t.Stats() {
+		if c := t.indirect(row.ID); c != nil && slices.Contains(t.route(row.ID).Listed, peerURL.String()) {
+			return t.streamBeside(ctx, c)
+		}
+	}
+	return nil, nil
+}
+
+// requestCall asks the process that has dialed c to dial again, and returns the new connection.
+func (t *Transport) requestCall(ctx context.Context, c *connection) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, t.config.DialTimeout+t.config.HandshakeTimeout)
+	defer cancel()
+	token, called := rand.Uint64(), make(chan net.Conn, 1)
+	t.calls.Store(token, called)
+	c.queue.putAnyway(peering.Tunnel{Op: peering.CallMe, Nonce: token}.Frame())
+	select {
+	case conn := <-called:
+		return conn, nil
+	case <-ctx.Done():
+	case <-c.done:
+	}
+	if _, waiting := t.calls.LoadAndDelete(token); !waiting {
+		return <-called, nil
+	}
+	return nil, fmt.Errorf("tcp: member %v can't be dialed, and has not called back", c.Peer.From)
+}
+
+// takeCall passes a connection to the requestCall that waits for it.
+func (t *Transport) takeCall(conn net.Conn, token uint64) error {
+	called, waiting := t.calls.LoadAndDelete(token)
+	if !waiting {
+		hangUp(conn)
+		return errors.New("tcp: unexpected call back")
+	}
+	called.(chan net.Conn) <- conn
+	return nil
+}
+
+// callBack dials c's address again, and serves the new connection as if the peer had dialed it.
+func (t *Transport) callBack(c *connection, f transport.Frame) error {
+	request, err := peering.DecodeTunnel(f.Payload)
+	if err != nil || request.Op != peering.CallMe || !c.Dialed || c.Via != 0 {
+		return fmt.Errorf("%w: unexpected tunnel frame", transport.ErrMalformed)
+	}
+	if !t.calling.acquire() {
+		return nil // the request times out
+	}
+	t.work.Go(func() {
+		conn, err := t.dialURL(t.ctx, c.URL)
+		if err == nil {
+			err = t.sendTunnel(conn, peering.Tunnel{Op: peering.CallBack, Nonce: request.Nonce})
+		}
+		t.calling.release()
+		if err != nil {
+			t.config.Logger.Debug("failed to call a peer back", "peer", c.Peer.From.String(), "error", err.Error())
+			return
+		}
+		t.receive(conn, origin{calledBack: true})
+	})
+	return nil
+}

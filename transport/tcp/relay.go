@@ -1,0 +1,215 @@
+package tcp
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/peering"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// A relay copies bytes between two new connections. The two ends run TLS and the handshake through
+// the relay, so the relay sees no frame, and its own frames never wait behind relayed data.
+
+const (
+	// relayAfter gives the direct dials a head start, so that a healthy cluster opens no relay.
+	relayAfter = 250 * time.Millisecond
+	// tunnelsMax bounds the connections that a member relays at a time, and its pending calls back.
+	tunnelsMax = 128
+	// relayBufferBytes is the memory for each direction of a relayed connection.
+	relayBufferBytes = 32 << 10
+)
+
+// slots is a semaphore that never blocks.
+type slots chan struct{}
+
+func (s slots) release() { <-s }
+
+func (s slots) acquire() bool {
+	select {
+	case s <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+// keepRelayed keeps a relayed connection to the peer whenever the table wants one.
+func (l *link) keepRelayed() {
+	for {
+		select {
+		case <-l.ctx.Done():
+			return
+		case <-l.needsRelay:
+		}
+		pause := newBackoff(&l.t.config)
+		pause.next = 2 * relayAfter // a wait lasts at least half of that
+		for pause.wait(l.ctx, nil) && l.tryRelays() {
+		}
+	}
+}
+
+// tryRelays asks each possible relay in turn, and runs the first connection that succeeds until it
+// ends. The result is false if no relay is needed.
+func (l *link) tryRelays() (needed bool) {
+	relays := func() []raft.NodeID {
+		return consult(l.t, func(table *peering.Table) []raft.NodeID { return table.Relays(l.id) })
+	}
+	for _, via := range relays() {
+		if !slices.Contains(relays(), via) {
+			continue
+		}
+		conn, err := l.t.dialRelayed(l.ctx, l.id, via)
+		var c *connection
+		if err == nil {
+			c, err = l.t.greet(l.ctx, conn, l.id, forFrames)
+		}
+		if err == nil && c.Duplex {
+			c.Via = via
+			_ = c.carry(l.ctx) // the table reports the loss, if the connection was in use
+			return true
+		}
+		if err == nil {
+			c.stream.hangUp()
+		}
+	}
+	return len(relays()) > 0
+}
+
+// dialRelayed opens a byte stream to a peer through another member. It uses TLS, and verifies the
+// peer's certificate, if the peer has a listed URL with TLS.
+func (t *Transport) dialRelayed(ctx context.Context, to, via raft.NodeID) (net.Conn, error) {
+	listed := t.route(to).Listed
+	secure := slices.IndexFunc(listed, peering.IsTLS)
+	conn, err := t.openLeg(ctx, via, peering.Tunnel{Op: peering.Relay, To: to, Secure: secure >= 0})
+	if err != nil || secure < 0 {
+		return conn, err
+	}
+	u, err := parseURL(listed[secure])
+	var secured net.Conn
+	if err == nil {
+		secured, err = t.dialTLS(conn, u)
+	}
+	if err != nil {
+		hangUp(conn)
+	}
+	return secured, err
+}
+
+// openLeg opens one leg of a relay to a neighbor.
+func (t *Transport) openLeg(ctx context.Context, id raft.NodeID, tunnel peering.Tunnel) (net.Conn, error) {
+	neighbor := connectionOf(consult(t, func(table *peering.Table) *peering.Conn { return table.Neighbor(id) }))
+	if neighbor == nil {
+		return nil, fmt.Errorf("tcp: no direct connection with member %v", id)
+	}
+	conn, err := t.streamBeside(ctx, neighbor)
+	if err != nil {
+		return nil, err
+	}
+	self := t.config.Self()
+	tunnel.From, tunnel.Nonce = self.From, self.Nonce
+	return conn, t.sendTunnel(conn, tunnel)
+}
+
+// sendTunnel writes the first frame of a connection. It closes conn after an error.
+func (t *Transport) sendTunnel(conn net.Conn, tunnel peering.Tunnel) error {
+	defer context.AfterFunc(t.ctx, func() { hangUp(conn) })()
+	err := conn.SetDeadline(time.Now().Add(t.config.HandshakeTimeout))
+	if err == nil {
+		_, err = conn.Write(tunnel.Frame())
+	}
+	if err = errors.Join(err, conn.SetDeadline(time.Time{})); err != nil {
+		hangUp(conn)
+	}
+	return err
+}
+
+// readTunnel reads the first frame of a connection, and no further byte.
+func readTunnel(conn net.Conn) (peering.Tunnel, error) {
+	encoded := make([]byte, transport.FrameHeaderBytes+peering.TunnelBytes)
+	if _, err := io.ReadFull(conn, encoded); err != nil {
+		return peering.Tunnel{}, err
+	}
+	f, _, err := transport.DecodeFrame(encoded)
+	if err != nil || f.Kind != transport.KindTunnel {
+		return peering.Tunnel{}, fmt.Errorf("%w: expected a tunnel frame", transport.ErrMalformed)
+	}
+	return peering.DecodeTunnel(f.Payload)
+}
+
+// serveTunnel takes over an accepted connection that has begun with a tunnel frame.
+func (t *Transport) serveTunnel(conn net.Conn, tunnel peering.Tunnel, from origin) error {
+	trusted := from.via == 0 && consult(t, func(table *peering.Table) bool { return table.Trusts(tunnel) })
+	switch {
+	case tunnel.Op == peering.CallBack && from == origin{}:
+		return t.takeCall(conn, tunnel.Nonce)
+	case tunnel.Op == peering.Relay && trusted:
+		return t.relay(conn, tunnel)
+	case tunnel.Op == peering.Relayed && trusted && tunnel.Secure && t.config.ListenTLS != nil:
+		t.receive(tls.Server(relayedConn{conn}, t.serverTLS()), origin{via: tunnel.From})
+		return nil
+	case tunnel.Op == peering.Relayed && trusted && !tunnel.Secure && !peering.OnlyTLS(t.config.Advertise):
+		t.receive(relayedConn{conn}, origin{via: tunnel.From})
+		return nil
+	}
+	hangUp(conn)
+	return fmt.Errorf("tcp: refusing a tunnel from member %v", tunnel.From)
+}
+
+// relayedConn is a connection whose socket leads to a relay. The relay has checked the source
+// address against the dialer's certificate, which the receiver can't do.
+type relayedConn struct{ net.Conn }
+
+// RemoteAddr returns the relay's address, with the network "relay".
+func (c relayedConn) RemoteAddr() net.Addr { return relayAddr{c.Conn.RemoteAddr()} }
+
+type relayAddr struct{ net.Addr }
+
+func (relayAddr) Network() string { return "relay" }
+
+// relay connects a requester with the member that it names, until either side closes.
+func (t *Transport) relay(near net.Conn, request peering.Tunnel) error {
+	defer hangUp(near)
+	if !t.relaying.acquire() {
+		return errors.New("tcp: too many relayed connections")
+	}
+	defer t.relaying.release()
+	far, err := t.openLeg(t.ctx, request.To, peering.Tunnel{Op: peering.Relayed, To: request.To, Secure: request.Secure})
+	if err != nil {
+		return err
+	}
+	closeBoth := func() { hangUp(near); hangUp(far) }
+	defer context.AfterFunc(t.ctx, closeBoth)()
+	patience := max(t.config.ReadTimeout, t.config.SnapshotTimeout)
+	idle := time.AfterFunc(patience, closeBoth)
+	defer idle.Stop()
+	var copying sync.WaitGroup
+	for _, pair := range [][2]net.Conn{{near, far}, {far, near}} {
+		copying.Go(func() {
+			defer closeBoth()
+			copyBytes(pair[0], pair[1], func() { idle.Reset(patience) })
+		})
+	}
+	copying.Wait()
+	return nil
+}
+
+// copyBytes copies until either connection fails, and calls moved after each write.
+func copyBytes(to, from net.Conn, moved func()) {
+	buffer := make([]byte, relayBufferBytes)
+	for {
+		n, readErr := from.Read(buffer)
+		if _, writeErr := to.Write(buffer[:n]); readErr != nil || writeErr != nil {
+			return
+		}
+		moved()
+	}
+}

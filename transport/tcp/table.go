@@ -1,0 +1,131 @@
+package tcp
+
+import (
+	"cmp"
+	"errors"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/peering"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// This file connects the sockets to peering.Table, which makes all decisions about connections.
+
+// aliveWithin is how long the process at a member's address may take to echo a ping, when another
+// process of that member has connected.
+const aliveWithin = time.Second
+
+// errRerouted is OnUnreachable's error when the table replaces a connection that has not failed.
+var errRerouted = errors.New("tcp: switching to another connection; queued frames are lost")
+
+// decide reports an event to the table, and performs the effects. cause is the error, if any, that
+// the event is about.
+func (t *Transport) decide(cause error, event func(*peering.Table)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.closed {
+		event(t.table)
+		t.perform(t.table.Update(), cause)
+	}
+}
+
+// consult returns the result of a function that only reads the table.
+func consult[T any](t *Transport, read func(*peering.Table) T) T {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return read(t.table)
+}
+
+func (t *Transport) route(id raft.NodeID) *transport.Route {
+	route := consult(t, func(table *peering.Table) transport.Route { return table.Route(id) })
+	return &route
+}
+
+// register gives a new connection to the table, and reports whether the connection may be used.
+func (t *Transport) register(c *connection) bool {
+	newest := t.config.Self().Config
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.closed {
+		return false
+	}
+	t.table.Open(&c.Conn, newest)
+	t.perform(t.table.Update(), nil)
+	if c.link = t.links[c.Peer.From]; c.link == nil {
+		return false
+	}
+	c.stream.countOn(&c.link.stats)
+	return true
+}
+
+// perform needs mu. No effect blocks or calls the handler.
+func (t *Transport) perform(effects []peering.Effect, cause error) {
+	for _, e := range effects {
+		switch l, c := t.links[e.Peer], connectionOf(e.Conn); e.Kind {
+		case peering.AddPeer:
+			t.startLink(e.Peer)
+		case peering.RemovePeer:
+			l.cancel()
+			delete(t.links, e.Peer)
+			t.inbounds.closeFrom(e.Peer)
+		case peering.Dial:
+			if l != nil {
+				signal(l.wake)
+			}
+		case peering.Close:
+			c.stream.hangUp()
+		case peering.Refuse:
+			c.refuse(e.Refusal)
+		case peering.Probe:
+			t.work.Go(func() { t.probe(c) })
+		case peering.SetGate:
+			c.gate.Store(uint32(e.Gate))
+			signal(c.decided)
+		case peering.Tell:
+			c.queue.putAnyway(e.Standing.Frame())
+		case peering.Reroute:
+			l.reroute(e, cmp.Or(cause, errRerouted))
+		}
+	}
+	for id, l := range t.links {
+		if len(t.table.Relays(id)) > 0 {
+			signal(l.needsRelay)
+		}
+	}
+	close(t.decided)
+	t.decided = make(chan struct{})
+}
+
+// probe closes a connection whose process doesn't respond, so that the link dials again.
+func (t *Transport) probe(c *connection) {
+	if c.responds(aliveWithin) {
+		t.decide(nil, func(table *peering.Table) { table.Alive(&c.Conn) })
+	} else {
+		c.stream.hangUp()
+	}
+}
+
+// awaitCounted waits until the sender of a snapshot counts for its member.
+func (t *Transport) awaitCounted(peer *transport.Hello) error {
+	deadline := time.NewTimer(t.config.HandshakeTimeout)
+	defer deadline.Stop()
+	for {
+		t.mu.RLock()
+		counts, decided := t.table.Counts(peer), t.decided
+		t.mu.RUnlock()
+		if counts {
+			return nil
+		}
+		select {
+		case <-decided:
+		case <-t.ctx.Done():
+			return ErrClosed
+		case <-deadline.C:
+			return errors.Join(ErrBusy, errors.New("the sender is not confirmed as its member"))
+		}
+	}
+}
+
+// Unconfirmed returns why the connected peers don't count this process as its member, or "" if they do.
+func (t *Transport) Unconfirmed() string { return consult(t, (*peering.Table).Unconfirmed) }
