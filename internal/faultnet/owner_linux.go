@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"time"
 )
 
 // socketOwner returns the index of the process that holds the loopback connection from one port to another, −1 if none
@@ -36,12 +38,11 @@ func socketOwner(from, to int, pids []int) int {
 
 // socketInode returns the inode of a connection from /proc/net/tcp, "" if it isn't there.
 func socketInode(from, to int) string {
-	table, err := os.ReadFile("/proc/net/tcp")
-	if err != nil {
-		return ""
-	}
 	local, remote := fmt.Sprintf("0100007F:%04X", from), fmt.Sprintf("0100007F:%04X", to)
-	for line := range strings.Lines(string(table)) {
+	for line := range strings.Lines(readConnections()) {
+		if !strings.Contains(line, local) {
+			continue
+		}
 		// sl, local_address, rem_address, st, queues, timer, retransmits, uid, timeout, inode
 		f := strings.Fields(line)
 		if len(f) > 9 && f[1] == local && f[2] == remote && f[9] != "0" {
@@ -49,4 +50,26 @@ func socketInode(from, to int) string {
 		}
 	}
 	return ""
+}
+
+// connections is the latest read of /proc/net/tcp.
+var connections struct {
+	sync.Mutex
+	began time.Time
+	table string
+}
+
+// readConnections returns /proc/net/tcp from a read that began after the call, or "" if the read failed. Concurrent
+// calls share a read: the kernel scans all sockets each time, and a scan for each of a starting cluster's connections
+// can delay the connections beyond their handshake timeout.
+func readConnections() string {
+	called := time.Now()
+	connections.Lock()
+	defer connections.Unlock()
+	if !connections.began.After(called) {
+		connections.began = time.Now()
+		table, _ := os.ReadFile("/proc/net/tcp")
+		connections.table = string(table)
+	}
+	return connections.table
 }
