@@ -9,6 +9,20 @@ func (t *trial) move(n int, url string) {
 	t.restart(n)
 }
 
+// vouch restarts moved Holdfast members with the operator's assurance that no copy runs, and registers their URLs.
+func (t *trial) vouch(via int, ns ...int) {
+	t.stop(ns...)
+	for _, n := range ns {
+		t.set("vouch-peer-url", t.peerURL(n), n)
+	}
+	t.start(ns...)
+	for _, n := range ns {
+		t.update(n, via)
+		t.set("vouch-peer-url", "", n)
+	}
+	t.restart(ns...)
+}
+
 var addressProcedures = []procedure{{
 	name:    "move-each",
 	summary: "Each member in turn gets `member update` and restarts at the new peer URL.",
@@ -80,6 +94,8 @@ var addressProcedures = []procedure{{
 		}
 		t.start(1, 2, 3)
 	},
+	exception: possibleCopy,
+	wayOut:    func(t *trial) { t.vouch(1, 2, 3) },
 }, {
 	name:    "move-one-of-two-survivors",
 	summary: "One member is down, and another restarts at a new address.",
@@ -90,6 +106,8 @@ var addressProcedures = []procedure{{
 		t.setPeerURL(3, t.newURL())
 		t.start(3)
 	},
+	exception: possibleCopy,
+	wayOut:    func(t *trial) { t.vouch(1, 3) },
 }, {
 	name:    "move-all",
 	summary: "All addresses change at once; one member is forced and updated, and the others are added again.",

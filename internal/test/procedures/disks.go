@@ -71,7 +71,7 @@ var diskProcedures = []procedure{{
 	},
 }, {
 	name:    "snapshots-newest-last",
-	summary: "The same, but the newest disk starts after the two others have accepted writes. Only those two must serve.",
+	summary: "Two older disks accept writes before the newest starts. Only those two members must serve.",
 	steps: func(t *trial) {
 		t.boot(1, 2, 3)
 		t.snapshotDisk(2)
@@ -88,7 +88,7 @@ var diskProcedures = []procedure{{
 	},
 }, {
 	name:    "snapshots-one-missing",
-	summary: "The same, but the oldest disk never starts.",
+	summary: "All disks return to snapshots taken a second apart, and the oldest never starts.",
 	steps: func(t *trial) {
 		t.revertToStaggeredSnapshots(3, 2, 1)
 		t.start(1, 2)
@@ -101,6 +101,34 @@ var diskProcedures = []procedure{{
 		t.await(1)
 		t.holdfast(2, "recover", "--set-aside")
 		t.start(2)
+	},
+}, {
+	name:       "snapshots-across-restarts",
+	summary:    "All disks return to volume snapshots between which the members restarted.",
+	beyondEtcd: true,
+	steps: func(t *trial) {
+		t.boot(1, 2, 3)
+		for n := 1; n <= 3; n++ {
+			t.snapshotDisk(n)
+			t.restart(1, 2, 3)
+			t.write(1, losable)
+		}
+		t.kill(1, 2, 3)
+		t.revert(1, 2, 3)
+		t.start(1, 2, 3)
+	},
+}, {
+	name:       "snapshots-twice",
+	summary:    "All disks return to the same volume snapshots a second time, after the cluster has served.",
+	beyondEtcd: true,
+	steps: func(t *trial) {
+		t.revertToStaggeredSnapshots(3, 2, 1)
+		t.shell("for n in n1 n2 n3; do cp -a $n/data $n/image; done")
+		t.start(1, 2, 3)
+		t.write(1, undone)
+		t.kill(1, 2, 3)
+		t.revert(1, 2, 3)
+		t.start(1, 2, 3)
 	},
 }, {
 	name:       "snapshots-of-two-disks",

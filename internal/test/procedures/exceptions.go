@@ -11,6 +11,10 @@ var (
 		prevents: "None: the peer protocol isn't HTTP.",
 		wayOut:   "Remove the proxy from the peer port, or let it forward TCP.",
 	}
+	possibleCopy = &exception{
+		prevents: "A process that no peer can dial may be a copy of a running member, and complete a second quorum.",
+		wayOut:   "Make sure that no copy runs. Restart the member with `--vouch-peer-url`, and after a move run `member update`.",
+	}
 	forgetfulMajority = &exception{
 		prevents: "Members that have lost durable state could elect a leader that lacks acknowledged writes.",
 		wayOut:   "Run `holdfast recover` on the [most advanced disk](recovery.md#loss-of-quorum).",
@@ -25,7 +29,7 @@ var (
 	}
 	twoClusters = &exception{
 		prevents: "Two clusters would accept writes at the addresses of one, and one side's writes would be lost.",
-		wayOut:   "Stop all members, then repeat the restore or the forced start.",
+		wayOut:   "Stop all members. Repeat the restore or the refused start. If a forced member has already served, run `holdfast recover` on it.",
 	}
 	leftoverForce = &exception{
 		prevents: "A forgotten `--force-new-cluster` would split the cluster at each restart, and drop the writes that the member missed.",

@@ -5,6 +5,14 @@ import "time"
 // detectionTime is long enough for either server to notice a silent connection and to hold an election.
 const detectionTime = 6 * time.Second
 
+// startUnpublished starts a member behind a proxy that refuses connections until the member serves.
+func (t *trial) startUnpublished(n int) {
+	t.start(n)
+	t.network.Down(n)
+	t.await(n)
+	t.must("publish the address", t.network.Up(n))
+}
+
 var networkProcedures = []procedure{{
 	name:       "leader-inbound-blocked",
 	summary:    "Connections to the leader's peer port begin to hang; the leader's own connections work.",
@@ -46,6 +54,17 @@ var networkProcedures = []procedure{{
 		t.stop(2)
 	},
 }, {
+	name:    "restart-beside-firewall",
+	summary: "Nobody can dial one member; all members restart in turn, and then together.",
+	steps: func(t *trial) {
+		t.behindProxies(1, 2, 3)
+		t.boot(1, 2, 3)
+		t.blockInbound(3)
+		t.restart(3, 2, 1)
+		t.kill(1, 2, 3)
+		t.start(1, 2, 3)
+	},
+}, {
 	name:    "boot-behind-firewall",
 	summary: "A new cluster starts while connections to one peer port hang.",
 	steps: func(t *trial) {
@@ -72,11 +91,35 @@ var networkProcedures = []procedure{{
 		t.boot(1, 2, 3)
 		for _, n := range []int{3, 2, 1} {
 			t.stop(n)
-			t.start(n)
-			t.network.Down(n)
-			t.await(n)
-			t.must("publish the address", t.network.Up(n))
+			t.startUnpublished(n)
 		}
+	},
+}, {
+	name:    "grow-by-readiness",
+	summary: "A single member grows to three, with such addresses.",
+	steps: func(t *trial) {
+		t.behindProxies(1, 2, 3)
+		t.boot(1)
+		for n := 2; n <= 3; n++ {
+			t.add(n, 1, false)
+			t.startUnpublished(n)
+		}
+	},
+}, {
+	name:    "readiness-with-member-down",
+	summary: "Of five members with such addresses, one is down and another restarts.",
+	steps: func(t *trial) {
+		t.behindProxies(1, 2, 3, 4, 5)
+		t.boot(1, 2, 3, 4, 5)
+		t.kill(5)
+		t.stop(4)
+		t.startUnpublished(4)
+	},
+	exception: possibleCopy,
+	wayOut: func(t *trial) {
+		t.stop(4)
+		t.set("vouch-peer-url", t.peerURL(4), 4)
+		t.startUnpublished(4)
 	},
 }, {
 	name:       "partition-chained",

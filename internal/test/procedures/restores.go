@@ -36,6 +36,21 @@ var restoreProcedures = []procedure{{
 		}
 	},
 }, {
+	name:    "restore-with-late-member",
+	summary: "Two members are restored and serve. The third starts on its old data, and is restored afterwards.",
+	steps: func(t *trial) {
+		t.bootAndBackUp()
+		t.stop(3, 2, 1)
+		t.set("initial-cluster-token", "second", 1, 2, 3)
+		t.restore(1)
+		t.restore(2)
+		t.start(1, 2, 3)
+		t.write(1, kept)
+		t.stop(3)
+		t.restore(3)
+		t.start(3)
+	},
+}, {
 	name:    "restore-one-by-one",
 	summary: "Each member in turn is stopped, restored with a new token and started, while the others run.",
 	steps: func(t *trial) {
@@ -180,6 +195,25 @@ var restoreProcedures = []procedure{{
 		t.stop(1, 2, 3)
 		t.force(1)
 		t.join(1, 2, 3)
+	},
+}, {
+	name:    "force-then-others-return",
+	summary: "The survivor is forced. The two others then boot with their old data, and are shut down.",
+	steps: func(t *trial) {
+		t.boot(1, 2, 3)
+		t.kill(1, 2, 3)
+		t.force(1)
+		t.write(1, kept)
+		t.start(2, 3)
+		t.ignore(2, 3)
+		t.pause(detectionTime)
+		t.stop(2, 3)
+	},
+	exception: twoClusters,
+	wayOut: func(t *trial) {
+		t.stop(1)
+		t.holdfast(1, "recover")
+		t.start(1)
 	},
 }, {
 	name:    "force-beside-survivor",
