@@ -54,7 +54,7 @@ func (r *refusals) from(code transport.RefusalCode) (peers []raft.NodeID) {
 
 // Dialled takes the result of a dial: a refusal, or nil if the peer accepted or didn't respond.
 // The driver posts the event, if there is one.
-func (m *Monitor) Dialled(_ Self, peer raft.NodeID, why *transport.Refusal) replica.Event {
+func (m *Monitor) Dialled(self Self, peer raft.NodeID, why *transport.Refusal) replica.Event {
 	r := &m.refusals
 	r.list = slices.DeleteFunc(r.list, func(x refusal) bool { return x.peer == peer })
 	if why == nil {
@@ -63,6 +63,7 @@ func (m *Monitor) Dialled(_ Self, peer raft.NodeID, why *transport.Refusal) repl
 	r.list = append(r.list, refusal{peer, why})
 	switch {
 	case why.Code == transport.RefusedRemoved:
+		m.noteRemoval(&self, peer)
 		return replica.PeerRefusedEvent{Peer: peer}
 	case why.Code == transport.RefusedCopy:
 		return replica.PeerRefusedEvent{Peer: peer, Other: why.Reason}
@@ -70,6 +71,17 @@ func (m *Monitor) Dialled(_ Self, peer raft.NodeID, why *transport.Refusal) repl
 		return replica.OtherDiskEvent{By: peer}
 	}
 	return nil
+}
+
+// noteRemoval keeps a starting member from voting, if a peer has committed the member's removal and this
+// log lacks that entry. Removed members on older disks could otherwise elect a leader among themselves.
+// The peer sends no Hello, so the report states the least that it knows: an entry beyond this log.
+func (m *Monitor) noteRemoval(self *Self, peer raft.NodeID) {
+	st := &self.Raft
+	if _, listed := st.Config.Config.Find(st.ID); listed && !self.Serving && st.Lineage() != 0 {
+		report := raft.PeerReport{ID: peer, Commit: raft.EntryID{Term: st.Term, Index: st.Last + 1}, ReadsLineage: true}
+		m.reports = append(m.reports, replica.PeerReportEvent{Report: report})
+	}
 }
 
 // checkRefusals stops a member that hasn't served yet, once a majority has refused it for long

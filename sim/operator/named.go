@@ -28,6 +28,8 @@ var named = []struct{ name, text string }{
 	{"uncommitted", "fresh: kill 2,3 +0s; put +1s; kill 1; start 2,3; stop 3; damage-entry 1; start 1; complete 1,2"},
 	// A removed member of another history reports a commit index that the real cluster never reaches.
 	{"removed-stranger", "late: unmount all; remove 2"},
+	// Two removed members return on copies from before their removal, and are a majority of those copies' voters.
+	{"removed-and-reverted", "grown tiny: remove 3; remove 2; revert 2,3; refuses 2,3; complete 1"},
 	// Only one member is restored or forced, and the other disks are emptied.
 	{"restored-alone", "fresh: stop all; restore 2; wipe 1,3; start all; refuses all; restore 1,3; serves all"},
 	{"forced-alone", "fresh: stop all; force 2; stop 2; wipe 1,3; start 1,3 +100ms; start 2; serves 2; refuses 1,3"},
