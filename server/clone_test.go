@@ -40,7 +40,11 @@ func TestCloneBesideRunningCluster(t *testing.T) {
 			t.Fatalf("as %v: %v", listed, err)
 		}
 	}
-	cfg.InitialAdvertisePeerURLs = peer
+	cfg.InitialAdvertisePeerURLs, cfg.AdvertiseClientURLs = peer, production.configs[2].AdvertiseClientURLs
+	if err := startError(cfg); !errors.Is(err, recovery.ErrForceRefused) {
+		t.Fatalf("at a member's client URL: %v", err)
+	}
+	cfg.AdvertiseClientURLs = client
 	staging := &cluster{t: t, configs: []Config{cfg}, members: make([]*Server, 1)}
 	var clusterID uint64
 	for round, force := range []bool{true, true, false, true} {

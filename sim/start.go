@@ -140,7 +140,7 @@ func (p process) Reach(url string) (*host.Host, error) {
 }
 
 // Callers returns nothing, because the operators of this world keep --initial-cluster current.
-func (p process) Callers() []string { return nil }
+func (p process) Callers() []transport.Hello { return nil }
 
 // attendAfter is how long a member waits in recovery.Start before an operator looks at it.
 const attendAfter = 6 * time.Second

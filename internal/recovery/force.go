@@ -61,7 +61,7 @@ func (s *starter) force() error {
 	responses := s.host.Survey(s.set.Others)
 	if urls := s.quorumOfOthers(&st, responses); len(urls) > 0 {
 		err := fmt.Errorf("%w (%s); nothing was changed. Remove the flag, or stop the other members first. "+
-			"To clone the cluster from a copy, use a --name and --initial-advertise-peer-urls that no member has", ErrForceRefused, strings.Join(urls, ", "))
+			"To clone the cluster from a copy, use a --name, --initial-advertise-peer-urls and --advertise-client-urls that no member has", ErrForceRefused, strings.Join(urls, ", "))
 		if s.unlisted(st.Config.Config, responses) {
 			return UnlistedCopy{err}
 		}
@@ -109,7 +109,8 @@ func (s *starter) quorumOfOthers(st *raft.Status, responses []Response) (running
 	return running
 }
 
-// unlisted reports whether this process's name and address differ from those of all known members.
+// unlisted reports whether this process's name and addresses differ from those of all known members. A
+// member that was only started with the wrong flags would serve the cluster's clients as a clone.
 func (s *starter) unlisted(config raft.Configuration, responses []Response) bool {
 	var known []ListedMember
 	for _, m := range config.Members {
@@ -120,7 +121,7 @@ func (s *starter) unlisted(config raft.Configuration, responses []Response) bool
 	}
 	return !slices.ContainsFunc(known, func(m ListedMember) bool {
 		same, _ := s.host.SameURLs(s.set.URLs, m.PeerURLs) // a name without an address leads to no member
-		return same || overlap(s.set.URLs, m.PeerURLs) || m.Name == s.set.Name
+		return same || overlap(s.set.URLs, m.PeerURLs) || m.Name == s.set.Name || overlap(s.set.ClientURLs, m.ClientURLs)
 	})
 }
 

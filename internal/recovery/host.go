@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -18,6 +19,7 @@ type Settings struct {
 	// --initial-cluster. Listed is all of --initial-cluster: sorted URLs by name.
 	URLs, Others []string
 	Listed       map[string][]string
+	ClientURLs   []string // advertised
 
 	Existing    bool // --initial-cluster-state=existing
 	Force       bool // --force-new-cluster
@@ -42,9 +44,8 @@ type Host interface {
 	Report(reason.Condition)
 	// Listen responds to peers from w, at this member's peer URLs, until stop has returned.
 	Listen(w Waiting) (stop func(), err error)
-	// Callers returns the URLs of the peers in this cluster that have dialed the listening member.
-	// They may have moved since the disk was written.
-	Callers() []string
+	// Callers returns the last Hello of each peer in this cluster that has dialed the listening member.
+	Callers() []transport.Hello
 	// SameURLs reports whether two lists of URLs lead to the same addresses. The error
 	// wraps ErrUnresolved if a host name has no address yet.
 	SameURLs(a, b []string) (bool, error)

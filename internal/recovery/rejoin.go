@@ -3,6 +3,7 @@ package recovery
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/reason"
@@ -40,6 +41,8 @@ type rejoin struct {
 	reread    rereadTimer
 	// obstacle is why the last tryResume did not continue from this disk.
 	obstacle error
+	// resumeDue is when all voters will have waited for resumePause; 0 while a voter is missing.
+	resumeDue time.Duration
 }
 
 // getHelp returns nil once the disk is repaired or can continue, or is ready for a new WAL that the
@@ -168,7 +171,9 @@ var errOtherData = errors.New("the other members belong to a different cluster")
 func (r *rejoin) untilHelped() (repaired bool, err error) {
 	r.report(nil)
 	for counted := r.host.Now(); ; { // counted: when the cluster last didn't claim another process
-		r.addOthers(r.host.Callers())
+		for _, hello := range r.host.Callers() { // peers may have moved since the disk was written
+			r.addOthers(strings.Split(hello.URLs, ","))
+		}
 		var missing error
 		if r.mayRepair() {
 			if repaired, missing, err = r.log.repair.fetch(); repaired || err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -171,7 +172,7 @@ func (*repairHost) Listen(Waiting) (func(), error)       { return func() {}, nil
 func (*repairHost) SameURLs(a, b []string) (bool, error) { return slices.Equal(a, b), nil }
 func (*repairHost) Members(string) (Roster, error)       { return Roster{}, ErrNoQuorum }
 func (*repairHost) Readmit(string, Readmission) error    { return ErrNoQuorum }
-func (*repairHost) Callers() []string                    { return nil }
+func (*repairHost) Callers() []transport.Hello           { return nil }
 func (*repairHost) Explain(string)                       {}
 
 func (h *repairHost) Survey(urls []string) (responses []Response) {

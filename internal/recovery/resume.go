@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
@@ -27,7 +28,7 @@ type Standing struct {
 	// Reverted: a peer has found this disk to be an older copy.
 	Reverted bool
 	Last     raft.EntryID
-	// Acknowledged is the highest position in the disk's peer marks.
+	// Acknowledged is the highest position in the disk's peer marks, or that a peer has reported as committed.
 	Acknowledged raft.EntryID
 	// Term is the highest term on the disk, including the peer marks.
 	Term raft.Term
@@ -94,11 +95,19 @@ func (r *rejoin) tryResume(survey []Response) (resumed bool, err error) {
 		h := r.waitingAt(m, survey)
 		if h == nil {
 			r.obstacle = fmt.Errorf("%w: member %v does not wait at %s with intact data; start or upgrade it, or restart it if it has been serving", errNoResume, m.ID, m.Address)
+			r.resumeDue = 0
 			return false, nil
 		}
 		disks = append(disks, h)
 	}
+	if changed, err := r.hearCallers(); changed {
+		return false, err // the next survey includes the change
+	}
 	if r.obstacle = r.checkDisks(disks); r.obstacle != nil {
+		return false, nil
+	}
+	if r.resumeDue = cmp.Or(r.resumeDue, r.host.Now()+resumePause); r.host.Now() < r.resumeDue {
+		r.obstacle = fmt.Errorf("%w: waiting briefly for running members that the disks don't list", errNoResume)
 		return false, nil
 	}
 	if confirmed, err := r.confirmAddress(); !confirmed {
@@ -109,6 +118,30 @@ func (r *rejoin) tryResume(survey []Response) (resumed bool, err error) {
 		return false, err
 	}
 	return true, r.untilRoom(func() error { return r.resume(rec, st.Config.Config, disks) })
+}
+
+// resumePause gives every running process the time to dial the waiting members, and gives those members the
+// time to pass on what they have heard.
+const resumePause = 3 * time.Second
+
+// hearCallers adds the commits that running processes have reported to this member's Standing. A member that was
+// added or has moved since the disks were copied may hold later writes, although no disk lists its address.
+func (r *rejoin) hearCallers() (changed bool, err error) {
+	for _, hello := range r.host.Callers() {
+		if h, _ := DecodeHistory(hello.History); h != nil && h.Lineage == r.log.history.Lineage {
+			r.peersCommitted = laterEnd(r.peersCommitted, h.Commit)
+		}
+	}
+	if compareEnds(r.peersCommitted, r.log.standing.Acknowledged) <= 0 {
+		return false, nil
+	}
+	r.log.standing.Acknowledged = r.peersCommitted
+	r.obstacle = fmt.Errorf("%w: a running member has reported entry %v as committed", errNoResume, r.peersCommitted)
+	return true, r.listen(r.told)
+}
+
+func laterEnd(a, b raft.EntryID) raft.EntryID {
+	return slices.MaxFunc([]raft.EntryID{a, b}, compareEnds)
 }
 
 var errNoResume = errors.New("the cluster can't continue from reverted disks yet")
@@ -142,7 +175,7 @@ func (r *rejoin) checkDisks(disks []*History) error {
 		case !slices.Contains(voters, st.ID) || slices.ContainsFunc(voters, func(v raft.NodeID) bool { return !slices.Contains(own.Voters, v) }):
 			return fmt.Errorf("%w: the disk of member %v lists other voters. %s", errNoResume, id, r.howToRecover())
 		case compareEnds(h.Standing.Acknowledged, own.Last) > 0:
-			return fmt.Errorf("%w: member %v knows that entry %v was acknowledged, but the most advanced disk ends at entry %v. Mount a newer disk if there is one. %s",
+			return fmt.Errorf("%w: member %v knows that entry %v was acknowledged, but the most advanced disk ends at entry %v. Mount a newer disk, or look for a running member that has the entry. %s",
 				errNoResume, id, h.Standing.Acknowledged, own.Last, r.howToRecover())
 		}
 	}

@@ -6,23 +6,37 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
 // revertedHost has members 2 and 3 wait with older disks. Their summaries pass through the codec.
 type revertedHost struct {
 	*repairHost
-	own       *History // at member 1's address
-	elsewhere bool     // this process doesn't have that address
-	condition reason.Condition
+	own         *History // at member 1's address
+	elsewhere   bool     // this process doesn't have that address
+	condition   reason.Condition
+	callers     []transport.Hello
+	now, giveUp time.Duration
 }
 
 func newRevertedHost(t *testing.T, log testLog) *revertedHost {
 	return &revertedHost{repairHost: newRepairHost(t, []storedMember{committed(log[:12]), committed(log[:15])})}
+}
+
+func (h *revertedHost) Now() time.Duration         { return h.now }
+func (h *revertedHost) Callers() []transport.Hello { return h.callers }
+
+func (h *revertedHost) Sleep(d time.Duration) error {
+	if h.now += d; h.now > h.giveUp {
+		return errStillWaiting
+	}
+	return nil
 }
 
 func (h *revertedHost) Report(c reason.Condition) { h.condition = c }
@@ -55,7 +69,7 @@ func (h *revertedHost) Survey(urls []string) (responses []Response) {
 
 func (h *revertedHost) start(fs disk.FS) (*Started, error) {
 	cfg := repairConfig(fs, 1)
-	cfg.RevisionFloor = 5000
+	cfg.RevisionFloor, h.giveUp = 5000, h.now+3*resumePause
 	return Start(h, Settings{URLs: []string{"http://n1"}}, cfg)
 }
 
@@ -88,6 +102,9 @@ func TestResumeIsRefused(t *testing.T) {
 		{"does not respond at the listed address", func(h *revertedHost, _ *damagedLog) { h.elsewhere = true }},
 		{"member 3 has the most advanced disk", func(_ *revertedHost, l *damagedLog) { l.standing.Last.Index = 21 }},
 		{"was acknowledged", func(_ *revertedHost, l *damagedLog) { l.standing.Acknowledged = raft.EntryID{Term: 2, Index: 21} }},
+		{"was acknowledged", func(h *revertedHost, _ *damagedLog) { // by a member that no disk lists
+			h.callers = []transport.Hello{{From: 4, History: (&History{Lineage: 7, Commit: raft.EntryID{Term: 2, Index: 21}}).Encode()}}
+		}},
 		{"lists other voters", func(_ *revertedHost, l *damagedLog) { l.standing.Voters = []raft.NodeID{1, 2, 3, 4} }},
 		{"lists other voters", func(_ *revertedHost, l *damagedLog) { l.standing.Voters = []raft.NodeID{2, 3} }},
 		{"another history", func(_ *revertedHost, l *damagedLog) { l.history.Commit.Term = 1 }}, // equal stamps

@@ -27,6 +27,8 @@ type revertedPeers struct {
 	due time.Duration // of the next requests
 	// first has the first Hello of each peer since this member's start.
 	first []contact
+	// committed is the last entry that any process of this history has reported as committed.
+	committed raft.EntryID
 }
 
 func (p *revertedPeers) remember(accepted []contact) {
@@ -71,7 +73,7 @@ func (m *Monitor) checkReverted(self *Self, a *Actions) {
 	case p.due == 0 || st.Leader != 0 || HistoryOf(st).newcomer() || !votes || m.set.NeverRejoin:
 		p.ids, p.due = nil, self.Now+revertedPause
 	case leaveNoQuorum(p.ids, &st.Config.Config) && m.justStarted(self):
-		if err := SaveNote(m.cfg.FS, path.Join(m.cfg.Dir, readmissionFile), readmission{PeersReverted: true}); err != nil {
+		if err := SaveNote(m.cfg.FS, path.Join(m.cfg.Dir, readmissionFile), readmission{PeersReverted: true, Committed: p.committed}); err != nil {
 			p.ids = nil // the disk may be full; the next responses repeat the attempt
 			return
 		}

@@ -33,6 +33,8 @@ type readmission struct {
 	Peers []string `json:"peers,omitempty"`
 	// PeersReverted makes the next start check whether reverted peers leave no quorum (see awaitResume).
 	PeersReverted bool `json:"peers_reverted,omitempty"`
+	// Committed accompanies PeersReverted: the last entry that any peer had reported as committed.
+	Committed raft.EntryID `json:"committed,omitzero"`
 }
 
 // begin sets what is in the directories aside, and takes the identity with which the

@@ -45,6 +45,8 @@ type starter struct {
 	resumed string
 	// peersReverted: the previous process exited with errPeersReverted.
 	peersReverted bool
+	// peersCommitted is the last entry that a peer has reported as committed, then or since.
+	peersCommitted raft.EntryID
 	// unidentified: the superblock was unreadable when the member's identity was needed.
 	unidentified bool
 }
@@ -152,7 +154,7 @@ func (s *starter) identify() error {
 	case r.Accepted: // an earlier start was interrupted
 		return s.begin(r)
 	case !empty:
-		s.peersReverted = r.PeersReverted
+		s.peersReverted, s.peersCommitted = r.PeersReverted, r.Committed
 		return s.fromData()
 	case s.set.Existing && len(r.Peers) == 0:
 		return s.join()

@@ -82,6 +82,7 @@ func (m *Monitor) meet(self *Self, peer transport.Hello, history *History) (cont
 	if _, listed := self.Raft.Config.Config.Find(peer.From); history != nil && (listed && own.newcomer() || commonPast(own, history)) {
 		report.Commit, report.RevisionFloor = history.Commit, history.RevisionFloor
 		report.Resumed, m.metOwnHistory = history.resumedSince(own), true
+		m.reverted.committed = laterEnd(m.reverted.committed, history.Commit)
 	}
 	return c, report
 }

@@ -94,11 +94,11 @@ func (p *process) callers() []*process {
 	})
 }
 
-func (p *process) Callers() (urls []string) {
+func (p *process) Callers() (hellos []transport.Hello) {
 	for _, q := range p.callers() {
-		urls = append(urls, q.address())
+		hellos = append(hellos, q.Hello(raft.NodeID(p.volume.Member)))
 	}
-	return urls
+	return hellos
 }
 
 func (p *process) Hello(to raft.NodeID) transport.Hello {

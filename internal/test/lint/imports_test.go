@@ -95,7 +95,7 @@ var rules = map[string]rule{
 		"questions between members, and what of its log and snapshots one gives another; it knows the one that answers through an interface"},
 	"server/internal/datadir": {[]string{"internal/recovery", "internal/disk", "raft", "wal", "server/replica", "server/interchange", "server/internal/machine", xxhash, protobuf},
 		"ties the folder that etcd's scripts know to the data; it reads no settings and opens no member"},
-	"server/internal/identity": {[]string{"internal/portmux", "internal/recovery", "internal/reason", "raft", "wal", "snapshot", "server/replica", "server/discovery", "server/internal/settings", "server/internal/logging", "server/internal/peerhttp", "internal/disk"},
+	"server/internal/identity": {[]string{"transport", "internal/portmux", "internal/recovery", "internal/reason", "raft", "wal", "snapshot", "server/replica", "server/discovery", "server/internal/settings", "server/internal/logging", "server/internal/peerhttp", "internal/disk"},
 		"finds out who a member is, before it runs"},
 	"server/internal/upkeep": {[]string{"raft", "mvcc", "server/state", "server/replica", "server/api", "server/internal/settings", "server/internal/peerhttp"}, "acts on the member through a handful of methods"},
 	"server/internal/budget": {[]string{grpc}, "counts bytes; what they are for is not its affair"},

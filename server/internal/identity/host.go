@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"
 	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/transport"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -73,7 +74,7 @@ func (h host) Listen(w recovery.Waiting) (stop func(), err error) {
 	}, nil
 }
 
-func (h host) Callers() []string { return h.callers.URLs() }
+func (h host) Callers() []transport.Hello { return h.callers.Hellos() }
 
 func (h host) SameURLs(a, b []string) (bool, error) {
 	ctx, cancel := context.WithTimeout(h.ctx, lookupTimeout)

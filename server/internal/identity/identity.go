@@ -40,7 +40,8 @@ func (f Finder) Prepare(fs disk.FS) (recovery.Settings, error) {
 	return recovery.Settings{
 		Name: set.Name, Token: set.InitialClusterToken,
 		URLs: settings.URLStrings(set.AdvertisePeer), Others: set.OtherPeerURLs, Listed: set.PeerURLs,
-		Existing: set.Existing, Force: set.ForceNewCluster, NeverRejoin: set.Rejoin == settings.RejoinNever,
+		ClientURLs: settings.URLStrings(set.AdvertiseClient),
+		Existing:   set.Existing, Force: set.ForceNewCluster, NeverRejoin: set.Rejoin == settings.RejoinNever,
 		LearnersMax: set.MaxLearners, RejoinPauses: set.Seams.RejoinPauses,
 	}, err
 }

@@ -38,21 +38,22 @@ type Callers struct {
 // caller is a URL that a Hello has advertised.
 type caller struct {
 	url    string
+	hello  transport.Hello
 	ours   bool      // the Hello had this member's cluster ID
 	failed time.Time // of the last direct request, if that request has failed
 	conns  chan net.Conn
 }
 
-// URLs returns the peer URLs that members of this cluster have advertised.
-func (c *Callers) URLs() (urls []string) {
+// Hellos returns the last Hello for each peer URL that a member of this cluster has advertised.
+func (c *Callers) Hellos() (hellos []transport.Hello) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, caller := range c.callers {
 		if caller.ours {
-			urls = append(urls, caller.url)
+			hellos = append(hellos, caller.hello)
 		}
 	}
-	return urls
+	return hellos
 }
 
 func (c *Callers) find(url string) *caller {
@@ -123,7 +124,8 @@ func (c *Callers) offer(conn net.Conn, hello *transport.Hello, ours bool) bool {
 			found = &caller{url: u, conns: make(chan net.Conn)}
 			c.callers = append(c.callers[max(0, len(c.callers)-raft.MembersMax+1):], found)
 		}
-		if found.ours = ours; !hello.Duplex || hello.Snapshot || hello.EndOnly {
+		found.ours, found.hello = ours, *hello
+		if found.hello.URLs = u; !hello.Duplex || hello.Snapshot || hello.EndOnly {
 			continue
 		}
 		select {

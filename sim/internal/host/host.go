@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/transport"
 )
 
 // World is the simulation as one process sees it.
@@ -26,7 +27,7 @@ type World interface {
 	// are dropped in either direction, and ErrNobody if no process is there.
 	Reach(url string) (*Host, error)
 	// Callers implements recovery.Host.
-	Callers() []string
+	Callers() []transport.Hello
 }
 
 // Errors of World.Reach. A request fails at once with ErrNobody, and after its timeout with
@@ -111,7 +112,7 @@ func (t *task) Listen(w recovery.Waiting) (stop func(), err error) {
 	return func() { t.host.waiting = nil }, nil
 }
 
-func (t *task) Callers() []string { return t.host.world.Callers() }
+func (t *task) Callers() []transport.Hello { return t.host.world.Callers() }
 
 // SameURLs compares text: simulated hosts have one name each.
 func (t *task) SameURLs(a, b []string) (bool, error) {
