@@ -137,7 +137,10 @@ func (r *rejoin) hearCallers() (changed bool, err error) {
 	}
 	r.log.standing.Acknowledged = r.peersCommitted
 	r.obstacle = fmt.Errorf("%w: a running member has reported entry %v as committed", errNoResume, r.peersCommitted)
-	return true, r.listen(r.told)
+	// That member may close its data too, and then sends no Hello to a restarted process.
+	note := r.note
+	note.PeersReverted, note.Committed = r.peersReverted, r.peersCommitted
+	return true, errors.Join(r.saveReadmission(note), r.listen(r.told))
 }
 
 func laterEnd(a, b raft.EntryID) raft.EntryID {

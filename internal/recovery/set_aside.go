@@ -33,7 +33,7 @@ type readmission struct {
 	Peers []string `json:"peers,omitempty"`
 	// PeersReverted makes the next start check whether reverted peers leave no quorum (see awaitResume).
 	PeersReverted bool `json:"peers_reverted,omitempty"`
-	// Committed accompanies PeersReverted: the last entry that any peer had reported as committed.
+	// Committed is the last entry that any peer has reported as committed (see hearCallers).
 	Committed raft.EntryID `json:"committed,omitzero"`
 }
 
