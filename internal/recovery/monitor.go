@@ -75,7 +75,10 @@ var ErrWithdrawn = errors.New("this member has stopped serving")
 
 func newMonitor(s *starter, forceIgnored bool) *Monitor {
 	r := s.result.Replica
-	return &Monitor{set: s.set, cfg: s.cfg, dirs: s.dirArguments(), boot: r.Recovered().Boot, nonce: r.Core.Nonce(), forceIgnored: forceIgnored, resumed: s.resumed}
+	return &Monitor{
+		set: s.set, cfg: s.cfg, dirs: s.dirArguments(), boot: r.Recovered().Boot, nonce: r.Core.Nonce(),
+		forceIgnored: forceIgnored, resumed: s.resumed, reverted: revertedPeers{committed: s.peersCommitted},
+	}
 }
 
 // Tick reacts to the contacts since the last call.

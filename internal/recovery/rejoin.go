@@ -3,7 +3,6 @@ package recovery
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/reason"
@@ -171,9 +170,7 @@ var errOtherData = errors.New("the other members belong to a different cluster")
 func (r *rejoin) untilHelped() (repaired bool, err error) {
 	r.report(nil)
 	for counted := r.host.Now(); ; { // counted: when the cluster last didn't claim another process
-		for _, hello := range r.host.Callers() { // peers may have moved since the disk was written
-			r.addOthers(strings.Split(hello.URLs, ","))
-		}
+		r.hearCallers()
 		var missing error
 		if r.mayRepair() {
 			if repaired, missing, err = r.log.repair.fetch(); repaired || err != nil {

@@ -100,7 +100,7 @@ func (r *rejoin) tryResume(survey []Response) (resumed bool, err error) {
 		}
 		disks = append(disks, h)
 	}
-	if changed, err := r.hearCallers(); changed {
+	if changed, err := r.publishCommitted(); changed {
 		return false, err // the next survey includes the change
 	}
 	if r.obstacle = r.checkDisks(disks); r.obstacle != nil {
@@ -124,14 +124,19 @@ func (r *rejoin) tryResume(survey []Response) (resumed bool, err error) {
 // time to pass on what they have heard.
 const resumePause = 3 * time.Second
 
-// hearCallers adds the commits that running processes have reported to this member's Standing. A member that was
-// added or has moved since the disks were copied may hold later writes, although no disk lists its address.
-func (r *rejoin) hearCallers() (changed bool, err error) {
+// hearCallers notes the addresses and commits of the running processes that dial this member. A member that
+// was added or has moved since the disks were copied may hold later writes, although no disk lists its address.
+func (r *rejoin) hearCallers() {
 	for _, hello := range r.host.Callers() {
-		if h, _ := DecodeHistory(hello.History); h != nil && h.Lineage == r.log.history.Lineage {
+		r.addOthers(strings.Split(hello.URLs, ","))
+		if h, _ := DecodeHistory(hello.History); h != nil && r.log.standing != nil && h.Lineage == r.log.history.Lineage {
 			r.peersCommitted = laterEnd(r.peersCommitted, h.Commit)
 		}
 	}
+}
+
+// publishCommitted adds the peers' commits to this member's Standing.
+func (r *rejoin) publishCommitted() (changed bool, err error) {
 	if compareEnds(r.peersCommitted, r.log.standing.Acknowledged) <= 0 {
 		return false, nil
 	}

@@ -98,6 +98,7 @@ func (s *starter) awaitResume() (err error) {
 	}
 	defer func() { err = errors.Join(err, r.close()) }()
 	for listening := false; r.log.standing != nil; listening = true {
+		r.hearCallers()
 		survey := s.host.Survey(s.set.Others)
 		if !leaveNoQuorum(r.revertedIn(survey), &r.log.status.Config.Config) {
 			return nil

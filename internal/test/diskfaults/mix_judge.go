@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -27,6 +28,8 @@ import (
 //  2. If a quorum has sound disks, or damaged records are all that is wrong and another disk has each, all members are
 //     voters again within a minute, and nobody types anything. None of the sound members ends, and no member ends for a
 //     copy of its disk.
+//     The exception is a copy that has taken over while its member was down: the operator stops that copy, and the
+//     member may have to rejoin.
 //  3. Else either the same happens, or nobody serves, a log names the command, and the documented steps bring all back
 //     with what the best disk held.
 //  4. A member that rejoins with a new WAL keeps its old data under set-aside.
@@ -49,6 +52,9 @@ func (r *mixRound) judge(ctx context.Context) (outcome string, err error) {
 		_, lie := r.look(ctx, expected, r.besideUnforced())
 		if lie != nil {
 			return "", lie
+		}
+		if err := r.stopUsurpers(); err != nil {
+			return "", err
 		}
 		complete, lie := r.look(ctx, expected, r.cluster.Members)
 		if lie != nil {
@@ -103,6 +109,28 @@ func (r *mixRound) besideUnforced() (all []*proc.Member) {
 		}
 	}
 	return all
+}
+
+// usurped reports whether an unforced copy of a member has served in the member's place.
+func (r *mixRound) usurped(member int) bool {
+	duplicate := r.beside.Members[member]
+	return slices.Contains(r.besideUnforced(), duplicate) && logged(duplicate, "ready to serve client requests")
+}
+
+// stopUsurpers kills the copies that have taken over. A member that ran all along must not have lost its place.
+func (r *mixRound) stopUsurpers() error {
+	for i, duplicate := range r.beside.Members {
+		switch {
+		case !r.usurped(i) || !duplicate.Running():
+		case r.members[i].fate == runsOn:
+			return fmt.Errorf("a duplicate has served although %s was running", duplicate.Name)
+		default:
+			if err := duplicate.Kill(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // look reads from each process alone, and returns how many serve. It is an error if one serves without a key.
@@ -207,6 +235,7 @@ func (r *mixRound) nobodyEnded(manager serviceManager) error {
 	for i, m := range r.cluster.Members {
 		f := r.members[i].fate
 		switch {
+		case r.usurped(i):
 		case logged(m, "another process runs as this member"):
 			return fmt.Errorf("%s exited because of a duplicate started from its disk copy", m.Name)
 		case r.mustComeBack() && (f == runsOn || f == kept) && manager.starts[m] > 0:
