@@ -245,9 +245,16 @@ func (p *peer) reports(condition func(Standing) bool) bool {
 	return len(duplex) > 0 && !slices.ContainsFunc(duplex, func(c *Conn) bool { return !condition(c.theirs) })
 }
 
+// SawLaterState ends the one obstacle that vouching would make worse: Raft would disown the process.
+const SawLaterState = "has seen a later state of this data directory"
+
 // obstacle returns why this process can't claim its identity, or "".
 func (t *Table) obstacle(witnesses []*peer) string {
 	vacant := true
+	outdated := slices.IndexFunc(witnesses, func(p *peer) bool { return p.reports(func(s Standing) bool { return s.Verdict == Outdated }) })
+	if outdated >= 0 {
+		return fmt.Sprintf("member %v %s", witnesses[outdated].id, SawLaterState)
+	}
 	for _, p := range witnesses {
 		verdict := func(v Verdict) bool { return p.reports(func(s Standing) bool { return s.Verdict == v }) }
 		switch {
@@ -257,8 +264,6 @@ func (t *Table) obstacle(witnesses []*peer) string {
 			return fmt.Sprintf("voter %v accepts only a process that it can dial", p.id)
 		case verdict(Rival):
 			return fmt.Sprintf("member %v is connected to another process with this member's ID", p.id)
-		case verdict(Outdated):
-			return fmt.Sprintf("member %v has seen a later state of this data directory", p.id)
 		case !verdict(NoRival):
 			return fmt.Sprintf("member %v is still dialing this member's address", p.id)
 		case !p.reports(func(s Standing) bool { return s.Voters == t.digest(t.self) }):

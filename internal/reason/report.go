@@ -38,6 +38,8 @@ type Link struct {
 	Via string `json:"via_id,omitempty"`
 	// Error is why this member can't dial the peer, if that is known.
 	Error string `json:"error,omitempty"`
+	// UnlistedURL is where this member has dialed the peer, if the cluster doesn't list that URL.
+	UnlistedURL string `json:"unlisted_url,omitempty"`
 }
 
 // Alarm is an active alarm. Member may be empty, or the ID of a former member.

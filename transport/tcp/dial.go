@@ -123,6 +123,9 @@ func (t *Transport) open(ctx context.Context, id raft.NodeID, u string, use purp
 		return nil, err
 	}
 	c, err := t.greet(ctx, conn, id, use)
+	if torn(err) && !peering.IsTLS(u) {
+		err = fmt.Errorf("%w (if the member has changed to https, update its peer URL)", err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("tcp: %s: %w", u, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -134,6 +135,21 @@ func TestOneNeighborIsEnough(t *testing.T) {
 		m[0].awaitPath(m[2], transport.PathOutbound)
 		m[1].await("the end of the relayed connections", func() bool { return len(m[1].relaying) == 0 })
 	})
+}
+
+// Members 1 and 3 have changed to https, but are still listed with http.
+func TestRelayBetweenMembersThatChangedToTLS(t *testing.T) {
+	secure, _ := withTLS(t)
+	all := []*member{start(t, 1, "https://127.0.0.1:0", secure, with(func(c *Config) { c.Vouched = true })), start(t, 2, loopback), start(t, 3, "https://127.0.0.1:0", secure)}
+	var listed []*member
+	for _, m := range all {
+		m.config.Advertise = []string{m.url}
+		listed = append(listed, &member{id: m.id, url: strings.Replace(m.url, "https", "http", 1)})
+	}
+	for _, m := range all {
+		m.peers(listed...)
+	}
+	all[0].say(all[2], "a request")
 }
 
 func TestRelayRefusesRequests(t *testing.T) {

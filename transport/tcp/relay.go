@@ -85,10 +85,14 @@ func (l *link) tryRelays() (needed bool) {
 }
 
 // dialRelayed opens a byte stream to a peer through another member. It uses TLS, and verifies the
-// peer's certificate, if the peer has a listed URL with TLS.
+// peer's certificate, if the peer has a listed URL with TLS. So does a member that advertises only TLS:
+// both members may have changed to TLS before the configuration has.
 func (t *Transport) dialRelayed(ctx context.Context, to, via raft.NodeID) (net.Conn, error) {
 	listed := t.route(to).Listed
 	secure := slices.IndexFunc(listed, peering.IsTLS)
+	if secure < 0 && len(listed) > 0 && t.config.ListenTLS != nil && peering.OnlyTLS(t.config.Advertise) {
+		secure = 0
+	}
 	conn, err := t.openLeg(ctx, via, peering.Tunnel{Op: peering.Relay, To: to, Secure: secure >= 0})
 	if err != nil || secure < 0 {
 		return conn, err

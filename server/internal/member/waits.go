@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/peering"
 	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
@@ -35,10 +36,19 @@ func (m *Member) Report() reason.Report {
 	}
 	for _, l := range m.Links() {
 		report.Links = append(report.Links, reason.Link{
-			Peer: optionalID(uint64(l.ID)), Path: l.Path.String(), Via: optionalID(uint64(l.Via)), Error: l.LastError,
+			UnlistedURL: unlistedURL(&st.Raft, l),
+			Peer:        optionalID(uint64(l.ID)), Path: l.Path.String(), Via: optionalID(uint64(l.Via)), Error: l.LastError,
 		})
 	}
 	return report
+}
+
+// unlistedURL returns the URL at which a peer was dialed, unless the configuration lists that URL.
+func unlistedURL(st *raft.Status, l tcp.PeerStats) string {
+	if m, listed := st.Config.Config.Find(l.ID); listed && l.Connected && !slices.Contains(strings.Split(m.Address, ","), l.URL) {
+		return l.URL
+	}
+	return ""
 }
 
 var alarmCodes = map[state.AlarmKind]reason.Code{
@@ -116,6 +126,10 @@ func (m *Member) unconfirmed() string {
 	obstacle := m.driver.network.Unconfirmed()
 	if obstacle == "" {
 		return ""
+	}
+	if strings.HasSuffix(obstacle, peering.SawLaterState) {
+		return fmt.Sprintf("no peer has reached this member at its listed peer URL, and %s. Stop this process if it runs on a copy. "+
+			"Otherwise the member must rejoin: make that URL reachable, or run `holdfast member update` through a member that has a quorum", obstacle)
 	}
 	return fmt.Sprintf("no peer has reached this member at its listed peer URL, and %s. Make that URL reachable, or start the missing voters. "+
 		"If this member has moved and the others have a quorum, run `holdfast member update` through one of them. "+

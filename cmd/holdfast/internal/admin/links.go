@@ -118,6 +118,31 @@ func linkFindings(rows []memberStatus) (findings []Finding) {
 			Headline: fmt.Sprintf("link %s is %s", l.name(), l.state()), Cause: cmp.Or(strings.Join(l.errors, "; "), unreachable), Next: next,
 		})
 	}
+	return append(findings, unlistedFindings(rows)...)
+}
+
+// unlistedFindings warns about members that peers reach only at an address which a restart makes them forget.
+func unlistedFindings(rows []memberStatus) (findings []Finding) {
+	var reports []reason.Link
+	for _, r := range rows {
+		reports = append(reports, r.Links...)
+	}
+	for i := range rows {
+		r := &rows[i]
+		at := slices.IndexFunc(reports, func(l reason.Link) bool { return l.Peer == r.ID && l.UnlistedURL != "" })
+		if at < 0 {
+			continue
+		}
+		url := cli.Visible(reports[at].UnlistedURL)
+		next := "start more members; the peer URL can be updated once the cluster has a quorum"
+		if hasQuorum(rows) {
+			next = fmt.Sprintf("restart %s at its listed URL, or run: holdfast member update %s --peer-urls %s", r.label(), cli.Quoted(r.label()), cli.Quoted(url))
+		}
+		findings = append(findings, Finding{
+			Headline: fmt.Sprintf("%s is not at its listed peer URL", r.label()), Next: next,
+			Cause: fmt.Sprintf("peers reach it at %s instead of %s, and may not find it after restarts", url, r.peerAddress()),
+		})
+	}
 	return findings
 }
 

@@ -36,6 +36,10 @@ func TestLinksAreWarnings(t *testing.T) {
 			a: edits{leaderless, sees("2", "inbound", "", "")}, b: edits{leaderless}, c: edits{leaderless},
 			want: "if b has a new address: make sure that no copy of the member runs, and restart the member with --vouch-peer-url", never: "member update", fails: true,
 		},
+		"unlisted address": {
+			a:    edits{sees("2", "direct", "", ""), func(r *memberStatus) { r.Links[0].UnlistedURL = "http://new:2380" }},
+			want: "b is not at its listed peer URL\nholdfast member update b --peer-urls http://new:2380",
+		},
 		"relayed":       {a: edits{sees("2", "relayed", "3", "")}, want: "link a – b is relayed by c"},
 		"down":          {a: edits{sees("2", "direct", "", "")}, b: edits{sees("1", "down", "", "")}, want: "link a – b is down"},
 		"absent member": {a: edits{sees("2", "down", "", "")}, b: edits{silent(errors.New("refused"))}, want: "links: a – b down", never: "link a", fails: true},

@@ -17,8 +17,6 @@ const SetAside = "holdfast recover --set-aside DIR, where DIR is its --data-dir;
 const Vouch = "make sure that no copy of the member runs, and restart the member with --vouch-peer-url=URL; " +
 	"once the cluster serves, update its peer URLs and remove the flag"
 
-const ifMoved = "\nif this member has a new address, and the others have no quorum without it: " + Vouch
-
 // The two ways out for a member whose history is not that of its peers.
 const (
 	keepData       = "don't delete this member's data; holdfast check DIR shows its content once the member is stopped"
@@ -38,18 +36,19 @@ const startOrRecover = "start the others; if all are running and this persists, 
 
 // ByCode has the next step for each reason code. A line break separates alternatives.
 var ByCode = map[reason.Code]string{
-	reason.Starting:         "wait: no action is needed",
-	reason.CatchingUp:       "wait: no action is needed",
-	reason.Joining:          "wait: the member votes once it has caught up. Don't stop another member until then",
-	reason.NoLeader:         "start more of the other members; if they are running, check that they can reach each other's peer URLs" + ifMoved,
-	reason.AwaitingLeader:   "start the other members; if they are running, check that they can reach this member's peer URLs",
-	reason.PeersUnreachable: "start the other members; if they are running, check that this member can reach their peer URLs",
-	reason.PeersWaiting:     startOrRecover,
-	reason.PeerTLS:          "fix the errors shown in parentheses: check the --peer-… certificates and CAs, and the scheme (http or https) of the peer URLs, on this member and its peers",
-	reason.OtherCluster:     "check --endpoints and this member's --data-dir. If the others' cluster was restored or recovered, stop this member and run " + SetAside + "\n" + finishRestore,
-	reason.Refused:          "fix what the member reports, and start more of the other members",
-	reason.DiskStalled:      "check the disk: holdfast bench fsync measures its latency",
-	reason.DiskFull:         "free space on that disk; holdfast set-aside list DIR shows old data that the member keeps",
+	reason.Starting:       "wait: no action is needed",
+	reason.CatchingUp:     "wait: no action is needed",
+	reason.Joining:        "wait: the member votes once it has caught up. Don't stop another member until then",
+	reason.NoLeader:       "start more of the other members; if they are running, check that they can reach each other's peer URLs",
+	reason.AwaitingLeader: "start the other members; if they are running, check that they can reach this member's peer URLs",
+	reason.PeersUnreachable: "start the other members; if they are running, check that this member can reach their peer URLs" +
+		"\nif no member is at its listed peer URL any more: move one back, or see holdfast recover --help",
+	reason.PeersWaiting: startOrRecover,
+	reason.PeerTLS:      "fix the errors shown in parentheses: check the --peer-… certificates and CAs, and the scheme (http or https) of the peer URLs, on this member and its peers",
+	reason.OtherCluster: "check --endpoints and this member's --data-dir. If the others' cluster was restored or recovered, stop this member and run " + SetAside + "\n" + finishRestore,
+	reason.Refused:      "fix what the member reports, and start more of the other members",
+	reason.DiskStalled:  "check the disk: holdfast bench fsync measures its latency",
+	reason.DiskFull:     "free space on that disk; holdfast set-aside list DIR shows old data that the member keeps",
 	reason.MemoryFull: "delete keys and run etcdctl compact, or raise the memory limit of the members that are full; writes resume automatically" +
 		"\nif a member with enough memory is down: start it, so that a quorum has memory",
 	reason.DataDirRemoved: "if a quorum of the others is healthy: restart the member, and it rejoins" +
