@@ -3,6 +3,7 @@ package torture
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	lin "github.com/holdfast-db/holdfast/linearizability"
 )
@@ -15,6 +16,23 @@ type record struct {
 	Operations   []lin.Operation
 	Watchers     []*watcher
 	Members      []memberData
+}
+
+// pendingFor is longer than a member and the network can hold a request that its client has given up.
+const pendingFor = 30 * time.Second
+
+// pending returns the recent ambiguous writes whose values are not in the log. Such a write may still take effect in the
+// next round: a member forwards a request to each new leader until its own timeout, which is longer than the client's.
+func (r *record) pending(now int64) []lin.Operation {
+	applied := map[string]bool{}
+	for _, c := range r.Members[0].Log {
+		applied[c.KV.Value] = !c.Deleted
+	}
+	return slices.DeleteFunc(slices.Clone(r.Operations), func(op lin.Operation) bool {
+		requests := slices.Concat([]lin.Request{op.Request}, op.Request.Then, op.Request.Else)
+		return op.Response.Outcome != lin.Ambiguous || time.Duration(now-op.Call) > pendingFor ||
+			slices.ContainsFunc(requests, func(r lin.Request) bool { return r.Kind == lin.Put && applied[r.Value] })
+	})
 }
 
 // The checks in this file need no model of the store and no order of operations. They are short enough to be seen to be

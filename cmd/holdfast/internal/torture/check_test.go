@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	lin "github.com/holdfast-db/holdfast/linearizability"
 )
@@ -104,6 +105,25 @@ func TestEachCheckFindsItsFault(t *testing.T) {
 		}
 		if got := strings.Join(failed, ", "); got != c.fails {
 			t.Errorf("%s: failed %q, want %q", c.name, got, c.fails)
+		}
+	}
+}
+
+// Only a recent ambiguous write that has not taken effect may appear in the next round.
+func TestPendingWrites(t *testing.T) {
+	put := func(value string, call time.Duration, outcome lin.Outcome) lin.Operation {
+		return lin.Operation{Call: int64(call), Request: lin.Request{Kind: lin.Put, Key: "k", Value: value}, Response: lin.Response{Outcome: outcome}}
+	}
+	logOf := func(value string) []memberData {
+		return []memberData{{Log: []lin.Change{{KV: lin.KeyValue{Key: "k", Value: value}}}}}
+	}
+	first := &record{Members: logOf("applied"), Operations: []lin.Operation{
+		put("old", 0, lin.Ambiguous), put("acknowledged", time.Minute, lin.OK), put("applied", time.Minute, lin.Ambiguous), put("late", time.Minute, lin.Ambiguous),
+	}}
+	for _, value := range []string{"old", "acknowledged", "applied", "late"} {
+		err := checkNothingInvented(&record{Operations: first.pending(int64(time.Minute)), Members: logOf(value)})
+		if (err == nil) != (value == "late") {
+			t.Errorf("%s in the next round: %v", value, err)
 		}
 	}
 }

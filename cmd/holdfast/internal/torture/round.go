@@ -29,7 +29,7 @@ func (t *runner) oneRound(ctx context.Context, number int) (Round, error) {
 	t.rig.journal.round = number
 	events := len(t.rig.journal.all())
 	elections, _, _ := t.rig.observer.seen()
-	r := &record{}
+	r := &record{Operations: t.pending}
 	var err error
 	if r.Base, r.BaseRevision, err = readKeys(ctx, t.rig.clients.get(0, 0)); err != nil {
 		return out, err
@@ -61,6 +61,7 @@ func (t *runner) oneRound(ctx context.Context, number int) (Round, error) {
 	t.setPhase(number, "check")
 	checking := time.Now()
 	out.Checks, out.Failures = t.judge(number, r)
+	t.pending = r.pending(t.now())
 	out.CheckTook, out.Took = time.Since(checking), time.Since(begin)
 	return out, nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/pki/testca"
 	"github.com/holdfast-db/holdfast/internal/proc"
+	lin "github.com/holdfast-db/holdfast/linearizability"
 )
 
 // healTimeout bounds what follows a round's load: members start, catch up, watchers reach the end.
@@ -48,8 +49,9 @@ type runner struct {
 	config   Config
 	rig      *rig
 	start    time.Time
-	acks     atomic.Int64 // writes
-	lastTerm uint64       // the highest term of the last round
+	acks     atomic.Int64    // writes
+	lastTerm uint64          // the highest term of the last round
+	pending  []lin.Operation // see record.pending
 
 	mu     sync.Mutex // guards the fields below, which Status reads
 	round  int
