@@ -70,7 +70,8 @@ func TestAnswersAfterConnectionEnded(t *testing.T) {
 	b.peers(a)
 	a.peers(seen)
 	b.awaitWayBack(a)
-	a.await("the other connection", func() bool { return a.stats(2).Inbound })
+	a.awaitPath(b, transport.PathDirect)
+	b.awaitPath(a, transport.PathDirect)
 	p.mu.Lock()
 	p.target = "" // no dial succeeds
 	p.mu.Unlock()

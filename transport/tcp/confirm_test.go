@@ -26,6 +26,8 @@ func TestCopyIsRefused(t *testing.T) {
 		b.peers(a)
 		b.say(a, "the original")
 		a.say(b, "the answer")
+		a.awaitPath(b, transport.PathDirect)
+		b.awaitEvent("connected 1 boot 1")
 		links := b.counted("connected 1 boot 1")
 		copied := start(t, 2, loopback, boot(starts), nonce(13))
 		copied.config.Advertise = []string{copied.url}

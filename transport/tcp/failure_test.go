@@ -196,6 +196,7 @@ func TestFrozenLinkRecovers(t *testing.T) {
 			b.peers(a)
 			a.say(b, "before")
 			b.say(a, "before")
+			a.awaitPath(b, transport.PathDirect)
 			p.freeze(c.forth, c.back)
 			a.await("the loss", func() bool { return a.count("unreachable 2") > 0 && a.stats(2).Path == transport.PathInbound })
 			// The connection that b has dialed carries both directions.

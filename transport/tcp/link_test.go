@@ -27,6 +27,7 @@ func TestThreeMembersExchangeFrames(t *testing.T) {
 			}
 		}
 	}
+	a.awaitPath(b, transport.PathDirect)
 	stats := a.stats(2)
 	if !stats.Connected || !stats.Inbound || stats.Boot != 1 || stats.Incarnation != 200 || stats.URL != b.url {
 		t.Errorf("stats %+v", stats)

@@ -327,6 +327,7 @@ func TestTLS(t *testing.T) {
 	a, b := start(t, 1, "https://127.0.0.1:0", secure), start(t, 2, "https://127.0.0.1:0", secure)
 	a.peers(b)
 	b.peers(a)
+	a.awaitPath(b, transport.PathDirect)
 	a.say(b, "secret")
 	b.say(a, strings.Repeat("long secret", 10000))
 	b.AnswerNow(1, transport.AppendFrame(nil, transport.KindForwardReply, []byte("secret answer")))
