@@ -223,9 +223,7 @@ func TestHalfOpenConnectionEnds(t *testing.T) {
 	if took := time.Since(began); took < 900*time.Millisecond {
 		t.Errorf("closed after %v, the read timeout is 1 s", took)
 	}
-	if a.stats(3).Inbound {
-		t.Error("still counted as connected")
-	}
+	a.await("the end of the link", func() bool { return !a.stats(3).Inbound })
 }
 
 // TestSilentPeerIsDialledAgain: a peer that accepts a connection and never

@@ -254,6 +254,8 @@ func TestSetPeers(t *testing.T) {
 	// c goes.
 	c.peers(a)
 	c.say(a, "from c")
+	a.awaitPath(c, transport.PathDirect)
+	c.awaitPath(a, transport.PathDirect)
 	a.peers(moved)
 	c.await("the end of its connection", func() bool { return c.count("unreachable 1") > 0 })
 	if stats := a.stats(3); stats.Connected && stats.URL == c.url && len(a.Stats()) > 2 {
