@@ -38,7 +38,7 @@ func TestSalvage(t *testing.T) {
 			m.delete("/data/super")
 			m.overwrite("/data/0000000000000001.wal", 200<<10)
 		}, "superblock is lost", false},
-		"damaged log": {func(m *member) { m.overwrite("/data/0000000000000001.wal", 200<<10) }, "damaged", false},
+		"damaged log": {func(m *member) { m.overwrite("/data/0000000000000001.wal", 200<<10) }, "unreadable", false},
 		"older copy":  {func(m *member) { m.disown() }, "had previously acknowledged entry 1000", true},
 	} {
 		for _, snapshots := range []bool{false, true} {
