@@ -5,12 +5,14 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/transport"
 )
 
 // lonely is a world without peers, whose events the test runs by hand.
 type lonely struct{ events []func() }
 
 func (*lonely) Now() time.Duration                { return 0 }
+func (*lonely) Callers() []transport.Hello        { return nil }
 func (*lonely) Reach(string) (*Host, error)       { return nil, ErrNobody }
 func (w *lonely) After(_ time.Duration, f func()) { w.events = append(w.events, f) }
 
