@@ -409,12 +409,19 @@ func (n *Node) checkRefusal(peer *Node, refusal *transport.Refusal) {
 	switch {
 	case refusal.Code == transport.RefusedRemoved:
 		n.w.count.add("removed members refused")
-	case len(peer.disks.lost) > 0 && refusal.Code == transport.RefusedIncarnation:
+	case (len(peer.disks.lost) > 0 || peer.readmittedMeanwhile()) && refusal.Code == transport.RefusedIncarnation:
 		n.w.count.add("replaced disks refused")
 	case n.predatesForce() || peer.predatesForce():
 	default:
 		n.w.unsafe(checkOneHistory, uint8(n.id), "n%d refuses n%d: %s", n.id, peer.id, refusal.Reason)
 	}
+}
+
+// readmittedMeanwhile reports whether the member has restarted on a disk that was unreadable for a while,
+// although the cluster has granted the readmission that the member asked for then.
+func (n *Node) readmittedMeanwhile() bool {
+	bound, _ := n.w.oracle.config.Find(n.id)
+	return n.waitedUnreadable && bound.Learner() && bound.Incarnation != 0 && bound.Incarnation != n.incarnation
 }
 
 // checkConflict is H2 for messages: no leader contradicts a member's committed entries.

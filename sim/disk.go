@@ -274,7 +274,9 @@ func (n *Node) stopAfterError(err error) {
 		// The log reserves room before every write that can't be taken back (wal/doc.go).
 		n.w.fail(Crashed, "S1 a full disk stops no member", uint8(n.id), "%v", err)
 	}
-	if !n.mayStopFor(err) || errors.Is(err, replica.ErrForgotten) && !n.forgetful() && n.disk.unproven == proofThere {
+	forgotten := errors.Is(err, replica.ErrForgotten)
+	unfounded := !n.mayStopFor(err) || forgotten && !n.forgetful() && n.disk.unproven == proofThere
+	if unfounded && !(forgotten && n.readmittedMeanwhile()) {
 		n.w.fail(Crashed, "S1 no member stops without a fault", uint8(n.id), "%v", err)
 	}
 	n.w.film.ends(n, err.Error())

@@ -47,12 +47,14 @@ type Node struct {
 	disks     diskHistory
 	// waitedWith lists the data files of its damaged disk while a start waits for peers.
 	waitedWith []string
-	setAside   []string  // the data files that it has set aside
-	oldCopy    *diskCopy // an earlier state of its disk, if a copy was taken
-	oldDisk    *oldDisk  // its disk is such a copy
-	rotten     *rotten   // its disk's only damage is one that scrubbing has to find
-	unhealed   int       // places that its process has found damaged and not healed yet
-	scarred    bool      // damage has struck its disk; what is harmless by now may still lie there
+	// waitedUnreadable: a process has waited for its peers after a disk error.
+	waitedUnreadable bool
+	setAside         []string  // the data files that it has set aside
+	oldCopy          *diskCopy // an earlier state of its disk, if a copy was taken
+	oldDisk          *oldDisk  // its disk is such a copy
+	rotten           *rotten   // its disk's only damage is one that scrubbing has to find
+	unhealed         int       // places that its process has found damaged and not healed yet
+	scarred          bool      // damage has struck its disk; what is harmless by now may still lie there
 
 	// tickMicros is this machine's tick in true time; onTick is ticked.
 	tickMicros   int64

@@ -116,6 +116,7 @@ func (p process) After(d time.Duration, f func()) {
 		}
 		if n.waiting() && (n.damaged || n.disk.errors > 0) && n.host.Condition.Code != reason.NoRoomToRejoin {
 			n.noteFiles()
+			n.waitedUnreadable = n.waitedUnreadable || n.disk.errors > 0
 		}
 		if f(); n.waiting() && n.diskStopped() {
 			n.crashAtDisk("recovery")
