@@ -5,10 +5,10 @@
 // A [Node] has no goroutine, clock, disk or network. The caller, called the
 // driver, feeds it inputs (a tick, a message, a proposal, a completed write) and
 // then calls [Node.Output] for the resulting work: state to persist, messages to
-// send and entries to apply. The same inputs and random seed produce the same
-// outputs, so the server and the simulator run the same code and every simulated
-// failure can be replayed. [DefaultConfig] returns a working configuration, and
-// docs/library.md describes a complete driver.
+// send, entries to apply and older entries to load. The same inputs and random
+// seed produce the same outputs, so the server and the simulator run the same code
+// and every simulated failure can be replayed. [DefaultConfig] returns a working
+// configuration, and docs/library.md lists the duties of a driver.
 //
 // # Guarantees
 //
