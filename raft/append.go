@@ -6,7 +6,7 @@ func (n *Node) heardLeader(m *Message) bool {
 	switch {
 	case n.leader == m.From:
 		n.resetElectionTimer()
-	case n.leader == 0 && m.From == n.succession.closed: // sent before the leader's process exited
+	case n.leader == 0 && m.From == n.succession.closedLeader: // sent before the leader's process exited
 	case n.leader == 0:
 		n.becomeFollower(n.term, m.From, ReasonLeaderHeard, m.From)
 	default:
@@ -37,7 +37,7 @@ func (n *Node) onAppendEntries(m *Message) {
 		// The message starts below the commit index. Skip the committed entries: they
 		// always match, and may already be compacted.
 		es = es[n.log.commit-m.Prev.Index:]
-	case !n.log.terms.holds(m.Prev):
+	case !n.log.terms.contains(m.Prev):
 		n.rejectAppend(m)
 		return
 	}
@@ -76,7 +76,7 @@ func (n *Node) truncate(from Index) {
 	n.event(EventTruncated, ReasonConflict, n.leader, from)
 	n.log.truncate(from)
 	n.writer.truncated(from)
-	n.countWaiting()
+	n.recountWaitingBytes()
 	n.rollBackConfigs(from)
 }
 

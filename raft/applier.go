@@ -10,11 +10,11 @@ import "fmt"
 //  2. While restore is set nothing is handed out: the entries before it are
 //     gone, those after it need it.
 type applier struct {
-	handed  Index // last index handed out
-	applied Index // last index confirmed
+	delivered Index // last index handed out
+	applied   Index // last index confirmed
 
-	asked  LoadRequest // outstanding for older entries; zero: none
-	loaded []Entry     // the answer, from handed+1 on
+	pendingLoad LoadRequest // outstanding for older entries; zero: none
+	loaded      []Entry     // the answer, from handed+1 on
 
 	restore *SnapshotMeta // installed in memory
 	durable bool          // … and on disk
@@ -25,7 +25,7 @@ func (a *applier) restoreReady() bool { return a.restore != nil && a.durable }
 // install makes the state machine wait for the snapshot.
 func (a *applier) install(meta SnapshotMeta) {
 	a.restore, a.durable = &meta, false
-	a.asked, a.loaded = LoadRequest{}, nil
+	a.pendingLoad, a.loaded = LoadRequest{}, nil
 }
 
 // resetDurable notes that the reset to meta is on disk. An older one that was
@@ -42,14 +42,14 @@ func (n *Node) takeRestore() *SnapshotMeta {
 		return nil
 	}
 	meta := a.restore
-	a.handed, a.restore = meta.Last.Index, nil
+	a.delivered, a.restore = meta.Last.Index, nil
 	return meta
 }
 
 // canApply reports whether takeApply would do something.
 func (n *Node) canApply() bool {
 	a := &n.applier
-	return a.restore == nil && a.handed < n.log.commit && a.asked == LoadRequest{}
+	return a.restore == nil && a.delivered < n.log.commit && a.pendingLoad == LoadRequest{}
 }
 
 // takeApply returns the next committed entries, up to bytesMax. They are durable on a quorum, but
@@ -58,7 +58,7 @@ func (n *Node) takeApply(bytesMax int) []Entry {
 	if !n.canApply() {
 		return nil
 	}
-	a, from := &n.applier, n.applier.handed+1
+	a, from := &n.applier, n.applier.delivered+1
 	var es []Entry
 	switch {
 	case len(a.loaded) > 0:
@@ -67,23 +67,23 @@ func (n *Node) takeApply(bytesMax int) []Entry {
 			a.loaded = nil // an empty slice would keep the entries in memory
 		}
 	case from >= n.log.tail.first():
-		es = n.log.tail.upTo(from, n.log.commit, int(n.log.commit-a.handed), bytesMax)
+		es = n.log.tail.validTo(from, n.log.commit, int(n.log.commit-a.delivered), bytesMax)
 	default:
-		a.asked = LoadRequest{From: from, To: min(n.log.commit, n.log.tail.first()-1), BytesMax: n.applyLoadBytes(bytesMax)}
-		n.out.Load = append(n.out.Load, a.asked)
+		a.pendingLoad = LoadRequest{From: from, To: min(n.log.commit, n.log.tail.first()-1), BytesMax: n.applyLoadBytes(bytesMax)}
+		n.out.Load = append(n.out.Load, a.pendingLoad)
 		return nil
 	}
-	a.handed += Index(len(es))
+	a.delivered += Index(len(es))
 	return es
 }
 
 // loadedForApply takes the answer to asked; any other is out of date.
 func (n *Node) loadedForApply(l Loaded) {
 	a := &n.applier
-	if a.asked != l.Request || a.asked == (LoadRequest{}) {
+	if a.pendingLoad != l.Request || a.pendingLoad == (LoadRequest{}) {
 		return
 	}
-	a.asked = LoadRequest{}
+	a.pendingLoad = LoadRequest{}
 	if l.Compacted {
 		panic(fmt.Sprintf("raft: log compacted past unapplied entry %d", l.Request.From))
 	}
@@ -97,8 +97,8 @@ func (n *Node) loadedForApply(l Loaded) {
 // handed out, restored snapshots included. Lower than before is ignored.
 func (n *Node) Applied(i Index) {
 	a := &n.applier
-	if i > a.handed {
-		panic(fmt.Sprintf("raft: applied index %d exceeds the last entry returned for applying, %d", i, a.handed))
+	if i > a.delivered {
+		panic(fmt.Sprintf("raft: applied index %d exceeds the last entry returned for applying, %d", i, a.delivered))
 	}
 	a.applied = max(a.applied, i)
 	n.evictApplied()

@@ -13,8 +13,14 @@ func (n *Node) advanceLeaderCommit() {
 		return
 	}
 	i := n.config().quorumIndex(n.matchOf)
-	if i <= n.log.commit || n.log.term(i) != n.term && !n.omitted.commitRule {
+	if i <= n.log.commit {
 		return
+	}
+	// Raft §5.4.2: only an entry of the current term is committed by counting replicas.
+	if n.log.term(i) != n.term {
+		if !n.omitted.commitRule { // omitted only in the simulator's lessons
+			return
+		}
 	}
 	from := max(n.log.commit+1, n.log.tail.first())
 	if from <= i {
@@ -35,6 +41,6 @@ func (n *Node) advanceCommit(i Index) {
 	}
 	before := n.log.commit
 	n.log.commit = i
-	n.witnesses.committed(i)
+	n.peerReports.commitAdvanced(i)
 	n.configsCommitted(before)
 }

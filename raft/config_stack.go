@@ -42,9 +42,9 @@ func (s *configStack) from(i Index) []ConfigAt {
 	return slices.Clone(s.stack[k:])
 }
 
-// lists reports whether a member is in a configuration that is in force or may be so again,
+// containsMember reports whether a member is in a configuration that is in force or may be so again,
 // with the log committed up to commit.
-func (s *configStack) lists(id NodeID, commit Index) bool {
+func (s *configStack) containsMember(id NodeID, commit Index) bool {
 	committed := s.at(commit).At.Index
 	return slices.ContainsFunc(s.stack, func(c ConfigAt) bool {
 		_, ok := c.Config.Find(id)

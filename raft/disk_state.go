@@ -41,15 +41,15 @@ func (d *DiskState) checkTail() error {
 	var t termTable
 	t.load(*d)
 	for k, e := range d.Tail {
-		if e.Index != d.Last-Index(len(d.Tail)-1-k) || !t.holds(e.ID()) {
+		if e.Index != d.Last-Index(len(d.Tail)-1-k) || !t.contains(e.ID()) {
 			return fmt.Errorf("raft: stored log tail has unexpected entry %s at position %d of %d", e.ID(), k, len(d.Tail))
 		}
 	}
-	if !t.holds(d.Snapshot.Last) {
+	if !t.contains(d.Snapshot.Last) {
 		return fmt.Errorf("raft: stored log does not contain the snapshot's last entry %s", d.Snapshot.Last)
 	}
 	for _, c := range d.Configs {
-		if !t.holds(c.At) {
+		if !t.contains(c.At) {
 			return fmt.Errorf("raft: stored log does not contain the configuration at %s", c.At)
 		}
 		if err := c.Config.Check(); err != nil {

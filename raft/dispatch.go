@@ -63,47 +63,22 @@ func (n *Node) Receive(m Message) {
 	n.received = Message{}
 }
 
-// receive validates the message and its sender, handles a term mismatch, and dispatches to the
-// role's handler.
+// receive validates a message, applies the paper's rules for terms (Raft Figure 2, "Rules for
+// Servers"), and dispatches to the role's handler. screenSender and screenLeader are extensions,
+// which matter only after a disk has lost data.
 func (n *Node) receive(m *Message) {
 	if why := n.checkMessage(m); why != ReasonNone {
 		n.drop(m, why)
 		return
 	}
-	if n.otherLineage(m) {
-		n.drop(m, ReasonOtherLineage)
-		return
-	}
-	if m.Type == Disown {
-		// Accepted from any sender: the message only reports a rollback that a peer
-		// has already proved.
-		n.onDisown(m)
-		return
-	}
-	// Reject a sender that has lost durable state (incarnation.go, life.go). On a first
-	// reading, skip to the term comparison below.
-	//
-	// A leader's incarnation is not checked: a quorum elected it, possibly under a
-	// configuration that this member has not received yet.
-	switch genuine := n.genuine(m.From, m.Incarnation); {
-	case !genuine && !m.Type.fromLeader() && !n.mayBeRebound(m):
-		n.onWrongIncarnation(m)
-		return
-	case genuine && !n.admit(m):
-		n.disown(m)
-		return
-	case m.Type == Announce:
+	if !n.screenSender(m) {
 		return
 	}
 	if m.Term < n.term {
 		n.onOldTerm(m)
 		return
 	}
-	if n.haltOnConflict(m) {
-		return
-	}
-	if m.Type.fromLeader() && n.witnesses.deposed(m.Term) {
-		n.drop(m, ReasonLowerTerm)
+	if !n.screenLeader(m) {
 		return
 	}
 	if m.Term > n.term && !n.enterTerm(m) {
@@ -114,6 +89,48 @@ func (n *Node) receive(m *Message) {
 		return
 	}
 	n.drop(m, ReasonUnexpected)
+}
+
+// screenSender rejects a message whose sender belongs to another cluster history (lineage.go), or
+// whose sender's disk was wiped (incarnation.go) or rolled back (rollback.go). It also consumes
+// Announce and Disown, the two messages of rollback detection. It returns false if m needs no
+// further processing. These checks are not in the paper.
+func (n *Node) screenSender(m *Message) bool {
+	if n.otherLineage(m) {
+		n.drop(m, ReasonOtherLineage)
+		return false
+	}
+	if m.Type == Disown {
+		// Accepted from any sender: the message only reports a rollback that a peer
+		// has already proved.
+		n.onDisown(m)
+		return false
+	}
+	// A leader's incarnation is not checked: a quorum elected the leader, possibly under a
+	// configuration that this member has not received yet.
+	switch accepted := n.acceptsIncarnation(m.From, m.Incarnation); {
+	case !accepted && !m.Type.fromLeader() && !n.mayBeRebound(m):
+		n.onWrongIncarnation(m)
+		return false
+	case accepted && !n.checkLife(m):
+		n.disown(m)
+		return false
+	}
+	return m.Type != Announce // checkLife has recorded all that an Announce carries
+}
+
+// screenLeader rejects a message from a leader whose log contradicts this member's (conflict.go), or
+// whose term is older than an entry that a peer knows to be committed (peer_reports.go). It returns
+// false if m was rejected. These checks are not in the paper.
+func (n *Node) screenLeader(m *Message) bool {
+	if n.haltOnConflict(m) {
+		return false
+	}
+	if m.Type.fromLeader() && n.peerReports.deposed(m.Term) {
+		n.drop(m, ReasonLowerTerm)
+		return false
+	}
+	return true
 }
 
 // enterTerm handles a message with a higher term, normally by becoming a follower in that term

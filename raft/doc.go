@@ -132,7 +132,7 @@
 // them from the driver, which responds with [Node.Loaded]. A follower that needs
 // compacted entries gets a snapshot.
 //
-// # Linearizable reads (read.go, round.go)
+// # Linearizable reads (read.go, heartbeat.go)
 //
 // Reads use ReadIndex (thesis §6.4) and append no entry. The leader records its
 // commit index, confirms its leadership with a round of heartbeats, and returns
@@ -167,7 +167,7 @@
 // requests from a candidate whose log is ahead. To rebind a voter, demote it to
 // learner, bind the new incarnation, and promote it.
 //
-// # Detecting rolled-back disks (life.go)
+// # Detecting rolled-back disks (rollback.go)
 //
 // An incarnation reveals a wiped disk, but not a disk restored from an older copy.
 // Messages therefore carry the sender's [Life]: a boot counter, a nonce for that
@@ -185,7 +185,7 @@
 // The driver persists positions once per second, and Lives, terms and detected
 // rollbacks immediately. Members act on them without waiting for the write.
 //
-// # Divergent histories (lineage.go, stamp.go, witness.go, conflict.go)
+// # Divergent histories (lineage.go, stamp.go, peer_reports.go, conflict.go)
 //
 // Members that have lost data can form a quorum and resume from an earlier state,
 // reusing terms and indexes. Three rules limit the damage:

@@ -12,7 +12,7 @@ type ballot struct {
 	timedOut *ballot
 }
 
-func (b *ballot) answer(id NodeID, granted bool) {
+func (b *ballot) record(id NodeID, granted bool) {
 	if slices.Contains(b.granted, id) || slices.Contains(b.refused, id) {
 		return
 	}
@@ -23,9 +23,9 @@ func (b *ballot) answer(id NodeID, granted bool) {
 	}
 }
 
-// reconsider takes back a refusal: a voter that learns of the leader's end grants the
+// clearRefusal takes back a refusal: a voter that learns of the leader's end grants the
 // pre-vote that it refused before.
-func (b *ballot) reconsider(id NodeID) {
+func (b *ballot) clearRefusal(id NodeID) {
 	b.refused = slices.DeleteFunc(b.refused, func(other NodeID) bool { return other == id })
 }
 
@@ -51,7 +51,7 @@ func (n *Node) Campaign() {
 // timeout without a message from a leader, or when the leader is known to be gone.
 func (n *Node) electionTimedOut(why Reason) {
 	if n.mayCampaign() != ReasonNone || n.awaitsDisks() {
-		n.follow(0)
+		n.setLeader(0)
 		n.succession = succession{}
 		n.resetElectionTimer()
 		return
@@ -70,13 +70,13 @@ func (n *Node) mayCampaign() Reason {
 	switch {
 	case n.fence != nil:
 		return ReasonForgotten
-	case !n.ownGenuine():
+	case !n.ownIncarnationValid():
 		return ReasonWrongIncarnation
 	case n.conflict != 0:
 		return ReasonBelowCommit
 	case n.awaitsReports():
 		return ReasonStarted
-	case n.witnesses.behind(n.log.end()), n.witnesses.foundingHeld && n.log.last() == 0:
+	case n.peerReports.lacksCommitted(n.log.end()), n.peerReports.bootstrapHeld && n.log.last() == 0:
 		return ReasonLogBehind
 	}
 	for k := len(n.configs.stack) - 1; k >= 0; k-- {
@@ -115,11 +115,11 @@ func (n *Node) becomePreCandidate(why Reason) {
 	}
 	n.leaveRole()
 	n.role, n.ballot.timedOut = PreCandidate, timedOut
-	n.follow(0)
+	n.setLeader(0)
 	n.resetElectionTimer()
-	n.askAgainSoon()
+	n.retryCampaignSoon()
 	n.event(EventBecamePreCandidate, why, 0, 0)
-	n.ballot.answer(n.cfg.ID, true) // a pre-vote is not binding, so it is not persisted
+	n.ballot.record(n.cfg.ID, true) // a pre-vote is not binding, so it is not persisted
 	for _, m := range n.config().Members {
 		if m.votes() && m.ID != n.cfg.ID {
 			n.send(Message{Type: RequestPreVote, To: m.ID, Term: n.term + 1, LogEnd: n.log.end()})
@@ -135,7 +135,7 @@ func (n *Node) becomeCandidate(why Reason) {
 	n.leaveRole()
 	n.writer.dropUnsent()
 	n.role, n.term, n.vote = Candidate, n.term+1, n.cfg.ID
-	n.follow(0)
+	n.setLeader(0)
 	n.succession = succession{}
 	n.resetElectionTimer()
 	n.event(EventBecameCandidate, why, 0, 0)
@@ -151,7 +151,7 @@ func (n *Node) becomeCandidate(why Reason) {
 func (n *Node) countOwnVote() {
 	n.noteVoteDurable()
 	if d := n.writer.durable; n.role == Candidate && d.Term == n.term && d.Vote == n.cfg.ID {
-		n.ballot.answer(n.cfg.ID, true)
+		n.ballot.record(n.cfg.ID, true)
 		n.tally()
 	}
 }
@@ -169,7 +169,7 @@ func (n *Node) tally() {
 	case n.ballot.lost(n.config()):
 		n.noteElectionLost()
 		n.becomeFollower(n.term, 0, ReasonElectionLost, 0)
-		n.askAgainSoon()
+		n.retryCampaignSoon()
 	}
 }
 
@@ -180,15 +180,15 @@ func (n *Node) onPreVoteReply(m *Message) {
 		return
 	}
 	if !m.Reject {
-		n.ballot.reconsider(m.From)
+		n.ballot.clearRefusal(m.From)
 	}
-	n.ballot.answer(m.From, !m.Reject)
+	n.ballot.record(m.From, !m.Reject)
 	n.tally()
 }
 
 // onVoteReply counts a vote of the current term.
 func (n *Node) onVoteReply(m *Message) {
-	n.ballot.answer(m.From, !m.Reject)
+	n.ballot.record(m.From, !m.Reject)
 	n.tally()
 }
 
@@ -200,7 +200,7 @@ func (n *Node) becomeLeader() {
 	}
 	n.leaveRole()
 	n.role = Leader
-	n.follow(n.cfg.ID)
+	n.setLeader(n.cfg.ID)
 	n.electionElapsed = 0
 	n.leaderState = newLeaderState(n.log.last() + 1)
 	n.leaderState.uncommittedBytes = n.uncommittedInMemory()

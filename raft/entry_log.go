@@ -74,7 +74,7 @@ func (l *entryLog) upToDate(other EntryID) bool {
 // has them all.
 func (l *entryLog) firstConflict(es []Entry) int {
 	for k := range es {
-		if !l.terms.holds(es[k].ID()) {
+		if !l.terms.contains(es[k].ID()) {
 			return k
 		}
 	}
@@ -86,7 +86,7 @@ func (l *entryLog) firstConflict(es []Entry) int {
 // answer that was overtaken by a truncation is found here.
 func (l *entryLog) matches(from Index, es []Entry) bool {
 	for k := range es {
-		if es[k].Index != from+Index(k) || !l.terms.holds(es[k].ID()) {
+		if es[k].Index != from+Index(k) || !l.terms.contains(es[k].ID()) {
 			return false
 		}
 	}

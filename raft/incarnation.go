@@ -6,15 +6,15 @@ import (
 )
 
 // binding is the first incarnation heard of a member that no entry binds yet.
-type binding struct {
+type seenIncarnation struct {
 	id          NodeID
 	incarnation Incarnation
 }
 
-// genuine reports whether a message comes from the incarnation of its sender
+// acceptsIncarnation reports whether a message comes from the incarnation of its sender
 // that counts: the bound one; until one is bound, the first that was heard. A
 // member that the configuration does not list has none to compare with.
-func (n *Node) genuine(from NodeID, inc Incarnation) bool {
+func (n *Node) acceptsIncarnation(from NodeID, inc Incarnation) bool {
 	m, ok := n.config().Find(from)
 	if !ok {
 		return true
@@ -22,12 +22,12 @@ func (n *Node) genuine(from NodeID, inc Incarnation) bool {
 	if m.Incarnation != 0 {
 		return m.Incarnation == inc
 	}
-	k, found := n.findHeard(from)
+	k, found := n.findFirstSeen(from)
 	if !found {
-		n.heard = slices.Insert(n.heard, k, binding{from, inc})
+		n.firstSeen = slices.Insert(n.firstSeen, k, seenIncarnation{from, inc})
 		return true
 	}
-	return n.heard[k].incarnation == inc
+	return n.firstSeen[k].incarnation == inc
 }
 
 // mayBeRebound reports whether m comes from a candidate that may have rejoined with a new disk
@@ -39,22 +39,22 @@ func (n *Node) mayBeRebound(m *Message) bool {
 		m.LogEnd != n.log.end() && n.log.upToDate(m.LogEnd)
 }
 
-func (n *Node) findHeard(id NodeID) (int, bool) {
-	return slices.BinarySearchFunc(n.heard, id, func(b binding, id NodeID) int { return cmp.Compare(b.id, id) })
+func (n *Node) findFirstSeen(id NodeID) (int, bool) {
+	return slices.BinarySearchFunc(n.firstSeen, id, func(b seenIncarnation, id NodeID) int { return cmp.Compare(b.id, id) })
 }
 
-// pruneHeard forgets members that left or are bound now.
-func (n *Node) pruneHeard() {
-	n.heard = slices.DeleteFunc(n.heard, func(b binding) bool {
+// pruneFirstSeen forgets members that left or are bound now.
+func (n *Node) pruneFirstSeen() {
+	n.firstSeen = slices.DeleteFunc(n.firstSeen, func(b seenIncarnation) bool {
 		m, ok := n.config().Find(b.id)
 		return !ok || m.Incarnation != 0
 	})
 }
 
-// ownGenuine reports whether this member is the incarnation that its
+// ownIncarnationValid reports whether this member is the incarnation that its
 // configuration binds: a wiped member, started anew, is not, and its votes
 // would break promises that it has forgotten.
-func (n *Node) ownGenuine() bool {
+func (n *Node) ownIncarnationValid() bool {
 	m, ok := n.self()
 	return !ok || m.Incarnation == 0 || m.Incarnation == n.cfg.Incarnation
 }
@@ -73,7 +73,7 @@ func (n *Node) bindIncarnations() {
 		if m.Incarnation != 0 {
 			continue
 		}
-		if m.Incarnation = n.known(m.ID); m.Incarnation != 0 {
+		if m.Incarnation = n.knownIncarnation(m.ID); m.Incarnation != 0 {
 			bound++
 		} else {
 			missing++
@@ -87,12 +87,12 @@ func (n *Node) bindIncarnations() {
 	n.event(EventIncarnationsBound, ReasonNone, 0, id.Index)
 }
 
-func (n *Node) known(id NodeID) Incarnation {
+func (n *Node) knownIncarnation(id NodeID) Incarnation {
 	if id == n.cfg.ID {
 		return n.cfg.Incarnation
 	}
-	if k, ok := n.findHeard(id); ok {
-		return n.heard[k].incarnation
+	if k, ok := n.findFirstSeen(id); ok {
+		return n.firstSeen[k].incarnation
 	}
 	return 0
 }

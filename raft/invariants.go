@@ -23,7 +23,7 @@ type Checkpoint struct {
 func (n *Node) Checkpoint() Checkpoint {
 	return Checkpoint{
 		ID: n.cfg.ID, Role: n.role, Term: n.term, Vote: n.vote, Leader: n.leader,
-		Commit: n.log.commit, Handed: n.applier.handed, Applied: n.applier.applied,
+		Commit: n.log.commit, Handed: n.applier.delivered, Applied: n.applier.applied,
 		Prev: n.log.terms.prev, End: n.log.end(), Config: n.configs.active().At,
 		Durable: n.writer.durable, Issued: n.writer.issued,
 	}
@@ -81,7 +81,7 @@ func CheckState(n *Node) error {
 	failed.unless(t.next == n.log.last()+1, "the tail ends with the log")
 	failed.unless(t.first() >= n.log.first() || len(t.entries) == 0, "the tail is within the log")
 	failed.unless(t.first() <= w.next, "unwritten entries are in memory")
-	failed.unless(w.durable.Term <= w.handed.Term && w.handed.Term <= c.Term, "durable term ≤ issued term ≤ current term")
+	failed.unless(w.durable.Term <= w.issuedState.Term && w.issuedState.Term <= c.Term, "durable term ≤ issued term ≤ current term")
 	failed.unless(w.durable.Term < c.Term || w.durable.Vote == 0 || w.durable.Vote == c.Vote, "the durable vote is unchanged within its term")
 	failed.unless((n.role == Leader) == (n.leaderState != nil), "only a leader has progress")
 	failed.unless(n.role != Leader || c.Leader == c.ID, "a leader follows itself")
@@ -138,7 +138,7 @@ func (n *Node) checkProgress(k int, p *progress) error {
 	failed.unless(p.state == Replicate || len(p.inflight) == 0, "only a pipeline has messages in flight")
 	failed.unless(bytes == p.inflightBytes, "bytes in flight are counted")
 	failed.unless(len(p.inflight) <= n.cfg.InflightMessagesMax, "messages in flight are bounded")
-	failed.unless(p.round <= n.leaderState.round, "no response to a future read round")
+	failed.unless(p.ackedRound <= n.leaderState.round, "no response to a future read round")
 	if failed == "" {
 		return nil
 	}

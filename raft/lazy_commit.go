@@ -12,16 +12,16 @@ package raft
 // learns that from each acknowledgement: only then it holds a commit index.
 func (n *Node) SetLazyCommit(lazy bool) { n.lazyCommit = lazy }
 
-// tellCommit sends a member the commit index, without entries, if it doesn't have that yet.
-func (n *Node) tellCommit(p *progress) {
+// sendCommit sends a member the commit index, without entries, if it doesn't have that yet.
+func (n *Node) sendCommit(p *progress) {
 	if p.state == Replicate && p.commitSent < n.log.commit && p.next >= n.log.first() {
 		n.sendAppend(p, nil)
 	}
 }
 
-// tellCommitSoon does so unless the member can wait.
-func (n *Node) tellCommitSoon(p *progress) {
+// sendCommitUnlessLazy does so unless the member can wait.
+func (n *Node) sendCommitUnlessLazy(p *progress) {
 	if !p.lazyCommit || p.commitSent < p.readIndex {
-		n.tellCommit(p)
+		n.sendCommit(p)
 	}
 }

@@ -41,7 +41,7 @@ func (n *Node) needsLineage(c *Configuration) bool {
 const absentTimeouts = 60
 
 func (n *Node) readsLineage(m Member) bool {
-	if r, ok := n.witnesses.report(m.ID); ok {
+	if r, ok := n.peerReports.find(m.ID); ok {
 		return r.ReadsLineage
 	}
 	return m.Incarnation == 0 && n.leaderState.absentTicks(m.ID) >= absentTimeouts*n.cfg.ElectionTicks
@@ -49,7 +49,7 @@ func (n *Node) readsLineage(m Member) bool {
 
 func (l *leaderState) absentTicks(id NodeID) int {
 	if p := l.find(id); p != nil {
-		return p.silent
+		return p.silentTicks
 	}
 	return 0
 }
@@ -62,7 +62,7 @@ func (n *Node) addLineage(c *Configuration) {
 	c.Lineage.ID, c.Lineage.Index = n.ids.Uint64()|1, n.log.last()+1
 	if c.Lineage.Origin == Restored {
 		c.Lineage.RevisionFloor = max(c.Lineage.RevisionFloor, n.cfg.RevisionFloor)
-		for _, r := range n.witnesses.reports {
+		for _, r := range n.peerReports.list {
 			c.Lineage.RevisionFloor = max(c.Lineage.RevisionFloor, r.RevisionFloor)
 		}
 	}

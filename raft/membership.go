@@ -94,8 +94,8 @@ func (n *Node) pushConfig(c ConfigAt) {
 
 func (n *Node) configChanged() {
 	n.updateLineage()
-	n.pruneHeard()
-	n.pruneMarks()
+	n.pruneFirstSeen()
+	n.prunePeerMarks()
 	if n.role == Leader {
 		n.syncProgress()
 	}
@@ -114,7 +114,7 @@ func (n *Node) configsCommitted(before Index) {
 	for _, c := range n.configs.from(before + 1) {
 		if c.At.Index <= n.log.commit {
 			n.event(EventConfigCommitted, ReasonNone, 0, c.At.Index)
-			n.pruneMarks()
+			n.prunePeerMarks()
 			n.updateLineage()
 		}
 	}

@@ -32,10 +32,10 @@ type Node struct {
 	leaderState *leaderState // Leader only
 	ballot      ballot       // PreCandidate and Candidate only
 	succession  succession
-	heard       []binding // first incarnations of members that are not bound
+	firstSeen   []seenIncarnation // first incarnations of members that are not bound
 	life        Life
-	marks       marks
-	witnesses   witnesses
+	peerMarks   peerMarks
+	peerReports peerReports
 	lineage     uint64 // the committed lineage ID, or 0
 	conflict    NodeID // see Status.Conflict
 	announced   bool
@@ -77,13 +77,13 @@ func New(cfg Config, disk DiskState) (*Node, error) {
 		n.ids = rand.NewPCG(cfg.Nonce, uint64(cfg.Incarnation))
 		n.life = Life{Boot: cfg.Boot, Nonce: cfg.Nonce, Term: disk.HardState.Term, Last: disk.Last}
 	}
-	n.marks.load(disk.Peers, cfg.ID)
+	n.peerMarks.load(disk.Peers, cfg.ID)
 	n.log.load(disk)
 	n.configs.load(disk)
 	n.updateLineage()
-	n.witnesses.waitTicks = cfg.ReportTicks
+	n.peerReports.waitTicks = cfg.ReportTicks
 	n.writer.start(disk.HardState, disk.Last)
-	n.applier = applier{handed: disk.Snapshot.Last.Index, applied: disk.Snapshot.Last.Index}
+	n.applier = applier{delivered: disk.Snapshot.Last.Index, applied: disk.Snapshot.Last.Index}
 	n.evictApplied()
 	n.resetElectionTimer()
 	n.event(EventBecameFollower, ReasonStarted, 0, 0)
@@ -119,7 +119,7 @@ func (n *Node) Tick() {
 		n.Announce(0)
 	}
 	n.tickElection()
-	n.witnesses.waitTicks = max(n.witnesses.waitTicks-1, 0)
+	n.peerReports.waitTicks = max(n.peerReports.waitTicks-1, 0)
 	n.tickReads()
 	n.tickCommit()
 	if n.role == Leader {
@@ -133,7 +133,7 @@ func (n *Node) Tick() {
 
 // resetElectionTimer draws a fresh timeout (Raft §5.2, thesis §3.4).
 func (n *Node) resetElectionTimer() {
-	n.succession.early.Type = MessageNone
+	n.succession.deferred.Type = MessageNone
 	n.electionElapsed = 0
 	if spread := n.cfg.ElectionSpreadTicks; spread > 0 {
 		n.electionTimeout = n.cfg.ElectionTicks + n.cfg.Rand.IntN(spread)
@@ -154,7 +154,7 @@ func (n *Node) becomeFollower(term Term, leader NodeID, why Reason, from NodeID)
 		n.event(EventTermAdvanced, why, from, 0)
 	}
 	n.role = Follower
-	n.follow(leader)
+	n.setLeader(leader)
 	n.resetElectionTimer()
 	if was != Follower || leader != 0 {
 		n.event(EventBecameFollower, why, leader, 0)
@@ -173,9 +173,9 @@ func (n *Node) leaveRole() {
 	}
 }
 
-// follow sets the leader of this term (0: not known). Reads that were sent to the
+// setLeader sets the leader of this term (0: not known). Reads that were sent to the
 // former one fail, since its answer would no longer count.
-func (n *Node) follow(leader NodeID) {
+func (n *Node) setLeader(leader NodeID) {
 	if n.leader == leader {
 		return
 	}
@@ -183,9 +183,9 @@ func (n *Node) follow(leader NodeID) {
 		n.event(EventLeaderLost, ReasonNone, n.leader, 0)
 	}
 	n.leader, n.slow = leader, slowVotes{}
-	n.witnesses.waitTicks = 0 // the election that the reports were for is over
+	n.peerReports.waitTicks = 0 // the election that the reports were for is over
 	n.succession = succession{}
-	n.failAskedReads(ErrLeaderChanged)
+	n.failForwardedReads(ErrLeaderChanged)
 }
 
 // Output returns the work that the driver must do now. Work beyond the given credit is kept for a
@@ -195,7 +195,7 @@ func (n *Node) follow(leader NodeID) {
 // all inputs since the last call are batched: many small proposals become one message per follower
 // and one write.
 func (n *Node) Output(c Credit) Output {
-	n.askReads()
+	n.forwardReads()
 	if n.role == Leader {
 		n.startReadRound()
 		n.replicate()
@@ -234,10 +234,10 @@ func (n *Node) HasReady(c Credit) bool {
 // send hands a message out with the next Output. The message must rest on durable
 // state only; others go through sendInTerm or sendDurable.
 func (n *Node) send(m Message) {
-	n.out.Send = append(n.out.Send, n.stamp(m))
+	n.out.Send = append(n.out.Send, n.fillHeader(m))
 }
 
-func (n *Node) stamp(m Message) Message {
+func (n *Node) fillHeader(m Message) Message {
 	m.From, m.Incarnation, m.Life = n.cfg.ID, n.cfg.Incarnation, n.life
 	m.Lineage = n.lineage
 	if m.Term == 0 {

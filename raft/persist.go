@@ -24,9 +24,9 @@ import (
 // already with the driver comes too late for that write's list, and needs no
 // write of its own: it waits in held until Persisted brings the number.
 type writer struct {
-	issued  Write
-	durable HardState // in the last write acknowledged
-	handed  HardState // in the last write handed out
+	issued      Write
+	durable     HardState // in the last write acknowledged
+	issuedState HardState // in the last write handed out
 
 	next     Index // the first entry not handed out
 	truncate Index // not 0: the log on disk must be cut here first
@@ -45,11 +45,11 @@ type writer struct {
 }
 
 type writeRecord struct {
-	write Write
-	last  Index // of its entries
-	upTo  Index // what it still vouches for
-	hard  HardState
-	reset *SnapshotMeta
+	write     Write
+	last      Index // of its entries
+	validTo   Index // what it still vouches for
+	hardState HardState
+	reset     *SnapshotMeta
 }
 
 // heldMessage leaves when a write that is already on its way is durable: see
@@ -60,19 +60,19 @@ type heldMessage struct {
 }
 
 func (w *writer) start(h HardState, last Index) {
-	w.durable, w.handed = h, h
+	w.durable, w.issuedState = h, h
 	w.next, w.persisted = last+1, last
 }
 
 // needsPersist reports whether there is something to write.
 func (n *Node) needsPersist() bool {
-	return n.mustPersist() || len(n.writer.after) > 0 || n.writer.commitDue && n.log.commit > n.writer.handed.Commit
+	return n.mustPersist() || len(n.writer.after) > 0 || n.writer.commitDue && n.log.commit > n.writer.issuedState.Commit
 }
 
 // mustPersist reports whether something other than the commit index waits.
 func (n *Node) mustPersist() bool {
 	w := &n.writer
-	return w.handed.Term != n.term || w.handed.Vote != n.vote ||
+	return w.issuedState.Term != n.term || w.issuedState.Vote != n.vote ||
 		w.next <= n.log.last() || w.truncate != 0 || w.reset != nil
 }
 
@@ -83,7 +83,7 @@ func (n *Node) tickCommit() {
 	w := &n.writer
 	if w.idleTicks++; w.idleTicks >= n.cfg.HeartbeatTicks {
 		w.idleTicks = 0
-		w.commitDue = n.log.commit > w.handed.Commit
+		w.commitDue = n.log.commit > w.issuedState.Commit
 	}
 }
 
@@ -104,9 +104,9 @@ func (n *Node) takePersist() *Persist {
 	w.issued++
 	p.Write = w.issued
 	w.inflight = append(w.inflight, writeRecord{
-		write: w.issued, last: n.log.last(), upTo: n.log.last(), hard: p.HardState, reset: w.reset,
+		write: w.issued, last: n.log.last(), validTo: n.log.last(), hardState: p.HardState, reset: w.reset,
 	})
-	w.handed, w.next = p.HardState, n.log.last()+1
+	w.issuedState, w.next = p.HardState, n.log.last()+1
 	w.reset, w.truncate, w.after, w.commitDue, w.idleTicks = nil, 0, nil, false, 0
 	return p
 }
@@ -139,14 +139,14 @@ func (n *Node) Persisted(write Write) {
 
 func (n *Node) writeDone(r writeRecord) {
 	w := &n.writer
-	w.durable = r.hard.raised(w.durable) // Promised may have been ahead
+	w.durable = r.hardState.withNewerVote(w.durable) // Promised may have been ahead
 	if r.reset != nil {
 		n.applier.resetDurable(*r.reset)
 	}
-	if r.upTo < r.last {
-		n.event(EventWriteSuperseded, ReasonNone, 0, r.upTo+1)
+	if r.validTo < r.last {
+		n.event(EventWriteSuperseded, ReasonNone, 0, r.validTo+1)
 	}
-	w.persisted = max(w.persisted, r.upTo)
+	w.persisted = max(w.persisted, r.validTo)
 }
 
 // append adds an entry to the log in memory; the next write takes it.
@@ -156,8 +156,8 @@ func (n *Node) append(e Entry) {
 	n.evictUnapplied()
 }
 
-// countWaiting counts anew what is not durable, after entries were dropped.
-func (n *Node) countWaiting() {
+// recountWaitingBytes counts anew what is not durable, after entries were dropped.
+func (n *Node) recountWaitingBytes() {
 	n.writer.waitingBytes = n.payloadWithin(n.writer.persisted+1, n.log.last())
 }
 
@@ -181,7 +181,7 @@ func (w *writer) truncated(from Index) {
 	}
 	w.persisted = min(w.persisted, from-1)
 	for k := range w.inflight {
-		w.inflight[k].upTo = min(w.inflight[k].upTo, from-1)
+		w.inflight[k].validTo = min(w.inflight[k].validTo, from-1)
 	}
 	w.dropAcks(from)
 }
@@ -190,7 +190,7 @@ func (w *writer) truncated(from Index) {
 func (w *writer) replaced(meta SnapshotMeta) {
 	w.next, w.truncate, w.reset, w.persisted = meta.Last.Index+1, 0, &meta, 0
 	for k := range w.inflight {
-		w.inflight[k].upTo = 0
+		w.inflight[k].validTo = 0
 	}
 	w.dropAcks(0)
 }
@@ -209,7 +209,7 @@ func (w *writer) dropUnsent() { w.after, w.held = nil, nil }
 // acknowledgements of entries.
 func (n *Node) sendDurable(m Message) {
 	w := &n.writer
-	switch m = n.stamp(m); {
+	switch m = n.fillHeader(m); {
 	case n.mustPersist():
 		w.after = coalesce(w.after, m)
 	case len(w.inflight) > 0:
@@ -224,10 +224,10 @@ func (n *Node) sendDurable(m Message) {
 // write load does not delay heartbeats or reads.
 func (n *Node) sendInTerm(m Message) {
 	w := &n.writer
-	switch m = n.stamp(m); {
+	switch m = n.fillHeader(m); {
 	case w.durable.Term == n.term && w.durable.Vote == n.vote:
 		n.out.Send = append(n.out.Send, m)
-	case w.handed.Term == n.term && w.handed.Vote == n.vote:
+	case w.issuedState.Term == n.term && w.issuedState.Vote == n.vote:
 		w.hold(m)
 	default:
 		w.after = coalesce(w.after, m)
@@ -237,7 +237,7 @@ func (n *Node) sendInTerm(m Message) {
 // hold keeps a message until the last write handed out is durable.
 func (w *writer) hold(m Message) {
 	for k := range w.held {
-		if h := &w.held[k]; h.write == w.issued && h.message.absorb(&m) {
+		if h := &w.held[k]; h.write == w.issued && h.message.merge(&m) {
 			return
 		}
 	}
@@ -247,22 +247,22 @@ func (w *writer) hold(m Message) {
 // coalesce appends m, unless one of ms can say it too.
 func coalesce(ms []Message, m Message) []Message {
 	for k := range ms {
-		if ms[k].absorb(&m) {
+		if ms[k].merge(&m) {
 			return ms
 		}
 	}
 	return append(ms, m)
 }
 
-// absorb makes a message that waits for the disk say what a later one says, if both are
+// merge makes a message that waits for the disk say what a later one says, if both are
 // acknowledgements to one leader, or echoes of its rounds: one write, one answer. So
 // what waits for a disk that hangs doesn't grow with each heartbeat.
-func (m *Message) absorb(later *Message) bool {
+func (m *Message) merge(later *Message) bool {
 	if m.Type != later.Type || m.To != later.To || m.Term != later.Term {
 		return false
 	}
 	switch {
-	case m.restsOnEntries() && later.restsOnEntries():
+	case m.acknowledgesEntries() && later.acknowledgesEntries():
 		m.Match, m.Commit = max(m.Match, later.Match), later.Commit
 	case m.Type == HeartbeatReply:
 		m.Round, m.Reject = max(m.Round, later.Round), later.Reject

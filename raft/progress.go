@@ -57,27 +57,27 @@ type progress struct {
 	departRound uint64 // the heartbeat round that carried that commit to it, 0 until then
 	departTicks int
 
-	state       ProgressState
-	match, next Index
-	paused      bool // Probe: wait for an answer
-	loading     LoadRequest
-	commitSent  Index // highest commit index sent with AppendEntries
-	lazyCommit  bool  // as it said last (lazy_commit.go)
-	readIndex   Index // a read of the member waits for this commit
-	stalled     int   // ticks without an acknowledgement while something is in flight
-	snapshot    Index // SnapshotTransfer: delivered up to here, 0 until then
-	waited      int   // ticks since it was delivered
+	state         ProgressState
+	match, next   Index
+	paused        bool // Probe: wait for an answer
+	loading       LoadRequest
+	commitSent    Index // highest commit index sent with AppendEntries
+	lazyCommit    bool  // as it said last (lazy_commit.go)
+	readIndex     Index // a read of the member waits for this commit
+	stalledTicks  int   // ticks without an acknowledgement while something is in flight
+	snapshot      Index // SnapshotTransfer: delivered up to here, 0 until then
+	snapshotTicks int   // ticks since it was delivered
 
 	inflight      []inflightAppend
 	inflightBytes int
 
-	silent      int    // ticks since a message of the member last came
+	silentTicks int    // ticks since a message of the member last came
 	activeTicks int    // ticks for which it has been active without a break
 	heard       bool   // a message of it has come in this term
 	noRoom      bool   // its disk is nearly full, as its last HeartbeatReply said
-	asked       uint64 // last round whose echo it was asked for
-	round       uint64 // highest round it has acknowledged
-	place       int    // how many had done so before
+	sentRound   uint64 // last round whose echo it was asked for
+	ackedRound  uint64 // highest round it has acknowledged
+	ackOrder    int    // how many had done so before
 }
 
 // inflightAppend is one AppendEntries that isn't acknowledged yet.
@@ -87,27 +87,27 @@ type inflightAppend struct {
 }
 
 func (p *progress) tick(electionTicks int) {
-	p.silent++
-	if !p.heard || p.silent >= electionTicks {
+	p.silentTicks++
+	if !p.heard || p.silentTicks >= electionTicks {
 		p.activeTicks = 0
 	} else {
 		p.activeTicks++
 	}
 	if len(p.inflight) > 0 {
-		p.stalled++
+		p.stalledTicks++
 	}
 }
 
 // active reports whether a message of the member came within an election timeout, or
 // replication to it began within one.
-func (p *progress) active(electionTicks int) bool { return p.silent < electionTicks }
+func (p *progress) active(electionTicks int) bool { return p.silentTicks < electionTicks }
 
-func (p *progress) heardFrom() { p.silent, p.heard = 0, true }
+func (p *progress) heardFrom() { p.silentTicks, p.heard = 0, true }
 
 // probe goes back to one message at a time, from next on.
 func (p *progress) probe(next Index) {
 	p.state, p.next, p.paused = Probe, max(next, p.match+1), false
-	p.inflight, p.inflightBytes, p.stalled, p.snapshot = nil, 0, 0, 0
+	p.inflight, p.inflightBytes, p.stalledTicks, p.snapshot = nil, 0, 0, 0
 }
 
 // startPipeline starts optimistic replication after match.
@@ -119,7 +119,7 @@ func (p *progress) startPipeline() {
 // sent notes a message with entries up to last.
 func (p *progress) sent(last Index, bytes int) {
 	if len(p.inflight) == 0 {
-		p.stalled = 0
+		p.stalledTicks = 0
 	}
 	p.inflight = append(p.inflight, inflightAppend{last, bytes})
 	p.inflightBytes += bytes
@@ -134,7 +134,7 @@ func (p *progress) full(c *Config) bool {
 // acknowledge notes that everything up to match arrived.
 func (p *progress) acknowledge(match Index) {
 	if match > p.match {
-		p.stalled = 0
+		p.stalledTicks = 0
 	}
 	p.match = max(p.match, match)
 	p.next = max(p.next, p.match+1)
@@ -190,7 +190,7 @@ func (n *Node) syncMember(m Member) {
 // matchOf returns up to where a member holds this log durably: nothing if its
 // disk has forgotten.
 func (n *Node) matchOf(id NodeID) Index {
-	if n.marks.disowned(id) {
+	if n.peerMarks.rolledBack(id) {
 		return 0
 	}
 	return n.acknowledgedBy(id)
@@ -199,7 +199,7 @@ func (n *Node) matchOf(id NodeID) Index {
 // acknowledgedBy returns up to where a member has once held this log durably.
 func (n *Node) acknowledgedBy(id NodeID) Index {
 	if id == n.cfg.ID {
-		return n.writer.persisted // its own entries count like any other's
+		return n.writer.persisted // the leader's own entries count only once they are durable
 	}
 	if p := n.leaderState.find(id); p != nil {
 		return p.match
@@ -207,9 +207,9 @@ func (n *Node) acknowledgedBy(id NodeID) Index {
 	return 0
 }
 
-// best returns the incoming voter that has been heard of, fits and holds most of the
+// mostUpToDate returns the incoming voter that has been heard of, fits and holds most of the
 // log, the lowest id among equals; nil if there is none.
-func (l *leaderState) best(c *Configuration, fits func(*progress) bool) *progress {
+func (l *leaderState) mostUpToDate(c *Configuration, fits func(*progress) bool) *progress {
 	var best *progress
 	for _, p := range l.progress {
 		m, ok := c.Find(p.id)

@@ -19,12 +19,12 @@ package raft
 
 // reads is what every member keeps: its own questions.
 type reads struct {
-	seq   uint64
-	next  ReadID      // handed out and not yet asked; zero: none
-	asked []askedRead // sent to the leader
+	seq       uint64
+	next      ReadID          // handed out and not yet asked; zero: none
+	forwarded []forwardedRead // sent to the leader
 }
 
-type askedRead struct {
+type forwardedRead struct {
 	id    ReadID
 	ticks int
 }
@@ -80,14 +80,14 @@ func (n *Node) readsWaiting() bool {
 		(n.reads.next != ReadID{} || len(l.reads.waiting) > 0)
 }
 
-// askReads forwards this member's question to its leader.
-func (n *Node) askReads() {
+// forwardReads forwards this member's question to its leader.
+func (n *Node) forwardReads() {
 	r := &n.reads
 	if n.role == Leader || !n.readsWaiting() {
 		return
 	}
 	n.sendInTerm(Message{Type: ReadIndex, To: n.leader, Read: r.next})
-	r.asked = append(r.asked, askedRead{id: r.next})
+	r.forwarded = append(r.forwarded, forwardedRead{id: r.next})
 	r.next = ReadID{}
 }
 
@@ -99,7 +99,7 @@ func (n *Node) startReadRound() {
 		return
 	}
 	l := n.leaderState
-	n.askQuorum()
+	n.heartbeatQuorum()
 	l.reads.current = readRound{
 		number: l.round, index: n.log.commit, local: n.reads.next, remote: l.reads.waiting,
 	}
@@ -110,30 +110,30 @@ func (n *Node) startReadRound() {
 // confirmReads answers the round under way if a quorum has echoed it.
 func (n *Node) confirmReads() {
 	f := &n.leaderState.reads.current
-	if f.number == 0 || !n.config().quorum(n.echoed) {
+	if f.number == 0 || !n.config().quorum(n.confirmedRound) {
 		return
 	}
 	if (f.local != ReadID{}) {
 		n.out.Reads = append(n.out.Reads, ReadReady{ID: f.local, Index: f.index, Term: n.term})
 	}
 	for _, r := range f.remote {
-		n.answerRead(r, f.index)
+		n.respondToRead(r, f.index)
 	}
 	*f = readRound{}
 }
 
-// answerRead tells another member up to where it has to apply before it reads. That it is
+// respondToRead tells another member up to where it has to apply before it reads. That it is
 // committed so far the member hears at once, if it hasn't.
-func (n *Node) answerRead(r remoteRead, index Index) {
+func (n *Node) respondToRead(r remoteRead, index Index) {
 	n.send(Message{Type: ReadIndexReply, To: r.from, Read: r.id, Commit: index})
 	if p := n.leaderState.find(r.from); p != nil {
 		p.readIndex, n.leaderState.dirty = index, true
 	}
 }
 
-// late reports, once, whether those who were asked take long: one may be gone, so now all
+// tickOverdue reports, once, whether those who were asked take long: one may be gone, so now all
 // have to be asked. The echo of a later round counts as well.
-func (r *readRound) late() bool {
+func (r *readRound) tickOverdue() bool {
 	if r.number == 0 {
 		return false
 	}
@@ -141,13 +141,13 @@ func (r *readRound) late() bool {
 	return r.ticks == 2 // the first may come at once
 }
 
-// echoed reports whether a member still followed when the round had begun.
-func (n *Node) echoed(id NodeID) bool {
+// confirmedRound reports whether a member still followed when the round had begun.
+func (n *Node) confirmedRound(id NodeID) bool {
 	if id == n.cfg.ID {
 		return true
 	}
 	p := n.leaderState.find(id)
-	return p != nil && p.round >= n.leaderState.reads.current.number
+	return p != nil && p.ackedRound >= n.leaderState.reads.current.number
 }
 
 // onReadIndex takes the question of another member, a learner's too.
@@ -155,7 +155,7 @@ func (n *Node) onReadIndex(m *Message) {
 	l := n.leaderState
 	asks := func(id NodeID) bool { return id == n.cfg.ID || id == m.From }
 	if n.log.commit >= l.noop && n.config().quorum(asks) {
-		n.answerRead(remoteRead{m.From, m.Read}, n.log.commit)
+		n.respondToRead(remoteRead{m.From, m.Read}, n.log.commit)
 		return
 	}
 	if len(l.reads.waiting) >= remoteReadsMax {
@@ -175,11 +175,11 @@ func (n *Node) onReadIndexNotLeader(m *Message) {
 
 // onReadIndexReply answers this member's own question.
 func (n *Node) onReadIndexReply(m *Message) {
-	for k, a := range n.reads.asked {
+	for k, a := range n.reads.forwarded {
 		if a.id != m.Read || m.From != n.leader {
 			continue
 		}
-		n.reads.asked = append(n.reads.asked[:k:k], n.reads.asked[k+1:]...)
+		n.reads.forwarded = append(n.reads.forwarded[:k:k], n.reads.forwarded[k+1:]...)
 		ready := ReadReady{ID: m.Read, Index: m.Commit, Term: m.Term}
 		if m.Reject {
 			ready = ReadReady{ID: m.Read, Term: m.Term, Err: ErrLeaderChanged}
@@ -193,25 +193,25 @@ func (n *Node) onReadIndexReply(m *Message) {
 // tickReads gives up on questions without an answer: a message was lost.
 func (n *Node) tickReads() {
 	r := &n.reads
-	for k := range r.asked {
-		r.asked[k].ticks++
+	for k := range r.forwarded {
+		r.forwarded[k].ticks++
 	}
-	for len(r.asked) > 0 && r.asked[0].ticks >= max(n.cfg.ElectionTicks, n.cfg.ReadTimeoutTicks) {
-		n.failRead(r.asked[0].id, ReasonTimeout, ErrNoLeader)
-		r.asked = r.asked[1:]
+	for len(r.forwarded) > 0 && r.forwarded[0].ticks >= max(n.cfg.ElectionTicks, n.cfg.ReadTimeoutTicks) {
+		n.failRead(r.forwarded[0].id, ReasonTimeout, ErrNoLeader)
+		r.forwarded = r.forwarded[1:]
 	}
 }
 
-// failAskedReads gives up on all questions to a leader that is no longer.
-func (n *Node) failAskedReads(err error) {
+// failForwardedReads gives up on all questions to a leader that is no longer.
+func (n *Node) failForwardedReads(err error) {
 	r := &n.reads
-	for _, a := range r.asked {
+	for _, a := range r.forwarded {
 		n.failRead(a.id, ReasonLeaderChanged, err)
 	}
 	if (r.next != ReadID{}) {
 		n.failRead(r.next, ReasonLeaderChanged, err)
 	}
-	r.asked, r.next = nil, ReadID{}
+	r.forwarded, r.next = nil, ReadID{}
 }
 
 // failLeaderReads gives up on the questions of all members: this one no longer

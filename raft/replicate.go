@@ -63,7 +63,7 @@ func (n *Node) replicateTo(p *progress) {
 	case Replicate:
 		for p.next <= n.log.last() && !p.full(&n.cfg) && n.sendNext(p) {
 		}
-		n.tellCommitSoon(p)
+		n.sendCommitUnlessLazy(p)
 	}
 }
 
@@ -86,7 +86,7 @@ func (n *Node) sendNext(p *progress) bool {
 		n.out.Load = append(n.out.Load, p.loading)
 		return false
 	default:
-		n.sendAppend(p, tail.upTo(p.next, n.log.last(), n.cfg.MessageEntriesMax, n.cfg.MessageBytesMax))
+		n.sendAppend(p, tail.validTo(p.next, n.log.last(), n.cfg.MessageEntriesMax, n.cfg.MessageBytesMax))
 	}
 	return true
 }
@@ -131,7 +131,7 @@ func (n *Node) tickLeader() {
 	l.ticks++
 	for _, p := range l.progress {
 		p.tick(n.cfg.ElectionTicks)
-		n.tellCommit(p)
+		n.sendCommit(p)
 	}
 	if !n.quorumActive() && !n.omitted.checkQuorum {
 		// Heartbeats that reach a part of the cluster would keep that part from
@@ -143,7 +143,7 @@ func (n *Node) tickLeader() {
 	n.tickSnapshots()
 	n.dropDeparted()
 	n.confirmReads() // a quorum may need fewer members than when the last echo came
-	late := l.reads.current.late()
+	late := l.reads.current.tickOverdue()
 	if l.heartbeatElapsed++; l.heartbeatElapsed >= n.cfg.HeartbeatTicks {
 		l.heartbeatElapsed = 0
 		n.broadcastHeartbeat()
@@ -174,7 +174,7 @@ func (n *Node) quorumActive() bool {
 func (n *Node) probeStalled() {
 	for _, p := range n.leaderState.progress {
 		switch {
-		case p.state != Replicate || p.stalled < n.cfg.HeartbeatTicks:
+		case p.state != Replicate || p.stalledTicks < n.cfg.HeartbeatTicks:
 		case p.next >= n.log.first():
 			n.sendAppend(p, nil)
 		default: // the question itself is compacted away
@@ -194,7 +194,7 @@ func (n *Node) dropDeparted() {
 		p.departTicks++
 		why := ReasonNone
 		switch {
-		case p.departRound > 0 && p.round >= p.departRound:
+		case p.departRound > 0 && p.ackedRound >= p.departRound:
 			why = ReasonTold
 		case p.departTicks > 2*n.cfg.ElectionTicks:
 			why = ReasonTimeout

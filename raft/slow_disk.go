@@ -85,7 +85,7 @@ func (n *Node) noteElectionLost() {
 // a refusal in the last durable term, so it needn't wait for the disk, and decides no election.
 func (n *Node) warnOfSlowVote(m *Message) {
 	if n.cfg.DisablePreVote && (n.slow.seen || !n.voteDurable()) {
-		warning := n.stamp(Message{Type: RequestVoteReply, To: m.From, Reject: true})
+		warning := n.fillHeader(Message{Type: RequestVoteReply, To: m.From, Reject: true})
 		warning.Term = n.writer.durable.Term
 		n.out.Send = append(n.out.Send, warning)
 	}
@@ -99,7 +99,7 @@ func (n *Node) onVoteAfterTimeout(m *Message) {
 		n.drop(m, ReasonStale)
 		return
 	}
-	if b.answer(m.From, !m.Reject); b.won(n.config()) {
+	if b.record(m.From, !m.Reject); b.won(n.config()) {
 		n.becomeLeader()
 	}
 }

@@ -34,7 +34,7 @@ func (n *Node) SnapshotSent(to NodeID, last EntryID, ok bool) {
 		return
 	}
 	n.event(EventSnapshotSent, ReasonNone, to, last.Index)
-	p.snapshot, p.waited = last.Index, 0
+	p.snapshot, p.snapshotTicks = last.Index, 0
 }
 
 // tickSnapshots probes members that have received a snapshot but didn't
@@ -44,7 +44,7 @@ func (n *Node) tickSnapshots() {
 		if p.state != SnapshotTransfer || p.snapshot == 0 {
 			continue
 		}
-		if p.waited++; p.waited >= n.cfg.ElectionTicks {
+		if p.snapshotTicks++; p.snapshotTicks >= n.cfg.ElectionTicks {
 			p.probe(p.snapshot + 1)
 			n.leaderState.dirty = true
 		}
@@ -64,7 +64,7 @@ func (n *Node) onInstallSnapshot(m *Message) {
 	switch {
 	case last <= n.log.commit:
 		n.event(EventSnapshotIgnored, ReasonStale, m.From, last)
-	case n.log.terms.holds(meta.Last):
+	case n.log.terms.contains(meta.Last):
 		n.event(EventSnapshotIgnored, ReasonNone, m.From, last)
 		n.advanceCommit(last)
 	default:
@@ -80,7 +80,7 @@ func (n *Node) install(meta SnapshotMeta) {
 	n.log.reset(meta.Last)
 	n.log.stamps = meta.Stamps
 	n.writer.replaced(meta)
-	n.countWaiting()
+	n.recountWaitingBytes()
 	n.applier.install(meta)
 	n.configs.stack = []ConfigAt{meta.Config}
 	n.configChanged()

@@ -21,7 +21,7 @@ func (n *Node) Status() Status {
 	for _, p := range n.leaderState.progress {
 		s.Progress = append(s.Progress, Progress{
 			ID: p.id, Learner: !p.voter, State: p.state, Match: p.match, Next: p.next,
-			InflightBytes: p.inflightBytes, ActiveTicks: p.activeTicks, SilentTicks: p.silent, NoRoom: p.noRoom, Round: p.round,
+			InflightBytes: p.inflightBytes, ActiveTicks: p.activeTicks, SilentTicks: p.silentTicks, NoRoom: p.noRoom, Round: p.ackedRound,
 			RecentActive: p.heard && p.active(n.cfg.ElectionTicks),
 		})
 	}

@@ -5,12 +5,12 @@ package raft
 type succession struct {
 	// closed is the leader, until a second campaign has begun: messages that it sent before
 	// its end may still come, and don't make this member wait for more.
-	closed NodeID
-	asked  bool // the first campaign has begun
+	closedLeader NodeID
+	campaigned   bool // the first campaign has begun
 	// early is the last request for a vote or a pre-vote in the next term that was refused
 	// because this member followed a leader, which has sent nothing since. Its type is
 	// MessageNone if there is none.
-	early Message
+	deferred Message
 }
 
 // PeerClosed is called when a member's process is gone, or seems to be, as package
@@ -28,8 +28,8 @@ func (n *Node) PeerClosed(id NodeID) {
 		return
 	}
 	n.event(EventPeerClosed, ReasonNone, id, 0)
-	early := n.succession.early
-	n.follow(0)
+	early := n.succession.deferred
+	n.setLeader(0)
 	turn := n.rank(n.cfg.ID, id)
 	switch early.Type {
 	case RequestVote:
@@ -46,14 +46,14 @@ func (n *Node) PeerClosed(id NodeID) {
 		n.campaignWithin(turn * n.cfg.PeerClosedTicks)
 		return
 	}
-	n.succession.closed = id
+	n.succession.closedLeader = id
 	n.awaitTurn(turn)
 }
 
 // PeerConnected is called when a member's process has answered. If the leader only seemed
 // gone, its next message counts as before.
 func (n *Node) PeerConnected(id NodeID) {
-	if id == n.succession.closed {
+	if id == n.succession.closedLeader {
 		n.succession = succession{}
 	}
 }
@@ -90,31 +90,31 @@ func (n *Node) campaignWithin(ticks int) {
 	n.electionTimeout = min(n.electionTimeout, n.electionElapsed+wait)
 }
 
-// askAgainSoon follows the beginning of a campaign, and its loss. The first one after a
+// retryCampaignSoon follows the beginning of a campaign, and its loss. The first one after a
 // leader's end may come before the others have noticed, or its messages may be lost.
-func (n *Node) askAgainSoon() {
+func (n *Node) retryCampaignSoon() {
 	s := &n.succession
 	switch {
-	case s.closed == 0:
-	case n.role == PreCandidate && s.asked:
-		s.closed = 0
+	case s.closedLeader == 0:
+	case n.role == PreCandidate && s.campaigned:
+		s.closedLeader = 0
 	default:
-		s.asked = true
+		s.campaigned = true
 		n.campaignWithin(0)
 	}
 }
 
-// refusedEarly keeps a request that was refused because this member follows a leader.
-func (n *Node) refusedEarly(m *Message, why Reason) {
+// deferRequest keeps a request that was refused because this member follows a leader.
+func (n *Node) deferRequest(m *Message, why Reason) {
 	if why == ReasonLeaseHeld && n.role == Follower && m.Term == n.term+1 {
-		n.succession.early = Message{Type: m.Type, From: m.From, Term: m.Term, LogEnd: m.LogEnd}
+		n.succession.deferred = Message{Type: m.Type, From: m.From, Term: m.Term, LogEnd: m.LogEnd}
 	}
 }
 
-// takeTurnOf is called when m asks for a pre-vote, and its sender's log is shorter than
+// campaignInsteadOf is called when m asks for a pre-vote, and its sender's log is shorter than
 // this member's. If it can't win without this member, then this one goes next.
-func (n *Node) takeTurnOf(m *Message) {
-	closed := n.succession.closed
+func (n *Node) campaignInsteadOf(m *Message) {
+	closed := n.succession.closedLeader
 	if closed == 0 || n.role != Follower || n.config().quorum(func(id NodeID) bool { return id != closed && id != n.cfg.ID }) {
 		return
 	}

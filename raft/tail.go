@@ -42,9 +42,9 @@ func (t *tail) slice(from, to Index) []Entry {
 	return t.entries[from-f : to-f+1 : to-f+1]
 }
 
-// upTo returns a prefix of [from, to] of at most bytesMax payload and
+// validTo returns a prefix of [from, to] of at most bytesMax payload and
 // entriesMax entries, but at least one.
-func (t *tail) upTo(from, to Index, entriesMax, bytesMax int) []Entry {
+func (t *tail) validTo(from, to Index, entriesMax, bytesMax int) []Entry {
 	return prefix(t.slice(from, to), entriesMax, bytesMax)
 }
 

@@ -46,8 +46,8 @@ func (t *termTable) at(i Index) (Term, bool) {
 	return t.runs[k-1].Term, true
 }
 
-// holds reports whether the log contains this very entry (or starts after it).
-func (t *termTable) holds(id EntryID) bool {
+// contains reports whether the log contains this very entry (or starts after it).
+func (t *termTable) contains(id EntryID) bool {
 	term, ok := t.at(id.Index)
 	return ok && term == id.Term
 }

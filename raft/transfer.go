@@ -33,10 +33,10 @@ func (n *Node) Transfer(to NodeID) error {
 
 func (n *Node) transferTarget(to NodeID) *progress {
 	if to == 0 {
-		if p := n.leaderState.best(n.config(), func(p *progress) bool { return !p.noRoom }); p != nil {
+		if p := n.leaderState.mostUpToDate(n.config(), func(p *progress) bool { return !p.noRoom }); p != nil {
 			return p
 		}
-		return n.leaderState.best(n.config(), func(*progress) bool { return true })
+		return n.leaderState.mostUpToDate(n.config(), func(*progress) bool { return true })
 	}
 	if m, ok := n.config().Find(to); !ok || !m.Voter {
 		return nil

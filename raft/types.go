@@ -152,12 +152,12 @@ type MessageType uint8
 //	AppendEntriesReply  member → leader    Match, Commit (if lazily told, lazy_commit.go);
 //	                                       Reject: Prev echoed in RejectedPrev, Hint
 //	Heartbeat           leader → member    Commit (≤ the member's match), Round, Match
-//	HeartbeatReply      member → leader    Round; Reject: the member's disk is nearly full (room.go)
+//	HeartbeatReply      member → leader    Round; Reject: the member's disk is nearly full (disk_space.go)
 //	InstallSnapshot     leader → member    Snapshot: the file was received by the driver (Raft §7)
 //	TimeoutNow          leader → voter     —                         (thesis §3.10)
 //	ReadIndex           member → leader    Read                      (thesis §6.4)
 //	ReadIndexReply      leader → member    Read, Commit; Reject
-//	Announce            any → member       —: "this life has begun" (life.go)
+//	Announce            any → member       —: "this life has begun" (rollback.go)
 //	Disown              any → member       Fence: "your disk has forgotten"
 const (
 	MessageNone MessageType = iota
@@ -214,7 +214,7 @@ type Message struct {
 	// Reject marks a refusal, of what the type's request asked for.
 	Reject bool
 	// Match is the last index at which the sender's log is durable and equal to the
-	// leader's. A leader reports its own durable index (life.go).
+	// leader's. A leader reports its own durable index (rollback.go).
 	Match Index
 	// RejectedPrev is the Prev that did not match.
 	RejectedPrev EntryID

@@ -16,13 +16,13 @@ func (n *Node) leaseHeld() bool {
 // here; ReasonNone if it may.
 func (n *Node) ignoresElections(m *Message) Reason {
 	switch {
-	case !n.ownGenuine():
+	case !n.ownIncarnationValid():
 		return ReasonWrongIncarnation
 	case n.leaseHeld() && !m.Transfer:
 		return ReasonLeaseHeld
 	case n.awaitsReports():
 		return ReasonStarted
-	case n.witnesses.behind(m.LogEnd):
+	case n.peerReports.lacksCommitted(m.LogEnd):
 		return ReasonLogBehind
 	}
 	return ReasonNone
@@ -33,7 +33,7 @@ func (n *Node) ignoresElections(m *Message) Reason {
 // learner does (etcd #10998).
 func (n *Node) onRequestPreVote(m *Message) {
 	if n.answerPreVote(m) == ReasonLogBehind {
-		n.takeTurnOf(m)
+		n.campaignInsteadOf(m)
 	}
 }
 
@@ -88,5 +88,5 @@ func (n *Node) refuseVote(m *Message, why Reason) {
 	}
 	n.event(kind, why, m.From, m.LogEnd.Index)
 	n.sendInTerm(Message{Type: reply, To: m.From, Reject: true})
-	n.refusedEarly(m, why)
+	n.deferRequest(m, why)
 }

@@ -32,7 +32,7 @@ var reasonRules = []struct {
 }
 
 // awaitsReportsRule explains ReasonStarted as the reason for a refused vote.
-var awaitsReportsRule = rule{"After a start, a member grants no vote until the other voters have reported their last committed entries, a leader is known, or a timeout has elapsed. This is an addition to Raft.", "", "raft/witness.go"}
+var awaitsReportsRule = rule{"After a start, a member grants no vote until the other voters have reported their last committed entries, a leader is known, or a timeout has elapsed. This is an addition to Raft.", "", "raft/peer_reports.go"}
 
 // explainedDecisions are the decisions about a member's own role, vote and log.
 var explainedDecisions = []string{
@@ -140,8 +140,8 @@ var frameRules = map[string]rule{
 	"ReadIndex":            {"A follower has a linearizable read, and asks the leader up to which index it must apply the log first.", "thesis §6.4", "raft/read.go"},
 	"ReadIndexReply":       {"The follower may serve its read once it has applied the log up to this index.", "thesis §6.4", "raft/read.go"},
 	"ReadIndexReply!":      {"The sender can't confirm a read index.", "thesis §6.4", "raft/read.go"},
-	"Announce":             {"The sender announces its current start, so that its peers can detect a later start from an older copy of its disk. This is an addition to Raft.", "", "raft/life.go"},
-	"Disown":               {"The sender remembers more of the receiver than the receiver's disk holds, so the receiver must stop. This is an addition to Raft.", "", "raft/life.go"},
+	"Announce":             {"The sender announces its current start, so that its peers can detect a later start from an older copy of its disk. This is an addition to Raft.", "", "raft/rollback.go"},
+	"Disown":               {"The sender remembers more of the receiver than the receiver's disk holds, so the receiver must stop. This is an addition to Raft.", "", "raft/rollback.go"},
 	"forward":              {"A member forwards client requests to the member that it knows as the leader.", "", "server/replica/forward.go"},
 	"forward-reply":        {"The sender responds to forwarded client requests.", "", "server/replica/forward.go"},
 }

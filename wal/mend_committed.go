@@ -12,7 +12,7 @@ import (
 // leader's (Raft §5.3, §7). The caller must know that the peer has this log's history.
 //
 // Peers remember how far this member's log went in its current term, and disown a member that
-// starts with less (raft/life.go). So the tail is replaced rather than cut off: the log gets
+// starts with less (raft/rollback.go). So the tail is replaced rather than cut off: the log gets
 // its old length back, or ends with the peer's last committed entry, whose term the member
 // adopts. The member never adopts a term without an entry of that term, which would hide a
 // reverted disk from the peers.

@@ -20,7 +20,7 @@ func copied(cfg *Config, by peerStance) error {
 
 // endCopied ends the process, and takes its start back first: the member's next start on
 // this disk then has the number that the other process has used, which tells the peers
-// that this disk lacks what the other has promised since (raft/life.go).
+// that this disk lacks what the other has promised since (raft/rollback.go).
 func (l *Log) endCopied(ev copiedEvent, out *Output) {
 	switch {
 	case !ev.Unheard:

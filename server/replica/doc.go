@@ -74,7 +74,7 @@
 // # Full and slow disks
 //
 // The WAL preallocates its next segment as a reserve. When the disk is full and half
-// of the reserve is used, the member tells the leader (raft/room.go). While a quorum
+// of the reserve is used, the member tells the leader (raft/disk_space.go). While a quorum
 // has space, writes continue, and a leader with a full disk transfers leadership
 // (hand_over.go). Otherwise only requests that add no data are accepted (room.go).
 //

@@ -9,7 +9,7 @@ var diskMutants = []mutant{
 		{"server/replica/hand_over.go", "	case h.late != 0 && ", "	case false && "},
 	}, faults: "hung-sync"},
 	{id: "83c", name: "a leader with a full disk transfers leadership before it knows which member has space", tests: "./server/replica", run: "TestNoQuorumWithRoom", edits: []edit{
-		{"raft/room.go", "func (p *progress) replied() bool { return p.round > 0 }", "func (p *progress) replied() bool { return true }"},
+		{"raft/disk_space.go", "func (p *progress) replied() bool { return p.ackedRound > 0 }", "func (p *progress) replied() bool { return true }"},
 	}},
 	{id: "83d", name: "a vote waits behind entries that don't fit on the disk", tests: "./server/replica", run: "TestFullFollowerVotes", edits: []edit{
 		{"server/replica/promise.go", "	if !c.log.stuck {\n", "	if true {\n"},

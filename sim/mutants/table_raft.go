@@ -2,21 +2,21 @@ package main
 
 var raftMutants = []mutant{
 	{id: "1a", name: "a vote is sent before it is on disk", edits: []edit{
-		{"raft/persist.go", "return w.handed.Term != n.term || w.handed.Vote != n.vote ||", "return w.handed.Term != n.term ||"},
+		{"raft/persist.go", "return w.issuedState.Term != n.term || w.issuedState.Vote != n.vote ||", "return w.issuedState.Term != n.term ||"},
 		{"raft/persist.go", "case w.durable.Term == n.term && w.durable.Vote == n.vote:", "case w.durable.Term == n.term:"},
 	}},
 	{id: "1b", name: "votes are kept in memory only", edits: []edit{
-		{"raft/persist.go", "return w.handed.Term != n.term || w.handed.Vote != n.vote ||", "return w.handed.Term != n.term ||"},
+		{"raft/persist.go", "return w.issuedState.Term != n.term || w.issuedState.Vote != n.vote ||", "return w.issuedState.Term != n.term ||"},
 		{"raft/persist.go", "HardState{Term: n.term, Vote: n.vote, Commit: n.log.commit}", "HardState{Term: n.term, Commit: n.log.commit}"},
 		{"raft/persist.go", "case w.durable.Term == n.term && w.durable.Vote == n.vote:", "case w.durable.Term == n.term:"},
-		{"raft/persist.go", "case w.handed.Term == n.term && w.handed.Vote == n.vote:", "case w.handed.Term == n.term:"},
+		{"raft/persist.go", "case w.issuedState.Term == n.term && w.issuedState.Vote == n.vote:", "case w.issuedState.Term == n.term:"},
 		{"raft/election.go", "d.Term == n.term && d.Vote == n.cfg.ID {", "d.Term == n.term {"},
 	}},
 	{id: "1c", name: "the WAL drops the vote of a batch", edits: []edit{
 		{"wal/log.go", "	h.hard.Commit = min(h.hard.Commit, h.last.Index)\n	blocks", "	h.hard.Commit, h.hard.Vote = min(h.hard.Commit, h.last.Index), 0\n	blocks"},
 	}},
 	{id: "2a", name: "a term increase is not persisted", edits: []edit{
-		{"raft/persist.go", "return w.handed.Term != n.term || w.handed.Vote != n.vote ||", "return w.handed.Vote != n.vote ||"},
+		{"raft/persist.go", "return w.issuedState.Term != n.term || w.issuedState.Vote != n.vote ||", "return w.issuedState.Vote != n.vote ||"},
 		{"raft/persist.go", "case w.durable.Term == n.term && w.durable.Vote == n.vote:", "case w.durable.Vote == n.vote:"},
 	}},
 	{id: "2b", name: "a term without a vote is sent before it is on disk", edits: []edit{
@@ -26,7 +26,7 @@ var raftMutants = []mutant{
 		{"raft/vote.go", "n.sendInTerm(Message{Type: RequestVoteReply, To: m.From})", "n.send(Message{Type: RequestVoteReply, To: m.From})"},
 	}},
 	{id: "3b", name: "a candidate counts its own vote before the sync", edits: []edit{
-		{"raft/election.go", "	transfer := why == ReasonTimeoutNow\n", "	n.ballot.answer(n.cfg.ID, true)\n	transfer := why == ReasonTimeoutNow\n"},
+		{"raft/election.go", "	transfer := why == ReasonTimeoutNow\n", "	n.ballot.record(n.cfg.ID, true)\n	transfer := why == ReasonTimeoutNow\n"},
 		{"raft/election.go", "	if n.writer.durable.Term != n.term {\n", "	if n.writer.durable.Term > n.term {\n"},
 	}, harmless: "Vote requests are still sent after the sync, so no response can precede it. Votes are tallied only when a response arrives or the sync completes."},
 	{id: "4", name: "the up-to-date check compares only the index, not the last term", edits: []edit{
@@ -36,7 +36,7 @@ var raftMutants = []mutant{
 		{"raft/entry_log.go", "other.Term == end.Term && other.Index >= end.Index", "other.Term == end.Term && other.Index > end.Index"},
 	}},
 	{id: "6", name: "entries of earlier terms are committed by counting (Figure 8)", edits: []edit{
-		{"raft/commit.go", "if i <= n.log.commit || n.log.term(i) != n.term && !n.omitted.commitRule {", "if i <= n.log.commit {"},
+		{"raft/commit.go", "if n.log.term(i) != n.term {", "if false {"},
 	}},
 	{id: "7", name: "a new leader appends no no-op entry", edits: []edit{
 		{"raft/election.go", "	n.appendOwn(EntryNoop, n.termStamp())\n", ""},
@@ -49,10 +49,10 @@ var raftMutants = []mutant{
 		{"raft/quorum.go", "return v[len(v)-(len(v)/2+1)]", "return v[len(v)-max(len(v)/2, 1)]"},
 	}},
 	{id: "9a", name: "a leader counts its own entries before they are on disk", edits: []edit{
-		{"raft/progress.go", "return n.writer.persisted // its own entries count like any other's", "return n.log.last()"},
+		{"raft/progress.go", "return n.writer.persisted // the leader's own entries count only once they are durable", "return n.log.last()"},
 	}},
 	{id: "9b", name: "a superseded write still acknowledges its entries", edits: []edit{
-		{"raft/persist.go", "	w.persisted = max(w.persisted, r.upTo)", "	w.persisted = max(w.persisted, r.last)"},
+		{"raft/persist.go", "	w.persisted = max(w.persisted, r.validTo)", "	w.persisted = max(w.persisted, r.last)"},
 	}},
 	{id: "10a", name: "a follower acknowledges entries before they are on disk", edits: []edit{
 		{"raft/append.go", "	n.sendDurable(m)\n", "	n.send(m)\n"},
@@ -73,7 +73,7 @@ var raftMutants = []mutant{
 		{"raft/append.go", "n.advanceCommit(min(m.Commit, last))", "n.advanceCommit(min(m.Commit, n.log.last()))"},
 	}, harmless: "No stale entry follows an accepted message. The leader never probes below the last entry that both logs share, so the first message accepted in a term starts there. That message carries at least one entry (the leader's no-op comes later), which truncates any conflicting suffix. A reverted disk, which could break this argument, is fenced."},
 	{id: "13b", name: "a heartbeat carries a commit index beyond the member's log", edits: []edit{
-		{"raft/round.go", "	commit := min(p.match, n.log.commit)", "	commit := n.log.commit"},
+		{"raft/heartbeat.go", "	commit := min(p.match, n.log.commit)", "	commit := n.log.commit"},
 		{"raft/append.go", "	n.advanceCommit(m.Commit)\n", "	n.advanceCommit(min(m.Commit, n.log.last()))\n"},
 		{"raft/append.go", "	if m.Commit > n.log.last() {\n		n.drop(m, ReasonMalformed)\n		return\n	}\n", ""},
 	}},
@@ -115,7 +115,7 @@ var raftMutants = []mutant{
 
 var readMutants = []mutant{
 	{id: "21", name: "a leader serves reads without a quorum round", edits: []edit{
-		{"raft/read.go", "if f.number == 0 || !n.config().quorum(n.echoed) {", "if f.number == 0 {"},
+		{"raft/read.go", "if f.number == 0 || !n.config().quorum(n.confirmedRound) {", "if f.number == 0 {"},
 	}},
 	{id: "21b", name: "a leader confirms every ReadIndex request without a quorum round", tests: "./sim", run: "TestScenarios/stale-question", edits: []edit{
 		{"raft/read.go", "if n.log.commit >= l.noop && n.config().quorum(asks) {", "if asks(m.From) && n.log.commit >= l.noop {"},
@@ -130,7 +130,7 @@ var readMutants = []mutant{
 		{"raft/read.go", "ready := ReadReady{ID: m.Read, Index: m.Commit, Term: m.Term}", "ready := ReadReady{ID: m.Read, Index: min(m.Commit, n.log.commit), Term: m.Term}"},
 	}},
 	{id: "24a", name: "a heartbeat response of an older round counts for a newer round", edits: []edit{
-		{"raft/read.go", "return p != nil && p.round >= n.leaderState.reads.current.number", "return p != nil && p.round > 0"},
+		{"raft/read.go", "return p != nil && p.ackedRound >= n.leaderState.reads.current.number", "return p != nil && p.ackedRound > 0"},
 	}},
 	{id: "24b", name: "the response to an older ReadIndex request counts for a newer request", edits: []edit{
 		{"server/replica/reads.go", "	if !q.active || ready.ID != q.id {", "	if !q.active {"},
@@ -164,7 +164,7 @@ var memberMutants = []mutant{
 		{"raft/election.go", "if m, ok := c.Config.Find(n.cfg.ID); ok && m.votes() {", "if _, ok := c.Config.Find(n.cfg.ID); ok {"},
 	}},
 	{id: "31", name: "a learner that has not yet seen its promotion refuses to vote", edits: []edit{
-		{"raft/vote.go", "	case !n.ownGenuine():\n		return ReasonWrongIncarnation\n", "	case !n.ownGenuine() || n.mayCampaign() == ReasonNotVoter:\n		return ReasonWrongIncarnation\n"},
+		{"raft/vote.go", "	case !n.ownIncarnationValid():\n		return ReasonWrongIncarnation\n", "	case !n.ownIncarnationValid() || n.mayCampaign() == ReasonNotVoter:\n		return ReasonWrongIncarnation\n"},
 	}},
 	{id: "32a", name: "a removed leader does not step down", edits: []edit{
 		{"raft/membership.go", "		n.stepDownRemoved()\n", ""},

@@ -24,10 +24,10 @@ var shortcutMutants = []mutant{
 		{"raft/read.go", "n.config().quorum(asks) {", "(n.config().quorum(asks) || l.find(m.From) != nil && !l.find(m.From).voter) {"},
 	}},
 	{id: "101c", name: "a read round counts the members that were asked, not those that responded", edits: []edit{
-		{"raft/read.go", "p != nil && p.round >= ", "p != nil && p.asked >= "},
+		{"raft/read.go", "p != nil && p.ackedRound >= ", "p != nil && p.sentRound >= "},
 	}, faults: "paused-leader"},
 	{id: "101d", name: "a member with a full disk acknowledges entries once its vote is durable", tests: "./raft", run: "TestPromisedReleasesNoAcknowledgement", edits: []edit{
-		{"raft/promise.go", "return m.Type == AppendEntriesReply && !m.Reject", "return false"},
+		{"raft/full_disk_vote.go", "return m.Type == AppendEntriesReply && !m.Reject", "return false"},
 	}},
 }
 
@@ -53,7 +53,7 @@ var requestMutants = []mutant{
 		{"server/internal/member/services.go", "	if linearizable {\n", "	if false {\n"},
 	}},
 	{id: "102g", name: "a deposed leader's process serves reads without a quorum round", tests: e2ePackage, run: "TestDeposedLeaderServesNoStaleRead", edits: []edit{
-		{"raft/read.go", "if f.number == 0 || !n.config().quorum(n.echoed) {", "if f.number == 0 {"},
+		{"raft/read.go", "if f.number == 0 || !n.config().quorum(n.confirmedRound) {", "if f.number == 0 {"},
 	}},
 	{id: "103a", name: "a direct Range is not checked for permission", tests: "./server/api", run: "TestDirectRequestsNeedPermission", edits: []edit{
 		{"server/api/direct.go", "return v.PermitRange(c, r.Key, r.RangeEnd)", "return nil"},

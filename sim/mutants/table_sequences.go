@@ -4,8 +4,8 @@ const sequenceTests = "./sim/operator"
 
 // Protections that several of the rows below take out.
 var (
-	noFloor        = edit{"raft/witness.go", "		w.floor = r.Commit\n", ""}
-	noLeaderMarks  = edit{"raft/life.go", ", m.Type == AppendEntries, m.Type == Heartbeat:", ":"}
+	noFloor        = edit{"raft/peer_reports.go", "		w.highestCommit = r.Commit\n", ""}
+	noLeaderMarks  = edit{"raft/rollback.go", ", m.Type == AppendEntries, m.Type == Heartbeat:", ":"}
 	noRelation     = edit{"internal/recovery/history.go", "commonPast(own, peer), diverged(own, peer)", "true, false"}
 	noConflictHalt = edit{"raft/dispatch.go", "if n.haltOnConflict(m) {", "if false {"}
 	noLineageCheck = edit{"raft/dispatch.go", "if n.otherLineage(m) {", "if false {"}
@@ -64,12 +64,12 @@ var sequenceMutants = []mutant{
 		{"internal/recovery/vet.go", "listed && own.newcomer()", "listed"},
 	}, tests: sequenceTests, run: "TestNamed/^removed-stranger$"},
 	{id: "149b", name: "empty disks bootstrap a cluster alongside a restored member", edits: []edit{
-		{"raft/election.go", ", n.witnesses.foundingHeld && n.log.last() == 0:", ":"},
+		{"raft/election.go", ", n.peerReports.bootstrapHeld && n.log.last() == 0:", ":"},
 	}, tests: sequenceTests, run: "TestNamed/^restored-alone$"},
 	{id: "149c", name: "a sole voter ignores a quorum that lists it as a voter that has never served", edits: []edit{
 		{"internal/recovery/roster.go", "m.ID != id && !started(m)", "!started(m)"},
 	}, tests: "./internal/recovery", run: "TestQuorumStopsOnlyTheSoleVoterThatItLists"},
 	{id: "149d", name: "the first leader of a new cluster continues although a peer has committed entries", edits: []edit{
-		{"raft/witness.go", "if n.role == Leader && n.ConfigAt().Index == 0", "if false && n.ConfigAt().Index == 0"},
+		{"raft/peer_reports.go", "if n.role == Leader && n.ConfigAt().Index == 0", "if false && n.ConfigAt().Index == 0"},
 	}, tests: sequenceTests, run: "TestNamed/^founding-overtaken$"},
 }

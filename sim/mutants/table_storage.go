@@ -80,7 +80,7 @@ var snapshotMutants = []mutant{
 		{"server/replica/snapshot_files.go", "s.Hash() != file.StateHash() || ", ""},
 	}},
 	{id: "50", name: "entries are applied while a snapshot waits to be restored", edits: []edit{
-		{"raft/applier.go", "	return a.restore == nil && a.handed < n.log.commit", "	return a.handed < n.log.commit"},
+		{"raft/applier.go", "	return a.restore == nil && a.delivered < n.log.commit", "	return a.delivered < n.log.commit"},
 	}},
 	{id: "51", name: "a received block's hash is not compared", edits: []edit{
 		{"snapshot/receiver.go", "blockHash(c.hash, b[:blockHeaderBytes-hashBytes], b[blockHeaderBytes:n]) != h.hash {", "blockHash(c.hash, b[:blockHeaderBytes-hashBytes], b[blockHeaderBytes:n]) != h.hash && false {"},

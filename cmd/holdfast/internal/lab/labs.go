@@ -90,7 +90,7 @@ var Labs = []*Lab{
 	},
 	{
 		Name: "reads", Topic: "reads", Level: 4, Title: "Linearizable reads with ReadIndex", Package: "raft",
-		Functions: []string{"Node.readsWaiting", "Node.startReadRound", "Node.echoed", "Node.confirmReads", "Node.onReadIndex"},
+		Functions: []string{"Node.readsWaiting", "Node.startReadRound", "Node.confirmedRound", "Node.confirmReads", "Node.onReadIndex"},
 		scenarios: []string{"single-member", "three-members", "deposed-leader", "deposed-pair", "first-read", "late-leader-read", "late-follower-read", "unreliable-network"},
 		seeds:     clusterSeeds, faults: "paused-leader,network",
 	},

@@ -21,68 +21,68 @@ type PeerReport struct {
 // (Raft §5.4.1), which is not enough if the voter's disk was reverted or wiped. So the voter
 // also compares it with the last entry that any peer knows to be committed. A candidate that
 // could win among intact disks holds that entry, so the rule costs no availability.
-type witnesses struct {
-	reports []PeerReport
-	floor   EntryID // the highest Commit
+type peerReports struct {
+	list          []PeerReport
+	highestCommit EntryID // the highest Commit
 	// waitTicks is how much longer a starting member waits for missing reports.
 	waitTicks int
-	// foundingHeld: see HoldFounding.
-	foundingHeld bool
+	// bootstrapHeld: see HoldFounding.
+	bootstrapHeld bool
 }
 
 // HoldFounding keeps a member with an empty log from campaigning, or lets it campaign again. The
 // driver sets the hold while a peer's address belongs to a member with data of another cluster.
-func (n *Node) HoldFounding(hold bool) { n.witnesses.foundingHeld = hold }
+func (n *Node) HoldFounding(hold bool) { n.peerReports.bootstrapHeld = hold }
 
 // Report takes a peer's report. The driver calls it before the peer's first message.
 func (n *Node) Report(r PeerReport) {
-	w := &n.witnesses
-	w.reports = slices.DeleteFunc(w.reports, func(old PeerReport) bool {
-		return old.ID == r.ID || len(w.reports) >= MembersMax && !n.configs.lists(old.ID, n.log.commit)
+	w := &n.peerReports
+	w.list = slices.DeleteFunc(w.list, func(old PeerReport) bool {
+		return old.ID == r.ID || len(w.list) >= MembersMax && !n.configs.containsMember(old.ID, n.log.commit)
 	})
-	w.reports = append(w.reports, r)
+	w.list = append(w.list, r)
 	if r.Resumed {
-		n.marks.drop(r.ID)
+		n.peerMarks.drop(r.ID)
 	}
-	if !w.behind(r.Commit) {
-		w.floor = r.Commit
+	if !w.lacksCommitted(r.Commit) {
+		w.highestCommit = r.Commit
 	}
 	// A founding leader would go on to write entries with the same terms and indexes as the peer's.
-	if n.role == Leader && n.ConfigAt().Index == 0 && w.behind(n.log.end()) {
+	if n.role == Leader && n.ConfigAt().Index == 0 && w.lacksCommitted(n.log.end()) {
 		n.becomeFollower(n.term, 0, ReasonLogBehind, r.ID)
 	}
 }
 
-// committed drops a floor that this member's own commit index has reached. If the floor came
+// commitAdvanced drops a floor that this member's own commit index has reached. If the floor came
 // from a fork with a higher term, it would otherwise block every later vote.
-func (w *witnesses) committed(i Index) {
-	if i >= w.floor.Index {
-		w.floor = EntryID{}
+func (w *peerReports) commitAdvanced(i Index) {
+	if i >= w.highestCommit.Index {
+		w.highestCommit = EntryID{}
 	}
 }
 
-// behind reports whether a log that ends at end lacks a committed entry.
-func (w *witnesses) behind(end EntryID) bool {
-	return end.Term < w.floor.Term || end.Term == w.floor.Term && end.Index < w.floor.Index
+// lacksCommitted reports whether a log that ends at end lacks a committed entry.
+func (w *peerReports) lacksCommitted(end EntryID) bool {
+	return end.Term < w.highestCommit.Term || end.Term == w.highestCommit.Term && end.Index < w.highestCommit.Index
 }
 
-func (w *witnesses) report(id NodeID) (PeerReport, bool) {
-	if i := slices.IndexFunc(w.reports, func(r PeerReport) bool { return r.ID == id }); i >= 0 {
-		return w.reports[i], true
+func (w *peerReports) find(id NodeID) (PeerReport, bool) {
+	if i := slices.IndexFunc(w.list, func(r PeerReport) bool { return r.ID == id }); i >= 0 {
+		return w.list[i], true
 	}
 	return PeerReport{}, false
 }
 
 // deposed reports whether an entry of a later term than a leader's is committed. A member whose
 // disk has lost that term must not give the earlier leader a quorum.
-func (w *witnesses) deposed(term Term) bool { return term < w.floor.Term }
+func (w *peerReports) deposed(term Term) bool { return term < w.highestCommit.Term }
 
 // awaitsReports reports whether this member has just started and a voter has yet to report.
 // Until then the member neither votes nor campaigns.
 func (n *Node) awaitsReports() bool {
-	w := &n.witnesses
+	w := &n.peerReports
 	return w.waitTicks > 0 && slices.ContainsFunc(n.config().Members, func(m Member) bool {
-		_, reported := w.report(m.ID)
+		_, reported := w.find(m.ID)
 		return m.votes() && m.ID != n.cfg.ID && !reported
 	})
 }

@@ -36,50 +36,50 @@ type PeerMark struct {
 	Match Index
 }
 
-// forgotten tells whether a life that began after what the mark tells of lacks
+// provesRollback tells whether a life that began after what the mark tells of lacks
 // some of it. Within a term a member's log is only ever cut where the term's
 // leader disagrees, never below what it acknowledged to that leader; so the
 // indexes of equal terms can be compared, and no others.
-func (p *PeerMark) forgotten(l Life) bool {
+func (p *PeerMark) provesRollback(l Life) bool {
 	return l.Term < p.Term || l.Term == p.Term && l.Last < p.Match
 }
 
 // marks is what a member remembers of the others, by ID.
-type marks struct {
+type peerMarks struct {
 	list []PeerMark
 	// turns counts the changes that must not be lost, moves all of them.
-	turns, moves uint64
+	urgentChanges, changes uint64
 }
 
-func (s *marks) search(id NodeID) (int, bool) {
+func (s *peerMarks) search(id NodeID) (int, bool) {
 	k := sort.Search(len(s.list), func(k int) bool { return s.list[k].ID >= id })
 	return k, k < len(s.list) && s.list[k].ID == id
 }
 
-func (s *marks) find(id NodeID) *PeerMark {
+func (s *peerMarks) find(id NodeID) *PeerMark {
 	if k, ok := s.search(id); ok {
 		return &s.list[k]
 	}
 	return nil
 }
 
-// disowned tells whether the member was found to have forgotten.
-func (s *marks) disowned(id NodeID) bool {
+// rolledBack tells whether the member was found to have forgotten.
+func (s *peerMarks) rolledBack(id NodeID) bool {
 	p := s.find(id)
 	return p != nil && p.Nonce == 0
 }
 
-func (s *marks) drop(id NodeID) {
+func (s *peerMarks) drop(id NodeID) {
 	if k, ok := s.search(id); ok {
 		s.list = slices.Delete(s.list, k, k+1)
-		s.turned()
+		s.noteUrgentChange()
 	}
 }
 
 // load takes what was remembered before this start. The own row, if any, tells
 // of what others remembered; it is the driver's.
-func (s *marks) load(boot []PeerMark, own NodeID) {
-	for _, p := range boot {
+func (s *peerMarks) load(stored []PeerMark, own NodeID) {
+	for _, p := range stored {
 		if p.ID == own {
 			continue
 		}
@@ -89,46 +89,46 @@ func (s *marks) load(boot []PeerMark, own NodeID) {
 	}
 }
 
-// admit tells whether a message comes from a life of its sender that counts,
+// checkLife tells whether a message comes from a life of its sender that counts,
 // and remembers what it tells. The sender is genuine. An earlier life's message
 // may only be late, so it proves nothing; two lives of one count, or a later one
 // that began with less than was heard before, prove that the disk is an old copy.
-func (n *Node) admit(m *Message) bool {
+func (n *Node) checkLife(m *Message) bool {
 	if m.Life.Nonce == 0 {
 		return true
 	}
 	if _, ok := n.config().Find(m.From); !ok {
 		return true
 	}
-	k, ok := n.marks.search(m.From)
+	k, ok := n.peerMarks.search(m.From)
 	if !ok {
-		n.marks.list = slices.Insert(n.marks.list, k, PeerMark{ID: m.From})
+		n.peerMarks.list = slices.Insert(n.peerMarks.list, k, PeerMark{ID: m.From})
 	}
-	p := &n.marks.list[k]
+	p := &n.peerMarks.list[k]
 	switch {
 	case p.Incarnation != m.Incarnation:
 		*p = PeerMark{ID: m.From, Incarnation: m.Incarnation, Boot: m.Life.Boot, Nonce: m.Life.Nonce, Term: m.Life.Term}
-		n.marks.turned()
+		n.peerMarks.noteUrgentChange()
 	case p.Nonce == 0 || m.Life.Boot < p.Boot:
 		return false
-	case m.Life.Boot == p.Boot && m.Life.Nonce != p.Nonce || m.Life.Boot > p.Boot && p.forgotten(m.Life):
+	case m.Life.Boot == p.Boot && m.Life.Nonce != p.Nonce || m.Life.Boot > p.Boot && p.provesRollback(m.Life):
 		p.Nonce = 0
-		n.marks.turned()
+		n.peerMarks.noteUrgentChange()
 		n.event(EventMemberForgot, ReasonForgotten, m.From, p.Match)
 		return false
 	case m.Life.Boot > p.Boot:
 		p.Boot, p.Nonce = m.Life.Boot, m.Life.Nonce
-		n.marks.raise(p, m.Life.Term, 0)
-		n.marks.turned()
+		n.peerMarks.raise(p, m.Life.Term, 0)
+		n.peerMarks.noteUrgentChange()
 	}
-	n.marks.heard(p, m)
+	n.peerMarks.observe(p, m)
 	return true
 }
 
-// heard raises a mark by what a message says to be durable: its term, save where
+// observe raises a mark by what a message says to be durable: its term, save where
 // that is one that nobody has begun, and what it acknowledges. A leader acknowledges nothing, so it
 // reports its durable index. The entries that it sends prove nothing: a power cut may lose them.
-func (s *marks) heard(p *PeerMark, m *Message) {
+func (s *peerMarks) observe(p *PeerMark, m *Message) {
 	switch {
 	case m.Type == RequestPreVote, m.Type == RequestPreVoteReply && !m.Reject:
 	case m.Type == AppendEntriesReply && !m.Reject, m.Type == AppendEntries, m.Type == Heartbeat:
@@ -138,38 +138,43 @@ func (s *marks) heard(p *PeerMark, m *Message) {
 	}
 }
 
-func (s *marks) raise(p *PeerMark, term Term, match Index) {
+func (s *peerMarks) raise(p *PeerMark, term Term, match Index) {
 	switch {
 	case term > p.Term:
 		p.Term, p.Match = term, match
-		s.turned()
+		s.noteUrgentChange()
 	case term == p.Term && match > p.Match:
 		p.Match = match
-		s.moves++
+		s.changes++
 	}
 }
 
-func (s *marks) turned() { s.turns, s.moves = s.turns+1, s.moves+1 }
+func (s *peerMarks) noteUrgentChange() {
+	s.urgentChanges++
+	s.changes++
+}
 
-// pruneMarks forgets members that left: under its id another disk may come. A change that
+// prunePeerMarks forgets members that left: under its id another disk may come. A change that
 // isn't committed may be rolled back, and what was known of the member still holds then.
-func (n *Node) pruneMarks() {
-	before := len(n.marks.list)
-	n.marks.list = slices.DeleteFunc(n.marks.list, func(p PeerMark) bool { return !n.configs.lists(p.ID, n.log.commit) })
-	if len(n.marks.list) != before {
-		n.marks.turned()
+func (n *Node) prunePeerMarks() {
+	before := len(n.peerMarks.list)
+	n.peerMarks.list = slices.DeleteFunc(n.peerMarks.list, func(p PeerMark) bool { return !n.configs.containsMember(p.ID, n.log.commit) })
+	if len(n.peerMarks.list) != before {
+		n.peerMarks.noteUrgentChange()
 	}
 }
 
 // PeerMarks is what this member remembers of the others, for its disk. turns and
 // moves are counters: where turns grew it should be made durable soon (a boot, a
 // term, a verdict), else moves tells whether there is anything new.
-func (n *Node) PeerMarks() (list []PeerMark, turns, moves uint64) {
-	return slices.Clone(n.marks.list), n.marks.turns, n.marks.moves
+func (n *Node) PeerMarks() (list []PeerMark, urgentChanges, changes uint64) {
+	return slices.Clone(n.peerMarks.list), n.peerMarks.urgentChanges, n.peerMarks.changes
 }
 
 // MarksMoved is PeerMarks without the list.
-func (n *Node) MarksMoved() (turns, moves uint64) { return n.marks.turns, n.marks.moves }
+func (n *Node) MarksMoved() (urgentChanges, changes uint64) {
+	return n.peerMarks.urgentChanges, n.peerMarks.changes
+}
 
 // Announce tells a member, or all with 0, of this life: whoever hears of it
 // will know a later start of an older copy of this disk.
@@ -197,7 +202,7 @@ type Fence struct {
 // with another nonce and is dropped.
 func (n *Node) disown(m *Message) {
 	n.drop(m, ReasonForgotten)
-	n.sendInTerm(Message{Type: Disown, To: m.From, Fence: &Fence{Nonce: m.Life.Nonce, Mark: *n.marks.find(m.From)}})
+	n.sendInTerm(Message{Type: Disown, To: m.From, Fence: &Fence{Nonce: m.Life.Nonce, Mark: *n.peerMarks.find(m.From)}})
 }
 
 // onDisown ends this member's part: a peer remembers more of it than its disk
@@ -214,7 +219,7 @@ func (n *Node) onDisown(m *Message) {
 	if n.role != Follower {
 		n.becomeFollower(n.term, 0, ReasonForgotten, m.From)
 	}
-	n.follow(0)
+	n.setLeader(0)
 	n.event(EventDisowned, ReasonForgotten, m.From, mark.Match)
 }
 

@@ -36,7 +36,7 @@ func (n *Node) quorumHasRoom(own bool, counts func(*progress) bool) bool {
 }
 
 // replied reports whether the member has answered a heartbeat of this term.
-func (p *progress) replied() bool { return p.round > 0 }
+func (p *progress) replied() bool { return p.ackedRound > 0 }
 
 // MatchMax is how much of the leader's log another voter that can be reached holds at
 // least, durably; 0 on other members.
@@ -71,7 +71,7 @@ func (n *Node) Successor(passOver func(NodeID) bool) NodeID {
 	fits := func(p *progress) bool {
 		return p.active(n.cfg.ElectionTicks) && p.replied() && !p.noRoom && p.state == Replicate && !passOver(p.id)
 	}
-	if p := n.leaderState.best(n.config(), fits); p != nil {
+	if p := n.leaderState.mostUpToDate(n.config(), fits); p != nil {
 		return p.id
 	}
 	return 0

@@ -16,21 +16,21 @@ func (n *Node) Promise() (h HardState, due bool) {
 // are not: acknowledgements go on waiting.
 func (n *Node) Promised(h HardState) {
 	w := &n.writer
-	w.durable, w.handed = w.durable.raised(h), w.handed.raised(h)
+	w.durable, w.issuedState = w.durable.withNewerVote(h), w.issuedState.withNewerVote(h)
 	if _, due := n.Promise(); due {
 		return
 	}
 	after, held := w.after, w.held
 	w.after, w.held = nil, nil
 	for _, m := range after {
-		if m.restsOnEntries() {
+		if m.acknowledgesEntries() {
 			w.after = append(w.after, m)
 			continue
 		}
 		n.out.Send = append(n.out.Send, m)
 	}
 	for _, h := range held {
-		if h.message.restsOnEntries() {
+		if h.message.acknowledgesEntries() {
 			w.held = append(w.held, h)
 			continue
 		}
@@ -39,13 +39,13 @@ func (n *Node) Promised(h HardState) {
 	n.countOwnVote()
 }
 
-// raised returns h with the term and vote of o where these are newer.
-func (h HardState) raised(o HardState) HardState {
+// withNewerVote returns h with the term and vote of o where these are newer.
+func (h HardState) withNewerVote(o HardState) HardState {
 	if o.Term > h.Term || o.Term == h.Term && h.Vote == 0 {
 		h.Term, h.Vote = o.Term, o.Vote
 	}
 	return h
 }
 
-// restsOnEntries reports whether a message promises more than a term and a vote.
-func (m *Message) restsOnEntries() bool { return m.Type == AppendEntriesReply && !m.Reject }
+// acknowledgesEntries reports whether a message promises more than a term and a vote.
+func (m *Message) acknowledgesEntries() bool { return m.Type == AppendEntriesReply && !m.Reject }

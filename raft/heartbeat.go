@@ -21,50 +21,50 @@ func (n *Node) broadcastHeartbeat() {
 // certainly has the log, and asks for the round's echo.
 func (n *Node) sendHeartbeat(p *progress) {
 	commit := min(p.match, n.log.commit)
-	p.asked = n.leaderState.round
-	n.send(Message{Type: Heartbeat, To: p.id, Commit: commit, Round: p.asked, Match: n.writer.persisted})
+	p.sentRound = n.leaderState.round
+	n.send(Message{Type: Heartbeat, To: p.id, Commit: commit, Round: p.sentRound, Match: n.writer.persisted})
 	if p.departing && p.departRound == 0 && commit >= p.departAt {
-		p.departRound = p.asked
+		p.departRound = p.sentRound
 	}
 }
 
-// askQuorum begins a round with as many members as a quorum needs.
-func (n *Node) askQuorum() {
+// heartbeatQuorum begins a round with as many members as a quorum needs.
+func (n *Node) heartbeatQuorum() {
 	n.leaderState.round++
-	for !n.config().quorum(n.asked) {
-		n.sendHeartbeat(n.leaderState.quickest())
+	for !n.config().quorum(n.inLatestRound) {
+		n.sendHeartbeat(n.leaderState.fastestRemaining())
 	}
 }
 
-// asked reports whether a member is asked for the echo of the last round.
-func (n *Node) asked(id NodeID) bool {
+// inLatestRound reports whether a member is asked for the echo of the last round.
+func (n *Node) inLatestRound(id NodeID) bool {
 	if id == n.cfg.ID {
 		return true
 	}
 	p := n.leaderState.find(id)
-	return p != nil && p.asked == n.leaderState.round
+	return p != nil && p.sentRound == n.leaderState.round
 }
 
-// quickest returns the voter that echoed the latest round, and that before others, of
+// fastestRemaining returns the voter that echoed the latest round, and that before others, of
 // those that aren't asked yet.
-func (l *leaderState) quickest() *progress {
+func (l *leaderState) fastestRemaining() *progress {
 	var best *progress
 	for _, p := range l.progress {
-		if p.voter && p.asked != l.round && (best == nil || p.quickerThan(best)) {
+		if p.voter && p.sentRound != l.round && (best == nil || p.fasterThan(best)) {
 			best = p
 		}
 	}
 	return best
 }
 
-func (p *progress) quickerThan(o *progress) bool {
+func (p *progress) fasterThan(o *progress) bool {
 	switch {
 	case p.heard != o.heard: // in a new term nobody has echoed a round
 		return p.heard
-	case p.round != o.round:
-		return p.round > o.round
+	case p.ackedRound != o.ackedRound:
+		return p.ackedRound > o.ackedRound
 	}
-	return p.place < o.place
+	return p.ackOrder < o.ackOrder
 }
 
 // onHeartbeatReply counts the echo, and wakes what waited for the member.
@@ -81,8 +81,8 @@ func (n *Node) onHeartbeatReply(m *Message) {
 	}
 	p.heardFrom()
 	p.noRoom = m.Reject
-	if m.Round > p.round {
-		p.round, p.place = m.Round, l.echoes(m.Round)
+	if m.Round > p.ackedRound {
+		p.ackedRound, p.ackOrder = m.Round, l.countAcks(m.Round)
 	}
 	if p.state == Probe && p.paused {
 		p.paused = false
@@ -91,10 +91,10 @@ func (n *Node) onHeartbeatReply(m *Message) {
 	n.confirmReads()
 }
 
-// echoes counts the members that have echoed a round, or a later one.
-func (l *leaderState) echoes(round uint64) (count int) {
+// countAcks counts the members that have echoed a round, or a later one.
+func (l *leaderState) countAcks(round uint64) (count int) {
 	for _, p := range l.progress {
-		if p.round >= round {
+		if p.ackedRound >= round {
 			count++
 		}
 	}
