@@ -87,7 +87,7 @@
 // # Recovery
 //
 // Open reads the superblock (super.go), follows the links from the newest segment
-// back to the start of the log (survey.go), and replays the batches in order
+// back to the start of the log (layout.go), and replays the batches in order
 // (replay.go). Damage that loses nothing, such as a corrupt batch that was later
 // truncated, is listed in Recovered.Damage. Any other damage is a [Fault], which
 // identifies the lost entries as far as the identity table, header or trailer

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/vfs"
 )
 
 // Errors that this package returns. Test for them with [errors.Is].
@@ -17,7 +17,7 @@ var (
 	ErrFailed = errors.New("wal: disk write failed; restart to recover")
 	// ErrNoSpace means that the disk has no space for the next segment. Unless the error is also
 	// ErrFailed, nothing was written or lost, and the call may be retried when space is available.
-	ErrNoSpace = disk.ErrNoSpace
+	ErrNoSpace = vfs.ErrNoSpace
 	// ErrCompacted means that the requested entry was discarded because a snapshot covers it.
 	ErrCompacted = errors.New("wal: entry was compacted")
 	// ErrCorrupt means that durable data is damaged. Use errors.As to get the *CorruptError.

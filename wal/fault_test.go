@@ -202,12 +202,12 @@ func (s *scene) checkReport(t *testing.T, fault string, p place, e *CorruptError
 // the log must open whole, and tell.
 func TestHarmlessFaults(t *testing.T) {
 	mark := func(s *scene, p place) int64 { // the newest segment's last batch
-		im, _ := (&survey{fs: s.fs, dir: testDir}).read(p.seq)
+		im, _ := (&layout{fs: s.fs, dir: testDir}).readSegment(p.seq)
 		salt, _, _ := im.salt(testID.Cluster, testID.Member)
 		var off int64
-		for _, it := range im.scan(salt, im.blocks()) {
-			if it.h != nil {
-				off = it.h.pos.Offset()
+		for _, sb := range im.scan(salt, im.blocks()) {
+			if sb.h != nil {
+				off = sb.h.pos.Offset()
 			}
 		}
 		return off
@@ -338,7 +338,7 @@ func graft(t *testing.T, d, from *driver, name string, at int64, foreign []byte,
 	t.Helper()
 	src := from.log
 	l := &Log{
-		o: src.o, maker: src.maker, state: state{snapshot: testInitial(), hard: raft.HardState{Term: 1}}, super: src.super, chain: 0,
+		o: src.o, dir: src.dir, state: state{snapshot: testInitial(), hard: raft.HardState{Term: 1}}, super: src.super, chain: 0,
 	}
 	f, err := d.fs.Open(name)
 	must(t, err)
@@ -350,8 +350,8 @@ func graft(t *testing.T, d, from *driver, name string, at int64, foreign []byte,
 	l.segments, l.block, l.link = []segment{seg}, uint32(at/blockBytes)-1, src.link
 	im, err := readImage(f, "", seg.seq, batchBytesMax, nil)
 	must(t, err)
-	items := im.scan(seg.salt, l.block)
-	last := items[len(items)-1].h
+	batches := im.scan(seg.salt, l.block)
+	last := batches[len(batches)-1].h
 	l.chain, l.floor = last.nextChain(), Floor{At: last.end(), Link: src.link}
 	es := entries(1, 2, 1, 50)
 	appendEntries(t, l, es[:1])

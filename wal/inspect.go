@@ -100,7 +100,7 @@ func (r Report) OK() bool { return r.Problem == "" }
 // List describes the files in a log's directory, in order of name.
 func List(fs vfs.FS, dir string) ([]FileRow, error) {
 	fs = orOS(fs)
-	s, err := newSurvey(fs, dir)
+	s, err := readLayout(fs, dir)
 	if err != nil && s == nil {
 		return nil, err
 	}
@@ -119,7 +119,7 @@ func List(fs vfs.FS, dir string) ([]FileRow, error) {
 	return rows, nil
 }
 
-func (s *survey) describeFile(name string) (FileRow, error) {
+func (s *layout) describeFile(name string) (FileRow, error) {
 	row := FileRow{Name: name, Role: "other"}
 	seq, isSegment := parseName(name, segmentSuffix)
 	_, isSpare := parseName(name, spareSuffix)
@@ -134,19 +134,19 @@ func (s *survey) describeFile(name string) (FileRow, error) {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return row, err
 	}
-	i := slices.IndexFunc(s.walk, func(p *part) bool { return p.seq == seq })
+	i := slices.IndexFunc(s.segments, func(seg *segmentInfo) bool { return seg.seq == seq })
 	switch {
 	case name == superName:
 		row.Role = "super"
 	case slices.Contains(s.spares, name):
 		row.Role = "spare"
-	case slices.Contains(s.hidden, name):
+	case slices.Contains(s.maybeNewest, name):
 		row.Role = "unknown"
 	case isSegment && i < 0:
 		row.Role = "unused"
 	case isSegment:
-		row.Role, row.Link = "segment", s.walk[i].link
-		err = s.catPart(s.walk[i], func(b BatchRow) error { row.add(b); return nil })
+		row.Role, row.Link = "segment", s.segments[i].link
+		err = s.catSegment(s.segments[i], func(b BatchRow) error { row.add(b); return nil })
 	}
 	return row, err
 }
@@ -169,16 +169,16 @@ func (r *FileRow) add(b BatchRow) {
 // where one should be and can't be read. It stops at f's first error.
 func Cat(fs vfs.FS, dir string, f func(BatchRow) error) error {
 	fs = orOS(fs)
-	s, err := newSurvey(fs, dir)
+	s, err := readLayout(fs, dir)
 	if err != nil {
 		return err
 	}
-	for _, p := range s.walk {
-		if err := s.catPart(p, f); err != nil {
+	for _, seg := range s.segments {
+		if err := s.catSegment(seg, f); err != nil {
 			return err
 		}
 	}
-	for _, name := range slices.Backward(s.hidden) {
+	for _, name := range slices.Backward(s.maybeNewest) {
 		seq, _ := parseName(name, segmentSuffix)
 		if err := f(BatchRow{At: Pos{seq, 1}, Gap: true, Problem: readFailed}); err != nil {
 			return err
@@ -187,47 +187,47 @@ func Cat(fs vfs.FS, dir string, f func(BatchRow) error) error {
 	return nil
 }
 
-func (s *survey) catPart(p *part, f func(BatchRow) error) error {
-	if p.missing {
-		return f(BatchRow{At: Pos{p.seq, 0}, Gap: true, Problem: "the file is missing"})
+func (s *layout) catSegment(seg *segmentInfo, f func(BatchRow) error) error {
+	if seg.missing {
+		return f(BatchRow{At: Pos{seg.seq, 0}, Gap: true, Problem: "the file is missing"})
 	}
-	im, err := s.read(p.seq)
+	im, err := s.readSegment(seg.seq)
 	if err != nil {
 		return err
 	}
 	end := im.blocks()
-	if p.end > 0 {
-		end = p.end
+	if seg.end > 0 {
+		end = seg.end
 	}
-	items := im.scan(p.salt, end)
-	for i, it := range items {
-		if it.h == nil && i == len(items)-1 && p.end == 0 && it.problem != readFailed {
+	batches := im.scan(seg.salt, end)
+	for i, sb := range batches {
+		if sb.h == nil && i == len(batches)-1 && seg.end == 0 && sb.problem != readFailed {
 			break // the newest segment's free room
 		}
-		if err := f(batchRow(im, it)); err != nil {
+		if err := f(batchRow(im, sb)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func batchRow(im *image, it item) BatchRow {
-	row := BatchRow{At: Pos{im.seq, it.from}, Bytes: int64(it.to-it.from) * blockBytes, Gap: it.h == nil, Problem: it.problem}
-	if it.h == nil {
+func batchRow(im *segmentImage, sb scannedBatch) BatchRow {
+	row := BatchRow{At: Pos{im.seq, sb.from}, Bytes: int64(sb.to-sb.from) * blockBytes, Gap: sb.h == nil, Problem: sb.problem}
+	if sb.h == nil {
 		return row
 	}
-	h := it.h
+	h := sb.h
 	row.Kind, row.Carried, row.Prev, row.Last = h.kind, h.carried, h.prev, h.last
 	row.HardState, row.Synced, row.Chain = h.hard, h.synced, h.chain
 	row.PayloadBytes, row.PayloadCRC, row.ComputedCRC = int64(h.payloadBytes), h.payloadCRC, h.payloadCRC
-	if !it.whole {
-		row.ComputedCRC = crc32.Checksum(it.payload, castagnoli)
+	if !sb.intact {
+		row.ComputedCRC = crc32.Checksum(sb.payload, castagnoli)
 	}
-	for _, r := range it.rows {
+	for _, r := range sb.rows {
 		if r.typ == rowConfig {
 			continue
 		}
-		_, ok := r.entry(it.payload)
+		_, ok := r.entry(sb.payload)
 		row.Entries = append(row.Entries, EntryRow{ID: r.id, Type: r.typ, Bytes: int(r.size), CRC: r.crc, Damaged: !ok, Offset: headerBytes + int64(r.at)})
 	}
 	return row
@@ -244,8 +244,8 @@ func Verify(fs vfs.FS, dir string) (Report, error) {
 
 func verify(fs vfs.FS, dir string, salvage bool) (r *replay, corrupt *CorruptError, rep Report, err error) {
 	rep = Report{Dir: dir}
-	if r, err = recoverState(fs, dir, SegmentBytesDefault); salvage && errors.Is(err, ErrAmnesiac) {
-		r, err = recoverWithoutSuper(fs, dir)
+	if r, err = replayLog(fs, dir, SegmentBytesDefault); salvage && errors.Is(err, ErrAmnesiac) {
+		r, err = replayWithoutSuper(fs, dir)
 	}
 	switch {
 	case errors.As(err, &corrupt):
@@ -258,7 +258,7 @@ func verify(fs vfs.FS, dir string, salvage bool) (r *replay, corrupt *CorruptErr
 		Version: s.version, Identity: s.id, Boot: s.boot, Start: s.start, Floor: s.floor,
 		Snapshot: s.snapshot.Last, Active: s.active, Peers: s.peers,
 	}
-	rep.Segments, rep.Batches = len(r.walk), r.batches
+	rep.Segments, rep.Batches = len(r.segments), r.intactBatches
 	rep.First = raft.EntryID{Index: r.state.first()}
 	rep.First.Term, _ = r.state.term(r.state.first())
 	rep.Last, rep.HardState, rep.Proven = r.state.last, r.state.hard, r.proven

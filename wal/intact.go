@@ -28,13 +28,13 @@ func (l *Log) Intact(w Wanted, bytesMax int) ([]raft.Entry, error) {
 func (s *Salvage) Intact(w Wanted, bytesMax int) []raft.Entry { return s.log.intact(w, bytesMax) }
 
 func (l *Log) intact(w Wanted, bytesMax int) (entries []raft.Entry) {
-	if w.End != (raft.EntryID{}) && !(l.state.holds(w.End) && l.state.identified(w.End.Index)) {
+	if w.End != (raft.EntryID{}) && !(l.state.contains(w.End) && l.state.termKnown(w.End.Index)) {
 		return nil
 	}
 	from, to := max(w.First, l.state.first()), min(w.Last, l.state.last.Index)
 	for _, p := range l.state.spans {
 		for from = max(from, p.first); from <= min(to, p.last) && bytesMax > 0; {
-			got, next, bytes := l.sound(p, from, min(to, p.last), bytesMax)
+			got, next, bytes := l.readIntact(p, from, min(to, p.last), bytesMax)
 			entries, from, bytesMax = append(entries, got...), next, bytesMax-bytes
 		}
 	}
@@ -42,7 +42,7 @@ func (l *Log) intact(w Wanted, bytesMax int) (entries []raft.Entry) {
 }
 
 // identified reports whether the term that the log has for an index is more than a guess.
-func (s *state) identified(i raft.Index) bool {
+func (s *state) termKnown(i raft.Index) bool {
 	for _, f := range s.faults {
 		if f.First <= i && i <= f.Last && i != f.end.Index && !f.Known() {
 			return false
@@ -53,14 +53,14 @@ func (s *state) identified(i raft.Index) bool {
 
 // sound reads entries of one batch up to a size, at least one, and leaves out those that are
 // damaged. next is the one to go on with.
-func (l *Log) sound(s span, from, to raft.Index, bytesMax int) (entries []raft.Entry, next raft.Index, bytes int) {
+func (l *Log) readIntact(s span, from, to raft.Index, bytesMax int) (entries []raft.Entry, next raft.Index, bytes int) {
 	seg, err := l.segment(s.at.Seq)
 	if err != nil {
 		return nil, to + 1, 0
 	}
-	r := batchReader{seg: seg, at: s.at, head: l.head}
+	r := batchReader{seg: seg, at: s.at, head: l.readBuf}
 	err = r.open(s.bytes)
-	l.head = r.head[:0]
+	l.readBuf = r.head[:0]
 	if err != nil {
 		return nil, to + 1, 0
 	}
@@ -76,10 +76,10 @@ func (l *Log) sound(s span, from, to raft.Index, bytesMax int) (entries []raft.E
 	rows := r.rows[first:last]
 	next = rows[len(rows)-1].id.Index + 1
 	payload := make([]byte, bytes)
-	whole := r.read(payload, headerBytes+int64(rows[0].at)) == nil
+	readAll := r.read(payload, headerBytes+int64(rows[0].at)) == nil
 	for _, row := range rows {
 		at := row.at - rows[0].at
-		if !whole && r.read(payload[at:at+row.size], headerBytes+int64(row.at)) != nil {
+		if !readAll && r.read(payload[at:at+row.size], headerBytes+int64(row.at)) != nil {
 			continue
 		}
 		row.at = at

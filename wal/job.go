@@ -88,7 +88,7 @@ func (l *Log) RunJobs() error {
 // Checkpoint schedules a job to write the superblock if data was synced since its last write, and
 // another attempt to prepare a segment if the disk was full. Call Checkpoint every second.
 func (l *Log) Checkpoint() {
-	l.tryAgain = true
+	l.retryPrepare = true
 	if l.floor.At != l.super.floor.At {
 		l.due.super = true
 	}
@@ -123,7 +123,7 @@ func (l *Log) Remembers(id raft.NodeID) bool {
 
 // TakeBackStart lets super count the starts as if this one hadn't been: no other member
 // has heard of it.
-func (l *Log) TakeBackStart() { l.takeBack, l.due.super = true, true }
+func (l *Log) TakeBackStart() { l.undoBoot, l.due.super = true, true }
 
 // StartTakenBack reports whether super, as last written, says so.
 func (l *Log) StartTakenBack() bool { return l.super.boot < l.boot }
@@ -145,7 +145,7 @@ func (l *Log) nextSuper() superblock {
 	s.floor.Hard = mergeHard(l.floor.Hard, l.promised)
 	s.snapshot = l.state.snapshot
 	s.active = l.activeConfig()
-	if l.takeBack {
+	if l.undoBoot {
 		s.boot = l.boot - 1
 	}
 	if l.peers != nil {
@@ -176,10 +176,10 @@ func (l *Log) retire(i, j int) {
 	l.segments = append(l.segments[:i], l.segments[j:]...)
 }
 
-func (l *Log) wantsPrepare() bool { return l.due.prepare && (!l.full || l.tryAgain) }
+func (l *Log) wantsPrepare() bool { return l.due.prepare && (!l.full || l.retryPrepare) }
 
 func (l *Log) prepareJob() *Job {
-	l.due.prepare, l.running.prepare, l.tryAgain = false, true, false
+	l.due.prepare, l.running.prepare, l.retryPrepare = false, true, false
 	p := l.preparation(l.o.SegmentBytes)
 	p.zero = true
 	return &Job{Kind: JobPrepare, step: p.step, prepared: p}
@@ -187,7 +187,7 @@ func (l *Log) prepareJob() *Job {
 
 func (l *Log) preparation(size int64) *preparation {
 	l.seqMax++
-	return &preparation{m: &l.maker, seq: l.seqMax, salt: l.o.Salt(), size: size, spare: l.takeSpare()}
+	return &preparation{dir: &l.dir, seq: l.seqMax, salt: l.o.Salt(), size: size, spare: l.takeSpare()}
 }
 
 func (l *Log) takeSpare() string {
@@ -222,7 +222,7 @@ func (l *Log) takeSegment(blocks uint32) (segment, error) {
 
 // dropStale gives up a prepared segment whose number is below that of one made
 // for a large batch meanwhile: links lead to lower numbers only.
-func (l *Log) dropStale() {
+func (l *Log) retireStaleReady() {
 	if r := l.ready; r != nil && r.seq < l.current().seq {
 		r.file.Close()
 		l.retired, l.ready = append(l.retired, r.seq), nil
@@ -231,7 +231,7 @@ func (l *Log) dropStale() {
 
 // recycler renames retired segments to spares and removes those too many.
 type recycler struct {
-	l       *maker
+	dir     *segmentDir
 	retired []uint64
 	surplus []string
 	keep    int
@@ -240,7 +240,7 @@ type recycler struct {
 
 func (l *Log) recycleJob() *Job {
 	l.running.recycle = true
-	r := &recycler{l: &l.maker, retired: l.retired, keep: max(0, l.o.SparesMax-len(l.spares))}
+	r := &recycler{dir: &l.dir, retired: l.retired, keep: max(0, l.o.SparesMax-len(l.spares))}
 	if n := len(l.spares) - l.o.SparesMax; n > 0 {
 		r.surplus, l.spares = l.spares[:n:n], l.spares[n:]
 	}
@@ -252,18 +252,18 @@ func (r *recycler) step() (done bool, err error) {
 	if n := len(r.surplus); n > 0 {
 		name := r.surplus[n-1]
 		r.surplus = r.surplus[:n-1]
-		return false, r.l.fs.Remove(path.Join(r.l.dir, name))
+		return false, r.dir.fs.Remove(path.Join(r.dir.path, name))
 	}
 	if len(r.retired) == 0 {
-		return true, r.l.fs.SyncDir(r.l.dir)
+		return true, r.dir.fs.SyncDir(r.dir.path)
 	}
 	seq := r.retired[0]
 	r.retired = r.retired[1:]
-	old := path.Join(r.l.dir, segmentName(seq))
+	old := path.Join(r.dir.path, segmentName(seq))
 	if len(r.spares) >= r.keep {
-		return false, r.l.fs.Remove(old)
+		return false, r.dir.fs.Remove(old)
 	}
-	if err := r.l.fs.Rename(old, path.Join(r.l.dir, spareName(seq))); err != nil {
+	if err := r.dir.fs.Rename(old, path.Join(r.dir.path, spareName(seq))); err != nil {
 		return false, err
 	}
 	r.spares = append(r.spares, spareName(seq))
@@ -283,7 +283,7 @@ func (l *Log) Finish(j *Job) error {
 		l.superWritten(j.super)
 	case JobPrepare:
 		l.running.prepare = false
-		return l.prepared(j)
+		return l.finishPrepare(j)
 	case JobRecycle:
 		l.running.recycle = false
 		l.spares = append(l.spares, j.recycler.spares...)
@@ -295,11 +295,11 @@ func (l *Log) Finish(j *Job) error {
 	return l.usable()
 }
 
-func (l *Log) prepared(j *Job) error {
+func (l *Log) finishPrepare(j *Job) error {
 	if j.err == nil {
-		done := j.prepared.done
+		done := j.prepared.result
 		l.ready, l.full = &done, false
-		l.dropStale()
+		l.retireStaleReady()
 		l.due.prepare = l.ready == nil
 		return l.usable()
 	}

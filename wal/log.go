@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/vfs"
 )
 
 // Log is an open write-ahead log. A Log is not safe for concurrent use. Its methods block only on
@@ -18,9 +18,9 @@ type Log struct {
 	//  3. super, as written, is never ahead of floor.
 	//  4. Once failed is set nothing is written any more.
 
-	o     Options
-	maker maker
-	lock  io.Closer
+	o    Options
+	dir  segmentDir
+	lock io.Closer
 
 	state    state
 	segments []segment
@@ -35,12 +35,12 @@ type Log struct {
 	enc    encoder
 	// head is the memory that batches are read into. scrubBuf and superBuf are lent to
 	// a Scrub and to the writer of super, of which there is one at a time.
-	head, scrubBuf, superBuf []byte
+	readBuf, scrubBuf, superBuf []byte
 
 	super     superblock // as last written, with what is to be written next
 	boot      uint64     // the number of this start
-	takeBack  bool       // super shall count the starts without it
-	superFile disk.File
+	undoBoot  bool       // super shall count the starts without it
+	superFile vfs.File
 	peers     []PeerMark
 	// promised is the term and vote that super is to hold though no batch does. It stays:
 	// a write that waited for room may bring older ones after it.
@@ -57,10 +57,10 @@ type Log struct {
 	due     struct{ super, prepare bool }
 	running struct{ super, prepare, recycle bool }
 	// full: the last preparation found no room; tryAgain: another may find some.
-	full, tryAgain bool
-	failed         error
-	closed         bool
-	stats          Stats
+	full, retryPrepare bool
+	failed             error
+	closed             bool
+	stats              Stats
 }
 
 // usable gates every method.
@@ -108,7 +108,7 @@ func (l *Log) Append(p *raft.Persist) error {
 			return err
 		}
 	}
-	b := l.plan(p)
+	b := l.planBatch(p)
 	if b == nil {
 		l.state.hard = p.HardState
 		return nil
@@ -138,7 +138,7 @@ func (l *Log) writeProofMark() error {
 }
 
 // plan decides what a persistence request means; nil if it needs no batch.
-func (l *Log) plan(p *raft.Persist) *batch {
+func (l *Log) planBatch(p *raft.Persist) *batch {
 	b := &batch{kind: KindMark, prev: l.state.last, hard: p.HardState, entries: p.Entries}
 	b.mustSync = p.Reset != nil || l.newTermOrVote(p)
 	switch {
@@ -193,17 +193,17 @@ func (l *Log) current() *segment { return &l.segments[len(l.segments)-1] }
 func (l *Log) write(b *batch) error {
 	rows := l.enc.rowsOf(b)
 	if n := batchBlocks(payloadBytes(rows)); l.block+n > l.current().blocks {
-		return l.begin(b, 0)
+		return l.startSegment(b, 0)
 	}
 	h := header{kind: b.kind, synced: l.floor.At}
-	return l.put(&h, b, rows)
+	return l.writeBatch(&h, b, rows)
 }
 
 // begin opens the next segment with a batch, and with room for so many blocks behind it.
 // The old segment is synced before: the link vouches for all of it.
-func (l *Log) begin(b *batch, behind uint32) error {
+func (l *Log) startSegment(b *batch, extraBlocks uint32) error {
 	rows := l.enc.rowsOf(b)
-	s, err := l.takeSegment(1 + batchBlocks(payloadBytes(rows)) + behind)
+	s, err := l.takeSegment(1 + batchBlocks(payloadBytes(rows)) + extraBlocks)
 	if errors.Is(err, ErrNoSpace) {
 		return err
 	}
@@ -221,10 +221,10 @@ func (l *Log) begin(b *batch, behind uint32) error {
 	}
 	b.mustSync = true
 	h := header{kind: KindOpen, carried: b.kind, synced: l.link}
-	if err := l.put(&h, b, rows); err != nil {
+	if err := l.writeBatch(&h, b, rows); err != nil {
 		return err
 	}
-	l.dropStale()
+	l.retireStaleReady()
 	l.due.super, l.due.prepare = true, l.ready == nil
 	return nil
 }
@@ -239,11 +239,11 @@ func (l *Log) syncCurrent() error {
 		return err
 	}
 	l.stats.Syncs++
-	l.raiseFloor(end)
+	l.advanceFloor(end)
 	return nil
 }
 
-func (l *Log) raiseFloor(at Pos) {
+func (l *Log) advanceFloor(at Pos) {
 	hard := l.state.hard
 	hard.Commit = min(hard.Commit, l.state.last.Index)
 	l.floor = Floor{At: at, Link: l.link, Last: l.state.last, Hard: hard}
@@ -251,7 +251,7 @@ func (l *Log) raiseFloor(at Pos) {
 
 // put writes a batch at the current position, syncs it if the policy requires, and updates the
 // in-memory state.
-func (l *Log) put(h *header, b *batch, rows []raft.Entry) error {
+func (l *Log) writeBatch(h *header, b *batch, rows []raft.Entry) error {
 	s := l.current()
 	h.pos = Pos{s.seq, l.block}
 	h.prev, h.last, h.hard, h.chain = b.prev, b.last(), b.hard, l.chain
@@ -267,23 +267,23 @@ func (l *Log) put(h *header, b *batch, rows []raft.Entry) error {
 		}
 		l.stats.Syncs++
 	}
-	l.account(h, b)
+	l.recordBatch(h, b)
 	l.stats.count(h, len(blocks))
 	if sync {
-		l.raiseFloor(h.end())
+		l.advanceFloor(h.end())
 	}
 	return nil
 }
 
 // account adds a written batch to the state.
-func (l *Log) account(h *header, b *batch) {
+func (l *Log) recordBatch(h *header, b *batch) {
 	l.block = h.end().Block
 	l.chain = h.nextChain()
 	switch {
 	case b.kind == KindRepair:
 		return // the next start reads them from there
 	case b.kind == KindReset:
-		l.accountReset(raft.SnapshotMeta{Last: b.prev, Config: *b.config})
+		l.recordReset(raft.SnapshotMeta{Last: b.prev, Config: *b.config})
 	case b.prev.Index < l.state.last.Index:
 		l.state.truncate(b.prev.Index)
 		l.due.super = l.due.super || l.super.active.At.Index > b.prev.Index
@@ -292,12 +292,12 @@ func (l *Log) account(h *header, b *batch) {
 		l.state.spans = append(l.state.spans, span{first: h.first(), last: h.last.Index, at: h.pos, bytes: h.payloadBytes})
 	}
 	for i := range b.entries {
-		l.accountEntry(&b.entries[i])
+		l.recordEntry(&b.entries[i])
 	}
 	l.state.hard = b.hard
 }
 
-func (l *Log) accountEntry(e *raft.Entry) {
+func (l *Log) recordEntry(e *raft.Entry) {
 	if err := l.state.push(e.ID()); err != nil {
 		panic("wal: " + err.Error())
 	}
@@ -314,7 +314,7 @@ func (l *Log) accountEntry(e *raft.Entry) {
 
 // accountReset makes the log start anew in the current segment. The older
 // segments can go once super has the new start.
-func (l *Log) accountReset(meta raft.SnapshotMeta) {
+func (l *Log) recordReset(meta raft.SnapshotMeta) {
 	l.state.reset(meta)
 	s := l.current()
 	s.base = min(s.base, meta.Last.Index)
@@ -380,7 +380,7 @@ func (l *Log) seal() error {
 			return err
 		}
 	}
-	l.raiseFloor(l.floor.At) // the commit index may have moved alone
+	l.advanceFloor(l.floor.At) // the commit index may have moved alone
 	s := l.nextSuper()
 	if err := writeSuper(l.superFile, s); err != nil {
 		return l.fail(err)

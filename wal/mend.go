@@ -20,7 +20,7 @@ type Mend struct {
 	lock    io.Closer
 	r       *replay
 	fetched map[raft.Index]raft.Entry
-	end     raft.Index // the log's last index before the repair
+	oldLast raft.Index // the log's last index before the repair
 }
 
 // OpenMend opens a log that is damaged or has lost its snapshot. If other members can't repair
@@ -34,12 +34,12 @@ func OpenMend(o Options) (*Mend, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := recoverState(o.FS, o.Dir, o.SegmentBytes)
+	r, err := replayLog(o.FS, o.Dir, o.SegmentBytes)
 	corrupt := (*CorruptError)(nil)
 	if err != nil && !(errors.As(err, &corrupt) && corrupt.Mendable()) {
 		return nil, errors.Join(err, lock.Close())
 	}
-	return &Mend{o: o, lock: lock, r: r, fetched: map[raft.Index]raft.Entry{}, end: r.state.last.Index}, nil
+	return &Mend{o: o, lock: lock, r: r, fetched: map[raft.Index]raft.Entry{}, oldLast: r.state.last.Index}, nil
 }
 
 // Mendable reports whether nothing but entries is missing, of which other members have copies.
@@ -49,10 +49,10 @@ func (e *CorruptError) Mendable() bool { return e.Reason == "" && len(e.Faults) 
 func (m *Mend) Missing() (list []Wanted) {
 	for _, f := range m.r.state.faults {
 		w := Wanted{First: f.First, Last: f.Last, End: f.end}
-		for w.First <= w.Last && m.has(w.First) {
+		for w.First <= w.Last && m.isFetched(w.First) {
 			w.First++
 		}
-		for w.First < w.Last && m.has(w.Last) {
+		for w.First < w.Last && m.isFetched(w.Last) {
 			w.Last--
 		}
 		if w.First <= w.Last {
@@ -62,13 +62,13 @@ func (m *Mend) Missing() (list []Wanted) {
 	return list
 }
 
-func (m *Mend) has(i raft.Index) bool { _, ok := m.fetched[i]; return ok }
+func (m *Mend) isFetched(i raft.Index) bool { _, ok := m.fetched[i]; return ok }
 
 // Put takes entries that another member's log holds, asked for by Missing. It keeps those
 // that are the missing ones, and returns how many.
 func (m *Mend) Put(entries []raft.Entry) (kept int) {
 	for _, e := range entries {
-		if !m.has(e.Index) && m.isMissing(e) {
+		if !m.isFetched(e.Index) && m.isMissing(e) {
 			m.fetched[e.Index] = e
 			kept++
 		}
@@ -104,7 +104,7 @@ func (m *Mend) Finish() error {
 	l.lock, m.lock = m.lock, nil
 	err := l.openFiles(m.r)
 	if err == nil {
-		err = l.openSegment(m.r, m.read(l))
+		err = l.startAfterRecovery(m.r, m.entryReader(l))
 	}
 	if err == nil {
 		err = l.writeRepairs(m.repairs(l.state.faults))
@@ -142,7 +142,7 @@ func (m *Mend) repairs(faults []Fault) (entries []raft.Entry) {
 }
 
 // read returns a function that reads the log's entries, the fetched ones among them.
-func (m *Mend) read(l *Log) func(from, to raft.Index) ([]raft.Entry, error) {
+func (m *Mend) entryReader(l *Log) func(from, to raft.Index) ([]raft.Entry, error) {
 	return func(from, to raft.Index) (all []raft.Entry, err error) {
 		for from <= to {
 			if e, ok := m.fetched[from]; ok {
@@ -150,7 +150,7 @@ func (m *Mend) read(l *Log) func(from, to raft.Index) ([]raft.Entry, error) {
 				continue
 			}
 			end := from
-			for end < to && !m.has(end+1) {
+			for end < to && !m.isFetched(end+1) {
 				end++
 			}
 			entries, err := l.readAll(from, end)
@@ -179,15 +179,15 @@ func (m *Mend) Close() error {
 func (m *Mend) Covers(last raft.EntryID) bool {
 	s := &m.r.state
 	return len(s.faults) > 0 && s.faults[0].First <= last.Index && last.Index > max(s.snapshot.Last.Index, s.prev.Index) &&
-		(last.Index > s.last.Index && last.Term >= s.last.Term || m.holds(last))
+		(last.Index > s.last.Index && last.Term >= s.last.Term || m.contains(last))
 }
 
 // holds reports whether the log is known to have held an entry.
-func (m *Mend) holds(id raft.EntryID) bool {
+func (m *Mend) contains(id raft.EntryID) bool {
 	if e, ok := m.fetched[id.Index]; ok {
 		return e.ID() == id
 	}
-	return m.r.state.holds(id) && m.r.state.identified(id.Index)
+	return m.r.state.contains(id) && m.r.state.termKnown(id.Index)
 }
 
 // Cover makes the log depend on a newer snapshot, which must be durable: what is damaged up
@@ -203,6 +203,6 @@ func (m *Mend) Cover(meta raft.SnapshotMeta) bool {
 		m.r.noteReset(meta)
 		return true
 	}
-	s.cover(meta)
+	s.compactToSnapshot(meta)
 	return true
 }

@@ -23,10 +23,10 @@ func (m *Mend) Disputed(commit raft.EntryID) (Wanted, bool) {
 	s := &m.r.state
 	known := s.committed()
 	damaged := slices.ContainsFunc(m.Missing(), func(w Wanted) bool { return max(w.Last, w.End.Index) > known })
-	if min(commit.Index, m.end) <= known || !damaged && s.last.Index >= m.end {
+	if min(commit.Index, m.oldLast) <= known || !damaged && s.last.Index >= m.oldLast {
 		return Wanted{}, false
 	}
-	return Wanted{First: s.identifiedBefore(known+1) + 1, Last: min(commit.Index, m.end), End: commit}, true
+	return Wanted{First: s.lastKnownBefore(known+1) + 1, Last: min(commit.Index, m.oldLast), End: commit}, true
 }
 
 // Overrule takes committed entries, in index order. If they contradict the log above its commit
@@ -40,7 +40,7 @@ func (m *Mend) Overrule(committed []raft.Entry) raft.Index {
 	}
 	// Damaged entries of unknown identity just before the contradiction are replaced too: each
 	// is either the committed entry or can't have committed.
-	prev := raft.EntryID{Index: s.identifiedBefore(committed[at].Index)}
+	prev := raft.EntryID{Index: s.lastKnownBefore(committed[at].Index)}
 	prev.Term, _ = s.term(prev.Index)
 	if prev.Index > s.committed() && !slices.ContainsFunc(committed, func(e raft.Entry) bool { return e.ID() == prev }) {
 		return 0 // the logs may diverge earlier
@@ -52,7 +52,7 @@ func (m *Mend) Overrule(committed []raft.Entry) raft.Index {
 	for i := prev.Index + 1; i <= s.last.Index; i++ {
 		delete(m.fetched, i)
 	}
-	m.r.dropAbove(prev.Index)
+	m.r.truncateAfter(prev.Index)
 	for _, e := range tail {
 		if err := s.push(e.ID()); err != nil {
 			panic("wal: " + err.Error()) // runAfter checked the order
@@ -100,7 +100,7 @@ func (m *Mend) Start() raft.EntryID {
 
 // Continues reports whether the repaired log continues a snapshot that ends at last.
 func (m *Mend) Continues(last raft.EntryID) bool {
-	return last == m.r.state.snapshot.Last || last.Index >= m.Start().Index && m.holds(last)
+	return last == m.r.state.snapshot.Last || last.Index >= m.Start().Index && m.contains(last)
 }
 
 // Advances reports whether a peer's snapshot that ends at last covers damaged entries or raises
@@ -108,10 +108,10 @@ func (m *Mend) Continues(last raft.EntryID) bool {
 func (m *Mend) Advances(last raft.EntryID) bool {
 	s := &m.r.state
 	if last.Index <= s.committed() {
-		return m.holds(last) && m.Covers(last)
+		return m.contains(last) && m.Covers(last)
 	}
-	floor, _ := s.term(s.identifiedBefore(s.committed() + 1))
-	return last.Term >= floor && (m.holds(last) || last.Index > s.last.Index || s.contradicts(last))
+	floor, _ := s.term(s.lastKnownBefore(s.committed() + 1))
+	return last.Term >= floor && (m.contains(last) || last.Index > s.last.Index || s.contradicts(last))
 }
 
 // Install makes the log depend on a peer's snapshot, which must be durable. The entries after
@@ -122,8 +122,8 @@ func (m *Mend) Install(meta raft.SnapshotMeta) bool {
 		return false
 	}
 	s := &m.r.state
-	if m.holds(meta.Last) {
-		s.cover(meta)
+	if m.contains(meta.Last) {
+		s.compactToSnapshot(meta)
 	} else {
 		s.reset(meta)
 		m.r.noteReset(meta)
@@ -144,15 +144,15 @@ func (s *state) learnCommitted(id raft.EntryID) {
 }
 
 // identifiedBefore returns the highest index below i whose term is known.
-func (s *state) identifiedBefore(i raft.Index) raft.Index {
-	for i--; i > s.prev.Index && !s.identified(i); i-- {
+func (s *state) lastKnownBefore(i raft.Index) raft.Index {
+	for i--; i > s.prev.Index && !s.termKnown(i); i-- {
 	}
 	return i
 }
 
 // contradicts reports whether the log certainly has another entry at the index of id.
 func (s *state) contradicts(id raft.EntryID) bool {
-	if s.identified(id.Index) {
+	if s.termKnown(id.Index) {
 		term, ok := s.term(id.Index)
 		return ok && term != id.Term
 	}

@@ -77,7 +77,7 @@ func TestOverruleAnyFault(t *testing.T) {
 		for i, f := range d.faults(t) {
 			damaged := d.fork(uint64(i))
 			must(t, f.apply(damaged.fs))
-			if _, err := recoverState(damaged.fs, testDir, d.o.SegmentBytes); !f.proven || !mendable(err) {
+			if _, err := replayLog(damaged.fs, testDir, d.o.SegmentBytes); !f.proven || !mendable(err) {
 				continue
 			}
 			if damaged.checkOverrule(t, fmt.Sprintf("seed %d, %s", seed, f.what), overruled%8 == 0) {
@@ -119,7 +119,7 @@ func (d *driver) checkOverrule(t *testing.T, what string, interrupt bool) bool {
 		interrupt = err != nil
 		c.fs.SetInjector(nil)
 		c.fs = c.fs.Crash(rand.New(rand.NewPCG(uint64(k), 1)), disk.CrashOptions{})
-		if r, err := recoverState(c.fs, testDir, c.o.SegmentBytes); err != nil {
+		if r, err := replayLog(c.fs, testDir, c.o.SegmentBytes); err != nil {
 			if r.state.last == want.last() { // the tail is replaced; earlier entries are still missing
 				c.acked = peer
 				c.mend(t, what)

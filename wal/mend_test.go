@@ -66,7 +66,7 @@ func TestMendAnyFault(t *testing.T) {
 			what := fmt.Sprintf("seed %d, %s", seed, f.what)
 			damaged := d.fork(uint64(i))
 			must(t, f.apply(damaged.fs))
-			if _, err := recoverState(damaged.fs, testDir, damaged.o.SegmentBytes); err == nil {
+			if _, err := replayLog(damaged.fs, testDir, damaged.o.SegmentBytes); err == nil {
 				continue
 			}
 			refused++
@@ -100,7 +100,7 @@ func TestMendManyFaults(t *testing.T) {
 		for range 4 {
 			d.fs.Kill()
 			what += d.strikeSome(t)
-			if _, err := recoverState(d.fs, testDir, d.o.SegmentBytes); err != nil {
+			if _, err := replayLog(d.fs, testDir, d.o.SegmentBytes); err != nil {
 				if !d.mend(t, what) {
 					break
 				}
@@ -146,7 +146,7 @@ func TestMendIsInterrupted(t *testing.T) {
 				p = middle
 			}
 			must(t, fault.apply(s, p))
-			if _, err := recoverState(s.fs, testDir, sceneSegmentBytes); !mendable(err) {
+			if _, err := replayLog(s.fs, testDir, sceneSegmentBytes); !mendable(err) {
 				continue // the end of the newest segment is lost, and maybe votes with it
 			}
 			tried++
@@ -187,7 +187,7 @@ func (s *scene) mend(fs *disk.Mem) error {
 // wantWhole opens a log, after mending it if it must be.
 func (s *scene) wantWhole(t *testing.T, what string, fs *disk.Mem) {
 	t.Helper()
-	if _, err := recoverState(fs, testDir, sceneSegmentBytes); err != nil {
+	if _, err := replayLog(fs, testDir, sceneSegmentBytes); err != nil {
 		if err := s.mend(fs); err != nil {
 			t.Fatalf("%s: %v", what, err)
 		}
@@ -205,7 +205,7 @@ func (s *scene) wantWhole(t *testing.T, what string, fs *disk.Mem) {
 	if err = errors.Join(err, l.Close()); err != nil {
 		t.Fatalf("%s: %v", what, err)
 	}
-	if _, err := recoverState(fs, testDir, sceneSegmentBytes); err != nil {
+	if _, err := replayLog(fs, testDir, sceneSegmentBytes); err != nil {
 		t.Fatalf("%s: at the start after that: %v", what, err)
 	}
 }

@@ -107,7 +107,7 @@ func (m *model) checkContent(l *Log, rec *Recovered) error {
 	}
 	st := state{prev: rec.Prev, last: raft.EntryID{Index: rec.Last}, terms: rec.Terms}
 	for _, e := range m.entries {
-		if !st.holds(e.ID()) {
+		if !st.contains(e.ID()) {
 			return fmt.Errorf("terms %v don't have %v", rec.Terms, e.ID())
 		}
 	}

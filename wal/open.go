@@ -27,8 +27,8 @@ func Exists(fs vfs.FS, dir string) (bool, error) {
 	if slices.Contains(names, superName) {
 		return true, nil
 	}
-	s := &survey{fs: fs, dir: dir}
-	err = s.withoutSuper(names, true)
+	s := &layout{fs: fs, dir: dir}
+	err = s.noSuperError(names, true)
 	switch {
 	case errors.Is(err, ErrNew):
 		return false, nil
@@ -121,21 +121,21 @@ func Open(o Options) (*Log, *Recovered, error) {
 }
 
 // recoverState reads the files and changes none of them.
-func recoverState(fs vfs.FS, dir string, segmentBytes int64) (*replay, error) {
-	return recoverWith(Options{FS: fs, Dir: dir, SegmentBytes: segmentBytes})
+func replayLog(fs vfs.FS, dir string, segmentBytes int64) (*replay, error) {
+	return replayWith(Options{FS: fs, Dir: dir, SegmentBytes: segmentBytes})
 }
 
-func recoverWith(o Options) (*replay, error) {
-	s, err := newSurvey(o.FS, o.Dir)
+func replayWith(o Options) (*replay, error) {
+	s, err := readLayout(o.FS, o.Dir)
 	if err != nil {
 		return nil, err
 	}
-	r := &replay{survey: s, segmentBlocks: uint32(o.SegmentBytes / blockBytes), tasks: o.Run}
+	r := &replay{layout: s, segmentBlocks: uint32(o.SegmentBytes / blockBytes), runTask: o.Run}
 	return r, r.run()
 }
 
 func open(o Options) (*Log, *Recovered, error) {
-	r, err := recoverWith(o)
+	r, err := replayWith(o)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -143,11 +143,11 @@ func open(o Options) (*Log, *Recovered, error) {
 	if err := l.openFiles(r); err != nil {
 		return l, nil, err
 	}
-	tail, err := l.tail(o.TailBytes)
+	tail, err := l.readTail(o.TailBytes)
 	if err != nil {
 		return l, nil, err
 	}
-	if err := l.openSegment(r, l.readAll); err != nil {
+	if err := l.startAfterRecovery(r, l.readAll); err != nil {
 		return l, nil, err
 	}
 	st := &l.state
@@ -162,12 +162,12 @@ func open(o Options) (*Log, *Recovered, error) {
 func newLog(o Options, r *replay) *Log {
 	return &Log{
 		o:      o,
-		maker:  maker{fs: o.FS, dir: o.Dir, cluster: r.super.id.Cluster, member: r.super.id.Member},
+		dir:    segmentDir{fs: o.FS, path: o.Dir, cluster: r.super.id.Cluster, member: r.super.id.Member},
 		state:  r.state,
 		super:  *r.super,
 		seqMax: r.seqMax,
 		spares: r.spares,
-		chain:  r.net.chain,
+		chain:  r.tail.chain,
 	}
 }
 
@@ -176,7 +176,7 @@ func (l *Log) openFiles(r *replay) (err error) {
 	if l.superFile, err = l.o.FS.Open(path.Join(l.o.Dir, superName)); err != nil {
 		return fmt.Errorf("wal: %w", err)
 	}
-	if err := repairSuper(l.superFile, &l.super, append(r.bad, r.behind...)...); err != nil {
+	if err := repairSuper(l.superFile, &l.super, append(r.badSuperBlocks, r.staleSuperBlocks...)...); err != nil {
 		return fmt.Errorf("wal: repair superblock: %w", err)
 	}
 	return l.openSegments(r)
@@ -184,17 +184,17 @@ func (l *Log) openFiles(r *replay) (err error) {
 
 // openSegments opens those of the walk that are there.
 func (l *Log) openSegments(r *replay) error {
-	for _, p := range r.walk {
-		if p.missing {
+	for _, seg := range r.segments {
+		if seg.missing {
 			continue // nothing in it is needed, or recovery would have failed
 		}
-		f, err := l.o.FS.Open(r.path(p.seq))
+		f, err := l.o.FS.Open(r.path(seg.seq))
 		if err != nil {
 			return fmt.Errorf("wal: %w", err)
 		}
-		s := segment{seq: p.seq, salt: p.salt, file: f, base: unknownBase, end: p.end}
-		if p.open != nil {
-			s.base = p.open.prev.Index
+		s := segment{seq: seg.seq, salt: seg.salt, file: f, base: unknownBase, end: seg.end}
+		if seg.open != nil {
+			s.base = seg.open.prev.Index
 		}
 		l.segments = append(l.segments, s)
 	}
@@ -204,8 +204,8 @@ func (l *Log) openSegments(r *replay) error {
 // openSegment begins a fresh segment (docs/log-format.md, recovery step 7): one
 // batch with the effect of all that isn't proven, synced before anything leaves
 // the member; then super with the new boot counter. read returns entries of the log.
-func (l *Log) openSegment(r *replay, read func(from, to raft.Index) ([]raft.Entry, error)) error {
-	b := r.openBatch()
+func (l *Log) startAfterRecovery(r *replay, read func(from, to raft.Index) ([]raft.Entry, error)) error {
+	b := r.buildOpenBatch()
 	if b.kind != KindMark {
 		entries, err := read(b.prev.Index+1, l.state.last.Index)
 		if err != nil {
@@ -214,10 +214,10 @@ func (l *Log) openSegment(r *replay, read func(from, to raft.Index) ([]raft.Entr
 		b.entries = entries
 	}
 	l.floor.At = r.base
-	if err := l.adoptPrepared(r); err != nil {
+	if err := l.reusePreallocated(r); err != nil {
 		return err
 	}
-	if err := l.begin(b, 0); err != nil {
+	if err := l.startSegment(b, 0); err != nil {
 		return err
 	}
 	l.super.boot++
@@ -226,7 +226,7 @@ func (l *Log) openSegment(r *replay, read func(from, to raft.Index) ([]raft.Entr
 	if err := writeSuper(l.superFile, s); err != nil {
 		return fmt.Errorf("wal: write superblock: %w", err)
 	}
-	l.leave(r)
+	l.retireUnlinked(r)
 	l.superWritten(s)
 	return nil
 }
@@ -237,27 +237,27 @@ func (l *Log) openSegment(r *replay, read func(from, to raft.Index) ([]raft.Entr
 // content means nothing; its number stays in its name, which keeps it from being
 // used again. The rename needs no sync: with either name a later start finds
 // what this one found.
-func (l *Log) adoptPrepared(r *replay) error {
-	if len(l.spares) > 0 || len(r.walk) == 0 || len(r.outside) == 0 {
+func (l *Log) reusePreallocated(r *replay) error {
+	if len(l.spares) > 0 || len(r.segments) == 0 || len(r.unlinked) == 0 {
 		return nil
 	}
-	last := len(r.outside) - 1
-	seq := r.outside[last]
-	if seq < r.walk[len(r.walk)-1].seq {
+	last := len(r.unlinked) - 1
+	seq := r.unlinked[last]
+	if seq < r.segments[len(r.segments)-1].seq {
 		return nil // an older one: super may still lead to it
 	}
 	if err := l.o.FS.Rename(r.path(seq), path.Join(l.o.Dir, spareName(seq))); err != nil {
 		return fmt.Errorf("wal: recycle segment %d: %w", seq, err)
 	}
 	l.spares = append(l.spares, spareName(seq))
-	r.outside = r.outside[:last]
+	r.unlinked = r.unlinked[:last]
 	return nil
 }
 
 // leave hands the files that the new segment doesn't reach to the recycler.
-func (l *Log) leave(r *replay) {
+func (l *Log) retireUnlinked(r *replay) {
 	reach := r.base.Seq
-	l.retired = append(l.retired, r.outside...)
+	l.retired = append(l.retired, r.unlinked...)
 	for len(l.segments) > 1 {
 		i := len(l.segments) - 2
 		if l.segments[i].seq <= reach {

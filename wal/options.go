@@ -109,5 +109,5 @@ type Recovered struct {
 // log to s. To complete the installation, append a Persist with Reset set to s.
 func (r *Recovered) NeedsReset(s raft.SnapshotMeta) bool {
 	st := state{prev: r.Prev, last: raft.EntryID{Index: r.Last}, terms: r.Terms}
-	return s.Last.Index > r.Snapshot.Last.Index && !st.holds(s.Last)
+	return s.Last.Index > r.Snapshot.Last.Index && !st.contains(s.Last)
 }

@@ -90,9 +90,9 @@ func (l *Log) readSpan(s span, from, to raft.Index, bytesMax int, atLeastOne boo
 	if err != nil {
 		return nil, err
 	}
-	r := batchReader{seg: seg, at: s.at, head: l.head}
+	r := batchReader{seg: seg, at: s.at, head: l.readBuf}
 	err = r.open(s.bytes)
-	l.head = r.head[:0]
+	l.readBuf = r.head[:0]
 	if err != nil {
 		return nil, err
 	}
@@ -196,7 +196,7 @@ func (r *batchReader) entries(rows []row) ([]raft.Entry, error) {
 }
 
 // tail reads the newest entries up to a size, at least the last one.
-func (l *Log) tail(bytesMax int) ([]raft.Entry, error) {
+func (l *Log) readTail(bytesMax int) ([]raft.Entry, error) {
 	last := l.state.last.Index
 	if last < l.state.first() {
 		return nil, nil

@@ -4,40 +4,40 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/vfs"
 )
 
 // reading is a segment in memory, with what is found in it.
-type reading struct {
-	im    *image
-	items []item
-	err   error
-	wait  func() // for the three above
+type loadedSegment struct {
+	im      *segmentImage
+	batches []scannedBatch
+	err     error
+	wait    func() // for the three above
 }
 
 // parts applies the segments in order. Where there are tasks, the next one is read meanwhile.
-func (r *replay) parts() error {
-	ring := make([]reading, 1)
-	if r.tasks != nil {
-		ring = make([]reading, 2)
+func (r *replay) replaySegments() error {
+	ring := make([]loadedSegment, 1)
+	if r.runTask != nil {
+		ring = make([]loadedSegment, 2)
 	}
-	ring[0].im, r.buf = &image{data: r.buf}, nil // the survey has finished with its buffer
+	ring[0].im, r.buf = &segmentImage{data: r.buf}, nil // the survey has finished with its buffer
 	begun := 0
 	defer func() {
 		for i := range min(begun, len(ring)) {
 			ring[i].wait()
 		}
 	}()
-	for i, p := range r.walk {
-		for ; begun < min(i+len(ring), len(r.walk)); begun++ {
-			r.begin(&ring[begun%len(ring)], r.walk[begun])
+	for i, seg := range r.segments {
+		for ; begun < min(i+len(ring), len(r.segments)); begun++ {
+			r.startLoad(&ring[begun%len(ring)], r.segments[begun])
 		}
-		in := &ring[i%len(ring)]
-		in.wait()
-		if in.err != nil {
-			return in.err
+		loaded := &ring[i%len(ring)]
+		loaded.wait()
+		if loaded.err != nil {
+			return loaded.err
 		}
-		if err := r.part(p, in, i == 0, i == len(r.walk)-1); err != nil {
+		if err := r.replaySegment(seg, loaded, i == 0, i == len(r.segments)-1); err != nil {
 			return err
 		}
 	}
@@ -45,38 +45,38 @@ func (r *replay) parts() error {
 }
 
 // begin reads a segment in place of the one that in held.
-func (r *replay) begin(in *reading, p *part) {
-	if r.tasks != nil {
-		in.wait = r.tasks(func() { in.err = in.read(r.survey, p) })
+func (r *replay) startLoad(loaded *loadedSegment, seg *segmentInfo) {
+	if r.runTask != nil {
+		loaded.wait = r.runTask(func() { loaded.err = loaded.load(r.layout, seg) })
 		return
 	}
-	in.wait, in.err = func() {}, in.read(r.survey, p)
+	loaded.wait, loaded.err = func() {}, loaded.load(r.layout, seg)
 }
 
 // read does what depends on no other segment.
-func (in *reading) read(s *survey, p *part) (err error) {
+func (loaded *loadedSegment) load(s *layout, seg *segmentInfo) (err error) {
 	var buf []byte
-	if in.im != nil {
-		buf = in.im.data
+	if loaded.im != nil {
+		buf = loaded.im.data
 	}
-	in.im = &image{name: segmentName(p.seq), seq: p.seq}
-	if !p.missing {
-		if in.im, err = s.readTo(buf, p.seq, batchBytesMax); errors.Is(err, disk.ErrNotExist) {
-			return fmt.Errorf("wal: %s disappeared during recovery: %w", segmentName(p.seq), err)
+	loaded.im = &segmentImage{name: segmentName(seg.seq), seq: seg.seq}
+	if !seg.missing {
+		if loaded.im, err = s.readInto(buf, seg.seq, batchBytesMax); errors.Is(err, vfs.ErrNotExist) {
+			return fmt.Errorf("wal: %s disappeared during recovery: %w", segmentName(seg.seq), err)
 		} else if err != nil {
 			return fmt.Errorf("wal: %w", err)
 		}
 	}
-	if p.saltUnread {
+	if seg.saltUnreadable {
 		// The disk may read the file now. Under a wrong salt, its batches would pass for free room.
-		if p.salt, _, err = in.im.salt(s.super.id.Cluster, s.super.id.Member); errors.Is(err, ErrVersion) {
-			return fmt.Errorf("wal: %s: %w", segmentName(p.seq), err)
+		if seg.salt, _, err = loaded.im.salt(s.super.id.Cluster, s.super.id.Member); errors.Is(err, ErrVersion) {
+			return fmt.Errorf("wal: %s: %w", segmentName(seg.seq), err)
 		}
 	}
-	end := in.im.blocks()
-	if p.end > 0 {
-		end = p.end
+	end := loaded.im.blocks()
+	if seg.end > 0 {
+		end = seg.end
 	}
-	in.items = in.im.scan(p.salt, end)
+	loaded.batches = loaded.im.scan(seg.salt, end)
 	return nil
 }

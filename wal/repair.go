@@ -37,25 +37,25 @@ func (l *Log) writeRepair(entries []raft.Entry) error {
 	rows := l.enc.rowsOf(b)
 	if n := batchBlocks(payloadBytes(rows)); l.block+n > l.current().blocks {
 		mark := &batch{kind: KindMark, prev: l.state.last, hard: l.state.hard}
-		if err := l.begin(mark, n); err != nil {
+		if err := l.startSegment(mark, n); err != nil {
 			return err
 		}
 	}
 	h := header{kind: b.kind, synced: l.floor.At}
-	return l.put(&h, b, rows)
+	return l.writeBatch(&h, b, rows)
 }
 
 // putBack reads a repair batch: its entries take the place of damaged ones. One that nothing
 // proves to have been synced may lie in the page cache only; it is written again.
-func (r *replay) putBack(it item) {
-	if r.proven.Before(it.h.end()) {
+func (r *replay) applyRepair(sb scannedBatch) {
+	if r.proven.Before(sb.h.end()) {
 		return
 	}
-	for from := 0; from < len(it.rows); {
+	for from := 0; from < len(sb.rows); {
 		to := from
-		i := slices.IndexFunc(r.state.faults, func(f Fault) bool { return f.First <= it.rows[from].id.Index && it.rows[from].id.Index <= f.Last })
-		for i >= 0 && to < len(it.rows) && it.rows[to].id.Index <= r.state.faults[i].Last {
-			if _, ok := it.rows[to].entry(it.payload); !ok {
+		i := slices.IndexFunc(r.state.faults, func(f Fault) bool { return f.First <= sb.rows[from].id.Index && sb.rows[from].id.Index <= f.Last })
+		for i >= 0 && to < len(sb.rows) && sb.rows[to].id.Index <= r.state.faults[i].Last {
+			if _, ok := sb.rows[to].entry(sb.payload); !ok {
 				break
 			}
 			to++
@@ -64,26 +64,26 @@ func (r *replay) putBack(it item) {
 			from++ // not damaged, or damaged in the repair as well
 			continue
 		}
-		r.state.putBack(i, it, it.rows[from:to])
+		r.state.restoreEntries(i, sb, sb.rows[from:to])
 		from = to
 	}
 }
 
 // putBack takes neighbouring entries out of fault i: they are read from a repair batch.
-func (s *state) putBack(i int, it item, rows []row) {
+func (s *state) restoreEntries(i int, sb scannedBatch, rows []row) {
 	first, last := rows[0].id.Index, rows[len(rows)-1].id.Index
 	if snap := s.snapshot.Last; first <= snap.Index+1 && snap.Index < min(last, s.prev.Index) {
 		// A reset was damaged, and the log was taken to start behind its entries.
 		s.prev, rows, first = snap, rows[snap.Index+1-first:], snap.Index+1
 	}
 	s.faults = slices.Replace(s.faults, i, i+1, s.faults[i].without(first, last)...)
-	s.relocate(span{first: first, last: last, at: it.h.pos, bytes: it.h.payloadBytes})
+	s.relocate(span{first: first, last: last, at: sb.h.pos, bytes: sb.h.payloadBytes})
 	s.setTerms(rows)
 	for _, row := range rows {
 		if row.typ != raft.EntryConfig {
 			continue
 		}
-		e, _ := row.entry(it.payload)
+		e, _ := row.entry(sb.payload)
 		if config, err := raft.DecodeConfiguration(e.Data); err == nil { // else raft refuses it when it is applied
 			s.insertConfig(raft.ConfigAt{At: e.ID(), Config: config})
 		}
@@ -93,7 +93,7 @@ func (s *state) putBack(i int, it item, rows []row) {
 // without is what a fault's range leaves around a part of it.
 func (f Fault) without(first, last raft.Index) (parts []Fault) {
 	if f.First < first {
-		parts = append(parts, f.below(first-1))
+		parts = append(parts, f.truncatedAt(first-1))
 	}
 	if last < f.Last {
 		n := int(last + 1 - f.First)

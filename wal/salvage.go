@@ -41,18 +41,18 @@ const superLost = "the superblock is lost, so this member's durable Raft state i
 
 // recoverWithoutSuper reads a log whose superblock is lost. The segments tell whose it is; where
 // it starts, and what of it was durable, isn't known.
-func recoverWithoutSuper(fs vfs.FS, dir string) (*replay, error) {
+func replayWithoutSuper(fs vfs.FS, dir string) (*replay, error) {
 	names, err := fs.List(dir)
 	if err != nil {
 		return nil, fmt.Errorf("wal: %w", err)
 	}
-	s := &survey{fs: fs, dir: dir}
+	s := &layout{fs: fs, dir: dir}
 	for _, name := range names { // oldest first
 		seq, ok := parseName(name, segmentSuffix)
 		if !ok {
 			continue
 		}
-		im, err := s.readSome(seq, blockBytes)
+		im, err := s.readPrefix(seq, blockBytes)
 		if err != nil {
 			return nil, fmt.Errorf("wal: %w", err)
 		}
@@ -67,10 +67,10 @@ func recoverWithoutSuper(fs vfs.FS, dir string) (*replay, error) {
 	if s.super == nil {
 		return nil, fmt.Errorf("%w: no segment header is readable", ErrAmnesiac)
 	}
-	if err := s.findWalk(names); err != nil {
+	if err := s.findSegments(names); err != nil {
 		return nil, err
 	}
-	r := &replay{survey: s, segmentBlocks: SegmentBytesDefault / blockBytes}
+	r := &replay{layout: s, segmentBlocks: SegmentBytesDefault / blockBytes}
 	err = r.run()
 	if corrupt := (&CorruptError{Dir: dir}); err == nil || errors.As(err, &corrupt) {
 		corrupt.Reason = strings.TrimSuffix(superLost+"; "+corrupt.Reason, "; ")
@@ -95,7 +95,7 @@ func (s *Salvage) CoveredBy(last raft.EntryID) bool {
 	if s.Corrupt == nil || !s.Corrupt.Mendable() {
 		return false
 	}
-	r, _ := recoverState(s.log.o.FS, s.log.o.Dir, SegmentBytesDefault) // Corrupt is its error
+	r, _ := replayLog(s.log.o.FS, s.log.o.Dir, SegmentBytesDefault) // Corrupt is its error
 	m := Mend{r: r}
 	return m.Cover(raft.SnapshotMeta{Last: last}) && len(m.Missing()) == 0
 }
@@ -113,7 +113,7 @@ func (s *Salvage) Close() error {
 // or to the first entry that is damaged. If it doesn't hold that entry it returns it.
 func (s *Salvage) End(after raft.EntryID) raft.EntryID {
 	state := &s.log.state
-	if !state.holds(after) {
+	if !state.contains(after) {
 		return after
 	}
 	end := state.last.Index

@@ -7,12 +7,12 @@ import (
 	"hash/crc32"
 	"io"
 
-	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/vfs"
 )
 
 // image is a segment's file in memory. Recovery holds two at a time at most, so a
 // log larger than memory can be recovered.
-type image struct {
+type segmentImage struct {
 	name string
 	seq  uint64
 	data []byte
@@ -28,7 +28,7 @@ const readChunkBytes = 256 << 10
 
 // readImage reads a segment, at most bytesMax of it, into buf, which grows as
 // needed.
-func readImage(f disk.File, name string, seq uint64, bytesMax int64, buf []byte) (*image, error) {
+func readImage(f vfs.File, name string, seq uint64, bytesMax int64, buf []byte) (*segmentImage, error) {
 	size, err := f.Size()
 	if err != nil {
 		return nil, err
@@ -38,7 +38,7 @@ func readImage(f disk.File, name string, seq uint64, bytesMax int64, buf []byte)
 	if cap(buf) < n {
 		buf = make([]byte, n)
 	}
-	im := &image{name: name, seq: seq, data: buf[:n], size: size}
+	im := &segmentImage{name: name, seq: seq, data: buf[:n], size: size}
 	for at := 0; at < n; at += readChunkBytes {
 		chunk := im.data[at:min(at+readChunkBytes, n)]
 		if k, err := f.ReadAt(chunk, int64(at)); k < len(chunk) || err != nil && err != io.EOF {
@@ -49,7 +49,7 @@ func readImage(f disk.File, name string, seq uint64, bytesMax int64, buf []byte)
 }
 
 // readBlocks reads a range block by block and remembers those that fail.
-func (im *image) readBlocks(f disk.File, at, size int) {
+func (im *segmentImage) readBlocks(f vfs.File, at, size int) {
 	for end := at + size; at < end; at += blockBytes {
 		b := im.data[at : at+blockBytes]
 		if k, _ := f.ReadAt(b, int64(at)); k < blockBytes {
@@ -62,16 +62,16 @@ func (im *image) readBlocks(f disk.File, at, size int) {
 	}
 }
 
-func (im *image) blocks() uint32 { return uint32(len(im.data) / blockBytes) }
+func (im *segmentImage) blocks() uint32 { return uint32(len(im.data) / blockBytes) }
 
-func (im *image) block(i uint32) []byte {
+func (im *segmentImage) block(i uint32) []byte {
 	return im.data[int64(i)*blockBytes : int64(i+1)*blockBytes]
 }
 
 // salt reads the segment's salt from its header, or finds it in the batches: a
 // batch that names this segment and its own place, and whose CRC is right
 // under the salt that its magic implies, can't be there by chance.
-func (im *image) salt(cluster, member uint64) (salt uint64, headerOK bool, err error) {
+func (im *segmentImage) salt(cluster, member uint64) (salt uint64, headerOK bool, err error) {
 	if im.blocks() == 0 {
 		return 0, false, errBadHeader
 	}
@@ -95,7 +95,7 @@ func (im *image) salt(cluster, member uint64) (salt uint64, headerOK bool, err e
 }
 
 // short reports whether the file is shorter than its header says.
-func (im *image) short() bool {
+func (im *segmentImage) truncated() bool {
 	if im.blocks() == 0 {
 		return true // it got its name when it was complete
 	}
@@ -104,14 +104,14 @@ func (im *image) short() bool {
 }
 
 // item is a batch found in a segment, or a gap where none can be read.
-type item struct {
+type scannedBatch struct {
 	from, to uint32 // blocks, to exclusive
 	// h is nil for a gap.
 	h *header
 	// trailer tells that only the trailer could be read, not the header.
-	trailer bool
+	fromTrailer bool
 	// whole: the payload is as it was written.
-	whole bool
+	intact bool
 	// rows is the identity table, nil if it can't be read or there is none.
 	rows    []row
 	payload []byte
@@ -120,69 +120,69 @@ type item struct {
 
 // scan lists what is found from block 1 to block end, in order, without
 // judging: gaps and damaged batches stand between whole ones.
-func (im *image) scan(salt uint64, end uint32) []item {
+func (im *segmentImage) scan(salt uint64, end uint32) []scannedBatch {
 	end = min(end, im.blocks())
-	items := make([]item, 0, min(end, 64))
+	batches := make([]scannedBatch, 0, min(end, 64))
 	for at := uint32(1); at < end; {
-		it := im.find(salt, at, end)
-		if it.from > at {
-			items = append(items, item{from: at, to: it.from, problem: im.describe(at, it.from)})
+		sb := im.nextBatch(salt, at, end)
+		if sb.from > at {
+			batches = append(batches, scannedBatch{from: at, to: sb.from, problem: im.describeGap(at, sb.from)})
 		}
-		if it.h == nil {
+		if sb.h == nil {
 			break
 		}
-		items = append(items, it)
-		at = it.to
+		batches = append(batches, sb)
+		at = sb.to
 	}
-	return items
+	return batches
 }
 
 // find returns the next batch at or after block at, by its header or else by
 // its trailer; an item from end on if there is none.
-func (im *image) find(salt uint64, at, end uint32) item {
+func (im *segmentImage) nextBatch(salt uint64, at, end uint32) scannedBatch {
 	for i := at; i < end; i++ {
 		b := im.block(i)
 		if h, ok := decodeHeader(b, salt); ok && h.pos == (Pos{im.seq, i}) {
-			return im.open(h, false)
+			return im.checkBatch(h, false)
 		}
 		h, ok := decodeHeader(b[blockBytes-headerBytes:], salt)
 		if ok && h.pos.Seq == im.seq && h.pos.Block >= at && h.end().Block == i+1 {
-			return im.open(h, true)
+			return im.checkBatch(h, true)
 		}
 	}
-	return item{from: end, to: end}
+	return scannedBatch{from: end, to: end}
 }
 
 // open checks a batch's payload.
-func (im *image) open(h header, trailer bool) item {
-	it := item{from: h.pos.Block, to: min(h.end().Block, im.blocks()), h: &h, trailer: trailer}
+func (im *segmentImage) checkBatch(h header, fromTrailer bool) scannedBatch {
+	sb := scannedBatch{from: h.pos.Block, to: min(h.end().Block, im.blocks()), h: &h, fromTrailer: fromTrailer}
 	start := h.pos.Offset() + headerBytes
 	stop := min(start+int64(h.payloadBytes), int64(len(im.data)))
-	it.payload = im.data[start:stop:stop]
-	complete := it.to == h.end().Block
-	rows, err := decodeTable(&h, it.payload)
+	sb.payload = im.data[start:stop:stop]
+	complete := sb.to == h.end().Block
+	rows, err := decodeTable(&h, sb.payload)
 	switch {
 	case err != nil:
-		it.problem = err.Error()
+		sb.problem = err.Error()
 	case !complete:
-		it.problem, it.rows = "the file ends inside the batch", rows
-	case crc32.Checksum(it.payload, castagnoli) != h.payloadCRC:
-		it.problem, it.rows = "payload CRC mismatch", rows
+		sb.problem, sb.rows = "the file ends inside the batch", rows
+	case crc32.Checksum(sb.payload, castagnoli) != h.payloadCRC:
+		sb.problem, sb.rows = "payload CRC mismatch", rows
 	default:
-		it.whole, it.rows = true, rows
+		sb.intact, sb.rows = true, rows
 	}
-	if it.whole && trailer {
-		it.problem = "header is damaged; trailer and payload are intact"
+	if sb.intact && fromTrailer {
+		sb.problem = "header is damaged; trailer and payload are intact"
 	}
-	return it
+	return sb
 }
 
 var zeroBlock [blockBytes]byte
 
 // refused returns a block of a batch that the disk failed to read. Of a gap, only the first block counts: the next batch
 // would begin there.
-func (im *image) refused(it item) (block uint32, ok bool) {
-	for block = it.from; block == it.from || it.h != nil && block < it.to; block++ {
+func (im *segmentImage) unreadableBlock(sb scannedBatch) (block uint32, ok bool) {
+	for block = sb.from; block == sb.from || sb.h != nil && block < sb.to; block++ {
 		if im.unreadable[block] {
 			return block, true
 		}
@@ -193,7 +193,7 @@ func (im *image) refused(it item) (block uint32, ok bool) {
 const readFailed = "I/O error on read"
 
 // describe says what a gap looks like.
-func (im *image) describe(from, to uint32) string {
+func (im *segmentImage) describeGap(from, to uint32) string {
 	zero := true
 	for i := from; i < to; i++ {
 		if im.unreadable[i] {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/vfs"
 )
 
 // Scrub reads one segment once through that is no longer written to. Nobody else reads
@@ -18,12 +19,12 @@ import (
 // The steps share no memory with the Log and may run on another goroutine. When the
 // last one is done, Log.Scrubbed says what the outcome means.
 type Scrub struct {
-	fs        disk.FS
+	fs        vfs.FS
 	seq, salt uint64
 	name      string
 	end       uint32 // the next segment goes on from this block
 
-	file disk.File
+	file vfs.File
 	buf  []byte
 	next uint32 // the next block to read
 
@@ -98,7 +99,7 @@ func (s *Scrub) read() (err error) {
 		return err
 	}
 	for ; len(chunk) > 0; chunk = chunk[blockBytes:] {
-		if err := s.check(chunk[:blockBytes]); err != nil {
+		if err := s.checkBlock(chunk[:blockBytes]); err != nil {
 			return err
 		}
 		s.next++
@@ -107,7 +108,7 @@ func (s *Scrub) read() (err error) {
 }
 
 // check takes the next block. The batches follow each other without a gap.
-func (s *Scrub) check(b []byte) error {
+func (s *Scrub) checkBlock(b []byte) error {
 	if s.next == 0 {
 		if h, err := decodeSegmentHeader(b); err != nil || h.seq != s.seq || h.salt != s.salt {
 			return errBadHeader
@@ -117,7 +118,7 @@ func (s *Scrub) check(b []byte) error {
 	}
 	payload := b
 	if s.next == 1 || s.next == s.batch.end().Block {
-		if err := s.begin(b); err != nil {
+		if err := s.startBatch(b); err != nil {
 			return err
 		}
 		payload = b[headerBytes:]
@@ -138,7 +139,7 @@ func (s *Scrub) check(b []byte) error {
 }
 
 // begin takes a batch's first block.
-func (s *Scrub) begin(b []byte) error {
+func (s *Scrub) startBatch(b []byte) error {
 	s.at = s.next
 	h, ok := decodeHeader(b, s.salt)
 	if !ok || h.pos != (Pos{s.seq, s.next}) || h.end().Block > s.end || s.next > 1 && h.chain != s.batch.nextChain() {
@@ -159,7 +160,7 @@ func (l *Log) Scrubbed(s *Scrub) error {
 		return nil
 	}
 	at := Pos{s.seq, s.at}
-	f := Fault{File: segmentName(s.seq), Offset: at.Offset(), Last: l.heldTo(s.seq)}
+	f := Fault{File: segmentName(s.seq), Offset: at.Offset(), Last: l.lastNeededIndex(s.seq)}
 	f.First = f.Last + 1
 	for _, p := range l.state.spans {
 		if p.at.Seq == s.seq && !p.at.Before(at) {
@@ -177,13 +178,13 @@ func (l *Log) CoverTo(f Fault) raft.Index {
 	if seq == l.current().seq {
 		return f.Last
 	}
-	return l.heldTo(seq)
+	return l.lastNeededIndex(seq)
 }
 
 // heldTo returns the last entry that a segment is needed for: once the log starts above
 // it, the segment goes. It is never above the log's end, which a conflict may have moved
 // below the next segment's base: a snapshot would wait for entries that may not come.
-func (l *Log) heldTo(seq uint64) raft.Index {
+func (l *Log) lastNeededIndex(seq uint64) raft.Index {
 	for i := range l.segments {
 		if s := &l.segments[i]; s.seq > seq && s.base != unknownBase {
 			return min(s.base, l.state.last.Index)

@@ -61,8 +61,8 @@ func TestScrubFindsAnyRottenBlock(t *testing.T) {
 			if found == nil || found.Faults[0].File != segmentName(s.seq) || found.Faults[0].Offset > block*blockBytes {
 				t.Fatalf("%s, block %d of zeros: found %v", name, block, found)
 			}
-			if f := found.Faults[0]; f.Last != l.heldTo(s.seq) {
-				t.Fatalf("the fault %v doesn't reach to the segment's last entry, %d", f, l.heldTo(s.seq))
+			if f := found.Faults[0]; f.Last != l.lastNeededIndex(s.seq) {
+				t.Fatalf("the fault %v doesn't reach to the segment's last entry, %d", f, l.lastNeededIndex(s.seq))
 			}
 			must(t, fs.Poke(name, block*blockBytes, was))
 			rotted++

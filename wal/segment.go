@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/vfs"
 )
 
 const (
@@ -107,16 +107,16 @@ type segment struct {
 	// end is the block from which the next segment goes on; 0: there is none, or its
 	// beginning was damaged when the log was opened.
 	end  uint32
-	file disk.File
+	file vfs.File
 }
 
 // unknownBase is never below an entry that is still needed.
 const unknownBase = ^raft.Index(0)
 
 // maker prepares segments: files that are complete before they get their name.
-type maker struct {
-	fs              disk.FS
-	dir             string
+type segmentDir struct {
+	fs              vfs.FS
+	path            string
 	cluster, member uint64
 }
 
@@ -125,36 +125,36 @@ const zeroStepBytes = 256 << 10
 
 // preparation is the work of making one segment, in steps.
 type preparation struct {
-	m     *maker
-	seq   uint64
-	salt  uint64
-	size  int64
-	spare string // recycled, or "" for a new file
-	zero  bool   // fill a new file with zeros rather than only reserve it
-	name  string // what the file is called now
-	file  disk.File
-	next  int64 // zero-filled so far
-	done  segment
+	dir    *segmentDir
+	seq    uint64
+	salt   uint64
+	size   int64
+	spare  string // recycled, or "" for a new file
+	zero   bool   // fill a new file with zeros rather than only reserve it
+	name   string // what the file is called now
+	file   vfs.File
+	next   int64 // zero-filled so far
+	result segment
 }
 
 // start opens the file: a spare under its old name, or a new one.
 func (p *preparation) start() (err error) {
 	if p.spare != "" {
-		p.name = path.Join(p.m.dir, p.spare)
+		p.name = path.Join(p.dir.path, p.spare)
 		p.next = p.size
-		return p.fit()
+		return p.openSpare()
 	}
-	p.name = path.Join(p.m.dir, fmt.Sprintf("%016x%s", p.seq, newSuffix))
-	if p.file, err = p.m.fs.Create(p.name); err != nil {
+	p.name = path.Join(p.dir.path, fmt.Sprintf("%016x%s", p.seq, newSuffix))
+	if p.file, err = p.dir.fs.Create(p.name); err != nil {
 		return err
 	}
 	return p.file.Allocate(p.size)
 }
 
-// fit opens a spare and gives it the wanted size: an earlier run may have used
+// openSpare opens a spare and gives it the wanted size: an earlier run may have used
 // another. What it holds doesn't matter.
-func (p *preparation) fit() (err error) {
-	if p.file, err = p.m.fs.Open(p.name); err != nil {
+func (p *preparation) openSpare() (err error) {
+	if p.file, err = p.dir.fs.Open(p.name); err != nil {
 		return err
 	}
 	size, err := p.file.Size()
@@ -165,7 +165,7 @@ func (p *preparation) fit() (err error) {
 		return p.file.Allocate(p.size)
 	case size > p.size:
 		// Under the name of a segment it would seem to have lost its end after a power loss.
-		if err := p.m.fs.SyncDir(p.m.dir); err != nil {
+		if err := p.dir.fs.SyncDir(p.dir.path); err != nil {
 			return err
 		}
 		return p.file.Truncate(p.size)
@@ -194,20 +194,20 @@ func (p *preparation) step() (done bool, err error) {
 
 // finish writes the header, syncs and gives the segment its name.
 func (p *preparation) finish() error {
-	h := segmentHeader{cluster: p.m.cluster, member: p.m.member, seq: p.seq, salt: p.salt, size: p.size}
+	h := segmentHeader{cluster: p.dir.cluster, member: p.dir.member, seq: p.seq, salt: p.salt, size: p.size}
 	if _, err := p.file.WriteAt(h.encode(), 0); err != nil {
 		return err
 	}
 	if err := p.file.SyncData(); err != nil {
 		return err
 	}
-	if err := p.m.fs.Rename(p.name, path.Join(p.m.dir, segmentName(p.seq))); err != nil {
+	if err := p.dir.fs.Rename(p.name, path.Join(p.dir.path, segmentName(p.seq))); err != nil {
 		return err
 	}
-	if err := p.m.fs.SyncDir(p.m.dir); err != nil {
+	if err := p.dir.fs.SyncDir(p.dir.path); err != nil {
 		return err
 	}
-	p.done = segment{seq: p.seq, salt: h.salt, blocks: uint32(p.size / blockBytes), file: p.file}
+	p.result = segment{seq: p.seq, salt: h.salt, blocks: uint32(p.size / blockBytes), file: p.file}
 	return nil
 }
 
@@ -217,7 +217,7 @@ func (p *preparation) abandon() {
 		p.file.Close()
 	}
 	if p.spare == "" && p.name != "" {
-		_ = p.m.fs.Remove(p.name)
+		_ = p.dir.fs.Remove(p.name)
 	}
 }
 
@@ -230,7 +230,7 @@ func (p *preparation) run() (segment, error) {
 			return segment{}, fmt.Errorf("wal: preallocate segment %d: %w", p.seq, err)
 		}
 		if done {
-			return p.done, nil
+			return p.result, nil
 		}
 	}
 }

@@ -39,14 +39,14 @@ type state struct {
 func (s *state) first() raft.Index { return s.prev.Index + 1 }
 
 // start empties the log at a position.
-func (s *state) start(prev raft.EntryID) {
+func (s *state) startAfter(prev raft.EntryID) {
 	s.prev, s.last = prev, prev
 	s.terms, s.configs, s.spans, s.faults = nil, nil, nil, nil
 }
 
 // reset replaces the log by a snapshot.
 func (s *state) reset(meta raft.SnapshotMeta) {
-	s.start(meta.Last)
+	s.startAfter(meta.Last)
 	s.snapshot = meta
 }
 
@@ -67,7 +67,7 @@ func (s *state) term(i raft.Index) (raft.Term, bool) {
 
 // holds reports whether the log contains that very entry, or starts after it.
 // An entry that is damaged but known by identity counts.
-func (s *state) holds(id raft.EntryID) bool {
+func (s *state) contains(id raft.EntryID) bool {
 	t, ok := s.term(id.Index)
 	return ok && t == id.Term
 }
@@ -79,15 +79,15 @@ func (s *state) truncate(to raft.Index) {
 		panic(fmt.Sprintf("wal: truncate to %d outside of (%v, %v]", to, s.prev, s.last))
 	}
 	s.last = raft.EntryID{Index: to, Term: t}
-	s.terms = cutAbove(s.terms, func(id raft.EntryID) raft.Index { return id.Index }, to)
-	s.configs = cutAbove(s.configs, func(c raft.ConfigAt) raft.Index { return c.At.Index }, to)
-	s.spans = cutAbove(s.spans, func(p span) raft.Index { return p.first }, to)
+	s.terms = truncateList(s.terms, func(id raft.EntryID) raft.Index { return id.Index }, to)
+	s.configs = truncateList(s.configs, func(c raft.ConfigAt) raft.Index { return c.At.Index }, to)
+	s.spans = truncateList(s.spans, func(p span) raft.Index { return p.first }, to)
 	if n := len(s.spans); n > 0 {
 		s.spans[n-1].last = min(s.spans[n-1].last, to)
 	}
-	s.faults = cutAbove(s.faults, func(f Fault) raft.Index { return f.First }, to)
+	s.faults = truncateList(s.faults, func(f Fault) raft.Index { return f.First }, to)
 	for i := range s.faults {
-		f := s.faults[i].below(to)
+		f := s.faults[i].truncatedAt(to)
 		if f.end.Index > to {
 			f.end = s.last
 		}
@@ -96,7 +96,7 @@ func (s *state) truncate(to raft.Index) {
 }
 
 // below cuts a fault's range off above an index.
-func (f Fault) below(to raft.Index) Fault {
+func (f Fault) truncatedAt(to raft.Index) Fault {
 	if f.Last > to {
 		keep := int(to + 1 - f.First)
 		f.Last = to
@@ -107,7 +107,7 @@ func (f Fault) below(to raft.Index) Fault {
 }
 
 // cutAbove drops from a list in order of index what lies above to.
-func cutAbove[T any](list []T, index func(T) raft.Index, to raft.Index) []T {
+func truncateList[T any](list []T, index func(T) raft.Index, to raft.Index) []T {
 	n := sort.Search(len(list), func(i int) bool { return index(list[i]) > to })
 	clear(list[n:])
 	return list[:n]
@@ -128,10 +128,10 @@ func (s *state) push(id raft.EntryID) error {
 // skip moves the end of the log over damaged entries of which only the last
 // one's identity is known. The terms between are guesses from then on, so a log
 // that was skipped in is never served, only reported.
-func (s *state) skip(to raft.EntryID) {
+func (s *state) skipTo(to raft.EntryID) {
 	if to.Index <= s.prev.Index {
 		faults := s.faults
-		s.start(to)
+		s.startAfter(to)
 		s.faults = faults
 		return
 	}

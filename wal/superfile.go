@@ -18,15 +18,15 @@ const (
 // readSuper finds the newest version in the file's four blocks. bad lists the
 // blocks that hold nothing readable, behind those that hold an older version
 // than their twin: the version was being written.
-func readSuper(f vfs.File) (newest *superblock, bad, behind []uint32, err error) {
+func readSuper(f vfs.File) (newest *superblock, bad, extraBlocks []uint32, err error) {
 	var found [superBlocks]*superblock
-	var refused [2]int // blocks with I/O errors, by parity
+	var unreadable [2]int // blocks with I/O errors, by parity
 	buf := make([]byte, blockBytes)
 	for block := range uint32(superBlocks) {
 		clear(buf) // the file may be short
 		if _, err := f.ReadAt(buf, int64(block)*blockBytes); err != nil && err != io.EOF {
 			bad = append(bad, block)
-			refused[block%2]++
+			unreadable[block%2]++
 			continue
 		}
 		s, err := decodeSuper(buf, block)
@@ -43,18 +43,18 @@ func readSuper(f vfs.File) (newest *superblock, bad, behind []uint32, err error)
 	}
 	for block, s := range found {
 		if s != nil && uint64(block%2) == newest.version%2 && s.version < newest.version {
-			behind = append(behind, uint32(block))
+			extraBlocks = append(extraBlocks, uint32(block))
 		}
 	}
 	if newest != nil {
-		newest.maybeOutdated = refused[(newest.version+1)%2] == 2
+		newest.maybeOutdated = unreadable[(newest.version+1)%2] == 2
 	}
-	return newest, bad, behind, nil
+	return newest, bad, extraBlocks, nil
 }
 
 // loadSuper reads super. missing: there is no such file. If s is nil and
 // missing false, no block of the file can be read.
-func loadSuper(fs vfs.FS, dir string) (s *superblock, bad, behind []uint32, missing bool, err error) {
+func loadSuper(fs vfs.FS, dir string) (s *superblock, bad, extraBlocks []uint32, missing bool, err error) {
 	f, err := fs.Open(path.Join(dir, superName))
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil, nil, nil, true, nil
@@ -62,8 +62,8 @@ func loadSuper(fs vfs.FS, dir string) (s *superblock, bad, behind []uint32, miss
 	if err != nil {
 		return nil, nil, nil, false, err
 	}
-	s, bad, behind, err = readSuper(f)
-	return s, bad, behind, false, errors.Join(err, f.Close())
+	s, bad, extraBlocks, err = readSuper(f)
+	return s, bad, extraBlocks, false, errors.Join(err, f.Close())
 }
 
 // superWriter writes one version in four steps: a block, a sync, its twin, a

@@ -9,10 +9,10 @@ var mendMutants = []mutant{
 		{"wal/mend.go", "		return f.Terms[k] == e.Term && (k >= len(f.CRCs) || f.CRCs[k] == e.CRC)\n", "		return f.Terms[k] == e.Term || k >= 0\n"},
 	}},
 	{id: "84c", name: "a repair counts although it was never synced", tests: "./wal", run: "TestMendIsInterrupted", edits: []edit{
-		{"wal/repair.go", "	if r.proven.Before(it.h.end()) {\n", "	if false {\n"},
+		{"wal/repair.go", "	if r.proven.Before(sb.h.end()) {\n", "	if false {\n"},
 	}},
 	{id: "84d", name: "startup drops the segment that holds repairs", tests: "./wal", run: "TestMendAnyFault", edits: []edit{
-		{"wal/verdict.go", "it.trailer || it.h.effect() == KindRepair", "it.trailer"},
+		{"wal/unproven_tail.go", "sb.fromTrailer || sb.h.effect() == KindRepair", "sb.fromTrailer"},
 	}},
 	{id: "84e", name: "repairs use entries from a log that may conflict", tests: "./wal", run: "TestOnlyTheMissingEntries", edits: []edit{
 		{"wal/intact.go", "	if w.End != (raft.EntryID{}) && ", "	if false && "},

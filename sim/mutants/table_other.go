@@ -5,7 +5,7 @@ package main
 var otherMutants = []mutant{
 	{id: "25", name: "lease reads continue during a leadership transfer, or after a clock step", waits: "lease reads"},
 	{id: "44", name: "a damaged entry is treated like one that was never written", edits: []edit{
-		{"wal/verdict.go", "	if len(s.faults) > 0 || r.short", "	if len(s.faults) > 0 && s.faults[0].First > snap.Index {\n		s.truncate(s.faults[0].First - 1)\n		r.noteFrom(s.last.Index + 1)\n		s.faults, s.hard.Commit = nil, min(s.hard.Commit, s.last.Index)\n	}\n	if len(s.faults) > 0 || r.short"},
+		{"wal/complete.go", "	if len(s.faults) > 0 || r.truncatedReason", "	if len(s.faults) > 0 && s.faults[0].First > snap.Index {\n		s.truncate(s.faults[0].First - 1)\n		r.noteRewrite(s.last.Index + 1)\n		s.faults, s.hard.Commit = nil, min(s.hard.Commit, s.last.Index)\n	}\n	if len(s.faults) > 0 || r.truncatedReason"},
 	}, faults: "scattered-damage"},
 	{id: "68", name: "a lock is granted before the caller's key is first in the queue", edits: []edit{
 		{"server/api/lock.go", "len(owner) == 0 || owner[0].CreateRevision == mine {", "len(owner) == 0 || owner[0].CreateRevision <= mine {"},

@@ -8,13 +8,13 @@ var logMutants = []mutant{
 		{"wal/log.go", "	sync := b.mustSync || l.o.Policy.Safe()\n", "	sync := b.mustSync\n"},
 	}},
 	{id: "36", name: "the directory is not synced after a segment is renamed", edits: []edit{
-		{"wal/segment.go", "	if err := p.m.fs.SyncDir(p.m.dir); err != nil {\n		return err\n	}\n", ""},
+		{"wal/segment.go", "	if err := p.dir.fs.SyncDir(p.dir.path); err != nil {\n		return err\n	}\n", ""},
 	}},
 	{id: "37", name: "a failed sync is retried", edits: []edit{
 		{"wal/log.go", "if err := s.file.SyncData(); err != nil {", "if err := s.file.SyncData(); err != nil && s.file.SyncData() != nil {"},
 	}},
 	{id: "38", name: "any corrupted batch is treated as the end of the log", edits: []edit{
-		{"wal/replay.go", "		if !here.Before(r.proven) && !r.vouches(it) {", "		if true {"},
+		{"wal/replay.go", "		if !here.Before(r.proven) && !r.provesGapDurable(sb) {", "		if true {"},
 		{"wal/replay.go", "	if at < end {", "	if false {"},
 	}},
 	{id: "39", name: "a block of zeros is treated as the end of the log", edits: []edit{
@@ -27,17 +27,17 @@ var logMutants = []mutant{
 		{"wal/header.go", "le.Uint64(b) != batchMagic^salt || ", ""},
 		{"wal/scan.go", "ok && h.pos == (Pos{im.seq, i}) {", "ok && h.pos.Block == i {"},
 		{"wal/scan.go", "if ok && h.pos.Seq == im.seq && h.pos.Block >= at", "if ok && h.pos.Block >= at"},
-		{"wal/replay.go", "if r.gap != nil || r.chained && h.chain != r.chain {", "if r.gap != nil {"},
+		{"wal/replay.go", "if r.gap != nil || r.chainKnown && h.chain != r.chain {", "if r.gap != nil {"},
 	}},
 	{id: "42", name: "a recovered tail counts as durable without another sync", edits: []edit{
-		{"wal/verdict.go", "	r.base, r.newest = r.proven, true\n", "	r.base, r.newest = r.proven, true\n	for _, it := range items {\n		if it.whole {\n			r.base = later(r.base, it.h.end())\n		}\n	}\n	if r.base != r.proven {\n		return\n	}\n"},
+		{"wal/unproven_tail.go", "	r.base, r.baseChosen = r.proven, true\n", "	r.base, r.baseChosen = r.proven, true\n	for _, sb := range batches {\n		if sb.intact {\n			r.base = later(r.base, sb.h.end())\n		}\n	}\n	if r.base != r.proven {\n		return\n	}\n"},
 	}},
 	{id: "43", name: "both copies of the superblock are written before one sync", edits: []edit{
 		{"wal/superfile.go", "	if w.at%2 == 1 {", "	if w.at >= 2 {"},
 		{"wal/superfile.go", "uint32(w.super.version%2)+uint32(w.at), w.block", "uint32(w.super.version%2)+uint32(2*w.at), w.block"},
 	}, faults: "sync-error"},
 	{id: "45", name: "a full disk is ignored when a segment is allocated", edits: []edit{
-		{"wal/segment.go", "	return p.file.Allocate(p.size)\n}\n\n// fit", "	_ = p.file.Allocate(p.size)\n	return nil\n}\n\n// fit"},
+		{"wal/segment.go", "	return p.file.Allocate(p.size)\n}\n\n// openSpare", "	_ = p.file.Allocate(p.size)\n	return nil\n}\n\n// openSpare"},
 	}, faults: "disk-full"},
 }
 

@@ -96,7 +96,7 @@ var Labs = []*Lab{
 	},
 	{
 		Name: "recovery", Topic: "WAL recovery", Level: 5, Title: "Torn write or corruption", Package: "wal",
-		Functions: []string{"image.open", "synced", "replay.items"},
+		Functions: []string{"segmentImage.checkBatch", "maxSynced", "replay.replayBatches"},
 		scenarios: []string{"clean-restart", "power-cuts", "torn-batches", "corrupt-payload", "recent-corruption", "corrupt-batches", "truncated-segment", "lost-segment"},
 		seeds:     clusterSeeds, faults: "crash,bit-rot,lost-write",
 	},

@@ -136,11 +136,11 @@ var wrong = map[string][]variant{
 		edit("101c a heartbeat counts as its response", "p.ackedRound >= ", "p.sentRound >= "),
 	},
 	"recovery": {
-		edit("38 all damage ends the log", "!here.Before(r.proven) && !r.vouches(it)", "true", "if at < end {", "if false {"),
-		edit("a torn tail is corruption", "!here.Before(r.proven) && !r.vouches(it)", "false"),
-		edit("headers prove nothing", "later(p, it.h.synced)", "later(p, Pos{})"),
-		edit("a batch proves itself", "later(p, it.h.synced)", "later(p, it.h.end())"),
-		edit("the payload's CRC is not checked", "crc32.Checksum(it.payload, castagnoli) != h.payloadCRC", "false"),
+		edit("38 all damage ends the log", "!here.Before(r.proven) && !r.provesGapDurable(sb)", "true", "if at < end {", "if false {"),
+		edit("a torn tail is corruption", "!here.Before(r.proven) && !r.provesGapDurable(sb)", "false"),
+		edit("headers prove nothing", "later(p, sb.h.synced)", "later(p, Pos{})"),
+		edit("a batch proves itself", "later(p, sb.h.synced)", "later(p, sb.h.end())"),
+		edit("the payload's CRC is not checked", "crc32.Checksum(sb.payload, castagnoli) != h.payloadCRC", "false"),
 		edit("a file may end before a durable position", "if at < end {", "if false {"),
 	},
 }

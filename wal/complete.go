@@ -1,0 +1,69 @@
+package wal
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-db/holdfast/raft"
+)
+
+// verdict decides what the faults that are left mean. Those that a snapshot
+// covers cost nothing: the log then starts behind it.
+func (r *replay) checkComplete() error {
+	s := &r.state
+	if newer := r.super.snapshot; newer.Last.Index > s.snapshot.Last.Index && s.contains(newer.Last) {
+		s.snapshot = newer // compacted after the reset that was read
+	}
+	snap := s.snapshot.Last
+	if n := len(s.faults); n > 0 && s.faults[n-1].Last <= snap.Index && s.snapshotMatchesLog() {
+		for _, f := range s.faults {
+			r.damage = append(r.damage, Damage{File: f.File, Offset: f.Offset,
+				What: fmt.Sprintf("entries %d to %d are damaged; the snapshot at %v covers them", f.First, f.Last, snap)})
+		}
+		s.compactToSnapshot(s.snapshot)
+	}
+	if len(s.faults) > 0 || r.truncatedReason != "" {
+		return r.corruptError(r.truncatedReason)
+	}
+	if s.prev.Index > snap.Index && r.super.version > 0 { // else nobody knows on which it depends (recoverWithoutSuper)
+		return r.corruptError(fmt.Sprintf("the log starts after %v, but the snapshot it depends on ends at %v", s.prev, snap))
+	}
+	if s.last.Index < snap.Index {
+		return r.corruptError(fmt.Sprintf("the log ends at %v, before the snapshot it depends on at %v", s.last, snap))
+	}
+	if s.hard.Commit > s.last.Index {
+		return r.corruptError(fmt.Sprintf("entries up to %d were committed, but the log ends at %v", s.hard.Commit, s.last))
+	}
+	s.hard.Commit = max(s.hard.Commit, s.prev.Index, snap.Index)
+	return nil
+}
+
+// coveredBySnapshot reports whether the snapshot's last entry is the log's. If the log can't
+// tell any more, it is: the log depended on the snapshot.
+func (s *state) snapshotMatchesLog() bool {
+	last := s.snapshot.Last
+	return s.prev.Index < last.Index && last.Index <= s.last.Index && (s.contains(last) || !s.termKnown(last.Index))
+}
+
+// cover makes the log begin behind a snapshot whose last entry it held.
+func (s *state) compactToSnapshot(meta raft.SnapshotMeta) {
+	last := meta.Last
+	var left []Fault
+	for _, f := range s.faults {
+		if f.First > last.Index {
+			left = append(left, f)
+		} else {
+			left = append(left, f.without(f.First, last.Index)...)
+		}
+	}
+	s.setTerms([]row{{id: last}}) // a guess before, if it was damaged
+	s.snapshot, s.faults = meta, left
+	s.compact(last.Index + 1)
+}
+
+func (r *replay) corruptError(reason string) error {
+	if reason != "" && (r.ioErrors || len(r.maybeNewest) > 0) { // an empty reason means Mendable
+		reason += "; " + checkDisk
+	}
+	return &CorruptError{Dir: r.dir, Reason: reason, Faults: slices.Clone(r.state.faults), Damage: slices.Clone(r.damage)}
+}

@@ -1,0 +1,100 @@
+package wal
+
+import "github.com/holdfast-db/holdfast/raft"
+
+// gap is a proven place of unknown content, up to end.
+type gap struct {
+	file   string
+	offset int64
+	end    Pos
+}
+
+// damaged takes a proven batch that can't be used as it is: what can be known
+// of it is kept, the rest becomes faults.
+func (r *replay) applyCorrupt(im *segmentImage, sb scannedBatch) error {
+	if sb.problem == "" {
+		sb.problem = "batch is not contiguous with the preceding log"
+	}
+	if !sb.intact || r.gap == nil {
+		r.recordDamage(im, sb)
+	}
+	if r.gap == nil {
+		r.gap = &gap{file: im.name, offset: int64(sb.from) * blockBytes}
+	}
+	r.gap.end = Pos{im.seq, sb.to}
+	if sb.h == nil {
+		r.chainKnown = false
+		return nil
+	}
+	switch sb.h.effect() {
+	case KindReset:
+		r.gap = nil // superseded
+	case KindRepair:
+		// Supersedes nothing, so it tells nothing about the place before it.
+	default:
+		r.resolveGap(sb.h.prev)
+	}
+	return r.applyBatch(im, sb)
+}
+
+// resolveGap determines which entries were lost in the pending gap, and clears the gap. prev is
+// the log's last entry at the end of the gap, as recorded by the next readable header or by the
+// superblock. The gap may have contained truncations as well as appends, so entries read before
+// the gap may be obsolete.
+//
+// The numbered cases are the rows of the table in docs/log-format.md, recovery step 5.
+func (r *replay) resolveGap(prev raft.EntryID) {
+	g := r.gap
+	r.gap = nil
+	if r.state.contains(prev) {
+		// Case 1: the log contains prev, so all entries up to prev are correct (log matching,
+		// Raft §5.3). Any entries after prev were truncated before the gap ended.
+		r.truncateAfter(prev.Index)
+		return
+	}
+	if prev.Index <= r.super.snapshot.Last.Index {
+		// The snapshot covers all entries up to prev, so no needed entry is lost.
+		r.noteRewrite(prev.Index + 1)
+		r.state.startAfter(prev)
+		return
+	}
+	r.fallBackToSnapshot()
+	if r.state.last.Term == prev.Term {
+		// Case 2: the log ends in prev's term. A leader never overwrites its own entries, so
+		// the entries read so far are correct, and only the entries after them are lost.
+		r.addGapFault(g, prev.Index, prev)
+		return
+	}
+	// Case 3: the log ends in another term. A new leader may have overwritten any uncommitted
+	// entry during the gap, so only the committed entries can be trusted.
+	committed := max(r.commit, r.super.snapshot.Last.Index, r.state.prev.Index)
+	r.addGapFault(g, min(committed+1, prev.Index), prev)
+}
+
+// fallBackToSnapshot replaces the log read so far with the superblock's snapshot, if the snapshot
+// is past the commit index and the log lacks the snapshot's last entry. The gap may then have
+// overwritten the entries read so far, and the snapshot makes them unnecessary.
+func (r *replay) fallBackToSnapshot() {
+	if snap := r.super.snapshot; snap.Last.Index > r.commit && !r.state.contains(snap.Last) {
+		r.noteRewrite(snap.Last.Index + 1)
+		r.state.reset(snap)
+	}
+}
+
+// addGapFault records that the entries from index first through last were lost in gap g, and makes
+// last the end of the log. If the log read so far ends before first, the fault starts at that end.
+func (r *replay) addGapFault(g *gap, first raft.Index, last raft.EntryID) {
+	first = min(first, r.state.last.Index+1)
+	if n := len(r.state.faults); n > 0 {
+		// A fault with unknown terms is identified only by its last entry. If that entry is
+		// about to be truncated, the new fault must absorb the whole earlier fault.
+		if f := r.state.faults[n-1]; !f.Known() && f.First < first && first <= f.Last {
+			first = f.First
+		}
+	}
+	if _, ok := r.state.term(first - 1); ok {
+		r.truncateAfter(first - 1)
+	}
+	r.state.faults = append(r.state.faults, Fault{File: g.file, Offset: g.offset, First: first, Last: last.Index, end: last})
+	r.state.skipTo(last)
+}
