@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 )
 
-// Role is what a member is doing in its term. A learner is a kind of member,
-// not a role: it is a Follower that never campaigns.
+// Role is a member's state in the sense of Raft §5.1. Learner is not a role: a learner is a
+// Follower that never campaigns.
 type Role uint8
 
 const (
@@ -16,44 +16,47 @@ const (
 	Leader
 )
 
-// Config is fixed for the life of a Node. All limits must be positive.
+// Config holds the settings of a Node, which cannot change after New. All limits must be positive.
 type Config struct {
 	ID          NodeID
 	Incarnation Incarnation
-	// Boot is the number of this start of the member, from 1; part of every ReadID
-	// and message.
+	// Boot counts the member's starts, from 1. Every ReadID and every [Life] includes it.
 	Boot uint64
-	// Nonce is drawn at random at each start (see Life); 0: messages don't carry the
-	// Life, and old copies of a disk go unnoticed.
+	// Nonce is a random number that the driver chooses at each start (see [Life]). If Nonce is 0,
+	// messages carry no Life, and peers cannot detect that this member's disk was rolled back.
 	Nonce uint64
-	// Lineages lets a leader introduce a Lineage once every peer has reported that it reads
-	// the format. The driver must then preserve stamps in SnapshotMeta and DiskState.
+	// Lineages lets a leader give the cluster's history an ID (see [Lineage]) once every peer has
+	// reported that it can decode the format. The driver must then preserve the Stamps fields of
+	// SnapshotMeta and DiskState.
 	Lineages bool
-	// RevisionFloor is the lowest Lineage.RevisionFloor if this member is the first leader after a restore.
+	// RevisionFloor is a lower bound for Lineage.RevisionFloor. It is used only if this member
+	// becomes the first leader of a cluster that was restored from a backup.
 	RevisionFloor uint64
-	// ReportTicks bounds how long a starting member waits for the other voters' reports
-	// (Node.Report) before it votes or campaigns. 0: it doesn't wait.
+	// ReportTicks is the longest time that a starting member waits for the other voters' reports
+	// ([Node.Report]) before it votes or campaigns. If it is 0, the member does not wait.
 	ReportTicks int
 
-	// ElectionTicks is the base election timeout; each wait is drawn from
+	// ElectionTicks is the minimum election timeout. Each timeout is chosen at random from
 	// [ElectionTicks, 2×ElectionTicks) (Raft §5.2, §9.3).
 	ElectionTicks int
-	// ElectionSpreadTicks, if not 0, changes that range to [ElectionTicks,
-	// ElectionTicks+ElectionSpreadTicks). A narrow range causes split votes; 1 removes the
-	// randomness. It is for experiments.
+	// ElectionSpreadTicks, if not 0, changes the range of election timeouts to [ElectionTicks,
+	// ElectionTicks+ElectionSpreadTicks). A narrow range causes split votes, and 1 removes the
+	// randomness. It is meant for experiments.
 	ElectionSpreadTicks int
-	// HeartbeatTicks is the time between heartbeats, below ElectionTicks.
+	// HeartbeatTicks is the interval between heartbeats. It must be less than ElectionTicks.
 	HeartbeatTicks int
 	// ReadTimeoutTicks is how long a follower waits for the response to a ReadIndex request
 	// before the read fails. It is raised to ElectionTicks if it is lower.
 	ReadTimeoutTicks int
-	// PeerClosedTicks spreads the campaigns that follow PeerClosed: the first voter
-	// doesn't wait, each other one rank × PeerClosedTicks plus a random part below
-	// it. 0 turns the rule off, as it must be where a leader's lease answers reads.
+	// PeerClosedTicks staggers the campaigns that start when the leader's process exits
+	// ([Node.PeerClosed]). The voter with the lowest ID campaigns immediately. The k-th voter after
+	// it waits k × PeerClosedTicks, plus a random delay of up to PeerClosedTicks. 0 disables these
+	// early campaigns, which is required if the driver serves reads from a leader lease.
 	PeerClosedTicks int
-	// DisablePreVote turns PreVote off (thesis §9.6): a member that was cut off
-	// then costs the cluster an election when it comes back. CheckQuorum and the
-	// leases of leaders stay. An election that meets slow disks uses PreVote anyway.
+	// DisablePreVote turns PreVote off (thesis §9.6). A partitioned member then forces an election
+	// when it reconnects. CheckQuorum still applies, and voters with a live leader still refuse
+	// votes. A member that has observed slow disks during an election uses PreVote regardless
+	// (slow_disk.go).
 	DisablePreVote bool
 	// DisableCheckQuorum lets a leader keep its role without a quorum, and lets voters grant
 	// votes while they have a live leader, as in etcd's Raft without CheckQuorum. Safety is
@@ -65,183 +68,195 @@ type Config struct {
 	// MessageEntriesMax and MessageBytesMax bound one AppendEntries.
 	MessageEntriesMax int
 	MessageBytesMax   int
-	// InflightMessagesMax and InflightBytesMax bound what a follower has not
-	// acknowledged while it is replicated to in a pipeline.
+	// InflightMessagesMax and InflightBytesMax bound the AppendEntries that the leader has
+	// pipelined to one follower and that the follower has not acknowledged yet.
 	InflightMessagesMax int
 	InflightBytesMax    int
-	// UncommittedBytesMax bounds the leader's log above its commit index, and above
-	// what its own disk holds, which may be less where the others commit without it;
-	// beyond it proposals are refused with ErrOverloaded.
+	// UncommittedBytesMax bounds the payload of the leader's uncommitted entries. It separately
+	// bounds the payload that is not yet durable on the leader, because followers can commit
+	// entries before the leader has written them. At either limit, Propose returns ErrOverloaded.
 	UncommittedBytesMax int
-	// TailBytesMax and TailEntriesMax bound the applied part of the log that
-	// is kept in memory for followers that lag a little. memory.go bounds the whole.
+	// TailBytesMax and TailEntriesMax bound the applied entries that stay in memory for slightly
+	// lagging followers. memory.go describes the bound on all entries in memory.
 	TailBytesMax   int
 	TailEntriesMax int
 }
 
-// DiskState is what a member's disk holds when it starts. The zero value with a
-// Snapshot holding only the initial configuration is a new member.
+// DiskState is the durable state that a member finds at startup. For a new member, all fields are
+// zero except the initial configuration in Snapshot.Config.
 type DiskState struct {
 	HardState HardState
-	// Snapshot is the state the driver has restored: applied starts at its Last.
+	// Snapshot describes the snapshot from which the driver restored the state machine. The applied
+	// index starts at Snapshot.Last.
 	Snapshot SnapshotMeta
-	// First and Last bound the log on disk (First = Last+1: empty). First may
-	// be at or below Snapshot.Last.Index+1, never above it.
+	// First and Last are the first and last index of the log on disk. In an empty log, First is
+	// Last+1. First must not exceed Snapshot.Last.Index+1.
 	First, Last Index
-	// Prev is the identity of the entry before First.
+	// Prev is the index and term of the entry before First.
 	Prev EntryID
-	// Terms lists the first entry of each term in [First, Last], in order: with
-	// it the term of every index is known without holding the entries.
+	// Terms lists the first entry of each term in [First, Last], in order. From this list the Node
+	// derives the term of every index without loading the entries.
 	Terms []EntryID
-	// Configs lists the configuration entries above Snapshot.Config, in order.
+	// Configs lists the configuration entries after Snapshot.Config, in order.
 	Configs []ConfigAt
-	// Tail holds the newest entries, contiguous up to Last; may be empty.
+	// Tail holds the newest entries, which must be contiguous and end at Last. It may be empty.
 	Tail []Entry
-	// Peers is what this member remembered of the others (Node.PeerMarks).
+	// Peers is the last result of [Node.PeerMarks] that the driver stored.
 	Peers []PeerMark
-	// Stamps are those of the snapshot and of the entries after it.
+	// Stamps lists the [Stamp] values of the snapshot and of the entries after it.
 	Stamps Stamps
 }
 
-// Credit says how much work the driver can take now. Raft keeps the rest.
+// Credit tells [Node.Output] how much work the driver can accept now. The Node keeps any further
+// work for a later call.
 type Credit struct {
-	// Persist: the log is idle and takes one write.
+	// Persist is true if the driver can start a write to its log.
 	Persist bool
-	// ApplyBytes bounds the payload of Output.Apply (one entry always fits
-	// when it is positive).
+	// ApplyBytes bounds the payload of Output.Apply. If it is positive, at least one entry is
+	// allowed, whatever its size.
 	ApplyBytes int
 }
 
-// Output is what the driver must now do. Order within a list is the order to
-// keep; the lists are independent of each other. Entries are shared with the
-// Node's log and must not be changed; the lists belong to the driver.
+// Output is the work that the driver must do now. The driver must process each list in order, but
+// the lists are independent of each other. The driver owns the lists. Entries are shared with the
+// Node's log and must not be modified.
 type Output struct {
-	// Persist is at most one write, handed out only against credit.
+	// Persist is the next write, or nil. It is set only if Credit.Persist was true.
 	Persist *Persist
-	// Send now: these rest on nothing that is not durable yet. (The leader
-	// replicates while its own disk syncs, thesis §10.2.1.)
+	// Send lists messages to send immediately, without waiting for Persist. In particular, the
+	// leader replicates entries while it writes them to its own disk (thesis §10.2.1).
 	Send []Message
-	// Apply lists committed entries, contiguous, each handed out once.
+	// Apply lists contiguous committed entries for the state machine. Each entry is returned once.
 	Apply []Entry
-	// Restore, if set, comes before Apply: the state machine must be replaced
-	// by this installed snapshot, whose write is durable.
+	// Restore, if set, is a snapshot from the leader whose installation is now durable. The driver
+	// must replace the state machine with this snapshot before it processes Apply.
 	Restore *SnapshotMeta
-	// Reads are answered read rounds.
+	// Reads lists the results of [Node.ReadIndex] calls.
 	Reads []ReadReady
-	// Load asks for older entries of the log; answer with Node.Loaded.
+	// Load requests log entries that are no longer in memory. The driver reads them from disk and
+	// calls [Node.Loaded].
 	Load []LoadRequest
-	// SendSnapshot asks the driver to stream its newest snapshot to a member.
-	// Answer with Node.SnapshotSent.
+	// SendSnapshot lists the members to which the driver must stream its newest snapshot. The
+	// driver reports the outcome with [Node.SnapshotSent].
 	SendSnapshot []NodeID
 	// Fenced, if set, means that this member has lost durable state; the driver must shut it down.
 	// Only a Node with a Config.Nonce is ever fenced.
 	Fenced *FenceNotice
-	// Events are what happened and why. Raft logs nothing itself.
+	// Events describes state changes and their reasons, for logs and metrics. The Node does no
+	// logging of its own.
 	Events []Event
 }
 
-// Persist is one write to the log. All of it becomes durable together, or the
-// member stops.
+// Persist is one write to the log. The driver must make all of it durable before it calls
+// [Node.Persisted]. If the write fails, the driver must stop the member.
 type Persist struct {
 	Write Write
-	// HardState is the whole of it, whether changed or not.
+	// HardState is the complete current hard state, even if it has not changed.
 	HardState HardState
-	// Reset, if set, replaces the log by the snapshot's position. The driver
-	// has the file durable already.
+	// Reset, if set, tells the driver to discard the whole log and continue after the snapshot's
+	// last entry. The driver has already made the snapshot file durable.
 	Reset *SnapshotMeta
-	// Truncate, if not 0, drops the entries from this index on, before Entries
-	// are appended.
+	// Truncate, if not 0, tells the driver to remove the entries at and after this index before it
+	// appends Entries.
 	Truncate Index
 	Entries  []Entry
 	// Configs are the configurations among Entries, decoded.
 	Configs []ConfigAt
-	// MustSync is false only when nothing but Commit changed: the driver may
-	// acknowledge it without writing, since the next write carries it too.
+	// MustSync is false if only HardState.Commit has changed. The driver may then acknowledge the
+	// write without performing it, because the next write includes the commit index again.
 	MustSync bool
-	// After lists what to send once the write is durable: votes, replies. If
-	// the write fails they must never be sent. The driver sends them, then calls
-	// Node.Persisted. A message that was decided after this write was handed out
-	// can't be listed here; the Node keeps it and hands it out with the Output
-	// that follows Persisted.
+	// After lists the messages that depend on this write, such as votes and acknowledgements. Once
+	// the write is durable, the driver sends them and then calls [Node.Persisted]. If the write
+	// fails, they must never be sent. The Node itself holds any dependent message that it creates
+	// while the write is in flight, and returns that message in the first Output after Persisted.
 	After []Message
 }
 
-// ReadReady answers Node.ReadIndex: the read may be served once the state
-// machine has applied Index. Err is ErrNoLeader or ErrLeaderChanged.
+// ReadReady is the result of [Node.ReadIndex]. If Err is nil, the read may be served once the state
+// machine has applied Index. Otherwise Err is ErrNoLeader or ErrLeaderChanged.
 type ReadReady struct {
 	ID    ReadID
 	Index Index
-	// Term is the term whose leader answered.
+	// Term is the term of the leader that confirmed the read.
 	Term Term
 	Err  error
 }
 
-// LoadRequest asks for the entries [From, To] of the log, inclusive: a prefix of
-// them with at most BytesMax of payload, but at least one. They are for a
-// follower, or, with Member 0, for the apply stage. One request per member is
-// outstanding at a time; each must be answered with Node.Loaded.
+// LoadRequest asks the driver to read the log entries From through To. The driver may return a
+// prefix of them, to stay within BytesMax of payload, but must return at least one entry. Member is
+// the follower that needs the entries, or 0 if the local state machine needs them. The Node waits
+// for one request per member at a time. The driver must respond to every request with
+// [Node.Loaded].
 type LoadRequest struct {
 	Member   NodeID
 	From, To Index
 	BytesMax int
 }
 
-// Loaded answers a LoadRequest.
+// Loaded is the driver's response to a LoadRequest.
 type Loaded struct {
 	// Request is the request, unchanged.
 	Request LoadRequest
 	// Entries begin at Request.From.
 	Entries []Entry
-	// Compacted: the log no longer reaches that far; Entries is empty.
+	// Compacted is true if the requested entries have been compacted. Entries is then empty.
 	Compacted bool
 }
 
-// ConfigChange asks for another set of members. A member that it doesn't name stays
-// as it is; none may be named twice.
+// ConfigChange describes a membership change. Members that it does not list are unchanged. No
+// member may be listed twice.
 type ConfigChange struct {
-	// Set inserts members or replaces their rows (Voter, Address, Incarnation;
-	// the rest is raft's). Incarnation 0 keeps what is bound. Another one than
-	// is bound is refused for voters.
+	// Set adds or updates members. The Node ignores OldVoter and Leaving, which it manages itself.
+	// An Incarnation of 0 keeps the member's current incarnation. A voter's incarnation cannot be
+	// changed.
 	Set []Member
 	// Remove removes members.
 	Remove []NodeID
-	// Context is opaque and travels with the configuration.
+	// Context is opaque to raft, and is stored in the new configuration.
 	Context []byte
 }
 
-// Errors of the Node's methods. All leave the Node unchanged.
+// Errors that the Node's methods return. A method that fails leaves the Node unchanged.
 var (
-	// ErrNotLeader: only a leader does that. Status.Leader is the leader, if known.
+	// ErrNotLeader means that the operation requires the leader. Status.Leader names the leader, if
+	// known.
 	ErrNotLeader = errors.New("raft: not the leader")
-	// ErrNoLeader: no leader is known, or it did not answer in time.
+	// ErrNoLeader means that no leader is known, or that the leader did not respond in time.
 	ErrNoLeader = errors.New("raft: no leader")
-	// ErrLeaderChanged: the leader that was asked no longer leads; ask again.
+	// ErrLeaderChanged means that the leader lost its role before it confirmed a read. The caller
+	// may retry.
 	ErrLeaderChanged = errors.New("raft: leader changed")
-	// ErrTransferring: wait for the next leader, or an election timeout.
+	// ErrTransferring means that a leadership transfer is in progress. The transfer completes or is
+	// aborted within an election timeout.
 	ErrTransferring = errors.New("raft: leadership is being transferred")
-	// ErrOverloaded: Config.UncommittedBytesMax is reached; ask again later.
+	// ErrOverloaded means that Config.UncommittedBytesMax has been reached. The caller may retry
+	// later.
 	ErrOverloaded = errors.New("raft: too much uncommitted data")
-	// ErrConfigPending: one change of members at a time (thesis §4.1).
+	// ErrConfigPending means that another membership change is in progress. Only one is allowed at
+	// a time (thesis §4.1).
 	ErrConfigPending = errors.New("raft: a configuration change is in progress")
-	// ErrNotReady: a change of members must wait for the term's first commit.
+	// ErrNotReady means that the leader cannot change the membership yet, because it has not
+	// committed an entry in its term.
 	ErrNotReady = errors.New("raft: the leader has not committed in its term yet")
-	// ErrBadTransferee: leadership goes to another voter only.
+	// ErrBadTransferee means that the target of a leadership transfer is not another voter.
 	ErrBadTransferee = errors.New("raft: transferee is not a voter")
-	// ErrBadConfiguration is wrapped with what is wrong.
+	// ErrBadConfiguration is wrapped by every error that reports an invalid configuration.
 	ErrBadConfiguration = errors.New("raft: bad configuration")
-	// ErrLearnerNotCaughtUp: it holds less than nine tenths of the leader's log.
+	// ErrLearnerNotCaughtUp means that a learner cannot be promoted, because it has less than 90%
+	// of the leader's log.
 	ErrLearnerNotCaughtUp = errors.New("raft: learner is not in sync with the leader")
 )
 
-// ProgressState is how a leader replicates to a member.
+// ProgressState is the mode in which the leader replicates to one follower.
 type ProgressState uint8
 
 const (
-	// Probe: one message at a time until the logs are known to match.
+	// Probe means that the leader is searching for the last matching entry, and sends one
+	// AppendEntries at a time.
 	Probe ProgressState = iota
-	// Replicate: a pipeline, optimistic about what arrives.
+	// Replicate means that the leader pipelines entries without waiting for acknowledgements.
 	Replicate
-	// SnapshotTransfer: a snapshot is on its way; nothing else is sent.
+	// SnapshotTransfer means that a snapshot is being sent. The leader sends no entries meanwhile.
 	SnapshotTransfer
 )
 
@@ -252,21 +267,21 @@ type Progress struct {
 	State         ProgressState
 	Match, Next   Index
 	InflightBytes int
-	// RecentActive: a message of it came within the last election timeout.
+	// RecentActive is true if the member has responded within the last election timeout.
 	RecentActive bool
-	// NoRoom: its disk is nearly full.
+	// NoRoom is true if the member has reported that its disk is nearly full.
 	NoRoom bool
-	// ActiveTicks is for how many ticks the member has been active without a break;
-	// 0 when it is not active.
+	// ActiveTicks is the number of ticks for which RecentActive has been continuously true.
 	ActiveTicks int
-	// SilentTicks is for how long nothing has come from it, in this term.
+	// SilentTicks is the number of ticks since the member's last response or, if it has not
+	// responded, since this leader began replicating to it.
 	SilentTicks int
-	// Round is the last round of heartbeats that it has echoed, counted from 1 in each
-	// term.
+	// Round is the latest heartbeat round that the member has acknowledged. Rounds are numbered
+	// from 1 in each term.
 	Round uint64
 }
 
-// Status is a snapshot of a Node, for people and metrics.
+// Status is a copy of a Node's state, for diagnostics and metrics.
 type Status struct {
 	ID          NodeID
 	Role        Role
@@ -274,7 +289,7 @@ type Status struct {
 	Vote        NodeID
 	Leader      NodeID
 	Commit      Index
-	Applied     Index // handed out for apply and confirmed
+	Applied     Index // as last reported through Node.Applied
 	First, Last Index
 	Persisted   Index
 	Config      ConfigAt
@@ -282,10 +297,11 @@ type Status struct {
 	Progress    []Progress // on the leader, sorted by ID
 
 	Incarnation Incarnation
-	// Committed is the configuration in force at Commit. It must not be modified.
+	// Committed is the configuration in effect at index Commit. It must not be modified.
 	Committed  ConfigAt
 	CommitTerm Term
 	Stamps     Stamps
-	// Conflict is the leader whose log contradicted this member's, or 0. The member has halted.
+	// Conflict, if not 0, is a leader whose log contradicted this member's committed entries or
+	// stamps. This member has then halted.
 	Conflict NodeID
 }

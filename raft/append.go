@@ -48,9 +48,10 @@ func (n *Node) onAppendEntries(m *Message) {
 	n.acknowledge(m.From, last)
 }
 
-// appendReceived appends those of es that the log lacks. Only a real conflict
-// cuts the log: an old message, arriving late, must not undo what came after
-// it (Raft §5.3; "if an existing entry conflicts with a new one").
+// appendReceived appends the entries of es that the log does not contain yet. It truncates the log
+// only if an existing entry conflicts with a new one, because a delayed message must not remove
+// entries that were appended after it was sent (Raft §5.3). It returns false, and changes nothing,
+// if the conflicting entry is committed.
 func (n *Node) appendReceived(m *Message, es []Entry) bool {
 	k := n.log.firstConflict(es)
 	if k == len(es) {
@@ -90,8 +91,9 @@ func (n *Node) acknowledge(leader NodeID, match Index) {
 	n.sendDurable(m)
 }
 
-// rejectAppend asks the leader to go back, with the last entry that can agree:
-// the highest at or before Prev whose term is not above Prev's.
+// rejectAppend rejects an AppendEntries whose preceding entry, m.Prev, is not in this log. The
+// response includes a hint: the last local entry that could still match the leader's log, which is
+// the last entry whose index and term do not exceed those of m.Prev.
 func (n *Node) rejectAppend(m *Message) {
 	why := ReasonConflict
 	if m.Prev.Index > n.log.last() {
@@ -104,8 +106,9 @@ func (n *Node) rejectAppend(m *Message) {
 	})
 }
 
-// onHeartbeat renews the lease and echoes the round. Its commit index is within
-// what this member has acknowledged.
+// onHeartbeat resets the election timer, advances the commit index and acknowledges the heartbeat's
+// round. The leader has capped m.Commit at this member's match index, so the logs need no
+// comparison. Reject in the response means that this member's disk is nearly full (disk_space.go).
 func (n *Node) onHeartbeat(m *Message) {
 	if m.Commit > n.log.last() {
 		n.drop(m, ReasonMalformed)

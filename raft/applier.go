@@ -2,34 +2,34 @@ package raft
 
 import "fmt"
 
-// applier hands committed entries out to the state machine, each once, in order,
-// and has the state machine replaced when a snapshot was installed.
+// applier delivers committed entries to the state machine, in order and exactly once. It also tells
+// the driver when to restore the state machine from an installed snapshot.
 //
 // Invariants:
-//  1. applied ≤ handed ≤ commit.
-//  2. While restore is set nothing is handed out: the entries before it are
-//     gone, those after it need it.
+//  1. applied ≤ delivered ≤ commit index.
+//  2. While restore is set, no entry is delivered: the entries up to the snapshot are gone, and
+//     later entries must be applied on top of the snapshot.
 type applier struct {
-	delivered Index // last index handed out
-	applied   Index // last index confirmed
+	delivered Index // last index returned in Output.Apply or Output.Restore
+	applied   Index // last index that the driver has reported as applied
 
-	pendingLoad LoadRequest // outstanding for older entries; zero: none
-	loaded      []Entry     // the answer, from handed+1 on
+	pendingLoad LoadRequest // outstanding request for entries that are not in memory, or zero
+	loaded      []Entry     // loaded entries that await delivery, starting at delivered+1
 
-	restore *SnapshotMeta // installed in memory
-	durable bool          // … and on disk
+	restore *SnapshotMeta // installed snapshot that the state machine has yet to restore
+	durable bool          // whether the log reset for restore is durable
 }
 
 func (a *applier) restoreReady() bool { return a.restore != nil && a.durable }
 
-// install makes the state machine wait for the snapshot.
+// install suspends the delivery of entries until the state machine is restored from the snapshot.
 func (a *applier) install(meta SnapshotMeta) {
 	a.restore, a.durable = &meta, false
 	a.pendingLoad, a.loaded = LoadRequest{}, nil
 }
 
-// resetDurable notes that the reset to meta is on disk. An older one that was
-// overtaken by another install is not restored.
+// resetDurable records that the write which reset the log to the snapshot meta is durable. It has
+// no effect if a newer snapshot has been installed since.
 func (a *applier) resetDurable(meta SnapshotMeta) {
 	if a.restore != nil && a.restore.Last == meta.Last {
 		a.durable = true
@@ -46,7 +46,7 @@ func (n *Node) takeRestore() *SnapshotMeta {
 	return meta
 }
 
-// canApply reports whether takeApply would do something.
+// canApply reports whether takeApply would return entries or request a load.
 func (n *Node) canApply() bool {
 	a := &n.applier
 	return a.restore == nil && a.delivered < n.log.commit && a.pendingLoad == LoadRequest{}
@@ -67,7 +67,7 @@ func (n *Node) takeApply(bytesMax int) []Entry {
 			a.loaded = nil // an empty slice would keep the entries in memory
 		}
 	case from >= n.log.tail.first():
-		es = n.log.tail.validTo(from, n.log.commit, int(n.log.commit-a.delivered), bytesMax)
+		es = n.log.tail.upTo(from, n.log.commit, int(n.log.commit-a.delivered), bytesMax)
 	default:
 		a.pendingLoad = LoadRequest{From: from, To: min(n.log.commit, n.log.tail.first()-1), BytesMax: n.applyLoadBytes(bytesMax)}
 		n.out.Load = append(n.out.Load, a.pendingLoad)
@@ -77,7 +77,8 @@ func (n *Node) takeApply(bytesMax int) []Entry {
 	return es
 }
 
-// loadedForApply takes the answer to asked; any other is out of date.
+// loadedForApply accepts entries that the driver loaded for the state machine. It ignores a
+// response to any request but the pending one.
 func (n *Node) loadedForApply(l Loaded) {
 	a := &n.applier
 	if a.pendingLoad != l.Request || a.pendingLoad == (LoadRequest{}) {
@@ -93,8 +94,9 @@ func (n *Node) loadedForApply(l Loaded) {
 	a.loaded = l.Entries
 }
 
-// Applied is called when the state machine has applied up to i: at most what was
-// handed out, restored snapshots included. Lower than before is ignored.
+// Applied reports that the state machine has applied all entries up to index i. i must not exceed
+// the last index returned in Output.Apply or Output.Restore. An index below an earlier report is
+// ignored.
 func (n *Node) Applied(i Index) {
 	a := &n.applier
 	if i > a.delivered {
@@ -104,8 +106,8 @@ func (n *Node) Applied(i Index) {
 	n.evictApplied()
 }
 
-// Loaded answers a LoadRequest of Output.Load. Entries must begin at From; they
-// may be fewer than asked for.
+// Loaded delivers the driver's response to a request in Output.Load. The entries must begin at the
+// request's From, and may be fewer than requested.
 func (n *Node) Loaded(l Loaded) {
 	if l.Request.Member == 0 {
 		n.loadedForApply(l)
@@ -116,12 +118,12 @@ func (n *Node) Loaded(l Loaded) {
 	}
 }
 
-// Compact is called when a durable snapshot exists and the log on disk starts at
-// first, which is at most the index after the snapshot's. The snapshot must not
-// reach past what this member has applied and has made durable itself.
+// Compact reports that the snapshot meta is durable, and that the log on disk now starts at index
+// first. first must be at most meta.Last.Index+1. The snapshot must cover only entries that this
+// member has both applied and made durable in its own log.
 func (n *Node) Compact(meta SnapshotMeta, first Index) {
 	if n.applier.restore != nil || n.writer.reset != nil || first <= n.log.first() {
-		return // the log was replaced since and starts later
+		return // already compacted, or replaced by a snapshot from the leader
 	}
 	if i := min(n.applier.applied, n.writer.persisted); first > meta.Last.Index+1 || meta.Last.Index > i {
 		panic(fmt.Sprintf("raft: compact to %d with a snapshot up to %s; applied and durable up to %d", first, meta.Last, i))

@@ -13,16 +13,16 @@ var ErrMalformed = errors.New("raft: malformed encoding")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// EntryCRC returns the CRC-32C of what an entry is: type, index and term as 17
-// bytes (the numbers little-endian), then the payload. It goes unchanged to the log
-// and to the peers, so an entry damaged or misplaced anywhere is found.
+// EntryCRC returns the CRC-32C of an entry's type, index and term (17 bytes, little-endian),
+// followed by its payload. The checksum is stored in the log and sent to peers unchanged, so it
+// detects an entry that was corrupted or misplaced at any stage.
 //
 //	┌──────┬───────────┬──────────┬─────────┐
 //	│ type │ index u64 │ term u64 │ data …  │   → CRC-32C
 //	│  1   │     8     │    8     │         │
 //	└──────┴───────────┴──────────┴─────────┘
 func EntryCRC(e Entry) uint32 {
-	// By hand, since the 17 bytes would escape to the heap for each entry otherwise.
+	// The header is hashed inline. Passing its 17 bytes to crc32.Update would allocate per entry.
 	crc := castagnoli[^byte(e.Type)] ^ 0xffffff
 	crc = crcWord(crcWord(crc, uint64(e.Index)), uint64(e.Term))
 	return crc32.Update(^crc, castagnoli, e.Data)
@@ -46,8 +46,8 @@ func crcWord(crc uint32, word uint64) uint32 {
 		t[3][byte(w>>32)] ^ t[2][byte(w>>40)] ^ t[1][byte(w>>48)] ^ t[0][byte(w>>56)]
 }
 
-// Version 2 of a configuration adds the lineage, and version 2 of snapshot metadata the stamps.
-// Values without them keep version 1, which every release reads.
+// Encoding versions. Version 2 adds the lineage to a configuration, and the stamps to snapshot
+// metadata. Values without these fields are encoded as version 1, which every release can read.
 const (
 	versionPlain    = 1
 	versionExtended = 2
@@ -60,7 +60,7 @@ func appendVersion(dst []byte, extended bool) []byte {
 	return append(dst, versionPlain)
 }
 
-// Flags of a member's row.
+// Bits of the flags byte in an encoded Member.
 const (
 	flagVoter = 1 << iota
 	flagOldVoter
@@ -76,9 +76,10 @@ const (
 //	│ 1       │ uv    │ uv │ 8 LE        │ 1     │ uv             │ …       │ uv     │ …  │
 //	└─────────┴───────┴────┴─────────────┴───────┴────────────────┴─────────┴────────┴────┘
 //
-// uv: unsigned varint, shortest form. flags: 1 voter, 2 old voter, 4 leaving, 8
-// joining. Version 2 continues with the lineage: ID 8 LE, index uv, origin 1, revision floor uv.
-// One configuration has one encoding.
+// uv is an unsigned varint in its shortest form, and LE is little-endian. The flags are 1 for
+// voter, 2 for old voter, 4 for leaving and 8 for joining. Version 2 continues with the lineage: ID
+// (8 LE), index (uv), origin (1) and revision floor (uv). The encoding is canonical: equal
+// configurations have equal bytes.
 func AppendConfiguration(dst []byte, c Configuration) []byte {
 	extended := c.Lineage != Lineage{}
 	dst = appendVersion(dst, extended)
@@ -132,7 +133,8 @@ func DecodeConfiguration(b []byte) (Configuration, error) {
 //	│ 1       │ uv        │ uv         │ uv          │ uv           │ as above      │
 //	└─────────┴───────────┴────────────┴─────────────┴──────────────┴───────────────┘
 //
-// Version 2 continues with the stamps: count uv, then index uv and value 8 LE of each.
+// Version 2 continues with the number of stamps (uv), then each stamp's index (uv) and value (8
+// LE).
 func AppendSnapshotMeta(dst []byte, m SnapshotMeta) []byte {
 	dst = appendVersion(dst, len(m.Stamps) > 0)
 	for _, id := range [...]EntryID{m.Last, m.Config.At} {
@@ -190,7 +192,7 @@ func (m *SnapshotMeta) Check() error {
 	return nil
 }
 
-// decoder reads from b; the first error sticks and everything after reads as 0.
+// decoder consumes values from b. It keeps the first error, after which all reads return zero.
 type decoder struct {
 	b   []byte
 	err error

@@ -30,8 +30,8 @@ func (n *Node) advanceLeaderCommit() {
 	n.advanceCommit(i)
 }
 
-// advanceCommit notes that entries up to i are committed: on the leader by the rule
-// above, on a follower as far as its leader has sent.
+// advanceCommit raises the commit index to i, and ignores a lower index. A leader computes i in
+// advanceLeaderCommit, and a follower learns i from the leader.
 func (n *Node) advanceCommit(i Index) {
 	if i <= n.log.commit {
 		return

@@ -2,13 +2,13 @@ package raft
 
 import "slices"
 
-// configStack holds the configuration in force and those it would fall back to
-// if the log were truncated: a configuration counts from the moment its entry
-// is appended and goes with it (Raft §6).
+// configStack holds the active configuration and the earlier configurations that a log truncation
+// could reinstate. A configuration takes effect when its entry is appended, and is rolled back if
+// the entry is truncated (Raft §6).
 //
 // Invariants:
-//  1. Never empty; At.Index rises strictly.
-//  2. The lowest is at or below commit, so truncation never empties it.
+//  1. The stack is never empty, and At.Index is strictly increasing.
+//  2. The oldest configuration is committed, so truncation never empties the stack.
 type configStack struct {
 	stack []ConfigAt
 }
@@ -24,7 +24,7 @@ func (s *configStack) load(d DiskState) {
 
 func (s *configStack) active() *ConfigAt { return &s.stack[len(s.stack)-1] }
 
-// at returns the configuration in force at index i.
+// at returns the configuration in effect at index i.
 func (s *configStack) at(i Index) ConfigAt {
 	k := len(s.stack) - 1
 	for k > 0 && s.stack[k].At.Index > i {
@@ -33,7 +33,7 @@ func (s *configStack) at(i Index) ConfigAt {
 	return s.stack[k]
 }
 
-// from returns those whose entries are at or above i.
+// from returns the configurations whose entries are at or after index i.
 func (s *configStack) from(i Index) []ConfigAt {
 	k := len(s.stack)
 	for k > 0 && s.stack[k-1].At.Index >= i && s.stack[k-1].At.Index > 0 {
@@ -42,8 +42,8 @@ func (s *configStack) from(i Index) []ConfigAt {
 	return slices.Clone(s.stack[k:])
 }
 
-// containsMember reports whether a member is in a configuration that is in force or may be so again,
-// with the log committed up to commit.
+// containsMember reports whether id is a member of the configuration in effect at index commit, or
+// of any later configuration. Truncation could make any of these the active configuration.
 func (s *configStack) containsMember(id NodeID, commit Index) bool {
 	committed := s.at(commit).At.Index
 	return slices.ContainsFunc(s.stack, func(c ConfigAt) bool {
@@ -52,7 +52,8 @@ func (s *configStack) containsMember(id NodeID, commit Index) bool {
 	})
 }
 
-// truncate drops those at or above from and returns the lowest index dropped.
+// truncate removes the configurations at or after index from. It returns the index of the oldest
+// removed configuration, and false if it removed none.
 func (s *configStack) truncate(from Index) (Index, bool) {
 	k := len(s.stack)
 	for k > 1 && s.stack[k-1].At.Index >= from {
@@ -66,7 +67,7 @@ func (s *configStack) truncate(from Index) (Index, bool) {
 	return dropped, true
 }
 
-// compact forgets what only mattered below i.
+// compact removes the configurations that were superseded at or before index i.
 func (s *configStack) compact(i Index) {
 	k := 0
 	for k+1 < len(s.stack) && s.stack[k+1].At.Index <= i {

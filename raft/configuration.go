@@ -7,15 +7,15 @@ import (
 	"sort"
 )
 
-// Bounds of a Configuration, checked when it is proposed and when it is
-// decoded, before anything is allocated for it.
+// Size limits of a Configuration. They are checked when a configuration is proposed and, before
+// memory is allocated, when one is decoded.
 const (
 	MembersMax      = 256
 	AddressBytesMax = 8 << 10
 	ContextBytesMax = 64 << 10
 )
 
-// Find returns the row of a member.
+// Find returns the member with the given ID, and whether the configuration contains it.
 func (c *Configuration) Find(id NodeID) (Member, bool) {
 	k := sort.Search(len(c.Members), func(k int) bool { return c.Members[k].ID >= id })
 	if k < len(c.Members) && c.Members[k].ID == id {
@@ -24,22 +24,22 @@ func (c *Configuration) Find(id NodeID) (Member, bool) {
 	return Member{}, false
 }
 
-// Joint reports whether two majorities decide (Raft §6).
+// Joint reports whether c is a joint configuration, in which a decision needs a majority of both
+// the old and the new voters (Raft §6).
 func (c *Configuration) Joint() bool {
 	return slices.ContainsFunc(c.Members, func(m Member) bool { return m.OldVoter })
 }
 
-// votes reports whether the member counts in one of the majorities.
+// votes reports whether the member is a voter in the new or the old configuration.
 func (m Member) votes() bool { return m.Voter || m.OldVoter }
 
-// Clone returns a copy that shares nothing that could be written to.
+// Clone returns a deep copy of c.
 func (c Configuration) Clone() Configuration {
 	return Configuration{Members: slices.Clone(c.Members), Context: slices.Clone(c.Context), Lineage: c.Lineage}
 }
 
-// Check verifies the invariants and bounds; errors wrap ErrBadConfiguration. A
-// configuration without members is that of a new member that no message of its
-// cluster has reached yet.
+// Check verifies the invariants and size limits of c. Its errors wrap ErrBadConfiguration. An empty
+// configuration is valid: a joining member has one until it receives the cluster's configuration.
 func (c *Configuration) Check() error {
 	if len(c.Members) > MembersMax || len(c.Context) > ContextBytesMax {
 		return badConfiguration("too large")
@@ -78,8 +78,7 @@ func (c *Configuration) Check() error {
 
 func badConfiguration(why string) error { return fmt.Errorf("%w: %s", ErrBadConfiguration, why) }
 
-// change returns the target of a change to c, which is not joint: what will be
-// in force when the change is over.
+// change returns the final configuration that results from applying ch to c. c must not be joint.
 func (c *Configuration) change(ch ConfigChange) (Configuration, error) {
 	next := Configuration{Context: ch.Context, Lineage: c.Lineage}
 	if !ch.distinct() {
@@ -102,7 +101,7 @@ func (c *Configuration) change(ch ConfigChange) (Configuration, error) {
 	return next, next.Check()
 }
 
-// distinct reports whether each member is named once.
+// distinct reports whether no member appears twice in Set and Remove.
 func (ch *ConfigChange) distinct() bool {
 	var ids []NodeID
 	for _, m := range ch.Set {
@@ -113,9 +112,9 @@ func (ch *ConfigChange) distinct() bool {
 	return len(slices.Compact(ids)) == len(ch.Set)+len(ch.Remove)
 }
 
-// set inserts or replaces a row. A row without an incarnation keeps the bound
-// one. A voter cannot be bound anew: another incarnation does not remember the
-// promises that its majority rests on; it must become a learner first.
+// set adds or updates a member. If m has no incarnation, the member keeps its current one. A
+// voter's incarnation cannot change, because a new disk lacks the votes and entries on which
+// earlier quorums relied. The voter must be demoted to learner first.
 func (c *Configuration) set(m Member) error {
 	m.OldVoter, m.Leaving = false, false
 	k, found := slices.BinarySearchFunc(c.Members, m.ID, func(m Member, id NodeID) int {
@@ -136,7 +135,7 @@ func (c *Configuration) set(m Member) error {
 	return nil
 }
 
-// sameVoters reports whether c and d, neither joint, have the same majorities.
+// sameVoters reports whether c and d have the same voters. Neither may be joint.
 func (c *Configuration) sameVoters(d *Configuration) bool {
 	return slices.Equal(c.voters(), d.voters())
 }
@@ -151,8 +150,8 @@ func (c *Configuration) voters() []NodeID {
 	return ids
 }
 
-// joint returns the configuration between c and next: both majorities decide,
-// and a member that leaves stays until the joint phase is over (Raft §6, C-old,new).
+// joint returns the joint configuration for the transition from c to next (C-old,new in Raft §6). A
+// member that next removes remains listed, as Leaving, until the transition is complete.
 func (c *Configuration) joint(next Configuration) Configuration {
 	j := next.Clone()
 	for _, m := range c.Members {
@@ -168,7 +167,7 @@ func (c *Configuration) joint(next Configuration) Configuration {
 	return j
 }
 
-// final ends the joint phase (Raft §6, C-new).
+// final returns the configuration that follows the joint configuration c (C-new in Raft §6).
 func (c *Configuration) final() Configuration {
 	f := Configuration{Context: slices.Clone(c.Context), Lineage: c.Lineage}
 	for _, m := range c.Members {

@@ -1,16 +1,24 @@
 package raft
 
-// A leader holds every committed entry (Leader Completeness), unless it was elected by members
-// whose disks had lost entries. A follower that finds such a leader may hold the last copy of
-// acknowledged writes. The follower changes nothing, and sends and accepts no more messages.
+// This file detects a leader whose log contradicts this member's history. It is an extension to
+// Raft.
+//
+// Leader Completeness guarantees that a leader has every committed entry, but only if no disk loses
+// data. Members whose disks did lose entries can elect a leader that lacks some. A follower that
+// detects such a leader may have the last copy of acknowledged writes. The follower therefore
+// halts: it leaves its log unchanged, and stops sending and accepting messages.
 
-// contradicts reports whether a log that holds the entry id, and whose last stamp up to that
-// entry is stamp (0: not given), belongs to another history than this log.
+// contradicts reports whether another log belongs to a different history than this log. The other
+// log contains the entry id, and stamp is its last [Stamp] at or before that entry, or 0 if
+// unknown. Terms that differ only among uncommitted entries are normal in Raft, and are no
+// contradiction.
 func (l *entryLog) contradicts(id EntryID, stamp uint64) bool {
 	term, held := l.terms.at(id.Index)
 	switch {
 	case id.Index > l.commit && (!held || term != id.Term):
-		return id.Term < l.term(l.commit) // otherwise an ordinary difference in the tail
+		// The logs differ after the commit index. That is normal unless the other log's term is
+		// older than the last committed entry's, because terms never decrease along a log.
+		return id.Term < l.term(l.commit)
 	case held && term != id.Term, !held && id.Term > l.terms.prev.Term:
 		return true
 	}
@@ -18,7 +26,8 @@ func (l *entryLog) contradicts(id EntryID, stamp uint64) bool {
 	return stamp != 0 && known && own != stamp
 }
 
-// contradictsEntries checks an AppendEntries request where it overlaps this log.
+// contradictsEntries applies contradicts to the preceding entry of an AppendEntries request, and to
+// each of its entries at an index that this log has.
 func (l *entryLog) contradictsEntries(m *Message) bool {
 	if l.contradicts(m.Prev, m.Stamp) {
 		return true
@@ -31,7 +40,8 @@ func (l *entryLog) contradictsEntries(m *Message) bool {
 	return false
 }
 
-// contradictsSnapshot checks a snapshot before it replaces this log.
+// contradictsSnapshot reports whether a received snapshot belongs to a different history than this
+// log.
 func (l *entryLog) contradictsSnapshot(meta *SnapshotMeta) bool {
 	stamp, _ := meta.Stamps.at(meta.Last.Index)
 	return l.contradicts(meta.Last, stamp) || l.contradicts(meta.Config.At, 0) ||
@@ -51,5 +61,6 @@ func (n *Node) haltOnConflict(m *Message) bool {
 	return found
 }
 
-// halted reports whether the member takes no further part until it restarts.
+// halted reports whether the member has stopped participating, because a peer found its disk rolled
+// back or because a leader contradicted its log. A Node never leaves this state.
 func (n *Node) halted() bool { return n.fence != nil || n.conflict != 0 }

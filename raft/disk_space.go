@@ -2,26 +2,30 @@ package raft
 
 import "slices"
 
-// A member whose disk is nearly full still votes and takes entries as long as it
-// can. It tells its leader with each HeartbeatReply (Reject), so that leadership
-// goes to a member with room, and a leader knows when no quorum can store more.
-// Releases that don't know of this ignore it, and never say it themselves.
+// This file tracks which members are low on disk space. It is an extension to Raft.
+//
+// A member whose disk is nearly full keeps voting and appending entries for as long as it can. It
+// reports the condition to the leader by setting Reject in each HeartbeatReply. The leader can then
+// transfer leadership to a member with free space, and can tell when no quorum is able to store
+// more entries. Releases without this feature neither set nor read the flag.
 
-// SetNoRoom says whether this member's disk is nearly full.
+// SetNoRoom sets whether this member's disk is nearly full.
 func (n *Node) SetNoRoom(noRoom bool) { n.noRoom = noRoom }
 
-// ShortOfRoom reports whether full disks leave no quorum that can be reached and has
-// room: then entries can't be committed for long. Only a leader knows of others, from
-// their first reply on.
+// ShortOfRoom reports whether a disk is nearly full and the reachable members with free space do
+// not form a quorum, so that commits will soon stall. Only a leader knows about its peers' disks,
+// from their heartbeat responses. Any other member considers only its own disk.
 func (n *Node) ShortOfRoom() bool {
 	full := n.noRoom || n.role == Leader && slices.ContainsFunc(n.leaderState.progress, func(p *progress) bool { return p.noRoom })
 	return full && !n.quorumHasRoom(!n.noRoom, func(*progress) bool { return true })
 }
 
-// OthersSuffice reports whether the leader knows that the other members are a quorum
-// that can be reached and has room: then they can do without its disk.
+// OthersSuffice reports whether this member is the leader and its reachable peers with free space
+// form a quorum without it. Entries can then be committed without the leader's disk.
 func (n *Node) OthersSuffice() bool { return n.quorumHasRoom(false, (*progress).replied) }
 
+// quorumHasRoom reports whether the active peers that have free space and satisfy counts form a
+// quorum. This member is included if own is true.
 func (n *Node) quorumHasRoom(own bool, counts func(*progress) bool) bool {
 	return n.config().quorum(func(id NodeID) bool {
 		if id == n.cfg.ID {
@@ -35,11 +39,11 @@ func (n *Node) quorumHasRoom(own bool, counts func(*progress) bool) bool {
 	})
 }
 
-// replied reports whether the member has answered a heartbeat of this term.
+// replied reports whether the follower has responded to a heartbeat in this term.
 func (p *progress) replied() bool { return p.ackedRound > 0 }
 
-// MatchMax is how much of the leader's log another voter that can be reached holds at
-// least, durably; 0 on other members.
+// MatchMax returns the highest match index among the other voters that are active. It returns 0 if
+// this member is not the leader.
 func (n *Node) MatchMax() (most Index) {
 	if n.role != Leader {
 		return 0
@@ -52,8 +56,10 @@ func (n *Node) MatchMax() (most Index) {
 	return most
 }
 
-// HeldByOthers is the last entry that doesn't need the leader's disk to be committed: the commit
-// index, or MatchMax while a voter waits for entries that only the leader's disk can supply.
+// HeldByOthers returns an index that other members have made durable. The driver compares it with
+// [Node.PersistedIndex] to detect a slow leader disk. Normally the result is the commit index. But
+// while an active voter waits for entries to be loaded from the leader's disk, that disk also
+// delays the commit index, so the result is then at least [Node.MatchMax].
 func (n *Node) HeldByOthers() Index {
 	loading := func(p *progress) bool { return p.voter && p.loading != LoadRequest{} && p.active(n.cfg.ElectionTicks) }
 	if n.role == Leader && slices.ContainsFunc(n.leaderState.progress, loading) {
@@ -62,8 +68,9 @@ func (n *Node) HeldByOthers() Index {
 	return n.log.commit
 }
 
-// Successor returns the voter that could take over best from this leader: one that
-// is there, has room and isn't passed over, with the most of the log. 0: none.
+// Successor returns the best target for a leadership transfer, or 0 if there is none. That is the
+// voter with the highest match index among those that are active, have free disk space, are in
+// state Replicate, and are not excluded by passOver.
 func (n *Node) Successor(passOver func(NodeID) bool) NodeID {
 	if n.role != Leader {
 		return 0

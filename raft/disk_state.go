@@ -2,7 +2,7 @@ package raft
 
 import "fmt"
 
-// check verifies that the parts of d agree, before anything rests on them.
+// check verifies that the fields of d are consistent with each other. New calls it before using d.
 func (d *DiskState) check() error {
 	switch {
 	case d.First != d.Prev.Index+1 || d.Last+1 < d.First:

@@ -1,7 +1,7 @@
 package raft
 
-// handler acts on a message of the member's own term (a RequestPreVote may
-// name a later one).
+// handler processes a message of the member's current term. Only a pre-vote request or a granted
+// pre-vote can have a later term.
 type handler func(*Node, *Message)
 
 // handlers maps a role and a message type to the handler. A missing handler means that no correct
@@ -43,7 +43,7 @@ var handlers = [4][messageTypes]handler{
 	},
 }
 
-// fromLeader reports whether only the leader of m.Term sends this.
+// fromLeader reports whether only a leader sends messages of this type.
 func (t MessageType) fromLeader() bool {
 	switch t {
 	case AppendEntries, Heartbeat, InstallSnapshot, TimeoutNow:
@@ -143,7 +143,7 @@ func (n *Node) enterTerm(m *Message) bool {
 	}
 	switch m.Type {
 	case RequestPreVote:
-		return true // asks about a term that has not begun
+		return true // a pre-vote only proposes a term
 	case RequestPreVoteReply:
 		if !m.Reject {
 			return true // a grant echoes the proposed term
@@ -165,9 +165,9 @@ func (n *Node) enterTerm(m *Message) bool {
 	return true
 }
 
-// onOldTerm answers a sender whose term is behind. The sender must learn this
-// member's term: a deposed leader to step down, a candidate to catch up. Without an
-// answer a member with a higher term would stay apart for ever (etcd #8243, #8501).
+// onOldTerm rejects a message from an earlier term. The response to a request carries the current
+// term, so that a deposed leader steps down and a stale candidate catches up. Without that
+// response, a member with a higher term might never rejoin the cluster (etcd #8243, #8501).
 func (n *Node) onOldTerm(m *Message) {
 	switch m.Type {
 	case RequestPreVote, RequestVote:
@@ -180,13 +180,14 @@ func (n *Node) onOldTerm(m *Message) {
 		n.sendInTerm(Message{Type: AppendEntriesReply, To: m.From, Reject: true, RejectedPrev: m.Prev})
 	case RequestVoteReply:
 		n.drop(m, ReasonLowerTerm)
-		n.slow.seen = true // a late answer, or warnOfSlowVote
+		n.slow.seen = true // a late vote, or a warning from warnOfSlowVote: disks may be slow
 	default:
 		n.drop(m, ReasonLowerTerm)
 	}
 }
 
-// onWrongIncarnation answers a member that is not the incarnation bound to its id.
+// onWrongIncarnation rejects a message from a sender whose disk ([Incarnation]) is not the one
+// recorded for its member ID.
 func (n *Node) onWrongIncarnation(m *Message) {
 	if m.Type == RequestVote || m.Type == RequestPreVote {
 		n.refuseVote(m, ReasonWrongIncarnation)
@@ -198,13 +199,14 @@ func (n *Node) onWrongIncarnation(m *Message) {
 // onStale drops a reply that this member no longer waits for.
 func (n *Node) onStale(m *Message) { n.drop(m, ReasonStale) }
 
-// Bounds on what a message may claim, so that adding to it cannot overflow.
+// Upper bounds on the indexes and terms in a message, so that arithmetic on them cannot overflow.
 const (
 	indexMax = Index(1) << 62
 	termMax  = Term(1) << 62
 )
 
-// checkMessage validates m: after it, a message doesn't contradict itself.
+// checkMessage returns the reason why m is misrouted or malformed, or ReasonNone. Handlers rely on
+// these checks.
 func (n *Node) checkMessage(m *Message) Reason {
 	switch {
 	case m.To != n.cfg.ID:
@@ -236,8 +238,8 @@ func (n *Node) checkMessage(m *Message) Reason {
 	return ReasonNone
 }
 
-// checkEntries verifies that the entries follow Prev, that their terms do not
-// fall, and that the configurations among them can be read.
+// checkEntries reports whether the entries of m are contiguous after m.Prev, their terms never
+// decrease or exceed m.Term, and every configuration entry can be decoded.
 func checkEntries(m *Message) bool {
 	before := m.Prev
 	for k := range m.Entries {

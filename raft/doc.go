@@ -10,6 +10,28 @@
 // and every simulated failure can be replayed. [DefaultConfig] returns a working
 // configuration, and docs/library.md lists the duties of a driver.
 //
+// The sections from "Leader election" to "Differences from the paper" describe the
+// algorithm of the Raft paper and thesis. The sections titled "Extension" describe
+// Holdfast's own additions, and can be skipped on a first reading.
+//
+// # A minimal driver
+//
+// Most methods of [Node] serve extensions or diagnostics. After [New], a driver for a
+// cluster with fixed membership needs only these:
+//
+//	Tick       at a fixed interval
+//	Receive    for each message from a peer
+//	Propose    on the leader, for new commands
+//	HasReady   after any input, to check for work
+//	Output     to fetch that work
+//	Persisted  when Output.Persist is durable and its After messages are sent
+//	Applied    when the state machine has applied Output.Apply
+//	Loaded     with the entries that Output.Load requested
+//
+// Linearizable reads add [Node.ReadIndex]. Snapshots add [Node.ConfigurationAt],
+// [Node.Compact] and [Node.SnapshotSent]. Membership changes add [Node.ProposeConfig].
+// example_test.go has such a driver.
+//
 // # Guarantees
 //
 // The safety properties of the Raft paper's Figure 3:
@@ -60,7 +82,7 @@
 // testdata/scripts has a scripted test with such a trace for each protocol rule;
 // script_test.go defines the script commands.
 //
-// # Leader election (election.go, vote.go, succession.go, slow_disk.go)
+// # Leader election (election.go, vote.go)
 //
 // A follower that hears from no leader for a randomized election timeout starts a
 // pre-vote (thesis §9.6). A pre-vote changes no term, so a partitioned member
@@ -77,17 +99,7 @@
 // (openraft #2080). A sender with a stale term is told the current term rather
 // than ignored (etcd #8243, #8501).
 //
-// [Node.PeerClosed] skips the election timeout when the leader's process is known
-// to have exited. The voters then campaign in the order of their IDs, the first
-// immediately. A voter that rejected a pre-vote before it noticed the exit grants
-// the pre-vote afterwards. A voter whose log is ahead of the candidate's campaigns
-// without waiting for its turn.
-//
-// A disk sync may take longer than the election timeout. A member that is still
-// persisting its term or vote neither campaigns nor grants pre-votes, and a vote
-// that arrives after the candidate's timeout still counts.
-//
-// # Log replication (replicate.go, append.go, progress.go, commit.go, lazy_commit.go)
+// # Log replication (replicate.go, append.go, progress.go, commit.go)
 //
 // The leader tracks each follower in one of three states: Probe (searching for the
 // last matching entry), Replicate (pipelining, with flow control by messages and
@@ -100,8 +112,7 @@
 // An entry is committed when it is durable on a quorum and belongs to the leader's
 // current term (§5.4.2). The leader's own copy counts only once it is durable.
 // Each leader first appends a no-op entry, which commits the entries of earlier
-// terms. A follower without waiting clients can ask to learn the commit index with
-// the next entries or tick, which saves messages ([Node.SetLazyCommit]).
+// terms.
 //
 // # Persistence (persist.go)
 //
@@ -116,7 +127,7 @@
 //	Persisted(4)        → 2@2 is durable
 //
 // An acknowledgement of "index 2" would have marked 2@2 durable too early. A change
-// of only the commit index is handed out at most once per heartbeat interval and
+// of only the commit index is written at most once per heartbeat interval and
 // needs no sync (Persist.MustSync is false), because a member can relearn it from
 // the leader.
 //
@@ -145,7 +156,7 @@
 // that voter's confirmation. A leader change fails all pending reads, and each
 // retry has a new ID, so a delayed response cannot match it (etcd #20418).
 //
-// # Membership changes (configuration.go, membership.go, incarnation.go)
+// # Membership changes (configuration.go, membership.go)
 //
 // A change of voters uses joint consensus (§6): the old and the new configuration
 // must each reach a majority. Once the joint configuration is committed, whichever
@@ -158,6 +169,85 @@
 // entry is truncated. A member therefore never acts on a configuration older than
 // one that it knows to be committed (compare etcd #7280).
 //
+// # Differences from the paper
+//
+// From the thesis, the package adopts PreVote (§9.6), CheckQuorum (§6.2), the refusal of
+// votes while a leader is live (§4.2.3), leadership transfer (§3.10), ReadIndex (§6.4),
+// pipelining (§10.2.2) and the leader's parallel disk write (§10.2.1). Apart from these
+// and the extensions below, it differs from the paper as follows.
+//
+// Elections:
+//
+//   - A candidate or pre-candidate becomes a follower as soon as so many voters have
+//     refused that it cannot win. The paper's candidate waits for its timeout.
+//   - A member that knows the leader of its term refuses other candidates of that term,
+//     even if it has not voted.
+//   - A candidate counts its own vote only once the vote is durable.
+//
+// Replication:
+//
+//   - Heartbeats are separate messages, not empty AppendEntries. They carry the
+//     read round, their responses do not wait for entries to be synced, and their
+//     commit index is capped at the follower's match index.
+//   - Messages are one-way, not RPCs, so an acknowledgement names its match index and a
+//     rejection names the rejected entry. Responses that depend on a write are returned
+//     with it (Persist.After), and the driver sends them when the write is durable.
+//   - A rejection's hint is the follower's last entry that may match, not the first
+//     index of the conflicting term (§5.3).
+//   - The commit index is persisted, lazily. In the paper it restarts at 0.
+//   - A follower drops AppendEntries, and a leader refuses proposals, while too much
+//     data waits for the disk or for a quorum (memory.go).
+//   - The driver transfers snapshot files. The Node sees only their metadata:
+//     Output.SendSnapshot before the transfer, InstallSnapshot after it.
+//
+// Reads:
+//
+//   - A read round goes to a quorum only, and the response to a later heartbeat may
+//     confirm an earlier round.
+//   - A follower's ReadIndex request counts as its confirmation of the leader.
+//
+// Membership:
+//
+//   - Learners may remain learners indefinitely, and a learner is promoted only if it
+//     has 90% of the leader's log. A change that leaves the voters unchanged needs no
+//     joint configuration.
+//   - A leader starts no change before it has committed an entry in its term.
+//   - A removed member keeps receiving the log until it knows that its removal is
+//     committed, or for two election timeouts. Otherwise it could never learn that
+//     it was removed.
+//   - A leader that removes itself tells the most up-to-date voter to campaign
+//     immediately; in thesis §4.2.2 the cluster waits for an election timeout.
+//   - A member whose removal is appended but not committed may campaign (thesis
+//     §4.2.2). Some changes in a two-voter cluster cannot complete otherwise.
+//
+// # Extension: faster failover (succession.go)
+//
+// [Node.PeerClosed] skips the election timeout when the leader's process is known
+// to have exited. The voters then campaign in the order of their IDs, the first
+// immediately. A voter that rejected a pre-vote before it noticed the exit grants
+// the pre-vote afterwards. A voter whose log is ahead of the candidate's campaigns
+// without waiting for its turn.
+//
+// After startup, [Node.ShortenFirstWait] shortens the first election timeout.
+//
+// # Extension: slow and full disks (slow_disk.go, full_disk_vote.go, disk_space.go)
+//
+// A disk sync may take longer than the election timeout. A member that is still
+// persisting its term or vote neither campaigns nor grants pre-votes, and a vote
+// that arrives after the candidate's timeout still counts.
+//
+// While a full disk blocks the log, the driver can persist the term and vote
+// separately ([Node.Promise]), so that the member can still vote. Followers report a
+// nearly full disk to the leader, which lets the driver transfer leadership to a
+// member with free space.
+//
+// # Extension: lazy commit notification (lazy_commit.go)
+//
+// A follower without waiting clients can ask to learn the commit index with the next
+// entries or tick, which saves messages ([Node.SetLazyCommit]).
+//
+// # Extension: detecting wiped disks (incarnation.go)
+//
 // An incarnation is a random number that identifies a member's disk, chosen at the
 // first start. The leader binds each member to its incarnation in a configuration
 // entry; until then, the first incarnation seen counts. Votes, acknowledgements
@@ -167,7 +257,7 @@
 // requests from a candidate whose log is ahead. To rebind a voter, demote it to
 // learner, bind the new incarnation, and promote it.
 //
-// # Detecting rolled-back disks (rollback.go)
+// # Extension: detecting rolled-back disks (rollback.go)
 //
 // An incarnation reveals a wiped disk, but not a disk restored from an older copy.
 // Messages therefore carry the sender's [Life]: a boot counter, a nonce for that
@@ -179,19 +269,20 @@
 // prove a rollback. From then on no vote or acknowledgement of that incarnation
 // counts, including earlier acknowledgements. A Disown message informs the member,
 // which halts and asks its driver to shut it down. A message from an earlier Life
-// may merely be delayed: it is dropped and gets a response, but proves nothing. A
-// member announces its Life to all peers on its first tick.
+// is also dropped and gets a Disown, but it proves nothing, because it may merely be
+// delayed. A member announces its Life to all peers on its first tick.
 //
-// The driver persists positions once per second, and Lives, terms and detected
-// rollbacks immediately. Members act on them without waiting for the write.
+// The driver persists a mark's index once per second, and a new Life, a new term or a
+// detected rollback immediately. The Node uses a mark without waiting for that write.
 //
-// # Divergent histories (lineage.go, stamp.go, peer_reports.go, conflict.go)
+// # Extension: divergent histories (lineage.go, stamp.go, peer_reports.go, conflict.go)
 //
 // Members that have lost data can form a quorum and resume from an earlier state,
 // reusing terms and indexes. Three rules limit the damage:
 //
 //   - A member votes only for a log that contains every entry that a reachable
-//     peer knows to be committed.
+//     peer knows to be committed, and ignores a leader whose term is older than
+//     such an entry. After startup it waits briefly for its peers' reports.
 //   - Messages from another committed [Lineage], the ID of a cluster's history,
 //     are dropped.
 //   - A follower halts, with its log unchanged, if the leader's entries or snapshot
@@ -199,24 +290,6 @@
 //     a term's no-op entry.
 //
 // docs/recovery.md lists the cases that no member can detect.
-//
-// # Differences from the paper
-//
-//   - Heartbeats are separate messages, not empty AppendEntries. They carry the
-//     read round, their responses do not wait for entries to be synced, and their
-//     commit index is capped at the follower's match index.
-//   - Responses that depend on a write are returned with it (Persist.After), and
-//     the driver sends them when the write is durable.
-//   - The driver transfers snapshot files. The Node sees only their metadata:
-//     Output.SendSnapshot before the transfer, InstallSnapshot after it.
-//   - A removed member keeps receiving the log until it knows that its removal is
-//     committed, or for two election timeouts. Otherwise it could never learn that
-//     it was removed.
-//   - A leader that removes itself tells the most up-to-date voter to campaign
-//     immediately; in thesis §4.2.2 the cluster waits for an election timeout.
-//   - A member whose removal is appended but not committed may campaign (thesis
-//     §4.2.2). Some changes in a two-voter cluster cannot complete otherwise.
-//   - The response to a later heartbeat may confirm an earlier read round.
 //
 // # Not implemented
 //

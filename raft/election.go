@@ -5,13 +5,15 @@ import (
 	"slices"
 )
 
-// ballot holds the answers to a campaign. A member is counted once.
+// ballot records the responses to a vote or pre-vote request. Each member is counted once.
 type ballot struct {
 	granted, refused []NodeID
-	// timedOut, on a pre-candidate, is its undecided election of the present term, or nil.
+	// timedOut is set on a pre-candidate that timed out as a candidate in the current term. It
+	// holds the votes of that election, which late votes can still win (onVoteAfterTimeout).
 	timedOut *ballot
 }
 
+// record adds a member's response, unless the member has already responded.
 func (b *ballot) record(id NodeID, granted bool) {
 	if slices.Contains(b.granted, id) || slices.Contains(b.refused, id) {
 		return
@@ -23,8 +25,9 @@ func (b *ballot) record(id NodeID, granted bool) {
 	}
 }
 
-// clearRefusal takes back a refusal: a voter that learns of the leader's end grants the
-// pre-vote that it refused before.
+// clearRefusal removes a member's refusal, so that its next response counts. A voter that refused a
+// pre-vote because it had a leader grants the pre-vote later if it learns that the leader has
+// exited.
 func (b *ballot) clearRefusal(id NodeID) {
 	b.refused = slices.DeleteFunc(b.refused, func(other NodeID) bool { return other == id })
 }
@@ -34,13 +37,13 @@ func (b *ballot) won(c *Configuration) bool {
 	return c.quorum(func(id NodeID) bool { return slices.Contains(b.granted, id) })
 }
 
-// lost reports whether so many have refused that no quorum is left to win.
+// lost reports whether so many voters have refused that the others cannot form a quorum.
 func (b *ballot) lost(c *Configuration) bool {
 	return !c.quorum(func(id NodeID) bool { return !slices.Contains(b.refused, id) })
 }
 
-// Campaign starts an election at once: for a single member, which has no other to
-// wait for, and for tests. A leader ignores it.
+// Campaign starts an election without waiting for the election timeout. It is useful in
+// single-member clusters and in tests. It has no effect on a leader.
 func (n *Node) Campaign() {
 	if n.role != Leader {
 		n.campaign(ReasonAsked)
@@ -59,13 +62,13 @@ func (n *Node) electionTimedOut(why Reason) {
 	n.campaign(why)
 }
 
-// mayCampaign returns why this member must not campaign; ReasonNone if it may. A
-// learner must not, nor a removed member. But a member whose removal isn't committed
-// yet must: its log may be the only one that can win, and the commit that removes it
-// may need a leader first (thesis §4.2.2). It doesn't count itself.
+// mayCampaign returns the reason why this member must not campaign, or ReasonNone if it may.
+// Learners and removed members must not campaign. A voter whose removal is not yet committed must
+// still campaign, because its log may be the only one that can win, and committing the removal
+// requires a leader (thesis §4.2.2). Its own vote does not count in that election.
 //
-// etcd #7280 (a campaign while a committed configuration waits to be applied)
-// can't happen: a configuration is in force when appended.
+// The bug of etcd #7280, a campaign while a committed configuration is not yet applied, cannot
+// occur here, because a configuration takes effect when it is appended.
 func (n *Node) mayCampaign() Reason {
 	switch {
 	case n.fence != nil:
@@ -85,7 +88,7 @@ func (n *Node) mayCampaign() Reason {
 			return ReasonNone
 		}
 		if c.At.Index <= n.log.commit {
-			break // older ones are over
+			break // this configuration is committed, so earlier ones no longer apply
 		}
 	}
 	return ReasonNotVoter
@@ -173,7 +176,7 @@ func (n *Node) tally() {
 	}
 }
 
-// onPreVoteReply counts a pre-vote. It drops a grant for any term but the next.
+// onPreVoteReply counts a pre-vote response. A grant counts only if it is for the next term.
 func (n *Node) onPreVoteReply(m *Message) {
 	if !m.Reject && m.Term != n.term+1 {
 		n.drop(m, ReasonStale)
@@ -217,11 +220,13 @@ func (n *Node) uncommittedInMemory() int {
 	return payloadBytes(n.log.tail.slice(from, n.log.last()))
 }
 
-// ShortenFirstWait makes a member that knows of no leader wait only left ticks, and
-// the random part, before it campaigns. It is for a start, once the other members
-// can be reached: a leader would send a heartbeat soon, so left is some heartbeats.
-// It never makes a wait longer, and does nothing to a member that follows, campaigns
-// or leads: other members rely on how long a voter keeps to its leader.
+// ShortenFirstWait speeds up the first election after startup. It advances the election timer so
+// that at most left ticks remain, plus the random part of the timeout. The driver calls it once the
+// peers are reachable. An existing leader would then send a heartbeat soon, so left should be a few
+// heartbeat intervals.
+//
+// ShortenFirstWait affects only a follower without a leader, because other members rely on a voter
+// remaining loyal to its leader for a full election timeout.
 func (n *Node) ShortenFirstWait(left int) {
 	if n.role != Follower || n.leader != 0 || n.fence != nil {
 		return

@@ -1,15 +1,15 @@
 package raft
 
-// entryLog is the log as raft sees it: the identity of every entry, the newest
-// entries themselves, and how far it is committed. Older entries are with the
-// driver (Output.Load).
+// entryLog is the in-memory view of the Raft log: the term of every entry, the data of the newest
+// entries, and the commit index. The driver stores older entries, and reads them on request
+// (Output.Load).
 //
-// Invariants (Raft Figure 3 where named):
+// Invariants:
 //  1. tail.next = terms.last+1.
-//  2. terms.prev.Index ≤ commit ≤ terms.last; commit never falls.
-//  3. Entries up to commit are never truncated (State Machine Safety).
-//  4. Two members' logs that hold the same EntryID are equal up to it (Log
-//     Matching); nothing here can check that, everything relies on it.
+//  2. terms.prev.Index ≤ commit ≤ terms.last, and commit never decreases.
+//  3. Committed entries are never truncated (State Machine Safety, Raft Figure 3).
+//  4. Two members' logs that contain the same EntryID are identical up to that entry (Log
+//     Matching). The code relies on this property, but a single member cannot verify it.
 type entryLog struct {
 	terms  termTable
 	tail   tail
@@ -21,7 +21,7 @@ func (l *entryLog) last() Index  { return l.terms.last }
 func (l *entryLog) end() EntryID { return l.terms.end() }
 func (l *entryLog) first() Index { return l.terms.first() }
 
-// term returns the term of an index that must be known.
+// term returns the term of the entry at index i. It panics if i is outside [first-1, last].
 func (l *entryLog) term(i Index) Term {
 	t, ok := l.terms.at(i)
 	if !ok {
@@ -38,7 +38,7 @@ func (l *entryLog) append(e Entry) {
 	l.stamps = l.stamps.With(&e)
 }
 
-// truncate drops the entries from index from on, all above commit.
+// truncate removes the entries at and after index from, which must be uncommitted.
 func (l *entryLog) truncate(from Index) {
 	if from <= l.commit {
 		panic("raft: truncation at or below the commit index")
@@ -48,7 +48,7 @@ func (l *entryLog) truncate(from Index) {
 	l.stamps = l.stamps.UpTo(from - 1)
 }
 
-// reset replaces the log by a snapshot's position.
+// reset empties the log after a snapshot was installed. id is the snapshot's last entry.
 func (l *entryLog) reset(id EntryID) {
 	l.terms.reset(id)
 	l.tail.reset(id.Index + 1)
@@ -62,16 +62,16 @@ func (l *entryLog) compact(first Index) {
 	}
 }
 
-// upToDate reports whether a log that ends at other is at least as up to date
-// as this one: later last term, or the same and at least as long (Raft §5.4.1).
+// upToDate reports whether a log whose last entry is other is at least as up to date as this log:
+// its last term is higher, or the terms are equal and it is at least as long (Raft §5.4.1).
 func (l *entryLog) upToDate(other EntryID) bool {
 	end := l.end()
 	return other.Term > end.Term || other.Term == end.Term && other.Index >= end.Index
 }
 
-// firstConflict returns the position in es (which follow a matching entry) of
-// the first entry that this log lacks or has with another term; len(es) if it
-// has them all.
+// firstConflict returns the position in es of the first entry that this log lacks or has with a
+// different term. It returns len(es) if the log contains all of es. The caller has checked that the
+// entry before es matches.
 func (l *entryLog) firstConflict(es []Entry) int {
 	for k := range es {
 		if !l.terms.contains(es[k].ID()) {
@@ -81,9 +81,9 @@ func (l *entryLog) firstConflict(es []Entry) int {
 	return len(es)
 }
 
-// matches verifies entries that the driver read from its log: they are the
-// ones this log has at their places. An EntryID determines the content, so an
-// answer that was overtaken by a truncation is found here.
+// matches reports whether es, which the driver loaded from disk, is a non-empty run of this log's
+// entries that starts at index from. Index and term determine an entry's content, so this check
+// detects entries that were truncated while the load was in progress.
 func (l *entryLog) matches(from Index, es []Entry) bool {
 	for k := range es {
 		if es[k].Index != from+Index(k) || !l.terms.contains(es[k].ID()) {

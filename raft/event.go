@@ -2,73 +2,81 @@ package raft
 
 import "fmt"
 
-// EventKind is what happened. It prints as words.
+// EventKind is the type of an [Event]. The comments on the constants give the meaning of Event.Peer
+// and Event.Index.
 type EventKind uint8
 
 const (
 	EventNone EventKind = iota
-	// EventBecameFollower: Peer is the leader, 0 if unknown.
+	// EventBecameFollower: the member became a follower. Peer is the leader, or 0 if unknown.
 	EventBecameFollower
 	EventBecamePreCandidate
 	EventBecameCandidate
-	// EventBecameLeader: Index is its no-op entry.
+	// EventBecameLeader: the member won an election. Index is the index of its no-op entry.
 	EventBecameLeader
-	// EventLeaderLost: a follower no longer follows Peer.
+	// EventLeaderLost: the member no longer regards Peer as the leader.
 	EventLeaderLost
-	// EventTermAdvanced: Term is the new one, carried by a message of Peer.
+	// EventTermAdvanced: a message from Peer raised the member's term to Term.
 	EventTermAdvanced
 	// EventCampaignRefused: this member may not campaign.
 	EventCampaignRefused
-	// EventVoteGranted, EventVoteRefused: this member's answer to Peer;
-	// Index is the end of Peer's log.
+	// EventVoteGranted, EventVoteRefused: this member responded to a vote request from Peer. Index
+	// is the last index of Peer's log.
 	EventVoteGranted
 	EventVoteRefused
-	// EventPreVoteGranted, EventPreVoteRefused: as above (thesis §9.6).
+	// EventPreVoteGranted, EventPreVoteRefused: this member responded to a pre-vote request from
+	// Peer (thesis §9.6). Index is the last index of Peer's log.
 	EventPreVoteGranted
 	EventPreVoteRefused
-	// EventAppendRejected: this member could not append at Index+1.
+	// EventAppendRejected: this member rejected an AppendEntries, because its log does not match
+	// the leader's at Index.
 	EventAppendRejected
-	// EventMatchLost: the leader goes back to Index with Peer.
+	// EventMatchLost: the leader restarted probing Peer's log, at Index.
 	EventMatchLost
-	// EventTruncated: entries from Index on were dropped for a leader's.
+	// EventTruncated: the entries at and after Index conflicted with the leader's, and were
+	// removed.
 	EventTruncated
-	// EventConfigAppended, EventConfigCommitted: the configuration at Index.
+	// EventConfigAppended, EventConfigCommitted: the configuration entry at Index was appended or
+	// committed.
 	EventConfigAppended
 	EventConfigCommitted
-	// EventConfigRolledBack: the one at Index is gone with its entry.
+	// EventConfigRolledBack: the configuration entry at Index was truncated.
 	EventConfigRolledBack
-	// EventSnapshotNeeded: Peer needs entries from Index on, below the log.
+	// EventSnapshotNeeded: Peer needs the entry at Index, which the leader has compacted.
 	EventSnapshotNeeded
-	// EventSnapshotSent, EventSnapshotFailed: what the driver reported of the
+	// EventSnapshotSent, EventSnapshotFailed: the driver reported the outcome of a snapshot
 	// transfer to Peer.
 	EventSnapshotSent
 	EventSnapshotFailed
-	// EventSnapshotInstalled: the log was replaced; Index is its new start.
+	// EventSnapshotInstalled: a snapshot whose last index is Index replaced the log.
 	EventSnapshotInstalled
-	// EventSnapshotIgnored: one up to Index brought nothing new.
+	// EventSnapshotIgnored: a snapshot whose last index is Index was not installed, because this
+	// member already has those entries.
 	EventSnapshotIgnored
-	// EventRoundFailed: a read round was given up; Index is its index, if any.
+	// EventRoundFailed: a ReadIndex request failed. Peer is the leader, or 0 if unknown.
 	EventRoundFailed
-	// EventMessageDropped: a message of Peer had no effect.
+	// EventMessageDropped: a message from Peer was discarded.
 	EventMessageDropped
-	// EventTransferStarted, EventTransferAborted: leadership to Peer.
+	// EventTransferStarted, EventTransferAborted: a leadership transfer to Peer was started or
+	// aborted.
 	EventTransferStarted
 	EventTransferAborted
-	// EventTimeoutNowSent: Peer is asked to campaign at once.
+	// EventTimeoutNowSent: the leader asked Peer to campaign immediately.
 	EventTimeoutNowSent
-	// EventPeerClosed: the leader Peer's process is gone.
+	// EventPeerClosed: the driver reported that the process of the leader, Peer, has exited.
 	EventPeerClosed
-	// EventIncarnationsBound: the leader proposed the bindings at Index.
+	// EventIncarnationsBound: the leader appended a configuration at Index that records the
+	// members' incarnations.
 	EventIncarnationsBound
-	// EventWriteSuperseded: durable entries from Index on had been rewritten
-	// meanwhile and do not count.
+	// EventWriteSuperseded: a write completed, but its entries at and after Index were replaced in
+	// memory while the write was in flight. Those indexes do not count as durable.
 	EventWriteSuperseded
-	// EventMemberDropped: the leader stops replicating to a removed Peer.
+	// EventMemberDropped: the leader stopped replicating to Peer, a removed member.
 	EventMemberDropped
-	// EventMemberForgot: Peer's disk is an older copy of itself; Index is what it
-	// had acknowledged. Its votes and acknowledgements don't count any more.
+	// EventMemberForgot: Peer's disk was rolled back to an older copy, so its votes and
+	// acknowledgements no longer count. Index is the last index that Peer had acknowledged.
 	EventMemberForgot
-	// EventDisowned: Peer has found that this member's disk is such a copy.
+	// EventDisowned: Peer has detected that this member's disk was rolled back. The member halts.
 	EventDisowned
 	// EventConflict: the log of the leader Peer contradicts this member's, which is
 	// committed up to Index. The member halts.
@@ -90,83 +98,90 @@ var eventNames = [eventKinds]string{
 // String names the kind in words.
 func (k EventKind) String() string { return name(eventNames[:], int(k), "event") }
 
-// Reason is why it happened. It prints as words.
+// Reason is the cause of an [Event].
 type Reason uint8
 
 const (
 	ReasonNone Reason = iota
-	// ReasonStarted: the member was started.
+	// ReasonStarted: the member has just started.
 	ReasonStarted
-	// ReasonElectionTimeout: no message of a leader came for too long.
+	// ReasonElectionTimeout: the election timeout elapsed without a message from a leader.
 	ReasonElectionTimeout
 	// ReasonAsked: Node.Campaign or Node.Transfer was called.
 	ReasonAsked
-	// ReasonTimeoutNow: the leader handed over.
+	// ReasonTimeoutNow: the leader is transferring leadership to this member.
 	ReasonTimeoutNow
-	// ReasonPreVoteWon, ReasonElectionWon, ReasonElectionLost: the ballot.
+	// ReasonPreVoteWon, ReasonElectionWon, ReasonElectionLost: the outcome of a campaign.
 	ReasonPreVoteWon
 	ReasonElectionWon
 	ReasonElectionLost
-	// ReasonHigherTerm: a message carried one.
+	// ReasonHigherTerm: a message carried a higher term.
 	ReasonHigherTerm
 	// ReasonLowerTerm: the message is from an older term.
 	ReasonLowerTerm
-	// ReasonLeaderHeard: a message of this term's leader came.
+	// ReasonLeaderHeard: a message arrived from the leader of the current term.
 	ReasonLeaderHeard
-	// ReasonQuorumLost: no quorum answered the leader (CheckQuorum).
+	// ReasonQuorumLost: no quorum responded to the leader within an election timeout (CheckQuorum).
 	ReasonQuorumLost
-	// ReasonNotVoter: this member, or the peer, is no voter.
+	// ReasonNotVoter: this member, or the peer, is not a voter.
 	ReasonNotVoter
-	// ReasonRemoved: the committed configuration does not have it as a voter.
+	// ReasonRemoved: this member is not a voter in the committed configuration.
 	ReasonRemoved
-	// ReasonLeaseHeld: a message of a leader came within an election timeout.
+	// ReasonLeaseHeld: this member is the leader, or has heard from the leader within an election
+	// timeout.
 	ReasonLeaseHeld
-	// ReasonAlreadyVoted: for another in this term.
+	// ReasonAlreadyVoted: this member has voted for another candidate in this term, or already
+	// knows the term's leader.
 	ReasonAlreadyVoted
-	// ReasonLogBehind: the candidate's log is older than the voter's (§5.4.1).
+	// ReasonLogBehind: the candidate's log is less up to date than the voter's (§5.4.1), or lacks
+	// an entry that a peer has reported as committed.
 	ReasonLogBehind
-	// ReasonWrongIncarnation: the sender, or this member, is not the
-	// incarnation that the configuration binds.
+	// ReasonWrongIncarnation: the disk of the sender, or of this member, is not the [Incarnation]
+	// recorded for its ID.
 	ReasonWrongIncarnation
-	// ReasonMalformed: the message contradicts itself.
+	// ReasonMalformed: the message has invalid or inconsistent fields.
 	ReasonMalformed
-	// ReasonMisrouted: it is for another member.
+	// ReasonMisrouted: the message is addressed to another member.
 	ReasonMisrouted
-	// ReasonUnexpected: this role does not take this type.
+	// ReasonUnexpected: no correct peer sends this message type to a member in this role.
 	ReasonUnexpected
 	// ReasonNotMember: the configuration does not list the sender.
 	ReasonNotMember
-	// ReasonStale: a reply that nothing waits for any more.
+	// ReasonStale: the message is outdated, such as a response that is no longer awaited.
 	ReasonStale
-	// ReasonTwoLeaders: a second leader in one term. Never happens.
+	// ReasonTwoLeaders: a second member claims to lead the current term, which violates Election
+	// Safety.
 	ReasonTwoLeaders
-	// ReasonBelowCommit: it contradicts committed entries, which takes disks that lost data.
+	// ReasonBelowCommit: the message contradicts committed entries. This is possible only after
+	// disks have lost data.
 	ReasonBelowCommit
-	// ReasonMissing, ReasonConflict: no entry at Prev, or another term there.
+	// ReasonMissing, ReasonConflict: the log has no entry at the index in question, or has an entry
+	// with a different term.
 	ReasonMissing
 	ReasonConflict
 	// ReasonRejected: the follower refused the entries.
 	ReasonRejected
 	// ReasonUnreachable: the driver lost messages to the peer.
 	ReasonUnreachable
-	// ReasonCompacted: the log no longer reaches that far.
+	// ReasonCompacted: the required entries have been compacted.
 	ReasonCompacted
-	// ReasonTimeout: no answer within an election timeout.
+	// ReasonTimeout: the operation did not complete in time.
 	ReasonTimeout
-	// ReasonLeaderChanged: the leader that was asked no longer leads.
+	// ReasonLeaderChanged: the operation depended on a leader that has since lost its role.
 	ReasonLeaderChanged
-	// ReasonPeerClosed: the leader's process is gone.
+	// ReasonPeerClosed: the leader's process has exited.
 	ReasonPeerClosed
-	// ReasonOverloaded: a bound on what is kept for the peer.
+	// ReasonOverloaded: accepting the message would exceed a memory limit.
 	ReasonOverloaded
 	// ReasonTold: the removed member has acknowledged its removal.
 	ReasonTold
-	// ReasonForgotten: the member's disk doesn't hold what it has acknowledged, or
-	// the message is from a start of the member before that.
+	// ReasonForgotten: a member's disk has lost state that the member had acknowledged, or the
+	// message comes from an earlier run of the sender's process (see [Life]).
 	ReasonForgotten
-	// ReasonOtherLineage: the sender belongs to another history.
+	// ReasonOtherLineage: the sender belongs to another cluster history (see [Lineage]).
 	ReasonOtherLineage
-	// ReasonAwaitsDisk: this member, or its voters, may still be writing the present term.
+	// ReasonAwaitsDisk: this member, or a voter that it asked for a vote, may still be persisting
+	// the current term.
 	ReasonAwaitsDisk
 	reasons
 )
@@ -184,19 +199,20 @@ var reasonNames = [reasons]string{
 // String names the reason in words.
 func (r Reason) String() string { return name(reasonNames[:], int(r), "reason") }
 
-// Event is what a step did and why, for logs, metrics and traces.
+// Event describes an action of the Node and its reason, for logs, metrics and traces.
 type Event struct {
 	Kind   EventKind
 	Reason Reason
 	Term   Term
-	// Peer, Index are 0 where the kind has none.
+	// Peer and Index depend on Kind, and are 0 if they do not apply.
 	Peer  NodeID
 	Index Index
-	// Message is the type of the message in question, if it is about one.
+	// Message is the type of the discarded message in an EventMessageDropped.
 	Message MessageType
 }
 
-// String prints the event on one line: what (why) and the fields that are set.
+// String formats the event on one line: the kind, the reason in parentheses, and the non-zero
+// fields.
 func (e Event) String() string {
 	s := e.Kind.String()
 	if e.Message != MessageNone {
@@ -218,7 +234,7 @@ func (n *Node) event(k EventKind, r Reason, peer NodeID, i Index) {
 	n.out.Events = append(n.out.Events, Event{Kind: k, Reason: r, Term: n.term, Peer: peer, Index: i})
 }
 
-// drop reports by an event that a message had no effect.
+// drop discards a message by emitting an EventMessageDropped.
 func (n *Node) drop(m *Message, r Reason) {
 	n.out.Events = append(n.out.Events, Event{
 		Kind: EventMessageDropped, Reason: r, Term: n.term, Peer: m.From, Message: m.Type,

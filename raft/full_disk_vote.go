@@ -1,19 +1,23 @@
 package raft
 
-// A write that finds no room waits, and all later ones behind it. Votes must not
-// wait with them, or a full disk could keep a cluster without a leader. The driver
-// has a place for term and vote that takes no room (Promise), and what rests on
-// nothing else leaves once they are there (Promised).
+// This file lets a member vote while its disk is full. It is an extension to Raft.
+//
+// A log write that fails for lack of space blocks all later writes. If votes were blocked too, a
+// full disk could leave the cluster without a leader. The driver therefore has preallocated space
+// for the term and the vote. It reads them with Promise, writes them there, and calls Promised,
+// which releases the messages that depend only on the term and the vote.
 
-// Promise returns term and vote if they aren't durable yet. The driver asks while the
-// write under way can't be finished for want of room.
+// Promise returns the current term and vote; due is true if they are not durable yet. The driver
+// calls Promise while a log write is blocked by a full disk, in order to persist the term and vote
+// separately.
 func (n *Node) Promise() (h HardState, due bool) {
 	d := n.writer.durable
 	return HardState{Term: n.term, Vote: n.vote}, d.Term != n.term || d.Vote != n.vote
 }
 
-// Promised is called when a term and a vote are durable apart from any write. Entries
-// are not: acknowledgements go on waiting.
+// Promised reports that the term and vote in h are durable, although the log write that carries
+// them has not completed. It releases the messages that waited only for the term and vote.
+// Acknowledgements of entries keep waiting for [Node.Persisted].
 func (n *Node) Promised(h HardState) {
 	w := &n.writer
 	w.durable, w.issuedState = w.durable.withNewerVote(h), w.issuedState.withNewerVote(h)
@@ -39,7 +43,7 @@ func (n *Node) Promised(h HardState) {
 	n.countOwnVote()
 }
 
-// withNewerVote returns h with the term and vote of o where these are newer.
+// withNewerVote returns h with the term and vote of o, if those are newer than its own.
 func (h HardState) withNewerVote(o HardState) HardState {
 	if o.Term > h.Term || o.Term == h.Term && h.Vote == 0 {
 		h.Term, h.Vote = o.Term, o.Vote
@@ -47,5 +51,6 @@ func (h HardState) withNewerVote(o HardState) HardState {
 	return h
 }
 
-// acknowledgesEntries reports whether a message promises more than a term and a vote.
+// acknowledgesEntries reports whether m is a successful AppendEntriesReply. That is the only
+// message that must wait for entries, and not just the term and vote, to be durable.
 func (m *Message) acknowledgesEntries() bool { return m.Type == AppendEntriesReply && !m.Reject }

@@ -1,15 +1,15 @@
 package raft
 
-// A round is a heartbeat whose number members echo. It proves that those who echo it
-// still followed this leader when the round began. Every HeartbeatTicks one goes to all.
-// Those that reads need in between go to a quorum only (read.go), as thrifty replicas of
-// EPaxos do: the rest would cost leader and members as much again, for answers that decide
-// nothing.
+// Heartbeats are sent in numbered rounds, and each response repeats the round number. A response
+// proves that the follower still recognized this leader after the round began.
 //
-//	reads ── round 7 ─▶ the one that was quickest ── echo ─▶ a quorum of three: answered
-//	                    late by a tick or two? ── round 8 ─▶ all
+// Every Config.HeartbeatTicks, the leader sends a round to all members. The additional rounds that
+// confirm reads (read.go) go only to the followers that last responded fastest, and only to enough
+// of them for a quorum, like the "thrifty" mode of EPaxos. Contacting the other followers would add
+// load without changing the outcome. If a read round is still unconfirmed after two ticks, the
+// leader sends a new round to all members.
 
-// broadcastHeartbeat begins a round with all members.
+// broadcastHeartbeat starts a new heartbeat round and sends it to all peers.
 func (n *Node) broadcastHeartbeat() {
 	n.leaderState.round++
 	for _, p := range n.leaderState.progress {
@@ -17,8 +17,8 @@ func (n *Node) broadcastHeartbeat() {
 	}
 }
 
-// sendHeartbeat renews a member's lease, carries the commit index as far as the member
-// certainly has the log, and asks for the round's echo.
+// sendHeartbeat sends the current round's heartbeat to one follower. The commit index is capped at
+// the follower's match index, because the follower's later entries may differ from the leader's.
 func (n *Node) sendHeartbeat(p *progress) {
 	commit := min(p.match, n.log.commit)
 	p.sentRound = n.leaderState.round
@@ -28,7 +28,8 @@ func (n *Node) sendHeartbeat(p *progress) {
 	}
 }
 
-// heartbeatQuorum begins a round with as many members as a quorum needs.
+// heartbeatQuorum starts a new heartbeat round, and sends it to just enough voters to form a quorum
+// with the leader.
 func (n *Node) heartbeatQuorum() {
 	n.leaderState.round++
 	for !n.config().quorum(n.inLatestRound) {
@@ -36,7 +37,8 @@ func (n *Node) heartbeatQuorum() {
 	}
 }
 
-// inLatestRound reports whether a member is asked for the echo of the last round.
+// inLatestRound reports whether a member has been sent the latest heartbeat round. The leader
+// itself always counts.
 func (n *Node) inLatestRound(id NodeID) bool {
 	if id == n.cfg.ID {
 		return true
@@ -45,8 +47,7 @@ func (n *Node) inLatestRound(id NodeID) bool {
 	return p != nil && p.sentRound == n.leaderState.round
 }
 
-// fastestRemaining returns the voter that echoed the latest round, and that before others, of
-// those that aren't asked yet.
+// fastestRemaining returns the most responsive voter that has not been sent the latest round.
 func (l *leaderState) fastestRemaining() *progress {
 	var best *progress
 	for _, p := range l.progress {
@@ -57,9 +58,11 @@ func (l *leaderState) fastestRemaining() *progress {
 	return best
 }
 
+// fasterThan reports whether follower p has acknowledged a later round than follower o, or
+// acknowledged the same round sooner.
 func (p *progress) fasterThan(o *progress) bool {
 	switch {
-	case p.heard != o.heard: // in a new term nobody has echoed a round
+	case p.heard != o.heard: // early in a term, no follower has acknowledged a round yet
 		return p.heard
 	case p.ackedRound != o.ackedRound:
 		return p.ackedRound > o.ackedRound
@@ -67,7 +70,8 @@ func (p *progress) fasterThan(o *progress) bool {
 	return p.ackOrder < o.ackOrder
 }
 
-// onHeartbeatReply counts the echo, and wakes what waited for the member.
+// onHeartbeatReply records the acknowledged round, resumes a paused probe of the follower, and
+// completes any reads that a quorum has now confirmed.
 func (n *Node) onHeartbeatReply(m *Message) {
 	l := n.leaderState
 	p := l.find(m.From)
@@ -91,7 +95,7 @@ func (n *Node) onHeartbeatReply(m *Message) {
 	n.confirmReads()
 }
 
-// countAcks counts the members that have echoed a round, or a later one.
+// countAcks returns the number of followers that have acknowledged the given round or a later one.
 func (l *leaderState) countAcks(round uint64) (count int) {
 	for _, p := range l.progress {
 		if p.ackedRound >= round {

@@ -5,15 +5,17 @@ import (
 	"slices"
 )
 
-// binding is the first incarnation heard of a member that no entry binds yet.
+// seenIncarnation is the first [Incarnation] seen in a message from a member whose incarnation the
+// configuration does not record yet.
 type seenIncarnation struct {
 	id          NodeID
 	incarnation Incarnation
 }
 
-// acceptsIncarnation reports whether a message comes from the incarnation of its sender
-// that counts: the bound one; until one is bound, the first that was heard. A
-// member that the configuration does not list has none to compare with.
+// acceptsIncarnation reports whether inc is the expected [Incarnation] (disk ID) of the member
+// from. The expected incarnation is the one in the configuration or, until the configuration
+// records one, the first one seen. Any incarnation is accepted from a sender that is not in the
+// configuration.
 func (n *Node) acceptsIncarnation(from NodeID, inc Incarnation) bool {
 	m, ok := n.config().Find(from)
 	if !ok {
@@ -30,9 +32,11 @@ func (n *Node) acceptsIncarnation(from NodeID, inc Incarnation) bool {
 	return n.firstSeen[k].incarnation == inc
 }
 
-// mayBeRebound reports whether m comes from a candidate that may have rejoined with a new disk
-// while this member was away. A member campaigns only if its own log accepts its incarnation,
-// and of two logs the more up-to-date one has the configuration that counts.
+// mayBeRebound reports whether m is a vote or pre-vote request from a candidate that may have
+// legitimately rejoined with a new disk, in a configuration change that this member has missed.
+// That is possible if the candidate's log is more up to date than this member's. A member campaigns
+// only if its own configuration accepts its incarnation, and the more up-to-date log has the
+// authoritative configuration.
 func (n *Node) mayBeRebound(m *Message) bool {
 	row, _ := n.config().Find(m.From)
 	return (m.Type == RequestVote || m.Type == RequestPreVote) && row.Incarnation != 0 &&
@@ -43,7 +47,8 @@ func (n *Node) findFirstSeen(id NodeID) (int, bool) {
 	return slices.BinarySearchFunc(n.firstSeen, id, func(b seenIncarnation, id NodeID) int { return cmp.Compare(b.id, id) })
 }
 
-// pruneFirstSeen forgets members that left or are bound now.
+// pruneFirstSeen discards the first-seen incarnations of members that were removed, or whose
+// incarnation the configuration now records.
 func (n *Node) pruneFirstSeen() {
 	n.firstSeen = slices.DeleteFunc(n.firstSeen, func(b seenIncarnation) bool {
 		m, ok := n.config().Find(b.id)
@@ -51,17 +56,18 @@ func (n *Node) pruneFirstSeen() {
 	})
 }
 
-// ownIncarnationValid reports whether this member is the incarnation that its
-// configuration binds: a wiped member, started anew, is not, and its votes
-// would break promises that it has forgotten.
+// ownIncarnationValid reports whether this member's disk is the one that the configuration records
+// for it, if it records any. The result is false after a restart with a wiped disk. Such a member
+// must not vote, because it has lost its earlier votes and the entries that it acknowledged.
 func (n *Node) ownIncarnationValid() bool {
 	m, ok := n.self()
 	return !ok || m.Incarnation == 0 || m.Incarnation == n.cfg.Incarnation
 }
 
-// bindIncarnations proposes one entry that binds all incarnations known. It
-// waits until all are known, but no longer than an election timeout. The same entry
-// introduces the lineage, if the cluster needs one.
+// bindIncarnations appends a configuration entry that records ("binds") the incarnations that the
+// leader has seen but the configuration lacks. To bind all members with one entry, a new leader
+// waits up to an election timeout for members that it has not heard from. The same entry introduces
+// the [Lineage], if the cluster needs one.
 func (n *Node) bindIncarnations() {
 	if n.mayChangeConfig() != nil {
 		return
@@ -82,11 +88,12 @@ func (n *Node) bindIncarnations() {
 	if bound == 0 && !n.needsLineage(&next) || missing > 0 && n.leaderState.ticks < n.cfg.ElectionTicks {
 		return
 	}
-	next.Context = nil // this is nobody's request
+	next.Context = nil // no client requested this change
 	id := n.appendConfig(next)
 	n.event(EventIncarnationsBound, ReasonNone, 0, id.Index)
 }
 
+// knownIncarnation returns this member's own incarnation or the first one seen from a peer, or 0.
 func (n *Node) knownIncarnation(id NodeID) Incarnation {
 	if id == n.cfg.ID {
 		return n.cfg.Incarnation

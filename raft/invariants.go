@@ -2,8 +2,8 @@ package raft
 
 import "fmt"
 
-// Checkpoint is what CheckStep compares: a Node's numbers before and after a
-// step. Taking one is cheap.
+// Checkpoint is a cheap copy of a Node's terms, indexes and role. [CheckStep] compares the
+// checkpoints taken before and after a call.
 type Checkpoint struct {
 	ID        NodeID
 	Role      Role
@@ -19,7 +19,7 @@ type Checkpoint struct {
 	Issued    Write
 }
 
-// Checkpoint returns the numbers of the moment.
+// Checkpoint returns a Checkpoint of the Node's current state.
 func (n *Node) Checkpoint() Checkpoint {
 	return Checkpoint{
 		ID: n.cfg.ID, Role: n.role, Term: n.term, Vote: n.vote, Leader: n.leader,
@@ -29,7 +29,7 @@ func (n *Node) Checkpoint() Checkpoint {
 	}
 }
 
-// failure names the first invariant that does not hold; "" while all hold.
+// failure is the description of the first violated invariant, or "" if there is none.
 type failure string
 
 // unless records a violation if ok is false. The call is inlined, which matters because the
@@ -44,8 +44,8 @@ func violated(id NodeID, what string, numbers any) error {
 	return fmt.Errorf("raft: n%s: invariant violated: %s: %+v", id, what, numbers)
 }
 
-// CheckStep compares a Node before and after any input or Output: what must
-// never go back did not (after LogCabin's checkDelta).
+// CheckStep verifies the invariants that relate a Node's state before and after one method call,
+// for example that the term never decreases. It is modeled on LogCabin's checkDelta.
 func CheckStep(before, after Checkpoint) error {
 	sameTerm := before.Term == after.Term
 	led := sameTerm && before.Role == Leader && after.Role == Leader
@@ -68,8 +68,8 @@ func CheckStep(before, after Checkpoint) error {
 	return violated(after.ID, string(failed), [2]Checkpoint{before, after})
 }
 
-// CheckState verifies the invariants of a Node at rest: between any two calls
-// of its methods. It doesn't scan the log.
+// CheckState verifies the invariants that hold between any two calls of a Node's methods. It does
+// not scan the log.
 func CheckState(n *Node) error {
 	c := n.Checkpoint()
 	w, t := &n.writer, &n.log.tail

@@ -2,17 +2,19 @@ package raft
 
 import "slices"
 
-// Lineage identifies a history. Two clusters that were founded with the same settings have
-// the same cluster ID and member IDs, and their terms and indexes repeat; their lineages
-// differ. Every configuration inherits the lineage of its predecessor.
+// Lineage is the identity of a cluster's history. Two clusters that were bootstrapped with the same
+// settings have the same cluster ID and member IDs, and use the same terms and indexes for
+// different entries. Only their lineages tell them apart. Every configuration inherits the lineage
+// of its predecessor.
 type Lineage struct {
 	// ID is random. It is 0 until a leader has chosen it.
 	ID uint64
-	// Index is that of the configuration entry that introduced the ID.
+	// Index is the index of the configuration entry that introduced the ID.
 	Index  Index
 	Origin Origin
-	// RevisionFloor is opaque to raft. In a restored member's initial configuration, it is that
-	// member's own bound. The first leader chooses the highest bound that it knows.
+	// RevisionFloor is the lowest revision at which the state machine of a restored cluster may
+	// continue. Raft does not interpret it. Each restored member has its own value in its initial
+	// configuration, and the first leader records the highest value that it knows.
 	RevisionFloor uint64
 }
 
@@ -20,26 +22,31 @@ type Lineage struct {
 type Origin uint8
 
 const (
-	// Founded: a new cluster, or a cluster that had no lineage yet.
+	// Founded means that the lineage began in a new cluster, or in a cluster that had no lineage
+	// yet.
 	Founded Origin = iota
-	// Restored: from a backup or a recovered disk. The driver sets this origin, without an
-	// ID, in the initial configuration.
+	// Restored means that the cluster was restored from a backup or a recovered disk. The driver
+	// sets this origin, without an ID, in the initial configuration.
 	Restored
-	// Forced: a survivor continued without a quorum.
+	// Forced means that a surviving member was forced to continue without a quorum.
 	Forced
 )
 
-// needsLineage reports whether the leader is to introduce a lineage with c. Every member must
-// be able to decode the entry; the members of a restored cluster have stored the format already.
+// needsLineage reports whether the leader should add a [Lineage] to the configuration c. That
+// requires that c has none yet, and that every member can decode the extended entry format. The
+// members of a restored cluster always can, because their initial configuration uses that format.
 func (n *Node) needsLineage(c *Configuration) bool {
 	unable := func(m Member) bool { return m.ID != n.cfg.ID && !n.readsLineage(m) }
 	return c.Lineage.ID == 0 && (c.Lineage.Origin == Restored || n.cfg.Lineages && !slices.ContainsFunc(c.Members, unable))
 }
 
-// absentTimeouts is for how many election timeouts a member that has never started delays the
-// lineage. Such a member has no data and no version yet, and may never come.
+// absentTimeouts is the number of election timeouts for which the leader waits for a member that
+// has never started, before it introduces a lineage anyway. Such a member has no data, its version
+// is unknown, and it may never start.
 const absentTimeouts = 60
 
+// readsLineage reports whether m has reported that it can decode lineages, or has been absent for
+// too long to wait for (see absentTimeouts).
 func (n *Node) readsLineage(m Member) bool {
 	if r, ok := n.peerReports.find(m.ID); ok {
 		return r.ReadsLineage
@@ -54,7 +61,7 @@ func (l *leaderState) absentTicks(id NodeID) int {
 	return 0
 }
 
-// addLineage introduces a lineage with c, which is the next entry, if the cluster needs one.
+// addLineage gives c a new lineage if the cluster needs one. c must be appended as the next entry.
 func (n *Node) addLineage(c *Configuration) {
 	if !n.needsLineage(c) {
 		return
@@ -68,8 +75,9 @@ func (n *Node) addLineage(c *Configuration) {
 	}
 }
 
-// lineageOf returns the lineage ID if c binds the disk, and 0 otherwise. A joining member
-// replays configurations from before its time, which may belong to an earlier lineage.
+// lineageOf returns the lineage ID of c if c lists the member id with the incarnation disk, and 0
+// otherwise. The condition matters to a joining member, which replays configurations from before it
+// joined. Those configurations may belong to an earlier lineage.
 func (c *Configuration) lineageOf(id NodeID, disk Incarnation) uint64 {
 	if m, ok := c.Find(id); ok && m.Incarnation == disk {
 		return c.Lineage.ID
@@ -77,8 +85,8 @@ func (c *Configuration) lineageOf(id NodeID, disk Incarnation) uint64 {
 	return 0
 }
 
-// updateLineage follows a change of the committed configuration. An uncommitted lineage may
-// still be replaced, so it separates no members.
+// updateLineage sets n.lineage from the committed configuration. An uncommitted lineage can still
+// be truncated, so it must not be used to reject messages.
 func (n *Node) updateLineage() {
 	committed := n.configs.at(n.log.commit)
 	n.lineage = committed.Config.lineageOf(n.cfg.ID, n.cfg.Incarnation)
@@ -92,8 +100,9 @@ func (n *Node) otherLineage(m *Message) bool {
 // Lineage returns the ID of the lineage that the member is known to belong to, or 0.
 func (s Status) Lineage() uint64 { return s.Committed.Config.lineageOf(s.ID, s.Incarnation) }
 
-// Votes reports whether the committed configuration counts this disk in every majority.
-// Until then the cluster can't afford to lose another member.
+// Votes reports whether the committed configuration lists this member, with its current disk, as a
+// voter. In a joint configuration, the member must be both an old and a new voter. Until then, the
+// member does not contribute fully to the cluster's fault tolerance.
 func (s Status) Votes() bool {
 	c := &s.Committed.Config
 	m, ok := c.Find(s.ID)

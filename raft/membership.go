@@ -4,23 +4,21 @@ import "fmt"
 
 func (n *Node) config() *Configuration { return &n.configs.active().Config }
 
-// self returns this member's row.
+// self returns this member's record in the active configuration.
 func (n *Node) self() (Member, bool) { return n.config().Find(n.cfg.ID) }
 
-// ConfigurationAt returns the configuration in force at index i, for the
-// snapshot of a state that has applied i. i must not be below the last Compact
-// or restored snapshot.
+// ConfigurationAt returns the configuration in effect at index i. The driver stores it in a
+// snapshot whose last index is i. i must not precede the last compaction or restored snapshot.
 func (n *Node) ConfigurationAt(i Index) ConfigAt { return n.configs.at(i) }
 
-// ProposeConfig asks for another set of members. A change of voters goes
-// through a joint configuration, and raft appends the final one itself when the
-// joint one is committed; any other change takes one entry. The change is over
-// when a configuration that is not joint, at or above the returned entry, is
-// committed.
+// ProposeConfig starts a membership change. A change of voters first appends a joint configuration;
+// when that entry is committed, the leader appends the final configuration automatically. Any other
+// change takes a single entry. The change is complete when a non-joint configuration at or after
+// the returned entry is committed.
 //
-// Errors: ErrNotLeader, ErrTransferring, ErrNotReady (nothing of this term is
-// committed yet: thesis §4.1's 2015 erratum), ErrConfigPending,
-// ErrBadConfiguration, ErrLearnerNotCaughtUp.
+// Errors: ErrNotLeader, ErrTransferring, ErrNotReady (the leader has not yet committed an entry in
+// its term, as the 2015 correction to thesis §4.1 requires), ErrConfigPending, ErrBadConfiguration,
+// ErrLearnerNotCaughtUp.
 func (n *Node) ProposeConfig(ch ConfigChange) (EntryID, error) {
 	if err := n.mayChangeConfig(); err != nil {
 		return EntryID{}, err
@@ -56,13 +54,14 @@ func (n *Node) mayChangeConfig() error {
 	return nil
 }
 
-// configPending reports whether a change is under way, joint phase included.
+// configPending reports whether a membership change is in progress: the active configuration is
+// uncommitted or joint.
 func (n *Node) configPending() bool {
 	return n.configs.active().At.Index > n.log.commit || n.config().Joint()
 }
 
-// checkPromotions refuses to make a voter of a learner that holds less than nine
-// tenths of the leader's log: it could only slow the quorum down.
+// checkPromotions refuses to promote a learner that has less than 90% of the leader's durable log.
+// As a voter, that member could delay commits until it has caught up.
 func (n *Node) checkPromotions(now, next *Configuration) error {
 	for _, m := range next.Members {
 		was, ok := now.Find(m.ID)
@@ -77,7 +76,8 @@ func (n *Node) checkPromotions(now, next *Configuration) error {
 	return nil
 }
 
-// appendConfig is the leader's: it appends the entry and obeys it at once.
+// appendConfig appends a configuration entry on the leader. The configuration takes effect
+// immediately.
 func (n *Node) appendConfig(c Configuration) EntryID {
 	n.addLineage(&c)
 	id := n.appendOwn(EntryConfig, AppendConfiguration(nil, c))
@@ -85,7 +85,7 @@ func (n *Node) appendConfig(c Configuration) EntryID {
 	return id
 }
 
-// pushConfig puts a configuration in force whose entry was just appended.
+// pushConfig activates a configuration whose entry was just appended.
 func (n *Node) pushConfig(c ConfigAt) {
 	n.configs.stack = append(n.configs.stack, c)
 	n.event(EventConfigAppended, ReasonNone, 0, c.At.Index)
@@ -101,7 +101,8 @@ func (n *Node) configChanged() {
 	}
 }
 
-// rollBackConfigs forgets configurations whose entries were truncated.
+// rollBackConfigs reverts the configurations whose entries were truncated, that is, those at or
+// after index from.
 func (n *Node) rollBackConfigs(from Index) {
 	if i, ok := n.configs.truncate(from); ok {
 		n.event(EventConfigRolledBack, ReasonNone, 0, i)
@@ -109,7 +110,8 @@ func (n *Node) rollBackConfigs(from Index) {
 	}
 }
 
-// configsCommitted reacts to configurations in (before, commit].
+// configsCommitted handles the configuration entries that were committed when the commit index
+// advanced from before to its current value.
 func (n *Node) configsCommitted(before Index) {
 	for _, c := range n.configs.from(before + 1) {
 		if c.At.Index <= n.log.commit {
@@ -123,9 +125,10 @@ func (n *Node) configsCommitted(before Index) {
 	}
 }
 
-// continueConfig takes the next step of a change, also of one that a former leader
-// began: the joint configuration is committed, so append the final one (Raft §6); the
-// final one is committed and leaves this member out, so step down.
+// continueConfig advances a membership change once the active configuration is committed, even if
+// an earlier leader started the change (Raft §6). After a joint configuration, the leader appends
+// the final configuration. After a final configuration in which it is not a voter, the leader steps
+// down.
 func (n *Node) continueConfig() {
 	active := n.configs.active()
 	if active.At.Index > n.log.commit || n.log.commit < n.leaderState.noop {
@@ -142,9 +145,9 @@ func (n *Node) continueConfig() {
 	}
 }
 
-// stepDownRemoved ends the leadership of a member that is no longer a voter.
-// It asks the best successor to campaign at once, so that the cluster doesn't wait
-// for a timeout.
+// stepDownRemoved makes a leader step down that is no longer a voter. If a voter has the whole log,
+// the leader first tells that voter to campaign, so that the cluster need not wait for an election
+// timeout.
 func (n *Node) stepDownRemoved() {
 	if p := n.transferTarget(0); p != nil && p.match == n.log.last() {
 		n.sendTimeoutNow(p)

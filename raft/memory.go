@@ -1,31 +1,38 @@
 package raft
 
-// The entries in memory are bounded whatever stalls. With U for Config.UncommittedBytesMax:
+// The memory for log entries stays bounded even if the disk, the network or the state machine
+// stalls. Let U be Config.UncommittedBytesMax.
 //
-//   - Entries that aren't committed or durable must stay. A leader stops proposing at U, and a
-//     follower stops appending at 2U.
-//   - Applied entries stay up to Config.TailBytesMax, for followers that lag a little.
-//   - The entries between wait for the state machine. They leave memory when the whole tail
-//     exceeds TailBytesMax + 2U, and are loaded from the log when their turn comes.
+//   - Entries that are not yet both committed and durable must stay in memory. A leader refuses
+//     proposals when these entries reach U bytes, and a follower stops appending when its
+//     non-durable entries reach 2U.
+//   - Applied entries are cached up to Config.TailBytesMax, for slightly lagging followers.
+//   - Committed, durable entries that await the state machine are evicted when all entries in
+//     memory exceed TailBytesMax + 2U. They are reloaded from disk when the state machine is ready
+//     for them.
 //
-// So a member whose state machine stalls still acknowledges entries, and still counts for the quorum.
+// A member whose state machine stalls can therefore keep acknowledging entries, and still counts
+// toward the quorum.
 
-// tailEntriesFactor times Config.TailEntriesMax bounds the whole tail, since small entries take
-// more memory than their payload.
+// tailEntriesFactor times Config.TailEntriesMax bounds the number of entries in memory, applied or
+// not. A byte limit alone is not enough, because each entry has an overhead beyond its payload.
 const tailEntriesFactor = 4
 
-// evictUnapplied drops the oldest committed and durable entries while the tail exceeds its bounds.
+// evictUnapplied evicts the oldest committed and durable entries, even if they are not yet applied,
+// while the entries in memory exceed their limits.
 func (n *Node) evictUnapplied() {
 	n.log.tail.shrink(min(n.log.commit, n.writer.persisted),
 		tailEntriesFactor*n.cfg.TailEntriesMax, n.cfg.TailBytesMax+2*n.cfg.UncommittedBytesMax)
 }
 
-// applyLoadBytes is how much to load for the state machine at once. A load waits for the write
-// under way, so with much less than a write the state machine would never catch up.
+// applyLoadBytes returns the size limit of one load for the state machine. Each load waits for the
+// log write in progress, so if loads were much smaller than writes, the state machine would never
+// catch up.
 func (n *Node) applyLoadBytes(credit int) int { return max(credit, n.cfg.UncommittedBytesMax/2) }
 
-// ProposalRoom is the payload that a leader can append before Propose returns ErrOverloaded. Propose
-// takes all of its argument if there is any room, so the driver keeps what exceeds the room.
+// ProposalRoom returns the number of payload bytes that the leader can append before Propose
+// returns ErrOverloaded. While any room remains, Propose accepts a batch of any size, so the driver
+// should hold back the commands that do not fit.
 func (n *Node) ProposalRoom() int {
 	if n.role != Leader {
 		return 0
@@ -33,8 +40,8 @@ func (n *Node) ProposalRoom() int {
 	return max(n.cfg.UncommittedBytesMax-max(n.leaderState.uncommittedBytes, n.writer.waitingBytes), 0)
 }
 
-// EntryBytes returns the payload of the log's tail in memory, and that of its largest entry. It
-// scans the entries, and is meant for checks.
+// EntryBytes returns the total payload size of the entries in memory, and the size of the largest
+// payload. It scans the entries, and is meant for tests and invariant checks.
 func (n *Node) EntryBytes() (total, largest int) {
 	for i := range n.log.tail.entries {
 		size := len(n.log.tail.entries[i].Data)

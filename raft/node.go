@@ -6,21 +6,24 @@ import (
 	"math/rand/v2"
 )
 
-// Node is one member's protocol state. Its methods are inputs; what follows
-// from them is collected and fetched with Output. All are synchronous, none
-// blocks, none is safe for concurrent use.
+// Node is the Raft state machine of one member. The driver passes inputs to its methods, and
+// collects the resulting work with [Node.Output]. The methods never block, and are not safe for
+// concurrent use.
 //
-// Invariants (CheckState, CheckStep):
-//  1. term never falls; vote changes at most once a term, from 0 (R2).
-//  2. Nothing that rests on term, vote or log leaves before it is durable.
-//  3. handed ≤ commit ≤ last; all three never fall, but last on truncation.
-//  4. leaderState is set iff role is Leader; ballot iff a candidate of either kind.
+// Invariants (see [CheckState] and [CheckStep]):
+//  1. The term never decreases, and the member votes for at most one candidate per term.
+//  2. A message that depends on the term, the vote or acknowledged entries is sent only after that
+//     state is durable.
+//  3. applier.delivered ≤ commit index ≤ last index. The first two never decrease, and the last
+//     index decreases only when the log is truncated or replaced by a snapshot.
+//  4. leaderState is non-nil exactly if the role is Leader. ballot is empty unless the role is
+//     PreCandidate or Candidate.
 type Node struct {
 	cfg  Config
 	role Role
 	term Term
 	vote NodeID
-	// leader is the member that leads this term, 0 if unknown. Only follow sets it.
+	// leader is the leader of the current term, or 0 if unknown. Only setLeader changes it.
 	leader NodeID
 
 	log     entryLog
@@ -32,35 +35,36 @@ type Node struct {
 	leaderState *leaderState // Leader only
 	ballot      ballot       // PreCandidate and Candidate only
 	succession  succession
-	firstSeen   []seenIncarnation // first incarnations of members that are not bound
+	firstSeen   []seenIncarnation // of members whose incarnation is not in the configuration yet
 	life        Life
 	peerMarks   peerMarks
 	peerReports peerReports
 	lineage     uint64 // the committed lineage ID, or 0
 	conflict    NodeID // see Status.Conflict
 	announced   bool
-	fence       *FenceNotice // set: this member has forgotten, and is out
+	fence       *FenceNotice // set once a peer has found this member's disk rolled back
 	noRoom      bool         // this member's disk is nearly full
 	lazyCommit  bool         // see SetLazyCommit
 
 	electionElapsed int // ticks since the timer was reset
-	electionTimeout int // campaign when it gets here
+	electionTimeout int // a non-leader campaigns when electionElapsed reaches this value
 	slow            slowVotes
 
-	// ids draws stamps and lineage IDs. It is seeded by the nonce, if there is one, so that a
-	// seed gives the same election timeouts with and without a lineage.
+	// ids generates stamps and lineage IDs. If Config.Nonce is set, ids is separate from
+	// Config.Rand, so that a seed produces the same election timeouts whether or not lineages are
+	// enabled.
 	ids rand.Source
 
-	// omitted is always zero in a server: no code of this package writes it. The simulator's
-	// lessons set it by reflection (sim/internal/omit), to show why Raft needs these rules.
+	// omitted disables Raft rules, to demonstrate why they are needed. Only the simulator's lessons
+	// set it, by reflection (sim/internal/omit). In a server it is always zero.
 	omitted struct{ commitRule, checkQuorum bool }
 
-	received Message // the message being handled; a field, so that it isn't allocated each time
+	received Message // the message being processed, stored here to avoid an allocation
 	out      Output
 }
 
-// New starts a member as a follower, from what its disk holds. It fails if cfg is
-// out of bounds or the parts of disk contradict each other.
+// New creates a Node, as a follower, from the member's durable state. It returns an error if cfg is
+// invalid or disk is inconsistent.
 func New(cfg Config, disk DiskState) (*Node, error) {
 	if err := cfg.check(); err != nil {
 		return nil, err
@@ -131,7 +135,8 @@ func (n *Node) Tick() {
 	}
 }
 
-// resetElectionTimer draws a fresh timeout (Raft §5.2, thesis §3.4).
+// resetElectionTimer restarts the election timer with a new random timeout (Raft §5.2, thesis
+// §3.4).
 func (n *Node) resetElectionTimer() {
 	n.succession.deferred.Type = MessageNone
 	n.electionElapsed = 0
@@ -161,7 +166,8 @@ func (n *Node) becomeFollower(term Term, leader NodeID, why Reason, from NodeID)
 	}
 }
 
-// leaveRole gives up the state that only the present role has.
+// leaveRole clears the state that is specific to the current role. On a leader, it also fails
+// pending reads and aborts a leadership transfer.
 func (n *Node) leaveRole() {
 	n.ballot = ballot{}
 	if n.role == Leader {
@@ -173,8 +179,9 @@ func (n *Node) leaveRole() {
 	}
 }
 
-// setLeader sets the leader of this term (0: not known). Reads that were sent to the
-// former one fail, since its answer would no longer count.
+// setLeader records the leader of the current term, or 0 if the leader is unknown. A change of
+// leader fails this member's pending reads, because a response from the previous leader would no
+// longer be accepted.
 func (n *Node) setLeader(leader NodeID) {
 	if n.leader == leader {
 		return
@@ -183,7 +190,7 @@ func (n *Node) setLeader(leader NodeID) {
 		n.event(EventLeaderLost, ReasonNone, n.leader, 0)
 	}
 	n.leader, n.slow = leader, slowVotes{}
-	n.peerReports.waitTicks = 0 // the election that the reports were for is over
+	n.peerReports.waitTicks = 0 // peer reports are awaited only for the first election
 	n.succession = succession{}
 	n.failForwardedReads(ErrLeaderChanged)
 }
@@ -212,11 +219,11 @@ func (n *Node) Output(c Credit) Output {
 	return out
 }
 
-// Reuse takes back Output.Send from a driver that is done with it, so that the next
-// messages need no memory of their own.
+// Reuse returns an Output.Send slice to the Node once the driver has finished with it. The Node
+// uses the slice for later messages, which saves an allocation.
 func (n *Node) Reuse(sent []Message) {
 	if n.out.Send == nil {
-		clear(sent) // else the entries would stay in memory
+		clear(sent) // release the messages' entries to the garbage collector
 		n.out.Send = sent[:0]
 	}
 }
@@ -231,12 +238,13 @@ func (n *Node) HasReady(c Credit) bool {
 		c.ApplyBytes > 0 && n.canApply()
 }
 
-// send hands a message out with the next Output. The message must rest on durable
-// state only; others go through sendInTerm or sendDurable.
+// send queues m for the next Output, without waiting for the disk. A message that depends on state
+// that may not be durable yet must use sendInTerm or sendDurable instead.
 func (n *Node) send(m Message) {
 	n.out.Send = append(n.out.Send, n.fillHeader(m))
 }
 
+// fillHeader sets the fields of m that identify the sender, and the term unless m has one.
 func (n *Node) fillHeader(m Message) Message {
 	m.From, m.Incarnation, m.Life = n.cfg.ID, n.cfg.Incarnation, n.life
 	m.Lineage = n.lineage

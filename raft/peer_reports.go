@@ -2,39 +2,44 @@ package raft
 
 import "slices"
 
-// PeerReport is what a peer says about itself when a connection is made.
+// PeerReport is the state that a peer reports about itself when a connection is established.
 type PeerReport struct {
 	ID NodeID
-	// Commit is the last entry that the peer knows to be committed. It is zero if the peer
-	// doesn't say, or belongs to another history.
+	// Commit is the last entry that the peer knows to be committed. It is zero if the peer did not
+	// report one, or belongs to another cluster history.
 	Commit EntryID
-	// Resumed: the cluster has continued from reverted disks, and the peer has the entry that records
-	// this while this member does not. What this member remembers of the peer no longer counts.
+	// Resumed is true if the cluster has deliberately continued from rolled-back disks, and the
+	// peer has the log entry that records this while this member does not. This member then
+	// discards its [PeerMark] for the peer, which would otherwise reject the peer as rolled back.
 	Resumed bool
-	// ReadsLineage: the peer's version decodes lineages and stamps.
+	// ReadsLineage is true if the peer's software version can decode lineages and stamps.
 	ReadsLineage bool
 	// RevisionFloor is the Lineage.RevisionFloor of a restored peer that has had no leader yet.
 	RevisionFloor uint64
 }
 
-// witnesses collects the peers' reports. A voter compares a candidate's log with its own log
-// (Raft §5.4.1), which is not enough if the voter's disk was reverted or wiped. So the voter
-// also compares it with the last entry that any peer knows to be committed. A candidate that
-// could win among intact disks holds that entry, so the rule costs no availability.
+// peerReports holds the latest PeerReport of each peer, and strengthens the election restriction.
+// This is an extension to Raft.
+//
+// A voter compares a candidate's log with its own (Raft §5.4.1), which is not enough if the voter's
+// disk was rolled back or wiped. The voter therefore also requires the candidate to have the latest
+// entry that any peer has reported as committed. If no disk has lost data, every candidate that can
+// win has that entry, so the rule does not reduce availability.
 type peerReports struct {
 	list          []PeerReport
-	highestCommit EntryID // the highest Commit
+	highestCommit EntryID // the latest entry that any peer has reported as committed
 	// waitTicks is how much longer a starting member waits for missing reports.
 	waitTicks int
-	// bootstrapHeld: see HoldFounding.
+	// bootstrapHeld is set by Node.HoldFounding.
 	bootstrapHeld bool
 }
 
-// HoldFounding keeps a member with an empty log from campaigning, or lets it campaign again. The
-// driver sets the hold while a peer's address belongs to a member with data of another cluster.
+// HoldFounding suspends or resumes the bootstrap of a new cluster: while hold is true, a member
+// with an empty log does not campaign. The driver sets the hold while a member with data from
+// another cluster occupies a peer's address.
 func (n *Node) HoldFounding(hold bool) { n.peerReports.bootstrapHeld = hold }
 
-// Report takes a peer's report. The driver calls it before the peer's first message.
+// Report records a peer's report. The driver calls it before it delivers that peer's first message.
 func (n *Node) Report(r PeerReport) {
 	w := &n.peerReports
 	w.list = slices.DeleteFunc(w.list, func(old PeerReport) bool {
@@ -47,21 +52,24 @@ func (n *Node) Report(r PeerReport) {
 	if !w.lacksCommitted(r.Commit) {
 		w.highestCommit = r.Commit
 	}
-	// A founding leader would go on to write entries with the same terms and indexes as the peer's.
+	// The first leader of a new cluster steps down if a peer has committed entries that the leader
+	// lacks. Otherwise the leader would write different entries with the same terms and indexes.
 	if n.role == Leader && n.ConfigAt().Index == 0 && w.lacksCommitted(n.log.end()) {
 		n.becomeFollower(n.term, 0, ReasonLogBehind, r.ID)
 	}
 }
 
-// commitAdvanced drops a floor that this member's own commit index has reached. If the floor came
-// from a fork with a higher term, it would otherwise block every later vote.
+// commitAdvanced clears highestCommit once this member's own commit index, i, has reached that
+// index. If the report came from a divergent history with a higher term, it would otherwise block
+// every later vote.
 func (w *peerReports) commitAdvanced(i Index) {
 	if i >= w.highestCommit.Index {
 		w.highestCommit = EntryID{}
 	}
 }
 
-// lacksCommitted reports whether a log that ends at end lacks a committed entry.
+// lacksCommitted reports whether a log whose last entry is end is less up to date than the latest
+// entry that a peer has reported as committed.
 func (w *peerReports) lacksCommitted(end EntryID) bool {
 	return end.Term < w.highestCommit.Term || end.Term == w.highestCommit.Term && end.Index < w.highestCommit.Index
 }
@@ -73,8 +81,9 @@ func (w *peerReports) find(id NodeID) (PeerReport, bool) {
 	return PeerReport{}, false
 }
 
-// deposed reports whether an entry of a later term than a leader's is committed. A member whose
-// disk has lost that term must not give the earlier leader a quorum.
+// deposed reports whether the leader of the given term is known to be deposed, because a peer has
+// reported a committed entry of a later term. A member whose disk has lost that later term must not
+// help the old leader reach a quorum.
 func (w *peerReports) deposed(term Term) bool { return term < w.highestCommit.Term }
 
 // awaitsReports reports whether this member has just started and a voter has yet to report.

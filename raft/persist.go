@@ -5,55 +5,54 @@ import (
 	"slices"
 )
 
-// writer is the conversation with the driver's log. What must become durable
-// collects here; Output hands it out as one numbered write when the log is
-// idle; Persisted brings the number back.
+// writer tracks which state is durable, which is being written, and which has yet to be written.
+// Output issues all pending changes as one numbered write (a Persist), and the driver acknowledges
+// that number with Persisted.
 //
-// A number, not an index, names a write: when entry 7@2 was on its way to the
-// disk and 7@3 has replaced it in memory since, "7 is durable" would vouch for
-// an entry that isn't. So each write remembers up to where it still counts,
-// and truncation lowers that.
+// Writes are acknowledged by number because a log index would be ambiguous. Suppose that entry 7@2
+// (index 7, term 2) is being written when a new leader replaces it in memory with 7@3. "Index 7 is
+// durable" would then be false for the entry in memory. Each write in flight therefore records the
+// last index for which it is still valid, and truncation lowers that index.
+//
+// A message that depends on non-durable state waits in one of two lists. If the state is not part
+// of any write yet, the message waits in after, and is issued with the next write as Persist.After.
+// If the state is part of a write in flight, the message waits in held, and Persisted releases it.
 //
 // Invariants:
-//  1. persisted < next ≤ last+1.
-//  2. Entries up to persisted are durable here, as they are in memory.
-//  3. after and held hold messages that rest on what is not durable yet.
-//
-// A message that rests on what no write carries yet waits in after, and leaves
-// with the next write as its Persist.After. A message that rests on a write
-// already with the driver comes too late for that write's list, and needs no
-// write of its own: it waits in held until Persisted brings the number.
+//  1. persisted < next ≤ last index + 1.
+//  2. The entries up to persisted are durable, and are the same on disk as in memory.
 type writer struct {
 	issued      Write
-	durable     HardState // in the last write acknowledged
-	issuedState HardState // in the last write handed out
+	durable     HardState // the newest hard state known to be durable
+	issuedState HardState // the newest hard state given to the driver
 
-	next     Index // the first entry not handed out
-	truncate Index // not 0: the log on disk must be cut here first
+	next     Index // the first index that no write has included yet
+	truncate Index // if not 0, the next write must truncate the log at this index
 	reset    *SnapshotMeta
 	after    []Message
-	// commitDue: the commit index alone is worth a write now. idleTicks counts
-	// towards that.
+	// commitDue is true if the commit index should be written even though nothing else has changed.
+	// idleTicks is the timer for this (see tickCommit).
 	commitDue bool
 	idleTicks int
 
 	inflight  []writeRecord
 	held      []heldMessage
 	persisted Index
-	// waitingBytes is the payload above persisted, which has to stay in memory.
+	// waitingBytes is the payload size of the entries after persisted, which must stay in memory.
 	waitingBytes int
 }
 
+// writeRecord describes a write that has been issued but not yet acknowledged.
 type writeRecord struct {
 	write     Write
-	last      Index // of its entries
-	validTo   Index // what it still vouches for
+	last      Index // the log's last index when the write was issued
+	validTo   Index // last, lowered by any truncation since the write was issued
 	hardState HardState
 	reset     *SnapshotMeta
 }
 
-// heldMessage leaves when a write that is already on its way is durable: see
-// writer. Persisted sends it.
+// heldMessage is a message that waits for a write in flight. Persisted releases the message when
+// that write is durable.
 type heldMessage struct {
 	write   Write
 	message Message
@@ -69,16 +68,17 @@ func (n *Node) needsPersist() bool {
 	return n.mustPersist() || len(n.writer.after) > 0 || n.writer.commitDue && n.log.commit > n.writer.issuedState.Commit
 }
 
-// mustPersist reports whether something other than the commit index waits.
+// mustPersist reports whether the term, the vote or the log has changed since the last write was
+// issued.
 func (n *Node) mustPersist() bool {
 	w := &n.writer
 	return w.issuedState.Term != n.term || w.issuedState.Vote != n.vote ||
 		w.next <= n.log.last() || w.truncate != 0 || w.reset != nil
 }
 
-// tickCommit makes a commit index that nothing else carries to the disk due,
-// at most once a heartbeat interval: commit is an optimisation (up to it a restarted
-// member may apply at once), not worth a write each.
+// tickCommit schedules a write of the commit index if no other write has included it for a
+// heartbeat interval. Persisting the commit index is only an optimization, which lets a restarted
+// member apply entries before it hears from a leader, so it does not justify a write per change.
 func (n *Node) tickCommit() {
 	w := &n.writer
 	if w.idleTicks++; w.idleTicks >= n.cfg.HeartbeatTicks {
@@ -139,7 +139,7 @@ func (n *Node) Persisted(write Write) {
 
 func (n *Node) writeDone(r writeRecord) {
 	w := &n.writer
-	w.durable = r.hardState.withNewerVote(w.durable) // Promised may have been ahead
+	w.durable = r.hardState.withNewerVote(w.durable) // Promised may already have recorded a newer term or vote
 	if r.reset != nil {
 		n.applier.resetDurable(*r.reset)
 	}
@@ -149,19 +149,19 @@ func (n *Node) writeDone(r writeRecord) {
 	w.persisted = max(w.persisted, r.validTo)
 }
 
-// append adds an entry to the log in memory; the next write takes it.
+// append adds an entry to the in-memory log. The next write persists it.
 func (n *Node) append(e Entry) {
 	n.log.append(e)
 	n.writer.waitingBytes += len(e.Data)
 	n.evictUnapplied()
 }
 
-// recountWaitingBytes counts anew what is not durable, after entries were dropped.
+// recountWaitingBytes recomputes writer.waitingBytes after entries were removed from the log.
 func (n *Node) recountWaitingBytes() {
 	n.writer.waitingBytes = n.payloadWithin(n.writer.persisted+1, n.log.last())
 }
 
-// payloadWithin is the payload of the entries [from, to] that are in memory.
+// payloadWithin returns the payload size of those entries in [from, to] that are in memory.
 func (n *Node) payloadWithin(from, to Index) int {
 	if from = max(from, n.log.tail.first()); from > to {
 		return 0
@@ -169,9 +169,9 @@ func (n *Node) payloadWithin(from, to Index) int {
 	return payloadBytes(n.log.tail.slice(from, to))
 }
 
-// truncated notes that the entries from index from on are gone from memory.
-// Those not handed out are simply forgotten; the others have to be cut from the
-// disk, and no longer count, durable or not.
+// truncated records that the in-memory log was truncated at index from. If any removed entry was
+// already given to the driver, the next write must truncate the log on disk too. The removed
+// indexes no longer count as durable, even when a write in flight that contains them completes.
 func (w *writer) truncated(from Index) {
 	if from < w.next {
 		w.next = from
@@ -186,7 +186,8 @@ func (w *writer) truncated(from Index) {
 	w.dropAcks(from)
 }
 
-// replaced notes that the log was replaced by a snapshot's position.
+// replaced records that a snapshot has replaced the in-memory log. The next write resets the log on
+// disk, and no earlier write counts toward persisted.
 func (w *writer) replaced(meta SnapshotMeta) {
 	w.next, w.truncate, w.reset, w.persisted = meta.Last.Index+1, 0, &meta, 0
 	for k := range w.inflight {
@@ -195,18 +196,19 @@ func (w *writer) replaced(meta SnapshotMeta) {
 	w.dropAcks(0)
 }
 
-// dropAcks withdraws what was to acknowledge entries that are gone.
+// dropAcks discards the unsent acknowledgements that cover entries at or after index from.
 func (w *writer) dropAcks(from Index) {
 	gone := func(m *Message) bool { return m.Type == AppendEntriesReply && !m.Reject && m.Match >= from }
 	w.after = slices.DeleteFunc(w.after, func(m Message) bool { return gone(&m) })
 	w.held = slices.DeleteFunc(w.held, func(h heldMessage) bool { return gone(&h.message) })
 }
 
-// dropUnsent withdraws the messages of an older term: no receiver needs them.
+// dropUnsent discards all messages that wait for the disk. It is called when the term advances,
+// which makes those messages obsolete.
 func (w *writer) dropUnsent() { w.after, w.held = nil, nil }
 
-// sendDurable sends m once all that this member has decided so far is durable:
-// acknowledgements of entries.
+// sendDurable sends m once the current term, the vote and all entries appended so far are durable.
+// It is used for acknowledgements of entries.
 func (n *Node) sendDurable(m Message) {
 	w := &n.writer
 	switch m = n.fillHeader(m); {
@@ -234,7 +236,7 @@ func (n *Node) sendInTerm(m Message) {
 	}
 }
 
-// hold keeps a message until the last write handed out is durable.
+// hold delays m until the most recently issued write is durable.
 func (w *writer) hold(m Message) {
 	for k := range w.held {
 		if h := &w.held[k]; h.write == w.issued && h.message.merge(&m) {
@@ -244,7 +246,7 @@ func (w *writer) hold(m Message) {
 	w.held = append(w.held, heldMessage{w.issued, m})
 }
 
-// coalesce appends m, unless one of ms can say it too.
+// coalesce merges m into a message of ms if possible, and otherwise appends m.
 func coalesce(ms []Message, m Message) []Message {
 	for k := range ms {
 		if ms[k].merge(&m) {
@@ -254,9 +256,10 @@ func coalesce(ms []Message, m Message) []Message {
 	return append(ms, m)
 }
 
-// merge makes a message that waits for the disk say what a later one says, if both are
-// acknowledgements to one leader, or echoes of its rounds: one write, one answer. So
-// what waits for a disk that hangs doesn't grow with each heartbeat.
+// merge folds later into m, a message that waits for the disk, and reports whether that was
+// possible. Two messages can be merged if they have the same recipient and term, and both are
+// acknowledgements of entries or both are heartbeat responses. Merging keeps the waiting messages
+// from growing with every heartbeat while the disk is stalled.
 func (m *Message) merge(later *Message) bool {
 	if m.Type != later.Type || m.To != later.To || m.Term != later.Term {
 		return false
@@ -272,7 +275,8 @@ func (m *Message) merge(later *Message) bool {
 	return true
 }
 
-// evictApplied lets durable entries leave memory, the applied ones first.
+// evictApplied evicts durable entries from memory as the limits require, starting with applied
+// entries.
 func (n *Node) evictApplied() {
 	n.log.tail.evict(min(n.applier.applied, n.writer.persisted), n.cfg.TailEntriesMax, n.cfg.TailBytesMax)
 	n.evictUnapplied()

@@ -7,14 +7,14 @@ import (
 
 // leaderState is the state that only a leader has.
 type leaderState struct {
-	noop     Index       // the entry that opened the term
-	progress []*progress // all members but this one, by ID
-	dirty    bool        // there may be something to replicate
-	ticks    int         // since the election
+	noop     Index       // index of the no-op entry that began this term
+	progress []*progress // one per peer, sorted by ID
+	dirty    bool        // whether the next Output must check for anything to replicate
+	ticks    int         // ticks since this member became leader
 
 	heartbeatElapsed int
-	round            uint64 // the last quorum round begun, from 1 in each term
-	uncommittedBytes int    // payload above commit
+	round            uint64 // the latest heartbeat round, numbered from 1 in each term
+	uncommittedBytes int    // payload size of the entries after the commit index
 
 	transferee      NodeID
 	transferElapsed int
@@ -26,7 +26,7 @@ func newLeaderState(noop Index) *leaderState {
 	return &leaderState{noop: noop, dirty: true}
 }
 
-// find returns the progress of a member; nil if there is none.
+// find returns the progress of the given member, or nil if there is none.
 func (l *leaderState) find(id NodeID) *progress {
 	k, ok := l.search(id)
 	if !ok {
@@ -40,44 +40,45 @@ func (l *leaderState) search(id NodeID) (int, bool) {
 	return k, k < len(l.progress) && l.progress[k].id == id
 }
 
-// progress is what a leader knows of another member.
+// progress is the leader's replication state for one follower. match and next are the paper's
+// matchIndex and nextIndex.
 //
 // Invariants:
-//  1. match < next; match never falls for one incarnation within a term.
-//  2. The member's log equals the leader's up to match, durably.
-//  3. Probe: at most one message unanswered (paused). Replicate: next is
-//     optimistic, inflight lists what was sent above match.
+//  1. match < next. For one incarnation of the follower, match never decreases within a term.
+//  2. Up to match, the follower's log is durable and identical to the leader's.
+//  3. In state Probe, the leader sends one AppendEntries and then pauses. In state Replicate, next
+//     advances as entries are sent, and inflight lists the unacknowledged messages.
 type progress struct {
 	id          NodeID
-	incarnation Incarnation // bound one, 0 if not bound
+	incarnation Incarnation // as recorded in the configuration, or 0
 	voter       bool
 
-	departing   bool   // no longer in the configuration; see syncProgress
-	departAt    Index  // the configuration without it
-	departRound uint64 // the heartbeat round that carried that commit to it, 0 until then
+	departing   bool   // the member was removed, but still receives the log (see syncProgress)
+	departAt    Index  // index of the configuration that removed the member
+	departRound uint64 // first heartbeat round that told the member of that commit, or 0
 	departTicks int
 
 	state         ProgressState
 	match, next   Index
-	paused        bool // Probe: wait for an answer
+	paused        bool // in state Probe: a probe is awaiting its response
 	loading       LoadRequest
 	commitSent    Index // highest commit index sent with AppendEntries
-	lazyCommit    bool  // as it said last (lazy_commit.go)
-	readIndex     Index // a read of the member waits for this commit
-	stalledTicks  int   // ticks without an acknowledgement while something is in flight
-	snapshot      Index // SnapshotTransfer: delivered up to here, 0 until then
-	snapshotTicks int   // ticks since it was delivered
+	lazyCommit    bool  // the follower accepts delayed commit index updates (lazy_commit.go)
+	readIndex     Index // the follower has a read that waits for this index to be committed
+	stalledTicks  int   // ticks for which entries have been in flight without match advancing
+	snapshot      Index // in state SnapshotTransfer: the delivered snapshot's last index, or 0
+	snapshotTicks int   // ticks since the snapshot was delivered
 
 	inflight      []inflightAppend
 	inflightBytes int
 
-	silentTicks int    // ticks since a message of the member last came
-	activeTicks int    // ticks for which it has been active without a break
-	heard       bool   // a message of it has come in this term
-	noRoom      bool   // its disk is nearly full, as its last HeartbeatReply said
-	sentRound   uint64 // last round whose echo it was asked for
-	ackedRound  uint64 // highest round it has acknowledged
-	ackOrder    int    // how many had done so before
+	silentTicks int    // ticks since the follower's last response
+	activeTicks int    // ticks for which the follower has been continuously active
+	heard       bool   // the follower has responded in this term
+	noRoom      bool   // the follower's last HeartbeatReply reported a nearly full disk
+	sentRound   uint64 // latest heartbeat round sent to the follower
+	ackedRound  uint64 // latest heartbeat round that the follower has acknowledged
+	ackOrder    int    // number of followers that acknowledged ackedRound before this follower
 }
 
 // inflightAppend is one AppendEntries that isn't acknowledged yet.
@@ -98,25 +99,25 @@ func (p *progress) tick(electionTicks int) {
 	}
 }
 
-// active reports whether a message of the member came within an election timeout, or
-// replication to it began within one.
+// active reports whether the follower has responded within the last election timeout. A follower
+// also counts as active for the first election timeout after the leader begins tracking it.
 func (p *progress) active(electionTicks int) bool { return p.silentTicks < electionTicks }
 
 func (p *progress) heardFrom() { p.silentTicks, p.heard = 0, true }
 
-// probe goes back to one message at a time, from next on.
+// probe switches to state Probe, and sets the next index to next, but at least to match+1.
 func (p *progress) probe(next Index) {
 	p.state, p.next, p.paused = Probe, max(next, p.match+1), false
 	p.inflight, p.inflightBytes, p.stalledTicks, p.snapshot = nil, 0, 0, 0
 }
 
-// startPipeline starts optimistic replication after match.
+// startPipeline switches to state Replicate, starting with the entry after match.
 func (p *progress) startPipeline() {
 	p.probe(p.match + 1)
 	p.state = Replicate
 }
 
-// sent notes a message with entries up to last.
+// sent records a pipelined AppendEntries whose last entry has index last.
 func (p *progress) sent(last Index, bytes int) {
 	if len(p.inflight) == 0 {
 		p.stalledTicks = 0
@@ -126,12 +127,13 @@ func (p *progress) sent(last Index, bytes int) {
 	p.next = last + 1
 }
 
-// full reports whether the pipeline takes no more.
+// full reports whether the messages in flight have reached a flow control limit.
 func (p *progress) full(c *Config) bool {
 	return len(p.inflight) >= c.InflightMessagesMax || p.inflightBytes >= c.InflightBytesMax
 }
 
-// acknowledge notes that everything up to match arrived.
+// acknowledge records that the follower's log matches up to index match, and releases the messages
+// in flight that this acknowledgement covers.
 func (p *progress) acknowledge(match Index) {
 	if match > p.match {
 		p.stalledTicks = 0
@@ -146,10 +148,10 @@ func (p *progress) acknowledge(match Index) {
 	p.inflight = p.inflight[k:]
 }
 
-// syncProgress follows a change of the configuration. A member that was removed
-// gets the log until it has acknowledged the configuration without it and the
-// commit of that, or for two election timeouts. Otherwise it would never learn why
-// no member sends it anything.
+// syncProgress updates the leader's progress records after a configuration change. A removed member
+// keeps receiving the log until it has learned that its removal is committed, or for at most two
+// election timeouts (see dropDeparted). Otherwise the member would never find out that it was
+// removed.
 func (n *Node) syncProgress() {
 	c := n.config()
 	for _, m := range c.Members {
@@ -168,9 +170,9 @@ func (n *Node) syncProgress() {
 	n.leaderState.dirty = true
 }
 
-// syncMember makes or updates the progress of one member. Another incarnation,
-// or a member that left and is back, starts from nothing: its disk need not hold
-// what the old one acknowledged.
+// syncMember creates or updates the progress of one member. The progress is reset if the member has
+// a new incarnation, or was removed and added again, because its disk may then lack entries that
+// were acknowledged earlier.
 func (n *Node) syncMember(m Member) {
 	l := n.leaderState
 	k, ok := l.search(m.ID)
@@ -187,8 +189,8 @@ func (n *Node) syncMember(m Member) {
 	l.progress = slices.Insert(l.progress, k, p)
 }
 
-// matchOf returns up to where a member holds this log durably: nothing if its
-// disk has forgotten.
+// matchOf returns the index up to which a member counts toward committing entries: its acknowledged
+// index, or 0 if its disk is known to have been rolled back.
 func (n *Node) matchOf(id NodeID) Index {
 	if n.peerMarks.rolledBack(id) {
 		return 0
@@ -196,7 +198,8 @@ func (n *Node) matchOf(id NodeID) Index {
 	return n.acknowledgedBy(id)
 }
 
-// acknowledgedBy returns up to where a member has once held this log durably.
+// acknowledgedBy returns the highest index up to which a member has reported the leader's log as
+// durable. The member may be the leader itself.
 func (n *Node) acknowledgedBy(id NodeID) Index {
 	if id == n.cfg.ID {
 		return n.writer.persisted // the leader's own entries count only once they are durable
@@ -207,8 +210,9 @@ func (n *Node) acknowledgedBy(id NodeID) Index {
 	return 0
 }
 
-// mostUpToDate returns the incoming voter that has been heard of, fits and holds most of the
-// log, the lowest id among equals; nil if there is none.
+// mostUpToDate returns the voter with the highest match index among those that have responded in
+// this term and satisfy fits, or nil if there is none. Ties go to the lowest ID. In a joint
+// configuration, only the new voters are considered.
 func (l *leaderState) mostUpToDate(c *Configuration, fits func(*progress) bool) *progress {
 	var best *progress
 	for _, p := range l.progress {

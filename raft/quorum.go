@@ -2,21 +2,24 @@ package raft
 
 import "slices"
 
-// noVoters is the index that an empty majority holds: any.
+// noVoters is the result of majority for an empty set of voters. It is the maximum index, so that
+// an empty set never limits the quorum index.
 const noVoters = ^Index(0)
 
-// quorumIndex returns the highest index that a quorum holds: a majority of the
-// incoming voters and, in a joint configuration, one of the outgoing (§6).
+// quorumIndex returns the highest index that a quorum has reached, given each member's match index.
+// A quorum is a majority of the voters and, in a joint configuration, also a majority of the old
+// voters (Raft §6).
 func (c *Configuration) quorumIndex(match func(NodeID) Index) Index {
 	in := c.majority(match, func(m *Member) bool { return m.Voter })
 	out := c.majority(match, func(m *Member) bool { return m.OldVoter })
 	if in == noVoters && out == noVoters {
-		return 0 // no configuration yet: nothing is ever decided
+		return 0 // an empty configuration has no quorum
 	}
 	return min(in, out)
 }
 
-// majority returns the n/2+1-th highest match among the voters of one side.
+// majority returns the highest index that a majority of the members selected by side has reached,
+// or noVoters if side selects none. Among n members, that is the (n/2+1)-th highest match index.
 func (c *Configuration) majority(match func(NodeID) Index, side func(*Member) bool) Index {
 	var space [16]Index
 	v := space[:0]
@@ -32,7 +35,7 @@ func (c *Configuration) majority(match func(NodeID) Index, side func(*Member) bo
 	return v[len(v)-(len(v)/2+1)]
 }
 
-// Quorum reports whether the members for which yes returns true can decide alone.
+// Quorum reports whether the members for which yes returns true form a quorum.
 func (c *Configuration) Quorum(yes func(NodeID) bool) bool { return c.quorum(yes) }
 
 // quorum reports whether the members for which yes returns true are a quorum.

@@ -1,27 +1,27 @@
 package raft
 
-// Linearizable reads without a log entry (thesis §6.4). One round answers all
-// reads that wait when it begins:
+// This file implements ReadIndex, which serves linearizable reads without a log entry (thesis
+// §6.4). One round of heartbeats confirms all reads that were waiting when the round began:
 //
-//	reads come in ─▶ collecting ─▶ round begins: index = commit, heartbeats with
-//	                               the round's number ─▶ a quorum echoes it ─▶
-//	                               all are answered with index
+//  1. The leader records its commit index as the read index, and sends heartbeats that carry a new
+//     round number.
+//  2. A quorum acknowledges the round.
+//  3. The leader returns the read index for every read of the round.
 //
-// An echo of round r proves that the sender followed this leader when r or
-// something later was sent, so it counts for r and earlier rounds only. Reads
-// that come while a round is under way wait for the next one: their answer must
-// not rest on an echo that may be older than they are.
+// An acknowledgement of round r proves that the follower still recognized this leader after round r
+// began. It therefore confirms round r and earlier rounds, but no later round. A read that arrives
+// during a round must wait for the next round, because the current round's acknowledgements may
+// have been sent before the read began.
 //
-// The question of another member is an echo, too: its sender followed this leader after
-// the read had come. Where the two are a quorum, as in a cluster of three, that is the answer:
-//
-//	read comes to n2 ─▶ ReadIndex ─▶ n1, the leader: ReadIndexReply, index = commit
+// A ReadIndex request from a follower also counts as that follower's confirmation, because the
+// follower sent it in the leader's term after the read began. If the follower and the leader form a
+// quorum, as in a cluster of three, the leader responds immediately with its commit index.
 
-// reads is what every member keeps: its own questions.
+// reads holds the reads that originate on this member, in any role.
 type reads struct {
 	seq       uint64
-	next      ReadID          // handed out and not yet asked; zero: none
-	forwarded []forwardedRead // sent to the leader
+	next      ReadID          // returned by ReadIndex, but not yet forwarded or in a round; or zero
+	forwarded []forwardedRead // sent to the leader and awaiting a response
 }
 
 type forwardedRead struct {
@@ -29,14 +29,14 @@ type forwardedRead struct {
 	ticks int
 }
 
-// leaderReads is what a leader keeps: the questions of all members.
+// leaderReads holds the reads that the leader has yet to confirm.
 type leaderReads struct {
-	waiting []remoteRead // of other members; the leader's own is reads.next
+	waiting []remoteRead // peers' reads for the next round; the leader's own read is reads.next
 	current readRound
 }
 
-// remoteReadsMax bounds the questions of others that wait for a round. A member whose
-// question is refused asks again.
+// remoteReadsMax bounds the number of peers' reads that wait for the next round. The leader rejects
+// further requests, and the peers retry.
 const remoteReadsMax = 4096
 
 type remoteRead struct {
@@ -44,18 +44,19 @@ type remoteRead struct {
 	id   ReadID
 }
 
-// readRound is the round under way; number 0: none.
+// readRound is the heartbeat round in progress and the reads that it will confirm. number is 0 if
+// no such round is in progress.
 type readRound struct {
 	number uint64
 	index  Index
 	local  ReadID
 	remote []remoteRead
-	ticks  int // since it began
+	ticks  int // ticks since the round began
 }
 
-// ReadIndex begins a linearizable read, or joins one that has not begun yet
-// (then it returns the same id). The answer comes in Output.Reads. Every call
-// after an answer or an error gets an id that was never used before.
+// ReadIndex requests a read index for a linearizable read. The result appears in Output.Reads under
+// the returned ID. Calls share an ID until the Node starts to confirm the request. An ID is never
+// reused after that, even if the request fails.
 //
 // Errors: ErrNoLeader.
 func (n *Node) ReadIndex() (ReadID, error) {
@@ -70,7 +71,8 @@ func (n *Node) ReadIndex() (ReadID, error) {
 	return r.next, nil
 }
 
-// readsWaiting reports whether Output would send or answer a question.
+// readsWaiting reports whether the next Output would forward a read to the leader or, on the
+// leader, start a read round.
 func (n *Node) readsWaiting() bool {
 	if n.role != Leader {
 		return n.reads.next != ReadID{}
@@ -80,7 +82,7 @@ func (n *Node) readsWaiting() bool {
 		(n.reads.next != ReadID{} || len(l.reads.waiting) > 0)
 }
 
-// forwardReads forwards this member's question to its leader.
+// forwardReads sends this member's waiting read to the leader.
 func (n *Node) forwardReads() {
 	r := &n.reads
 	if n.role == Leader || !n.readsWaiting() {
@@ -91,9 +93,9 @@ func (n *Node) forwardReads() {
 	r.next = ReadID{}
 }
 
-// startReadRound begins a round for all that wait. Not before an entry of this
-// term is committed: until then the leader doesn't know the commit index
-// (thesis §6.4 step 1; etcd #7331).
+// startReadRound starts a heartbeat round for all waiting reads, unless a read round is in
+// progress. No round starts before the leader has committed an entry in its term, because until
+// then its commit index may be stale (thesis §6.4 step 1; etcd #7331).
 func (n *Node) startReadRound() {
 	if !n.readsWaiting() {
 		return
@@ -107,7 +109,7 @@ func (n *Node) startReadRound() {
 	n.confirmReads()
 }
 
-// confirmReads answers the round under way if a quorum has echoed it.
+// confirmReads completes the reads of the current round if a quorum has acknowledged the round.
 func (n *Node) confirmReads() {
 	f := &n.leaderState.reads.current
 	if f.number == 0 || !n.config().quorum(n.confirmedRound) {
@@ -122,8 +124,9 @@ func (n *Node) confirmReads() {
 	*f = readRound{}
 }
 
-// respondToRead tells another member up to where it has to apply before it reads. That it is
-// committed so far the member hears at once, if it hasn't.
+// respondToRead sends a peer its read index. The peer cannot serve the read until it knows that
+// this index is committed, so the leader also schedules a commit index update, even if the peer
+// accepts delayed updates (lazy_commit.go).
 func (n *Node) respondToRead(r remoteRead, index Index) {
 	n.send(Message{Type: ReadIndexReply, To: r.from, Read: r.id, Commit: index})
 	if p := n.leaderState.find(r.from); p != nil {
@@ -131,17 +134,20 @@ func (n *Node) respondToRead(r remoteRead, index Index) {
 	}
 }
 
-// tickOverdue reports, once, whether those who were asked take long: one may be gone, so now all
-// have to be asked. The echo of a later round counts as well.
+// tickOverdue advances the round's timer, and returns true on the one tick at which the round
+// becomes overdue. The round was sent only to a quorum, of which a member may be down, so the
+// caller then sends a heartbeat to all members. Acknowledgements of that later round confirm this
+// round too.
 func (r *readRound) tickOverdue() bool {
 	if r.number == 0 {
 		return false
 	}
 	r.ticks++
-	return r.ticks == 2 // the first may come at once
+	return r.ticks == 2 // the first tick may come immediately after the round began
 }
 
-// confirmedRound reports whether a member still followed when the round had begun.
+// confirmedRound reports whether a member has acknowledged the current read round or a later round.
+// The leader itself always counts.
 func (n *Node) confirmedRound(id NodeID) bool {
 	if id == n.cfg.ID {
 		return true
@@ -150,7 +156,9 @@ func (n *Node) confirmedRound(id NodeID) bool {
 	return p != nil && p.ackedRound >= n.leaderState.reads.current.number
 }
 
-// onReadIndex takes the question of another member, a learner's too.
+// onReadIndex handles a ReadIndex request from a follower or learner. It responds immediately if
+// the leader has committed an entry in its term and forms a quorum with the sender. Otherwise it
+// queues the read for the next round.
 func (n *Node) onReadIndex(m *Message) {
 	l := n.leaderState
 	asks := func(id NodeID) bool { return id == n.cfg.ID || id == m.From }
@@ -166,14 +174,13 @@ func (n *Node) onReadIndex(m *Message) {
 	l.reads.waiting = append(l.reads.waiting, remoteRead{m.From, m.Read})
 }
 
-// onReadIndexNotLeader refuses the question of a member that takes this one for the
-// leader.
+// onReadIndexNotLeader rejects a ReadIndex request, because this member is not the leader.
 func (n *Node) onReadIndexNotLeader(m *Message) {
 	n.drop(m, ReasonLeaderChanged)
 	n.sendInTerm(Message{Type: ReadIndexReply, To: m.From, Read: m.Read, Reject: true})
 }
 
-// onReadIndexReply answers this member's own question.
+// onReadIndexReply completes a read that this member forwarded to the leader.
 func (n *Node) onReadIndexReply(m *Message) {
 	for k, a := range n.reads.forwarded {
 		if a.id != m.Read || m.From != n.leader {
@@ -190,7 +197,8 @@ func (n *Node) onReadIndexReply(m *Message) {
 	n.drop(m, ReasonStale)
 }
 
-// tickReads gives up on questions without an answer: a message was lost.
+// tickReads fails the forwarded reads that have timed out, typically because the request or the
+// response was lost.
 func (n *Node) tickReads() {
 	r := &n.reads
 	for k := range r.forwarded {
@@ -202,7 +210,7 @@ func (n *Node) tickReads() {
 	}
 }
 
-// failForwardedReads gives up on all questions to a leader that is no longer.
+// failForwardedReads fails this member's forwarded and waiting reads after a change of leader.
 func (n *Node) failForwardedReads(err error) {
 	r := &n.reads
 	for _, a := range r.forwarded {
@@ -214,8 +222,8 @@ func (n *Node) failForwardedReads(err error) {
 	r.forwarded, r.next = nil, ReadID{}
 }
 
-// failLeaderReads gives up on the questions of all members: this one no longer
-// leads, so an echo would prove nothing.
+// failLeaderReads fails the reads of the current round and the peers' waiting reads when the leader
+// steps down, because it can no longer confirm them.
 func (n *Node) failLeaderReads() {
 	f := &n.leaderState.reads.current
 	if (f.local != ReadID{}) {

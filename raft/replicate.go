@@ -41,7 +41,7 @@ func (n *Node) appendOwn(t EntryType, data []byte) EntryID {
 	return e.ID()
 }
 
-// replicate sends every member what it may be sent now.
+// replicate sends pending entries and commit index updates to all followers.
 func (n *Node) replicate() {
 	if !n.leaderState.dirty {
 		return
@@ -86,7 +86,7 @@ func (n *Node) sendNext(p *progress) bool {
 		n.out.Load = append(n.out.Load, p.loading)
 		return false
 	default:
-		n.sendAppend(p, tail.validTo(p.next, n.log.last(), n.cfg.MessageEntriesMax, n.cfg.MessageBytesMax))
+		n.sendAppend(p, tail.upTo(p.next, n.log.last(), n.cfg.MessageEntriesMax, n.cfg.MessageBytesMax))
 	}
 	return true
 }
@@ -107,7 +107,8 @@ func (n *Node) sendAppend(p *progress, es []Entry) {
 	}
 }
 
-// loadedForPeer sends entries that the driver read, if they are still wanted.
+// loadedForPeer sends a follower the entries that the driver loaded from disk, if the follower
+// still needs them.
 func (n *Node) loadedForPeer(l Loaded) {
 	p := n.leaderState.find(l.Request.Member)
 	if p == nil || p.loading != l.Request {
@@ -125,7 +126,8 @@ func (n *Node) loadedForPeer(l Loaded) {
 	}
 }
 
-// tickLeader measures time for everything a leader waits for.
+// tickLeader advances the leader's timers: CheckQuorum, heartbeats, leadership transfer, snapshot
+// transfers and read rounds.
 func (n *Node) tickLeader() {
 	l := n.leaderState
 	l.ticks++
@@ -134,15 +136,15 @@ func (n *Node) tickLeader() {
 		n.sendCommit(p)
 	}
 	if !n.quorumActive() && !n.omitted.checkQuorum {
-		// Heartbeats that reach a part of the cluster would keep that part from
-		// electing a leader that can work (openraft #2080).
+		// Step down. Otherwise this leader's heartbeats could keep the members that they still
+		// reach from electing a leader that has a quorum (openraft #2080).
 		n.becomeFollower(n.term, 0, ReasonQuorumLost, 0)
 		return
 	}
 	n.tickTransfer()
 	n.tickSnapshots()
 	n.dropDeparted()
-	n.confirmReads() // a quorum may need fewer members than when the last echo came
+	n.confirmReads() // a configuration change may have made the quorum smaller
 	late := l.reads.current.tickOverdue()
 	if l.heartbeatElapsed++; l.heartbeatElapsed >= n.cfg.HeartbeatTicks {
 		l.heartbeatElapsed = 0
@@ -154,8 +156,8 @@ func (n *Node) tickLeader() {
 	}
 }
 
-// quorumActive is CheckQuorum (thesis §6.2): it reports whether messages of a quorum
-// still reach the leader.
+// quorumActive implements CheckQuorum (thesis §6.2). It reports whether a quorum has responded to
+// the leader within the last election timeout.
 func (n *Node) quorumActive() bool {
 	if n.cfg.DisableCheckQuorum {
 		return true
@@ -169,23 +171,24 @@ func (n *Node) quorumActive() bool {
 	})
 }
 
-// probeStalled asks members that acknowledge nothing whether they have what was
-// sent: the end of a pipeline can be lost, and nothing that follows shows the gap.
+// probeStalled sends an empty AppendEntries to each follower whose entries in flight have gone
+// unacknowledged for a heartbeat interval. If the last messages of a pipeline are lost, no later
+// message would otherwise reveal the gap.
 func (n *Node) probeStalled() {
 	for _, p := range n.leaderState.progress {
 		switch {
 		case p.state != Replicate || p.stalledTicks < n.cfg.HeartbeatTicks:
 		case p.next >= n.log.first():
 			n.sendAppend(p, nil)
-		default: // the question itself is compacted away
+		default: // the preceding entry is compacted, so its term is unknown
 			p.probe(p.match + 1)
 			n.leaderState.dirty = true
 		}
 	}
 }
 
-// dropDeparted ends replication to removed members once they have acknowledged their
-// removal, or too much time has passed.
+// dropDeparted stops replicating to a removed member once that member has acknowledged a heartbeat
+// that commits its removal, or after two election timeouts.
 func (n *Node) dropDeparted() {
 	n.leaderState.progress = slices.DeleteFunc(n.leaderState.progress, func(p *progress) bool {
 		if !p.departing {
@@ -206,7 +209,7 @@ func (n *Node) dropDeparted() {
 	})
 }
 
-// onAppendEntriesReply moves the member's progress.
+// onAppendEntriesReply updates a follower's progress from its acknowledgement or rejection.
 func (n *Node) onAppendEntriesReply(m *Message) {
 	p := n.leaderState.find(m.From)
 	switch {
@@ -244,11 +247,11 @@ func (n *Node) onAcknowledged(p *progress, m *Message) {
 	n.advanceLeaderCommit()
 }
 
-// onRejected goes back to where the logs may still agree. The follower's hint
-// is its last entry at or before Prev whose term is not above Prev's; the
-// leader looks for its own last entry not above that. So a whole term is
-// skipped per round trip, on either side, instead of an entry (Raft §5.3's
-// optimisation).
+// onRejected moves the follower's next index back to where the logs may still match. The follower's
+// hint is its last entry whose index and term do not exceed those of the rejected preceding entry.
+// The leader in turn finds its own last entry whose index and term do not exceed the hint's. Each
+// round trip thus skips a whole term in either log, rather than one entry. This is a variant of the
+// optimization at the end of Raft §5.3.
 func (n *Node) onRejected(p *progress, m *Message) {
 	prev := m.RejectedPrev.Index
 	stale := p.state == SnapshotTransfer || prev <= p.match || prev > n.log.last() ||
@@ -259,15 +262,16 @@ func (n *Node) onRejected(p *progress, m *Message) {
 	}
 	below := min(m.Hint.Index, prev-1)
 	agree := n.log.terms.highest(below, m.Hint.Term)
-	// Where the log's start itself was refused, next falls below it: a snapshot.
+	// If the logs diverge in the compacted prefix, next falls below the first index, and the
+	// follower is sent a snapshot.
 	p.probe(min(agree.Index, below) + 1)
 	p.loading = LoadRequest{}
 	n.event(EventMatchLost, ReasonRejected, p.id, p.next-1)
 	n.leaderState.dirty = true
 }
 
-// PeerUnreachable is called when messages to a member were lost. The leader goes back
-// to one message at a time with it.
+// PeerUnreachable reports that messages to a member were lost. The leader stops pipelining to that
+// member, and probes from its match index.
 func (n *Node) PeerUnreachable(id NodeID) {
 	if n.role != Leader {
 		return

@@ -5,49 +5,52 @@ import (
 	"sort"
 )
 
-// Life is one run of a member's process. Every message tells of which one it
-// is, and of what the disk held when it began: so any single message lets its
-// receiver see that the disk was exchanged for an older copy of itself.
+// Life identifies one run of a member's process, from start to exit, and records the durable term
+// and last index that the process found at startup. Every message carries its sender's Life. From
+// any single message, a peer can therefore detect that the sender's disk was rolled back, that is,
+// replaced with an older copy.
 //
-// A Life without a Nonce is not told: of messages that the own driver makes.
+// Nonce is zero in messages that the local driver creates. Such messages are not checked.
 type Life struct {
-	// Boot counts the member's starts, from 1; it is durable before anything is sent.
+	// Boot counts the member's starts, from 1. The driver persists it before sending any message.
 	Boot uint64
-	// Nonce is drawn at random at the start. The copy of a disk counts its
-	// starts from where it was taken, so two lives may share a Boot, not this.
+	// Nonce is chosen at random at startup. A rolled-back disk repeats boot numbers, so two runs
+	// can have the same Boot, but they have different nonces.
 	Nonce uint64
-	// Term and Last are the durable term and last index at the start.
+	// Term and Last are the durable term and last log index at startup.
 	Term Term
 	Last Index
 }
 
-// PeerMark is the highest position that was heard of a member. All that it has
-// promised rests on that position: what it is before any later life begins, its
-// disk must hold, or it has forgotten promises and must not count
-// (docs/log-format.md, recovery step 11).
+// PeerMark is a high-water mark of a peer's durable state: the highest term and log index that the
+// peer has reported as durable. The peer's votes and acknowledgements depend on that state. If the
+// peer later starts with less, its disk has lost data, and the peer must not count toward any
+// quorum (docs/log-format.md, recovery step 11).
 type PeerMark struct {
 	ID          NodeID
 	Incarnation Incarnation
-	// Boot and Nonce name the member's last life. Nonce 0: it was found to have
-	// forgotten, and no life of this incarnation counts any more.
+	// Boot and Nonce identify the peer's latest known run (see [Life]). A Nonce of 0 means that a
+	// rollback was detected, after which every run of this incarnation is rejected.
 	Boot, Nonce uint64
-	// Term is the highest that was durable there, Match what was acknowledged in it.
+	// Term is the highest term known to be durable on the peer. Match is the highest index that the
+	// peer reported as durable in that term.
 	Term  Term
 	Match Index
 }
 
-// provesRollback tells whether a life that began after what the mark tells of lacks
-// some of it. Within a term a member's log is only ever cut where the term's
-// leader disagrees, never below what it acknowledged to that leader; so the
-// indexes of equal terms can be compared, and no others.
+// provesRollback reports whether l, a run that began after the mark was recorded, started with less
+// durable state than the mark shows. Indexes are compared only if the terms are equal. Within a
+// term, a member never truncates entries that it has acknowledged to that term's leader, but the
+// leader of a later term may legitimately shorten its log.
 func (p *PeerMark) provesRollback(l Life) bool {
 	return l.Term < p.Term || l.Term == p.Term && l.Last < p.Match
 }
 
-// marks is what a member remembers of the others, by ID.
+// peerMarks holds one PeerMark per peer, sorted by ID.
 type peerMarks struct {
 	list []PeerMark
-	// turns counts the changes that must not be lost, moves all of them.
+	// changes counts all modifications of list, and urgentChanges counts those that the driver
+	// should persist immediately (see Node.PeerMarks).
 	urgentChanges, changes uint64
 }
 
@@ -63,7 +66,7 @@ func (s *peerMarks) find(id NodeID) *PeerMark {
 	return nil
 }
 
-// rolledBack tells whether the member was found to have forgotten.
+// rolledBack reports whether the peer's disk is known to have been rolled back.
 func (s *peerMarks) rolledBack(id NodeID) bool {
 	p := s.find(id)
 	return p != nil && p.Nonce == 0
@@ -76,8 +79,8 @@ func (s *peerMarks) drop(id NodeID) {
 	}
 }
 
-// load takes what was remembered before this start. The own row, if any, tells
-// of what others remembered; it is the driver's.
+// load restores the marks that were persisted before this start. It skips a mark for this member
+// itself, which the driver stores to record that a peer has rejected this disk.
 func (s *peerMarks) load(stored []PeerMark, own NodeID) {
 	for _, p := range stored {
 		if p.ID == own {
@@ -89,10 +92,13 @@ func (s *peerMarks) load(stored []PeerMark, own NodeID) {
 	}
 }
 
-// checkLife tells whether a message comes from a life of its sender that counts,
-// and remembers what it tells. The sender is genuine. An earlier life's message
-// may only be late, so it proves nothing; two lives of one count, or a later one
-// that began with less than was heard before, prove that the disk is an old copy.
+// checkLife compares the sender's [Life] with the [PeerMark] recorded for the sender, updates the
+// mark, and reports whether to accept the message. The caller has already verified the sender's
+// incarnation.
+//
+// Either of two observations proves that the sender's disk was rolled back: two runs with the same
+// boot number, or a later run that started with less durable state than the mark shows. A message
+// from an earlier run is rejected too, but it proves nothing, because it may merely be delayed.
 func (n *Node) checkLife(m *Message) bool {
 	if m.Life.Nonce == 0 {
 		return true
@@ -125,9 +131,12 @@ func (n *Node) checkLife(m *Message) bool {
 	return true
 }
 
-// observe raises a mark by what a message says to be durable: its term, save where
-// that is one that nobody has begun, and what it acknowledges. A leader acknowledges nothing, so it
-// reports its durable index. The entries that it sends prove nothing: a power cut may lose them.
+// observe raises the sender's mark to the term and index that m proves durable on the sender.
+//
+// Pre-vote requests and grants prove nothing, because their term is only proposed. A follower's
+// acknowledgement proves its match index. A leader sends no acknowledgements, so it reports its own
+// durable index in m.Match. The entries that a leader sends prove nothing, because it sends them
+// before they are durable.
 func (s *peerMarks) observe(p *PeerMark, m *Message) {
 	switch {
 	case m.Type == RequestPreVote, m.Type == RequestPreVoteReply && !m.Reject:
@@ -154,8 +163,9 @@ func (s *peerMarks) noteUrgentChange() {
 	s.changes++
 }
 
-// prunePeerMarks forgets members that left: under its id another disk may come. A change that
-// isn't committed may be rolled back, and what was known of the member still holds then.
+// prunePeerMarks discards the marks of removed members, whose IDs may be reused with new disks. It
+// keeps a mark until the removal is committed, because an uncommitted removal can still be
+// truncated.
 func (n *Node) prunePeerMarks() {
 	before := len(n.peerMarks.list)
 	n.peerMarks.list = slices.DeleteFunc(n.peerMarks.list, func(p PeerMark) bool { return !n.configs.containsMember(p.ID, n.log.commit) })
@@ -164,20 +174,21 @@ func (n *Node) prunePeerMarks() {
 	}
 }
 
-// PeerMarks is what this member remembers of the others, for its disk. turns and
-// moves are counters: where turns grew it should be made durable soon (a boot, a
-// term, a verdict), else moves tells whether there is anything new.
+// PeerMarks returns the high-water marks of the peers' durable state, which the driver persists and
+// passes back in DiskState.Peers. The two counters tell the driver when to write. changes increases
+// with every modification. urgentChanges increases with modifications that should be persisted
+// immediately, such as a peer's restart, a new term or a detected rollback.
 func (n *Node) PeerMarks() (list []PeerMark, urgentChanges, changes uint64) {
 	return slices.Clone(n.peerMarks.list), n.peerMarks.urgentChanges, n.peerMarks.changes
 }
 
-// MarksMoved is PeerMarks without the list.
+// MarksMoved returns the change counters of [Node.PeerMarks] without copying the list.
 func (n *Node) MarksMoved() (urgentChanges, changes uint64) {
 	return n.peerMarks.urgentChanges, n.peerMarks.changes
 }
 
-// Announce tells a member, or all with 0, of this life: whoever hears of it
-// will know a later start of an older copy of this disk.
+// Announce sends this member's [Life] to the member to, or to all members if to is 0. A peer that
+// has recorded the Life can detect a later start from an older copy of this member's disk.
 func (n *Node) Announce(to NodeID) {
 	if n.life.Nonce == 0 || n.halted() {
 		return
@@ -189,25 +200,27 @@ func (n *Node) Announce(to NodeID) {
 	}
 }
 
-// Fence tells a member that a life of it does not count.
+// Fence is the payload of a Disown message, which tells a member that the sender rejects one run of
+// that member's process.
 type Fence struct {
-	// Nonce is that of the life.
+	// Nonce identifies the rejected run (see [Life]).
 	Nonce uint64
-	// Mark is what is remembered of the member.
+	// Mark is the sender's record of the rejected member.
 	Mark PeerMark
 }
 
-// disown refuses a message of a life that doesn't count, and says so. Its
-// sender may be long gone (the message was late); then the answer meets a life
-// with another nonce and is dropped.
+// disown drops a message that failed checkLife, and responds with Disown. If the message was merely
+// delayed from an earlier run, the peer's current process has a different nonce and ignores the
+// response.
 func (n *Node) disown(m *Message) {
 	n.drop(m, ReasonForgotten)
 	n.sendInTerm(Message{Type: Disown, To: m.From, Fence: &Fence{Nonce: m.Life.Nonce, Mark: *n.peerMarks.find(m.From)}})
 }
 
-// onDisown ends this member's part: a peer remembers more of it than its disk
-// holds, so it may have voted or acknowledged what it no longer knows. It
-// neither hears nor says anything from now on; the driver stops it.
+// onDisown halts this member, because a peer has evidence that this member's disk was rolled back.
+// The member may have lost votes or acknowledged entries, so it must not send or accept further
+// messages. Output.Fenced tells the driver to shut it down. A Disown for another run or disk is
+// ignored.
 func (n *Node) onDisown(m *Message) {
 	mark := m.Fence.Mark
 	if m.Fence.Nonce != n.life.Nonce || n.life.Nonce == 0 || mark.ID != n.cfg.ID || mark.Incarnation != n.cfg.Incarnation {
@@ -223,13 +236,15 @@ func (n *Node) onDisown(m *Message) {
 	n.event(EventDisowned, ReasonForgotten, m.From, mark.Match)
 }
 
-// FenceNotice tells the driver to stop this member for good.
+// FenceNotice tells the driver that this member's disk was rolled back. The driver must shut the
+// member down, and must not restart it on this state.
 type FenceNotice struct {
-	// By is who remembers more; Mark is what, Life what this member began with.
+	// By is the peer that detected the rollback, and Mark is that peer's record of this member.
+	// Life holds the state with which this member started.
 	By   NodeID
 	Mark PeerMark
 	Life Life
 }
 
-// Life returns the run of this member's process.
+// Life returns the identity of the current run of this member's process.
 func (n *Node) Life() Life { return n.life }

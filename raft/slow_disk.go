@@ -2,32 +2,43 @@ package raft
 
 import "slices"
 
-// An election needs two writes in sequence: the candidate's term and vote, then the voters'.
-// Each may take many election timeouts. These rules let the election finish, and change no
-// timeout where disks are fast:
+// This file lets elections finish on slow disks. It is an extension to Raft.
 //
-//  1. A member whose term or vote isn't durable neither campaigns nor answers pre-votes for a
-//     later term. So no new term begins while the election needs a voter that is still writing.
-//  2. A candidate whose own write was slow does the same for twice that time more. Slow disks
-//     make several candidates at once, and those could be a quorum for the next pre-vote.
-//     The wait ends when every voter has answered. A voter that is down looks like one that writes.
-//  3. A candidate that has timed out and asks for pre-votes still counts the votes of its term.
-//  4. A member that has seen or heard of a slow vote uses pre-votes until there is a leader, in
-//     spite of Config.DisablePreVote. Otherwise a member with a fast disk would raise the term
-//     before any slow voter could answer.
+// An election needs two writes in sequence: first the candidate persists its term and vote, then
+// each voter does. On a slow disk, each write may take many election timeouts, and new terms would
+// keep interrupting the election. Four rules prevent this, without changing any timeout on fast
+// disks:
 //
-// A member whose disk hangs falls silent by rule 1, and the others elect without it.
+//  1. While its term or vote is not durable, a member neither campaigns nor responds to pre-vote
+//     requests for a later term. No new term can then begin while the election needs a voter that
+//     is still writing.
+//  2. A candidate whose own write was slow keeps following rule 1 for twice the duration of that
+//     write, to give the voters time for theirs. Slow disks tend to produce several candidates at
+//     once, which could otherwise grant each other pre-votes for the next term. The wait ends early
+//     if every voter has responded. A voter that is down cannot be distinguished from a voter that
+//     is still writing.
+//  3. A candidate that has timed out and become a pre-candidate still counts late votes for its
+//     current term.
+//  4. A member that has observed a slow vote, or been warned of one, uses PreVote until a leader is
+//     elected, even if Config.DisablePreVote is set. Otherwise a member with a fast disk would
+//     raise the term before any slow voter could respond.
+//
+// If a member's disk hangs, rule 1 keeps that member silent, and the others elect a leader without
+// it.
 
-// slowVotes is what a member has seen of slow disks since it last had a leader.
+// slowVotes is the state for the slow-disk rules at the top of this file. It is reset whenever the
+// known leader changes.
 type slowVotes struct {
-	writeTicks int // for which the pending term or vote has waited for the disk
-	// waitTicks is what remains of the wait for the voters of waitTerm (rule 2).
+	writeTicks int // ticks for which the current term or vote has been waiting to become durable
+	// waitTicks is how much longer a candidate of term waitTerm waits for its voters' writes (rule
+	// 2).
 	waitTicks int
 	waitTerm  Term
-	seen      bool // rule 4
+	seen      bool // a slow vote was observed, so campaigns must use PreVote (rule 4)
 }
 
-// voterWaitMax bounds the wait of rule 2, in election timeouts.
+// voterWaitMax bounds how long a candidate waits for its voters' writes (rule 2), in election
+// timeouts.
 const voterWaitMax = 40
 
 // voteDurable reports whether the term and the vote are on this member's disk.
@@ -36,13 +47,15 @@ func (n *Node) voteDurable() bool {
 	return !due
 }
 
-// awaitsDisks reports whether the election of this term waits for a disk, this member's or a voter's.
+// awaitsDisks reports whether the current term's election is waiting for a write: either this
+// member's term and vote are not durable (rule 1), or it is giving its voters time to persist
+// theirs (rule 2).
 func (n *Node) awaitsDisks() bool {
 	return !n.voteDurable() || n.slow.waitTicks > 0 && n.slow.waitTerm == n.term
 }
 
-// tickElection advances the election timer. The timer of a member without a leader stands still
-// while the election waits for a disk.
+// tickElection advances the election timer. On a member without a leader, the timer is paused while
+// the election waits for a disk.
 func (n *Node) tickElection() {
 	switch {
 	case n.leader != 0 || !n.awaitsDisks():
@@ -54,7 +67,9 @@ func (n *Node) tickElection() {
 	}
 }
 
-// noteVoteDurable is called after a write, which may have ended the wait for term and vote.
+// noteVoteDurable is called after each completed write. If persisting the term and vote took at
+// least half an election timeout, it records the disk as slow (rule 4), and makes a candidate wait
+// for its voters' writes (rule 2).
 func (n *Node) noteVoteDurable() {
 	ticks := n.slow.writeTicks
 	if ticks == 0 || !n.voteDurable() {
@@ -70,8 +85,9 @@ func (n *Node) noteVoteDurable() {
 	}
 }
 
-// noteElectionLost ends the wait of rule 2 if every voter has answered. Otherwise a rival may still
-// win with the vote that is being written.
+// noteElectionLost stops a defeated candidate's wait for slow voters (rule 2) if every voter has
+// responded. Otherwise the wait continues, because a rival may still win with a vote that is being
+// written.
 func (n *Node) noteElectionLost() {
 	silent := func(m Member) bool {
 		return m.votes() && !slices.Contains(n.ballot.granted, m.ID) && !slices.Contains(n.ballot.refused, m.ID)
@@ -81,8 +97,10 @@ func (n *Node) noteElectionLost() {
 	}
 }
 
-// warnOfSlowVote tells the candidate of a later term that votes are slow (rule 4). The warning is
-// a refusal in the last durable term, so it needn't wait for the disk, and decides no election.
+// warnOfSlowVote warns the candidate of a later term that votes are slow to persist, so that the
+// candidate uses PreVote from now on (rule 4). The warning is a vote refusal that carries this
+// member's last durable term. It can therefore be sent without waiting for the disk, and its stale
+// term keeps it from being counted in the election.
 func (n *Node) warnOfSlowVote(m *Message) {
 	if n.cfg.DisablePreVote && (n.slow.seen || !n.voteDurable()) {
 		warning := n.fillHeader(Message{Type: RequestVoteReply, To: m.From, Reject: true})
@@ -91,8 +109,9 @@ func (n *Node) warnOfSlowVote(m *Message) {
 	}
 }
 
-// onVoteAfterTimeout counts a vote that reaches a pre-candidate which stood in this term. Its
-// log is unchanged since, because it has followed no leader.
+// onVoteAfterTimeout counts a late vote for a pre-candidate that was a candidate in the current
+// term (rule 3). The vote is still valid: the member has followed no leader since it requested the
+// vote, so its log is unchanged.
 func (n *Node) onVoteAfterTimeout(m *Message) {
 	b := n.ballot.timedOut
 	if b == nil {

@@ -1,12 +1,11 @@
 package raft
 
-// needSnapshot asks the driver to stream its snapshot to a member that needs
-// entries which the log no longer has (Raft §7). A member that does not answer
-// is left alone until it does.
+// needSnapshot asks the driver to send a snapshot to a follower that needs compacted entries (Raft
+// §7). If the follower is not responding, the transfer is postponed until it responds.
 func (n *Node) needSnapshot(p *progress) {
 	if !p.heard || !p.active(n.cfg.ElectionTicks) {
 		p.probe(p.next)
-		p.paused = true // its next echo goes on from here
+		p.paused = true // the follower's next heartbeat response resumes probing
 		return
 	}
 	n.event(EventSnapshotNeeded, ReasonCompacted, p.id, p.next)
@@ -16,9 +15,9 @@ func (n *Node) needSnapshot(p *progress) {
 	n.out.SendSnapshot = append(n.out.SendSnapshot, p.id)
 }
 
-// SnapshotSent is called at the end of an Output.SendSnapshot: the member has
-// received the file up to last, or not. The leader then waits for its
-// acknowledgement, but no longer than an election timeout.
+// SnapshotSent reports the outcome of a transfer that Output.SendSnapshot requested. ok is true if
+// the member has received the snapshot, whose last entry is last. The leader then waits up to an
+// election timeout for the member's acknowledgement.
 func (n *Node) SnapshotSent(to NodeID, last EntryID, ok bool) {
 	if n.role != Leader {
 		return
@@ -30,15 +29,16 @@ func (n *Node) SnapshotSent(to NodeID, last EntryID, ok bool) {
 	if !ok {
 		n.event(EventSnapshotFailed, ReasonNone, to, last.Index)
 		p.probe(p.match + 1)
-		p.paused = true // the next heartbeat's echo tries again
+		p.paused = true // retry after the follower's next heartbeat response
 		return
 	}
 	n.event(EventSnapshotSent, ReasonNone, to, last.Index)
 	p.snapshot, p.snapshotTicks = last.Index, 0
 }
 
-// tickSnapshots probes members that have received a snapshot but didn't
-// acknowledge it in time: the message, or the member, may be lost.
+// tickSnapshots resumes probing any follower that received a snapshot but has not acknowledged it
+// within an election timeout. The acknowledgement may have been lost, or the follower may have
+// crashed.
 func (n *Node) tickSnapshots() {
 	for _, p := range n.leaderState.progress {
 		if p.state != SnapshotTransfer || p.snapshot == 0 {
@@ -51,10 +51,9 @@ func (n *Node) tickSnapshots() {
 	}
 }
 
-// onInstallSnapshot takes a snapshot whose file the driver has received and
-// made durable. The log is replaced by its position, unless it holds that
-// position: then nothing is lost and only the commit index moves (Raft §7,
-// "retain log entries following it").
+// onInstallSnapshot handles a snapshot whose file the driver has already received and made durable.
+// If the log contains the snapshot's last entry, the log is kept and only the commit index advances
+// (Raft §7, "retain log entries following it"). Otherwise the snapshot replaces the log.
 func (n *Node) onInstallSnapshot(m *Message) {
 	if !n.heardLeader(m) {
 		return
@@ -73,8 +72,8 @@ func (n *Node) onInstallSnapshot(m *Message) {
 	n.acknowledge(m.From, max(last, n.log.commit))
 }
 
-// install replaces log and configuration by the snapshot's. The state machine
-// follows when the reset is durable (Output.Restore).
+// install discards the log, and adopts the snapshot's position and configuration. The state machine
+// is restored later, once the log reset is durable (Output.Restore).
 func (n *Node) install(meta SnapshotMeta) {
 	n.event(EventSnapshotInstalled, ReasonNone, n.leader, meta.Last.Index)
 	n.log.reset(meta.Last)

@@ -5,21 +5,24 @@ import (
 	"slices"
 )
 
-// A Stamp is a random value in a log entry. Log Matching (Raft §5.3) assumes that a term has
-// one leader, but members with reverted disks can elect a second one. So, once a cluster has a
-// lineage, each term's first entry holds a stamp; the lineage ID is the first stamp. Logs with
-// the same stamps up to an index were written by the same leaders, and are equal up to there.
+// A Stamp is a random value in a log entry that identifies the leader that wrote the entry. Log
+// Matching (Raft §5.3) assumes one leader per term, but members whose disks were rolled back can
+// elect a second leader for the same term. Once a cluster has a [Lineage], each leader therefore
+// puts a stamp in the first entry of its term. The lineage ID serves as the first stamp. Two logs
+// with the same stamps up to an index were written by the same leaders, and are identical up to
+// that index.
 type Stamp struct {
 	Index Index
 	Value uint64
 }
 
-// Stamps lists the stamps of a log in order, including those of compacted entries. A first
-// element with Value 0 means that the stamps up to its index are unknown. A list is never
-// modified, so it may be shared.
+// Stamps lists the stamps of a log in index order, including those of compacted entries. If the
+// first element has Value 0, the stamps up to its index are unknown. A list is immutable, so it may
+// be shared.
 type Stamps []Stamp
 
-// stampsMax bounds a list, and with it the number of terms over which logs can be compared.
+// stampsMax bounds the length of a Stamps list, and thus the number of terms over which two logs
+// can be compared.
 const stampsMax = 256
 
 // stampOf returns the stamp in an entry, or 0.
@@ -35,7 +38,8 @@ func stampOf(e *Entry) uint64 {
 	return 0
 }
 
-// termStamp returns the payload of the entry that opens this leader's term.
+// termStamp returns the payload of a new leader's no-op entry: a random non-zero [Stamp], or nil if
+// the cluster has no lineage yet.
 func (n *Node) termStamp() []byte {
 	if n.config().Lineage.ID == 0 {
 		return nil
@@ -51,7 +55,8 @@ func (s Stamps) With(e *Entry) Stamps {
 	return s
 }
 
-// Newest returns a list of at most limit elements, in which older stamps are unknown.
+// Newest returns the last limit elements of s. If it discards any, it sets the first remaining
+// Value to 0, which marks the stamps up to that index as unknown.
 func (s Stamps) Newest(limit int) Stamps {
 	if len(s) <= limit {
 		return s
@@ -76,7 +81,8 @@ func (s Stamps) Differ(other Stamps, i Index) bool {
 	return unknown < i && !slices.Equal(s[s.count(unknown):s.count(i)], other[other.count(unknown):other.count(i)])
 }
 
-// at returns the last stamp at or below index i, or 0 if there is none.
+// at returns the last stamp at or before index i, or 0 if there is none. known is false if the
+// stamps at that index have been discarded.
 func (s Stamps) at(i Index) (value uint64, known bool) {
 	if k := s.count(i); k > 0 {
 		value = s[k-1].Value

@@ -2,7 +2,7 @@ package raft
 
 import "slices"
 
-// Status returns a copy of all that describes the Node.
+// Status returns a copy of the Node's current state.
 func (n *Node) Status() Status {
 	s := Status{
 		ID: n.cfg.ID, Role: n.role, Term: n.term, Vote: n.vote, Leader: n.leader,
@@ -28,31 +28,31 @@ func (n *Node) Status() Status {
 	return s
 }
 
-// The methods below are the parts of Status that are asked for often.
+// The following methods return frequently used parts of Status, without the cost of a full copy.
 
-// Role returns what the member is doing in its term.
+// Role returns the member's current role.
 func (n *Node) Role() Role { return n.role }
 
-// Term returns the present term.
+// Term returns the current term.
 func (n *Node) Term() Term { return n.term }
 
-// Leader returns the leader of the present term, 0 if it is not known.
+// Leader returns the leader of the current term, or 0 if it is unknown.
 func (n *Node) Leader() NodeID { return n.leader }
 
 // Commit returns the commit index.
 func (n *Node) Commit() Index { return n.log.commit }
 
-// TermAt returns the term of an index of the log; false outside of it, but the
-// entry before its first is still known.
+// TermAt returns the term of the entry at index i. It returns false unless i is in the log or
+// immediately precedes the log's first entry.
 func (n *Node) TermAt(i Index) (Term, bool) { return n.log.terms.at(i) }
 
-// ConfigAt returns where the active configuration stands in the log.
+// ConfigAt returns the index and term of the active configuration's entry.
 func (n *Node) ConfigAt() EntryID { return n.configs.active().At }
 
-// PersistedIndex is the last entry known to be durable on this member's disk.
+// PersistedIndex returns the last index known to be durable on this member's disk.
 func (n *Node) PersistedIndex() Index { return n.writer.persisted }
 
-// FirstIndex is the first entry that the log on disk still holds.
+// FirstIndex returns the first index that has not been compacted.
 func (n *Node) FirstIndex() Index { return n.log.first() }
 
 // ElectionTimer returns the ticks since the election timer was reset, and the randomized timeout at which a member
@@ -62,7 +62,7 @@ func (n *Node) ElectionTimer() (elapsed, timeout int) { return n.electionElapsed
 // Votes returns the members whose votes a candidate has counted, or whose pre-votes a pre-candidate has counted.
 func (n *Node) Votes() []NodeID { return slices.Clone(n.ballot.granted) }
 
-// Transferee is the voter that leadership is being handed to, 0 if none.
+// Transferee returns the target of the leadership transfer in progress, or 0 if there is none.
 func (n *Node) Transferee() NodeID {
 	if n.role != Leader {
 		return 0

@@ -100,7 +100,7 @@ func verdict(reject bool, granted, refused string) string {
 	return granted
 }
 
-// String prints what is remembered, as boot=3 term=7 match=120.
+// String formats the mark, for example as "boot=3 term=7 match=120".
 func (p *PeerMark) String() string {
 	return fmt.Sprintf("boot=%d term=%d match=%d", p.Boot, p.Term, p.Match)
 }

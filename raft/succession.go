@@ -1,24 +1,27 @@
 package raft
 
-// succession is what a member knows of the end of its leader's process. It is empty once
-// another member leads, and in a later term.
+// succession is the state of the fast election that follows the exit of the leader's process (see
+// Node.PeerClosed). It is an extension to Raft. It is cleared when the leader or the term changes.
 type succession struct {
-	// closed is the leader, until a second campaign has begun: messages that it sent before
-	// its end may still come, and don't make this member wait for more.
+	// closedLeader is the leader whose process has exited. Messages that it sent before exiting may
+	// still arrive, and must not reset the election timer. The field is cleared when this member
+	// starts its second campaign.
 	closedLeader NodeID
-	campaigned   bool // the first campaign has begun
-	// early is the last request for a vote or a pre-vote in the next term that was refused
-	// because this member followed a leader, which has sent nothing since. Its type is
+	campaigned   bool // this member has started its first campaign since the exit
+	// deferred is the latest vote or pre-vote request for the next term that this member refused
+	// only because it had a live leader. The candidate may have noticed the leader's exit first, so
+	// PeerClosed reconsiders the request. Any message from the leader discards the request. Type is
 	// MessageNone if there is none.
 	deferred Message
 }
 
-// PeerClosed is called when a member's process is gone, or seems to be, as package
-// transport/tcp finds out. If it led this term the wait for its next heartbeat is over;
-// what is promised to clients depends on quorums, not on that wait. The voters
-// then campaign in the order of their ids: the first at once, the others
-// PeerClosedTicks apart, so that the first usually wins alone. Off if
-// Config.PeerClosedTicks is 0.
+// PeerClosed reports that a member's process appears to have exited, which package transport/tcp
+// can detect. If that member was the leader, this member campaigns without waiting for the election
+// timeout. A false report does not affect safety, which depends on quorums and not on timeouts.
+//
+// The voters campaign in the order of their IDs, the first immediately and the others
+// Config.PeerClosedTicks apart, so that the first usually wins unopposed. Early campaigns are
+// disabled if PeerClosedTicks is 0.
 func (n *Node) PeerClosed(id NodeID) {
 	if n.role == Leader {
 		n.PeerUnreachable(id)
@@ -39,10 +42,10 @@ func (n *Node) PeerClosed(id NodeID) {
 		}
 	case RequestPreVote:
 		if n.answerPreVote(&early) == ReasonNone {
-			turn++ // that member is about to win
+			turn++ // let the candidate that just got this pre-vote go first
 		}
 	}
-	if n.cfg.DisablePreVote { // to ask too early would depose a leader that was only slow
+	if n.cfg.DisablePreVote { // without PreVote, an immediate campaign could depose a live leader
 		n.campaignWithin(turn * n.cfg.PeerClosedTicks)
 		return
 	}
@@ -50,16 +53,17 @@ func (n *Node) PeerClosed(id NodeID) {
 	n.awaitTurn(turn)
 }
 
-// PeerConnected is called when a member's process has answered. If the leader only seemed
-// gone, its next message counts as before.
+// PeerConnected reports that a member's process is reachable. If PeerClosed wrongly reported the
+// leader as exited, the leader's next message is then accepted normally.
 func (n *Node) PeerConnected(id NodeID) {
 	if id == n.succession.closedLeader {
 		n.succession = succession{}
 	}
 }
 
-// rank counts the voters that campaign before a member once the leader is gone. A member
-// whose removal isn't committed comes after the voter that has its place.
+// rank returns the position, from 0, of the member id in the order in which voters campaign after
+// the leader closed has exited. A member whose removal is not yet committed is no longer listed as
+// a voter; its position is one later than its ID would give it.
 func (n *Node) rank(id, closed NodeID) int {
 	rank := 1
 	for _, m := range n.config().Members {
@@ -74,7 +78,8 @@ func (n *Node) rank(id, closed NodeID) int {
 	return rank
 }
 
-// awaitTurn makes this member campaign after so many others have had the time to.
+// awaitTurn schedules this member's campaign so that the given number of other voters can campaign
+// first.
 func (n *Node) awaitTurn(others int) {
 	if others <= 0 {
 		n.electionTimedOut(ReasonPeerClosed)
@@ -83,15 +88,16 @@ func (n *Node) awaitTurn(others int) {
 	n.campaignWithin(others * n.cfg.PeerClosedTicks)
 }
 
-// campaignWithin shortens the wait to so many ticks and a random part. It never makes
-// it longer.
+// campaignWithin shortens the election timeout so that it expires after the given number of ticks
+// plus a random delay. It never extends the timeout.
 func (n *Node) campaignWithin(ticks int) {
 	wait := 1 + ticks + n.cfg.Rand.IntN(n.cfg.PeerClosedTicks)
 	n.electionTimeout = min(n.electionTimeout, n.electionElapsed+wait)
 }
 
-// retryCampaignSoon follows the beginning of a campaign, and its loss. The first one after a
-// leader's end may come before the others have noticed, or its messages may be lost.
+// retryCampaignSoon is called when a pre-vote starts and when a campaign is lost. For the first
+// campaign after the leader's exit, it schedules an early retry, because the other voters may not
+// have noticed the exit yet, or the requests may be lost. Later campaigns use the normal timeout.
 func (n *Node) retryCampaignSoon() {
 	s := &n.succession
 	switch {
@@ -104,15 +110,17 @@ func (n *Node) retryCampaignSoon() {
 	}
 }
 
-// deferRequest keeps a request that was refused because this member follows a leader.
+// deferRequest saves a vote or pre-vote request that was refused because this member has a live
+// leader. PeerClosed reconsiders the request if that leader turns out to have exited.
 func (n *Node) deferRequest(m *Message, why Reason) {
 	if why == ReasonLeaseHeld && n.role == Follower && m.Term == n.term+1 {
 		n.succession.deferred = Message{Type: m.Type, From: m.From, Term: m.Term, LogEnd: m.LogEnd}
 	}
 }
 
-// campaignInsteadOf is called when m asks for a pre-vote, and its sender's log is shorter than
-// this member's. If it can't win without this member, then this one goes next.
+// campaignInsteadOf is called after this member has refused the pre-vote request m because the
+// candidate's log is behind. If the leader has exited and no quorum is possible without this
+// member, the candidate cannot win, so this member moves its own campaign forward.
 func (n *Node) campaignInsteadOf(m *Message) {
 	closed := n.succession.closedLeader
 	if closed == 0 || n.role != Follower || n.config().quorum(func(id NodeID) bool { return id != closed && id != n.cfg.ID }) {

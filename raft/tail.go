@@ -4,27 +4,29 @@ import "fmt"
 
 // tail holds the newest entries of the log in memory.
 //
-// Slices of it are handed out (to the log, the peers, the state machine) and
-// used after the call returned, so a slot is written once: truncation moves to
-// another array, and so does trimming.
+// Output returns slices of entries, which the driver may use long after the call. An array element
+// is therefore never overwritten: truncation copies the remaining entries to a new array, and
+// eviction only reslices or copies.
 //
 // Invariants:
-//  1. entries are contiguous and end at next-1.
-//  2. Every entry that is not committed or not durable is here, unless it was
-//     left on disk at start.
-//  3. bytes is the payload of the entries here, evictableBytes of those at or below evictable.
+//  1. entries is contiguous and ends at index next-1.
+//  2. Every entry that is uncommitted or not yet durable is in the tail, except for entries that
+//     were not loaded from disk at startup.
+//  3. bytes is the payload size of all entries, and evictableBytes is the payload size of those at
+//     or before index evictable.
 type tail struct {
 	entries []Entry
-	next    Index // the index after the last
+	next    Index // the index after the last entry
 	bytes   int
-	// The array in front of entries still holds what was dropped: so many slots and bytes.
+	// dropped and droppedBytes are the number and payload size of the evicted entries that the
+	// backing array of entries still references.
 	dropped, droppedBytes int
 
-	evictable      Index // applied and durable up to here: may leave memory
+	evictable      Index // entries up to this index are applied and durable, so they may be evicted
 	evictableBytes int
 }
 
-// first is the lowest index held; next if nothing is.
+// first returns the lowest index in the tail, or next if the tail is empty.
 func (t *tail) first() Index { return t.next - Index(len(t.entries)) }
 
 func (t *tail) append(e Entry) {
@@ -36,19 +38,19 @@ func (t *tail) append(e Entry) {
 	t.bytes += len(e.Data)
 }
 
-// slice returns [from, to]; both must be held.
+// slice returns the entries from through to, which must all be in the tail.
 func (t *tail) slice(from, to Index) []Entry {
 	f := t.first()
 	return t.entries[from-f : to-f+1 : to-f+1]
 }
 
-// validTo returns a prefix of [from, to] of at most bytesMax payload and
-// entriesMax entries, but at least one.
-func (t *tail) validTo(from, to Index, entriesMax, bytesMax int) []Entry {
+// upTo returns the longest prefix of the entries [from, to] within the limits entriesMax and
+// bytesMax, but at least one entry.
+func (t *tail) upTo(from, to Index, entriesMax, bytesMax int) []Entry {
 	return prefix(t.slice(from, to), entriesMax, bytesMax)
 }
 
-// prefix cuts es to the limits but keeps at least one entry.
+// prefix returns the longest prefix of es within the limits, but at least one entry.
 func prefix(es []Entry, entriesMax, bytesMax int) []Entry {
 	n, bytes := 0, 0
 	for n < len(es) && n < entriesMax {
@@ -61,7 +63,7 @@ func prefix(es []Entry, entriesMax, bytesMax int) []Entry {
 	return es[:n:n]
 }
 
-// truncate drops the entries from index from on.
+// truncate removes the entries at and after index from.
 func (t *tail) truncate(from Index) {
 	keep := 0
 	if f := t.first(); from > f {
@@ -75,8 +77,8 @@ func (t *tail) reset(next Index) {
 	*t = tail{next: next, evictable: next - 1}
 }
 
-// evict notes that everything up to i is applied and durable, and drops from
-// the front what exceeds the limits.
+// evict records that the entries up to index i are applied and durable, and evicts the oldest of
+// those entries until the rest are within the limits.
 func (t *tail) evict(i Index, entriesMax, bytesMax int) {
 	for ; t.evictable < i; t.evictable++ {
 		if k := t.evictable + 1; k >= t.first() && k < t.next {
@@ -93,7 +95,8 @@ func (t *tail) evict(i Index, entriesMax, bytesMax int) {
 	t.drop(n)
 }
 
-// shrink drops entries up to i from the front, applied or not, while the whole tail exceeds the limits.
+// shrink evicts the oldest entries, applied or not, while the whole tail exceeds the limits. It
+// evicts no entry after index i.
 func (t *tail) shrink(i Index, entriesMax, bytesMax int) {
 	n, f := 0, t.first()
 	for bytes := t.bytes; f+Index(n) <= i && n < len(t.entries) && (bytes > bytesMax || len(t.entries)-n > entriesMax); n++ {
@@ -104,7 +107,7 @@ func (t *tail) shrink(i Index, entriesMax, bytesMax int) {
 	}
 }
 
-// trimTo drops what lies below first.
+// trimTo evicts the entries before index first.
 func (t *tail) trimTo(first Index) {
 	n := 0
 	for f := t.first(); f+Index(n) < first && n < len(t.entries); n++ {
@@ -115,7 +118,8 @@ func (t *tail) trimTo(first Index) {
 	t.drop(n)
 }
 
-// droppedMax bounds the memory that dropped entries take until the array is replaced.
+// droppedMax bounds the payload bytes that evicted entries keep alive through the backing array.
+// Beyond this limit, drop copies the tail to a new array.
 const droppedMax = 1 << 20
 
 func (t *tail) drop(n int) {

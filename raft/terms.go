@@ -5,16 +5,16 @@ import (
 	"sort"
 )
 
-// termTable holds the term of every index of the log without holding an
-// entry: a log of a million entries written under three leaders is three rows.
+// termTable stores the term of every log index in run-length form. A log of a million entries from
+// three terms needs only three elements.
 //
 //	index   4  5  6 │ 7  8 │ 9 10 11
 //	term    2  2  2 │ 3  3 │ 6  6  6      prev 3@1, runs 4@2 7@3 9@6, last 11
 //
 // Invariants:
-//  1. Terms never fall along the log; prev.Term ≤ runs[0].Term.
-//  2. runs is empty iff the log is; else runs[0].Index = prev.Index+1.
-//  3. Indexes and terms of runs rise strictly, and stay ≤ last.
+//  1. Terms never decrease along the log, so prev.Term ≤ runs[0].Term.
+//  2. runs is empty exactly if the log is empty. Otherwise runs[0].Index = prev.Index+1.
+//  3. The indexes and terms in runs are strictly increasing, and no index exceeds last.
 type termTable struct {
 	prev EntryID   // the entry before the first
 	runs []EntryID // the first entry of each term
@@ -31,7 +31,7 @@ func (t *termTable) end() EntryID {
 	return EntryID{Term: t.runs[len(t.runs)-1].Term, Index: t.last}
 }
 
-// at returns the term of index i; false outside [prev.Index, last].
+// at returns the term of index i, or false if i is outside [prev.Index, last].
 func (t *termTable) at(i Index) (Term, bool) {
 	if i < t.prev.Index || i > t.last {
 		return 0, false
@@ -40,20 +40,22 @@ func (t *termTable) at(i Index) (Term, bool) {
 		return t.prev.Term, true
 	}
 	if r := t.runs[len(t.runs)-1]; i >= r.Index {
-		return r.Term, true // nearly every question is about the newest term
+		return r.Term, true // fast path: most lookups are in the newest term
 	}
 	k := sort.Search(len(t.runs), func(k int) bool { return t.runs[k].Index > i })
 	return t.runs[k-1].Term, true
 }
 
-// contains reports whether the log contains this very entry (or starts after it).
+// contains reports whether the log has an entry with the index and term of id. The entry just
+// before the first index, prev, counts as contained.
 func (t *termTable) contains(id EntryID) bool {
 	term, ok := t.at(id.Index)
 	return ok && term == id.Term
 }
 
-// highest returns the last entry at or below i whose term is at most term, and
-// prev if there is none: what may still match a log that has term at i.
+// highest returns the last entry whose index is at most i and whose term is at most term, or prev
+// if there is none. That is the last entry that could match another log whose entry at index i has
+// the given term.
 func (t *termTable) highest(i Index, term Term) EntryID {
 	i = min(i, t.last)
 	for k := len(t.runs) - 1; k >= 0; k-- {
@@ -79,7 +81,7 @@ func (t *termTable) append(id EntryID) {
 	t.last = id.Index
 }
 
-// truncate drops the entries from index from on.
+// truncate removes the entries at and after index from.
 func (t *termTable) truncate(from Index) {
 	if from <= t.prev.Index {
 		panic(fmt.Sprintf("raft: truncate at %d, log starts after %s", from, t.prev))
@@ -91,7 +93,7 @@ func (t *termTable) truncate(from Index) {
 	t.runs, t.last = t.runs[:k], min(t.last, from-1)
 }
 
-// compact makes first the first index. first may be last+1.
+// compact discards the entries before index first. If first is last+1, the log becomes empty.
 func (t *termTable) compact(first Index) {
 	term, ok := t.at(first - 1)
 	if !ok {

@@ -1,9 +1,9 @@
 package raft
 
-// Transfer hands the leadership to an incoming voter; 0 picks the one whose log
-// is longest, of those whose disks have room if there are any. Proposals are refused until the target leads or an election
-// timeout has passed (thesis §3.10). Asked again for the same target it does
-// nothing; for another, the first is given up.
+// Transfer starts a leadership transfer to the voter to (thesis §3.10). If to is 0, it chooses the
+// voter with the highest match index, preferring voters with free disk space. The leader refuses
+// proposals until the target takes over or an election timeout elapses. A repeated call with the
+// same target has no effect, and a call with a different target aborts the earlier transfer.
 //
 // Errors: ErrNotLeader, ErrBadTransferee.
 func (n *Node) Transfer(to NodeID) error {
@@ -27,7 +27,7 @@ func (n *Node) Transfer(to NodeID) error {
 		return nil
 	}
 	p.paused = false
-	n.leaderState.dirty = true // catch it up; its acknowledgement goes on from here
+	n.leaderState.dirty = true // replicate first; onAcknowledged sends TimeoutNow once the target has caught up
 	return nil
 }
 
@@ -44,14 +44,14 @@ func (n *Node) transferTarget(to NodeID) *progress {
 	return n.leaderState.find(to)
 }
 
-// sendTimeoutNow asks a member that has the whole log to campaign at once.
+// sendTimeoutNow tells a follower that has the leader's whole log to campaign immediately.
 func (n *Node) sendTimeoutNow(p *progress) {
 	n.event(EventTimeoutNowSent, ReasonNone, p.id, n.log.last())
 	n.send(Message{Type: TimeoutNow, To: p.id})
 }
 
-// tickTransfer gives up when the target doesn't lead after an election timeout,
-// and repeats a request that may have been lost.
+// tickTransfer aborts a leadership transfer that has not completed within an election timeout.
+// Until then it resends TimeoutNow every heartbeat interval, in case the message was lost.
 func (n *Node) tickTransfer() {
 	l := n.leaderState
 	if l.transferee == 0 {
@@ -59,7 +59,7 @@ func (n *Node) tickTransfer() {
 	}
 	if l.transferElapsed++; l.transferElapsed >= n.cfg.ElectionTicks {
 		n.abortTransfer(ReasonTimeout)
-		n.continueConfig() // may have waited for this
+		n.continueConfig() // a membership change may have been waiting for the transfer to end
 		return
 	}
 	if p := l.find(l.transferee); l.transferElapsed%n.cfg.HeartbeatTicks == 0 && p != nil && p.match == n.log.last() {
@@ -72,8 +72,9 @@ func (n *Node) abortTransfer(why Reason) {
 	n.leaderState.transferee, n.leaderState.transferElapsed = 0, 0
 }
 
-// onTimeoutNow campaigns at once, without PreVote, and past the leases: the
-// leader itself has asked for it.
+// onTimeoutNow starts an election immediately, at the leader's request. The member skips PreVote,
+// and marks its vote requests as a transfer, so that voters grant them even though they have a live
+// leader.
 func (n *Node) onTimeoutNow(m *Message) {
 	if !n.heardLeader(m) {
 		return

@@ -2,29 +2,30 @@ package raft
 
 import "fmt"
 
-// Term numbers elections, from 1; 0 is "before any election" (Raft §5.1).
+// Term is a Raft term (Raft §5.1). Terms start at 1; 0 means that no election has happened.
 type Term uint64
 
-// Index is a position in the log, from 1; 0 is "before the first entry".
+// Index is a position in the log. Indexes start at 1; 0 is the position before the first entry.
 type Index uint64
 
-// NodeID names a member for as long as it is in the cluster; 0 is "no member".
+// NodeID identifies a member of the cluster. 0 means no member.
 type NodeID uint64
 
-// Incarnation is drawn at random when a member first starts with an empty
-// disk. A member that lost its disk comes back with another incarnation, so
-// that its old promises are never taken for new ones. 0 is "not bound yet".
+// Incarnation is the ID of a member's disk, chosen at random when the member first starts with
+// empty storage. A member that loses its disk returns with a new incarnation, so peers can tell
+// that it no longer has its earlier votes and entries. The leader records ("binds") each member's
+// incarnation in the configuration, where 0 means that none is recorded yet.
 type Incarnation uint64
 
-// Write numbers one persistence request to the driver, from 1, strictly
-// increasing. Writes are acknowledged in order.
+// Write is the sequence number of a [Persist]. Numbers start at 1 and increase strictly. The driver
+// acknowledges writes in order.
 type Write uint64
 
 // String prints the id in hexadecimal, as etcd does.
 func (id NodeID) String() string { return fmt.Sprintf("%x", uint64(id)) }
 
-// EntryID names an entry: by Raft's Log Matching property two logs that hold
-// the same EntryID are equal up to it (Raft §5.3).
+// EntryID identifies an entry by its term and index. Two logs that contain the same EntryID are
+// identical up to that entry (Log Matching, Raft §5.3).
 type EntryID struct {
 	Term  Term
 	Index Index
@@ -33,11 +34,12 @@ type EntryID struct {
 // String prints index@term, as the traces do.
 func (id EntryID) String() string { return fmt.Sprintf("%d@%d", id.Index, id.Term) }
 
-// EntryType says how to read an entry's data.
+// EntryType determines how an entry's data is interpreted.
 type EntryType uint8
 
 const (
-	// EntryNoop opens a term (Raft §8). Its data is empty, or a Stamp.
+	// EntryNoop is the first entry that a leader appends in its term (Raft §8). Its data is empty
+	// or a [Stamp].
 	EntryNoop EntryType = iota
 	// EntryCommand holds commands of the replicated state machine.
 	EntryCommand
@@ -45,13 +47,13 @@ const (
 	EntryConfig
 )
 
-// Entry is one log entry. It is encoded once: the same Data bytes and CRC go
-// to the log and to the peers.
+// Entry is a log entry. Its Data and CRC are computed once, and are written to the log and sent to
+// peers unchanged.
 //
 // Invariants:
-//  1. Index and Term never change once the entry was made by a leader.
-//  2. CRC covers Type, Index, Term and Data (see EntryCRC).
-//  3. Data is never modified after the entry was made; it may be shared.
+//  1. Index and Term never change after the leader has created the entry.
+//  2. CRC covers Type, Index, Term and Data (see [EntryCRC]).
+//  3. Data is immutable, so it may be shared.
 type Entry struct {
 	Index Index
 	Term  Term
@@ -60,28 +62,29 @@ type Entry struct {
 	CRC   uint32
 }
 
-// ID returns the entry's identity.
+// ID returns the entry's term and index.
 func (e Entry) ID() EntryID { return EntryID{Term: e.Term, Index: e.Index} }
 
-// HardState is what a member must remember across a crash (Raft Figure 2,
-// "persistent state"; Commit is an optimisation and may lag).
+// HardState is the state that must survive a crash, besides the log (Raft Figure 2, "Persistent
+// state"). Commit is stored only as an optimization, and may be stale.
 type HardState struct {
 	Term   Term
 	Vote   NodeID
 	Commit Index
 }
 
-// Member is one row of a Configuration.
+// Member describes one member of a Configuration.
 type Member struct {
 	ID NodeID
-	// Incarnation that counts; 0 until a log entry binds it.
+	// Incarnation identifies the member's disk. It is 0 until a configuration entry records it.
 	Incarnation Incarnation
-	// Voter counts in the incoming (or only) majority.
+	// Voter is true if the member votes in this configuration or, if the configuration is joint, in
+	// its new half (C-new).
 	Voter bool
-	// OldVoter counts in the outgoing majority of a joint configuration.
+	// OldVoter is true if the member votes in the old half (C-old) of a joint configuration.
 	OldVoter bool
-	// Leaving marks, in a joint configuration, a member that the final one
-	// drops, as opposed to one that it demotes to learner.
+	// Leaving is true, in a joint configuration, for a member that the final configuration removes.
+	// It distinguishes removal from demotion to learner.
 	Leaving bool
 	// Joining marks a learner that was added as a voter: the driver promotes it
 	// once it has caught up. Raft treats it like any other learner.
@@ -90,46 +93,45 @@ type Member struct {
 	Address string
 }
 
-// Learner reports whether the member receives the log without counting.
+// Learner reports whether the member receives the log but does not count toward any quorum.
 func (m Member) Learner() bool { return !m.Voter && !m.OldVoter }
 
-// Configuration is the set of members (Raft §6). It takes effect when it is
-// appended, not when it commits, and is rolled back by truncation.
+// Configuration is the cluster's membership (Raft §6). It takes effect when its entry is appended,
+// not when the entry is committed, and is rolled back if the entry is truncated.
 //
 // Invariants:
-//  1. Members are sorted by ID, without repetition.
-//  2. Joint() iff some member is an OldVoter; then both majorities decide.
-//  3. A member that is leaving stays listed, as Leaving, until the joint phase
-//     ends.
-//  4. There is an incoming voter, unless there is no member at all: the
-//     configuration of a new member that no message of its cluster has reached yet.
+//  1. Members is sorted by ID, without duplicates.
+//  2. The configuration is joint exactly if some member is an OldVoter.
+//  3. A member that is being removed remains listed, as Leaving, while the configuration is joint.
+//  4. At least one member is a Voter, unless Members is empty. A joining member has an empty
+//     configuration until it receives the cluster's.
 type Configuration struct {
 	Members []Member
-	// Context is opaque to raft: the request that asked for the change. It is
-	// copied from the joint to the final configuration.
+	// Context is opaque to raft. The driver uses it to identify the request for the change. It is
+	// copied from the joint configuration to the final configuration.
 	Context []byte
-	// Lineage identifies the history; zero if the cluster has no lineage yet.
+	// Lineage identifies the cluster's history. It is zero if the cluster has no lineage yet.
 	Lineage Lineage
 }
 
-// ConfigAt is a configuration and the identity of the entry that holds it;
-// the initial configuration, alike on all members, stands at the zero EntryID.
+// ConfigAt is a configuration together with the ID of the log entry that contains it. The initial
+// configuration, which is the same on all members, has the zero EntryID.
 type ConfigAt struct {
 	At     EntryID
 	Config Configuration
 }
 
-// SnapshotMeta describes a snapshot: all entries up to Last are in it.
+// SnapshotMeta describes a snapshot, which covers all entries up to and including Last.
 type SnapshotMeta struct {
 	Last   EntryID
 	Config ConfigAt
-	// Stamps are those of the entries up to Last (see Config.Lineages).
+	// Stamps lists the [Stamp] values of the entries up to Last (see Config.Lineages).
 	Stamps Stamps
 }
 
-// ReadID names one linearizable read round. It is unique for ever: it carries
-// the origin's incarnation and boot, so that an answer to an old question is
-// never taken for an answer to a new one (etcd #20418).
+// ReadID identifies one ReadIndex request. It includes the requester's incarnation and boot number,
+// so it is unique across restarts, and a delayed response cannot be mistaken for the response to a
+// newer request (etcd #20418).
 type ReadID struct {
 	Node        NodeID
 	Incarnation Incarnation
@@ -137,28 +139,28 @@ type ReadID struct {
 	Seq         uint64
 }
 
-// MessageType names a message between members.
+// MessageType is the type of a [Message].
 type MessageType uint8
 
-// The messages, with the fields each uses besides Type, From, To,
-// Incarnation and Term.
+// The message types. The table lists the fields that each type uses in addition to the header
+// (Type, From, To, Incarnation, Term, Life and Lineage).
 //
 //	message             from → to          fields
-//	RequestPreVote      any → voter        LogEnd, Transfer          (thesis §9.6)
+//	RequestPreVote      any → voter        LogEnd                    (thesis §9.6)
 //	RequestPreVoteReply voter → any        Reject
 //	RequestVote         candidate → voter  LogEnd, Transfer          (Raft §5.2)
 //	RequestVoteReply    voter → candidate  Reject
 //	AppendEntries       leader → member    Prev, Stamp, Entries, Commit, Match (Raft §5.3)
-//	AppendEntriesReply  member → leader    Match, Commit (if lazily told, lazy_commit.go);
-//	                                       Reject: Prev echoed in RejectedPrev, Hint
+//	AppendEntriesReply  member → leader    Match, Commit (only with lazy commit, see lazy_commit.go);
+//	                                       on rejection: Reject, RejectedPrev, Hint
 //	Heartbeat           leader → member    Commit (≤ the member's match), Round, Match
 //	HeartbeatReply      member → leader    Round; Reject: the member's disk is nearly full (disk_space.go)
 //	InstallSnapshot     leader → member    Snapshot: the file was received by the driver (Raft §7)
 //	TimeoutNow          leader → voter     —                         (thesis §3.10)
 //	ReadIndex           member → leader    Read                      (thesis §6.4)
 //	ReadIndexReply      leader → member    Read, Commit; Reject
-//	Announce            any → member       —: "this life has begun" (rollback.go)
-//	Disown              any → member       Fence: "your disk has forgotten"
+//	Announce            any → member       — (announces the sender's Life, see rollback.go)
+//	Disown              any → member       Fence: the receiver's disk was rolled back
 const (
 	MessageNone MessageType = iota
 	RequestPreVote
@@ -178,7 +180,7 @@ const (
 	messageTypes // count
 )
 
-// Answers reports whether such a message answers one of its receiver's.
+// Answers reports whether messages of this type are responses to requests.
 func (t MessageType) Answers() bool {
 	switch t {
 	case RequestPreVoteReply, RequestVoteReply, AppendEntriesReply, HeartbeatReply, ReadIndexReply:
@@ -187,47 +189,49 @@ func (t MessageType) Answers() bool {
 	return false
 }
 
-// Message is what members send to each other. One flat struct keeps the codec
-// and the traces simple; the table above lists the fields that a type uses, the
-// others are zero.
+// Message is a request or response between members. All types share one flat struct, which keeps
+// encoding and tracing simple. The table at [MessageNone] lists the fields that each type uses; the
+// other fields are zero.
 type Message struct {
 	Type        MessageType
 	From, To    NodeID
 	Incarnation Incarnation // the sender's
-	Term        Term        // the sender's; for RequestPreVote the term it would campaign in
+	Term        Term        // the sender's term; in a pre-vote request or grant, the proposed term
 	Life        Life        // the sender's
 	Lineage     uint64      // the sender's committed lineage ID, or 0
 
-	// LogEnd is the sender's last entry (votes).
+	// LogEnd is the candidate's last log entry, in a vote or pre-vote request.
 	LogEnd EntryID
-	// Transfer marks a campaign that the leader asked for: leases are ignored.
+	// Transfer is true in a vote request that results from a leadership transfer. Voters consider
+	// such a request even if they have a live leader.
 	Transfer bool
 
 	// Prev is the entry just before Entries.
 	Prev    EntryID
 	Entries []Entry
-	// Stamp is the last stamp at or below Prev, or 0.
+	// Stamp is the value of the leader's last [Stamp] at or before Prev, or 0.
 	Stamp uint64
 	// Commit is the sender's commit index, or a ReadIndexReply's read index.
 	Commit Index
 
-	// Reject marks a refusal, of what the type's request asked for.
+	// Reject is true in a response that refuses the request. In a HeartbeatReply, it means instead
+	// that the sender's disk is nearly full.
 	Reject bool
-	// Match is the last index at which the sender's log is durable and equal to the
-	// leader's. A leader reports its own durable index (rollback.go).
+	// Match is the index up to which the sender's log is durable and matches the leader's. A leader
+	// sends its own durable index, which peers use to detect a rollback (rollback.go).
 	Match Index
-	// RejectedPrev is the Prev that did not match.
+	// RejectedPrev is the Prev field of the rejected AppendEntries.
 	RejectedPrev EntryID
-	// Hint is the highest entry of the follower that may still match.
+	// Hint, in a rejection, is the follower's last entry that could still match the leader's log.
 	Hint EntryID
 
-	// Round numbers the leader's quorum rounds within a term (reads, CheckQuorum).
+	// Round is the number of a heartbeat round within the leader's term (heartbeat.go).
 	Round uint64
 	Read  ReadID
 
-	// Snapshot describes the file that has arrived.
+	// Snapshot describes a snapshot file that the receiver's driver has already stored.
 	Snapshot *SnapshotMeta
 
-	// Fence is what the sender remembers of the receiver.
+	// Fence, in a Disown message, is the evidence that the receiver's disk was rolled back.
 	Fence *Fence
 }

@@ -1,10 +1,10 @@
 package raft
 
-// leaseHeld reports whether a live leader is known: this member leads, or a message
-// of its leader came within an election timeout. While the lease holds, elections
-// are ignored (thesis §4.2.3): the candidate has lost touch with the leader, or was
-// removed, and would only disturb. CheckQuorum makes sure that a leader whose quorum
-// is gone stops renewing the lease.
+// leaseHeld reports whether this member has a live leader: either it is the leader, or it has heard
+// from the leader within the minimum election timeout. Such a member refuses votes (thesis §4.2.3),
+// because the candidate is probably partitioned or removed, and would only disrupt the cluster.
+// CheckQuorum ensures that a leader without a quorum steps down, so that it cannot block elections
+// forever.
 func (n *Node) leaseHeld() bool {
 	if n.cfg.DisableCheckQuorum {
 		return false
@@ -12,8 +12,8 @@ func (n *Node) leaseHeld() bool {
 	return n.role == Leader || n.leader != 0 && n.electionElapsed < n.cfg.ElectionTicks
 }
 
-// ignoresElections returns why m, a request for votes, must not even raise the term
-// here; ReasonNone if it may.
+// ignoresElections returns the reason to refuse the vote or pre-vote request m without even
+// adopting its term, or ReasonNone if the request should be considered.
 func (n *Node) ignoresElections(m *Message) Reason {
 	switch {
 	case !n.ownIncarnationValid():
@@ -37,8 +37,8 @@ func (n *Node) onRequestPreVote(m *Message) {
 	}
 }
 
-// answerPreVote sends the response. It returns the reason for a rejection, or ReasonNone for a
-// grant.
+// answerPreVote grants or refuses a pre-vote request. It returns the reason for a refusal, or
+// ReasonNone for a grant.
 func (n *Node) answerPreVote(m *Message) Reason {
 	why := n.ignoresElections(m)
 	switch {
@@ -79,8 +79,9 @@ func (n *Node) onRequestVote(m *Message) {
 	n.sendInTerm(Message{Type: RequestVoteReply, To: m.From})
 }
 
-// refuseVote answers with this member's own term, so that a candidate that is
-// behind catches up, and one that waits in vain stops waiting.
+// refuseVote refuses a vote or pre-vote request. The response carries this member's term, so that a
+// candidate with a stale term catches up. Explicit refusals also let a candidate see early that it
+// cannot win.
 func (n *Node) refuseVote(m *Message, why Reason) {
 	kind, reply := EventVoteRefused, RequestVoteReply
 	if m.Type == RequestPreVote {

@@ -93,7 +93,7 @@ var raftMutants = []mutant{
 		{"raft/replicate.go", "	p.probe(min(agree.Index, below) + 1)\n", "	p.probe(min(agree.Index, m.Hint.Index) + 1)\n"},
 	}, faults: "overtaken-leader"},
 	{id: "16", name: "a request for a pre-vote raises the term", edits: []edit{
-		{"raft/dispatch.go", "		return true // asks about a term that has not begun", "		break"},
+		{"raft/dispatch.go", "		return true // a pre-vote only proposes a term", "		break"},
 	}},
 	{id: "17", name: "a leader without a quorum does not step down (no CheckQuorum)", edits: []edit{
 		{"raft/replicate.go", "	if !n.quorumActive() && !n.omitted.checkQuorum {", "	if false {"},

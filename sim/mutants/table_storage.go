@@ -21,7 +21,7 @@ var logMutants = []mutant{
 		{"wal/scan.go", "		b := im.block(i)\n		if h, ok := decodeHeader(b, salt); ok && h.pos == (Pos{im.seq, i}) {", "		b := im.block(i)\n		if binary.LittleEndian.Uint64(b) == 0 {\n			break\n		}\n		if h, ok := decodeHeader(b, salt); ok && h.pos == (Pos{im.seq, i}) {"},
 	}, faults: "lost-write,bit-rot,kill"},
 	{id: "40", name: "an entry's CRC covers neither type nor index", edits: []edit{
-		{"raft/codec.go", "	// By hand, since the 17 bytes", "	e.Type, e.Index = 0, 0\n	// By hand, since the 17 bytes"},
+		{"raft/codec.go", "	// The header is hashed inline", "	e.Type, e.Index = 0, 0\n	// The header is hashed inline"},
 	}},
 	{id: "41", name: "the old content of a recycled segment is read as log", edits: []edit{
 		{"wal/header.go", "le.Uint64(b) != batchMagic^salt || ", ""},
