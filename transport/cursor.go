@@ -7,16 +7,15 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// cursor reads integers off a payload. It keeps the first failure, and the
-// reads after it return zero: so decoders read top to bottom like their
-// drawings and check err once, at the end. What is read before that must not be
-// used to allocate.
+// cursor consumes values from a payload. It keeps the first error, after which all reads return
+// zero. A decoder can therefore read its fields in order and check err once, at the end. It must
+// not use a value to size an allocation before it has checked err.
 type cursor struct {
 	rest []byte
 	err  error
 }
 
-// fail records the first thing that is wrong.
+// fail records an error, unless an earlier one is recorded, and discards the remaining input.
 func (c *cursor) fail(format string, args ...any) {
 	if c.err == nil {
 		c.err = fmt.Errorf("%w: "+format, append([]any{ErrMalformed}, args...)...)
@@ -24,7 +23,8 @@ func (c *cursor) fail(format string, args ...any) {
 	c.rest = nil
 }
 
-// bytes takes n bytes, nil for none. They alias the payload.
+// bytes consumes the next n bytes, and returns nil if n is 0. The result aliases the payload. what
+// names the field in error messages.
 func (c *cursor) bytes(n int, what string) []byte {
 	if c.err != nil || n == 0 {
 		return nil
@@ -60,7 +60,7 @@ func (c *cursor) u32(what string) uint32 {
 }
 
 func (c *cursor) u64(what string) uint64 {
-	if len(c.rest) < 8 { // also after a failure
+	if len(c.rest) < 8 { // always true after an error, because fail clears rest
 		c.bytes(8, what)
 		return 0
 	}

@@ -8,16 +8,16 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// The entries of a message follow its Prev without a gap, so that their
-// indexes need not be sent: entry i (from 0) stands at Prev.Index + 1 + i.
+// The entries of a message are contiguous after its Prev, so their indexes are not encoded: entry
+// i, counted from 0, has index Prev.Index + 1 + i.
 //
 //	├─────────┼───── count times ───────────────────────────────┐
 //	│ count   │ term   │ type │ length │ CRC    │ data          │
 //	│ u32 ≥ 1 │ u64    │ u8   │ u32    │ u32    │ length B      │
 //	└─────────┴────────┴──────┴────────┴────────┴───────────────┘
 //
-// CRC is raft.EntryCRC: made once by the leader, it covers type, index, term
-// and data, and is the one that the log stores.
+// CRC is the raft.EntryCRC that the leader computed when it created the entry. It covers the type,
+// index, term and data, and the log stores the same value.
 const entryHeaderBytes = 17
 
 // EntriesMax bounds the entries of one message.
@@ -44,9 +44,9 @@ func appendEntries(dst []byte, prev raft.EntryID, entries []raft.Entry) []byte {
 }
 
 func decodeEntries(c *cursor, prev raft.EntryID) []raft.Entry {
-	count := int64(c.u32("entry count")) // an int of 32 bits could be negative
-	// The second limit is what the bytes at hand can hold: nothing is
-	// allocated for entries that were only announced.
+	count := int64(c.u32("entry count")) // as a 32-bit int, the count could be negative
+	// Also bound count by the number of entries that the remaining bytes could hold, so that a
+	// false count cannot cause a large allocation.
 	if count == 0 || count > EntriesMax || count > int64(len(c.rest)/entryHeaderBytes) {
 		c.fail("invalid entry count %d with %d bytes remaining", count, len(c.rest))
 	}

@@ -8,17 +8,17 @@ import (
 	"math"
 )
 
-// Errors of the decoders. Both mean that the connection can't be trusted any
-// more: there is no way to find the next frame behind a bad one.
+// Errors that the decoders return. After either error the connection must be closed, because the
+// start of the next frame is unknown.
 var (
-	// ErrMalformed: the bytes are not what any member of this version sends.
+	// ErrMalformed means that the input is not a valid encoding in this protocol version.
 	ErrMalformed = errors.New("transport: malformed")
-	// ErrTruncated: the bytes end inside a frame.
+	// ErrTruncated means that the input ends in the middle of a frame.
 	ErrTruncated = errors.New("transport: truncated frame")
 )
 
-// FrameHeaderBytes is the size of what stands before a payload. All integers
-// are little-endian.
+// FrameHeaderBytes is the size of the header that precedes each payload. All integers are
+// little-endian.
 //
 //	0         4      5       6          8         12
 //	├─────────┼──────┼───────┼──────────┼─────────┼───────────┐
@@ -26,19 +26,20 @@ var (
 //	│ u32     │ u8   │ u8    │ u16      │  u32    │ length B  │
 //	└─────────┴──────┴───────┴──────────┴─────────┴───────────┘
 //
-// length counts the payload only. flags and reserved are zero in version 1.
-// CRC is CRC-32C over the first eight bytes and the payload, so that a flipped
-// kind or length never passes as another frame.
+// length is the size of the payload alone. flags and reserved are zero in version 1. CRC is the
+// CRC-32C of the first eight header bytes and the payload, so it also detects a corrupt kind or
+// length.
 const FrameHeaderBytes = 12
 
-// crcOffset is also the number of header bytes that the CRC covers.
+// crcOffset is the offset of the CRC in the header, and the number of header bytes that the CRC
+// covers.
 const crcOffset = 8
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// AppendFrame appends one frame whose payload is the concatenation of parts.
-// It panics if the payload is larger than kind.PayloadMax() or the kind is
-// unknown: the sizes of clients' requests are checked long before this.
+// AppendFrame appends one frame whose payload is the concatenation of parts. It panics if the kind
+// is unknown or the payload exceeds kind.PayloadMax(). Callers must have limited the size of client
+// requests beforehand.
 func AppendFrame(dst []byte, kind Kind, parts ...[]byte) []byte {
 	dst, start := beginFrame(dst, kind)
 	for _, part := range parts {
@@ -47,8 +48,9 @@ func AppendFrame(dst []byte, kind Kind, parts ...[]byte) []byte {
 	return endFrame(dst, start)
 }
 
-// beginFrame reserves a header; the payload is then appended to the result and
-// endFrame fills the header in. So a message is encoded in place, not copied.
+// beginFrame appends a placeholder header, and returns the header's offset. The caller appends the
+// payload and then calls endFrame, which completes the header. A payload can thus be encoded in
+// place, without a copy.
 func beginFrame(dst []byte, kind Kind) (frame []byte, start int) {
 	if kind == 0 || kind >= kindEnd {
 		panic(fmt.Sprintf("transport: frame of unknown kind %d", kind))
@@ -71,8 +73,9 @@ func frameCRC(header, payload []byte) uint32 {
 	return crc32.Update(crc32.Checksum(header[:crcOffset], castagnoli), castagnoli, payload)
 }
 
-// DecodeFrame splits the first frame off b. The payload aliases b. Bytes that
-// end too early give ErrTruncated, anything else that is wrong ErrMalformed.
+// DecodeFrame decodes the first frame in b, and returns the remaining bytes. The payload aliases b.
+// The error is ErrTruncated if b ends within the frame, and wraps ErrMalformed if the frame is
+// invalid.
 func DecodeFrame(b []byte) (f Frame, rest []byte, err error) {
 	if len(b) < FrameHeaderBytes {
 		return Frame{}, nil, ErrTruncated
@@ -92,18 +95,18 @@ func DecodeFrame(b []byte) (f Frame, rest []byte, err error) {
 	return Frame{Kind: kind, Payload: payload}, b[end:], nil
 }
 
-// KindOf returns the kind that a frame names, which AppendFrame or
-// AppendMessageFrame has made, without checking anything.
+// KindOf returns the kind of an encoded frame without validating it. The frame must come from
+// AppendFrame or AppendMessageFrame.
 func KindOf(frame []byte) Kind { return Kind(frame[4]) }
 
-// A connection with TLS begins with these two bytes. As the length of a frame they would be possible, so they only
-// explain a header that can't be one.
+// The first two bytes of a TLS handshake. They could also begin a valid frame length, so
+// parseHeader uses them only to explain a header that is invalid for another reason.
 const (
 	tlsHandshake = 0x16
 	tlsMajor     = 3
 )
 
-// parseHeader checks all of the header that can be checked without the payload.
+// parseHeader decodes a frame header, and validates every field except the CRC.
 func parseHeader(header []byte) (kind Kind, length int, err error) {
 	kind = Kind(header[4])
 	flags := header[5] != 0 || header[6] != 0 || header[7] != 0

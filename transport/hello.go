@@ -25,17 +25,17 @@ import (
 //	│ u16    │         │                                            │
 //	80       82        82+length
 //
-// The lowest bits of flags are Snapshot, EndOnly, EndsEarly and TakesAnswers. The next bit
-// announces History, which follows config with a u16 length. Duplex and Unlisted follow.
-// The first release knows only Snapshot, and ends with the URLs. Other bits and trailing
-// bytes belong to later versions and are ignored, so that an old member can still respond
-// to a newer member.
+// From the lowest bit, the flags are Snapshot, EndOnly, EndsEarly, TakesAnswers, the presence of
+// History, Duplex and Unlisted. History follows config, with a u16 length. The first release knows
+// only the Snapshot flag, and its Hello ends after the URLs. Unknown flags and trailing bytes are
+// reserved for later versions and are ignored, so that an old member can still respond to a newer
+// member.
 const helloBytesMin = 82
 
-// helloProcessBytes is the length of nonce and config.
+// helloProcessBytes is the combined size of the nonce and config fields.
 const helloProcessBytes = 16
 
-// helloMagic shows at once whether the other end is a peer port at all.
+// helloMagic begins every Hello, and identifies the sender as a Holdfast peer.
 const helloMagic = "HFPEER\r\n"
 
 const (
@@ -48,8 +48,8 @@ const (
 	helloUnlisted
 )
 
-// AppendHello appends the encoding of h. It panics if h.URLs is too long: the
-// configuration was checked when the process started.
+// AppendHello appends the encoding of h. It panics if h.URLs exceeds HelloURLsBytesMax, which the
+// caller must have checked at startup.
 func AppendHello(dst []byte, h Hello) []byte {
 	le := binary.LittleEndian
 	dst = append(slices.Grow(dst, helloBytesMin+len(h.URLs)+helloProcessBytes+2+len(h.History)), helloMagic...)
@@ -100,8 +100,8 @@ func (h *Hello) flags() (flags uint32) {
 	return flags
 }
 
-// DecodeHello reads a Hello. Errors wrap ErrMalformed. Whether the Hello is
-// acceptable is another question: see CheckHello.
+// DecodeHello decodes a Hello. Errors wrap ErrMalformed. It checks only the encoding; [CheckHello]
+// decides whether to accept the peer.
 func DecodeHello(b []byte) (Hello, error) {
 	c := cursor{rest: b}
 	if magic := c.bytes(len(helloMagic), "magic"); c.err == nil && string(magic) != helloMagic {
@@ -139,38 +139,39 @@ func decodeURLs(c *cursor) string {
 	return string(c.bytes(int(length), "URLs"))
 }
 
-// RefusalCode types the reason of a Refusal for programs.
+// RefusalCode is the machine-readable reason for a Refusal.
 type RefusalCode uint8
 
 const (
 	RefusedVersion     RefusalCode = 1 + iota // no version in common
-	RefusedCluster                            // another cluster
-	RefusedMember                             // not the member that was dialled
-	RefusedUnknownPeer                        // the dialler is not in the address book
-	RefusedSelf                               // a member dialled itself
-	RefusedIncarnation                        // the dialler's disk is not the one that is bound
-	RefusedBusy                               // not now: ask again
-	RefusedSnapshot                           // a snapshot that is not wanted, or could not be stored
-	RefusedRemoved                            // the dialler was removed from the cluster, for good
-	RefusedCopy                               // another process answers at the dialler's address; only after a Hello with a nonce
-	RefusedLineage                            // the dialler's data is of another lineage; only after a Hello with a History
-	RefusedConflict                           // the dialler has committed different entries; likewise
+	RefusedCluster                            // the two members belong to different clusters
+	RefusedMember                             // the acceptor is not the member that the dialer meant to reach
+	RefusedUnknownPeer                        // the dialer is not in the acceptor's address book
+	RefusedSelf                               // a member dialed itself
+	RefusedIncarnation                        // the dialer's disk or boot is not the one that the acceptor expects
+	RefusedBusy                               // a temporary refusal; the dialer may retry
+	RefusedSnapshot                           // the snapshot is not needed, or could not be stored
+	RefusedRemoved                            // the dialer was permanently removed from the cluster
+	RefusedCopy                               // another process runs as the dialer's member; sent only if the Hello has a Nonce
+	RefusedLineage                            // the dialer has another raft.Lineage; sent only if the Hello has a History
+	RefusedConflict                           // the dialer has committed different entries; sent only if the Hello has a History
 	refusalEnd
 )
 
-// Refusal is the answer to a Hello that is not accepted.
+// Refusal is the response to a rejected Hello.
 type Refusal struct {
 	Code   RefusalCode
-	Reason string // for people: one line, at most RefusalReasonBytesMax
+	Reason string // one human-readable line of at most RefusalReasonBytesMax bytes
 }
 
-// RefusalReasonBytesMax bounds the words of a refusal.
+// RefusalReasonBytesMax bounds the length of Refusal.Reason.
 const RefusalReasonBytesMax = 1024
 
 // Error makes a Refusal usable as the error of a handshake.
 func (r *Refusal) Error() string { return "transport: refused by peer: " + r.Reason }
 
-// AppendRefusal appends the code (u8) and then the reason to the end.
+// AppendRefusal appends the encoding of r: the code (u8), followed by the reason, which is
+// truncated to RefusalReasonBytesMax bytes.
 func AppendRefusal(dst []byte, r Refusal) []byte {
 	reason := r.Reason
 	if len(reason) > RefusalReasonBytesMax {
@@ -179,8 +180,8 @@ func AppendRefusal(dst []byte, r Refusal) []byte {
 	return append(append(dst, byte(r.Code)), reason...)
 }
 
-// DecodeRefusal reads a Refusal. The reason comes from outside and goes to
-// logs, so control characters are replaced.
+// DecodeRefusal decodes a Refusal. It replaces unprintable characters in the reason, because the
+// reason is untrusted input that is written to logs.
 func DecodeRefusal(b []byte) (Refusal, error) {
 	if len(b) == 0 || len(b) > 1+RefusalReasonBytesMax || b[0] == 0 || RefusalCode(b[0]) >= refusalEnd {
 		return Refusal{}, fmt.Errorf("refusal: %w: %d bytes", ErrMalformed, len(b))
@@ -194,9 +195,9 @@ func DecodeRefusal(b []byte) (Refusal, error) {
 	return Refusal{Code: RefusalCode(b[0]), Reason: reason}, nil
 }
 
-// CheckHello decides whether a member, whose own Hello is self, accepts peer's
-// (nil) or refuses it. Whether peer.From is known, and its incarnation bound,
-// is for the caller to check.
+// CheckHello checks a peer's Hello against this member's own Hello, self. It returns nil if the
+// version, the cluster and the member IDs are acceptable. The caller must still check that
+// peer.From is a known member with the expected incarnation.
 func CheckHello(self, peer Hello) *Refusal {
 	refuse := func(code RefusalCode, format string, args ...any) *Refusal {
 		return &Refusal{Code: code, Reason: fmt.Sprintf(format, args...)}

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// A message is an envelope of 36 bytes, then the fields that are not zero, in
-// the order of their bits. All integers are little-endian.
+// A message is encoded as a 36-byte envelope, followed by its non-zero fields in the order of their
+// presence bits. All integers are little-endian.
 //
 //	 0      1      2        4       12      20            28       36
 //	 ├──────┼──────┼────────┼───────┼───────┼─────────────┼────────┼─────────┐
@@ -35,10 +35,9 @@ import (
 //	14   Lineage        u64; sent only in a cluster that has a lineage, as is Stamp
 //	15   Stamp          u64
 //
-// A bit stands exactly for a non-zero field, so every message has one encoding
-// and every encoding at most one message. Which fields a type uses is defined
-// by raft alone (the table at raft.MessageType): a codec with a table of its
-// own would silently drop a field that raft begins to use.
+// A presence bit is set exactly if its field is non-zero, so the encoding is canonical. The codec
+// deliberately does not know which fields each message type uses (see the table at
+// raft.MessageNone). If it did, it could silently drop a field that raft later starts to use.
 const envelopeBytes = 36
 
 type fields uint16
@@ -62,12 +61,12 @@ const (
 	hasStamp
 )
 
-// SnapshotMetaBytesMax bounds the description of a snapshot in a message.
+// SnapshotMetaBytesMax bounds the encoded size of the snapshot metadata in a message.
 const SnapshotMetaBytesMax = 64 << 10
 
-// AppendMessage appends the encoding of m. It panics on what raft never
-// builds: an unknown type, entries that don't follow Prev, more than
-// EntriesMax of them.
+// AppendMessage appends the encoding of m. It panics on a message that raft never creates: one with
+// an unknown type, with entries that are not contiguous after Prev, or with more than EntriesMax
+// entries.
 func AppendMessage(dst []byte, m *raft.Message) []byte {
 	if !knownType(m.Type) {
 		panic(fmt.Sprintf("transport: message of unknown type %d", m.Type))
@@ -83,18 +82,18 @@ func AppendMessage(dst []byte, m *raft.Message) []byte {
 	return appendFields(dst, f, m)
 }
 
-// AppendMessageFrame appends a whole KindRaft frame holding m, without a copy
-// in between.
+// AppendMessageFrame appends a complete KindRaft frame that contains m. It encodes m directly into
+// dst, without an intermediate copy.
 func AppendMessageFrame(dst []byte, m *raft.Message) []byte {
 	dst, start := beginFrame(dst, KindRaft)
 	return endFrame(AppendMessage(dst, m), start)
 }
 
-// MessageBytesHint is the size of m's frame, near enough to size a buffer.
+// MessageBytesHint estimates the size of m's frame, for preallocating a buffer.
 func MessageBytesHint(m *raft.Message) int {
 	f := fieldsOf(m)
 	size := FrameHeaderBytes + envelopeBytes + 16*bits.OnesCount16(uint16(f))
-	size += 16*bits.OnesCount16(uint16(f&(hasRead|hasLife))) + 40*bits.OnesCount16(uint16(f&hasFence)) // more than 16 bytes
+	size += 16*bits.OnesCount16(uint16(f&(hasRead|hasLife))) + 40*bits.OnesCount16(uint16(f&hasFence)) // the fields that exceed 16 bytes
 	for i := range m.Entries {
 		size += entryHeaderBytes + len(m.Entries[i].Data)
 	}

@@ -6,10 +6,10 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// DecodeMessage reads one message that fills b. Entries are verified against
-// their own CRC, which covers index and term too, so a damaged or spliced
-// entry never reaches raft. The Data of the entries aliases b: b must not be
-// modified as long as they live. Errors wrap ErrMalformed.
+// DecodeMessage decodes one message, which must occupy all of b. It verifies each entry's CRC,
+// which also covers the index and term, so a corrupt or misplaced entry never reaches raft. The
+// entries' Data aliases b, so b must not be modified while the entries are in use. Errors wrap
+// ErrMalformed.
 func DecodeMessage(b []byte) (raft.Message, error) {
 	c := cursor{rest: b}
 	var m raft.Message

@@ -11,14 +11,14 @@ import (
 const (
 	// readBufferBytes lets one system call fetch many small frames.
 	readBufferBytes = 64 << 10
-	// trustedBytes is the most that a length word alone makes the Reader
-	// allocate. A longer payload grows as its bytes arrive, so that twelve
-	// bytes from a stranger never cost 64 MiB. A stream that has delivered more
-	// than this in valid frames is trusted with as many bytes as it has delivered.
+	// trustedBytes is the most that the Reader allocates on the basis of a length field alone. The
+	// buffer for a longer payload grows as data arrives, so that a 12-byte header from an untrusted
+	// sender cannot cause a 64 MiB allocation. Once a stream has delivered more than trustedBytes
+	// in valid frames, the limit is the number of bytes delivered so far.
 	trustedBytes = 1 << 20
 )
 
-// Reader takes frames off a byte stream. It is not for concurrent use.
+// Reader reads frames from a byte stream. It is not safe for concurrent use.
 type Reader struct {
 	buffered *bufio.Reader
 	header   [FrameHeaderBytes]byte
@@ -33,13 +33,14 @@ func NewReader(stream io.Reader) *Reader {
 // Next returns the next frame, whatever its kind.
 func (r *Reader) Next() (Frame, error) { return r.NextOf() }
 
-// NextOf returns the next frame, which must be of one of the kinds (none: any
-// kind). Another one is ErrMalformed before its payload is read, so that a
-// stranger can't send 64 MiB before its Hello. The payload is freshly
-// allocated and belongs to the caller. io.EOF means that the stream ended
-// between two frames, ErrTruncated inside one, ErrMalformed that it can't be
-// followed any further; other errors are the stream's. After an error the
-// Reader can't be used.
+// NextOf returns the next frame, which must have one of the given kinds. Without arguments, it
+// accepts any kind. A frame of another kind fails with ErrMalformed before its payload is read, so
+// an unknown sender cannot send 64 MiB ahead of its Hello. The payload is newly allocated, and the
+// caller owns it.
+//
+// The error is io.EOF if the stream ends between frames, ErrTruncated if it ends within a frame,
+// and ErrMalformed if the frame is invalid. Any other error comes from the stream. The Reader must
+// not be used after an error.
 func (r *Reader) NextOf(kinds ...Kind) (Frame, error) {
 	if _, err := io.ReadFull(r.buffered, r.header[:]); err != nil {
 		return Frame{}, truncated(err)
@@ -62,10 +63,11 @@ func (r *Reader) NextOf(kinds ...Kind) (Frame, error) {
 	return Frame{Kind: kind, Payload: payload}, nil
 }
 
-// Buffered is the number of bytes that have come behind the frames returned so far.
+// Buffered returns the number of bytes that have been read from the stream but not yet returned in
+// a frame.
 func (r *Reader) Buffered() int { return r.buffered.Buffered() }
 
-// Received is the number of bytes in the frames returned so far.
+// Received returns the total size of the frames returned so far.
 func (r *Reader) Received() uint64 { return r.received }
 
 func (r *Reader) readPayload(length int) ([]byte, error) {
@@ -94,8 +96,8 @@ func truncated(err error) error {
 	return err
 }
 
-// insideFrame turns the end of the stream, even a clean one, into ErrTruncated:
-// a header came before.
+// insideFrame converts any end of stream into ErrTruncated. It is used after a header has been
+// read, when even a clean io.EOF means that the payload is missing.
 func insideFrame(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return ErrTruncated

@@ -6,27 +6,31 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// Route is where a member can be reached. Its listed address can be one where it
-// doesn't answer yet (its address was changed, and it is still to be restarted) or
-// no more (it moved while this member was down). So a sender also tries where the
-// member answered last, and where the member itself says that it is.
+// Route holds the addresses at which a peer may be reachable. The address in the configuration can
+// be wrong in two ways: it was updated but the peer has not restarted there yet, or the peer moved
+// while this member was down. The dialer therefore also tries the address of the last successful
+// connection, and the addresses that the peer advertises.
 type Route struct {
-	// Listed are the addresses in the configuration in force.
+	// Listed holds the peer's addresses in the active configuration.
 	Listed []string
-	// Answered is where the last connection was made; "" before the first.
+	// Answered is the address of the last successful dial, or "" if there was none.
 	Answered string
-	// Told are the addresses in the member's last Hello, where they count (Tell).
+	// Told holds the addresses advertised in the peer's last Hello, if [Route.Tell] accepted them.
 	Told []string
 }
 
-// Tell takes the addresses in the member's Hello. They count if a newer configuration lists
-// them, because the member may have moved meanwhile. They also count if the sender is the process
-// that counted last, which has yet to restart at its new address. Any other process is a copy of
-// the member, or was moved before the cluster was told.
+// Tell records the addresses that the peer advertised in its Hello, if they can be trusted. newest
+// is the index of this member's newest configuration, and last is the process most recently
+// accepted as the peer.
+//
+// The addresses are trusted if the peer has a newer configuration that lists them, because the peer
+// may have moved in a change that this member missed. They are also trusted if the sender is the
+// process last, which has not yet restarted at its new address. Any other process is a copy of the
+// member, or was moved before the configuration was updated.
 func (r *Route) Tell(addresses []string, peer *Hello, newest raft.Index, last Process) {
 	r.Told = nil
 	same := peer.Process() == last
-	if peer.Nonce == 0 { // the first release doesn't say what it knows
+	if peer.Nonce == 0 { // the first release sends neither a nonce nor a configuration index
 		same = peer.Incarnation == last.Incarnation && peer.Boot == last.Boot
 	}
 	if same || peer.Config > newest && !peer.Unlisted {
@@ -34,14 +38,15 @@ func (r *Route) Tell(addresses []string, peer *Hello, newest raft.Index, last Pr
 	}
 }
 
-// Addresses returns the addresses to dial, in turn. What it says of itself comes
-// last: it counts only while no other address answers.
+// Addresses returns the addresses to dial, in order. The addresses that only the peer itself
+// advertises come last, so they are used only if no other address responds.
 func (r *Route) Addresses() []string {
 	all := append(r.Proven(), r.Told...)
 	return distinct(all)
 }
 
-// Proven is Addresses without those that only the member's Hello names.
+// Proven returns the last successfully dialed address, followed by the addresses in the
+// configuration. Unlike Addresses, it omits those that only the peer's Hello advertises.
 func (r *Route) Proven() []string {
 	var all []string
 	if r.Answered != "" {
@@ -50,11 +55,11 @@ func (r *Route) Proven() []string {
 	return distinct(append(all, r.Listed...))
 }
 
-// Settled reports whether a connection to the address is where it belongs. If not,
-// the sender keeps the connection until the member answers at a listed address.
+// Settled reports whether address is one of the peer's addresses in the configuration. The dialer
+// keeps a connection to any other address only until the peer responds at a configured address.
 func (r *Route) Settled(address string) bool { return slices.Contains(r.Listed, address) }
 
-// distinct drops repetitions in place.
+// distinct removes duplicates in place, preserving order.
 func distinct(all []string) []string {
 	kept := all[:0]
 	for _, a := range all {

@@ -2,37 +2,39 @@ package transport
 
 import "github.com/holdfast-db/holdfast/raft"
 
-// Network is the sending half of a network between members. Send never blocks
-// and may lose, delay, repeat or reorder what it is given; what arrives has the
-// bytes that were sent. transport/tcp's Transport implements it. No package
-// here takes a Network as a parameter: the server uses its Transport directly,
-// and the simulator delivers frames by events of its own.
+// Network is the sending side of a network between members. Send never blocks. Frames may be lost,
+// delayed, duplicated or reordered, but a frame that arrives is unmodified. The Transport of
+// package transport/tcp implements Network. No package in this module takes a Network as a
+// parameter: the server uses its Transport directly, and the simulator delivers frames as simulated
+// events.
 type Network interface {
 	// Send queues one encoded frame (AppendFrame). The frame must not be
 	// modified afterwards.
 	Send(to raft.NodeID, frame []byte)
 }
 
-// Kind says how a frame's payload is read.
+// Kind is the type of a frame, which determines how its payload is decoded.
 type Kind uint8
 
 const (
 	// KindRaft holds one raft.Message (AppendMessage).
 	KindRaft Kind = 1 + iota
-	// KindForward holds client requests on their way to the leader.
+	// KindForward holds client requests that a follower forwards to the leader.
 	KindForward
-	// KindForwardReply holds their refusals, and answers that don't come
-	// through the log (keep-alives, remaining TTLs).
+	// KindForwardReply holds the leader's rejections of forwarded requests, and the responses that
+	// do not pass through the log (lease keep-alives and remaining TTLs).
 	KindForwardReply
-	// KindPing lets an idle link notice that it is dead. Its payload is empty.
+	// KindPing is sent on an idle connection to detect that the connection has failed. Its payload
+	// is empty.
 	KindPing
 	// KindSnapshot marks the frames of a snapshot stream.
 	KindSnapshot
 	// KindHello is the first frame of a connection in each direction (AppendHello).
 	KindHello
-	// KindRefusal answers a Hello instead of one (AppendRefusal).
+	// KindRefusal is the response to a rejected Hello (AppendRefusal).
 	KindRefusal
-	// KindStanding tells the other end of a duplex connection whether either process counts.
+	// KindStanding reports, on a duplex connection, whether each of the two processes is confirmed
+	// as the only one that runs as its member (package internal/peering).
 	KindStanding
 	// KindTunnel requests or opens a connection to a member that can't be dialed.
 	KindTunnel
@@ -47,8 +49,8 @@ func (k Kind) String() string {
 	return [...]string{"", "raft", "forward", "forward-reply", "ping", "snapshot", "hello", "refusal", "standing", "tunnel"}[k]
 }
 
-// PayloadMax is the largest payload of a kind in bytes, 0 for an unknown kind.
-// It is checked before anything is allocated.
+// PayloadMax returns the maximum payload size in bytes of a frame of this kind, or 0 for an unknown
+// kind. Decoders check this limit before they allocate memory.
 func (k Kind) PayloadMax() int {
 	switch k {
 	case KindRaft, KindForward, KindForwardReply:
@@ -66,18 +68,18 @@ func (k Kind) PayloadMax() int {
 	}
 }
 
-// Frame is one unit on a link. KindForward and KindForwardReply payloads
-// belong to server/replica and are opaque here.
+// Frame is the unit of transmission on a connection. The payloads of KindForward and
+// KindForwardReply are defined by server/replica, and are opaque to this package.
 type Frame struct {
 	Kind    Kind
 	Payload []byte
-	// More: bytes of another frame came together with this one. A link sets it.
+	// More is set by the receiving connection if bytes of the next frame have already arrived.
 	More bool
 }
 
-// ProtocolVersion is what this build speaks; ProtocolVersionMin is the oldest
-// that it still understands. A link is made if each side's version is at least
-// the other's minimum, and speaks the lower of the two.
+// ProtocolVersion is the protocol version of this build, and ProtocolVersionMin is the oldest
+// version that it supports. Two members can connect if each one's version is at least the other's
+// minimum. They then use the lower of their versions.
 const (
 	ProtocolVersion    uint32 = 1
 	ProtocolVersionMin uint32 = 1
@@ -89,51 +91,56 @@ const HelloURLsBytesMax = 2 << 10
 // HelloHistoryBytesMax bounds Hello.History.
 const HelloHistoryBytesMax = 1900
 
-// Hello opens every connection, both ways, before any other frame: a link is
-// refused, with a reason in words, if cluster, member or version don't fit.
+// Hello is the handshake message, which each side sends as the first frame of a connection. If the
+// cluster, the member or the version does not match, the acceptor responds with a [Refusal]
+// instead.
 type Hello struct {
 	Version     uint32 // protocol version
 	Cluster     uint64
-	From, To    raft.NodeID // the dialler, and the member that it means to reach
+	From, To    raft.NodeID // the sender and the intended receiver
 	Incarnation raft.Incarnation
 	Boot        uint64
 	Snapshot    bool // the connection carries one snapshot stream
-	// Term is the sender's, and Durable its last durable entry: for logs. (Raft
-	// itself finds out from every message whether a disk has lost something.)
+	// Term and Durable are the sender's term and last durable entry. They appear in logs, and let
+	// internal/peering recognize a process that runs on an outdated copy of a disk. Raft detects
+	// lost state independently, from each message's raft.Life.
 	Term    raft.Term
 	Durable raft.EntryID
-	// URLs is where the sender can be dialled, comma-separated: a member that
-	// missed configuration changes learns from it how to answer a leader that
-	// it has never heard of. At most HelloURLsBytesMax.
+	// URLs lists the sender's peer URLs, comma-separated, in at most HelloURLsBytesMax bytes. A
+	// member that has missed configuration changes uses them to reach a leader that it does not
+	// know yet.
 	URLs string
-	// Nonce is drawn at each start. With Incarnation and Boot it tells the member's
-	// process from another one that runs on a copy of its disk. 0: not told, as by
-	// members of the first release.
+	// Nonce is chosen at random at each start. Together with Incarnation and Boot, it distinguishes
+	// the member's process from another process that runs on a copy of the member's disk. It is 0
+	// if the sender runs the first release, which has no nonce.
 	Nonce uint64
 	// Config is the index of the newest configuration that the sender knows.
 	Config raft.Index
-	// EndOnly: the dialler sends nothing more, and learns from the connection's end that
-	// the other process has ended. EndsEarly: the sender accepts such connections, and
-	// they end as soon as it is killed.
+	// EndOnly marks a connection that is used only to detect the acceptor's exit: the dialer sends
+	// nothing after the handshake, and waits for the connection to close. EndsEarly means that the
+	// sender accepts such connections, and that they close as soon as the sender's process is
+	// killed.
 	EndOnly, EndsEarly bool
-	// TakesAnswers: the sender reads the answers to its frames on the connection that it
-	// has dialled. Others, as those of the first release, get them over a link.
+	// TakesAnswers means that the sender reads responses on the connection that it dialed. A sender
+	// without this flag, such as the first release, receives responses only on a connection that
+	// the responder has dialed.
 	TakesAnswers bool
 	// Duplex: the sender reads every kind of frame on this connection, whichever side has dialed,
 	// and knows KindStanding and KindTunnel. Releases up to 916dbc68 don't.
 	Duplex bool
-	// Unlisted: the sender's own configuration lists none of URLs for the sender.
+	// Unlisted means that the sender's own configuration lists none of URLs as the sender's
+	// address.
 	Unlisted bool
 	// History summarizes the sender's log, in at most HelloHistoryBytesMax bytes that are
 	// opaque here. It is empty if the sender's version doesn't read lineages.
 	History string
 }
 
-// Process is one run of a member's process.
+// Process identifies one run of a member's process, from start to exit.
 type Process struct {
 	Incarnation raft.Incarnation
 	Boot, Nonce uint64
 }
 
-// Process returns the run that the Hello comes from.
+// Process returns the identity of the process that sent the Hello.
 func (h *Hello) Process() Process { return Process{h.Incarnation, h.Boot, h.Nonce} }

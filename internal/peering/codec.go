@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// The payload of transport.KindStanding. Unknown flags and trailing bytes belong to later versions.
+// standingBytes is the size of an encoded Standing, the payload of transport.KindStanding. Unknown
+// flags and trailing bytes are reserved for later versions, and are ignored.
 //
 //	state u8 │ verdict u8 │ flags u8: Reads, Vacant, Announced │ voters u64
 const standingBytes = 11
@@ -39,21 +40,23 @@ func DecodeStanding(b []byte) (Standing, error) {
 	return s, nil
 }
 
-// Tunnel opens a byte stream to a member that can't be dialed. No Tunnel contains an address.
+// Tunnel is a request that opens a byte stream to a member that can't be dialed. Either the member
+// is asked to dial back, or a third member R relays the stream. A Tunnel never contains an address.
 //
 //	A ══ CallMe ══▶ B     on the connection that B has dialed
 //	A ◀─ CallBack ─ B     on a new connection, which A then uses as if A had dialed it
 //
 //	A ── Relay ──▶ R ── Relayed ──▶ B     on two new connections, whose bytes R then copies
 //
-// Either leg of a relay may itself be a call back.
+// Either leg of a relay may itself be established by a call back.
 type Tunnel struct {
 	Op TunnelOp
-	// Secure: the two ends of a relay begin with a TLS handshake.
+	// Secure is true if the two ends of a relayed stream begin with a TLS handshake.
 	Secure bool
-	// From and Nonce name the process that sends Relay or Relayed, and To the final receiver.
+	// In Relay and Relayed, From and Nonce identify the process that sends the Tunnel, and To is
+	// the final receiver.
 	From, To raft.NodeID
-	// Nonce is, in CallMe and CallBack, a random number that pairs the two.
+	// In CallMe and CallBack, Nonce is a random number that matches the CallBack to its CallMe.
 	Nonce uint64
 }
 
@@ -68,8 +71,8 @@ const (
 	Relayed
 )
 
-// TunnelBytes is the length of the payload of transport.KindTunnel. The length is fixed, so that a
-// receiver can read the frame without consuming the stream behind it.
+// TunnelBytes is the size of the payload of transport.KindTunnel. The size is fixed, so that a
+// receiver can read the frame without consuming any of the stream that follows it.
 //
 //	op u8 │ secure u8 │ from u64 │ to u64 │ nonce u64
 const TunnelBytes = 26

@@ -1,4 +1,4 @@
-// Package peering decides which connections a member uses, and which process counts for each
+// Package peering decides which connections a member uses, and which process it accepts as each
 // peer. The package is deterministic: transport/tcp and the simulator drive the same [Table].
 //
 // # Paths
@@ -8,25 +8,29 @@
 // dialed. Without either, the member asks a common neighbor to relay a connection, and closes that
 // connection when a direct one works again (path.go).
 //
-// # Which process counts
+// # Confirming a process
 //
-// A copy of a member's disk has the member's identity. If the copy and the original both counted,
-// each could complete a quorum on its side of a partition. So a member reads the frames of one
-// process per peer, and only of a confirmed process. A process becomes confirmed, for as long as it
-// runs, in one of three ways (standing.go):
+// A copy of a member's disk has the member's identity. If peers accepted both the copy and the
+// original, each could complete a quorum on its side of a partition. A member therefore reads
+// frames from only one process per peer, and only after that process is confirmed as the peer. Two
+// processes with the same member ID are called rivals. A process becomes confirmed, for as long as
+// it runs, in one of three ways (standing.go):
 //
-//  1. A peer dials the member's address, and reaches this process.
-//  2. Every other voter reports that it knows no rival. The process then claims the identity, and
-//     may send only raft.Announce. It is confirmed once every voter has received that message. Each
-//     voter's peer mark then names the process, so Raft disowns an original that returns later.
-//  3. The operator vouches for the process.
+//  1. A peer dials the member's address and reaches this process.
+//  2. Every other voter reports that it knows of no rival. The process then claims the member's
+//     identity, and may send only raft.Announce. It is confirmed once every voter has received that
+//     message. Each voter's raft.PeerMark then identifies this process, so Raft rejects the
+//     original process if that returns later.
+//  3. The operator confirms the process (Config.Vouched).
 //
-// Processes are assumed to be honest, so each process tracks its own state and reports that state to
-// its peers. If two confirmed processes meet a peer, the process at the member's address wins.
+// Processes are assumed to be honest, so each process tracks its own state and reports that state
+// to its peers. If two confirmed rivals connect to a peer, the peer accepts the process at the
+// member's address.
 //
 // # Older releases
 //
-// A connection is duplex only if both Hellos say so. Other connections follow the rules of those
-// releases: the dialer sends, the acceptor only responds, and only the process that this member
-// reaches by dialing counts.
+// A connection is duplex, meaning that both ends send every kind of frame on it, only if both
+// Hellos have the Duplex flag. Other connections follow the rules of the releases without that
+// flag: the dialer sends requests, the acceptor only responds, and a member accepts only the
+// process that it reaches by dialing.
 package peering

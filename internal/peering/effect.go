@@ -11,11 +11,12 @@ import (
 type EffectKind uint8
 
 const (
-	// AddPeer: dial Peer at Table.Route, and through Table.Relays, until RemovePeer.
+	// AddPeer: start dialing Peer, at the addresses of Table.Route and through the members of
+	// Table.Relays, until RemovePeer.
 	AddPeer EffectKind = iota
-	// RemovePeer: forget Peer, whose connections have been closed.
+	// RemovePeer: discard the state for Peer. Its connections have already been closed.
 	RemovePeer
-	// Dial: don't wait before the next dial of Peer.
+	// Dial: dial Peer now, skipping any backoff.
 	Dial
 	// Close: close Conn.
 	Close
@@ -23,11 +24,11 @@ const (
 	Refuse
 	// Probe: ping Conn. Call Table.Alive if the peer responds promptly, and close Conn otherwise.
 	Probe
-	// SetGate: from now on, read from Conn what Gate permits.
+	// SetGate: from now on, accept from Conn only the frames that Gate admits.
 	SetGate
 	// Tell: send Standing on Conn, before any later frame.
 	Tell
-	// Reroute: send Peer's frames on Conn, and responses on Reply. Either may be nil.
+	// Reroute: send requests for Peer on Conn, and responses on Reply. Either may be nil.
 	Reroute
 )
 
@@ -39,8 +40,9 @@ type Effect struct {
 	Refusal     *transport.Refusal
 	Gate        Gate
 	Standing    Standing
-	// Lost and Reached qualify Reroute. Lost: frames that were sent earlier may never arrive.
-	// Reached: Conn leads to a process that had no path before.
+	// Lost and Reached are set only for Reroute. Lost means that frames sent on the previous
+	// connection may never arrive. Reached means that Conn leads to a process that this member
+	// could not send to before.
 	Lost, Reached bool
 }
 
@@ -67,7 +69,8 @@ func (g Gate) Admits(f transport.Frame) bool {
 
 func (t *Table) emit(e Effect) { t.effects = append(t.effects, e) }
 
-// Update applies the rules to the events since the last call, and returns the effects.
+// Update reevaluates all peers after the events reported since the last call, and returns the
+// effects that the driver must perform.
 func (t *Table) Update() []Effect {
 	for _, p := range slices.Clone(t.peers) {
 		if !p.listed && !slices.ContainsFunc(p.conns, func(c *Conn) bool { return !c.Dialed }) {

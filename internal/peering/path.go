@@ -7,7 +7,8 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// rank orders connections by preference, lowest first.
+// rank returns a connection's preference, where lower is better. Direct connections come before
+// relayed ones, and within each group dialed connections come before accepted ones.
 func rank(c *Conn) (r int) {
 	if !c.direct() {
 		r = 2
@@ -33,8 +34,9 @@ func (p *peer) carries(c *Conn) bool {
 	return p.isCurrent(c) && (c.Duplex && c.theirs.Reads || !c.Duplex && c.Dialed)
 }
 
-// reroute chooses the connections for a peer's frames. A response returns on the connection that the
-// peer has dialed, which the request came from. TCP then piggybacks its acknowledgement on the response.
+// reroute chooses the connections on which to send requests and responses to a peer. A response
+// goes on the connection that the peer dialed, on which the request arrived, so that TCP can
+// piggyback its acknowledgement on the response.
 func (t *Table) reroute(p *peer) {
 	send := p.best(p.carries)
 	reply := p.best(func(c *Conn) bool {
@@ -52,7 +54,8 @@ func (t *Table) reroute(p *peer) {
 	p.send, p.reply = send, reply
 }
 
-// Path describes the connections with a peer. via is the relay of transport.PathRelayed.
+// Path reports how this member is connected to a peer. If the path is transport.PathRelayed, via is
+// the relaying member.
 func (t *Table) Path(id raft.NodeID) (path transport.Path, via raft.NodeID) {
 	p := t.find(id)
 	switch {
@@ -68,13 +71,15 @@ func (t *Table) Path(id raft.NodeID) (path transport.Path, via raft.NodeID) {
 	return transport.PathDirect, 0
 }
 
-// Waits reports whether a process of the peer is connected, but doesn't count.
+// Waits reports whether a process with the peer's ID is connected, but is not accepted as the peer,
+// so that its frames are dropped.
 func (t *Table) Waits(id raft.NodeID) bool {
 	p := t.find(id)
 	return p != nil && len(p.conns) > 0 && p.best(func(c *Conn) bool { return c.gate == GateOpen }) == nil
 }
 
-// needsRelay reports whether no direct connection leads to the process that counts for the peer.
+// needsRelay reports whether this member has no direct connection on which it can send to the
+// peer's current process.
 func (p *peer) needsRelay() bool {
 	return p.best(func(c *Conn) bool { return p.isCurrent(c) && c.direct() && (c.Dialed || c.Duplex) }) == nil
 }
@@ -85,8 +90,8 @@ func (t *Table) closeUnusedRelay(p *peer) {
 	}
 }
 
-// Relays returns the members to ask, in turn, for a connection to a peer. The list is empty if no
-// relayed connection is needed.
+// Relays returns the members that the driver should ask, one after another, to relay a connection
+// to the peer. The list is empty if no relay is needed.
 func (t *Table) Relays(id raft.NodeID) (relays []raft.NodeID) {
 	if p := t.find(id); p == nil || !p.listed || !p.needsRelay() {
 		return nil
@@ -99,8 +104,9 @@ func (t *Table) Relays(id raft.NodeID) (relays []raft.NodeID) {
 	return relays
 }
 
-// Neighbor returns the direct connection that can serve as one leg of a relay, or nil. The process need
-// not be confirmed: the two ends of a relayed connection check each other.
+// Neighbor returns a direct connection to the member id that can serve as one leg of a relay, or
+// nil. That member's process need not be confirmed, because the two ends of a relayed connection
+// check each other.
 func (t *Table) Neighbor(id raft.NodeID) *Conn {
 	p := t.find(id)
 	if t.config.NoRelay || p == nil || !p.listed {
@@ -110,7 +116,8 @@ func (t *Table) Neighbor(id raft.NodeID) *Conn {
 	return p.best(func(c *Conn) bool { return c.Duplex && c.direct() && (absent || p.isCurrent(c)) })
 }
 
-// Trusts reports whether the sender of a relay request is a listed member with a direct connection.
+// Trusts reports whether to accept a Relay or Relayed request. The sending process must have a
+// direct duplex connection to this member. For Relay, the sender must also be in the address book.
 func (t *Table) Trusts(tunnel Tunnel) bool {
 	p := t.find(tunnel.From)
 	return !t.config.NoRelay && p != nil && (p.listed || tunnel.Op == Relayed) &&

@@ -9,61 +9,69 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// State says how far a process has come in proving that it is its member.
+// State is a process's progress in proving that it is the only process running as its member.
 type State uint8
 
 const (
-	// Unconfirmed is the state of a process at its start.
+	// Unconfirmed is the initial state of a process.
 	Unconfirmed State = iota
-	// Claiming means that every other voter reports no rival, and may read raft.Announce.
+	// Claiming means that every other voter has reported that it knows of no rival, that is, no
+	// other process with this member ID. The process may now send raft.Announce.
 	Claiming
-	// Confirmed means that the process counts. This state is final.
+	// Confirmed means that peers accept the process as its member. This state is final.
 	Confirmed
 )
 
-// Verdict is what a member has found out about a process that is not confirmed.
+// Verdict is a member's assessment of a peer's unconfirmed process.
 type Verdict uint8
 
 const (
-	// Undecided means that the member's address has yet to be dialed.
+	// Undecided means that the attempt to dial the peer's address has no result yet.
 	Undecided Verdict = iota
 	// Rival means that another process with the same member ID is connected.
 	Rival
-	// Outdated means that another process has run since this process's disk was copied.
+	// Outdated means that the process runs on a stale copy of the member's disk: another process
+	// has run as the member since the copy was made.
 	Outdated
-	// NoRival means that nothing speaks against the process.
+	// NoRival means that there is no evidence of another process with the same member ID.
 	NoRival
 )
 
-// Standing is what the two ends of a duplex connection tell each other, first after the handshake
-// and then at each change.
+// Standing is the confirmation status that the two ends of a duplex connection exchange. Each end
+// sends it after the handshake, and again whenever it changes.
 type Standing struct {
 	State State // of the sender
-	// Reads: the sender reads frames from the receiver.
+	// Reads is true if the sender accepts frames from the receiver, or at least raft.Announce.
 	Reads bool
 
-	// The other fields are zero if the receiver is confirmed.
+	// Verdict is the sender's assessment of the receiver. This field and the following fields are
+	// zero once the receiver is confirmed.
 	Verdict Verdict
-	// Vacant: the receiver's member is not running at its listed address.
+	// Vacant is true if the sender has found that no process of the receiver's member is running at
+	// that member's configured address.
 	Vacant bool
-	// Announced: the sender has read the receiver's raft.Announce.
+	// Announced is true if the sender has received the receiver's raft.Announce, or does not need
+	// it.
 	Announced bool
-	// Voters is a digest of the voters other than the receiver. A process with an outdated
-	// configuration would otherwise skip a voter that knows a rival.
+	// Voters is a digest of the voters in the sender's configuration, other than the receiver. The
+	// receiver compares it with its own list. Otherwise a process with an outdated configuration
+	// could overlook a voter that knows of a rival.
 	Voters uint64
 }
 
-// Received takes the peer's Standing.
+// Received records a Standing that arrived on c.
 func (t *Table) Received(c *Conn, s Standing) { c.theirs = s }
 
-// Announced reports that a frame has passed GateAnnounce, and was handed to the replica.
+// Announced records that a raft.Announce from c has passed GateAnnounce and was delivered to the
+// replica.
 func (t *Table) Announced(c *Conn) {
 	if p := t.find(c.Peer.From); p != nil && p.isCurrent(c) {
 		p.announced = true
 	}
 }
 
-// Counts reports whether a process is the peer, so that its snapshots may be accepted.
+// Counts reports whether the process that sent h is accepted as its member, so that its snapshots
+// may be accepted. The result is true for a member that is not in the address book.
 func (t *Table) Counts(h *transport.Hello) bool {
 	p := t.find(h.From)
 	return p == nil || !p.listed || p.current == h.Process() && (p.confirmed || !h.Duplex)
@@ -75,7 +83,10 @@ func (p *peer) adopt(process transport.Process) {
 	}
 }
 
-// chooseProcess lets a process count on its own word, unless a confirmed process is connected.
+// chooseProcess selects the peer's current process from the states that its connected processes
+// report. A process that reports Confirmed is adopted, unless a confirmed process is already
+// connected. A process that reports Claiming is adopted if the current process is disconnected and
+// there is no rival.
 func (t *Table) chooseProcess(p *peer) {
 	for _, c := range p.conns {
 		switch absent := len(p.connsOf(p.current)) == 0; {
@@ -91,8 +102,9 @@ func (t *Table) chooseProcess(p *peer) {
 	}
 }
 
-// probeForRivals checks that the process at the peer's address is still alive, before any other
-// process is refused. After a power failure, a connection to the previous process can linger.
+// probeForRivals pings the process at the peer's address when a rival connects. The rival is
+// refused only if the ping succeeds, because after a power failure the connection to the previous
+// process can appear open although that process is gone.
 func (t *Table) probeForRivals(p *peer) {
 	i := slices.IndexFunc(p.conns, (*Conn).atAddress)
 	if i < 0 || slices.ContainsFunc(p.conns, func(c *Conn) bool { return c.challenger }) {
@@ -108,7 +120,9 @@ func (t *Table) probeForRivals(p *peer) {
 	}
 }
 
-// Alive reports that a Probe has succeeded. The processes that were waiting for it are copies.
+// Alive records that a Probe has succeeded: the process at the peer's address is running. The
+// rivals that triggered the probe are therefore copies, and their connections are refused or
+// closed.
 func (t *Table) Alive(probed *Conn) {
 	if probed.closed {
 		return
@@ -127,7 +141,8 @@ func (t *Table) Alive(probed *Conn) {
 	}
 }
 
-// Expire refuses a connection that is not duplex, if its process has not been reached by dialing.
+// Expire refuses c if its frames are still not accepted. The driver calls it for a non-duplex
+// connection whose process this member has failed to reach by dialing.
 func (t *Table) Expire(c *Conn) {
 	if p := t.find(c.Peer.From); !c.closed && c.gate == GateClosed {
 		t.refuse(p, c, transport.RefusedBusy, fmt.Sprintf(
@@ -155,12 +170,15 @@ func (t *Table) setGate(p *peer, c *Conn) {
 	}
 }
 
-// tell sends this member's Standing if it has changed.
+// tell sends this member's Standing on a duplex connection, unless the same Standing was already
+// sent.
 func (t *Table) tell(p *peer, c *Conn) {
 	s := Standing{State: t.state, Reads: c.gate != GateClosed}
 	if c.theirs.State != Confirmed && p.listed {
 		s.Verdict, s.Vacant, s.Voters = t.verdict(p, c), p.address == addressVacant, t.digest(p.id)
-		// A learner completes no quorum, and a new learner has no configuration to announce itself to.
+		// No Announce is required from a learner: it cannot complete a quorum, and a new learner
+		// has no configuration that lists whom to send one to. A process without a nonce sends
+		// none.
 		s.Announced = s.Reads && (p.announced || !p.voter || c.Peer.Nonce == 0)
 	}
 	if c.Duplex && (!c.told || s != c.ours) {
@@ -181,8 +199,10 @@ func (t *Table) verdict(p *peer, c *Conn) Verdict {
 	return NoRival
 }
 
-// outdated reports whether Raft would disown the process. That verdict would apply to every copy of
-// the disk, so a stale copy that starts while the member is down would force the member to rejoin.
+// outdated reports whether Raft would reject the process that sent h as running on a rolled-back
+// disk. Such a process must be kept away from Raft, whose rejection applies to every copy of the
+// disk. Otherwise a stale copy that starts while the real member is down would force the real
+// member to rejoin.
 func (t *Table) outdated(p *peer, h *transport.Hello) bool {
 	if t.config.Mark == nil {
 		return false
@@ -194,7 +214,7 @@ func (t *Table) outdated(p *peer, h *transport.Hello) bool {
 	return h.Boot <= mark.Boot || h.Term < mark.Term || h.Term == mark.Term && h.Durable.Index < mark.Match
 }
 
-// MarkOf returns a member's mark, or the zero value.
+// MarkOf returns the element of marks for the member id, or the zero value.
 func MarkOf(marks []raft.PeerMark, id raft.NodeID) raft.PeerMark {
 	if i := slices.IndexFunc(marks, func(m raft.PeerMark) bool { return m.ID == id }); i >= 0 {
 		return marks[i]
@@ -202,7 +222,7 @@ func MarkOf(marks []raft.PeerMark, id raft.NodeID) raft.PeerMark {
 	return raft.PeerMark{}
 }
 
-// digest summarizes the voters other than one member, regardless of their order.
+// digest returns an order-independent hash of the IDs of all voters but except.
 func (t *Table) digest(except raft.NodeID) (sum uint64) {
 	for _, id := range t.voters {
 		if id != except {
@@ -213,25 +233,25 @@ func (t *Table) digest(except raft.NodeID) (sum uint64) {
 	return sum
 }
 
-// advance derives this process's state from the reports of its peers.
+// advance updates this process's State from the Standings that its peers have sent.
 func (t *Table) advance() {
 	if t.state == Confirmed {
 		return
 	}
 	t.state = Unconfirmed
-	witnesses := t.witnesses()
-	if len(witnesses) == 0 || t.obstacle(witnesses) != "" {
+	required := t.requiredPeers()
+	if len(required) == 0 || t.obstacle(required) != "" {
 		return
 	}
 	t.state = Claiming
-	if !slices.ContainsFunc(witnesses, func(p *peer) bool { return !p.reports(func(s Standing) bool { return s.Announced }) }) {
+	if !slices.ContainsFunc(required, func(p *peer) bool { return !p.reports(func(s Standing) bool { return s.Announced }) }) {
 		t.state = Confirmed
 	}
 }
 
-// witnesses returns the peers whose reports this process needs: the other voters or, if there are
-// none, the connected learners.
-func (t *Table) witnesses() []*peer {
+// requiredPeers returns the peers whose reports this process needs in order to be confirmed: the
+// other voters or, if there are none, the connected learners.
+func (t *Table) requiredPeers() []*peer {
 	voters := slices.DeleteFunc(slices.Clone(t.peers), func(p *peer) bool { return !p.voter })
 	if len(voters) > 0 {
 		return voters
@@ -239,23 +259,27 @@ func (t *Table) witnesses() []*peer {
 	return slices.DeleteFunc(slices.Clone(t.peers), func(p *peer) bool { return !p.listed || len(p.conns) == 0 })
 }
 
-// reports returns true if the peer is connected, and all its connections report the condition.
+// reports returns true if the peer has a duplex connection, and the Standing received on each
+// duplex connection satisfies condition.
 func (p *peer) reports(condition func(Standing) bool) bool {
 	duplex := slices.DeleteFunc(slices.Clone(p.conns), func(c *Conn) bool { return !c.Duplex })
 	return len(duplex) > 0 && !slices.ContainsFunc(duplex, func(c *Conn) bool { return !condition(c.theirs) })
 }
 
-// SawLaterState ends the one obstacle that vouching would make worse: Raft would disown the process.
+// SawLaterState is the suffix of the Table.Unconfirmed message for a process on an outdated disk.
+// The operator must not confirm such a process, because Raft would then reject every copy of its
+// disk.
 const SawLaterState = "has seen a later state of this data directory"
 
-// obstacle returns why this process can't claim its identity, or "".
-func (t *Table) obstacle(witnesses []*peer) string {
+// obstacle returns the reason why this process can't claim its member's identity yet, or "" if it
+// can.
+func (t *Table) obstacle(required []*peer) string {
 	vacant := true
-	outdated := slices.IndexFunc(witnesses, func(p *peer) bool { return p.reports(func(s Standing) bool { return s.Verdict == Outdated }) })
+	outdated := slices.IndexFunc(required, func(p *peer) bool { return p.reports(func(s Standing) bool { return s.Verdict == Outdated }) })
 	if outdated >= 0 {
-		return fmt.Sprintf("member %v %s", witnesses[outdated].id, SawLaterState)
+		return fmt.Sprintf("member %v %s", required[outdated].id, SawLaterState)
 	}
-	for _, p := range witnesses {
+	for _, p := range required {
 		verdict := func(v Verdict) bool { return p.reports(func(s Standing) bool { return s.Verdict == v }) }
 		switch {
 		case len(p.conns) == 0:
@@ -271,8 +295,10 @@ func (t *Table) obstacle(witnesses []*peer) string {
 		}
 		vacant = vacant && p.reports(func(s Standing) bool { return s.Vacant })
 	}
-	// Copies of several disks could clear each other, while the originals run behind a partition.
-	for _, p := range witnesses {
+	// Several processes on copied disks could confirm each other while the originals run on the
+	// other side of a partition. So a peer's report suffices only if that peer is confirmed, or if
+	// no process is running at the configured address of either member.
+	for _, p := range required {
 		if !p.reports(func(s Standing) bool { return s.State == Confirmed }) && !(vacant && p.address == addressVacant) {
 			return fmt.Sprintf("member %v is not confirmed either, and the originals may be running at addresses that don't respond", p.id)
 		}
@@ -280,11 +306,11 @@ func (t *Table) obstacle(witnesses []*peer) string {
 	return ""
 }
 
-// Unconfirmed returns why the peers don't count this process, or "" if they do, or if no peer is
-// connected that could.
+// Unconfirmed returns the reason why the peers do not accept this process yet. It returns "" if the
+// process is confirmed, or if it has no duplex connection on which it could be confirmed.
 func (t *Table) Unconfirmed() string {
 	if t.state == Confirmed || !slices.ContainsFunc(t.Conns(), func(c *Conn) bool { return c.Duplex }) {
 		return ""
 	}
-	return t.obstacle(t.witnesses())
+	return t.obstacle(t.requiredPeers())
 }

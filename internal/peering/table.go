@@ -10,28 +10,29 @@ import (
 )
 
 const (
-	// unlistedMax bounds the peers that are not in the address book.
+	// unlistedMax bounds the number of connected peers that are not in the address book.
 	unlistedMax = 16
-	// connsMax bounds the connections with all processes of one peer.
+	// connsMax bounds the number of connections to one peer, summed over all processes with its ID.
 	connsMax = 8
 )
 
-// Config is fixed for the life of a Table.
+// Config holds the settings of a Table, which cannot change after New.
 type Config struct {
 	// NoRelay keeps this member from requesting, forwarding and accepting relayed connections.
 	NoRelay bool
-	// Vouched confirms this process on the operator's word.
+	// Vouched starts this process as Confirmed, because the operator has asserted that it is the
+	// only process running as its member.
 	Vouched bool
-	// Mark, if not nil, returns the position that Raft has last heard from a member.
+	// Mark, if not nil, returns Raft's high-water mark of a member's durable state.
 	Mark func(raft.NodeID) raft.PeerMark
 }
 
-// Member is a row of the address book.
+// Member is an entry of the address book, which lists the cluster's members and their peer URLs.
 type Member struct {
 	ID    raft.NodeID
 	URLs  []string
 	Voter bool
-	// Last is the process that counted before this member started.
+	// Last is the process that was last accepted as this peer, before the local process started.
 	Last transport.Process
 }
 
@@ -47,7 +48,7 @@ type Table struct {
 	effects []Effect
 }
 
-// peer is everything that is known about one other member.
+// peer is the connection state for one other member.
 type peer struct {
 	id            raft.NodeID
 	route         transport.Route
@@ -55,46 +56,50 @@ type peer struct {
 	address       addressState
 	conns         []*Conn
 
-	// current is the only process whose frames may be read. Until the process is confirmed,
-	// only raft.Announce is read from duplex connections; announced records its arrival.
+	// current is the only process whose frames are accepted from this peer. Until that process is
+	// confirmed, duplex connections admit only its raft.Announce. announced is true once that
+	// message has arrived.
 	current              transport.Process
 	confirmed, announced bool
 
-	send, reply *Conn // as last reported to the driver
+	send, reply *Conn // the connections for requests and responses, as of the last Reroute
 }
 
 // addressState is the result of the last attempt to dial all of a peer's addresses.
 type addressState uint8
 
 const (
-	addressUnknown addressState = iota // no attempt has failed since a process last appeared
-	addressSilent                      // the member may be running there
-	addressVacant                      // the member is not running there
+	addressUnknown addressState = iota // no dial has failed since a process of the peer last connected
+	addressSilent                      // the dial failed, but the peer may be running there
+	addressVacant                      // the dial showed that the peer is not running there
 )
 
 // Conn is a connection whose handshake has succeeded. The driver sets the exported fields.
 type Conn struct {
 	Peer transport.Hello
-	// Dialed: this member opened the connection, to URL or through the relay Via.
+	// Dialed is true if this member opened the connection, either directly to URL or through the
+	// relaying member Via.
 	Dialed bool
 	URL    string
 	Via    raft.NodeID
-	// Duplex: both Hellos have transport.Hello.Duplex.
+	// Duplex is true if both Hellos have the transport.Hello.Duplex flag.
 	Duplex bool
-	// Socket belongs to the driver.
+	// Socket is the driver's handle for the connection. The Table does not use it.
 	Socket any
 
 	ours, theirs Standing
-	told         bool // ours was sent
+	told         bool // whether ours has been sent
 	gate         Gate
-	// challenger is set on a rival's connection while the current process is being probed.
+	// challenger is set on the connection of a rival, another process with the peer's ID, while the
+	// current process is being probed.
 	challenger bool
 	closed     bool
 }
 
 func (c *Conn) direct() bool { return c.Via == 0 }
 
-// atAddress reports whether the connection proves which process is at the peer's address.
+// atAddress reports whether this member dialed the connection directly. Only such a connection
+// proves which process is running at the peer's address.
 func (c *Conn) atAddress() bool { return c.Dialed && c.direct() }
 
 // New returns a Table with an empty address book.
@@ -128,7 +133,8 @@ func (t *Table) remove(p *peer) {
 	t.emit(Effect{Kind: RemovePeer, Peer: p.id})
 }
 
-// SetMembers replaces the address book. The connections of members that are no longer listed close.
+// SetMembers replaces the address book, and closes the connections to members that it no longer
+// lists.
 func (t *Table) SetMembers(self raft.NodeID, members []Member) {
 	for _, p := range slices.Clone(t.peers) {
 		if p.listed && !slices.ContainsFunc(members, func(m Member) bool { return m.ID == p.id }) {
@@ -157,14 +163,14 @@ func (t *Table) SetMembers(self raft.NodeID, members []Member) {
 	}
 }
 
-// Greet completes this member's Hello.
+// Greet sets the Duplex and Unlisted flags in this member's Hello.
 func (t *Table) Greet(h *transport.Hello) {
 	h.Duplex = true
 	h.Unlisted = len(t.listed) > 0 && !slices.ContainsFunc(URLsOf(h), func(u string) bool { return slices.Contains(t.listed, u) })
 }
 
-// Welcome completes the response to a peer's Hello, or refuses the peer. secure reports whether the
-// connection has TLS.
+// Welcome decides whether to accept an incoming Hello, theirs. It returns a Refusal, or sets the
+// flags of the response, ours, and returns nil. secure is true if the connection uses TLS.
 func (t *Table) Welcome(ours, theirs *transport.Hello, secure bool) *transport.Refusal {
 	t.Greet(ours)
 	p := t.find(theirs.From)
@@ -191,7 +197,8 @@ func (t *Table) unlisted() (n int) {
 	return n
 }
 
-// Open adds a connection. newest is the index of this member's newest configuration.
+// Open adds a connection whose handshake has succeeded. newest is the index of this member's newest
+// configuration.
 func (t *Table) Open(c *Conn, newest raft.Index) {
 	p := t.find(c.Peer.From)
 	switch {
@@ -208,7 +215,7 @@ func (t *Table) Open(c *Conn, newest raft.Index) {
 	if c.atAddress() {
 		p.route.Answered, p.address = c.URL, addressUnknown
 	}
-	if c.atAddress() || !p.listed { // Raft decides whether an unlisted peer's messages count
+	if c.atAddress() || !p.listed { // Raft itself decides whether to accept an unlisted peer's messages
 		p.adopt(c.Peer.Process())
 		p.confirmed = true
 	}
@@ -216,7 +223,9 @@ func (t *Table) Open(c *Conn, newest raft.Index) {
 	p.conns = append(p.conns, c)
 }
 
-// accepted learns what it can from a connection that the peer has dialed.
+// accepted handles a connection that the peer dialed. If the connection is direct, it confirms this
+// process, because the peer reached it at this member's address. The peer's Hello may also supply
+// addresses at which to dial the peer.
 func (t *Table) accepted(p *peer, c *Conn, newest raft.Index) {
 	if c.direct() && c.Peer.Duplex {
 		t.state = Confirmed
@@ -226,7 +235,8 @@ func (t *Table) accepted(p *peer, c *Conn, newest raft.Index) {
 	}
 	switch {
 	case !p.listed && c.Duplex:
-		// The connection carries the responses. A dial would confirm an address that nobody has listed.
+		// Responses can use this connection. The advertised address is not recorded, because
+		// dialing it would confirm a process at an address that no configuration lists.
 	case !p.listed:
 		p.route.Listed = URLsOf(&c.Peer)
 	case c.Peer.Duplex && !p.confirmed:
@@ -237,14 +247,18 @@ func (t *Table) accepted(p *peer, c *Conn, newest raft.Index) {
 	t.emit(Effect{Kind: Dial, Peer: p.id})
 }
 
-// learnAddresses is transport.Route.Tell, except that a Hello can't talk this member out of TLS.
+// learnAddresses passes the peer's advertised URLs to transport.Route.Tell. If the configuration
+// requires TLS for the peer, it ignores a Hello with non-TLS URLs, so that a Hello cannot downgrade
+// the connection.
 func (p *peer) learnAddresses(c *Conn, newest raft.Index, counted transport.Process) {
 	if urls := URLsOf(&c.Peer); !OnlyTLS(p.route.Listed) || OnlyTLS(urls) {
 		p.route.Tell(urls, &c.Peer, newest, counted)
 	}
 }
 
-// makeRoom closes the connections that c replaces: a dialer redials only if it has lost its connection.
+// makeRoom closes the connections that c supersedes. A process dials again only after it has lost
+// its previous connection, so an older connection of the same kind is dead. makeRoom also closes
+// connections of other processes if the peer is unlisted or has too many.
 func (t *Table) makeRoom(p *peer, c *Conn) {
 	for _, old := range slices.Clone(p.conns) {
 		same := old.Peer.Process() == c.Peer.Process()
@@ -270,15 +284,16 @@ func (t *Table) close(p *peer, c *Conn) {
 func (p *peer) drop(c *Conn) {
 	c.closed = true
 	p.conns = slices.DeleteFunc(p.conns, func(other *Conn) bool { return other == c })
-	if c.atAddress() { // a probe of this connection has no result
+	if c.atAddress() { // any probe of this connection is now void
 		for _, rival := range p.conns {
 			rival.challenger = false
 		}
 	}
 }
 
-// DialFailed reports that none of a peer's addresses has accepted this member. vacant means that the
-// peer is not running at any of them: each address refused the connection, or belongs to another member.
+// DialFailed records that dialing failed at all of a peer's addresses. vacant is true if the peer
+// is certainly not running at any of them, because each address refused the connection or belongs
+// to another member.
 func (t *Table) DialFailed(id raft.NodeID, vacant bool) {
 	switch p := t.find(id); {
 	case p == nil:
