@@ -147,8 +147,13 @@ func (n *Node) resetElectionTimer() {
 	n.electionTimeout = n.cfg.ElectionTicks + n.cfg.Rand.IntN(n.cfg.ElectionTicks)
 }
 
-// becomeFollower joins term, which is this one or a later one, under leader (0:
-// not known yet).
+// becomeFollower makes this member a follower of leader (0 if unknown) in term, which is the current
+// term or a later one.
+//
+// As in the paper's Figure 2, neither a higher term nor a lost election restarts the election timer.
+// All members learn of a split vote at about the same time, so a restart would realign their timers,
+// and a candidate with a short log could keep delaying the members that can win. A deposed leader
+// has no running timer, so it starts one.
 func (n *Node) becomeFollower(term Term, leader NodeID, why Reason, from NodeID) {
 	was := n.role
 	n.leaveRole()
@@ -160,7 +165,13 @@ func (n *Node) becomeFollower(term Term, leader NodeID, why Reason, from NodeID)
 	}
 	n.role = Follower
 	n.setLeader(leader)
+	// The reset runs in either case, because released scenario files depend on the sequence of
+	// random numbers.
+	elapsed, timeout := n.electionElapsed, n.electionTimeout
 	n.resetElectionTimer()
+	if leader == 0 && was != Leader {
+		n.electionElapsed, n.electionTimeout = elapsed, timeout
+	}
 	if was != Follower || leader != 0 {
 		n.event(EventBecameFollower, why, leader, 0)
 	}

@@ -246,6 +246,39 @@ func TestRaft_5_2_RandomisedTimeout(t *testing.T) {
 	}
 }
 
+// Figure 2: the election timer restarts when a server hears from the current leader, grants its
+// vote or starts an election. A refused vote and a lost election leave the timer running.
+func TestRaft_Figure2_ElectionTimer(t *testing.T) {
+	const waited = 3
+	longer, shorter := raft.EntryID{Term: 1, Index: 2}, raft.EntryID{}
+	cases := map[string]struct {
+		candidate bool
+		message   raft.Message // from member 2, and to a candidate also from member 3
+		elapsed   int
+	}{
+		"heartbeat":    {false, raft.Message{Type: raft.Heartbeat, Term: 2}, 0},
+		"granted vote": {false, raft.Message{Type: raft.RequestVote, Term: 2, LogEnd: longer}, 0},
+		"refused vote": {false, raft.Message{Type: raft.RequestVote, Term: 2, LogEnd: shorter}, waited},
+		"lost":         {true, raft.Message{Type: raft.RequestVoteReply, Term: 2, Reject: true}, waited},
+	}
+	for name, c := range cases {
+		s := newSingleNode(t, diskWith(3, 1, 1))
+		if c.candidate {
+			s.node.Campaign()
+			s.receive(2, raft.Message{Type: raft.RequestPreVoteReply, Term: 2})
+		}
+		s.tick(waited)
+		s.receive(2, c.message)
+		if c.candidate {
+			s.receive(3, c.message)
+		}
+		if elapsed, _ := s.node.ElectionTimer(); elapsed != c.elapsed || s.node.Role() != raft.Follower || s.node.Term() != 2 {
+			t.Errorf("%s: a %s of term %d with %d ticks elapsed, want a follower of term 2 with %d",
+				name, s.node.Role(), s.node.Term(), elapsed, c.elapsed)
+		}
+	}
+}
+
 // §5.3: "When sending an AppendEntries RPC, the leader includes the index and term of
 // the entry in its log that immediately precedes the new entries. If the follower
 // does not find an entry in its log with the same index and term, then it refuses
