@@ -6,7 +6,8 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// apply carries a whole batch over to the state.
+// applyIntact applies an intact batch that continues the log. If the batch ends at the superblock's durable
+// position, the log's last entry must match the superblock's.
 func (r *replay) applyIntact(im *segmentImage, sb scannedBatch) error {
 	if err := r.applyBatch(im, sb); err != nil {
 		return err
@@ -19,7 +20,8 @@ func (r *replay) applyIntact(im *segmentImage, sb scannedBatch) error {
 	return nil
 }
 
-// adopt brings the state to a batch's start and adds what the batch tells.
+// applyBatch applies a batch with a readable header to r.state: first its hard state, then its truncation or
+// reset, and then its entries.
 func (r *replay) applyBatch(im *segmentImage, sb scannedBatch) error {
 	h, rows := sb.h, sb.rows
 	r.state.hard = mergeHard(r.state.hard, h.hard)
@@ -45,7 +47,7 @@ func (r *replay) applyBatch(im *segmentImage, sb scannedBatch) error {
 	return r.addEntries(im, sb, rows)
 }
 
-// dropAbove truncates the log, if it is longer.
+// truncateAfter removes any entries with an index greater than to.
 func (r *replay) truncateAfter(to raft.Index) {
 	if to < r.state.last.Index {
 		r.noteRewrite(to + 1)
@@ -53,8 +55,8 @@ func (r *replay) truncateAfter(to raft.Index) {
 	}
 }
 
-// resetMeta rebuilds the snapshot's description from a reset batch. Without a
-// readable table only the position is known; the snapshot file has the rest.
+// resetMeta decodes the snapshot metadata in a reset batch. If the batch's configuration is corrupt, only the
+// snapshot's last entry is returned; the snapshot file also contains the configuration.
 func resetMeta(h *header, sb scannedBatch) (raft.SnapshotMeta, error) {
 	meta := raft.SnapshotMeta{Last: h.prev}
 	if len(sb.rows) == 0 {
@@ -69,7 +71,8 @@ func resetMeta(h *header, sb scannedBatch) (raft.SnapshotMeta, error) {
 	return meta, err
 }
 
-// addEntries books a batch's entries, the damaged ones as faults.
+// addEntries appends a batch's entries to r.state, and records each corrupt entry as a fault. rows is nil if
+// the batch's identity table is unreadable.
 func (r *replay) addEntries(im *segmentImage, sb scannedBatch, rows []row) error {
 	h := sb.h
 	if h.entries() == 0 {
@@ -101,7 +104,8 @@ func (r *replay) addEntries(im *segmentImage, sb scannedBatch, rows []row) error
 	return nil
 }
 
-// fault books one damaged entry of known identity.
+// addEntryFault records a corrupt entry whose index, term and CRC are known from the identity table.
+// Consecutive corrupt entries of one batch share a [Fault].
 func (r *replay) addEntryFault(im *segmentImage, sb scannedBatch, row row) {
 	faults := r.state.faults
 	if n := len(faults); n > 0 {
@@ -118,9 +122,9 @@ func (r *replay) addEntryFault(im *segmentImage, sb scannedBatch, row row) {
 	})
 }
 
-// faultRange books all entries of a batch whose table is lost. Terms never
-// fall, so if the last entry's is that of the one before the first, all are
-// known.
+// addBatchFault records all entries of a batch as corrupt, because its identity table is unreadable. The
+// header still gives their indexes. Terms never decrease, so their terms are also known if the batch has only
+// one entry, or if its last entry has the same term as the entry before the batch.
 func (r *replay) addBatchFault(im *segmentImage, sb scannedBatch) {
 	h := sb.h
 	f := Fault{File: im.name, Offset: h.pos.Offset(), First: h.first(), Last: h.last.Index}

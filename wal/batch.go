@@ -9,18 +9,19 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// rowConfig is the type of the row that holds a reset's configuration.
+// rowConfig is the reserved entry type of the identity table row that stores a reset batch's configuration.
 const rowConfig raft.EntryType = 255
 
-// rowBytes is the size of a row of the identity table:
+// rowBytes is the size of one row of a batch's identity table, which lists the batch's entries separately
+// from their data:
 //
 //	0         8         16       20      24     25      28
 //	┌─────────┬─────────┬────────┬───────┬──────┬───────┐
 //	│ index   │ term    │ length │ CRC   │ type │ zero  │
 //	└─────────┴─────────┴────────┴───────┴──────┴───────┘
 //
-// The rows are followed by a CRC-32C of them all, then by the entries' data,
-// back to back. So a batch is, from its first block to its last:
+// The rows are followed by a CRC-32C of all rows, and then by the entries' concatenated data. The whole batch
+// has this layout:
 //
 //	┌────────┬───────┬───────┬─────┬───────────────┬─────────┬─────────┐
 //	│ header │ row 1 │ row 2 │ CRC │ data 1 data 2 │ zeros   │ trailer │
@@ -28,11 +29,11 @@ const rowConfig raft.EntryType = 255
 //	└────────┴───────┴───────┴─────┴───────────────┴─────────┴─────────┘
 //	          └────────── payload ─────────────────┘          end of block
 //
-// The CRC of a row is the entry's own: it covers type, index, term and data,
-// and is the one that travels to the peers.
+// The CRC in a row is [raft.EntryCRC], which covers the entry's type, index, term and data. The same checksum
+// is sent to peers.
 const rowBytes = 28
 
-// tableBytes is the size of the table and its CRC; no rows need no table.
+// tableBytes returns the size of an identity table, including its CRC. A batch without rows has no table.
 func tableBytes(rows uint32) uint64 {
 	if rows == 0 {
 		return 0
@@ -40,15 +41,15 @@ func tableBytes(rows uint32) uint64 {
 	return uint64(rows)*rowBytes + 4
 }
 
-// batch is what is to be written; the writer adds position, chain and CRCs.
+// batch is the logical content of one write. [Log.writeBatch] adds the position and the checksums.
 type batch struct {
 	kind Kind
 	prev raft.EntryID
 	hard raft.HardState
-	// config is the snapshot's, for a reset only.
+	// config is the snapshot's configuration in a reset batch, and nil otherwise.
 	config  *raft.ConfigAt
 	entries []raft.Entry
-	// mustSync is false where SyncNone may skip the sync.
+	// mustSync forces a sync even under SyncNone.
 	mustSync bool
 }
 
@@ -59,22 +60,20 @@ func (b *batch) last() raft.EntryID {
 	return b.prev
 }
 
-// configEntry makes an entry of a reset's configuration, so that the table has
-// a row for it.
+// configEntry wraps a reset batch's configuration in an entry, so that it gets a row in the identity table.
 func configEntry(c raft.ConfigAt) raft.Entry {
 	e := raft.Entry{Index: c.At.Index, Term: c.At.Term, Type: rowConfig, Data: raft.AppendConfiguration(nil, c.Config)}
 	e.CRC = raft.EntryCRC(e)
 	return e
 }
 
-// encoder turns batches into blocks. Its buffer is reused: the result of one
-// call is overwritten by the next.
+// encoder encodes batches. It reuses its buffers, so each result is valid only until the next call.
 type encoder struct {
 	buf  []byte
 	rows []raft.Entry
 }
 
-// payloadBytes is the size of the batch's table and data.
+// payloadBytes returns the combined size of the identity table and the entries' data.
 func payloadBytes(rows []raft.Entry) int {
 	n := int(tableBytes(uint32(len(rows))))
 	for i := range rows {
@@ -83,7 +82,7 @@ func payloadBytes(rows []raft.Entry) int {
 	return n
 }
 
-// rowsOf lists what goes into the table: the configuration of a reset first.
+// rowsOf returns the entries for b's identity table. In a reset batch, the configuration comes first.
 func (e *encoder) rowsOf(b *batch) []raft.Entry {
 	if b.config == nil {
 		return b.entries
@@ -112,7 +111,7 @@ func (e *encoder) encode(h *header, rows []raft.Entry, salt uint64) []byte {
 	return e.buf
 }
 
-// putTable writes the identity table behind the header and returns its end.
+// putTable encodes the identity table after the header in buf, and returns the offset of the table's end.
 func putTable(buf []byte, rows []raft.Entry) int {
 	le := binary.LittleEndian
 	at := headerBytes
@@ -122,7 +121,7 @@ func putTable(buf []byte, rows []raft.Entry) int {
 		le.PutUint64(r[8:], uint64(rows[i].Term))
 		le.PutUint32(r[16:], uint32(len(rows[i].Data)))
 		crc := rows[i].CRC
-		if crc == 0 { // unset by a caller other than raft: recovery would report the entry as damaged
+		if crc == 0 { // not set by the caller; recovery would reject a wrong CRC
 			crc = raft.EntryCRC(rows[i])
 		}
 		le.PutUint32(r[20:], crc)
@@ -133,17 +132,17 @@ func putTable(buf []byte, rows []raft.Entry) int {
 	return at + 4
 }
 
-// row is an entry's identity and where its data lies in the payload.
+// row is a decoded row of the identity table: an entry's metadata and the location of its data.
 type row struct {
 	id   raft.EntryID
 	typ  raft.EntryType
 	crc  uint32
-	at   uint64 // from the start of the payload
+	at   uint64 // byte offset of the data in the payload
 	size uint64
 }
 
-// entry joins the row with its data; false if the CRC doesn't match.
-// The data is not copied.
+// entry returns the row's entry, whose Data points into payload. It returns false if the data is incomplete
+// or fails its CRC.
 func (r row) entry(payload []byte) (raft.Entry, bool) {
 	e := raft.Entry{Index: r.id.Index, Term: r.id.Term, Type: r.typ, CRC: r.crc}
 	if r.at+r.size > uint64(len(payload)) {
@@ -153,8 +152,8 @@ func (r row) entry(payload []byte) (raft.Entry, bool) {
 	return e, raft.EntryCRC(e) == r.crc
 }
 
-// decodeTable reads the identity table of a payload. It returns an error if the
-// table is damaged or doesn't fit the header.
+// decodeTable decodes the identity table at the start of payload. It returns an error if the table is corrupt
+// or inconsistent with the header.
 func decodeTable(h *header, payload []byte) ([]row, error) {
 	le := binary.LittleEndian
 	end := tableBytes(h.rows)
@@ -183,8 +182,8 @@ func decodeTable(h *header, payload []byte) ([]row, error) {
 	return rows, checkRows(h, rows)
 }
 
-// checkRows holds the table against the header: indexes without a gap, terms
-// that never fall, and the last entry that the header promises.
+// checkRows verifies that the rows have consecutive indexes and non-decreasing terms, and that they lead from
+// h.prev to h.last.
 func checkRows(h *header, rows []row) error {
 	if h.effect() == KindReset {
 		if rows[0].typ != rowConfig {

@@ -7,12 +7,13 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// verdict decides what the faults that are left mean. Those that a snapshot
-// covers cost nothing: the log then starts behind it.
+// checkComplete runs after replay, and returns a *[CorruptError] unless the log is intact from its snapshot
+// through its commit index. Corrupt entries covered by the snapshot are harmless: the log then starts after
+// the snapshot.
 func (r *replay) checkComplete() error {
 	s := &r.state
 	if newer := r.super.snapshot; newer.Last.Index > s.snapshot.Last.Index && s.contains(newer.Last) {
-		s.snapshot = newer // compacted after the reset that was read
+		s.snapshot = newer // the log was compacted after its last reset batch
 	}
 	snap := s.snapshot.Last
 	if n := len(s.faults); n > 0 && s.faults[n-1].Last <= snap.Index && s.snapshotMatchesLog() {
@@ -25,7 +26,8 @@ func (r *replay) checkComplete() error {
 	if len(s.faults) > 0 || r.truncatedReason != "" {
 		return r.corruptError(r.truncatedReason)
 	}
-	if s.prev.Index > snap.Index && r.super.version > 0 { // else nobody knows on which it depends (recoverWithoutSuper)
+	// Version 0 means that the superblock is lost, so the snapshot is unknown (see replayWithoutSuper).
+	if s.prev.Index > snap.Index && r.super.version > 0 {
 		return r.corruptError(fmt.Sprintf("the log starts after %v, but the snapshot it depends on ends at %v", s.prev, snap))
 	}
 	if s.last.Index < snap.Index {
@@ -38,14 +40,15 @@ func (r *replay) checkComplete() error {
 	return nil
 }
 
-// coveredBySnapshot reports whether the snapshot's last entry is the log's. If the log can't
-// tell any more, it is: the log depended on the snapshot.
+// snapshotMatchesLog reports whether the snapshot's last entry is in the log. If corruption has destroyed the
+// term at that index, the entry is assumed to match, because the log already depended on the snapshot.
 func (s *state) snapshotMatchesLog() bool {
 	last := s.snapshot.Last
 	return s.prev.Index < last.Index && last.Index <= s.last.Index && (s.contains(last) || !s.termKnown(last.Index))
 }
 
-// cover makes the log begin behind a snapshot whose last entry it held.
+// compactToSnapshot discards all entries and faults up to the snapshot's last entry, which must be in the
+// log.
 func (s *state) compactToSnapshot(meta raft.SnapshotMeta) {
 	last := meta.Last
 	var left []Fault
@@ -56,13 +59,14 @@ func (s *state) compactToSnapshot(meta raft.SnapshotMeta) {
 			left = append(left, f.without(f.First, last.Index)...)
 		}
 	}
-	s.setTerms([]row{{id: last}}) // a guess before, if it was damaged
+	s.setTerms([]row{{id: last}}) // if the entry was corrupt, its recorded term may be a guess
 	s.snapshot, s.faults = meta, left
 	s.compact(last.Index + 1)
 }
 
 func (r *replay) corruptError(reason string) error {
-	if reason != "" && (r.ioErrors || len(r.maybeNewest) > 0) { // an empty reason means Mendable
+	// An empty reason must stay empty: it means that peers can repair the log (see CorruptError.Mendable).
+	if reason != "" && (r.ioErrors || len(r.maybeNewest) > 0) {
 		reason += "; " + checkDisk
 	}
 	return &CorruptError{Dir: r.dir, Reason: reason, Faults: slices.Clone(r.state.faults), Damage: slices.Clone(r.damage)}

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
-// This file holds the package's only nondeterminism. The simulator never reaches it,
-// because it passes its own file system and salts; internal/test/lint checks both.
+// This file contains the package's only sources of nondeterminism. The simulator never uses them, because it
+// passes its own file system and salts; internal/test/lint checks both properties.
 
 // orOS returns fs, or the operating system's file system if fs is nil.
 func orOS(fs vfs.FS) vfs.FS { return cmp.Or(fs, vfs.OS()) }

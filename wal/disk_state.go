@@ -13,7 +13,7 @@ func (r *Recovered) DiskState(meta raft.SnapshotMeta) raft.DiskState {
 		HardState: r.HardState, Snapshot: meta, First: r.First, Last: r.Last, Prev: r.Prev,
 		Terms: r.Terms, Tail: r.Tail, Peers: r.Peers,
 	}
-	if d.HardState.Term < d.Prev.Term { // restored from a backup, and has not voted since
+	if d.HardState.Term < d.Prev.Term { // restored from a backup, with no election since
 		d.HardState.Term, d.HardState.Vote = d.Prev.Term, 0
 	}
 	for _, c := range r.Configs {

@@ -41,25 +41,25 @@ var (
 
 // Fault is a range of entries that were durable but can no longer be read.
 type Fault struct {
-	// File and Offset are where the damage begins.
+	// File and Offset locate the start of the damage. Offset is in bytes.
 	File   string
 	Offset int64
 	// First and Last bound the entries, inclusive.
 	First, Last raft.Index
-	// Terms holds the terms of First..Last where all are known: then the
-	// entries can be fetched by identity. Empty: unknown identity.
+	// Terms contains the term of each entry from First to Last. It is empty unless all of these terms are
+	// known.
 	Terms []raft.Term
-	// CRCs holds the entries' checksums where they are known.
+	// CRCs contains the entries' checksums if their batch's identity table is intact.
 	CRCs []uint32
-	// end, of a range of unknown identity, is its last entry or a later one: a log that
-	// holds it holds the range's entries.
+	// end is set if Terms is empty. It is the index and term of entry Last or of a later entry. By log
+	// matching (Raft §5.3), any log that contains end also contains the lost entries.
 	end raft.EntryID
 }
 
-// Known reports whether the identity of every entry of the range is known.
+// Known reports whether the terms of all entries in the range are known.
 func (f Fault) Known() bool { return len(f.Terms) > 0 }
 
-// String prints the range for people.
+// String describes the fault's location and entries.
 func (f Fault) String() string {
 	id := "terms unknown"
 	if f.Known() {
@@ -78,7 +78,8 @@ type CorruptError struct {
 	Damage []Damage
 }
 
-// checkDisk is the first step after an I/O error: the other remedies give up data that may be intact.
+// checkDisk is the advice after an I/O error. It comes first because the other remedies discard data that may
+// be intact.
 const checkDisk = "the disk returned I/O errors, so the data may be intact: first check the disk and restart the member"
 
 // Error lists the affected files, offsets and indexes, and the next step.
@@ -107,7 +108,7 @@ type Damage struct {
 	What   string
 }
 
-// String prints the place on one line.
+// String describes the damage on one line.
 func (d Damage) String() string {
 	return fmt.Sprintf("%s [%d,+%d): %s", d.File, d.Offset, d.Bytes, d.What)
 }
@@ -121,7 +122,7 @@ type Torn struct {
 	Batches int
 }
 
-// String prints the place on one line.
+// String describes the torn write on one line.
 func (t Torn) String() string {
 	return fmt.Sprintf("%s torn at byte %d (%d complete batches after it were also discarded)", t.File, t.Offset, t.Batches)
 }

@@ -2,15 +2,18 @@ package wal
 
 import "github.com/holdfast-db/holdfast/raft"
 
-// gap is a proven place of unknown content, up to end.
+// gap is a range of the log that was durable but cannot be replayed. It starts at a byte offset in file and
+// extends to the position end, which may be in a later segment. The next readable batch header determines
+// which entries the gap contained (see [replay.resolveGap]).
 type gap struct {
 	file   string
 	offset int64
 	end    Pos
 }
 
-// damaged takes a proven batch that can't be used as it is: what can be known
-// of it is kept, the rest becomes faults.
+// applyCorrupt handles a batch that is proven durable, but is damaged or does not continue the log. It opens
+// or extends the pending gap. If the batch has a readable header, applyCorrupt also resolves the gap, keeps
+// the batch's intact entries and records the others as faults.
 func (r *replay) applyCorrupt(im *segmentImage, sb scannedBatch) error {
 	if sb.problem == "" {
 		sb.problem = "batch is not contiguous with the preceding log"
@@ -28,9 +31,9 @@ func (r *replay) applyCorrupt(im *segmentImage, sb scannedBatch) error {
 	}
 	switch sb.h.effect() {
 	case KindReset:
-		r.gap = nil // superseded
+		r.gap = nil // a reset discards all earlier entries, including the lost ones
 	case KindRepair:
-		// Supersedes nothing, so it tells nothing about the place before it.
+		// A repair batch's header doesn't record the log's last entry, so the gap stays pending.
 	default:
 		r.resolveGap(sb.h.prev)
 	}

@@ -8,23 +8,24 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// Kind says what a batch does to the log.
+// Kind identifies a batch's effect on the log.
 type Kind uint8
 
 const (
 	// KindAppend adds entries at the end.
 	KindAppend Kind = iota + 1
-	// KindTruncate drops the entries from First on, then adds its own: a
-	// conflict with a new leader (Raft §5.3).
+	// KindTruncate removes the entries after the batch's previous entry, and then appends the batch's
+	// entries. It resolves a conflict with a new leader (Raft §5.3).
 	KindTruncate
-	// KindReset replaces the log by the position of an installed snapshot.
+	// KindReset discards the whole log, which then continues from an installed snapshot.
 	KindReset
-	// KindRepair puts entries back that were damaged; supersedes nothing.
+	// KindRepair contains copies of corrupt entries. It changes no other entries.
 	KindRepair
-	// KindMark has no entries: hard state, and a newer synced position.
+	// KindMark has no entries. It records the hard state and the synced position, which proves that the
+	// earlier batches are durable.
 	KindMark
-	// KindOpen is the first batch of a segment. It links to the position where
-	// the log went on from, and does what its carried kind says.
+	// KindOpen is the first batch of a segment. It links to the position in an older segment that the log
+	// continues from, and otherwise has the effect of a second, "carried" kind.
 	KindOpen
 )
 
@@ -33,7 +34,7 @@ var kindNames = [...]string{
 	KindRepair: "repair", KindMark: "mark", KindOpen: "open",
 }
 
-// String prints the kind as one word.
+// String returns the kind's name.
 func (k Kind) String() string {
 	if int(k) < len(kindNames) && kindNames[k] != "" {
 		return kindNames[k]
@@ -43,15 +44,15 @@ func (k Kind) String() string {
 
 const (
 	headerBytes = 128
-	// batchMagic is xored with the segment's salt, so that what a recycled file
-	// held before is never taken for part of the log.
+	// batchMagic is XORed with the segment's salt, so that stale batches in a recycled file are never
+	// mistaken for part of the log.
 	batchMagic = 0x48464241_54434831 // "HFBATCH1"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// header opens every batch and is repeated as its trailer, in the last 128
-// bytes of its last block. So no single bad sector hides what a batch held.
+// header is the first 128 bytes of a batch. A copy, the trailer, occupies the batch's last 128 bytes, so one
+// bad sector can't destroy both.
 //
 //	 0        8     12   13   14     16        24      28      32     36     40
 //	 ┌────────┬─────┬────┬────┬──────┬─────────┬───────┬───────┬──────┬──────┐
@@ -66,15 +67,15 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 //	 │         │          │           │         │         │ CRC     │ (zero) │
 //	 └─────────┴──────────┴───────────┴─────────┴─────────┴─────────┴────────┘
 //
-// Integers are little-endian; the CRC is CRC-32C of the other 124 bytes. The
-// entries are first to last = prev+1 to prev+n. In an open batch, synced is
-// the link: the log goes on from there.
+// Integers are little-endian, and the CRC is the CRC-32C of the other 124 bytes. The batch contains the
+// entries after prev, through last. synced is the position up to which the log was synced when the batch was
+// written. In a segment's first batch, synced is also the link: the position that the segment continues from.
 //
-// Invariants (checked by valid):
-//  1. first = prev index + 1, last = prev index + number of entries.
-//  2. commit ≤ last, except in a repair.
-//  3. synced is before the batch itself; in an open it is in an older segment.
-//  4. The number of the block behind the batch is one (32 bits).
+// Invariants, which decodeHeader checks:
+//  1. first = prev index + 1, and last = prev index + number of entries.
+//  2. commit ≤ last, except in a repair batch.
+//  3. synced is not after the batch's own position. In a segment's first batch, it is in an older segment.
+//  4. The block number of the batch's end fits in 32 bits.
 type header struct {
 	kind, carried Kind
 	pos           Pos
@@ -85,11 +86,11 @@ type header struct {
 	hard          raft.HardState
 	synced        Pos
 	payloadCRC    uint32
-	// crc is the header's own; set by encode and decode.
+	// crc is the checksum of the header itself, set by encode and decodeHeader.
 	crc uint32
 }
 
-// effect is what the batch does, whether or not it opens a segment.
+// effect returns the batch's kind, or the carried kind for a segment's first batch.
 func (h *header) effect() Kind {
 	if h.kind == KindOpen {
 		return h.carried
@@ -99,8 +100,8 @@ func (h *header) effect() Kind {
 
 func (h *header) first() raft.Index { return h.prev.Index + 1 }
 
-// entries is how many entries the batch holds; a reset has one row more, for
-// the snapshot's configuration.
+// entries returns the number of entries in the batch. A reset batch has one extra row, for the snapshot's
+// configuration.
 func (h *header) entries() int {
 	if h.effect() == KindReset {
 		return int(h.rows) - 1
@@ -114,17 +115,18 @@ func batchBlocks(payloadBytes int) uint32 {
 
 func (h *header) blocks() uint32 { return batchBlocks(int(h.payloadBytes)) }
 
-// end is the position behind the batch.
+// end returns the position just after the batch.
 func (h *header) end() Pos { return Pos{h.pos.Seq, h.pos.Block + h.blocks()} }
 
-// nextChain is the chain value of the batch that follows this one: it vouches
-// for all that came before, since each CRC covers the chain value before it.
+// nextChain returns the chain checksum for the next batch. It combines this header's chain checksum and CRC,
+// and so depends on all earlier headers. Recovery uses it to reject a batch that was written after different
+// predecessors.
 func (h *header) nextChain() uint32 {
 	var b [8]byte
 	binary.LittleEndian.PutUint32(b[0:], h.chain)
 	binary.LittleEndian.PutUint32(b[4:], h.crc)
 	sum := ^uint32(0)
-	for _, x := range b { // crc32.Checksum, which would take b from the heap
+	for _, x := range b { // inlined, because crc32.Checksum would move b to the heap
 		sum = castagnoli[byte(sum)^x] ^ sum>>8
 	}
 	return ^sum
@@ -162,7 +164,8 @@ func headerCRC(b []byte) uint32 {
 	return crc32.Update(c, castagnoli, b[12:headerBytes])
 }
 
-// decodeHeader reads a header or trailer; false if it is none of this salt.
+// decodeHeader decodes a header or trailer. It returns false unless b starts with a valid header for this
+// salt.
 func decodeHeader(b []byte, salt uint64) (header, bool) {
 	le := binary.LittleEndian
 	if len(b) < headerBytes || le.Uint64(b) != batchMagic^salt || le.Uint32(b[8:]) != headerCRC(b) {
@@ -186,8 +189,8 @@ func decodeHeader(b []byte, salt uint64) (header, bool) {
 	return h, raft.Index(le.Uint64(b[40:])) == h.first() && h.valid()
 }
 
-// valid checks what a CRC can't: that the fields fit together. A header with a
-// right CRC whose fields contradict each other comes from a bug or an attacker.
+// valid reports whether the header's fields are consistent with each other. An inconsistent header with a
+// correct CRC can come only from a bug or from tampering.
 func (h *header) valid() bool {
 	switch effect := h.effect(); {
 	case h.pos.Seq == 0 || h.pos.Block == 0:

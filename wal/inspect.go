@@ -11,33 +11,31 @@ import (
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
-// What follows looks at a log without changing or locking it: for people, and
-// for `holdfast wal ls|cat|verify`. On the log of a running member the newest
-// batches may look torn.
+// This file implements `holdfast wal ls`, `cat` and `verify`. Its functions take no lock and modify nothing.
+// If the member is running, the newest batches may appear torn.
 
 // FileRow describes one file of the log's directory.
 type FileRow struct {
 	Name  string
 	Bytes int64
-	// Role is "super", "segment" (part of the log), "unused" (has a segment's
-	// name, but holds nothing of the log), "unknown" (may be the newest segment,
-	// but reading its first batch fails), "spare" or "other".
+	// Role is "super", "segment" (part of the log), "unused" (named like a segment, but not part of the log),
+	// "unknown" (possibly the newest segment, but reading its first batch fails), "spare" or "other".
 	Role string
-	// Batches and First to Last are what a segment holds; First = Last+1 if it
-	// has no entries.
+	// Batches is the number of batches in a segment. First and Last are the indexes of its entries; First is
+	// Last+1 if it has none.
 	Batches     int
 	First, Last raft.Index
-	// Link is the position that a segment goes on from.
+	// Link is the position in an older segment that this segment continues from.
 	Link Pos
 }
 
-// BatchRow describes one batch, or a place without one.
+// BatchRow describes one batch, or a gap in which no batch can be read.
 type BatchRow struct {
 	At    Pos
 	Bytes int64
-	// Gap: no batch can be read here; only Problem says more.
+	// Gap is true if no batch can be read here. Only At, Bytes and Problem are then set.
 	Gap bool
-	// Kind, and for an open the kind that it carries.
+	// Kind is the batch's kind. If it is KindOpen, Carried is the batch's effect on the log.
 	Kind, Carried Kind
 	Prev, Last    raft.EntryID
 	HardState     raft.HardState
@@ -47,7 +45,7 @@ type BatchRow struct {
 	// the payload as it was read.
 	PayloadBytes            int64
 	PayloadCRC, ComputedCRC uint32
-	// Problem is empty for a whole batch.
+	// Problem describes the damage. It is empty for an intact batch.
 	Problem string
 	Entries []EntryRow
 }
@@ -58,13 +56,13 @@ type EntryRow struct {
 	Type  raft.EntryType
 	Bytes int
 	CRC   uint32
-	// Damaged: the data doesn't fit the CRC.
+	// Damaged is true if the entry's data fails its CRC.
 	Damaged bool
 	// Offset is where the data starts, in bytes from the start of the batch.
 	Offset int64
 }
 
-// SuperRow is the content of super.
+// SuperRow describes the superblock.
 type SuperRow struct {
 	Version uint64
 	Identity
@@ -80,7 +78,8 @@ type SuperRow struct {
 type Report struct {
 	Dir   string
 	Super SuperRow
-	// Segments and Batches were read; the log is First to Last.
+	// Segments and Batches count the log's segments and the intact batches that were replayed. First and Last
+	// are the log's first and last entries.
 	Segments, Batches int
 	First, Last       raft.EntryID
 	HardState         raft.HardState
@@ -88,13 +87,13 @@ type Report struct {
 	Proven Pos
 	Torn   *Torn
 	Damage []Damage
-	// Faults are the entries that are lost; empty for a log that can start.
+	// Faults lists the lost entries. It is empty if the log can be opened.
 	Faults []Fault
-	// Problem says why the log can't start; empty if it can.
+	// Problem explains why the log can't be opened. It is empty if the log can be opened.
 	Problem string
 }
 
-// OK reports whether nothing durable is lost.
+// OK reports whether the log can be opened, that is, whether all needed durable data is intact.
 func (r Report) OK() bool { return r.Problem == "" }
 
 // List describes the files in a log's directory, in order of name.
@@ -124,7 +123,7 @@ func (s *layout) describeFile(name string) (FileRow, error) {
 	seq, isSegment := parseName(name, segmentSuffix)
 	_, isSpare := parseName(name, spareSuffix)
 	if name != superName && !isSegment && !isSpare {
-		return row, nil // not the log's: it may be a directory
+		return row, nil // not one of the log's files; it may be a directory
 	}
 	f, err := s.fs.Open(path.Join(s.dir, name))
 	if err != nil {
@@ -151,7 +150,7 @@ func (s *layout) describeFile(name string) (FileRow, error) {
 	return row, err
 }
 
-// add counts a batch in.
+// add updates the segment's batch count and entry range with batch b.
 func (r *FileRow) add(b BatchRow) {
 	if b.Gap {
 		return
@@ -165,8 +164,8 @@ func (r *FileRow) add(b BatchRow) {
 	}
 }
 
-// Cat calls f with every batch of the log, oldest first, and with every place
-// where one should be and can't be read. It stops at f's first error.
+// Cat calls f for each batch and each gap in the log, oldest first. It stops at the first error that f
+// returns.
 func Cat(fs vfs.FS, dir string, f func(BatchRow) error) error {
 	fs = orOS(fs)
 	s, err := readLayout(fs, dir)
@@ -202,7 +201,7 @@ func (s *layout) catSegment(seg *segmentInfo, f func(BatchRow) error) error {
 	batches := im.scan(seg.salt, end)
 	for i, sb := range batches {
 		if sb.h == nil && i == len(batches)-1 && seg.end == 0 && sb.problem != readFailed {
-			break // the newest segment's free room
+			break // free space at the end of the newest segment
 		}
 		if err := f(batchRow(im, sb)); err != nil {
 			return err
@@ -233,9 +232,8 @@ func batchRow(im *segmentImage, sb scannedBatch) BatchRow {
 	return row
 }
 
-// Verify reads the whole log as recovery would and reports what it finds. It
-// returns an error only if the log can't be read at all; damage is in the
-// report.
+// Verify replays the whole log as [Open] would, but modifies nothing. It describes any damage in the report,
+// and returns an error only if the log can't be read at all.
 func Verify(fs vfs.FS, dir string) (Report, error) {
 	fs = orOS(fs)
 	_, _, rep, err := verify(fs, dir, false)

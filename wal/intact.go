@@ -6,17 +6,19 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// Wanted are entries that a member lacks whose log is damaged.
+// Wanted is a range of entries, [First, Last], that a member requests from a peer to repair its log.
 type Wanted struct {
 	First raft.Index `json:"first"`
 	Last  raft.Index `json:"last"`
-	// End, if not zero, is an entry that a log must hold for its copies to be the right
-	// ones: the member knows neither their terms nor their checksums.
+	// End, if not zero, is an entry that the peer's log must contain. The requester sets it if it can't
+	// verify the entries by their terms: log matching (Raft §5.3) then guarantees that the peer's entries are
+	// the right ones.
 	End raft.EntryID `json:"end"`
 }
 
-// Intact returns those of the wanted entries that this log holds, from the first on, up to
-// a size; at least one if there is any. It passes over what is damaged here as well.
+// Intact returns the entries in w that this log can read, in index order, and skips corrupt ones. It stops at
+// about bytesMax bytes of data. With a positive bytesMax, it returns the first such entry regardless of its
+// size.
 func (l *Log) Intact(w Wanted, bytesMax int) ([]raft.Entry, error) {
 	if l.closed {
 		return nil, ErrClosed
@@ -24,7 +26,8 @@ func (l *Log) Intact(w Wanted, bytesMax int) ([]raft.Entry, error) {
 	return l.intact(w, bytesMax), nil
 }
 
-// Intact is Log.Intact for a log that can't be opened: two damaged logs may mend each other.
+// Intact is like [Log.Intact], but works on a log that can't be opened, so that two corrupt logs can repair
+// each other.
 func (s *Salvage) Intact(w Wanted, bytesMax int) []raft.Entry { return s.log.intact(w, bytesMax) }
 
 func (l *Log) intact(w Wanted, bytesMax int) (entries []raft.Entry) {
@@ -41,7 +44,8 @@ func (l *Log) intact(w Wanted, bytesMax int) (entries []raft.Entry) {
 	return entries
 }
 
-// identified reports whether the term that the log has for an index is more than a guess.
+// termKnown reports whether the term recorded for index i is certain. Within a fault with unknown terms, the
+// recorded terms are guesses (see [state.skipTo]).
 func (s *state) termKnown(i raft.Index) bool {
 	for _, f := range s.faults {
 		if f.First <= i && i <= f.Last && i != f.end.Index && !f.Known() {
@@ -51,8 +55,9 @@ func (s *state) termKnown(i raft.Index) bool {
 	return true
 }
 
-// sound reads entries of one batch up to a size, at least one, and leaves out those that are
-// damaged. next is the one to go on with.
+// readIntact reads the entries [from, to] of one batch, and omits the corrupt ones. It reads at most bytesMax
+// bytes of data, but at least one entry. It also returns the index at which to continue and the number of
+// bytes read.
 func (l *Log) readIntact(s span, from, to raft.Index, bytesMax int) (entries []raft.Entry, next raft.Index, bytes int) {
 	seg, err := l.segment(s.at.Seq)
 	if err != nil {

@@ -9,19 +9,19 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// JobKind names a piece of background work.
+// JobKind identifies a type of background work.
 type JobKind uint8
 
 const (
-	// JobSuper writes super.
+	// JobSuper writes the superblock.
 	JobSuper JobKind = iota + 1
-	// JobPrepare makes the next segment.
+	// JobPrepare preallocates the next segment.
 	JobPrepare
-	// JobRecycle turns segments that the log no longer needs into spares.
+	// JobRecycle renames obsolete segments to spares, or removes them.
 	JobRecycle
 )
 
-// String prints the kind as one word.
+// String returns the kind's name.
 func (k JobKind) String() string {
 	switch k {
 	case JobSuper:
@@ -34,10 +34,9 @@ func (k JobKind) String() string {
 	return fmt.Sprintf("job(%d)", uint8(k))
 }
 
-// Job is background work in steps that take bounded time. It touches files of
-// its own only and shares no memory with the Log, so Step may run on another
-// goroutine, or on the simulator's heap. When Step returns true the job is
-// handed back to the Log's owner, which calls Finish.
+// Job is a unit of background work, divided into steps of bounded size. A job shares no mutable state with
+// the Log, so its steps may run on another goroutine or as simulator events. When [Job.Step] returns true,
+// the Log's owner must pass the job to [Log.Finish].
 type Job struct {
 	Kind JobKind
 
@@ -49,15 +48,15 @@ type Job struct {
 	recycler *recycler
 }
 
-// Step does the next piece; true when the job is over, well or badly.
+// Step performs the job's next step. It returns true once the job has completed or failed.
 func (j *Job) Step() (done bool) {
 	done, err := j.step()
 	j.err = err
 	return done || err != nil
 }
 
-// Job returns the next piece of background work that is due, or nil. At most
-// one of each kind is out at a time; calling again may give one of another.
+// Job returns the next pending background job, or nil if there is none. At most one job of each kind is in
+// progress at a time. Call Job repeatedly to get jobs of different kinds.
 func (l *Log) Job() *Job {
 	switch {
 	case l.usable() != nil:
@@ -94,21 +93,22 @@ func (l *Log) Checkpoint() {
 	}
 }
 
-// SetPeers takes the highest positions that were heard of the other members.
-// The next super keeps them.
+// SetPeers records the most advanced state seen from each other member (see [PeerMark]), and schedules a
+// superblock write that stores it.
 func (l *Log) SetPeers(peers []PeerMark) {
 	l.peers = append(l.peers[:0:0], peers...)
 	l.due.super = true
 }
 
-// Promise has super hold a term and a vote that no batch has room for: super is
-// written in place. Promised tells when it does; then Append need not write them.
+// Promise schedules a superblock write that persists the term and vote in h. Use it when Append returns
+// [ErrNoSpace]: the superblock is overwritten in place, so it needs no free space. Once [Log.Promised]
+// returns true, the term and vote are durable without an Append.
 func (l *Log) Promise(h raft.HardState) {
 	l.promised = mergeHard(l.promised, raft.HardState{Term: h.Term, Vote: h.Vote})
 	l.due.super = true
 }
 
-// Promised reports whether super, as last written, holds this term and vote, or newer ones.
+// Promised reports whether the superblock on disk contains the term and vote in h, or newer ones.
 func (l *Log) Promised(h raft.HardState) bool {
 	h.Commit = 0
 	held := l.super.floor.Hard
@@ -116,16 +116,16 @@ func (l *Log) Promised(h raft.HardState) bool {
 	return mergeHard(held, h) == held
 }
 
-// Remembers reports whether super, as last written, has a row about the member.
+// Remembers reports whether the superblock on disk has a [PeerMark] for member id.
 func (l *Log) Remembers(id raft.NodeID) bool {
 	return slices.ContainsFunc(l.super.peers, func(p PeerMark) bool { return p.ID == id })
 }
 
-// TakeBackStart lets super count the starts as if this one hadn't been: no other member
-// has heard of it.
+// TakeBackStart schedules a superblock write that undoes Open's increment of the boot number. Call it only if
+// no other member has seen the new boot number.
 func (l *Log) TakeBackStart() { l.undoBoot, l.due.super = true, true }
 
-// StartTakenBack reports whether super, as last written, says so.
+// StartTakenBack reports whether the write that [Log.TakeBackStart] scheduled has completed.
 func (l *Log) StartTakenBack() bool { return l.super.boot < l.boot }
 
 func (l *Log) superJob() *Job {
@@ -137,7 +137,7 @@ func (l *Log) superJob() *Job {
 	return &Job{Kind: JobSuper, step: w.step, super: w.super}
 }
 
-// nextSuper is what super should say now, as the next version.
+// nextSuper returns the next version of the superblock, which reflects the log's current state.
 func (l *Log) nextSuper() superblock {
 	s := l.super
 	s.version++
@@ -154,8 +154,8 @@ func (l *Log) nextSuper() superblock {
 	return s
 }
 
-// superWritten lets go of the segments that a version of super, now durable, no
-// longer needs. If the start has moved on since, the next version is due.
+// superWritten records that superblock s is durable, and retires the segments before its start segment. If
+// the log's start has advanced during the write, it schedules another write.
 func (l *Log) superWritten(s superblock) {
 	start := l.super.start
 	l.super = s
@@ -167,7 +167,7 @@ func (l *Log) superWritten(s superblock) {
 	}
 }
 
-// retire takes segments [i, j) out of the log.
+// retire closes l.segments[i:j], removes them from the log, and queues them for recycling.
 func (l *Log) retire(i, j int) {
 	for _, s := range l.segments[i:j] {
 		s.file.Close()
@@ -199,9 +199,9 @@ func (l *Log) takeSpare() string {
 	return name
 }
 
-// takeSegment returns the next segment, with room for so many blocks: the one
-// prepared ahead, else one that is made now. A start on a disk that is nearly full
-// makes do with a smaller one, so that the member can vote.
+// takeSegment returns a new segment of at least the given number of blocks. It uses the preallocated segment
+// if that is large enough, and otherwise creates a segment synchronously. During Open it retries with smaller
+// sizes if the disk is full, so that the member can still start and vote.
 func (l *Log) takeSegment(blocks uint32) (segment, error) {
 	if r := l.ready; r != nil && r.blocks >= blocks {
 		l.ready = nil
@@ -220,8 +220,8 @@ func (l *Log) takeSegment(blocks uint32) (segment, error) {
 	}
 }
 
-// dropStale gives up a prepared segment whose number is below that of one made
-// for a large batch meanwhile: links lead to lower numbers only.
+// retireStaleReady retires the preallocated segment if its number is lower than the current segment's, which
+// happens after a segment was created synchronously. A segment may link only to a lower-numbered segment.
 func (l *Log) retireStaleReady() {
 	if r := l.ready; r != nil && r.seq < l.current().seq {
 		r.file.Close()
@@ -229,7 +229,8 @@ func (l *Log) retireStaleReady() {
 	}
 }
 
-// recycler renames retired segments to spares and removes those too many.
+// recycler renames up to keep retired segments to spares. It removes the other retired segments and the
+// surplus spares.
 type recycler struct {
 	dir     *segmentDir
 	retired []uint64
@@ -270,9 +271,9 @@ func (r *recycler) step() (done bool, err error) {
 	return false, nil
 }
 
-// Finish takes a job back. The error is ErrFailed if the job's failure leaves
-// the log unusable. A full disk is not an error: the preparation is tried again
-// after the next Checkpoint, and Stats reports it.
+// Finish applies the result of a completed job. It returns [ErrFailed] if the job's failure makes the log
+// unusable. A full disk during preallocation is not an error: [Log.Stats] reports it, and preallocation is
+// retried after the next [Log.Checkpoint].
 func (l *Log) Finish(j *Job) error {
 	switch j.Kind {
 	case JobSuper:
@@ -288,7 +289,7 @@ func (l *Log) Finish(j *Job) error {
 		l.running.recycle = false
 		l.spares = append(l.spares, j.recycler.spares...)
 		if j.err != nil {
-			// Nothing depends on these files; the next start finds them again.
+			// The log doesn't need these files, and the next Open will find them again.
 			l.stats.RecycleErrors++
 		}
 	}

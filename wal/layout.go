@@ -9,53 +9,54 @@ import (
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
-// survey is what recovery knows of the files before it reads the batches:
-// which segments make up the log, and where each is left for the next.
+// layout is the result of the first phase of recovery: the superblock, the segments that make up the log, and
+// the position at which each segment ends. The second phase is [replay].
 type layout struct {
 	fs    vfs.FS
 	dir   string
 	super *superblock
-	// bad are super's damaged blocks, behind those of an unfinished version.
+	// badSuperBlocks lists the corrupt blocks of the superblock file. staleSuperBlocks lists the blocks that
+	// an interrupted write of the newest version did not reach.
 	badSuperBlocks, staleSuperBlocks []uint32
-	// walk lists the log's segments, oldest first.
+	// segments lists the log's segments, oldest first.
 	segments []*segmentInfo
-	// outside lists segment files that are not in the walk, spares the names
-	// of what can be recycled or removed.
+	// unlinked lists the numbers of the segment files that are not part of the log. spares lists the names of
+	// the files that can be recycled or removed.
 	unlinked []uint64
 	spares   []string
-	// seqMax is the highest number that any file or link ever used here.
+	// seqMax is the highest segment number in any file name or in the superblock.
 	seqMax uint64
 	damage []Damage
 	torn   *Torn
-	// hidden names the files that may be the newest segment, but whose open the disk refuses to read.
+	// maybeNewest lists the files whose first batch can't be read because of an I/O error, and that may
+	// therefore be the newest segment.
 	maybeNewest []string
 	buf         []byte
 }
 
-// part is one segment of the walk.
+// segmentInfo describes one of the log's segments during recovery.
 type segmentInfo struct {
 	seq     uint64
 	salt    uint64
 	missing bool
 	// open is the header of the segment's first batch; nil if it is damaged.
 	open *header
-	// link is where the segment goes on from; guessed where neither the open
-	// nor the floor tells.
+	// link is the position in an older segment that this segment continues from. linkGuessed is set if
+	// neither the first batch nor the superblock provides the link.
 	link        Pos
 	linkGuessed bool
-	// end is where the next segment goes on from: all before it is proven.
-	// 0 for the newest segment, and for one whose successor's link is guessed.
+	// end is the block that the next segment links to. All blocks before end were synced. end is 0 for the
+	// newest segment, and if the next segment's link is guessed.
 	end uint32
-	// refused: the disk failed to read a block of the open.
+	// openUnreadable is set if reading the first batch failed with an I/O error.
 	openUnreadable bool
-	// saltUnread: I/O errors kept the survey from finding the salt.
+	// saltUnreadable is set if I/O errors prevented finding the segment's salt.
 	saltUnreadable bool
 }
 
 func (s *layout) path(seq uint64) string { return path.Join(s.dir, segmentName(seq)) }
 
-// newSurvey reads super and finds the walk (docs/log-format.md, recovery steps
-// 1 and 2).
+// readLayout reads the superblock and finds the log's segments (docs/log-format.md, recovery steps 1 and 2).
 func readLayout(fs vfs.FS, dir string) (*layout, error) {
 	s := &layout{fs: fs, dir: dir}
 	names, err := fs.List(dir)
@@ -76,6 +77,7 @@ func readLayout(fs vfs.FS, dir string) (*layout, error) {
 	return s, s.findSegments(names)
 }
 
+// findSegments sorts the directory's files into the log's segments, unlinked segments and spares.
 func (s *layout) findSegments(names []string) error {
 	s.noteSuperDamage()
 	seqs := s.classifyFiles(names)
@@ -87,7 +89,9 @@ func (s *layout) findSegments(names []string) error {
 	return s.followLinks(newest, seqs)
 }
 
-// withoutSuper tells a new directory from a member that lost its memory.
+// noSuperError returns the error for a directory without a usable superblock: [ErrNew] if the directory never
+// contained a log, or [ErrAmnesiac] if the member has lost durable state. missing is true if the superblock
+// file does not exist.
 func (s *layout) noSuperError(names []string, missing bool) error {
 	if !missing {
 		return fmt.Errorf("%w: no block of %s can be read", ErrAmnesiac, path.Join(s.dir, superName))
@@ -104,7 +108,8 @@ func (s *layout) noSuperError(names []string, missing bool) error {
 	return fmt.Errorf("%w: %s", ErrNew, s.dir)
 }
 
-// anyBatch looks for a batch of any member in a segment file. An unreadable block may hold one.
+// anyBatch reports whether a segment file may contain a batch, regardless of which member wrote it. A block
+// that can't be read counts as a batch.
 func (s *layout) anyBatch(seq uint64) (bool, error) {
 	im, err := s.readSegment(seq)
 	if err != nil || im.blocks() == 0 {
@@ -113,7 +118,7 @@ func (s *layout) anyBatch(seq uint64) (bool, error) {
 	if len(im.unreadable) > 0 {
 		return true, nil
 	}
-	h, _ := decodeSegmentHeader(im.block(0)) // zero ids if it is damaged
+	h, _ := decodeSegmentHeader(im.block(0)) // the IDs are zero if the header is corrupt
 	salt, _, err := im.salt(h.cluster, h.member)
 	if err != nil {
 		return false, nil
@@ -123,8 +128,8 @@ func (s *layout) anyBatch(seq uint64) (bool, error) {
 
 func (s *layout) noteSuperDamage() {
 	for _, block := range s.badSuperBlocks {
-		// The other parity's blocks may be bad because that version was being
-		// written, or was never written at all.
+		// Report only the newest version's two blocks. The other two may be invalid because a crash
+		// interrupted the next version's write, or because they were never written.
 		if uint64(block%2) == s.super.version%2 {
 			s.damage = append(s.damage, Damage{
 				File: superName, Offset: int64(block) * blockBytes, Bytes: blockBytes,
@@ -134,7 +139,8 @@ func (s *layout) noteSuperDamage() {
 	}
 }
 
-// sort splits the names and returns the segments' numbers, oldest first.
+// classifyFiles sets s.spares and s.seqMax from the file names, and returns the segment numbers in ascending
+// order.
 func (s *layout) classifyFiles(names []string) []uint64 {
 	var seqs []uint64
 	s.seqMax = max(s.super.floor.At.Seq, s.super.start-1)
@@ -159,7 +165,8 @@ func (s *layout) readSegment(seq uint64) (*segmentImage, error) {
 	return s.readPrefix(seq, batchBytesMax)
 }
 
-// readSome reads a segment's first bytes.
+// readPrefix reads at most bytesMax bytes from the start of a segment. The image uses s.buf, so it is valid
+// only until the next call.
 func (s *layout) readPrefix(seq uint64, bytesMax int64) (*segmentImage, error) {
 	im, err := s.readInto(s.buf, seq, bytesMax)
 	if im != nil {
@@ -168,7 +175,7 @@ func (s *layout) readPrefix(seq uint64, bytesMax int64) (*segmentImage, error) {
 	return im, err
 }
 
-// readTo reads a segment's first bytes into buf, which grows as needed.
+// readInto is like readPrefix, but reads into buf, or into a new buffer if buf is too small.
 func (s *layout) readInto(buf []byte, seq uint64, bytesMax int64) (*segmentImage, error) {
 	f, err := s.fs.Open(s.path(seq))
 	if err != nil {
@@ -178,12 +185,14 @@ func (s *layout) readInto(buf []byte, seq uint64, bytesMax int64) (*segmentImage
 	return im, errors.Join(err, f.Close())
 }
 
-// load looks at one file: its salt, its open, and whether it counts as a
-// segment. A file counts if its open is whole, or if something proves that its
-// open was durable, or if it is shorter than it was made: what it has lost may
-// have been durable. Otherwise it is a spare that already has its number, or the
-// start was cut off while the open was being written: then the older files
-// stand as they were.
+// probe reads a segment file's salt and first batch, and reports whether the log has started to use the file.
+// A file is in use if:
+//   - its first batch is intact;
+//   - the superblock or a later batch proves that its first batch was synced; or
+//   - the file is truncated, since the missing part may have been durable.
+//
+// Otherwise the file was only preallocated, or a crash interrupted the write of its first batch. In both
+// cases the older segments contain the whole log.
 func (s *layout) probe(seq uint64) (seg *segmentInfo, inUse bool, err error) {
 	if seg, err := s.probeFast(seq); seg != nil || err != nil {
 		return seg, err == nil, err
@@ -223,7 +232,8 @@ func (s *layout) probe(seq uint64) (seg *segmentInfo, inUse bool, err error) {
 	return seg, inUse, nil
 }
 
-// glance reads only a segment's beginning; nil if that isn't enough.
+// probeFast is the fast path of probe, which reads only the start of the file. It returns nil unless it finds
+// an intact segment header and an intact first batch.
 func (s *layout) probeFast(seq uint64) (*segmentInfo, error) {
 	for _, bytesMax := range [...]int64{probeBytes, readChunkBytes} {
 		if seg, err := s.probePrefix(seq, bytesMax); seg != nil || err != nil {
@@ -233,7 +243,7 @@ func (s *layout) probeFast(seq uint64) (*segmentInfo, error) {
 	return nil, nil
 }
 
-// glanceBytes hold a segment's header and the first batch, if that is a small one.
+// probeBytes is enough for a segment header and a small first batch.
 const probeBytes = 4 * blockBytes
 
 func (s *layout) probePrefix(seq uint64, bytesMax int64) (*segmentInfo, error) {
@@ -252,7 +262,8 @@ func (s *layout) probePrefix(seq uint64, bytesMax int64) (*segmentInfo, error) {
 	return &segmentInfo{seq: seq, salt: salt, open: sb.h, link: sb.h.synced}, nil
 }
 
-// synced is the highest position that the batches found prove to be durable.
+// maxSynced returns the latest synced position in the batches' headers. Everything before that position was
+// durable.
 func maxSynced(batches []scannedBatch) (p Pos) {
 	for _, sb := range batches {
 		if sb.h != nil {
@@ -275,8 +286,9 @@ func countIntact(batches []scannedBatch) (n int) {
 	return n
 }
 
-// top finds the newest segment: the highest number that counts, or that the
-// floor names.
+// findNewest returns the newest segment: the highest-numbered file that is in use (see [layout.probe]). If
+// there is none, the segment that contains the superblock's durable position is returned as missing. The
+// result is nil if the log has no segment yet.
 func (s *layout) findNewest(seqs []uint64) (*segmentInfo, error) {
 	floor := s.super.floor.At.Seq
 	for _, seq := range slices.Backward(seqs) {
@@ -292,12 +304,13 @@ func (s *layout) findNewest(seqs []uint64) (*segmentInfo, error) {
 		}
 	}
 	if floor == 0 {
-		return nil, nil // the first start was cut off before its first batch
+		return nil, nil // no Open has completed yet
 	}
 	return &segmentInfo{seq: floor, missing: true}, nil
 }
 
-// follow walks the links from the newest segment to the log's start.
+// followLinks follows the links from the newest segment back to the start of the log, and sets s.segments and
+// s.unlinked.
 func (s *layout) followLinks(newest *segmentInfo, seqs []uint64) error {
 	for seg := newest; ; {
 		s.segments = append(s.segments, seg)
@@ -326,8 +339,9 @@ func (s *layout) followLinks(newest *segmentInfo, seqs []uint64) error {
 	return nil
 }
 
-// link settles where a segment goes on from if its own open can't tell: by the
-// floor, else by the nearest older segment, of which the end is then unknown.
+// inferLink sets seg.link if the header of the segment's first batch is lost. The superblock records the link
+// of the segment that contains its durable position. Any other segment is assumed to follow the next older
+// file, at an unknown block.
 func (s *layout) inferLink(seg *segmentInfo, seqs []uint64) {
 	if seg.open != nil || seg.seq <= s.super.start {
 		return

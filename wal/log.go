@@ -13,10 +13,10 @@ import (
 // disk I/O; long-running work is returned as jobs (see [Log.Job] and [Log.RunJobs]).
 type Log struct {
 	// Invariants:
-	//  1. segments is not empty; its last one is written to, at block.
-	//  2. What Append has acknowledged lies before floor.At, except under SyncNone.
-	//  3. super, as written, is never ahead of floor.
-	//  4. Once failed is set nothing is written any more.
+	//  1. segments is not empty. The next batch is written to the last segment, at block number block.
+	//  2. All batches that Append has acknowledged are before floor.At, except under SyncNone.
+	//  3. The durable position in the superblock on disk is never after floor.At.
+	//  4. Once failed is set, the Log performs no more writes.
 
 	o    Options
 	dir  segmentDir
@@ -26,44 +26,47 @@ type Log struct {
 	segments []segment
 	block    uint32
 	chain    uint32
-	// link is what the current segment's open links to.
+	// link is the position that the current segment continues from.
 	link Pos
-	// floor is the last synced position and the log there.
+	// floor is the position up to which the log is synced, and the log's state at that position.
 	floor Floor
-	// marked is the position that the last mark on disk proves to be synced.
+	// marked is the end of the last mark batch that Idle wrote. If it equals floor.At, no batch needs a proof
+	// of durability.
 	marked Pos
 	enc    encoder
-	// head is the memory that batches are read into. scrubBuf and superBuf are lent to
-	// a Scrub and to the writer of super, of which there is one at a time.
+	// Reusable buffers. readBuf holds the start of the batch being read. scrubBuf is lent to the active
+	// Scrub, and superBuf to the active superblock job.
 	readBuf, scrubBuf, superBuf []byte
 
-	super     superblock // as last written, with what is to be written next
-	boot      uint64     // the number of this start
-	undoBoot  bool       // super shall count the starts without it
+	super     superblock // the version last written, except that start may be newer
+	boot      uint64     // the boot number that Open assigned
+	undoBoot  bool       // set by TakeBackStart
 	superFile vfs.File
 	peers     []PeerMark
-	// promised is the term and vote that super is to hold though no batch does. It stays:
-	// a write that waited for room may bring older ones after it.
+	// promised is the term and vote that Promise stores in the superblock. It is never cleared, because an
+	// Append that is retried after a full disk may contain an older term and vote.
 	promised raft.HardState
 
-	// ready is the next segment, prepared ahead; spares are names of files to
-	// make segments from; retired are numbers of segments that the log no
-	// longer needs.
+	// ready is the preallocated next segment, or nil. spares lists the files that can be reused as segments.
+	// retired lists the segments that the log no longer needs and that await recycling. seqMax is the highest
+	// segment number used so far.
 	ready   *segment
 	spares  []string
 	retired []uint64
 	seqMax  uint64
 
+	// due and running track the background jobs that are waiting to start and in progress.
 	due     struct{ super, prepare bool }
 	running struct{ super, prepare, recycle bool }
-	// full: the last preparation found no room; tryAgain: another may find some.
+	// full is set if the last preallocation failed because the disk was full. Checkpoint sets retryPrepare to
+	// allow another attempt.
 	full, retryPrepare bool
 	failed             error
 	closed             bool
 	stats              Stats
 }
 
-// usable gates every method.
+// usable returns an error if the log is closed or has failed.
 func (l *Log) usable() error {
 	if l.closed {
 		return ErrClosed
@@ -71,7 +74,8 @@ func (l *Log) usable() error {
 	return l.failed
 }
 
-// fail poisons the log: what the files hold is unknown from here on.
+// fail records a failed write or sync. The files' contents are now unknown, so all later writes return
+// [ErrFailed].
 func (l *Log) fail(err error) error {
 	if l.failed == nil {
 		l.failed = fmt.Errorf("%w: %w", ErrFailed, err)
@@ -120,15 +124,15 @@ func (l *Log) Append(p *raft.Persist) error {
 	return l.writeProofMark()
 }
 
-// newTermOrVote reports whether a request brings one.
+// newTermOrVote reports whether p changes the term or the vote.
 func (l *Log) newTermOrVote(p *raft.Persist) bool {
 	return p.HardState.Term != l.state.hard.Term || p.HardState.Vote != l.state.hard.Vote
 }
 
-// writeProofMark writes a new term or vote a second time before the member acts
-// on it: in the mark that proves the first copy. So no single write that the
-// disk acknowledges and loses makes a member vote twice. Entries need no second
-// copy, for other members have them. On a full disk the one copy has to do.
+// writeProofMark writes a mark batch after a batch with a new term or vote. The mark is a second copy of
+// both, and proves that the first copy was synced. The member therefore can't vote twice even if the disk
+// loses one synced write. Entries need no second copy, because other members have them. If the disk is too
+// full for the mark, the member proceeds with one copy.
 func (l *Log) writeProofMark() error {
 	err := l.Idle()
 	if errors.Is(err, ErrNoSpace) && !errors.Is(err, ErrFailed) {
@@ -137,7 +141,8 @@ func (l *Log) writeProofMark() error {
 	return err
 }
 
-// plan decides what a persistence request means; nil if it needs no batch.
+// planBatch converts p to a batch. It returns nil if p changes at most the commit index, which needs no
+// write.
 func (l *Log) planBatch(p *raft.Persist) *batch {
 	b := &batch{kind: KindMark, prev: l.state.last, hard: p.HardState, entries: p.Entries}
 	b.mustSync = p.Reset != nil || l.newTermOrVote(p)
@@ -158,7 +163,7 @@ func (l *Log) planBatch(p *raft.Persist) *batch {
 	return b
 }
 
-// check asserts what raft promises about a request.
+// check panics if the batch's entries violate the preconditions of [Log.Append].
 func (b *batch) check() {
 	prev, bytes := b.prev, 0
 	for _, e := range b.entries {
@@ -177,7 +182,7 @@ func (b *batch) check() {
 	}
 }
 
-// idAt names the entry at an index in [First-1, Last].
+// idAt returns the index and term of entry i, which must be in the log or directly precede it.
 func (l *Log) idAt(i raft.Index) raft.EntryID {
 	t, ok := l.state.term(i)
 	if !ok {
@@ -199,8 +204,9 @@ func (l *Log) write(b *batch) error {
 	return l.writeBatch(&h, b, rows)
 }
 
-// begin opens the next segment with a batch, and with room for so many blocks behind it.
-// The old segment is synced before: the link vouches for all of it.
+// startSegment starts the next segment and writes b as its first batch. The segment has space for at least
+// extraBlocks blocks after b. The current segment is synced first, because recovery takes the new segment's
+// link as proof that everything before the link is durable.
 func (l *Log) startSegment(b *batch, extraBlocks uint32) error {
 	rows := l.enc.rowsOf(b)
 	s, err := l.takeSegment(1 + batchBlocks(payloadBytes(rows)) + extraBlocks)
@@ -229,7 +235,7 @@ func (l *Log) startSegment(b *batch, extraBlocks uint32) error {
 	return nil
 }
 
-// syncCurrent syncs what SyncNone left un-synced.
+// syncCurrent syncs the current segment if it has unsynced batches, which happens only under SyncNone.
 func (l *Log) syncCurrent() error {
 	end := Pos{l.current().seq, l.block}
 	if l.floor.At == end {
@@ -243,13 +249,14 @@ func (l *Log) syncCurrent() error {
 	return nil
 }
 
+// advanceFloor records that the log, in its current state, is synced up to position at.
 func (l *Log) advanceFloor(at Pos) {
 	hard := l.state.hard
 	hard.Commit = min(hard.Commit, l.state.last.Index)
 	l.floor = Floor{At: at, Link: l.link, Last: l.state.last, Hard: hard}
 }
 
-// put writes a batch at the current position, syncs it if the policy requires, and updates the
+// writeBatch writes a batch at the current position, syncs it if the policy requires, and updates the
 // in-memory state.
 func (l *Log) writeBatch(h *header, b *batch, rows []raft.Entry) error {
 	s := l.current()
@@ -275,13 +282,13 @@ func (l *Log) writeBatch(h *header, b *batch, rows []raft.Entry) error {
 	return nil
 }
 
-// account adds a written batch to the state.
+// recordBatch updates the in-memory state after a batch has been written.
 func (l *Log) recordBatch(h *header, b *batch) {
 	l.block = h.end().Block
 	l.chain = h.nextChain()
 	switch {
 	case b.kind == KindRepair:
-		return // the next start reads them from there
+		return // repaired entries take effect at the next Open
 	case b.kind == KindReset:
 		l.recordReset(raft.SnapshotMeta{Last: b.prev, Config: *b.config})
 	case b.prev.Index < l.state.last.Index:
@@ -312,8 +319,8 @@ func (l *Log) recordEntry(e *raft.Entry) {
 	l.due.super = true
 }
 
-// accountReset makes the log start anew in the current segment. The older
-// segments can go once super has the new start.
+// recordReset replaces the log with a snapshot, and moves the log's start to the current segment. The older
+// segments can be recycled once the superblock records the new start.
 func (l *Log) recordReset(meta raft.SnapshotMeta) {
 	l.state.reset(meta)
 	s := l.current()
@@ -323,7 +330,8 @@ func (l *Log) recordReset(meta raft.SnapshotMeta) {
 	l.due.super = true
 }
 
-// activeConfig is the newest configuration in the log, or the snapshot's.
+// activeConfig returns the newest configuration in the log, or the snapshot's configuration if the log has
+// none.
 func (l *Log) activeConfig() raft.ConfigAt {
 	if n := len(l.state.configs); n > 0 {
 		return l.state.configs[n-1]
@@ -370,17 +378,17 @@ func (l *Log) Close() error {
 	return errors.Join(err, l.release())
 }
 
-// seal makes everything durable and proven.
+// seal syncs the log, and proves it durable with a mark batch and a new superblock.
 func (l *Log) seal() error {
 	if err := l.syncCurrent(); err != nil {
 		return l.fail(err)
 	}
-	if l.block < l.current().blocks { // else super alone is proof enough
+	if l.block < l.current().blocks { // in a full segment, the superblock is the only proof
 		if err := l.Idle(); err != nil {
 			return err
 		}
 	}
-	l.advanceFloor(l.floor.At) // the commit index may have moved alone
+	l.advanceFloor(l.floor.At) // the commit index may have advanced without a write
 	s := l.nextSuper()
 	if err := writeSuper(l.superFile, s); err != nil {
 		return l.fail(err)

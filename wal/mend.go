@@ -9,12 +9,12 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// Mend is a log that Open refuses because entries in it are damaged, while they are fetched
-// from other members (docs/log-format.md, recovery step 9). Close it after use.
+// Mend repairs a log that [Open] rejects because some entries are corrupt (docs/log-format.md, recovery step
+// 9). The caller fetches the entries that [Mend.Missing] lists from other members, passes them to [Mend.Put],
+// and calls [Mend.Finish]. It must close the Mend in any case.
 //
-// Which copies are right is no matter of trust or of counting: an index and a term name one
-// entry in the whole cluster, and two logs that hold the same entry hold the same ones before
-// it (Raft §5.3).
+// One peer's copy is enough, and no quorum is needed. An index and a term identify an entry across the
+// cluster, and two logs that contain the same entry agree on all earlier entries (log matching, Raft §5.3).
 type Mend struct {
 	o       Options
 	lock    io.Closer
@@ -23,8 +23,8 @@ type Mend struct {
 	oldLast raft.Index // the log's last index before the repair
 }
 
-// OpenMend opens a log that is damaged or has lost its snapshot. If other members can't repair
-// the log, the error is the one of Open.
+// OpenMend locks a log for repair. The log may have corrupt entries, or may be intact but lack its snapshot.
+// If peers can't repair the log, OpenMend returns the same error as [Open].
 func OpenMend(o Options) (*Mend, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -42,10 +42,11 @@ func OpenMend(o Options) (*Mend, error) {
 	return &Mend{o: o, lock: lock, r: r, fetched: map[raft.Index]raft.Entry{}, oldLast: r.state.last.Index}, nil
 }
 
-// Mendable reports whether nothing but entries is missing, of which other members have copies.
+// Mendable reports whether the log can be repaired from peers: only entries are lost, and their indexes are
+// known.
 func (e *CorruptError) Mendable() bool { return e.Reason == "" && len(e.Faults) > 0 }
 
-// Missing lists the entries that are still to be fetched.
+// Missing returns the ranges of entries that still have to be fetched.
 func (m *Mend) Missing() (list []Wanted) {
 	for _, f := range m.r.state.faults {
 		w := Wanted{First: f.First, Last: f.Last, End: f.end}
@@ -64,8 +65,8 @@ func (m *Mend) Missing() (list []Wanted) {
 
 func (m *Mend) isFetched(i raft.Index) bool { _, ok := m.fetched[i]; return ok }
 
-// Put takes entries that another member's log holds, asked for by Missing. It keeps those
-// that are the missing ones, and returns how many.
+// Put accepts entries that a peer returned for the ranges from [Mend.Missing]. It keeps the entries that
+// match missing ones, and returns their number.
 func (m *Mend) Put(entries []raft.Entry) (kept int) {
 	for _, e := range entries {
 		if !m.isFetched(e.Index) && m.isMissing(e) {
@@ -76,7 +77,9 @@ func (m *Mend) Put(entries []raft.Entry) (kept int) {
 	return kept
 }
 
-// isMissing reports whether an entry is one that this log has lost.
+// isMissing reports whether e is a valid copy of a lost entry. It compares e's term and CRC with the lost
+// entry's if they are known. Otherwise it checks that e's term is between the terms before and after the lost
+// range.
 func (m *Mend) isMissing(e raft.Entry) bool {
 	faults := m.r.state.faults
 	n := sort.Search(len(faults), func(i int) bool { return faults[i].Last >= e.Index })
@@ -91,8 +94,9 @@ func (m *Mend) isMissing(e raft.Entry) bool {
 	return before <= e.Term && e.Term <= f.end.Term && (e.Index < f.end.Index || e.Term == f.end.Term)
 }
 
-// Finish writes the fetched entries into the log, once none is missing. The next Open
-// finds a whole log. A crash meanwhile leaves it as it was.
+// Finish durably writes the fetched entries to the log and closes it, so that the next [Open] succeeds. It
+// returns an error if entries are still missing. If the process crashes during Finish, the repair can be
+// repeated.
 func (m *Mend) Finish() error {
 	if left := m.Missing(); len(left) > 0 {
 		return fmt.Errorf("wal: entries %d to %d are still missing", left[0].First, left[0].Last)
@@ -115,8 +119,8 @@ func (m *Mend) Finish() error {
 	return l.Close()
 }
 
-// adoptConfigs books the configurations among the fetched entries: the superblock names the
-// newest.
+// adoptConfigs adds the fetched configuration entries to the log's state, so that the superblock records the
+// newest configuration.
 func (m *Mend) adoptConfigs() error {
 	for _, e := range m.repairs(m.r.state.faults) {
 		if e.Type != raft.EntryConfig {
@@ -131,7 +135,7 @@ func (m *Mend) adoptConfigs() error {
 	return nil
 }
 
-// repairs lists the fetched entries that take the place of damaged ones.
+// repairs returns the fetched entries that replace the entries in faults.
 func (m *Mend) repairs(faults []Fault) (entries []raft.Entry) {
 	for _, f := range faults {
 		for i := f.First; i <= f.Last; i++ {
@@ -141,7 +145,8 @@ func (m *Mend) repairs(faults []Fault) (entries []raft.Entry) {
 	return entries
 }
 
-// read returns a function that reads the log's entries, the fetched ones among them.
+// entryReader returns a function that reads the entries in [from, to]. The function prefers fetched entries,
+// and reads the others from l.
 func (m *Mend) entryReader(l *Log) func(from, to raft.Index) ([]raft.Entry, error) {
 	return func(from, to raft.Index) (all []raft.Entry, err error) {
 		for from <= to {
@@ -163,7 +168,7 @@ func (m *Mend) entryReader(l *Log) func(from, to raft.Index) ([]raft.Entry, erro
 	}
 }
 
-// Close gives up the log, unless Finish did.
+// Close releases the log's lock, unless Finish has already released it.
 func (m *Mend) Close() error {
 	if m.lock == nil {
 		return nil
@@ -173,16 +178,17 @@ func (m *Mend) Close() error {
 	return lock.Close()
 }
 
-// Covers reports whether a snapshot that ends at an entry would help. The log lacks entries
-// before that one, and holds it, or ends before it. (If it holds another entry there, only
-// the leader can tell what to do.)
+// Covers reports whether a snapshot whose last entry is last would make corrupt entries unnecessary. The
+// snapshot must be newer than the log's start and include at least one corrupt entry, and last must be in the
+// log or after its end. For a snapshot that conflicts with the log, see [Mend.Install].
 func (m *Mend) Covers(last raft.EntryID) bool {
 	s := &m.r.state
 	return len(s.faults) > 0 && s.faults[0].First <= last.Index && last.Index > max(s.snapshot.Last.Index, s.prev.Index) &&
 		(last.Index > s.last.Index && last.Term >= s.last.Term || m.contains(last))
 }
 
-// holds reports whether the log is known to have held an entry.
+// contains reports whether entry id is known to be part of the log, as a fetched entry or as an entry whose
+// term is not a guess.
 func (m *Mend) contains(id raft.EntryID) bool {
 	if e, ok := m.fetched[id.Index]; ok {
 		return e.ID() == id
@@ -190,15 +196,15 @@ func (m *Mend) contains(id raft.EntryID) bool {
 	return m.r.state.contains(id) && m.r.state.termKnown(id.Index)
 }
 
-// Cover makes the log depend on a newer snapshot, which must be durable: what is damaged up
-// to its end needn't be fetched. It changes nothing, and returns false, if that doesn't help.
-// Finish makes it durable.
+// Cover compacts the log up to a newer snapshot, which must be durable, so that the corrupt entries in the
+// snapshot need not be fetched. It returns false and changes nothing unless [Mend.Covers] is true.
+// [Mend.Finish] makes the change durable.
 func (m *Mend) Cover(meta raft.SnapshotMeta) bool {
 	if !m.Covers(meta.Last) {
 		return false
 	}
 	s := &m.r.state
-	if meta.Last.Index > s.last.Index { // all of the log is behind it, as for a leader's snapshot (Raft §7)
+	if meta.Last.Index > s.last.Index { // the snapshot replaces the whole log (Raft §7)
 		s.reset(meta)
 		m.r.noteReset(meta)
 		return true

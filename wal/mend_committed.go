@@ -6,18 +6,18 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// A damaged entry that was never committed may have no copy anywhere. The only proof that an
-// entry can't have committed is a different committed entry at or before its index. The
-// methods in this file take a peer's committed entries and snapshots as a follower takes a
-// leader's (Raft §5.3, §7). The caller must know that the peer has this log's history.
+// A corrupt entry that was never committed may have no copy on any peer. It can be discarded only with proof
+// that it was not committed, which is a different committed entry at or before its index. The methods in this
+// file accept a peer's committed entries and snapshots in the way that a follower accepts a leader's (Raft
+// §5.3, §7). The caller must verify that the peer belongs to the same cluster history.
 //
-// Peers remember how far this member's log went in its current term, and disown a member that
-// starts with less (raft/rollback.go). So the tail is replaced rather than cut off: the log gets
-// its old length back, or ends with the peer's last committed entry, whose term the member
-// adopts. The member never adopts a term without an entry of that term, which would hide a
-// reverted disk from the peers.
+// Peers record the highest index that this member acknowledged in its current term. If the member restarts
+// with a shorter log in that term, they conclude that its disk was rolled back (raft/rollback.go). The log's
+// tail is therefore replaced, never just truncated: either the log regains its old length, or it ends with
+// the peer's last committed entry and the member adopts that entry's term. The member never adopts a term
+// without an entry of that term, because that would hide a real rollback from the peers.
 
-// Disputed returns the range of committed entries that Overrule needs from a peer whose last
+// Disputed returns the range of committed entries to fetch for [Mend.Overrule] from a peer whose last
 // committed entry is commit. It returns false if that peer's entries can't change the log.
 func (m *Mend) Disputed(commit raft.EntryID) (Wanted, bool) {
 	s := &m.r.state
@@ -29,17 +29,18 @@ func (m *Mend) Disputed(commit raft.EntryID) (Wanted, bool) {
 	return Wanted{First: s.lastKnownBefore(known+1) + 1, Last: min(commit.Index, m.oldLast), End: commit}, true
 }
 
-// Overrule takes committed entries, in index order. If they contradict the log above its commit
-// index, they replace the log's tail, damaged entries included. Overrule returns the first
-// replaced index, or 0 if it changed nothing. Finish makes the change durable in one batch.
+// Overrule resolves a conflict between the log's uncommitted tail and a peer's committed entries, which must
+// be in index order. If they conflict with the tail or extend it, they replace the tail from that point,
+// including any corrupt entries. Overrule returns the first replaced index, or 0 if it changed nothing.
+// [Mend.Finish] makes the change durable in one batch.
 func (m *Mend) Overrule(committed []raft.Entry) raft.Index {
 	s := &m.r.state
 	at := slices.IndexFunc(committed, func(e raft.Entry) bool { return e.Index == s.last.Index+1 || s.contradicts(e.ID()) })
 	if at < 0 || committed[at].Index <= s.committed() {
 		return 0
 	}
-	// Damaged entries of unknown identity just before the contradiction are replaced too: each
-	// is either the committed entry or can't have committed.
+	// Also replace any corrupt entries with unknown terms just before the conflict. Each of them either
+	// equals the peer's committed entry or was never committed.
 	prev := raft.EntryID{Index: s.lastKnownBefore(committed[at].Index)}
 	prev.Term, _ = s.term(prev.Index)
 	if prev.Index > s.committed() && !slices.ContainsFunc(committed, func(e raft.Entry) bool { return e.ID() == prev }) {
@@ -63,7 +64,7 @@ func (m *Mend) Overrule(committed []raft.Entry) raft.Index {
 	return prev.Index + 1
 }
 
-// runAfter returns the valid entries that follow prev without a gap and fit into one batch.
+// runAfter returns the longest run of valid, consecutive entries that follows prev and fits in one batch.
 func runAfter(prev raft.EntryID, entries []raft.Entry) (run []raft.Entry) {
 	bytes := 0
 	for _, e := range entries {
@@ -88,23 +89,24 @@ func validEntry(e raft.Entry) bool {
 	return e.Type != rowConfig && raft.EntryCRC(e) == e.CRC
 }
 
-// Start returns the entry before the log's first. The member needs a snapshot that ends there
-// or later, unless the index is 0.
+// Start returns the entry before the log's first entry. Unless its index is 0, the member needs a snapshot
+// that includes this entry.
 func (m *Mend) Start() raft.EntryID {
 	s := &m.r.state
-	if s.snapshot.Last.Index < s.prev.Index { // the entries in between are missing
+	if s.snapshot.Last.Index < s.prev.Index { // the log's first entries are lost
 		return s.snapshot.Last
 	}
 	return s.prev
 }
 
-// Continues reports whether the repaired log continues a snapshot that ends at last.
+// Continues reports whether the repaired log can be used with a snapshot whose last entry is last, that is,
+// whether the log continues from that snapshot without a gap.
 func (m *Mend) Continues(last raft.EntryID) bool {
 	return last == m.r.state.snapshot.Last || last.Index >= m.Start().Index && m.contains(last)
 }
 
-// Advances reports whether a peer's snapshot that ends at last covers damaged entries or raises
-// the commit index. A snapshot that contradicts a committed entry does neither.
+// Advances reports whether a peer's snapshot whose last entry is last would cover corrupt entries or raise
+// the commit index. It returns false for a snapshot that conflicts with a committed entry.
 func (m *Mend) Advances(last raft.EntryID) bool {
 	s := &m.r.state
 	if last.Index <= s.committed() {
@@ -114,9 +116,9 @@ func (m *Mend) Advances(last raft.EntryID) bool {
 	return last.Term >= floor && (m.contains(last) || last.Index > s.last.Index || s.contradicts(last))
 }
 
-// Install makes the log depend on a peer's snapshot, which must be durable. The entries after
-// the snapshot stay if the log holds the snapshot's last entry; otherwise they can't have
-// committed. Install changes nothing and returns false unless the snapshot Advances the log.
+// Install installs a peer's snapshot, which must be durable. If the log contains the snapshot's last entry,
+// the later entries are kept. Otherwise they can't have been committed, and the whole log is discarded.
+// Install returns false and changes nothing unless [Mend.Advances] is true.
 func (m *Mend) Install(meta raft.SnapshotMeta) bool {
 	if !m.Advances(meta.Last) {
 		return false
@@ -133,30 +135,31 @@ func (m *Mend) Install(meta raft.SnapshotMeta) bool {
 	return true
 }
 
-// committed returns the highest index that this disk knows to be committed.
+// committed returns the highest index that is known locally to be committed.
 func (s *state) committed() raft.Index {
 	return max(s.hard.Commit, s.prev.Index, s.snapshot.Last.Index)
 }
 
-// learnCommitted raises the commit index and the term. A vote stays unless its term is over.
+// learnCommitted raises the commit index and the term to those of the committed entry id. The vote is cleared
+// only if the term increases.
 func (s *state) learnCommitted(id raft.EntryID) {
 	s.hard = mergeHard(s.hard, raft.HardState{Term: id.Term, Commit: id.Index})
 }
 
-// identifiedBefore returns the highest index below i whose term is known.
+// lastKnownBefore returns the highest index below i whose term is known.
 func (s *state) lastKnownBefore(i raft.Index) raft.Index {
 	for i--; i > s.prev.Index && !s.termKnown(i); i-- {
 	}
 	return i
 }
 
-// contradicts reports whether the log certainly has another entry at the index of id.
+// contradicts reports whether the log is known to have an entry with a different term at id.Index.
 func (s *state) contradicts(id raft.EntryID) bool {
 	if s.termKnown(id.Index) {
 		term, ok := s.term(id.Index)
 		return ok && term != id.Term
 	}
-	// Terms never decrease, so the end of the damaged range bounds the lost term.
+	// The entry's term is lost. Terms never decrease, so it was at most the term at the end of the fault.
 	at := slices.IndexFunc(s.faults, func(f Fault) bool { return id.Index <= f.Last })
 	return id.Term > s.faults[at].end.Term
 }

@@ -120,7 +120,8 @@ func Open(o Options) (*Log, *Recovered, error) {
 	return l, rec, nil
 }
 
-// recoverState reads the files and changes none of them.
+// replayLog reads and replays the log in dir without modifying any file. With a *[CorruptError], it also
+// returns the replay, which describes the surviving entries.
 func replayLog(fs vfs.FS, dir string, segmentBytes int64) (*replay, error) {
 	return replayWith(Options{FS: fs, Dir: dir, SegmentBytes: segmentBytes})
 }
@@ -171,7 +172,7 @@ func newLog(o Options, r *replay) *Log {
 	}
 }
 
-// openFiles opens super and the walk's segments for reading.
+// openFiles opens the superblock file, repairs its newest version, and opens the log's segments.
 func (l *Log) openFiles(r *replay) (err error) {
 	if l.superFile, err = l.o.FS.Open(path.Join(l.o.Dir, superName)); err != nil {
 		return fmt.Errorf("wal: %w", err)
@@ -182,11 +183,11 @@ func (l *Log) openFiles(r *replay) (err error) {
 	return l.openSegments(r)
 }
 
-// openSegments opens those of the walk that are there.
+// openSegments opens the log's segment files, except missing ones.
 func (l *Log) openSegments(r *replay) error {
 	for _, seg := range r.segments {
 		if seg.missing {
-			continue // nothing in it is needed, or recovery would have failed
+			continue // replay has already recorded any needed entries as lost
 		}
 		f, err := l.o.FS.Open(r.path(seg.seq))
 		if err != nil {
@@ -201,9 +202,9 @@ func (l *Log) openSegments(r *replay) error {
 	return nil
 }
 
-// openSegment begins a fresh segment (docs/log-format.md, recovery step 7): one
-// batch with the effect of all that isn't proven, synced before anything leaves
-// the member; then super with the new boot counter. read returns entries of the log.
+// startAfterRecovery makes the recovered state durable (docs/log-format.md, recovery step 8). It starts a new
+// segment whose first batch rewrites the [unprovenTail], syncs that batch, and then writes the superblock
+// with the next boot number. read returns the log's entries in [from, to].
 func (l *Log) startAfterRecovery(r *replay, read func(from, to raft.Index) ([]raft.Entry, error)) error {
 	b := r.buildOpenBatch()
 	if b.kind != KindMark {
@@ -231,12 +232,12 @@ func (l *Log) startAfterRecovery(r *replay, read func(from, to raft.Index) ([]ra
 	return nil
 }
 
-// adoptPrepared makes a spare of the newest file that was prepared and never
-// begun, if there is no other: a start needs a fresh segment, and on a full disk
-// this is the only room there is. Recovery has passed the file over, so that its
-// content means nothing; its number stays in its name, which keeps it from being
-// used again. The rename needs no sync: with either name a later start finds
-// what this one found.
+// reusePreallocated turns the newest preallocated but unused segment into a spare, unless a spare already
+// exists. Open needs a new segment, and on a full disk this file is the only available space.
+//
+// Recovery has ignored the file, so its contents don't matter. The spare's name keeps the segment number, so
+// that the number is not reused. The rename needs no sync, because a later recovery has the same result with
+// either name.
 func (l *Log) reusePreallocated(r *replay) error {
 	if len(l.spares) > 0 || len(r.segments) == 0 || len(r.unlinked) == 0 {
 		return nil
@@ -244,7 +245,7 @@ func (l *Log) reusePreallocated(r *replay) error {
 	last := len(r.unlinked) - 1
 	seq := r.unlinked[last]
 	if seq < r.segments[len(r.segments)-1].seq {
-		return nil // an older one: super may still lead to it
+		return nil // an older segment, which the log on disk may still link to
 	}
 	if err := l.o.FS.Rename(r.path(seq), path.Join(l.o.Dir, spareName(seq))); err != nil {
 		return fmt.Errorf("wal: recycle segment %d: %w", seq, err)
@@ -254,7 +255,8 @@ func (l *Log) reusePreallocated(r *replay) error {
 	return nil
 }
 
-// leave hands the files that the new segment doesn't reach to the recycler.
+// retireUnlinked schedules the recycling of all segment files that are not reachable from the new segment's
+// link.
 func (l *Log) retireUnlinked(r *replay) {
 	reach := r.base.Seq
 	l.retired = append(l.retired, r.unlinked...)

@@ -37,7 +37,7 @@ type Options struct {
 }
 
 const (
-	// TailBytesDefault is roughly the amount of log that package raft keeps in memory.
+	// TailBytesDefault is roughly the size of the entries that package raft keeps in memory.
 	TailBytesDefault = 8 << 20
 	// SparesDefault is large enough that a log under steady load never creates a new file.
 	SparesDefault = 4

@@ -6,37 +6,35 @@ import (
 	"time"
 )
 
-// SyncMode is when a batch is synced.
+// SyncMode determines when batches are formed and synced.
 type SyncMode uint8
 
 const (
-	// SyncGroup syncs each batch; whatever gathered during the last sync is
-	// the next batch. The default.
+	// SyncGroup is group commit: the entries that arrive during one sync form the next batch. It is the
+	// default.
 	SyncGroup SyncMode = iota
-	// SyncAlways syncs each proposal by itself: the caller makes batches of one.
+	// SyncAlways syncs each proposal separately: the caller puts one proposal in each batch.
 	SyncAlways
-	// SyncInterval is SyncGroup that waits a little for more to gather.
+	// SyncInterval is like SyncGroup, but the caller waits up to Policy.Interval for more entries.
 	SyncInterval
-	// SyncNone syncs only terms and votes. A power loss loses acknowledged
-	// entries. For one member and for benchmarks.
+	// SyncNone syncs a batch only if it changes the term or vote, installs a snapshot or starts a segment. A
+	// power loss can lose acknowledged entries. It is intended for single members and benchmarks.
 	SyncNone
 )
 
-// Policy says how batches are formed and synced. The first three modes lose
-// nothing; they differ in how long a write waits for others to share its sync.
-// The log itself treats them alike: it writes and syncs what it is given. The
-// caller forms the batches: of one proposal each for SyncAlways, after waiting
-// at most Interval for SyncInterval.
+// Policy determines how batches are formed and synced. All modes except SyncNone are equally durable, and
+// differ only in how long a write waits to share a sync with other writes. The Log treats these modes alike
+// and syncs every Append; the caller is responsible for forming the batches.
 type Policy struct {
 	Mode SyncMode
-	// Interval is how long SyncInterval may wait for more; else 0.
+	// Interval is the maximum wait for more entries under SyncInterval, and 0 in other modes.
 	Interval time.Duration
 }
 
-// intervalMax keeps a typing error from stalling every client.
+// intervalMax limits Policy.Interval, so that a mistyped value can't stall every client.
 const intervalMax = time.Second
 
-// ParsePolicy reads "always", "group", "interval=2ms" or "none".
+// ParsePolicy parses "always", "group", "none" or "interval=DURATION", such as "interval=2ms".
 func ParsePolicy(s string) (Policy, error) {
 	switch name, arg, has := strings.Cut(s, "="); {
 	case s == "group" || s == "":

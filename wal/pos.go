@@ -3,32 +3,32 @@ package wal
 import "fmt"
 
 const (
-	// blockBytes is the unit of layout: batches start and end on it.
+	// blockBytes is the size of a block. Every batch starts and ends at a block boundary.
 	blockBytes = 4096
-	// SegmentBytesDefault is the size of a segment if Options has none.
+	// SegmentBytesDefault is the default for Options.SegmentBytes.
 	SegmentBytesDefault = 16 << 20
-	// SegmentBytesMin leaves room for the header and three batches.
+	// SegmentBytesMin is the smallest segment size: a header block and three batches of one block each.
 	SegmentBytesMin = 16 << 10
-	// batchBytesMax bounds one batch, so that a damaged length is recognised.
+	// batchBytesMax limits the size of a batch, so that recovery can reject an implausible length.
 	batchBytesMax = 1 << 30
 )
 
-// Pos is a place in the log: a segment and a block in it. As an end of a batch
-// it is exclusive. The zero Pos stands before everything.
+// Pos is a position in the log: a segment number and a block within that segment. The end position of a batch
+// is exclusive. The zero Pos precedes all other positions.
 type Pos struct {
 	Seq   uint64
 	Block uint32
 }
 
-// Before orders places as they were written.
+// Before reports whether p precedes q in the log.
 func (p Pos) Before(q Pos) bool {
 	return p.Seq < q.Seq || p.Seq == q.Seq && p.Block < q.Block
 }
 
-// Offset is the place in its segment's file, in bytes.
+// Offset returns the position's byte offset in its segment file.
 func (p Pos) Offset() int64 { return int64(p.Block) * blockBytes }
 
-// String prints seq:offset.
+// String formats the position as segment:offset.
 func (p Pos) String() string { return fmt.Sprintf("%d:%d", p.Seq, p.Offset()) }
 
 func later(a, b Pos) Pos {
@@ -38,5 +38,5 @@ func later(a, b Pos) Pos {
 	return a
 }
 
-// blocksFor is how many whole blocks hold so many bytes.
+// blocksFor returns the number of blocks needed for the given number of bytes.
 func blocksFor(bytes int64) uint32 { return uint32((bytes + blockBytes - 1) / blockBytes) }

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// readHeadBytes is read of a batch first: it holds the identity table of most,
-// and all of a small one.
+// readHeadBytes is the size of the first read from a batch. It is enough for the identity table of most
+// batches, and for all of a small batch.
 const readHeadBytes = 64 << 10
 
 // Read returns the entries with indexes in [from, to]. It returns fewer entries if the log ends before
@@ -51,7 +51,7 @@ func (l *Log) read(from, to raft.Index, bytesMax int) ([]raft.Entry, error) {
 	return entries, nil
 }
 
-// readAll returns the entries from to to, whatever their size.
+// readAll returns the entries in [from, to], without a size limit.
 func (l *Log) readAll(from, to raft.Index) ([]raft.Entry, error) {
 	return l.read(from, to, int(^uint(0)>>1))
 }
@@ -78,13 +78,13 @@ func (l *Log) segment(seq uint64) (*segment, error) {
 type batchReader struct {
 	seg  *segment
 	at   Pos
-	head []byte // the batch's first bytes, in the log's own buffer
+	head []byte // the batch's first bytes; uses Log.readBuf
 	h    header
 	rows []row
 }
 
-// readSpan reads entries of one batch; with atLeastOne the first is returned
-// whatever its size.
+// readSpan reads the entries [from, to] of one batch, up to bytesMax bytes of data. If atLeastOne is set, the
+// first entry is returned regardless of its size.
 func (l *Log) readSpan(s span, from, to raft.Index, bytesMax int, atLeastOne bool) ([]raft.Entry, error) {
 	seg, err := l.segment(s.at.Seq)
 	if err != nil {
@@ -108,7 +108,7 @@ func (l *Log) readSpan(s span, from, to raft.Index, bytesMax int, atLeastOne boo
 	return r.entries(r.rows[first:last])
 }
 
-// open reads the batch's header, or its trailer, and its identity table.
+// open reads the batch's header and identity table. If the header is corrupt, it uses the trailer.
 func (r *batchReader) open(payloadBytes uint32) error {
 	total := int64(batchBlocks(int(payloadBytes))) * blockBytes
 	r.grow(int(min(total, readHeadBytes)))
@@ -143,11 +143,11 @@ func (r *batchReader) open(payloadBytes uint32) error {
 	return nil
 }
 
-// grow makes head so many bytes long; what it held is lost.
+// grow resizes r.head to size bytes, without preserving its contents.
 func (r *batchReader) grow(size int) { r.head = slices.Grow(r.head[:0], size)[:size] }
 
-// readHead fills head, or cuts it where the file ends: of a batch that has lost its end the
-// first entries may be intact.
+// readHead fills r.head from the start of the batch. If the file ends first, readHead shortens r.head instead
+// of failing, because the first entries of a truncated batch may be intact.
 func (r *batchReader) readHead() error {
 	n, err := r.seg.file.ReadAt(r.head, r.at.Offset())
 	if err != nil && err != io.EOF {
@@ -157,7 +157,7 @@ func (r *batchReader) readHead() error {
 	return nil
 }
 
-// read fills b from the batch's byte off on.
+// read fills b from byte offset off in the batch.
 func (r *batchReader) read(b []byte, off int64) error {
 	n, err := r.seg.file.ReadAt(b, r.at.Offset()+off)
 	if n == len(b) {
@@ -169,8 +169,8 @@ func (r *batchReader) read(b []byte, off int64) error {
 	return fmt.Errorf("batch at %v: %w", r.at, err)
 }
 
-// entries reads and checks the data of neighbouring rows. It is copied out of
-// head: what keeps an entry must not keep the block around it.
+// entries reads and verifies the entries for consecutive rows. Their data is copied out of r.head, so that
+// retaining an entry doesn't retain the whole read buffer.
 func (r *batchReader) entries(rows []row) ([]raft.Entry, error) {
 	if len(rows) == 0 {
 		return nil, nil
@@ -195,7 +195,8 @@ func (r *batchReader) entries(rows []row) ([]raft.Entry, error) {
 	return entries, nil
 }
 
-// tail reads the newest entries up to a size, at least the last one.
+// readTail returns the entries of the newest batches whose payloads fit in bytesMax. It returns at least the
+// last entry, unless the log is empty.
 func (l *Log) readTail(bytesMax int) ([]raft.Entry, error) {
 	last := l.state.last.Index
 	if last < l.state.first() {

@@ -7,21 +7,22 @@ import (
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
-// reading is a segment in memory, with what is found in it.
+// loadedSegment is a segment's image and the batches that were found in it.
 type loadedSegment struct {
 	im      *segmentImage
 	batches []scannedBatch
 	err     error
-	wait    func() // for the three above
+	wait    func() // blocks until the other fields are set
 }
 
-// parts applies the segments in order. Where there are tasks, the next one is read meanwhile.
+// replaySegments replays the segments in order. If Options.Run is set, it loads the next segment while it
+// replays the current one.
 func (r *replay) replaySegments() error {
 	ring := make([]loadedSegment, 1)
 	if r.runTask != nil {
 		ring = make([]loadedSegment, 2)
 	}
-	ring[0].im, r.buf = &segmentImage{data: r.buf}, nil // the survey has finished with its buffer
+	ring[0].im, r.buf = &segmentImage{data: r.buf}, nil // reuse the layout's buffer
 	begun := 0
 	defer func() {
 		for i := range min(begun, len(ring)) {
@@ -44,7 +45,7 @@ func (r *replay) replaySegments() error {
 	return nil
 }
 
-// begin reads a segment in place of the one that in held.
+// startLoad starts loading seg into loaded, which overwrites the previous segment there.
 func (r *replay) startLoad(loaded *loadedSegment, seg *segmentInfo) {
 	if r.runTask != nil {
 		loaded.wait = r.runTask(func() { loaded.err = loaded.load(r.layout, seg) })
@@ -53,7 +54,7 @@ func (r *replay) startLoad(loaded *loadedSegment, seg *segmentInfo) {
 	loaded.wait, loaded.err = func() {}, loaded.load(r.layout, seg)
 }
 
-// read does what depends on no other segment.
+// load reads and scans a segment. It depends on no other segment, so it may run concurrently with replay.
 func (loaded *loadedSegment) load(s *layout, seg *segmentInfo) (err error) {
 	var buf []byte
 	if loaded.im != nil {
@@ -68,7 +69,8 @@ func (loaded *loadedSegment) load(s *layout, seg *segmentInfo) (err error) {
 		}
 	}
 	if seg.saltUnreadable {
-		// The disk may read the file now. Under a wrong salt, its batches would pass for free room.
+		// The I/O errors may have been transient, so look for the salt again. With a wrong salt, the
+		// segment's batches would be mistaken for free space.
 		if seg.salt, _, err = loaded.im.salt(s.super.id.Cluster, s.super.id.Member); errors.Is(err, ErrVersion) {
 			return fmt.Errorf("wal: %s: %w", segmentName(seg.seq), err)
 		}

@@ -25,7 +25,7 @@ func WriteList(w io.Writer, rows []FileRow) error {
 	return err
 }
 
-// WriteBatch prints a batch on one line; with entries, one more line for each.
+// WriteBatch prints a batch on one line. If entries is true, it adds one line for each entry.
 func WriteBatch(w io.Writer, r BatchRow, entries bool) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%016x @%-9d ", r.At.Seq, r.At.Offset())
@@ -53,7 +53,7 @@ func WriteBatch(w io.Writer, r BatchRow, entries bool) error {
 	return err
 }
 
-// WriteReport prints the outcome of Verify, the verdict last.
+// WriteReport prints the result of [Verify]. The last line states whether the log is corrupt.
 func WriteReport(w io.Writer, r Report) error {
 	var b strings.Builder
 	s := r.Super

@@ -7,14 +7,15 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// Repair batches: how fetched entries are written behind the log's end, and how a start puts
-// them in the places of damaged ones.
+// This file writes and replays repair batches. A repair batch is appended to the log like any other batch,
+// and contains copies of corrupt entries that were fetched from peers. Recovery substitutes the copies for
+// the corrupt entries.
 
 // repairBytesMax bounds the data of one repair batch, unless a single entry is larger.
 const repairBytesMax = 4 << 20
 
-// writeRepairs writes entries in repair batches, each a run without a gap, and the mark that
-// proves them.
+// writeRepairs writes entries as repair batches of consecutive entries, followed by a mark batch that proves
+// them durable.
 func (l *Log) writeRepairs(entries []raft.Entry) error {
 	for len(entries) > 0 {
 		n, bytes := 1, len(entries[0].Data)
@@ -32,7 +33,8 @@ func (l *Log) writeRepairs(entries []raft.Entry) error {
 
 func (l *Log) writeRepair(entries []raft.Entry) error {
 	first := entries[0]
-	// The term before the first may be unknown; only the table counts in a repair.
+	// The previous entry's term may be unknown. Recovery identifies repaired entries by the identity table
+	// alone, so the first entry's term serves as a placeholder.
 	b := &batch{kind: KindRepair, prev: raft.EntryID{Index: first.Index - 1, Term: first.Term}, hard: l.state.hard, entries: entries, mustSync: true}
 	rows := l.enc.rowsOf(b)
 	if n := batchBlocks(payloadBytes(rows)); l.block+n > l.current().blocks {
@@ -45,8 +47,9 @@ func (l *Log) writeRepair(entries []raft.Entry) error {
 	return l.writeBatch(&h, b, rows)
 }
 
-// putBack reads a repair batch: its entries take the place of damaged ones. One that nothing
-// proves to have been synced may lie in the page cache only; it is written again.
+// applyRepair substitutes the entries of a repair batch for corrupt entries. It ignores a batch that is not
+// proven durable, because that batch may exist only in the page cache; the entries then remain corrupt and
+// are repaired again.
 func (r *replay) applyRepair(sb scannedBatch) {
 	if r.proven.Before(sb.h.end()) {
 		return
@@ -61,7 +64,7 @@ func (r *replay) applyRepair(sb scannedBatch) {
 			to++
 		}
 		if to == from {
-			from++ // not damaged, or damaged in the repair as well
+			from++ // the entry needs no repair, or this copy is also corrupt
 			continue
 		}
 		r.state.restoreEntries(i, sb, sb.rows[from:to])
@@ -69,11 +72,13 @@ func (r *replay) applyRepair(sb scannedBatch) {
 	}
 }
 
-// putBack takes neighbouring entries out of fault i: they are read from a repair batch.
+// restoreEntries removes the consecutive entries in rows from s.faults[i], and records that they are now
+// stored in the repair batch sb.
 func (s *state) restoreEntries(i int, sb scannedBatch, rows []row) {
 	first, last := rows[0].id.Index, rows[len(rows)-1].id.Index
 	if snap := s.snapshot.Last; first <= snap.Index+1 && snap.Index < min(last, s.prev.Index) {
-		// A reset was damaged, and the log was taken to start behind its entries.
+		// The snapshot's reset batch was corrupt, so replay started the log after that batch's entries. Move
+		// the start back to the snapshot.
 		s.prev, rows, first = snap, rows[snap.Index+1-first:], snap.Index+1
 	}
 	s.faults = slices.Replace(s.faults, i, i+1, s.faults[i].without(first, last)...)
@@ -84,13 +89,14 @@ func (s *state) restoreEntries(i int, sb scannedBatch, rows []row) {
 			continue
 		}
 		e, _ := row.entry(sb.payload)
-		if config, err := raft.DecodeConfiguration(e.Data); err == nil { // else raft refuses it when it is applied
+		// Skip a malformed configuration: Raft rejects it when the entry is applied.
+		if config, err := raft.DecodeConfiguration(e.Data); err == nil {
 			s.insertConfig(raft.ConfigAt{At: e.ID(), Config: config})
 		}
 	}
 }
 
-// without is what a fault's range leaves around a part of it.
+// without returns the zero, one or two parts of f that lie outside [first, last].
 func (f Fault) without(first, last raft.Index) (parts []Fault) {
 	if f.First < first {
 		parts = append(parts, f.truncatedAt(first-1))
@@ -103,7 +109,7 @@ func (f Fault) without(first, last raft.Index) (parts []Fault) {
 	return parts
 }
 
-// relocate makes a range of entries be read from another batch.
+// relocate inserts the span to, which replaces the previous locations of its entries.
 func (s *state) relocate(to span) {
 	spans := make([]span, 0, len(s.spans)+2)
 	for _, p := range s.spans {
@@ -123,8 +129,8 @@ func (s *state) relocate(to span) {
 	s.spans = spans
 }
 
-// setTerms replaces what the log says of the terms of neighbouring entries: of damaged ones
-// they may have been guesses.
+// setTerms overwrites the recorded terms of the consecutive entries in rows. The previous terms may have been
+// guesses if the entries were corrupt.
 func (s *state) setTerms(rows []row) {
 	first, last := rows[0].id.Index, rows[len(rows)-1].id.Index
 	after, more := s.term(last + 1)

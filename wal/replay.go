@@ -6,38 +6,42 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// replay reads the walk's batches in order and judges what can't be read
-// (docs/log-format.md, recovery steps 3 to 6 and 8).
+// replay rebuilds the log's in-memory state by reading the batches of each segment in order. It classifies
+// each unusable batch as torn or corrupt (see [replay.replayBatches]), and modifies no file. It implements
+// recovery steps 3 to 7 of docs/log-format.md.
 type replay struct {
 	*layout
 	state state
-	// proven is the highest position known to have been durable.
+	// proven is the position up to which the log is known to have been synced. It is the latest of the
+	// superblock's durable position, the links between segments, and the synced positions in the newest
+	// segment's batch headers.
 	proven Pos
-	// chain is what the next batch must carry, if chained.
+	// chain is the chain checksum that the next batch's header must contain (see [header.nextChain]).
+	// chainKnown is false if the preceding batch's header was unreadable.
 	chain      uint32
 	chainKnown bool
-	// gap is a proven place that can't be read and isn't judged yet.
+	// gap is the corrupt range just before the next batch, if the entries lost in that range have not been
+	// determined yet. Otherwise gap is nil.
 	gap *gap
-	// base is where the next segment will link to; net gathers the effect of
-	// what is valid behind it.
+	// base is the position that the new segment will link to, and is valid once baseChosen is set. tail
+	// accumulates the effect of the batches after base; it is nil until replay reaches base.
 	base       Pos
 	baseChosen bool
 	tail       *unprovenTail
-	// commit is the highest commit index in a header read so far; the floor's
-	// may be of a later time.
+	// commit is the highest commit index in the batch headers read so far. Unlike state.hard.Commit, it
+	// excludes the superblock's commit index, which may have been recorded after those batches.
 	commit        raft.Index
 	segmentBlocks uint32
 	intactBatches int
 	runTask       func(task func()) (wait func()) // Options.Run
-	// short tells that the newest segment has lost its end. Nothing proves what
-	// came behind the floor in it, votes too.
+	// truncatedReason, if not empty, explains that the end of the newest segment is missing or unreadable.
+	// The lost batches may have contained a vote, so peers cannot repair the log.
 	truncatedReason string
-	// ioErrors: the disk failed to read a block of the walk.
+	// ioErrors is set if reading any block of the log's segments failed with an I/O error.
 	ioErrors bool
 }
 
-// run reads everything. It changes no file. The error is a *CorruptError where
-// durable data is missing.
+// run replays all segments. It returns a *[CorruptError] if durable data that the log needs is lost.
 func (r *replay) run() error {
 	s := r.super
 	r.state.snapshot = s.snapshot
@@ -47,8 +51,11 @@ func (r *replay) run() error {
 	if err := r.replaySegments(); err != nil {
 		return err
 	}
-	r.baseChosen = true // also where there is no segment at all
+	r.baseChosen = true // the log may have no segments
+	// If no batch follows base, the unproven tail is empty and starts at the end of the log.
 	r.captureBase(Pos{^uint64(0), 0})
+	// The log ends in a gap, so no later header records the last entry. The superblock does, provided that
+	// its durable position is not before the proven position.
 	if g := r.gap; g != nil {
 		if s.floor.At.Before(r.proven) {
 			return r.corruptError(fmt.Sprintf("%s at byte %d was durable but is unreadable, and neither the superblock nor a later batch identifies its contents", g.file, g.offset))
@@ -65,7 +72,8 @@ func (r *replay) run() error {
 	return r.checkComplete()
 }
 
-// part applies one segment.
+// replaySegment advances r.proven with the proofs of durability that concern the segment, and then replays
+// the segment's batches.
 func (r *replay) replaySegment(seg *segmentInfo, loaded *loadedSegment, oldest, newest bool) error {
 	im, batches := loaded.im, loaded.batches
 	r.ioErrors = r.ioErrors || len(im.unreadable) > 0
@@ -88,7 +96,8 @@ func (r *replay) replaySegment(seg *segmentInfo, loaded *loadedSegment, oldest, 
 	return r.replayBatches(im, seg, batches)
 }
 
-// checkEnd requires that the disk reads the block at which the newest segment's next batch would begin.
+// checkNextBlock sets r.truncatedReason if reading the block after the newest segment's last known batch
+// failed with an I/O error. That block may contain an acknowledged batch.
 func (r *replay) checkNextBlock(im *segmentImage, batches []scannedBatch) {
 	next := uint32(1)
 	if r.proven.Seq == im.seq {
@@ -104,7 +113,8 @@ func (r *replay) checkNextBlock(im *segmentImage, batches []scannedBatch) {
 	}
 }
 
-// startAt begins the log where the oldest segment begins.
+// startAt initializes the log's start and the chain checksum from the oldest segment's first batch, if that
+// batch's header is readable.
 func (r *replay) startAt(batches []scannedBatch) {
 	if len(batches) > 0 && batches[0].h != nil {
 		h := batches[0].h
@@ -113,7 +123,26 @@ func (r *replay) startAt(batches []scannedBatch) {
 	}
 }
 
-// items applies a segment's batches. It stops at a torn tail.
+// replayBatches replays one segment's batches in order, and stops at a torn tail.
+//
+// A torn write and corruption look the same on disk: a checksum fails, or a batch is missing. The difference
+// is whether the batch's sync ever completed. If it did, the batch may have been acknowledged, and discarding
+// it could lose committed entries. Recovery therefore treats an unusable batch as corrupt if a later write
+// proves that the batch was synced, and as torn otherwise. r.proven summarizes those proofs: a batch is
+// proven durable if it starts before r.proven. An intact later batch is not in itself proof, because unsynced
+// writes can reach the disk in any order.
+//
+//	intact  continues  proven   I/O    outcome
+//	        the log    durable  error
+//	yes     yes        any      any    valid: apply it
+//	no      any        yes      any    corrupt: record the lost entries and continue
+//	yes     no         yes      any    follows lost data: record the loss, apply it and continue
+//	no      any        no       no     torn: discard it and all later batches
+//	yes     no         no (*)   no     torn: discard it and all later batches
+//	either is no       no       yes    corrupt: it may have been acknowledged, so recovery fails
+//
+// (*) If the batch's own header proves that the gap before it was synced, the batch counts as proven (see
+// [replay.provesGapDurable]).
 func (r *replay) replayBatches(im *segmentImage, seg *segmentInfo, batches []scannedBatch) error {
 	at := uint32(1)
 	for i, sb := range batches {
@@ -142,7 +171,7 @@ func (r *replay) replayBatches(im *segmentImage, seg *segmentInfo, batches []sca
 		end = max(end, r.proven.Block)
 	}
 	if at < end {
-		// The file ends before a position that was durable.
+		// The file ends before a position that was synced, so the missing blocks are corrupt.
 		r.captureBase(Pos{seg.seq, at})
 		if seg.end == 0 {
 			r.truncatedReason = fmt.Sprintf("%s is truncated before byte %d, which was durable; the missing contents are unknown", im.name, int64(end)*blockBytes)
@@ -152,7 +181,9 @@ func (r *replay) replayBatches(im *segmentImage, seg *segmentInfo, batches []sca
 	return nil
 }
 
-// fits reports whether a batch follows what was read before it.
+// continuesLog reports whether the batch with header h directly follows the batches replayed so far: no gap
+// is pending, the chain checksum matches, and the log contains the batch's previous entry. Reset and repair
+// batches don't depend on a previous entry.
 func (r *replay) continuesLog(h *header) bool {
 	if r.gap != nil || r.chainKnown && h.chain != r.chain {
 		return false
@@ -160,26 +191,30 @@ func (r *replay) continuesLog(h *header) bool {
 	return h.effect() == KindReset || h.effect() == KindRepair || r.state.contains(h.prev)
 }
 
-// vouches reports whether a whole batch, itself proven by nothing, is the one
-// that proves the gap before it: it was begun when all of the gap was synced, so
-// it is the log's next batch, and only it still tells what the gap led to.
+// provesGapDurable reports whether sb is an intact batch that was written after the whole pending gap was
+// synced. Such a batch is the log's true next batch even if nothing proves that sb itself was synced.
+// Recovery must keep sb, because only its header records the log's last entry at the end of the gap.
 func (r *replay) provesGapDurable(sb scannedBatch) bool {
 	return r.gap != nil && sb.intact && !sb.h.synced.Before(r.gap.end)
 }
 
-// tornAt ends the log before a batch that nothing proves to have been durable.
+// stopAtTornTail ends the log before sb, an unusable batch that is not proven durable, and records the torn
+// write. batches is the number of intact batches that are discarded. It returns a *[CorruptError] instead if
+// reading sb failed with an I/O error.
 func (r *replay) stopAtTornTail(im *segmentImage, sb scannedBatch, batches int) error {
 	if block, unreadable := im.unreadableBlock(sb); unreadable {
-		// Not torn: the disk refuses to read it, and it may have been acknowledged.
+		// A crash does not cause read errors. The block may contain an acknowledged batch.
 		r.recordDamage(im, sb)
 		return r.corruptError(fmt.Sprintf("%s at byte %d can't be read", im.name, int64(block)*blockBytes))
 	}
+	// Without any batch header, the rest of the segment is indistinguishable from free space.
 	if sb.h != nil || batches > 0 {
 		r.torn = &Torn{File: im.name, Offset: int64(sb.from) * blockBytes, Batches: batches}
 	}
 	return nil
 }
 
+// recordDamage adds sb's blocks and problem to the damage that is reported to the operator.
 func (r *replay) recordDamage(im *segmentImage, sb scannedBatch) {
 	r.damage = append(r.damage, Damage{
 		File: im.name, Offset: int64(sb.from) * blockBytes, Bytes: int64(sb.to-sb.from) * blockBytes, What: sb.problem,

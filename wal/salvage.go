@@ -10,19 +10,19 @@ import (
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
-// Salvage reads what is intact of a log, also of one that Open refuses. It changes
-// nothing and locks nothing; the member must not be running.
+// Salvage gives read-only access to the intact entries of a log, even if [Open] rejects the log as corrupt.
+// It takes no lock, so the member must not be running.
 type Salvage struct {
 	Report
-	// Corrupt is why Open refuses the log; nil if it doesn't.
+	// Corrupt describes why Open rejects the log. It is nil if the log can be opened.
 	Corrupt *CorruptError
-	// OnlySuper: nothing but the superblock is lost, and no entry with it.
+	// OnlySuper is true if the superblock is lost but all segments are intact.
 	OnlySuper bool
 
 	log *Log // for reading only
 }
 
-// OpenSalvage looks through a log. Close it after use.
+// OpenSalvage replays the log in dir without modifying it. The caller must close the result.
 func OpenSalvage(fs vfs.FS, dir string) (*Salvage, error) {
 	fs = orOS(fs)
 	r, corrupt, report, err := verify(fs, dir, true)
@@ -39,8 +39,9 @@ func OpenSalvage(fs vfs.FS, dir string) (*Salvage, error) {
 
 const superLost = "the superblock is lost, so this member's durable Raft state is unknown"
 
-// recoverWithoutSuper reads a log whose superblock is lost. The segments tell whose it is; where
-// it starts, and what of it was durable, isn't known.
+// replayWithoutSuper replays a log whose superblock is lost. It takes the cluster and member IDs from the
+// oldest readable segment header, and assumes that the log starts in that segment. The log's snapshot and the
+// superblock's durable position are unknown, so the error is never nil.
 func replayWithoutSuper(fs vfs.FS, dir string) (*replay, error) {
 	names, err := fs.List(dir)
 	if err != nil {
@@ -79,7 +80,8 @@ func replayWithoutSuper(fs vfs.FS, dir string) (*replay, error) {
 	return r, err
 }
 
-// Recovered returns what Open would, without entries. It means something only if Corrupt is nil.
+// Recovered returns the state that [Open] would return, without Tail. The result is valid only if s.Corrupt
+// is nil.
 func (s *Salvage) Recovered() *Recovered {
 	st := &s.log.state
 	return &Recovered{
@@ -89,13 +91,13 @@ func (s *Salvage) Recovered() *Recovered {
 	}
 }
 
-// CoveredBy reports whether the log could be opened if it depended on a snapshot that ends at
-// an entry (Mend.Cover).
+// CoveredBy reports whether a snapshot whose last entry is last would cover all corrupt entries, so that the
+// log could be opened after [Mend.Cover].
 func (s *Salvage) CoveredBy(last raft.EntryID) bool {
 	if s.Corrupt == nil || !s.Corrupt.Mendable() {
 		return false
 	}
-	r, _ := replayLog(s.log.o.FS, s.log.o.Dir, SegmentBytesDefault) // Corrupt is its error
+	r, _ := replayLog(s.log.o.FS, s.log.o.Dir, SegmentBytesDefault) // the error is already in s.Corrupt
 	m := Mend{r: r}
 	return m.Cover(raft.SnapshotMeta{Last: last}) && len(m.Missing()) == 0
 }
@@ -109,8 +111,8 @@ func (s *Salvage) Close() error {
 	return errors.Join(errs...)
 }
 
-// End returns how far the log can be read behind an entry that it holds: up to its end,
-// or to the first entry that is damaged. If it doesn't hold that entry it returns it.
+// End returns the last entry of the intact run that follows the entry after. The run extends to the first
+// corrupt entry or to the end of the log. If the log does not contain after, End returns after.
 func (s *Salvage) End(after raft.EntryID) raft.EntryID {
 	state := &s.log.state
 	if !state.contains(after) {
@@ -126,8 +128,8 @@ func (s *Salvage) End(after raft.EntryID) raft.EntryID {
 	return raft.EntryID{Term: term, Index: end}
 }
 
-// Each calls f with the entries behind one that the log holds, up to End of it. It stops
-// at the first error.
+// Each calls f for each entry that follows the entry after, up to and including s.End(after). It stops at the
+// first error.
 func (s *Salvage) Each(after raft.EntryID, f func(raft.Entry) error) error {
 	from, end := after.Index+1, s.End(after).Index
 	for _, span := range slices.Clone(s.log.state.spans) {
@@ -150,7 +152,7 @@ func (s *Salvage) Each(after raft.EntryID, f func(raft.Entry) error) error {
 	return nil
 }
 
-// salvageBytes are read at once.
+// salvageBytes limits the entry data that [Salvage.Each] reads at a time.
 const salvageBytes = 8 << 20
 
 var errNoEntries = errors.New("the batch no longer contains its entries")

@@ -10,24 +10,23 @@ import (
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
-// image is a segment's file in memory. Recovery holds two at a time at most, so a
-// log larger than memory can be recovered.
+// segmentImage is an in-memory copy of a segment file. Recovery keeps at most two images at a time, so it can
+// recover a log that is larger than memory.
 type segmentImage struct {
 	name string
 	seq  uint64
 	data []byte
-	// unreadable lists the blocks that the disk failed to read.
+	// unreadable is the set of blocks whose read failed with an I/O error. They are zero in data.
 	unreadable map[uint32]bool
-	// size is the file's size in bytes; data is cut to whole blocks.
+	// size is the file's size in bytes. data omits a final partial block.
 	size int64
 }
 
-// readChunkBytes is how much is read at once; a chunk that fails is read again
-// block by block.
+// readChunkBytes is the size of each read of a segment. If a read fails, recovery retries it one block at a
+// time.
 const readChunkBytes = 256 << 10
 
-// readImage reads a segment, at most bytesMax of it, into buf, which grows as
-// needed.
+// readImage reads at most bytesMax bytes of a segment into buf, or into a new buffer if buf is too small.
 func readImage(f vfs.File, name string, seq uint64, bytesMax int64, buf []byte) (*segmentImage, error) {
 	size, err := f.Size()
 	if err != nil {
@@ -48,7 +47,7 @@ func readImage(f vfs.File, name string, seq uint64, bytesMax int64, buf []byte) 
 	return im, nil
 }
 
-// readBlocks reads a range block by block and remembers those that fail.
+// readBlocks reads size bytes at offset at, one block at a time, and records the blocks that fail.
 func (im *segmentImage) readBlocks(f vfs.File, at, size int) {
 	for end := at + size; at < end; at += blockBytes {
 		b := im.data[at : at+blockBytes]
@@ -68,9 +67,9 @@ func (im *segmentImage) block(i uint32) []byte {
 	return im.data[int64(i)*blockBytes : int64(i+1)*blockBytes]
 }
 
-// salt reads the segment's salt from its header, or finds it in the batches: a
-// batch that names this segment and its own place, and whose CRC is right
-// under the salt that its magic implies, can't be there by chance.
+// salt returns the salt from the segment header. If that header is corrupt, salt derives the value from a
+// batch header or trailer, whose magic number is XORed with the salt. Such a header must have a valid CRC and
+// contain this segment's number, so stale or random data is not mistaken for one.
 func (im *segmentImage) salt(cluster, member uint64) (salt uint64, headerOK bool, err error) {
 	if im.blocks() == 0 {
 		return 0, false, errBadHeader
@@ -94,32 +93,34 @@ func (im *segmentImage) salt(cluster, member uint64) (salt uint64, headerOK bool
 	return 0, false, err
 }
 
-// short reports whether the file is shorter than its header says.
+// truncated reports whether the file is shorter than the size in its segment header.
 func (im *segmentImage) truncated() bool {
 	if im.blocks() == 0 {
-		return true // it got its name when it was complete
+		return true // a segment is fully allocated before it gets its final name
 	}
 	h, err := decodeSegmentHeader(im.block(0))
 	return err == nil && h.seq == im.seq && im.size < min(h.size, batchBytesMax)
 }
 
-// item is a batch found in a segment, or a gap where none can be read.
+// scannedBatch is a range of blocks found by [segmentImage.scan]: either a batch, or a gap without any
+// readable header or trailer.
 type scannedBatch struct {
-	from, to uint32 // blocks, to exclusive
-	// h is nil for a gap.
+	from, to uint32 // the blocks [from, to)
+	// h is the batch's header, or nil for a gap.
 	h *header
-	// trailer tells that only the trailer could be read, not the header.
+	// fromTrailer is set if the header is corrupt, and h was decoded from its copy in the trailer.
 	fromTrailer bool
-	// whole: the payload is as it was written.
+	// intact is set if the batch is complete and its payload passes all checks.
 	intact bool
-	// rows is the identity table, nil if it can't be read or there is none.
+	// rows is the decoded identity table. It is nil if the table is corrupt or the batch has none.
 	rows    []row
 	payload []byte
+	// problem describes the damage, if any.
 	problem string
 }
 
-// scan lists what is found from block 1 to block end, in order, without
-// judging: gaps and damaged batches stand between whole ones.
+// scan divides the blocks [1, end) into batches and gaps, in order. It continues past damage, and leaves the
+// distinction between torn and corrupt batches to [replay.replayBatches].
 func (im *segmentImage) scan(salt uint64, end uint32) []scannedBatch {
 	end = min(end, im.blocks())
 	batches := make([]scannedBatch, 0, min(end, 64))
@@ -137,8 +138,8 @@ func (im *segmentImage) scan(salt uint64, end uint32) []scannedBatch {
 	return batches
 }
 
-// find returns the next batch at or after block at, by its header or else by
-// its trailer; an item from end on if there is none.
+// nextBatch returns the first batch in the blocks [at, end) that has a valid header or trailer. If there is
+// none, it returns an empty gap at end.
 func (im *segmentImage) nextBatch(salt uint64, at, end uint32) scannedBatch {
 	for i := at; i < end; i++ {
 		b := im.block(i)
@@ -153,7 +154,7 @@ func (im *segmentImage) nextBatch(salt uint64, at, end uint32) scannedBatch {
 	return scannedBatch{from: end, to: end}
 }
 
-// open checks a batch's payload.
+// checkBatch verifies the identity table and payload of the batch with header h.
 func (im *segmentImage) checkBatch(h header, fromTrailer bool) scannedBatch {
 	sb := scannedBatch{from: h.pos.Block, to: min(h.end().Block, im.blocks()), h: &h, fromTrailer: fromTrailer}
 	start := h.pos.Offset() + headerBytes
@@ -179,8 +180,8 @@ func (im *segmentImage) checkBatch(h header, fromTrailer bool) scannedBatch {
 
 var zeroBlock [blockBytes]byte
 
-// refused returns a block of a batch that the disk failed to read. Of a gap, only the first block counts: the next batch
-// would begin there.
+// unreadableBlock returns the first block of sb whose read failed with an I/O error. For a gap, only the
+// first block is considered, because the next batch would start there.
 func (im *segmentImage) unreadableBlock(sb scannedBatch) (block uint32, ok bool) {
 	for block = sb.from; block == sb.from || sb.h != nil && block < sb.to; block++ {
 		if im.unreadable[block] {
@@ -192,7 +193,7 @@ func (im *segmentImage) unreadableBlock(sb scannedBatch) (block uint32, ok bool)
 
 const readFailed = "I/O error on read"
 
-// describe says what a gap looks like.
+// describeGap describes the contents of the blocks [from, to) for a damage report.
 func (im *segmentImage) describeGap(from, to uint32) string {
 	zero := true
 	for i := from; i < to; i++ {

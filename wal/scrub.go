@@ -12,33 +12,33 @@ import (
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
-// Scrub reads one segment once through that is no longer written to. Nobody else reads
-// it before the next start, or before a follower needs old entries, and by then another
-// member's copy of the same entries may be bad as well.
+// Scrub verifies the checksums of one closed segment, to detect latent corruption early. Otherwise the
+// segment would not be read until the next restart or until a follower needs old entries, and by then the
+// other members' copies might be corrupt too.
 //
-// The steps share no memory with the Log and may run on another goroutine. When the
-// last one is done, Log.Scrubbed says what the outcome means.
+// A Scrub shares no memory with the Log, so [Scrub.Step] may run on another goroutine. After the last step,
+// pass the Scrub to [Log.Scrubbed] for the result.
 type Scrub struct {
 	fs        vfs.FS
 	seq, salt uint64
 	name      string
-	end       uint32 // the next segment goes on from this block
+	end       uint32 // the block that the next segment links to
 
 	file vfs.File
 	buf  []byte
 	next uint32 // the next block to read
 
-	batch   header // the one that next lies in, or the last one before
-	crc     uint32 // of its payload so far
-	left    uint32 // payload bytes to come
+	batch   header // the header of the most recently started batch
+	crc     uint32 // the CRC of that batch's payload so far
+	left    uint32 // that batch's remaining payload bytes
 	trailer [headerBytes]byte
 
 	problem error
 	at      uint32 // the block at which the damaged part begins
 }
 
-// Scrub begins to check the oldest segment above a number that is no longer written
-// to; nil: there is none.
+// Scrub returns a Scrub for the oldest closed segment whose number is greater than above, or nil if there is
+// none. All segments but the newest are closed.
 func (l *Log) Scrub(above uint64) *Scrub {
 	for i := range l.segments[:max(len(l.segments), 1)-1] {
 		if s := &l.segments[i]; s.seq > above {
@@ -50,14 +50,14 @@ func (l *Log) Scrub(above uint64) *Scrub {
 	return nil
 }
 
-// Segment is the number of the segment.
+// Segment returns the number of the segment being verified.
 func (s *Scrub) Segment() uint64 { return s.seq }
 
-// BytesRead is how much was read so far.
+// BytesRead returns the number of bytes verified so far.
 func (s *Scrub) BytesRead() int64 { return int64(s.next) * blockBytes }
 
-// Step reads at most 256 KiB, and reports whether it was the last. After an error that says
-// nothing about the disk the next step tries again.
+// Step verifies at most 256 KiB, and reports whether the scrub is done. After an error that doesn't indicate
+// a disk fault, such as too many open files, the next step retries the read.
 func (s *Scrub) Step() (done bool) {
 	if s.problem == nil && s.next < s.end {
 		if err := s.read(); !disk.Passing(err) {
@@ -71,10 +71,10 @@ func (s *Scrub) Step() (done bool) {
 	return true
 }
 
-// Close gives up the file. A Scrub that is done has done so itself.
+// Close closes the segment file. It is needed only to abandon a Scrub before Step has returned true.
 func (s *Scrub) Close() {
 	if s.file != nil {
-		disk.Uncache(s.file) // what only scrubbing reads must not push out what others need
+		disk.Uncache(s.file) // don't let scrubbed pages displace useful ones in the page cache
 		s.file.Close()
 		s.file = nil
 	}
@@ -85,7 +85,7 @@ func (s *Scrub) read() (err error) {
 		if s.file, err = s.fs.Open(s.name); err != nil {
 			return err
 		}
-		disk.Uncache(s.file) // else the page cache vouches for the disk
+		disk.Uncache(s.file) // evict cached pages, so that the reads reach the disk
 		if most := min(readChunkBytes, int(s.end)*blockBytes); len(s.buf) < most {
 			s.buf = make([]byte, most)
 		}
@@ -107,7 +107,8 @@ func (s *Scrub) read() (err error) {
 	return nil
 }
 
-// check takes the next block. The batches follow each other without a gap.
+// checkBlock verifies b, the segment's next block. In a closed segment, each batch must directly follow the
+// previous one.
 func (s *Scrub) checkBlock(b []byte) error {
 	if s.next == 0 {
 		if h, err := decodeSegmentHeader(b); err != nil || h.seq != s.seq || h.salt != s.salt {
@@ -138,7 +139,7 @@ func (s *Scrub) checkBlock(b []byte) error {
 	return nil
 }
 
-// begin takes a batch's first block.
+// startBatch verifies the header in b, the first block of a batch, and resets the per-batch state.
 func (s *Scrub) startBatch(b []byte) error {
 	s.at = s.next
 	h, ok := decodeHeader(b, s.salt)
@@ -150,10 +151,9 @@ func (s *Scrub) startBatch(b []byte) error {
 	return nil
 }
 
-// Scrubbed returns what a Scrub that is done has found, as a *CorruptError with one
-// fault: the entries from the damaged place to the segment's end, which were not looked
-// at. nil: the segment is sound, or the log has let it go meanwhile. The next Scrub
-// takes over the buffer.
+// Scrubbed returns the result of a completed Scrub, and reclaims its buffer. The result is nil if the segment
+// is intact or is no longer part of the log. Otherwise it is a *[CorruptError] with one fault, which extends
+// from the damage to the end of the segment, because the scrub stops at the first damage.
 func (l *Log) Scrubbed(s *Scrub) error {
 	l.scrubBuf, s.buf = s.buf, nil
 	if _, err := l.segment(s.seq); err != nil || s.problem == nil {
@@ -171,8 +171,9 @@ func (l *Log) Scrubbed(s *Scrub) error {
 	return &CorruptError{Dir: l.o.Dir, Reason: fmt.Sprint(s.problem), Faults: []Fault{f}}
 }
 
-// CoverTo returns the last entry that a snapshot must hold for the log to do without the
-// damaged file. The newest segment stays; there the damaged entries have to do.
+// CoverTo returns the index that a snapshot must reach for the log to no longer need the segment that
+// contains fault f. The newest segment can't be dropped, so for that segment CoverTo returns the last corrupt
+// index.
 func (l *Log) CoverTo(f Fault) raft.Index {
 	seq, _ := parseName(f.File, segmentSuffix)
 	if seq == l.current().seq {
@@ -181,9 +182,10 @@ func (l *Log) CoverTo(f Fault) raft.Index {
 	return l.lastNeededIndex(seq)
 }
 
-// heldTo returns the last entry that a segment is needed for: once the log starts above
-// it, the segment goes. It is never above the log's end, which a conflict may have moved
-// below the next segment's base: a snapshot would wait for entries that may not come.
+// lastNeededIndex returns the highest index that keeps segment seq in use: once the log is compacted past
+// that index, the segment can be recycled. The result is capped at the log's last index, because a truncation
+// may have shortened the log since the next segment started, and a snapshot must not wait for entries that
+// may never arrive.
 func (l *Log) lastNeededIndex(seq uint64) raft.Index {
 	for i := range l.segments {
 		if s := &l.segments[i]; s.seq > seq && s.base != unknownBase {

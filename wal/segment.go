@@ -16,23 +16,24 @@ import (
 const (
 	segmentMagic   = 0x48465345_474d4e54 // "HFSEGMNT"
 	segmentVersion = 1
-	// segmentSuffix names a segment or one prepared to be; spareSuffix one that
-	// waits to be recycled; newSuffix one that is being made.
+	// File name suffixes: segmentSuffix for a segment that is in use or preallocated, spareSuffix for an
+	// obsolete segment that awaits reuse, and newSuffix for a segment that is being created.
 	segmentSuffix, spareSuffix, newSuffix = ".wal", ".spare", ".new"
 )
 
-// segmentHeader is a segment's first block. It holds only what is known when
-// the segment is prepared, long before it is used.
+// segmentHeader is a segment's first block. It is written during preallocation, so it says nothing about the
+// segment's entries.
 //
 //	0       8         12     16        24       32     40      48     56      4096
 //	┌───────┬─────────┬──────┬─────────┬────────┬──────┬──────┬──────┬─── … ───┐
 //	│ magic │ version │ CRC  │ cluster │ member │ seq  │ salt │ size │ zeros   │
 //	└───────┴─────────┴──────┴─────────┴────────┴──────┴──────┴──────┴─── … ───┘
 //
-// The CRC is CRC-32C of the block without itself. A damaged header costs
-// nothing: every batch carries seq, and the salt hides in its magic. size is the
-// file's, in bytes: it is complete before it gets its name, so one that is
-// shorter has lost its end. 0 is from before size was written: not known.
+// The CRC is the CRC-32C of the rest of the block. A corrupt header loses no data, because every batch header
+// contains seq, and the salt can be derived from a batch's magic number.
+//
+// size is the file's size in bytes, or 0 in files from before this field existed. A segment is fully
+// allocated before it gets its final name, so a shorter file has been truncated.
 type segmentHeader struct {
 	cluster, member uint64
 	seq, salt       uint64
@@ -77,7 +78,7 @@ func decodeSegmentHeader(b []byte) (segmentHeader, error) {
 func segmentName(seq uint64) string { return numbered(seq, segmentSuffix) }
 func spareName(seq uint64) string   { return numbered(seq, spareSuffix) }
 
-// numbered is 16 hex digits and the suffix.
+// numbered returns seq as 16 hexadecimal digits, followed by suffix.
 func numbered(seq uint64, suffix string) string {
 	var digits [16]byte
 	for i := len(digits) - 1; i >= 0; i-- {
@@ -87,7 +88,7 @@ func numbered(seq uint64, suffix string) string {
 	return string(digits[:]) + suffix
 }
 
-// parseName reads the number of a file with that suffix.
+// parseName is the inverse of numbered. It returns false if name has another form or suffix.
 func parseName(name, suffix string) (seq uint64, ok bool) {
 	hex, ok := strings.CutSuffix(name, suffix)
 	if !ok || len(hex) != 16 || strings.ToLower(hex) != hex {
@@ -97,47 +98,50 @@ func parseName(name, suffix string) (seq uint64, ok bool) {
 	return seq, err == nil
 }
 
-// segment is one open segment of the live log.
+// segment is an open segment file of a Log.
 type segment struct {
 	seq    uint64
 	salt   uint64
 	blocks uint32
-	// base is the log's last index before the segment's first batch.
+	// base is the index of the entry before the segment's first batch, or unknownBase. A reset batch in the
+	// segment may lower it. Entries up to base are stored in older segments.
 	base raft.Index
-	// end is the block from which the next segment goes on; 0: there is none, or its
-	// beginning was damaged when the log was opened.
+	// end is the block that the next segment links to. It is 0 for the newest segment, and if the next
+	// segment's link was lost to corruption.
 	end  uint32
 	file vfs.File
 }
 
-// unknownBase is never below an entry that is still needed.
+// unknownBase is the base of a segment whose first batch header is lost. It is the highest possible index, so
+// that compaction never makes this segment the start of the log.
 const unknownBase = ^raft.Index(0)
 
-// maker prepares segments: files that are complete before they get their name.
+// segmentDir is the directory in which segments are created, with the IDs for their headers.
 type segmentDir struct {
 	fs              vfs.FS
 	path            string
 	cluster, member uint64
 }
 
-// zeroStepBytes is how much of a new segment one step of a job fills.
+// zeroStepBytes is the number of bytes of a new segment that one job step fills with zeros.
 const zeroStepBytes = 256 << 10
 
-// preparation is the work of making one segment, in steps.
+// preparation creates one segment, in steps. The file gets its final name only after it is fully allocated
+// and its header is synced.
 type preparation struct {
 	dir    *segmentDir
 	seq    uint64
 	salt   uint64
 	size   int64
-	spare  string // recycled, or "" for a new file
-	zero   bool   // fill a new file with zeros rather than only reserve it
-	name   string // what the file is called now
+	spare  string // the name of the spare to reuse, or "" to create a file
+	zero   bool   // whether to fill a new file with zeros after allocating it
+	name   string // the file's temporary path
 	file   vfs.File
-	next   int64 // zero-filled so far
+	next   int64 // the offset at which zero-filling continues
 	result segment
 }
 
-// start opens the file: a spare under its old name, or a new one.
+// start opens the spare, or creates and allocates a new file.
 func (p *preparation) start() (err error) {
 	if p.spare != "" {
 		p.name = path.Join(p.dir.path, p.spare)
@@ -151,8 +155,8 @@ func (p *preparation) start() (err error) {
 	return p.file.Allocate(p.size)
 }
 
-// openSpare opens a spare and gives it the wanted size: an earlier run may have used
-// another. What it holds doesn't matter.
+// openSpare opens the spare and resizes it, since an earlier process may have used a different segment size.
+// The spare's contents don't matter.
 func (p *preparation) openSpare() (err error) {
 	if p.file, err = p.dir.fs.Open(p.name); err != nil {
 		return err
@@ -164,7 +168,8 @@ func (p *preparation) openSpare() (err error) {
 	case size < p.size:
 		return p.file.Allocate(p.size)
 	case size > p.size:
-		// Under the name of a segment it would seem to have lost its end after a power loss.
+		// Make the rename to a spare durable first. Otherwise a power loss could restore the old name, and
+		// recovery would find a truncated segment.
 		if err := p.dir.fs.SyncDir(p.dir.path); err != nil {
 			return err
 		}
@@ -173,12 +178,11 @@ func (p *preparation) openSpare() (err error) {
 	return nil
 }
 
-// zeros are written and never changed.
+// zeros is the read-only source for zero-filling.
 var zeros [zeroStepBytes]byte
 
-// step does a bounded piece of work: at most zeroStepBytes are written, or one
-// sync is waited for. Blocks that were written once are faster to overwrite:
-// the file system needn't turn unwritten extents into written ones.
+// step performs one step: it opens the file, writes at most zeroStepBytes of zeros, or finishes the segment.
+// Zero-filling makes later syncs faster, because the file system no longer has to convert unwritten extents.
 func (p *preparation) step() (done bool, err error) {
 	switch {
 	case p.file == nil:
@@ -192,7 +196,7 @@ func (p *preparation) step() (done bool, err error) {
 	return true, p.finish()
 }
 
-// finish writes the header, syncs and gives the segment its name.
+// finish writes and syncs the segment header, and durably renames the file to its final name.
 func (p *preparation) finish() error {
 	h := segmentHeader{cluster: p.dir.cluster, member: p.dir.member, seq: p.seq, salt: p.salt, size: p.size}
 	if _, err := p.file.WriteAt(h.encode(), 0); err != nil {
@@ -211,7 +215,7 @@ func (p *preparation) finish() error {
 	return nil
 }
 
-// abandon closes and removes what a failed preparation left, as well as it can.
+// abandon closes the file after a failure, and removes it unless it is a spare. It ignores errors.
 func (p *preparation) abandon() {
 	if p.file != nil {
 		p.file.Close()
@@ -221,7 +225,7 @@ func (p *preparation) abandon() {
 	}
 }
 
-// run does all steps at once, for callers that can't wait.
+// run performs all steps synchronously.
 func (p *preparation) run() (segment, error) {
 	for {
 		done, err := p.step()

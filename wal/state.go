@@ -8,27 +8,27 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// span is a run of entries in one batch.
+// span locates the consecutive entries [first, last] in the batch at position at.
 type span struct {
 	first, last raft.Index
 	at          Pos
-	// bytes of the batch's data, all entries together.
+	// bytes is the size of the whole batch's payload.
 	bytes uint32
 }
 
-// state describes the log without the entries' data. Recovery builds it from
-// the batches, and the live log keeps it up to date.
+// state is the log's in-memory index: everything but the entries' data. Recovery builds it from the batches,
+// and the open Log updates it with each write.
 //
 // Invariants:
-//  1. The log holds the entries first() to last.Index; prev is the one before.
-//  2. spans are contiguous, in order, and cover exactly these entries, save
-//     those in faults.
+//  1. The log contains the entries from first() through last.Index. prev is the entry before first().
+//  2. spans are sorted and contiguous, and cover exactly these entries, except that entries in faults may
+//     have no span.
 //  3. terms lists the first entry of each term in the log, in order.
 //  4. configs lists the configuration entries in the log, in order.
 type state struct {
 	prev, last raft.EntryID
 	hard       raft.HardState
-	// snapshot is the oldest that the log depends on.
+	// snapshot is the oldest snapshot that the log depends on.
 	snapshot raft.SnapshotMeta
 	terms    []raft.EntryID
 	configs  []raft.ConfigAt
@@ -38,19 +38,19 @@ type state struct {
 
 func (s *state) first() raft.Index { return s.prev.Index + 1 }
 
-// start empties the log at a position.
+// startAfter empties the log, so that its next entry follows prev.
 func (s *state) startAfter(prev raft.EntryID) {
 	s.prev, s.last = prev, prev
 	s.terms, s.configs, s.spans, s.faults = nil, nil, nil, nil
 }
 
-// reset replaces the log by a snapshot.
+// reset replaces the log with a snapshot.
 func (s *state) reset(meta raft.SnapshotMeta) {
 	s.startAfter(meta.Last)
 	s.snapshot = meta
 }
 
-// term returns the term of an index in [prev, last]; false outside.
+// term returns the term of the entry at index i, or false if i is outside [prev.Index, last.Index].
 func (s *state) term(i raft.Index) (raft.Term, bool) {
 	if i == s.prev.Index {
 		return s.prev.Term, true
@@ -65,14 +65,14 @@ func (s *state) term(i raft.Index) (raft.Term, bool) {
 	return s.terms[n-1].Term, true
 }
 
-// holds reports whether the log contains that very entry, or starts after it.
-// An entry that is damaged but known by identity counts.
+// contains reports whether id is the index and term of an entry in the log, or of prev. Corrupt entries count
+// too.
 func (s *state) contains(id raft.EntryID) bool {
 	t, ok := s.term(id.Index)
 	return ok && t == id.Term
 }
 
-// truncate drops the entries above index to; to must be in [prev, last].
+// truncate removes the entries after index to, which must be in [prev.Index, last.Index].
 func (s *state) truncate(to raft.Index) {
 	t, ok := s.term(to)
 	if !ok {
@@ -95,7 +95,7 @@ func (s *state) truncate(to raft.Index) {
 	}
 }
 
-// below cuts a fault's range off above an index.
+// truncatedAt returns the fault without the entries after index to.
 func (f Fault) truncatedAt(to raft.Index) Fault {
 	if f.Last > to {
 		keep := int(to + 1 - f.First)
@@ -106,14 +106,14 @@ func (f Fault) truncatedAt(to raft.Index) Fault {
 	return f
 }
 
-// cutAbove drops from a list in order of index what lies above to.
+// truncateList removes the elements whose index is greater than to. list must be sorted by index.
 func truncateList[T any](list []T, index func(T) raft.Index, to raft.Index) []T {
 	n := sort.Search(len(list), func(i int) bool { return index(list[i]) > to })
 	clear(list[n:])
 	return list[:n]
 }
 
-// push adds the identity of the next entry.
+// push appends an entry's index and term. It returns an error if the entry can't follow the log's last entry.
 func (s *state) push(id raft.EntryID) error {
 	if id.Index != s.last.Index+1 || id.Term < s.last.Term {
 		return fmt.Errorf("entry %v can't follow %v", id, s.last)
@@ -125,9 +125,9 @@ func (s *state) push(id raft.EntryID) error {
 	return nil
 }
 
-// skip moves the end of the log over damaged entries of which only the last
-// one's identity is known. The terms between are guesses from then on, so a log
-// that was skipped in is never served, only reported.
+// skipTo makes to the log's last entry, skipping over corrupt entries. The terms recorded for the skipped
+// entries may be guesses (see [state.termKnown]), so the log can't be opened until those entries are repaired
+// or discarded.
 func (s *state) skipTo(to raft.EntryID) {
 	if to.Index <= s.prev.Index {
 		faults := s.faults
@@ -138,15 +138,14 @@ func (s *state) skipTo(to raft.EntryID) {
 	if len(s.terms) == 0 || to.Term > s.terms[len(s.terms)-1].Term {
 		at := to.Index
 		if to.Term == s.last.Term {
-			at = s.last.Index + 1 // terms never fall: all between have this one
+			at = s.last.Index + 1 // terms never decrease, so the skipped entries have this term
 		}
 		s.terms = append(s.terms, raft.EntryID{Index: at, Term: to.Term})
 	}
 	s.last = to
 }
 
-// compact drops the entries below first from the state; prev's term must be
-// known, so first must be in (prev, last+1].
+// compact discards the entries before index first. It panics if first is greater than last.Index+1.
 func (s *state) compact(first raft.Index) {
 	if first <= s.first() {
 		return
@@ -170,8 +169,8 @@ func (s *state) compact(first raft.Index) {
 	s.configs = slices.Clone(s.configs[sort.Search(len(s.configs), func(i int) bool { return s.configs[i].At.Index >= first }):])
 }
 
-// mergeHard takes the newer of two hard states: the higher term; within a term
-// a vote, once given, stays; the commit index only grows.
+// mergeHard combines two hard states so that nothing regresses. The result has the higher term, any vote cast
+// in that term, and the higher commit index.
 func mergeHard(a, b raft.HardState) raft.HardState {
 	switch {
 	case b.Term > a.Term:

@@ -2,37 +2,39 @@ package wal
 
 import "github.com/holdfast-db/holdfast/raft"
 
-// Stats counts what the log did since it was opened, and how it stands.
+// Stats contains the log's current state, and counters that start at zero in Open.
 type Stats struct {
-	// Batches, Entries and Bytes were written; Bytes counts whole blocks.
+	// Batches, Entries and Bytes count the data written. Bytes includes the padding to whole blocks.
 	Batches, Entries, Bytes uint64
-	// Syncs of segments by appends and marks; jobs are not counted.
+	// Syncs counts the syncs of segments, except those by background jobs.
 	Syncs uint64
 	// Marks counts the batches that Idle wrote, and those with only a new term or vote.
 	Marks uint64
-	// BatchEntriesMax is the largest batch.
+	// BatchEntriesMax is the highest number of entries in one batch.
 	BatchEntriesMax int
-	// BytesSinceSnapshot were written since the last Compact or reset; CountFrom
-	// adds what the log held before: the measure for the next snapshot.
+	// BytesSinceSnapshot counts the bytes written since the last Compact or snapshot installation, and is
+	// used to schedule the next snapshot. [Log.CountFrom] reinitializes it.
 	BytesSinceSnapshot uint64
-	// Segments of the log, Spares that wait for use, and whether the next
-	// segment is Ready.
+	// Segments is the number of segments in the log, and Spares the number of files that await reuse.
 	Segments, Spares int
-	Ready            bool
-	// MadeInline counts segments that an append had to make itself.
+	// Ready is true if the next segment is preallocated.
+	Ready bool
+	// MadeInline counts the attempts to create a segment synchronously, because no suitable segment was
+	// preallocated.
 	MadeInline uint64
-	// NoSpace counts preparations that a full disk refused; Full: the last one
-	// was. Then BytesLeft is all that can still be appended.
+	// NoSpace counts the preallocations that failed because the disk was full, and Full is true if the latest
+	// one did. BytesLeft is the free space in the current and preallocated segments; while Full is true, no
+	// more than that can be appended.
 	NoSpace   uint64
 	Full      bool
 	BytesLeft int64
-	// Low: the disk is full and half of the reserve of one segment is used up.
-	// From here on only what makes room should be appended: alarms, revokes,
-	// configurations, compactions.
+	// Low is true if the disk is full and at most half a segment is left. The caller should then append only
+	// entries that help to free space: alarms, lease revocations, configurations and compactions.
 	Low bool
 	// RecycleErrors counts files that couldn't be renamed or removed.
 	RecycleErrors uint64
-	// First and Last bound the log; Synced is how far it is durable.
+	// First and Last are the indexes of the log's first and last entries. Synced is the position up to which
+	// the log is durable.
 	First, Last raft.Index
 	Synced      Pos
 }
@@ -48,11 +50,10 @@ func (s *Stats) count(h *header, bytes int) {
 	s.BatchEntriesMax = max(s.BatchEntriesMax, h.entries())
 }
 
-// CountFrom sets the last entry of the newest snapshot: what the log holds
-// behind it, whenever it was written, counts towards the next snapshot.
-// Otherwise a member that is restarted again and again would never take one, or
-// none that reaches beyond what its state machine has read a moment after a
-// start.
+// CountFrom sets Stats.BytesSinceSnapshot to the size of the batches with entries after last, the newest
+// snapshot's last index. The count then includes batches written before Open. Without those, a member that
+// restarts frequently would never take a snapshot, or would take one only just after a restart, when its
+// state machine has applied few entries.
 func (l *Log) CountFrom(last raft.Index) {
 	l.stats.BytesSinceSnapshot = 0
 	for _, s := range l.state.spans {
@@ -62,8 +63,8 @@ func (l *Log) CountFrom(last raft.Index) {
 	}
 }
 
-// NewestFrom returns the entry with which the newest part of the log begins that takes so many bytes,
-// or the first of all if that is less.
+// NewestFrom returns the first index of the shortest suffix of the log that occupies at least the given
+// number of bytes, counted in whole batches. If the whole log is smaller, it returns the log's first index.
 func (l *Log) NewestFrom(bytes int64) raft.Index {
 	from := l.state.last.Index + 1
 	for i := len(l.state.spans) - 1; i >= 0 && bytes > 0; i-- {

@@ -12,37 +12,38 @@ import (
 const (
 	superMagic   = 0x48465355_50455231 // "HFSUPER1"
 	superVersion = 1
-	// superVersionLineage has the same layout, and configurations with a lineage. An earlier
-	// release would take those for damage; the version makes it refuse the directory instead.
+	// superVersionLineage has the same layout as superVersion, but its configurations may contain a
+	// [raft.Lineage]. An older release would mistake those for corruption; the new format number makes it
+	// refuse the directory instead.
 	superVersionLineage = 2
 	superBlocks         = 4
-	// superFixedBytes come before the lists.
+	// superFixedBytes is the size of the fixed fields, which precede the peers and configurations.
 	superFixedBytes = 208
 	peerBytes       = 48
 	peersMax        = 32
 )
 
-// Floor is a position known to be durable, and what the log held there.
+// Floor is a durable position: a position up to which the log is known to be synced, with the log's last
+// entry and hard state at that position.
 type Floor struct {
-	// At is the end of a batch; Link is where its segment links to.
+	// At is the end of a batch. Link is the position that At's segment continues from.
 	At, Link Pos
 	Last     raft.EntryID
 	Hard     raft.HardState
 }
 
-// PeerMark is the highest position that was heard of a peer: if the peer later
-// starts with less, it lost a part of its disk (docs/log-format.md, recovery
-// step 11). A row about this very member is what a peer remembered of it when
-// it was found to have forgotten.
+// PeerMark is the most advanced state seen from a peer: its boot number, term and log index. If the peer
+// later restarts with an earlier state, its disk has lost data or was rolled back (docs/log-format.md,
+// recovery step 11). A PeerMark with the local member's own ID records that a peer has detected such a loss
+// in this member.
 type PeerMark = raft.PeerMark
 
-// superblock is what must be known before the log can be read: whose it is,
-// where it starts, and up to where it is durable. The file is called super;
-// docs/log-format.md explains each field.
+// superblock contains the metadata that recovery needs before it reads the segments: the log's owner, first
+// segment and durable position. It is stored in the file "super"; docs/log-format.md describes each field.
 //
-// One version is written to two of four 4 KiB blocks, even versions to 0 and 2,
-// odd ones to 1 and 3, with a sync after each. So at every moment, and after
-// any single fault, one whole version can be read.
+// The file has four 4 KiB blocks. Each version is written twice, with a sync after each copy: even versions
+// to blocks 0 and 2, and odd versions to blocks 1 and 3. A complete version therefore survives any crash or
+// single fault.
 //
 //	0     8       12   16     20      24      32      40     48      56   64
 //	┌─────┬───────┬────┬──────┬───────┬───────┬───────┬──────┬───────┬────┐
@@ -61,9 +62,9 @@ type PeerMark = raft.PeerMark
 //	    the snapshot's configuration, the active configuration, zeros
 //	└─────────────────────────────────────────────────────────────────────┘
 //
-// The active configuration is left out if it doesn't fit or is the snapshot's;
-// the log has it. It counts only if the log holds its identity. Peers that don't
-// fit beside the snapshot's configuration are left out too, the last ones first.
+// The active configuration is omitted if it equals the snapshot's or doesn't fit, since the log also contains
+// it. It is valid only if the log still contains its entry. Peers that don't fit beside the snapshot's
+// configuration are also omitted, from the end of the list.
 type superblock struct {
 	version  uint64
 	id       Identity
@@ -74,17 +75,18 @@ type superblock struct {
 	active   raft.ConfigAt
 	peers    []PeerMark
 
-	// maybeOutdated is not stored: the disk failed to read both blocks that would hold the next version.
+	// maybeOutdated is set if reading both blocks of the next version failed with I/O errors, so a newer
+	// version may exist. It is not stored on disk.
 	maybeOutdated bool
 }
 
-// contextBytes is room for the context of a configuration, which the next one
-// replaces.
+// contextBytes is the space that ConfigurationFits allows for Configuration.Context, which differs in each
+// configuration.
 const contextBytes = 64
 
-// ConfigurationFits reports whether super has room for a configuration and for what must
-// be remembered of its members. A larger one must not be proposed: it would end each
-// member that takes a snapshot with it.
+// ConfigurationFits reports whether the superblock has space for configuration c and a [PeerMark] for each of
+// its members. A larger configuration must not be proposed: the log of every member that takes a snapshot
+// with it could fail.
 func ConfigurationFits(c raft.Configuration) bool {
 	c.Context = nil
 	peers := min(len(c.Members), peersMax) * peerBytes
@@ -93,7 +95,7 @@ func ConfigurationFits(c raft.Configuration) bool {
 
 var errSuperTooBig = errors.New("wal: the configuration is too large for the superblock; use fewer members or shorter peer URLs")
 
-// encode returns the version's block number block (0 to 3).
+// encode encodes the superblock for the given block of the file (0 to 3).
 func (s *superblock) encode(block uint32) ([]byte, error) {
 	b := make([]byte, blockBytes)
 	if err := s.encodeInto(b, block); err != nil {
@@ -102,7 +104,7 @@ func (s *superblock) encode(block uint32) ([]byte, error) {
 	return b, nil
 }
 
-// encodeInto does that in b, which is blockBytes long.
+// encodeInto is like encode, but writes to b, which must be blockBytes long.
 func (s *superblock) encodeInto(b []byte, block uint32) error {
 	clear(b)
 	le := binary.LittleEndian
@@ -128,8 +130,8 @@ func (s *superblock) format() uint32 {
 	return superVersionLineage
 }
 
-// words lists the 8-byte fields from byte 24 on; those that are not 8-byte
-// integers are 0 here and filled in by encode.
+// words returns the 8-byte words from offset 24 onward. Words that consist of 4-byte fields are 0, and the
+// caller fills them in.
 func (s *superblock) words() []uint64 {
 	f := s.floor
 	return []uint64{
@@ -178,7 +180,7 @@ func superCRC(b []byte) uint32 {
 
 var errBadSuper = errors.New("wal: a block of the superblock is damaged")
 
-// decodeSuper reads block number block.
+// decodeSuper decodes b, which was read from the given block of the file.
 func decodeSuper(b []byte, block uint32) (*superblock, error) {
 	le := binary.LittleEndian
 	if len(b) < blockBytes || le.Uint64(b) != superMagic || le.Uint32(b[12:]) != superCRC(b) || le.Uint32(b[16:]) != block {
@@ -207,7 +209,7 @@ func decodeSuper(b []byte, block uint32) (*superblock, error) {
 	return s, s.decodeLists(b)
 }
 
-// decodeLists reads the peers and configurations behind the fixed fields.
+// decodeLists decodes the peers and configurations that follow the fixed fields.
 func (s *superblock) decodeLists(b []byte) error {
 	le := binary.LittleEndian
 	peers, config, active := le.Uint32(b[200:]), le.Uint32(b[168:]), le.Uint32(b[192:])

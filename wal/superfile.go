@@ -15,9 +15,9 @@ const (
 	superTmpName = "super.tmp"
 )
 
-// readSuper finds the newest version in the file's four blocks. bad lists the
-// blocks that hold nothing readable, behind those that hold an older version
-// than their twin: the version was being written.
+// readSuper returns the newest valid version among the file's four blocks, or nil if there is none. bad lists
+// the blocks that are corrupt or unreadable. stale lists the blocks that should contain a copy of the newest
+// version but contain an older one, because a crash interrupted the write.
 func readSuper(f vfs.File) (newest *superblock, bad, extraBlocks []uint32, err error) {
 	var found [superBlocks]*superblock
 	var unreadable [2]int // blocks with I/O errors, by parity
@@ -34,7 +34,7 @@ func readSuper(f vfs.File) (newest *superblock, bad, extraBlocks []uint32, err e
 			return nil, nil, nil, fmt.Errorf("wal: %w", err)
 		}
 		if err != nil {
-			bad = append(bad, block) // its twin decides
+			bad = append(bad, block) // the other copy may be intact
 			continue
 		}
 		if found[block] = s; newest == nil || s.version > newest.version {
@@ -52,8 +52,8 @@ func readSuper(f vfs.File) (newest *superblock, bad, extraBlocks []uint32, err e
 	return newest, bad, extraBlocks, nil
 }
 
-// loadSuper reads super. missing: there is no such file. If s is nil and
-// missing false, no block of the file can be read.
+// loadSuper opens the superblock file and calls readSuper. missing is true if the file does not exist. If s
+// is nil without missing or an error, the file has no valid block.
 func loadSuper(fs vfs.FS, dir string) (s *superblock, bad, extraBlocks []uint32, missing bool, err error) {
 	f, err := fs.Open(path.Join(dir, superName))
 	if errors.Is(err, vfs.ErrNotExist) {
@@ -66,8 +66,8 @@ func loadSuper(fs vfs.FS, dir string) (s *superblock, bad, extraBlocks []uint32,
 	return s, bad, extraBlocks, false, errors.Join(err, f.Close())
 }
 
-// superWriter writes one version in four steps: a block, a sync, its twin, a
-// sync. Never two blocks before a sync: one fault could take both.
+// superWriter writes one version of the superblock in four steps: write the first copy, sync, write the
+// second copy, sync. The first sync ensures that a crash can't tear both copies.
 type superWriter struct {
 	file  vfs.File
 	super superblock
@@ -85,7 +85,7 @@ func (w *superWriter) step() (done bool, err error) {
 	return w.at == 4, err
 }
 
-// writeSuperBlock uses buf, which is blockBytes long.
+// writeSuperBlock writes one copy of s to the given block. buf is scratch space of blockBytes bytes.
 func writeSuperBlock(f vfs.File, s *superblock, block uint32, buf []byte) error {
 	err := s.encodeInto(buf, block)
 	if err == nil {
@@ -94,7 +94,7 @@ func writeSuperBlock(f vfs.File, s *superblock, block uint32, buf []byte) error 
 	return err
 }
 
-// writeSuper writes one version in one go.
+// writeSuper synchronously writes and syncs both copies of s.
 func writeSuper(f vfs.File, s superblock) error {
 	w := superWriter{file: f, super: s, block: make([]byte, blockBytes)}
 	for {
@@ -104,10 +104,9 @@ func writeSuper(f vfs.File, s superblock) error {
 	}
 }
 
-// repairSuper makes both copies of the newest version whole and durable: what
-// was read may lie in the page cache only, a block may be damaged, and the
-// twin's turn may not have come before the crash. Blocks of the other parity
-// are overwritten by the next version anyway.
+// repairSuper makes both copies of the newest version, s, intact and durable. It first syncs the file,
+// because s may have been read from the page cache, and then rewrites the given corrupt or stale blocks. It
+// skips the blocks that the next version will overwrite.
 func repairSuper(f vfs.File, s *superblock, blocks ...uint32) error {
 	if err := f.SyncData(); err != nil {
 		return err
@@ -127,7 +126,8 @@ func repairSuper(f vfs.File, s *superblock, blocks ...uint32) error {
 	return nil
 }
 
-// createSuper makes the first version durable before the file gets its name.
+// createSuper creates the superblock file atomically: it writes and syncs a temporary file, and then renames
+// it.
 func createSuper(fs vfs.FS, dir string, s superblock) error {
 	tmp := path.Join(dir, superTmpName)
 	if err := fs.Remove(tmp); err != nil && !errors.Is(err, vfs.ErrNotExist) {
@@ -150,8 +150,8 @@ func createSuper(fs vfs.FS, dir string, s superblock) error {
 	return fs.SyncDir(dir)
 }
 
-// Identify returns whose log a directory holds, without locking or changing it.
-// ErrNew is wrapped if there is none, ErrAmnesiac if super can't be read.
+// Identify returns the owner of the log in dir. It takes no lock and modifies nothing. The error matches
+// [ErrNew] if there is no log, and [ErrAmnesiac] if the superblock is lost.
 func Identify(fs vfs.FS, dir string) (Identity, error) {
 	fs = orOS(fs)
 	s, _, _, missing, err := loadSuper(fs, dir)
@@ -169,8 +169,8 @@ func Identify(fs vfs.FS, dir string) (Identity, error) {
 	return s.id, nil
 }
 
-// LastKnown returns the newest configuration and position that super has, without locking
-// or changing anything: none if super can't be read.
+// LastKnown returns the newest configuration and the last entry that the superblock records, or zero values
+// if the superblock can't be read. It takes no lock and modifies nothing.
 func LastKnown(fs vfs.FS, dir string) (raft.Configuration, raft.EntryID) {
 	fs = orOS(fs)
 	s, _, _, _, err := loadSuper(fs, dir)
@@ -183,8 +183,8 @@ func LastKnown(fs vfs.FS, dir string) (raft.Configuration, raft.EntryID) {
 	return s.snapshot.Config.Config, s.floor.Last
 }
 
-// Remembered returns what super says about members, without locking or changing anything:
-// also where the log itself can't be opened.
+// Remembered returns the [PeerMark] records in the superblock, even if the log itself can't be opened. It
+// takes no lock and modifies nothing.
 func Remembered(fs vfs.FS, dir string) []PeerMark {
 	fs = orOS(fs)
 	if s, _, _, _, err := loadSuper(fs, dir); err == nil && s != nil {

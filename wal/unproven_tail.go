@@ -6,23 +6,26 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// net is the effect of the batches behind base, as one batch.
+// unprovenTail summarizes the net effect of the batches after replay.base. Recovery can read these batches,
+// but after a process crash they may exist only in the page cache. Open therefore rewrites their effect as
+// the first batch of a new segment, which links to base.
 type unprovenTail struct {
-	// chain and last describe the log at base.
+	// chain and last are the chain checksum and the log's last entry at base.
 	chain uint32
 	last  raft.EntryID
-	// reset is the newest reset, from the lowest index that was rewritten.
+	// reset is the snapshot of the newest reset batch after base, or nil.
 	reset *raft.SnapshotMeta
-	from  raft.Index
+	// from is the index of the first entry that must be rewritten.
+	from raft.Index
 }
 
-// foldPart bounds how much of the newest segment is written again at a start
-// rather than linked to: one part in so many. So a process that
-// restarts in a circle doesn't fill the disk with nearly empty segments.
+// rewriteDivisor limits how much recovery copies. If entries fill at most 1/rewriteDivisor of the newest
+// segment, recovery rewrites them all and drops the segment. This prevents a crash loop from filling the disk
+// with nearly empty segments.
 const rewriteDivisor = 4
 
-// chooseBase decides where the next segment links to: the last proven position,
-// or, if the newest segment holds little, the position that it links to itself.
+// chooseBase sets the position that the new segment will link to. This is normally the proven position. If
+// the newest segment, seg, is nearly empty, the new segment replaces seg and takes over its link.
 func (r *replay) chooseBase(seg *segmentInfo, batches []scannedBatch) {
 	r.base, r.baseChosen = r.proven, true
 	if seg.missing || seg.open == nil || seg.seq <= r.super.start {
@@ -31,10 +34,10 @@ func (r *replay) chooseBase(seg *segmentInfo, batches []scannedBatch) {
 	var used uint32
 	for i, sb := range batches {
 		if sb.h == nil && i == len(batches)-1 {
-			break // free room, or a torn batch
+			break // free space or a torn batch
 		}
 		if !sb.intact || sb.fromTrailer || sb.h.effect() == KindRepair {
-			return // what it holds is needed in its place
+			return // the segment must be kept: its damage or repairs can't be rewritten
 		}
 		if sb.h.entries() > 0 {
 			used += sb.to - sb.from
@@ -45,8 +48,8 @@ func (r *replay) chooseBase(seg *segmentInfo, batches []scannedBatch) {
 	}
 }
 
-// crossBase remembers the log as it stands at base, just before the first
-// batch behind it. base lies in the newest segment, or just before it.
+// captureBase must be called with each batch's position before the batch is replayed. The first call at or
+// after r.base records the log's state there in r.tail.
 func (r *replay) captureBase(at Pos) {
 	if r.tail != nil || !r.baseChosen || at.Before(r.base) {
 		return
@@ -54,26 +57,28 @@ func (r *replay) captureBase(at Pos) {
 	r.tail = &unprovenTail{chain: r.chain, last: r.state.last, from: r.state.last.Index + 1}
 }
 
+// noteRewrite records that the entries from index i onward have changed, if replay has passed r.base.
 func (r *replay) noteRewrite(i raft.Index) {
 	if r.tail != nil {
 		r.tail.from = min(r.tail.from, i)
 	}
 }
 
+// noteReset records that a snapshot has replaced the log, if replay has passed r.base.
 func (r *replay) noteReset(meta raft.SnapshotMeta) {
 	if r.tail != nil {
 		r.tail.reset, r.tail.from = &meta, meta.Last.Index+1
 	}
 }
 
-// openBatch is the effect of all that stands behind base, as one batch without
-// its entries: they are those from the one after its prev.
+// buildOpenBatch returns a single batch with the same effect as all batches after r.base. The caller must add
+// the entries, from b.prev.Index+1 to the end of the log.
 func (r *replay) buildOpenBatch() *batch {
 	b := &batch{kind: KindMark, hard: r.state.hard, mustSync: true}
 	if s := &r.state; r.tail.reset == nil && s.prev.Index >= r.tail.from && s.prev == s.snapshot.Last {
-		r.noteReset(s.snapshot) // base doesn't hold the entry that the log now begins behind
+		r.noteReset(s.snapshot) // the log at base lacks the entry that now precedes the log
 	}
-	// A damaged part that a snapshot covers is not there to be repeated.
+	// Corrupt entries covered by the snapshot were compacted away, and are not rewritten.
 	from := max(r.tail.from, r.state.first())
 	switch {
 	case r.tail.reset != nil:

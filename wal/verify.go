@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// verifyPersist refuses content that recovery would report as corruption.
+// verifyPersist returns [ErrInvalid] if p contains data that recovery would later report as corrupt.
 func verifyPersist(p *raft.Persist) error {
 	if p.Reset != nil {
 		if _, err := raft.DecodeConfiguration(raft.AppendConfiguration(nil, p.Reset.Config.Config)); err != nil {
