@@ -50,7 +50,7 @@ type Dir struct {
 // Info describes a snapshot file.
 type Info struct {
 	Last raft.EntryID
-	Size int64 // bytes of the file
+	Size int64 // file size in bytes
 }
 
 // Name returns the name of the file within its directory.
@@ -93,7 +93,8 @@ func parsePart(name string) (last raft.EntryID, ok bool) {
 	return raft.EntryID{Index: raft.Index(index), Term: raft.Term(term)}, ok
 }
 
-// parseName reads numbers of 16 lower-case hex digits with a dash between two.
+// parseName parses a file name that consists of dash-separated numbers and suffix. Each number has 16
+// lower-case hexadecimal digits.
 func parseName(name, suffix string, numbers ...*uint64) bool {
 	hex, ok := strings.CutSuffix(name, suffix)
 	if !ok || strings.ToLower(hex) != hex {
@@ -225,7 +226,7 @@ func (d *Dir) Retain(oldest, newest raft.EntryID) error {
 	return nil
 }
 
-// removeParts removes partly received snapshots up to an index.
+// removeParts deletes the partially received snapshots whose last index is at most upTo.
 func (d *Dir) removeParts(upTo raft.Index) error {
 	names, err := d.fs.List(d.options.Path)
 	if err != nil {

@@ -29,8 +29,8 @@ var (
 // CorruptError identifies the damaged part of a file. It matches ErrCorrupt.
 type CorruptError struct {
 	File   string
-	Offset int64  // where the damaged part begins
-	What   string // header, block, footer…, and what is wrong with it
+	Offset int64  // the byte offset at which the damaged part starts
+	What   string // the part (header, block or footer) and its problem
 }
 
 // Error implements error.
@@ -38,5 +38,5 @@ func (e *CorruptError) Error() string {
 	return fmt.Sprintf("snapshot: %s is corrupt at offset %d: %s", e.File, e.Offset, e.What)
 }
 
-// Is makes errors.Is(err, ErrCorrupt) hold.
+// Is makes errors.Is(err, ErrCorrupt) true.
 func (e *CorruptError) Is(target error) bool { return target == ErrCorrupt }

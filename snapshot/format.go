@@ -16,10 +16,9 @@ import (
 //	│ header │ block 0 │ block 1 │ … │ block n │ footer │
 //	└────────┴─────────┴─────────┴───┴─────────┴────────┘
 //
-// Every part ends or begins with an xxHash64 that also covers the hash of the
-// part before it: the hashes are a chain. So a block of another file, or of
-// another place in this one, is found like a damaged one, and the footer's hash
-// names the whole file (its digest).
+// Each part (the header, a block or the footer) contains an xxHash64 of its own bytes and of the previous
+// part's hash, so the hashes form a chain. A block that is out of order or comes from another file therefore
+// fails verification like a corrupt block. The footer's hash, called the digest, identifies the whole file.
 const (
 	headerMagic = "HFSNAP\r\n"
 	blockMagic  = "HFSB"
@@ -36,25 +35,24 @@ const (
 	sectionEntryBytes = 32
 	hashBytes         = 8
 
-	// sectionsMax bounds the footer.
+	// sectionsMax limits the number of sections, and thus the footer's size.
 	sectionsMax = 64
-	// SectionNameMax is the longest name of a section, in bytes.
+	// SectionNameMax is the maximum length of a section name, in bytes.
 	SectionNameMax = 8
 
-	// BlockBytes is how much uncompressed data a Writer puts in a block: small
-	// enough that a step takes about a millisecond, large enough for zstd to
-	// find what repeats.
+	// BlockBytes is the maximum uncompressed size of a block that a Writer produces. It is small enough that
+	// a step takes about a millisecond, and large enough for zstd to compress well.
 	BlockBytes = 256 << 10
-	// blockBytesMax is the most that a reader accepts. With it the memory of a
-	// decompression is bounded whatever size the file announces.
+	// blockBytesMax is the largest uncompressed block size that a Reader accepts. It bounds the memory for
+	// decompression, whatever size the file claims.
 	blockBytesMax = 1 << 20
 )
 
-// storedBytesMax bounds the zstd frame of raw bytes: its worst case is raw data
-// with a few bytes of header each 128 KiB.
+// storedBytesMax returns an upper bound on the compressed size of raw bytes. In the worst case, zstd stores
+// the data uncompressed, with a few bytes of overhead per 128 KiB.
 func storedBytesMax(raw uint32) uint32 { return raw + raw/256 + 64 }
 
-// header is the first part.
+// header is the first part of the file. The columns are offset, size and contents:
 //
 //	 0      8  magic "HFSNAP\r\n"
 //	 8      4  format version
@@ -82,8 +80,8 @@ func appendHeader(dst []byte, h *header) []byte {
 	return binary.LittleEndian.AppendUint64(dst, h.hash)
 }
 
-// headerSize returns the length of the header that begins with b, which holds
-// at least headerFixedBytes.
+// headerSize returns the total size of the header at the start of b. b must contain at least headerFixedBytes
+// bytes.
 func headerSize(b []byte) (int, error) {
 	if string(b[:8]) != headerMagic {
 		return 0, fmt.Errorf("header: bad magic number")
@@ -98,7 +96,7 @@ func headerSize(b []byte) (int, error) {
 	return headerFixedBytes + int(n) + hashBytes, nil
 }
 
-// decodeHeader reads a header of exactly headerSize bytes.
+// decodeHeader verifies and decodes a header. The length of b must be the result of headerSize.
 func decodeHeader(b []byte) (h header, err error) {
 	body := b[:len(b)-hashBytes]
 	h.hash = binary.LittleEndian.Uint64(b[len(body):])
@@ -116,7 +114,7 @@ func decodeHeader(b []byte) (h header, err error) {
 	return h, nil
 }
 
-// blockHeader stands before each zstd frame.
+// blockHeader precedes each block's zstd frame. The columns are offset, size and contents:
 //
 //	 0  4  magic "HFSB"
 //	 4  4  number, from 0
@@ -126,8 +124,8 @@ func decodeHeader(b []byte) (h header, err error) {
 //	24  8  xxHash64 of the previous part's hash, bytes 0–23, the frame
 //	32  …  one zstd frame
 //
-// A section's blocks are consecutive. Their raw bytes, joined, are its records,
-// each as a uvarint length and that many bytes; records may span blocks.
+// A section's blocks are consecutive. Their concatenated uncompressed data is the section's records, each
+// prefixed with its length as a uvarint. A record may span blocks.
 type blockHeader struct {
 	number      uint32
 	section     sectionName
@@ -147,7 +145,8 @@ func nameOf(section string) (n sectionName) {
 
 func (n sectionName) String() string { return string(bytes.TrimRight(n[:], "\x00")) }
 
-// appendBlockHeader appends the header of a block with a frame, and sets the hash.
+// appendBlockHeader appends the encoding of h to dst. It sets h.hash from the previous part's hash, the
+// header's fields and the block's zstd frame.
 func appendBlockHeader(dst []byte, h *blockHeader, previous uint64, frame []byte) []byte {
 	start := len(dst)
 	dst = append(dst, blockMagic...)
@@ -170,7 +169,8 @@ func blockHash(previous uint64, head, frame []byte) uint64 {
 	return d.Sum64()
 }
 
-// decodeBlockHeader reads blockHeaderBytes. The hash is yet to be verified.
+// decodeBlockHeader decodes the header of the block with the given number. It does not verify the hash, which
+// also covers the block's frame.
 func decodeBlockHeader(b []byte, number uint32) (h blockHeader, err error) {
 	h.number = binary.LittleEndian.Uint32(b[4:])
 	h.section = sectionName(b[8:16])
@@ -192,16 +192,16 @@ func decodeBlockHeader(b []byte, number uint32) (h blockHeader, err error) {
 	return h, nil
 }
 
-// Section sums up one section of a file.
+// Section contains the totals of one section of a snapshot file.
 type Section struct {
 	Name    string
 	Records uint64
-	Raw     uint64 // uncompressed bytes, with the records' lengths
-	Stored  uint64 // bytes of zstd frames
+	Raw     uint64 // uncompressed bytes, including the length prefixes
+	Stored  uint64 // compressed bytes
 }
 
-// footer is the last part; it repeats its length at the file's end, from where
-// it is found.
+// footer is the last part of the file. It repeats its length at the very end, so that a reader can locate it
+// without scanning the blocks. The columns are offset, size and contents:
 //
 //	 0      4  magic "HFSF"
 //	 4      4  length of the whole footer
@@ -221,7 +221,7 @@ type footer struct {
 	digest    uint64
 }
 
-// fileBytesMin: no file is smaller than a header and a footer.
+// fileBytesMin is a lower bound on a file's size: a minimal header and footer.
 const fileBytesMin = headerFixedBytes + hashBytes + footerFixedBytes + footerTailBytes
 
 func footerSize(sections int) int {
@@ -250,8 +250,7 @@ func appendFooter(dst []byte, f *footer, previous uint64) []byte {
 	return append(dst, endMagic...)
 }
 
-// footerSizeAt returns the length of the footer that begins with b, which
-// holds at least 8 bytes.
+// footerSizeAt returns the size of the footer at the start of b. b must contain at least 8 bytes.
 func footerSizeAt(b []byte) (int, error) {
 	n := binary.LittleEndian.Uint32(b[4:])
 	if string(b[:4]) != footerMagic || !footerSizeValid(n) {
@@ -260,7 +259,7 @@ func footerSizeAt(b []byte) (int, error) {
 	return int(n), nil
 }
 
-// footerSizeBefore reads the footer's size from the file's last 8 bytes.
+// footerSizeBefore returns the size of the footer, given the file's last 8 bytes.
 func footerSizeBefore(b []byte) (int, error) {
 	n := binary.LittleEndian.Uint32(b)
 	if string(b[4:8]) != endMagic || !footerSizeValid(n) {
@@ -274,8 +273,8 @@ func footerSizeValid(n uint32) bool {
 		(n-uint32(footerSize(0)))%sectionEntryBytes == 0
 }
 
-// decodeFooter reads a footer. Its hash covers the hash before it, so callers
-// check it with verifyFooter once they have read the blocks.
+// decodeFooter decodes a footer without verifying its hash. That hash depends on the last block's, so callers
+// use verifyFooter after they have read the blocks.
 func decodeFooter(b []byte) (f footer, err error) {
 	n, err := footerSizeAt(b)
 	if err != nil || n != len(b) {
@@ -302,7 +301,7 @@ func decodeFooter(b []byte) (f footer, err error) {
 	return f, nil
 }
 
-// verifyFooter checks the footer's bytes against the chain of hashes.
+// verifyFooter verifies the hash of the encoded footer b, given the previous part's hash.
 func verifyFooter(b []byte, f *footer, previous uint64) error {
 	if blockHash(previous, b[:len(b)-footerTailBytes], nil) != f.digest {
 		return fmt.Errorf("footer: checksum mismatch")

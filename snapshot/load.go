@@ -13,12 +13,12 @@ import (
 // records don't depend on the Runner.
 type Runner func(task func()) (wait func())
 
-func inPlace(task func()) (wait func()) {
+func runInline(task func()) (wait func()) {
 	task()
 	return func() {}
 }
 
-// lookahead is how many blocks may be in work at a time.
+// lookahead is the maximum number of blocks in progress at a time.
 const lookahead = 8
 
 // Load calls add for each record, in the order in which the records were written. A record is valid only
@@ -54,7 +54,7 @@ type Taker func(section string, records []byte) (work func(), finish func() erro
 func (r *Reader) LoadParts(run Runner, take Taker) error {
 	l := &loader{r: r, run: run, take: take, offset: r.firstBlock, hash: r.header.hash}
 	if run == nil {
-		l.run = inPlace
+		l.run = runInline
 		shared := newDecoder() // only one task runs at a time
 		for i := range l.slots {
 			l.slots[i].decoder = shared
@@ -65,44 +65,48 @@ func (r *Reader) LoadParts(run Runner, take Taker) error {
 	return err
 }
 
-// loader walks the blocks. The walk itself reads only their headers, which give
-// the place of the next one.
+// loader loads a snapshot as a pipeline. Each block passes through three stages, each of which handles the
+// blocks in file order:
+//  1. start reads the block's header, and starts a task that reads, verifies and decompresses the block.
+//  2. deliver waits for that task, passes the records to the [Taker], and starts the Taker's work function.
+//  3. finish waits for the work function, and calls the Taker's finish function.
 type loader struct {
-	r      *Reader
-	run    Runner
-	offset int64       // of the next block header
-	number uint32      // of the next block
-	hash   uint64      // of the part before it
-	within sectionName // of the block before it
+	r           *Reader
+	run         Runner
+	offset      int64       // file offset of the next block's header
+	number      uint32      // number of the next block
+	hash        uint64      // hash of the previous part
+	lastSection sectionName // section of the previous block
 
-	slots  [lookahead]slot
-	head   int // oldest slot in work
-	active int // slots in work
-	taken  int // of these, the oldest, whose records were handed out
+	slots     [lookahead]slot
+	head      int // index of the oldest active slot; slots is a ring buffer
+	active    int // number of active slots
+	delivered int // number of active slots, from head, whose records were delivered
 
-	take Taker
-	seam []byte // the beginning of a record that the next block goes on with
-	seen []Section
+	take     Taker
+	partial  []byte // the start of a record that continues in the next block
+	sections []Section
 }
 
-// slot is a block in work. Tasks write raw, err and what the Taker's work does; wait comes
-// before they are read.
+// slot holds a block in progress. The slot's task writes buffer, decoded and err, so call wait before reading
+// them.
 type slot struct {
-	block    blockHeader
-	at       int64
-	previous uint64
-	buffer   []byte // header and frame
-	room     int    // seamBytes; 0 for a section's first block, which continues no record
-	space    []byte // room, then the block's raw bytes
-	joined   []byte // records that don't fit there
-	err      error
-	decoder  *zstd.Decoder
-	wait     func()
-	finish   func() error // the Taker's; nil: none
+	block        blockHeader
+	at           int64
+	previousHash uint64
+	buffer       []byte // header and frame
+	headroom     int    // headroomBytes, or 0 for a section's first block, which continues no record
+	decoded      []byte // the headroom, followed by the uncompressed block
+	joined       []byte // used instead of decoded if the partial record exceeds the headroom
+	err          error
+	decoder      *zstd.Decoder
+	wait         func()
+	finish       func() error // the Taker's finish function, or nil
 }
 
-// seamBytes is the room before a block for the beginning of its first record.
-const seamBytes = 16 << 10
+// headroomBytes is the space reserved before an uncompressed block. The partial record from the previous
+// block is copied there, which avoids copying the block itself.
+const headroomBytes = 16 << 10
 
 func (l *loader) load() error {
 	for l.offset < l.r.footerAt || l.active > 0 {
@@ -112,20 +116,20 @@ func (l *loader) load() error {
 			}
 		}
 		step := l.finish
-		if l.taken < min(l.active, lookahead/2) {
-			step = l.handOut
+		if l.delivered < min(l.active, lookahead/2) {
+			step = l.deliver
 		}
 		if err := step(); err != nil {
 			return err
 		}
 	}
-	return l.end()
+	return l.checkFooter()
 }
 
 // start reads the next block's header and starts its task.
 func (l *loader) start() error {
 	s := &l.slots[(l.head+l.active)%lookahead]
-	s.at, s.previous = l.offset, l.hash
+	s.at, s.previousHash = l.offset, l.hash
 	s.buffer = grow(s.buffer, blockHeaderBytes)
 	if err := l.r.readInto(s.buffer, l.offset); err != nil {
 		return err
@@ -138,33 +142,34 @@ func (l *loader) start() error {
 	if next > l.r.footerAt {
 		return l.r.corrupt(l.offset, fmt.Errorf("block %d: overlaps the footer", l.number))
 	}
-	s.block, s.room = block, 0
-	if block.section == l.within {
-		s.room = seamBytes
+	s.block, s.headroom = block, 0
+	if block.section == l.lastSection {
+		s.headroom = headroomBytes
 	}
-	l.offset, l.hash, l.within = next, block.hash, block.section
+	l.offset, l.hash, l.lastSection = next, block.hash, block.section
 	l.number++
 	l.active++
 	s.wait = l.run(func() { s.err = l.r.decode(s) })
 	return nil
 }
 
-// decode reads, verifies and decompresses one block. Concurrent tasks share nothing.
+// decode reads, verifies and decompresses the block in slot s. Calls for different slots may run
+// concurrently.
 func (r *Reader) decode(s *slot) error {
 	s.buffer = grow(s.buffer, blockHeaderBytes+int(s.block.stored))
 	if err := r.readInto(s.buffer[blockHeaderBytes:], s.at+blockHeaderBytes); err != nil {
 		return err
 	}
 	frame := s.buffer[blockHeaderBytes:]
-	if blockHash(s.previous, s.buffer[:blockHeaderBytes-hashBytes], frame) != s.block.hash {
+	if blockHash(s.previousHash, s.buffer[:blockHeaderBytes-hashBytes], frame) != s.block.hash {
 		return r.corrupt(s.at, fmt.Errorf("block %d: checksum mismatch", s.block.number))
 	}
 	if s.decoder == nil {
 		s.decoder = newDecoder()
 	}
-	end := s.room + int(s.block.raw)
-	s.space = grow(s.space, end)
-	raw, err := s.decoder.DecodeAll(frame, s.space[s.room:s.room:end])
+	end := s.headroom + int(s.block.raw)
+	s.decoded = grow(s.decoded, end)
+	raw, err := s.decoder.DecodeAll(frame, s.decoded[s.headroom:s.headroom:end])
 	if err != nil {
 		return r.corrupt(s.at, fmt.Errorf("block %d: %w", s.block.number, err))
 	}
@@ -174,9 +179,9 @@ func (r *Reader) decode(s *slot) error {
 	return nil
 }
 
-// handOut waits for the oldest block whose records weren't handed out, and does so.
-func (l *loader) handOut() error {
-	s := &l.slots[(l.head+l.taken)%lookahead]
+// deliver waits until the oldest undelivered block is decompressed, and passes its records to the Taker.
+func (l *loader) deliver() error {
+	s := &l.slots[(l.head+l.delivered)%lookahead]
 	s.wait()
 	if s.err != nil {
 		return s.err
@@ -185,19 +190,19 @@ func (l *loader) handOut() error {
 	if err != nil {
 		return l.r.corrupt(s.at, err)
 	}
-	records, count, err := l.whole(s)
+	records, count, err := l.completeRecords(s)
 	if err != nil {
 		return l.r.corrupt(s.at, err)
 	}
 	section.Records += count
-	l.taken++
+	l.delivered++
 	s.wait, s.finish = func() {}, nil
 	if count == 0 {
 		return nil
 	}
 	work, finish, err := l.take(section.Name, records)
 	if err != nil {
-		return l.refused(s, err)
+		return l.takerError(s, err)
 	}
 	if s.finish = finish; work != nil {
 		s.wait = l.run(work)
@@ -205,46 +210,47 @@ func (l *loader) handOut() error {
 	return nil
 }
 
-// finish ends the work on the oldest block's records.
+// finish completes the processing of the oldest block's records, and frees its slot.
 func (l *loader) finish() error {
 	s := &l.slots[l.head]
 	s.wait()
 	l.head = (l.head + 1) % lookahead
 	l.active--
-	l.taken--
+	l.delivered--
 	if s.finish == nil {
 		return nil
 	}
 	if err := s.finish(); err != nil {
-		return l.refused(s, err)
+		return l.takerError(s, err)
 	}
 	return nil
 }
 
-// refused tells where the records are that the state can't use.
-func (l *loader) refused(s *slot, err error) error {
+// takerError adds the file name and block number to an error from the Taker.
+func (l *loader) takerError(s *slot, err error) error {
 	return fmt.Errorf("snapshot: load %s, block %d: %w", l.r.name, s.block.number, err)
 }
 
-// section returns the sums of the block's section, opening it if it is new.
+// section adds block b's sizes to the totals of its section, and returns those totals. If b starts a new
+// section, that section must be the next one in the footer.
 func (l *loader) section(b *blockHeader) (*Section, error) {
-	if n := len(l.seen); n == 0 || nameOf(l.seen[n-1].Name) != b.section {
-		if len(l.seam) > 0 {
+	if n := len(l.sections); n == 0 || nameOf(l.sections[n-1].Name) != b.section {
+		if len(l.partial) > 0 {
 			return nil, fmt.Errorf("block %d: a section begins inside a record", b.number)
 		}
 		if n == len(l.r.footer.sections) || l.r.footer.sections[n].Name != b.section.String() {
 			return nil, fmt.Errorf("block %d: section %q does not match the footer", b.number, b.section)
 		}
-		l.seen = append(l.seen, Section{Name: b.section.String()})
+		l.sections = append(l.sections, Section{Name: b.section.String()})
 	}
-	s := &l.seen[len(l.seen)-1]
+	s := &l.sections[len(l.sections)-1]
 	s.Raw += uint64(b.raw)
 	s.Stored += uint64(b.stored)
 	return s, nil
 }
 
-// end compares the whole with the footer.
-func (l *loader) end() error {
+// checkFooter verifies the footer's hash, and compares the footer's totals with the blocks that were loaded.
+func (l *loader) checkFooter() error {
 	f := &l.r.footer
 	b, err := l.r.read(l.r.footerAt, int(l.r.size-l.r.footerAt))
 	if err != nil {
@@ -254,16 +260,16 @@ func (l *loader) end() error {
 		return l.r.corrupt(l.r.footerAt, err)
 	}
 	switch {
-	case len(l.seam) > 0:
+	case len(l.partial) > 0:
 		err = errors.New("footer: the last record is truncated")
 	case f.blocks != l.number:
 		err = fmt.Errorf("footer: expected %d blocks, found %d", f.blocks, l.number)
-	case len(f.sections) != len(l.seen):
-		err = fmt.Errorf("footer: expected %d sections, found %d", len(f.sections), len(l.seen))
+	case len(f.sections) != len(l.sections):
+		err = fmt.Errorf("footer: expected %d sections, found %d", len(f.sections), len(l.sections))
 	}
-	for i := 0; err == nil && i < len(l.seen); i++ {
-		if f.sections[i] != l.seen[i] {
-			err = fmt.Errorf("footer: expected section %+v, found %+v", f.sections[i], l.seen[i])
+	for i := 0; err == nil && i < len(l.sections); i++ {
+		if f.sections[i] != l.sections[i] {
+			err = fmt.Errorf("footer: expected section %+v, found %+v", f.sections[i], l.sections[i])
 		}
 	}
 	if err != nil {
@@ -272,7 +278,7 @@ func (l *loader) end() error {
 	return nil
 }
 
-// drain waits for the tasks that an error left behind, and frees decoders.
+// drain waits for any tasks that are still running after an error, and closes the decoders.
 func (l *loader) drain() {
 	for ; l.active > 0; l.active-- {
 		l.slots[l.head].wait()
@@ -285,34 +291,35 @@ func (l *loader) drain() {
 	}
 }
 
-// errRecord: the bytes of a section are no sequence of records.
+// errRecord means that a record's length prefix is invalid.
 var errRecord = errors.New("bad record length")
 
-// recordBytesMax bounds one record: far above any key's versions, far below
-// what would overflow an int.
+// recordBytesMax limits the declared length of a record. It is far larger than any real record, and small
+// enough that 64-bit arithmetic on lengths can't overflow.
 const recordBytesMax = 1 << 40
 
-// whole returns the records that end in a block, and how many they are. What is left of the block begins
-// the next one's first record; it takes as much memory as has really come, never what a length promises.
-func (l *loader) whole(s *slot) (records []byte, count uint64, err error) {
-	from := s.room - len(l.seam)
+// completeRecords returns the records that end in the block in slot s, and their number. It saves the rest of
+// the block in l.partial. That buffer grows only with the data actually read, so a corrupt length can't cause
+// a large allocation.
+func (l *loader) completeRecords(s *slot) (records []byte, count uint64, err error) {
+	from := s.headroom - len(l.partial)
 	if from < 0 {
-		l.seam = append(l.seam, s.space[s.room:]...)
-		end, count, err := wholeRecords(l.seam)
+		l.partial = append(l.partial, s.decoded[s.headroom:]...)
+		end, count, err := scanRecords(l.partial)
 		if count > 0 {
-			s.joined, l.seam = l.seam, append(s.joined[:0], l.seam[end:]...)
+			s.joined, l.partial = l.partial, append(s.joined[:0], l.partial[end:]...)
 		}
 		return s.joined[:end], count, err
 	}
-	copy(s.space[from:], l.seam)
-	records = s.space[from:]
-	end, count, err := wholeRecords(records)
-	l.seam = append(l.seam[:0], records[end:]...)
+	copy(s.decoded[from:], l.partial)
+	records = s.decoded[from:]
+	end, count, err := scanRecords(records)
+	l.partial = append(l.partial[:0], records[end:]...)
 	return records[:end], count, err
 }
 
-// wholeRecords returns where the last whole record of b ends.
-func wholeRecords(b []byte) (end int, count uint64, err error) {
+// scanRecords returns the end offset of the last complete record in b, and the number of complete records.
+func scanRecords(b []byte) (end int, count uint64, err error) {
 	for end < len(b) {
 		size, n := binary.Uvarint(b[end:])
 		if n < 0 || n > 0 && size > recordBytesMax {
@@ -327,7 +334,7 @@ func wholeRecords(b []byte) (end int, count uint64, err error) {
 	return end, count, nil
 }
 
-// grow returns b with length n, keeping what is there.
+// grow returns b resized to length n, with its contents preserved.
 func grow(b []byte, n int) []byte {
 	if cap(b) >= n {
 		return b[:n]

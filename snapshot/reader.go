@@ -6,20 +6,20 @@ import (
 	"io"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/vfs"
 )
 
 // Reader reads one snapshot. Load verifies each record before it passes the record to the caller, and
 // the whole file before it returns nil.
 type Reader struct {
-	file   disk.File
+	file   vfs.File
 	name   string
 	size   int64
 	header header
 	footer footer
 
-	firstBlock int64 // offset
+	firstBlock int64 // file offset of the first block
 	footerAt   int64
 	rawMax     int64
 }
@@ -101,11 +101,11 @@ func (r *Reader) readFooter() error {
 	if r.footer.size != uint64(r.size) || r.footerAt < r.firstBlock {
 		return r.corrupt(r.footerAt, fmt.Errorf("footer: expected a file of %d bytes, found %d", r.footer.size, r.size))
 	}
-	return r.checkRaw()
+	return r.checkRawSize()
 }
 
-// checkRaw bounds what the file would decompress to.
-func (r *Reader) checkRaw() error {
+// checkRawSize returns [ErrTooLarge] if the uncompressed size in the footer exceeds Options.RawBytesMax.
+func (r *Reader) checkRawSize() error {
 	var raw uint64
 	for _, s := range r.footer.sections {
 		raw += s.Raw
@@ -116,38 +116,38 @@ func (r *Reader) checkRaw() error {
 	return nil
 }
 
-// Meta describes what the snapshot is of.
+// Meta returns the snapshot's last entry and configuration.
 func (r *Reader) Meta() raft.SnapshotMeta { return r.header.meta }
 
-// Cluster is the one that the snapshot is of.
+// Cluster returns the ID of the cluster that the snapshot belongs to.
 func (r *Reader) Cluster() uint64 { return r.header.cluster }
 
-// StateHash is the hash that the writer was given.
+// StateHash returns the Content.StateHash that the snapshot was written with.
 func (r *Reader) StateHash() uint64 { return r.footer.stateHash }
 
-// Size is the file's, in bytes.
+// Size returns the file's size in bytes.
 func (r *Reader) Size() int64 { return r.size }
 
-// Digest names the file's content: it ends the chain of hashes.
+// Digest returns a hash that identifies the whole file: the last hash of its chain.
 func (r *Reader) Digest() uint64 { return r.footer.digest }
 
-// Incoming is what a sender announces to the receiver of this file.
+// Incoming returns the description of this file that a sender passes to the receiver's [Dir.Receive].
 func (r *Reader) Incoming() Incoming {
 	return Incoming{Last: r.header.meta.Last, Size: r.size, Digest: r.footer.digest}
 }
 
-// Sections lists the sections in file order, as the footer has them.
+// Sections returns the section totals from the footer, in file order.
 func (r *Reader) Sections() []Section { return slices.Clone(r.footer.sections) }
 
 // Close closes the file.
 func (r *Reader) Close() error { return r.file.Close() }
 
-// Verify reads and checks everything, keeping nothing.
+// Verify reads and verifies the whole file, and discards the records.
 func (r *Reader) Verify(run Runner) error {
 	return r.Load(run, func(string, []byte) error { return nil })
 }
 
-// read returns n bytes at offset; a file that is too short is corrupt.
+// read returns the n bytes at offset. It returns a *[CorruptError] if the file is too short.
 func (r *Reader) read(offset int64, n int) ([]byte, error) {
 	b := make([]byte, n)
 	return b, r.readInto(b, offset)
@@ -166,8 +166,8 @@ func (r *Reader) readInto(b []byte, offset int64) error {
 	return nil
 }
 
-// corrupt wraps a finding with its place. A format that is unknown isn't
-// damage.
+// corrupt returns err as a *[CorruptError] at offset. [ErrUnknownFormat] is not corruption, and only gets the
+// file name added.
 func (r *Reader) corrupt(offset int64, err error) error {
 	return corruptAt(r.name, offset, err)
 }

@@ -5,38 +5,36 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/vfs"
 )
 
-// Incoming announces a snapshot that a peer is about to send.
+// Incoming describes a snapshot that a peer is about to send.
 type Incoming struct {
 	Last   raft.EntryID
-	Size   int64  // bytes of the file
-	Digest uint64 // Reader.Digest there
+	Size   int64  // file size in bytes
+	Digest uint64 // the sender's Reader.Digest
 }
 
-// Receiver writes a snapshot that arrives in chunks. Each part of the file is
-// checked against the chain of hashes as soon as it is whole, so a damaged
-// chunk is found when it comes, and what an interrupted transfer left on disk
-// is taken up again only as far as it proves sound.
+// Receiver stores a snapshot that arrives in chunks. It verifies each part of the file (the header, a block
+// or the footer) against the hash chain as soon as that part is complete. Corruption is therefore detected
+// early, and an interrupted transfer resumes after the last valid part on disk.
 type Receiver struct {
 	dir      *Dir
 	in       Incoming
-	file     disk.File
-	name     string // of the partial file
-	offset   int64  // next byte wanted
+	file     vfs.File
+	name     string // path of the partial file
+	offset   int64  // file offset of the next expected byte
 	unsynced int64
-	check    chain
+	verifier verifier
 	closed   bool
-	// failed: a write or sync of the file failed, so it can't be used: what is
-	// read back may never reach the disk, even if a later sync succeeds.
+	// failed is set after a write or sync has failed. The partial file is then unusable: data that reads back
+	// correctly may never reach the disk, even if a later sync succeeds.
 	failed bool
 }
 
-// Receive begins to receive a snapshot, or goes on where an earlier transfer
-// of the very same file ended: send from Offset on. One receiver a file at a
-// time.
+// Receive starts to receive a snapshot, or resumes an interrupted transfer of the same file. The sender must
+// start at [Receiver.Offset]. A file must have only one Receiver at a time.
 func (d *Dir) Receive(in Incoming) (*Receiver, error) {
 	if in.Size > d.options.FileBytesMax {
 		return nil, fmt.Errorf("%w: %s has %d bytes", ErrTooLarge, in.Last, in.Size)
@@ -45,9 +43,9 @@ func (d *Dir) Receive(in Incoming) (*Receiver, error) {
 		return nil, fmt.Errorf("%w: %s has %d bytes", ErrForeign, in.Last, in.Size)
 	}
 	r := &Receiver{dir: d, in: in, name: d.path(partName(in.Last, in.Digest))}
-	r.check = chain{name: r.name, size: in.Size}
+	r.verifier = verifier{name: r.name, size: in.Size}
 	f, err := d.fs.Open(r.name)
-	if errors.Is(err, disk.ErrNotExist) {
+	if errors.Is(err, vfs.ErrNotExist) {
 		f, err = d.fs.Create(r.name)
 	}
 	if err != nil {
@@ -61,10 +59,10 @@ func (d *Dir) Receive(in Incoming) (*Receiver, error) {
 	return r, nil
 }
 
-// resumeBytes is read at a time when a partial file is checked.
+// resumeBytes is the size of each read when the start of a resumed transfer is verified.
 const resumeBytes = 256 << 10
 
-// resume checks what is there already and cuts off the rest.
+// resume verifies the existing partial file, and truncates it after the last valid part.
 func (r *Receiver) resume() error {
 	size, err := r.file.Size()
 	if err != nil {
@@ -78,32 +76,32 @@ func (r *Receiver) resume() error {
 			return fmt.Errorf("snapshot: read %s: %w", r.name, err)
 		}
 		at += int64(len(b))
-		if r.check.feed(b) != nil {
+		if r.verifier.feed(b) != nil {
 			break
 		}
 	}
 	return r.rewind()
 }
 
-// rewind drops all that isn't proven: the sender sends it again.
+// rewind truncates the partial file after the last verified part. The sender must resend the rest.
 func (r *Receiver) rewind() error {
-	r.offset = r.check.rewind()
+	r.offset = r.verifier.rewind()
 	if err := r.file.Truncate(r.offset); err != nil {
 		return fmt.Errorf("snapshot: truncate %s: %w", r.name, err)
 	}
 	return nil
 }
 
-// Offset is the next byte wanted.
+// Offset returns the file offset of the next byte that the Receiver expects.
 func (r *Receiver) Offset() int64 { return r.offset }
 
-// Done reports whether all bytes have come and proved sound.
-func (r *Receiver) Done() bool { return r.check.done }
+// Done reports whether the whole file has been received and verified.
+func (r *Receiver) Done() bool { return r.verifier.done }
 
-// Write takes a chunk. Bytes that came before are skipped; a chunk beyond
-// Offset is ErrGap and changes nothing. After a CorruptError the unproven part
-// is dropped, and the sender goes on from Offset. After any other error the
-// receiver can't be used.
+// Write stores a chunk that starts at the given file offset, and skips any bytes that were already received.
+// If offset is beyond [Receiver.Offset], Write returns [ErrGap] and changes nothing. After a *[CorruptError],
+// the unverified data is discarded, and the sender must resume at Offset. After any other error the Receiver
+// is unusable.
 func (r *Receiver) Write(offset int64, chunk []byte) error {
 	if offset > r.offset || offset < 0 {
 		return fmt.Errorf("%w: at %d, want %d", ErrGap, offset, r.offset)
@@ -121,17 +119,17 @@ func (r *Receiver) Write(offset int64, chunk []byte) error {
 		return fmt.Errorf("snapshot: write %s: %w", r.name, err)
 	}
 	r.offset += int64(len(chunk))
-	if err := r.check.feed(chunk); err != nil {
+	if err := r.verifier.feed(chunk); err != nil {
 		if rewindErr := r.rewind(); rewindErr != nil {
 			return rewindErr
 		}
 		return err
 	}
-	return r.syncSome(len(chunk))
+	return r.maybeSync(len(chunk))
 }
 
-// syncSome keeps the final sync short, for it would hold up the log's.
-func (r *Receiver) syncSome(written int) error {
+// maybeSync syncs the file after every syncBytes, so that a large final sync doesn't delay the WAL's syncs.
+func (r *Receiver) maybeSync(written int) error {
 	if r.unsynced += int64(written); r.unsynced < syncBytes {
 		return nil
 	}
@@ -147,14 +145,14 @@ func (r *Receiver) sync() error {
 	return nil
 }
 
-// Finish makes the received file a snapshot of this directory, durably, and
-// returns what it is of. It fails with ErrForeign if the file is sound but not
-// the announced one; then the partial file is removed.
+// Finish syncs the received file, durably gives it its final name, and returns its metadata. If the file is
+// valid but is not the announced snapshot, Finish deletes it and returns [ErrForeign]. Finish panics unless
+// [Receiver.Done] is true.
 func (r *Receiver) Finish() (raft.SnapshotMeta, error) {
-	if !r.check.done {
+	if !r.verifier.done {
 		panic(fmt.Sprintf("snapshot: Finish at %d of %d bytes", r.offset, r.in.Size))
 	}
-	if err := r.identify(); err != nil {
+	if err := r.checkIdentity(); err != nil {
 		return raft.SnapshotMeta{}, errors.Join(err, r.Discard())
 	}
 	if err := r.sync(); err != nil {
@@ -169,11 +167,11 @@ func (r *Receiver) Finish() (raft.SnapshotMeta, error) {
 	if err := r.dir.fs.SyncDir(r.dir.options.Path); err != nil {
 		return raft.SnapshotMeta{}, fmt.Errorf("snapshot: sync directory: %w", err)
 	}
-	return r.check.header.meta, nil
+	return r.verifier.header.meta, nil
 }
 
-func (r *Receiver) identify() error {
-	h, f := &r.check.header, &r.check.footer
+func (r *Receiver) checkIdentity() error {
+	h, f := &r.verifier.header, &r.verifier.footer
 	if h.cluster != r.dir.options.Cluster || h.meta.Last != r.in.Last || f.digest != r.in.Digest {
 		return fmt.Errorf("%w: received %s of cluster %x, digest %x; want %s of cluster %x, digest %x", ErrForeign,
 			h.meta.Last, h.cluster, f.digest, r.in.Last, r.dir.options.Cluster, r.in.Digest)
@@ -181,10 +179,11 @@ func (r *Receiver) identify() error {
 	return nil
 }
 
-// Close ends the transfer and keeps what came, for a later Receive; after a
-// failed write or sync it is removed. Taken up again it would be read from the
-// page cache, found sound, synced without an error, and gone after the next
-// power loss (ATC'20, "Can applications recover from fsync failures?").
+// Close stops the transfer and keeps the partial file, so that a later [Dir.Receive] can resume it.
+//
+// After a failed write or sync, Close deletes the file instead. A resumed transfer would read valid data from
+// the page cache and sync without an error, but could lose that data in the next power loss ("Can
+// Applications Recover from fsync Failures?", ATC '20).
 func (r *Receiver) Close() error {
 	if r.closed {
 		return nil
@@ -200,27 +199,27 @@ func (r *Receiver) Close() error {
 	return err
 }
 
-// Discard ends the transfer and removes what came.
+// Discard stops the transfer and deletes the partial file.
 func (r *Receiver) Discard() error { return errors.Join(r.Close(), r.remove()) }
 
 func (r *Receiver) remove() error {
-	if err := r.dir.fs.Remove(r.name); err != nil && !errors.Is(err, disk.ErrNotExist) {
+	if err := r.dir.fs.Remove(r.name); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 		return fmt.Errorf("snapshot: remove: %w", err)
 	}
 	return nil
 }
 
-// chain checks a file that comes in pieces, part by part.
+// verifier incrementally verifies the hash chain of a file that is supplied in chunks of any size.
 //
 // Invariants:
-//  1. proven is the end of the last part that was checked; pending holds the
-//     bytes that came after it, less than one part.
-//  2. done iff proven == size and the footer was the last part.
-type chain struct {
-	name    string
-	size    int64
-	proven  int64
-	pending []byte
+//  1. verified is the end offset of the last verified part. pending holds the bytes after it, which are less
+//     than one complete part unless feed has failed.
+//  2. done is true once the footer is verified, and verified then equals size.
+type verifier struct {
+	name     string
+	size     int64
+	verified int64
+	pending  []byte
 
 	header header
 	footer footer
@@ -229,49 +228,48 @@ type chain struct {
 	done   bool
 }
 
-// feed takes the next bytes. An error is a *CorruptError about the first part
-// that isn't sound, or ErrUnknownFormat; rewind gets rid of it.
-func (c *chain) feed(b []byte) error {
+// feed consumes the file's next bytes. It returns a *[CorruptError] for the first invalid part, or
+// [ErrUnknownFormat]. After an error, call rewind before feeding more bytes.
+func (c *verifier) feed(b []byte) error {
 	if len(c.pending) > 0 {
 		c.pending = append(c.pending, b...)
 		b = c.pending
 	}
-	n, err := c.part(b)
-	for ; n > 0 && err == nil; n, err = c.part(b) {
-		c.proven += int64(n)
+	n, err := c.verifyPart(b)
+	for ; n > 0 && err == nil; n, err = c.verifyPart(b) {
+		c.verified += int64(n)
 		b = b[n:]
 	}
-	c.pending = append(c.pending[:0], b...) // b may be the end of pending
+	c.pending = append(c.pending[:0], b...) // b may overlap pending
 	if err != nil {
-		return corruptAt(c.name, c.proven, err)
+		return corruptAt(c.name, c.verified, err)
 	}
 	return nil
 }
 
-// rewind forgets the pending bytes and returns where to go on.
-func (c *chain) rewind() int64 {
+// rewind discards the unverified bytes, and returns the file offset at which to resume.
+func (c *verifier) rewind() int64 {
 	c.pending = c.pending[:0]
-	return c.proven
+	return c.verified
 }
 
-// part checks the part that b begins with and returns its length; 0 if it isn't
-// whole yet.
-func (c *chain) part(b []byte) (int, error) {
+// verifyPart verifies the part at the start of b and returns its size, or 0 if the part is incomplete.
+func (c *verifier) verifyPart(b []byte) (int, error) {
 	switch {
 	case c.done && len(b) > 0:
 		return 0, errors.New("trailing bytes after the footer")
 	case len(b) < 8 || c.done:
 		return 0, nil
-	case c.proven == 0:
-		return c.headerPart(b)
+	case c.verified == 0:
+		return c.verifyHeader(b)
 	case string(b[:4]) == footerMagic:
-		return c.footerPart(b)
+		return c.verifyFooter(b)
 	default:
-		return c.blockPart(b)
+		return c.verifyBlock(b)
 	}
 }
 
-func (c *chain) headerPart(b []byte) (int, error) {
+func (c *verifier) verifyHeader(b []byte) (int, error) {
 	if len(b) < headerFixedBytes {
 		return 0, nil
 	}
@@ -284,7 +282,7 @@ func (c *chain) headerPart(b []byte) (int, error) {
 	return n, err
 }
 
-func (c *chain) blockPart(b []byte) (int, error) {
+func (c *verifier) verifyBlock(b []byte) (int, error) {
 	if len(b) < blockHeaderBytes {
 		return 0, nil
 	}
@@ -301,7 +299,7 @@ func (c *chain) blockPart(b []byte) (int, error) {
 	return n, nil
 }
 
-func (c *chain) footerPart(b []byte) (int, error) {
+func (c *verifier) verifyFooter(b []byte) (int, error) {
 	n, err := footerSizeAt(b)
 	if err != nil || len(b) < n {
 		return 0, err
@@ -310,8 +308,8 @@ func (c *chain) footerPart(b []byte) (int, error) {
 	if err == nil {
 		err = verifyFooter(b[:n], &f, c.hash)
 	}
-	if err == nil && (f.size != uint64(c.size) || c.proven+int64(n) != c.size || f.blocks != c.blocks) {
-		err = fmt.Errorf("footer: expected %d bytes, %d blocks; found %d, %d", f.size, f.blocks, c.proven+int64(n), c.blocks)
+	if err == nil && (f.size != uint64(c.size) || c.verified+int64(n) != c.size || f.blocks != c.blocks) {
+		err = fmt.Errorf("footer: expected %d bytes, %d blocks; found %d, %d", f.size, f.blocks, c.verified+int64(n), c.blocks)
 	}
 	if err != nil {
 		return 0, err

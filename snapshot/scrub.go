@@ -8,31 +8,32 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// scrubBytes is how much a step of a Scrub reads.
+// scrubBytes is the number of bytes that one step of a Scrub reads.
 const scrubBytes = 256 << 10
 
-// Scrub reads a snapshot once through, in steps, and checks its chain of hashes. Else
-// nobody reads the file before the next start, or before a member needs it.
+// Scrub verifies a snapshot's hash chain in steps, to detect latent corruption early. Otherwise the file
+// would not be read until the next restart, or until a peer needs it.
 type Scrub struct {
-	dir  *Dir
-	last raft.EntryID
-	from *Sender
-	buf  []byte
-	at   int64
-	err  error
+	dir    *Dir
+	last   raft.EntryID
+	sender *Sender
+	buf    []byte
+	offset int64
+	err    error
 }
 
-// Scrub begins to check a snapshot. Nothing is done before the first Step.
+// Scrub returns a Scrub for the snapshot whose last entry is last. No I/O happens until the first Step.
 func (d *Dir) Scrub(last raft.EntryID) *Scrub { return &Scrub{dir: d, last: last} }
 
-// Last names the snapshot.
+// Last returns the snapshot's last entry.
 func (s *Scrub) Last() raft.EntryID { return s.last }
 
-// BytesRead is how much was read so far.
-func (s *Scrub) BytesRead() int64 { return s.at }
+// BytesRead returns the number of bytes read so far.
+func (s *Scrub) BytesRead() int64 { return s.offset }
 
-// Step reads at most 256 KiB, and reports whether it was the last: all is read, or Err
-// says why not. After an error that says nothing about the disk the next step tries again.
+// Step verifies at most 256 KiB, and reports whether the scrub is done; [Scrub.Err] then has the result.
+// After an error that doesn't indicate a disk fault, such as too many open files, the next step retries the
+// read.
 func (s *Scrub) Step() (done bool) {
 	if done, s.err = s.step(); disk.Passing(s.err) {
 		s.err = nil
@@ -44,38 +45,38 @@ func (s *Scrub) Step() (done bool) {
 	return true
 }
 
-// Close gives up the file. A Scrub that is done has done so itself.
+// Close closes the file. It is needed only to abandon a Scrub before Step has returned true.
 func (s *Scrub) Close() {
-	if s.from != nil {
-		disk.Uncache(s.from.file) // what only scrubbing reads must not push out what others need
-		_ = s.from.Close()        // a read-only handle
-		s.from = nil
+	if s.sender != nil {
+		disk.Uncache(s.sender.file) // don't let scrubbed pages displace useful ones in the page cache
+		_ = s.sender.Close()        // nothing was written
+		s.sender = nil
 	}
 }
 
-// Err returns what is wrong: the file is damaged (a *CorruptError), can't be read, or
-// isn't there.
+// Err returns nil if the snapshot is intact. Otherwise it returns a *[CorruptError], or the error from
+// opening or reading the file.
 func (s *Scrub) Err() error { return s.err }
 
 func (s *Scrub) step() (done bool, err error) {
-	if s.from == nil {
-		if s.from, err = s.dir.OpenToSend(s.last); err != nil {
+	if s.sender == nil {
+		if s.sender, err = s.dir.OpenToSend(s.last); err != nil {
 			return false, err
 		}
-		disk.Uncache(s.from.file) // else the page cache vouches for the disk
-		s.buf = make([]byte, min(scrubBytes, s.from.size))
+		disk.Uncache(s.sender.file) // evict cached pages, so that the reads reach the disk
+		s.buf = make([]byte, min(scrubBytes, s.sender.size))
 		return false, nil
 	}
-	n, err := s.from.ReadAt(s.buf, s.at)
-	s.at += int64(n)
+	n, err := s.sender.ReadAt(s.buf, s.offset)
+	s.offset += int64(n)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return false, err
 	}
-	if s.at < s.from.size {
+	if s.offset < s.sender.size {
 		return false, nil
 	}
-	if !s.from.check.done {
-		return false, s.from.corrupt(s.from.check.proven, errors.New("the file is truncated"))
+	if !s.sender.verifier.done {
+		return false, s.sender.corrupt(s.sender.verifier.verified, errors.New("the file is truncated"))
 	}
 	return true, nil
 }

@@ -8,23 +8,22 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// Sender reads a snapshot for a peer and checks it on the way: damage on this
-// disk must not look like a bad link to the peer, which would ask for the same
-// bytes for ever.
+// Sender reads a snapshot for transfer to a peer, and verifies it while reading. Otherwise the peer would
+// mistake corruption on this disk for a network error, and would request the same bytes forever.
 type Sender struct {
 	*Reader
-	check  chain
-	fed    int64 // bytes that the chain has seen
-	failed error
+	verifier verifier
+	offset   int64 // number of bytes fed to the verifier
+	failed   error
 }
 
-// OpenToSend opens a snapshot for ReadAt in ascending order.
+// OpenToSend opens the snapshot whose last entry is last, for sequential reads with [Sender.ReadAt].
 func (d *Dir) OpenToSend(last raft.EntryID) (*Sender, error) {
 	r, err := d.Open(last)
 	if err != nil {
 		return nil, err
 	}
-	return &Sender{Reader: r, check: chain{name: r.name, size: r.size}}, nil
+	return &Sender{Reader: r, verifier: verifier{name: r.name, size: r.size}}, nil
 }
 
 // OpenNewestToSend opens the newest snapshot.
@@ -39,35 +38,34 @@ func (d *Dir) OpenNewestToSend() (*Sender, error) {
 	return d.OpenToSend(infos[len(infos)-1].Last)
 }
 
-// ReadAt reads bytes to send. They are handed out once everything up to their
-// end has proved sound, save of the block that they end in the middle of: if
-// that one is damaged, the read of its end fails. For a transfer that goes on
-// in the middle, all before is checked again. Errors: io.EOF, a *CorruptError,
-// or the disk's.
+// ReadAt reads len(p) bytes at offset, and verifies every block that ends within or before them. A partially
+// read block is verified by the later read that reaches its end. If a transfer resumes in the middle of the
+// file, ReadAt first verifies everything before offset. The error is io.EOF, a *[CorruptError] or an I/O
+// error.
 func (s *Sender) ReadAt(p []byte, offset int64) (int, error) {
-	if offset < s.fed {
-		s.check, s.fed = chain{name: s.name, size: s.size}, 0
+	if offset < s.offset {
+		s.verifier, s.offset = verifier{name: s.name, size: s.size}, 0
 	}
-	for buffer := make([]byte, min(resumeBytes, offset-s.fed)); s.fed < offset; {
-		b := buffer[:min(int64(len(buffer)), offset-s.fed)]
-		if _, err := s.next(b); err != nil {
+	for buffer := make([]byte, min(resumeBytes, offset-s.offset)); s.offset < offset; {
+		b := buffer[:min(int64(len(buffer)), offset-s.offset)]
+		if _, err := s.readNext(b); err != nil {
 			return 0, err
 		}
 	}
-	return s.next(p)
+	return s.readNext(p)
 }
 
-// next reads on where the chain stands.
-func (s *Sender) next(p []byte) (int, error) {
-	n, err := s.file.ReadAt(p, s.fed)
+// readNext reads and verifies the bytes at s.offset.
+func (s *Sender) readNext(p []byte) (int, error) {
+	n, err := s.file.ReadAt(p, s.offset)
 	switch end := errors.Is(err, io.EOF); {
-	case end && s.fed+int64(n) < s.size:
-		return n, s.fail(s.corrupt(s.fed+int64(n), errors.New("the file is truncated")))
+	case end && s.offset+int64(n) < s.size:
+		return n, s.fail(s.corrupt(s.offset+int64(n), errors.New("the file is truncated")))
 	case err != nil && !end:
-		return n, s.fail(fmt.Errorf("snapshot: read %s at %d: %w", s.name, s.fed, err))
+		return n, s.fail(fmt.Errorf("snapshot: read %s at %d: %w", s.name, s.offset, err))
 	}
-	s.fed += int64(n)
-	if damage := s.check.feed(p[:n]); damage != nil {
+	s.offset += int64(n)
+	if damage := s.verifier.feed(p[:n]); damage != nil {
 		return 0, s.fail(damage)
 	}
 	return n, err
@@ -78,5 +76,5 @@ func (s *Sender) fail(err error) error {
 	return err
 }
 
-// Failed is why a read failed, if one did: the file is damaged or can't be read.
+// Failed returns the corruption or I/O error that made a read fail, or nil if no read has failed.
 func (s *Sender) Failed() error { return s.failed }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/vfs"
 )
 
 // Source supplies the state to be saved, as records that are grouped into named sections. A Source
@@ -31,8 +31,8 @@ type Content struct {
 	Source    Source
 }
 
-// syncBytes is how much is written between syncs: one sync of the whole file
-// at the end would hold up those of the log.
+// syncBytes is the number of bytes written between syncs. A single sync of the whole file would delay the
+// WAL's syncs on the same disk.
 const syncBytes = 4 << 20
 
 // Writer writes one snapshot incrementally. Each Step does a bounded amount of work, one block or one
@@ -44,22 +44,22 @@ const syncBytes = 4 << 20
 type Writer struct {
 	dir     *Dir
 	content Content
-	path    string // of the finished file
+	path    string // final path of the file
 
-	next       func() error // what the next Step does; nil: done
-	err        error        // the first failure; the writer is dead
-	file       disk.File
-	*workspace // while there is work to do
+	next       func() error // the next step, or nil if there is none
+	err        error        // the first error, which every later Step returns
+	file       vfs.File
+	*workspace // borrowed from Options.Benches until the Writer is done
 
 	offset   int64
 	unsynced int64
-	hash     uint64 // of the last part written
+	hash     uint64 // hash of the last part written
 	footer   footer
 
-	at      int    // raw is in blocks up to here
-	section string // open; "" before the first
-	held    heldRecord
-	ended   bool // the source has
+	consumed   int    // number of bytes of raw that were already written
+	section    string // the current section, or "" before the first record
+	held       heldRecord
+	sourceDone bool // the Source has no more records
 
 	renamed bool
 }
@@ -68,18 +68,17 @@ type Writer struct {
 // pool, even if they write to different directories.
 type Benches struct{ idle []*workspace }
 
-// workspace is the compressor and the buffers of a Writer. It keeps nothing of
-// what was written with it; the next Writer takes it over, since a compressor
-// costs more to make than a small snapshot to write.
+// workspace is a Writer's compressor and buffers. Workspaces are pooled, because creating a compressor costs
+// more than writing a small snapshot. A snapshot's bytes don't depend on the workspace's earlier use.
 type workspace struct {
 	encoder *zstd.Encoder
-	raw     []byte // framed records of the open section
+	raw     []byte // length-prefixed records of the current section
 	scratch []byte
 	out     []byte // a block: header and frame
 }
 
-// take returns an idle one, or a new one if all are in use.
-func (s *Benches) take() *workspace {
+// get returns an idle workspace, or a new one if all are in use.
+func (s *Benches) get() *workspace {
 	last := len(s.idle) - 1
 	if last < 0 {
 		return &workspace{encoder: newEncoder()}
@@ -90,10 +89,10 @@ func (s *Benches) take() *workspace {
 	return b
 }
 
-func (s *Benches) give(b *workspace) { s.idle = append(s.idle, b) }
+func (s *Benches) put(b *workspace) { s.idle = append(s.idle, b) }
 
-// heldRecord is the first record of the next section, met while filling the
-// last block of the one before.
+// heldRecord is the first record of the next section. It is read from the Source while the current section's
+// last block is being filled, and held until that block is written.
 type heldRecord struct {
 	section string
 	record  []byte
@@ -128,7 +127,7 @@ func (w *Writer) Step() (done bool, err error) {
 // Info describes the snapshot. Size is the number of bytes written so far.
 func (w *Writer) Info() Info { return Info{Last: w.content.Meta.Last, Size: w.offset} }
 
-// Renamed reports whether the file has its final name. Abort no longer removes it then.
+// Renamed reports whether the file has been given its final name. After that, Abort does not delete the file.
 func (w *Writer) Renamed() bool { return w.renamed }
 
 // Abort stops the Writer and deletes its temporary file.
@@ -151,28 +150,28 @@ func (w *Writer) fail(err error) {
 	}
 }
 
-// release lets go of what the rest of the job doesn't need: the source holds a
-// view of the state, and with it the memory of what was overwritten since.
+// release returns the workspace to the pool and drops the Source. The Source references an old view of the
+// state, which would keep overwritten data from being garbage collected.
 func (w *Writer) release() {
 	w.content.Source = nil
 	if w.workspace != nil {
-		w.dir.options.Benches.give(w.workspace)
+		w.dir.options.Benches.put(w.workspace)
 		w.workspace = nil
 	}
 }
 
 func (w *Writer) tempPath() string { return w.path + tempSuffix }
 
-// open creates the temporary file, in place of one that a crash left behind.
+// open creates the temporary file, and replaces any that a crash left behind.
 func (w *Writer) open() error {
-	if err := w.dir.fs.Remove(w.tempPath()); err != nil && !errors.Is(err, disk.ErrNotExist) {
+	if err := w.dir.fs.Remove(w.tempPath()); err != nil && !errors.Is(err, vfs.ErrNotExist) {
 		return err
 	}
 	f, err := w.dir.fs.Create(w.tempPath())
 	if err != nil {
 		return err
 	}
-	w.file, w.workspace = f, w.dir.options.Benches.take()
+	w.file, w.workspace = f, w.dir.options.Benches.get()
 	w.next = w.writeHeader
 	return nil
 }
@@ -188,28 +187,29 @@ func (w *Writer) writeHeader() error {
 	return w.write(b)
 }
 
-// writeBlock fills and writes one block, or moves on when nothing is left.
+// writeBlock writes the next block, or syncs the file instead if a sync is due. After the last block, it
+// advances to writeFooter.
 func (w *Writer) writeBlock() error {
 	if w.unsynced >= syncBytes {
 		w.unsynced = 0
 		return w.file.SyncData()
 	}
 	w.fill()
-	n := min(len(w.raw)-w.at, BlockBytes)
+	n := min(len(w.raw)-w.consumed, BlockBytes)
 	if n == 0 {
 		w.next = w.writeFooter
 		return nil
 	}
-	w.out = w.encoder.EncodeAll(w.raw[w.at:w.at+n], grow(w.out, blockHeaderBytes))
+	w.out = w.encoder.EncodeAll(w.raw[w.consumed:w.consumed+n], grow(w.out, blockHeaderBytes))
 	frame := w.out[blockHeaderBytes:]
-	w.at += n
+	w.consumed += n
 	h := blockHeader{
 		number:  w.footer.blocks,
 		section: nameOf(w.section),
 		raw:     uint32(n),
 		stored:  uint32(len(frame)),
 	}
-	appendBlockHeader(w.out[:0], &h, w.hash, frame) // in the room before the frame
+	appendBlockHeader(w.out[:0], &h, w.hash, frame) // fills the space reserved before the frame
 	w.hash = h.hash
 	w.footer.blocks++
 	s := &w.footer.sections[len(w.footer.sections)-1]
@@ -218,18 +218,18 @@ func (w *Writer) writeBlock() error {
 	return w.write(w.out)
 }
 
-// fill collects records of one section until a block is full. A record that
-// is longer than a block stays in raw for the next ones.
+// fill reads records into w.raw until it contains a full block or the section ends. Data beyond one block
+// stays in w.raw for the following blocks.
 func (w *Writer) fill() {
-	if len(w.raw)-w.at >= BlockBytes {
+	if len(w.raw)-w.consumed >= BlockBytes {
 		return
 	}
-	w.raw, w.at = w.raw[:copy(w.raw, w.raw[w.at:])], 0
-	for len(w.raw) < BlockBytes && !w.ended {
-		section, record, ok := w.take()
+	w.raw, w.consumed = w.raw[:copy(w.raw, w.raw[w.consumed:])], 0
+	for len(w.raw) < BlockBytes && !w.sourceDone {
+		section, record, ok := w.nextRecord()
 		switch {
 		case !ok:
-			w.ended = true
+			w.sourceDone = true
 			return
 		case section != w.section && len(w.raw) > 0:
 			w.held = heldRecord{section: section, record: append([]byte(nil), record...), ok: true}
@@ -243,7 +243,7 @@ func (w *Writer) fill() {
 	}
 }
 
-func (w *Writer) take() (section string, record []byte, ok bool) {
+func (w *Writer) nextRecord() (section string, record []byte, ok bool) {
 	if held := w.held; held.ok {
 		w.held = heldRecord{}
 		return held.section, held.record, true
@@ -276,8 +276,8 @@ func (w *Writer) sync() error {
 	return w.file.SyncData()
 }
 
-// rename gives the synced file its name. Data first, then the name: the other
-// way round a power loss could leave a whole name on half a file.
+// rename gives the file its final name. The file must already be synced, or a power loss could leave an
+// incomplete file under that name.
 func (w *Writer) rename() error {
 	if err := w.file.Close(); err != nil {
 		return err

@@ -6,10 +6,9 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// newEncoder returns a compressor that depends on its input alone: one
-// goroutine, no state kept between frames. zstd's own checksum is off, since
-// each block has a better one. A window of a block is enough, as frames don't
-// refer to each other; the default one costs 8 MiB for each writer.
+// newEncoder returns a deterministic compressor: it uses one goroutine and keeps no state between frames.
+// zstd's checksum is disabled, because each block has its own hash. Frames are independent, so a window of
+// one block is enough; the default window would cost 8 MiB per Writer.
 func newEncoder() *zstd.Encoder {
 	e, err := zstd.NewWriter(nil,
 		zstd.WithEncoderLevel(zstd.SpeedFastest),
@@ -24,10 +23,9 @@ func newEncoder() *zstd.Encoder {
 	return e
 }
 
-// newDecoder returns a decompressor that never produces more than the buffer
-// that it is given, and never takes more memory than a block's: a frame that
-// announces more (a "bomb") is refused before anything is allocated, one that
-// holds more than it announces is stopped at the limit.
+// newDecoder returns a decompressor that is safe against decompression bombs. It rejects a frame that
+// declares more than blockBytesMax bytes before it allocates memory, and it never produces more output than
+// fits in the caller's buffer.
 func newDecoder() *zstd.Decoder {
 	d, err := zstd.NewReader(nil,
 		zstd.WithDecoderConcurrency(1),
