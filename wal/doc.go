@@ -86,18 +86,20 @@
 //
 // # Recovery
 //
-// Open reads the superblock (superfile.go), follows the links from the newest segment back to the start of
-// the log (layout.go), and replays the batches in order (replay.go, which has the decision table for torn and
-// corrupt batches). Damage that loses nothing, such as a corrupt batch that was later truncated, is listed in
-// Recovered.Damage. Any other damage is a [Fault], which identifies the lost entries as far as the identity
-// table, header or trailer allow (apply.go, gap.go). docs/tour.md follows a restart through this code.
+// Open reads the superblock (superfile.go), follows the links from the newest
+// segment back to the start of the log (layout.go), and replays the batches in order
+// (replay.go, which has the decision table for torn and corrupt batches). Damage
+// that loses nothing, such as a corrupt batch that was later truncated, is listed in
+// Recovered.Damage. Any other damage is a [Fault], which identifies the lost entries
+// as far as the identity table, header or trailer allow (apply.go, gap.go).
+// docs/tour.md follows a restart through this code.
 //
-// Open then starts a new segment (unproven_tail.go). Its first batch links to the last
-// proven position and rewrites the net effect of all valid batches after it, which
-// may have been acknowledged and yet exist only in the page cache. This is a single
-// atomic batch, and older files are unchanged until it is synced, so recovery is
-// idempotent: after a crash it simply runs again. A nearly empty newest segment is
-// copied whole and dropped, so that a crash loop cannot fill the disk.
+// Open then starts a new segment (unproven_tail.go). Its first batch links to the
+// last proven position and rewrites the net effect of all valid batches after it,
+// which may have been acknowledged and yet exist only in the page cache. This is a
+// single atomic batch, and older files are unchanged until it is synced, so recovery
+// is idempotent: after a crash it simply runs again. A nearly empty newest segment
+// is copied whole and dropped, so that a crash loop cannot fill the disk.
 //
 // # Repair from peers
 //

@@ -51,7 +51,7 @@ type Fault struct {
 	Terms []raft.Term
 	// CRCs contains the entries' checksums if their batch's identity table is intact.
 	CRCs []uint32
-	// end is set if Terms is empty. It is the index and term of entry Last or of a later entry. By log
+	// Recovery sets end if Terms is empty. It is the index and term of entry Last or of a later entry. By log
 	// matching (Raft §5.3), any log that contains end also contains the lost entries.
 	end raft.EntryID
 }

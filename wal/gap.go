@@ -84,8 +84,8 @@ func (r *replay) fallBackToSnapshot() {
 	}
 }
 
-// addGapFault records that the entries from index first through last were lost in gap g, and makes
-// last the end of the log. If the log read so far ends before first, the fault starts at that end.
+// addGapFault records that the entries from index first through last were lost in gap g, and makes last the
+// end of the log. If the log read so far ends before first, the entries in between are lost too.
 func (r *replay) addGapFault(g *gap, first raft.Index, last raft.EntryID) {
 	first = min(first, r.state.last.Index+1)
 	if n := len(r.state.faults); n > 0 {

@@ -128,21 +128,28 @@ func (r *replay) startAt(batches []scannedBatch) {
 // A torn write and corruption look the same on disk: a checksum fails, or a batch is missing. The difference
 // is whether the batch's sync ever completed. If it did, the batch may have been acknowledged, and discarding
 // it could lose committed entries. Recovery therefore treats an unusable batch as corrupt if a later write
-// proves that the batch was synced, and as torn otherwise. r.proven summarizes those proofs: a batch is
-// proven durable if it starts before r.proven. An intact later batch is not in itself proof, because unsynced
-// writes can reach the disk in any order.
+// proves that the batch was synced, and as torn otherwise.
+//
+// The proof is a synced position in a later batch's header, the next segment's link, or the superblock's
+// durable position. r.proven is the latest of these, so a batch is proven durable if it starts before
+// r.proven. An intact later batch is not in itself proof, because unsynced writes can reach the disk in any
+// order.
 //
 //	intact  continues  proven   I/O    outcome
 //	        the log    durable  error
-//	yes     yes        any      any    valid: apply it
+//	yes     yes        any      any    valid: apply the batch
 //	no      any        yes      any    corrupt: record the lost entries and continue
-//	yes     no         yes      any    follows lost data: record the loss, apply it and continue
-//	no      any        no       no     torn: discard it and all later batches
-//	yes     no         no (*)   no     torn: discard it and all later batches
-//	either is no       no       yes    corrupt: it may have been acknowledged, so recovery fails
+//	yes     no         yes (*)  any    follows corruption: record the lost entries, apply the batch
+//	no      any        no       no     torn: discard the batch and all later batches
+//	yes     no         no       no     torn: discard the batch and all later batches
+//	no      any        no       yes    corrupt: the batch may have been acknowledged, so Open fails
+//	yes     no         no       yes    corrupt: as in the previous row
 //
-// (*) If the batch's own header proves that the gap before it was synced, the batch counts as proven (see
+// (*) Also if the batch's own header proves that the gap before it was synced (see
 // [replay.provesGapDurable]).
+//
+// Corruption of the newest batch is mistaken for a torn write until a later write proves that batch durable.
+// [Log.Idle] limits this window by writing an empty batch as proof.
 func (r *replay) replayBatches(im *segmentImage, seg *segmentInfo, batches []scannedBatch) error {
 	at := uint32(1)
 	for i, sb := range batches {

@@ -75,7 +75,7 @@ func (l *Log) NewestFrom(bytes int64) raft.Index {
 	return from
 }
 
-// Stats returns the counters as they stand.
+// Stats returns the log's current statistics.
 func (l *Log) Stats() Stats {
 	s := l.stats
 	s.Segments, s.Spares, s.Ready = len(l.segments), len(l.spares), l.ready != nil
