@@ -179,7 +179,8 @@
 // Elections:
 //
 //   - A candidate or pre-candidate becomes a follower as soon as so many voters have
-//     refused that it cannot win. The paper's candidate waits for its timeout.
+//     refused that it cannot win. Its election timer keeps running. In the paper, the
+//     member remains a candidate until the timer expires.
 //   - A member that knows the leader of its term refuses other candidates of that term,
 //     even if it has not voted.
 //   - A candidate counts its own vote only once the vote is durable.
