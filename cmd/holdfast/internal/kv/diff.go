@@ -18,7 +18,8 @@ func newDiff() *cobra.Command {
 		Use:   "diff PREFIX --from REV",
 		Short: "Compare the keys with a prefix at two revisions",
 		Long: `Compare the keys with a prefix at two revisions, and print a line diff of each value that
-differs. Binary values are compared as hex dumps. With -o json, each key is one line.`,
+differs. A long line is shortened to its changes and the text around them. Binary values are
+compared as hex dumps. With -o json, each key is one line with both values in full.`,
 		Example: `  holdfast kv diff /app/ --from 41
   holdfast kv diff /app/ --from 41 --to 57 -o json`,
 		Args: cli.ExactArgs(1),

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -25,8 +25,8 @@ func newHistory() *cobra.Command {
 		Use:   "history KEY",
 		Short: "List the changes of a key, including deletions",
 		Long: `List the changes of a key, newest first, including deletions and the values before them.
-The last line says where compaction or --limit cuts the list off. The table shortens long
-values; -o json has them in full.`,
+The last line says where compaction or --limit cuts the list off. The table shortens a long
+value to the part where it first differs from the previous one; -o json has values in full.`,
 		Example: `  holdfast kv history /app/db/host
   holdfast kv history /app/db/host --limit 0 -o json`,
 		Args: cli.ExactArgs(1),
@@ -89,8 +89,8 @@ func printEvents(w io.Writer, h *keyspace.History) error {
 	var b strings.Builder
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "REVISION\tEVENT\tVALUE")
-	for _, e := range h.Events {
-		event, value := "update", shortened(e.Value)
+	for i, e := range h.Events {
+		event, value := "update", shortened(e.Value, neighbor(h.Events, i))
 		if e.Deleted {
 			event, value = "delete", ""
 		} else if e.Version == 1 {
@@ -114,14 +114,34 @@ func printEvents(w io.Writer, h *keyspace.History) error {
 	return err
 }
 
-// shortened returns a value for one line of a table.
-func shortened(value string) string {
-	n := 80
-	if len(value) <= n {
+// neighbor returns the value that event i replaced. The oldest value is compared with the value that replaced it.
+func neighbor(events []keyspace.Event, i int) string {
+	for _, e := range events[i+1:] {
+		if !e.Deleted {
+			return e.Value
+		}
+	}
+	for _, e := range slices.Backward(events[:i]) {
+		if !e.Deleted {
+			return e.Value
+		}
+	}
+	return ""
+}
+
+// shortened returns a value for one line of a table. The excerpt of a long value has its first difference from other.
+func shortened(value, other string) string {
+	const width, lead = 80, 30 // bytes in all, and before the difference
+	if len(value) <= width {
 		return keyspace.Text(value)
 	}
-	for i := 1; i < utf8.UTFMax && !utf8.RuneStart(value[n]); i++ {
-		n--
+	start, before, after := 0, "", ""
+	if same, _ := keyspace.CommonEnds(value, other); value != other && same > width-lead {
+		start, before = keyspace.CharacterStart(value, same-lead), "..."
 	}
-	return fmt.Sprintf("%s... (%d bytes)", keyspace.Text(value[:n]), len(value))
+	end := keyspace.CharacterStart(value, start+width)
+	if end < len(value) {
+		after = "..."
+	}
+	return fmt.Sprintf("%s%s%s (%d bytes)", before, keyspace.Text(value[start:end]), after, len(value))
 }
