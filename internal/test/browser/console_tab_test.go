@@ -102,12 +102,14 @@ func (p consoleTab) open(kind, key string) {
 	p.holds("#title", "e?.textContent === "+string(quoted))
 }
 
-// save presses Ctrl-S until the editor reports an outcome other than a missing response.
+// save presses Ctrl-S and confirms the diff, until the editor reports an outcome other than a missing response.
 func (p consoleTab) save() {
 	p.t.Helper()
 	consoleAwait(p.t, func() string {
 		p.holds("#value", "e && (e.focus(), true)")
 		p.shortcut("s", input.ModifierCtrl)
+		p.holds("#save", `e && e.textContent !== "Saving…"`)
+		p.eval("#review #confirm", "e?.click()")
 		return p.saveOutcome()
 	})
 }

@@ -62,6 +62,10 @@ func TestConsole(t *testing.T) {
 	c.markupStaysText()
 	c.compaction()
 	c.pages()
+	c.highlighting()
+	c.wrapping()
+	c.diffBeforeSaving()
+	c.rollbackWithDeletions()
 	c.staleness()
 	if requests := foreign(); len(requests) > 0 {
 		t.Errorf("the page requested %q", requests)
@@ -219,10 +223,10 @@ func (c *consoleTest) folders() {
 	c.shows("#detail", fmt.Sprintf("As of revision %d", c.first))
 	c.shows("#tree", "app/ 4", "flags/ 2 dark-mode new-checkout")
 	c.click("#compare")
-	c.shows("#changes", "3 keys changed", "created app/flags/after-failover", "changed app/flags/dark-mode", "+ enabled: false")
+	c.shows("#changes", "1 key changed and 2 keys created", "changed app/flags/dark-mode", "+ enabled: false", "created app/flags/after-failover")
 	c.screenshot("past")
 	c.click("#roll-back")
-	c.confirm("Roll back 3 keys", "delete app/flags/beta")
+	c.confirm("Roll back 3 keys, deleting 2", "delete app/flags/beta")
 	c.wantStored("app/flags/dark-mode", "enabled: true\nowner: web\n")
 	c.wantStored("app/flags/beta", "")
 
@@ -247,11 +251,12 @@ func (c *consoleTest) servicesAndLocks() {
 	c.cluster.contend("app/scheduler", "node-a")
 	c.cluster.contend("app/scheduler", "node-b")
 	c.cluster.contend("secret/lock", "")
+	c.cluster.put("services/door-lock/10.0.0.2:80", "zone b", clientv3.WithLease(c.cluster.grant()))
 	c.cluster.put("services/web/10.0.0.1:80", "zone a", clientv3.WithLease(c.cluster.grant()))
 	c.click("#to-services")
 	c.shows("#service-notes", "may not list all leases")
-	c.shows("#locks", "app/migration lock", fmt.Sprintf("holder %x", holder), fmt.Sprintf("waiter 1 %x", waiter), "app/scheduler election", "leader node-a", "waiter 1 node-b")
-	c.shows("#registrations", "services/web/", "10.0.0.1:80", "zone a", "min of 60 min")
+	c.shows("#locks", "app/migration lock", fmt.Sprintf("holder %x", holder), fmt.Sprintf("waiter 1 %x", waiter), "app/scheduler election or service", "oldest node-a", "node-b")
+	c.shows("#registrations", "services/door-lock/", "services/web/", "10.0.0.1:80", "zone a", "min of 60 min")
 	c.shows("#leases", fmt.Sprintf("%x", holder), "of 60 min", fmt.Sprintf("app/migration/%x", holder))
 	c.holds("#services", `!e.innerText.includes("secret")`)
 	c.screenshot("services")
@@ -276,7 +281,7 @@ func (c *consoleTest) narrowAndDark() {
 // exactBytes types one character at the start of each value.
 func (c *consoleTest) exactBytes() {
 	lease := c.cluster.grant()
-	for i, value := range []string{"a\r\nb\r\n", "a\r\nb\nc\r", "\x00\xff\\x41\n\xc3", "\ufeff\u00a0é\u2028\n\n"} {
+	for i, value := range []string{"a\r\nb\r\n", "a\r\nb\nc\r", "\x00\xff\\x41\n\xc3", "\ufeff\u00a0é\u2028\n\n", "\ta: 1 \t\n\n\tb"} {
 		key := fmt.Sprint("app/bytes/", i)
 		c.cluster.put(key, value, clientv3.WithLease(lease))
 		c.open("key", key)
@@ -305,7 +310,8 @@ func (c *consoleTest) editDuringSave() {
 			if (!(await response.clone().json()).failure) return response;
 		}
 	}))(window.fetch.bind(window))`)
-	c.click("#save")
+	c.review()
+	c.click("#confirm")
 	c.open("key", consoleKey)
 	c.open("key", key)
 	c.fill("#value", "second")

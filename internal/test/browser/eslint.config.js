@@ -2,6 +2,7 @@ import js from "@eslint/js";
 import globals from "globals";
 
 export default [
+  {ignores: ["**/lezer/"]},
   {
     files: ["**/*.js"],
     ...js.configs.recommended,

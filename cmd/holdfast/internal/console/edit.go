@@ -72,15 +72,15 @@ func unchangedSince(k key, revision int64) clientv3.Cmp {
 	return clientv3.Compare(clientv3.ModRevision(string(k)), "=", revision)
 }
 
-// saved is the outcome of save.
+// saved is the outcome of save, or of its preview.
 type saved struct {
-	Conflict bool   `json:"conflict"` // nothing was written
+	Conflict bool   `json:"conflict"` // the key changed after q.Seen, so nothing was written
 	Current  record `json:"current"`
-	Lines    []line `json:"lines,omitempty"` // of a conflict: from the current value to the user's
+	Lines    []line `json:"lines,omitempty"` // from the current value to the user's, if they differ
 }
 
-// save writes a value if the key's last change is still q.Seen, which is 0 for a new key. The key keeps its lease.
-func save(ctx context.Context, c *session, q *request) (any, error) {
+// valueToSave returns the request's value, or the reason why it can't be saved.
+func (c *session) valueToSave(q *request) ([]byte, error) {
 	data, err := q.Value.bytes()
 	if err != nil {
 		return nil, err
@@ -91,7 +91,40 @@ func save(ctx context.Context, c *session, q *request) (any, error) {
 	if q.Key == "" {
 		return nil, failf(kindInvalid, "The key is empty. Enter a key.")
 	}
-	if err := c.mayChange(only(q.Key)); err != nil {
+	return data, c.mayChange(only(q.Key))
+}
+
+// compareEdit compares a key's current state with the user's value. An equal value is no conflict: an earlier attempt
+// with an unknown outcome may have written it.
+func (c *session) compareEdit(q *request, current *mvccpb.KeyValue, data []byte) saved {
+	result := saved{Current: c.recordOf(q.Key, current)}
+	if current == nil || !bytes.Equal(current.Value, data) {
+		mine := keyspace.Change{New: &keyspace.Entry{Value: string(data)}}
+		if current != nil {
+			mine.Old = &keyspace.Entry{Value: string(current.Value)}
+		}
+		result.Conflict, result.Lines = current.GetModRevision() != q.Seen, linesOf(mine, editDiff)
+	}
+	return result
+}
+
+// planSave returns the diff that save would write.
+func planSave(ctx context.Context, c *session, q *request) (any, error) {
+	data, err := c.valueToSave(q)
+	if err != nil {
+		return nil, err
+	}
+	current, err := c.readKey(ctx, q.Key, 0)
+	if err != nil {
+		return nil, err
+	}
+	return c.compareEdit(q, current, data), nil
+}
+
+// save writes a value if the key's last change is still q.Seen, which is 0 for a new key. The key keeps its lease.
+func save(ctx context.Context, c *session, q *request) (any, error) {
+	data, err := c.valueToSave(q)
+	if err != nil {
 		return nil, err
 	}
 	var options []clientv3.OpOption
@@ -110,17 +143,7 @@ func save(ctx context.Context, c *session, q *request) (any, error) {
 	if r.Succeeded {
 		response = response.GetResponseTxn().Responses[1]
 	}
-	current := first(response.GetResponseRange().Kvs)
-	result := saved{Current: c.recordOf(q.Key, current)}
-	// An equal value is no conflict: an earlier attempt with an unknown outcome may have written it.
-	if current == nil || !bytes.Equal(current.Value, data) {
-		mine := keyspace.Change{New: &keyspace.Entry{Value: string(data)}}
-		if current != nil {
-			mine.Old = &keyspace.Entry{Value: string(current.Value)}
-		}
-		result.Conflict, result.Lines = true, linesOf(mine)
-	}
-	return result, nil
+	return c.compareEdit(q, first(response.GetResponseRange().Kvs), data), nil
 }
 
 // savedWhenFull reads the outcome of a save that failed for lack of space. etcd applies the write that exceeds the quota,
@@ -148,13 +171,12 @@ func deleteKey(ctx context.Context, c *session, q *request) (any, error) {
 	return c.deleteUnchanged(ctx, only(q.Key), q.Seen)
 }
 
-// planDelete counts the keys that deletePrefix would delete.
+// planDelete counts and names the keys that deletePrefix would delete.
 func planDelete(ctx context.Context, c *session, q *request) (any, error) {
-	const sampleMax = 8
 	if err := c.mayChange(under(q.Key)); err != nil {
 		return nil, err
 	}
-	r, err := c.getSpan(ctx, under(q.Key), clientv3.WithKeysOnly(), clientv3.WithLimit(sampleMax))
+	r, err := c.getSpan(ctx, under(q.Key), clientv3.WithKeysOnly(), clientv3.WithLimit(namesMax))
 	if err != nil {
 		return nil, err
 	}

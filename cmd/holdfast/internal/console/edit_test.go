@@ -31,10 +31,16 @@ func TestSave(t *testing.T) {
 	theirs := put(t, client, "c", "theirs")
 	mine := value{"mine", formText}
 	for _, seen := range []int64{0, seen} {
+		if r := ask[saved](t, s, "plan-save", fields{"key": "c", "seen": seen, "value": mine}); !r.Conflict {
+			t.Errorf("preview, seen %d: %+v", seen, r)
+		}
 		r := ask[saved](t, s, "save", fields{"key": "c", "seen": seen, "value": mine})
-		if !r.Conflict || stored(t, client, "c") != "theirs" || !slices.Equal(r.Lines, []line{{"-", "theirs"}, {"+", "mine"}}) {
+		if !r.Conflict || stored(t, client, "c") != "theirs" || textOf(r.Lines) != "-«theirs»|+«mine»" {
 			t.Errorf("seen %d: %+v", seen, r)
 		}
+	}
+	if r := ask[saved](t, s, "plan-save", fields{"key": "c", "seen": theirs, "value": mine}); r.Conflict || stored(t, client, "c") != "theirs" || textOf(r.Lines) != "-«theirs»|+«mine»" {
+		t.Errorf("preview: %+v", r)
 	}
 	for range 2 { // the second attempt repeats one whose response was lost
 		if r := ask[saved](t, s, "save", fields{"key": "c", "seen": theirs, "value": mine}); r.Conflict || r.Current.Modified != theirs+1 {
@@ -78,17 +84,17 @@ func TestHistoryPages(t *testing.T) {
 	first := put(t, client, "k", "0")
 	for i := 1; i < 2*eventsMax+1; i++ {
 		put(t, client, "k", fmt.Sprint(i))
-		want = append(want, fmt.Sprintf("change [{- %d} {+ %d}]", i-1, i))
+		want = append(want, fmt.Sprintf("change -«%d»|+«%d»", i-1, i))
 	}
 	ok(t)(client.Delete(t.Context(), "k"))
-	want[0], want = "oldest [{+ 1}]", append(want, "delete [{- 40}]")
+	want[0], want = "oldest +1", append(want, "delete -40")
 	ok(t)(client.Compact(t.Context(), first+1))
 	var got []string
 	var page keyHistory
 	for more := true; more; more = page.Older != 0 {
 		page = ask[keyHistory](t, s, "history", fields{"key": "k", "revision": page.Older})
 		for _, e := range page.Events {
-			got = append(got, fmt.Sprint(e.Kind, " ", e.Lines))
+			got = append(got, fmt.Sprint(e.Kind, " ", textOf(e.Lines)))
 		}
 	}
 	if slices.Reverse(got); !slices.Equal(got, want) || page.Compacted != first+1 {
@@ -108,8 +114,9 @@ func TestRollback(t *testing.T) {
 		put(t, client, append(pairs, "a/kept", "new")...)
 	}
 	plan := ask[preview](t, s, "plan-rollback", q)
-	if q["seen"] = plan.Revision; plan.Count != 201 || len(plan.Changes) != changesMax || !plan.More {
-		t.Errorf("the plan has %d changes and shows %d", plan.Count, len(plan.Changes))
+	q["seen"] = plan.Revision
+	if deleted := plan.Groups[0]; plan.Count != 201 || deleted.Kind != "delete" || deleted.Count != 200 || len(deleted.Changes)+len(deleted.Names) != 200 {
+		t.Errorf("the plan has %d changes, and starts with %+v", plan.Count, deleted)
 	}
 	wantFailure(t, s, "rollback", q, kindSteps, "Nothing was rolled back")
 	put(t, client, "a/000", "unseen")

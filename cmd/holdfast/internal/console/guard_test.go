@@ -63,24 +63,29 @@ func TestGuard(t *testing.T) {
 func TestFilesAreSelfContained(t *testing.T) {
 	s := newServer(&cluster{}, testToken, false)
 	forbidden := regexp.MustCompile(`(?i)[a-z]:\/\/\w|["'(]//\w|innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\(`)
-	files, err := fs.ReadDir(web, "web")
-	must(t, err)
+	var files []string
+	must(t, fs.WalkDir(web, "web", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			files = append(files, strings.TrimPrefix(name, "web/"))
+		}
+		return err
+	}))
 	for _, file := range files {
-		w := respond(s, httptest.NewRequest(http.MethodGet, "http://"+testHost+"/"+testToken+"/"+file.Name(), nil))
+		w := respond(s, httptest.NewRequest(http.MethodGet, "http://"+testHost+"/"+testToken+"/"+file, nil))
 		if w.Code != http.StatusOK || w.Header().Get("Content-Type") == "" || w.Header().Get("X-Content-Type-Options") != "nosniff" {
-			t.Errorf("%s: status %d, headers %v", file.Name(), w.Code, w.Header())
+			t.Errorf("%s: status %d, headers %v", file, w.Code, w.Header())
 		}
 		if found := forbidden.FindString(strings.Replace(w.Body.String(), `xmlns="http://www.w3.org/2000/svg"`, "", 1)); found != "" {
-			t.Errorf("%s contains %s", file.Name(), found)
+			t.Errorf("%s contains %s", file, found)
 		}
 		policy := w.Header().Get("Content-Security-Policy")
 		for _, directive := range []string{"default-src 'none'", "frame-ancestors 'none'", "base-uri 'none'", "require-trusted-types-for 'script'"} {
 			if !strings.Contains(policy, directive) {
-				t.Errorf("%s: the policy %q lacks %s", file.Name(), policy, directive)
+				t.Errorf("%s: the policy %q lacks %s", file, policy, directive)
 			}
 		}
 		if strings.ContainsAny(policy, "*:") || strings.Contains(policy, "unsafe") {
-			t.Errorf("%s: the policy %q permits more than the console's files", file.Name(), policy)
+			t.Errorf("%s: the policy %q permits more than the console's files", file, policy)
 		}
 	}
 }

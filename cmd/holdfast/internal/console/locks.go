@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,10 +13,11 @@ import (
 //
 // In etcd's recipes and in its Lock and Election services, each contender creates NAME/LEASE with its lease, the ID in
 // hexadecimal. The oldest key under NAME/ holds the lock, and the others wait in order of creation. A candidate in an
-// election stores a value, and a contender for a lock stores none.
+// election stores a value, and a contender for a lock stores none. Services that register under their lease IDs create
+// the same keys as candidates, so the page presents the kind "election" as either.
 //
 // The libraries for Python and Node create one key with a lease, and contenders retry without a queue. Only its name
-// distinguishes such a key from a service's registration.
+// distinguishes such a key from a service's registration, so only the folder that the Python libraries use counts.
 type lock struct {
 	Name  key         `json:"name"`
 	Kind  string      `json:"kind"`  // "lock", "election" or "key"
@@ -31,13 +31,11 @@ const (
 	sortedMax = 10_000 // keys that the server is asked to sort
 )
 
-var lockName = regexp.MustCompile(`(?i)(^|[/._-])(locks?|mutex(es)?)(/|$)`)
-
 // lockOf returns the name of the lock or election that a key belongs to, or "". The name of a queue ends in a slash.
 func lockOf(k key, lease int64) key {
 	if name, queued := strings.CutSuffix(string(k), "/"+leaseText(lease)); queued {
 		return key(name + "/")
-	} else if lockName.MatchString(string(k)) && !strings.HasSuffix(string(k), "/") {
+	} else if strings.HasPrefix(strings.TrimPrefix(string(k), "/"), "locks/") && !strings.HasSuffix(string(k), "/") {
 		return k
 	}
 	return ""
@@ -82,7 +80,7 @@ func (l *lock) readQueue(ctx context.Context, c *session) error {
 	l.Count = r.Count
 	for _, kv := range r.Kvs {
 		l.Queue = append(l.Queue, leasedKeyOf(kv))
-		if len(kv.Value) > 0 {
+		if len(kv.Value) > 0 && lockOf(key(kv.Key), kv.Lease) == l.Name {
 			l.Kind = "election"
 		}
 	}

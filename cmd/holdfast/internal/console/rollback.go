@@ -8,10 +8,10 @@ import (
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/keyspace"
 )
 
-// The limits of a rollback, whose plan is held in memory.
+// The limits of a rollback, whose plan is held in memory, and whose preview must name every key.
 const (
-	rollbackKeysMax  = 10_000
-	rollbackBytesMax = 64 << 20
+	rollbackKeysMax  = namesMax
+	rollbackBytesMax = nameBytesMax
 )
 
 // plan plans a rollback of the request's scope to q.Revision, from the state at a revision (0: the current one).
@@ -43,7 +43,6 @@ func (c *session) plan(ctx context.Context, q *request, at int64) (*keyspace.Pla
 // preview is a rollback that the user has yet to confirm.
 type preview struct {
 	comparison
-	Count  int `json:"count"`  // of all changes
 	Leased int `json:"leased"` // keys that are left alone
 }
 
@@ -52,9 +51,9 @@ func planRollback(ctx context.Context, c *session, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	result := preview{comparison{[]change{}, len(p.Changes) > changesMax, p.Revision}, len(p.Changes), len(p.Leased)}
-	for _, c := range p.Changes[:min(len(p.Changes), changesMax)] {
-		result.Changes = append(result.Changes, changeOf(c))
+	result := preview{newComparison(p.Revision), len(p.Leased)}
+	for _, c := range p.Changes {
+		result.add(c)
 	}
 	return result, nil
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/look"
 )
 
-//go:embed web
+//go:embed web/*.* web/lezer/lezer.js web/lezer/LICENSE.txt
 var web embed.FS
 
 // server responds to the page.
@@ -35,6 +35,7 @@ var reads = map[string]call{
 	"get":           getKey,
 	"history":       history,
 	"diff":          diff,
+	"plan-save":     planSave,
 	"plan-delete":   planDelete,
 	"plan-rollback": planRollback,
 	"services":      services,
@@ -123,6 +124,7 @@ func (s *server) handle(name string, do func(context.Context, *request) (any, er
 // contentTypes replaces the system's table, which on Windows may map scripts to plain text.
 var contentTypes = map[string]string{
 	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
+	".txt": "text/plain; charset=utf-8",
 }
 
 func serveFile(w http.ResponseWriter, r *http.Request) {

@@ -28,7 +28,9 @@ func TestServices(t *testing.T) {
 	must(t, concurrency.NewElection(holder, "primary").Campaign(ctx, "a"))
 	ok(t)(client.Put(ctx, fmt.Sprintf("jobs/nightly/%x", leases[0]), "", clientv3.WithLease(leases[0])))
 	ok(t)(client.Put(ctx, "locks/python", "p", clientv3.WithLease(leases[1])))
-	ok(t)(client.Put(ctx, "blocks/web", "10.0.0.1", clientv3.WithLease(leases[1])))
+	for _, service := range []string{"blocks/web", "services/door-lock/1", "services/lock/1", "services/locks/1", "smart.lock", "mutex/1"} {
+		ok(t)(client.Put(ctx, service, "10.0.0.1", clientv3.WithLease(leases[1])))
+	}
 	describe := func(prefix string) (texts []string) {
 		for _, l := range ask[serviceView](t, s, "services", fields{"key": prefix}).Locks {
 			text := l.Kind + " " + string(l.Name)
@@ -52,6 +54,12 @@ func TestServices(t *testing.T) {
 	named := ask[serviceView](t, s, "services", fields{"key": "absent", "locks": []string{"free/", "primary/"}})
 	if len(named.Locks) != 2 || named.Locks[0].Count != 0 || named.Locks[1].Count != 1 || len(named.Leases) != 1 {
 		t.Errorf("named locks: %+v", named)
+	}
+
+	// A foreign key with a value doesn't make a lock an election.
+	put(t, client, "jobs/nightly/schedule", "03:00")
+	if got := describe("jobs/"); len(got) != 1 || !strings.HasPrefix(got[0], "lock ") {
+		t.Errorf("got %q, want a lock", got)
 	}
 
 	// The keys of one lease exceed the limit of a response.

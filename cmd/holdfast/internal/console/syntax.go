@@ -7,8 +7,9 @@ import (
 	"io"
 	"path"
 	"regexp"
+	"slices"
+	"sort"
 	"strconv"
-	"strings"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -28,30 +29,51 @@ func checkSyntax(syntax string, data []byte) *syntaxError {
 			return &syntaxError{1 + bytes.Count(data[:max(bad.Offset-1, 0)], []byte("\n")), bad.Error()}
 		}
 	case "yaml":
-		for documents := yaml.NewDecoder(bytes.NewReader(data)); ; {
-			var document yaml.Node
-			if err := documents.Decode(&document); err == io.EOF {
-				break
-			} else if err != nil {
-				return yamlError(err)
-			}
-			if bad := duplicateKey(&document); bad != nil {
-				return bad
-			}
+		bad, err := parseYAML(data)
+		if err != nil {
+			return &syntaxError{yamlErrorLine(data), yamlPlace.ReplaceAllString(err.Error(), "")}
 		}
+		return bad
 	}
 	return nil
 }
 
-var yamlLine = regexp.MustCompile(`^line (\d+): `)
-
-func yamlError(err error) *syntaxError {
-	bad := &syntaxError{Text: strings.TrimPrefix(err.Error(), "yaml: ")}
-	if m := yamlLine.FindStringSubmatch(bad.Text); m != nil {
-		bad.Line, _ = strconv.Atoi(m[1]) // 0 is unknown
-		bad.Text = bad.Text[len(m[0]):]
+// parseYAML returns the first duplicate key, or the parser's error.
+func parseYAML(data []byte) (*syntaxError, error) {
+	for documents := yaml.NewDecoder(bytes.NewReader(data)); ; {
+		var document yaml.Node
+		if err := documents.Decode(&document); err == io.EOF {
+			return nil, nil
+		} else if err != nil {
+			return nil, err
+		}
+		if bad := duplicateKey(&document); bad != nil {
+			return bad, nil
+		}
 	}
-	return bad
+}
+
+var yamlPlace = regexp.MustCompile(`^yaml: (line \d+: )?`)
+
+// yamlErrorLine returns the line of a syntax error. The parser names the start of the enclosing block, often one line
+// early, or no line. So this function searches for the fewest lines that give the same error.
+func yamlErrorLine(data []byte) int {
+	// For a block that starts in line 1, the message would depend on where the text ends.
+	data = append([]byte("\n"), bytes.TrimPrefix(data, []byte("\ufeff"))...)
+	ends, end := []int{}, 0
+	for text := range bytes.Lines(data) {
+		end += len(text)
+		ends = append(ends, end)
+	}
+	_, failure := parseYAML(data)
+	if failure == nil {
+		return 0
+	}
+	padding := bytes.Repeat([]byte("\n"), len(ends)) // so that an error about the early end names no real line
+	return sort.Search(len(ends)-1, func(line int) bool {
+		_, err := parseYAML(slices.Concat(data[:ends[line]], padding))
+		return err != nil && err.Error() == failure.Error()
+	})
 }
 
 // duplicateKey finds a key that a mapping has twice. Decoding into maps would find it too, but in quadratic time.
@@ -72,6 +94,8 @@ func duplicateKey(n *yaml.Node) *syntaxError {
 	return nil
 }
 
+var jsonObject = regexp.MustCompile(`^\{\s*"`)
+
 // guessSyntax returns "json", "yaml" or "". Nearly any line of text is valid YAML, so only a mapping of several lines
 // counts.
 func guessSyntax(k key, data []byte) string {
@@ -87,6 +111,9 @@ func guessSyntax(k key, data []byte) string {
 	}
 	var document yaml.Node
 	if bytes.ContainsRune(data, '\n') && yaml.Unmarshal(data, &document) == nil && len(document.Content) == 1 && document.Content[0].Kind == yaml.MappingNode {
+		if jsonObject.Match(data) { // YAML accepts mistakes such as a trailing comma
+			return "json"
+		}
 		return "yaml"
 	}
 	return ""

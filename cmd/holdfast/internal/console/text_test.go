@@ -44,13 +44,37 @@ func TestBadEscapes(t *testing.T) {
 	}
 }
 
+func TestYAMLErrorLines(t *testing.T) {
+	for _, text := range []string{ // the line with the error has the comment
+		"a: b: c #!\n",
+		"a: 1\nb: 2\n- c #!\nd: 3\n",
+		"a:\n  b: 1\n  c: 2\n d: 3 #!\ne: 4\n",
+		"x: 0\na:\n  - 1\n  - 2\n  b: 3 #!\ne: 4\n",
+		"a: 1\nb: [1, 2 #!\nc: 3\n",
+		"a: [1,\n  2]\nb: {c: 1,\n  d: 2,\n  e: ]} #!\nf: 1\n",
+		"a: \"open #!\nb: 2\nc: 3\n",
+		"a: [1,\n  2]\nb: [3, #!\n",
+		"a: 1\nb #!\nc: 3\n",
+		"a:\n  b: [1]\n\tc: 2 #!\nd: 3\n",
+		"a: 1\nb: *unknown #!\nc: 3\n",
+		"a: 1\nb: \x01 #!\nc: 3\n",
+		"a: 1\n---\nb: 1\nc: 2\n- d #!",
+		"\ufeff# note\r\na: 1\r\n- b #!\r\nc: 2\r\n",
+	} {
+		want := 1 + strings.Count(text[:strings.Index(text, "#!")], "\n")
+		if bad := checkSyntax("yaml", []byte(text)); bad == nil || bad.Line != want || strings.Contains(bad.Text, "line ") {
+			t.Errorf("%q: got %+v, want line %d", text, bad, want)
+		}
+	}
+}
+
 func TestSyntax(t *testing.T) {
 	for _, c := range []struct {
 		key, text, guess, syntax string
 		line                     int // of the error, or 0
 	}{
 		{"k", `{"a": 1}`, "json", "json", 0},
-		{"k", "{\n\"a\": 1,\n}", "yaml", "json", 3},
+		{"k", "{\n\"a\": 1,\n}", "json", "json", 3},
 		{"k.json", "", "json", "json", 1},
 		{"k", "host: db", "", "yaml", 0},
 		{"k", "a: 1\r\nb: 2\r\n", "yaml", "yaml", 0},

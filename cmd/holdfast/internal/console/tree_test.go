@@ -165,7 +165,7 @@ func TestRestrictedUser(t *testing.T) {
 	if !ask[record](t, s, "get", fields{"key": "a/b"}).Writable || ask[record](t, s, "get", fields{"key": "big/010"}).Writable {
 		t.Error("a key's write permission is shown wrongly")
 	}
-	if changed := ask[comparison](t, s, "diff", fields{"key": "wide/", "prefix": true, "since": before}); len(changed.Changes) != 1 {
+	if changed := ask[comparison](t, s, "diff", fields{"key": "wide/", "prefix": true, "since": before}); changed.Count != 1 {
 		t.Errorf("diff: %+v", changed)
 	}
 	view := ask[serviceView](t, s, "services", fields{"key": ""})

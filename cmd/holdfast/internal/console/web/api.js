@@ -7,10 +7,12 @@
  * @typedef {{text: string, form: string}} Value
  * @typedef {{value: Value, bytes: number, syntax: string, created: number, modified: number, version: number,
  *   lease: string, writable: boolean}} KeyRecord
- * @typedef {{op: string, text: string}} Line
+ * @typedef {{op: string, parts: string[]}} Line
  * @typedef {{key: string, kind: string, lines: Line[]}} Change
  * @typedef {Change & {revision: number, readable: number}} KeyEvent
- * @typedef {{changes: Change[], more: boolean, revision: number}} Comparison
+ * @typedef {{kind: string, count: number, changes: Change[], names: string[]}} Group
+ * @typedef {{groups: Group[], count: number, revision: number}} Comparison
+ * @typedef {{conflict: boolean, current: KeyRecord, lines?: Line[]}} Saved
  * @typedef {{count: number, revision: number, sample?: string[]}} Outcome
  * @typedef {{key: string, value: string, created: number, lease: string}} LeasedKey
  * @typedef {{id: string, remaining: number, granted: number, keys: LeasedKey[], more: boolean}} Lease
@@ -32,10 +34,11 @@
  *   search: Listing,
  *   get: KeyRecord,
  *   check: {error: {line: number, text: string} | null},
- *   save: {conflict: boolean, current: KeyRecord, lines?: Line[]},
+ *   "plan-save": Saved,
+ *   save: Saved,
  *   history: {events: KeyEvent[], older: number, compacted: number},
  *   diff: Comparison,
- *   "plan-rollback": Comparison & {count: number, leased: number},
+ *   "plan-rollback": Comparison & {leased: number},
  *   rollback: Outcome,
  *   delete: Outcome,
  *   "plan-delete": Outcome,

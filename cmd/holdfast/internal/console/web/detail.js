@@ -2,7 +2,7 @@
 
 import {call} from "./api.js";
 import {askForKey, confirmDeleteFolder, confirmRollback} from "./dialogs.js";
-import {changesView, diffView, kindBadge} from "./diff.js";
+import {changesView, countsView, diffView, kindBadge} from "./diff.js";
 import {banner, byId, bytes, h, plural, table, update} from "./dom.js";
 import {Editor} from "./editor.js";
 import {live, storeStamp, Task} from "./live.js";
@@ -122,7 +122,7 @@ function eventView(event, current, changeable) {
       h("span", {class: "bar push"},
         current ? h("span", {class: "hint"}, "current") : h("a", {href: link({revision: event.readable, history: false})}, "View"),
         !current && changeable && h("button", {"aria-label": `Roll back to revision ${event.revision}`, onclick: () => confirmRollback(event.key, false, event.readable, event.revision)}, "Roll back…"))),
-    diffView(lines.length || event.kind !== "change" ? lines : [{op: "\\", text: "the same value was written again"}]));
+    diffView(lines.length || event.kind !== "change" ? lines : [{op: "\\", parts: ["the same value was written again"]}]));
 }
 
 /**
@@ -139,8 +139,8 @@ function showFolder(key, revision) {
   const compare = new Task(async signal => {
     const result = await call("diff", {key, prefix: true, since: from}, signal), to = from;
     update(changes, h("div", {class: "bar"},
-      h("h3", {}, `${result.more ? "More than " : ""}${plural(result.changes.length, "key")} changed between revisions ${from} and ${result.revision}`),
-      result.changes.length > 0 && !live.readOnly && h("button", {id: "roll-back", class: "push", onclick: () => confirmRollback(key, true, to)}, `Roll back to revision ${from}…`)),
+      h("h3", {}, ...result.count ? countsView(result, false) : ["No key changed"], ` between revisions ${from} and ${result.revision}`),
+      result.count > 0 && !live.readOnly && h("button", {id: "roll-back", class: "push", onclick: () => confirmRollback(key, true, to)}, `Roll back to revision ${from}…`)),
     ...changesView(result, false));
   }, failure => update(changes, banner("bad", failure.message)), () => "");
   let loaded = false;
@@ -191,7 +191,7 @@ function rightsView() {
 }
 
 function shortcuts() {
-  const list = {"search": ["/"], "move in the tree": ["↑", "↓", "←", "→"], "open": ["Enter"], "save": ["Ctrl", "S"]};
+  const list = {"search": ["/"], "move in the tree": ["↑", "↓", "←", "→"], "open": ["Enter"], "review and save": ["Ctrl", "S"]};
   return h("p", {class: "shortcuts hint"}, ...Object.entries(list).map(([meaning, keys]) =>
     h("span", {}, ...keys.flatMap(name => [h("kbd", {}, name), " "]), meaning)));
 }

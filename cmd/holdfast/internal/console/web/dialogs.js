@@ -1,7 +1,7 @@
 // The dialogs that confirm a change. Each shows its plan first, and applies only the plan that it shows.
 
 import {call, failureOf} from "./api.js";
-import {changesView} from "./diff.js";
+import {changesView, countsView, diffView, namesView} from "./diff.js";
 import {banner, byId, h, plural, toast, update} from "./dom.js";
 import {reloadAll} from "./live.js";
 import {go} from "./route.js";
@@ -104,8 +104,8 @@ export function confirmDeleteFolder(key) {
     return {
       body: [
         h("p", {}, h("b", {}, plural(count, "key")), ` ${count === 1 ? "has" : "have"} this prefix at revision ${revision}.`),
-        h("ul", {}, ...sample.map(name => h("li", {class: "key"}, name)), count > sample.length && h("li", {class: "hint"}, `and ${(count - sample.length).toLocaleString("en")} more`)),
         h("p", {class: "hint"}, "Keys with leases, such as locks and service registrations, are deleted too."),
+        ...namesView(sample, count),
       ],
       action: count ? `Delete ${plural(count, "key")}` : undefined,
       apply: async () => `Deleted ${plural((await call("delete-prefix", {key, seen: revision})).count, "key")}.`,
@@ -126,13 +126,14 @@ export function confirmRollback(key, prefix, revision, written = revision) {
     const request = {key, prefix, revision, leased: leased.checked};
     const plan = await call("plan-rollback", request, signal);
     option.hidden &&= !plan.leased;
+    const deleted = plan.groups.find(group => group.kind === "delete")?.count;
     return {
       body: [
-        h("p", {}, plan.count ? `The rollback changes ${plural(plan.count, "key")}. It is a new write, so it can be rolled back too.` : "There is nothing to roll back."),
-        ...changesView(plan, true),
+        plan.count ? h("p", {}, "The rollback ", ...countsView(plan, true), `. A rollback to revision ${plan.revision} undoes it.`) : h("p", {}, "There is nothing to roll back."),
         plan.leased > 0 && banner("warn", `${plural(plan.leased, "key")} with a lease ${plan.leased === 1 ? "differs, and is" : "differ, and are"} left alone.`),
+        ...changesView(plan, true),
       ],
-      action: plan.count ? `Roll back ${plural(plan.count, "key")}` : undefined,
+      action: plan.count ? `Roll back ${plural(plan.count, "key")}${deleted ? `, deleting ${deleted.toLocaleString("en")}` : ""}` : undefined,
       apply: async steps => {
         const outcome = await call("rollback", {...request, seen: plan.revision, steps});
         go({revision: 0});
@@ -140,6 +141,24 @@ export function confirmRollback(key, prefix, revision, written = revision) {
       },
     };
   }, option);
+}
+
+/**
+ * Shows the diff of an edit, and calls `save` if the user confirms it.
+ * @param {string} key
+ * @param {string} action "Save" or "Create"
+ * @param {import("./api.js").Line[]} lines
+ * @param {() => void} save
+ */
+export function confirmSave(key, action, lines, save) {
+  if (dialog.open) return; // the user opened another dialog while the diff was loading
+  dialog.replaceChildren(h("div", {id: "review", class: "stack"}, h("h2", {id: "dialog-title"}, `${action} ${key}`),
+    h("div", {class: "change"}, diffView(lines)),
+    h("div", {class: "bar actions"}, h("button", {id: "cancel", onclick: () => dialog.close()}, "Keep editing"),
+      h("button", {id: "confirm", class: "primary", autofocus: true, onclick: () => (dialog.close(), save())}, action))));
+  // An Enter that is still held from the editor's button must not confirm.
+  byId("confirm").onkeydown = event => !event.repeat;
+  dialog.showModal();
 }
 
 /**

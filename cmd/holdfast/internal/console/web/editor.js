@@ -1,7 +1,8 @@
 // The editor of a key's value.
 
 import {call, failureOf} from "./api.js";
-import {confirmDeleteKey, confirmRollback} from "./dialogs.js";
+import {CodeField} from "./code.js";
+import {confirmDeleteKey, confirmRollback, confirmSave} from "./dialogs.js";
 import {diffView} from "./diff.js";
 import {banner, h, toast, update} from "./dom.js";
 import {live, reloadAll} from "./live.js";
@@ -31,13 +32,14 @@ export class Editor {
   #checking = new AbortController();
 
   #text = h("textarea", {id: "value", "aria-label": "Value", "aria-describedby": "verdict", spellcheck: "false", autocapitalize: "off", autocomplete: "off"});
+  #field = new CodeField(this.#text);
   #syntax = h("select", {id: "syntax", "aria-label": "Syntax check"},
     h("option", {value: ""}, "No check"), h("option", {value: "json"}, "JSON"), h("option", {value: "yaml"}, "YAML"));
   #verdict = h("span", {id: "verdict", role: "status"});
   #notes = h("div", {id: "notes", class: "stack"});
   #problem = h("div", {id: "problem", role: "alert"});
   #buttons = h("span", {class: "bar push"});
-  element = h("div", {id: "editor", class: "stack", hidden: true}, this.#notes, this.#problem, this.#text,
+  element = h("div", {id: "editor", class: "stack", hidden: true}, this.#notes, this.#problem, this.#field.element,
     h("div", {class: "bar"}, this.#syntax, this.#verdict, this.#buttons));
 
   /**
@@ -50,12 +52,13 @@ export class Editor {
     this.#text.oninput = () => this.#edited();
     this.#syntax.onchange = () => {
       this.#syntaxChosen = true;
+      this.#field.draw(this.#syntax.value);
       this.#check();
     };
     this.element.onkeydown = event => {
       if (event.key !== "s" || !event.ctrlKey && !event.metaKey) return;
       event.preventDefault();
-      if (this.#base && this.#canSave()) this.#save(this.#base.modified);
+      if (this.#base && this.#canSave()) this.#review(this.#base.modified);
     };
   }
 
@@ -84,6 +87,7 @@ export class Editor {
     if (!this.#syntaxChosen && (base.syntax || !this.#base)) this.#syntax.value = base.syntax;
     this.#base = base;
     if (this.#text.value !== text) this.#text.value = text;
+    this.#field.draw(this.#syntax.value);
     update(this.#problem);
     this.#check();
   }
@@ -93,6 +97,7 @@ export class Editor {
     if (text === base.value.text && base.modified === this.#current?.modified) drafts.delete(this.key);
     else drafts.set(this.key, {base, text});
     if (!this.#syntaxChosen && !base.modified && !base.syntax) this.#syntax.value = /^\s*\{\s*"/.test(text) ? "json" : "";
+    this.#field.draw(this.#syntax.value);
     if (this.#problem.querySelector("#conflict")) update(this.#problem); // its diff is outdated
     clearTimeout(this.#checkTimer);
     this.#checkTimer = setTimeout(() => this.#check(), 250);
@@ -123,7 +128,7 @@ export class Editor {
     const editable = this.#editable(), outdated = !this.#saving && current.modified !== base.modified;
     this.element.hidden = false;
     this.#text.readOnly = !editable || this.#saving;
-    this.#text.hidden = this.#syntax.hidden = this.#verdict.hidden = !editable && !base.modified;
+    this.#field.element.hidden = this.#syntax.hidden = this.#verdict.hidden = !editable && !base.modified;
     update(this.#notes,
       outdated && !this.#problem.querySelector("#conflict") && banner("warn", current.modified
         ? `The key changed at revision ${current.modified}, while you were editing. Save shows the difference before it writes anything.`
@@ -134,7 +139,7 @@ export class Editor {
       editable && current.modified > 0 && h("button", {id: "delete", class: "danger", onclick: () => confirmDeleteKey(this.key, () => this.#discard())}, "Delete…"),
       editable && this.#draft && h("button", {id: "discard", onclick: () => this.#discard()}, "Discard"),
       editable && h("button", {id: "save", class: "primary", "aria-keyshortcuts": "Control+S Meta+S", "aria-disabled": String(!this.#canSave()),
-        onclick: () => this.#canSave() && this.#save(base.modified)}, this.#saving ? "Saving…" : base.modified ? "Save" : "Create"),
+        onclick: () => this.#canSave() && this.#review(base.modified)}, this.#saving ? "Saving…" : base.modified ? "Save…" : "Create…"),
       this.revision > 0 && !live.readOnly && current.writable &&
         h("button", {id: "roll-back", onclick: () => confirmRollback(this.key, false, this.revision)}, `Roll back to revision ${this.revision}…`));
     this.element.dispatchEvent(new Event("draft", {bubbles: true}));
@@ -153,36 +158,55 @@ export class Editor {
     }
     const line = problem?.line;
     this.#text.setAttribute("aria-invalid", String(Boolean(problem)));
+    this.#field.markError(line);
     this.#verdict.className = problem ? "bad" : "good";
-    if (problem) update(this.#verdict, line ? h("button", {onclick: () => this.#goTo(line)}, `Line ${line}`) : "", " " + problem.text);
+    if (problem) update(this.#verdict, line ? h("button", {onclick: () => this.#field.select(line)}, `Line ${line}`) : "", " " + problem.text);
     else update(this.#verdict, syntax && `Valid ${syntax.toUpperCase()}`);
   }
 
-  /** @param {number} line */
-  #goTo(line) {
-    const lines = this.#text.value.split("\n"), start = lines.slice(0, line - 1).reduce((sum, text) => sum + text.length + 1, 0);
-    this.#text.setSelectionRange(start, start);
-    this.#text.focus(); // scrolls to the caret
-    this.#text.setSelectionRange(start, start + (lines[line - 1]?.length ?? 0));
+  /**
+   * Shows the diff of the edit, and saves the edit if the user confirms.
+   * @param {number} seen the revision of the value to replace
+   */
+  async #review(seen) {
+    const edit = this.#edit(seen);
+    await this.#send("plan-save", edit, ({lines = [{op: "\\", parts: ["the key already has this value"]}]}) => {
+      if (!this.element.isConnected) toast(`${this.key} was not saved. The edit is kept.`);
+      else confirmSave(this.key, seen ? "Save" : "Create", lines, () => this.#save(edit));
+    });
   }
 
-  /** @param {number} seen the revision of the value to replace */
-  async #save(seen) {
+  /** @param {number} seen */
+  #edit(seen) {
+    return {key: this.key, seen, value: this.#value(), syntax: this.#syntax.value};
+  }
+
+  /** @param {{value: {text: string}}} edit */
+  #save(edit) {
+    return this.#send("save", edit, ({current}) => {
+      // The user may have left the key, and edited it again in another editor.
+      if (this.#draft?.text === edit.value.text) drafts.delete(this.key);
+      this.#load(current, current.value.text);
+      toast(`Saved at revision ${current.modified}.`);
+    });
+  }
+
+  /**
+   * Sends an edit, and shows a conflict or a failure. The text is read-only until the response arrives.
+   * @param {"plan-save" | "save"} operation
+   * @param {object} edit
+   * @param {(result: import("./api.js").Saved) => void} succeeded
+   */
+  async #send(operation, edit, succeeded) {
     this.#saving = true;
     this.#text.focus();
     update(this.#problem);
     this.#render();
     try {
-      const {conflict, current, lines = []} = await call("save", {key: this.key, seen, value: this.#value(), syntax: this.#syntax.value});
-      this.#current = current;
-      if (conflict) {
-        update(this.#problem, this.#conflictView(current, lines));
-      } else {
-        // The user may have left the key, and edited it again in another editor.
-        if (this.#draft?.text === this.#text.value) drafts.delete(this.key);
-        this.#load(current, current.value.text);
-        toast(`Saved at revision ${current.modified}.`);
-      }
+      const result = await call(operation, edit);
+      this.#current = result.current;
+      if (result.conflict) update(this.#problem, this.#conflictView(result.current, result.lines ?? []));
+      else succeeded(result);
     } catch (error) {
       const {message} = failureOf(error);
       update(this.#problem, banner("bad", message));
@@ -205,6 +229,6 @@ export class Editor {
       diffView(lines),
       h("div", {class: "bar"},
         h("button", {id: "take-theirs", onclick: () => this.#discard()}, "Discard my edit"),
-        h("button", {id: "overwrite", class: "danger", onclick: () => this.#save(current.modified)}, current.modified ? "Overwrite with my value" : "Create the key again")));
+        h("button", {id: "overwrite", class: "danger", onclick: () => this.#save(this.#edit(current.modified))}, current.modified ? "Overwrite with my value" : "Create the key again")));
   }
 }

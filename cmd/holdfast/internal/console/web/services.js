@@ -13,14 +13,18 @@ import {foldersOf, link} from "./route.js";
 const list = byId("service-list"), prefix = inputById("service-prefix");
 let loaded = false;
 
-/** @type {Map<string, number>} when each lock last had a holder; a lock that is often free stays in its place */
+/** @type {Map<string, {when: number, kind: string}>} when each lock last had a holder; a lock that is often free stays in its place */
 const held = new Map();
 const rememberFor = 10000; // milliseconds
 
 const task = new Task(async signal => {
-  held.forEach((when, name) => Date.now() - when > rememberFor && held.delete(name));
+  held.forEach(({when}, name) => Date.now() - when > rememberFor && held.delete(name));
   const {leases, locks, notes} = await call("services", {key: prefix.value, locks: [...held.keys()]}, signal);
-  for (const lock of locks) if (lock.count || !held.has(lock.name)) held.set(lock.name, Date.now());
+  for (const lock of locks) {
+    const earlier = held.get(lock.name);
+    if (lock.count || !earlier) held.set(lock.name, {when: Date.now(), kind: lock.kind});
+    else lock.kind = earlier.kind; // only keys reveal the kind
+  }
   const leaseById = new Map(leases.map(lease => [lease.id, lease]));
   const ofLock = (/** @type {LeasedKey} */ k) => locks.some(lock => k.key === (lock.kind === "key" ? lock.name : lock.name + k.lease));
   const registered = leases.flatMap(lease => lease.keys).filter(k => !ofLock(k)).sort((a, b) => a.key < b.key ? -1 : 1);
@@ -75,16 +79,18 @@ function timeLeft(lease) {
 function lockCard(lock, leases) {
   const single = lock.kind === "key", election = lock.kind === "election";
   const contender = (/** @type {LeasedKey} */ k, /** @type {number} */ i) => h("li", {"data-id": k.key},
-    h("span", {class: i ? "place hint" : "place good"}, i ? `waiter ${i}` : h("b", {}, election ? "leader" : "holder")),
+    election ? h("span", {class: "place hint"}, i ? "" : "oldest") :
+    h("span", {class: i ? "place hint" : "place good"}, i ? `waiter ${i}` : h("b", {}, "holder")),
     h("span", {class: "who"}, keyLink(k.key, k.value || k.lease || k.key), h("span", {class: "hint"}, `since revision ${k.created}`)),
     timeLeft(leases.get(k.lease)));
   return h("article", {class: "card stack", "data-id": lock.name},
     h("div", {class: "bar"}, h("h3", {}, single ? keyLink(lock.name) : keyLink(lock.name, lock.name.slice(0, -1) || "/", true)),
-      h("span", {class: "badge accent push"}, election ? "election" : "lock")),
+      h("span", {class: "badge accent push"}, election ? "election or service" : single ? "lock, by its name" : "lock")),
     h("ol", {}, ...lock.queue.map(contender)),
-    !lock.count && !lock.note && h("p", {class: "empty"}, "No holder."),
-    lock.count > lock.queue.length && h("p", {class: "hint"}, `and ${plural(lock.count - lock.queue.length, "more waiter")}`),
-    single && h("p", {class: "hint"}, "A single key that is named like a lock. Such a lock does not record its waiters."),
+    !lock.count && !lock.note && h("p", {class: "empty"}, election ? "No keys." : "No holder."),
+    lock.count > lock.queue.length && h("p", {class: "hint"}, `and ${plural(lock.count - lock.queue.length, election ? "more key" : "more waiter")}`),
+    single && h("p", {class: "hint"}, "A single key in the folder locks/. Such a lock does not record its waiters."),
+    election && h("p", {class: "hint"}, "In an election, the oldest key is the leader. Services that register under their lease IDs have the same keys."),
     lock.note && banner("note", lock.note));
 }
 
