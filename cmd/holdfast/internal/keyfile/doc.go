@@ -1,5 +1,5 @@
-// Package keyfile writes keys as JSON or YAML, and reads them from such an export, from nested JSON or YAML, and from
-// the output of "etcdctl get -w json" and "consul kv export".
+// Package keyfile writes keys as JSON or YAML, and reads them from such an export, from nested JSON, YAML or TOML,
+// from .properties and .env files, and from the output of "etcdctl get -w json" and "consul kv export".
 //
 // An export has this form in both syntaxes:
 //
@@ -16,5 +16,6 @@
 // The prefix, a key or a value that is not text has a field with the suffix _base64 instead. The revision is last and
 // is required, because a truncated YAML file is still valid YAML, and a pruning import would delete the missing keys.
 //
-// Both syntaxes are parsed into YAML's node tree, which keeps each scalar as typed and with its position.
+// Every syntax is parsed into YAML's node tree, which keeps each scalar as typed and with its position. No variable
+// is expanded.
 package keyfile

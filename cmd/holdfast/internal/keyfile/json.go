@@ -14,13 +14,15 @@ import (
 type jsonParser struct {
 	locator
 	tokens *json.Decoder
-	nodes  int
 }
 
 func parseJSON(text string) (*yaml.Node, error) {
 	var syntax *json.SyntaxError
 	if err := json.Unmarshal([]byte(text), new(json.RawMessage)); errors.As(err, &syntax) {
 		return nil, explainJSON(text, syntax)
+	}
+	if _, err := scanOutline(text); err != nil {
+		return nil, err
 	}
 	p := &jsonParser{locator: locator{text: text}, tokens: json.NewDecoder(strings.NewReader(text))}
 	p.tokens.UseNumber()
@@ -50,9 +52,6 @@ func (p *jsonParser) value(depth int) (*yaml.Node, error) {
 	start := len(p.text) - len(strings.TrimLeft(p.text[p.tokens.InputOffset():], " \t\n,:"))
 	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Style: yaml.DoubleQuotedStyle}
 	n.Line, n.Column = p.at(start)
-	if p.nodes++; p.nodes > workMax {
-		return nil, errorAt(n, "the file has more than %d names and values: split it", workMax)
-	}
 	token, err := p.tokens.Token()
 	if err != nil {
 		return nil, errorAt(n, "invalid JSON: %v", err)
@@ -91,9 +90,9 @@ func (p *jsonParser) children(n *yaml.Node, depth int) error {
 }
 
 // jsonEscape matches a surrogate pair, a lone surrogate as its group, or any other escape.
-var jsonEscape = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)|\\.`)
+var jsonEscape = regexp.MustCompile(`\\u[dD][89abAB]..\\u[dD][c-fC-F]..|(\\u[dD][89a-fA-F]..)|\\.`)
 
-// hasLoneSurrogate reports whether a JSON string has an escape that encoding/json replaces with U+FFFD.
+// hasLoneSurrogate reports whether a JSON string or a property has an escape that its library replaces with U+FFFD.
 func hasLoneSurrogate(literal string) bool {
 	for _, m := range jsonEscape.FindAllStringSubmatchIndex(literal, -1) {
 		if m[2] >= 0 {

@@ -3,6 +3,7 @@ package keyfile
 import (
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,12 +17,16 @@ const workMax = 16 * KeysMax
 
 var tooDeep = fmt.Sprintf("the nesting is deeper than %d levels, the limit: flatten it, or remove an alias that refers to itself", depthMax)
 
+var scalarTags = []string{"!!str", "!!int", "!!float", "!!bool", "!!null", "!!timestamp", "!!binary", "!!merge", "!!value"}
+
 // resolve follows an alias, and refuses a tag whose meaning only another program knows.
 func resolve(n *yaml.Node) (*yaml.Node, error) {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
-	if n.Style&yaml.TaggedStyle != 0 && !strings.HasPrefix(n.Tag, "!!") {
+	// A tag like !!com.example.Config names a class. On a list or mapping, it can be ignored without losing any text.
+	class := n.Kind != yaml.ScalarNode && strings.HasPrefix(n.Tag, "!!")
+	if n.Style&yaml.TaggedStyle != 0 && !class && !slices.Contains(scalarTags, n.Tag) {
 		return nil, errorAt(n, "unknown YAML tag %s: quote the value to store it as text", shown(n.Tag))
 	}
 	return n, nil
@@ -74,7 +79,7 @@ func (r *reader) fields(n *yaml.Node, depth int) (list []field, err error) {
 		return nil, err
 	}
 	if n.Kind != yaml.MappingNode {
-		return nil, errorAt(n, "expected a mapping of names to values, as in name: value")
+		return nil, errorAt(n, "%s", notMapping(n))
 	}
 	if err := r.spend(n, 1+len(n.Content), depth); err != nil {
 		return nil, err
@@ -113,11 +118,28 @@ func (r *reader) fields(n *yaml.Node, depth int) (list []field, err error) {
 	return list, nil
 }
 
+// notMapping explains a node that is in the place of a mapping.
+func notMapping(n *yaml.Node) string {
+	const cause = "expected a mapping of names to values, as in name: value"
+	switch {
+	case n.Style == 0 && lacksSpace(n.Value):
+		return cause + "; " + addSpace
+	case strings.Contains(n.Value, "="):
+		return cause + "; " + otherFormats
+	}
+	return cause
+}
+
 // nested reads a document in which each scalar is a key, named by its path.
 func (r *reader) nested(root *yaml.Node) error {
 	list, err := r.fields(root, 1)
 	if err != nil {
 		return err
+	}
+	for _, f := range list {
+		if f.at.Style == 0 && r.guessed && strings.Contains(f.name, "=") {
+			r.warn(f.at, false, "the file is read as YAML, so %s is a name; %s", shown(f.name), otherFormats)
+		}
 	}
 	return r.flattenAll(nil, list, 1)
 }
@@ -151,6 +173,7 @@ func (r *reader) flatten(path []string, f field, depth int) error {
 		}
 	default:
 		value, err = scalar(n)
+		r.checkEmpty(f, n)
 	}
 	if err != nil {
 		return err
@@ -159,4 +182,11 @@ func (r *reader) flatten(path []string, f field, depth int) error {
 		return r.flattenAll(path, list, depth)
 	}
 	return r.add(f.at, keyspace.Entry{Key: strings.Join(path, r.separator), Value: value})
+}
+
+// checkEmpty warns of an empty value whose text YAML has taken for an anchor.
+func (r *reader) checkEmpty(f field, n *yaml.Node) {
+	if n.Value == "" && n.Style == 0 && n.Anchor != "" && n == f.value {
+		r.warn(n, false, "the value of %s is empty, because & starts an anchor: quote the value to store it as text", shown(f.name))
+	}
 }

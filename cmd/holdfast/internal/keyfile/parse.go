@@ -1,8 +1,10 @@
 package keyfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -12,12 +14,13 @@ import (
 
 // The limits of an import. They apply to the file, and again after aliases and nested names are expanded.
 const (
-	BytesMax = 32 << 20
-	KeysMax  = 250_000
-	depthMax = 64
+	BytesMax     = 32 << 20
+	KeysMax      = 250_000
+	depthMax     = 64
+	documentsMax = 10_000
 )
 
-// Format is the structure of a file, in either syntax.
+// Format is the structure of a file. Export, Nested, Etcdctl and Consul can be JSON or YAML.
 type Format string
 
 // The formats that Parse reads.
@@ -27,23 +30,41 @@ const (
 	Nested  Format = "nested"
 	Etcdctl Format = "etcdctl"
 	Consul  Format = "consul"
+
+	Properties Format = "properties"
+	Env        Format = "env"
+	TOML       Format = "toml"
 )
+
+// Formats lists the values of Options.Format.
+var Formats = []Format{Auto, Export, Nested, Etcdctl, Consul, Properties, Env, TOML}
 
 // Options control Parse.
 type Options struct {
 	Name      string // of the file; its extension can select the syntax
-	Format    Format // Auto, or empty, recognizes the format by its fields
+	Format    Format // Auto, or empty, recognizes the format by the name and the fields
 	Separator string // joins nested names
+	Document  int    // the document to read, from 1; with 0, the file must have only one
 }
 
 // File is the content of a parsed file.
 type File struct {
-	Format  Format
-	Prefix  string           // of an export
-	Entries []keyspace.Entry // with distinct keys, in the file's order; only Key, Value and Lease are set
-	Partial bool             // etcdctl's --limit cut the list short
-	Flagged int              // Consul entries with flags, which etcd's API can't store
+	Format   Format
+	Prefix   string           // of an export
+	Entries  []keyspace.Entry // with distinct keys, in the file's order; only Key, Value and Lease are set
+	Partial  bool             // etcdctl's --limit cut the list short
+	Flagged  int              // Consul entries with flags, which etcd's API can't store
+	Warnings []Warning        // in the order of their lines
 }
+
+// Warning is a place that is valid, but probably doesn't mean what its author intended.
+type Warning struct {
+	Line, Column int
+	Cause        string
+	LosesKeys    bool // the file probably lacks keys that its author intended, so pruning with it would delete them
+}
+
+func (w Warning) String() string { return place(w.Line, w.Column) + ": " + w.Cause }
 
 // Error is a fault at a place in the file.
 type Error struct {
@@ -77,6 +98,7 @@ func shown(s string) string {
 type reader struct {
 	File
 	separator string
+	guessed   bool                  // neither the name nor the options state the syntax
 	defined   map[string]*yaml.Node // where each key is defined
 	bytes     int                   // of the keys and values
 	work      int                   // fields and list items visited
@@ -87,12 +109,16 @@ func Parse(content []byte, o Options) (*File, error) {
 	if len(content) > BytesMax {
 		return nil, fmt.Errorf("the file exceeds the limit of %d MiB: split it by prefix", BytesMax>>20)
 	}
-	root, err := parseTree(content, o.Name)
+	r := &reader{File: File{Format: cmp.Or(o.Format, Auto)}, separator: o.Separator, defined: map[string]*yaml.Node{}}
+	documents, err := r.parseDocuments(content, o.Name)
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{File: File{Format: o.Format}, separator: o.Separator, defined: map[string]*yaml.Node{}}
-	if o.Format == Auto || o.Format == "" {
+	root, err := r.choose(documents, o.Document)
+	if err != nil {
+		return nil, err
+	}
+	if r.Format == Auto {
 		r.Format = recognize(root)
 	}
 	switch r.Format {
@@ -102,6 +128,8 @@ func Parse(content []byte, o Options) (*File, error) {
 		err = r.etcdctl(root)
 	case Consul:
 		err = r.consul(root)
+	case Properties, Env:
+		err = r.flat(root)
 	default:
 		err = r.nested(root)
 	}
@@ -111,21 +139,70 @@ func Parse(content []byte, o Options) (*File, error) {
 	if len(r.Entries) == 0 && r.Format != Export {
 		return nil, errNoKeys
 	}
+	slices.SortStableFunc(r.Warnings, func(a, b Warning) int { return a.Line - b.Line })
 	return &r.File, nil
+}
+
+// Whole returns a file that sets one key to the exact content.
+func Whole(content []byte, key string) (*File, error) {
+	switch {
+	case len(content) > BytesMax:
+		return nil, fmt.Errorf("the file exceeds the limit of %d MiB: split it", BytesMax>>20)
+	case len(content) == 0:
+		return nil, errors.New("the file is empty: check the command that wrote it")
+	}
+	return &File{Entries: []keyspace.Entry{{Key: key, Value: string(content)}}}, nil
+}
+
+func (r *reader) warn(at *yaml.Node, losesKeys bool, format string, args ...any) {
+	r.Warnings = append(r.Warnings, Warning{at.Line, at.Column, fmt.Sprintf(format, args...), losesKeys})
+}
+
+// flat reads a mapping of names to text. The last of two values for a name applies, as in Java and in a shell.
+func (r *reader) flat(root *yaml.Node) error {
+	index := map[string]int{}
+	for pair := range slices.Chunk(root.Content, 2) {
+		at, e := pair[0], keyspace.Entry{Key: pair[0].Value, Value: pair[1].Value}
+		i, repeated := index[e.Key]
+		if !repeated {
+			index[e.Key] = len(r.Entries)
+			if err := r.add(at, e); err != nil {
+				return err
+			}
+		} else if r.Entries[i] != e {
+			r.warn(at, false, "this value of %s replaces the value at line %d: remove one of them", shown(e.Key), r.defined[e.Key].Line)
+			r.Entries[i], r.defined[e.Key] = e, at
+		}
+	}
+	return nil
 }
 
 var errNoKeys = errors.New("the file has no keys: check the command that wrote it")
 
 func recognize(root *yaml.Node) Format {
-	switch header := child(root, "header"); {
+	switch {
 	case root.Kind == yaml.SequenceNode:
 		return Consul
 	case child(root, exportMark) != nil:
 		return Export
-	case header != nil && (child(header, "cluster_id") != nil || child(header, "revision") != nil && child(root, "kvs") != nil):
+	case isEtcdctl(root):
 		return Etcdctl
 	}
 	return Nested
+}
+
+// isEtcdctl reports whether root has etcd's response header. Settings can have a section named header too, so a part of
+// that header counts only beside a list of etcd's keys.
+func isEtcdctl(root *yaml.Node) bool {
+	header, kvs := child(root, "header"), child(root, "kvs")
+	if header == nil {
+		return false
+	}
+	has := func(name string) bool { return child(header, name) != nil }
+	if kvs != nil && kvs.Kind == yaml.SequenceNode && (len(kvs.Content) == 0 || child(kvs.Content[0], "key") != nil) {
+		return has("cluster_id") || has("revision")
+	}
+	return has("cluster_id") && has("member_id") && has("raft_term")
 }
 
 // child returns the value of a mapping's field, or nil.

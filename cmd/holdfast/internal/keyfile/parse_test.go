@@ -31,7 +31,20 @@ var goodFiles = []struct{ text, want string }{
 	{`{"header":{"cluster_id":14841639068965178418,"revision":4},"kvs":[{"key":"YQ==","mod_revision":2,"value":"/w=="},{"key":"Yg==","lease":7587}],"count":2}`, `a="\xff" b=""@7587`},
 	{`[{"key":"app/","flags":0,"value":""},{"key":"app/a","flags":42,"value":"MQ=="}]`, `app/="" app/a=1`},
 	{"header: {title: x}\nkeys: y\n", "header/title=x keys=y"},
+	{"header:\n  cluster_id: prod\ndb:\n  host: x\n", "header/cluster_id=prod db/host=x"},
+	{"header: {revision: 2}\nkvs: [a]\n", "header/revision=2 kvs/0=a"},
+	{"a: \"x\\/y\\\\/\"\nb: 'x\\/'\nc: x \"\\/\"\nd: |\n  \"\\/\"\n", `a=x/y\/ b=x\/ c=x "\/" d="\"\\/\"\n"`},
+	{"\t\na: 1\n\t\nb: |\n  x\n  \t\n\t\n  y\nc:\n \t\n\t# note\n  d: 2\n", `a=1 b="x\n\t\n\ny\n" c/d=2`},
+	{"!!com.example.Config\na: !!str 1\n", "a=1"},
 	{"holdfast_export: 1\nprefix: p/\nkeys:\n- {key: p/a, value: 010, lease: ff}\nrevision: 2\n", "p/a=010@255"},
+}
+
+func listed(f *File) string {
+	var list []string
+	for _, e := range f.Entries {
+		list = append(list, e.Key+"="+keyspace.Text(e.Value)+strings.TrimSuffix(fmt.Sprint("@", e.Lease), "@0"))
+	}
+	return strings.Join(list, " ")
 }
 
 func TestFormats(t *testing.T) {
@@ -42,12 +55,8 @@ func TestFormats(t *testing.T) {
 				t.Errorf("%q, %s: %v", c.text, how, err)
 				continue
 			}
-			var got []string
-			for _, e := range f.Entries {
-				got = append(got, e.Key+"="+keyspace.Text(e.Value)+strings.TrimSuffix(fmt.Sprint("@", e.Lease), "@0"))
-			}
-			if got := strings.Join(got, " "); got != c.want {
-				t.Errorf("%q, %s:\n got %s\nwant %s", c.text, how, got, c.want)
+			if got := listed(f); got != c.want || len(f.Warnings) > 0 {
+				t.Errorf("%q, %s:\n got %s %v\nwant %s", c.text, how, got, f.Warnings, c.want)
 			}
 		}
 	}
@@ -70,7 +79,16 @@ var badFiles = []struct{ text, want string }{
 	{"db:\n\u00a0\u00a0host: x\n", "line 2, column 1: a no-break space"},
 	{"```yaml\na: 1\n```\n", "line 1, column 1: the text is in a Markdown code fence"},
 	{"a: 1\nb: *missing\n", "line 2: invalid YAML: unknown anchor"},
-	{"a: 1\n---\nb: 2\n", "line 3, column 1: a second YAML document"},
+	{"a: 1\n---\nb: 2\n", "has 2 documents: 1 (line 1), 2 (line 3)"},
+	{"a: 1\n---\nspring:\n  config.activate: {on-profile: dev}\n", "2 (line 3, profile dev)"},
+	{"password: !!x9Tq\n", "line 1, column 11: unknown YAML tag !!x9Tq"},
+	{"password: !!map x\n", "unknown YAML tag"},
+	{"host:db1\nport:1\n", "line 1, column 1: expected a mapping of names to values, as in name: value; write a plain colon"},
+	{"db:\n  host：db1\n  port: 1\n", "line 2: invalid YAML: write a plain colon"},
+	{"a: 1\nhost:db1\nb: 2\n", "line 2: invalid YAML: write a plain colon"},
+	{"a: |\n  x\n\t# y\n", "line 3: invalid YAML: the line is indented with a tab"},
+	{"[server]\nport = 1\n", "pass --format env, properties or toml"},
+	{`{"header":{"cluster_id":1,"member_id":2,"revision":1,"raft_term":2}}`, "has no keys"},
 	{"a: !secret x\n", "line 1, column 4: unknown YAML tag !secret"},
 	{"a: 1\nb: caf\xe9\n", "line 2, column 7: byte 0xe9 is not UTF-8"},
 	{"a: \x1b[2J\n", "line 1, column 4: control character U+001B"},
@@ -122,11 +140,17 @@ func TestFaultsHaveAPlaceAndACause(t *testing.T) {
 // FuzzParse checks that an error is safe for a terminal, and that accepted keys survive an export.
 func FuzzParse(f *testing.F) {
 	for _, c := range append(goodFiles, badFiles...) {
-		f.Add(c.text)
+		f.Add("", c.text)
 	}
-	f.Fuzz(func(t *testing.T, text string) {
-		file, err := parse(text)
+	for _, c := range append(goodSettings, badSettings...) {
+		f.Add(c.name, c.text)
+	}
+	f.Fuzz(func(t *testing.T, name, text string) {
+		file, err := Parse([]byte(text), Options{Name: name, Separator: "/"})
 		if err == nil {
+			if warnings := fmt.Sprint(file.Warnings); !keyspace.Printable(warnings) {
+				t.Errorf("unsafe warnings %q", warnings)
+			}
 			checkRoundTrip(t, file.Prefix, file.Entries)
 		} else if !keyspace.Printable(err.Error()) {
 			t.Errorf("unsafe message %q", err)

@@ -4,11 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"path"
+	"path/filepath"
 	"regexp"
-	"sort"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -17,34 +14,83 @@ import (
 	"github.com/holdfast-db/holdfast/internal/textfile"
 )
 
-// parseTree parses JSON or YAML. Text that starts like JSON must be JSON unless the name says YAML, because YAML
-// would accept many mistakes in JSON and give them another meaning.
-func parseTree(content []byte, name string) (*yaml.Node, error) {
+// parseDocuments returns the trees of a file's documents, and sets r.Format if the syntax decides it.
+func (r *reader) parseDocuments(content []byte, name string) ([]*yaml.Node, error) {
 	text, err := textfile.Decode(content)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkCharacters(text); err != nil {
+	if named := formatOf(name); r.Format == Auto && named != Auto && !isStructured(text) {
+		r.Format = named
+	}
+	if err := checkCharacters(text, r.Format == Properties); err != nil {
 		return nil, err
 	}
 	start := strings.TrimLeft(text, " \t\n")
-	if start == "" {
+	switch {
+	case start == "":
 		return nil, errNoKeys
-	}
-	if strings.HasPrefix(start, "```") {
+	case strings.HasPrefix(start, "```"):
 		return nil, errorAtOffset(text, len(text)-len(start), "the text is in a Markdown code fence: remove the lines with ```")
+	case r.Format == Properties:
+		return r.parseProperties(text)
+	case r.Format == Env:
+		return parseEnv(text)
+	case r.Format == TOML:
+		return parseTOML(text)
 	}
+	// Text that starts like JSON must be JSON unless the name says YAML, because YAML would accept many mistakes in
+	// JSON and give them another meaning.
 	isJSON := start[0] == '{' || start[0] == '['
-	switch strings.ToLower(path.Ext(name)) {
+	switch strings.ToLower(filepath.Ext(name)) {
 	case ".json":
 		isJSON = true
 	case ".yaml", ".yml":
 		isJSON = isJSON && json.Valid([]byte(text))
+	default:
+		r.guessed = r.Format == Auto
 	}
-	if isJSON {
-		return parseJSON(text)
+	if !isJSON {
+		return r.parseYAML(text)
 	}
-	return parseYAML(text)
+	root, err := parseJSON(text)
+	if fault := (*Error)(nil); r.guessed && tomlHeader.MatchString(start) && errors.As(err, &fault) {
+		fault.Cause += "; " + otherFormats
+	}
+	return []*yaml.Node{root}, err
+}
+
+const otherFormats = "for name=value, pass --format env, properties or toml"
+
+var (
+	tomlHeader  = regexp.MustCompile(`^\[+[\w. -]+\]+\n`)
+	exportStart = regexp.MustCompile(`^(\s*#.*\n|---\n)*\s*` + exportMark + `:`)
+)
+
+// isStructured reports whether text is an export or JSON, which are read as such under any name.
+func isStructured(text string) bool {
+	return exportStart.MatchString(text) || json.Valid([]byte(text)) && strings.Contains(text, ":")
+}
+
+// formatOf returns the format that a file's name implies, or Auto.
+func formatOf(name string) Format {
+	name = strings.ToLower(filepath.Base(name))
+	switch extension := filepath.Ext(name); {
+	case extension == ".properties":
+		return Properties
+	case extension == ".toml":
+		return TOML
+	case extension == ".json" || extension == ".yaml" || extension == ".yml":
+		return Auto
+	case extension == ".env" || strings.HasPrefix(name, ".env."):
+		return Env
+	}
+	return Auto
+}
+
+// textNode returns a scalar whose text has no further meaning in YAML.
+func textNode(text string, line, column int) *yaml.Node {
+	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Style: yaml.DoubleQuotedStyle, Value: text, Line: line, Column: column}
 }
 
 // locator turns increasing offsets into lines and columns.
@@ -68,10 +114,12 @@ func errorAtOffset(text string, offset int, format string, args ...any) error {
 	return &Error{line, column, fmt.Sprintf(format, args...)}
 }
 
-// checkCharacters refuses bytes that a parser would replace silently, or report without a place.
-func checkCharacters(text string) error {
+// checkCharacters refuses bytes that a parser would replace silently, or report without a place. A properties file can
+// have form feeds, and its parser checks the encoding.
+func checkCharacters(text string, properties bool) error {
 	for i, r := range text {
 		switch {
+		case properties && (r == utf8.RuneError || r == '\f'):
 		case r == utf8.RuneError && !strings.HasPrefix(text[i:], "\ufffd"):
 			return errorAtOffset(text, i, "byte 0x%02x is not UTF-8: save the file as UTF-8 or UTF-16", text[i])
 		case r < ' ' && r != '\n' && r != '\t':
@@ -80,76 +128,3 @@ func checkCharacters(text string) error {
 	}
 	return nil
 }
-
-func parseYAML(text string) (*yaml.Node, error) {
-	// The parser takes these characters for line ends, as YAML 1.1 did, and would drop or fold them.
-	if i := strings.IndexAny(text, "\u0085\u2028\u2029"); i >= 0 {
-		r, _ := utf8.DecodeRuneInString(text[i:])
-		return nil, errorAtOffset(text, i, `ambiguous line break %U: remove it, or write \u%04x inside double quotes`, r, r)
-	}
-	documents, err := yamlDocuments(text)
-	switch {
-	case err != nil:
-		return nil, locateYAML(text, err)
-	case len(documents) == 0:
-		return nil, errNoKeys
-	case len(documents) > 1:
-		return nil, errorAt(documents[1], "a second YAML document starts here: import each document from its own file")
-	}
-	return documents[0], nil
-}
-
-// yamlDocuments returns the first two documents that are not empty. Aliases stay unexpanded.
-func yamlDocuments(text string) (roots []*yaml.Node, err error) {
-	for d := yaml.NewDecoder(strings.NewReader(text)); len(roots) < 2; {
-		var document yaml.Node
-		if err := d.Decode(&document); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return nil, err
-		}
-		if root := document.Content[0]; root.Kind != yaml.ScalarNode || root.Value != "" {
-			roots = append(roots, root)
-		}
-	}
-	return roots, nil
-}
-
-var yamlMessage = regexp.MustCompile(`(?s)^(?:yaml: )?(?:line (\d+): )?(.*)$`)
-
-// searchBytesMax bounds the files that locateYAML parses repeatedly.
-const searchBytesMax = 1 << 20
-
-// locateYAML finds the line of a syntax error. The parser names the start of the enclosing block, or no line, so
-// this function searches for the fewest lines that give the same error.
-func locateYAML(text string, failure error) error {
-	m := yamlMessage.FindStringSubmatch(failure.Error())
-	cause := "invalid YAML: " + shown(m[2]) + "; check the indentation and the quotes"
-	if strings.HasPrefix(m[2], "exceeded max depth") {
-		cause = tooDeep
-	}
-	if len(text) > searchBytesMax {
-		line, _ := strconv.Atoi(m[1])
-		return &Error{Line: max(line, 1), Cause: "here or below, " + cause}
-	}
-	lines := strings.SplitAfter(text, "\n")
-	line := sort.Search(len(lines)-1, func(i int) bool {
-		_, err := yamlDocuments(strings.Join(lines[:i+1], ""))
-		return err != nil && err.Error() == failure.Error()
-	})
-	switch {
-	case line > 0 && misplacedSpace.MatchString(lines[line-1]): // the parser notices a line later
-		line, cause = line-1, noBreakSpace
-	case misplacedSpace.MatchString(lines[line]):
-		cause = noBreakSpace
-	case strings.HasPrefix(strings.TrimLeft(lines[line], " "), "\t"):
-		cause = "invalid YAML: the line is indented with a tab; use spaces"
-	}
-	return &Error{Line: line + 1, Cause: cause}
-}
-
-// misplacedSpace matches a no-break space where YAML needs a space. Text that is copied from a web page has them, and
-// YAML would read "name: value" as a single scalar.
-var misplacedSpace = regexp.MustCompile(`(^ *-?|:)\x{a0}`)
-
-const noBreakSpace = "a no-break space (U+00A0) stands in place of a space: replace it, or quote the text"

@@ -19,13 +19,19 @@ All changes are one transaction, which writes nothing if another client has chan
 those keys in the meantime. A transaction that exceeds the server's --max-txn-ops (128 by
 default) or --max-request-bytes (1.5 MiB) is refused unless you pass --in-steps.
 
+The command names the keys and asks first if it would delete every current key under the
+prefix, if the prefix is only "/", or if the prefix ends inside a name, as /prod does in
+/production/x. Without a terminal it warns and continues, so give scripts --max-deletes.
+After deleting keys, it prints the command that undoes the change.
+
 Keys with a lease are left alone unless you pass --leased. Then an existing key keeps its
 current lease, and a created key gets none.`
 
 // changeFlags are the flags of the commands that write.
 type changeFlags struct {
 	conn.ClientFlags
-	dryRun, steps, leased, all bool
+	dryRun, steps, leased, all, yes bool
+	maxDeletes                      uint
 }
 
 func (f *changeFlags) bind(cmd *cobra.Command) {
@@ -33,11 +39,13 @@ func (f *changeFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "print the changes as a diff, and write nothing")
 	cmd.Flags().BoolVar(&f.steps, "in-steps", false, "accept several transactions if one is too large; clients can see the states between them")
 	cmd.Flags().BoolVar(&f.leased, "leased", false, "also change keys that have or had a lease")
-	cmd.Flags().BoolVar(&f.all, "all", false, "accept the empty prefix, which can delete any key in the store")
+	cmd.Flags().BoolVar(&f.all, "all", false, "accept the empty prefix or \"/\", which can delete any key in the store")
+	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "don't ask for confirmation at a terminal")
+	cmd.Flags().UintVar(&f.maxDeletes, "max-deletes", 0, "write nothing if more than `N` keys would be deleted (default: no limit)")
 }
 
 // run makes a plan, and prints or applies it.
-func (f *changeFlags) run(cmd *cobra.Command, plan func(context.Context, keyspace.Store) (*keyspace.Plan, error)) error {
+func (f *changeFlags) run(cmd *cobra.Command, t target, plan func(context.Context, keyspace.Store) (*keyspace.Plan, error)) error {
 	out, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
 	if err != nil {
 		return err
@@ -49,23 +57,29 @@ func (f *changeFlags) run(cmd *cobra.Command, plan func(context.Context, keyspac
 		if status.Clear(); err != nil {
 			return &applyError{err: err}
 		}
-		r := report{plan: p, dryRun: f.dryRun, steps: f.steps}
-		if !f.dryRun {
-			untilSignal, stop := cli.UntilSignal(ctx) // so that Ctrl-C still reports what was written
-			defer stop()
-			status.Show("checking and writing "+count(len(p.Changes), "key"), false)
-			r.Result, r.err = s.Apply(untilSignal, p, keyspace.ApplyOptions{Steps: f.steps, Progress: func(done, total int) {
-				status.Show(fmt.Sprintf("wrote %d of %d keys", done, total), false)
-			}})
-			if status.Clear(); errors.Is(r.err, context.Canceled) && ctx.Err() == nil {
-				r.err = errors.New("interrupted by a signal")
-			}
+		r := report{plan: p, dryRun: f.dryRun, steps: f.steps, warnings: t.hazards(p, f.all)}
+		if r.err = f.guard(cmd, t, p, r.warnings); r.err == nil && !f.dryRun {
+			r.Result, r.err = f.apply(ctx, s, p, status)
+			r.undo = f.undoCommand(cmd, t.scope, r.sent(), r.before())
 		}
 		if err := r.print(out); r.err == nil {
 			return err
 		}
-		return &applyError{r.err, r.Result, p}
+		return &applyError{r.err, r.Result, p, r.undo}
 	})
+}
+
+func (f *changeFlags) apply(ctx context.Context, s keyspace.Store, p *keyspace.Plan, status *cli.StatusLine) (keyspace.Result, error) {
+	untilSignal, stop := cli.UntilSignal(ctx) // so that Ctrl-C still reports what was written
+	defer stop()
+	status.Show("checking and writing "+count(len(p.Changes), "key"), false)
+	result, err := s.Apply(untilSignal, p, keyspace.ApplyOptions{Steps: f.steps, Progress: func(done, total int) {
+		status.Show(fmt.Sprintf("wrote %d of %d keys", done, total), false)
+	}})
+	if status.Clear(); errors.Is(err, context.Canceled) && ctx.Err() == nil {
+		err = errors.New("interrupted by a signal")
+	}
+	return result, err
 }
 
 // applyError adds to an error what was written, and the next step.
@@ -73,6 +87,7 @@ type applyError struct {
 	err error
 	keyspace.Result
 	plan *keyspace.Plan // nil if planning failed
+	undo string         // the command that restores deleted keys, if any
 }
 
 func (e *applyError) Unwrap() error { return e.err }
@@ -104,6 +119,9 @@ func (e *applyError) Error() string {
 		lines = append(lines, "Review the current differences with --dry-run, then repeat the command.")
 	case e.Applied > 0:
 		lines = append(lines, "Repeat the command to write the other keys.")
+	}
+	if e.undo != "" {
+		lines = append(lines, "To undo what was written: "+e.undo)
 	}
 	return strings.Join(lines, "\n")
 }

@@ -22,7 +22,7 @@ func NewCommand() *cobra.Command {
 		Long: `Show the history of keys, and compare, roll back, export and import them. These commands
 use only etcd's API, so they also work against etcd, with the permissions of their user.`,
 		Example: `  holdfast kv history /app/db/host
-  holdfast kv rollback /app/ --prefix --to 41
+  holdfast kv rollback /app/ --prefix --to 41 --max-deletes 5
   holdfast kv export /app/ -o yaml > app.yaml`,
 	}
 	cmd.AddCommand(newHistory(), newDiff(), newRollback(), newExport(), newImport())

@@ -133,3 +133,21 @@ func TestHistoryDiffAndRollback(t *testing.T) {
 	holdfast.Expect(t, "kv history other", cli.ExitNo, "no such key")
 	holdfast.Expect(t, "kv diff k --from 2", cli.ExitNo, "the oldest readable revision is 3")
 }
+
+func TestImportSettings(t *testing.T) {
+	f := start(t)
+	const documents = "\ufeffport: 1\r\n---\r\nport: 2\r\n"
+	f.write("two.yml", documents)
+	f.write("vars", "A=$B\n")
+	f.write("unspaced.yml", "db:\n  host:x\n")
+	holdfast.Expect(t, "kv import two.yml", cli.ExitData, "2 (line 3)", "--document N", "--whole KEY")
+	holdfast.Expect(t, "kv import two.yml --whole all --prune", cli.ExitUsage, "remove --prune")
+	holdfast.Expect(t, "kv import two.yml --prefix p/ --document 2", 0)
+	holdfast.Expect(t, "kv import two.yml --prefix p/ --whole all", 0)
+	holdfast.Expect(t, "kv import vars --prefix p/ --format env", 0)
+	holdfast.Expect(t, "kv import unspaced.yml --prefix p/ --prune", cli.ExitData, "line 2", "With --prune", "Nothing was written")
+	if out, err := typed(t, "", "import", "unspaced.yml", "--prefix", "p/"); err != nil || !strings.Contains(out, "Warning: unspaced.yml: line 2") {
+		t.Errorf("got %v:\n%s", err, out)
+	}
+	f.want("p/", map[string]string{"port": "2", "all": documents, "A": "$B", "db": "host:x"})
+}

@@ -55,6 +55,14 @@ func printChange(w io.Writer, c keyspace.Change) error {
 // tally counts changes by kind.
 type tally map[string]int
 
+func tallyOf(changes []keyspace.Change) tally {
+	t := tally{}
+	for _, c := range changes {
+		t[c.Kind()]++
+	}
+	return t
+}
+
 func (t tally) String() string {
 	var parts []string
 	for _, kind := range [][2]string{{"add", "addition"}, {"change", "change"}, {"delete", "deletion"}} {

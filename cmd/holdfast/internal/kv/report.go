@@ -15,11 +15,32 @@ type report struct {
 	dryRun bool
 	steps  bool // the user accepts several transactions
 	keyspace.Result
-	err error
+	err      error
+	warnings []string // the plan's hazards
+	undo     string   // the command that restores deleted keys, if any
+}
+
+// sent returns the changes that are written, or may be.
+func (r report) sent() []keyspace.Change {
+	if unknown := (*keyspace.UnknownError)(nil); errors.As(r.err, &unknown) {
+		return r.plan.Changes[:r.Applied+unknown.Changes]
+	}
+	return r.plan.Changes[:r.Applied]
+}
+
+// before returns the latest revision that is known to precede the changes. A rollback to the plan's revision would
+// also revert what other clients wrote while the user was reading the question.
+func (r report) before() int64 {
+	if r.Steps == 1 && !r.Verified {
+		return r.Revision - 1
+	}
+	return r.plan.Revision
 }
 
 func (r report) outcome() string {
 	switch {
+	case errors.As(r.err, new(refusal)):
+		return "refused"
 	case r.dryRun:
 		return "dry-run"
 	case errors.As(r.err, new(*keyspace.UnknownError)):
@@ -45,6 +66,7 @@ func (r report) object() object {
 	return object{
 		"outcome": r.outcome(), "changes": changes, "unchanged": r.plan.Unchanged, "leased": leased,
 		"applied": r.Applied, "transactions": r.Steps, "base_revision": r.plan.Revision, "revision": max(r.Revision, r.plan.Revision),
+		"warnings": append([]string{}, r.warnings...), "undo": r.undo,
 	}
 }
 
@@ -52,18 +74,17 @@ func (r report) print(out *cli.Printer) error {
 	if out.JSON {
 		return out.Print(r.object(), "")
 	}
-	if r.err != nil {
-		return nil // the error has the outcome
-	}
-	changes := tally{}
-	for _, c := range r.plan.Changes {
-		if changes[c.Kind()]++; r.dryRun {
+	if r.dryRun {
+		for _, c := range r.plan.Changes {
 			if err := printChange(out.W, c); err != nil {
 				return err
 			}
 		}
 	}
-	_, err := fmt.Fprintln(out.W, r.summary(changes))
+	if r.err != nil {
+		return nil // the error has the outcome
+	}
+	_, err := fmt.Fprintln(out.W, r.summary(tallyOf(r.plan.Changes)))
 	return err
 }
 
@@ -79,7 +100,7 @@ func (r report) summary(changes tally) string {
 	case r.dryRun:
 		lines = append(lines, fmt.Sprintf("Dry run at revision %d: %s. Nothing was written.", r.plan.Revision, counts))
 	default:
-		lines = append(lines, fmt.Sprintf("Revision %d: %s, in %s. The state before is revision %d.", r.Revision, counts, count(r.Steps, "transaction"), r.plan.Revision))
+		lines = append(lines, fmt.Sprintf("Revision %d: %s, in %s. The state before is revision %d.", r.Revision, counts, count(r.Steps, "transaction"), r.before()))
 	}
 	if r.dryRun && !r.steps && r.plan.ManyChanges() {
 		lines = append(lines, "With the server's default --max-txn-ops, writing these changes needs --in-steps.")
@@ -89,6 +110,9 @@ func (r report) summary(changes tally) string {
 	}
 	if n := len(r.plan.Leased); n > 0 {
 		lines = append(lines, fmt.Sprintf("Left alone: %s with a lease (%s). Pass --leased to include such keys.", count(n, "key"), keyspace.NameKeys(r.plan.Leased)))
+	}
+	if r.undo != "" {
+		lines = append(lines, "To undo: "+r.undo)
 	}
 	return strings.Join(lines, "\n")
 }

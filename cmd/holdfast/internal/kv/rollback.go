@@ -20,7 +20,8 @@ func newRollback() *cobra.Command {
 		Long: `Return a key, or all keys with a prefix, to the state at an earlier revision. A key that
 didn't exist then is deleted. The rollback is a new revision, so it can be rolled back too.` + changeHelp,
 		Example: `  holdfast kv rollback /app/db/host --to 41
-  holdfast kv rollback /app/ --prefix --to 41 --dry-run`,
+  holdfast kv rollback /app/ --prefix --to 41 --dry-run
+  holdfast kv rollback /app/ --prefix --to 41 --max-deletes 5`,
 		Args: cli.ExactArgs(1),
 	}
 	f.bind(cmd)
@@ -35,8 +36,10 @@ didn't exist then is deleted. The rollback is a new revision, so it can be rolle
 		case args[0] == "" && !f.all:
 			return usage("the prefix is empty, so the rollback would cover every key in the store: pass a prefix, or --all")
 		}
-		return f.run(cmd, func(ctx context.Context, s keyspace.Store) (*keyspace.Plan, error) {
-			p, err := s.PlanRollback(ctx, keyspace.Scope{Key: args[0], Prefix: prefix}, to, 0, f.leased)
+		scope := keyspace.Scope{Key: args[0], Prefix: prefix}
+		t := target{scope: &scope, rollback: true, source: fmt.Sprintf("revision %d", to)}
+		return f.run(cmd, t, func(ctx context.Context, s keyspace.Store) (*keyspace.Plan, error) {
+			p, err := s.PlanRollback(ctx, scope, to, 0, f.leased)
 			if err != nil || len(p.Changes)+len(p.Leased)+p.Unchanged > 0 {
 				return p, err
 			}

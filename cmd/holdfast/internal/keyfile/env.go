@@ -1,0 +1,84 @@
+package keyfile
+
+import (
+	"regexp"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// The .env format has no specification. parseEnv reads the rules that the common dotenv libraries share, and refuses
+// the rest. It is not one of those libraries because they change values: godotenv always expands $NAME, and
+// go-envparse cuts abc#1 to abc.
+var (
+	envName    = regexp.MustCompile(`^(?:export[ \t]+)?([\pL\pN_./\[\]-]+(?::[\pL\pN_./\[\]-]+)*)(?:[ \t]*=|:[ \t])`)
+	envComment = regexp.MustCompile(`[ \t]#`)
+	envEscapes = strings.NewReplacer(`\n`, "\n", `\r`, "\r", `\t`, "\t", `\"`, `"`, `\\`, `\`, `\$`, `$`)
+)
+
+// parseEnv returns the file's one document, which can have duplicate names.
+func parseEnv(text string) ([]*yaml.Node, error) {
+	root := &yaml.Node{Kind: yaml.MappingNode, Line: 1}
+	lines := locator{text: text}
+	for rest := text; ; {
+		if rest = strings.TrimLeft(rest, " \t\n"); rest == "" {
+			return []*yaml.Node{root}, nil
+		}
+		line, after, _ := strings.Cut(rest, "\n")
+		if line[0] == '#' {
+			rest = after
+			continue
+		}
+		number, _ := lines.at(len(text) - len(rest))
+		at := &yaml.Node{Line: number}
+		m := envName.FindStringSubmatch(line)
+		switch {
+		case len(root.Content) == 2*KeysMax:
+			return nil, errorAt(at, "%s", tooManyValues)
+		case m == nil:
+			return nil, errorAt(at, "expected NAME=value: correct the line, or pass --format if this is not a .env file")
+		}
+		value, after, fault := envValue(rest[len(m[0]):])
+		if fault != "" {
+			return nil, errorAt(at, "the value of %s %s", shown(m[1]), fault)
+		}
+		root.Content, rest = append(root.Content, textNode(m[1], number, 0), textNode(value, number, 0)), after
+	}
+}
+
+// envValue reads the value at the start of text, and returns the text after its last line.
+func envValue(text string) (value, rest, fault string) {
+	quoted := strings.TrimLeft(text, " \t")
+	if quoted == "" || quoted[0] != '"' && quoted[0] != '\'' {
+		value, rest, _ = strings.Cut(text, "\n")
+		if comment := envComment.FindStringIndex(value); comment != nil {
+			value = value[:comment[0]]
+		}
+		return strings.Trim(value, " \t"), rest, ""
+	}
+	end := closingQuote(quoted)
+	if end < 0 {
+		return "", "", "has no closing quote: add the quote"
+	}
+	tail, rest, _ := strings.Cut(quoted[end+1:], "\n")
+	if tail = strings.TrimLeft(tail, " \t"); tail != "" && tail[0] != '#' {
+		return "", "", `continues after its closing quote: put the whole value in double quotes, and write a quote inside it as \"`
+	}
+	if value = quoted[1:end]; quoted[0] == '"' {
+		value = envEscapes.Replace(value)
+	}
+	return value, rest, ""
+}
+
+// closingQuote returns the index of the quote that matches text[0], or -1. Only double quotes have escapes.
+func closingQuote(text string) int {
+	for i := 1; i < len(text); i++ {
+		if text[i] == text[0] {
+			return i
+		}
+		if text[i] == '\\' && text[0] == '"' {
+			i++
+		}
+	}
+	return -1
+}

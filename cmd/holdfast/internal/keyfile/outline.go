@@ -1,0 +1,271 @@
+package keyfile
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// outline scans YAML or JSON before a parser builds its tree, which takes over 100 bytes for each value. It measures
+// the text, and finds the places that the YAML parser refuses wrongly or reads unlike their author. It checks no
+// syntax, and allocates nothing per value.
+type outline struct {
+	text      string
+	pos       int
+	lineStart int
+	flow      int    // open brackets
+	braces    uint64 // a bit for each open bracket, the innermost lowest, that is set for {
+	wantName  bool   // the last token is { or a comma inside braces
+	parent    int    // column of the last name or dash outside brackets; -1 before the first
+	afterName bool   // that entry is a name
+	comma     bool   // the last token is a comma
+	extent
+
+	cuts     [][2]int // ranges whose removal makes valid YAML acceptable to the parser, in order
+	unspaced []int    // offsets of text like "name:value" in a place where a name is likely
+}
+
+// extent is a lower bound for the size of a tree.
+type extent struct{ leaves, nodes int }
+
+func (e extent) exceeds(leavesMax int) bool { return e.leaves > leavesMax || e.nodes > workMax }
+
+func errTooManyValues(text string, offset int) error {
+	return errorAtOffset(text, offset, "%s", tooManyValues)
+}
+
+var tooManyValues = fmt.Sprintf("the file has more than %d keys or %d names and values, the limits: split it", KeysMax, workMax)
+
+// recordFieldsMax is the most values that an export, etcdctl or Consul lists for one key.
+const recordFieldsMax = 6
+
+// scanOutline returns an error as soon as the text is certain to exceed the limits.
+func scanOutline(text string) (*outline, error) {
+	leavesMax := KeysMax
+	if strings.Contains(text, exportMark) || strings.Contains(text, "kvs") || strings.Contains(text, "flags") {
+		leavesMax = recordFieldsMax * (KeysMax + 2) // the header has values too
+	}
+	o := &outline{text: text, parent: -1, extent: extent{leaves: 1}}
+	o.blankLine(len(text))
+	for name := -1; o.pos < len(text); {
+		if name = o.token(name); o.exceeds(leavesMax) {
+			return nil, errTooManyValues(text, o.pos)
+		}
+	}
+	return o, nil
+}
+
+// token scans one token. Its argument and result are the offset at which the current name would start, or -1.
+func (o *outline) token(name int) int {
+	start, c := o.pos, o.text[o.pos]
+	switch {
+	case c == ' ' || c == '\t':
+		o.pos++
+		return name
+	case c == '\n':
+		o.nextLine(len(o.text))
+		return -1
+	case c == '#':
+		o.pos = o.lineEnd(o.pos)
+		return -1
+	case o.pos == o.lineStart && o.atMarker(o.pos):
+		o.pos, o.flow, o.parent, o.afterName = o.pos+3, 0, -1, false
+		return -1
+	}
+	if name < 0 {
+		name = start
+	}
+	if o.comma && c != ']' && c != '}' {
+		o.leaves++
+	}
+	wantName := o.wantName
+	o.comma, o.wantName = false, false
+	switch {
+	case strings.IndexByte("[{,}]", c) >= 0:
+		o.punctuation(c)
+	case o.flow > 0 && (c == ':' || c == '?'):
+		o.pos++
+	case c == ':' && o.blankAt(o.pos+1):
+		return o.entry(name, true)
+	case (c == '-' || c == '?') && o.blankAt(o.pos+1):
+		return o.entry(start, false)
+	case c == '"' || c == '\'':
+		o.quoted(c)
+	case c == '&' || c == '*' || c == '!':
+		o.property(c)
+	case o.flow == 0 && (c == '|' || c == '>'):
+		o.block()
+	default:
+		o.plain(wantName || o.flow == 0 && o.startsLine(start))
+	}
+	return name
+}
+
+func (o *outline) punctuation(c byte) {
+	switch o.pos++; c {
+	case '[':
+		o.flow, o.nodes, o.braces = o.flow+1, o.nodes+1, o.braces<<1
+	case '{':
+		o.flow, o.nodes, o.braces, o.wantName = o.flow+1, o.nodes+1, o.braces<<1|1, true
+	case ',':
+		o.comma, o.wantName = true, o.braces&1 == 1
+	default:
+		o.flow, o.braces = max(o.flow-1, 0), o.braces>>1
+	}
+}
+
+// entry counts a name or a list item outside brackets. Each entry but the first of its collection adds a leaf.
+func (o *outline) entry(start int, isName bool) int {
+	column := start - o.lineStart
+	explicit := isName && start == o.pos // the colon after "? name"
+	if !explicit && (column < o.parent || column == o.parent && (isName || !o.afterName)) {
+		o.leaves++
+	}
+	o.pos, o.parent, o.afterName = o.pos+1, column, isName
+	return -1
+}
+
+func (o *outline) blankAt(i int) bool {
+	return i >= len(o.text) || o.text[i] == ' ' || o.text[i] == '\t' || o.text[i] == '\n'
+}
+
+// atMarker reports whether the line at i starts or ends a document.
+func (o *outline) atMarker(i int) bool {
+	return (strings.HasPrefix(o.text[i:], "---") || strings.HasPrefix(o.text[i:], "...")) && o.blankAt(i+3)
+}
+
+func (o *outline) lineEnd(i int) int {
+	if n := strings.IndexByte(o.text[i:], '\n'); n >= 0 {
+		return i + n
+	}
+	return len(o.text)
+}
+
+// nextLine steps over a line end.
+func (o *outline) nextLine(indentMax int) {
+	o.pos++
+	o.lineStart = o.pos
+	o.blankLine(indentMax)
+}
+
+// blankLine cuts the tabs of a line that is blank or a comment, unless the line is indented by more than indentMax.
+func (o *outline) blankLine(indentMax int) {
+	indent, rest := o.indentation(o.pos)
+	if tab := o.pos + indent; tab < rest && indent <= indentMax && (o.blankAt(rest) || o.text[rest] == '#') {
+		o.cuts = append(o.cuts, [2]int{tab, rest})
+	}
+}
+
+// indentation returns the spaces that begin the line at i, and the offset after all of its leading spaces and tabs.
+func (o *outline) indentation(i int) (spaces, rest int) {
+	return len(o.text) - i - len(strings.TrimLeft(o.text[i:], " ")), len(o.text) - len(strings.TrimLeft(o.text[i:], " \t"))
+}
+
+// continues reports whether the line after pos belongs to the current scalar, and returns the offset of its text.
+func (o *outline) continues() (rest int, ok bool) {
+	if o.pos >= len(o.text) {
+		return 0, false
+	}
+	indent, rest := o.indentation(o.pos + 1)
+	return rest, o.blankAt(rest) || (indent > o.parent || o.flow > 0) && !o.atMarker(o.pos+1)
+}
+
+// quoted scans a string. In double quotes, it cuts the backslash of \/, which the parser doesn't know.
+func (o *outline) quoted(quote byte) {
+	o.nodes++
+	for o.pos++; o.pos < len(o.text) && o.text[o.pos] != quote; o.pos++ {
+		if quote == '"' && o.text[o.pos] == '\\' && o.pos+1 < len(o.text) {
+			if o.pos++; o.text[o.pos] == '/' {
+				o.cuts = append(o.cuts, [2]int{o.pos - 1, o.pos})
+			}
+		}
+	}
+	o.pos = min(o.pos+1, len(o.text))
+}
+
+// property scans an anchor, an alias or a tag.
+func (o *outline) property(c byte) {
+	for o.pos++; !o.blankAt(o.pos) && (c == '!' || !strings.Contains("?:,]}", o.text[o.pos:o.pos+1])); {
+		o.pos++
+	}
+}
+
+// block scans a literal or folded scalar, in which an indented tab is content.
+func (o *outline) block() {
+	o.nodes++
+	for o.pos = o.lineEnd(o.pos); ; o.pos = o.lineEnd(o.pos) {
+		if _, ok := o.continues(); !ok {
+			break
+		}
+		o.nextLine(o.parent)
+	}
+	if o.pos < len(o.text) {
+		o.nextLine(-1) // a comment after a tab may be meant as content here, so it remains an error
+	}
+}
+
+// words scans the part of an unquoted scalar that is on the current line, and returns it.
+func (o *outline) words() string {
+	start := o.pos
+	for o.pos++; o.pos < len(o.text); o.pos++ {
+		c := o.text[o.pos]
+		if c == '\n' || c == ':' && o.blankAt(o.pos+1) || c == '#' && o.blankAt(o.pos-1) || o.flow > 0 && strings.IndexByte(",?[]{}", c) >= 0 {
+			break
+		}
+	}
+	return strings.TrimRight(o.text[start:o.pos], " \t")
+}
+
+// plain scans an unquoted scalar. wantName means that it is in a place where a name is likely.
+func (o *outline) plain(wantName bool) {
+	o.nodes++
+	start := o.pos
+	first := lacksSpace(o.words())
+	if first && !strings.HasPrefix(o.text[o.pos:], ":") && wantName {
+		o.unspaced = append(o.unspaced, start)
+	}
+	for o.pos < len(o.text) && o.text[o.pos] == '\n' {
+		rest, ok := o.continues()
+		if !ok || strings.HasPrefix(o.text[rest:], "#") {
+			return
+		}
+		o.nextLine(len(o.text))
+		if o.pos = rest; o.blankAt(rest) {
+			continue
+		}
+		if o.text[rest] == ':' && o.blankAt(rest+1) || o.flow > 0 && strings.IndexByte(",?[]{}", o.text[rest]) >= 0 {
+			return
+		}
+		// Wrapped prose can start a line with such a word too.
+		if line := o.words(); lacksSpace(line) && (first || !strings.Contains(line, " ")) {
+			o.unspaced = append(o.unspaced, rest)
+		}
+	}
+}
+
+func (o *outline) startsLine(offset int) bool {
+	return strings.TrimRight(o.text[o.lineStart:offset], " \t") == ""
+}
+
+var (
+	unspacedName = regexp.MustCompile(`^[\pL_][\pL\pN_./-]* ?(:\S|：)`)
+	// address matches values that formatters move to a line of their own because of their length.
+	address = regexp.MustCompile(`^([\w.-]+://|[A-Za-z]:[\\/]|(jdbc|r2dbc|arn|urn|classpath|mailto|sha256):)`)
+)
+
+// lacksSpace reports whether unquoted text looks like "name: value" without the space, or with a full-width colon.
+func lacksSpace(text string) bool {
+	return strings.ContainsAny(text, ":：") && unspacedName.MatchString(text) && !address.MatchString(text)
+}
+
+// repaired returns the text without the cuts. Its lines keep their numbers.
+func (o *outline) repaired() string {
+	var b strings.Builder
+	from := 0
+	for _, cut := range o.cuts {
+		b.WriteString(o.text[from:cut[0]])
+		from = cut[1]
+	}
+	b.WriteString(o.text[from:])
+	return b.String()
+}

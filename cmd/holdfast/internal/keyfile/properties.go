@@ -1,0 +1,150 @@
+package keyfile
+
+import (
+	"errors"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"github.com/magiconair/properties"
+	"go.yaml.in/yaml/v3"
+)
+
+// propertiesParser reads a file as Java's Properties.load does, and splits it into documents as Spring Boot does. The
+// library gets one entry at a time, because it reports neither positions nor duplicates.
+type propertiesParser struct {
+	*reader
+	documents    []*yaml.Node
+	entries      int
+	utf8, latin1 int // the first line with an entry in that encoding that isn't ASCII
+	section      int // the indentation of the entry before if that entry is "name:", or else -1
+}
+
+func (r *reader) parseProperties(text string) ([]*yaml.Node, error) {
+	p := &propertiesParser{reader: r, section: -1}
+	var document *yaml.Node
+	var comment byte // that starts the line before
+	for number := 1; text != ""; number++ {
+		var line string
+		line, text, _ = strings.Cut(text, "\n")
+		entry := strings.TrimLeft(line, propertiesSpace)
+		if entry != "" && (entry[0] == '#' || entry[0] == '!') {
+			if strings.TrimRight(line[1:], propertiesSpace) == "---" && line[0] != comment {
+				document = nil
+			}
+			comment = entry[0]
+			continue
+		}
+		at := &yaml.Node{Line: number}
+		indent := len(line) - len(entry)
+		entry, text = joinContinued(entry, text, &number)
+		if comment = 0; entry == "" {
+			continue
+		}
+		if document == nil {
+			document = &yaml.Node{Kind: yaml.MappingNode, Line: at.Line}
+			p.documents = append(p.documents, document)
+		}
+		if err := p.add(document, at, entry); err != nil {
+			return nil, err
+		}
+		p.checkIndentation(at, indent, entry)
+	}
+	if p.latin1 > 0 {
+		r.warn(&yaml.Node{Line: p.latin1}, false, "the text is not UTF-8, so it is read as ISO 8859-1, as in Java: if the file has another encoding, save it as UTF-8")
+	}
+	return p.documents, nil
+}
+
+const propertiesSpace = " \t\f"
+
+// joinContinued appends the lines that follow an odd number of backslashes, and counts them in number.
+func joinContinued(line, rest string, number *int) (entry, after string) {
+	var b strings.Builder
+	for (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1 {
+		b.WriteString(line[:len(line)-1])
+		line, rest, _ = strings.Cut(rest, "\n")
+		line = strings.TrimLeft(line, propertiesSpace)
+		*number++
+	}
+	return b.String() + line, rest
+}
+
+func (p *propertiesParser) add(document, at *yaml.Node, entry string) error {
+	if p.entries++; p.entries > KeysMax {
+		return errorAt(at, "%s", tooManyValues)
+	}
+	entry, err := p.decode(at.Line, entry)
+	if err != nil {
+		return errorAt(at, "%v", err)
+	}
+	switch {
+	case entry[0] == '=' || entry[0] == ':':
+		return errorAt(at, "the key is empty: give it a name")
+	case strings.HasPrefix(entry, "\ufeff"):
+		return errorAt(at, "a byte-order mark is inside the file, as after joining two files: remove it")
+	case hasLoneSurrogate(entry):
+		return errorAt(at, `the entry has half of a surrogate pair, which is not a character: correct the \u escape`)
+	}
+	loaded, err := (&properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}).LoadBytes([]byte(joinSurrogates(entry)))
+	if err != nil { // the checks above leave no other cause
+		return errorAt(at, `\u is not followed by four hexadecimal digits: write a backslash as \\`)
+	}
+	for name, value := range loaded.Map() {
+		if strings.ContainsAny(name, "：＝\u00a0") {
+			p.warn(at, true, "the name %s has a full-width sign or a no-break space: separate the name and the value by =", shown(name))
+		}
+		document.Content = append(document.Content, textNode(name, at.Line, 0), textNode(value, at.Line, 0))
+	}
+	return nil
+}
+
+// decode returns an entry as UTF-8. Like Java's resource bundles, a file that is not UTF-8 is ISO 8859-1.
+func (p *propertiesParser) decode(line int, entry string) (string, error) {
+	valid := utf8.ValidString(entry)
+	if valid && p.utf8 == 0 && utf8.RuneCountInString(entry) < len(entry) {
+		p.utf8 = line
+	}
+	if !valid && p.latin1 == 0 {
+		p.latin1 = line
+	}
+	if p.utf8 > 0 && p.latin1 > 0 {
+		return "", errors.New("line " + strconv.Itoa(p.utf8) + " is UTF-8, but line " + strconv.Itoa(p.latin1) + " is not: save the file as UTF-8")
+	}
+	if valid {
+		return entry, nil
+	}
+	runes := make([]rune, len(entry))
+	for i := range len(entry) {
+		if runes[i] = rune(entry[i]); 0x80 <= runes[i] && runes[i] < 0xa0 {
+			return "", errors.New("the text is neither UTF-8 nor ISO 8859-1: save the file as UTF-8")
+		}
+	}
+	return string(runes), nil
+}
+
+var surrogatePair = regexp.MustCompile(`\\u[dD][89abAB][[:xdigit:]]{2}\\u[dD][c-fC-F][[:xdigit:]]{2}|\\.`)
+
+// joinSurrogates replaces each escaped surrogate pair by its character. The library would return U+FFFD twice.
+func joinSurrogates(entry string) string {
+	return surrogatePair.ReplaceAllStringFunc(entry, func(escape string) string {
+		if len(escape) < len(`\ud800\udc00`) {
+			return escape
+		}
+		high, _ := strconv.ParseUint(escape[2:6], 16, 16)
+		low, _ := strconv.ParseUint(escape[8:], 16, 16)
+		return string(utf16.DecodeRune(rune(high), rune(low)))
+	})
+}
+
+// checkIndentation warns of YAML in a properties file, where indentation has no meaning.
+func (p *propertiesParser) checkIndentation(at *yaml.Node, indent int, entry string) {
+	if p.section >= 0 && indent > p.section {
+		p.warn(at, true, "the line is indented as in YAML, but a properties file has no nesting: remove the indentation, or pass --format nested")
+	}
+	if p.section = -1; strings.HasSuffix(strings.TrimRight(entry, propertiesSpace), ":") && !strings.Contains(entry, "=") {
+		p.section = indent
+	}
+}

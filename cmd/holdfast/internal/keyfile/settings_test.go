@@ -1,0 +1,134 @@
+package keyfile
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/pelletier/go-toml/v2"
+)
+
+type namedFile struct{ name, text, want string }
+
+var goodSettings = []namedFile{
+	{"a.properties", "db.password: abc #1\nmsg: caf\\u00e9 \\ud83d\\ude00 é\n", "db.password=abc #1 msg=café 😀 é"},
+	{"a.properties", "# c \\\n! c\na = ${b} \nb 'x'\nc\nd\\ \\:e=\\t\\\\u\\q\nf==\n", `a="${b} " b='x' c="" d :e="\t\\uq" f==`},
+	{"a.properties", "li\\\n  st=a,\\\n   #b,\\\n\nz=\\\\\ny=1\\", `list=a,#b, z=\ y=1`},
+	{"A.PROPERTIES", "#---\na=1\n# note\n#---\nb=2\n #---\n#----\na=1\n#---\n", "a=1 b=2"},
+	{".env", "# db\nHOST=db1\n\nexport PORT = 010 # note\nEMPTY=\nNONE= # note\nOLD: x\n", `HOST=db1 PORT=010 EMPTY="" NONE="" OLD=x`},
+	{"dir/.env.local", `A=pa$$w#1` + "\n" + `B="${A} \$A \"\\\d\n" # c` + "\n" + `C='$A\n #'` + "\n" + `D={"a":"b"}`, `A=pa$$w#1 B="${A} $A \"\\\\d\n" C=$A\n # D={"a":"b"}`},
+	{"prod.env", "AUTH=\"Authorization: Bearer abc\"\nPEM=\"a\n#b\nc=\"\nA:B=#fff\n", `AUTH=Authorization: Bearer abc PEM="a\n#b\nc=" A:B=#fff`},
+	{"a.toml", "n = 1_000\nx = 0xFF\nf = 1.10\ne = +1e03\ni = -inf\nt = true\nd = 1979-05-27 07:32:00.500-07:00\n", "n=1_000 x=0xFF f=1.10 e=+1e03 i=-inf t=true d=1979-05-27 07:32:00.500-07:00"},
+	{"a.toml", "s = \"\\u00e9 $X\" # c\nl = 'C:\\n'\nm = \"\"\"\na\nb\"\"\"\n\"<<\" = 1\n", `s=é $X l=C:\n m="a\nb" <<=1`},
+	{"a.toml", "[a.b]\nc.d = [1, {e = 2}, []]\n[a]\n'x.y' = 3\n[[s]]\nn = 1\n[s.t]\n[[s]]\nn = 2\n", "a/b/c/d/0=1 a/b/c/d/1/e=2 a/b/c/d/2=[] a/x.y=3 s/0/n=1 s/0/t={} s/1/n=2"},
+	{"prod.env", exportHead + "- {key: p/a, value: x}\nrevision: 2\n", "p/a=x"},
+	{"a.properties", `{"a": {"b": 1}}`, "a/b=1"},
+	{".env.yaml", "a: {b: 1}\n", "a/b=1"},
+	{"a.yaml", "url:\n  https://x\njdbc:\n  jdbc:h2:mem\nat:\n  12:30\nl:\n- redis:7\n- [db:1]\nq:\n  'a:b'\nA:B: c:d\ncn=x: y\n", "url=https://x jdbc=jdbc:h2:mem at=12:30 l/0=redis:7 l/1/0=db:1 q=a:b A:B=c:d cn=x=y"},
+}
+
+var badSettings = []namedFile{
+	{"a.properties", "a=1\nb=C:\\users\n", `line 2: \u is not followed`},
+	{"a.properties", "a=\\ud83d\n", "line 1: the entry has half"},
+	{"a.properties", "a=\\\n1\n=2\n", "line 3: the key is empty"},
+	{"a.properties", "a=é\nb=\xe9\n", "line 2: line 1 is UTF-8, but line 2 is not"},
+	{"a.properties", "a=\x80\n", "neither UTF-8 nor ISO 8859-1"},
+	{"a.properties", "a=1\n\ufeffb=2\n", "line 2: a byte-order mark"},
+	{"a.properties", "a=1\n#--- \nspring.config.activate.on-profile=dev\n!---\nb=1\n", "3 documents: 1 (line 1), 2 (line 3, profile dev), 3 (line 5)"},
+	{".env", "# none\n", "has no keys"},
+	{".env", "A='\n'\nB\n", "line 3: expected NAME=value"},
+	{".env", "db:\n  host: x\n", "line 1: expected NAME=value"},
+	{".env", "A=\"x\nB=1\n", "line 1: the value of A has no closing quote"},
+	{".env", "A='it\\'s'\n", "line 1: the value of A continues after"},
+	{".env", "A=\xe9\n", "is not UTF-8"},
+	{"a.toml", "a = 1\n\na = 2\n", "line 3, column 1: duplicate key a, first defined at line 1"},
+	{"a.toml", "[a]\n[a]\n", "line 2, column 2: duplicate key a"},
+	{"a.toml", "a = {b = 1}\na.c = 2\n", "line 2, column 1: duplicate key a"},
+	{"a.toml", "a = [1]\n[[a]]\n", "line 2, column 3: duplicate key a"},
+	{"a.toml", "a = 1\nb = 2026-02-30\n", "line 2, column 5: invalid TOML"},
+	{"a.toml", "a = 1\nb = x\n", "line 2, column 5: invalid TOML"},
+	{"a.toml", "a =\u00a01\n", "line 1, column 4: invalid TOML: unexpected character '\\u00a0' (U+00A0)"},
+	{"a.toml", "a = [", "line 1, column"},
+	{"a.toml", "a = " + strings.Repeat("[", 99) + strings.Repeat("]", 99), "deeper than 64 levels"},
+}
+
+func (c namedFile) parse(text string) (*File, error) {
+	return Parse([]byte(text), Options{Name: c.name, Separator: "/"})
+}
+
+func TestSettingsFiles(t *testing.T) {
+	for _, c := range goodSettings {
+		for how, text := range saved(c.text) {
+			if f, err := c.parse(text); err != nil {
+				t.Errorf("%q, %s: %v", c.text, how, err)
+			} else if got := listed(f); got != c.want || len(f.Warnings) > 0 {
+				t.Errorf("%q, %s:\n got %s %v\nwant %s", c.text, how, got, f.Warnings, c.want)
+			}
+		}
+	}
+	for _, c := range badSettings {
+		if _, err := c.parse(c.text); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%q: got %v, want %s", c.text, err, c.want)
+		}
+	}
+}
+
+func TestWarnings(t *testing.T) {
+	for _, c := range []struct {
+		namedFile
+		warning   string
+		losesKeys bool
+	}{
+		{namedFile{"", "db:\n  host:db1\n  port:5432\n", "db=host:db1 port:5432"}, "line 2, column 3: host is read as a part", true},
+		{namedFile{"", "db:\n  主机： db1\n", "db=主机： db1"}, "line 2, column 3: 主机 is read", true},
+		{namedFile{"", "db:\n- host:db1\n  name:a b\n", "db/0=host:db1 name:a b"}, "line 3, column 3: name is read", true},
+		{namedFile{"", "host: db1\n port:1\n", "host=db1 port:1"}, "line 2, column 2: port is read", true},
+		{namedFile{"", "db: {a: [b], port:1}\n", `db/a/0=b db/port:1=""`}, "line 1, column 14: port is read", true},
+		{namedFile{"", "password: &x9Tq\n", `password=""`}, "& starts an anchor", false},
+		{namedFile{"", "A=\"x: y\"\n", `A="x=y"`}, "pass --format env", false},
+		{namedFile{"a.properties", "db:\n  host: x\n", `db="" host=x`}, "line 2: the line is indented as in YAML", true},
+		{namedFile{"a.properties", "host：x\n", `host：x=""`}, "line 1: the name host：x has a full-width sign", true},
+		{namedFile{"a.properties", "# \xe9\na=caf\xe9\n", "a=café"}, "line 2: the text is not UTF-8", false},
+		{namedFile{"a.properties", "a=1\nb=2\na=3\n", "a=3 b=2"}, "line 3: this value of a replaces the value at line 1", false},
+		{namedFile{".env", "A=1\nA=2\n", "A=2"}, "line 2: this value of A replaces", false},
+	} {
+		f, err := c.parse(c.text)
+		if err != nil {
+			t.Errorf("%q: %v", c.text, err)
+		} else if listed(f) != c.want || len(f.Warnings) == 0 || !strings.Contains(f.Warnings[0].String(), c.warning) || f.Warnings[0].LosesKeys != c.losesKeys {
+			t.Errorf("%q: got %s with %+v, want %s with %s", c.text, listed(f), f.Warnings, c.want, c.warning)
+		}
+	}
+}
+
+func TestDocuments(t *testing.T) {
+	for name, text := range map[string]string{"a.yml": "---\na: 1\n---\n---\na: 2\n---\na:\n b:c\n", "a.properties": "a=1\n#---\na=2\n#---\na:\n b\n"} {
+		for number, want := range map[int]string{1: "a=1 []", 2: "a=2 []", 4: "has no document 4"} {
+			f, err := Parse([]byte(text), Options{Name: name, Document: number})
+			got := fmt.Sprint(err)
+			if err == nil {
+				got = fmt.Sprint(listed(f), " ", f.Warnings)
+			}
+			if !strings.Contains(got, want) {
+				t.Errorf("document %d of %s: got %s, want %s", number, name, got, want)
+			}
+		}
+	}
+}
+
+// FuzzTOML checks that the rules for tables, which parseTOML implements, agree with the library's decoder.
+func FuzzTOML(f *testing.F) {
+	for _, c := range append(goodSettings, badSettings...) {
+		f.Add(c.text)
+	}
+	f.Add("[a.b.c]\n[a]\nb.d = 1\n")
+	f.Add("[a]\nb.c = 1\n[a.b.d]\n[a.b]\n")
+	f.Add("[[a.b]]\n[a]\n[[a.b]]\n[a.b]\n")
+	f.Fuzz(func(t *testing.T, text string) {
+		_, got := parseTOML(text)
+		want := toml.Unmarshal([]byte(text), new(map[string]any))
+		if (got == nil) != (want == nil) && !strings.Contains(fmt.Sprint(got), tooDeep) {
+			t.Errorf("%q: got %v, but the decoder returns %v", text, got, want)
+		}
+	})
+}

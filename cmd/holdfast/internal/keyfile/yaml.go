@@ -1,0 +1,109 @@
+package keyfile
+
+import (
+	"errors"
+	"io"
+	"regexp"
+	"sort"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+)
+
+func (r *reader) parseYAML(text string) ([]*yaml.Node, error) {
+	// The parser takes these characters for line ends, as YAML 1.1 did, and would drop or fold them.
+	if i := strings.IndexAny(text, "\u0085\u2028\u2029"); i >= 0 {
+		c, _ := utf8.DecodeRuneInString(text[i:])
+		return nil, errorAtOffset(text, i, `ambiguous line break %U: remove it, or write \u%04x inside double quotes`, c, c)
+	}
+	o, err := scanOutline(text)
+	if err != nil {
+		return nil, err
+	}
+	documents, err := yamlDocuments(text)
+	if err != nil && len(o.cuts) > 0 {
+		text = o.repaired()
+		documents, err = yamlDocuments(text)
+	}
+	if err != nil {
+		return nil, locateYAML(text, err)
+	}
+	lines := locator{text: o.text}
+	for _, offset := range o.unspaced[:min(len(o.unspaced), KeysMax)] {
+		line, column := lines.at(offset)
+		name := strings.TrimSpace(o.text[offset : offset+strings.IndexAny(o.text[offset:], ":：")])
+		r.warn(&yaml.Node{Line: line, Column: column}, true, "%s is read as a part of other text, not as a name: %s, or quote the text", shown(name), addSpace)
+	}
+	return documents, nil
+}
+
+const addSpace = `write a plain colon and a space (": ") after each name`
+
+// yamlDocuments returns the documents that are not empty. Aliases stay unexpanded.
+func yamlDocuments(text string) (roots []*yaml.Node, err error) {
+	for d := yaml.NewDecoder(strings.NewReader(text)); len(roots) <= documentsMax; {
+		var document yaml.Node
+		if err := d.Decode(&document); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return nil, err
+		}
+		if root := document.Content[0]; root.Kind != yaml.ScalarNode || root.Value != "" {
+			roots = append(roots, root)
+		}
+	}
+	return roots, nil
+}
+
+var yamlMessage = regexp.MustCompile(`(?s)^(?:yaml: )?(?:line (\d+): )?(.*)$`)
+
+// searchBytesMax bounds the files that locateYAML parses repeatedly.
+const searchBytesMax = 1 << 20
+
+// locateYAML finds the line of a syntax error. The parser names the start of the enclosing block, or no line, so
+// this function searches for the fewest lines that give the same error.
+func locateYAML(text string, failure error) error {
+	m := yamlMessage.FindStringSubmatch(failure.Error())
+	cause := "invalid YAML: " + shown(m[2]) + "; check the indentation and the quotes"
+	if strings.HasPrefix(m[2], "exceeded max depth") {
+		cause = tooDeep
+	}
+	if len(text) > searchBytesMax {
+		line, _ := strconv.Atoi(m[1])
+		return &Error{Line: max(line, 1), Cause: "here or below, " + cause}
+	}
+	lines := strings.SplitAfter(text, "\n")
+	line := sort.Search(len(lines)-1, func(i int) bool {
+		_, err := yamlDocuments(strings.Join(lines[:i+1], ""))
+		return err != nil && err.Error() == failure.Error()
+	})
+	switch {
+	case line > 0 && misplacedSpace.MatchString(lines[line-1]): // the parser notices a line later
+		line, cause = line-1, noBreakSpace
+	case misplacedSpace.MatchString(lines[line]):
+		cause = noBreakSpace
+	case strings.HasPrefix(strings.TrimLeft(lines[line], " "), "\t"):
+		cause = "invalid YAML: the line is indented with a tab; use spaces"
+	case line > 0 && isUnspaced(lines[line-1]):
+		line, cause = line-1, "invalid YAML: "+addSpace
+	case isUnspaced(lines[line]):
+		cause = "invalid YAML: " + addSpace
+	case assignment.MatchString(lines[line]):
+		cause += "; " + otherFormats
+	}
+	return &Error{Line: line + 1, Cause: cause}
+}
+
+func isUnspaced(line string) bool {
+	return lacksSpace(strings.TrimSpace(line)) && !strings.Contains(line, ": ") && !strings.HasSuffix(line, ":\n")
+}
+
+var assignment = regexp.MustCompile(`^(export )?[\w.-]+ *=`)
+
+// misplacedSpace matches a no-break space where YAML needs a space. Text that is copied from a web page has them, and
+// YAML would read "name: value" as a single scalar.
+var misplacedSpace = regexp.MustCompile(`(^ *-?|:)\x{a0}`)
+
+const noBreakSpace = "a no-break space (U+00A0) stands in place of a space: replace it, or quote the text"

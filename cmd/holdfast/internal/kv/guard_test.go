@@ -1,0 +1,119 @@
+package kv
+
+import (
+	"io"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+)
+
+// typed runs a command at a terminal at which the user types a reply, or unattended if the reply is empty. It returns
+// both outputs and the error.
+func typed(t *testing.T, reply string, args ...string) (string, error) {
+	defer func(open func(*cobra.Command, bool) io.ReadCloser) { openTerminal = open }(openTerminal)
+	if reply != "" {
+		openTerminal = func(*cobra.Command, bool) io.ReadCloser { return io.NopCloser(strings.NewReader(reply)) }
+	}
+	var out strings.Builder
+	root := holdfast.Root()
+	root.SetOut(&out)
+	root.SetErr(&out)
+	root.SetArgs(append([]string{"kv"}, args...))
+	err := root.Execute()
+	return out.String(), err
+}
+
+// undo runs the undo command in out, as a shell splits it.
+func (f fixture) undo(out string) {
+	f.t.Helper()
+	_, command, found := strings.Cut(out, "To undo: holdfast kv ")
+	if !found {
+		f.t.Fatalf("no undo command in:\n%s", out)
+	}
+	words, err := exec.Command("bash", "-c", `printf '%s\0' `+command).Output()
+	f.check(nil, err)
+	f.check(typed(f.t, "", strings.Split(strings.TrimSuffix(string(words), "\x00"), "\x00")...))
+}
+
+const emptyExport = "holdfast_export: 1\nprefix: /typo/\nkeys: []\nrevision: 1\n"
+
+func TestSlipsAskAtATerminalAndWarnUnattended(t *testing.T) {
+	f := start(t)
+	keys := map[string]string{"/prod/a": "1", "/prod/b": "2", "/prod-eu/x": "3"}
+	for key, value := range keys {
+		f.check(f.Put(t.Context(), key, value))
+	}
+	f.check(f.Put(t.Context(), "/prod/a", "1")) // revision 5
+	f.write("empty", emptyExport)
+	f.write("prod.yaml", "prod: {a: 1, b: 2}\n")
+	f.write("rooted.yaml", "/a: 1\n/b: 2\n")
+	f.check(f.Put(t.Context(), "/prod/new", "4"))
+	f.check(f.Put(t.Context(), "/production/y", "5"))
+	keys["/prod/new"], keys["/production/y"] = "4", "5"
+	for command, warning := range map[string]string{
+		"import empty --prefix /prod/ --prune":      "the file has none of the current keys with the prefix /prod/, so the command deletes 3 keys: /prod/a, /prod/b, /prod/new",
+		"import prod.yaml --prefix / --prune":       "the prefix / can cover the whole store, and the command deletes 3 keys: /prod-eu/x",
+		"import rooted.yaml --prefix /prod --prune": "also deletes 2 keys: /prod-eu/x, /production/y\n",
+		"rollback /prod/ --prefix --to 1":           "revision 1 has none of the current keys",
+		"rollback / --prefix --to 5":                "the prefix / can cover the whole store",
+		"rollback /prod --prefix --to 5":            "also deletes or changes 1 key: /production/y\n",
+	} {
+		for _, reply := range []string{"n\n", "\n", "y\n", ""} {
+			out, err := typed(t, reply, strings.Fields(command)...)
+			if proceeds := reply == "y\n" || reply == ""; !strings.Contains(out, warning) || strings.Contains(out, "[y/N]") != (reply != "") || proceeds != (err == nil) {
+				t.Errorf("%s, reply %q: %v\n%s", command, reply, err, out)
+			} else if proceeds {
+				f.undo(out)
+			}
+			f.want("", keys)
+		}
+	}
+	for _, command := range []string{
+		"rollback /prod/ --prefix --to 5", "rollback /prod/new --to 5", "rollback / --prefix --to 5 --all", "import empty --prefix /prod/ --prune --yes",
+	} {
+		out, err := typed(t, "n\n", strings.Fields(command)...)
+		f.check(out, err)
+		f.undo(out)
+		f.want("", keys)
+	}
+	holdfast.Expect(t, "kv rollback /prod/ --prefix --to 5 --max-deletes 0", cli.ExitNo, "would delete 1 key (/prod/new)", "Nothing was written")
+	holdfast.Expect(t, "kv import empty --prefix /prod/ --prune --max-deletes 2 --dry-run", cli.ExitNo, "delete /prod/a", "--max-deletes is 2")
+	holdfast.Expect(t, "kv import empty --prefix /prod/ --prune --max-deletes 2 -o json", cli.ExitNo, `"outcome":"refused"`, `"warnings":["the file has none`)
+	f.want("", keys)
+	holdfast.Expect(t, "kv import empty --prefix /prod/ --prune --max-deletes 3 -o json", 0, `"undo":"holdfast kv rollback /prod/ --prefix --to `)
+}
+
+func TestUndoCommandRestoresTheKeys(t *testing.T) {
+	f := start(t)
+	f.write("empty", emptyExport)
+	lease, err := f.Grant(t.Context(), 3600)
+	f.check(lease, err)
+	large := strings.Repeat("x", 900<<10)
+	for prefix, value := range map[string]string{"it's $HOME; */": "v", "-x/": "v", "\x1b\xff'\n/": "v", "": large} {
+		f.check(f.Put(t.Context(), prefix+"a", value))
+		f.check(f.Put(t.Context(), prefix+"b", value, clientv3.WithLease(lease.ID)))
+		out, err := typed(t, "", "import", "empty", "--prefix="+prefix, "--prune", "--all", "--leased")
+		f.check(out, err)
+		f.want("", map[string]string{})
+		f.undo(out)
+		f.want(prefix, map[string]string{"a": value, "b": value})
+		f.check(f.Delete(t.Context(), "", clientv3.WithPrefix()))
+	}
+}
+
+func TestUndoCommandHasNoPassword(t *testing.T) {
+	var f changeFlags
+	cmd := &cobra.Command{}
+	f.bind(cmd)
+	if err := cmd.ParseFlags([]string{"--endpoints=a:1", "--user=bob:secret", "--cacert=ca.pem", "--auth-jwt-token=secret"}); err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Join(f.connection(cmd), " "); got != "--endpoints a:1 --cacert ca.pem --user bob" {
+		t.Errorf("got %s", got)
+	}
+}
