@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"unicode/utf8"
 )
 
@@ -48,20 +49,14 @@ type record struct {
 }
 
 // Write stores a history. It is read back as it was, and written again as the
-// same bytes.
+// same bytes. If any text in the history is not valid UTF-8, Write returns an
+// error and writes nothing.
 func Write(w io.Writer, h *History) error {
-	buffered := bufio.NewWriter(w)
-	put := func(r record) error {
-		b, err := json.Marshal(r)
-		if err != nil {
-			return err
-		}
-		if lossy(b) {
-			return errors.New("linearizability: a key or value is not valid UTF-8")
-		}
-		_, err = buffered.Write(append(b, '\n'))
-		return err
+	if text, found := invalidText(reflect.ValueOf(h)); found {
+		return fmt.Errorf("linearizability: a key or value is not valid UTF-8: %.60q; record it in hexadecimal", text)
 	}
+	buffered := bufio.NewWriter(w)
+	put := json.NewEncoder(buffered).Encode
 	err := put(record{History: &historyHeader{historyVersion, h.BaseRevision, h.Log != nil}})
 	for i := range h.Base {
 		err = errors.Join(err, put(record{Base: &h.Base[i]}))
@@ -77,9 +72,6 @@ func Write(w io.Writer, h *History) error {
 	}
 	return errors.Join(err, buffered.Flush())
 }
-
-// lossy reports whether json.Marshal replaced invalid UTF-8.
-func lossy(encoded []byte) bool { return bytes.Contains(encoded, []byte(`\ufffd`)) }
 
 // Read loads a history. It checks everything that the checks rely on; errors
 // name the line. Blank lines are skipped, and an ambiguous operation may omit
@@ -126,6 +118,9 @@ func Read(r io.Reader) (*History, error) {
 func parseRecord(b []byte) (*record, error) {
 	if !utf8.Valid(b) {
 		return nil, fmt.Errorf("%w: not valid UTF-8", ErrMalformed)
+	}
+	if escape := loneSurrogate(b); escape != nil {
+		return nil, fmt.Errorf("%w: %s is half of a surrogate pair, which UTF-8 can't represent; record binary data in hexadecimal", ErrMalformed, escape)
 	}
 	decoder := json.NewDecoder(bytes.NewReader(b))
 	decoder.DisallowUnknownFields()

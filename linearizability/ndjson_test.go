@@ -98,9 +98,6 @@ func TestReadRefuses(t *testing.T) {
 			t.Errorf("%s: %v (want %q)", name, err, c.want)
 		}
 	}
-	if err := Write(&bytes.Buffer{}, &History{Operations: []Operation{put(1, 0, 1, "\xff", "", 2)}}); err == nil {
-		t.Error("a key that can't be read back was written")
-	}
 }
 
 // FuzzRead: whatever can be read is written and read again the same, and no

@@ -3,6 +3,7 @@ package linearizability
 import (
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 )
 
@@ -112,7 +113,7 @@ func (g *group) search(h *History) *search[*State] {
 // effectOfRequest is equal for equal requests. It is empty for a request that JSON can't represent exactly.
 func effectOfRequest(r *Request) string {
 	b, err := json.Marshal(r)
-	if err != nil || lossy(b) {
+	if _, lossy := invalidText(reflect.ValueOf(r)); err != nil || lossy {
 		return ""
 	}
 	return string(b)
