@@ -95,6 +95,7 @@ var badFiles = []struct{ text, want string }{
 	{"a: 'x\u0085y'\n", "line 1, column 6: ambiguous line break"},
 	{"'': 1\n", "line 1, column 1: the key is empty"},
 	{"{\"a\": 1,\n}", "line 2, column 1: invalid JSON: a comma"},
+	{"{\"a\": \u201cx\u201d}", "line 1, column 7: invalid JSON: unexpected character '\u201c' (U+201C)"},
 	{"{\"a\": 1", "ends too early"},
 	{"{\"a\": 1}\n{\"b\": 2}", "line 2, column 1: invalid JSON"},
 	{`{"a": "\ud83d"}`, "line 1, column 7: the string has half of a surrogate pair"},
