@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/platform"
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -103,6 +104,31 @@ func TestFollowerCatchesUpBySnapshot(t *testing.T) {
 	}
 	if err := c.command(leader, c.dataDir(follower)).Run(); err == nil || !strings.Contains(c.output[leader].String(), "belongs to member") {
 		t.Errorf("starting with another member's directory: %v", err)
+	}
+}
+
+// TestFollowerCatchesUpFromTheWAL keeps a follower down until the entries that it needs have
+// left the leader's memory, but not the leader's WAL.
+func TestFollowerCatchesUpFromTheWAL(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1<<30)
+	follower := (c.leader() + 1) % 3
+	c.get(follower)
+	c.kill(follower)
+	want := uint64(raft.DefaultConfig(1, 1, 1).TailEntriesMax + 100)
+	var clients sync.WaitGroup
+	for range 64 {
+		clients.Go(func() {
+			deadline := time.Now().Add(2 * time.Minute)
+			for value := uint64(0); value < want && time.Now().Before(deadline); {
+				value, _ = c.request("POST", (follower+2)%3)
+			}
+		})
+	}
+	clients.Wait()
+	c.start(follower)
+	if got := c.get(follower); got < want {
+		t.Errorf("the follower has the value %d, want at least %d", got, want)
 	}
 }
 
@@ -220,7 +246,7 @@ func (c *cluster) kill(members ...int) {
 	}
 }
 
-var client = &http.Client{Timeout: 20 * time.Second}
+var client = &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
 
 // Statuses of requests that got no HTTP response.
 const (
