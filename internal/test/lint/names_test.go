@@ -19,6 +19,7 @@ var elsewhere = map[string]string{
 	"server/etcdserver/v3_server.go": "etcd's",
 	"server/storage/wal/decoder.go":  "etcd's",
 	"snap/db.go":                     "etcd's",
+	"history.txt":                    "Jepsen's",
 	"known_SUITE.txt":                "SUITE stands for a name",
 	"seed-7.stacks.txt":              "written by the simulator",
 	"seed-N.html":                    "written by the simulator",

@@ -19,10 +19,19 @@ func lines(text string) []byte { return []byte(strings.ReplaceAll(text, "|", "\n
 
 func verdictOf(t *testing.T, content []byte) lin.Result {
 	t.Helper()
-	h, _, err := Parse(content)
+	return check(parse(t, content).History)
+}
+
+func parse(t *testing.T, content []byte) *File {
+	t.Helper()
+	file, err := Parse(content)
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("%.300q: %v", content, err)
 	}
+	return file
+}
+
+func check(h *lin.History) lin.Result {
 	return lin.Check(h, lin.Options{PerKeyTimeout: 5 * time.Minute}).Result()
 }
 
@@ -42,12 +51,23 @@ var meanings = map[string]struct {
 	"a failed read observes nothing":  {wrote1 + "1 :invoke :read nil|1 :fail :read nil compacted", lin.Holds},
 	"a timed-out cas that matches":    {wrote1 + "2 :invoke :cas [1 2]|2 :info :cas [1 2] :timeout|1 :invoke :read nil|1 :ok :read 2", lin.Holds},
 	"a timed-out cas that can't":      {wrote1 + "2 :invoke :cas [3 2]|2 :info :cas :timed-out|1 :invoke :read nil|1 :ok :read 2", lin.Violated},
-	"a cas fails on a matching value": {wrote1 + "2 :invoke :cas [1 2]|2 :fail :cas [1 2]", lin.Violated},
+	"a cas fails on a matching value": {wrote1 + "2 :invoke :cas [1 2]|2 :fail :cas [1 2]", lin.Holds},
 	"a cas fails with an error":       {wrote1 + "2 :invoke :cas [1 2]|2 :fail :cas [1 2] :refused", lin.Holds},
 	"a cas from nil":                  {"2 :invoke :cas [nil 2]|2 :ok :cas [nil, 2]", lin.Holds},
 	"a cas from nil after a write":    {wrote1 + "2 :invoke :cas [nil 2]|2 :ok :cas [nil 2]", lin.Violated},
 	"independent registers":           {"0 :invoke :write [7 1]|0 :ok :write [7 1]|0 :invoke :read [8 nil]|0 :ok :read [8 nil]", lin.Holds},
 	"a cas on another register":       {"0 :invoke :write [7 1]|0 :ok :write [7 1]|0 :invoke :cas [8 [1 2]]|0 :ok :cas [8 [1 2]]", lin.Violated},
+	"strings":                         {`0 :invoke :write "a b"|0 :ok :write "a b"|0 :invoke :cas ["a\u0020b" ""]|0 :ok :cas ["a b" ""]|0 :invoke :read nil|0 :ok :read ""`, lin.Holds},
+	"a string is no integer":          {wrote1 + `1 :invoke :read nil|1 :ok :read "1"`, lin.Violated},
+	"a string is not nil":             {`1 :invoke :read nil|1 :ok :read "nil"`, lin.Violated},
+	"keys of each type differ":        {wrote1 + `0 :invoke :write [:r 2]|0 :ok :write [:r 2]|0 :invoke :read ["r" nil]|0 :ok :read ["r" nil]`, lin.Holds},
+	"today's console log": {"control INFO [2026-03-01 00:02:11,000] jepsen test runner - jepsen.core Test map:|{:concurrency 5| :nemesis| #object[x 0x1]| :ok :yes}|" +
+		"INFO [2026-03-01 00:02:11,240] jepsen worker 2 - jepsen.print 2\t:invoke\t:read\tnil|" +
+		"WARN [2026-03-01 00:02:11,241] jepsen worker 1 - some.driver Reconnecting|\tat jepsen.util$fcatch.invoke(util.clj:40)|" +
+		"INFO [2026-03-01 00:02:11,247] jepsen worker 2 - jepsen.print 2\t:ok\t:read\t0|" +
+		"INFO [2026-03-01 00:02:12,000] jepsen test runner - jepsen.core {:op {:process 2, :type :ok, :f :read}|}|Analysis invalid!", lin.Violated},
+	"a log as JSON": {`{"logger_name":"jepsen.core","message":"Running test"}|{"message":"2\t:invoke\t:read\tnil","logger_name":"jepsen.print"}|` +
+		`{"message":"2\t:ok\t:read\t0","logger_name":"jepsen.print"}`, lin.Violated},
 	"other lines of a log": {"INFO  jepsen.core - Worker 0 starting||INFO  jepsen.util - :nemesis\t:info\t:start\tnil|" +
 		"2020-01-01 10:00:00,000 INFO [worker 0] jepsen.util: 0\t:invoke\t:read\tnil|INFO  jepsen.util - 0\t:ok\t:read\t3", lin.Violated},
 }
@@ -62,13 +82,18 @@ func TestJepsenOperations(t *testing.T) {
 	}
 }
 
+const (
+	invokeEDN  = "{:index 0, :process 0, :type :invoke, :f :read}"
+	invokeJSON = `{"process":0,"type":"invoke","f":"read"}`
+)
+
 var malformed = map[string]string{
 	"":                            "the input is empty",
 	"\ufeff |\t|":                 "the input is empty",
 	"||hello":                     `line 3: unrecognized format: "hello"`,
 	"\x1b[2J":                     `line 1: unrecognized format: "\x1b[2J"`,
 	"\xff\xfe0":                   "odd number of bytes",
-	"{:type :invoke, :process 0}": "EDN format is not supported",
+	"{:type :invoke, :process 0}": `line 1: the operation has no field "f"`,
 	"INFO  jepsen.core - Worker":  "no operations",
 	":nemesis :info :start nil":   "no operations",
 	header:                        "no operations",
@@ -84,7 +109,7 @@ var malformed = map[string]string{
 	"0 :invoke :add 1":                              `line 1: the function must be :read, :write or :cas, got ":add"`,
 	"0 :invoke :write x":                            "line 1: :write takes VALUE or [KEY VALUE]",
 	"0 :invoke :write 99999999999999999999":         "line 1: :write takes",
-	"0 :invoke :cas [1 2":                           "line 1: :cas takes [FROM TO]",
+	"0 :invoke :cas [1 2":                           `line 1: cannot read "0 :invoke :cas [1 2"`,
 	"0 :invoke :write nil":                          "line 1: a register can't be set to nil",
 	"0 :invoke :write 1 2":                          `line 1: unexpected "2" after the value`,
 	"0 :ok :read 1":                                 "line 1: process 0 completes an operation that it has not invoked",
@@ -92,15 +117,44 @@ var malformed = map[string]string{
 	"0 :invoke :read nil|0 :ok :write 1":            "line 2: process 0 completes a :write, but invoked a :read on line 1",
 	"0 :invoke :read nil|0 :ok :read :timed-out":    "line 2: :read takes",
 	"0 :invoke :read nil|0 :ok :read 1 2":           `line 2: unexpected "2"`,
-	"0 :invoke :read [1 nil]|0 :ok :read [2 1]":     "line 2: the value differs from that of the invocation on line 1",
-	"0 :invoke :write 1|0 :ok :write 2":             "line 2: the value differs",
+	"0 :invoke :read [1 nil]|0 :ok :read [2 1]":     "line 2: the key or value differs from that of the invocation on line 1",
+	"0 :invoke :write 1|0 :ok :write 2":             "line 2: the key or value differs",
 
 	"0 :invoke :write 1|0 :info :write :timed-out 1 :invoke :read nil": "line 2: unexpected",
+	`0 :invoke :write "\ud800"`:                                        "record binary data in hexadecimal",
+	"0 :invoke :read [[:r 9 nil]]":                                     "line 1: :read takes",
+	"0 :invoke :write [1 [nil 3]]":                                     "line 1: :write takes",
+	"0 :invoke :cas [1 2 3]":                                           "line 1: :cas takes [FROM TO]",
+	"INFO jepsen.core - x|INFO jepsen.other - 0 :invoke :add 1":        "line 2: the process must be",
+	wrote1 + "INFO jepsen.core - Relative time begins now":             "line 3: a second test begins",
+
+	"[]":                        "no operations",
+	"[" + invokeEDN:             "line 1, record 2: the text ends inside",
+	"[" + invokeEDN + "]|[]":    "line 2: unexpected text after the history",
+	invokeEDN + "|{:type :ok|":  "line 2: the text ends inside",
+	invokeEDN + "|;|)":          "line 3: unexpected ')'",
+	invokeEDN + "|[1]":          "line 2: expected a map",
+	invokeEDN + "|" + invokeEDN: "line 2: index 0 follows index 0",
+	invokeEDN + "|{:process 0 :type :ok :f :read :result 1}":              `line 2: the operation has no field "value"`,
+	invokeEDN + "|{:process 0 :type :ok :f :read :value 1 :value 2}":      `line 2: the field "value" appears twice`,
+	invokeEDN + "|{:process 0 :type :ok :f :read :value #{1}}":            "line 2: :read takes",
+	invokeEDN + "|{:process 0 :type :ok :f :read :value 1 :key 3}":        "line 2: the key or value differs",
+	"{:process 0 :type :invoke :f :acquire}":                              "only histories of registers",
+	"{:process :checker :type :invoke :f :write :value 1}":                "line 1: the process must be",
+	"{:a " + strings.Repeat("[", 1000):                                    "nested more than",
+	`[{"a":` + strings.Repeat("[", 1000):                                  "nested more than",
+	"[" + invokeJSON:                                                      "the text ends inside",
+	"[" + invokeJSON + "]|[]":                                             "line 2: unexpected text after the history",
+	invokeJSON + "|]":                                                     "line 2: unexpected text after the history",
+	invokeJSON + `|{"process" 0}`:                                         "line 2: invalid JSON",
+	"[" + invokeJSON + "," + invokeJSON + "]":                             "line 1, record 2: process 0 invokes",
+	invokeJSON + `|{"process":0,"type":"ok","f":"read","value":1.5}`:      "line 2: :read takes",
+	invokeJSON + `|{"process":0,"type":"ok","f":"read","value":"\udc80"}`: "record binary data in hexadecimal",
 }
 
 func TestMalformedInput(t *testing.T) {
 	for text, want := range malformed {
-		if _, _, err := Parse(lines(text)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Parse(lines(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}
@@ -108,8 +162,10 @@ func TestMalformedInput(t *testing.T) {
 
 func TestEncodings(t *testing.T) {
 	for format, text := range map[Format]string{
-		Jepsen: "0 :invoke :read nil\r\n0 :ok :read 1\r\n\r\n",
-		NDJSON: header + "\r\n" + `{"operation":{"call":1,"return":2,"request":{"kind":"delete","key":"é"},"response":{"outcome":"ok","deleted":1}}}` + "\r\n\r\n",
+		Jepsen:     "0 :invoke :read nil\r\n0 :ok :read 1\r\n\r\n",
+		JepsenEDN:  invokeEDN + " ; é\r\n{:process 0 :type :ok :f :read :value 1}\r\n",
+		JepsenJSON: invokeJSON + "\r\n" + `{"process":0,"type":"ok","f":"read","value":"é"}` + "\r\n",
+		NDJSON:     header + "\r\n" + `{"operation":{"call":1,"return":2,"request":{"kind":"delete","key":"é"},"response":{"outcome":"ok","deleted":1}}}` + "\r\n\r\n",
 	} {
 		contents := [][]byte{[]byte(text), []byte("\ufeff" + text)}
 		for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
@@ -120,15 +176,15 @@ func TestEncodings(t *testing.T) {
 			contents = append(contents, b, b[2:])
 		}
 		for _, content := range contents {
-			if _, got, err := Parse(content); err != nil || got != format || verdictOf(t, content) != lin.Violated {
-				t.Errorf("%q: format %q, %v", content, got, err)
+			if file := parse(t, content); file.Format != format || check(file.History) != lin.Violated {
+				t.Errorf("%q: format %q", content, file.Format)
 			}
 		}
 	}
 }
 
 // The Porcupine module contains logs of Jepsen's etcd test, which it credits to ahorn/linearizability-checker. Its
-// tests state a verdict for each log.
+// tests state a verdict for each log, which must hold under both readings of a failed :cas.
 func TestPublishedJepsenLogs(t *testing.T) {
 	out, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/anishathalye/porcupine").Output()
 	if err != nil {
@@ -148,13 +204,16 @@ func TestPublishedJepsenLogs(t *testing.T) {
 	}
 	for _, c := range cases {
 		want := map[string]lin.Result{"true": lin.Holds, "false": lin.Violated}[c[2]]
-		if got := verdictOf(t, read("test_data/jepsen/etcd_"+c[1]+".log")); got != want {
-			t.Errorf("log %s: %v, want %v", c[1], got, want)
+		file := parse(t, read("test_data/jepsen/etcd_"+c[1]+".log"))
+		for _, h := range []*lin.History{file.History, file.WithMismatches()} {
+			if h != nil && check(h) != want {
+				t.Errorf("log %s: %v, want %v", c[1], check(h), want)
+			}
 		}
 	}
 }
 
-// FuzzParse: an accepted Jepsen log has one operation for each invocation, and a short log is always decided.
+// FuzzParse: an accepted Jepsen history has one operation for each invocation, and a short history is always decided.
 func FuzzParse(f *testing.F) {
 	for _, c := range meanings {
 		f.Add(lines(c.log))
@@ -162,12 +221,16 @@ func FuzzParse(f *testing.F) {
 	for text := range malformed {
 		f.Add(lines(text))
 	}
+	for _, c := range spellings {
+		f.Add(lines(c.text))
+	}
 	f.Fuzz(func(t *testing.T, content []byte) {
-		h, format, err := Parse(content)
-		if err != nil || format != Jepsen {
+		file, err := Parse(content)
+		if err != nil || file.Format == NDJSON {
 			return
 		}
-		last := int64(0)
+		file.StartWith(absent)
+		h, last := file.History, int64(0)
 		for _, op := range h.Operations {
 			if op.Call <= last || op.Return <= op.Call || op.Client < 0 {
 				t.Fatalf("after line %d: %v", last, &op)

@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,18 +19,19 @@ import (
 )
 
 const historyCheckHelp = `Check whether a recorded history of client operations is linearizable. FILE is either
-Holdfast's NDJSON, as torture writes it, or a Jepsen log of register operations; the
-format is recognized from the content. With "-", the history is read from stdin. The
-size limit is 256 MiB. docs/history.md describes both formats.
+Holdfast's NDJSON, as torture writes it, or a Jepsen history of registers: history.edn,
+its JSON equivalent, history.txt or jepsen.log. The format is recognized from the content.
+With "-", the history is read from stdin. The size limit is 256 MiB. docs/history.md
+describes the formats.
 
 A violation is explained on stdout and drawn in an HTML file, using Porcupine.
 
 Exit codes: 0 linearizable, 11 violated, 12 undecided (a time or memory limit was
-reached, or the history lacks evidence), 65 the input is empty, malformed or too large,
-1 a file could not be read or written.`
+reached, the history lacks evidence, or the verdict depends on --failed-cas), 65 the input
+is empty, malformed or too large, 1 a file could not be read or written.`
 
-const historyExample = `  # a Jepsen log; a violation is drawn in etcd.log.html
-  holdfast history check etcd.log
+const historyExample = `  # a Jepsen history; a violation is drawn in history.edn.html
+  holdfast history check store/latest/history.edn
 
   # a compressed history, with the result as JSON
   gunzip -c run.ndjson.gz | holdfast history check - -o json`
@@ -44,6 +43,8 @@ type historyFlags struct {
 	output          string
 	report          string
 	ignoreRevisions bool
+	failedCAS       string
+	initialValue    string
 	limits          limits
 }
 
@@ -58,6 +59,8 @@ func newHistory() *cobra.Command {
 	fs.StringVarP(&f.output, "output", "o", "text", "text or json")
 	fs.StringVar(&f.report, "report", ".", `directory for the visualization of a violation; if set, any other result is also drawn ("": draw nothing)`)
 	fs.BoolVar(&f.ignoreRevisions, "ignore-revisions", false, "check keys and values only, even if the history has revisions")
+	fs.StringVar(&f.failedCAS, "failed-cas", "", "what a :fail :cas without an error means in a Jepsen history: no-effect, as in Knossos, or mismatch (the register held another value); unset: check both")
+	fs.StringVar(&f.initialValue, "initial-value", "nil", "the value with which each register of a Jepsen history starts: an integer, a string in double quotes, or nil")
 	fs.DurationVar(&f.limits.time, "timeout", time.Minute, "stop the check after this long")
 	fs.Uint32Var(&f.limits.mebibytes, "max-memory", 2048, "stop the check when its heap exceeds this many MiB")
 	c := &cobra.Command{
@@ -78,6 +81,12 @@ func (f *historyFlags) run(c *cobra.Command, path string) error {
 		return cli.ExitWith(cli.ExitUsage, errors.New("--output must be text or json"))
 	case f.limits.time <= 0 || f.limits.mebibytes == 0:
 		return cli.ExitWith(cli.ExitUsage, errors.New("--timeout and --max-memory must be positive"))
+	case f.failedCAS != "" && f.failedCAS != casNoEffect && f.failedCAS != casMismatch:
+		return cli.ExitWith(cli.ExitUsage, errors.New("--failed-cas must be no-effect or mismatch"))
+	}
+	initial, err := historyfile.ParseValue(f.initialValue)
+	if err != nil {
+		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("--initial-value: %w", err))
 	}
 	name := path
 	if path == "-" {
@@ -90,13 +99,13 @@ func (f *historyFlags) run(c *cobra.Command, path string) error {
 	}
 	status := cli.NewStatusLine(c.ErrOrStderr())
 	r, stopped := supervise(cli.CommandContext(c), f.limits, status, "checking "+shown, func(ctx context.Context) checkedHistory {
-		return f.check(ctx, content)
+		return f.check(ctx, content, initial)
 	})
 	if r.err != nil {
 		return cli.ExitWith(cli.ExitData, fmt.Errorf("%s: %s", shown, cli.Visible(r.err.Error())))
 	}
 	if stopped != nil {
-		r = checkedHistory{history: &lin.History{}, report: &lin.Report{Verdicts: []lin.Verdict{{Check: "limits", Result: lin.Unknown, Reason: stopped.Error()}}}}
+		r = checkedHistory{file: &historyfile.File{History: &lin.History{}}, history: &lin.History{}, report: &lin.Report{Verdicts: []lin.Verdict{{Check: "limits", Result: lin.Unknown, Reason: stopped.Error()}}}}
 	}
 	result := r.summary(name)
 	var drawErr error
@@ -137,27 +146,6 @@ func withoutPath(err error) error {
 		return pathErr.Err
 	}
 	return err
-}
-
-// checkedHistory is a parsed history with its report, or the parser's error.
-type checkedHistory struct {
-	history *lin.History
-	format  historyfile.Format
-	report  *lin.Report
-	err     error
-}
-
-func (f *historyFlags) check(ctx context.Context, content []byte) (r checkedHistory) {
-	if r.history, r.format, r.err = historyfile.Parse(content); r.err != nil {
-		return r
-	}
-	// No windows: they only cross-check the witness, and don't finish with many concurrent clients.
-	r.report = lin.Check(r.history, lin.Options{
-		Context: ctx, PerKeyTimeout: math.MaxInt64, // ctx ends the search
-		LeasesExpire: true, Windows: -1, IgnoreRevisions: f.ignoreRevisions,
-	})
-	r.report.Verdicts = slices.DeleteFunc(r.report.Verdicts, func(v lin.Verdict) bool { return v.Check == "window" })
-	return r
 }
 
 // draw writes Porcupine's visualization and returns its path.

@@ -26,6 +26,7 @@ type historySummary struct {
 	Failed     int                `json:"failed"`
 	Ambiguous  int                `json:"ambiguous"`
 	Checks     []checkSummary     `json:"checks"`
+	Notes      []string           `json:"notes,omitempty"`
 	Report     string             `json:"report,omitempty"`
 }
 
@@ -38,9 +39,9 @@ type checkSummary struct {
 }
 
 func (r *checkedHistory) summary(name string) *historySummary {
-	s := &historySummary{File: name, Format: r.format, Verdict: historyVerdict(r.report), Operations: len(r.history.Operations)}
-	for i := range r.history.Operations {
-		switch r.history.Operations[i].Response.Outcome {
+	s := &historySummary{File: name, Format: r.file.Format, Verdict: historyVerdict(r.report), Operations: len(r.history.Operations), Notes: r.file.Notes}
+	for i := range r.file.History.Operations {
+		switch r.file.History.Operations[i].Response.Outcome {
 		case lin.Failed:
 			s.Failed++
 		case lin.Ambiguous:
@@ -88,8 +89,11 @@ func (s *historySummary) print(w io.Writer, output string, r *checkedHistory) er
 	for line := range strings.Lines(explanation.String()) {
 		fmt.Fprintln(&b, cli.Visible(strings.TrimSuffix(line, "\n")))
 	}
-	if values, ran := result["values"]; ran && values == lin.Holds && s.Verdict == verdictUndecided {
+	if values, ran := result["values"]; ran && values == lin.Holds && s.Verdict == verdictUndecided && s.Format == historyfile.NDJSON {
 		fmt.Fprintln(&b, "The keys and values are linearizable. To check only those, use --ignore-revisions.")
+	}
+	for _, note := range s.Notes {
+		fmt.Fprintf(&b, "note: %s\n", cli.Visible(note))
 	}
 	if s.Report != "" {
 		fmt.Fprintf(&b, "report: %s\n", cli.Visible(s.Report))

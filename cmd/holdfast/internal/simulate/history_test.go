@@ -35,6 +35,8 @@ const (
 	ndjsonHeader = `{"history":{"version":1}}` + "\n"
 	correctLog   = "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil\n1 :ok :read 1\n"
 	staleLog     = correctLog + "1 :invoke :read nil\n1 :ok :read nil\n"
+	refusedCAS   = "2 :invoke :cas [1 2]\n2 :fail :cas [1 2]\n"
+	readsZero    = "{:process 0 :type :invoke :f :read :value [5 nil]}\n{:process 0 :type :ok :f :read :value [5 0]}"
 	// No response shows revision 2.
 	incomplete = ndjsonHeader + `{"operation":{"call":1,"request":{"kind":"put","key":"a","value":"1"}}}
 {"operation":{"call":2,"return":3,"request":{"kind":"put","key":"a","value":"2"},"response":{"outcome":"ok","revision":3}}}`
@@ -67,6 +69,18 @@ func TestHistoryCheckExitCodes(t *testing.T) {
 		{strings.Replace(incomplete, `"revision":3`, `"revision":2`, 1), "check -", 0, "watch check: holds\nper-key check: holds\nverdict"},
 		{incomplete, "check -", 12, "use --ignore-revisions"},
 		{incomplete, "check - --ignore-revisions", 0, "values check: holds"},
+		{correctLog + refusedCAS, "check -", 12, "choose a meaning with --failed-cas"},
+		{correctLog + refusedCAS, "check - --report drawn", 12, "with mismatch (the register held another value), the history is violated"},
+		{correctLog + refusedCAS, "check - --failed-cas no-effect", 0, "3 operations (1 failed"},
+		{correctLog + refusedCAS, "check - --failed-cas mismatch", 11, "is that of operation 2"},
+		{refusedCAS + correctLog, "check -", 0, "verdict: linearizable"},
+		{refusedCAS + staleLog, "check -", 11, "verdict: violated"},
+		{correctLog, "check - --failed-cas yes", 64, "no-effect or mismatch"},
+		{incomplete, "check - --failed-cas mismatch", 65, "only to Jepsen's formats"},
+		{readsZero, "check -", 11, "set --initial-value"},
+		{readsZero, "check - --initial-value 0", 0, "jepsen-edn format"},
+		{readsZero, `check - --initial-value "0"`, 11, "verdict: violated"},
+		{readsZero, "check - --initial-value zero", 64, "a string in double quotes"},
 		{hardLog(), "check - --timeout 1ms", 12, "time limit of 1ms reached"},
 		{hardLog(), "check - --max-memory 1", 12, "memory limit of 1 MiB reached"},
 		{"", "check -", 65, "stdin: the input is empty"},

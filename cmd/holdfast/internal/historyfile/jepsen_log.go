@@ -1,0 +1,96 @@
+package historyfile
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// A Jepsen log has one line for each event, with the process, type, function, value and an optional error:
+//
+//	INFO  jepsen.util - 3  :invoke  :cas  [1 2]
+//	INFO [2026-03-01 00:02:11,247] jepsen worker 3 - jepsen.print 3  :ok  :cas  [1 2]
+//
+// In history.txt, a line has only those fields.
+
+var (
+	// eventLogger ends the prefix of an event.
+	eventLogger = regexp.MustCompile(`\bjepsen\.(util|print)[:\s]+(- )?`)
+	// bareEvent matches an event without a prefix.
+	bareEvent = regexp.MustCompile(`^(\d+|:nemesis)\s+:(invoke|ok|fail|info)\s`)
+	// eventStart tells an event, even a damaged one, from the other messages of eventLogger.
+	eventStart = regexp.MustCompile(`^(-?\d+|:nemesis)(\s+:|$)`)
+	// embeddedEvent finds an event inside other text, where a lost line break or an unknown logger leaves it.
+	embeddedEvent = regexp.MustCompile(`(^|\s)\d+\s+:(invoke|ok|fail|info)(\s|$)|:(invoke|ok|fail|info)\s+:(read|write|cas)\b`)
+	// messageStart matches the first line of any logger's message.
+	messageStart = regexp.MustCompile(`^(\S+\s+){0,3}(TRACE|DEBUG|INFO|WARN|ERROR)\s`)
+)
+
+// testStart is the message with which Jepsen begins the operations of a test.
+const testStart = "Relative time begins now"
+
+func looksLikeLog(line string) bool {
+	return embeddedEvent.MatchString(line) || eventStart.MatchString(line) || messageStart.MatchString(line) && strings.Contains(line, "jepsen")
+}
+
+func (j *jepsenHistory) readLog(text string) error {
+	inMessage := false
+	for line := range strings.Lines(text) {
+		j.line++
+		var err error
+		if inMessage, err = j.addLine(strings.TrimSpace(line), inMessage); err != nil {
+			return fmt.Errorf("line %d: %w", j.line, err)
+		}
+	}
+	return nil
+}
+
+// addLine adds the event on a line, if there is one. It skips other log messages, which may span lines, unless they
+// contain an event, because a dropped event could change the verdict. inMessage reports whether the next line may
+// continue a message.
+func (j *jepsenHistory) addLine(line string, continues bool) (inMessage bool, err error) {
+	if bareEvent.MatchString(line) {
+		return false, j.addFields(line)
+	}
+	if prefix := eventLogger.FindStringIndex(line); prefix != nil {
+		if fields := line[prefix[1]:]; eventStart.MatchString(fields) || embeddedEvent.MatchString(fields) {
+			return true, j.addFields(fields)
+		}
+	}
+	inMessage = continues || messageStart.MatchString(line)
+	switch {
+	case line == "":
+		return inMessage, nil
+	case !inMessage || embeddedEvent.MatchString(line):
+		return false, j.addFields(line)
+	case strings.HasSuffix(line, testStart) && len(j.History.Operations) > 0:
+		return false, errors.New("a second test begins here; check each test's history separately")
+	}
+	return true, nil
+}
+
+func (j *jepsenHistory) addFields(fields string) error {
+	r := &ednReader{text: fields}
+	var e event
+	for _, field := range []*form{&e.process, &e.kind, &e.function, &e.value} {
+		if !r.more() {
+			return fmt.Errorf("expected a process, type, function and value, got %s", excerpt(fields))
+		}
+		var err error
+		if *field, err = r.form(0); err != nil {
+			return fmt.Errorf("cannot read %s: %w", excerpt(fields), err)
+		}
+		if e.byNemesis() {
+			return nil
+		}
+	}
+	e.failure = strings.Trim(fields[r.offset:], ednSpace)
+	if err := j.add(e); err != nil {
+		return err
+	}
+	if e.failure != "" && (e.kind.name() == "invoke" || e.kind.name() == "ok" || embeddedEvent.MatchString(e.failure)) {
+		return fmt.Errorf("unexpected %s after the value", excerpt(e.failure))
+	}
+	return nil
+}
