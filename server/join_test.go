@@ -280,7 +280,7 @@ func TestNewClusterWhereOneRuns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := tryOnce(s, tt.cfg.Logger); !errors.Is(err, recovery.ErrRuns) || !strings.Contains(err.Error(), tt.want) {
+		if err := tryOnce(s, tt.cfg.Logger); !errors.Is(err, recovery.ErrClusterRunning) || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: %v, want %q", tt.name, err, tt.want)
 		}
 	}

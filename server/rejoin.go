@@ -32,14 +32,14 @@ func hasRejoined(st raft.Status) bool {
 	return st.Votes() || own.Incarnation == st.Incarnation && own.Learner() && !own.Joining
 }
 
-// forgetWrongState ends the count of wrong states in a row (recovery.ForgetWrongState).
+// forgetWrongState ends the count of wrong states in a row (recovery.ResetDivergenceCount).
 func (s *Server) forgetWrongState() {
 	select {
-	case <-time.After(recovery.StateLasts):
+	case <-time.After(recovery.DivergenceResetAfter):
 	case <-s.stopping:
 		return
 	}
-	if err := recovery.ForgetWrongState(s.fs, s.settings.DataDir); err != nil {
+	if err := recovery.ResetDivergenceCount(s.fs, s.settings.DataDir); err != nil {
 		s.log.Warn("cannot clear this member's record of state divergence", "data-dir", s.settings.DataDir, "reason", err.Error())
 	}
 }

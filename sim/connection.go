@@ -85,7 +85,7 @@ func (n *Node) vet(own, peer transport.Hello) *transport.Refusal {
 	if refusal := transport.CheckHello(own, peer); refusal != nil {
 		n.w.unsafe("S2 members speak the protocol", uint8(peer.From), "%v", refusal)
 	}
-	refusal, ev := n.monitor.Vet(n.self(), peer)
+	refusal, ev := n.monitor.CheckPeer(n.self(), peer)
 	if ev != nil {
 		// A report has no output, so it needs no turn. A turn would draw random numbers, and
 		// change the timing of every written scenario.

@@ -10,7 +10,7 @@ import (
 
 func hex(id uint64) string { return strconv.FormatUint(id, 16) }
 
-// dirArguments returns the arguments with which a command finds this member's data.
+// dirArguments returns the command-line arguments that locate this member's data, for use in messages.
 func (s *starter) dirArguments() string {
 	if s.cfg.LogDir != s.cfg.Dir {
 		return reason.ShellWord(s.cfg.Dir) + " --wal-dir " + reason.ShellWord(s.cfg.LogDir)
@@ -18,25 +18,26 @@ func (s *starter) dirArguments() string {
 	return reason.ShellWord(s.cfg.Dir)
 }
 
-// waysBack names the commands with which an operator chooses between two histories.
-func waysBack(dirs string) string {
+// historyChoices returns advice on the commands with which an operator chooses between this member's data and
+// that of its peers.
+func historyChoices(dirs string) string {
 	return fmt.Sprintf("This member keeps its data and does not serve clients. If any member has the wrong volume mounted, "+
 		"mount the right volume and restart this member. Otherwise stop this member and choose: "+
 		"`holdfast recover --set-aside %s` joins the peers; `holdfast recover %[1]s` creates a new cluster from this member's data", dirs)
 }
 
-// separated describes a member that can't join its peers because of their history.
-func separated(r Relation, peers, dirs string) reason.Condition {
+// separationCondition describes a member that can't join its peers because their histories differ.
+func separationCondition(r Relation, peers, dirs string) reason.Condition {
 	if r == Conflict {
 		return reason.Condition{Code: reason.HistoryConflict, Text: fmt.Sprintf(
 			"this member and %s have committed different entries: members with wiped or reverted disks formed a quorum, and each side may hold acknowledged writes that the other lacks. %s",
-			peers, waysBack(dirs))}
+			peers, historyChoices(dirs))}
 	}
 	return reason.Condition{Code: reason.OtherLineage, Text: fmt.Sprintf(
-		"this member and %s hold data of different lineages: one side was bootstrapped on empty disks, restored, or started with --force-new-cluster. %s", peers, waysBack(dirs))}
+		"this member and %s hold data of different lineages: one side was bootstrapped on empty disks, restored, or started with --force-new-cluster. %s", peers, historyChoices(dirs))}
 }
 
-func swapped(data, address raft.NodeID) reason.Condition {
+func swappedDiskCondition(data, address raft.NodeID) reason.Condition {
 	return reason.Condition{Code: reason.SwappedDisk, Text: fmt.Sprintf(
 		"the data directory belongs to member %v, but the peer URL belongs to member %v; stop this member and mount its own volume", data, address)}
 }

@@ -12,21 +12,23 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// damagedLog is the locked disk of a member that can't start. It gives peers the parts that
-// are intact, so damaged members repair each other without a quorum.
+// damagedLog is the locked WAL and snapshot directory of a member that can't start. It serves the intact
+// entries and snapshots to peers, so that damaged members can repair each other without a quorum.
 type damagedLog struct {
-	why    error // the error of replica.Open
+	why    error // why the member can't start; usually the error from replica.Open
 	lock   io.Closer
-	repair *repair      // nil: the disk lacks more than peers have copies of
-	intact *wal.Salvage // nil: the WAL is unreadable
+	repair *repair      // nil unless copies from peers can repair the disk
+	intact *wal.Salvage // nil if the WAL is unreadable
 	dir    *snapshot.Dir
-	// offered is the newest intact snapshot; zero if there is none, or the state is in doubt.
+	// offered is the last entry of the newest intact snapshot, which peers may fetch. It is zero if there is no
+	// such snapshot, or if the member's state may have diverged from the majority's.
 	offered raft.EntryID
 
-	// cluster and history describe the data; they are zero if none is readable.
+	// cluster and history describe the data on the disk. They are zero if the data is unreadable.
 	cluster uint64
 	history *History
-	// standing is nil unless the data is intact, and at most older than the peers remember.
+	// standing is set only if the WAL is intact, and the member waits because its own disk or its peers' disks
+	// were reverted.
 	standing *Standing
 	// recovered and status are set together with standing.
 	recovered *wal.Recovered
@@ -46,15 +48,15 @@ func (s *starter) openDamaged(why error) (l *damagedLog, err error) {
 		l.lock, err = wal.Lock(s.fs, s.cfg.LogDir)
 	}
 	if err != nil {
-		return nil, l.blame(err)
+		return nil, l.wrapReadError(err)
 	}
 	if err := s.inspect(fs, l); err != nil {
-		return nil, errors.Join(l.blame(err), l.close())
+		return nil, errors.Join(l.wrapReadError(err), l.close())
 	}
 	return l, nil
 }
 
-// inspect finds the disk's history and its intact snapshots.
+// inspect reads the disk, and records its history, its WAL damage and its intact snapshots in l.
 func (s *starter) inspect(fs disk.FS, l *damagedLog) (err error) {
 	if id, err := wal.Identify(fs, s.cfg.LogDir); err == nil {
 		l.cluster = id.Cluster
@@ -79,7 +81,8 @@ func (s *starter) inspect(fs disk.FS, l *damagedLog) (err error) {
 		l.recovered, l.status = l.intact.Recovered(), &st
 		l.standing = standingOf(l.recovered, l.status, reverted)
 	}
-	// A lost superblock may have recorded that the member's state was outvoted.
+	// Offer no snapshot if the member's state has diverged from the majority's. The superblock records such a
+	// divergence, so the same applies if the superblock is lost.
 	if errors.Is(l.why, replica.ErrOutvoted) || errors.Is(l.why, wal.ErrAmnesiac) {
 		return nil
 	}
@@ -88,7 +91,8 @@ func (s *starter) inspect(fs disk.FS, l *damagedLog) (err error) {
 
 func (s *starter) inspectSnapshots(fs disk.FS, l *damagedLog) (err error) {
 	if l.walFault == "" && !l.mayOpen && replica.Repairable(l.why) {
-		// No snapshot could be loaded. Valid checksums don't prove that the next attempt succeeds.
+		// The WAL is intact, so replica.Open failed to load a snapshot. Valid checksums don't prove that the
+		// next attempt will succeed, so run the full check.
 		checkup, err := replica.Check(fs, s.cfg.Dir, s.cfg.LogDir)
 		if err != nil {
 			return err
@@ -110,7 +114,7 @@ func (s *starter) openSnapshots(folder string, cluster uint64) (*snapshot.Dir, e
 	return snapshot.OpenDir(snapshot.Options{FS: s.fs, Path: path.Join(s.cfg.Dir, folder), Cluster: cluster, Benches: s.cfg.SnapshotBenches})
 }
 
-// summary returns the History that peers receive.
+// summary returns the History that this member sends to its peers.
 func (l *damagedLog) summary() *History {
 	h := *l.history
 	if l.standing != nil {
@@ -135,7 +139,7 @@ func (l *damagedLog) close() (err error) {
 	return err
 }
 
-// copiesBytesMax bounds the entries of one response to a peer.
+// copiesBytesMax bounds the total size of the entries in one response to a peer.
 const copiesBytesMax = 1 << 20
 
 // NewestSnapshot implements Intact.

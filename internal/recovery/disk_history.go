@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// diskStatus reads as much of raft's status as a stopped, possibly damaged member's disk still
-// shows. dir may be nil.
+// diskStatus reconstructs as much of the Raft status as possible from the disk of a stopped member. The disk
+// may be damaged. dir may be nil.
 func diskStatus(log *wal.Salvage, dir *snapshot.Dir) raft.Status {
 	rec := log.Recovered()
 	base := newestMeta(rec, dir)
@@ -19,7 +19,7 @@ func diskStatus(log *wal.Salvage, dir *snapshot.Dir) raft.Status {
 		Config: base.Config, Committed: base.Config, Stamps: base.Stamps,
 	}
 	commit := base.Last
-	if i := min(rec.HardState.Commit, certainEnd(log, rec, base)); i > commit.Index {
+	if i := min(rec.HardState.Commit, knownEnd(log, rec, base)); i > commit.Index {
 		commit = raft.EntryID{Term: termAt(rec, i), Index: i}
 	}
 	st.Commit, st.CommitTerm = commit.Index, commit.Term
@@ -44,9 +44,10 @@ func diskStatus(log *wal.Salvage, dir *snapshot.Dir) raft.Status {
 	return st
 }
 
-// certainEnd returns the index up to which the WAL's terms and stamps are known. Once there is
-// a lineage, damage within one term hides no stamp.
-func certainEnd(log *wal.Salvage, rec *wal.Recovered, base raft.SnapshotMeta) raft.Index {
+// knownEnd returns the last index up to which the WAL's terms and stamps are known. That index normally
+// precedes the first corrupt entry. Once the cluster has a lineage, however, only the first entry of a term
+// carries a stamp, so knownEnd skips a corrupt range that begins no new term.
+func knownEnd(log *wal.Salvage, rec *wal.Recovered, base raft.SnapshotMeta) raft.Index {
 	end := log.End(base.Last)
 	for _, f := range log.Faults {
 		hasLineage := func(c raft.ConfigAt) bool { return c.Config.Lineage.ID != 0 && c.At.Index < f.First }
@@ -60,7 +61,8 @@ func certainEnd(log *wal.Salvage, rec *wal.Recovered, base raft.SnapshotMeta) ra
 	return end.Index
 }
 
-// knownConfigs adds the superblock's copy of the newest configuration if the entry may be damaged.
+// knownConfigs returns the configurations in the WAL. If the WAL is corrupt, the newest configuration entry may
+// be unreadable, so the result also includes the superblock's copy of that configuration.
 func knownConfigs(log *wal.Salvage, rec *wal.Recovered) []raft.ConfigAt {
 	if log.Corrupt != nil && len(rec.Active.Config.Members) > 0 {
 		return append(rec.Configs, rec.Active)
@@ -68,12 +70,12 @@ func knownConfigs(log *wal.Salvage, rec *wal.Recovered) []raft.ConfigAt {
 	return rec.Configs
 }
 
-// newestMeta returns the metadata of the newest snapshot within the log's range whose header
-// is readable. The fallback is the WAL's own copy, which has no stamps.
+// newestMeta returns the metadata of the newest snapshot that ends within the log's range and has a readable
+// header. If there is no such snapshot, it returns the metadata stored in the WAL, which has no stamps.
 func newestMeta(rec *wal.Recovered, dir *snapshot.Dir) raft.SnapshotMeta {
 	var infos []snapshot.Info
 	if dir != nil {
-		infos, _ = dir.List() // unreadable files show nothing
+		infos, _ = dir.List() // on an error, use the WAL's metadata
 	}
 	for _, info := range slices.Backward(infos) {
 		if info.Last.Index+1 < rec.First || info.Last.Index > rec.Last {
@@ -91,7 +93,7 @@ func newestMeta(rec *wal.Recovered, dir *snapshot.Dir) raft.SnapshotMeta {
 	return meta
 }
 
-// entryAt returns nil if the entry is missing or damaged.
+// entryAt returns the entry at index i, or nil if that entry is missing or damaged.
 func entryAt(log *wal.Salvage, i raft.Index) *raft.Entry {
 	if entries := log.Intact(wal.Wanted{First: i, Last: i}, 1); len(entries) > 0 {
 		return &entries[0]
@@ -99,9 +101,9 @@ func entryAt(log *wal.Salvage, i raft.Index) *raft.Entry {
 	return nil
 }
 
-// forkOf returns the first index at which a WAL provably differs from a log that has these
-// stamps up to index upTo, or 0. Unlike a History, it also looks beyond damaged entries and
-// beyond the commit index.
+// forkOf compares the WAL with another log, whose stamps up to index upTo are given. It returns the first index
+// at which the two logs provably differ, or 0 if there is none. Unlike [Relate], forkOf also compares the
+// entries after a damaged range and after the commit index.
 func forkOf(log *wal.Salvage, stamps raft.Stamps, upTo raft.Index) raft.Index {
 	rec := log.Recovered()
 	var forks []raft.Index
@@ -115,7 +117,8 @@ func forkOf(log *wal.Salvage, stamps raft.Stamps, upTo raft.Index) raft.Index {
 	}
 	for k, stamp := range stamps {
 		compare(stamp.Index)
-		// Each stamp after the first begins a term, so a damaged range within one term has none.
+		// Every stamp except the first is at the start of a term. If the other log has such a stamp inside a
+		// damaged range in which this log's term doesn't change, the logs differ there.
 		within := func(f wal.Fault) bool {
 			return rec.First <= f.First && f.First <= stamp.Index && stamp.Index <= f.Last && termAt(rec, f.First-1) == termAt(rec, f.Last)
 		}

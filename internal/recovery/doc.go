@@ -2,12 +2,24 @@
 // with a new disk, continues alone or waits, and which peers the member may exchange messages with.
 // The package is deterministic, and both the server and the simulator drive it.
 //
-// Every decision about a peer is based on one rule, Relate (history.go), which compares summaries
-// of two disks. Start (start.go) runs before a Replica exists, as sequential code over a Host.
-// While it waits, it reads the disk again (reread.go), and continues a cluster whose disks were
-// reverted (resume.go).
-// Monitor (monitor.go) is a state machine that runs alongside the Replica. Replace (replace.go)
-// executes the operator's commands.
+// Every decision about a peer is based on one rule, [Relate] (history.go), which compares summaries of two
+// disks. The package has three entry points:
+//
+//   - [Start] (start.go) is sequential code that runs before a Replica exists, and uses a [Host] for the clock
+//     and the network. While Start waits for peers, it periodically rereads a damaged disk (reread.go), and may
+//     resume a cluster whose disks were all reverted (resume.go).
+//   - [Monitor] (monitor.go) is a state machine that runs alongside the Replica.
+//   - [Replace] (replace.go) replaces a member's data on an operator's command.
+//
+// The comments use these terms:
+//
+//   - An incarnation is the random ID of a member's disk. A configuration binds each member to one incarnation.
+//   - A lineage is a cluster history with a random ID. It begins at a bootstrap, restore or forced restart.
+//   - A stamp is a random value in the first entry of a term. Different stamps prove that two logs have forked.
+//   - A reverted (rolled-back) disk has been replaced by an older copy of itself.
+//   - To rejoin is to return to the cluster with a new incarnation and an empty WAL. The cluster's side of a
+//     rejoin is called readmission.
+//   - To set data aside is to move it to a subdirectory, where it stays until an operator deletes it.
 //
 // No code in this package deletes a member's data. docs/recovery.md states the rules and
 // their limits.

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// forcedFile exists if the previous start had --force-new-cluster. Adding the flag is a
-// command; leaving it in the settings is not.
+// forcedFile exists if the previous start had --force-new-cluster. The flag takes effect only at the first
+// start after it is added, so a flag that is left in the settings is harmless.
 const forcedFile = "forced.json"
 
 const forceIgnored = "--force-new-cluster was already set at the previous start and has no effect; remove the flag. To force again, start the member once without it"
@@ -22,9 +22,9 @@ const forceIgnored = "--force-new-cluster was already set at the previous start 
 // ErrForceRefused means that forcing would create a second writable cluster.
 var ErrForceRefused = errors.New("refused because the other members have a quorum")
 
-// UnlistedCopy is an ErrForceRefused about a process that cannot be mistaken for a member: no peer
-// lists its name or address, and its disk doesn't list its address. The driver may give the data
-// a new identity, and start again.
+// UnlistedCopy wraps [ErrForceRefused] if this process cannot be mistaken for a member: no peer lists its name
+// or address, and the configuration on its disk doesn't list its address. The caller may then give the data a
+// new identity, which clones the cluster, and call [Start] again.
 type UnlistedCopy struct{ error }
 
 func (u UnlistedCopy) Unwrap() error { return u.error }
@@ -32,8 +32,9 @@ func (u UnlistedCopy) Unwrap() error { return u.error }
 // ForceRecorded reports whether --force-new-cluster would be ignored at the next start.
 func ForceRecorded(fs disk.FS, dir string) (bool, error) { return hasFile(fs, dir, forcedFile) }
 
-// recordForce runs after the member was opened and before it sends a message. A crash before
-// this point makes the next start force a sole voter again, which is harmless.
+// recordForce creates or removes forcedFile to match the flag; recorded is true if the file exists. It runs
+// after the member is opened and before the member sends a message. After a crash before this point, the next
+// start forces again, which is harmless because the member is already the only voter.
 func (s *starter) recordForce(recorded bool) error {
 	name := path.Join(s.cfg.Dir, forcedFile)
 	switch {
@@ -47,7 +48,8 @@ func (s *starter) recordForce(recorded bool) error {
 	return nil
 }
 
-// force makes this member the only one of a new lineage.
+// force implements --force-new-cluster: it begins a new lineage with this member as the only member. It refuses
+// to do so if the other members have a quorum.
 func (s *starter) force() error {
 	log, err := wal.OpenSalvage(s.fs, s.cfg.LogDir)
 	if err != nil {
@@ -80,8 +82,9 @@ func (s *starter) force() error {
 	return nil
 }
 
-// quorumOfOthers returns the URLs of peers that show a quorum without this member, if any.
-// Either enough of them are running, perhaps in an election, or one confirms a newer membership.
+// quorumOfOthers checks whether the other members have a quorum without this member. If so, it returns the URLs
+// of the peers that prove it: either a single peer that has completed a linearizable read, perhaps under a
+// newer configuration, or a quorum of running peers, which may still be electing a leader.
 func (s *starter) quorumOfOthers(st *raft.Status, responses []Response) (running []string) {
 	own := HistoryOf(st)
 	for i, r := range responses {
@@ -92,8 +95,9 @@ func (s *starter) quorumOfOthers(st *raft.Status, responses []Response) (running
 		if related && (r.History == nil || !r.History.newcomer()) {
 			running = append(running, u)
 		}
-		forced := r.Cluster == s.cfg.Cluster && r.History != nil && r.History.Forced // as with the flag in shared settings
-		if at := s.own(r.Members); related || forced || at >= 0 && r.listsVoter(r.Members[at].ID) {
+		// The peer may have been forced too, for example if all members share their settings.
+		forced := r.Cluster == s.cfg.Cluster && r.History != nil && r.History.Forced
+		if at := s.findSelf(r.Members); related || forced || at >= 0 && r.listsVoter(r.Members[at].ID) {
 			if _, err := s.host.Members(u); err == nil {
 				return []string{u}
 			}
@@ -109,8 +113,9 @@ func (s *starter) quorumOfOthers(st *raft.Status, responses []Response) (running
 	return running
 }
 
-// unlisted reports whether this process's name and addresses differ from those of all known members. A
-// member that was only started with the wrong flags would serve the cluster's clients as a clone.
+// unlisted reports whether this process's name and addresses differ from those of all known members. Only such
+// a process may become a clone of the cluster. Otherwise a real member that was started with the wrong flags
+// would serve the cluster's clients from the clone.
 func (s *starter) unlisted(config raft.Configuration, responses []Response) bool {
 	var known []ListedMember
 	for _, m := range config.Members {
@@ -120,7 +125,7 @@ func (s *starter) unlisted(config raft.Configuration, responses []Response) bool
 		known = append(known, r.Members...)
 	}
 	return !slices.ContainsFunc(known, func(m ListedMember) bool {
-		same, _ := s.host.SameURLs(s.set.URLs, m.PeerURLs) // a name without an address leads to no member
+		same, _ := s.host.SameURLs(s.set.URLs, m.PeerURLs) // a host name that doesn't resolve matches no member
 		return same || overlap(s.set.URLs, m.PeerURLs) || m.Name == s.set.Name || overlap(s.set.ClientURLs, m.ClientURLs)
 	})
 }

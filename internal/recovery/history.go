@@ -6,38 +6,39 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// History summarizes a disk, so that two members can tell whether their logs have a common
-// past. Cluster IDs, terms and indexes can't tell: all of them repeat after data was lost.
+// History summarizes a disk, so that two members can determine whether their logs have a common past. Cluster
+// IDs, terms and indexes are not enough, because all of them can repeat after data is lost.
 type History struct {
 	Disk Disk
-	// Lineage is the ID in the newest configuration, or 0. Established: the member knows
-	// that the lineage is committed, and that this disk belongs to it.
+	// Lineage is the lineage ID in the newest configuration, or 0. Established is true if the member knows that
+	// the lineage is committed, and that this disk belongs to the lineage.
 	Lineage     uint64
 	Established bool
 	Forced      bool // the lineage began with --force-new-cluster
-	// LineageIndex is that of the entry that began the lineage, or resumed it after disks were reverted.
+	// LineageIndex is the index of the entry that began the lineage, or that resumed the lineage after disks
+	// were reverted.
 	LineageIndex raft.Index
-	// Restored: the data came from a backup, and no leader has continued it yet.
+	// Restored is true if the data came from a backup, and no leader has appended a configuration since.
 	Restored bool
 	// RevisionFloor is the revision that the first leader must reach. It is 0 unless Restored.
 	RevisionFloor uint64
-	// Halted: the member has found that a leader's log contradicts its own.
+	// Halted is true if the member has found that a leader's log contradicts its own log.
 	Halted bool
 	Commit raft.EntryID
 	Stamps raft.Stamps // up to Commit
-	// Bound are the disks that the newest configuration binds.
+	// Bound lists the members to which the newest configuration has bound an incarnation.
 	Bound []Disk
-	// Standing is nil unless the member waits with intact data because disks were reverted.
+	// Standing is nil unless the member has intact data, and is waiting to resume after disks were reverted.
 	Standing *Standing
 }
 
-// Disk identifies a member's data directory, and every copy of it.
+// Disk identifies a member's data directory. A copy of the directory has the same Disk value.
 type Disk struct {
 	Member      raft.NodeID
 	Incarnation raft.Incarnation
 }
 
-// Bounds on the lists of a History, which must fit into a Hello.
+// These limits on the lists in a History ensure that it fits into a transport.Hello.
 const (
 	stampsMax = 64
 	boundMax  = 48
@@ -66,16 +67,16 @@ func HistoryOf(st *raft.Status) *History {
 type Relation uint8
 
 const (
-	// Same: as far as they are committed, one log is a prefix of the other.
+	// Same means that the committed part of one log is a prefix of the committed part of the other log.
 	Same Relation = iota
-	// Foreign: the logs are of different lineages, or nothing proves a common past.
+	// Foreign means that the logs belong to different lineages, or that nothing proves a common past.
 	Foreign
-	// Conflict: the logs have a common past, and have committed different entries since.
+	// Conflict means that the logs have a common past, but have since committed different entries.
 	Conflict
 )
 
-// Relate compares the histories of two members with the same cluster ID. It is symmetric. A
-// nil peer runs a release without lineages, so it can't belong to a cluster that has a lineage.
+// Relate compares the histories of two members with the same cluster ID. It is symmetric. peer is nil if the
+// peer runs a release without lineages; such a peer can't belong to a cluster that has a lineage.
 func Relate(own, peer *History) Relation {
 	switch {
 	case peer == nil && own.Established:
@@ -95,8 +96,9 @@ func Relate(own, peer *History) Relation {
 	return Foreign
 }
 
-// commonPast looks for a random number that both logs contain: the lineage ID or, since older
-// clusters have none, an incarnation. A forced lineage has left its predecessor on purpose.
+// commonPast reports whether both logs contain the same random ID, which proves a common past. That ID is the
+// lineage ID or, because older clusters have no lineage, a member's incarnation. Incarnations are ignored after
+// --force-new-cluster, which deliberately separates a cluster from its predecessor.
 func commonPast(a, b *History) bool {
 	if a.Lineage != 0 && a.Lineage == b.Lineage {
 		return true
@@ -113,16 +115,17 @@ func diverged(a, b *History) bool {
 		a.Stamps.Differ(b.Stamps, min(a.Commit.Index, b.Commit.Index))
 }
 
-// resumedSince reports whether the lineage has resumed from reverted disks since the other log.
+// resumedSince reports whether h contains a resumption from reverted disks (resume.go) that other lacks.
 func (h *History) resumedSince(other *History) bool {
 	return h.Lineage == other.Lineage && h.LineageIndex > other.LineageIndex
 }
 
-// newcomer reports whether the disk is empty, or only holds a copy of entries from before its time.
+// newcomer reports whether the disk has not yet become part of a cluster: it is empty, or it holds only
+// replicated entries that precede the configuration that binds its incarnation.
 func (h *History) newcomer() bool { return !h.Established && !slices.Contains(h.Bound, h.Disk) }
 
-// restoredOver reports whether a backup has replaced this member's disk in the other's cluster.
-// A rejoin would silently undo that restore.
+// restoredOver reports whether h was restored from a backup, while the other disk's cluster still binds the same
+// member to a different disk. If the member rejoined that cluster, it would silently undo the restore.
 func (h *History) restoredOver(other *History) bool {
 	return h.Restored && slices.ContainsFunc(other.Bound, func(d Disk) bool { return d.Member == h.Disk.Member && d != h.Disk })
 }

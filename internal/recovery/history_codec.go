@@ -34,7 +34,7 @@ var errBadHistory = errors.New("malformed history summary")
 // flags lists the boolean fields, lowest bit first.
 func (h *History) flags() []*bool { return []*bool{&h.Established, &h.Forced, &h.Restored, &h.Halted} }
 
-// Encode returns the summary as transport.Hello carries it; "" for nil.
+// Encode returns the History in the format of transport.Hello.History. A nil History is encoded as "".
 func (h *History) Encode() string {
 	if h == nil {
 		return ""

@@ -15,19 +15,19 @@ import (
 type Settings struct {
 	Name  string
 	Token string // --initial-cluster-token, for messages
-	// URLs are this member's advertised peer URLs, and Others those of the other members in
-	// --initial-cluster. Listed is all of --initial-cluster: sorted URLs by name.
+	// URLs are this member's advertised peer URLs. Others are the peer URLs of the other members in
+	// --initial-cluster. Listed maps each name in --initial-cluster to that member's sorted peer URLs.
 	URLs, Others []string
 	Listed       map[string][]string
-	ClientURLs   []string // advertised
+	ClientURLs   []string // --advertise-client-urls
 
 	Existing    bool // --initial-cluster-state=existing
 	Force       bool // --force-new-cluster
 	NeverRejoin bool // --rejoin=never
 	LearnersMax int
-	// RejoinPauses, if not nil, replaces the pauses after repeated state divergence.
+	// RejoinPauses, if not nil, overrides rejoinPauses: the delays before a member with diverged state rejoins.
 	RejoinPauses []time.Duration
-	// Damaged, if not nil, is told about damaged entries before the member waits for them.
+	// Damaged, if not nil, is called with the number of damaged WAL entries before the member waits for repair.
 	Damaged func(entries int)
 }
 
@@ -40,14 +40,14 @@ type Host interface {
 	Now() time.Duration
 	// Sleep returns an error if the start was cancelled.
 	Sleep(time.Duration) error
-	// Report tells probes why the member is waiting.
+	// Report publishes the reason why the member is waiting, for health probes.
 	Report(reason.Condition)
-	// Listen responds to peers from w, at this member's peer URLs, until stop has returned.
+	// Listen serves the contents of w to peers at this member's peer URLs, until stop is called.
 	Listen(w Waiting) (stop func(), err error)
-	// Callers returns the last Hello of each peer in this cluster that has dialed the listening member.
+	// Callers returns the latest Hello of each peer in this cluster that has dialed this member during Listen.
 	Callers() []transport.Hello
-	// SameURLs reports whether two lists of URLs lead to the same addresses. The error
-	// wraps ErrUnresolved if a host name has no address yet.
+	// SameURLs reports whether two lists of URLs resolve to the same addresses. The error wraps ErrUnresolved
+	// if a host name doesn't resolve yet.
 	SameURLs(a, b []string) (bool, error)
 }
 
@@ -65,50 +65,48 @@ type Peers interface {
 	Survey(urls []string) []Response
 	// Members returns a peer's roster after a linearizable read, or ErrNoQuorum.
 	Members(url string) (Roster, error)
-	// Readmit asks a peer to run this package's Readmit.
+	// Readmit sends a readmission request to a peer, which handles it with the function [Readmit].
 	Readmit(url string, r Readmission) error
-	// Entries returns the wanted entries that the peer has intact.
+	// Entries fetches the wanted entries from a peer. The peer returns only intact entries.
 	Entries(url string, wanted wal.Wanted) ([]raft.Entry, error)
-	// Snapshot stores the peer's newest snapshot in dir, if the snapshot reaches wanted.Last
-	// and useful accepts its last entry.
+	// Snapshot downloads the peer's newest snapshot into dir, provided that the snapshot includes index
+	// wanted.Last and that useful returns true for its last entry.
 	Snapshot(url string, wanted wal.Wanted, dir *snapshot.Dir, useful func(raft.EntryID) bool) (raft.SnapshotMeta, error)
-	// Explain makes later requests carry the reason why this member can't join, for the
-	// peers' logs.
+	// Explain attaches to later requests the reason why this member can't join, so that the peers can log it.
 	Explain(why string)
 }
 
-// SurveyTimeout bounds a Survey: a host that doesn't respond must not block a new cluster.
+// SurveyTimeout bounds the duration of a Survey, so that an unresponsive host can't block a bootstrap.
 const SurveyTimeout = time.Second
 
-// Response is a peer's roster, or the reason why there is none. With ErrHasData, Roster has
-// no members.
+// Response is a peer's response to a survey: its roster, or an error. If Err is ErrHasData, the roster has a
+// cluster ID and a history, but no members.
 type Response struct {
 	Roster
 	Err error
-	// Undialed: the response came over the peer's own connection, so it doesn't show which process
-	// is at the URL.
+	// Undialed is true if the response arrived over a connection that the peer had opened. Such a response
+	// doesn't prove which process listens at the URL.
 	Undialed bool
 }
 
-// Waiting is what a member tells its peers while it can't start.
+// Waiting holds the data that a member serves to its peers while it can't start.
 type Waiting struct {
-	// Response answers Survey and Members. Its error is ErrHasData or ErrNoQuorum.
+	// Response is returned to the peers' Survey and Members requests. Its error is ErrHasData or ErrNoQuorum.
 	Response Response
-	// Readmission is the member's request; zero if there is none. A peer reads it back from
-	// the member's listed address before it acts on the request.
+	// Readmission is the member's pending request, or zero. Before a peer acts on a request, it fetches this
+	// value from the member's address in the configuration, to verify that the request came from there.
 	Readmission Readmission
-	// Intact is nil if the member has nothing to offer.
+	// Intact is nil if the member has no data to serve.
 	Intact Intact
 }
 
-// Intact gives peers the parts of a damaged disk that can still be read. Calls must not
-// overlap with each other.
+// Intact serves the readable parts of a damaged disk to peers. It is not safe for concurrent use.
 type Intact interface {
 	Copies(wanted wal.Wanted) ([]raft.Entry, error)
 	NewestSnapshot() (*snapshot.Sender, error)
 }
 
-// Errors of Host.
+// Errors that the methods of [Host] return.
 var (
 	ErrNoQuorum   = errors.New("the peer has no quorum")
 	ErrHasData    = errors.New("the peer has data and is waiting for its cluster")

@@ -13,34 +13,33 @@ import (
 )
 
 const (
-	// NamesTimeout is how long a host name may have no address, as in etcd: the names of
-	// containers appear while they start.
+	// NamesTimeout is how long a member waits for a host name to resolve, as etcd does. A container's name may
+	// not resolve until the container has started.
 	NamesTimeout = 30 * time.Second
 
 	joinTimeout = 5 * time.Second
 	joinPause   = 100 * time.Millisecond
 )
 
-// ErrJoin begins the error of a join that failed.
+// ErrJoin is wrapped by the error of a failed join.
 var ErrJoin = errors.New("cannot join the cluster that --initial-cluster describes")
 
-// join takes this member's identity from a running cluster
-// (--initial-cluster-state=existing and no data). The member needs the
-// cluster's id and its own, which MemberAdd derived from the time. It starts
-// with no configuration at all, so it can neither vote for itself nor elect
-// another member; the leader, whose configuration lists it, sends it the log.
+// join obtains this member's identity from a running cluster. It is used if the member has no data and
+// --initial-cluster-state=existing is set. The member needs the cluster ID and its own ID, which it can't
+// compute, because MemberAdd derives that ID from the current time. The member starts with an empty
+// configuration, so it can neither campaign nor elect another member. The leader's configuration lists the
+// member, so the leader sends it the log.
 //
-// Only a list that a quorum confirms counts. A member that was cut off may still list
-// this one's predecessor at the same address. A member that took the predecessor's id
-// could never join, because the others expect that id on another disk.
+// The member list must be confirmed by a quorum. A partitioned peer may still list a removed member that had
+// the same address. If this member adopted that old ID, it could never join, because the other members have
+// bound that ID to another disk.
 //
-// The other members may still be starting, so a failed attempt is repeated for a
-// while. As long as the cluster has no quorum this member waits: its settings can't
-// be the cause.
+// The other members may still be starting, so a failed attempt is retried until a timeout. While the cluster
+// has no quorum, the member waits indefinitely, because its own settings can't be the cause.
 func (s *starter) join() error {
 	return s.retry("waiting to join the cluster", s.tryJoin, func(err error) time.Duration {
 		switch {
-		case errors.As(err, new(misfit)):
+		case errors.As(err, new(settingsMismatch)):
 			return joinTimeout
 		case errors.Is(err, ErrNoQuorum):
 			return math.MaxInt64
@@ -51,19 +50,20 @@ func (s *starter) join() error {
 	})
 }
 
-// misfit is why a running cluster and this member's settings don't fit together.
-type misfit struct{ error }
+// settingsMismatch wraps an error that describes a mismatch between this member's settings and a running
+// cluster.
+type settingsMismatch struct{ error }
 
-func (m misfit) Unwrap() error { return m.error }
+func (m settingsMismatch) Unwrap() error { return m.error }
 
-// tryJoin asks each of the other members once and takes the first answer that fits.
+// tryJoin asks each of the other members once, and uses the first roster that matches this member's settings.
 func (s *starter) tryJoin() error {
 	failures := []error{ErrJoin}
 	for _, u := range s.set.Others {
 		r, err := s.host.Members(u)
 		if err == nil {
 			if err = s.joinListed(r.Cluster, r.Members); err != nil {
-				err = misfit{err}
+				err = settingsMismatch{err}
 			}
 		}
 		if err == nil {
@@ -76,7 +76,7 @@ func (s *starter) tryJoin() error {
 		failures = append(failures, errors.New("--initial-cluster lists no other member"))
 	}
 	switch err := errors.Join(failures...); {
-	case errors.As(err, new(misfit)):
+	case errors.As(err, new(settingsMismatch)):
 		return fmt.Errorf("%w\n%s", err, s.advise(err))
 	case errors.Is(err, ErrNoQuorum):
 		text := s.cfg.LogDir + " is empty, and the cluster has no quorum to admit this member. If the member had data, mount its volume; " +
@@ -88,11 +88,10 @@ func (s *starter) tryJoin() error {
 	}
 }
 
-// joinListed takes the identity that a running cluster has given to this member.
-// --initial-cluster must list exactly the cluster's members, by their peer
-// URLs; names are not compared. The errors have etcd's texts.
+// joinListed adopts the IDs that a running cluster has assigned to this member. --initial-cluster must list
+// exactly the cluster's members. Members are matched by peer URLs, not by name. The error texts match etcd's.
 func (s *starter) joinListed(cluster uint64, members []ListedMember) error {
-	if own := s.own(members); own >= 0 && started(members[own]) { // it rejoins, however old --initial-cluster is
+	if own := s.findSelf(members); own >= 0 && started(members[own]) { // rejoin, even if --initial-cluster is outdated
 		return fmt.Errorf("member %x %w", members[own].ID, errBootstrapped)
 	}
 	if len(members) != len(s.set.Listed) {
@@ -114,16 +113,15 @@ func (s *starter) joinListed(cluster uint64, members []ListedMember) error {
 	if learners > s.set.LearnersMax {
 		return errors.New("membership: too many learner members in cluster")
 	}
-	s.adopt(cluster, self)
+	s.adoptIdentity(cluster, self)
 	for _, m := range members {
 		s.result.Joined.Members = append(s.result.Joined.Members, raft.Member{ID: raft.NodeID(m.ID), Address: strings.Join(m.PeerURLs, ","), Voter: !m.IsLearner})
 	}
 	return nil
 }
 
-// listedAs returns the name under which --initial-cluster lists a member: by the
-// same URLs, or by others that lead to the same addresses. Without one it returns "",
-// and an error if a host name has no address yet.
+// listedAs returns the name in --initial-cluster whose URLs equal urls, or resolve to the same addresses. If
+// there is no such name, it returns "", along with an error if a host name doesn't resolve yet.
 func (s *starter) listedAs(urls []string) (name string, err error) {
 	urls = slices.Sorted(slices.Values(urls))
 	var names []string

@@ -14,33 +14,33 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// Monitor decides which peers a running member has links with, and when the member must stop
-// serving. No method waits for a peer, and none is safe for concurrent use.
+// Monitor decides which peers a running member may connect to, and when the member must stop serving. Its
+// methods never wait for a peer, and are not safe for concurrent use.
 type Monitor struct {
 	set          Settings
 	cfg          replica.Config
-	dirs         string // starter.dirArguments
+	dirs         string // the result of starter.dirArguments, for messages
 	boot, nonce  uint64
 	forceIgnored bool
-	resumed      string // starter.resumed
+	resumed      string // see starter.resumed
 
-	accepted  []contact // the last accepted Hello of each peer
-	strangers []contact // peers of another history that were refused recently
-	refusals  refusals
-	// metOwnHistory: a peer has proven a common past with this disk.
-	metOwnHistory bool
+	accepted     []contact // the last accepted Hello of each peer
+	foreignPeers []contact // recently refused peers whose history is Foreign or in Conflict
+	refusals     refusals
+	// sawCommonHistory is true once a peer has proven a common past with this disk.
+	sawCommonHistory bool
 
 	reverted revertedPeers
 
-	silentDue time.Duration   // of the next requests to silent peers
-	reports   []replica.Event // from their responses, for the next Tick
+	silentDue time.Duration   // when askSilent next sends requests
+	reports   []replica.Event // peer reports that the next Tick returns in Actions.Events
 }
 
-// Self is the running member, as its driver sees it.
+// Self is the current state of the running member. The driver passes it to the methods of [Monitor].
 type Self struct {
 	Now  time.Duration // on a monotonic clock
 	Raft raft.Status
-	// Serving: clients have been let in since this start.
+	// Serving is true once this process has begun to accept clients.
 	Serving bool
 	// Removed reports whether the member has applied a peer's removal.
 	Removed func(raft.NodeID) bool
@@ -49,13 +49,13 @@ type Self struct {
 
 // Actions are what the driver must do after a Tick.
 type Actions struct {
-	Events []replica.Event // for the core
+	Events []replica.Event // to be posted to the replica's core actor
 	// Relink lists peers whose connections are to be closed and dialled again.
 	Relink []raft.NodeID
-	// Ask lists URLs for Peers.Members. The driver passes each roster to Confirmed, or to
-	// PeerWaits after ErrHasData.
+	// Ask lists the URLs on which the driver must call Peers.Members. The driver passes each roster to
+	// [Monitor.Confirmed], or to [Monitor.PeerWaits] if the error is ErrHasData.
 	Ask []string
-	// Exit, if set, stops the member.
+	// Exit, if not nil, is the error with which the member must stop.
 	Exit error
 }
 
@@ -63,14 +63,14 @@ type Actions struct {
 const TickEvery = 200 * time.Millisecond
 
 const (
-	// strangerLasts is how long a refused peer is remembered; a running peer redials sooner.
-	strangerLasts = 5 * time.Second
-	// strangerPause is the interval between reactions to the same refused peer.
-	strangerPause = time.Second
+	// foreignPeerTTL is how long a refused peer stays in foreignPeers. A running peer redials within this time.
+	foreignPeerTTL = 5 * time.Second
+	// foreignPeerInterval is the minimum interval between calls of handleForeignPeer for the same peer.
+	foreignPeerInterval = time.Second
 )
 
-// ErrWithdrawn stops a member whose data contradicts that of a quorum, or whose peers' disks were
-// reverted. After a restart the member keeps its data, reports the condition and serves no clients.
+// ErrWithdrawn stops a member whose data contradicts that of a quorum, or whose peers' disks were reverted.
+// After a restart the member keeps its data and reports the condition, but serves no clients.
 var ErrWithdrawn = errors.New("this member has stopped serving")
 
 func newMonitor(s *starter, forceIgnored bool) *Monitor {
@@ -81,27 +81,30 @@ func newMonitor(s *starter, forceIgnored bool) *Monitor {
 	}
 }
 
-// Tick reacts to the contacts since the last call.
+// Tick evaluates the handshakes and refusals since the previous call, and returns the resulting actions. The
+// driver calls it every [TickEvery].
 func (m *Monitor) Tick(self Self) (a Actions) {
 	if leader := self.Raft.Conflict; leader != 0 && self.Serving {
-		return Actions{Exit: withdrawn(separated(Conflict, "member "+leader.String(), m.dirs))}
+		return Actions{Exit: withdrawn(separationCondition(Conflict, "member "+leader.String(), m.dirs))}
 	}
-	a.Relink = m.vetAgain(&self)
-	m.strangers = slices.DeleteFunc(m.strangers, func(c contact) bool { return self.Now-c.seen > strangerLasts })
-	for i := range m.strangers {
-		if c := &m.strangers[i]; self.Now >= c.due {
-			c.due = self.Now + strangerPause
-			m.react(&self, c, &a)
+	a.Relink = m.recheckAccepted(&self)
+	m.foreignPeers = slices.DeleteFunc(m.foreignPeers, func(c contact) bool { return self.Now-c.seen > foreignPeerTTL })
+	for i := range m.foreignPeers {
+		if c := &m.foreignPeers[i]; self.Now >= c.due {
+			c.due = self.Now + foreignPeerInterval
+			m.handleForeignPeer(&self, c, &a)
 		}
 	}
 	m.askSilent(&self, &a)
 	m.checkRefusals(&self, &a)
-	m.holdFounding(&self, &a)
+	m.suspendBootstrap(&self, &a)
 	m.checkReverted(&self, &a)
 	return a
 }
 
-func (m *Monitor) react(self *Self, c *contact, a *Actions) {
+// handleForeignPeer handles a peer with a different history. If this member may have to yield to the peer, it
+// requests the peer's roster. If the peer is a member with conflicting entries, it raises the conflict alarm.
+func (m *Monitor) handleForeignPeer(self *Self, c *contact, a *Actions) {
 	if self.yieldsTo(c.relation) {
 		a.Ask = append(a.Ask, c.urls()...)
 	}
@@ -109,13 +112,15 @@ func (m *Monitor) react(self *Self, c *contact, a *Actions) {
 	_, listed := self.Raft.Config.Config.Find(c.hello.From)
 	if c.relation == Conflict && listed && self.Raft.Leader != 0 && self.Raft.Lineage() != 0 && !slices.Contains(self.Alarms, alarm) {
 		body := state.AppendBody(nil, &state.AlarmRequest{Activate: true, Member: alarm.Member, Kind: alarm.Kind})
-		request := &replica.Request{Kind: replica.Write, Body: body, Done: func(replica.Reply) {}} // repeated until the alarm shows
+		// The reply is ignored: the request is resubmitted until the alarm is active.
+		request := &replica.Request{Kind: replica.Write, Body: body, Done: func(replica.Reply) {}}
 		a.Events = append(a.Events, replica.SubmitEvent{Requests: []*replica.Request{request}})
 	}
 }
 
-// yieldsTo reports whether this member must stop serving if such a peer has a quorum. A member
-// that is part of a quorum of several disks never yields.
+// yieldsTo reports whether this member must stop serving if a peer whose history has relation r proves to have
+// a quorum. A sole voter yields to any other history, and a serving member without a leader yields to a
+// conflicting history. A member that is part of a quorum of several disks never yields.
 func (s *Self) yieldsTo(r Relation) bool {
 	return r != Same && s.soleVoter() || r == Conflict && s.Serving && s.Raft.Leader == 0
 }
@@ -124,16 +129,17 @@ func (s *Self) soleVoter() bool {
 	return s.Raft.Config.Config.Quorum(func(id raft.NodeID) bool { return id == s.Raft.ID })
 }
 
-// Confirmed takes the roster that the peer at a URL of Actions.Ask has confirmed with its
-// quorum. An error stops the member.
+// Confirmed handles the roster of a peer in Actions.Ask, which the peer has confirmed with a quorum. If the
+// result is an error, the member must stop.
 func (m *Monitor) Confirmed(self Self, url string, r Roster) error {
-	i := slices.IndexFunc(m.strangers, func(c contact) bool { return slices.Contains(c.urls(), url) })
+	i := slices.IndexFunc(m.foreignPeers, func(c contact) bool { return slices.Contains(c.urls(), url) })
 	relation := r.relate(m.cfg.Cluster, HistoryOf(&self.Raft))
 	if i < 0 || !self.yieldsTo(relation) {
 		return nil
 	}
-	// The peer has dialled this address, and expected the member in its Hello. That alone may be a typo.
-	listedAs, expected := uint64(self.Raft.ID), uint64(m.strangers[i].hello.To)
+	// The peer dialed this address and expected to reach the member hello.To. That alone may be due to a
+	// mistyped URL, so also require that the peer's roster lists that member under this member's name.
+	listedAs, expected := uint64(self.Raft.ID), uint64(m.foreignPeers[i].hello.To)
 	if slices.ContainsFunc(r.Members, func(l ListedMember) bool { return l.ID == expected && l.Name != "" && l.Name == m.set.Name }) {
 		listedAs = expected
 	}
@@ -141,7 +147,7 @@ func (m *Monitor) Confirmed(self Self, url string, r Roster) error {
 		return nil
 	}
 	if !self.soleVoter() {
-		return withdrawn(separated(relation, url, m.dirs))
+		return withdrawn(separationCondition(relation, url, m.dirs))
 	}
 	note := superseded{Incarnation: self.Raft.Incarnation}
 	for _, other := range r.Members {
@@ -150,24 +156,25 @@ func (m *Monitor) Confirmed(self Self, url string, r Roster) error {
 		}
 	}
 	if err := SaveNote(m.cfg.FS, path.Join(m.cfg.Dir, supersededFile), note); err != nil {
-		return fmt.Errorf("%v: cannot record this condition: %w", note.condition(m.cfg.Dir, m.dirs), err) // a restart would serve again
+		// Without the note, the member would serve again after a restart, so don't return ErrWithdrawn.
+		return fmt.Errorf("%v: cannot record this condition: %w", note.condition(m.cfg.Dir, m.dirs), err)
 	}
 	return withdrawn(note.condition(m.cfg.Dir, m.dirs))
 }
 
 func withdrawn(c reason.Condition) error { return fmt.Errorf("%w: %v", ErrWithdrawn, c) }
 
-// Conditions lists what an operator needs to know about this member and its peers.
+// Conditions returns the problems with this member and its peers that an operator needs to know about.
 func (m *Monitor) Conditions(self Self) (list []reason.Condition) {
 	if owner := m.addressOwner(&self.Raft); owner != 0 {
-		list = append(list, swapped(self.Raft.ID, owner))
+		list = append(list, swappedDiskCondition(self.Raft.ID, owner))
 	}
 	for _, r := range []Relation{Conflict, Foreign} {
 		peers := m.separatedFrom(&self, r)
 		switch {
 		case peers == "":
 		case self.Raft.Leader == 0:
-			list = append(list, separated(r, peers, m.dirs))
+			list = append(list, separationCondition(r, peers, m.dirs))
 		case r == Conflict:
 			list = append(list, reason.Condition{Code: reason.PeerHistoryConflict, Text: peers +
 				" committed entries that this cluster lacks, so acknowledged writes may be missing here; `holdfast salvage` exports that data"})
@@ -184,10 +191,11 @@ func (m *Monitor) Conditions(self Self) (list []reason.Condition) {
 	return list
 }
 
-// addressOwner returns the other member whose peer URL this process advertises, or 0.
+// addressOwner returns the ID of another member whose peer URL this process advertises, or 0 if there is none.
+// A nonzero result means that the members' disks were swapped.
 func (m *Monitor) addressOwner(st *raft.Status) raft.NodeID {
 	if own, _ := st.Config.Config.Find(st.ID); own.Incarnation != st.Incarnation {
-		return 0 // a joining member replays configurations that may list a predecessor at its address
+		return 0 // a joining member replays old configurations, which may list a removed member at its address
 	}
 	for _, other := range st.Config.Config.Members {
 		if other.ID != st.ID && overlap(strings.Split(other.Address, ","), m.set.URLs) {
@@ -197,11 +205,13 @@ func (m *Monitor) addressOwner(st *raft.Status) raft.NodeID {
 	return 0
 }
 
-// separatedFrom names the peers that refuse this member, or that it refuses, for a relation.
+// separatedFrom returns, as text, the peers that refuse this member or are refused by it because their
+// histories have relation r.
 func (m *Monitor) separatedFrom(self *Self, r Relation) string {
 	ids := m.refusals.from(refusalCode(r))
-	for _, c := range m.strangers {
-		if c.relation == r && (c.history != nil || c.hello.Cluster != m.cfg.Cluster) { // otherwise the version is the cause
+	for _, c := range m.foreignPeers {
+		// A peer of this cluster that sent no history was refused for its version, not for its history.
+		if c.relation == r && (c.history != nil || c.hello.Cluster != m.cfg.Cluster) {
 			ids = append(ids, c.hello.From)
 		}
 	}

@@ -80,7 +80,7 @@ func TestDamageHidesNoConflictFromRejoin(t *testing.T) {
 func TestRefusalWithoutProofReplacesNoData(t *testing.T) {
 	m, self := running(t, boundLog(7, raft.Lineage{}))
 	for _, peer := range []raft.NodeID{2, 3} {
-		m.Vet(self, transport.Hello{From: peer, Incarnation: 99})
+		m.CheckPeer(self, transport.Hello{From: peer, Incarnation: 99})
 		m.Dialled(self, peer, &transport.Refusal{Code: transport.RefusedIncarnation})
 	}
 	m.Tick(self)

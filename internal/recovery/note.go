@@ -10,10 +10,10 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 )
 
-// A note is a small JSON file in the data directory that says what is being done with it,
-// so that the next start goes on after a crash.
+// A note is a small JSON file in the data directory. It records an operation in progress or a decision, so that
+// the next start can continue from there after a crash.
 
-// LoadNote reads a note into v, if the note exists.
+// LoadNote decodes the note with the given file name into v, and reports whether the note exists.
 func LoadNote(fs disk.FS, name string, v any) (found bool, err error) {
 	file, err := fs.Open(name)
 	if errors.Is(err, disk.ErrNotExist) {
@@ -39,7 +39,7 @@ func LoadNote(fs disk.FS, name string, v any) (found bool, err error) {
 
 var errDamagedNote = errors.New("is damaged (remove the file)")
 
-// SaveNote replaces a note, or makes it. It is durable when this returns.
+// SaveNote atomically creates or replaces a note. The note is durable when SaveNote returns nil.
 func SaveNote(fs disk.FS, name string, v any) error {
 	text, err := json.Marshal(v)
 	if err != nil {
@@ -60,7 +60,7 @@ func SaveNote(fs disk.FS, name string, v any) error {
 	return errors.Join(fs.Rename(temporary, name), fs.SyncDir(path.Dir(name)))
 }
 
-// dropNote removes a note, if it is there.
+// dropNote durably removes a note, if the note exists.
 func dropNote(fs disk.FS, name string) error {
 	if found, err := hasFile(fs, path.Dir(name), path.Base(name)); err != nil || !found {
 		return err

@@ -27,7 +27,7 @@ func Readmit(asked Readmission, st raft.Status, change func(replica.MemberChange
 			Op: replica.ReadmitMember, ID: raft.NodeID(asked.Member), Incarnation: raft.Incarnation(asked.Incarnation), Learner: asked.Learner,
 		})
 		switch {
-		case err == nil: // readmission takes several changes
+		case err == nil: // a readmission consists of several membership changes; submit the next one
 		case errors.Is(err, replica.ErrMemberExists):
 			return nil
 		case errors.Is(err, replica.ErrMemberNotFound):

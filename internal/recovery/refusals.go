@@ -15,20 +15,20 @@ import (
 // ErrRefused stops a starting member that a majority of its cluster keeps refusing.
 var ErrRefused = errors.New("the other members refuse this member")
 
-// How long a majority must refuse a member before it acts. The processes of an earlier cluster
-// may be about to exit, and a member that was down while its peers moved finds strangers at
-// their old addresses until the leader dials it.
+// These timeouts are how long a majority must keep refusing a member before the member exits or rejoins. A
+// refusal can be temporary: the processes of an earlier cluster may be about to exit, and a member that was
+// down while its peers moved reaches unrelated processes at the old addresses until the leader dials it.
 const (
-	refusedBriefly = 5 * time.Second
-	refusedLong    = time.Minute
+	refusalTimeoutShort = 5 * time.Second
+	refusalTimeoutLong  = time.Minute
 )
 
-// refusals are the peers' responses to this member's last dials.
+// refusals tracks the peers that refused this member's most recent dial.
 type refusals struct {
 	list     []refusal
-	majority bool          // a majority has refused this member
-	since    time.Duration // from then on
-	holding  bool          // the last HoldFoundingEvent
+	majority bool          // a majority currently refuses this member
+	since    time.Duration // when the majority began to refuse this member
+	holding  bool          // the value of Hold in the last replica.HoldFoundingEvent
 }
 
 type refusal struct {
@@ -52,8 +52,8 @@ func (r *refusals) from(code transport.RefusalCode) (peers []raft.NodeID) {
 	return peers
 }
 
-// Dialled takes the result of a dial: a refusal, or nil if the peer accepted or didn't respond.
-// The driver posts the event, if there is one.
+// Dialled records the result of a dial. why is the peer's refusal, or nil if the peer accepted the connection
+// or didn't respond. If the returned event is not nil, the driver must post it.
 func (m *Monitor) Dialled(self Self, peer raft.NodeID, why *transport.Refusal) replica.Event {
 	r := &m.refusals
 	r.list = slices.DeleteFunc(r.list, func(x refusal) bool { return x.peer == peer })
@@ -73,9 +73,10 @@ func (m *Monitor) Dialled(self Self, peer raft.NodeID, why *transport.Refusal) r
 	return nil
 }
 
-// noteRemoval keeps a starting member from voting, if a peer has committed the member's removal and this
-// log lacks that entry. Removed members on older disks could otherwise elect a leader among themselves.
-// The peer sends no Hello, so the report states the least that it knows: an entry beyond this log.
+// noteRemoval prevents a starting member from voting if a peer has committed the member's removal and the local
+// log lacks that entry. Otherwise removed members with outdated disks could elect a leader among themselves. A
+// refusing peer sends no Hello, so its commit index is unknown. The report to Raft therefore uses a lower
+// bound: the index after the end of the local log.
 func (m *Monitor) noteRemoval(self *Self, peer raft.NodeID) {
 	st := &self.Raft
 	if _, listed := st.Config.Config.Find(st.ID); listed && !self.Serving && st.Lineage() != 0 {
@@ -84,8 +85,9 @@ func (m *Monitor) noteRemoval(self *Self, peer raft.NodeID) {
 	}
 }
 
-// checkRefusals stops a member that hasn't served yet, once a majority has refused it for long
-// enough. A member of another history isn't stopped: its own majority may return.
+// checkRefusals handles a member that has not served clients yet, and that a majority has refused for longer
+// than a timeout. The member rejoins if the cluster has bound it to another disk, and exits otherwise. Refusals
+// because of a different history are ignored, because the members that share this member's history may return.
 func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 	r, config := &m.refusals, &self.Raft.Config.Config
 	r.list = slices.DeleteFunc(r.list, func(x refusal) bool { _, listed := config.Find(x.peer); return !listed })
@@ -97,13 +99,13 @@ func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 	if !r.majority {
 		r.majority, r.since = true, self.Now
 	}
-	replaced, patience := why.Code == transport.RefusedIncarnation, refusedLong
+	replaced, timeout := why.Code == transport.RefusedIncarnation, refusalTimeoutLong
 	if self.Raft.Last == 0 || replaced && self.Raft.Lineage() != 0 {
-		patience = refusedBriefly
+		timeout = refusalTimeoutShort
 	}
 	switch {
-	case self.Now-r.since < patience:
-	case replaced && !m.set.NeverRejoin && (m.metOwnHistory || self.Raft.Lineage() != 0 || HistoryOf(&self.Raft).newcomer()):
+	case self.Now-r.since < timeout:
+	case replaced && !m.set.NeverRejoin && (m.sawCommonHistory || self.Raft.Lineage() != 0 || HistoryOf(&self.Raft).newcomer()):
 		r.majority = false
 		a.Events = append(a.Events, replica.OtherDiskEvent{}) // the next start asks for readmission
 	default:
@@ -111,14 +113,15 @@ func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 	}
 }
 
-// holdFounding keeps empty disks from founding a cluster next to a peer whose data the survey in
-// found has missed: the peer started later, or was restored and has not served yet. A peer that
-// refuses this member sends no Hello, so the peer counts as empty only if its own dial said so.
-func (m *Monitor) holdFounding(self *Self, a *Actions) {
+// suspendBootstrap prevents members with empty disks from bootstrapping a cluster while a peer may have data.
+// The survey in [starter.bootstrap] misses a peer that starts later, or that was restored and has not served
+// yet. A peer that refuses this member sends no Hello in response. Such a peer is therefore assumed to have
+// data, unless it has itself dialed this member and reported an empty log.
+func (m *Monitor) suspendBootstrap(self *Self, a *Actions) {
 	r := &m.refusals
 	mayHaveData := func(id raft.NodeID) bool {
 		row, _ := self.Raft.Config.Config.Find(id)
-		return !slices.ContainsFunc(m.strangers, func(c contact) bool {
+		return !slices.ContainsFunc(m.foreignPeers, func(c contact) bool {
 			return c.hello.Durable.Index == 0 && (c.hello.From == id || overlap(c.urls(), strings.Split(row.Address, ",")))
 		})
 	}
@@ -129,8 +132,9 @@ func (m *Monitor) holdFounding(self *Self, a *Actions) {
 	}
 }
 
-// byMajority returns a refusal if a majority refuses for reasons that last until an operator
-// changes a member's data, settings or version. It is RefusedIncarnation only if all of them are.
+// byMajority returns one of the refusals if a majority refuses this member for reasons that persist until an
+// operator changes a member's data, settings or version. Otherwise it returns nil. The result has the code
+// RefusedIncarnation only if all of these refusals have that code.
 func (r *refusals) byMajority(config *raft.Configuration) *transport.Refusal {
 	peers := slices.Concat(r.from(transport.RefusedVersion), r.from(transport.RefusedCluster), r.from(transport.RefusedIncarnation))
 	if !config.Quorum(func(id raft.NodeID) bool { return slices.Contains(peers, id) }) {

@@ -21,13 +21,13 @@ func TestRefusalsEndMember(t *testing.T) {
 		edit    func(*raft.Status)
 		want    time.Duration // 0: it goes on
 	}{
-		{"both others, and it is new", 3, []transport.RefusalCode{cluster, cluster}, nil, refusedBriefly},
-		{"both others, and it has data", 3, []transport.RefusalCode{version, version}, func(s *raft.Status) { s.Last = 9 }, refusedLong},
-		{"for two reasons", 3, []transport.RefusalCode{version, cluster}, nil, refusedBriefly},
+		{"both others, and it is new", 3, []transport.RefusalCode{cluster, cluster}, nil, refusalTimeoutShort},
+		{"both others, and it has data", 3, []transport.RefusalCode{version, version}, func(s *raft.Status) { s.Last = 9 }, refusalTimeoutLong},
+		{"for two reasons", 3, []transport.RefusalCode{version, cluster}, nil, refusalTimeoutShort},
 		{"one of two", 3, []transport.RefusalCode{cluster, 0}, nil, 0},
 		{"the only other one", 2, []transport.RefusalCode{cluster}, nil, 0},
 		{"two of four", 5, []transport.RefusalCode{cluster, cluster, 0, 0}, nil, 0},
-		{"three of four", 5, []transport.RefusalCode{cluster, cluster, cluster, 0}, nil, refusedBriefly},
+		{"three of four", 5, []transport.RefusalCode{cluster, cluster, cluster, 0}, nil, refusalTimeoutShort},
 		{"another lineage", 3, []transport.RefusalCode{transport.RefusedLineage, transport.RefusedConflict}, nil, 0},
 		{"for now", 3, []transport.RefusalCode{busy, busy}, nil, 0},
 		{"it has a leader", 3, []transport.RefusalCode{cluster, cluster}, func(s *raft.Status) { s.Leader = 1 }, 0},
@@ -48,7 +48,7 @@ func TestRefusalsEndMember(t *testing.T) {
 				}
 			}
 			var ended time.Duration
-			for at := time.Duration(0); at < 2*refusedLong && ended == 0; at += time.Second {
+			for at := time.Duration(0); at < 2*refusalTimeoutLong && ended == 0; at += time.Second {
 				if why := m.Tick(Self{Now: at, Raft: st}).Exit; why != nil {
 					ended = at
 					if !strings.Contains(why.Error(), "reason") {
@@ -71,7 +71,7 @@ func TestRefusalsMustLast(t *testing.T) {
 	m.Dialled(self, 2, refusal)
 	for range 100 {
 		for _, response := range []*transport.Refusal{refusal, refusal, nil} {
-			self.Now += refusedBriefly - time.Second
+			self.Now += refusalTimeoutShort - time.Second
 			m.Dialled(self, 3, response)
 			if err := m.Tick(self).Exit; err != nil {
 				t.Fatal(err)

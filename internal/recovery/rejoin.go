@@ -11,48 +11,53 @@ import (
 )
 
 // A member whose disk was emptied, reverted or damaged must not vote with its old incarnation
-// (docs/log-format.md, recovery step 11). If peers can't repair the disk, the member asks a
-// quorum of its own history to readmit it with a new incarnation. The old data is untouched
-// until the quorum agrees, and is then set aside.
+// (docs/log-format.md, recovery step 11). If peers can't repair the disk, the member asks a quorum that shares
+// its history to readmit it with a new incarnation. The old data stays untouched until the quorum agrees, and
+// is then set aside.
 
 const (
-	// elsewhereTimeout is how long the cluster may claim that another process is this
-	// member: that process may have just exited.
+	// elsewhereTimeout is how long the member retries while the cluster reports that another process runs as
+	// this member (ErrElsewhere). That process may have just exited.
 	elsewhereTimeout = time.Minute
 	rejoinPause      = time.Second
-	// postponedMax bounds errRepairFirst, because some peers never qualify as a source.
+	// postponedMax limits how often errRepairFirst postpones a readmission request, because some peers never
+	// qualify as a source for the repair.
 	postponedMax = 10
 )
 
-// rejoin is a member that waits for its peers' help.
+// rejoin holds the state of a member that can't start until its peers repair its disk or readmit it.
 type rejoin struct {
 	*starter
-	why  error // the fault of the disk
+	why  error // why the member can't start
 	log  *damagedLog
 	note readmission
-	// told is the request that peers read back from this member, until stop is called.
-	told Readmission
-	stop func()
-	// postponed counts the requests for readmission that gave way to another attempt at the repair.
+	// published is the readmission request that this member currently serves to peers, so that they can verify
+	// it. stop closes the listener.
+	published Readmission
+	stop      func()
+	// postponed counts how often a readmission request was postponed in favor of another repair attempt.
 	postponed int
-	// sawQuorum: a peer had a quorum of this disk's history during the last askPeers.
+	// sawQuorum is true if the last call of askPeers found a peer that has a quorum and shares this disk's
+	// history.
 	sawQuorum bool
 	reread    rereadTimer
-	// obstacle is why the last tryResume did not continue from this disk.
+	// obstacle is the reason why the last call of tryResume did not resume the cluster from this disk.
 	obstacle error
-	// resumeDue is when all voters will have waited for resumePause; 0 while a voter is missing.
+	// resumeDue is the earliest time at which the cluster may resume: resumePause after all voters were found
+	// waiting. It is 0 while a voter is missing.
 	resumeDue time.Duration
 }
 
-// getHelp returns nil once the disk is repaired or can continue, or is ready for a new WAL that the
-// cluster expects. It returns errReadAgain if the fault may have passed.
-func (s *starter) getHelp(why error) (err error) {
+// repairOrRejoin recovers a member that failed to start with the error why. It returns nil when the member can
+// be opened: peers have repaired the disk, the cluster has resumed from this disk, or the old data is set aside
+// and the cluster expects a new WAL. It returns errReadAgain if the fault may have been transient.
+func (s *starter) repairOrRejoin(why error) (err error) {
 	r := &rejoin{starter: s, why: why, stop: func() {}}
 	if r.log, err = s.openDamaged(why); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.close()) }()
-	if s.reopens(r.log.findings) {
+	if s.shouldReopen(r.log.findings) {
 		return errReadAgain
 	}
 	s.result.DamagedEntries += damagedEntries(why)
@@ -62,17 +67,17 @@ func (s *starter) getHelp(why error) (err error) {
 	if err := r.prepare(); err != nil {
 		return err
 	}
-	repaired, err := r.untilHelped()
+	repaired, err := r.awaitRepairOrReadmission()
 	if err != nil {
 		return fmt.Errorf("%w\ncannot repair or rejoin through the peers: %w", why, err)
 	}
 	if repaired {
 		return nil
 	}
-	if err := errors.Join(r.close(), s.countCircle(why)); err != nil {
+	if err := errors.Join(r.close(), s.countDivergence(why)); err != nil {
 		return err
 	}
-	return s.begin(r.note)
+	return s.beginRejoin(r.note)
 }
 
 // close stops responding to peers and releases the disk. It may be called twice.
@@ -104,7 +109,7 @@ func (r *rejoin) prepare() error {
 	if _, err := LoadNote(r.fs, r.readmissionPath(), &r.note); err != nil {
 		return err
 	}
-	if r.empty() { // the note keeps a later start from founding a cluster
+	if r.empty() { // the note prevents a later start from bootstrapping a new cluster
 		if err := r.saveReadmission(r.note); err != nil {
 			return err
 		}
@@ -112,13 +117,14 @@ func (r *rejoin) prepare() error {
 	if err := r.listen(Readmission{}); err != nil {
 		return err
 	}
-	return r.endCircle(r.why)
+	return r.delayAfterDivergence(r.why)
 }
 
+// empty reports whether the member is rejoining because its data directory is empty.
 func (r *rejoin) empty() bool { return errors.Is(r.why, errBootstrapped) }
 
-// listen responds at this member's peer URLs. By responding there, the process proves that it
-// is the one that counts for the member.
+// listen starts or restarts serving peers at this member's peer URLs. By serving the request at those URLs,
+// this process proves that it is the member, and not a copy that runs elsewhere.
 func (r *rejoin) listen(request Readmission) error {
 	w := Waiting{Readmission: request, Response: Response{Err: ErrNoQuorum}}
 	if !r.empty() {
@@ -127,7 +133,7 @@ func (r *rejoin) listen(request Readmission) error {
 	r.stop()
 	stop, err := r.host.Listen(w)
 	if err == nil {
-		r.told, r.stop = request, func() { stop(); r.stop = func() {} }
+		r.published, r.stop = request, func() { stop(); r.stop = func() {} }
 	}
 	return err
 }
@@ -144,13 +150,13 @@ func (r *rejoin) fault() string {
 	return r.why.Error()
 }
 
-// blocked is a reason for which only an operator may replace this member's data.
+// blocked is an error that prevents an automatic rejoin: only an operator may replace this member's data.
 type blocked struct{ reason.Condition }
 
 func (b blocked) Error() string { return b.Text }
 
-// report tells probes what the member waits for, given the last attempt's error. Released tools
-// match "take it in again".
+// report publishes what the member is waiting for, given the error of the last attempt. Released tools match
+// the text "take it in again", so that text must not change.
 func (r *rejoin) report(err error) {
 	b := blocked{reason.Condition{Code: reason.Rejoining,
 		Text: "waiting for peers to repair this member's WAL, or for a quorum to take it in again (rejoin): " + r.fault()}}
@@ -163,14 +169,16 @@ func (r *rejoin) report(err error) {
 	r.host.Report(b.Condition)
 }
 
-// errOtherData: the disk isn't empty, and the peers run a cluster with another ID.
+// errOtherData means that this member has data, but its peers run a cluster with a different ID.
 var errOtherData = errors.New("the other members belong to a different cluster")
 
-// untilHelped asks the peers until they have repaired the disk, or expect a new disk.
-func (r *rejoin) untilHelped() (repaired bool, err error) {
+// awaitRepairOrReadmission retries until the disk is usable again (repaired is true), or until the cluster has
+// readmitted this member and expects a new disk (repaired is false).
+func (r *rejoin) awaitRepairOrReadmission() (repaired bool, err error) {
 	r.report(nil)
-	for counted := r.host.Now(); ; { // counted: when the cluster last didn't claim another process
-		r.hearCallers()
+	// elsewhereSince is the start of the current run of ErrElsewhere results.
+	for elsewhereSince := r.host.Now(); ; {
+		r.recordCallers()
 		var missing error
 		if r.mayRepair() {
 			if repaired, missing, err = r.log.repair.fetch(); repaired || err != nil {
@@ -184,16 +192,16 @@ func (r *rejoin) untilHelped() (repaired bool, err error) {
 			continue
 		}
 		if !errors.Is(err, ErrElsewhere) {
-			counted = r.host.Now()
+			elsewhereSince = r.host.Now()
 		}
 		if errors.Is(err, errOtherData) {
 			r.host.Explain(err.Error())
-			r.host.Survey(r.set.Others) // for the peers' logs
+			r.host.Survey(r.set.Others) // delivers the explanation, which the peers log
 		}
 		if errors.Is(err, ErrNotListed) {
 			return false, fmt.Errorf("%w\nto join, the member needs an empty data directory; %s", err, r.howToAdd())
 		}
-		if errors.Is(err, errOtherData) || r.host.Now()-counted > elsewhereTimeout {
+		if errors.Is(err, errOtherData) || r.host.Now()-elsewhereSince > elsewhereTimeout {
 			return false, err
 		}
 		if r.obstacle = nil; errors.Is(err, ErrHasData) && r.log.standing != nil {
@@ -213,16 +221,17 @@ func (r *rejoin) untilHelped() (repaired bool, err error) {
 	}
 }
 
-// mayRepair is false once the cluster may expect a new disk.
+// mayRepair reports whether a repair may be attempted. After a readmission request has been sent, the cluster
+// may expect a new disk, so the old disk is no longer repaired.
 func (r *rejoin) mayRepair() bool {
 	return r.log.repairable() && (!r.note.Asked || r.set.NeverRejoin)
 }
 
-// errRepairFirst: a peer has a quorum, but was no source in the last attempt at the repair. The
-// peer may have started since.
+// errRepairFirst means that a peer has a quorum, but was not a source in the last repair attempt. The peer may
+// have started since that attempt, so the repair is retried before the member asks for readmission.
 var errRepairFirst = errors.New("the repair is attempted again before a rejoin")
 
-// askPeers asks one peer after the other for readmission, until one has arranged it.
+// askPeers sends the readmission request to each peer in turn, until one of them grants it.
 func (r *rejoin) askPeers() error {
 	if r.set.NeverRejoin {
 		return r.errNever()
@@ -251,8 +260,8 @@ func (r *rejoin) askPeers() error {
 	return errors.Join(failures...)
 }
 
-// prepareRequest checks that a peer has a quorum of this disk's history, and finds this member
-// in the peer's roster.
+// prepareRequest checks that the peer at URL u has a quorum and shares this disk's history. It then finds this
+// member in the peer's roster, and builds the readmission request in r.note.
 func (r *rejoin) prepareRequest(u string) error {
 	roster, err := r.host.Members(u)
 	if err != nil {
@@ -267,13 +276,13 @@ func (r *rejoin) prepareRequest(u string) error {
 	if err := r.checkHistory(u, roster.History); err != nil {
 		return err
 	}
-	at := r.own(roster.Members)
+	at := r.findSelf(roster.Members)
 	if at < 0 {
 		return ErrNotListed
 	}
 	own := roster.Members[at]
 	if data := r.log.history.Disk.Member; data != 0 && uint64(data) != own.ID {
-		return blocked{swapped(data, raft.NodeID(own.ID))}
+		return blocked{swappedDiskCondition(data, raft.NodeID(own.ID))}
 	}
 	if r.note.Member != own.ID || r.note.Cluster != roster.Cluster {
 		r.note = readmission{Cluster: roster.Cluster, Peers: r.note.Peers, Readmission: Readmission{
@@ -284,8 +293,8 @@ func (r *rejoin) prepareRequest(u string) error {
 	return nil
 }
 
-// checkHistory refuses a peer of another history. The disk's summary may end at a damaged
-// entry, so the committed entries after the damage are compared too.
+// checkHistory returns an error if the peer has a different history. This disk's History may end at a damaged
+// entry, so the committed entries after the damage are compared separately.
 func (r *rejoin) checkHistory(u string, peer *History) error {
 	relation := Relate(r.log.history, peer)
 	if relation == Same && peer != nil && r.log.intact != nil && len(r.log.intact.Faults) > 0 {
@@ -299,17 +308,18 @@ func (r *rejoin) checkHistory(u string, peer *History) error {
 		}
 	}
 	if relation != Same {
-		return blocked{separated(relation, u, r.dirArguments())}
+		return blocked{separationCondition(relation, u, r.dirArguments())}
 	}
 	return nil
 }
 
-// ask sends the request to one peer. The note records whether the request may have had an effect.
+// ask sends the readmission request to one peer. It first records in the note that the request may take effect,
+// and undoes that record if the peer definitely rejects the request.
 func (r *rejoin) ask(u string) error {
 	before := r.note.Asked
 	r.note.Asked = true
 	err := r.saveReadmission(r.note)
-	if err == nil && r.told != r.note.Readmission {
+	if err == nil && r.published != r.note.Readmission {
 		err = r.listen(r.note.Readmission)
 	}
 	if err != nil {

@@ -11,24 +11,25 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// repair fetches the entries and the snapshot that a disk lacks from peers of the same history
-// (docs/log-format.md, recovery step 9). The member keeps its incarnation, its vote and every
-// entry that may have committed, so the repair needs no quorum.
+// repair fetches missing or damaged entries and snapshots from peers that share this disk's history
+// (docs/log-format.md, recovery step 9). The member keeps its incarnation, its vote and every entry that may
+// have committed, so the repair needs no quorum.
 type repair struct {
 	*starter
 	disk *damagedLog
 	mend *wal.Mend
-	// own reads the WAL as it was found. disk.intact belongs to the peers' requests, which
-	// the server handles concurrently.
+	// own reads the WAL as it was before the repair. The repair can't use disk.intact, because that reader
+	// serves the peers' requests concurrently.
 	own *wal.Salvage
 
-	// base is a fetched snapshot that ends before the WAL starts; zero if there is none.
+	// base is the last entry of a fetched snapshot that ends before the start of the WAL, or zero.
+	// rebuildSnapshot applies the peers' entries to that snapshot to close the gap.
 	base raft.EntryID
-	// failed ends the repair: errReadAgain, or an error of this member's disk.
+	// failed, if set, aborts the repair. It is errReadAgain or an error from this member's disk.
 	failed error
 	// from counts the fetched entries by peer URL.
 	from map[string]int
-	// asked are the sources of the last attempt.
+	// asked lists the sources that the last attempt used.
 	asked []source
 }
 
@@ -52,7 +53,8 @@ func (r *repair) Close() error {
 func (r *repair) fetch() (repaired bool, missing, err error) {
 	sources, failures := r.sources()
 	r.asked = sources
-	// Entries are cheaper than a snapshot, and a snapshot may need entries after it.
+	// Try entries first, because they are cheaper than a snapshot. Fetch entries again at the end, because the
+	// entries after a new snapshot may still be damaged.
 	for _, step := range []func(source) error{r.fetchEntries, r.overrule, r.fetchSnapshot, r.overrule, r.fetchEntries} {
 		for _, peer := range sources {
 			if err := step(peer); r.failed != nil {
@@ -65,7 +67,7 @@ func (r *repair) fetch() (repaired bool, missing, err error) {
 	if !r.hasState() && len(sources) > 0 {
 		failures = append(failures, r.rebuildSnapshot(sources))
 	}
-	if lacks := r.lacks(); lacks != nil || r.failed != nil {
+	if lacks := r.missingData(); lacks != nil || r.failed != nil {
 		return false, errors.Join(lacks, errors.Join(failures...)), r.failed
 	}
 	if err := r.mend.Finish(); err != nil {
@@ -80,8 +82,9 @@ func (r *repair) consulted(url string) bool {
 	return slices.ContainsFunc(r.asked, func(s source) bool { return s.url == url })
 }
 
-// lacks returns nil once the member can start.
-func (r *repair) lacks() error {
+// missingData returns an error that describes the data that the member still lacks, or nil if the member can
+// start.
+func (r *repair) missingData() error {
 	if left := r.mend.Missing(); len(left) > 0 {
 		return fmt.Errorf("no reachable member has entries %d to %d, or has committed other entries in their place", left[0].First, left[0].Last)
 	}
@@ -91,7 +94,7 @@ func (r *repair) lacks() error {
 	return nil
 }
 
-// fetchEntries takes a peer's copies of damaged entries.
+// fetchEntries replaces damaged entries with a peer's copies.
 func (r *repair) fetchEntries(peer source) error {
 	for i := 0; i < len(r.mend.Missing()); {
 		entries, err := r.entries(peer, r.mend.Missing()[i])
@@ -106,7 +109,8 @@ func (r *repair) fetchEntries(peer source) error {
 	return nil
 }
 
-// overrule replaces a damaged tail if the peer has committed other entries in its place.
+// overrule replaces the damaged, uncommitted tail of the log if the peer has committed different entries at
+// those indexes.
 func (r *repair) overrule(peer source) error {
 	var committed []raft.Entry
 	for wanted, ok := r.mend.Disputed(peer.commit); ok && wanted.First <= wanted.Last; {

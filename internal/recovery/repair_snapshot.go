@@ -15,25 +15,27 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// incomingDir holds a peer's snapshot until it is complete and checked. The snapshot may have
-// the name of a damaged file, which must not be overwritten.
+// incomingDir holds a peer's snapshot until it is complete and verified. A separate directory is needed because
+// the snapshot may have the same name as a damaged file, which must not be overwritten.
 const incomingDir = "snap.incoming"
 
-// hasState reports whether the member can build the state that its WAL continues.
+// hasState reports whether the member can rebuild its state machine: either the WAL starts at index 1, or the
+// WAL continues from an intact snapshot.
 func (r *repair) hasState() bool {
 	usable := func(file replica.CheckedSnapshot) bool { return file.Err == nil && r.mend.Continues(file.Last) }
 	return r.mend.Start().Index == 0 || slices.ContainsFunc(r.disk.snapshots, usable)
 }
 
-// useful reports whether a snapshot that ends at last is worth its transfer.
+// useful reports whether a snapshot that ends at entry last would advance the repair.
 func (r *repair) useful(last raft.EntryID) bool {
 	closer := r.base.Index < last.Index && last.Index < r.mend.Start().Index
 	return r.mend.Advances(last) || !r.hasState() && (r.mend.Continues(last) || closer)
 }
 
-// fetchSnapshot takes a peer's newest snapshot, wherever it ends.
+// fetchSnapshot fetches a peer's newest snapshot, if the snapshot is useful. A snapshot that ends before the
+// start of the WAL is not installed, but kept as r.base.
 func (r *repair) fetchSnapshot(peer source) error {
-	if r.lacks() == nil {
+	if r.missingData() == nil {
 		return nil
 	}
 	incoming, err := r.openSnapshots(incomingDir, r.disk.cluster)
@@ -46,7 +48,7 @@ func (r *repair) fetchSnapshot(peer source) error {
 	switch last := meta.Last; {
 	case err != nil:
 		return err
-	case r.foreign(peer, meta):
+	case r.isForeignSnapshot(peer, meta):
 		return errors.Join(errOtherHistory, incoming.Remove(last))
 	case last.Index < r.mend.Start().Index:
 		r.base = last
@@ -55,7 +57,8 @@ func (r *repair) fetchSnapshot(peer source) error {
 	return r.install(meta, peer.url)
 }
 
-// rebuildSnapshot closes the gap between base and the start of the WAL with peers' entries.
+// rebuildSnapshot builds and installs a snapshot that ends where the WAL starts. It applies the peers' entries
+// to the snapshot r.base, or to an empty state if there is no such snapshot.
 func (r *repair) rebuildSnapshot(sources []source) error {
 	incoming, err := r.openSnapshots(incomingDir, r.disk.cluster)
 	if err != nil {
@@ -67,7 +70,7 @@ func (r *repair) rebuildSnapshot(sources []source) error {
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(sources, func(peer source) bool { return !r.foreign(peer, meta) }) {
+	if !slices.ContainsFunc(sources, func(peer source) bool { return !r.isForeignSnapshot(peer, meta) }) {
 		return errOtherHistory
 	}
 	return r.install(meta, "the peers' entries")
@@ -78,7 +81,7 @@ func (r *repair) stream(sources []source, wanted wal.Wanted) iter.Seq[raft.Entry
 	return func(yield func(raft.Entry) bool) {
 		for turn, misses := 0, 0; wanted.First <= wanted.Last && misses < len(sources); {
 			peer := sources[turn%len(sources)]
-			entries, _ := r.entries(peer, wanted) // the consumer reports the first missing entry
+			entries, _ := r.entries(peer, wanted) // on an error, try the next source; the caller detects a gap
 			if len(entries) == 0 || entries[0].Index != wanted.First {
 				turn, misses = turn+1, misses+1
 				continue
@@ -113,20 +116,21 @@ func (r *repair) install(meta raft.SnapshotMeta, origin string) error {
 		return err
 	}
 	r.disk.snapshots = append(r.disk.snapshots, replica.CheckedSnapshot{Info: snapshot.Info{Last: meta.Last}})
-	r.mend.Install(meta) // false: the WAL continues the snapshot as it is
+	r.mend.Install(meta) // does nothing if the WAL already continues from the snapshot
 	r.host.Warn("installed a snapshot to repair this member's data", "index", uint64(meta.Last.Index), "from", origin)
 	return nil
 }
 
 // confirmDamage returns errReadAgain if a snapshot that was unreadable is intact now.
 func (r *repair) confirmDamage() error {
-	if slices.ContainsFunc(r.disk.snapshots, damaged) && r.readAgain(r.disk.why).restores(r.disk.snapshots) {
+	if slices.ContainsFunc(r.disk.snapshots, damaged) && r.readAgain(r.disk.why).showsRestored(r.disk.snapshots) {
 		return errReadAgain
 	}
 	return nil
 }
 
-// setDamagedAside keeps the damaged snapshots: nothing proves that an unreadable file is a copy.
+// setDamagedAside moves the damaged snapshots to a set-aside directory. They are not deleted, because an
+// unreadable file may hold data that exists nowhere else.
 func (r *repair) setDamagedAside() error {
 	number, err := nextNumber(r.fs, setAsideDir, r.dirs())
 	if err != nil {

@@ -8,24 +8,24 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// source is a peer of this disk's history. In another history, the same index and term name a
-// different entry.
+// source is a peer from which a repair may fetch data. It must share this disk's history, because in another
+// history the same index and term can identify a different entry.
 type source struct {
 	url string
-	// released: the peer runs a release that sends no History, so the other fields are zero.
-	released bool
-	commit   raft.EntryID
-	stamps   raft.Stamps
+	// legacy is true if the peer runs an older release that sends no History. The fields below are then zero.
+	legacy bool
+	commit raft.EntryID
+	stamps raft.Stamps
 	// fork is an index in this member's uncommitted tail at which the peer's log differs, or 0.
 	fork raft.Index
 }
 
 var errOtherHistory = errors.New("the peer's data belongs to a different history")
 
-// sources surveys the peers, and explains why the remaining peers can't help.
+// sources surveys the peers. It returns the usable sources, and an error for each of the other peers.
 func (r *repair) sources() (list []source, failures []error) {
 	for i, response := range r.host.Survey(r.set.Others) {
-		if peer, err := r.vet(r.set.Others[i], response); err != nil {
+		if peer, err := r.checkSource(r.set.Others[i], response); err != nil {
 			failures = append(failures, fmt.Errorf("%s: %w", peer.url, err))
 		} else {
 			list = append(list, peer)
@@ -34,17 +34,19 @@ func (r *repair) sources() (list []source, failures []error) {
 	return list, failures
 }
 
-func (r *repair) vet(url string, response Response) (source, error) {
+// checkSource returns the source for a peer's survey response, or an error if the repair can't use that peer.
+func (r *repair) checkSource(url string, response Response) (source, error) {
 	peer, own, theirs := source{url: url}, r.disk.history, response.History
 	switch {
 	case response.Err != nil && !errors.Is(response.Err, ErrHasData):
 		return peer, response.Err
-	// A waiting member of an earlier release sends no cluster ID, but checks that of a request.
+	// A waiting member of an earlier release sends cluster ID 0. Such a peer is acceptable, because it checks
+	// the cluster ID of each request itself.
 	case response.Cluster != r.disk.cluster && response.Cluster != 0, Relate(own, theirs) != Same:
 		return peer, errOtherHistory
 	case theirs == nil:
-		return source{url: url, released: true}, nil
-	case len(own.Bound) > 0 && !commonPast(own, theirs): // a newcomer may hold copies from any history
+		return source{url: url, legacy: true}, nil
+	case len(own.Bound) > 0 && !commonPast(own, theirs): // an unbound disk may hold entries of any history
 		return peer, errOtherHistory
 	}
 	peer.commit, peer.stamps, peer.fork = theirs.Commit, theirs.Stamps, forkOf(r.own, theirs.Stamps, theirs.Commit.Index)
@@ -54,22 +56,25 @@ func (r *repair) vet(url string, response Response) (source, error) {
 	return peer, nil
 }
 
-// conflicts reports whether a log that forks from this member's, and holds id, must not be merged
-// with it: the fork is committed here, or a term had two leaders and so doesn't show the fork.
+// conflicts reports whether it is unsafe to use data from a log that contains entry id and differs from this
+// member's log at index fork (0 if the logs don't differ). There are two unsafe cases. This member may have
+// committed its own entry at fork. Or both logs may have an entry with the same index and term at or after
+// fork: that term then had two leaders, and Raft's log matching would not detect the fork.
 func (r *repair) conflicts(fork raft.Index, id raft.EntryID) bool {
 	return fork > 0 && (fork <= r.own.HardState.Commit || id.Index >= fork && termAt(r.own.Recovered(), id.Index) == id.Term)
 }
 
-// foreign checks a snapshot's own evidence of its history. A peer may hold a file that it never
-// installed, and a released peer has shown no other proof of a common past.
-func (r *repair) foreign(peer source, meta raft.SnapshotMeta) bool {
+// isForeignSnapshot reports whether a snapshot's metadata shows that it belongs to another history. Checking
+// the peer is not enough: a peer may hold a snapshot that it never installed, and a legacy peer has given no
+// other proof of a common past.
+func (r *repair) isForeignSnapshot(peer source, meta raft.SnapshotMeta) bool {
 	own, theirs := r.disk.history, HistoryOf(&raft.Status{Config: meta.Config})
-	return peer.released && len(own.Bound) > 0 && len(theirs.Bound) > 0 && !commonPast(own, theirs) ||
+	return peer.legacy && len(own.Bound) > 0 && len(theirs.Bound) > 0 && !commonPast(own, theirs) ||
 		meta.Stamps.Differ(peer.stamps, min(meta.Last.Index, peer.commit.Index)) ||
 		r.conflicts(forkOf(r.own, meta.Stamps, meta.Last.Index), meta.Last)
 }
 
-// entries requests entries and checks the response.
+// entries fetches entries from a peer, and verifies that they were requested and don't conflict with this log.
 func (r *repair) entries(peer source, wanted wal.Wanted) ([]raft.Entry, error) {
 	entries, err := r.host.Entries(peer.url, wanted)
 	for _, e := range entries {

@@ -11,34 +11,35 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// holdfast recover makes a new member beside the old one and then exchanges the two. That
-// takes many renames; a note says that they are under way, and the next start of the member
-// or of the command completes them. Before the note is there nothing has changed.
+// `holdfast recover` prepares a member's new data in a subdirectory, and then swaps it with the old data. The
+// swap takes many renames, so it is first recorded in a note. After a crash, the next start of the member or of
+// the command completes the swap. Until the note is durable, the old data is unchanged.
 
 const (
-	// replacedDir is where the old data lies within a data directory, each time in a
-	// numbered one. Only an operator removes it.
+	// replacedDir is the subdirectory that receives the old data, in a new numbered directory for each
+	// replacement. Only an operator removes that data.
 	replacedDir = "before-recovery"
-	// preparedDir holds the new data until it takes the old one's place.
+	// preparedDir holds the new data until it replaces the old data.
 	preparedDir     = "recovery.new"
 	replacementFile = "recovery.json"
 )
 
-// replacement is the content of replacementFile, which lies in the data directory.
+// replacement is the content of replacementFile, the note in the data directory that records a swap in
+// progress.
 type replacement struct {
-	Number int  `json:"number"` // of the directory for the old data
-	Moved  bool `json:"moved"`  // the old data is there; what else is found is new
-	Empty  bool `json:"empty"`  // nothing takes its place, and the member waits for its cluster
+	Number int  `json:"number"` // the numbered directory under replacedDir
+	Moved  bool `json:"moved"`  // all old data has been moved, so any remaining data is new
+	Empty  bool `json:"empty"`  // there is no new data; the member will wait to rejoin its cluster
 	// Peers are URLs of the cluster that has superseded the old data.
 	Peers []string `json:"peers,omitempty"`
 }
 
-// Prepared is where new data is to be made that Replace puts into a directory.
+// Prepared returns the directory in which the caller must create the new data that [Replace] moves into dir.
 func Prepared(dir string) string { return path.Join(dir, preparedDir) }
 
-// Replace exchanges a member's data for what is prepared, which may be nothing. dirs are its
-// data directory and that of its log, if that is another. It returns where the old data is.
-// The directories must be locked.
+// Replace replaces a member's data with the contents of the [Prepared] directories, which may be empty. dirs
+// holds the data directory, followed by the WAL directory if that is separate. The caller must have locked the
+// directories. Replace returns the directories to which it moved the old data.
 func Replace(fs disk.FS, dirs ...string) (old []string, err error) {
 	prepared, err := dataIn(fs, Prepared(dirs[len(dirs)-1]))
 	if err != nil {
@@ -51,7 +52,7 @@ func Replace(fs disk.FS, dirs ...string) (old []string, err error) {
 	return replacement{Empty: len(prepared) == 0, Peers: other.Peers}.begin(fs, dirs)
 }
 
-// begin numbers the replacement, records it and performs it.
+// begin chooses the directory for the old data, records the replacement in a note, and then performs it.
 func (r replacement) begin(fs disk.FS, dirs []string) (old []string, err error) {
 	if r.Number, err = nextNumber(fs, replacedDir, dirs); err != nil {
 		return nil, err
@@ -69,13 +70,13 @@ func (r replacement) oldIn(dir string) string {
 	return path.Join(dir, replacedDir, strconv.Itoa(r.Number))
 }
 
-// Interrupted reports whether a Replace has something left to do in a data directory.
+// Interrupted reports whether a data directory contains an unfinished [Replace].
 func Interrupted(fs disk.FS, dir string) (bool, error) {
 	names, err := fs.List(dir)
 	return slices.Contains(names, replacementFile), err
 }
 
-// CompleteReplacement does what an interrupted Replace has left to do.
+// CompleteReplacement finishes an interrupted [Replace]. It does nothing if no replacement is in progress.
 func CompleteReplacement(fs disk.FS, dirs ...string) error {
 	note := path.Join(dirs[0], replacementFile)
 	var r replacement
@@ -93,27 +94,28 @@ func CompleteReplacement(fs disk.FS, dirs ...string) error {
 			return err
 		}
 	}
-	for _, dir := range dirs { // the log's last, with the superblock
+	for _, dir := range dirs { // the WAL directory, which holds the superblock, comes last
 		if err := moveData(fs, Prepared(dir), dir); err != nil {
 			return err
 		}
 	}
-	if err := errors.Join(DropPrepared(fs, dirs...), r.settleReadmission(fs, dirs[0]), dropNote(fs, path.Join(dirs[0], supersededFile))); err != nil {
+	if err := errors.Join(DropPrepared(fs, dirs...), r.updateReadmission(fs, dirs[0]), dropNote(fs, path.Join(dirs[0], supersededFile))); err != nil {
 		return err
 	}
 	return dropNote(fs, note)
 }
 
-// settleReadmission makes sure that an emptied member waits for its cluster, and
-// that new data isn't set aside for a readmission that the old one was under way to.
-func (r replacement) settleReadmission(fs disk.FS, dir string) error {
+// updateReadmission updates the readmission note after a replacement. If there is no new data, it writes a
+// note, so that the member waits to rejoin its cluster. Otherwise it removes the note, so that the next start
+// doesn't set the new data aside to complete a rejoin that began with the old data.
+func (r replacement) updateReadmission(fs disk.FS, dir string) error {
 	if r.Empty {
 		return SaveNote(fs, path.Join(dir, readmissionFile), readmission{Peers: r.Peers})
 	}
 	return dropNote(fs, path.Join(dir, readmissionFile))
 }
 
-// DropPrepared removes new data that didn't take the old one's place.
+// DropPrepared removes prepared data that has not been moved into place.
 func DropPrepared(fs disk.FS, dirs ...string) error {
 	for _, dir := range dirs {
 		names, err := fs.List(dir)
@@ -130,7 +132,7 @@ func DropPrepared(fs disk.FS, dirs ...string) error {
 	return nil
 }
 
-// completeReplacement does so before the member starts.
+// completeReplacement locks the WAL directory and finishes an interrupted [Replace], before the member starts.
 func completeReplacement(fs disk.FS, dir, logDir string) error {
 	if interrupted, err := Interrupted(fs, dir); err != nil || !interrupted {
 		return err

@@ -11,8 +11,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// A failed read is no evidence of damage. A member that can't open its data inspects the disk at
-// once, and again for as long as it waits. If the result changes, the start begins anew.
+// A read error may be transient, so it doesn't prove that data is damaged. A member that can't open its data
+// therefore inspects the disk immediately, and then periodically while it waits for its peers. If the result
+// changes, the member tries to open its data again.
 
 var (
 	// ErrReadFailed is wrapped by an error of Start if the disk returned I/O errors.
@@ -22,34 +23,36 @@ var (
 )
 
 const (
-	// reopenedMax bounds the attempts without a pause: replica.Open may fail where inspect doesn't.
+	// reopenedMax limits the immediate retries of replica.Open, which may keep failing although inspect finds
+	// no damage.
 	reopenedMax = 2
 	// rereadPauseMax is the longest pause between two inspections of a small disk.
 	rereadPauseMax = 16 * time.Second
-	// rereadShare limits the inspections of a large disk to a fraction of the waiting time.
-	rereadShare = 4
+	// rereadFactor is the minimum ratio of the interval between inspections to the duration of an inspection.
+	// It keeps a member with a large disk from reading continuously.
+	rereadFactor = 4
 )
 
-// findings are the result of one inspection.
+// findings is the result of one inspection of the disk.
 type findings struct {
-	walFault  string // "": the WAL is intact
+	walFault  string // describes the WAL's damage; empty if the WAL is intact
 	snapshots []replica.CheckedSnapshot
-	// mayOpen: the fault that replica.Open has reported is gone.
+	// mayOpen is true if the fault that replica.Open reported is no longer present.
 	mayOpen bool
 	readErr error // the first I/O error
 }
 
 func damaged(file replica.CheckedSnapshot) bool { return file.Err != nil }
 
-// restores reports whether a snapshot that was damaged in an earlier inspection is intact.
-func (f findings) restores(earlier []replica.CheckedSnapshot) bool {
+// showsRestored reports whether f found a snapshot intact that was damaged in an earlier inspection.
+func (f findings) showsRestored(earlier []replica.CheckedSnapshot) bool {
 	return slices.ContainsFunc(earlier, func(file replica.CheckedSnapshot) bool {
 		return damaged(file) && slices.Contains(f.snapshots, replica.CheckedSnapshot{Info: file.Info})
 	})
 }
 
-// blame adds the inspection's I/O error, if there was one, to an error that ends the start.
-func (f findings) blame(err error) error {
+// wrapReadError adds the inspection's I/O error, if there was one, to an error that aborts the start.
+func (f findings) wrapReadError(err error) error {
 	if f.readErr == nil {
 		return err
 	}
@@ -65,8 +68,8 @@ func (s *starter) readAgain(why error) findings {
 	return l.findings
 }
 
-// reopens reports whether the member is to be opened again without a pause.
-func (s *starter) reopens(found findings) bool {
+// shouldReopen reports whether to retry opening the member immediately, and if so counts the attempt.
+func (s *starter) shouldReopen(found findings) bool {
 	if !found.mayOpen || s.reopened >= reopenedMax {
 		return false
 	}
@@ -75,37 +78,40 @@ func (s *starter) reopens(found findings) bool {
 	return true
 }
 
-// checkAlone is getHelp for a member without peers, which exits instead of waiting.
-func (s *starter) checkAlone(why error) error {
+// recheckWithoutPeers takes the place of repairOrRejoin for a member that has no peers. It inspects the disk
+// once more, and returns either errReadAgain or an error with which the member exits.
+func (s *starter) recheckWithoutPeers(why error) error {
 	found := s.readAgain(why)
-	if s.reopens(found) {
+	if s.shouldReopen(found) {
 		return errReadAgain
 	}
-	return found.blame(why)
+	return found.wrapReadError(why)
 }
 
 // rereadTimer schedules the inspections of a waiting member.
 type rereadTimer struct{ due, pause time.Duration }
 
-// readsDifferently inspects the disk when that is due, and reports whether the result has changed.
+// readsDifferently inspects the disk if an inspection is due, and reports whether the result has changed.
 func (r *rejoin) readsDifferently() bool {
 	before, began := r.log.findings, r.host.Now()
 	flawless := before.walFault == "" && !before.mayOpen && before.readErr == nil && !slices.ContainsFunc(before.snapshots, damaged)
-	// A quorum that was asked may have made this member a learner, and only the rejoin undoes that.
+	// Don't return to the old disk while a readmission is in progress. The quorum may already have demoted this
+	// member to a learner, and only completing the rejoin makes it a voter again.
 	if r.empty() || flawless || began < r.reread.due || r.note.Asked && r.sawQuorum {
 		return false
 	}
 	found := r.readAgain(r.why)
 	r.reread.pause = min(2*max(r.reread.pause, rejoinPause), rereadPauseMax)
-	r.reread.due = began + max(r.reread.pause, rereadShare*(r.host.Now()-began))
-	changed := found.mayOpen || found.walFault != before.walFault || found.restores(before.snapshots) || before.readErr != nil && found.readErr == nil
+	r.reread.due = began + max(r.reread.pause, rereadFactor*(r.host.Now()-began))
+	changed := found.mayOpen || found.walFault != before.walFault || found.showsRestored(before.snapshots) || before.readErr != nil && found.readErr == nil
 	if changed {
 		r.host.Warn("the disk reads differently now; opening the data again. Check the disk")
 	}
 	return changed
 }
 
-// watchedFS records the first I/O error of a read, which the WAL reports as corruption.
+// watchedFS records the first I/O error of a read. The WAL reports such an error as corruption, but the
+// operator needs to know that the data may be intact.
 type watchedFS struct {
 	disk.FS
 	found *findings // nil after stop
@@ -113,7 +119,7 @@ type watchedFS struct {
 
 func (f *findings) watch(fs disk.FS) *watchedFS { return &watchedFS{fs, f} }
 
-// stop must precede any concurrent use of the open files.
+// stop ends the recording. It must be called before the open files are used concurrently.
 func (w *watchedFS) stop() { w.found = nil }
 
 func (w *watchedFS) Open(name string) (disk.File, error) {

@@ -12,30 +12,33 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Disks that are put back from snapshots of different ages expose each other as older copies, until
-// too few voters are left to readmit the rest. The cluster then resumes from its most advanced disk:
+// If all members' disks are restored from volume snapshots of different ages, the members detect each other as
+// reverted. Each detected member stops voting, until too few voters remain to readmit the others. The cluster
+// then resumes from its most advanced disk:
 //
-//  1. The remaining voters close their data too (reverted_peers.go). Now no voter's disk changes,
-//     and each voter shows its Standing at its listed address.
-//  2. Every voter compares all standings, so all choose the same disk.
-//  3. That member appends a configuration in which it is the only voter. The entry is a single
-//     write, keeps the lineage ID, and raises the revision.
-//  4. The other members rejoin, or drop their marks about that member and catch up
-//     (raft.PeerReport.Resumed). They are promoted as usual.
+//  1. The remaining voters close their data too (reverted_peers.go). From then on no voter's disk changes, and
+//     each voter serves its [Standing] at its address in the configuration.
+//  2. Every voter compares all Standings, so all voters choose the same disk.
+//  3. The chosen member appends a configuration in which it is the only voter. The entry takes a single write,
+//     keeps the lineage ID, and raises the revision.
+//  4. Each other member either rejoins, or discards its raft.PeerMark for the chosen member and catches up
+//     (raft.PeerReport.Resumed). It is then promoted to a voter as usual.
 
-// Standing is how far the disk of a waiting member has got, and what it knows about other disks.
+// Standing describes the log position of a waiting member's disk, and what that disk records about its peers.
+// The voters compare their Standings to choose the disk from which the cluster resumes.
 type Standing struct {
-	// Reverted: a peer has found this disk to be an older copy.
+	// Reverted is true if a peer has detected that this disk is an older copy.
 	Reverted bool
 	Last     raft.EntryID
-	// Acknowledged is the highest position in the disk's peer marks, or that a peer has reported as committed.
+	// Acknowledged is the latest entry that a peer is known to have acknowledged (see raft.PeerMark) or has
+	// reported as committed.
 	Acknowledged raft.EntryID
-	// Term is the highest term on the disk, including the peer marks.
+	// Term is the highest term on the disk, including the terms recorded for peers.
 	Term raft.Term
 	Boot uint64
-	// Token, if not 0, tells this process from a copy.
+	// Token, if not 0, is a random value that distinguishes this process from one on a copy of the disk.
 	Token uint64
-	// Voters are those of the committed configuration and of all later configurations.
+	// Voters lists the voters of the committed configuration and of all later configurations.
 	Voters []raft.NodeID
 }
 
@@ -44,7 +47,7 @@ func standingOf(rec *wal.Recovered, st *raft.Status, reverted bool) *Standing {
 	s.Term = max(rec.HardState.Term, s.Last.Term)
 	for _, mark := range rec.Peers {
 		s.Term = max(s.Term, mark.Term)
-		if at := (raft.EntryID{Term: mark.Term, Index: mark.Match}); mark.Match > 0 && compareEnds(at, s.Acknowledged) > 0 {
+		if at := (raft.EntryID{Term: mark.Term, Index: mark.Match}); mark.Match > 0 && compareLastEntries(at, s.Acknowledged) > 0 {
 			s.Acknowledged = at
 		}
 	}
@@ -54,7 +57,8 @@ func standingOf(rec *wal.Recovered, st *raft.Status, reverted bool) *Standing {
 	return s
 }
 
-// votersOf returns the newest row of each member that votes in the committed configuration or later.
+// votersOf returns each member that is a voter in the committed configuration or in a later one. The member's
+// fields come from the newest configuration in which it is a voter.
 func votersOf(rec *wal.Recovered, st *raft.Status) (voters []raft.Member) {
 	for _, c := range slices.Backward(slices.Concat([]raft.ConfigAt{st.Committed}, rec.Configs)) {
 		for _, m := range c.Config.Members {
@@ -67,12 +71,13 @@ func votersOf(rec *wal.Recovered, st *raft.Status) (voters []raft.Member) {
 	return voters
 }
 
-// compareEnds orders two logs by their last entries (Raft §5.4.1).
-func compareEnds(a, b raft.EntryID) int {
+// compareLastEntries orders two logs by their last entries, as the election restriction does (Raft §5.4.1).
+func compareLastEntries(a, b raft.EntryID) int {
 	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
 }
 
-// waitingAt returns the summary of a member that waits at its listed address with a Standing, or nil.
+// waitingAt returns the History of member m, if the survey shows that m is waiting at its configured address
+// and has a Standing. Otherwise it returns nil.
 func (r *rejoin) waitingAt(m raft.Member, survey []Response) *History {
 	if m.ID == r.cfg.Member {
 		return r.log.summary()
@@ -86,8 +91,8 @@ func (r *rejoin) waitingAt(m raft.Member, survey []Response) *History {
 	return nil
 }
 
-// tryResume continues the cluster from this disk if the survey of all peers allows that. Otherwise it
-// sets r.obstacle. After a success the member responds to no peer, and its disk is closed.
+// tryResume resumes the cluster from this disk if the survey of all peers shows that this is safe. Otherwise it
+// stores the reason in r.obstacle. After a success, the listener and the disk are closed.
 func (r *rejoin) tryResume(survey []Response) (resumed bool, err error) {
 	rec, st := r.log.recovered, r.log.status
 	var disks []*History
@@ -101,7 +106,7 @@ func (r *rejoin) tryResume(survey []Response) (resumed bool, err error) {
 		disks = append(disks, h)
 	}
 	if changed, err := r.publishCommitted(); changed {
-		return false, err // the next survey includes the change
+		return false, err // decide in the next round, when the peers can see the new Standing
 	}
 	if r.obstacle = r.checkDisks(disks); r.obstacle != nil {
 		return false, nil
@@ -117,52 +122,55 @@ func (r *rejoin) tryResume(survey []Response) (resumed bool, err error) {
 	if err := r.close(); err != nil {
 		return false, err
 	}
-	return true, r.untilRoom(func() error { return r.resume(rec, st.Config.Config, disks) })
+	return true, r.retryWhileDiskFull(func() error { return r.resume(rec, st.Config.Config, disks) })
 }
 
-// resumePause gives every running process the time to dial the waiting members, and gives those members the
-// time to pass on what they have heard.
+// resumePause is the delay before a cluster resumes. It gives every running process time to dial the waiting
+// members, and gives those members time to publish the commit positions that they learn.
 const resumePause = 3 * time.Second
 
-// hearCallers notes the addresses and commits of the running processes that dial this member. A member that
-// was added or has moved since the disks were copied may hold later writes, although no disk lists its address.
-func (r *rejoin) hearCallers() {
+// recordCallers records the addresses and commit positions of the running processes that have dialed this
+// member. A member that was added or moved after the disks were copied may hold later writes, although no
+// reverted disk lists its address.
+func (r *rejoin) recordCallers() {
 	for _, hello := range r.host.Callers() {
 		r.addOthers(strings.Split(hello.URLs, ","))
 		if h, _ := DecodeHistory(hello.History); h != nil && r.log.standing != nil && h.Lineage == r.log.history.Lineage {
-			r.peersCommitted = laterEnd(r.peersCommitted, h.Commit)
+			r.peersCommitted = laterEntry(r.peersCommitted, h.Commit)
 		}
 	}
 }
 
-// publishCommitted adds the peers' commits to this member's Standing.
+// publishCommitted raises Standing.Acknowledged to the latest entry that a peer has reported as committed, and
+// reports whether the Standing changed.
 func (r *rejoin) publishCommitted() (changed bool, err error) {
-	if compareEnds(r.peersCommitted, r.log.standing.Acknowledged) <= 0 {
+	if compareLastEntries(r.peersCommitted, r.log.standing.Acknowledged) <= 0 {
 		return false, nil
 	}
 	r.log.standing.Acknowledged = r.peersCommitted
 	r.obstacle = fmt.Errorf("%w: a running member has reported entry %v as committed", errNoResume, r.peersCommitted)
-	// That member may close its data too, and then sends no Hello to a restarted process.
+	// Persist the position. The reporting member may close its data too, and would then send no Hello after
+	// this process restarts.
 	note := r.note
 	note.PeersReverted, note.Committed = r.peersReverted, r.peersCommitted
-	return true, errors.Join(r.saveReadmission(note), r.listen(r.told))
+	return true, errors.Join(r.saveReadmission(note), r.listen(r.published))
 }
 
-func laterEnd(a, b raft.EntryID) raft.EntryID {
-	return slices.MaxFunc([]raft.EntryID{a, b}, compareEnds)
+func laterEntry(a, b raft.EntryID) raft.EntryID {
+	return slices.MaxFunc([]raft.EntryID{a, b}, compareLastEntries)
 }
 
 var errNoResume = errors.New("the cluster can't continue from reverted disks yet")
 
-// checkDisks returns nil if this member has the most advanced of the voters' disks, and that disk
-// lacks nothing that another disk knows to be acknowledged.
+// checkDisks returns nil if this member has the most advanced of the voters' disks, and its log contains every
+// entry that any of those disks records as acknowledged.
 func (r *rejoin) checkDisks(disks []*History) error {
 	own, st := r.log.standing, *r.log.status
 	if row, _ := st.Config.Config.Find(st.ID); len(disks) < 2 || !row.Voter {
 		return fmt.Errorf("%w: this member is not one of several voters", errNoResume)
 	}
 	best := slices.MaxFunc(disks, func(a, b *History) int {
-		return cmp.Or(compareEnds(a.Standing.Last, b.Standing.Last), cmp.Compare(b.Disk.Member, a.Disk.Member))
+		return cmp.Or(compareLastEntries(a.Standing.Last, b.Standing.Last), cmp.Compare(b.Disk.Member, a.Disk.Member))
 	})
 	chosen := best.Disk.Member == st.ID
 	if chosen { // the whole log is about to be committed
@@ -171,7 +179,7 @@ func (r *rejoin) checkDisks(disks []*History) error {
 	history := HistoryOf(&st)
 	for _, h := range disks {
 		id, voters := h.Disk.Member, h.Standing.Voters
-		// Stamps don't show a fork from before the lineage ID, but the terms in the WAL do.
+		// Stamps can't reveal a fork that precedes the lineage ID, so also compare the terms in the WAL.
 		term := termAt(r.log.recovered, h.Commit.Index)
 		switch {
 		case h.newcomer() || chosen && term != 0 && term != h.Commit.Term || Relate(history, h) != Same || h.Commit.Index > best.Standing.Last.Index:
@@ -179,10 +187,11 @@ func (r *rejoin) checkDisks(disks []*History) error {
 		case !chosen:
 		case st.Config.Config.Lineage.ID == 0:
 			return fmt.Errorf("%w: the cluster has no lineage ID. %s", errNoResume, r.howToRecover())
-		// If a disk doesn't list this member, its own voters may choose another disk at the same time.
+		// The disks must agree on the voters. Otherwise another set of voters could choose a different disk at
+		// the same time.
 		case !slices.Contains(voters, st.ID) || slices.ContainsFunc(voters, func(v raft.NodeID) bool { return !slices.Contains(own.Voters, v) }):
 			return fmt.Errorf("%w: the disk of member %v lists other voters. %s", errNoResume, id, r.howToRecover())
-		case compareEnds(h.Standing.Acknowledged, own.Last) > 0:
+		case compareLastEntries(h.Standing.Acknowledged, own.Last) > 0:
 			return fmt.Errorf("%w: member %v knows that entry %v was acknowledged, but the most advanced disk ends at entry %v. Mount a newer disk, or look for a running member that has the entry. %s",
 				errNoResume, id, h.Standing.Acknowledged, own.Last, r.howToRecover())
 		}
@@ -197,13 +206,14 @@ func (r *rejoin) howToRecover() string {
 	return fmt.Sprintf("To continue from this disk, stop all members, run `holdfast recover --accept-loss %s` here, and `holdfast recover --set-aside DIR` on the other members", r.dirArguments())
 }
 
-// confirmAddress reports whether this process is the one at the member's listed address. A copy of
-// this disk elsewhere receives the same responses from the peers.
+// confirmAddress reports whether this process is the one that listens at the member's configured address. It
+// publishes a random token and reads the token back from that address. The check is needed because a process on
+// a copy of this disk gets the same responses from the peers, and would resume too.
 func (r *rejoin) confirmAddress() (bool, error) {
 	own := r.log.standing
 	if own.Token == 0 {
 		own.Token = r.cfg.Rand.Uint64() | 1
-		if err := r.listen(r.told); err != nil {
+		if err := r.listen(r.published); err != nil {
 			return false, err
 		}
 	}
@@ -213,8 +223,9 @@ func (r *rejoin) confirmAddress() (bool, error) {
 	}), nil
 }
 
-// resume makes this member the only voter, in a term that no disk has seen. The entry is durable
-// before the superblock drops a verdict about this disk, so a crash in between repeats the choice.
+// resume appends a configuration that makes this member the only voter, in a term higher than that of any disk.
+// The entry becomes durable before the superblock's record that this disk was reverted is cleared. After a
+// crash between the two writes, the next start therefore repeats the choice of a disk.
 func (r *rejoin) resume(rec *wal.Recovered, active raft.Configuration, disks []*History) error {
 	config := raft.Configuration{Lineage: active.Lineage}
 	config.Lineage.Index, config.Lineage.RevisionFloor = rec.Last+1, uint64(max(r.cfg.RevisionFloor, 1))
@@ -235,7 +246,7 @@ func (r *rejoin) resume(rec *wal.Recovered, active raft.Configuration, disks []*
 	if err != nil {
 		return err
 	}
-	if opened.Last != rec.Last { // the disk was unlocked for a moment
+	if opened.Last != rec.Last { // another process may have written while the WAL was briefly unlocked
 		return errors.Join(fmt.Errorf("the WAL in %s has changed during the start", r.cfg.LogDir), log.Close())
 	}
 	r.resumed = fmt.Sprintf("the members' disks were reverted to older copies, and the cluster continues from the most advanced disk, that of member %v: "+
@@ -251,8 +262,10 @@ func (r *rejoin) resume(rec *wal.Recovered, active raft.Configuration, disks []*
 	return errors.Join(err, log.Close())
 }
 
-// marksAfterResume drops the verdict about this disk. It disowns each peer whose last entry this log
-// doesn't hold, so that the peer sets its data aside instead of overwriting it.
+// marksAfterResume returns the peer marks (see raft.PeerMark) to store after the cluster has resumed. It
+// removes this member's own mark, which records that its disk was reverted. It marks as rolled back each peer
+// whose last entry is not in this log, so that the peer sets its data aside and rejoins instead of overwriting
+// entries that may be unique.
 func marksAfterResume(rec *wal.Recovered, disks []*History) []raft.PeerMark {
 	marks := slices.Clone(rec.Peers)
 	drop := func(id raft.NodeID) {

@@ -12,20 +12,21 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// A voter that no peer has found to be reverted takes part in the choice of resume.go as well. It
-// records no verdict about its own disk, and runs again as soon as a quorum is possible.
+// When a cluster resumes from reverted disks (resume.go), every voter must take part in the choice of a disk,
+// including a voter whose own disk was not detected as reverted. Such a voter closes its data and waits. It
+// doesn't record its disk as reverted, and runs normally again as soon as a quorum is possible.
 
 var errPeersReverted = errors.New("so many voters have older copies of their disks that no quorum is left")
 
-// revertedPause is how long a member has no leader before it looks for reverted peers, and
-// the interval between two such requests.
+// revertedPause is how long a member must be without a leader before it asks its peers whether their disks were
+// reverted. It is also the interval between rounds of these requests.
 const revertedPause = 2 * time.Second
 
-// revertedPeers are the voters that wait with an older copy of their disks.
+// revertedPeers tracks the peers that are waiting because their disks were reverted.
 type revertedPeers struct {
-	ids []raft.NodeID // since the last requests
-	due time.Duration // of the next requests
-	// first has the first Hello of each peer since this member's start.
+	ids []raft.NodeID // the peers that reported a reverted disk in the current round
+	due time.Duration // when the next round of requests begins
+	// first holds the first Hello that each peer has sent since this member started.
 	first []contact
 	// committed is the last entry that any process of this history has reported as committed.
 	committed raft.EntryID
@@ -39,9 +40,10 @@ func (p *revertedPeers) remember(accepted []contact) {
 	}
 }
 
-// justStarted reports whether this member has started with the reverted disks. The first members
-// to start may have served before a later member exposed one of them. But if a serving member has
-// seen a peer restart on a reverted disk, the cluster was not restored as a whole.
+// justStarted reports whether this member appears to have started together with the reverted peers, as it does
+// when a whole cluster is restored. Having served clients doesn't rule that out, because the first members to
+// start may serve until a later member detects a reverted disk. But if a serving member has seen a peer restart
+// on a reverted disk, only a part of the cluster was restored.
 func (m *Monitor) justStarted(self *Self) bool {
 	return !self.Serving || !slices.ContainsFunc(m.accepted, func(last contact) bool {
 		restarted := func(first contact) bool {
@@ -51,6 +53,7 @@ func (m *Monitor) justStarted(self *Self) bool {
 	})
 }
 
+// note records the sender of h if the sender shares this member's history and reports a reverted disk.
 func (p *revertedPeers) note(self *Self, h *History) {
 	id := h.Disk.Member
 	if h.Standing != nil && h.Standing.Reverted && Relate(HistoryOf(&self.Raft), h) == Same && !slices.Contains(p.ids, id) {
@@ -58,12 +61,14 @@ func (p *revertedPeers) note(self *Self, h *History) {
 	}
 }
 
-// leaveNoQuorum reports whether the other voters are too few to elect a leader.
+// leaveNoQuorum reports whether some members are reverted, and the remaining voters are too few to form a
+// quorum.
 func leaveNoQuorum(reverted []raft.NodeID, config *raft.Configuration) bool {
 	return len(reverted) > 0 && !config.Quorum(func(id raft.NodeID) bool { return !slices.Contains(reverted, id) })
 }
 
-// checkReverted restarts a voter that has just started, if reverted peers leave it no quorum.
+// checkReverted stops a voter that has just started if too many peers are reverted for a quorum to form. It
+// leaves a note, so that the next start calls awaitResume.
 func (m *Monitor) checkReverted(self *Self, a *Actions) {
 	p, st := &m.reverted, &self.Raft
 	p.remember(m.accepted)
@@ -74,14 +79,14 @@ func (m *Monitor) checkReverted(self *Self, a *Actions) {
 		p.ids, p.due = nil, self.Now+revertedPause
 	case leaveNoQuorum(p.ids, &st.Config.Config) && m.justStarted(self):
 		if err := SaveNote(m.cfg.FS, path.Join(m.cfg.Dir, readmissionFile), readmission{PeersReverted: true, Committed: p.committed}); err != nil {
-			p.ids = nil // the disk may be full; the next responses repeat the attempt
+			p.ids = nil // the disk may be full; retry after the next round of responses
 			return
 		}
 		a.Exit = fmt.Errorf("%w: %w", ErrWithdrawn, errPeersReverted)
 	case self.Now >= p.due:
 		p.ids, p.due = nil, self.Now+revertedPause
 		for _, peer := range st.Config.Config.Members {
-			// askSilent asks the peers that have never connected.
+			// Ask only the peers that have connected before; askSilent covers the others.
 			if peer.Address != "" && slices.ContainsFunc(m.accepted, from(peer.ID)) {
 				a.Ask = append(a.Ask, strings.Split(peer.Address, ",")...)
 			}
@@ -89,8 +94,8 @@ func (m *Monitor) checkReverted(self *Self, a *Actions) {
 	}
 }
 
-// awaitResume keeps the member's data closed for as long as reverted peers leave no quorum, unless
-// the cluster resumes from this disk.
+// awaitResume keeps the member from starting while too many peers are reverted for a quorum to form. It returns
+// nil when a quorum is possible again, or when the cluster has resumed from this disk.
 func (s *starter) awaitResume() (err error) {
 	r := &rejoin{starter: s, why: errPeersReverted, stop: func() {}}
 	if r.log, err = s.openDamaged(r.why); err != nil {
@@ -98,7 +103,7 @@ func (s *starter) awaitResume() (err error) {
 	}
 	defer func() { err = errors.Join(err, r.close()) }()
 	for listening := false; r.log.standing != nil; listening = true {
-		r.hearCallers()
+		r.recordCallers()
 		survey := s.host.Survey(s.set.Others)
 		if !leaveNoQuorum(r.revertedIn(survey), &r.log.status.Config.Config) {
 			return nil
@@ -120,7 +125,7 @@ func (s *starter) awaitResume() (err error) {
 	return nil
 }
 
-// revertedIn lists the members that wait with an older copy of their disks.
+// revertedIn returns the members that, according to the survey, are waiting with a reverted disk.
 func (r *rejoin) revertedIn(survey []Response) (ids []raft.NodeID) {
 	for _, m := range r.log.status.Config.Config.Members {
 		if h := r.waitingAt(m, survey); h != nil && h.Standing.Reverted {

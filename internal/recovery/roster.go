@@ -11,10 +11,10 @@ import (
 type Roster struct {
 	Cluster uint64
 	Members []ListedMember
-	History *History // nil from a release without lineages
+	History *History // nil if the sender runs a release without lineages
 }
 
-// ListedMember is a member in etcd's JSON.
+// ListedMember is one member of a [Roster]. Its JSON encoding matches etcd's.
 type ListedMember struct {
 	ID         uint64   `json:"id"`
 	PeerURLs   []string `json:"peerURLs"`
@@ -32,7 +32,7 @@ func RosterOf(cluster uint64, st raft.Status, members []state.Member) Roster {
 	return r
 }
 
-// relate compares the sender's history with that of a disk of the given cluster.
+// relate compares the history of the roster's sender with own, the history of a disk in the given cluster.
 func (r *Roster) relate(cluster uint64, own *History) Relation {
 	if r.Cluster != cluster {
 		return Foreign
@@ -40,12 +40,14 @@ func (r *Roster) relate(cluster uint64, own *History) Relation {
 	return Relate(own, r.History)
 }
 
-// listsVoter reports whether the cluster counts on a member. If that member is absent and the
-// roster is confirmed, then at least two other disks agree: a single stale disk never does.
+// listsVoter reports whether the roster lists member id as a voter, along with at least two other voters that
+// have served clients. If a quorum confirmed the roster without member id, at least two other disks therefore
+// agree on it. A single stale disk can never satisfy this condition.
 func (r *Roster) listsVoter(id uint64) bool {
 	voters := slices.DeleteFunc(slices.Clone(r.Members), func(m ListedMember) bool { return m.IsLearner || m.ID != id && !started(m) })
 	return len(voters) > 2 && slices.ContainsFunc(voters, func(m ListedMember) bool { return m.ID == id })
 }
 
-// started reports whether a member has served clients.
+// started reports whether a member has ever served clients, which it does only after publishing its client
+// URLs.
 func started(m ListedMember) bool { return len(m.ClientURLs) > 0 }

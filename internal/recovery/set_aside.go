@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	// setAsideDir is where old data lies within a data directory, each time in a
-	// numbered one. Only an operator removes it.
+	// setAsideDir is the subdirectory that receives a member's old data, in a new numbered directory each time.
+	// Only an operator removes that data.
 	setAsideDir = "set-aside"
-	// readmissionFile remembers what the cluster was asked for until the new log is there.
-	// So it is the same request after a crash, and what was begun is finished.
+	// readmissionFile stores the readmission request until the new WAL is durable. After a crash, the member
+	// repeats the same request and completes the rejoin.
 	readmissionFile = "readmission.json"
 )
 
@@ -26,20 +26,20 @@ const (
 type readmission struct {
 	Readmission
 	Cluster  uint64 `json:"cluster"`
-	Asked    bool   `json:"asked"`    // the cluster may have begun to take this member in again
+	Asked    bool   `json:"asked"`    // the request was sent, and may have taken effect
 	Accepted bool   `json:"accepted"` // the cluster expects the new disk
-	Aside    int    `json:"aside"`    // number of the directory for the old data
-	// Peers are URLs of the cluster that the flags may not list (see superseded).
+	Aside    int    `json:"aside"`    // the numbered directory under setAsideDir
+	// Peers are peer URLs of the cluster to rejoin, which the flags may not list (see [superseded]).
 	Peers []string `json:"peers,omitempty"`
-	// PeersReverted makes the next start check whether reverted peers leave no quorum (see awaitResume).
+	// PeersReverted makes the next start wait while too many peers are reverted for a quorum (see awaitResume).
 	PeersReverted bool `json:"peers_reverted,omitempty"`
-	// Committed is the last entry that any peer has reported as committed (see hearCallers).
+	// Committed is the last entry that any peer has reported as committed (see recordCallers).
 	Committed raft.EntryID `json:"committed,omitzero"`
 }
 
-// begin sets what is in the directories aside, and takes the identity with which the
-// cluster expects this member. Nothing has been sent under it yet.
-func (s *starter) begin(r readmission) error {
+// beginRejoin sets the old data aside, and adopts the identity under which the cluster has readmitted this
+// member. No Raft message has been sent with the new incarnation yet.
+func (s *starter) beginRejoin(r readmission) error {
 	s.result.HadData, s.result.Rejoined = false, true
 	id, err := wal.Identify(s.fs, s.cfg.LogDir)
 	if err != nil && !errors.Is(err, wal.ErrNew) {
@@ -47,22 +47,23 @@ func (s *starter) begin(r readmission) error {
 			return err
 		}
 	}
-	if err != nil || id.Incarnation != raft.Incarnation(r.Incarnation) { // else the new log is there already
+	if err != nil || id.Incarnation != raft.Incarnation(r.Incarnation) { // otherwise the new WAL already exists
 		for _, dir := range s.dirs() {
 			to := path.Join(dir, setAsideDir, strconv.Itoa(r.Aside))
-			if err := s.untilRoom(func() error { return moveData(s.fs, dir, to) }); err != nil {
+			if err := s.retryWhileDiskFull(func() error { return moveData(s.fs, dir, to) }); err != nil {
 				return fmt.Errorf("set aside the old data in %s: %w", dir, err)
 			}
 		}
 	}
-	s.adopt(r.Cluster, r.Member)
+	s.adoptIdentity(r.Cluster, r.Member)
 	s.cfg.Incarnation = raft.Incarnation(r.Incarnation)
 	s.host.Info("rejoining the cluster", "member-id", hex(r.Member), "cluster-id", hex(r.Cluster), "old-data", path.Join(s.cfg.Dir, setAsideDir))
 	return nil
 }
 
-// avoidOverwrite chooses another directory if the old WAL is set aside already. The unreadable
-// WAL is then the new WAL of an interrupted start, whose files have the same names.
+// avoidOverwrite chooses a new set-aside directory if the current one already holds the old WAL. In that case
+// the unreadable WAL in the WAL directory was created by an interrupted start, and moving it would overwrite
+// the old files, which have the same names.
 func (s *starter) avoidOverwrite(r *readmission) error {
 	moved, err := dataIn(s.fs, path.Join(s.cfg.LogDir, setAsideDir, strconv.Itoa(r.Aside)))
 	if err != nil || !slices.Contains(moved, "super") {
@@ -78,7 +79,7 @@ func (s *starter) avoidOverwrite(r *readmission) error {
 	return s.saveReadmission(*r)
 }
 
-// dirs lists the data directory and that of the log, if it is another.
+// dirs returns the data directory, followed by the WAL directory if that is separate.
 func (s *starter) dirs() []string {
 	return slices.Compact([]string{s.cfg.Dir, s.cfg.LogDir})
 }
@@ -87,8 +88,8 @@ func (s *starter) readmissionPath() string { return path.Join(s.cfg.Dir, readmis
 
 func (s *starter) saveReadmission(r readmission) error { return SaveNote(s.fs, s.readmissionPath(), r) }
 
-// nextNumber returns a number above all that are in use under the folder of any directory. An
-// operator may have deleted some of the lower ones.
+// nextNumber returns a number greater than that of every numbered subdirectory of folder, in any of dirs. The
+// existing numbers may have gaps, because an operator may have deleted some subdirectories.
 func nextNumber(fs disk.FS, folder string, dirs []string) (int, error) {
 	last := 0
 	for _, dir := range dirs {
@@ -105,8 +106,8 @@ func nextNumber(fs disk.FS, folder string, dirs []string) (int, error) {
 	return last + 1, nil
 }
 
-// dataIn lists what a member has in a directory. Other files may lie there, too: those of
-// a file system's root, for example.
+// dataIn returns the names of the WAL files and the snapshot directory in dir. It omits unrelated files, such
+// as lost+found in the root of a file system.
 func dataIn(fs disk.FS, dir string) ([]string, error) {
 	names, err := fs.List(dir)
 	if errors.Is(err, disk.ErrNotExist) {
@@ -115,8 +116,8 @@ func dataIn(fs disk.FS, dir string) ([]string, error) {
 	return slices.DeleteFunc(names, func(name string) bool { return name != replica.SnapshotDir && !wal.IsName(name) }), err
 }
 
-// moveData moves a member's data from one directory to another, the superblock last: until
-// then there is no member.
+// moveData moves a member's data from one directory to another. The superblock is moved last, so the
+// destination doesn't look like a member's directory until it is complete.
 func moveData(fs disk.FS, from, to string) error {
 	names, err := dataIn(fs, from)
 	if err != nil || len(names) == 0 {
@@ -155,7 +156,8 @@ func moveFiles(fs disk.FS, from, to string) error {
 }
 
 func (s *starter) hasSetAside() bool {
-	next, _ := nextNumber(s.fs, setAsideDir, s.dirs()) // only chooses between two errors
+	// An error is harmless here: the result only affects how a full disk is handled.
+	next, _ := nextNumber(s.fs, setAsideDir, s.dirs())
 	return next > 1
 }
 

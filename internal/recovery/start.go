@@ -15,14 +15,14 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Started is a member that is open and has sent no Raft message yet.
+// Started is the result of [Start]: an open member that has not sent a Raft message yet.
 type Started struct {
 	Replica *replica.Replica
 	// Config has the identity with which the replica was opened.
 	Config  replica.Config
 	Monitor *Monitor
-	// HadData: the member continues an earlier WAL. Rejoined: the cluster has readmitted it
-	// with a new WAL. Forced: it has begun a lineage of its own.
+	// HadData is true if the member continues an existing WAL. Rejoined is true if the cluster has readmitted
+	// the member with a new WAL. Forced is true if --force-new-cluster has begun a new lineage.
 	HadData, Rejoined, Forced bool
 	// Joined lists the members of the cluster that a new member has joined. The member dials them until
 	// it has a configuration, because they may be unable to dial the member.
@@ -39,21 +39,24 @@ type starter struct {
 	fs       disk.FS
 	result   Started
 	warnings []warning
-	// reopened counts the attempts to open the member that followed a failed attempt without a pause.
+	// reopened counts the immediate retries of a failed replica.Open (see reopenedMax).
 	reopened int
-	// resumed describes how the cluster has continued from this disk; "" if it has not.
+	// resumed is a message for operators if the cluster has resumed from this disk (resume.go), and otherwise
+	// "".
 	resumed string
-	// peersReverted: the previous process exited with errPeersReverted.
+	// peersReverted is true if the previous process exited with errPeersReverted.
 	peersReverted bool
-	// peersCommitted is the last entry that a peer has reported as committed, then or since.
+	// peersCommitted is the latest entry that a peer has reported as committed, to this process or the previous
+	// one.
 	peersCommitted raft.EntryID
-	// unidentified: the superblock was unreadable when the member's identity was needed.
+	// unidentified is true if the superblock was unreadable when identifyFromDisk tried to read the member's
+	// IDs.
 	unidentified bool
 }
 
-// Start decides who this member is, gets the peers' help if its disk needs any, and opens it.
-// cfg has the identity that the flags give; data on the disk, or a running cluster, overrides
-// that identity. Start waits without a time limit where only peers or an operator can help.
+// Start determines the member's identity, repairs its disk or rejoins the cluster if necessary, and opens the
+// member. cfg holds the identity derived from the flags; data on the disk, or a running cluster, overrides that
+// identity. If only peers or an operator can resolve a problem, Start waits without a time limit.
 func Start(host Host, set Settings, cfg replica.Config) (*Started, error) {
 	s := newStarter(host, set, cfg)
 	recorded, err := ForceRecorded(s.fs, cfg.Dir)
@@ -63,7 +66,7 @@ func Start(host Host, set Settings, cfg replica.Config) (*Started, error) {
 	if err := s.recover(set.Force && !recorded); err != nil {
 		return nil, err
 	}
-	// The new WAL is durable, so the request for it is no longer needed.
+	// The WAL is durable now, so any readmission request is complete.
 	if err := errors.Join(dropNote(s.fs, s.readmissionPath()), s.recordForce(recorded)); err != nil {
 		return nil, errors.Join(err, s.result.Replica.Close())
 	}
@@ -81,9 +84,12 @@ func newStarter(host Host, set Settings, cfg replica.Config) *starter {
 // then repairs the disk, rejoins, or waits and reports the reason.
 func Restartable(err error) bool { return replica.Forgetful(err) || errors.Is(err, ErrWithdrawn) }
 
-// helpsMax bounds how often the peers help during one start: a repair may uncover more damage.
-const helpsMax = 3
+// recoveriesMax limits the repairs and rejoins in one start. More than one may be needed, because a repair can
+// uncover further damage.
+const recoveriesMax = 3
 
+// recover identifies and opens the member. If the disk has lost durable state, it repairs the disk or rejoins
+// the cluster, and then tries again.
 func (s *starter) recover(force bool) error {
 	err := s.identify()
 	if err == nil && force && s.result.HadData {
@@ -97,19 +103,19 @@ func (s *starter) recover(force bool) error {
 	if err == nil {
 		err = s.open()
 	}
-	for helps := 0; helps < helpsMax && (replica.Forgetful(err) || errors.Is(err, errBootstrapped)); err = s.open() {
+	for recoveries := 0; recoveries < recoveriesMax && (replica.Forgetful(err) || errors.Is(err, errBootstrapped)); err = s.open() {
 		if len(s.set.Others) > 0 {
-			err = s.getHelp(err)
+			err = s.repairOrRejoin(err)
 		} else {
-			err = s.checkAlone(err)
+			err = s.recheckWithoutPeers(err)
 		}
 		switch {
 		case err == nil:
-			helps++
+			recoveries++
 		case !errors.Is(err, errReadAgain):
 			return err
 		case s.result.HadData: // the identity may have been unreadable too
-			if err := s.fromData(); err != nil {
+			if err := s.identifyFromDisk(); err != nil {
 				return err
 			}
 		}
@@ -117,14 +123,16 @@ func (s *starter) recover(force bool) error {
 	return err
 }
 
+// open opens the replica. If the superblock was unreadable earlier but is readable now, it also completes the
+// identification of the member.
 func (s *starter) open() error {
-	err := s.untilRoom(func() (err error) {
+	err := s.retryWhileDiskFull(func() (err error) {
 		s.result.Replica, err = replica.Open(s.cfg)
 		return err
 	})
 	if s.unidentified && errors.Is(err, replica.ErrIdentity) && s.reopened < reopenedMax { // the superblock is readable now
 		s.reopened++
-		if err := s.fromData(); err != nil {
+		if err := s.identifyFromDisk(); err != nil {
 			return err
 		}
 		return s.open()
@@ -132,7 +140,7 @@ func (s *starter) open() error {
 	if err != nil || !s.unidentified {
 		return err
 	}
-	// The superblock is readable now, so make the check that fromData had to skip.
+	// The superblock is readable now, so make the check that identifyFromDisk had to skip.
 	if err := s.holdIfSuperseded(raft.Incarnation(s.result.Replica.Recovered().Incarnation)); err != nil {
 		return errors.Join(err, s.result.Replica.Close())
 	}
@@ -152,20 +160,21 @@ func (s *starter) identify() error {
 	case err != nil:
 		return err
 	case r.Accepted: // an earlier start was interrupted
-		return s.begin(r)
+		return s.beginRejoin(r)
 	case !empty:
 		s.peersReverted, s.peersCommitted = r.PeersReverted, r.Committed
-		return s.fromData()
+		return s.identifyFromDisk()
 	case s.set.Existing && len(r.Peers) == 0:
 		return s.join()
-	case known && len(s.set.Others) > 0: // a cluster knows this member, even if no peer responds now
+	case known && len(s.set.Others) > 0: // the note shows that this member already belongs to a cluster
 		return fmt.Errorf("member %v %w", s.cfg.Member, errBootstrapped)
 	}
-	return s.found()
+	return s.bootstrap()
 }
 
-// Prepare completes an interrupted Replace, and reports whether the directories are those of a
-// new member. Start calls it; a driver calls it earlier if a new member needs discovery.
+// Prepare completes an interrupted [Replace], and reports whether the directories are empty, as for a new
+// member. [Start] calls Prepare. A driver calls it earlier to find out whether the member needs cluster
+// discovery.
 func Prepare(fs disk.FS, dir, logDir string) (empty bool, err error) {
 	if err := errors.Join(fs.MkdirAll(dir), fs.MkdirAll(logDir)); err != nil {
 		return false, err
@@ -183,8 +192,8 @@ func Prepare(fs disk.FS, dir, logDir string) (empty bool, err error) {
 	return true, checkStray(fs, dir, logDir)
 }
 
-// checkStray refuses to create a member over parts of another member: the WAL directory is
-// empty, but the data directory has a WAL or snapshots.
+// checkStray is called if the WAL directory is empty. It returns an error if the data directory holds a WAL or
+// snapshots, so that a new member is not created on top of an existing member's files.
 func checkStray(fs disk.FS, dir, logDir string) error {
 	if logDir != dir {
 		inside, err := wal.Exists(fs, dir)
@@ -207,8 +216,9 @@ func checkStray(fs disk.FS, dir, logDir string) error {
 	return nil
 }
 
-// fromData takes the identity from the disk. The --initial flags describe only the first start.
-func (s *starter) fromData() error {
+// identifyFromDisk reads the member and cluster IDs from the disk. The --initial-* flags apply only to the
+// first start.
+func (s *starter) identifyFromDisk() error {
 	s.result.HadData = true
 	known, _ := wal.LastKnown(s.fs, s.cfg.LogDir)
 	s.addMembers(known)
@@ -220,7 +230,7 @@ func (s *starter) fromData() error {
 		return err
 	}
 	if id.Cluster != s.cfg.Cluster {
-		s.cfg.Initial = raft.Configuration{} // the member joined this cluster
+		s.cfg.Initial = raft.Configuration{} // the flags describe a different cluster
 	}
 	s.cfg.Member, s.cfg.Cluster = raft.NodeID(id.Member), id.Cluster
 	return s.holdIfSuperseded(id.Incarnation)
@@ -232,7 +242,8 @@ func (s *starter) addMembers(config raft.Configuration) {
 	}
 }
 
-// addOthers adds peer URLs that the disk knows: --initial-cluster may be outdated or missing.
+// addOthers adds peer URLs that were learned from the disk or from peers, because --initial-cluster may be
+// outdated or missing.
 func (s *starter) addOthers(urls []string) {
 	for _, u := range urls {
 		if u != "" && !slices.Contains(s.set.URLs, u) && !slices.Contains(s.set.Others, u) {
@@ -241,8 +252,8 @@ func (s *starter) addOthers(urls []string) {
 	}
 }
 
-// adopt takes the identity that a running cluster has for this member. Without a configuration
-// the member can't campaign; the leader sends it the log.
-func (s *starter) adopt(cluster, member uint64) {
+// adoptIdentity sets the IDs that a running cluster has assigned to this member, and clears the initial
+// configuration. Without a configuration the member can't campaign; it waits for the leader to send the log.
+func (s *starter) adoptIdentity(cluster, member uint64) {
 	s.cfg.Cluster, s.cfg.Member, s.cfg.Initial = cluster, raft.NodeID(member), raft.Configuration{}
 }

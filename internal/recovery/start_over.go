@@ -7,10 +7,11 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 )
 
-// StartOver is Replace for a member that forgets its past. If nothing is prepared, the next start
-// behaves as in a new directory: the member may found a cluster instead of waiting for readmission.
+// StartOver is like [Replace], but also discards the notes about the member's earlier starts. If no data is
+// prepared, the next start behaves as in a new directory: the member may bootstrap a cluster instead of waiting
+// for readmission.
 func StartOver(fs disk.FS, dirs ...string) (old []string, err error) {
-	for _, name := range []string{forcedFile, wrongStateFile} {
+	for _, name := range []string{forcedFile, divergenceFile} {
 		err = errors.Join(err, dropNote(fs, path.Join(dirs[0], name)))
 	}
 	if err != nil {

@@ -10,22 +10,24 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// supersededFile records that a sole voter has met a live quorum of another history that lists
-// it. A sole voter needs no peer to serve, so without the record it would serve after a restart.
+// supersededFile records that this member, the only voter of its cluster, has found a running cluster that has
+// a quorum and a different history, and that lists this member. The member must stop serving. A sole voter
+// needs no peer to serve, so without this record it would serve again after a restart.
 const supersededFile = "superseded.json"
 
 // superseded is the content of supersededFile.
 type superseded struct {
-	Incarnation raft.Incarnation `json:"incarnation"` // of the disk that must not serve
+	Incarnation raft.Incarnation `json:"incarnation"` // identifies the disk that must not serve
 	Peers       []string         `json:"peers"`       // URLs of the other cluster
 }
 
-// condition also covers the notes of release 916dbc68, which stopped a member for its address alone.
+// condition describes the note for operators. The text also covers notes written by release 916dbc68, which
+// stopped a member merely because another cluster listed its address.
 func (n *superseded) condition(dir, dirs string) reason.Condition {
 	return reason.Condition{Code: reason.Superseded, Text: fmt.Sprintf(
 		"this member was the only voter of its cluster, but a cluster with a quorum and a different history lists it (%s): its disk was emptied, reverted, restored or forced. %s. "+
 			"If this member never belonged to that cluster, correct that cluster's member list and delete %s; the member then serves its data again",
-		strings.Join(n.Peers, ", "), waysBack(dirs), reason.ShellWord(path.Join(dir, supersededFile)))}
+		strings.Join(n.Peers, ", "), historyChoices(dirs), reason.ShellWord(path.Join(dir, supersededFile)))}
 }
 
 // Superseded reports whether Start would keep the disk with this incarnation from serving.
@@ -35,7 +37,8 @@ func Superseded(fs disk.FS, dir string, incarnation raft.Incarnation) bool {
 	return found && note.Incarnation == incarnation
 }
 
-// holdIfSuperseded waits until an operator removes the note. The other cluster's silence proves nothing.
+// holdIfSuperseded blocks while supersededFile names this incarnation, that is, until an operator removes the
+// file. It doesn't ask the other cluster, because that cluster may be running even if it is unreachable.
 func (s *starter) holdIfSuperseded(incarnation raft.Incarnation) error {
 	for reported := false; ; reported = true {
 		var note superseded

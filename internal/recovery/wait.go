@@ -10,15 +10,15 @@ import (
 	"github.com/holdfast-db/holdfast/internal/reason"
 )
 
-// retry repeats an attempt until it succeeds, or has failed for longer than its error is
-// worth waiting for.
-func (s *starter) retry(waiting string, try func() error, patience func(error) time.Duration) error {
+// retry calls try until it succeeds, or until the total time exceeds the timeout that timeoutFor returns for
+// the latest error. waiting is the message to log between attempts.
+func (s *starter) retry(waiting string, try func() error, timeoutFor func(error) time.Duration) error {
 	for began := s.host.Now(); ; {
 		err := try()
-		if err == nil || s.host.Now()-began > patience(err) {
+		if err == nil || s.host.Now()-began > timeoutFor(err) {
 			return err
 		}
-		if why := (misfit{}); errors.As(err, &why) {
+		if why := (settingsMismatch{}); errors.As(err, &why) {
 			s.host.Explain(why.Error())
 		}
 		s.warn(waiting, err.Error())
@@ -28,9 +28,10 @@ func (s *starter) retry(waiting string, try func() error, patience func(error) t
 	}
 }
 
-// hold keeps the process alive, without serving, until it is stopped. An exit would only make
-// a service manager restart the member, and probes couldn't show the reason.
-func (s *starter) hold(c reason.Condition) error {
+// waitForOperator reports a condition and keeps the process alive, without serving, until the start is
+// canceled. If the process exited, a service manager would only restart it, and health probes couldn't show the
+// reason.
+func (s *starter) waitForOperator(c reason.Condition) error {
 	s.host.Report(c)
 	for {
 		if err := s.host.Sleep(time.Hour); err != nil {
@@ -39,8 +40,10 @@ func (s *starter) hold(c reason.Condition) error {
 	}
 }
 
-// untilRoom repeats a step for as long as it fails for lack of space beside set-aside data.
-func (s *starter) untilRoom(step func() error) error {
+// retryWhileDiskFull retries step while it fails because the disk is full, provided that the member is
+// rejoining or has set-aside data, which an operator can delete to free space. It returns any other error
+// immediately.
+func (s *starter) retryWhileDiskFull(step func() error) error {
 	for {
 		err := step()
 		if !errors.Is(err, disk.ErrNoSpace) || !s.result.Rejoined && !s.hasSetAside() {

@@ -77,7 +77,7 @@ var requestMutants = []mutant{
 		{"server/internal/member/services.go", "	if reply.GrantedTTL == 0 {\n", "	if false {\n"},
 	}},
 	{id: "105a", name: "a dialler accepts any Hello of the member that it dialled", tests: "./transport/tcp", run: "TestDiallerChecksHelloToo", edits: []edit{
-		{"transport/tcp/handshake.go", "t.vet(ours, peer); refusal != nil", "t.vet(ours, peer); false"},
+		{"transport/tcp/handshake.go", "t.checkHello(ours, peer); refusal != nil", "t.checkHello(ours, peer); false"},
 	}},
 	{id: "105b", name: "responses return on the connection of a release that doesn't read them", tests: "./transport/tcp", run: "TestAnswersToFirstRelease", edits: []edit{
 		{"internal/peering/path.go", "!c.Duplex && c.Peer.TakesAnswers", "!c.Duplex"},

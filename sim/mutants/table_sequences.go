@@ -33,7 +33,7 @@ var sequenceMutants = []mutant{
 		{"internal/recovery/monitor.go", "&state.AlarmRequest{Activate: true,", "&state.AlarmRequest{Activate: false,"},
 	}, tests: sequenceTests, run: "TestNamed/^old-leader-long$"},
 	{id: "142e", name: "state hashes of a conflicting history outvote a member", edits: []edit{
-		{"internal/recovery/vet.go", "return slices.ContainsFunc(m.accepted, from(id))", "return true || slices.ContainsFunc(m.accepted, from(id))"},
+		{"internal/recovery/check_peer.go", "return slices.ContainsFunc(m.accepted, from(id))", "return true || slices.ContainsFunc(m.accepted, from(id))"},
 	}, tests: sequenceTests, run: "TestNamed/^old-leader-same-term$"},
 	{id: "143", name: "a member that was away refuses its vote to a member that has rejoined", edits: []edit{
 		{"raft/dispatch.go", " && !n.mayBeRebound(m):", ":"},
@@ -61,7 +61,7 @@ var sequenceMutants = []mutant{
 		{"internal/recovery/repair.go", "r.mend.Overrule(committed)", "r.mend.Overrule(nil)"},
 	}, tests: sequenceTests, run: "TestNamed/^uncommitted$"},
 	{id: "149a", name: "a removed member of another history sets the vote floor", edits: []edit{
-		{"internal/recovery/vet.go", "listed && own.newcomer()", "listed"},
+		{"internal/recovery/check_peer.go", "listed && own.newcomer()", "listed"},
 	}, tests: sequenceTests, run: "TestNamed/^removed-stranger$"},
 	{id: "149b", name: "empty disks bootstrap a cluster alongside a restored member", edits: []edit{
 		{"raft/election.go", ", n.peerReports.bootstrapHeld && n.log.last() == 0:", ":"},

@@ -114,7 +114,7 @@ func (p *process) Vet(ours, peer transport.Hello) *transport.Refusal {
 		}
 		return refusal
 	}
-	refusal, ev := p.Monitor.Vet(p.self(), peer)
+	refusal, ev := p.Monitor.CheckPeer(p.self(), peer)
 	p.post(ev)
 	return refusal
 }

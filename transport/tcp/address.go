@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/socket"
 )
 
-// dialURL opens a connection; for https and unixs the TLS handshake runs with
-// the first bytes, under the handshake's deadline.
+// dialURL opens a connection. For https and unixs, the TLS handshake is deferred until the first write, so that
+// the deadline for the Hello exchange covers it.
 func (t *Transport) dialURL(ctx context.Context, raw string) (net.Conn, error) {
 	u, err := parseURL(raw)
 	if err != nil {
@@ -74,8 +74,8 @@ func networkOf(u *url.URL) (network, address string) {
 	return "tcp", u.Host
 }
 
-// Listen opens a listener at a peer URL and serves it. It returns the
-// listener's address, which has the port if the URL asked for port 0.
+// Listen opens a listener at a peer URL and serves it. It returns the listener's address, which includes the
+// assigned port if the URL has port 0.
 func (t *Transport) Listen(raw string) (net.Addr, error) {
 	u, err := parseURL(raw)
 	if err != nil {
@@ -102,7 +102,7 @@ func (t *Transport) Listen(raw string) (net.Addr, error) {
 	return listener.Addr(), nil
 }
 
-// serverTLS returns a configuration that asks Config.ListenTLS at each handshake.
+// serverTLS returns a configuration that calls Config.ListenTLS for each handshake.
 func (t *Transport) serverTLS() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		config, err := t.config.ListenTLS()
@@ -115,8 +115,8 @@ func (t *Transport) serverTLS() *tls.Config {
 	}}
 }
 
-// removeStaleSocket removes the socket file of a process that was killed. One
-// that still answers stays: Listen then fails, for it is in use.
+// removeStaleSocket removes a Unix socket file that a killed process left behind. A socket that still accepts
+// connections is kept, so that Listen fails because the address is in use.
 func removeStaleSocket(path string) {
 	info, err := os.Lstat(path)
 	if err != nil || info.Mode().Type() != fs.ModeSocket {
@@ -132,8 +132,7 @@ func removeStaleSocket(path string) {
 	}
 }
 
-// refused reports whether an error means that no process listens at an address,
-// though the machine answers.
+// refused reports whether a dial error shows that the host is reachable, but no process listens at the address.
 func refused(err error) bool {
 	return platform.Is(err, syscall.ECONNREFUSED) || errors.Is(err, fs.ErrNotExist)
 }

@@ -98,7 +98,7 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 	for range 2000 {
 		b.Answer(1, frame)
 	}
-	if took := time.Since(began); took > patience/2 {
+	if took := time.Since(began); took > timeout/2 {
 		t.Errorf("2000 answers took %v", took)
 	}
 	if stats := b.stats(1); stats.FramesDropped == 0 || stats.QueuedFrames > framesMax {

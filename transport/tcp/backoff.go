@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// backoff spaces the dials to a member that can't be reached: exponentially,
-// with jitter, so that members which lost one peer together don't come back
-// together.
+// backoff computes exponentially growing delays between dials to an unreachable member. Jitter keeps members
+// that lost the same peer from redialing simultaneously.
 type backoff struct {
 	min, max, next time.Duration
 	jitter         func() float64
@@ -19,18 +18,17 @@ func newBackoff(c *Config) *backoff {
 
 func (b *backoff) reset() { b.next = b.min }
 
-// draw returns the next wait, from [next/2, next), and doubles next.
-func (b *backoff) draw() time.Duration {
+// nextDelay returns a random delay in [next/2, next), and doubles next, up to max.
+func (b *backoff) nextDelay() time.Duration {
 	wait := b.next/2 + time.Duration(b.jitter()*float64(b.next/2))
 	b.next = min(2*b.next, b.max)
 	return wait
 }
 
-// wait sleeps for the next wait, or until wake has something: then a Hello of
-// the member has come, and the waits begin with the shortest again. It returns
-// false if ctx ended.
+// wait sleeps for the next delay. A signal on wake, sent for example when the peer's Hello arrives, ends the
+// sleep early and resets the delay to the minimum. wait returns false if ctx is canceled.
 func (b *backoff) wait(ctx context.Context, wake <-chan struct{}) bool {
-	timer := time.NewTimer(b.draw())
+	timer := time.NewTimer(b.nextDelay())
 	defer timer.Stop()
 	select {
 	case <-ctx.Done():

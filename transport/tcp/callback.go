@@ -17,8 +17,8 @@ import (
 // Snapshots, HTTP requests and relays need a connection of their own. If only the peer can dial, this
 // member asks the peer to call back (peering.Tunnel).
 
-// streamBeside opens a byte stream to the other end of a connection, along the same path.
-func (t *Transport) streamBeside(ctx context.Context, c *connection) (net.Conn, error) {
+// openSideStream opens an additional byte stream to the peer of c, along the same path as c.
+func (t *Transport) openSideStream(ctx context.Context, c *connection) (net.Conn, error) {
 	switch {
 	case c.Via != 0:
 		return t.dialRelayed(ctx, c.Peer.From, c.Via)
@@ -28,8 +28,8 @@ func (t *Transport) streamBeside(ctx context.Context, c *connection) (net.Conn, 
 	return t.requestCall(ctx, c)
 }
 
-// indirect returns the connection that carries a peer's frames, or nil if this member has dialed
-// that connection directly, or there is none.
+// indirect returns the connection that carries frames to a peer, if that connection is relayed or was dialed by
+// the peer. Otherwise it returns nil.
 func (t *Transport) indirect(id raft.NodeID) *connection {
 	if l := t.link(id); l != nil {
 		if c := l.send.Load(); c != nil && (!c.Dialed || c.Via != 0) {
@@ -39,13 +39,13 @@ func (t *Transport) indirect(id raft.NodeID) *connection {
 	return nil
 }
 
-// DialIndirect opens a connection to the member with a listed peer URL, if that member is connected
-// but can't be dialed. The connection has passed its TLS handshake, if any, and reaches the member's
-// Config.HTTP. Both results are nil if the caller should dial the URL itself.
+// DialIndirect opens a connection to the member that has the given peer URL, if that member is connected but
+// can't be dialed. The connection includes TLS where needed, and reaches the member's Config.HTTP. Both results
+// are nil if the caller should dial the URL itself.
 func (t *Transport) DialIndirect(ctx context.Context, peerURL *url.URL) (net.Conn, error) {
 	for _, row := range t.Stats() {
 		if c := t.indirect(row.ID); c != nil && slices.Contains(t.route(row.ID).Listed, peerURL.String()) {
-			return t.streamBeside(ctx, c)
+			return t.openSideStream(ctx, c)
 		}
 	}
 	return nil, nil
@@ -57,7 +57,7 @@ func (t *Transport) requestCall(ctx context.Context, c *connection) (net.Conn, e
 	defer cancel()
 	token, called := rand.Uint64(), make(chan net.Conn, 1)
 	t.calls.Store(token, called)
-	c.queue.putAnyway(peering.Tunnel{Op: peering.CallMe, Nonce: token}.Frame())
+	c.queue.putControl(peering.Tunnel{Op: peering.CallMe, Nonce: token}.Frame())
 	select {
 	case conn := <-called:
 		return conn, nil
@@ -70,7 +70,7 @@ func (t *Transport) requestCall(ctx context.Context, c *connection) (net.Conn, e
 	return nil, fmt.Errorf("tcp: member %v can't be dialed, and has not called back", c.Peer.From)
 }
 
-// takeCall passes a connection to the requestCall that waits for it.
+// takeCall passes a peer's callback connection to the call of requestCall that is waiting with the same token.
 func (t *Transport) takeCall(conn net.Conn, token uint64) error {
 	called, waiting := t.calls.LoadAndDelete(token)
 	if !waiting {
@@ -81,7 +81,8 @@ func (t *Transport) takeCall(conn net.Conn, token uint64) error {
 	return nil
 }
 
-// callBack dials c's address again, and serves the new connection as if the peer had dialed it.
+// callBack handles a peer's request to call back. It dials c's address again, and serves the new connection as
+// if the peer had dialed it.
 func (t *Transport) callBack(c *connection, f transport.Frame) error {
 	request, err := peering.DecodeTunnel(f.Payload)
 	if err != nil || request.Op != peering.CallMe || !c.Dialed || c.Via != 0 {

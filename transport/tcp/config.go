@@ -16,88 +16,91 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// Config is fixed for the life of a Transport. Only Self and Handler are
-// needed; a zero value elsewhere means the default that stands beside it.
+// Config configures a Transport, and can't be changed afterward. Only Self and Handler are required. For the
+// other fields, the zero value selects the documented default.
 type Config struct {
-	// Self returns this member's Hello as of now: Cluster, From, Incarnation,
-	// Boot, Term, Durable. It is called at every handshake and must not block.
-	// The rest of the Hello is filled in here.
+	// Self returns this member's current Hello, with Cluster, From, Incarnation, Boot, Term and Durable set.
+	// The transport fills in the fields that describe the connection. Self is called for every handshake, and
+	// must not block.
 	Self func() transport.Hello
 	// Advertise lists the URLs where others can dial this member.
 	Advertise []string
-	// Handler gets frames, snapshots and news of connections.
+	// Handler receives frames, snapshots and changes of connection state.
 	Handler Handler
-	// Vet, if set, checks a peer's Hello last, on dialled and accepted
-	// connections. It refuses removed members, and incarnations that are not
-	// the bound one; nil accepts the peer.
+	// Vet, if set, is the final check of a peer's Hello, on both dialed and accepted connections. It returns
+	// nil to accept the peer. It should refuse a removed member, and a member whose incarnation (disk ID)
+	// differs from the one in the configuration.
 	Vet func(peer transport.Hello) *transport.Refusal
 
 	// NoRelay keeps this member from requesting, forwarding and accepting relayed connections.
 	NoRelay bool
-	// Vouched makes peers count this process although they can't dial it, and without a report from
-	// every voter. The caller asserts that no other process runs as this member.
+	// Vouched makes peers accept this process as the member even if they can't dial it, and without waiting for
+	// every voter to report that it knows of no other such process. The caller asserts that no other process
+	// runs as this member.
 	Vouched bool
-	// Mark, if set, returns what raft.Node.PeerMarks has for a member. A process that can't be dialed,
-	// and whose disk is behind that mark, is then ignored. Mark must not block or call the Transport.
+	// Mark, if set, returns the high-water mark of a member's durable state, from raft.Node.PeerMarks. The
+	// transport ignores a process that can't be dialed and whose disk is older than that mark. Mark must not
+	// block or call the Transport.
 	Mark func(raft.NodeID) raft.PeerMark
 
-	// DialTLS and ListenTLS are asked at every https connection, so that
-	// certificates can change while the process runs. nil: no https. ListenTLS also
-	// serves relayed connections, whose remote address has the network "relay".
+	// DialTLS and ListenTLS are called for every TLS connection, so that certificates can change while the
+	// process runs. If they are nil, https and unixs URLs can't be used. ListenTLS also serves relayed
+	// connections, whose remote address has the network "relay".
 	DialTLS   func(host string) (*tls.Config, error)
 	ListenTLS func() (*tls.Config, error)
 	// Rejected, if set, is called for accepted connections whose TLS handshake
 	// failed.
 	Rejected func(conn *tls.Conn, err error)
-	// Refused, if set, is called at each connection of a peer that is refused, instead
-	// of a line in the log. The peer goes on dialling.
+	// Refused, if set, is called each time an accepted connection is refused; otherwise the refusal is logged.
+	// A refused peer keeps redialing, so the calls repeat.
 	Refused func(peer transport.Hello, remote net.Addr, why *transport.Refusal)
 
-	// HTTP, if set, takes over accepted connections, past TLS, that begin with an
-	// HTTP/1.1 request instead of a Hello: a member that wants to join can't greet
-	// a cluster whose id it has yet to ask for.
+	// HTTP, if set, takes ownership of accepted connections that begin, after any TLS handshake, with an
+	// HTTP/1.1 request instead of a Hello. A joining member uses HTTP, because it can't send a valid Hello
+	// until it has learned the cluster ID.
 	HTTP func(net.Conn)
 
-	// LocalAddress, if set, is the IP address that links are dialled from.
+	// LocalAddress, if set, is the source IP address of dialed connections.
 	LocalAddress net.IP
 	// Dial, if set, opens connections to peers in place of a net.Dialer, and
 	// LocalAddress is ignored.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
-	// Jitter draws from [0, 1); it spreads redials. Default math/rand/v2.
+	// Jitter returns a random number in [0, 1), which randomizes the redial delays. The default is
+	// math/rand/v2.Float64.
 	Jitter func() float64
-	// Logger gets connections, losses and refusals. Default: none.
+	// Logger records connections, disconnections and refusals. By default nothing is logged.
 	Logger *slog.Logger
 
-	DialTimeout      time.Duration // one address; 3 s
-	HandshakeTimeout time.Duration // TLS and both Hellos; 5 s
-	// PingInterval is the time between pings on a link. 500 ms.
+	DialTimeout      time.Duration // for each address; default 3 s
+	HandshakeTimeout time.Duration // for TLS and both Hellos; default 5 s
+	// PingInterval is the time between pings on a connection. The default is 500 ms.
 	PingInterval time.Duration
-	// ReadTimeout ends a connection on which nothing at all has arrived for so
-	// long. It must be well above PingInterval. 5 s.
+	// ReadTimeout is how long a connection may receive no bytes before it is closed. It must be well above
+	// PingInterval. The default is 5 s.
 	ReadTimeout time.Duration
-	// WriteTimeout ends a link on which not a single piece of 256 KiB could be
-	// written in so long. 5 s.
+	// WriteTimeout is how long a write of up to 256 KiB may take before the connection is closed. The default
+	// is 5 s.
 	WriteTimeout time.Duration
-	// AnswerWithin is how long a process whose end is suspected has to answer a ping; on a
-	// slow network four of its round trips. 5 ms.
+	// AnswerWithin is the ping timeout for a peer whose process is suspected to have crashed. On a slow
+	// network, it is raised to four round-trip times. The default is 5 ms.
 	AnswerWithin time.Duration
-	// BackoffMin doubles with each failed dial up to BackoffMax; a wait is
-	// between half of it and all of it. 10 ms, 1 s.
+	// The redial backoff starts at BackoffMin, and doubles after each failed dial up to BackoffMax. The actual
+	// delay is between 50% and 100% of the backoff. The defaults are 10 ms and 1 s.
 	BackoffMin, BackoffMax time.Duration
 
-	// QueueFramesMax and QueueBytesMax bound what waits for one peer's link.
-	// One frame always fits into an empty queue. 4096, 64 MiB.
+	// QueueFramesMax and QueueBytesMax bound the send queue of each connection. An empty queue accepts a frame
+	// of any size. The defaults are 4096 and 64 MiB.
 	QueueFramesMax, QueueBytesMax int
-	// HandshakesMax bounds the accepted connections that have not been let in
-	// yet; beyond it the oldest is closed. 64.
+	// HandshakesMax bounds the accepted connections that have not completed their handshake. At the limit, the
+	// oldest such connection is closed. The default is 64.
 	HandshakesMax int
 
-	// SnapshotTimeout is ReadTimeout and WriteTimeout on snapshot streams,
-	// where a receiver may be busy with its disk. 30 s.
+	// SnapshotTimeout replaces ReadTimeout and WriteTimeout on snapshot streams, because the receiver may be
+	// blocked on its disk. The default is 30 s.
 	SnapshotTimeout time.Duration
-	// SnapshotTriesMax bounds the connections in a row that got a snapshot no
-	// further. 5.
+	// SnapshotTriesMax limits the consecutive attempts to send a snapshot that make no progress. The default is
+	// 5.
 	SnapshotTriesMax int
 }
 
@@ -152,19 +155,19 @@ func defaultTo[T int | time.Duration](v *T, value T) {
 	}
 }
 
-// Peer is a row of the address book.
+// Peer is an entry in the address book, the list of members that the Transport connects to.
 type Peer struct {
 	ID raft.NodeID
-	// URLs are dialled in turn, the one that answered last first.
+	// URLs are dialed in turn, starting with the URL that last succeeded.
 	URLs []string
-	// Last is the process of the member that counted before this one was started.
+	// Last is the process that was accepted as this peer before the local process started, if known.
 	Last transport.Process
 	// Learner is set for a member that doesn't vote.
 	Learner bool
 }
 
-// parseURL accepts what etcd accepts as a peer URL: http, https, unix, unixs,
-// with a host and port (for sockets: any name) and no path.
+// parseURL accepts the same peer URLs as etcd. The schemes http and https need a host and port, and allow no
+// path. The schemes unix and unixs need a socket name.
 func parseURL(raw string) (*url.URL, error) {
 	u, err := url.Parse(raw)
 	if err != nil {
@@ -185,15 +188,15 @@ func parseURL(raw string) (*url.URL, error) {
 	return u, nil
 }
 
-// CheckURL returns what is wrong with a peer URL, or nil.
+// CheckURL returns an error if raw is not a valid peer URL.
 func CheckURL(raw string) error {
 	_, err := parseURL(raw)
 	return err
 }
 
-// Address is where a peer URL is dialled.
+// Address returns the arguments of net.Dial for a peer URL.
 func Address(u *url.URL) (network, address string) { return networkOf(u) }
 
-// socketPath is the file of a unix URL: unix://name:1 is a file of that name in
-// the working directory, unix:///run/x.sock an absolute one (as etcd has it).
+// socketPath returns the socket file of a unix URL. As in etcd, unix://name:1 refers to the file "name:1" in
+// the working directory, and unix:///run/x.sock to an absolute path.
 func socketPath(u *url.URL) string { return u.Host + u.Path }

@@ -67,7 +67,7 @@ func TestRestartDoesNotWait(t *testing.T) {
 	began := time.Now()
 	again.peers(a)
 	again.say(a, "after")
-	if took := time.Since(began); took > patience/2 {
+	if took := time.Since(began); took > timeout/2 {
 		t.Errorf("heard after %v", took)
 	}
 }
@@ -90,8 +90,8 @@ func TestRestartBehindHungConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	greeted := transport.Hello{Version: transport.ProtocolVersion, Cluster: 0xc, From: 2, To: 1, Incarnation: 200, Boot: 5, Nonce: 12}
-	if _, err := conn.Write(transport.AppendFrame(nil, transport.KindHello, transport.AppendHello(nil, greeted))); err != nil {
+	endHandshake := transport.Hello{Version: transport.ProtocolVersion, Cluster: 0xc, From: 2, To: 1, Incarnation: 200, Boot: 5, Nonce: 12}
+	if _, err := conn.Write(transport.AppendFrame(nil, transport.KindHello, transport.AppendHello(nil, endHandshake))); err != nil {
 		t.Fatal(err)
 	}
 	a.awaitEvent("connected 2 boot 5")

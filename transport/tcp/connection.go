@@ -20,12 +20,12 @@ type connection struct {
 	stream *stream
 	queue  *queue
 
-	link    *link         // set when the table has taken the connection
-	gate    atomic.Uint32 // a peering.Gate
+	link    *link         // set by Transport.register
+	gate    atomic.Uint32 // a peering.Gate: which of the peer's frames are delivered
 	refusal atomic.Pointer[transport.Refusal]
-	// decided is signaled when the gate, the refusal or the table's use of the connection changes.
+	// decided is signaled when gate or refusal changes.
 	decided chan struct{}
-	ask     chan struct{} // signaled to send a ping at once
+	pingNow chan struct{} // signaled to send a ping immediately
 	// handled is incremented before and after each call of OnFrame, so it is odd during the call.
 	handled atomic.Uint64
 
@@ -35,16 +35,16 @@ type connection struct {
 	done         chan struct{} // closed when the reader has returned
 }
 
-func (t *Transport) newConnection(s *stream, rules peering.Conn) *connection {
+func (t *Transport) newConnection(s *stream, info peering.Conn) *connection {
 	c := &connection{
-		Conn: rules, t: t, stream: s, queue: newQueue(t.config.QueueFramesMax, t.config.QueueBytesMax),
-		decided: make(chan struct{}, 1), ask: make(chan struct{}, 1), ponged: make(chan struct{}), done: make(chan struct{}),
+		Conn: info, t: t, stream: s, queue: newQueue(t.config.QueueFramesMax, t.config.QueueBytesMax),
+		decided: make(chan struct{}, 1), pingNow: make(chan struct{}, 1), ponged: make(chan struct{}), done: make(chan struct{}),
 	}
 	c.Socket = c
 	return c
 }
 
-// connectionOf returns the connection that the table knows as c, or nil.
+// connectionOf returns the connection that embeds c, or nil if c is nil.
 func connectionOf(c *peering.Conn) *connection {
 	if c == nil {
 		return nil
@@ -52,15 +52,17 @@ func connectionOf(c *peering.Conn) *connection {
 	return c.Socket.(*connection)
 }
 
-// carry moves frames until the connection ends or ctx is canceled, and returns the reason.
-func (c *connection) carry(ctx context.Context) error {
+// run registers the connection with the table, and sends and receives frames until the connection closes or ctx
+// is canceled. It returns the reason.
+func (c *connection) run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, c.stream.hangUp)()
 	defer c.stream.hangUp()
-	c.queue.openFor(c.stream.atOnce())
+	c.queue.openFor(c.stream.nonblockingWrite())
 	if !c.t.register(c) {
 		return net.ErrClosed
 	}
-	if !c.Dialed && c.t.foreign(c.Peer) { // Review may have run since the handshake
+	// Check the peer again: Transport.Review misses a connection between its handshake and its registration.
+	if !c.Dialed && c.t.noLongerAccepted(c.Peer) {
 		c.stream.hangUp()
 	}
 	written := make(chan error, 1)
@@ -75,11 +77,12 @@ func (c *connection) carry(ctx context.Context) error {
 	if refusal := c.refusal.Load(); refusal != nil {
 		err = refusal
 	}
-	c.t.decide(err, func(table *peering.Table) { table.Closed(&c.Conn) })
+	c.t.updateTable(err, func(table *peering.Table) { table.Closed(&c.Conn) })
 	return err
 }
 
-// write sends all queued frames together.
+// write is the writer goroutine. It sends all queued frames as one batch, and sends pings if this member dialed
+// the connection.
 func (c *connection) write() error {
 	var ticks <-chan time.Time
 	if c.Dialed {
@@ -96,7 +99,7 @@ func (c *connection) write() error {
 		case <-c.queue.ready:
 			ping = false
 		case <-ticks:
-		case <-c.ask:
+		case <-c.pingNow:
 		}
 		batch = c.queue.take(batch)
 		err := c.stream.send(batch...)
@@ -113,7 +116,7 @@ func (c *connection) write() error {
 	}
 }
 
-// read handles frames until the connection ends.
+// read is the reader loop. It handles frames until the connection closes or fails.
 func (c *connection) read() error {
 	kinds := []transport.Kind{transport.KindRaft, transport.KindForward, transport.KindForwardReply, transport.KindPing}
 	if c.Dialed {
@@ -135,8 +138,9 @@ func (c *connection) read() error {
 	}
 }
 
-// awaitGate holds back the frames of a peer that sends no Standing. Such a peer can't learn when it
-// begins to count, so it would not repeat its first frames.
+// awaitGate delays reading until the table has accepted or refused the peer's process. It is used for older
+// releases, which don't exchange peering.Standing frames. Such a peer can't learn when it is accepted, so it
+// would not resend frames that were dropped before then.
 func (c *connection) awaitGate() {
 	deadline := time.NewTimer(c.t.config.HandshakeTimeout)
 	defer deadline.Stop()
@@ -146,7 +150,7 @@ func (c *connection) awaitGate() {
 		case <-c.link.ctx.Done():
 			return
 		case <-deadline.C:
-			c.t.decide(nil, func(table *peering.Table) { table.Expire(&c.Conn) })
+			c.t.updateTable(nil, func(table *peering.Table) { table.Expire(&c.Conn) })
 			return
 		}
 	}
@@ -162,7 +166,7 @@ func (c *connection) handle(f transport.Frame) error {
 	case transport.KindStanding:
 		standing, err := peering.DecodeStanding(f.Payload)
 		if err == nil {
-			c.t.decide(nil, func(table *peering.Table) { table.Received(&c.Conn, standing) })
+			c.t.updateTable(nil, func(table *peering.Table) { table.Received(&c.Conn, standing) })
 		}
 		return err
 	case transport.KindTunnel:
@@ -171,7 +175,8 @@ func (c *connection) handle(f transport.Frame) error {
 	return c.deliver(f)
 }
 
-// deliver passes a frame to the handler, if the gate admits the frame.
+// deliver passes a frame to the handler, if c.gate allows it. The gate drops frames from a process that is not
+// yet confirmed as the peer.
 func (c *connection) deliver(f transport.Frame) error {
 	gate := peering.Gate(c.gate.Load())
 	if !gate.Admits(f) {
@@ -183,19 +188,20 @@ func (c *connection) deliver(f transport.Frame) error {
 	err := c.t.config.Handler.OnFrame(c.Peer.From, c.Peer.Incarnation, f)
 	c.handled.Add(1)
 	if err == nil && gate == peering.GateAnnounce {
-		c.t.decide(nil, func(table *peering.Table) { table.Announced(&c.Conn) })
+		c.t.updateTable(nil, func(table *peering.Table) { table.Announced(&c.Conn) })
 	}
 	return err
 }
 
-// refuse tells the peer why its frames are not read, and leaves the peer time to hang up. The first
-// release expects no refusal after the handshake, and redials at once when a connection closes. Its
-// pings just get no response.
+// refuse stops delivering the peer's frames, sends it the reason, and closes the connection after a delay that
+// lets the peer close first. The first release, whose Hello has no Nonce, expects no refusal after the
+// handshake, and redials immediately when a connection closes. Such a peer is sent no refusal; its pings are
+// ignored until it times out.
 func (c *connection) refuse(why *transport.Refusal) {
 	c.refusal.Store(why)
 	signal(c.decided)
 	if c.Peer.Nonce != 0 {
-		c.queue.putAnyway(refusalFrame(why))
+		c.queue.putControl(refusalFrame(why))
 	}
 	time.AfterFunc(2*c.t.config.ReadTimeout, c.stream.hangUp)
 }
@@ -207,11 +213,12 @@ func (c *connection) notePing() {
 	c.pings++
 }
 
-// notePong handles a ping from the peer, which is an echo if this member has dialed.
+// notePong handles a ping frame from the peer. On an accepted connection it echoes the ping. On a dialed
+// connection the frame is itself the echo.
 func (c *connection) notePong() {
-	c.link.heardOn(c)
+	c.link.clearSuspicion(c)
 	if !c.Dialed {
-		c.queue.putAnyway(pingFrame)
+		c.queue.putControl(pingFrame)
 		return
 	}
 	c.link.stats.ponged()
@@ -228,12 +235,12 @@ func (c *connection) pingCounts() (pings, pongs int, ponged <-chan struct{}) {
 	return c.pings, c.pongs, c.ponged
 }
 
-// responds sends a ping on a dialed connection, and reports whether the echo arrives in time. Frames
-// ahead of the echo are handled first, and the time that they take doesn't count.
+// responds sends a ping on a dialed connection, and reports whether the echo arrives within the timeout. The
+// timeout restarts while the reader is handling frames that precede the echo.
 func (c *connection) responds(within time.Duration) bool {
 	earlier, _, _ := c.pingCounts()
 	handled := c.handled.Load()
-	signal(c.ask)
+	signal(c.pingNow)
 	timeout := time.NewTimer(within)
 	defer timeout.Stop()
 	for {
@@ -264,7 +271,7 @@ func (c *connection) ended() bool {
 	}
 }
 
-// otherProcess reports whether next leads to another start of the member.
+// otherProcess reports whether c and next lead to different processes, as they do after the peer has restarted.
 func (c *connection) otherProcess(next *connection) bool {
 	return c.Peer.Incarnation != next.Peer.Incarnation || c.Peer.Boot != next.Peer.Boot
 }

@@ -21,16 +21,16 @@ const (
 	redialPause = 2 * time.Millisecond
 )
 
-// keepDialing keeps a direct connection to the peer until the link is canceled.
+// keepDialing maintains a direct connection to the peer, redialing as needed, until the link is canceled.
 func (l *link) keepDialing() {
 	for pause := newBackoff(&l.t.config); l.ctx.Err() == nil; pause.wait(l.ctx, l.wake) {
 		addresses := l.t.route(l.id).Addresses()
-		if len(addresses) == 0 && !consult(l.t, func(table *peering.Table) bool { return table.Listed(l.id) }) {
-			continue // the peer's own connection suffices
+		if len(addresses) == 0 && !readTable(l.t, func(table *peering.Table) bool { return table.Listed(l.id) }) {
+			continue // an unlisted peer is served on the connection that it dialed
 		}
 		c, err := l.connect(addresses)
 		for err == nil {
-			if c, err = l.carryOn(c); refusalOf(err) == nil {
+			if c, err = l.runAndRedial(c); refusalOf(err) == nil {
 				pause.reset()
 			}
 		}
@@ -38,9 +38,10 @@ func (l *link) keepDialing() {
 	}
 }
 
-// dialFailed tells the handler only if no other connection carries the peer's frames.
+// dialFailed reports a failed dial to the table. It notifies the handler only if no other connection carries
+// frames to the peer.
 func (l *link) dialFailed(err error) {
-	l.t.decide(nil, func(table *peering.Table) {
+	l.t.updateTable(nil, func(table *peering.Table) {
 		if l.ctx.Err() != nil {
 			return
 		}
@@ -58,12 +59,14 @@ func (l *link) dialFailed(err error) {
 // vacant reports whether a dial's error shows that the member is not running at the address.
 func vacant(err error) bool { return refused(err) || peering.Vacant(refusalOf(err)) }
 
-// carryOn moves frames until the connection ends, and returns the next connection.
-func (l *link) carryOn(c *connection) (*connection, error) {
+// runAndRedial runs a dialed connection until it closes, and returns the connection that replaces it.
+func (l *link) runAndRedial(c *connection) (*connection, error) {
 	if l.stats.dialed() {
-		l.unreachable(errors.New("tcp: the peer no longer refuses this member")) // OnConnected may not follow
+		// Clear the handler's record of the refusal now, because OnConnected may not be called for this
+		// connection.
+		l.unreachable(errors.New("tcp: the peer no longer refuses this member"))
 	}
-	next, err := l.carry(c)
+	next, err := l.run(c)
 	switch {
 	case l.ctx.Err() != nil:
 		if next != nil {
@@ -82,26 +85,27 @@ func (l *link) carryOn(c *connection) (*connection, error) {
 	return l.redial(c)
 }
 
-// carry runs a dialed connection. It returns the reason why the connection ended, or the connection
-// to a listed URL that replaces it.
-func (l *link) carry(c *connection) (next *connection, err error) {
+// run runs a dialed connection until it closes, and returns the reason. If c is connected to an outdated URL,
+// run also dials the URLs in the configuration, and returns the new connection as next if one of them responds.
+func (l *link) run(c *connection) (next *connection, err error) {
 	ctx, cancel := context.WithCancel(l.ctx)
 	defer cancel()
 	if c.Peer.EndsEarly {
-		l.t.work.Go(func() { l.awaitEnd(ctx, c) })
+		l.t.work.Go(func() { l.watchCompanion(ctx, c) })
 	}
 	found := make(chan *connection, 1)
 	go func() {
-		next := l.seek(ctx, c)
+		next := l.dialListed(ctx, c)
 		c.stream.hangUp()
 		found <- next
 	}()
-	err = c.carry(ctx)
+	err = c.run(ctx)
 	return l.successor(c, found, cancel), err
 }
 
-// connect tries each URL once. If all fail, the error is vacant only if every attempt's error is.
-// A member's word that this member was removed takes precedence.
+// connect dials each URL once, and returns the first connection that succeeds. If all dials fail, the returned
+// error satisfies [vacant] only if every dial's error does. If a peer responds that this member was removed,
+// connect returns that refusal immediately.
 func (l *link) connect(urls []string) (*connection, error) {
 	failure := fmt.Errorf("tcp: member %v has no address", l.id)
 	for i, u := range urls {
@@ -122,8 +126,8 @@ func (t *Transport) open(ctx context.Context, id raft.NodeID, u string, use purp
 	if err != nil {
 		return nil, err
 	}
-	c, err := t.greet(ctx, conn, id, use)
-	if torn(err) && !peering.IsTLS(u) {
+	c, err := t.dialerHandshake(ctx, conn, id, use)
+	if droppedEarly(err) && !peering.IsTLS(u) {
 		err = fmt.Errorf("%w (if the member has changed to https, update its peer URL)", err)
 	}
 	if err != nil {
@@ -133,8 +137,8 @@ func (t *Transport) open(ctx context.Context, id raft.NodeID, u string, use purp
 	return c, nil
 }
 
-// redial dials at once after a connection has ended. The peer's process is gone if the dial is
-// refused, or if another boot of the member responds.
+// redial dials immediately after a connection has closed. It reports that the peer's process has exited if no
+// process listens at the address, or if the peer has restarted.
 func (l *link) redial(last *connection) (*connection, error) {
 	for try := 1; ; try++ {
 		c, err := l.connect(l.t.route(l.id).Proven())
@@ -147,15 +151,16 @@ func (l *link) redial(last *connection) (*connection, error) {
 		if err == nil && last.otherProcess(c) || refused(err) {
 			l.peerClosed()
 		}
-		if err == nil || !torn(err) || try == redialsMax {
+		if err == nil || !droppedEarly(err) || try == redialsMax {
 			return c, err
 		}
 		time.Sleep(redialPause)
 	}
 }
 
-// torn reports whether a connection was accepted, and dropped before the handshake.
-func torn(err error) bool {
+// droppedEarly reports whether err shows that the peer accepted a connection, but closed it during the
+// handshake.
+func droppedEarly(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, transport.ErrTruncated) ||
 		platform.Is(err, syscall.ECONNRESET) || platform.Is(err, syscall.EPIPE)
 }

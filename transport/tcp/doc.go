@@ -14,10 +14,11 @@
 // per frame. Simultaneous dials need no tie-break, and the dialer of a closed
 // connection can probe the peer by redialing.
 //
-// If only one of the two connections works, it carries everything. If neither works, the
-// members connect through a third member (relay.go). Package internal/peering makes these
-// decisions, and decides which process counts for a member. This package performs them
-// (table.go).
+// If only one of the two connections works, it carries all frames. If neither works, the members connect
+// through a third member (relay.go). Package internal/peering makes these decisions. It also decides which
+// process is confirmed, that is, accepted as a member, because a second process may run on a copy of the
+// member's disk. This package carries out the decisions (table.go). All connections with one peer together are
+// called a link.
 //
 // Each connection has one writer goroutine, which writes all queued frames at once, so
 // batches grow with load and no frame waits for a timer. [Transport.Send] only
@@ -38,15 +39,13 @@
 //     ID and protocol version must be acceptable, and Config.Vet can check the
 //     incarnation, boot counter and last durable entry. Otherwise a Refusal gives
 //     the reason.
-//  3. Each side reads frames only from the process that counts for the other member.
-//     Any other process may be running on a copy of the member's disk, and gets a
-//     Refusal if the member responds at its address.
-//  4. The dialer sends a ping every PingInterval, which the acceptor echoes. Either
-//     side closes a connection that is silent for ReadTimeout, so both detect a
-//     half-open connection.
+//  3. Each side reads frames only from the other member's confirmed process. Any other process may be running
+//     on a copy of the member's disk, and gets a Refusal if the member responds at its address.
+//  4. The dialer sends a ping every PingInterval, which the acceptor echoes. Either side closes a connection
+//     that is silent for ReadTimeout, so both detect a half-open connection.
 //  5. A frame that fails its CRC, or that OnFrame rejects, closes the connection.
-//  6. After a disconnect the member redials once immediately, then with exponential
-//     backoff and jitter. A Hello from the peer cuts the backoff short.
+//  6. After a disconnect the member redials once immediately, then with exponential backoff and jitter. A Hello
+//     from the peer cuts the backoff short.
 //
 // # Crash detection
 //
@@ -59,25 +58,23 @@
 // second for a heap of several gigabytes. Each link therefore has an idle companion
 // connection, which the peer holds so that it closes early (package earlyclose,
 // Linux only). If that connection closes and a ping on the link gets no response,
-// the transport also calls OnPeerClosed (end.go). A false positive is rare and costs
+// the transport also calls OnPeerClosed (companion.go). A false positive is rare and costs
 // one election.
 //
 // # Address changes
 //
 // A member's URL is updated in the configuration before the member restarts at the
 // new address. The link keeps using, and redialing, the old URL while it probes the
-// new one, and switches when the member responds there (move.go).
+// new one, and switches when the member responds there (address_change.go).
 //
-// A member that was down during a membership change knows only old addresses. A Hello
-// therefore carries the sender's URLs and the index of its newest configuration. The
-// receiver also dials those URLs if a newer configuration lists them, or if the sender
-// counts for its member.
+// A member that was down during a membership change knows only old addresses. A Hello therefore carries the
+// sender's URLs and the index of its newest configuration. The receiver also dials those URLs if a newer
+// configuration lists them, or if the sender is the process that the receiver already accepts as that member.
 //
-// A peer of the same cluster that is not in the address book gets responses on its own
-// connection; an older release is dialed at the URLs in its Hello. Config.Vet decides
-// whether a peer may connect, and Raft decides whether its messages count.
-// [Transport.Review] reruns Vet on connected peers: once a removal is applied, the
-// removed member is disconnected, and learns the reason when it redials.
+// A peer of the same cluster that is not in the address book gets responses on its own connection; an older
+// release is dialed at the URLs in its Hello. Config.Vet decides whether a peer may connect, and Raft decides
+// whether to accept its messages. [Transport.Review] reruns Vet on connected peers: once a removal is applied,
+// the removed member is disconnected, and learns the reason when it redials.
 //
 // # Snapshots
 //

@@ -259,7 +259,7 @@ func TestSilentPeerIsDialledAgain(t *testing.T) {
 				select {
 				case c := <-dials:
 					defer c.Close()
-				case <-time.After(patience):
+				case <-time.After(timeout):
 					t.Fatalf("it was dialled %d times", n)
 				}
 			}
@@ -289,7 +289,7 @@ func TestSlowReaderDelaysNoOtherPeer(t *testing.T) {
 	for range sends {
 		a.Send(2, frame)
 	}
-	if took := time.Since(began); took > patience/2 {
+	if took := time.Since(began); took > timeout/2 {
 		t.Errorf("%d sends took %v", sends, took)
 	}
 	stats := a.stats(2)
@@ -371,12 +371,12 @@ func TestBackoff(t *testing.T) {
 		for _, whole := range []time.Duration{10, 20, 40, 80, 100, 100} {
 			whole *= time.Millisecond
 			want := whole/2 + time.Duration(jitter*float64(whole/2))
-			if got := b.draw(); got != want || got < whole/2 || got >= whole {
+			if got := b.nextDelay(); got != want || got < whole/2 || got >= whole {
 				t.Errorf("jitter %v: wait %v, want %v", jitter, got, want)
 			}
 		}
 		b.reset()
-		if got := b.draw(); got >= 10*time.Millisecond {
+		if got := b.nextDelay(); got >= 10*time.Millisecond {
 			t.Errorf("after a reset: %v", got)
 		}
 	}
@@ -440,7 +440,7 @@ func FuzzConnection(f *testing.F) {
 	f.Add(true, transport.AppendFrame(nil, transport.KindRaft, []byte("x")))
 	f.Add(false, hello)
 	f.Add(false, transport.AppendFrame(hello, transport.KindSnapshot, []byte{1}))
-	f.Fuzz(func(t *testing.T, greet bool, b []byte) {
+	f.Fuzz(func(t *testing.T, dialerHandshake bool, b []byte) {
 		m := &member{t: t, id: 1, changed: make(chan struct{}), frames: map[raftNodeID][]string{}}
 		m.onFrame = func(_ raftNodeID, f transport.Frame) error {
 			if !strings.Contains(string(b), string(f.Payload)) {
@@ -449,7 +449,7 @@ func FuzzConnection(f *testing.F) {
 			return nil
 		}
 		m.onSnapshot = func(raftNodeID, SnapshotOffer) (SnapshotSink, error) { return &memorySink{}, nil }
-		tr, err := New(Config{Handler: m, HandshakeTimeout: patience, Self: func() transport.Hello {
+		tr, err := New(Config{Handler: m, HandshakeTimeout: timeout, Self: func() transport.Hello {
 			return transport.Hello{Cluster: 0xc, From: 1}
 		}})
 		if err != nil {
@@ -460,11 +460,11 @@ func FuzzConnection(f *testing.F) {
 		defer ours.Close()
 		tr.receive(theirs, origin{})
 		go io.Copy(io.Discard, ours)
-		if greet {
+		if dialerHandshake {
 			ours.Write(transport.AppendFrame(nil, transport.KindHello, transport.AppendHello(nil,
 				transport.Hello{Version: 1, Cluster: 0xc, From: 3, To: 1})))
 		}
-		ours.SetWriteDeadline(time.Now().Add(patience))
+		ours.SetWriteDeadline(time.Now().Add(timeout))
 		ours.Write(b)
 	})
 }

@@ -5,61 +5,59 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// Handler is the driver's side. Its methods are called from the goroutines of
-// links. A connection's frames arrive in order, and so does the news about one peer. They may call
-// Send, SetPeers and Stats, but not Close, and should only hand things over:
-// as long as OnFrame runs, nothing more is read from that peer.
+// Handler receives events from a Transport, on the Transport's goroutines. The frames of one connection arrive
+// in order, and so do the notifications about one peer. The methods may call Send, SetPeers and Stats, but not
+// Close. They should return quickly: while OnFrame runs, no further frame is read from that connection.
 type Handler interface {
-	// OnFrame delivers a frame of kind KindRaft, KindForward or
-	// KindForwardReply that came over a connection of the member from. The
-	// payload belongs to the handler. It returns an error if the frame is
-	// malformed or not from that member; the connection is then closed.
+	// OnFrame delivers a frame of kind KindRaft, KindForward or KindForwardReply from member from. The handler
+	// owns the payload. OnFrame should return an error if the frame is malformed or names a different sender;
+	// the transport then closes the connection.
 	OnFrame(from raft.NodeID, incarnation raft.Incarnation, f transport.Frame) error
-	// OnConnected: frames reach the member, directly or through a relay; peer is its Hello.
+	// OnConnected is called when frames can be sent to member id, directly or through a relay. peer is that
+	// member's Hello.
 	OnConnected(id raft.NodeID, peer transport.Hello)
-	// OnUnreachable: frames to the member were or will be lost. Their connection has ended, a
-	// dial has failed and no other connection remains, or the queue is full (reported once until
-	// the queue drains).
+	// OnUnreachable is called when frames to member id were or will be lost: their connection has closed, a
+	// dial has failed and no other connection remains, or the send queue is full. A full queue is reported only
+	// once until it drains.
 	OnUnreachable(id raft.NodeID, err error)
-	// OnPeerClosed: the member's process is gone. The link dialled to it ended, and
-	// an immediate redial was refused or met another boot. Or it seems to be gone: a
-	// killed process that is still being taken apart has a link that ends later, when
-	// this is called again; one that was only slow gets another OnConnected.
+	// OnPeerClosed is called when the process of member id appears to have exited. That is certain if the
+	// dialed connection closed, and an immediate redial found no listener or a restarted process. It is only
+	// suspected if the idle companion connection closed and a ping timed out (see "Crash detection" in the
+	// package comment). After a suspicion, OnPeerClosed is called again when the killed process's connection
+	// closes, or OnConnected is called if the process was only slow.
 	OnPeerClosed(id raft.NodeID)
-	// OnSnapshot decides on a snapshot that a member offers. The sink takes its
-	// bytes. An error is sent to the sender, which gives up; after ErrBusy it
-	// tries a few times more.
+	// OnSnapshot is called when a member offers a snapshot, and returns the sink that receives the bytes. If it
+	// returns an error, the error is sent to the sender, which retries a few times after ErrBusy and otherwise
+	// gives up.
 	OnSnapshot(from raft.NodeID, incarnation raft.Incarnation, offer SnapshotOffer) (SnapshotSink, error)
 }
 
 // SnapshotOffer describes a snapshot file.
 type SnapshotOffer struct {
-	// Term is the sender's, for the InstallSnapshot that follows.
+	// Term is the sender's current term, as in Raft's InstallSnapshot request.
 	Term raft.Term
 	Meta raft.SnapshotMeta
-	// Size of the file in bytes, positive.
+	// Size is the size of the file in bytes. It must be positive.
 	Size int64
-	// File names the bytes: two files with the same Meta, Size and File are
-	// equal, so that a transfer may go on where another one ended. A hash of
-	// the file's footer will do.
+	// File identifies the file's contents: two files with the same Meta, Size and File must be identical, so
+	// that a transfer can resume where an earlier transfer stopped. A hash of the file's footer is sufficient.
 	File uint64
 }
 
-// SnapshotSink takes one transfer on the receiving side. The calls come from
-// one goroutine: Offset once, then Write in order, and at the end either
-// Commit or Abort (both, if Commit fails). At most one transfer of a member runs
-// at a time; those of different members may overlap.
+// SnapshotSink receives one snapshot transfer. Its methods are called from one goroutine: first Offset, then
+// Write for each chunk in order, and finally Commit or Abort (both, if Commit fails). Each sender has at most
+// one transfer in progress, but transfers from different senders may overlap.
 type SnapshotSink interface {
-	// Offset is the number of leading bytes that an earlier transfer of the same
-	// offer has brought already.
+	// Offset returns the number of bytes that earlier transfers of the same file have already stored. The
+	// transfer resumes at that offset.
 	Offset() int64
-	// Write takes the next bytes. p is only lent. An error ends the transfer and
-	// is sent to the sender.
+	// Write stores the next chunk, and must not retain p. An error aborts the transfer, and is sent to the
+	// sender.
 	Write(p []byte) error
-	// Commit: all bytes are there; verify them and make them durable. It may
-	// take long. An error is sent to the sender.
+	// Commit is called after the last chunk. It must verify the file and make it durable, and may take a long
+	// time. An error is sent to the sender.
 	Commit() error
-	// Abort: the transfer broke, or Commit failed. What has arrived may be kept
-	// for the next Offset.
+	// Abort is called if the transfer or Commit failed. The sink may keep the received bytes, so that a later
+	// transfer can resume.
 	Abort(err error)
 }

@@ -14,21 +14,23 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// errWaiting is the result of a dial that the peer has used for a request of its own.
+// errWaiting is the result of dialing a peer that has not joined Raft yet, and that used the connection to send
+// an HTTP request to this member.
 var errWaiting = errors.New("tcp: the member doesn't take part yet, and asks for help over HTTP")
 
-// hello returns this member's Hello to a peer, before the table completes it.
+// hello returns this member's Hello to a peer, without the fields that peering.Table fills in.
 func (t *Transport) hello(to raft.NodeID, use purpose) transport.Hello {
 	h := t.config.Self()
 	h.Version = transport.ProtocolVersion
-	h.To, h.Snapshot, h.EndOnly = to, use == forSnapshot, use == forEnd
+	h.To, h.Snapshot, h.EndOnly = to, use == forSnapshot, use == forCompanion
 	h.EndsEarly, h.TakesAnswers = t.endsEarly(), true
 	h.URLs = strings.Join(t.config.Advertise, ",")
 	return h
 }
 
-// greet is the dialer's half of the handshake. It disposes of conn after an error.
-func (t *Transport) greet(ctx context.Context, conn net.Conn, to raft.NodeID, use purpose) (c *connection, err error) {
+// dialerHandshake performs the dialer's half of the handshake. After an error, conn has been closed or passed
+// to Config.HTTP.
+func (t *Transport) dialerHandshake(ctx context.Context, conn net.Conn, to raft.NodeID, use purpose) (c *connection, err error) {
 	defer context.AfterFunc(ctx, func() { hangUp(conn) })()
 	defer func() {
 		if err != nil && err != errWaiting {
@@ -56,9 +58,9 @@ func (t *Transport) greet(ctx context.Context, conn net.Conn, to raft.NodeID, us
 		return nil, errWaiting
 	}
 	s := t.newStream(response, use)
-	s.patient.until = deadline
+	s.timed.until = deadline
 	peer, err := t.readResponse(s, ours)
-	s.patient.until = time.Time{}
+	s.timed.until = time.Time{}
 	return t.newConnection(s, peering.Conn{Peer: peer, Dialed: true, Duplex: peer.Duplex}), err
 }
 
@@ -71,7 +73,7 @@ func (t *Transport) readResponse(s *stream, ours transport.Hello) (transport.Hel
 	if peer.From != ours.To {
 		return peer, fmt.Errorf("tcp: dialed member %v, but member %v responded", ours.To, peer.From)
 	}
-	if refusal := t.vet(ours, peer); refusal != nil {
+	if refusal := t.checkHello(ours, peer); refusal != nil {
 		return peer, fmt.Errorf("tcp: member %v is not accepted: %s", ours.To, refusal.Reason)
 	}
 	return peer, nil
@@ -88,8 +90,9 @@ func readHello(s *stream) (transport.Hello, error) {
 	return transport.DecodeHello(f.Payload)
 }
 
-// vet applies the rules of both sides to a peer's Hello.
-func (t *Transport) vet(ours, peer transport.Hello) *transport.Refusal {
+// checkHello validates a peer's Hello with transport.CheckHello and Config.Vet. Both the dialer and the
+// acceptor call it.
+func (t *Transport) checkHello(ours, peer transport.Hello) *transport.Refusal {
 	if refusal := transport.CheckHello(ours, peer); refusal != nil {
 		return refusal
 	}
@@ -99,29 +102,29 @@ func (t *Transport) vet(ours, peer transport.Hello) *transport.Refusal {
 	return nil
 }
 
-// welcome is the acceptor's half of the handshake. It responds with a Hello, or with a refusal that
-// it also returns.
-func (t *Transport) welcome(s *stream) (rules peering.Conn, err error) {
-	s.patient.until = time.Now().Add(t.config.HandshakeTimeout)
-	if rules.Peer, err = readHello(s); err != nil {
-		return rules, err
+// acceptorHandshake performs the acceptor's half of the handshake. It responds with a Hello, or with a refusal
+// that it also returns as the error.
+func (t *Transport) acceptorHandshake(s *stream) (info peering.Conn, err error) {
+	s.timed.until = time.Now().Add(t.config.HandshakeTimeout)
+	if info.Peer, err = readHello(s); err != nil {
+		return info, err
 	}
-	peer := &rules.Peer
+	peer := &info.Peer
 	ours := t.hello(peer.From, purposeOf(peer))
-	refusal := t.vet(ours, *peer)
+	refusal := t.checkHello(ours, *peer)
 	if refusal == nil {
-		refusal = consult(t, func(table *peering.Table) *transport.Refusal { return table.Welcome(&ours, peer, hasTLS(s.conn)) })
+		refusal = readTable(t, func(table *peering.Table) *transport.Refusal { return table.Welcome(&ours, peer, hasTLS(s.conn)) })
 	}
 	if refusal != nil {
-		return rules, errors.Join(refusal, s.send(refusalFrame(refusal)))
+		return info, errors.Join(refusal, s.send(refusalFrame(refusal)))
 	}
 	if slices.ContainsFunc(peering.URLsOf(peer), func(u string) bool { return CheckURL(u) != nil }) {
 		peer.URLs = ""
 	}
-	rules.Duplex = ours.Duplex && peer.Duplex
+	info.Duplex = ours.Duplex && peer.Duplex
 	err = s.send(helloFrame(ours))
-	s.patient.until = time.Time{}
-	return rules, err
+	s.timed.until = time.Time{}
+	return info, err
 }
 
 func helloFrame(h transport.Hello) []byte {

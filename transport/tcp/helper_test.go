@@ -20,7 +20,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // patience is for machines that are busy with other tests.
-const patience = 10 * time.Second
+const timeout = 10 * time.Second
 
 // member is a Transport with all calls of its handler.
 type member struct {
@@ -88,7 +88,7 @@ func (m *member) OnSnapshot(from raft.NodeID, _ raft.Incarnation, offer Snapshot
 // await waits until the condition holds; it is asked after each event.
 func (m *member) await(what string, holds func() bool) {
 	m.t.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(timeout)
 	for {
 		m.mu.Lock()
 		ok, changed := holds(), m.changed
@@ -160,7 +160,7 @@ func (m *member) awaitPath(to *member, want transport.Path) {
 
 // connection returns the connection that this member has dialed to a peer, or accepted from that peer.
 func (m *member) connection(id raft.NodeID, dialed bool) *connection {
-	for _, c := range consult(m.Transport, (*peering.Table).Conns) {
+	for _, c := range readTable(m.Transport, (*peering.Table).Conns) {
 		if c.Peer.From == id && c.Dialed == dialed {
 			return connectionOf(c)
 		}
@@ -186,8 +186,8 @@ func newMember(t *testing.T, id raft.NodeID, options ...option) *member {
 	hello := transport.Hello{Cluster: 0xc, From: id, Incarnation: raft.Incarnation(id) * 100, Boot: 1}
 	config := Config{
 		Handler:      m,
-		PingInterval: 20 * time.Millisecond, ReadTimeout: 3 * patience,
-		WriteTimeout: 3 * patience, HandshakeTimeout: patience, AnswerWithin: patience,
+		PingInterval: 20 * time.Millisecond, ReadTimeout: 3 * timeout,
+		WriteTimeout: 3 * timeout, HandshakeTimeout: timeout, AnswerWithin: timeout,
 		BackoffMin: 5 * time.Millisecond, BackoffMax: 50 * time.Millisecond,
 	}
 	for _, o := range options {
@@ -264,7 +264,7 @@ func greetAs(t *testing.T, conn net.Conn, h transport.Hello) {
 	if _, err := conn.Write(transport.AppendFrame(nil, transport.KindHello, transport.AppendHello(nil, h))); err != nil {
 		t.Fatal(err)
 	}
-	conn.SetReadDeadline(time.Now().Add(patience))
+	conn.SetReadDeadline(time.Now().Add(timeout))
 	if f, err := transport.NewReader(conn).Next(); err != nil || f.Kind != transport.KindHello {
 		t.Fatalf("answer to hello: %v, %v", f.Kind, err)
 	}
@@ -273,7 +273,7 @@ func greetAs(t *testing.T, conn net.Conn, h transport.Hello) {
 // hungUp waits until the other end closes the connection.
 func hungUp(t *testing.T, conn net.Conn) {
 	t.Helper()
-	conn.SetReadDeadline(time.Now().Add(patience))
+	conn.SetReadDeadline(time.Now().Add(timeout))
 	buffer := make([]byte, 4096)
 	for {
 		if _, err := conn.Read(buffer); err != nil {

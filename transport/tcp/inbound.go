@@ -23,16 +23,17 @@ type inbounds struct {
 	handshakesMax int
 
 	mu sync.Mutex
-	// shaking are the connections in their handshake, the oldest first.
-	shaking   []net.Conn
-	snapshots map[raft.NodeID]net.Conn
+	// handshaking lists the connections whose handshake is in progress, oldest first.
+	handshaking []net.Conn
+	snapshots   map[raft.NodeID]net.Conn
 	// receiving holds, by sender, a channel that is closed when the sender's transfer has ended.
 	receiving map[raft.NodeID]chan struct{}
 }
 
-// origin says how an accepted connection came about. The zero value is a peer's direct dial.
+// origin describes how an inbound connection was established. The zero value means that the peer dialed
+// directly.
 type origin struct {
-	via        raft.NodeID // the relay
+	via        raft.NodeID // the member that relays the connection, or 0
 	calledBack bool        // this member dialed, at the peer's request
 }
 
@@ -40,30 +41,30 @@ func newInbounds(handshakesMax int) *inbounds {
 	return &inbounds{handshakesMax: handshakesMax, snapshots: map[raft.NodeID]net.Conn{}, receiving: map[raft.NodeID]chan struct{}{}}
 }
 
-// enter registers a connection that will shake hands. If too many do, the
-// oldest is closed: a member needs milliseconds, so the connection that has
-// taken longest is most likely from a silent stranger, which must not keep
-// members out.
-func (in *inbounds) enter(conn net.Conn) {
+// beginHandshake registers a connection whose handshake is starting. At the limit, it closes the oldest such
+// connection. A member completes a handshake in milliseconds, so the oldest connection most likely belongs to
+// an idle non-member, which must not be able to lock members out.
+func (in *inbounds) beginHandshake(conn net.Conn) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if len(in.shaking) >= in.handshakesMax {
-		hangUp(in.shaking[0])
-		in.shaking = slices.Delete(in.shaking, 0, 1)
+	if len(in.handshaking) >= in.handshakesMax {
+		hangUp(in.handshaking[0])
+		in.handshaking = slices.Delete(in.handshaking, 0, 1)
 	}
-	in.shaking = append(in.shaking, conn)
+	in.handshaking = append(in.handshaking, conn)
 }
 
-// greeted ends the handshake of a connection, however it went.
-func (in *inbounds) greeted(conn net.Conn) {
+// endHandshake unregisters a connection whose handshake has succeeded or failed.
+func (in *inbounds) endHandshake(conn net.Conn) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if i := slices.Index(in.shaking, conn); i >= 0 {
-		in.shaking = slices.Delete(in.shaking, i, i+1)
+	if i := slices.Index(in.handshaking, conn); i >= 0 {
+		in.handshaking = slices.Delete(in.handshaking, i, i+1)
 	}
 }
 
-// admitSnapshot closes the sender's previous stream, which the sender has abandoned.
+// admitSnapshot registers a sender's snapshot stream, and closes the sender's previous stream, which the sender
+// has abandoned. The returned function unregisters the stream.
 func (in *inbounds) admitSnapshot(from raft.NodeID, conn net.Conn) (leave func()) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -89,7 +90,7 @@ func (in *inbounds) closeFrom(id raft.NodeID) {
 	}
 }
 
-// accept takes connections until the listener is closed.
+// accept accepts connections until the listener is closed.
 func (t *Transport) accept(listener net.Listener) {
 	defer t.work.Done()
 	pause := newBackoff(&t.config)
@@ -101,7 +102,7 @@ func (t *Transport) accept(listener net.Listener) {
 			t.receive(socket.New(conn), origin{})
 		case errors.Is(err, net.ErrClosed):
 			return
-		default: // e.g. no file descriptors left: it may pass
+		default: // possibly temporary, such as a lack of file descriptors
 			t.config.Logger.Warn("failed to accept a peer connection", "error", err.Error())
 			if !pause.wait(t.ctx, nil) {
 				return
@@ -116,20 +117,20 @@ func (t *Transport) receive(conn net.Conn, from origin) {
 		hangUp(conn)
 		return
 	}
-	t.inbounds.enter(conn)
+	t.inbounds.beginHandshake(conn)
 	go func() {
 		defer t.work.Done()
 		t.serve(conn, from)
 	}()
 }
 
-// serve finds out what a connection is for, and hands it over.
+// serve determines whether an inbound connection carries HTTP, a tunnel or frames, and handles it accordingly.
 func (t *Transport) serve(conn net.Conn, from origin) {
 	stop := context.AfterFunc(t.ctx, func() { hangUp(conn) })
 	defer stop()
 	first, protocol, tunnel, err := t.identify(conn)
 	if err != nil || protocol != speaksFrames {
-		t.inbounds.greeted(conn)
+		t.inbounds.endHandshake(conn)
 	}
 	switch {
 	case err != nil, protocol == speaksHTTP && t.config.HTTP == nil:
@@ -143,19 +144,20 @@ func (t *Transport) serve(conn net.Conn, from origin) {
 	default:
 		defer hangUp(conn)
 		s := t.newStream(first, forFrames)
-		rules, err := t.welcome(s)
-		t.inbounds.greeted(conn)
+		info, err := t.acceptorHandshake(s)
+		t.inbounds.endHandshake(conn)
 		if err == nil {
-			err = t.servePeer(s, rules, from)
+			err = t.servePeer(s, info, from)
 		}
-		t.logEnd(conn, rules.Peer, err)
+		t.logEnd(conn, info.Peer, err)
 	}
 }
 
-// identify performs the TLS handshake, and reads the first bytes. A tunnel frame is consumed; first
-// replays any other bytes.
+// identify performs the TLS handshake, and determines the protocol from the first bytes. For a tunnel, it
+// consumes and returns the tunnel frame. Otherwise the returned connection, first, replays the bytes that were
+// read.
 func (t *Transport) identify(conn net.Conn) (first net.Conn, p protocol, tunnel peering.Tunnel, err error) {
-	if !t.secured(conn) {
+	if !t.completeTLS(conn) {
 		return nil, p, tunnel, net.ErrClosed
 	}
 	if err = conn.SetReadDeadline(time.Now().Add(t.config.HandshakeTimeout)); err == nil {
@@ -168,21 +170,21 @@ func (t *Transport) identify(conn net.Conn) (first net.Conn, p protocol, tunnel 
 }
 
 // servePeer runs a connection after its handshake.
-func (t *Transport) servePeer(s *stream, rules peering.Conn, from origin) error {
-	peer := rules.Peer
+func (t *Transport) servePeer(s *stream, info peering.Conn, from origin) error {
+	peer := info.Peer
 	switch {
 	case peer.Snapshot:
 		return t.serveSnapshot(s, peer)
-	case from.calledBack, from.via != 0 && (peer.EndOnly || !rules.Duplex):
+	case from.calledBack, from.via != 0 && (peer.EndOnly || !info.Duplex):
 		return fmt.Errorf("%w: unexpected Hello in a tunnel", transport.ErrMalformed)
 	case peer.EndOnly:
-		if err := t.holdForEnd(s.conn); err != nil {
+		if err := t.holdCompanion(s.conn); err != nil {
 			t.config.Logger.Debug("failed to hold a peer's early-close connection", "peer", peer.From.String(), "error", err.Error())
 		}
 		return nil
 	}
-	rules.Via = from.via
-	return t.newConnection(s, rules).carry(t.ctx)
+	info.Via = from.via
+	return t.newConnection(s, info).run(t.ctx)
 }
 
 // logEnd reports why an accepted connection has ended.
@@ -195,10 +197,9 @@ func (t *Transport) logEnd(conn net.Conn, peer transport.Hello, err error) {
 	}
 }
 
-// secured does the TLS handshake, if there is one to do. (In TLS 1.3
-// the client is done first, and may learn only with its first read that the
-// handshake failed.)
-func (t *Transport) secured(conn net.Conn) bool {
+// completeTLS performs the TLS handshake if conn uses TLS, and reports whether conn is usable. In TLS 1.3 the
+// client finishes first, so it may learn of a failed handshake only at its first read.
+func (t *Transport) completeTLS(conn net.Conn) bool {
 	c, ok := conn.(*tls.Conn)
 	if !ok {
 		return true
@@ -216,8 +217,8 @@ func (t *Transport) secured(conn net.Conn) bool {
 	return false
 }
 
-// keepAlive sends pings until the returned function is called, which waits for
-// the last one: afterwards the caller may write.
+// keepAlive sends pings on s until stop is called. stop waits for a ping in progress, so the caller may write
+// to s once stop has returned.
 func keepAlive(s *stream, interval time.Duration) (stop func()) {
 	done, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -230,7 +231,7 @@ func keepAlive(s *stream, interval time.Duration) (stop func()) {
 				return
 			case <-ticker.C:
 				if s.send(pingFrame) != nil {
-					return // the reader will notice
+					return // the reader will detect the broken connection
 				}
 			}
 		}

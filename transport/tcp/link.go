@@ -13,8 +13,8 @@ import (
 // errFull is OnUnreachable's error when a queue overflows.
 var errFull = errors.New("tcp: send queue is full; dropping frames")
 
-// link is this member's view of one peer. Its goroutines dial the peer (dial.go), look for a relay
-// (relay.go), and notify the handler.
+// link holds this member's state for one peer, across all connections with that peer. Its goroutines dial the
+// peer (dial.go), look for a relay (relay.go), and notify the handler.
 type link struct {
 	t      *Transport
 	id     raft.NodeID
@@ -22,35 +22,37 @@ type link struct {
 	cancel context.CancelFunc
 	stats  linkStats
 
-	wake       chan struct{} // signaled to dial at once
+	wake       chan struct{} // signaled to dial immediately
 	needsRelay chan struct{}
 
-	// send carries the peer's frames, and reply its responses. Either may be nil.
+	// send is the connection for frames to the peer, and reply is the preferred connection for responses to the
+	// peer. Either may be nil.
 	send, reply atomic.Pointer[connection]
-	// doubted is set while the handler's last news is bad although a connection remains. That
-	// connection may lead to a dead process too, so OnConnected waits for the next ping.
-	doubted atomic.Bool
+	// suspect is true if the handler was last told that the peer is unreachable or has exited, although a
+	// connection remains. That connection may lead to a dead process too, so OnConnected is delayed until a
+	// ping arrives on it.
+	suspect atomic.Bool
 
-	mu      sync.Mutex
-	news    []func(Handler)
-	hasNews chan struct{}
+	mu            sync.Mutex
+	notifications []func(Handler)
+	notifyReady   chan struct{}
 }
 
-// startLink needs t.mu.
+// startLink creates the link to a peer, and starts its goroutines. t.mu must be held.
 func (t *Transport) startLink(id raft.NodeID) {
-	l := &link{t: t, id: id, wake: make(chan struct{}, 1), needsRelay: make(chan struct{}, 1), hasNews: make(chan struct{}, 1)}
+	l := &link{t: t, id: id, wake: make(chan struct{}, 1), needsRelay: make(chan struct{}, 1), notifyReady: make(chan struct{}, 1)}
 	l.ctx, l.cancel = context.WithCancel(t.ctx)
 	t.links[id] = l
 	t.work.Go(l.keepDialing)
 	t.work.Go(l.keepRelayed)
-	t.work.Go(l.deliverNews)
+	t.work.Go(l.deliverNotifications)
 }
 
 // put queues a frame, or counts the frame as dropped.
-func (l *link) put(frame []byte, atOnce bool) {
+func (l *link) put(frame []byte, immediate bool) {
 	dropped, overflow := true, false
 	if c := l.send.Load(); c != nil {
-		dropped, overflow = c.queue.put(frame, atOnce)
+		dropped, overflow = c.queue.put(frame, immediate)
 	}
 	if dropped {
 		l.stats.dropped.Add(1)
@@ -62,30 +64,30 @@ func (l *link) put(frame []byte, atOnce bool) {
 	}
 }
 
-// putReply prefers the connection that the peer has dialed.
-func (l *link) putReply(frame []byte, atOnce bool) {
+// putReply queues a response, preferably on the connection that the peer has dialed.
+func (l *link) putReply(frame []byte, immediate bool) {
 	if c := l.reply.Load(); c != nil && c != l.send.Load() {
-		if dropped, _ := c.queue.put(frame, atOnce); !dropped {
+		if dropped, _ := c.queue.put(frame, immediate); !dropped {
 			l.stats.framesSent.Add(1)
 			return
 		}
 	}
-	l.put(frame, atOnce)
+	l.put(frame, immediate)
 }
 
-// reroute performs peering.Reroute.
+// reroute applies a peering.Reroute effect: it switches the link's connections, and notifies the handler.
 func (l *link) reroute(e peering.Effect, cause error) {
 	send := connectionOf(e.Conn)
 	previous := l.send.Swap(send)
 	l.reply.Store(connectionOf(e.Reply))
 	l.stats.rerouted(send, e.Reached)
 	if e.Lost {
-		l.doubted.Store(send != nil)
+		l.suspect.Store(send != nil)
 		l.failed(cause)
 	}
 	switch {
 	case e.Reached:
-		l.doubted.Store(false)
+		l.suspect.Store(false)
 		l.connected(send)
 	case send != nil && send != previous && (e.Lost || previous.Via != 0):
 		l.notify(func(Handler) {
@@ -104,16 +106,17 @@ func describe(c *connection) string {
 	return "dialed by the peer"
 }
 
-// heardOn ends the doubt about a peer that has sent a ping.
-func (l *link) heardOn(c *connection) {
-	if l.send.Load() == c && l.doubted.Swap(false) {
+// clearSuspicion is called when a ping arrives on c. If the peer was suspect, it reports the peer as connected.
+func (l *link) clearSuspicion(c *connection) {
+	if l.send.Load() == c && l.suspect.Swap(false) {
 		l.notify(func(h Handler) { h.OnConnected(l.id, c.Peer) })
 	}
 }
 
 func (l *link) connected(c *connection) {
 	l.notify(func(h Handler) {
-		// The words are etcd's. Bitnami's entry point takes them as proof that a peer accepts this member.
+		// This message matches etcd's, because the entry point of Bitnami's image looks for it to confirm that
+		// a peer accepts this member.
 		l.t.config.Logger.Info("established TCP streaming connection with remote peer", "peer", l.id.String(), "url", describe(c), "boot", c.Peer.Boot)
 		h.OnConnected(l.id, c.Peer)
 	})
@@ -121,7 +124,8 @@ func (l *link) connected(c *connection) {
 
 func (l *link) unreachable(err error) { l.notify(func(h Handler) { h.OnUnreachable(l.id, err) }) }
 
-// failed reports lost frames, and logs a new reason for which no connection remains.
+// failed notifies the handler that frames were lost. If no connection remains, it also logs the error, unless
+// the error is the same as the previous one.
 func (l *link) failed(err error) {
 	if l.send.Load() == nil && l.stats.failed(err) {
 		l.notify(func(Handler) {
@@ -134,35 +138,36 @@ func (l *link) failed(err error) {
 // peerClosed reports that the peer's process seems to have exited.
 func (l *link) peerClosed() {
 	l.notify(func(h Handler) { h.OnPeerClosed(l.id) })
-	l.doubted.Store(true)
+	l.suspect.Store(true)
 }
 
-// notify queues a call of the handler, which must run neither under t.mu nor within Send.
+// notify queues a call of the handler. The call is asynchronous, because the handler must not run while t.mu is
+// held or from within Send.
 func (l *link) notify(call func(Handler)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.news = append(l.news, call)
-	signal(l.hasNews)
+	l.notifications = append(l.notifications, call)
+	signal(l.notifyReady)
 }
 
-func (l *link) deliverNews() {
+func (l *link) deliverNotifications() {
 	for {
 		select {
 		case <-l.ctx.Done():
 			return
-		case <-l.hasNews:
+		case <-l.notifyReady:
 		}
 		l.mu.Lock()
-		news := l.news
-		l.news = nil
+		notifications := l.notifications
+		l.notifications = nil
 		l.mu.Unlock()
-		for _, call := range news {
+		for _, call := range notifications {
 			call(l.t.config.Handler)
 		}
 	}
 }
 
-// signal sets a flag that is a channel of one element.
+// signal sends on a channel of capacity one without blocking, so that repeated signals coalesce.
 func signal(flag chan<- struct{}) {
 	select {
 	case flag <- struct{}{}:

@@ -156,8 +156,8 @@ func TestMalformedInput(t *testing.T) {
 	oversized := bytes.Clone(frame)
 	oversized[3] = 0x7f
 	for name, c := range map[string]struct {
-		greet bool
-		bytes []byte
+		dialerHandshake bool
+		bytes           []byte
 	}{
 		"HTTP":               {false, []byte("GET /version HTTP/1.1\r\nHost: a\r\n\r\n")},
 		"garbage":            {false, bytes.Repeat([]byte{0xa5}, 100)},
@@ -171,7 +171,7 @@ func TestMalformedInput(t *testing.T) {
 		"unknown kind":       {true, append([]byte{0, 0, 0, 0, 99}, make([]byte, 7)...)},
 	} {
 		conn := stranger(t, a)
-		if c.greet {
+		if c.dialerHandshake {
 			greetAs(t, conn, hello)
 		}
 		if _, err := conn.Write(c.bytes); err != nil {
@@ -229,13 +229,13 @@ func TestHandshakesAreBounded(t *testing.T) {
 	stranger(t, a)
 	stranger(t, a)
 	hungUp(t, first)
-	if took := time.Since(began); took > patience/2 {
+	if took := time.Since(began); took > timeout/2 {
 		t.Errorf("one too many was kept for %v", took)
 	}
 	b := start(t, 2, loopback)
 	b.peers(a)
 	b.say(a, "let me in")
-	if took := time.Since(began); took > patience/2 {
+	if took := time.Since(began); took > timeout/2 {
 		t.Errorf("a member had to wait for %v", took)
 	}
 }

@@ -2,24 +2,24 @@ package tcp
 
 import "sync"
 
-// queue holds the frames that wait for one link's writer. Its bounds count the
-// frames that the writer has taken and not yet written, too.
+// queue holds the frames that are waiting for a connection's writer goroutine. Its limits include the frames
+// that the writer has taken but not yet written.
 //
-// Where nothing waits, put may give a small frame to the socket itself. It never waits
-// for that: what the socket doesn't take at once is the writer's.
+// If the queue is empty, put may write a small frame directly to the socket. That write never blocks: any bytes
+// that the socket doesn't accept are queued for the writer.
 //
-// When it is full the newest frame is dropped, not the oldest: what stays is
-// then a prefix of what was sent, so a follower that wakes up finds
-// AppendEntries without a gap, and rejects nothing.
+// A full queue drops the newest frame, not the oldest. The queued frames are then a prefix of the frames sent,
+// so a follower that resumes after a stall receives AppendEntries messages without a gap, and rejects none of
+// them.
 //
 // Invariants:
-//  1. bytes and count cover frames and what was taken and not released.
-//  2. A closed queue holds nothing: without a link, frames are dropped.
-//  3. Bytes leave in the order of put: it writes only while nothing is queued and
-//     the writer has nothing in its hands.
+//  1. count and bytes cover the queued frames, and the frames that were taken but not yet released.
+//  2. A closed queue is empty, and drops all frames.
+//  3. Frames are written in the order of the calls of put. put writes directly only if no frame is queued and
+//     the writer holds none.
 type queue struct {
 	framesMax, bytesMax int
-	// ready has an element if frames may have come since it was last drained.
+	// ready is signaled when a frame is queued.
 	ready chan struct{}
 
 	mu     sync.Mutex
@@ -29,20 +29,22 @@ type queue struct {
 	open   bool
 	full   bool // a frame was dropped since the queue was last empty
 	taken  bool // the writer is between take and release
-	// now writes as much as the socket takes at once; nil if it can't, as with TLS.
-	now func([]byte) int
+	// writeNow writes as many bytes as the socket accepts without blocking, and returns their number. It is nil
+	// if the connection doesn't support such writes, as with TLS.
+	writeNow func([]byte) int
 }
 
-// nowMax is the longest frame that put writes: a longer one takes time to copy.
-const nowMax = 16 << 10
+// directWriteMax is the size of the largest frame that put writes directly. Copying a larger frame would delay
+// the caller.
+const directWriteMax = 16 << 10
 
 func newQueue(framesMax, bytesMax int) *queue {
 	return &queue{framesMax: framesMax, bytesMax: bytesMax, ready: make(chan struct{}, 1)}
 }
 
-// put queues a frame. dropped: it was not queued; overflow: it was the first to
-// be dropped because the queue is full.
-func (q *queue) put(frame []byte, atOnce bool) (dropped, overflow bool) {
+// put queues a frame or, if immediate is true, may write it directly. dropped is true if the queue is closed or
+// full. overflow is true for the first frame that a full queue drops, until the queue has drained.
+func (q *queue) put(frame []byte, immediate bool) (dropped, overflow bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if !q.open {
@@ -53,14 +55,14 @@ func (q *queue) put(frame []byte, atOnce bool) (dropped, overflow bool) {
 		q.full = true
 		return true, overflow
 	}
-	q.add(frame, atOnce)
+	q.add(frame, immediate)
 	return false, false
 }
 
-// add needs mu.
-func (q *queue) add(frame []byte, atOnce bool) {
-	if atOnce && q.now != nil && q.count == 0 && !q.taken && len(frame) <= nowMax {
-		if frame = frame[q.now(frame):]; len(frame) == 0 {
+// add writes or queues a frame, without checking the limits. q.mu must be held.
+func (q *queue) add(frame []byte, immediate bool) {
+	if immediate && q.writeNow != nil && q.count == 0 && !q.taken && len(frame) <= directWriteMax {
+		if frame = frame[q.writeNow(frame):]; len(frame) == 0 {
 			return
 		}
 	}
@@ -70,8 +72,8 @@ func (q *queue) add(frame []byte, atOnce bool) {
 	signal(q.ready)
 }
 
-// putAnyway queues a frame that is small and must not be lost, however full the queue is.
-func (q *queue) putAnyway(frame []byte) {
+// putControl queues a small control frame that must not be dropped, even if the queue is full.
+func (q *queue) putControl(frame []byte) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.open {
@@ -79,8 +81,8 @@ func (q *queue) putAnyway(frame []byte) {
 	}
 }
 
-// take returns the frames that wait. The queue goes on with the array of empty. The
-// caller alone may write until it calls release.
+// take removes and returns the queued frames, and reuses the backing array of empty for new frames. Until the
+// caller calls release, no other goroutine writes to the socket.
 func (q *queue) take(empty [][]byte) [][]byte {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -89,7 +91,7 @@ func (q *queue) take(empty [][]byte) [][]byte {
 	return taken
 }
 
-// release returns the room of frames that were taken and written.
+// release frees the capacity of frames that were taken and have been written.
 func (q *queue) release(frames [][]byte) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -103,17 +105,17 @@ func (q *queue) release(frames [][]byte) {
 	}
 }
 
-// openFor opens the queue for a new connection, empty. The writer must not be between
-// take and release.
-func (q *queue) openFor(now func([]byte) int) { q.reset(true, now) }
+// openFor empties the queue, and opens it for a new connection. The writer must not be between take and
+// release.
+func (q *queue) openFor(writeNow func([]byte) int) { q.reset(true, writeNow) }
 
-// close drops what waits, and all that comes.
+// close drops the queued frames, and all frames that are put later.
 func (q *queue) close() { q.reset(false, nil) }
 
-func (q *queue) reset(open bool, now func([]byte) int) {
+func (q *queue) reset(open bool, writeNow func([]byte) int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.open, q.now, q.full, q.taken = open, now, false, false
+	q.open, q.writeNow, q.full, q.taken = open, writeNow, false, false
 	q.frames, q.count, q.bytes = nil, 0, 0
 	select {
 	case <-q.ready:
@@ -121,7 +123,7 @@ func (q *queue) reset(open bool, now func([]byte) int) {
 	}
 }
 
-// depth is what waits now, in frames and bytes.
+// depth returns the number and total size of the frames that have not been written yet.
 func (q *queue) depth() (count, bytes int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

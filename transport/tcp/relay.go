@@ -16,13 +16,16 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// A relay copies bytes between two new connections. The two ends run TLS and the handshake through
-// the relay, so the relay sees no frame, and its own frames never wait behind relayed data.
+// A relay is a member that copies bytes between two dedicated connections, one to each of two peers that can't
+// dial each other. The peers run TLS and the handshake end to end, so the relay decodes none of their frames,
+// and its own frames never queue behind relayed data.
 
 const (
-	// relayAfter gives the direct dials a head start, so that a healthy cluster opens no relay.
-	relayAfter = 250 * time.Millisecond
-	// tunnelsMax bounds the connections that a member relays at a time, and its pending calls back.
+	// relayDelay is the minimum wait before a relay is requested. It gives direct dials time to succeed, so
+	// that a healthy cluster opens no relay.
+	relayDelay = 250 * time.Millisecond
+	// tunnelsMax bounds the connections that a member relays at a time and, separately, its callbacks in
+	// progress.
 	tunnelsMax = 128
 	// relayBufferBytes is the memory for each direction of a relayed connection.
 	relayBufferBytes = 32 << 10
@@ -42,7 +45,7 @@ func (s slots) acquire() bool {
 	}
 }
 
-// keepRelayed keeps a relayed connection to the peer whenever the table wants one.
+// keepRelayed maintains a relayed connection to the peer whenever peering.Table asks for one.
 func (l *link) keepRelayed() {
 	for {
 		select {
@@ -51,17 +54,17 @@ func (l *link) keepRelayed() {
 		case <-l.needsRelay:
 		}
 		pause := newBackoff(&l.t.config)
-		pause.next = 2 * relayAfter // a wait lasts at least half of that
+		pause.next = 2 * relayDelay // jitter may halve the delay
 		for pause.wait(l.ctx, nil) && l.tryRelays() {
 		}
 	}
 }
 
-// tryRelays asks each possible relay in turn, and runs the first connection that succeeds until it
-// ends. The result is false if no relay is needed.
+// tryRelays asks each possible relay in turn, and runs the first connection that succeeds until that connection
+// closes. It returns false if a relay is no longer needed.
 func (l *link) tryRelays() (needed bool) {
 	relays := func() []raft.NodeID {
-		return consult(l.t, func(table *peering.Table) []raft.NodeID { return table.Relays(l.id) })
+		return readTable(l.t, func(table *peering.Table) []raft.NodeID { return table.Relays(l.id) })
 	}
 	for _, via := range relays() {
 		if !slices.Contains(relays(), via) {
@@ -70,11 +73,11 @@ func (l *link) tryRelays() (needed bool) {
 		conn, err := l.t.dialRelayed(l.ctx, l.id, via)
 		var c *connection
 		if err == nil {
-			c, err = l.t.greet(l.ctx, conn, l.id, forFrames)
+			c, err = l.t.dialerHandshake(l.ctx, conn, l.id, forFrames)
 		}
 		if err == nil && c.Duplex {
 			c.Via = via
-			_ = c.carry(l.ctx) // the table reports the loss, if the connection was in use
+			_ = c.run(l.ctx) // the table reports the loss, if the connection was in use
 			return true
 		}
 		if err == nil {
@@ -84,9 +87,9 @@ func (l *link) tryRelays() (needed bool) {
 	return len(relays()) > 0
 }
 
-// dialRelayed opens a byte stream to a peer through another member. It uses TLS, and verifies the
-// peer's certificate, if the peer has a listed URL with TLS. So does a member that advertises only TLS:
-// both members may have changed to TLS before the configuration has.
+// dialRelayed opens a byte stream to a peer through the member via. It uses TLS, and verifies the peer's
+// certificate, if one of the peer's URLs in the configuration uses TLS. It also uses TLS if this member
+// advertises only TLS URLs, because both members may have switched to TLS before the configuration was updated.
 func (t *Transport) dialRelayed(ctx context.Context, to, via raft.NodeID) (net.Conn, error) {
 	listed := t.route(to).Listed
 	secure := slices.IndexFunc(listed, peering.IsTLS)
@@ -108,13 +111,14 @@ func (t *Transport) dialRelayed(ctx context.Context, to, via raft.NodeID) (net.C
 	return secured, err
 }
 
-// openLeg opens one leg of a relay to a neighbor.
+// openLeg opens one of the two connections of a relay, to a directly connected member, and sends the tunnel
+// frame.
 func (t *Transport) openLeg(ctx context.Context, id raft.NodeID, tunnel peering.Tunnel) (net.Conn, error) {
-	neighbor := connectionOf(consult(t, func(table *peering.Table) *peering.Conn { return table.Neighbor(id) }))
+	neighbor := connectionOf(readTable(t, func(table *peering.Table) *peering.Conn { return table.Neighbor(id) }))
 	if neighbor == nil {
 		return nil, fmt.Errorf("tcp: no direct connection with member %v", id)
 	}
-	conn, err := t.streamBeside(ctx, neighbor)
+	conn, err := t.openSideStream(ctx, neighbor)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +127,7 @@ func (t *Transport) openLeg(ctx context.Context, id raft.NodeID, tunnel peering.
 	return conn, t.sendTunnel(conn, tunnel)
 }
 
-// sendTunnel writes the first frame of a connection. It closes conn after an error.
+// sendTunnel writes the tunnel frame with which a connection begins. It closes conn after an error.
 func (t *Transport) sendTunnel(conn net.Conn, tunnel peering.Tunnel) error {
 	defer context.AfterFunc(t.ctx, func() { hangUp(conn) })()
 	err := conn.SetDeadline(time.Now().Add(t.config.HandshakeTimeout))
@@ -136,7 +140,7 @@ func (t *Transport) sendTunnel(conn net.Conn, tunnel peering.Tunnel) error {
 	return err
 }
 
-// readTunnel reads the first frame of a connection, and no further byte.
+// readTunnel reads the tunnel frame with which a connection begins, without consuming any later bytes.
 func readTunnel(conn net.Conn) (peering.Tunnel, error) {
 	encoded := make([]byte, transport.FrameHeaderBytes+peering.TunnelBytes)
 	if _, err := io.ReadFull(conn, encoded); err != nil {
@@ -149,9 +153,9 @@ func readTunnel(conn net.Conn) (peering.Tunnel, error) {
 	return peering.DecodeTunnel(f.Payload)
 }
 
-// serveTunnel takes over an accepted connection that has begun with a tunnel frame.
+// serveTunnel takes ownership of an accepted connection that began with a tunnel frame.
 func (t *Transport) serveTunnel(conn net.Conn, tunnel peering.Tunnel, from origin) error {
-	trusted := from.via == 0 && consult(t, func(table *peering.Table) bool { return table.Trusts(tunnel) })
+	trusted := from.via == 0 && readTable(t, func(table *peering.Table) bool { return table.Trusts(tunnel) })
 	switch {
 	case tunnel.Op == peering.CallBack && from == origin{}:
 		return t.takeCall(conn, tunnel.Nonce)
@@ -168,8 +172,8 @@ func (t *Transport) serveTunnel(conn net.Conn, tunnel peering.Tunnel, from origi
 	return fmt.Errorf("tcp: refusing a tunnel from member %v", tunnel.From)
 }
 
-// relayedConn is a connection whose socket leads to a relay. The relay has checked the source
-// address against the dialer's certificate, which the receiver can't do.
+// relayedConn is a connection whose socket leads to a relay, so its remote address is not the dialer's address.
+// The receiver therefore can't check that address against the dialer's certificate; the relay has done so.
 type relayedConn struct{ net.Conn }
 
 // RemoteAddr returns the relay's address, with the network "relay".
@@ -179,7 +183,8 @@ type relayAddr struct{ net.Addr }
 
 func (relayAddr) Network() string { return "relay" }
 
-// relay connects a requester with the member that it names, until either side closes.
+// relay connects the requester on near with the member request.To, and copies bytes in both directions until
+// either side closes or the connection is idle for too long.
 func (t *Transport) relay(near net.Conn, request peering.Tunnel) error {
 	defer hangUp(near)
 	if !t.relaying.acquire() {
@@ -192,14 +197,14 @@ func (t *Transport) relay(near net.Conn, request peering.Tunnel) error {
 	}
 	closeBoth := func() { hangUp(near); hangUp(far) }
 	defer context.AfterFunc(t.ctx, closeBoth)()
-	patience := max(t.config.ReadTimeout, t.config.SnapshotTimeout)
-	idle := time.AfterFunc(patience, closeBoth)
+	timeout := max(t.config.ReadTimeout, t.config.SnapshotTimeout)
+	idle := time.AfterFunc(timeout, closeBoth)
 	defer idle.Stop()
 	var copying sync.WaitGroup
 	for _, pair := range [][2]net.Conn{{near, far}, {far, near}} {
 		copying.Go(func() {
 			defer closeBoth()
-			copyBytes(pair[0], pair[1], func() { idle.Reset(patience) })
+			copyBytes(pair[0], pair[1], func() { idle.Reset(timeout) })
 		})
 	}
 	copying.Wait()

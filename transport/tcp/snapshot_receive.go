@@ -10,27 +10,28 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// lingerTime bounds how long a refused sender's chunks are thrown away.
+// lingerTime bounds how long the receiver reads and discards chunks after it has refused a snapshot.
 const lingerTime = 2 * time.Second
 
-// ErrBusy may be returned by Handler.OnSnapshot: the sender asks again.
+// ErrBusy may be returned by Handler.OnSnapshot to make the sender retry later.
 var ErrBusy = errors.New("tcp: another snapshot is being received")
 
-// serveSnapshot runs an accepted snapshot stream, if its sender counts.
+// serveSnapshot handles an accepted snapshot stream, provided that the sender is its member's confirmed
+// process.
 func (t *Transport) serveSnapshot(s *stream, peer transport.Hello) error {
-	s.patient.read, s.patient.write = t.config.SnapshotTimeout, t.config.SnapshotTimeout
-	if err := t.awaitCounted(&peer); err != nil {
+	s.timed.read, s.timed.write = t.config.SnapshotTimeout, t.config.SnapshotTimeout
+	if err := t.awaitConfirmed(&peer); err != nil {
 		return t.refuseSnapshot(s, err)
 	}
 	defer t.inbounds.admitSnapshot(peer.From, s.conn)()
 	if l := t.link(peer.From); l != nil {
-		s.countOn(&l.stats)
+		s.countInto(&l.stats)
 	}
 	return t.receiveSnapshot(s, peer)
 }
 
-// receiveSnapshot is the receiving half of a snapshot stream. Whatever ends it,
-// the sink gets exactly one Commit or Abort (both, if Commit fails).
+// receiveSnapshot is the receiving half of a snapshot stream. However the transfer ends, it calls either Commit
+// or Abort on the sink exactly once (both, if Commit fails).
 func (t *Transport) receiveSnapshot(s *stream, peer transport.Hello) error {
 	f, err := s.reader.NextOf(transport.KindSnapshot)
 	if err != nil {
@@ -58,23 +59,23 @@ func (t *Transport) receiveSnapshot(s *stream, peer transport.Hello) error {
 		return err
 	}
 	stopPings := keepAlive(s, t.config.PingInterval)
-	ours, err := t.fill(s, sink, offer, offset)
+	local, err := t.receiveChunks(s, sink, offer, offset)
 	stopPings()
 	switch {
 	case err == nil:
 		return s.send(transport.AppendFrame(nil, transport.KindSnapshot, []byte{snapshotDone}))
-	case ours:
+	case local:
 		return t.refuseSnapshot(s, err)
 	}
 	return err
 }
 
-// beginReceiving waits until an earlier transfer of the same sender has ended,
-// whose connection admitSnapshot has closed: the chunks in its buffers must not be
-// written while this one writes. A long Commit is not waited for.
+// beginReceiving waits until the same sender's previous transfer has finished. admitSnapshot has closed that
+// transfer's connection, but its buffered chunks must not be written concurrently with the new transfer's
+// chunks. If the wait times out, for example during a slow Commit, beginReceiving returns ErrBusy.
 func (t *Transport) beginReceiving(from raft.NodeID) (end func(), err error) {
-	patience := time.NewTimer(t.config.HandshakeTimeout)
-	defer patience.Stop()
+	timeout := time.NewTimer(t.config.HandshakeTimeout)
+	defer timeout.Stop()
 	in := t.inbounds
 	for {
 		in.mu.Lock()
@@ -88,7 +89,7 @@ func (t *Transport) beginReceiving(from raft.NodeID) (end func(), err error) {
 		in.mu.Unlock()
 		select {
 		case <-earlier:
-		case <-patience.C:
+		case <-timeout.C:
 			return nil, ErrBusy
 		case <-t.ctx.Done():
 			return nil, ErrClosed
@@ -103,9 +104,9 @@ func (in *inbounds) endReceiving(from raft.NodeID, done chan struct{}) {
 	close(done)
 }
 
-// fill writes all chunks to the sink and commits. ours: the error is of this
-// side and is sent to the sender; otherwise it is the connection's.
-func (t *Transport) fill(s *stream, sink SnapshotSink, offer SnapshotOffer, offset int64) (ours bool, err error) {
+// receiveChunks writes all chunks to the sink, and commits the sink. If local is true, any error comes from the
+// sink and must be sent to the sender. Otherwise the error comes from the connection.
+func (t *Transport) receiveChunks(s *stream, sink SnapshotSink, offer SnapshotOffer, offset int64) (local bool, err error) {
 	defer func() {
 		if err != nil {
 			sink.Abort(err)
@@ -134,9 +135,9 @@ func (t *Transport) refuseSnapshot(s *stream, why error) error {
 		code = transport.RefusedBusy
 	}
 	err := s.send(refusalFrame(&transport.Refusal{Code: code, Reason: why.Error()}))
-	// Closing a connection with unread bytes resets it, and a reset may
-	// overtake the refusal. The sender hangs up when it has read it.
-	s.patient.until = time.Now().Add(lingerTime)
-	_, _ = io.Copy(io.Discard, &s.patient) // its error adds nothing
+	// Closing a connection with unread bytes sends a TCP reset, which may make the sender lose the refusal.
+	// Discard incoming bytes until the sender has read the refusal and closed the connection.
+	s.timed.until = time.Now().Add(lingerTime)
+	_, _ = io.Copy(io.Discard, &s.timed) // the refusal is the error to report
 	return errors.Join(why, err)
 }

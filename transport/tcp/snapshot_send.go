@@ -11,15 +11,13 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// SendSnapshot streams a file to a member over a connection of its own, and
-// returns nil once the member has it, verified and durable. If the connection
-// breaks it dials again and goes on at the offset that the receiver names;
-// after SnapshotTriesMax tries in a row without progress it gives up. It blocks
-// until then or until ctx ends, and takes no bandwidth limit: heartbeats have
-// another connection.
+// SendSnapshot streams a file to a member over a separate connection, and returns nil once the member has
+// verified the file and made it durable. If the connection breaks, SendSnapshot redials and resumes at the
+// offset that the receiver reports. It gives up after SnapshotTriesMax consecutive attempts without progress,
+// or when ctx is canceled. The transfer is not rate-limited; heartbeats use a different connection.
 //
-// Errors: a *transport.Refusal if the receiver doesn't want it, ErrClosed,
-// ctx's, the file's, or why the last connection failed.
+// The error wraps a *transport.Refusal if the receiver refuses the snapshot. Otherwise it is ErrClosed, the
+// context's error, an error from reading the file, or the error of the last connection.
 func (t *Transport) SendSnapshot(ctx context.Context, to raft.NodeID, offer SnapshotOffer, file io.ReaderAt) error {
 	if err := t.begin(); err != nil {
 		return err
@@ -45,29 +43,29 @@ func (t *Transport) SendSnapshot(ctx context.Context, to raft.NodeID, offer Snap
 			return ErrClosed
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case final(err) || tries >= t.config.SnapshotTriesMax:
+		case permanent(err) || tries >= t.config.SnapshotTriesMax:
 			return fmt.Errorf("tcp: snapshot %v to member %v: %w", offer.Meta.Last, to, err)
 		}
 		pause.wait(ctx, nil)
 	}
 }
 
-// transfer is one SendSnapshot, over any number of connections.
+// transfer is the state of one call of SendSnapshot, which may use several connections in turn.
 type transfer struct {
 	t       *Transport
 	to      raft.NodeID
 	offer   SnapshotOffer
 	file    io.ReaderAt
-	reached int64 // the largest offset that the receiver has named, -1 before
+	reached int64 // the highest offset that the receiver has reported; initially -1
 }
 
-// errFile wraps an error of the file that is sent.
+// errFile wraps an error from reading the snapshot file.
 type errFile struct{ error }
 
 func (e errFile) Unwrap() error { return e.error }
 
-// final errors are not cured by another connection.
-func final(err error) bool {
+// permanent reports whether an error would persist on a new connection.
+func permanent(err error) bool {
 	var refusal *transport.Refusal
 	if errors.As(err, &refusal) {
 		return refusal.Code != transport.RefusedBusy
@@ -75,7 +73,8 @@ func final(err error) bool {
 	return errors.As(err, new(errFile))
 }
 
-// try makes one connection and sends what the receiver lacks.
+// try opens one connection, and sends the bytes that the receiver lacks. progress is true if the receiver
+// reports a higher offset than in any earlier attempt.
 func (x *transfer) try(ctx context.Context) (progress bool, err error) {
 	c, err := x.connect(ctx)
 	if err != nil {
@@ -86,11 +85,11 @@ func (x *transfer) try(ctx context.Context) (progress bool, err error) {
 	if err := c.stream.send(transport.AppendFrame(nil, transport.KindSnapshot, appendOffer(nil, x.offer))); err != nil {
 		return false, err
 	}
-	answer, err := nextAnswer(c.stream)
+	response, err := nextResponse(c.stream)
 	if err != nil {
 		return false, err
 	}
-	offset, err := decodeAccept(answer, x.offer.Size)
+	offset, err := decodeAccept(response, x.offer.Size)
 	if err != nil {
 		return false, err
 	}
@@ -101,11 +100,11 @@ func (x *transfer) try(ctx context.Context) (progress bool, err error) {
 
 func (x *transfer) connect(ctx context.Context) (*connection, error) {
 	if c := x.t.indirect(x.to); c != nil {
-		conn, err := x.t.streamBeside(ctx, c)
+		conn, err := x.t.openSideStream(ctx, c)
 		if err != nil {
 			return nil, err
 		}
-		return x.t.greet(ctx, conn, x.to, forSnapshot)
+		return x.t.dialerHandshake(ctx, conn, x.to, forSnapshot)
 	}
 	failure := fmt.Errorf("tcp: member %v has no address", x.to)
 	for _, u := range x.t.route(x.to).Addresses() {
@@ -118,24 +117,24 @@ func (x *transfer) connect(ctx context.Context) (*connection, error) {
 	return nil, failure
 }
 
-// stream sends the file from offset on and waits for the receiver's verdict,
-// which comes early if it is a refusal.
+// stream sends the file starting at offset, and waits for the receiver's result. It reads the result
+// concurrently, because a refusal can arrive before all chunks are sent.
 func (x *transfer) stream(s *stream, offset int64) error {
-	verdict := make(chan error, 1)
+	result := make(chan error, 1)
 	go func() {
-		err := readVerdict(s)
+		err := readResult(s)
 		if err != nil {
-			s.hangUp() // no use in sending the rest
+			s.hangUp() // stop sending chunks
 		}
-		verdict <- err
+		result <- err
 	}()
 	err := x.sendChunks(s, offset)
 	if err != nil && !errors.Is(err, net.ErrClosed) {
-		s.hangUp() // no verdict will come any more, if none has
+		s.hangUp() // unblock readResult
 	}
-	said := <-verdict
-	if err == nil || errors.Is(err, net.ErrClosed) || errors.As(said, new(*transport.Refusal)) {
-		return said
+	resultErr := <-result
+	if err == nil || errors.Is(err, net.ErrClosed) || errors.As(resultErr, new(*transport.Refusal)) {
+		return resultErr
 	}
 	return err
 }
@@ -158,8 +157,9 @@ func (x *transfer) sendChunks(s *stream, offset int64) error {
 	return nil
 }
 
-// nextAnswer returns the receiver's next frame that is no ping.
-func nextAnswer(s *stream) ([]byte, error) {
+// nextResponse returns the payload of the receiver's next frame, skipping pings. It returns a refusal as an
+// error.
+func nextResponse(s *stream) ([]byte, error) {
 	for {
 		f, err := s.reader.NextOf(transport.KindSnapshot, transport.KindPing, transport.KindRefusal)
 		switch {
@@ -173,10 +173,10 @@ func nextAnswer(s *stream) ([]byte, error) {
 	}
 }
 
-func readVerdict(s *stream) error {
-	answer, err := nextAnswer(s)
-	if err == nil && (len(answer) != 1 || answer[0] != snapshotDone) {
-		err = fmt.Errorf("snapshot result: %w: %d bytes", transport.ErrMalformed, len(answer))
+func readResult(s *stream) error {
+	response, err := nextResponse(s)
+	if err == nil && (len(response) != 1 || response[0] != snapshotDone) {
+		err = fmt.Errorf("snapshot result: %w: %d bytes", transport.ErrMalformed, len(response))
 	}
 	return err
 }

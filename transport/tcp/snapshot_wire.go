@@ -9,16 +9,16 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// A snapshot stream is a connection of its own. After the Hellos its payloads
-// (KindSnapshot) are, in this order, little-endian:
+// A snapshot stream uses a separate connection. After the Hellos, it carries the following payloads in frames
+// of KindSnapshot, in this order. Integers are little-endian.
 //
-//	dialler  → offer   1 u8 │ term u64 │ size u64 │ file u64 │ meta, raft's encoding …
-//	receiver → accept  2 u8 │ offset u64: the bytes that it has already
-//	dialler  → chunk   3 u8 │ offset u64 │ 1 to 256 KiB of the file, until all of it is sent
+//	sender   → offer   1 u8 │ term u64 │ size u64 │ file u64 │ meta, raft's encoding …
+//	receiver → accept  2 u8 │ offset u64: the number of bytes already stored
+//	sender   → chunk   3 u8 │ offset u64 │ 1 to 256 KiB of the file, until all of it is sent
 //	receiver → done    4 u8: the file is complete, verified and durable
 //
-// The receiver sends pings in between, so that a slow disk is not taken for a
-// dead member, and may end all of it with a KindRefusal.
+// The receiver sends pings during the transfer, so that the sender doesn't mistake a slow disk for a dead
+// member. The receiver may abort the transfer at any point with a KindRefusal frame.
 const (
 	snapshotOffer byte = 1 + iota
 	snapshotAccept
@@ -61,7 +61,7 @@ func appendAccept(dst []byte, offset int64) []byte {
 	return binary.LittleEndian.AppendUint64(append(dst, snapshotAccept), uint64(offset))
 }
 
-// decodeAccept reads the offset, which lies within [0, size].
+// decodeAccept returns the offset in an accept payload, and checks that it is within [0, size].
 func decodeAccept(b []byte, size int64) (offset int64, err error) {
 	if len(b) != chunkHeaderBytes || b[0] != snapshotAccept {
 		return 0, fmt.Errorf("snapshot accept: %w: %d bytes", transport.ErrMalformed, len(b))
@@ -77,7 +77,8 @@ func appendChunkHeader(dst []byte, offset int64) []byte {
 	return binary.LittleEndian.AppendUint64(append(dst, snapshotChunk), uint64(offset))
 }
 
-// decodeChunk reads the bytes that must stand at offset in a file of size.
+// decodeChunk returns the data in a chunk payload. It checks that the chunk starts at offset, and doesn't
+// extend beyond the file's size.
 func decodeChunk(b []byte, offset, size int64) ([]byte, error) {
 	if len(b) <= chunkHeaderBytes || len(b) > chunkHeaderBytes+chunkBytesMax || b[0] != snapshotChunk {
 		return nil, fmt.Errorf("snapshot chunk: %w: %d bytes", transport.ErrMalformed, len(b))

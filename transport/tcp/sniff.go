@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/portmux"
 )
 
-// protocol is what the first bytes of a connection announce.
+// protocol is the protocol of a connection, as detected from its first bytes.
 type protocol uint8
 
 const (
@@ -17,8 +17,9 @@ const (
 	speaksTunnel
 )
 
-// sniff reads the first four bytes of a connection, and returns a connection that replays them. Read
-// as the length of a frame, an HTTP method exceeds every limit, and a tunnel is shorter than any Hello.
+// sniff detects the protocol from the first four bytes of a connection, and returns a connection that replays
+// those bytes. The bytes are unambiguous when read as a frame length: an HTTP method exceeds every frame limit,
+// and a tunnel frame is shorter than any Hello.
 func sniff(conn net.Conn) (same net.Conn, _ protocol, _ error) {
 	head := make([]byte, 4)
 	if _, err := io.ReadFull(conn, head); err != nil {

@@ -12,40 +12,41 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// PeerStats is what is known of one member's links.
+// PeerStats describes this member's connections with one peer.
 type PeerStats struct {
 	ID raft.NodeID
-	// Path is how frames reach the member. Via is the relay of transport.PathRelayed.
+	// Path is how frames reach the peer. Via is the relaying member, if Path is transport.PathRelayed.
 	Path transport.Path
 	Via  raft.NodeID
-	// Connected: frames reach the member over some path, since ActiveSince.
-	// (etcd's strict reconfiguration check wants it to be 5 s old.)
+	// Connected is true if frames reach the peer over some path, and ActiveSince is when that began. etcd's
+	// strict reconfiguration check requires a connection to be at least 5 s old.
 	Connected   bool
 	ActiveSince time.Time
-	// Inbound: the member has dialed a direct connection to this one.
+	// Inbound is true if the peer has dialed a direct connection to this member.
 	Inbound bool
-	// Unconfirmed: a process of the member is connected, but doesn't count.
+	// Unconfirmed is true if a process with the peer's ID is connected, but is not accepted as the peer,
+	// because it may be running on a copy of the peer's disk.
 	Unconfirmed bool
-	// Incarnation, Boot and URL are of the last connection that carried frames to it. URL is
+	// Incarnation, Boot and URL describe the most recent connection that carried frames to the peer. URL is
 	// empty unless this member dialed that connection directly.
 	Incarnation raft.Incarnation
 	Boot        uint64
 	URL         string
-	// Config is the newest configuration that the member knew then.
+	// Config is the index of the peer's newest configuration when that connection was opened.
 	Config raft.Index
-	// These count what went to the member and what came from it, on the links of both.
-	// Pings are no frames. Of snapshots only those that came are counted.
+	// These counters cover the connections in both directions. The frame counts exclude pings. The byte counts
+	// include received snapshots, but not sent snapshots.
 	BytesSent, BytesReceived   uint64
 	FramesSent, FramesReceived uint64
-	// FramesDropped were given to Send without a link or with a full queue.
+	// FramesDropped counts the frames that Send dropped because there was no connection or the queue was full.
 	FramesDropped uint64
-	// QueuedFrames and QueuedBytes wait for the link's writer now.
+	// QueuedFrames and QueuedBytes are the current size of the send queue.
 	QueuedFrames, QueuedBytes int
-	// RoundTrip is the last ping's, 0 before the first answer.
+	// RoundTrip is the round-trip time of the last ping, or 0 before the first echo.
 	RoundTrip time.Duration
-	// LastError is why the member can't be dialed; "" while a dialed connection stands.
+	// LastError is the reason why the peer can't be dialed. It is "" while a dialed connection is open.
 	LastError string
-	// Refusal is the member's answer to the last dial, if it was one.
+	// Refusal is the peer's refusal of the last dial, or nil if the peer didn't refuse.
 	Refusal *transport.Refusal
 }
 
@@ -76,10 +77,10 @@ type linkStats struct {
 
 	mu     sync.Mutex
 	state  PeerStats
-	pingAt time.Time // of the ping not yet answered
-	// nearest is the shortest round trip since the link stands: the network's own, without
-	// the time that frames wait at either end.
-	nearest time.Duration
+	pingAt time.Time // when the outstanding ping was sent; zero if there is none
+	// minRoundTrip is the shortest round-trip time since the last successful dial. It estimates the network's
+	// latency without queuing delays at either end.
+	minRoundTrip time.Duration
 }
 
 // rerouted records the connection that carries frames from now on, which may be nil.
@@ -102,18 +103,17 @@ func (s *linkStats) dialed() (wasRefused bool) {
 	defer s.mu.Unlock()
 	wasRefused = s.state.Refusal != nil
 	s.state.LastError, s.state.Refusal, s.state.RoundTrip = "", nil, 0
-	s.pingAt, s.nearest = time.Time{}, 0
+	s.pingAt, s.minRoundTrip = time.Time{}, 0
 	return wasRefused
 }
 
-// failed records why there is no link, and reports whether that is a new
-// reason.
-func (s *linkStats) failed(err error) (news bool) {
+// failed records the reason why the peer is unreachable, and reports whether the reason has changed.
+func (s *linkStats) failed(err error) (changed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	news = s.state.LastError != err.Error()
+	changed = s.state.LastError != err.Error()
 	s.state.LastError, s.state.Refusal = err.Error(), refusalOf(err)
-	return news
+	return changed
 }
 
 func (s *linkStats) pinged() {
@@ -130,16 +130,16 @@ func (s *linkStats) ponged() {
 	if !s.pingAt.IsZero() {
 		s.state.RoundTrip = time.Since(s.pingAt)
 		s.pingAt = time.Time{}
-		if s.nearest == 0 || s.state.RoundTrip < s.nearest {
-			s.nearest = s.state.RoundTrip
+		if s.minRoundTrip == 0 || s.state.RoundTrip < s.minRoundTrip {
+			s.minRoundTrip = s.state.RoundTrip
 		}
 	}
 }
 
-func (s *linkStats) distance() time.Duration {
+func (s *linkStats) shortestRoundTrip() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.nearest
+	return s.minRoundTrip
 }
 
 func (s *linkStats) row(id raft.NodeID) PeerStats {

@@ -13,55 +13,55 @@ import (
 )
 
 const (
-	// coalesceBytes is how many bytes of small frames share one write call.
+	// coalesceBytes is the size of the write buffer, which combines small frames into one system call.
 	coalesceBytes = 64 << 10
-	// pieceBytes is what a write deadline is given for: a large frame on a slow
-	// link is progress, and must not be cut off for being large.
+	// pieceBytes is the largest write that one deadline covers. A large frame is written in pieces, so that it
+	// doesn't time out on a slow network while it is making progress.
 	pieceBytes = 256 << 10
 )
 
-// stream is a connection whose reads and writes end when nothing moves for too
-// long. One goroutine may read and one may write.
+// stream is a buffered connection whose reads and writes time out if they make no progress. One goroutine may
+// read while another writes.
 type stream struct {
-	conn    net.Conn
-	reader  *transport.Reader
-	writer  *bufio.Writer
-	patient patientConn
+	conn   net.Conn
+	reader *transport.Reader
+	writer *bufio.Writer
+	timed  deadlineConn
 }
 
-// patientConn renews the deadline with each piece that is read or written.
-type patientConn struct {
+// deadlineConn renews the connection's deadline for each read and for each piece that it writes.
+type deadlineConn struct {
 	conn        net.Conn
 	read, write time.Duration
 	counters    atomic.Pointer[linkStats]
-	// until, if set, is a deadline that no piece renews: a handshake must not
-	// last for ever by sending a byte at a time.
+	// until, if set, is a fixed deadline that overrides the timeouts. It keeps a peer from prolonging a
+	// handshake indefinitely by sending one byte at a time.
 	until time.Time
 }
 
-func (p *patientConn) deadline(patience time.Duration) time.Time {
+func (p *deadlineConn) deadline(timeout time.Duration) time.Time {
 	if !p.until.IsZero() {
 		return p.until
 	}
-	return time.Now().Add(patience)
+	return time.Now().Add(timeout)
 }
 
 func (t *Transport) newStream(conn net.Conn, use purpose) *stream {
-	s := &stream{conn: conn, patient: patientConn{conn: conn, read: t.config.ReadTimeout, write: t.config.WriteTimeout}}
+	s := &stream{conn: conn, timed: deadlineConn{conn: conn, read: t.config.ReadTimeout, write: t.config.WriteTimeout}}
 	if use == forSnapshot {
-		s.patient.read, s.patient.write = t.config.SnapshotTimeout, t.config.SnapshotTimeout
+		s.timed.read, s.timed.write = t.config.SnapshotTimeout, t.config.SnapshotTimeout
 	}
-	s.patient.counters.Store(new(linkStats))
-	s.reader = transport.NewReader(&s.patient)
-	s.writer = bufio.NewWriterSize(&s.patient, coalesceBytes)
+	s.timed.counters.Store(new(linkStats))
+	s.reader = transport.NewReader(&s.timed)
+	s.writer = bufio.NewWriterSize(&s.timed, coalesceBytes)
 	return s
 }
 
-// countOn adds the stream's later bytes to a link's statistics.
-func (s *stream) countOn(stats *linkStats) { s.patient.counters.Store(stats) }
+// countInto makes the stream add the bytes that it transfers from now on to a link's statistics.
+func (s *stream) countInto(stats *linkStats) { s.timed.counters.Store(stats) }
 
 // Read implements io.Reader.
-func (p *patientConn) Read(b []byte) (int, error) {
+func (p *deadlineConn) Read(b []byte) (int, error) {
 	if err := p.conn.SetReadDeadline(p.deadline(p.read)); err != nil {
 		return 0, err
 	}
@@ -71,7 +71,7 @@ func (p *patientConn) Read(b []byte) (int, error) {
 }
 
 // Write implements io.Writer.
-func (p *patientConn) Write(b []byte) (int, error) {
+func (p *deadlineConn) Write(b []byte) (int, error) {
 	written := 0
 	for written < len(b) {
 		if err := p.conn.SetWriteDeadline(p.deadline(p.write)); err != nil {
@@ -87,7 +87,7 @@ func (p *patientConn) Write(b []byte) (int, error) {
 	return written, nil
 }
 
-// send writes frames and flushes them: small ones together, large ones as they are.
+// send writes frames, and flushes the buffer. Small frames are combined into one write.
 func (s *stream) send(frames ...[]byte) error {
 	for _, f := range frames {
 		if _, err := s.writer.Write(f); err != nil {
@@ -97,29 +97,29 @@ func (s *stream) send(frames ...[]byte) error {
 	return s.writer.Flush()
 }
 
-// atOnce returns a function that writes as much of a frame as the socket takes without blocking. The
-// result is nil if the connection has no such write, as with TLS.
-func (s *stream) atOnce() func([]byte) int {
-	conn, ok := begun(s.conn).(*socket.Conn)
+// nonblockingWrite returns a function that writes as much of a frame as the socket accepts without blocking.
+// The result is nil if the connection doesn't support such writes, as with TLS.
+func (s *stream) nonblockingWrite() func([]byte) int {
+	conn, ok := unwrapSniffed(s.conn).(*socket.Conn)
 	if !ok {
 		return nil
 	}
 	return func(frame []byte) int {
 		n := conn.WriteNow(frame)
-		s.patient.counters.Load().sent.Add(uint64(n))
+		s.timed.counters.Load().sent.Add(uint64(n))
 		return n
 	}
 }
 
-// hangUp ends the connection at once, whatever its reader and writer wait for.
+// hangUp closes the connection immediately, which unblocks its reader and writer.
 func (s *stream) hangUp() { hangUp(s.conn) }
 
 // hangUp closes the socket below TLS: tls.Conn.Close may wait seconds to send
 // an alert to a peer that doesn't read.
 func hangUp(conn net.Conn) { belowTLS(conn).Close() }
 
-// begun returns the connection whose first bytes were read to tell HTTP from frames.
-func begun(conn net.Conn) net.Conn {
+// unwrapSniffed returns the connection beneath the wrapper that sniff added, or conn if it has no such wrapper.
+func unwrapSniffed(conn net.Conn) net.Conn {
 	if c, ok := conn.(*portmux.Conn); ok {
 		return c.Conn
 	}
@@ -128,7 +128,7 @@ func begun(conn net.Conn) net.Conn {
 
 // belowTLS returns the socket of a connection. A relayed connection may have two layers of TLS.
 func belowTLS(conn net.Conn) net.Conn {
-	switch c := begun(conn).(type) {
+	switch c := unwrapSniffed(conn).(type) {
 	case *tls.Conn:
 		return belowTLS(c.NetConn())
 	case relayedConn:
@@ -140,7 +140,7 @@ func belowTLS(conn net.Conn) net.Conn {
 
 // hasTLS reports whether a connection is encrypted from end to end.
 func hasTLS(conn net.Conn) bool {
-	_, secured := begun(conn).(*tls.Conn)
+	_, secured := unwrapSniffed(conn).(*tls.Conn)
 	return secured
 }
 

@@ -12,16 +12,16 @@ import (
 
 // This file connects the sockets to peering.Table, which makes all decisions about connections.
 
-// aliveWithin is how long the process at a member's address may take to echo a ping, when another
-// process of that member has connected.
-const aliveWithin = time.Second
+// probeTimeout is how long the process at a member's address has to echo a ping, after a second process has
+// connected with the same member ID.
+const probeTimeout = time.Second
 
 // errRerouted is OnUnreachable's error when the table replaces a connection that has not failed.
 var errRerouted = errors.New("tcp: switching to another connection; queued frames are lost")
 
-// decide reports an event to the table, and performs the effects. cause is the error, if any, that
-// the event is about.
-func (t *Transport) decide(cause error, event func(*peering.Table)) {
+// updateTable reports an event to the table, and performs the resulting effects. cause is the error that led to
+// the event, or nil.
+func (t *Transport) updateTable(cause error, event func(*peering.Table)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.closed {
@@ -30,19 +30,19 @@ func (t *Transport) decide(cause error, event func(*peering.Table)) {
 	}
 }
 
-// consult returns the result of a function that only reads the table.
-func consult[T any](t *Transport, read func(*peering.Table) T) T {
+// readTable calls read with the table locked for reading, and returns its result.
+func readTable[T any](t *Transport, read func(*peering.Table) T) T {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return read(t.table)
 }
 
 func (t *Transport) route(id raft.NodeID) *transport.Route {
-	route := consult(t, func(table *peering.Table) transport.Route { return table.Route(id) })
+	route := readTable(t, func(table *peering.Table) transport.Route { return table.Route(id) })
 	return &route
 }
 
-// register gives a new connection to the table, and reports whether the connection may be used.
+// register adds a new connection to the table, and reports whether the connection may be used.
 func (t *Transport) register(c *connection) bool {
 	newest := t.config.Self().Config
 	t.mu.Lock()
@@ -55,11 +55,11 @@ func (t *Transport) register(c *connection) bool {
 	if c.link = t.links[c.Peer.From]; c.link == nil {
 		return false
 	}
-	c.stream.countOn(&c.link.stats)
+	c.stream.countInto(&c.link.stats)
 	return true
 }
 
-// perform needs mu. No effect blocks or calls the handler.
+// perform carries out the table's effects. t.mu must be held, so no effect blocks or calls the handler.
 func (t *Transport) perform(effects []peering.Effect, cause error) {
 	for _, e := range effects {
 		switch l, c := t.links[e.Peer], connectionOf(e.Conn); e.Kind {
@@ -83,7 +83,7 @@ func (t *Transport) perform(effects []peering.Effect, cause error) {
 			c.gate.Store(uint32(e.Gate))
 			signal(c.decided)
 		case peering.Tell:
-			c.queue.putAnyway(e.Standing.Frame())
+			c.queue.putControl(e.Standing.Frame())
 		case peering.Reroute:
 			l.reroute(e, cmp.Or(cause, errRerouted))
 		}
@@ -97,17 +97,19 @@ func (t *Transport) perform(effects []peering.Effect, cause error) {
 	t.decided = make(chan struct{})
 }
 
-// probe closes a connection whose process doesn't respond, so that the link dials again.
+// probe pings the peer on c. It reports a response to the table, and otherwise closes c, so that the link
+// redials.
 func (t *Transport) probe(c *connection) {
-	if c.responds(aliveWithin) {
-		t.decide(nil, func(table *peering.Table) { table.Alive(&c.Conn) })
+	if c.responds(probeTimeout) {
+		t.updateTable(nil, func(table *peering.Table) { table.Alive(&c.Conn) })
 	} else {
 		c.stream.hangUp()
 	}
 }
 
-// awaitCounted waits until the sender of a snapshot counts for its member.
-func (t *Transport) awaitCounted(peer *transport.Hello) error {
+// awaitConfirmed waits until the table accepts the sender of a snapshot as its member. After HandshakeTimeout,
+// it returns an error that wraps ErrBusy.
+func (t *Transport) awaitConfirmed(peer *transport.Hello) error {
 	deadline := time.NewTimer(t.config.HandshakeTimeout)
 	defer deadline.Stop()
 	for {
@@ -127,5 +129,6 @@ func (t *Transport) awaitCounted(peer *transport.Hello) error {
 	}
 }
 
-// Unconfirmed returns why the connected peers don't count this process as its member, or "" if they do.
-func (t *Transport) Unconfirmed() string { return consult(t, (*peering.Table).Unconfirmed) }
+// Unconfirmed returns the reason why the connected peers don't accept this process as its member, or "" if they
+// do.
+func (t *Transport) Unconfirmed() string { return readTable(t, (*peering.Table).Unconfirmed) }

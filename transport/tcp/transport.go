@@ -15,8 +15,7 @@ import (
 // ErrClosed is returned after Close.
 var ErrClosed = errors.New("tcp: transport is closed")
 
-// Transport is a member's network. All methods may be called from any
-// goroutine.
+// Transport manages a member's connections with its peers. It is safe for concurrent use.
 type Transport struct {
 	config   Config
 	ctx      context.Context
@@ -25,16 +24,16 @@ type Transport struct {
 	inbounds *inbounds
 
 	relaying, calling slots
-	calls             sync.Map // from the token of a requested call back to its chan net.Conn
+	calls             sync.Map // pending callback requests: token (uint64) to chan net.Conn
 
-	// mu is held shortly, and by Send for reading only.
+	// mu guards the fields below. It is held only briefly, and Send takes only the read lock.
 	mu        sync.RWMutex
 	closed    bool
 	table     *peering.Table
 	decided   chan struct{} // closed and replaced after each update of the table
 	links     map[raft.NodeID]*link
 	listeners []net.Listener
-	holder    *earlyclose.Holder // from the first Serve on; nil where there is none
+	holder    *earlyclose.Holder // set by Serve; nil if the platform doesn't support early close
 }
 
 var _ transport.Network = (*Transport)(nil)
@@ -56,9 +55,9 @@ func New(config Config) (*Transport, error) {
 // member. Without a connection, or with a full queue, the frame is lost and counted.
 func (t *Transport) Send(to raft.NodeID, frame []byte) { t.send(to, frame, false) }
 
-// SendNow is Send for a member that has little to do: if nothing is queued, a small
-// frame goes to the socket at once, which costs less than to wake the link's writer,
-// and more than to send several together. It doesn't wait either.
+// SendNow is like Send, but if the queue is empty it writes a small frame directly to the socket, without
+// blocking. Use it under low load: a direct write is cheaper than waking the writer goroutine, but more
+// expensive than sending frames in batches.
 func (t *Transport) SendNow(to raft.NodeID, frame []byte) { t.send(to, frame, true) }
 
 func (t *Transport) send(to raft.NodeID, frame []byte, now bool) {
@@ -67,10 +66,11 @@ func (t *Transport) send(to raft.NodeID, frame []byte, now bool) {
 	}
 }
 
-// Answer is Send for a response to one of the member's frames. It may overtake earlier frames.
+// Answer is like Send, but for a response to a frame from that member. It prefers the connection that the
+// member dialed, so the response may overtake frames passed to Send earlier.
 func (t *Transport) Answer(to raft.NodeID, frame []byte) { t.answer(to, frame, false) }
 
-// AnswerNow is to Answer what SendNow is to Send.
+// AnswerNow is like Answer, but may write directly to the socket, as SendNow does.
 func (t *Transport) AnswerNow(to raft.NodeID, frame []byte) { t.answer(to, frame, true) }
 
 func (t *Transport) answer(to raft.NodeID, frame []byte, now bool) {
@@ -79,7 +79,7 @@ func (t *Transport) answer(to raft.NodeID, frame []byte, now bool) {
 	}
 }
 
-// link returns the link to a member, nil if there is none.
+// link returns the link to a member, or nil if there is none.
 func (t *Transport) link(to raft.NodeID) *link {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -100,7 +100,7 @@ func (t *Transport) SetPeers(peers []Peer) error {
 		members[i] = peering.Member{ID: p.ID, URLs: p.URLs, Voter: !p.Learner, Last: p.Last}
 	}
 	self, err := t.config.Self().From, ErrClosed
-	t.decide(nil, func(table *peering.Table) {
+	t.updateTable(nil, func(table *peering.Table) {
 		table.SetMembers(self, members)
 		err = nil
 	})
@@ -110,21 +110,22 @@ func (t *Transport) SetPeers(peers []Peer) error {
 // Review closes the connections of peers that are not in the address book and that Config.Vet no
 // longer accepts. Such a peer dials again, and learns the reason.
 func (t *Transport) Review() {
-	for _, c := range consult(t, (*peering.Table).Conns) {
-		if t.foreign(c.Peer) {
+	for _, c := range readTable(t, (*peering.Table).Conns) {
+		if t.noLongerAccepted(c.Peer) {
 			connectionOf(c).stream.hangUp()
 			t.inbounds.closeFrom(c.Peer.From)
 		}
 	}
 }
 
-// foreign reports whether an unlisted peer that was accepted would be refused now.
-func (t *Transport) foreign(peer transport.Hello) bool {
-	listed := consult(t, func(table *peering.Table) bool { return table.Listed(peer.From) })
+// noLongerAccepted reports whether a connected peer is absent from the address book, and Config.Vet now refuses
+// it.
+func (t *Transport) noLongerAccepted(peer transport.Hello) bool {
+	listed := readTable(t, func(table *peering.Table) bool { return table.Listed(peer.From) })
 	return !listed && t.config.Vet != nil && t.config.Vet(peer) != nil
 }
 
-// Serve accepts peers on the listener until Close, which closes it too.
+// Serve starts accepting peer connections on the listener, and returns immediately. Close closes the listener.
 func (t *Transport) Serve(listener net.Listener) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -139,8 +140,8 @@ func (t *Transport) Serve(listener net.Listener) error {
 	return nil
 }
 
-// Close ends all connections and waits until no goroutine and no callback of
-// this Transport runs any more. Frames still queued are lost.
+// Close closes all connections, and waits for the Transport's goroutines and callbacks to return. Frames that
+// are still queued are lost.
 func (t *Transport) Close() {
 	t.mu.Lock()
 	t.closed = true
@@ -157,7 +158,7 @@ func (t *Transport) Close() {
 	}
 }
 
-// begin counts one more piece of work that Close must wait for.
+// begin adds one to t.work, which Close waits for. It returns ErrClosed if the Transport is already closed.
 func (t *Transport) begin() error {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

@@ -6,11 +6,11 @@ import (
 )
 
 // Beside is declared here because the released API of package server names this type.
-type Beside recovery.Beside
+type Beside recovery.ExtraFile
 
-// ListBeside is recovery.ListBeside with that type.
+// ListBeside is recovery.ListExtraFiles with that type.
 func ListBeside(fs disk.FS, dirs ...string) (list []Beside, err error) {
-	found, err := recovery.ListBeside(fs, dirs...)
+	found, err := recovery.ListExtraFiles(fs, dirs...)
 	for _, b := range found {
 		list = append(list, Beside(b))
 	}

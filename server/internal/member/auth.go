@@ -10,14 +10,14 @@ import (
 	"github.com/holdfast-db/holdfast/server/token"
 )
 
-// authState is what permissions are checked against: users and roles as the
-// apply actor publishes them, and the tokens.
+// authState holds the data for permission checks: the users and roles that the apply actor has published, and
+// the tokens.
 type authState struct {
 	view   atomic.Pointer[auth.View]
 	tokens token.Keeper
 }
 
-// defaultTokenTTL is etcd's, also for 0.
+// defaultTokenTTL is etcd's default. It also applies if --auth-token-ttl is 0.
 const defaultTokenTTL = 300 * time.Second
 
 // openAuth reads --auth-token and the key files that it names.

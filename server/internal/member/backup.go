@@ -10,8 +10,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )
 
-// Backup implements api.Backend. The database is made while the client takes it, so that it needs
-// neither room on a disk nor the disk's time, unless it falls behind compaction (spillingBackup). One is prepared at a time.
+// Backup implements api.Backend. The database file is generated as the client reads it, so a backup needs no
+// disk space or disk I/O unless it falls behind compaction (see [spillingBackup]). Concurrent calls prepare
+// their backups one at a time.
 func (m *Member) Backup(ctx context.Context) (api.Backup, error) {
 	select {
 	case m.backups <- struct{}{}:

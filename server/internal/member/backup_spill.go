@@ -12,16 +12,17 @@ import (
 	"github.com/holdfast-db/holdfast/server/api"
 )
 
-// database is what spillingBackup needs of an interchange.Database.
+// database is the part of interchange.Database that spillingBackup uses.
 type database interface {
 	io.ReadCloser
 	Size() int64
 	Retained() int64
 }
 
-// spillingBackup is a backup that is made from memory while the client reads it. If compactions free data that the
-// client has yet to read, the backup alone keeps that data in memory. Above a limit, the rest of the backup is
-// written to a temporary file, so that a slow client gets its backup and the member's memory stays bounded.
+// spillingBackup is a backup that is generated from memory while the client reads it. If a compaction discards
+// data that the client has not read yet, that data stays in memory only for the backup. When the retained data
+// exceeds a limit, the rest of the backup is spilled to a temporary file, so that a slow client still gets its
+// backup and the member's memory stays bounded.
 type spillingBackup struct {
 	spillOptions
 	size    int64
@@ -29,22 +30,22 @@ type spillingBackup struct {
 	watcher sync.WaitGroup
 
 	mu   sync.Mutex
-	sent int64    // read from db before a spill
-	db   database // nil after a spill, also after one that failed
+	sent int64    // bytes read from db so far
+	db   database // nil after a spill, even a failed one
 	file *os.File // the rest of the backup, after a spill
-	err  error    // of a spill
+	err  error    // why the spill failed
 }
 
 type spillOptions struct {
 	dir         string
 	retainedMax int64
-	inUse       *atomic.Bool // a member has one such file at most, which bounds the disk space
+	inUse       *atomic.Bool // allows one temporary file per member, to bound disk usage
 	spilled     func(err error)
 	freeBytes   func(dir string) (free int64, known bool)
 	reserve     int64 // the disk space that the file leaves for the WAL and snapshots
 }
 
-// spillCheckPeriod is how often a backup looks at the memory it retains.
+// spillCheckPeriod is the interval at which a backup checks how much memory it retains.
 const spillCheckPeriod = 100 * time.Millisecond
 
 var errSpillInUse = errors.New("another slow backup already uses a temporary file")
@@ -95,7 +96,7 @@ func (b *spillingBackup) Close() error {
 	return nil
 }
 
-// spillIfDue reports whether the backup has left memory.
+// spillIfDue spills the backup if it retains too much memory, and reports whether a spill was attempted.
 func (b *spillingBackup) spillIfDue() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -123,7 +124,7 @@ func (b *spillingBackup) spill() error {
 		return err
 	}
 	b.file = file
-	_ = os.Remove(file.Name()) // where an open file can be removed, a crash leaves nothing behind
+	_ = os.Remove(file.Name()) // unlink now if the OS allows it, so that a crash leaves no file
 	buffer := make([]byte, 1<<20)
 	for left := b.size - b.sent; ; left -= int64(len(buffer)) {
 		select {
@@ -131,7 +132,7 @@ func (b *spillingBackup) spill() error {
 			return nil
 		default:
 		}
-		if err := b.checkRoom(left); err != nil { // before each write, since the WAL and snapshots grow meanwhile
+		if err := b.checkFreeSpace(left); err != nil { // recheck: the WAL and snapshots keep growing
 			return err
 		}
 		n, err := io.ReadFull(b.db, buffer)
@@ -148,8 +149,8 @@ func (b *spillingBackup) spill() error {
 	}
 }
 
-// checkRoom returns an error if so many more bytes would take from the reserve.
-func (b *spillingBackup) checkRoom(bytes int64) error {
+// checkFreeSpace returns an error if writing the given number of bytes would use up reserved disk space.
+func (b *spillingBackup) checkFreeSpace(bytes int64) error {
 	if free, known := b.freeBytes(b.dir); known && free < bytes+b.reserve {
 		return fmt.Errorf("the disk has %d MiB free, the backup needs %d MiB, and %d MiB are reserved for the WAL and a snapshot",
 			free>>20, bytes>>20, b.reserve>>20)
@@ -161,7 +162,7 @@ func (b *spillingBackup) dropFile() {
 	if b.file == nil {
 		return
 	}
-	_ = b.file.Close() // its content is of no further use
+	_ = b.file.Close() // the file is being discarded
 	_ = os.Remove(b.file.Name())
 	b.file = nil
 	b.inUse.Store(false)

@@ -60,8 +60,8 @@ func TestBackupSpills(t *testing.T) {
 	if _, err := io.ReadAll(second); !errors.Is(err, errSpillInUse) || second.Close() != nil || !inUse.Load() {
 		t.Errorf("a second slow backup: %v", err)
 	}
-	if rest, err := io.ReadAll(first); err != nil || !bytes.Equal(rest, content[1000:]) || first.Size() != int64(len(content)) {
-		t.Errorf("%d bytes from the file: %v", len(rest), err)
+	if jobPause, err := io.ReadAll(first); err != nil || !bytes.Equal(jobPause, content[1000:]) || first.Size() != int64(len(content)) {
+		t.Errorf("%d bytes from the file: %v", len(jobPause), err)
 	}
 	err = first.Close()
 	if files, _ := os.ReadDir(dir); err != nil || len(files) > 0 || inUse.Load() {
@@ -93,10 +93,10 @@ func TestBackupLeavesTheReserve(t *testing.T) {
 			return reserve + free, true
 		}
 		b, _ := fallBehindWith(t, make([]byte, 1000+3*mib), o)
-		rest, err := io.ReadAll(b)
+		jobPause, err := io.ReadAll(b)
 		switch {
-		case c.fits && (err != nil || len(rest) != 3*mib):
-			t.Errorf("%s: %d bytes, %v", name, len(rest), err)
+		case c.fits && (err != nil || len(jobPause) != 3*mib):
+			t.Errorf("%s: %d bytes, %v", name, len(jobPause), err)
 		case !c.fits && (err == nil || !strings.Contains(api.ToGRPC(err).Error(), "100 MiB are reserved") || o.inUse.Load()):
 			t.Errorf("%s: the client gets %v; the file is in use: %v", name, api.ToGRPC(err), o.inUse.Load())
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
-// Connect prepares the links to the other members; nothing is dialled before
-// Start. The caller sets HTTP, DialTLS, ListenTLS and Rejected in c; Connect sets the rest.
+// Connect creates the peer transport, which dials no peer before Start. The caller sets HTTP, DialTLS,
+// ListenTLS and Rejected in c; Connect sets the other fields.
 func (m *Member) Connect(c tcp.Config) (err error) {
 	m.driver.network, err = tcp.New(m.linkConfig(c))
 	return err
@@ -20,7 +20,7 @@ func (m *Member) linkConfig(c tcp.Config) tcp.Config {
 	set := m.set
 	c.Self, c.Advertise = m.hello, settings.URLStrings(set.AdvertisePeer)
 	c.Handler = &peerHandler{driver: m.driver, dialled: m.dialled}
-	c.Vet, c.Refused = m.vet, m.noteRefused
+	c.Vet, c.Refused = m.checkPeer, m.noteRefused
 	c.Logger, c.NoRelay, c.Mark = m.log, !set.PeerRelay, m.peerMark
 	if c.Vouched = set.VouchPeerURL != ""; c.Vouched {
 		m.log.Warn("--vouch-peer-url is set, so peers count this process without checking for a copy of its data directory; remove the flag once they can dial this member at its listed URL")
@@ -35,8 +35,9 @@ func (m *Member) linkConfig(c tcp.Config) tcp.Config {
 	return c
 }
 
-// ServePeers takes over the listeners for other members. They accept connections from Start on, when the
-// address book is set: a peer outside the address book would be spared the check for copies.
+// ServePeers takes ownership of the peer listeners. They accept connections only after Start has set the
+// address book, because the transport doesn't check whether a peer outside the address book runs on a copy of a
+// member's disk.
 func (m *Member) ServePeers(listeners []net.Listener) { m.driver.listeners = listeners }
 
 // DialIndirect is tcp.Transport.DialIndirect.
@@ -44,5 +45,5 @@ func (m *Member) DialIndirect(ctx context.Context, peerURL *url.URL) (net.Conn, 
 	return m.driver.network.DialIndirect(ctx, peerURL)
 }
 
-// Disconnect ends all links.
+// Disconnect closes all peer connections.
 func (m *Member) Disconnect() { m.driver.closeOnce.Do(m.driver.network.Close) }

@@ -12,22 +12,22 @@ import (
 
 var _ api.Direct = (*Member)(nil)
 
-// OnAnswers sets what is called after an actor's turn, which may have answered many direct
-// requests. It must not wait.
-func (m *Member) OnAnswers(f func()) { m.driver.answered.Store(&f) }
+// OnAnswers registers f to be called after each turn of an actor, so that the server can send the responses of
+// all direct requests that the turn completed. f must not block.
+func (m *Member) OnAnswers(f func()) { m.driver.onResponses.Store(&f) }
 
-// tellAnswered is called when direct requests may have been answered.
-func (d *driver) tellAnswered() {
-	if f := d.answered.Load(); f != nil {
+// notifyResponses calls the function registered with OnAnswers, if any.
+func (d *driver) notifyResponses() {
+	if f := d.onResponses.Load(); f != nil {
 		(*f)()
 	}
 }
 
-// Begun is called after a batch of direct requests has been submitted, and lets the core process
-// them.
-func (m *Member) Begun() { m.driver.follow(actors(m.driver.begun.Swap(0))) }
+// Begun runs or wakes the actors for which Submit and Look have queued requests. The server calls it after each
+// batch of direct requests.
+func (m *Member) Begun() { m.driver.runOrWake(actorSet(m.driver.pendingActors.Swap(0))) }
 
-// directWrite is a proposal without a goroutine that waits for it.
+// directWrite is a proposal that completes through a callback, so that no goroutine has to wait for it.
 type directWrite struct {
 	request replica.Request
 	member  *Member
@@ -39,13 +39,13 @@ type directWrite struct {
 // Submit implements api.Direct.
 func (m *Member) Submit(caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool {
 	encoded, err := state.EncodeBody(body)
-	if err != nil || len(encoded) > m.set.RequestBytesMax() || m.ended() {
+	if err != nil || len(encoded) > m.set.RequestBytesMax() || m.unavailable() {
 		return false
 	}
 	w := &directWrite{member: m, body: body, began: time.Now(), ready: ready}
 	w.request = replica.Request{Kind: replica.Write, Body: encoded, Caller: caller, Done: w.done}
 	m.metrics.Pending.Add(1)
-	m.driver.begin(&w.request)
+	m.driver.enqueue(&w.request)
 	return true
 }
 
@@ -62,7 +62,7 @@ func (w *directWrite) done(r replica.Reply) {
 	w.ready(r.Result, r.Err)
 }
 
-// directRead is a question for a view.
+// directRead is a request for a read view that completes through a callback.
 type directRead struct {
 	request replica.Request
 	member  *Member
@@ -72,15 +72,15 @@ type directRead struct {
 
 // Look implements api.Direct.
 func (m *Member) Look(linearizable bool, ready func(*state.View, error)) bool {
-	if m.ended() {
+	if m.unavailable() {
 		return false
 	}
 	r := &directRead{member: m, began: time.Now(), ready: ready}
 	r.request = replica.Request{Kind: replica.Read, Done: r.done}
 	if linearizable {
-		m.driver.begin(&r.request)
+		m.driver.enqueue(&r.request)
 	} else if m.driver.mailboxes[replica.ToApply].add(replica.ReadLocalEvent{Request: &r.request}) {
-		m.driver.begun.Or(1 << replica.ToApply)
+		m.driver.pendingActors.Or(1 << replica.ToApply)
 	}
 	return true
 }
@@ -97,25 +97,25 @@ func (r *directRead) done(reply replica.Reply) {
 
 // Renew implements api.Direct.
 func (m *Member) Renew(lease int64, ready func(ttl int64, err error)) bool {
-	if m.ended() {
+	if m.unavailable() {
 		return false
 	}
 	m.driver.submit(&replica.Request{Kind: replica.KeepAlive, Lease: lease, Done: func(r replica.Reply) {
 		m.publishReply(r)
 		if r.Err == nil && r.TTL > 0 && r.GrantedTTL == 0 {
-			go func() { // a checkpoint has to be taken back first
-				ready(m.renewed(context.Background(), lease, r))
-				m.driver.tellAnswered()
+			go func() { // finishRenewal will block while it clears the lease's checkpoint
+				ready(m.finishRenewal(context.Background(), lease, r))
+				m.driver.notifyResponses()
 			}()
 			return
 		}
-		ready(m.renewed(context.Background(), lease, r))
+		ready(m.finishRenewal(context.Background(), lease, r))
 	}})
 	return true
 }
 
-// ended reports whether direct requests are no longer answered.
-func (m *Member) ended() bool {
+// unavailable reports whether the member has stopped completing direct requests.
+func (m *Member) unavailable() bool {
 	select {
 	case <-m.stopped:
 		return true

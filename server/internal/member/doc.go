@@ -13,10 +13,10 @@
 // driver then executes the actor's output. This is how batches form: while the WAL syncs, requests
 // accumulate in the core's mailbox, and the next Flush proposes all of them as one entry.
 //
-// Under low load, a goroutine that has an event for the core, or a short event for the apply actor,
-// steps that actor inline (turn.go). Waking another goroutine costs more than the step, and with a
-// single client these wake-ups would be a large part of the write latency. Neither actor accesses
-// the disk or blocks on a socket.
+// Under low load, a goroutine that has an event for the core, or a cheap event for the apply actor, steps that
+// actor inline. Waking another goroutine costs more than the step, and with a single client these wake-ups
+// would be a large part of the write latency. Neither actor accesses the disk or blocks on a socket. One pass
+// over an actor's mailbox is called a turn, and a lock ensures that an actor runs one turn at a time (turn.go).
 //
 // A client request needs no additional goroutine, timer or queue (requests.go). The handler's
 // goroutine encodes the request, puts it into the core's mailbox and waits on a pooled channel for
@@ -25,13 +25,14 @@
 // builds each response once the actor has marked it ready. The actors count timeouts in ticks.
 // Reads run on an immutable view, on the handler's goroutine.
 //
-// Only two things block: a peer connection while the core is behind (frames from other peers are
-// not affected), and a client until it has its response. Ticks that an actor can't accept are
-// dropped, so time on a stalled or paused member runs slower, never faster, which can only extend
-// leases.
+// The mailboxes apply backpressure in two places: a peer connection blocks while the core's mailbox is full,
+// and a watch stream blocks while the apply actor's mailbox is full. Ticks are not queued: each turn begins
+// with one event that reports the number of ticks since the previous turn.
 //
 // Background jobs (jobs.go) write snapshots, and yield CPU and disk to other work.
 //
-// This package makes no decisions that affect correctness. Those decisions are made by
-// deterministic code in server/replica and below.
+// Decisions about consensus, storage and recovery are made by deterministic code in server/replica,
+// internal/recovery and the packages below them, which the simulator tests. The exception is the detection of a
+// removed data directory (data_dir_removed.go, file_guard.go): it affects correctness, but only the tests of
+// this package and of package server cover it.
 package member

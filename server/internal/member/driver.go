@@ -17,37 +17,36 @@ import (
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
-// driver runs a Replica: a goroutine and a mailbox for each of its three
-// actors, a ticker, workers for jobs, and the wiring from the actors' output to
-// disk, network and clock. It decides nothing.
+// driver runs a Replica. It has a goroutine and a mailbox for each of the three actors, a ticker, and workers
+// for background jobs. It connects the actors' output to the disk, the network and the clock.
 type driver struct {
 	replica   *replica.Replica
-	mailboxes [3]*mailbox // by replica.ActorID
+	mailboxes [3]*mailbox // indexed by replica.ActorID
 	turns     [3]turn
-	calm      *lowload.Meter
+	lowLoad   *lowload.Meter
 	network   *tcp.Transport
-	peers     peerBook
+	peers     addressBook
 	origin    stateOrigin
 	guard     *fileGuard
-	closeOnce sync.Once // of network
+	closeOnce sync.Once // guards network.Close
 	log       *slog.Logger
 	metrics   *metrics.Metrics
 
 	// noRoomForSnapshot is the index of the last incoming snapshot that didn't fit on the disk.
 	noRoomForSnapshot atomic.Uint64
 
-	// afterFlush publishes what an actor's Flush changed, in its turn.
-	afterFlush func(id replica.ActorID, ticked bool, out *replica.Output)
-	answered   atomic.Pointer[func()] // called after an actor's turn; nil: nobody listens
-	begun      atomic.Uint32          // actors whose mailboxes Member.Begun sees to
+	// afterFlush publishes the state that an actor's Flush changed. It is called in that actor's turn.
+	afterFlush    func(id replica.ActorID, ticked bool, out *replica.Output)
+	onResponses   atomic.Pointer[func()] // set by Member.OnAnswers; may be nil
+	pendingActors atomic.Uint32          // set of actors with direct requests queued for Member.Begun
 
 	listeners []net.Listener
 
-	began   time.Time     // ticks count from here, for all actors
-	stop    chan struct{} // closed: actors end after their current batch
+	began   time.Time     // the origin of all actors' tick counts
+	stop    chan struct{} // closed to stop the actors after their current turn
 	actors  sync.WaitGroup
-	workers sync.WaitGroup            // jobs, snapshot streams
-	halted  atomic.Pointer[time.Time] // when halt was called; nil: it wasn't
+	workers sync.WaitGroup            // background jobs and snapshot transfers
+	halted  atomic.Pointer[time.Time] // when halt was called, or nil
 	// appliedIndex is the index up to which timeApply has counted entries.
 	appliedIndex    uint64
 	slowApplyLogged time.Time
@@ -57,16 +56,16 @@ type driver struct {
 }
 
 func newDriver(r *replica.Replica, log *slog.Logger, m *metrics.Metrics) *driver {
-	d := &driver{replica: r, calm: &lowload.Process, log: log, metrics: m, began: time.Now(), stop: make(chan struct{}), failed: make(chan struct{})}
+	d := &driver{replica: r, lowLoad: &lowload.Process, log: log, metrics: m, began: time.Now(), stop: make(chan struct{}), failed: make(chan struct{})}
 	for i := range d.mailboxes {
 		d.mailboxes[i] = newMailbox()
 	}
 	return d
 }
 
-// start lets the actors run. The network must be set.
+// start starts the actors' goroutines and the listeners. d.network must be set.
 func (d *driver) start() {
-	d.setPeers(d.replica.Core.Status().Config.Config) // changes come as Output.Peers
+	d.setPeers(d.replica.Core.Status().Config.Config) // later changes arrive in Output.Peers
 	for _, l := range d.listeners {
 		_ = d.network.Serve(l) // fails only after Disconnect, and then closes l
 	}
@@ -76,9 +75,9 @@ func (d *driver) start() {
 	d.actors.Go(d.tick)
 }
 
-// halt stops the actors and waits for them and for their jobs. Queued events
-// are lost, as in a crash. The log is intact and gets its finished jobs back,
-// because it can't be closed without them.
+// halt stops the actors, and waits for them and their jobs. Queued events are lost, as in a crash. The
+// exception is the log actor's job completions, which are still delivered because the WAL can't be closed
+// without them.
 func (d *driver) halt() {
 	now := time.Now()
 	d.halted.Store(&now)
@@ -87,9 +86,9 @@ func (d *driver) halt() {
 		m.close()
 	}
 	d.actors.Wait()
-	for i := range d.turns { // links may still bring frames
+	for i := range d.turns { // a peer connection could still run a turn inline
 		d.turns[i].mu.Lock()
-		d.turns[i].ended = true
+		d.turns[i].stopped = true
 		d.turns[i].mu.Unlock()
 	}
 	d.workers.Wait()
@@ -105,7 +104,7 @@ func (d *driver) halt() {
 	}
 }
 
-// run is an actor's goroutine. It takes a turn whenever the mailbox signals.
+// run is the main loop of an actor's goroutine. It runs a turn whenever the mailbox is signaled.
 func (d *driver) run(id replica.ActorID) {
 	for {
 		select {
@@ -116,20 +115,19 @@ func (d *driver) run(id replica.ActorID) {
 		d.turns[id].mu.Lock()
 		next := d.step(id, true)
 		d.turns[id].mu.Unlock()
-		d.follow(next)
+		d.runOrWake(next)
 	}
 }
 
-// step runs one turn of an actor: it drains the mailbox, reports the elapsed ticks, steps through
-// the events, flushes, and carries out the output. The caller must hold the turn's lock; owner is
-// true on the actor's own goroutine. After unlocking, the caller must pass the returned actors to
-// follow.
+// step runs one turn of an actor: it drains the mailbox, reports the elapsed ticks, steps through the events,
+// flushes, and carries out the output. The caller must hold the turn's lock; owner is true on the actor's own
+// goroutine. After unlocking, the caller must pass the returned actors to runOrWake.
 //
-// The clock is read after the mailbox is drained, so the actor's time lags an event by less than
-// one tick.
-func (d *driver) step(id replica.ActorID, owner bool) (next actors) {
+// The clock is read after the mailbox is drained, so the actor's tick count is less than one tick behind the
+// arrival time of any event that it processes.
+func (d *driver) step(id replica.ActorID, owner bool) (next actorSet) {
 	actor, t := d.replica.Actor(id), &d.turns[id]
-	if t.ended {
+	if t.stopped {
 		return 0
 	}
 	events, requests, ok := d.mailboxes[id].take(owner)
@@ -138,17 +136,17 @@ func (d *driver) step(id replica.ActorID, owner bool) (next actors) {
 	}
 	began := time.Now()
 	if id == replica.ToCore {
-		d.calm.Events(len(events) + len(requests))
+		d.lowLoad.Events(len(events) + len(requests))
 	}
-	passed := int(began.Sub(d.began)/(settings.TickMS*time.Millisecond)) - t.told
+	passed := int(began.Sub(d.began)/(settings.TickMS*time.Millisecond)) - t.ticksReported
 	if passed <= 0 && len(events) == 0 && len(requests) == 0 {
 		return 0 // another goroutine has already drained the mailbox
 	}
 	out := &t.out
 	if passed > 0 {
-		t.told += passed
+		t.ticksReported += passed
 		if tick := (replica.TickEvent{To: id, Ticks: passed}); id == replica.ToLog {
-			d.stepWAL(tick, out) // a tick may write a mark
+			d.stepWAL(tick, out) // a tick may write a mark batch to the WAL
 		} else {
 			actor.Step(tick, out)
 		}
@@ -169,15 +167,15 @@ func (d *driver) step(id replica.ActorID, owner bool) (next actors) {
 	}
 	d.afterFlush(id, passed > 0, out)
 	if out.Fatal != nil {
-		t.ended = true
-		if !d.outlives(id) {
+		t.stopped = true
+		if !d.survivesFailure(id) {
 			d.fail(out.Fatal)
 		}
 		return 0
 	}
 	next = d.carryOut(id, out)
 	if id == replica.ToCore && passed > 0 {
-		d.dismissPeers()
+		d.expirePeers()
 	}
 	return next
 }
@@ -192,8 +190,7 @@ func (d *driver) stepWAL(ev replica.Event, out *replica.Output) {
 	d.metrics.Written(after.Batches-before.Batches, after.Syncs-before.Syncs, took)
 }
 
-// timeApply records how long a batch took, if the flush applied one. It runs in
-// the apply actor's turn.
+// timeApply records the duration of the apply actor's turn, if the turn applied any entries.
 func (d *driver) timeApply(began time.Time) {
 	index := d.replica.Apply.State().AppliedIndex()
 	if index == d.appliedIndex {
@@ -201,7 +198,7 @@ func (d *driver) timeApply(began time.Time) {
 	}
 	entries := index - d.appliedIndex
 	d.appliedIndex = index
-	// A start applies the end of the log in such batches: a line each second tells enough.
+	// Log at most once a second, because replaying the WAL at startup produces many slow batches.
 	if took := time.Since(began); d.metrics.Applied(took) && time.Since(d.slowApplyLogged) >= time.Second {
 		d.slowApplyLogged = time.Now()
 		d.log.Warn("apply request took too long", "took", took.String(), "expected-duration", d.metrics.SlowApply.String(),
@@ -211,9 +208,9 @@ func (d *driver) timeApply(began time.Time) {
 
 // carryOut performs an actor's output and resets it. Frames are sent first, so that followers can
 // start their writes, then responses to clients.
-func (d *driver) carryOut(id replica.ActorID, out *replica.Output) (next actors) {
+func (d *driver) carryOut(id replica.ActorID, out *replica.Output) (next actorSet) {
 	send, answer := d.network.Send, d.network.Answer
-	if len(out.Frames) > 0 && d.calm.Now() {
+	if len(out.Frames) > 0 && d.lowLoad.Now() {
 		send, answer = d.network.SendNow, d.network.AnswerNow
 	}
 	for _, f := range out.Frames {
@@ -223,7 +220,7 @@ func (d *driver) carryOut(id replica.ActorID, out *replica.Output) (next actors)
 			send(f.To, f.Frame)
 		}
 	}
-	d.tellAnswered()
+	d.notifyResponses()
 	next = d.deliver(id, out.Events)
 	for _, job := range out.Jobs {
 		d.workers.Go(func() { d.runJob(job) })
@@ -244,10 +241,10 @@ func (d *driver) carryOut(id replica.ActorID, out *replica.Output) (next actors)
 	return next
 }
 
-// post gives an event to its actor.
+// post queues an event in its actor's mailbox, and wakes the actor.
 func (d *driver) post(ev replica.Event) { d.mailboxes[replica.ActorOf(ev)].put(ev) }
 
-// tick wakes the actors once a tick, so that they look at the clock.
+// tick wakes every actor once per tick. Each actor's turn then reads the clock.
 func (d *driver) tick() {
 	ticker := time.NewTicker(settings.TickMS * time.Millisecond)
 	defer ticker.Stop()
@@ -256,14 +253,14 @@ func (d *driver) tick() {
 		case <-d.stop:
 			return
 		case <-ticker.C:
-			d.follow(1 << replica.ToCore)
+			d.runOrWake(1 << replica.ToCore)
 			d.mailboxes[replica.ToLog].signal()
 			d.mailboxes[replica.ToApply].signal()
 		}
 	}
 }
 
-// fail records the first error after which the member can't go on.
+// fail records the first fatal error, and closes d.failed.
 func (d *driver) fail(err error) {
 	d.failOnce.Do(func() {
 		d.err = err
@@ -278,7 +275,7 @@ var infoEvents = []raft.EventKind{
 	raft.EventTransferStarted, raft.EventTransferAborted, raft.EventMemberDropped, raft.EventConflict,
 }
 
-// logRaftEvent counts an event of raft and logs it.
+// logRaftEvent counts and logs a Raft event.
 func (d *driver) logRaftEvent(ev raft.Event) {
 	d.metrics.RaftEvent(ev)
 	level := slog.LevelDebug

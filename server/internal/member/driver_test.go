@@ -14,8 +14,8 @@ func TestAbandonsSnapshot(t *testing.T) {
 	}{
 		{ran: 2 * time.Second, waited: time.Second},
 		{ran: time.Second, waited: 2 * time.Second, want: true},
-		{ran: time.Hour, waited: snapshotEndMax / 2},
-		{ran: time.Hour, waited: 2 * snapshotEndMax, want: true},
+		{ran: time.Hour, waited: snapshotGraceMax / 2},
+		{ran: time.Hour, waited: 2 * snapshotGraceMax, want: true},
 		{ran: time.Hour, failed: true, want: true},
 	} {
 		d := &driver{failed: make(chan struct{})}
@@ -23,11 +23,11 @@ func TestAbandonsSnapshot(t *testing.T) {
 			close(d.failed)
 		}
 		halted := time.Now().Add(-tt.waited)
-		if d.abandons(halted.Add(-tt.ran)) {
+		if d.shouldAbandon(halted.Add(-tt.ran)) {
 			t.Errorf("%+v: abandoned while the member runs", tt)
 		}
 		d.halted.Store(&halted)
-		if got := d.abandons(halted.Add(-tt.ran)); got != tt.want {
+		if got := d.shouldAbandon(halted.Add(-tt.ran)); got != tt.want {
 			t.Errorf("%+v: abandoned: %t", tt, got)
 		}
 	}
@@ -43,7 +43,7 @@ func TestSnapshotRests(t *testing.T) {
 		{took: time.Hour, worked: time.Minute, least: 10 * time.Millisecond, most: 100 * time.Millisecond},
 		{took: time.Minute, worked: 0}, // not known here
 	} {
-		if got := rest(tt.took, tt.worked); got < tt.least || got > tt.most {
+		if got := jobPause(tt.took, tt.worked); got < tt.least || got > tt.most {
 			t.Errorf("%v after a step of %v that worked for %v", got, tt.took, tt.worked)
 		}
 	}

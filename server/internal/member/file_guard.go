@@ -14,21 +14,21 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// fileGuard is a disk.FS that detects when another process removes or replaces what the member
-// needs for its next start. Writes to an unlinked file succeed, so no I/O error reveals that.
+// fileGuard is a disk.FS that detects when another process removes or replaces files that the member needs for
+// its next start. Writes to an unlinked file succeed, so no I/O error reveals such a loss.
 //
-// The guard tracks every file that the member opens, and follows the member's own renames and
-// removals. After a loss the guard refuses to change any name, because the path may now hold
-// another member's data. The zero fileGuard tracks nothing and never reports a loss.
+// The guard tracks every file that the member opens, and follows the member's own renames and removals. After a
+// loss, the guard refuses to open, create, rename or remove files, because the directory may now hold another
+// member's data. The zero fileGuard tracks nothing and never reports a loss.
 type fileGuard struct {
 	disk.FS
 	dirs           []string
-	newestSnapshot func() string // a base name
+	newestSnapshot func() string // returns the newest snapshot's base name
 
 	mu       sync.Mutex
 	files    map[string]os.FileInfo
 	changing map[string]int // names that the member is creating, renaming or removing
-	marker   string         // of the member folder, once the member runs
+	marker   string         // path of the marker file, if watched (see watchMarker)
 	loss     error          // permanent once set
 }
 
@@ -50,8 +50,9 @@ func (g *fileGuard) check() error {
 	return g.loss
 }
 
-// findLoss compares inodes only for the WAL's files, which stay open: some file systems renumber
-// other inodes. Spare segments and older snapshots are not needed for a start.
+// findLoss returns an error if a required directory or file is gone. It compares inodes only for the WAL's
+// files, which stay open, because some file systems renumber the inodes of closed files. It ignores spare
+// segments and older snapshots, which the next start doesn't need.
 func (g *fileGuard) findLoss() error {
 	for _, dir := range g.dirs {
 		if _, err := os.Stat(dir); isGone(err) {
@@ -76,8 +77,9 @@ func (g *fileGuard) findLoss() error {
 	return nil
 }
 
-// watchMarker adds the member folder's marker, if the marker's absence means a reset: the next
-// start would then set aside every write that the member has acknowledged.
+// watchMarker also guards the marker file in the data directory's "member" folder (see package datadir), if the
+// next start would interpret a missing marker as a request to reset the member. That start would set aside
+// every write that the member has acknowledged.
 func (g *fileGuard) watchMarker(d datadir.Dirs) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -89,19 +91,21 @@ func (g *fileGuard) watchMarker(d datadir.Dirs) {
 	}
 }
 
-// isGone is false for errors that prove nothing, such as a denied permission.
+// isGone reports whether err shows that a path doesn't exist. Other errors, such as a denied permission, are
+// inconclusive.
 func isGone(err error) bool {
 	return errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
-// inUse is false for folders such as set-aside, which an operator may delete at any time.
+// inUse reports whether folder holds the member's current data. It is false for folders such as set-aside,
+// which an operator may delete at any time.
 func (g *fileGuard) inUse(folder string) bool {
 	return slices.ContainsFunc(g.dirs, func(dir string) bool {
 		return folder == filepath.Clean(dir) || folder == filepath.Join(dir, replica.SnapshotDir)
 	})
 }
 
-// track needs mu.
+// track starts watching a file. g.mu must be held.
 func (g *fileGuard) track(name string) {
 	if g.files[name] != nil || g.changing[name] > 0 || !g.inUse(filepath.Dir(name)) {
 		return
@@ -111,7 +115,8 @@ func (g *fileGuard) track(name string) {
 	}
 }
 
-// change runs an operation on names. The lock is not held meanwhile, since a removal can be slow.
+// change runs an operation that creates, renames or removes the named files, and updates the tracked files.
+// g.mu is released during the operation, because a removal can be slow.
 func (g *fileGuard) change(operation func() error, names ...string) error {
 	if err := g.check(); err != nil {
 		return err

@@ -8,16 +8,17 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// snapshotEndMax bounds how long a stop waits for a snapshot that is being written. Service
-// managers kill a program that takes much longer to stop.
-const snapshotEndMax = 5 * time.Second
+// snapshotGraceMax bounds how long a shutdown waits for a snapshot that is being written. Service managers kill
+// a process that takes much longer to stop.
+const snapshotGraceMax = 5 * time.Second
 
-// runJob runs a job to its end. When the member halts, the log's jobs, which are short, still
-// run to their end. Another is a snapshot, without which the next start has to apply again
-// what it stands for: it is given as much time as it has had, so that it ends if it was half done.
+// runJob runs a background job step by step, and posts the result. The log actor's jobs are short, and run to
+// completion even if the member halts. Any other job writes a snapshot, which saves the next start from
+// reapplying the entries that it covers. After a halt, such a job may run for as long again as it has already
+// run, so that a snapshot that is half written is completed.
 func (d *driver) runJob(job replica.Job) {
 	if job.Owner != replica.ToLog {
-		runtime.LockOSThread() // for its processor time, which is counted by thread
+		runtime.LockOSThread() // CPU time is measured per thread
 		defer runtime.UnlockOSThread()
 	}
 	began := time.Now()
@@ -33,32 +34,35 @@ func (d *driver) runJob(job replica.Job) {
 			runtime.Gosched()
 			continue
 		}
-		if d.abandons(began) {
+		if d.shouldAbandon(began) {
 			return
 		}
 		if job.Urgent != nil && job.Urgent() {
 			continue
 		}
 		select {
-		case <-time.After(rest(time.Since(took), machine.ThreadTime()-worked)):
+		case <-time.After(jobPause(time.Since(took), machine.ThreadTime()-worked)):
 		case <-d.stop:
 		case <-d.failed:
 		}
 	}
 }
 
-// restMax bounds a pause after a step that took long, such as the first.
-const restMax = 100 * time.Millisecond
+// jobPauseMax bounds the pause after a slow step, such as a snapshot's first step.
+const jobPauseMax = 100 * time.Millisecond
 
-// rest is how long a snapshot pauses after a step that took so long, but worked only for a part of
-// that: processors or disk had other work, for which clients may wait. Hardly anybody waits for a snapshot.
-// But the log grows meanwhile, and the next start has to apply it, so the pause is bounded by the work, too.
-func rest(took, worked time.Duration) time.Duration {
-	return min(6*min(took-worked, worked), restMax)
+// jobPause returns how long a snapshot job pauses after a step, given the step's elapsed time (took) and CPU
+// time (worked). A difference between the two means that the CPU or the disk is busy with other work. Clients
+// may be waiting for that work, whereas a snapshot is rarely urgent, so the job yields. The pause is also
+// bounded by a multiple of the CPU time, because the log grows until the snapshot is complete, and the next
+// start has to replay that log.
+func jobPause(took, worked time.Duration) time.Duration {
+	return min(6*min(took-worked, worked), jobPauseMax)
 }
 
-// abandons reports whether a snapshot that began then isn't waited for any more.
-func (d *driver) abandons(began time.Time) bool {
+// shouldAbandon reports whether the member is shutting down, and should no longer wait for a snapshot job that
+// started at began.
+func (d *driver) shouldAbandon(began time.Time) bool {
 	halted := d.halted.Load()
 	if halted == nil {
 		return false
@@ -67,6 +71,6 @@ func (d *driver) abandons(began time.Time) bool {
 	case <-d.failed:
 		return true
 	default:
-		return time.Since(*halted) > min(halted.Sub(began), snapshotEndMax)
+		return time.Since(*halted) > min(halted.Sub(began), snapshotGraceMax)
 	}
 }

@@ -6,27 +6,29 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// mailboxBacklog is the number of queued events from which putWait blocks
-// (links to peers, watch requests). Events between actors never wait: credit
-// bounds them. Clients' requests are bounded by their number.
+// mailboxBacklog is the number of queued events at which addWait and putWait block. Peer connections and watch
+// streams use those methods. Events between actors never block, because flow control (raft.Credit) bounds them.
+// Client requests are bounded by the number of requests in flight.
 const mailboxBacklog = 8192
 
-// mailbox is an actor's queue: many goroutines put events, the actor's goroutine
-// takes all of them. What gathers while the actor works is its next batch.
+// mailbox is an actor's queue. Many goroutines add events, and each turn of the actor takes all of them. The
+// events that accumulate during one turn form the next batch. The mailbox's owner is the actor's own goroutine;
+// other goroutines may also run a turn (see [turn]).
 //
 // Invariants:
-//  1. Events from one goroutine are taken in the order they were put.
-//  2. While charged, wake holds a token, or a goroutine is about to empty the mailbox or to
-//     signal. While not, there is at most what was left, which a tick finds at the latest.
+//  1. Events from one goroutine are taken in the order in which they were added.
+//  2. If scheduled is true, then wake holds a token, or some goroutine is about to drain the mailbox or to call
+//     signal. If scheduled is false, the mailbox holds only events from addLazy, which are taken at the next
+//     tick at the latest.
 type mailbox struct {
-	mu       sync.Mutex
-	drained  sync.Cond // wakes putWait
-	events   []replica.Event
-	requests []*replica.Request
-	charged  bool // somebody sees to what is queued
-	long     bool // that is the owner alone: it may take long
-	closed   bool
-	wake     chan struct{}
+	mu        sync.Mutex
+	drained   sync.Cond // wakes addWait
+	events    []replica.Event
+	requests  []*replica.Request
+	scheduled bool // some goroutine is responsible for draining the mailbox
+	ownerOnly bool // only the owner may drain it, because an event may be slow
+	closed    bool
+	wake      chan struct{}
 
 	spareEvents   []replica.Event
 	spareRequests []*replica.Request
@@ -38,45 +40,46 @@ func newMailbox() *mailbox {
 	return m
 }
 
-// put adds an event for the owner, and wakes it. It never blocks.
+// put adds an event that only the owner may process, and wakes the owner. It never blocks.
 func (m *mailbox) put(ev replica.Event) {
 	m.mu.Lock()
 	m.append(ev)
-	m.long = true
+	m.ownerOnly = true
 	m.mu.Unlock()
 	m.signal()
 }
 
-// add adds an event and wakes nobody. It reports whether the caller has to see to it that the
-// mailbox is emptied: else somebody does already.
+// add adds an event without waking the owner. If it returns true, the caller must arrange for the mailbox to be
+// drained. Otherwise another goroutine is already responsible for that.
 func (m *mailbox) add(ev replica.Event) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.append(ev)
 }
 
-// append needs mu.
+// append implements add. m.mu must be held.
 func (m *mailbox) append(ev replica.Event) bool {
 	m.events = append(m.events, ev)
-	return m.charge()
+	return m.schedule()
 }
 
-func (m *mailbox) charge() bool {
-	before := m.charged
-	m.charged = true
+// schedule sets m.scheduled, and reports whether it was previously false. m.mu must be held.
+func (m *mailbox) schedule() bool {
+	before := m.scheduled
+	m.scheduled = true
 	return !before
 }
 
-// leave adds an event that is to be taken with the next one.
-func (m *mailbox) leave(ev replica.Event) {
+// addLazy adds an event without scheduling a turn. The event is processed in the actor's next turn.
+func (m *mailbox) addLazy(ev replica.Event) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.events = append(m.events, ev)
 }
 
-// addWait is add, but blocks while mailboxBacklog events are queued. It returns false for
-// open if the mailbox was closed.
-func (m *mailbox) addWait(ev replica.Event) (charged, open bool) {
+// addWait is like add, but blocks while mailboxBacklog or more events are queued. If the mailbox is closed, it
+// drops the event and returns open == false.
+func (m *mailbox) addWait(ev replica.Event) (mustDrain, open bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for len(m.events) >= mailboxBacklog && !m.closed {
@@ -88,7 +91,7 @@ func (m *mailbox) addWait(ev replica.Event) (charged, open bool) {
 	return m.append(ev), true
 }
 
-// putWait is addWait, and wakes the owner.
+// putWait calls addWait, and then wakes the owner.
 func (m *mailbox) putWait(ev replica.Event) {
 	m.addWait(ev)
 	m.signal()
@@ -100,10 +103,10 @@ func (m *mailbox) submit(r *replica.Request) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.requests = append(m.requests, r)
-	return m.charge()
+	return m.schedule()
 }
 
-// signal wakes the owner, also if nothing is queued.
+// signal wakes the owner, even if nothing is queued.
 func (m *mailbox) signal() {
 	select {
 	case m.wake <- struct{}{}:
@@ -111,25 +114,26 @@ func (m *mailbox) signal() {
 	}
 }
 
-// take returns all that is queued; the slices are valid until the next call. It is refused to others
-// while there is something for the owner.
+// take removes and returns all queued events and requests. The slices are valid until the next call. If the
+// caller is not the owner and an event requires the owner, take removes nothing and returns ok == false.
 func (m *mailbox) take(owner bool) (events []replica.Event, requests []*replica.Request, ok bool) {
-	clear(m.spareEvents) // no lock: only take uses them; the last batch may be collected
+	// Let the previous batch be garbage collected. Only take uses the spare slices, so no lock is needed.
+	clear(m.spareEvents)
 	clear(m.spareRequests)
 	m.mu.Lock()
-	if m.long && !owner {
+	if m.ownerOnly && !owner {
 		m.mu.Unlock()
 		return nil, nil, false
 	}
 	events, requests = m.events, m.requests
-	m.events, m.requests, m.charged, m.long = m.spareEvents[:0], m.spareRequests[:0], false, false
+	m.events, m.requests, m.scheduled, m.ownerOnly = m.spareEvents[:0], m.spareRequests[:0], false, false
 	m.mu.Unlock()
 	m.spareEvents, m.spareRequests = events, requests
 	m.drained.Broadcast()
 	return events, requests, true
 }
 
-// close ends calls that wait in putWait.
+// close unblocks all calls of addWait and putWait.
 func (m *mailbox) close() {
 	m.mu.Lock()
 	m.closed = true

@@ -10,7 +10,7 @@ import (
 func TestMailboxCharges(t *testing.T) {
 	m := newMailbox()
 	ev := replica.TickEvent{}
-	m.leave(ev)
+	m.addLazy(ev)
 	if !m.add(ev) {
 		t.Error("nobody sees to an event beside one that was left")
 	}

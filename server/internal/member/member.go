@@ -17,24 +17,23 @@ import (
 	"github.com/holdfast-db/holdfast/server/tracing"
 )
 
-// Member is a running member as services see it: a Replica with its driver, its
-// links to the other members, and the published part of its state. It turns
-// calls into requests for the actors and waits for the answers. A request has
-// no goroutine, timer or queue of its own.
+// Member is the interface between the client services and a running member. It holds a Replica with its driver,
+// the peer connections, and the published part of the member's state. It turns calls into requests for the
+// actors, and waits for the responses. A request has no goroutine, timer or queue of its own.
 type Member struct {
 	set     *settings.Settings
 	log     *slog.Logger
 	metrics *metrics.Metrics
-	tracer  *tracing.Tracer // nil: off
-	removed func()          // called when this member knows that it was removed, perhaps repeatedly
+	tracer  *tracing.Tracer // nil if tracing is disabled
+	removed func()          // called, possibly more than once, when this member learns of its removal
 
 	auth      *authState
-	replica   *replica.Replica // from Open on
-	driver    *driver          // likewise
+	replica   *replica.Replica // set by Open
+	driver    *driver          // set by Open
 	published published
 
-	streams atomic.Uint64 // the last watch stream's id
-	backups chan struct{} // holds a token while a backup is made
+	streams atomic.Uint64 // the most recently assigned watch stream ID
+	backups chan struct{} // semaphore, held while a backup is being prepared
 	stopped chan struct{} // closed by EndRequests
 	refused logging.Repeats
 	monitor monitor
@@ -45,7 +44,7 @@ type Member struct {
 
 var _ api.Backend = (*Member)(nil)
 
-// New returns a member that is still to be opened. The error is about --auth-token.
+// New returns a member that is not yet open. It fails only if --auth-token is invalid.
 func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, tracer *tracing.Tracer, removed func()) (*Member, error) {
 	auth, err := openAuth(set, log)
 	if err != nil {
@@ -57,7 +56,8 @@ func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, trac
 	}, nil
 }
 
-// Open has start recover the member from its disk. Close releases what Open acquired.
+// Open calls start to recover the replica from the disk, and prepares the driver. Close releases the resources
+// that Open acquired.
 func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started, error)) error {
 	fs, guard := m.guardFiles(fs)
 	started, err := start(m.replicaConfig(fs))
@@ -65,16 +65,16 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 		return err
 	}
 	m.replica = started.Replica
-	m.replica.Recovered().Tail = nil // Raft has these entries, and must be able to free them
+	m.replica.Recovered().Tail = nil // Raft now owns these entries; let it free them
 	m.monitor.rules, m.monitor.began, m.monitor.ask = started.Monitor, time.Now(), make(chan string, asksMax)
 	m.publishMarks()
-	m.reportFound()
+	m.reportRecovery()
 	m.driver = newDriver(m.replica, m.log, m.metrics)
 	if err := m.driver.origin.open(fs, m.set.DataDir); err != nil {
 		return errors.Join(err, m.replica.Close())
 	}
 	m.driver.afterFlush, m.driver.guard = m.publish, guard
-	m.driver.peers.stay = 2 * time.Duration(m.set.ElectionMS) * time.Millisecond
+	m.driver.peers.grace = 2 * time.Duration(m.set.ElectionMS) * time.Millisecond
 	m.driver.peers.config = started.Joined
 	m.driver.peers.removed = m.published.removed
 	recovered := m.replica.Apply.State()
@@ -87,31 +87,31 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	return nil
 }
 
-// Start lets the actors run. The member must be connected.
+// Start starts the actors. Connect must have been called.
 func (m *Member) Start() {
 	m.driver.start()
 	m.driver.actors.Go(m.watchDataDir)
 }
 
-// Failed is closed when the member can't go on; Err returns the reason.
+// Failed returns a channel that is closed after a fatal error. Err returns that error.
 func (m *Member) Failed() <-chan struct{} { return m.driver.failed }
 
-// Err returns the error that ended the member, nil if it was halted. It may be
-// called once Failed is closed or Halt has returned.
+// Err returns the fatal error that stopped the member, or nil if the member was halted normally. It may be
+// called once the Failed channel is closed or Halt has returned.
 func (m *Member) Err() error { return m.driver.err }
 
-// Fail ends the member for a reason found outside its actors.
+// Fail reports a fatal error that was detected outside the actors.
 func (m *Member) Fail(err error) { m.driver.fail(err) }
 
-// EndStreams ends watches, keep-alives and waits for locks and elections, which would never end
-// by themselves. Other requests continue.
+// EndStreams cancels watches, keep-alive streams, and waits for locks and elections, which would otherwise
+// delay a shutdown indefinitely. Other requests continue.
 func (m *Member) EndStreams() { m.endStreams.Do(func() { close(m.draining) }) }
 
-// Draining is closed by EndStreams. Package api looks for this method.
+// Draining returns a channel that EndStreams closes. Package api finds this method through a type assertion.
 func (m *Member) Draining() <-chan struct{} { return m.draining }
 
-// EndRequests ends the streams and the requests that wait for an answer. Halt
-// and Close follow.
+// EndRequests cancels all streams, and all requests that are waiting for a response. The caller then calls Halt
+// and Close.
 func (m *Member) EndRequests() {
 	m.EndStreams()
 	close(m.stopped)
@@ -120,5 +120,5 @@ func (m *Member) EndRequests() {
 // Halt stops the actors and their jobs.
 func (m *Member) Halt() { m.driver.halt() }
 
-// Close closes the log, cleanly.
+// Close closes the WAL cleanly.
 func (m *Member) Close() error { return m.replica.Close() }

@@ -21,10 +21,10 @@ func (m *Member) memory() *memguard.State {
 	return &noMemoryLimit
 }
 
-// memoryWaits returns the condition of a member that refuses writes for lack of memory.
-func memoryWaits(st *api.Status) []reason.Condition {
+// memoryConditions returns the condition of a member that refuses writes for lack of memory.
+func memoryConditions(st *api.Status) []reason.Condition {
 	if st.MemoryFull == "" {
 		return nil
 	}
-	return waitFor(reason.MemoryFull, "%s", st.MemoryFull)
+	return newCondition(reason.MemoryFull, "%s", st.MemoryFull)
 }

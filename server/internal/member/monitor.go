@@ -21,18 +21,18 @@ type monitor struct {
 	rules *recovery.Monitor
 
 	began   time.Time
-	ticked  time.Time // belongs to the core's turn
+	ticked  time.Time // accessed only in the core's turn
 	serving atomic.Bool
-	marks   atomic.Pointer[[]raft.PeerMark] // as of the last tick
+	marks   atomic.Pointer[[]raft.PeerMark] // Raft's peer marks, as of the last tick
 	ask     chan string                     // URLs for AskPeers
 }
 
-// asksMax bounds the concurrent requests to peers, and the queued ones. The monitor repeats
-// dropped requests.
+// asksMax bounds both the concurrent and the queued roster requests. Further requests are dropped; the monitor
+// repeats them later.
 const asksMax = 16
 
-// monitored calls f with exclusive use of the monitor.
-func (m *Member) monitored(f func(*recovery.Monitor, recovery.Self)) {
+// withMonitor calls f with the monitor locked, passing the member's current state.
+func (m *Member) withMonitor(f func(*recovery.Monitor, recovery.Self)) {
 	m.monitor.mu.Lock()
 	defer m.monitor.mu.Unlock()
 	f(m.monitor.rules, recovery.Self{
@@ -42,13 +42,13 @@ func (m *Member) monitored(f func(*recovery.Monitor, recovery.Self)) {
 }
 
 func (m *Member) hello() (h transport.Hello) {
-	m.monitored(func(r *recovery.Monitor, self recovery.Self) { h = r.Hello(self) })
+	m.withMonitor(func(r *recovery.Monitor, self recovery.Self) { h = r.Hello(self) })
 	return h
 }
 
-func (m *Member) vet(peer transport.Hello) (refusal *transport.Refusal) {
+func (m *Member) checkPeer(peer transport.Hello) (refusal *transport.Refusal) {
 	var ev replica.Event
-	m.monitored(func(r *recovery.Monitor, self recovery.Self) { refusal, ev = r.Vet(self, peer) })
+	m.withMonitor(func(r *recovery.Monitor, self recovery.Self) { refusal, ev = r.CheckPeer(self, peer) })
 	if ev != nil {
 		m.driver.post(ev)
 	}
@@ -57,13 +57,14 @@ func (m *Member) vet(peer transport.Hello) (refusal *transport.Refusal) {
 
 func (m *Member) dialled(peer raft.NodeID, refusal *transport.Refusal) {
 	var ev replica.Event
-	m.monitored(func(r *recovery.Monitor, self recovery.Self) { ev = r.Dialled(self, peer, refusal) })
+	m.withMonitor(func(r *recovery.Monitor, self recovery.Self) { ev = r.Dialled(self, peer, refusal) })
 	if ev != nil {
 		m.driver.post(ev)
 	}
 }
 
-// tickMonitor is called in the core's turn.
+// tickMonitor ticks the recovery monitor if a tick is due, and performs the resulting actions. It is called in
+// the core's turn.
 func (m *Member) tickMonitor(now time.Time) {
 	if now.Sub(m.monitor.ticked) < recovery.TickEvery {
 		return
@@ -71,7 +72,7 @@ func (m *Member) tickMonitor(now time.Time) {
 	m.monitor.ticked = now
 	m.publishMarks()
 	var a recovery.Actions
-	m.monitored(func(r *recovery.Monitor, self recovery.Self) { a = r.Tick(self) })
+	m.withMonitor(func(r *recovery.Monitor, self recovery.Self) { a = r.Tick(self) })
 	for _, ev := range a.Events {
 		m.driver.post(ev)
 	}
@@ -90,7 +91,8 @@ func (m *Member) tickMonitor(now time.Time) {
 	}
 }
 
-// publishMarks is called in the core's turn.
+// publishMarks publishes Raft's high-water marks of the peers (raft.PeerMark) for the transport. It is called
+// in the core's turn.
 func (m *Member) publishMarks() {
 	marks, _, _ := m.replica.Core.Raft().PeerMarks()
 	m.monitor.marks.Store(&marks)
@@ -100,7 +102,7 @@ func (m *Member) peerMark(id raft.NodeID) raft.PeerMark {
 	return peering.MarkOf(*m.monitor.marks.Load(), id)
 }
 
-// AskPeers fetches the rosters that the monitor wants, until the member stops.
+// AskPeers uses members to fetch the rosters that the monitor requests. It returns when the member stops.
 func (m *Member) AskPeers(members func(context.Context, string) (recovery.Roster, error)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var workers sync.WaitGroup
@@ -123,7 +125,7 @@ func (m *Member) AskPeers(members func(context.Context, string) (recovery.Roster
 }
 
 func (m *Member) responded(url string, roster recovery.Roster, failure error) {
-	m.monitored(func(r *recovery.Monitor, self recovery.Self) {
+	m.withMonitor(func(r *recovery.Monitor, self recovery.Self) {
 		switch {
 		case errors.Is(failure, recovery.ErrHasData):
 			r.PeerWaits(self, roster)
@@ -135,17 +137,17 @@ func (m *Member) responded(url string, roster recovery.Roster, failure error) {
 	})
 }
 
-// MarkServing is called before clients are let in.
+// MarkServing must be called before the member accepts clients.
 func (m *Member) MarkServing() { m.monitor.serving.Store(true) }
 
 // Trusts reports whether a peer is known to share this member's history.
 func (m *Member) Trusts(peer uint64) (trusted bool) {
-	m.monitored(func(r *recovery.Monitor, _ recovery.Self) { trusted = r.Trusts(raft.NodeID(peer)) })
+	m.withMonitor(func(r *recovery.Monitor, _ recovery.Self) { trusted = r.Trusts(raft.NodeID(peer)) })
 	return trusted
 }
 
-// Conditions lists what recovery has found about this member and its peers.
+// Conditions returns the problems that the recovery monitor has found with this member and its peers.
 func (m *Member) Conditions() (list []reason.Condition) {
-	m.monitored(func(r *recovery.Monitor, self recovery.Self) { list = r.Conditions(self) })
+	m.withMonitor(func(r *recovery.Monitor, self recovery.Self) { list = r.Conditions(self) })
 	return list
 }

@@ -13,14 +13,13 @@ import (
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
-// peerHandler is the driver as the transport sees it: it turns frames and
-// changes of links into events for the core.
+// peerHandler implements tcp.Handler. It turns frames and connection changes into events for the core.
 type peerHandler struct {
 	driver *driver
-	// dialled takes the result of each dial: a refusal, or nil.
+	// dialled is called with the result of each dial: the peer's refusal, or nil.
 	dialled func(raft.NodeID, *transport.Refusal)
 
-	// receiving allows one snapshot at a time: two would only fight for the disk.
+	// receiving allows one incoming snapshot at a time, because two would only compete for the disk.
 	receiving sync.Mutex
 }
 
@@ -32,30 +31,30 @@ func (h *peerHandler) OnFrame(from raft.NodeID, _ raft.Incarnation, f transport.
 	if err != nil {
 		return err
 	}
-	h.driver.calm.Frame(len(f.Payload))
+	h.driver.lowLoad.Frame(len(f.Payload))
 	box := h.driver.mailboxes[replica.ToCore]
-	charged, open := box.addWait(ev)
+	mustDrain, open := box.addWait(ev)
 	switch {
 	case !open:
 		return tcp.ErrClosed
-	case !charged:
+	case !mustDrain:
 	case f.More: // more frames follow: let the core's goroutine batch them
 		box.signal()
 	default:
-		h.driver.follow(1 << replica.ToCore)
+		h.driver.runOrWake(1 << replica.ToCore)
 	}
 	return nil
 }
 
-// OnConnected makes the core announce this start of the member to the peer,
-// because earlier announcements may be lost. For the rest, raft probes by itself.
+// OnConnected makes the core announce this process to the peer again (raft.Announce), because an earlier
+// announcement may have been lost. Raft retransmits all other messages by itself.
 func (h *peerHandler) OnConnected(id raft.NodeID, peer transport.Hello) {
 	h.dialled(id, nil)
 	h.driver.post(replica.PeerConnectedEvent{Peer: id, FirstRelease: peer.Nonce == 0})
 }
 
-// OnUnreachable reports lost messages to raft, so that it probes instead of
-// waiting for answers.
+// OnUnreachable reports to Raft that messages were lost, so that Raft probes the peer instead of waiting for
+// responses.
 func (h *peerHandler) OnUnreachable(id raft.NodeID, err error) {
 	var refusal *transport.Refusal
 	errors.As(err, &refusal)
@@ -65,7 +64,7 @@ func (h *peerHandler) OnUnreachable(id raft.NodeID, err error) {
 	h.driver.post(replica.PeerUnreachableEvent{Peer: id})
 }
 
-// OnPeerClosed reports to raft that a member's process is gone.
+// OnPeerClosed reports to Raft that a peer's process has exited.
 func (h *peerHandler) OnPeerClosed(id raft.NodeID) {
 	h.driver.log.Info("peer process exited", "peer", id.String())
 	h.driver.post(replica.PeerClosedEvent{Peer: id})
@@ -88,7 +87,7 @@ func (h *peerHandler) OnSnapshot(from raft.NodeID, incarnation raft.Incarnation,
 	return &incomingSnapshot{handler: h, from: from, incarnation: incarnation, term: offer.Term, index: offer.Meta.Last.Index, receiver: r, done: h.driver.metrics.ReceivingSnapshot()}, nil
 }
 
-// incomingSnapshot is one transfer's sink.
+// incomingSnapshot implements tcp.SnapshotSink for one transfer.
 type incomingSnapshot struct {
 	handler     *peerHandler
 	from        raft.NodeID
@@ -96,8 +95,8 @@ type incomingSnapshot struct {
 	term        raft.Term
 	index       raft.Index
 	receiver    *snapshot.Receiver
-	done        func() // counts the transfer as ended
-	over        bool
+	done        func() // records the end of the transfer in the metrics
+	finished    bool
 }
 
 func (s *incomingSnapshot) Offset() int64 { return s.receiver.Offset() }
@@ -107,7 +106,7 @@ func (s *incomingSnapshot) Write(p []byte) error { return s.receiver.Write(s.rec
 // Commit verifies the file and makes it durable before it posts the event to raft.
 func (s *incomingSnapshot) Commit() error {
 	if !s.receiver.Done() {
-		return snapshot.ErrForeign // sound so far, but not a whole snapshot
+		return snapshot.ErrForeign // the bytes are valid, but the snapshot is incomplete
 	}
 	meta, err := s.receiver.Finish()
 	if err != nil {
@@ -116,7 +115,7 @@ func (s *incomingSnapshot) Commit() error {
 	if err := s.handler.driver.replica.VerifySnapshot(meta.Last); err != nil {
 		return err
 	}
-	if err := s.handler.driver.origin.mark(meta.Last.Index); err != nil {
+	if err := s.handler.driver.origin.markCopied(meta.Last.Index); err != nil {
 		return err
 	}
 	s.end()
@@ -126,23 +125,23 @@ func (s *incomingSnapshot) Commit() error {
 	return nil
 }
 
-// Abort keeps the bytes received so far; the next transfer goes on from there.
+// Abort keeps the bytes received so far, so that the next transfer can resume after them.
 func (s *incomingSnapshot) Abort(err error) {
 	s.handler.driver.log.Warn("snapshot transfer failed", "peer", s.from.String(), "error", err)
 	s.handler.driver.snapshotFailed(s.index, err)
-	_ = s.receiver.Close() // a file that can't be closed is checked again anyway
+	_ = s.receiver.Close() // the next transfer verifies the file anyway
 	s.end()
 }
 
 func (s *incomingSnapshot) end() {
-	if !s.over {
-		s.over = true
+	if !s.finished {
+		s.finished = true
 		s.done()
 		s.handler.receiving.Unlock()
 	}
 }
 
-// sendSnapshot streams a snapshot to a member that lags too far for the log.
+// sendSnapshot sends a snapshot to a member that needs entries that are no longer in the log.
 func (d *driver) sendSnapshot(order replica.SnapshotOrder) {
 	unreadable, err := d.streamSnapshot(order)
 	if err != nil && !errors.Is(err, tcp.ErrClosed) {
@@ -151,8 +150,8 @@ func (d *driver) sendSnapshot(order replica.SnapshotOrder) {
 	d.post(replica.SnapshotSentEvent{To: order.To, Last: order.Last, OK: err == nil, Unreadable: unreadable})
 }
 
-// streamSnapshot sends the file. unreadable reports that it failed because of
-// this member's own file.
+// streamSnapshot sends the snapshot file. unreadable is true if the transfer failed because this member can't
+// read its own file.
 func (d *driver) streamSnapshot(order replica.SnapshotOrder) (unreadable bool, err error) {
 	file, err := d.replica.OpenSnapshot(order.Last)
 	if err != nil {

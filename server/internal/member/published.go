@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// published is the member's state as its actors publish it. Reply headers,
-// checks of requests, metrics and health read it, from any goroutine.
+// published holds the state that the actors publish for other goroutines. Response headers, request validation,
+// metrics and health checks read it.
 type published struct {
 	term, applied    atomic.Uint64
 	revision, bytes  atomic.Int64
@@ -21,11 +21,11 @@ type published struct {
 	logBytes         atomic.Uint64
 	watchers         atomic.Int64
 	watchersBehind   atomic.Int64
-	compactedAt      atomic.Int64 // unix seconds of the last compaction seen; 0: none since the start
+	compactedAt      atomic.Int64 // Unix time of the last compaction, or 0 if none since the start
 	authRevision     atomic.Uint64
-	leasesExpired    atomic.Uint64 // leases, while this member led
-	tickApplied      uint64        // the apply actor's: the auth revision is published up to here
-	compactionLogged int64         // the apply actor's: the last compaction whose work is done
+	leasesExpired    atomic.Uint64 // leases that expired while this member was the leader
+	tickApplied      uint64        // apply actor only: applied index when authRevision was stored
+	compactionLogged int64         // apply actor only: revision of the last finished compaction
 	noSpace          atomic.Bool
 	corrupt          atomic.Bool
 	dataDirRemoved   atomic.Pointer[dataDirLoss]
@@ -35,16 +35,16 @@ type published struct {
 	scrubbedBytes    atomic.Int64
 	scrubPasses      atomic.Int64
 	logMarks         atomic.Uint64
-	writeTicks       atomic.Uint64                // for which the write of the log under way has lasted
+	writeTicks       atomic.Uint64                // duration of the WAL write in progress, in ticks
 	snapshot         atomic.Pointer[raft.EntryID] // see replica.Core.Snapshot
 	raft             atomic.Pointer[raft.Status]
 	alarms           atomic.Pointer[[]state.Alarm]
 	roster           atomic.Pointer[roster]
 	learner          atomic.Bool
 	stateHashes      atomic.Pointer[[]replica.StateHash]
-	stateAgreed      atomic.Uint64             // the last entry after which a majority had this member's state
-	stateDiffers     atomic.Bool               // from another member's, and no majority decides
-	leaderlessSince  atomic.Pointer[time.Time] // nil: there is a leader
+	stateAgreed      atomic.Uint64             // last index at which the state hash matched a majority
+	stateDiffers     atomic.Bool               // state hashes differ, and no hash has a majority
+	leaderlessSince  atomic.Pointer[time.Time] // nil while there is a leader
 }
 
 // setRaft publishes raft's status. It is called in the core's turn.
@@ -60,7 +60,7 @@ func (p *published) setRaft(st raft.Status) {
 	case st.Leader != 0:
 		p.leaderlessSince.Store(nil)
 	case p.leaderlessSince.Load() == nil:
-		now := time.Now() // with its monotonic reading: a step of the wall clock is no outage
+		now := time.Now() // keeps the monotonic reading, so a clock step doesn't look like an outage
 		p.leaderlessSince.Store(&now)
 	}
 }

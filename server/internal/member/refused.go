@@ -11,10 +11,11 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// noteRefused tells the monitor and the operator of a peer that this member refuses.
+// noteRefused reports a peer that this member has refused to the recovery monitor, and logs the refusal at a
+// limited rate.
 func (m *Member) noteRefused(peer transport.Hello, remote net.Addr, why *transport.Refusal) {
 	if why.Code == transport.RefusedCluster || why.Code == transport.RefusedMember {
-		m.monitored(func(r *recovery.Monitor, self recovery.Self) { r.OtherCluster(self, peer) })
+		m.withMonitor(func(r *recovery.Monitor, self recovery.Self) { r.OtherCluster(self, peer) })
 	}
 	times, due := m.refused.Due(fmt.Sprint(peer.From, why.Code), time.Now())
 	if !due {
@@ -24,8 +25,8 @@ func (m *Member) noteRefused(peer transport.Hello, remote net.Addr, why *transpo
 		"remote", remote.String(), "reason", why.Reason, "attempts", times)
 }
 
-// nameOf returns the name of the listed member that a peer is, or whose address it
-// uses; "" if there is none.
+// nameOf returns the name of the member that has the peer's ID or, failing that, one of its URLs. It returns ""
+// if there is no such member.
 func (m *Member) nameOf(peer transport.Hello) string {
 	urls := strings.Split(peer.URLs, ",")
 	name := ""

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// replicaConfig translates the settings for the deterministic part.
+// replicaConfig converts the server's settings to a replica.Config.
 func (m *Member) replicaConfig(fs disk.FS) replica.Config {
 	set := m.set
 	c := replica.DefaultConfig()
@@ -47,5 +47,6 @@ func (m *Member) replicaConfig(fs disk.FS) replica.Config {
 	return c
 }
 
-// ticksIn saturates: in 32 bits, half of the largest int is 124 days of ticks.
+// ticksIn converts a duration to ticks. To prevent overflow, the result is capped at half of the largest int,
+// which is 124 days on a 32-bit platform.
 func ticksIn(d time.Duration) int { return int(min(d.Milliseconds()/settings.TickMS, math.MaxInt/2)) }

@@ -8,20 +8,20 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// call is one request and the channel that its sender waits on.
+// call is a request together with the channel on which its caller waits.
 type call struct {
 	request replica.Request
 	member  *Member
 	reply   replica.Reply
-	done    chan struct{} // one token, when reply is set
+	done    chan struct{} // receives one value after reply is set
 }
 
-// doneChannels is a pool of channels for call.done, empty when they are put back.
-// The request itself is not reused: an actor may look at it after it was answered.
+// doneChannels is a pool of empty channels for call.done. The request itself is not reused, because an actor
+// may still read it after responding.
 var doneChannels = sync.Pool{New: func() any { return make(chan struct{}, 1) }}
 
-// finish delivers the answer, on the goroutine of the actor that gives it. The
-// state that the client may rely on once it has the answer is published first.
+// finish delivers the response. It runs in the turn of the responding actor. It first publishes the member's
+// state, so that a client that has the response never observes an older state.
 func (c *call) finish(r replica.Reply) {
 	c.reply = r
 	c.publish()
@@ -35,11 +35,11 @@ func (m *Member) publishReply(r replica.Reply) {
 	if r.Result == nil {
 		return
 	}
-	// Only the apply actor makes Results, so this is its goroutine.
+	// Only the apply actor produces a Result, so this code runs in its turn and may read its state.
 	m.published.setState(m.replica.Apply.State())
 }
 
-// ask submits a request to the core and waits for its answer.
+// ask submits a request to the core, and waits for the response.
 func (m *Member) ask(ctx context.Context, request replica.Request) (replica.Reply, error) {
 	return m.newCall(request).submit(ctx)
 }
@@ -63,9 +63,9 @@ func (c *call) wait(ctx context.Context) (replica.Reply, error) {
 	case <-c.done:
 		doneChannels.Put(c.done)
 		reply := c.reply
-		c.reply = replica.Reply{} // a queue may still point to the request, and must not keep a view through it
+		c.reply = replica.Reply{} // a queue may still reference the request; don't keep the view alive
 		return reply, reply.Err
-	case <-ctx.Done(): // the answer may still come into this channel, so it is not reused
+	case <-ctx.Done(): // the response may still arrive, so the channel is not reused
 		return replica.Reply{}, ctx.Err()
 	case <-c.member.stopped:
 		return replica.Reply{}, replica.ErrStopped

@@ -32,15 +32,13 @@ func (m *Member) Connected(member uint64) (time.Duration, bool) {
 	return 0, false
 }
 
-// roster is the list of members as this one has applied it, for goroutines
-// other than the apply actor's.
+// roster is the member list in this member's applied state, published for other goroutines.
 type roster struct {
-	members []state.Member // by id
+	members []state.Member // sorted by ID
 	removed []uint64       // sorted
 }
 
-// setMembers publishes the roster, and reports whether it is a new one. It is called
-// in the apply actor's turn.
+// setMembers publishes the roster, and reports whether it has changed. It is called in the apply actor's turn.
 func (p *published) setMembers(s *state.State) bool {
 	old := p.roster.Load()
 	now := roster{members: s.Members(), removed: s.RemovedMembers()}
@@ -51,13 +49,13 @@ func (p *published) setMembers(s *state.State) bool {
 	return true
 }
 
-// sameSlice reports whether a and b are the same slice, which is enough for
-// lists that are replaced and never changed.
+// sameSlice reports whether a and b have the same length and start at the same address. That is enough to
+// detect a change in a list that is replaced, but never modified in place.
 func sameSlice[T any](a, b []T) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
-// removed reports whether a member was removed, as far as this one has applied.
+// removed reports whether this member has applied the removal of member id.
 func (p *published) removed(id raft.NodeID) bool {
 	r := p.roster.Load()
 	if r == nil {
@@ -67,7 +65,7 @@ func (p *published) removed(id raft.NodeID) bool {
 	return found
 }
 
-// Members lists the cluster's members as this one has applied them; it may be behind.
+// Members returns the member list in this member's applied state, which may be out of date.
 func (m *Member) Members() []state.Member {
 	if r := m.published.roster.Load(); r != nil {
 		return r.members

@@ -43,8 +43,8 @@ func (m *Member) Propose(ctx context.Context, body state.Body) (*state.Result, e
 // RangeTook implements api.Backend.
 func (m *Member) RangeTook(ok bool, took time.Duration) { m.metrics.Ranged(ok, took) }
 
-// slowRead is the duration from which a linearizable read counts as slow: etcd
-// then requests its read index again.
+// slowRead is the duration above which a linearizable read counts as slow. It is the time after which etcd
+// repeats its read index request.
 const slowRead = 500 * time.Millisecond
 
 // View implements api.Backend.
@@ -68,7 +68,7 @@ func (m *Member) View(ctx context.Context, linearizable bool) (*state.View, erro
 	return reply.View, err
 }
 
-// Copies returns entries that another member has lost, from this one's log.
+// Copies reads entries from this member's WAL, for a peer that is repairing its own WAL.
 func (m *Member) Copies(ctx context.Context, wanted wal.Wanted) ([]raft.Entry, error) {
 	answer := make(chan []raft.Entry, 1)
 	m.driver.mailboxes[replica.ToLog].put(replica.CopiesEvent{Wanted: wanted, Done: func(entries []raft.Entry) { answer <- entries }})
@@ -80,8 +80,8 @@ func (m *Member) Copies(ctx context.Context, wanted wal.Wanted) ([]raft.Entry, e
 	}
 }
 
-// NewestSnapshot opens the newest snapshot on this member's disk, for one that has lost the
-// entries that it covers.
+// NewestSnapshot opens the newest snapshot on this member's disk, for a peer that has lost the entries that the
+// snapshot covers.
 func (m *Member) NewestSnapshot() (*snapshot.Sender, error) { return m.driver.replica.NewestSnapshot() }
 
 // KeepAlive implements api.Backend.
@@ -90,11 +90,13 @@ func (m *Member) KeepAlive(ctx context.Context, lease int64) (ttl int64, err err
 	if err != nil {
 		return 0, err
 	}
-	return m.renewed(ctx, lease, reply)
+	return m.finishRenewal(ctx, lease, reply)
 }
 
-// renewed ends a renewal that the leader has answered. It waits only if a checkpoint stands.
-func (m *Member) renewed(ctx context.Context, lease int64, reply replica.Reply) (ttl int64, err error) {
+// finishRenewal completes a lease renewal after the leader has responded. If the lease has a checkpoint of its
+// remaining TTL (GrantedTTL is then 0), finishRenewal clears the checkpoint through the log, because a new
+// leader would otherwise restore the shorter TTL. It blocks only in that case.
+func (m *Member) finishRenewal(ctx context.Context, lease int64, reply replica.Reply) (ttl int64, err error) {
 	if reply.Err != nil || reply.TTL <= 0 {
 		return reply.TTL, reply.Err
 	}
@@ -114,7 +116,7 @@ func (m *Member) TimeToLive(ctx context.Context, lease int64) (ttl, granted int6
 	return reply.TTL, reply.GrantedTTL, err
 }
 
-// MoveLeader implements api.Backend; 0 means the most up-to-date voter.
+// MoveLeader implements api.Backend. If to is 0, the most up-to-date voter becomes the leader.
 func (m *Member) MoveLeader(ctx context.Context, to uint64) error {
 	_, err := m.ask(ctx, replica.Request{Kind: replica.TransferLeader, Member: raft.NodeID(to)})
 	if errors.Is(err, raft.ErrBadTransferee) {

@@ -12,9 +12,8 @@ import (
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
-// publish publishes what an actor's Flush changed. A reply may reach its client
-// earlier; state that the client must find then is published with the reply
-// (call.finish).
+// publish publishes the state that an actor's Flush changed. A response may reach its client before publish
+// runs, so call.finish separately publishes the state that the client must observe.
 func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 	switch id {
 	case replica.ToCore:
@@ -34,7 +33,7 @@ func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 		m.publishHandOver(out)
 		m.publishDamage(out)
 	case replica.ToLog:
-		m.publishRoom()
+		m.publishDiskFull()
 		m.publishDamage(out)
 		if ticked {
 			m.published.logMarks.Store(m.replica.Log.Stats().Marks)
@@ -69,8 +68,8 @@ func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 	}
 }
 
-// logCompaction logs the end of a compaction's physical work. Work that a
-// restart interrupted is done again and logged too.
+// logCompaction logs when a compaction has finished removing old versions. A compaction that a restart
+// interrupted runs again, and is logged too.
 func (m *Member) logCompaction(s *state.State) {
 	at := s.Store().CompactRevision()
 	if at == m.published.compactionLogged || s.Store().Compacting() {

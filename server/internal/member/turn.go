@@ -6,36 +6,36 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// turn is the right to step an actor. Its goroutine has it for each batch. Where little goes on,
-// others take it: whoever has an event for an idle actor steps that itself (follow), which costs
-// less than to wake a goroutine.
+// turn holds the lock and the state for running an actor. A turn is one pass over the actor's mailbox. Normally
+// the actor's own goroutine runs it. Under low load, a goroutine that has an event for an idle actor runs the
+// turn inline (see runOrWake), which is cheaper than waking the actor's goroutine:
 //
 //	client's reader:  request ─▶ core ─▶ log's goroutine: write, sync ─▶ core
-//	peer's reader:    acknowledgement ─▶ core ─▶ apply ─▶ the client's answer
+//	peer's reader:    acknowledgement ─▶ core ─▶ apply ─▶ the client's response
 //
-// The log's turn is its goroutine's alone: it waits for the disk.
+// The log actor blocks on the disk, so only its own goroutine runs its turns.
 type turn struct {
-	mu    sync.Mutex
-	out   replica.Output
-	told  int // ticks that the actor knows of
-	ended bool
+	mu            sync.Mutex
+	out           replica.Output
+	ticksReported int // ticks reported to the actor so far
+	stopped       bool
 }
 
-// actors is a set of them, a bit for each ActorID.
-type actors uint8
+// actorSet is a set of actors, with one bit for each replica.ActorID.
+type actorSet uint8
 
-func (s actors) has(id replica.ActorID) bool { return s&(1<<id) != 0 }
+func (s actorSet) has(id replica.ActorID) bool { return s&(1<<id) != 0 }
 
-// deliver puts an actor's events into mailboxes. The caller has its turn. When it no longer has
-// that, it follows those that are returned.
-func (d *driver) deliver(from replica.ActorID, events []replica.Event) (next actors) {
+// deliver puts the events that actor from has emitted into their mailboxes. The caller must hold that actor's
+// turn lock. After releasing the lock, the caller must pass the returned actors to runOrWake.
+func (d *driver) deliver(from replica.ActorID, events []replica.Event) (next actorSet) {
 	for _, ev := range events {
 		to := replica.ActorOf(ev)
-		bit := actors(1) << to
+		bit := actorSet(1) << to
 		switch {
 		case replica.CanWait(ev):
-			d.mailboxes[to].leave(ev)
-		case to == from || to == replica.ToLog || !d.calm.Now() || !replica.Short(ev):
+			d.mailboxes[to].addLazy(ev)
+		case to == from || to == replica.ToLog || !d.lowLoad.Now() || !replica.Short(ev):
 			next &^= bit
 			d.mailboxes[to].put(ev)
 		case d.mailboxes[to].add(ev):
@@ -45,14 +45,12 @@ func (d *driver) deliver(from replica.ActorID, events []replica.Event) (next act
 	return next
 }
 
-// turnsMax is how many turns a goroutine takes, one after the other, before it goes on with what
-// it is there for.
+// turnsMax limits the consecutive turns that a goroutine runs inline before it returns to its own work.
 const turnsMax = 8
 
-// follow makes sure that the given actors' mailboxes are drained. Under low load it runs an idle
-// actor's turn on the calling goroutine; otherwise it wakes the actor's own goroutine. It never
-// waits for a turn.
-func (d *driver) follow(next actors) {
+// runOrWake ensures that the given actors' mailboxes are drained. Under low load it runs an idle actor's turn
+// on the calling goroutine; otherwise it wakes the actor's own goroutine. It never waits for a turn's lock.
+func (d *driver) runOrWake(next actorSet) {
 	for taken := 0; next != 0; taken++ {
 		id := replica.ToApply
 		if next.has(replica.ToCore) {
@@ -60,7 +58,7 @@ func (d *driver) follow(next actors) {
 		}
 		next &^= 1 << id
 		t := &d.turns[id]
-		if taken >= turnsMax || !d.calm.Now() || !t.mu.TryLock() {
+		if taken >= turnsMax || !d.lowLoad.Now() || !t.mu.TryLock() {
 			d.mailboxes[id].signal()
 			continue
 		}
@@ -69,16 +67,17 @@ func (d *driver) follow(next actors) {
 	}
 }
 
-// submit gives the core a request for which the caller will wait.
+// submit queues a request for the core, and ensures that the core processes it.
 func (d *driver) submit(r *replica.Request) {
 	if d.mailboxes[replica.ToCore].submit(r) {
-		d.follow(1 << replica.ToCore)
+		d.runOrWake(1 << replica.ToCore)
 	}
 }
 
-// begin gives the core a request. It is taken after Member.Begun.
-func (d *driver) begin(r *replica.Request) {
+// enqueue queues a direct request for the core without waking it. Member.Begun later runs or wakes the core
+// once for the whole batch.
+func (d *driver) enqueue(r *replica.Request) {
 	if d.mailboxes[replica.ToCore].submit(r) {
-		d.begun.Or(1 << replica.ToCore)
+		d.pendingActors.Or(1 << replica.ToCore)
 	}
 }

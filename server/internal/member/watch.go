@@ -16,9 +16,8 @@ func (m *Member) OpenWatch(sink func([]mvcc.WatchResponse)) api.WatchStream {
 	return w
 }
 
-// watchStream posts a stream's requests to the apply actor. Requests that a
-// client can send at any rate wait while the actor is behind, which stops
-// reading from that client.
+// watchStream posts a stream's requests to the apply actor. Requests that a client can send at an unlimited
+// rate block while the actor's mailbox is full, which applies backpressure to that client.
 type watchStream struct {
 	box *mailbox
 	id  mvcc.StreamID

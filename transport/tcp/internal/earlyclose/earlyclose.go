@@ -6,5 +6,6 @@
 // of a dedicated thread. That thread nearly always exits before the last thread, and its connections close with it.
 package earlyclose
 
-// heldMax bounds the connections. A process holds one for each other member of its cluster; beyond that the oldest are closed.
+// heldMax bounds the held connections; beyond it, the oldest connections are closed. A process normally holds
+// one connection for each other member of its cluster.
 const heldMax = 64

@@ -16,14 +16,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Holder is the thread that holds connections.
+// Holder is a handle to the dedicated thread that holds connections.
 type Holder struct {
 	mu      sync.Mutex
-	control int // a socket to the thread, which gets connections through it; -1 once closed
+	control int // Unix socket that passes descriptors to the thread; -1 once closed
 	done    chan struct{}
 }
 
-// Start returns an error where the system doesn't let a thread have files of its own.
+// Start starts the holder's thread. It returns an error if the system doesn't allow a thread to have a private
+// file descriptor table.
 func Start() (*Holder, error) {
 	if err := startPolling(); err != nil {
 		return nil, err
@@ -42,7 +43,7 @@ func Start() (*Holder, error) {
 		}
 	})
 	err = <-started
-	unix.Close(ends[1]) // the thread has its own
+	unix.Close(ends[1]) // the thread has its own copy of this descriptor
 	if err != nil {
 		unix.Close(ends[0])
 		return nil, fmt.Errorf("earlyclose: %w", err)
@@ -50,7 +51,8 @@ func Start() (*Holder, error) {
 	return &Holder{control: ends[0], done: done}, nil
 }
 
-// startPolling has Go's scheduler open its files, which it does when it first waits for one.
+// startPolling makes the Go runtime create the descriptors of its network poller, so that separateFiles can
+// keep them. The runtime creates them when the first pollable file is opened.
 func startPolling() error {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -59,8 +61,8 @@ func startPolling() error {
 	return errors.Join(r.Close(), w.Close())
 }
 
-// onOtherThread runs f on a thread that ends with it. It isn't the process's first one, whose files /proc shows as those
-// of the process.
+// onOtherThread runs f on a dedicated thread that exits when f returns. It avoids the main thread, because
+// /proc shows that thread's descriptors as the descriptors of the process.
 func onOtherThread(f func()) {
 	runtime.LockOSThread()
 	if unix.Gettid() != os.Getpid() {
@@ -77,7 +79,8 @@ func onOtherThread(f func()) {
 	runtime.UnlockOSThread()
 }
 
-// Hold holds a connection until its other end closes it, or sends anything. The caller closes its own reference to it.
+// Hold passes a copy of conn's descriptor to the holder's thread, which keeps it open until the remote end
+// closes the connection or sends any data. The caller must still close conn.
 func (h *Holder) Hold(conn syscall.Conn) error {
 	raw, err := conn.SyscallConn()
 	if err != nil {
@@ -106,10 +109,12 @@ func (h *Holder) Close() {
 	<-h.done
 }
 
-// separateFiles gives the calling thread a table of files of its own. In it stay control, the standard files, and those by
-// which Go's scheduler waits for the network: it may do so on any thread. For some milliseconds the table has copies of all
-// files, so that one that the process closes meanwhile ends only then. A fork has the same effect, so separateFiles holds
-// syscall.ForkLock, by which other code can wait for the copies to close.
+// separateFiles gives the calling thread a private file descriptor table. It keeps only control, the standard
+// streams, and the descriptors of Go's network poller, which the runtime may use on any thread.
+//
+// For a few milliseconds the new table holds copies of all descriptors, so a file that the process closes
+// meanwhile stays open until its copy is closed. A fork has the same effect, so separateFiles holds
+// syscall.ForkLock, which other code can acquire to wait for the copies to close.
 func separateFiles(control int) error {
 	syscall.ForkLock.Lock()
 	defer syscall.ForkLock.Unlock()
@@ -129,7 +134,7 @@ func separateFiles(control int) error {
 			return err
 		}
 		switch file, err := os.Readlink(filepath.Join(table, f.Name())); {
-		case errors.Is(err, fs.ErrNotExist): // the directory itself, closed by now
+		case errors.Is(err, fs.ErrNotExist): // ReadDir's own descriptor, which is closed by now
 		case err != nil:
 			return err
 		case file == "anon_inode:[eventpoll]" || file == "anon_inode:[eventfd]":
@@ -147,7 +152,8 @@ func separateFiles(control int) error {
 	return nil
 }
 
-// hold returns when the other end of control is closed.
+// hold is the main loop of the holder's thread. It receives connections through control, and closes each
+// connection that becomes readable. It returns when the other end of control is closed.
 func hold(control int) {
 	files := []unix.PollFd{{Fd: int32(control), Events: unix.POLLIN}}
 	for open := true; open; {
@@ -177,7 +183,8 @@ func hold(control int) {
 	}
 }
 
-// receive returns -1 instead of a connection if there is none, and whether more can come.
+// receive reads one descriptor from control. fd is -1 if none was received. open is false if control is closed
+// or has failed.
 func receive(control int) (fd int, open bool) {
 	var data [1]byte
 	rights := make([]byte, unix.CmsgSpace(4))

@@ -7,14 +7,14 @@ import (
 	"syscall"
 )
 
-// Holder isn't there: elsewhere threads have no files of their own.
+// Holder is a stub: on this platform, a thread can't have a private file descriptor table.
 type Holder struct{}
 
-// Start returns an error.
+// Start returns errors.ErrUnsupported.
 func Start() (*Holder, error) { return nil, errors.ErrUnsupported }
 
-// Hold is never called.
+// Hold is never called, because Start fails.
 func (*Holder) Hold(syscall.Conn) error { return errors.ErrUnsupported }
 
-// Close is never called.
+// Close is never called, because Start fails.
 func (*Holder) Close() {}

@@ -7,15 +7,15 @@ import (
 )
 
 const (
-	joiningPause = 500 * time.Millisecond
-	// joiningQuiet is how long a start may take without a word in the log.
-	joiningQuiet = 5 * time.Second
+	startLogInterval = 500 * time.Millisecond
+	// startLogDelay is how long a start may take before WatchStart logs its first message.
+	startLogDelay = 5 * time.Second
 )
 
 // WatchStart logs what the member waits for, until it serves clients or is stopped.
 func (m *Member) WatchStart(ready, stopping <-chan struct{}) {
 	var lines logging.Repeats
-	for pause := joiningQuiet; ; pause = joiningPause {
+	for pause := startLogDelay; ; pause = startLogInterval {
 		select {
 		case <-ready:
 			return

@@ -25,9 +25,9 @@ func (m *Member) Report() reason.Report {
 		Member: optionalID(st.Member), Cluster: optionalID(st.Cluster), Lineage: optionalID(st.Lineage),
 		Leader: optionalID(uint64(st.Raft.Leader)), Learner: st.Learner,
 		Term: uint64(st.Raft.Term), Index: uint64(st.Raft.Commit), Applied: st.Applied, Revision: st.Revision, Bytes: st.Bytes,
-		Conditions: slices.Concat(m.diskWaits(&st), m.Conditions(), m.raftWaits(&st), memoryWaits(&st)),
+		Conditions: slices.Concat(m.diskConditions(&st), m.Conditions(), m.raftConditions(&st), memoryConditions(&st)),
 	}
-	alarms := st.Alarms // AllAlarms would show a conflict as CORRUPT
+	alarms := st.Alarms // not AllAlarms, which reports a conflict alarm as CORRUPT
 	if own := (state.Alarm{Member: st.Member, Kind: state.AlarmNoSpace}); st.DiskFull && !slices.Contains(alarms, own) {
 		alarms = append(slices.Clone(alarms), own)
 	}
@@ -64,20 +64,21 @@ func optionalID(id uint64) string {
 	return settings.Hex(id)
 }
 
-// waitFor returns a list of one condition. Released tools match fragments of these texts.
-func waitFor(code reason.Code, format string, args ...any) []reason.Condition {
+// newCondition returns a list with one condition. Released tools match fragments of the texts, so those
+// fragments must not change (see internal/test/compat).
+func newCondition(code reason.Code, format string, args ...any) []reason.Condition {
 	return []reason.Condition{{Code: code, Text: fmt.Sprintf(format, args...)}}
 }
 
-// diskWaits returns the condition of the disk, if the disk keeps the member from making progress.
-func (m *Member) diskWaits(st *api.Status) []reason.Condition {
+// diskConditions returns the condition of the disk, if the disk keeps the member from making progress.
+func (m *Member) diskConditions(st *api.Status) []reason.Condition {
 	writing := time.Duration(m.published.writeTicks.Load()*settings.TickMS) * time.Millisecond
 	var needed string
 	switch {
 	case st.DataDirRemoved != "":
 		return []reason.Condition{reason.Parse(st.DataDirProblem())}
 	case writing >= time.Duration(m.set.ElectionMS)*time.Millisecond:
-		return waitFor(reason.DiskStalled, "the disk hangs or is slow: a WAL write in %s has been in progress for %v", m.logDir(), writing)
+		return newCondition(reason.DiskStalled, "the disk hangs or is slow: a WAL write in %s has been in progress for %v", m.logDir(), writing)
 	case st.DiskFull:
 		needed = "another WAL segment in " + m.logDir()
 	case st.Applied < m.driver.noRoomForSnapshot.Load():
@@ -86,42 +87,43 @@ func (m *Member) diskWaits(st *api.Status) []reason.Condition {
 		return nil
 	}
 	if !st.Learner && !st.Raft.Votes() {
-		return waitFor(reason.NoRoomToRejoin, "the disk is full: no space for %s, so the member can't rejoin; %s", needed, makeRoom)
+		return newCondition(reason.NoRoomToRejoin, "the disk is full: no space for %s, so the member can't rejoin; %s", needed, freeSpaceAdvice)
 	}
-	return waitFor(reason.DiskFull, "the disk is full: no space for %s", needed)
+	return newCondition(reason.DiskFull, "the disk is full: no space for %s", needed)
 }
 
-const makeRoom = "free some space, or delete set-aside data with holdfast set-aside delete DIR"
+const freeSpaceAdvice = "free some space, or delete set-aside data with holdfast set-aside delete DIR"
 
 // snapshotFailed records that the incoming snapshot at index didn't fit on the disk, if err says
 // so. The condition clears when the member has applied that index.
 func (d *driver) snapshotFailed(index raft.Index, err error) {
 	if errors.Is(err, disk.ErrNoSpace) && d.noRoomForSnapshot.Swap(uint64(index)) != uint64(index) {
-		d.log.Warn("the disk is full: no space for the leader's snapshot", "action", makeRoom)
+		d.log.Warn("the disk is full: no space for the leader's snapshot", "action", freeSpaceAdvice)
 	}
 }
 
-// raftWaits returns what the member needs from its peers, if anything.
-func (m *Member) raftWaits(st *api.Status) []reason.Condition {
+// raftConditions returns the condition, if any, that describes what the member still needs from its peers.
+func (m *Member) raftConditions(st *api.Status) []reason.Condition {
 	switch {
 	case !st.HasLeader:
 		links := m.Links()
 		waits, peers := describeWait(st.Raft, links)
 		if unconfirmed := m.unconfirmed(); unconfirmed != "" {
-			return waitFor(reason.Refused, "%s (%s)", unconfirmed, strings.Join(peers, "; "))
+			return newCondition(reason.Refused, "%s (%s)", unconfirmed, strings.Join(peers, "; "))
 		}
-		return waitFor(leaderlessCode(st.Raft, links), "%s (%s)", waits, strings.Join(peers, "; "))
+		return newCondition(leaderlessCode(st.Raft, links), "%s (%s)", waits, strings.Join(peers, "; "))
 	case st.Joining():
-		return waitFor(reason.Joining, "catching up before voting: entry %d of %d", st.Applied, st.Raft.Commit)
+		return newCondition(reason.Joining, "catching up before voting: entry %d of %d", st.Applied, st.Raft.Commit)
 	case st.Applied+behindMin < uint64(st.Raft.Commit):
-		return waitFor(reason.CatchingUp, "catching up: entry %d of %d", st.Applied, st.Raft.Commit)
+		return newCondition(reason.CatchingUp, "catching up: entry %d of %d", st.Applied, st.Raft.Commit)
 	case st.Lineage == 0 && st.Raft.Votes():
-		return waitFor(reason.NoLineage, "the cluster has no lineage ID yet, so a forked history can go undetected")
+		return newCondition(reason.NoLineage, "the cluster has no lineage ID yet, so a forked history can go undetected")
 	}
 	return nil
 }
 
-// unconfirmed explains why the connected peers don't count this process, or returns "".
+// unconfirmed explains why the connected peers don't accept this process as the member, or returns "" if they
+// do.
 func (m *Member) unconfirmed() string {
 	obstacle := m.driver.network.Unconfirmed()
 	if obstacle == "" {
@@ -140,8 +142,8 @@ func (m *Member) unconfirmed() string {
 // Under load some entries are always in flight.
 const behindMin = 1000
 
-// describeWait says what a member waits for that doesn't serve yet, and how it stands
-// with each of the others.
+// describeWait describes what a member that is not serving yet is waiting for, and the state of its connection
+// with each peer.
 func describeWait(st raft.Status, links []tcp.PeerStats) (waits string, peers []string) {
 	connected, refusing := 0, 0
 	for _, l := range links {
@@ -186,8 +188,8 @@ func leaderlessCode(st raft.Status, links []tcp.PeerStats) reason.Code {
 	return reason.NoLeader
 }
 
-// linkCode classifies one link. The transport keeps only the text of a dial error;
-// TestLeaderlessCode uses the real errors.
+// linkCode returns the reason code for the state of one link. It has to match error texts, because the
+// transport keeps only the text of a dial error. TestLeaderlessCode checks the matches against real errors.
 func linkCode(l tcp.PeerStats) reason.Code {
 	switch {
 	case l.Connected:

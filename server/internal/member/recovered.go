@@ -2,8 +2,8 @@ package member
 
 import "github.com/holdfast-db/holdfast/snapshot"
 
-// reportFound logs and counts what this start has found on the disk and got over.
-func (m *Member) reportFound() {
+// reportRecovery logs and counts the torn writes and the damage that this start has recovered from.
+func (m *Member) reportRecovery() {
 	found := m.replica.Recovered()
 	if torn := found.Torn; torn != nil {
 		m.metrics.LogTorn()
@@ -19,7 +19,7 @@ func (m *Member) reportFound() {
 	}
 }
 
-// publishSnapshot publishes which snapshot is the newest. It is called in the core's turn.
+// publishSnapshot publishes the last entry of the newest snapshot. It is called in the core's turn.
 func (m *Member) publishSnapshot() {
 	last := m.replica.Core.Snapshot()
 	if known := m.published.snapshot.Load(); known == nil || *known != last {
@@ -27,8 +27,8 @@ func (m *Member) publishSnapshot() {
 	}
 }
 
-// SnapshotName returns the file's name of the newest snapshot that the log builds on; "" if
-// there is none.
+// SnapshotName returns the file name of the newest snapshot, from which the log continues, or "" if there is no
+// snapshot.
 func (m *Member) SnapshotName() string {
 	if last := m.published.snapshot.Load(); last != nil && last.Index > 0 {
 		return snapshot.FileName(*last)

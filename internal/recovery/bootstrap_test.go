@@ -46,7 +46,7 @@ func TestFoundingBesideRunningCluster(t *testing.T) {
 	} {
 		set := Settings{URLs: []string{"http://b:1"}, Others: []string{"http://a:1", "http://c:1"}}
 		s := newStarter(&surveyedHost{responds: c.responds}, set, replica.Config{Cluster: 7, Member: 2})
-		if err := s.found(); !errors.Is(err, c.want) {
+		if err := s.bootstrap(); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // member refuses it; a rolled-back removal changes nothing.
 func TestPeerBook(t *testing.T) {
 	applied := false
-	b := peerBook{stay: time.Second, removed: func(raft.NodeID) bool { return applied }}
+	b := addressBook{grace: time.Second, removed: func(raft.NodeID) bool { return applied }}
 	now := time.Now()
 	three := raft.Configuration{Members: []raft.Member{{ID: 1}, {ID: 2}, {ID: 3}}}
 	two := raft.Configuration{Members: []raft.Member{{ID: 1}, {ID: 2}}}
@@ -29,15 +29,15 @@ func TestPeerBook(t *testing.T) {
 	b.change(three, now)
 	b.change(two, now)
 	expect("removed", 1, 2, 3)
-	b.dismiss(now.Add(2 * time.Second))
+	b.expire(now.Add(2 * time.Second))
 	expect("not applied yet", 1, 2, 3)
 	b.change(three, now)
 	expect("rolled back", 1, 2, 3)
 	b.change(two, now)
 	applied = true
-	b.dismiss(now.Add(time.Second / 2))
+	b.expire(now.Add(time.Second / 2))
 	expect("applied, but soon", 1, 2, 3)
-	if !b.dismiss(now.Add(time.Second)) {
+	if !b.expire(now.Add(time.Second)) {
 		t.Error("nobody was dismissed")
 	}
 	expect("in the end", 1, 2)

@@ -5,9 +5,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// publishRoom publishes whether the log's disk is full, and logs a change. It is
-// called on the log actor's goroutine.
-func (m *Member) publishRoom() {
+// publishDiskFull publishes whether the WAL's disk is full, and logs each change. It is called on the log
+// actor's goroutine.
+func (m *Member) publishDiskFull() {
 	full, left := m.replica.Log.NoRoom()
 	if m.published.diskFull.Swap(full) == full {
 		return
@@ -20,9 +20,9 @@ func (m *Member) publishRoom() {
 		"dir", m.logDir(), "bytes-left", left, "alarm", "NOSPACE")
 }
 
-// publishHandOver logs why a leader gives up its leadership, and publishes for how long
-// the log has been writing: a sync that hangs tells nothing itself. It is called in the
-// core's turn.
+// publishHandOver logs the reason when this member transfers its leadership. It also publishes how long the
+// current WAL write has been in progress, because the log actor can't report anything while it is blocked in a
+// sync. It is called in the core's turn.
 func (m *Member) publishHandOver(out *replica.Output) {
 	if why := out.HandOver; why != replica.HandOverNone {
 		m.metrics.HandOvers.Inc()
@@ -35,8 +35,8 @@ func (m *Member) publishHandOver(out *replica.Output) {
 	}
 }
 
-// publishDamage logs and counts what was found damaged on the disk, and that it is healed.
-// It is called in the core's and the log actor's turns.
+// publishDamage logs and counts the disk damage that was found or repaired while the member runs. It is called
+// in the turns of the core and the log actor.
 func (m *Member) publishDamage(out *replica.Output) {
 	for _, d := range out.Damage {
 		attrs := []any{"file", d.File, "offset", d.Offset, "problem", d.What}

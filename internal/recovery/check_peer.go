@@ -11,15 +11,16 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// contact is a peer's last Hello.
+// contact records a peer's latest Hello, and how the peer's history relates to this member's.
 type contact struct {
-	hello     transport.Hello
-	history   *History
-	relation  Relation
-	seen, due time.Duration // due: of the next reaction to a stranger
+	hello    transport.Hello
+	history  *History
+	relation Relation
+	// seen is when the Hello arrived. due is when Tick next calls handleForeignPeer for this peer.
+	seen, due time.Duration
 }
 
-// contactURLsMax bounds the requests that one refused Hello can cause.
+// contactURLsMax limits the URLs taken from a Hello, and thus the requests that one refused peer can cause.
 const contactURLsMax = 4
 
 func (c *contact) urls() []string {
@@ -50,14 +51,15 @@ func (m *Monitor) Hello(self Self) transport.Hello {
 	}
 }
 
-// Vet decides on a connection with a peer that has passed transport.CheckHello. The driver posts
-// the event, if there is one, before any of the peer's frames, and also after a refusal.
-func (m *Monitor) Vet(self Self, peer transport.Hello) (*transport.Refusal, replica.Event) {
+// CheckPeer decides whether to accept a connection with a peer that has passed transport.CheckHello. A nil
+// refusal accepts the peer. If the event is not nil, the driver must post it before any of the peer's frames,
+// even if the peer is refused.
+func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal, replica.Event) {
 	history, err := DecodeHistory(peer.History)
 	if err != nil {
 		return &transport.Refusal{Code: transport.RefusedVersion, Reason: err.Error()}, nil
 	}
-	c, report := m.meet(&self, peer, history)
+	c, report := m.compareHistory(&self, peer, history)
 	refusal := refuse(&self.Raft, &c)
 	if c.relation == Same && self.Removed(peer.From) {
 		refusal = &transport.Refusal{Code: transport.RefusedRemoved, Reason: "member " + peer.From.String() + " was removed from the cluster"}
@@ -68,33 +70,36 @@ func (m *Monitor) Vet(self Self, peer transport.Hello) (*transport.Refusal, repl
 	return refusal, replica.PeerReportEvent{Report: report}
 }
 
-// meet compares a peer's history with this member's, and returns what raft may learn from it.
-func (m *Monitor) meet(self *Self, peer transport.Hello, history *History) (contact, raft.PeerReport) {
+// compareHistory compares a peer's history with this member's, and updates foreignPeers. The returned report
+// includes the peer's commit position only if that position applies to this member's log.
+func (m *Monitor) compareHistory(self *Self, peer transport.Hello, history *History) (contact, raft.PeerReport) {
 	own := HistoryOf(&self.Raft)
 	c := contact{hello: peer, history: history, relation: Relate(own, history), seen: self.Now}
 	report := raft.PeerReport{ID: peer.From, ReadsLineage: history != nil}
 	if c.relation != Same {
-		m.strangers = remember(m.strangers, c)
+		m.foreignPeers = remember(m.foreignPeers, c)
 		return c, report
 	}
-	m.strangers = slices.DeleteFunc(m.strangers, from(peer.From))
-	// Same is no proof of a common past: the peer may be a removed or joining member of another history.
+	m.foreignPeers = slices.DeleteFunc(m.foreignPeers, from(peer.From))
+	// The relation Same doesn't prove a common past: the peer may be a removed or joining member of another
+	// history.
 	if _, listed := self.Raft.Config.Config.Find(peer.From); history != nil && (listed && own.newcomer() || commonPast(own, history)) {
 		report.Commit, report.RevisionFloor = history.Commit, history.RevisionFloor
-		report.Resumed, m.metOwnHistory = history.resumedSince(own), true
-		m.reverted.committed = laterEnd(m.reverted.committed, history.Commit)
+		report.Resumed, m.sawCommonHistory = history.resumedSince(own), true
+		m.reverted.committed = laterEntry(m.reverted.committed, history.Commit)
 	}
 	return c, report
 }
 
-// OtherCluster notes a dialler that transport.CheckHello has refused for its cluster ID, or because
-// it expects another member at this address. Only the dialler's roster can tell more.
+// OtherCluster records a dialer that transport.CheckHello has refused, either because its cluster ID differs or
+// because it expected another member at this address. Tick may then request the dialer's roster, which shows
+// whether its cluster lists this member.
 func (m *Monitor) OtherCluster(self Self, peer transport.Hello) {
-	m.strangers = remember(m.strangers, contact{hello: peer, relation: Foreign, seen: self.Now})
+	m.foreignPeers = remember(m.foreignPeers, contact{hello: peer, relation: Foreign, seen: self.Now})
 }
 
-// refuse returns why there can be no link with a peer, or nil. History comes first: a verdict
-// about a disk or a removal means nothing to a member of another history.
+// refuse returns the reason to refuse a peer, or nil to accept the peer. It checks the history first, because
+// this member's records of incarnations and removals don't apply to a peer with another history.
 func refuse(st *raft.Status, c *contact) *transport.Refusal {
 	peer := &c.hello
 	switch {
@@ -106,7 +111,7 @@ func refuse(st *raft.Status, c *contact) *transport.Refusal {
 		return &transport.Refusal{Code: transport.RefusedLineage, Reason: fmt.Sprintf(
 			"members %v and %v hold data of different lineages (%x and %x)", st.ID, peer.From, st.Config.Config.Lineage.ID, c.history.Lineage)}
 	case st.Config.At.Index > st.Commit || peer.Config > st.Config.At.Index:
-		return nil // the binding here may be rolled back, or the peer may have rejoined since
+		return nil // the local configuration is uncommitted, or is older than the peer's and may miss a rejoin
 	}
 	if bound, _ := st.Config.Config.Find(peer.From); bound.Incarnation != 0 && bound.Incarnation != peer.Incarnation {
 		return &transport.Refusal{Code: transport.RefusedIncarnation, Reason: fmt.Sprintf(
@@ -122,9 +127,9 @@ func refusalCode(r Relation) transport.RefusalCode {
 	return transport.RefusedLineage
 }
 
-// vetAgain returns the accepted peers that would be refused by now. Their Hellos may be
-// outdated, so the next handshake decides.
-func (m *Monitor) vetAgain(self *Self) (refused []raft.NodeID) {
+// recheckAccepted returns the previously accepted peers that this member would now refuse. Their Hellos may be
+// outdated, so the driver only reconnects to them, and the new handshake decides.
+func (m *Monitor) recheckAccepted(self *Self) (refused []raft.NodeID) {
 	own := HistoryOf(&self.Raft)
 	m.accepted = slices.DeleteFunc(m.accepted, func(c contact) bool {
 		if c.relation = Relate(own, c.history); refuse(&self.Raft, &c) == nil {
@@ -136,8 +141,8 @@ func (m *Monitor) vetAgain(self *Self) (refused []raft.NodeID) {
 	return refused
 }
 
-// Trusts reports whether a peer is known to share this member's history. Only then does a
-// different state hash mean a faulty machine, which a majority may outvote.
+// Trusts reports whether a peer is known to share this member's history. Only between such members does a
+// different state hash indicate a faulty machine, whose state the majority may overrule.
 func (m *Monitor) Trusts(id raft.NodeID) bool {
-	return slices.ContainsFunc(m.accepted, from(id)) && !slices.ContainsFunc(m.strangers, from(id)) && m.refusals.of(id) == nil
+	return slices.ContainsFunc(m.accepted, from(id)) && !slices.ContainsFunc(m.foreignPeers, from(id)) && m.refusals.of(id) == nil
 }

@@ -10,27 +10,28 @@ import (
 	"time"
 )
 
-// ErrRuns begins the error of a member that was to begin a new cluster where one runs.
-var ErrRuns = errors.New("cannot bootstrap a new cluster (--initial-cluster-state=new)")
+// ErrClusterRunning is wrapped by the error of a member that was asked to bootstrap a new cluster, but whose
+// peers already run a cluster.
+var ErrClusterRunning = errors.New("cannot bootstrap a new cluster (--initial-cluster-state=new)")
 
-// found checks that a member without data may begin a new cluster with the others. It
-// may not if they run one already: then they would refuse it for ever. Nothing is on
-// this member's disk yet, so the next start can have other flags.
+// bootstrap checks that a member without data may create a new cluster with the other members. It must not if
+// they already run a cluster, because they would then refuse this member permanently. Nothing has been written
+// to this member's disk yet, so after a failure the operator can restart it with other flags.
 //
-// The others may be processes of an earlier cluster that are just being stopped, so
-// a failed check is repeated for a while.
-func (s *starter) found() error {
+// The peers may be processes of an earlier cluster that are shutting down, so a failed check is retried until
+// joinTimeout.
+func (s *starter) bootstrap() error {
 	var previous []Response
 	try := func() error {
 		responses := s.host.Survey(s.set.Others)
-		if fellSilent(previous, responses) { // one timeout must not count as a peer's exit
+		if fellSilent(previous, responses) { // a single timeout doesn't prove that the peer has exited
 			responses = s.host.Survey(s.set.Others)
 		}
 		previous = responses
-		return s.tryFound(responses)
+		return s.checkBootstrap(responses)
 	}
 	return s.retry("a cluster appears to be running already; checking again", try, func(err error) time.Duration {
-		if errors.Is(err, errInvited) {
+		if errors.Is(err, errAwaitingRecovered) {
 			return math.MaxInt64
 		}
 		return joinTimeout
@@ -48,55 +49,58 @@ func fellSilent(previous, current []Response) bool {
 	return false
 }
 
-// errInvited: a cluster that expects this member can't confirm that yet.
-var errInvited = errors.New("waiting for the recovered cluster that lists this member")
+// errAwaitingRecovered means that a recovered cluster lists this member, but has not yet confirmed that with a
+// quorum.
+var errAwaitingRecovered = errors.New("waiting for the recovered cluster that lists this member")
 
-// tryFound decides from a survey whether the other members run a cluster. Those that
-// don't answer are being started, like this one. If they run another cluster, which
-// expects this member, it joins that one (holdfast recover).
-func (s *starter) tryFound(responses []Response) error {
+// checkBootstrap returns an error if the responses show that the other members already run a cluster. A peer
+// that doesn't respond is assumed to be starting, like this member. If the peers run a cluster that `holdfast
+// recover` created and that expects this member, the member joins that cluster instead.
+func (s *starter) checkBootstrap(responses []Response) error {
 	var conflicts []error
 	for i, r := range responses {
 		switch u := s.set.Others[i]; {
 		case errors.Is(r.Err, ErrHasData):
 			conflicts = append(conflicts, fmt.Errorf("%s: %w; its cluster %w", u, r.Err, errBootstrapped))
 		case r.Err != nil:
-		case s.invites(r.Cluster, r.Members):
-			return s.accept(u)
+		case s.expectsMember(r.Cluster, r.Members):
+			return s.joinRecovered(u)
 		default:
 			if err := s.checkRunning(r.Cluster, r.Members); err != nil {
-				conflicts = append(conflicts, fmt.Errorf("%s: %w", u, misfit{err}))
+				conflicts = append(conflicts, fmt.Errorf("%s: %w", u, settingsMismatch{err}))
 			}
 		}
 	}
 	if err := errors.Join(conflicts...); err != nil {
-		return fmt.Errorf("%w\n%w\n%s", ErrRuns, err, s.advise(err))
+		return fmt.Errorf("%w\n%w\n%s", ErrClusterRunning, err, s.advise(err))
 	}
 	return nil
 }
 
-// invites reports whether another cluster than the one that the flags describe lists this
-// member, and has never seen it: then that one is what became of this one's.
-func (s *starter) invites(cluster uint64, members []ListedMember) bool {
-	own := s.own(members)
+// expectsMember reports whether a running cluster lists this member as not yet started, although its cluster ID
+// differs from the ID derived from the flags. That cluster is then the recovered successor of this member's
+// cluster.
+func (s *starter) expectsMember(cluster uint64, members []ListedMember) bool {
+	own := s.findSelf(members)
 	return cluster != s.cfg.Cluster && own >= 0 && !started(members[own]) && slices.ContainsFunc(members, started)
 }
 
-// accept takes the identity that such a cluster has for this member, if its quorum confirms.
-func (s *starter) accept(peerURL string) error {
+// joinRecovered adopts the cluster and member IDs from the recovered cluster at peerURL, provided that a quorum
+// of that cluster confirms that it expects this member.
+func (s *starter) joinRecovered(peerURL string) error {
 	r, err := s.host.Members(peerURL)
-	if err != nil || !s.invites(r.Cluster, r.Members) {
-		return fmt.Errorf("%w: %s: %w", errInvited, peerURL, cmp.Or(err, ErrNotListed))
+	if err != nil || !s.expectsMember(r.Cluster, r.Members) {
+		return fmt.Errorf("%w: %s: %w", errAwaitingRecovered, peerURL, cmp.Or(err, ErrNotListed))
 	}
-	s.adopt(r.Cluster, r.Members[s.own(r.Members)].ID)
+	s.adoptIdentity(r.Cluster, r.Members[s.findSelf(r.Members)].ID)
 	s.host.Info("joining a recovered cluster that lists this member; its cluster ID differs from the ID derived from the flags",
 		"told-by", peerURL, "cluster-id", hex(r.Cluster), "member-id", s.cfg.Member.String())
 	return nil
 }
 
-// own finds this member in a list, by its peer URLs, or by its id where those are looked up
-// in vain or have changed; -1: it isn't there.
-func (s *starter) own(members []ListedMember) int {
+// findSelf returns the index of this member in members, or -1 if it is not listed. It matches by peer URLs, and
+// falls back to the member ID if the URLs don't resolve or have changed.
+func (s *starter) findSelf(members []ListedMember) int {
 	own := -1
 	for i, m := range members {
 		same, err := s.host.SameURLs(s.set.URLs, m.PeerURLs)
@@ -110,17 +114,17 @@ func (s *starter) own(members []ListedMember) int {
 	return own
 }
 
-// checkRunning returns why this member, which has no data, can't begin a cluster with
-// one that lists these members. Where nobody has published client URLs there was no
-// quorum yet.
+// checkRunning returns an error if a peer's cluster ID and member list show that this member, which has no
+// data, can't bootstrap a cluster with that peer. If no member has published client URLs, the peer's cluster
+// has never had a quorum, and there is no conflict.
 func (s *starter) checkRunning(cluster uint64, members []ListedMember) error {
 	if !slices.ContainsFunc(members, started) {
 		return nil
 	}
-	own := s.own(members)
+	own := s.findSelf(members)
 	switch {
 	case cluster != s.cfg.Cluster && own >= 0 && started(members[own]):
-		// It was restored, imported or recovered: the flags don't give its id.
+		// The cluster was restored, imported or recovered, so its ID is not derived from the flags.
 		return fmt.Errorf("member %s %w in cluster %s, but --initial-cluster and --initial-cluster-token=%s give cluster ID %s",
 			hex(members[own].ID), errBootstrapped, hex(cluster), s.set.Token, hex(s.cfg.Cluster))
 	case cluster != s.cfg.Cluster:
@@ -134,10 +138,11 @@ func (s *starter) checkRunning(cluster uint64, members []ListedMember) error {
 	return nil
 }
 
-// errBootstrapped has etcd's text. It is about a voter whose disk was lost.
+// errBootstrapped means that this member's disk is empty although the member has run before, so its data was
+// lost. The text is the same as etcd's.
 var errBootstrapped = errors.New("has already been bootstrapped")
 
-// advise says what an operator can do about settings that don't fit a running cluster.
+// advise returns advice for an operator whose settings don't match the running cluster.
 func (s *starter) advise(failure error) string {
 	if errors.Is(failure, errBootstrapped) && !s.set.NeverRejoin {
 		return s.cfg.Dir + " holds no data for this member, so the member will ask the cluster to readmit it; if its volume is not mounted, stop the member and mount the volume"
@@ -149,7 +154,7 @@ func (s *starter) advise(failure error) string {
 	return "if this member is not in `etcdctl member list`, " + s.howToAdd() + "; otherwise correct --initial-cluster and --initial-cluster-token"
 }
 
-// howToAdd says how this member joins a running cluster.
+// howToAdd returns instructions for adding this member to a running cluster.
 func (s *starter) howToAdd() string {
 	return fmt.Sprintf("add it with `etcdctl member add %s --peer-urls=%s`, "+
 		"and start it with --initial-cluster-state=existing and the --initial-cluster "+

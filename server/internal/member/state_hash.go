@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// publishHashes is called in the apply actor's turn.
+// publishHashes publishes the latest state hashes. It is called in the apply actor's turn.
 func (m *Member) publishHashes() {
 	if now := m.replica.Apply.StateHashes(); !sameSlice(now, m.stateHashes()) {
 		published := now
@@ -23,14 +23,15 @@ func (m *Member) stateHashes() []replica.StateHash {
 	return nil
 }
 
-// StateHashes returns the newest hashes of the member's state, oldest first, and whose state
-// it is.
+// StateHashes returns the most recent hashes of this member's state, oldest first. The result also shows
+// whether the state was copied from another member.
 func (m *Member) StateHashes() replica.MemberHashes {
 	return replica.MemberHashes{Member: raft.NodeID(m.set.Member), Hashes: m.stateHashes(), Copied: raft.Index(m.driver.origin.copied.Load())}
 }
 
-// stateOrigin remembers, also on the disk, up to which entry the state is another member's
-// (replica.MarkCopied).
+// stateOrigin tracks, in memory and on disk, the index up to which this member's state was copied from another
+// member's snapshot (replica.MarkCopied). A copied state is not independent evidence when state hashes are
+// compared.
 type stateOrigin struct {
 	fs     disk.FS
 	dir    string
@@ -44,8 +45,9 @@ func (o *stateOrigin) open(fs disk.FS, dir string) error {
 	return err
 }
 
-// mark is called before another member's snapshot is used.
-func (o *stateOrigin) mark(last raft.Index) error {
+// markCopied durably records that the state up to index last is a copy. It must be called before another
+// member's snapshot is installed.
+func (o *stateOrigin) markCopied(last raft.Index) error {
 	if err := replica.MarkCopied(o.fs, o.dir, last); err != nil {
 		return err
 	}
@@ -53,7 +55,8 @@ func (o *stateOrigin) mark(last raft.Index) error {
 	return nil
 }
 
-// confirm is called after a comparison that found the state right.
+// confirm clears the record of a copied state, after a majority has agreed with this member's state at index
+// at.
 func (o *stateOrigin) confirm(at raft.Index) error {
 	copied := o.copied.Load()
 	if copied == 0 || copied > uint64(at) {
@@ -61,20 +64,20 @@ func (o *stateOrigin) confirm(at raft.Index) error {
 	}
 	err := replica.Confirm(o.fs, o.dir, at)
 	if err == nil {
-		o.copied.CompareAndSwap(copied, 0) // unless the next snapshot has come
+		o.copied.CompareAndSwap(copied, 0) // unless a newer snapshot has arrived meanwhile
 	}
 	return err
 }
 
-// StateCompared takes the outcome of a comparison with the other members' states. A member
-// that is outvoted ends, and gets their state at its next start. Where no majority decides
-// nobody is stopped: writes go on, and an operator has to look.
+// StateCompared handles the outcome of comparing this member's state hash with those of the other members. If a
+// majority has a different hash, this member exits, and receives the majority's state after its next start. If
+// no hash has a majority, no member is stopped: writes continue, and an operator must investigate.
 func (m *Member) StateCompared(outcome replica.Comparison, at raft.EntryID) {
 	m.published.stateDiffers.Store(outcome == replica.StatesDiffer)
 	switch outcome {
 	case replica.StatesEqual:
 		m.published.stateAgreed.Store(uint64(at.Index))
-		if err := m.driver.origin.confirm(at.Index); err != nil { // until then it doesn't decide
+		if err := m.driver.origin.confirm(at.Index); err != nil { // retried at the next comparison
 			m.log.Debug("cannot record that a majority confirmed this member's state", "reason", err.Error())
 		}
 	case replica.StatesDiffer:

@@ -1,0 +1,127 @@
+package tcp
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/socket"
+	"github.com/holdfast-db/holdfast/transport"
+	"github.com/holdfast-db/holdfast/transport/tcp/internal/earlyclose"
+)
+
+// A killed process keeps its sockets open until the kernel has freed its memory. With a heap of several
+// gigabytes, that takes longer than an election. Each dialed connection therefore has a companion: a second,
+// idle connection to the same process. The peer holds the companion in such a way that it closes as soon as the
+// process is killed (package earlyclose).
+
+// purpose is the reason for dialing a connection.
+type purpose uint8
+
+const (
+	forFrames purpose = iota
+	forSnapshot
+	forCompanion // to detect that the peer's process has exited
+)
+
+func purposeOf(h *transport.Hello) purpose {
+	switch {
+	case h.Snapshot:
+		return forSnapshot
+	case h.EndOnly:
+		return forCompanion
+	}
+	return forFrames
+}
+
+// companionLifetime is the age at which a companion connection is replaced. Proxies and firewalls close idle
+// connections, but few of them do so this early.
+const companionLifetime = 20 * time.Second
+
+// watchCompanion maintains a companion connection for c until ctx is canceled, and probes the peer if the
+// companion closes.
+func (l *link) watchCompanion(ctx context.Context, c *connection) {
+	for pause := newBackoff(&l.t.config); ; {
+		companion, err := l.t.open(ctx, l.id, c.URL, forCompanion)
+		switch {
+		case err != nil:
+			if !pause.wait(ctx, nil) {
+				return
+			}
+		case companion.closesWithin(ctx, companionLifetime):
+			l.companionClosed(c)
+			return // don't redial: if the peer is alive, the network would close the next companion too
+		case ctx.Err() != nil:
+			return
+		}
+	}
+}
+
+// closesWithin reports whether the peer closes c within d. In either case, c is closed on return.
+func (c *connection) closesWithin(ctx context.Context, d time.Duration) bool {
+	defer c.stream.hangUp()
+	defer context.AfterFunc(ctx, c.stream.hangUp)()
+	if c.stream.conn.SetDeadline(time.Now().Add(d)) != nil {
+		return false
+	}
+	_, err := c.stream.conn.Read(make([]byte, 1)) // the peer never writes, so any result but a timeout is a close
+	return ctx.Err() == nil && !errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// companionClosed pings the peer on c after c's companion has closed. If c is still open but no echo arrives in
+// time, it calls OnPeerClosed. If the peer responds later, it was only slow, and companionClosed calls
+// OnConnected.
+func (l *link) companionClosed(c *connection) {
+	if c.responds(max(l.t.config.AnswerWithin, 4*l.stats.shortestRoundTrip())) || c.ended() {
+		return
+	}
+	l.notify(func(h Handler) { h.OnPeerClosed(l.id) })
+	if c.responds(l.t.config.ReadTimeout) {
+		l.notify(func(h Handler) { h.OnConnected(l.id, c.Peer) })
+	}
+}
+
+// holdCompanion passes an accepted companion connection to the holder, which keeps it open until this process
+// exits.
+func (t *Transport) holdCompanion(conn net.Conn) error {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	raw, ok := socketOf(conn).(syscall.Conn)
+	if t.holder == nil || !ok {
+		return fmt.Errorf("tcp: connection of type %T does not support early close", conn)
+	}
+	return t.holder.Hold(raw)
+}
+
+// startHolder starts the holder of companion connections, if it is not running yet. If the platform doesn't
+// support a holder, peers detect this process's exit from their ordinary connections. t.mu must be held.
+func (t *Transport) startHolder() {
+	if t.holder != nil {
+		return
+	}
+	h, err := earlyclose.Start()
+	if err != nil {
+		t.config.Logger.Debug("early close is unavailable; peers will detect a crash of this process only after its memory is freed", "error", err.Error())
+		return
+	}
+	t.holder = h
+}
+
+func (t *Transport) endsEarly() bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return t.holder != nil
+}
+
+// socketOf returns the operating system's connection beneath TLS and all other wrappers.
+func socketOf(conn net.Conn) net.Conn {
+	conn = belowTLS(conn)
+	if c, ok := conn.(*socket.Conn); ok {
+		return c.Conn
+	}
+	return conn
+}
