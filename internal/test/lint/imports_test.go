@@ -137,7 +137,7 @@ var rules = map[string]rule{
 		"wal", "server", "server/api", "server/options", "server/replica", etcdAPI, etcdClient, grpc, cobra, xterm}, "flags and output for the offline procedures of package server, and backups"},
 	"cmd/holdfast/internal/keyspace": {[]string{"internal/cli", "github.com/aymanbagabas/go-udiff/...", etcdAPI, etcdClient, grpc}, "a client of any etcd server, shared by the commands and the console; it prints nothing"},
 	"cmd/holdfast/internal/keyfile":  {[]string{"cmd/holdfast/internal/keyspace", "internal/textfile", "go.yaml.in/yaml/v3", "github.com/magiconair/properties", "github.com/pelletier/go-toml/v2/..."}, "reads and writes files of keys; it contacts no server"},
-	"cmd/holdfast/internal/console": {[]string{"cmd/holdfast/internal/admin", "cmd/holdfast/internal/keyspace", "internal/cli/...", "internal/look", "internal/platform", "go.yaml.in/yaml/v3", etcdAPI, etcdClient, grpc, jwt, cobra},
+	"cmd/holdfast/internal/console": {[]string{"cmd/holdfast/internal/admin", "cmd/holdfast/internal/keyfile", "cmd/holdfast/internal/keyspace", "internal/cli/...", "internal/look", "internal/platform", "go.yaml.in/yaml/v3", etcdAPI, etcdClient, grpc, jwt, cobra},
 		"a client of any etcd server; of admin it takes only the diagnosis"},
 	"cmd/holdfast/internal/kv":          {[]string{"cmd/holdfast/internal/keyfile", "cmd/holdfast/internal/keyspace", "internal/cli/...", cobra, xterm}, "only flags, questions and output"},
 	"cmd/holdfast/internal/historyfile": {[]string{"internal/textfile", "linearizability"}, "parses histories; it checks none"},

@@ -10,8 +10,11 @@ import (
 	"slices"
 	"sort"
 	"strconv"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/keyfile"
 )
 
 // syntaxError is the first error in a value.
@@ -30,6 +33,10 @@ func checkSyntax(syntax string, data []byte) *syntaxError {
 		}
 	case "yaml":
 		bad, err := parseYAML(data)
+		if err != nil {
+			data = []byte(keyfile.RepairYAML(strings.ReplaceAll(string(data), "\r\n", "\n")))
+			bad, err = parseYAML(data)
+		}
 		if err != nil {
 			return &syntaxError{yamlErrorLine(data), yamlPlace.ReplaceAllString(err.Error(), "")}
 		}

@@ -80,6 +80,8 @@ func TestSyntax(t *testing.T) {
 		{"k", "a: 1\r\nb: 2\r\n", "yaml", "yaml", 0},
 		{"k.yml", "a: 1\n---\nb:\n  c: 1\n  c: 2\n", "yaml", "yaml", 5},
 		{"k", "a: 1\nb: c: d\n", "", "yaml", 2},
+		{"k.yml", "a: \"x\\/y\"\r\n\t\r\nb: 1\r\n", "yaml", "yaml", 0},
+		{"k.yml", "a: \"x\\/y\"\n\t\nb: c: d\n", "yaml", "yaml", 3},
 		{"k", "two\nlines", "", "", 0},
 	} {
 		bad := checkSyntax(c.syntax, []byte(c.text))

@@ -258,6 +258,16 @@ func lacksSpace(text string) bool {
 	return strings.ContainsAny(text, ":：") && unspacedName.MatchString(text) && !address.MatchString(text)
 }
 
+// RepairYAML removes the valid constructs that the YAML parser refuses: the backslash of \/, and tabs on blank lines.
+// Lines keep their numbers. A text that exceeds the limits of a file is returned unchanged.
+func RepairYAML(text string) string {
+	o, err := scanOutline(text)
+	if err != nil {
+		return text
+	}
+	return o.repaired()
+}
+
 // repaired returns the text without the cuts. Its lines keep their numbers.
 func (o *outline) repaired() string {
 	var b strings.Builder
