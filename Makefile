@@ -118,8 +118,15 @@ lint-sources:
 
 check: lint test ## lint and test
 
-test-grpc-go: ## the server tests with --rpc-server=grpc-go (part of make test)
-	ETCD_RPC_SERVER=grpc-go $(GO) test -vet=off ./server
+# Every test of package server also runs under grpc-go, unless NOT_RPC lists its file. List a file only if none of its
+# tests depends on how client requests are served, and put a test of RPC behavior in a file that isn't listed.
+NOT_RPC = auto_compaction batch_policy clone config config_fields copies corruption data_dir discovery discovery_srv disk \
+	election install lease_checkpoint member_folder memory_freed mend move newest_snapshot no_room paths publish readmit \
+	rebind revision wal_metrics wrong_state
+
+test-grpc-go: ## the server's tests of RPC behavior with --rpc-server=grpc-go (part of make test)
+	set -e -o pipefail; others=$$(grep -ho '^func Test[A-Za-z0-9_]*' $(NOT_RPC:%=server/%_test.go) | cut -c 6- | paste -s -d '|' -); \
+	ETCD_RPC_SERVER=grpc-go $(GO) test -vet=off -skip "^($$others)$$" ./server
 
 test-browser: ## the explorer and the console in Chromium, and eslint and tsc on their scripts (needs Node)
 	npm --prefix internal/test/browser ci
