@@ -20,11 +20,12 @@ const simHelp = `Run a whole cluster in a deterministic simulation: the producti
 time, with injected network, disk, clock and process faults. The simulator checks
 Raft's invariants, durability, linearizability and liveness.
 
-The seed determines the cluster size, settings, faults and workload, which are printed
-first. On the same build, a seed always gives the same events and the same trace hash.
+The seed determines the cluster size, settings, faults and workload. On the same build,
+a seed always gives the same events and the same trace hash.
 
-A scenario prints only its verdict and trace hash, and its measurements if it passes and
-has no claims or narration. --verbose adds the settings, counters and last events.
+A seed prints a summary, its trace hash and its verdict. A scenario prints its measurements
+in place of the summary, if it passes and has no claims or narration. --verbose adds the
+settings, all counters and, after a failure, the last events.
 
 Exit codes: 0 passed, 10 the code under test panicked or exited unexpectedly, 11 a
 safety check failed, 12 a liveness check or a scenario's expectation failed, or the
@@ -125,7 +126,7 @@ func (f *simFlags) addOutput(fs *pflag.FlagSet) {
 	fs.StringVar(&f.trace, "trace", "", "write every event of the run to this file (.json or .ndjson: one JSON object per line)")
 	fs.StringVar(&f.report, "report", ".", "directory for the HTML report of a failing run; if set, a single passing run also gets a report")
 	fs.StringVarP(&f.output, "output", "o", "text", "text or json")
-	fs.BoolVarP(&f.verbose, "verbose", "v", false, "for a scenario, also print the settings, counters, measurements and last events")
+	fs.BoolVarP(&f.verbose, "verbose", "v", false, "also print the settings, all counters, a scenario's measurements and the last events before a failure")
 }
 
 // check refuses settings that can't work.
@@ -315,6 +316,8 @@ func (f *simFlags) one(c *cobra.Command) error {
 	}
 	if f.output == "text" && !f.brief() {
 		fmt.Fprint(c.OutOrStdout(), o.Plan())
+	} else if f.output == "text" && f.scenario == "" {
+		fmt.Fprintln(c.OutOrStdout(), planHead(o.Plan()))
 	}
 	r := f.play(o)
 	if r.Failure == nil && c.Flags().Changed("report") {

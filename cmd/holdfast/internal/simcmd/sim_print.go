@@ -61,13 +61,15 @@ func printJSON(c *cobra.Command, row *simJSON) error {
 	return json.NewEncoder(c.OutOrStdout()).Encode(row)
 }
 
-// brief reports whether a run's output omits the details. A scenario's author has chosen the settings, and wants the verdict.
-func (f *simFlags) brief() bool { return f.scenario != "" && !f.verbose }
+// brief reports whether a run's output omits the settings, the counters and the last events.
+func (f *simFlags) brief() bool { return !f.verbose }
 
 // print prints the result of a single run.
 func (f *simFlags) print(w io.Writer, r *sim.Result) {
 	if !f.brief() {
 		printDetails(w, r)
+	} else if f.scenario == "" {
+		printSummary(w, r)
 	}
 	if r.Metrics != nil && (!f.brief() || r.Failure == nil && !f.narrated) {
 		fmt.Fprintf(w, "Measured until the last line, without the closing faults:\n%s\n", sweep.MetricsText(r.Metrics))

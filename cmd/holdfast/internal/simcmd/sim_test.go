@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -26,15 +27,15 @@ func runSim(t *testing.T, args ...string) (out, errOut string, err error) {
 	return stdout.String(), stderr.String(), err
 }
 
-// A run prints its settings, counters, hash and verdict; the same seed prints the
+// A verbose run prints its settings, counters, hash and verdict; the same seed prints the
 // same again.
 func TestSimSeed(t *testing.T) {
 	trace := filepath.Join(t.TempDir(), "run.ndjson")
-	first, _, err := runSim(t, "--seed", "5", "--trace", trace)
+	first, _, err := runSim(t, "--seed", "5", "--verbose", "--trace", trace)
 	if err != nil {
 		t.Fatal(err)
 	}
-	second, _, err := runSim(t, "--seed", "5", "--twice")
+	second, _, err := runSim(t, "--seed", "5", "--verbose", "--twice")
 	if err != nil || first != second {
 		t.Errorf("%v; two runs of one seed differ:\n%s\n%s", err, first, second)
 	}
@@ -54,7 +55,27 @@ func TestSimSeed(t *testing.T) {
 	}
 }
 
-// Settings and faults are printed before the run begins, so that they are known when
+// Without --verbose, a run prints a summary whose numbers are those of the JSON output.
+func TestSimSummary(t *testing.T) {
+	out, _, err := runSim(t, "--seed", "5")
+	asJSON, _, _ := runSim(t, "--seed", "5", "-o", "json")
+	var row simJSON
+	if err := errors.Join(err, json.Unmarshal([]byte(asJSON), &row)); err != nil {
+		t.Fatal(err)
+	}
+	n := row.Count
+	for _, want := range []string{
+		"seed 5: 3 nodes\n", fmt.Sprintf(" %d injected", n[sim.CountFaults]), fmt.Sprintf(" %d process starts", n["starts"]),
+		fmt.Sprintf(" %d sent: %d acknowledged, %d refused", n[sim.CountOps], n[sim.CountAcked], n[sim.CountOps]-n[sim.CountAcked]-n[sim.CountAmbiguous]),
+		"trace hash " + row.Hash + "\nseed 5 passed\n",
+	} {
+		if !strings.Contains(out, want) || n["starts"] < 3 || strings.Count(out, "\n") > 15 {
+			t.Errorf("want %q, in at most 15 lines:\n%s", want, out)
+		}
+	}
+}
+
+// With --verbose, settings and faults are printed before the run begins, so that they are known when
 // a run that takes too long has to be killed.
 func TestSimPlanFirst(t *testing.T) {
 	plain := runSimulation
@@ -67,7 +88,7 @@ func TestSimPlanFirst(t *testing.T) {
 	}
 	c := New(nil)
 	c.SetOut(&out)
-	c.SetArgs([]string{"--seed", "5"})
+	c.SetArgs([]string{"--seed", "5", "--verbose"})
 	if err := c.Execute(); err != nil {
 		t.Fatal(err)
 	}
