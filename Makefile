@@ -260,9 +260,9 @@ reference: ## generate docs/commands.md and docs/configuration.md from the help 
 	$(GO) test -vet=off -count=1 -run '^TestEmbeddedSources$$' ./internal/test/lint -rewrite
 	$(GO) test -vet=off -count=1 -run '^TestReference$$' ./cmd/holdfast ./server/options -rewrite
 
-calibration: ## compare the simulator with real servers for each batching policy, and update docs/batching.md (needs an idle machine; under two minutes)
+calibration: ## compare the simulator with real servers for each batching policy, and update docs/batching.md (needs an idle machine; three minutes)
 	$(GO) build -o bin/policy ./examples/policy
-	bin/policy bench calibrate -o markdown $(firstword $(wildcard /dev/shm) bin) > bin/calibration.md || [ -s bin/calibration.md ]
+	bin/policy bench calibrate --seed 1 --conditions 5 -o markdown $(firstword $(wildcard /dev/shm) bin) > bin/calibration.md || [ -s bin/calibration.md ]
 	awk '/^<!-- end of calibration/ { old = 0 } !old; /^<!-- calibration/ { old = 1; system("cat bin/calibration.md") }' docs/batching.md > bin/batching.md
 	mv bin/batching.md docs/batching.md
 

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/holdfast-db/holdfast/bench/internal/calibrate"
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
@@ -23,27 +25,91 @@ const benchCalibrateHelp = `Compare the simulator's throughput and p50 latency w
 policy. Three members of this program run on loopback, with their data in a temporary
 directory in DIR (default: the current directory). Their syncs and their peer connections
 are delayed, and the simulator and "holdfast bench replication" get the same delays and
-loads. Each policy takes about 12 seconds. Run the command on an idle machine.
+loads. Each policy takes about 4 seconds per condition. Run the command on an idle machine.
 
-Exit codes: 0 all simulated figures are within 20% of the server's, 1 some are not,
-74 measurement failed.`
+By default, the conditions are generated from --seed. With --sync-delay, --rtt, --proposers,
+--rate or --stagger, the command measures that one condition instead.
+
+Exit codes: 0 all simulated figures are within 20% of the server's, 1 some are not, or puts
+failed, 74 measurement failed.`
+
+// conditionFlags choose the conditions of a calibration.
+type conditionFlags struct {
+	seed  uint64
+	count int
+	given calibrate.Condition
+}
+
+// Limits of a calibration. The simulator keeps every request in memory.
+const (
+	conditionsMax      = 100
+	calibrationRateMax = 10_000
+)
+
+func (f *conditionFlags) add(fs *pflag.FlagSet) {
+	c := &f.given
+	fs.Uint64Var(&f.seed, "seed", 1, "seed that determines the conditions")
+	fs.IntVar(&f.count, "conditions", 3, "number of conditions to generate from the seed")
+	fs.DurationVar(&c.Sync, "sync-delay", 10*time.Millisecond, "one condition: duration of each sync, 1ms to 1s")
+	fs.DurationVar(&c.RTT, "rtt", 0, "one condition: round-trip time between members, at most 1s")
+	fs.IntVar(&c.Load.Proposers, "proposers", 16, "one condition: number of clients that each wait for their response (closed loop)")
+	fs.DurationVar(&c.Load.Stagger, "stagger", 0, "one condition: time between the starts of two proposers")
+	fs.IntVar(&c.Load.Rate, "rate", 0, "one condition: random arrivals per second (open loop), instead of --proposers")
+}
+
+// conditions validates the flags, and returns the conditions that they choose.
+func (f *conditionFlags) conditions(fs *pflag.FlagSet) ([]calibrate.Condition, error) {
+	changed := func(names ...string) bool { return slices.ContainsFunc(names, fs.Changed) }
+	c, given := f.given, changed("sync-delay", "rtt", "proposers", "stagger", "rate")
+	switch {
+	case f.count < 1 || f.count > conditionsMax:
+		return nil, fmt.Errorf("--conditions must be 1 to %d", conditionsMax)
+	case !given:
+		return calibrate.Draw(f.seed, f.count), nil
+	case changed("seed", "conditions"):
+		return nil, errors.New("--seed and --conditions generate the delays and loads; remove them to measure one condition")
+	case changed("rate") && changed("proposers", "stagger"):
+		return nil, errors.New("--rate is an open loop, which has no proposers; remove --proposers and --stagger")
+	case c.Sync < time.Millisecond || c.Sync > delayMax:
+		return nil, fmt.Errorf("--sync-delay must be 1ms to %v", delayMax)
+	case c.RTT < 0 || c.RTT > delayMax:
+		return nil, fmt.Errorf("--rtt must be 0 to %v", delayMax)
+	case c.Load.Proposers < 1 || c.Load.Proposers > proposersMax:
+		return nil, fmt.Errorf("--proposers must be 1 to %d", proposersMax)
+	case c.Load.Stagger < 0 || c.Load.Stagger > delayMax/time.Duration(c.Load.Proposers):
+		return nil, fmt.Errorf("--stagger must be 0 to %v, so that all proposers start within %v", delayMax/time.Duration(c.Load.Proposers), delayMax)
+	case changed("rate") && (c.Load.Rate < 1 || c.Load.Rate > calibrationRateMax):
+		return nil, fmt.Errorf("--rate must be 1 to %d", calibrationRateMax)
+	}
+	if c.Name = "given"; c.Load.Rate > 0 {
+		c.Load.Proposers, c.Load.Poisson = 0, true
+	}
+	return []calibrate.Condition{c}, nil
+}
 
 func newBenchCalibrate() *cobra.Command {
-	run, format := &calibrate.Run{Dir: "."}, ""
+	run, choice, format := &calibrate.Run{Dir: "."}, &conditionFlags{}, ""
 	cmd := &cobra.Command{
 		Use:   "calibrate [DIR]",
 		Short: "Compare the simulator's throughput and latency with a real server's",
 		Long:  benchCalibrateHelp,
 		Example: `  # does the simulator predict the cost of one sync per command?
-  holdfast bench calibrate --batch-policy group,always`,
+  holdfast bench calibrate --batch-policy group,always
+
+  # other generated conditions; then one condition of your own
+  holdfast bench calibrate --seed 7 --conditions 6
+  holdfast bench calibrate --sync-delay 20ms --rtt 50ms --proposers 8`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	fs := cmd.Flags()
 	fs.StringSliceVar(&run.Policies, "batch-policy", append([]string{"group", "always", "interval=5ms"}, batch.Names()[1:]...), `policies, as for "holdfast serve --batch-policy"`)
-	fs.DurationVar(&run.Slice, "slice", 2500*time.Millisecond, "duration of each measurement of the server")
+	fs.DurationVar(&run.Slice, "slice", 2500*time.Millisecond, "duration of each measurement")
+	choice.add(fs)
 	fs.StringVarP(&format, "output", "o", "table", "table, json or markdown")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
-		if err := checkCalibration(run, format); err != nil {
+		var err error
+		run.Conditions, err = choice.conditions(fs)
+		if err := cmp.Or(err, checkCalibration(run, format)); err != nil {
 			return cli.ExitWith(cli.ExitUsage, err)
 		}
 		if len(args) > 0 {
@@ -82,7 +148,7 @@ func runCalibration(cmd *cobra.Command, run *calibrate.Run, format string) (err 
 	if status.Clear(); err != nil {
 		return cli.ExitWith(cli.ExitDisk, plan.explain(err))
 	}
-	if err := writeCalibration(cmd.OutOrStdout(), format, machine, rows); err != nil {
+	if err := writeCalibration(cmd.OutOrStdout(), format, machine, run.Conditions, rows); err != nil {
 		return err
 	}
 	if misses := calibrate.Misses(rows); len(misses) > 0 {
@@ -91,19 +157,20 @@ func runCalibration(cmd *cobra.Command, run *calibrate.Run, format string) (err 
 	return nil
 }
 
-func writeCalibration(w io.Writer, format string, m harness.Machine, rows []calibrate.Row) (err error) {
+func writeCalibration(w io.Writer, format string, m harness.Machine, conditions []calibrate.Condition, rows []calibrate.Row) (err error) {
 	switch format {
 	case "json":
 		e := json.NewEncoder(w)
 		e.SetIndent("", "  ")
 		return e.Encode(struct {
-			Machine harness.Machine `json:"machine"`
-			Rows    []calibrate.Row `json:"rows"`
-		}{m, rows})
+			Machine    harness.Machine       `json:"machine"`
+			Conditions []calibrate.Condition `json:"conditions"`
+			Rows       []calibrate.Row       `json:"rows"`
+		}{m, conditions, rows})
 	case "markdown":
-		_, err = fmt.Fprintf(w, "%s\n%s\nMachine: %s, %d cores, %s, %s.\n", calibrate.Table(rows).Markdown(), calibrate.Summary(rows), m.CPU, m.Cores, m.System, m.FileSystem)
+		_, err = fmt.Fprintf(w, "%s\n%s\nMachine: %s, %d cores, %s, %s.\n", calibrate.Table(conditions, rows).Markdown(), calibrate.Summary(conditions, rows), m.CPU, m.Cores, m.System, m.FileSystem)
 	default:
-		_, err = fmt.Fprintf(w, "%v\n\n%s\n%s", m, calibrate.Table(rows).Text(), calibrate.Summary(rows))
+		_, err = fmt.Fprintf(w, "%v\n\n%s\n%s", m, calibrate.Table(conditions, rows).Text(), calibrate.Summary(conditions, rows))
 	}
 	return err
 }

@@ -168,6 +168,9 @@ type comparison struct {
 	Ratio  versus.Ratio `json:"ratio"`
 
 	Estimate versus.Estimate `json:"estimate"`
+	// The shares of requests that failed, on this server and on the first. Latencies omit these requests.
+	Failed         float64 `json:"failed_share"`
+	BaselineFailed float64 `json:"baseline_failed_share"`
 }
 
 // compared are the figures of a round that have ratios. The processor time is there if all members tell it.
@@ -193,7 +196,7 @@ func (m *kvMeasurement) compare() (list []comparison) {
 			}
 			own, first := figures(m.results[l], c.of), figures(base, c.of)
 			list = append(list, comparison{m.workload.Name + ", " + l.String(), m.clusters[l.cluster].name, c.name,
-				versus.Of(own, first), versus.Compare(own, first)})
+				versus.Of(own, first), versus.Compare(own, first), m.results[l].FailedShare(), base.FailedShare()})
 		}
 	}
 	return list
@@ -218,7 +221,16 @@ func ratioTable(list []comparison, base string) *page.Table {
 			t.Rows = append(t.Rows, []string{c.Load, c.Server})
 			last++
 		}
-		t.Rows[last] = append(t.Rows[last], c.Estimate.String())
+		t.Rows[last] = append(t.Rows[last], c.text(base))
 	}
 	return t
+}
+
+// text is the estimate. After failures it names them instead of comparing latencies, because a server
+// that rejects its slowest requests would look faster.
+func (c *comparison) text(base string) string {
+	if latency := c.Figure == "p50" || c.Figure == "p99"; latency && c.Failed+c.BaselineFailed > 0 {
+		return fmt.Sprintf("not comparable: %s failed (%s: %s)", page.Share(c.Failed), base, page.Share(c.BaselineFailed))
+	}
+	return c.Estimate.String()
 }

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
+	"github.com/holdfast-db/holdfast/bench/internal/load"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/page"
 )
 
 // TestBenchKVRefuses: mistakes in the command line are found before anybody is asked.
@@ -57,6 +59,39 @@ func TestBenchCompareRefuses(t *testing.T) {
 	} {
 		if err := execute(append([]string{"compare"}, strings.Fields(args)...)); err == nil || cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", args, err, want)
+		}
+	}
+}
+
+// TestFailedRequestsAreShown: failures in one of three rounds appear wherever a latency does.
+func TestFailedRequestsAreShown(t *testing.T) {
+	m := &kvMeasurement{benchKV: &benchKV{maxLatency: time.Second}, results: map[kvLoad]*kvResult{}, clusters: []*benchCluster{{name: "old"}, {name: "new"}}}
+	for _, failed := range []int64{0, 75, 0} {
+		h := harness.NewHistogram()
+		harness.Record(h, time.Millisecond)
+		for cluster, failed := range []int64{0, failed} {
+			m.add(kvLoad{cluster, 100, 0}, &load.Outcome{Latency: h, Late: h, Sent: 100, Failed: failed, Took: time.Second}, failed == 0, 1)
+		}
+	}
+	report := &harness.Report{Name: "KV", Step: "request", Results: m.list()}
+	shown := map[string]string{"verdict": m.verdict(1), "comparison": ratioTable(m.compare(), "old").Text()}
+	for _, format := range []string{"table", "json", "csv"} {
+		var b strings.Builder
+		if err := report.Write(&b, format); err != nil {
+			t.Fatal(err)
+		}
+		shown[format] = strings.NewReplacer(`"failed_share": 0.25`, "25% failed", ",0.25\n", "25% failed").Replace(b.String())
+	}
+	for name, plot := range map[string]page.Plot{"curve": m.curve(), "percentiles": m.percentiles(), "bars": report.LatencyPlot()} {
+		var b strings.Builder
+		if err := page.WriteSVG(&b, plot); err != nil {
+			t.Fatal(err)
+		}
+		shown[name] = b.String()
+	}
+	for name, text := range shown {
+		if !strings.Contains(text, "25% failed") {
+			t.Errorf("the %s lacks the failed requests:\n%s", name, text)
 		}
 	}
 }

@@ -209,6 +209,8 @@ func (b *benchLocal) stalls(ctx context.Context, c *local.Cluster, status *cli.S
 				return results, fmt.Errorf("%s: %w", w.Name, err)
 			}
 			results[i+1].AddRound(s.With.Latency, s.With.PerSecond(), stallMetrics(s.With.Failed, ms(s.Took), ms(time.Duration(s.Without.Latency.Max())), ms(s.More()))...)
+			results[i+1].AddRequests(s.With.Sent, s.With.Failed)
+			results[0].AddRequests(s.Without.Sent, s.Without.Failed)
 			if len(s.With.Errors) > 0 {
 				results[i+1].Case.Note = "failed " + errorTexts(s.With.Errors)
 			}

@@ -45,9 +45,9 @@ type kvMeasurement struct {
 // kvResult is what all rounds of a load gave.
 type kvResult struct {
 	harness.Result
-	held, sent int64         // rounds that held; requests
-	late       time.Duration // by which one of a hundred requests left this program in the worst round, if that says something
-	errors     map[string]int64
+	held   int64         // rounds that held
+	late   time.Duration // by which one of a hundred requests left this program in the worst round, if that says something
+	errors map[string]int64
 }
 
 // measure prepares the clusters and runs all loads in rounds.
@@ -197,7 +197,7 @@ func (m *kvMeasurement) add(l kvLoad, o *load.Outcome, held bool, cost float64) 
 	if held {
 		result.held++
 	}
-	result.sent += o.Sent
+	result.AddRequests(o.Sent, o.Failed)
 	if late := time.Duration(o.Late.ValueAtPercentile(99)); 10*late > time.Duration(o.Latency.ValueAtPercentile(99)) {
 		result.late = max(result.late, late)
 	}
@@ -217,7 +217,7 @@ func (r *kvResult) note(limit time.Duration) string {
 		notes = append(notes, fmt.Sprintf("up to %s of p99 is the load generator's own wait for a CPU", harness.Short(r.late)))
 	}
 	if len(r.errors) > 0 {
-		notes = append(notes, fmt.Sprintf("failures among %d requests: %s", r.sent, errorTexts(r.errors)))
+		notes = append(notes, fmt.Sprintf("failures among %d requests: %s", r.Sent, errorTexts(r.errors)))
 	}
 	return strings.Join(notes, "; ")
 }
@@ -277,7 +277,8 @@ func (m *kvMeasurement) verdict(cluster int) string {
 	if best.rate == 0 {
 		return fmt.Sprintf("Even %v requests per second are not sustained within --max-latency.\n", broke)
 	}
-	text := fmt.Sprintf("The cluster sustains %v requests per second with a p99 latency of %s.", best.rate, harness.Short(m.results[best].Percentile(99)))
+	text := fmt.Sprintf("The cluster sustains %v requests per second with a p99 latency of %s.", best.rate,
+		page.WithFailed(harness.Short(m.results[best].Percentile(99)), m.results[best].FailedShare()))
 	if broke > best.rate {
 		text += fmt.Sprintf(" It does not sustain %v.", broke)
 	}
@@ -298,7 +299,11 @@ func (m *kvMeasurement) curve() *page.Lines {
 	}{{50, "p50"}, {99, "p99"}, {100, "max"}} {
 		line := page.Series{Name: of.name}
 		for _, l := range m.loads() {
-			line.Points = append(line.Points, page.Point{X: max(l.rate, float64(l.clients)), Y: float64(m.results[l].Percentile(of.percent))})
+			point := page.Point{X: max(l.rate, float64(l.clients)), Y: float64(m.results[l].Percentile(of.percent))}
+			if of.percent == 99 { // one note per load
+				point.Note = page.Failed(m.results[l].FailedShare())
+			}
+			line.Points = append(line.Points, point)
 		}
 		plot.Series = append(plot.Series, line)
 	}
@@ -312,7 +317,8 @@ func (m *kvMeasurement) percentiles() *page.Lines {
 	}}
 	loads := m.loads()
 	for _, l := range loads[max(0, len(loads)-linesMax):] {
-		line, result := page.Series{Name: l.String()}, m.results[l]
+		result := m.results[l]
+		line := page.Series{Name: page.WithFailed(l.String(), result.FailedShare())}
 		for n := 1.0; n <= float64(max(result.Latency.TotalCount(), 1)); n *= 10 {
 			for _, step := range []float64{1, 2, 5} {
 				line.Points = append(line.Points, page.Point{X: n * step, Y: float64(result.Percentile(100 - 100/(n*step)))})

@@ -28,6 +28,12 @@ func TestComparePoliciesRefuses(t *testing.T) {
 		"replication --rate 1 --proposers 1": "use one of them",
 		"replication --rtt -1s":              "negative",
 		"calibrate --batch-policy none":      "no syncs to delay",
+		"calibrate --seed 2 --rtt 1ms":       "remove them",
+		"calibrate --rate 5 --stagger 1ms":   "open loop",
+		"calibrate --sync-delay 0":           "--sync-delay must",
+		"calibrate --conditions 0":           "--conditions must",
+		"calibrate --proposers 0":            "--proposers must",
+		"calibrate --stagger 1s":             "--stagger must",
 		"wal --sync-delay 2s":                "too long",
 		"wal --rate 1 --full":                "fixed settings",
 	} {

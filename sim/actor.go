@@ -42,6 +42,16 @@ func (a *actor) init(n *Node, id replica.ActorID, m replica.Actor) {
 func (n *Node) tick() {
 	for id := range n.actors {
 		n.actors[id].ticks++
+	}
+	if n.w.jitters() { // the ticker is late, but an actor that is woken earlier reads the clock
+		n.later(n.w.lateness(), eventTimer, n.wakeActors)
+		return
+	}
+	n.wakeActors()
+}
+
+func (n *Node) wakeActors() {
+	for id := range n.actors {
 		n.wake(&n.actors[id])
 	}
 }
@@ -113,7 +123,7 @@ func (n *Node) wake(a *actor) {
 		return
 	}
 	a.running = true
-	n.later(n.w.nodeDraw.between(1, 30), eventActor, a.take)
+	n.later(n.w.wakeMicros(), eventActor, a.take)
 }
 
 // turn lets an actor process its queue, or a part of it: batches then differ in
@@ -161,7 +171,7 @@ func (n *Node) endTurn(a *actor) {
 // events that arrive meanwhile are kept elsewhere.
 func (a *actor) batch(n *Node) []replica.Event {
 	take := len(a.queue)
-	if take > 1 && n.w.nodeDraw.percent(20) {
+	if take > 1 && !n.w.jitters() && n.w.nodeDraw.percent(20) {
 		take = 1 + n.w.nodeDraw.IntN(take)
 	}
 	if take == len(a.queue) {
@@ -216,7 +226,7 @@ func (n *Node) emit(out *replica.Output) {
 		n.runJob(j)
 	}
 	for _, t := range out.Timers {
-		n.later(n.localMicros(t.Micros), eventTimer, func() { n.enqueue(t.Event) })
+		n.later(n.localMicros(t.Micros)+n.w.lateness(), eventTimer, func() { n.enqueue(t.Event) })
 	}
 	for _, o := range out.Snapshots {
 		n.streamSnapshot(o)

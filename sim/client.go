@@ -75,7 +75,12 @@ func (l *workload) kind() opKind {
 }
 
 // travel draws the time between a client and a member.
-func (l *workload) travel() int64 { return 50 + l.w.loadDraw.around(300) }
+func (l *workload) travel() int64 {
+	if l.w.jitters() { // the same mean, with a LAN's spread
+		return 300 + l.w.loadDraw.around(50)
+	}
+	return 50 + l.w.loadDraw.around(300)
+}
 
 // anyMember draws a member of the committed configuration; learners answer
 // only serializable reads, but clients don't know that.
@@ -199,6 +204,7 @@ func (c *client) send(o *op) {
 	c.busy = o
 	w.load.ops = append(w.load.ops, o)
 	w.count.add(CountOps)
+	w.meter.noteSent(c, o)
 	if c.measuring {
 		w.addTimeout(c, o)
 	} else {

@@ -96,6 +96,7 @@ type load struct {
 	due     int64 // the next arrival, ns: whole µs would bias high rates
 	turn    int
 	sent    int64
+	pending int64 // requests that were sent and have not ended
 	stopped bool
 }
 
@@ -133,6 +134,7 @@ const retryPause = 10 * millisecond
 
 // next takes the end of a request.
 func (l *load) next(c *client, ended *op) {
+	l.pending--
 	switch {
 	case l.rate > 0:
 	case ended.answer == AnswerOK:
@@ -158,6 +160,7 @@ func (l *load) send(c *client) {
 		c.compose(o)
 	}
 	c.node = l.member()
+	l.pending++
 	c.send(o)
 }
 
@@ -182,10 +185,18 @@ func (l *load) member() raft.NodeID {
 	return members[0].ID
 }
 
-// stopLoadsStep is "load off".
-type stopLoadsStep struct{}
+// stopLoadsStep is "load off". With "drain", the step also waits until the loads' requests have ended.
+type stopLoadsStep struct{ drain bool }
 
-func (stopLoadsStep) run(w *World, _ *statement) { w.meter.stopLoads() }
+func (d stopLoadsStep) run(w *World, _ *statement) {
+	w.meter.stopLoads()
+	drained := func() bool {
+		return !slices.ContainsFunc(w.meter.loads, func(l *load) bool { return l.pending > 0 })
+	}
+	if d.drain && !drained() {
+		w.runUntil(w.now+w.plan.Load.Timeout+1, drained)
+	}
+}
 
 func (m *meter) stopLoads() {
 	for _, l := range m.loads {

@@ -12,6 +12,7 @@ import (
 type meter struct {
 	w       *World
 	totals  totals
+	sent    []sentRequest // includes all that have not ended
 	ended   []endedRequest
 	windows []*openWindow // the first is the whole run
 	// leaderlessSince is when the last leader was lost, µs; -1 while there is a leader.
@@ -22,8 +23,14 @@ type meter struct {
 
 // totals are the counts since the start of the run.
 type totals struct {
-	elections, leaders, messages, messageBytes, syncs int64
-	leaderless                                        int64 // µs
+	elections, leaders, messages, messageBytes, syncs, timeLimits int64
+	leaderless                                                    int64 // µs
+}
+
+// sentRequest is a client's request, which may have ended since.
+type sentRequest struct {
+	*op
+	load *load // nil: it is not from a "load" line
 }
 
 // endedRequest is a client's request that was acknowledged, was refused or timed out.
@@ -103,6 +110,13 @@ func (m *meter) noteRoles() {
 	}
 }
 
+func (m *meter) noteSent(c *client, o *op) {
+	if _, probe := c.role.(*prober); m != nil && !probe {
+		l, _ := c.role.(*load)
+		m.sent = append(m.sent, sentRequest{o, l})
+	}
+}
+
 func (m *meter) noteEnded(c *client, o *op) {
 	if _, probe := c.role.(*prober); m != nil && !probe {
 		l, _ := c.role.(*load)
@@ -139,17 +153,18 @@ func (m *meter) read(o *openWindow) *Window {
 	if o.final != nil {
 		return o.final
 	}
+	m.sent = slices.DeleteFunc(m.sent, func(r sentRequest) bool { return r.answer != AnswerPending })
 	from, to, ended := o.totals, m.now(), m.ended[o.ended:]
 	w := &Window{
 		Name: o.name, From: duration(o.from), To: duration(m.w.now),
-		Traffic:    trafficOf(ended, nil),
+		Traffic:    m.traffic(ended, nil),
 		Leaderless: duration(to.leaderless - from.leaderless),
 		Elections:  to.elections - from.elections, Leaders: to.leaders - from.leaders,
 		Messages: to.messages - from.messages, MessageBytes: to.messageBytes - from.messageBytes,
-		Syncs: to.syncs - from.syncs,
+		Syncs: to.syncs - from.syncs, TimeLimits: to.timeLimits - from.timeLimits,
 	}
 	for _, l := range m.loads {
-		if t := trafficOf(ended, l); t != (Traffic{}) {
+		if t := m.traffic(ended, l); t != (Traffic{}) {
 			w.Loads = append(w.Loads, LoadTraffic{l.name, t})
 		}
 	}
@@ -157,7 +172,18 @@ func (m *meter) read(o *openWindow) *Window {
 	return w
 }
 
-// trafficOf summarizes the requests of one load, or all requests if only is nil.
+// traffic summarizes the requests of one load, or all requests if only is nil, for a window that ends now.
+func (m *meter) traffic(ended []endedRequest, only *load) Traffic {
+	t := trafficOf(ended, only)
+	for _, r := range m.sent {
+		if (only == nil || r.load == only) && duration(m.w.now-r.call) > 2*t.P99 {
+			t.Overdue++
+		}
+	}
+	return t
+}
+
+// trafficOf is traffic without the overdue requests.
 func trafficOf(ended []endedRequest, only *load) (t Traffic) {
 	var latencies []int64
 	var sum int64

@@ -57,6 +57,8 @@ type Window struct {
 	Elections, Leaders int64
 	// Messages and MessageBytes count the frames between members, including lost frames.
 	Messages, MessageBytes int64
+	// TimeLimits counts the "wait until" steps that ended because their time was over.
+	TimeLimits int64
 	// Syncs counts the completed syncs of files and directories, on all running members.
 	Syncs int64
 	// Probed reports whether Outages and Members were measured.
@@ -73,6 +75,9 @@ type Window struct {
 type Traffic struct {
 	Acknowledged, Failed     int64
 	Mean, P50, P90, P99, Max time.Duration
+	// Overdue counts the requests that were still waiting at the window's end, and had already
+	// waited more than twice P99. They are in no other figure of the window.
+	Overdue int64
 }
 
 // LoadTraffic is the traffic of one "load" line.
@@ -174,6 +179,8 @@ var figures = []Figure{
 	countFigure("messages", "messages", func(w *Window) int64 { return w.Messages }),
 	countFigure("message-bytes", "bytes of messages", func(w *Window) int64 { return w.MessageBytes }),
 	countFigure("fsyncs", "syncs", func(w *Window) int64 { return w.Syncs }),
+	countFigure("overdue", "overdue requests", func(w *Window) int64 { return w.Overdue }),
+	countFigure("time-limits", "waits that reached their time limit", func(w *Window) int64 { return w.TimeLimits }),
 }
 
 func countFigure(name, label string, of func(*Window) int64) Figure {

@@ -104,7 +104,7 @@ func TestLittlesLaw(t *testing.T) {
 	}
 	slices.Sort(latencies)
 	at := func(share float64) time.Duration { return latencies[int(math.Ceil(share*float64(len(latencies))))-1] }
-	if want := (Traffic{int64(len(latencies)), 0, w.Mean, at(0.5), at(0.9), at(0.99), at(1)}); w.Traffic != want {
+	if want := (Traffic{int64(len(latencies)), 0, w.Mean, at(0.5), at(0.9), at(0.99), at(1), 0}); w.Traffic != want {
 		t.Errorf("%+v, the history has %+v", w.Traffic, want)
 	}
 }
@@ -320,5 +320,32 @@ func checkParsedExperiment(t *testing.T, text string, s *Scenario) {
 	}
 	if _, err := parseScenario(text, last); err != nil && !errors.As(err, new(*ParseError)) {
 		t.Errorf("%v has no place", err)
+	}
+}
+
+// TestLoadOffDrains: the step ends with the last response.
+func TestLoadOffDrains(t *testing.T) {
+	m := measured(t, "rtt 40ms\nprobe off\n"+leader1+"measure w\nload put clients 4 on 1\nwait 10ms\nload off drain\nend w")
+	if w := m.Window("w"); w.Acknowledged != 4 || w.To != m.Responses[len(m.Responses)-1].At {
+		t.Errorf("%+v", w)
+	}
+}
+
+// TestJitterDelaysEachWait: a put of one client waits for a sync and for two frames.
+func TestJitterDelaysEachWait(t *testing.T) {
+	mean := func(jitter string) time.Duration {
+		return measured(t, "nodes 2\nrtt 2ms\nfsync 1ms\njitter %s\nprobe off\n"+leader1+"measure w\nload put clients 1 on 1\nwait 1s", jitter).Window("w").Mean
+	}
+	within(t, "the latency that 500 µs of jitter add", mean("500us")-mean("0s"), 1300*time.Microsecond, 2200*time.Microsecond)
+}
+
+func TestNeedsJitter(t *testing.T) {
+	for text, want := range map[string]bool{
+		"fsync 20ms\nload put clients 1": true, "fsync 20ms\nwait 1s\nload put clients 1": true,
+		"fsync 20ms\njitter 0s\nload put clients 1": false, "fsync 20ms": false, "fsync 1ms\nload put clients 1": false,
+	} {
+		if mustParse(t, text).NeedsJitter() != want {
+			t.Errorf("%q: want %v", text, want)
+		}
 	}
 }

@@ -177,6 +177,9 @@ func (n *network) delay(from, to raft.NodeID, size int) int64 {
 		n.w.count.add("frames delayed long")
 		d += n.draw.between(0, n.knobs.SlowMax)
 	}
+	if n.slow[from][to] > 0 && n.w.now+d > n.busy[from][to] { // else the frame joins a late one
+		d += n.w.lateness()
+	}
 	if n.knobs.Ordered {
 		d = max(d, n.busy[from][to]-n.w.now)
 		if d <= backlogMax { // else it never arrives, and holds nothing up

@@ -20,7 +20,7 @@ type experiment struct {
 }
 
 // experimentSettings are the first words of these settings.
-var experimentSettings = []string{"param", "region", "rtt", "plot", "election", "prevote", "checkquorum", "relay", "fsync", "probe", "closing"}
+var experimentSettings = []string{"param", "region", "rtt", "plot", "election", "prevote", "checkquorum", "relay", "fsync", "jitter", "probe", "closing"}
 
 // experimentWords adds the first words of the steps, for suggestions.
 var experimentWords = append([]string{"load", "measure", "end"}, experimentSettings...)
@@ -76,6 +76,8 @@ func (e *experiment) readOnce(word string, at place, t *tokens) (err error) {
 	case "fsync":
 		e.stated.syncStated = true
 		e.stated.sync, err = t.span(0)
+	case "jitter":
+		err = e.stated.readJitter(t)
 	case "probe":
 		err = e.probe.read(t)
 	case "prevote":

@@ -32,7 +32,7 @@ func (s *Scenario) stepOf(t *tokens, text string) (step, error) {
 	case word == "end" && !t.done():
 		return e.endWindow(t)
 	case word == "load" && t.take("off"):
-		return stopLoadsStep{}, nil
+		return stopLoadsStep{drain: t.take("drain")}, nil
 	case word == "load":
 		l, err := t.loadStep()
 		if err == nil {
@@ -240,7 +240,7 @@ func (t *tokens) untilStep() (step, error) {
 
 func (d untilStep) run(w *World, s *statement) {
 	d.cond.begin(w, s)
-	if met := func() bool { return d.cond.holds(w) != d.not }; !met() {
-		w.runUntil(w.now+d.within, met)
+	if met := func() bool { return d.cond.holds(w) != d.not }; !met() && !w.runUntil(w.now+d.within, met) {
+		w.meter.totals.timeLimits++
 	}
 }

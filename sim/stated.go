@@ -23,6 +23,7 @@ type stated struct {
 
 	syncStated bool
 	sync       span
+	jitter     int64 // mean, µs; see jitter.go
 
 	regions []region
 	trips   []roundTrip
@@ -299,6 +300,9 @@ func (s *stated) print(w io.Writer) {
 	}
 	if s.syncStated {
 		parts = append(parts, "fsync "+s.sync.String())
+	}
+	if s.jitter > 0 {
+		parts = append(parts, "jitter "+durationText(s.jitter))
 	}
 	for _, r := range s.regions {
 		parts = append(parts, fmt.Sprintf("region %s %v", r.name, r.members))

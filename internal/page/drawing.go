@@ -1,6 +1,7 @@
 package page
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -19,6 +20,7 @@ type drawing struct {
 	References   []segment
 	Marks        []mark
 	Texts        []text
+	Notes        []note
 }
 
 type percent float64
@@ -46,6 +48,45 @@ type text struct {
 	Anchor string // the part of the text that is at X: start, middle or end
 	Dim    bool
 	Text   string
+}
+
+// note is a text about a point, in the color of its series.
+type note struct {
+	X      percent
+	Y      int
+	Series int
+	Anchor string
+	Text   string
+}
+
+// span is the part of the width that a note covers in a picture.
+func (n note) span() (from, to percent) {
+	width := percent(utf8.RuneCountInString(n.Text) + 1) // a character is about 1% of the area
+	from = n.X - width*map[string]percent{"middle": 0.5, "end": 1}[n.Anchor]
+	return from, from + width
+}
+
+// addNote places a note on the nearest free line: above its point, or else below.
+func (d *drawing) addNote(n note) {
+	const line = 14
+	n.Anchor = "middle"
+	if from, to := n.span(); from < 0 {
+		n.Anchor = "start"
+	} else if to > 100 {
+		n.Anchor = "end"
+	}
+	step := -line
+	if n.Y -= 9; n.Y < curveHeight/2 {
+		n.Y, step = n.Y+28, line
+	}
+	from, to := n.span()
+	for slices.ContainsFunc(d.Notes, func(o note) bool {
+		low, high := o.span()
+		return low < to && from < high && max(o.Y-n.Y, n.Y-o.Y) < line
+	}) {
+		n.Y += step
+	}
+	d.Notes = append(d.Notes, n)
 }
 
 type legend struct {

@@ -22,7 +22,11 @@ type Series struct {
 }
 
 // Point is one measurement.
-type Point struct{ X, Y float64 }
+type Point struct {
+	X, Y float64
+	// Note is written beside the point, or at the top of the plot if the point has no Y.
+	Note string
+}
 
 // Bars is a plot with a row for each case. One series is drawn as bars, unless the axis is Log; several are marks.
 type Bars struct {
@@ -107,7 +111,17 @@ func (d *drawing) curve(series int, s Series, x, y scale) {
 	var last *mark
 	for _, p := range s.Points {
 		across, ok := x.at(p.X)
-		if _, alsoOK := y.at(p.Y); !ok || !alsoOK {
+		_, hasY := y.at(p.Y)
+		if ok && p.Note != "" {
+			n := note{X: percent(100 * across), Series: series, Text: p.Note}
+			if hasY {
+				n.Y = down(y, p.Y)
+			} else { // no mark shows which point is meant
+				n.Text = x.write(p.X) + ": " + p.Note
+			}
+			d.addNote(n)
+		}
+		if !ok || !hasY {
 			last = nil
 			continue
 		}

@@ -49,7 +49,7 @@ func MetricsJSON(m *sim.Metrics) any {
 }
 
 // trafficFigures are those that each load has.
-var trafficFigures = []string{"acknowledged", "failed", "throughput", "mean", "p50", "p90", "p99", "max"}
+var trafficFigures = []string{"acknowledged", "failed", "overdue", "throughput", "mean", "p50", "p90", "p99", "max"}
 
 // named returns the figures with these names, in the order of sim.Figures.
 func named(names ...string) []sim.Figure {
@@ -91,11 +91,11 @@ func (g *Grid) JSON(w io.Writer) func(*Run) error {
 // CSV returns a function that writes a run as one record for each window, after a header. A figure
 // without a value is an empty field.
 func (g *Grid) CSV(w io.Writer) func(*Run) error {
-	out, figures := csv.NewWriter(w), sim.Figures()
-	records := [][]string{g.header(figures)}
+	out := csv.NewWriter(w)
+	records := [][]string{g.header()}
 	return func(r *Run) error {
 		for i := range r.Metrics.Windows {
-			records = append(records, g.record(r, &r.Metrics.Windows[i], figures))
+			records = append(records, g.record(r, &r.Metrics.Windows[i]))
 		}
 		err := out.WriteAll(records)
 		records = nil
@@ -103,15 +103,27 @@ func (g *Grid) CSV(w io.Writer) func(*Run) error {
 	}
 }
 
-func (g *Grid) header(figures []sim.Figure) []string {
-	own := []string{"seed", "verdict", "window"}
-	for _, f := range figures {
-		own = append(own, column(f))
+// csvFigures returns the figures before the members' columns, and those after the column "probes".
+// New figures are in the second list, so that released columns keep their positions.
+func csvFigures() (first, last []sim.Figure) {
+	const released = 18
+	all := sim.Figures()
+	return all[:released], all[released:]
+}
+
+func (g *Grid) header() []string {
+	first, last := csvFigures()
+	columns := func(figures []sim.Figure) (names []string) {
+		for _, f := range figures {
+			names = append(names, column(f))
+		}
+		return names
 	}
+	own := append([]string{"seed", "verdict", "window"}, columns(first)...)
 	for id := 1; id <= g.members; id++ {
 		own = append(own, fmt.Sprintf("unavailable_%d_seconds", id))
 	}
-	own = append(own, "probes")
+	own = append(append(own, "probes"), columns(last)...)
 	var params []string
 	for _, p := range g.Params {
 		if slices.Contains(own, p.Name) {
@@ -122,15 +134,16 @@ func (g *Grid) header(figures []sim.Figure) []string {
 	return append(params, own...)
 }
 
-func (g *Grid) record(r *Run, w *sim.Window, figures []sim.Figure) []string {
+func (g *Grid) record(r *Run, w *sim.Window) []string {
 	number := func(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) }
-	record := append(slices.Clone(g.Points[r.Point]), strconv.FormatUint(r.Seed, 10), r.Class.String(), w.Name)
-	for _, f := range figures {
-		field := ""
-		if v, ok := f.Of(w); ok {
-			field = number(v)
+	fields := func(figures []sim.Figure) []string {
+		list := make([]string, len(figures))
+		for i, f := range figures {
+			if v, ok := f.Of(w); ok {
+				list[i] = number(v)
+			}
 		}
-		record = append(record, field)
+		return list
 	}
 	members := make([]string, g.members)
 	for _, m := range w.Members {
@@ -142,5 +155,7 @@ func (g *Grid) record(r *Run, w *sim.Window, figures []sim.Figure) []string {
 	if r.Metrics.Probes.Separate {
 		probes += " in a second run"
 	}
-	return append(append(record, members...), probes)
+	first, last := csvFigures()
+	run := []string{strconv.FormatUint(r.Seed, 10), r.Class.String(), w.Name}
+	return slices.Concat(g.Points[r.Point], run, fields(first), members, []string{probes}, fields(last))
 }

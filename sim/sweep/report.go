@@ -32,7 +32,7 @@ func (s *Summary) Report(dir, name, command string) (string, error) {
 func (s *Summary) page(name, command string) *page.Page {
 	scenario := s.grid.scenario
 	intro := fmt.Sprintf("Runs: %d, of which %d failed. All times are simulated.\n%s\n%s\nCommand: %s",
-		s.Runs, s.Failed, strings.ReplaceAll(scenario.About, "\n", " "), strings.Join(s.probes, "\n"), command)
+		s.Runs, s.Failed, strings.ReplaceAll(scenario.About, "\n", " "), strings.Join(s.remarks(), "\n"), command)
 	if len(s.points) > plottedMax {
 		intro += fmt.Sprintf("\nPlots with a curve or a bar for each combination show the first %d of %d; the tables have all.", plottedMax, len(s.points))
 	}
@@ -76,39 +76,46 @@ func (s *Summary) defaultPlots() (list []sim.Plot) {
 
 func (s *Summary) draw(p sim.Plot) []page.Part {
 	seeds := fmt.Sprintf("Simulated; seeds per combination: %d.", s.points[len(s.points)-1].runs)
+	more := ""
+	if showsLatency(p) && s.requestsFailed(p.Window) {
+		more = " " + failedText
+	}
 	title := capital(p.Figure.Label) + " (window " + p.Window + ")"
 	axis := axisOf(p.Figure.Unit, p.Figure.Label, p.Log)
 	switch p.Kind {
 	case sim.PlotDistribution:
-		return s.curves(page.Lines{Title: title, Note: seeds, X: axis, Y: percentAxis("runs, cumulative")},
+		return s.curves(p, page.Lines{Title: title, Note: seeds + more, X: axis, Y: percentAxis("runs, cumulative")},
 			func(ps *pointSummary) []page.Point { return cumulative(ps.sorted(p.Window, p.Figure.Name)) })
 	case sim.PlotLatency:
-		return s.curves(page.Lines{Title: "Latency (window " + p.Window + ")", Note: seeds + " The curves end at the 99.9th percentile.",
-			X: axisOf(sim.UnitSeconds, "latency", p.Log), Y: percentAxis("acknowledged requests, cumulative")},
+		return s.curves(p, page.Lines{Title: "Latency (window " + p.Window + ")", Note: seeds + " A curve ends at the 99.9th percentile of the acknowledged requests.",
+			X: axisOf(sim.UnitSeconds, "latency", p.Log), Y: percentAxis("all requests, cumulative")},
 			func(ps *pointSummary) []page.Point { return ps.latencyCurve(p.Window) })
 	case sim.PlotTimeline:
 		plot := page.Lines{Title: "Throughput over time", Note: seeds + " The curves are means.", X: axisOf(sim.UnitSeconds, "time", false), Y: axis}
 		if p.Figure.Name != "throughput" {
 			plot.Title, plot.Y = "Unavailability over time", percentAxis("runs in which no member serves")
 		}
-		return s.curves(plot, func(ps *pointSummary) []page.Point { return ps.timeline.curve(p.Figure.Name == "throughput") })
+		return s.curves(p, plot, func(ps *pointSummary) []page.Point { return ps.timeline.curve(p.Figure.Name == "throughput") })
 	}
 	if x, series, ok := s.against(p); ok {
-		return split(page.Lines{Title: title, Note: seeds + " The points are medians over the seeds.", X: x, Y: axis}, series)
+		return split(page.Lines{Title: title, Note: seeds + " The points are medians over the seeds." + more, X: x, Y: axis}, series)
 	}
-	bars := &page.Bars{Title: title, Note: seeds + " Medians, with lines from the 5th to the 95th percentile.", Axis: axis, Series: []string{""}}
-	for i, point := range s.grid.Points[:min(len(s.points), plottedMax)] {
-		v := s.points[i].sorted(p.Window, p.Figure.Name)
-		bars.Rows = append(bars.Rows, page.Row{Label: s.grid.label(point, ""), Values: []float64{s.points[i].median(p.Window, p.Figure.Name)}, Low: percentile(v, 5), High: percentile(v, 95)})
+	bars := &page.Bars{Title: title, Note: seeds + " Medians, with lines from the 5th to the 95th percentile." + more, Axis: axis, Series: []string{""}}
+	for i := range min(len(s.points), plottedMax) {
+		row := page.Row{Label: s.labelOf(i, p), Values: []float64{s.points[i].median(p.Window, p.Figure.Name)}}
+		if v := s.points[i].sorted(p.Window, p.Figure.Name); !math.IsNaN(row.Values[0]) {
+			row.Low, row.High = percentile(v, 5), percentile(v, 95)
+		}
+		bars.Rows = append(bars.Rows, row)
 	}
 	return []page.Part{bars}
 }
 
 // curves draws a curve for each point of the grid.
-func (s *Summary) curves(plot page.Lines, curve func(*pointSummary) []page.Point) []page.Part {
+func (s *Summary) curves(p sim.Plot, plot page.Lines, curve func(*pointSummary) []page.Point) []page.Part {
 	var series []page.Series
-	for i, point := range s.grid.Points[:min(len(s.points), plottedMax)] {
-		series = append(series, page.Series{Name: s.grid.label(point, ""), Points: curve(&s.points[i])})
+	for i := range min(len(s.points), plottedMax) {
+		series = append(series, page.Series{Name: s.labelOf(i, p), Points: curve(&s.points[i])})
 	}
 	plot.Dense = true
 	return split(plot, series)
@@ -143,7 +150,7 @@ func (s *Summary) against(p sim.Plot) (x page.Axis, series []page.Series, ok boo
 		if k < 0 {
 			k, series = len(series), append(series, page.Series{Name: name})
 		}
-		series[k].Points = append(series[k].Points, page.Point{X: v, Y: s.points[i].median(p.Window, p.Figure.Name)})
+		series[k].Points = append(series[k].Points, page.Point{X: v, Y: s.points[i].median(p.Window, p.Figure.Name), Note: s.points[i].caveat(p)})
 	}
 	for _, o := range series {
 		slices.SortFunc(o.Points, func(a, b page.Point) int { return cmp.Compare(a.X, b.X) })
@@ -178,6 +185,8 @@ func cumulative(sorted []float64) (points []page.Point) {
 	return points
 }
 
+// latencyCurve counts failed requests as infinitely slow, so the curve rises only to the share of the
+// acknowledged requests.
 func (p *pointSummary) latencyCurve(window string) (points []page.Point) {
 	h := p.latencies[window]
 	if h == nil {
@@ -186,7 +195,7 @@ func (p *pointSummary) latencyCurve(window string) (points []page.Point) {
 	points = append(points, page.Point{X: float64(h.Min()) / 1e6})
 	for percent := 1.0; percent <= 100; percent++ {
 		y := min(percent, 99.9)
-		points = append(points, page.Point{X: float64(max(h.Min(), h.ValueAtPercentile(y))) / 1e6, Y: y})
+		points = append(points, page.Point{X: float64(max(h.Min(), h.ValueAtPercentile(y))) / 1e6, Y: y * (1 - p.outcomes[window].failedShare())})
 	}
 	return points
 }

@@ -28,6 +28,7 @@ type pointSummary struct {
 	// samples has one value for each run, by window and figure; see also memberFigure.
 	samples   map[[2]string][]float64
 	latencies map[string]*hdr.Histogram // of all requests, µs, by window
+	outcomes  map[string]outcomes       // by window
 	timeline  timeline
 }
 
@@ -35,7 +36,7 @@ type pointSummary struct {
 func NewSummary(g *Grid) *Summary {
 	s := &Summary{grid: g, points: make([]pointSummary, len(g.Points))}
 	for i := range s.points {
-		s.points[i] = pointSummary{samples: map[[2]string][]float64{}, latencies: map[string]*hdr.Histogram{}}
+		s.points[i] = pointSummary{samples: map[[2]string][]float64{}, latencies: map[string]*hdr.Histogram{}, outcomes: map[string]outcomes{}}
 	}
 	return s
 }
@@ -56,6 +57,7 @@ func (s *Summary) Add(r *Run) {
 			s.windows = append(s.windows, w.Name)
 		}
 		p.addFigures(w)
+		p.outcomes[w.Name] = p.outcomes[w.Name].with(w)
 		if r.Point < plottedMax {
 			p.addLatencies(w, r.Metrics.Responses)
 		}
@@ -105,11 +107,11 @@ func (p *pointSummary) sorted(window, figure string) []float64 {
 	return values
 }
 
-// median is NaN if most runs with the window have no value: a latency from the few runs that
-// acknowledged anything would misrepresent the others.
+// median is NaN if most runs with the window have no value, and for a latency if most requests
+// failed: the few acknowledged requests would misrepresent the others.
 func (p *pointSummary) median(window, figure string) float64 {
 	values := p.sorted(window, figure)
-	if 2*len(values) < len(p.samples[[2]string{window, "duration"}]) {
+	if 2*len(values) < len(p.samples[[2]string{window, "duration"}]) || isLatency(figure) && p.outcomes[window].failedShare() > 0.5 {
 		return math.NaN()
 	}
 	return percentile(values, 50)
@@ -165,7 +167,7 @@ func (s *Summary) highest(window, figure string) float64 {
 // medians is the table of a window's main figures.
 func (s *Summary) medians(window string) *page.Table {
 	figures := named("throughput", "p50", "p99", "unavailable", "leaderless", "elections", "messages", "fsyncs")
-	idle := s.highest(window, "acknowledged")+s.highest(window, "failed") == 0
+	idle := s.highest(window, "acknowledged")+s.highest(window, "failed")+s.highest(window, "overdue") == 0
 	figures = slices.DeleteFunc(figures, func(f sim.Figure) bool {
 		return math.IsNaN(s.highest(window, f.Name)) || idle && f.Name == "throughput"
 	})
@@ -173,13 +175,14 @@ func (s *Summary) medians(window string) *page.Table {
 	for _, f := range figures {
 		head = append(head, f.Name)
 	}
-	return s.table("Window "+window+": medians over the seeds", head, func(p *pointSummary) []string {
+	t := s.table("Window "+window+": medians over the seeds", head, func(p *pointSummary) []string {
 		cells := []string{fmt.Sprint(p.runs), fmt.Sprint(p.failed)}
 		for _, f := range figures {
 			cells = append(cells, cell(f.Unit, p.median(window, f.Name)))
 		}
 		return cells
 	})
+	return s.addCaveats(t, window, !idle)
 }
 
 // members is the table of each member's unavailability; nil if no member had an outage.
@@ -204,14 +207,15 @@ func (s *Summary) members(window string) *page.Table {
 // spread is the table of one figure's distribution.
 func (s *Summary) spread(window string, f sim.Figure) *page.Table {
 	head := []string{"runs", "min", "median", "mean", "p95", "max"}
-	return s.table("Window "+window+": "+f.Label+" over the seeds", head, func(p *pointSummary) []string {
+	t := s.table("Window "+window+": "+f.Label+" over the seeds", head, func(p *pointSummary) []string {
 		v := p.sorted(window, f.Name)
 		cells := []string{fmt.Sprint(len(v))}
-		for _, x := range []float64{percentile(v, 0), percentile(v, 50), mean(v), percentile(v, 95), percentile(v, 100)} {
+		for _, x := range []float64{percentile(v, 0), p.median(window, f.Name), mean(v), percentile(v, 95), percentile(v, 100)} {
 			cells = append(cells, cell(f.Unit, x))
 		}
 		return cells
 	})
+	return s.addCaveats(t, window, isLatency(f.Name))
 }
 
 // shown lists the windows of the tables and the default plots: the named ones, or else the whole run.
@@ -243,8 +247,16 @@ func (s *Summary) Text() string {
 	for _, t := range s.tables() {
 		fmt.Fprintf(&b, "%s\n%s\n", t.Title, t.Text())
 	}
-	for _, text := range s.probes {
+	for _, text := range s.remarks() {
 		fmt.Fprintln(&b, text)
 	}
 	return b.String()
+}
+
+// remarks are the sentences that accompany the tables.
+func (s *Summary) remarks() []string {
+	if slices.ContainsFunc(s.windows, s.requestsFailed) {
+		return append([]string{failedText}, s.probes...)
+	}
+	return s.probes
 }

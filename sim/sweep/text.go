@@ -48,6 +48,9 @@ func MetricsText(m *sim.Metrics) string {
 			if v, ok := f.Of(&w); ok {
 				cell = format(f.Unit, v)
 			}
+			if isLatency(f.Name) {
+				cell = page.WithFailed(cell, outcomes{}.with(&w).failedShare())
+			}
 			cells = append(cells, cell)
 		}
 		t.Rows = append(t.Rows, cells)

@@ -14,29 +14,12 @@ import (
 
 const members = 3
 
-// Condition is a load, and delays that are long enough to dominate the CPU time.
-type Condition struct {
-	Name      string
-	Sync, RTT time.Duration
-	Load      policybench.Load
-}
-
-// Conditions are those of the published table. The sync time of "disk" is not a multiple of the tick: simulated syncs are
-// exact, and would keep one phase to the ticks that start idle marks.
-var Conditions = []Condition{
-	{"disk", 17 * time.Millisecond, 0, policybench.Load{Proposers: 16}},
-	{"network", 10 * time.Millisecond, 100 * time.Millisecond, policybench.Load{Proposers: 8, Stagger: 14 * time.Millisecond}},
-	{"arrivals", 10 * time.Millisecond, 60 * time.Millisecond, policybench.Load{Rate: 40, Poisson: true}},
-}
-
-func (c Condition) String() string {
-	return fmt.Sprintf("%s: syncs of %v, round-trip time %v, %v", c.Name, c.Sync, c.RTT, c.Load)
-}
-
 // Figures are one driver's result.
 type Figures struct {
 	PerSecond float64       `json:"per_second"`
 	P50       time.Duration `json:"p50_ns"`
+	// Failed is the share of the puts that failed or got no response, from 0 to 1.
+	Failed float64 `json:"failed_share"`
 }
 
 // Row is one policy under one condition.
@@ -46,15 +29,19 @@ type Row struct {
 	Server    Figures `json:"server"`
 	Simulator Figures `json:"simulator"`
 	Benchmark Figures `json:"benchmark"`
+	// Jitter is how late this machine's timers were during the real measurement, on average. The
+	// simulator gets this value.
+	Jitter time.Duration `json:"jitter_ns"`
 }
 
 // Run is one calibration.
 type Run struct {
-	Binary   string // of the server; it must know the policies
-	Dir      string // for the members' files
-	Policies []string
-	Slice    time.Duration // of each real measurement
-	Progress func(policy string, c Condition)
+	Binary     string // of the server; it must know the policies
+	Dir        string // for the members' files
+	Policies   []string
+	Conditions []Condition
+	Slice      time.Duration // of each measurement
+	Progress   func(policy string, c Condition)
 }
 
 // Do returns a row for each policy and condition.
@@ -75,7 +62,7 @@ func (r *Run) policy(ctx context.Context, policy string) (rows []Row, err error)
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
-	for _, c := range Conditions {
+	for _, c := range r.Conditions {
 		r.Progress(policy, c)
 		row := Row{Policy: policy, Condition: c.Name}
 		// The two real measurements mostly sleep, so they can share the machine.
@@ -85,11 +72,13 @@ func (r *Run) policy(ctx context.Context, policy string) (rows []Row, err error)
 			row.Benchmark, err = r.benchmark(ctx, policy, c)
 			benchmarked <- err
 		}()
+		stopTimers := measureJitter()
 		row.Server, err = s.measure(ctx, c, r.Slice)
+		row.Jitter = stopTimers()
 		if err := errors.Join(err, <-benchmarked); err != nil {
 			return nil, err
 		}
-		if row.Simulator, err = Simulate(policy, c, 4*r.Slice); err != nil {
+		if row.Simulator, err = Simulate(policy, c, row.Jitter, r.Slice); err != nil {
 			return nil, err
 		}
 		rows = append(rows, row)
@@ -107,5 +96,5 @@ func (r *Run) benchmark(ctx context.Context, policy string, c Condition) (Figure
 	if err != nil {
 		return Figures{}, err
 	}
-	return Figures{results[0].PerSecond(), results[0].Percentile(50)}, nil
+	return Figures{results[0].PerSecond(), results[0].Percentile(50), results[0].FailedShare()}, nil
 }

@@ -80,10 +80,10 @@ func (s *servers) measure(ctx context.Context, c Condition, slice time.Duration)
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return Figures{}, err
 	}
-	for text, n := range o.Errors {
-		return Figures{}, fmt.Errorf("%d of %d puts to the server failed: %s", n, o.Sent, text)
+	if o.Answered() == 0 {
+		return Figures{}, fmt.Errorf("none of %d puts to the server succeeded: %v", o.Sent, o.Errors)
 	}
-	return Figures{c.Load.Throughput(o, slice), time.Duration(o.Latency.ValueAtPercentile(50))}, nil
+	return Figures{c.Load.Throughput(o, slice), time.Duration(o.Latency.ValueAtPercentile(50)), float64(o.Failed) / float64(o.Sent)}, nil
 }
 
 func (s *servers) close() (err error) {

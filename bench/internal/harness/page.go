@@ -37,7 +37,7 @@ func (r *Report) LatencyPlot() *page.Bars {
 		if len(result.Rounds) == 0 {
 			continue
 		}
-		row := page.Row{Label: r.label(i)}
+		row := page.Row{Label: page.WithFailed(r.label(i), result.FailedShare())}
 		for _, of := range shown {
 			row.Values = append(row.Values, float64(result.Percentile(of)))
 		}
@@ -60,7 +60,7 @@ func (r *Report) SpeedPlot() *page.Bars {
 			continue
 		}
 		records := float64(max(result.Case.Records, 1))
-		row := page.Row{Label: r.label(i), Values: []float64{result.PerSecond() * records}, Low: math.Inf(1)}
+		row := page.Row{Label: page.WithFailed(r.label(i), result.FailedShare()), Values: []float64{result.PerSecond() * records}, Low: math.Inf(1)}
 		for _, round := range result.Rounds {
 			row.Low, row.High = min(row.Low, round.PerSecond*records), max(row.High, round.PerSecond*records)
 		}

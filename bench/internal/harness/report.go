@@ -89,6 +89,7 @@ type jsonResult struct {
 	Note             string             `json:"note,omitempty"`
 	Rounds           int                `json:"rounds"`
 	Steps            int64              `json:"steps"`
+	FailedShare      float64            `json:"failed_share"`
 	StepsPerSecond   float64            `json:"steps_per_second"`
 	RecordsPerSecond float64            `json:"records_per_second"`
 	LatencyNS        map[string]int64   `json:"latency_ns,omitempty"`
@@ -104,6 +105,7 @@ func (r *Report) json(w io.Writer) error {
 		to := jsonResult{
 			Params: map[string]string{}, Note: from.note(), Rounds: len(from.Rounds), Steps: from.Latency.TotalCount(),
 			StepsPerSecond: from.PerSecond(), RecordsPerSecond: from.recordsPerSecond(), P50ByRoundNS: []int64{},
+			FailedShare: from.FailedShare(),
 		}
 		for _, round := range from.Rounds {
 			to.P50ByRoundNS = append(to.P50ByRoundNS, int64(round.P50))
@@ -148,7 +150,7 @@ func (r *Report) csv(w io.Writer) error {
 		head = append(head, p.name+"_ns")
 	}
 	head = append(head, "p50_round_min_ns", "p50_round_max_ns", "p99_without_processor_waits_ns")
-	head = append(append(head, r.units()...), "note", "cpu", "cores", "system", "kernel", "build", "dir", "file_system", "device", "mount_options", "write_cache")
+	head = append(append(head, r.units()...), "note", "cpu", "cores", "system", "kernel", "build", "dir", "file_system", "device", "mount_options", "write_cache", "failed_share")
 	rows := [][]string{head}
 	for i := range r.Results {
 		result := &r.Results[i]
@@ -161,6 +163,7 @@ func (r *Report) csv(w io.Writer) error {
 		row = append(row, strconv.FormatInt(int64(low), 10), strconv.FormatInt(int64(high), 10),
 			strconv.FormatInt(int64(result.UndisturbedPercentile(99)), 10))
 		row = append(append(row, result.metricCells(len(r.units()))...), result.note(), m.CPU, strconv.Itoa(m.Cores), m.System, m.Kernel, m.Build, m.Dir, m.FileSystem, m.Device, m.MountOptions, m.WriteCache)
+		row = append(row, strconv.FormatFloat(result.FailedShare(), 'g', -1, 64))
 		rows = append(rows, row)
 	}
 	return out.WriteAll(rows)

@@ -17,7 +17,10 @@ type Result struct {
 	// elsewhere they are the same. What the kernel's own threads waited isn't known, and remains in it.
 	Undisturbed *hdrhistogram.Histogram
 	Rounds      []Round
-	Skipped     error // why the case can't be measured here, nil if it was
+	// Sent and Failed count the requests of all rounds of a load. Latency omits the requests that
+	// ended with an error, and has a lower bound for those without a response.
+	Sent, Failed int64
+	Skipped      error // why the case can't be measured here, nil if it was
 }
 
 // Round is what one round says of a case.
@@ -73,6 +76,12 @@ func (r *Result) add(runs []run) {
 func (r *Result) AddRound(latency *hdrhistogram.Histogram, perSecond float64, metrics ...Metric) {
 	r.addRound(latency, latency, perSecond, metrics)
 }
+
+// AddRequests counts the requests of a round, including a round in which all failed.
+func (r *Result) AddRequests(sent, failed int64) { r.Sent, r.Failed = r.Sent+sent, r.Failed+failed }
+
+// FailedShare is the share of the requests that failed or got no response, from 0 to 1.
+func (r *Result) FailedShare() float64 { return float64(r.Failed) / float64(max(r.Sent, 1)) }
 
 func (r *Result) addRound(latency, undisturbed *hdrhistogram.Histogram, perSecond float64, metrics []Metric) {
 	if latency.TotalCount() == 0 {

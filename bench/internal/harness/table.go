@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/page"
 )
@@ -21,7 +22,7 @@ type grid struct {
 	left  int // columns with text: what is varied
 	head  []string
 	rows  [][]string
-	marks []string // after each row: the number of its note, or nothing
+	marks []string // after each row: the share of failed requests and the number of its note, if any
 	notes []string
 }
 
@@ -40,7 +41,7 @@ func (r *Report) grid() *grid {
 		result := &r.Results[i]
 		cells := result.cells(batches, len(units))
 		g.rows = append(g.rows, append(values(result.Case), cells...))
-		g.marks = append(g.marks, g.mark(result.note()))
+		g.marks = append(g.marks, strings.TrimSpace(page.Failed(result.FailedShare())+" "+g.mark(result.note())))
 	}
 	return g
 }

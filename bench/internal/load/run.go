@@ -121,8 +121,7 @@ func (r *running) open(ctx context.Context) error {
 	next, connections := 0, r.Sender.Connections()
 	gap := func() time.Duration { return every }
 	if r.Poisson {
-		random := rand.New(rand.NewPCG(1, 1))
-		gap = func() time.Duration { return time.Duration(random.ExpFloat64() * float64(every)) }
+		gap = randomGaps(r.For, every)
 	}
 	for due := time.Duration(0); due < r.For && ctx.Err() == nil && !closed(r.Until); due += gap() {
 		if early := due - time.Since(r.began); early > 0 {
@@ -140,6 +139,20 @@ func (r *running) open(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// randomGaps returns the gaps of a Poisson process, given that it has exactly one arrival per mean gap
+// in total. A short run would otherwise miss its rate by chance. The last gap ends at total.
+func randomGaps(total, mean time.Duration) func() time.Duration {
+	random, left := rand.New(rand.NewPCG(1, 1)), int64((total+mean/2)/mean)
+	return func() time.Duration {
+		gap := total
+		if left--; left > 0 { // the earliest of the remaining arrivals, which are uniform in the remaining time
+			gap = time.Duration(float64(total) * (1 - math.Pow(random.Float64(), 1/float64(left))))
+		}
+		total -= gap
+		return gap
+	}
 }
 
 func closed(c <-chan struct{}) bool {

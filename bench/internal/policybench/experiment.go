@@ -84,7 +84,6 @@ func (e *Experiment) Cases() (cases []harness.Case, err error) {
 const (
 	syncsMetric = iota
 	marksMetric
-	unansweredMetric
 )
 
 // measure runs one load on new members, and adds a round.
@@ -110,6 +109,7 @@ func (e *Experiment) measure(ctx context.Context, policy batching.Choice, l Load
 		return err // close reports a failure of the members
 	}
 	perCommand := func(n uint64) float64 { return float64(n) / float64(max(o.Answered(), 1)) }
+	to.AddRequests(o.Sent, o.Failed)
 	to.AddRound(o.Latency, l.Throughput(o, slice),
 		harness.Metric{Unit: "syncs/op", Value: perCommand(leader.syncs.Load() - syncs)},
 		harness.Metric{Unit: "marks/op", Value: perCommand(leader.marks.Load() - marks)},
@@ -130,11 +130,17 @@ func (l Load) Run(to load.Sender, slice, patience time.Duration) *load.Run {
 	return &load.Run{Sender: to, Rate: float64(l.Rate), Poisson: l.Poisson, Clients: l.Proposers, Stagger: l.Stagger, For: slice, Patience: patience}
 }
 
-// Throughput is responses per second. The last response of an open loop comes one latency after the
-// last request, even if the members keep up, so the lowest latency doesn't count as time.
+// Throughput is responses per second.
 func (l Load) Throughput(o *load.Outcome, slice time.Duration) float64 {
+	return float64(o.Answered()) / l.Elapsed(slice, o.Took, time.Duration(o.Latency.Min())).Seconds()
+}
+
+// Elapsed is the time that counts for throughput, of a load that was sent for slice and took until its
+// last response. The last response of an open loop comes one latency after the last request, even if
+// the members keep up, so the lowest latency doesn't count.
+func (l Load) Elapsed(slice, took, lowestLatency time.Duration) time.Duration {
 	if l.Rate == 0 {
-		return o.PerSecond()
+		return took
 	}
-	return float64(o.Answered()) / max(slice, o.Took-time.Duration(o.Latency.Min())).Seconds()
+	return max(slice, took-lowestLatency)
 }

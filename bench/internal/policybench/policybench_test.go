@@ -84,3 +84,22 @@ func TestIdleMarksAreCounted(t *testing.T) {
 		}
 	}
 }
+
+// TestFailedCommandsAreShown: a policy that loses commands is not compared by the latency of the others.
+func TestFailedCommandsAreShown(t *testing.T) {
+	e := &Experiment{Policies: []string{"group", "always", "each"}, Loads: []Load{{Proposers: 1}}, SyncDelay: time.Millisecond}
+	var results []harness.Result
+	for _, failed := range []int64{0, 9, 10} {
+		r, h := harness.NewResult(&harness.Case{}), harness.NewHistogram()
+		if failed < 10 {
+			harness.Record(h, time.Millisecond)
+		}
+		r.AddRequests(10, failed)
+		r.AddRound(h, 1, harness.Metric{}, harness.Metric{})
+		results = append(results, r)
+	}
+	v, note := e.Judge(harness.Machine{}, results), e.Plots(results)[0].(*page.Lines).Series[1].Points[0].Note
+	if text := v.String(); len(v.Comparisons) > 0 || !strings.Contains(text, "(90% failed)") || !strings.Contains(text, "no command succeeded") || note != "90% failed" {
+		t.Errorf("note %q, verdict:\n%s", note, text)
+	}
+}

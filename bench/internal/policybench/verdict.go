@@ -27,19 +27,26 @@ func (e *Experiment) Judge(m harness.Machine, results []harness.Result) *Verdict
 			v.Say("%v, %s: %s.", l, name, v.describe(l, &row[j], &row[0]))
 		}
 	}
-	if slices.ContainsFunc(results, func(r harness.Result) bool { return r.Metrics()[marksMetric].Value >= 0.1 }) {
+	if slices.ContainsFunc(results, func(r harness.Result) bool { return len(r.Rounds) > 0 && r.Metrics()[marksMetric].Value >= 0.1 }) {
 		v.Say("syncs/op counts the leader's WAL syncs, including marks/op: within 20 ms of becoming idle, a WAL syncs a mark, which proves that its last batch was durable.")
 	}
 	return v
 }
 
 func (v *Verdict) describe(l Load, r, baseline *harness.Result) string {
-	text := fmt.Sprintf("%.0f commands/s, p50 %s, %.2g syncs per command", r.PerSecond(), harness.Short(r.Percentile(50)), r.Metrics()[syncsMetric].Value)
-	if l.Rate > 0 && (r.PerSecond() < sustained*float64(l.Rate) || r.Metrics()[unansweredMetric].Value > 0) {
+	if len(r.Rounds) == 0 {
+		return "no command succeeded"
+	}
+	p50 := page.WithFailed(harness.Short(r.Percentile(50)), r.FailedShare())
+	text := fmt.Sprintf("%.0f commands/s, p50 %s, %.2g syncs per command", r.PerSecond(), p50, r.Metrics()[syncsMetric].Value)
+	if l.Rate > 0 && (r.PerSecond() < sustained*float64(l.Rate) || r.Failed > 0) {
 		text += "; the rate is not sustained, so latency depends on --slice"
 	}
 	if r == baseline {
 		return text
+	}
+	if r.Failed+baseline.Failed > 0 {
+		return text + "; not comparable with the first policy, because commands failed"
 	}
 	c := v.Compare(r, baseline)
 	if l.Rate == 0 {
@@ -63,7 +70,7 @@ func (e *Experiment) Plots(results []harness.Result) (plots []page.Part) {
 			curve := page.Series{Name: name}
 			for i := range e.Loads {
 				r := &results[i*len(e.Policies)+j]
-				curve.Points = append(curve.Points, page.Point{X: r.PerSecond(), Y: float64(r.Percentile(percentile))})
+				curve.Points = append(curve.Points, page.Point{X: r.PerSecond(), Y: float64(r.Percentile(percentile)), Note: page.Failed(r.FailedShare())})
 			}
 			plot.Series = append(plot.Series, curve)
 		}

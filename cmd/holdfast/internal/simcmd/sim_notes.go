@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/sim"
 )
 
-// The functions in this file tell the user which parts of a command have no effect.
+// The functions in this file tell the user which parts of a command have no effect, or can mislead.
 
 // noteIgnoredFlags names the flags that a scenario overrides. They are no error, because released
 // builds accept them.
@@ -25,6 +25,7 @@ func (f *simFlags) noteIgnoredFlags(c *cobra.Command) {
 	}
 	if s, err := f.parseScenario(); err == nil {
 		noteIgnoredLines(c, s)
+		noteExactTiming(c, s)
 	}
 }
 
@@ -32,6 +33,13 @@ func (f *simFlags) noteIgnoredFlags(c *cobra.Command) {
 func noteIgnoredLines(c *cobra.Command, s *sim.Scenario) {
 	if len(s.Faults) > 0 && !s.Swarm {
 		fmt.Fprintln(c.ErrOrStderr(), "the faults line has no effect without a swarm line; write each fault as an action, such as crash 1")
+	}
+}
+
+// noteExactTiming warns of figures that a real machine would not show.
+func noteExactTiming(c *cobra.Command, s *sim.Scenario) {
+	if s.NeedsJitter() {
+		fmt.Fprintln(c.ErrOrStderr(), `timers are exact in this scenario, so throughput can be far above a real server's; add the line "jitter 700us", or "jitter 0s" to keep exact timers`)
 	}
 }
 

@@ -131,6 +131,7 @@ func (f *sweepFlags) sweep(c *cobra.Command) error {
 	defer runtime.KeepAlive(steadyHeap(f.workers))
 	if s, err := sim.ParseScenario(f.text); err == nil {
 		noteIgnoredLines(c, s)
+		noteExactTiming(c, s)
 		if s.Narrated() {
 			noteSkippedClaims(c, s.Seed, o.First, o.Last)
 		}

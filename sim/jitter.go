@@ -1,0 +1,51 @@
+package sim
+
+import "slices"
+
+// The setting "jitter" replaces the simulator's timing, which is made to find bugs, with that of a
+// real machine. The difference matters for measurements, because a member has two feedback loops:
+//
+//   - A pause between two writes that includes a tick starts an idle mark. The mark delays that
+//     member's next write, so the others pause and write marks too. Exact syncs keep one phase to
+//     the ticks, and can avoid or enter this cycle for a whole run.
+//   - Closed-loop clients that get their responses together send their next commands together.
+//     Randomly split batches and widely spread travel times separate them within a few rounds.
+
+const (
+	jitterMax = 10 * millisecond
+	// wakeDivisor relates a thread's wake-up to a timer's, which also waits for the kernel's timer and
+	// for Go's poller, whose timeouts are whole milliseconds.
+	wakeDivisor = 16
+)
+
+// readJitter reads what follows "jitter".
+func (s *stated) readJitter(t *tokens) (err error) {
+	at := t.place()
+	if s.jitter, err = t.duration(); err == nil && s.jitter > jitterMax {
+		return at.fail("the jitter exceeds %s; use a shorter time, or a pause", durationText(jitterMax))
+	}
+	s.ordered = s.ordered || s.jitter > 0
+	return err
+}
+
+// NeedsJitter reports whether the scenario measures a load on slow syncs without a "jitter" line. Its
+// figures can then depend on the phase between the syncs and the ticks.
+func (s *Scenario) NeedsJitter() bool {
+	e := &s.experiment
+	_, chosen := e.given["jitter"]
+	loaded := len(e.loads) > 0 || slices.ContainsFunc(s.statements, func(st statement) bool { _, ok := st.do.(*loadStep); return ok })
+	return loaded && !chosen && e.stated.sync.least >= 5*millisecond
+}
+
+func (w *World) jitters() bool { return w.plan.stated != nil && w.plan.stated.jitter > 0 }
+
+// lateness returns how late one timed wait ends, µs. Without jitter it uses no random number.
+func (w *World) lateness() int64 {
+	if !w.jitters() {
+		return 0
+	}
+	return w.nodeDraw.around(w.plan.stated.jitter)
+}
+
+// wakeMicros returns the time that an actor takes to begin its turn.
+func (w *World) wakeMicros() int64 { return w.nodeDraw.between(1, 30) + w.lateness()/wakeDivisor }

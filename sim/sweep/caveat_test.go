@@ -1,0 +1,91 @@
+package sweep
+
+import (
+	"bytes"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/page"
+	"github.com/holdfast-db/holdfast/sim"
+)
+
+// outage acknowledges a few fast puts, and then loses its quorum. With 500 ms, the later
+// puts neither succeed nor fail before the window ends.
+const outage = `param wait 500ms 1500ms
+election 2s
+probe off
+closing off
+plot median p99 w by wait
+plot median p99 w
+plot distribution p99 w
+plot latency w
+wait 5ms
+campaign 1
+put a 1
+crash 3
+load put rate 200/s on 1
+measure w
+wait 100ms
+crash 2
+wait $wait
+end w`
+
+func svgOf(t *testing.T, part page.Part) string {
+	t.Helper()
+	var b bytes.Buffer
+	if err := page.WriteSVG(&b, part.(page.Plot)); err != nil {
+		t.Fatal(err)
+	}
+	return b.String()
+}
+
+// TestFailedRequestsAreShown: each table and plot with a latency also has the failed requests.
+func TestFailedRequestsAreShown(t *testing.T) {
+	s := summarize(t, grid(t, outage, nil), Options{First: 1, Last: 2})
+	short, long := s.points[0].outcomes["w"], s.points[1].outcomes["w"]
+	if s.Failed > 0 || short.acknowledged == 0 || short.failedShare() < 0.7 || long.failedShare() < 0.9 || s.highest("w", "failed") == 0 {
+		t.Fatalf("%d runs failed; requests: %+v and %+v", s.Failed, short, long)
+	}
+	for _, table := range s.tables() {
+		if i := slices.Index(table.Head, failedHead); i < 0 || table.Rows[0][i] != short.failedCell() {
+			t.Errorf("%s:\n%s", table.Title, table.Text())
+		}
+	}
+	for _, plot := range s.grid.scenario.Plots {
+		svg := svgOf(t, s.draw(plot)[0])
+		for _, o := range []outcomes{short, long} {
+			if want := page.Failed(o.failedShare()); !strings.Contains(svg, want) {
+				t.Errorf("plot %s by %q lacks %q", plot.Kind, plot.By, want)
+			}
+		}
+	}
+	if p99 := s.points[0].median("w", "p99"); !math.IsNaN(p99) {
+		t.Errorf("p99 is %v, although most requests failed", p99)
+	}
+	if curve := s.points[0].latencyCurve("w"); curve[len(curve)-1].Y > 30 {
+		t.Errorf("the latency curve ends at %v", curve[len(curve)-1])
+	}
+}
+
+func TestSingleRunShowsFailedRequests(t *testing.T) {
+	w := sim.Window{Name: sim.WholeRun, To: 1e9, Traffic: sim.Traffic{Acknowledged: 1, Failed: 400, Overdue: 100, P99: 1e6}}
+	if text := MetricsText(&sim.Metrics{Windows: []sim.Window{w}}); !strings.Contains(text, "1 ms (99.8% failed)") {
+		t.Error(text)
+	}
+}
+
+// TestTimeLimitsAreShown: a window that a time limit or a failure ended is not a measurement of the event.
+func TestTimeLimitsAreShown(t *testing.T) {
+	g := grid(t, "param limit 10ms 5s\nprobe off\nclosing off\nplot distribution leaderless w\nmeasure w\nwait until leader within $limit\nexpect leader within 0s", nil)
+	s := summarize(t, g, Options{First: 1, Last: 2})
+	if series := s.draw(g.scenario.Plots[0])[0].(*page.Lines).Series; series[0].Name != "limit 10ms (2 of 2 runs hit a time limit, 2 of 2 runs failed)" || series[1].Name != "limit 5s" {
+		t.Errorf("curves %q and %q", series[0].Name, series[1].Name)
+	}
+	for _, table := range s.tables() {
+		if i := slices.Index(table.Head, "runs at a time limit"); i < 0 || table.Rows[0][i] != "2" || table.Rows[1][i] != "0" {
+			t.Errorf("%s:\n%s", table.Title, table.Text())
+		}
+	}
+}
