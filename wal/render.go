@@ -57,10 +57,11 @@ func WriteBatch(w io.Writer, r BatchRow, entries bool) error {
 func WriteReport(w io.Writer, r Report) error {
 	var b strings.Builder
 	s := r.Super
-	fmt.Fprintf(&b, "super     version %d: cluster %x member %x incarnation %x, started %d times\n",
-		s.Version, s.Cluster, s.Member, uint64(s.Incarnation), s.Boot)
+	fmt.Fprintf(&b, "super     version %d: cluster %x member %x incarnation %x, started %s\n",
+		s.Version, s.Cluster, s.Member, uint64(s.Incarnation), counted(s.Boot, "time", "times"))
 	fmt.Fprintf(&b, "          log starts in segment %d after snapshot %v; durable at least to %v\n", s.Start, s.Snapshot, s.Floor.At)
-	fmt.Fprintf(&b, "log       %d segments, %d batches, entries %v to %v, proven to %v\n", r.Segments, r.Batches, r.First, r.Last, r.Proven)
+	fmt.Fprintf(&b, "log       %s, %s, entries %v to %v, proven to %v\n",
+		counted(r.Segments, "segment", "segments"), counted(r.Batches, "batch", "batches"), r.First, r.Last, r.Proven)
 	fmt.Fprintf(&b, "hard      term %d, vote %v, commit %d\n", r.HardState.Term, r.HardState.Vote, r.HardState.Commit)
 	if r.Torn != nil {
 		fmt.Fprintf(&b, "torn      %v; never acknowledged\n", r.Torn)
@@ -78,4 +79,12 @@ func WriteReport(w io.Writer, r Report) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// counted returns n followed by the singular or the plural form of a noun.
+func counted[N int | uint64](n N, singular, plural string) string {
+	if n == 1 {
+		return "1 " + singular
+	}
+	return fmt.Sprintf("%d %s", n, plural)
 }

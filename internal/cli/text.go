@@ -40,7 +40,7 @@ func BytesText(n int64) string {
 }
 
 // Plural returns "1 key" or "2 keys".
-func Plural(n uint64, what string) string {
+func Plural[N int | int64 | uint64](n N, what string) string {
 	if n == 1 {
 		return "1 " + what
 	}

@@ -106,7 +106,7 @@ func TestInstallation(t *testing.T) {
 		{"an installation starts nothing", install + "[ $(systemctl is-active holdfast) = inactive ]", "the service was not started"},
 		{"the unit is sound", "systemd-analyze verify holdfast.service", ""},
 		{"its user can import data before the first start", "cd /tmp; holdfast --data-dir a & other=$!; until holdfast put a 0; do sleep 0.2; done; holdfast export a.db; kill $other; wait $other || true; " +
-			"chmod 644 a.db; setpriv --reuid holdfast --regid holdfast --clear-groups holdfast import a.db --config-file /etc/holdfast/holdfast.yaml", "1 keys"},
+			"chmod 644 a.db; setpriv --reuid holdfast --regid holdfast --clear-groups holdfast import a.db --config-file /etc/holdfast/holdfast.yaml", "1 key,"},
 		{"the member serves as a user of its own", "systemctl enable --now holdfast; holdfast put a 1; stat -c %U /proc/$(systemctl show -P MainPID holdfast)", "holdfast"},
 		{"a member that was killed comes back", "kill -9 $(systemctl show -P MainPID holdfast); " + restarted + "holdfast get a", "active\n1"},
 		{"an upgrade keeps settings, data and the process", "echo '# mine' >>/etc/holdfast/holdfast.yaml; before=$(systemctl show -P MainPID holdfast); " + install +

@@ -103,7 +103,7 @@ func dataCheckText(c *server.DataCheck) string {
 	}
 	line("member", "%s (%s), %s of cluster %s%s", cmp.Or(c.Name, "no name yet"), c.Member, who, c.Cluster, startsText(c.Starts))
 	line("lineage", "%s", lineageText(c.Lineage))
-	line("data", "up to revision %d (%d certainly committed), %d keys; entry %d of term %d", c.Revision, c.Committed, c.Keys, c.Index, c.Term)
+	line("data", "up to revision %d (%d certainly committed), %s; entry %d of term %d", c.Revision, c.Committed, cli.Plural(c.Keys, "key"), c.Index, c.Term)
 	for _, m := range c.Missing {
 		line("", "missing: %s", m)
 	}

@@ -54,8 +54,9 @@ which makes the clients restart their watches and reload their caches.`,
 			compacted = fmt.Sprintf("compacted at %d", got.CompactRevision)
 		}
 		return p.Print(installedOf(server.Restored{Imported: got, DataDir: dir}),
-			"member %x of cluster %x: revision %d, %s, %d keys, %d leases, %d users, %d roles, auth enabled: %t\n",
-			got.Member, got.Cluster, got.Revision, compacted, got.Keys, got.Leases, got.Users, got.Roles, got.AuthEnabled)
+			"member %x of cluster %x: revision %d, %s, %s, %s, %s, %s, auth enabled: %t\n",
+			got.Member, got.Cluster, got.Revision, compacted, cli.Plural(got.Keys, "key"), cli.Plural(got.Leases, "lease"),
+			cli.Plural(got.Users, "user"), cli.Plural(got.Roles, "role"), got.AuthEnabled)
 	})
 	return cmd
 }

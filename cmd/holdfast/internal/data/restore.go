@@ -61,10 +61,10 @@ func newRestore() *cobra.Command {
 		if len(r.OldData) > 0 {
 			old = "the earlier data was moved to " + strings.Join(r.OldData, ", ")
 		}
-		return p.Print(installedOf(r), `member %x of cluster %x in %s: %d keys; %s
+		return p.Print(installedOf(r), `member %x of cluster %x in %s: %s; %s
 %s
 next: repeat this with the same file for every other member, if any. Then start all members as before
-`, r.Member, r.Cluster, r.DataDir, r.Keys, old, revisionText(r.Revision, r.RevisionMin))
+`, r.Member, r.Cluster, r.DataDir, cli.Plural(r.Keys, "key"), old, revisionText(r.Revision, r.RevisionMin))
 	})
 	return cmd
 }

@@ -52,11 +52,11 @@ with the same history, use the most up-to-date one according to "holdfast recove
 			return walError(err)
 		}
 		lacks := cmp.Or(strings.Join(r.Missing, "\n  "), "writes that this disk never received; none are known")
-		return p.Print(r, `%ssaved %s to %s: %d keys, up to revision %d (%d certainly committed)
+		return p.Print(r, `%ssaved %s to %s: %s, up to revision %d (%d certainly committed)
 the file may lack:
   %s
 next: holdfast import %s --data-dir NEW-DIR; see holdfast import --help for a cluster of several members
-`, readErrorsText(r.ReadErrors), cli.BytesText(r.Bytes), r.File, r.Keys, r.Revision, r.Committed, lacks, cli.Quoted(r.File))
+`, readErrorsText(r.ReadErrors), cli.BytesText(r.Bytes), r.File, cli.Plural(r.Keys, "key"), r.Revision, r.Committed, lacks, cli.Quoted(r.File))
 	})
 	return cmd
 }

@@ -61,8 +61,8 @@ func TestSetAsideData(t *testing.T) {
 	expectRun(t, "status", 0, "notice for n1", "holdfast set-aside delete")
 	expectRun(t, "doctor -- --data-dir "+dirs, clitest.AnyExit, "notice   set-aside", "holdfast check "+old)
 	expectRun(t, "set-aside list "+dirs, 0, log+"/before-recovery/1")
-	expectRun(t, "check "+old, 0, " 1 keys", "set-aside delete "+dirs+" before-recovery/1")
-	expectRun(t, "check "+old+"/before-recovery/1", 0, " 1 keys")
+	expectRun(t, "check "+old, 0, " 1 key", "set-aside delete "+dirs+" before-recovery/1")
+	expectRun(t, "check "+old+"/before-recovery/1", 0, " 1 key")
 
 	clitest.Pipe(t, os.DevNull)
 	expectRun(t, "set-aside delete "+dirs, cli.ExitUsage, "--yes")
@@ -80,7 +80,7 @@ func TestSetAsideData(t *testing.T) {
 	if confirm("\n") == nil {
 		t.Error("an empty reply confirmed the deletion")
 	}
-	expectRun(t, "salvage "+old+" "+root+"/saved.db", 0, " 1 keys")
+	expectRun(t, "salvage "+old+" "+root+"/saved.db", 0, " 1 key")
 	if err := confirm("delete\n"); err != nil || !awaitMetric(true) {
 		t.Errorf("the data is still there: %v", err)
 	}
