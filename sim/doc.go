@@ -81,6 +81,9 @@
 //	fork.go, unsynced.go                 unavoidable forks, losses without syncs
 //	trace.go, counters.go                the trace and its hash, coverage
 //	record.go, film*.go                  data for the HTML report and the explorer
+//	explain*.go, ledger.go               explanations, and the facts that no single member knows
+//	schedule.go                          the queue of pending events
+//	variant*.go                          variants without a safety rule, for lessons
 //	storage_*.go                         readings of disks and histories, for films and scenarios
 //
 // # Sources

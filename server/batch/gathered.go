@@ -3,8 +3,8 @@ package batch
 import "time"
 
 // Default returns the policy "gathered", which a member uses unless another is selected. It syncs
-// without waiting, and may delay an entry by up to 4 ms so that more commands share the entry
-// (adaptive batching). Embed it in a policy that replaces only one of the two methods.
+// without waiting, and may delay an entry by up to 4 ms so that more commands share the entry.
+// Embed the policy in a policy that replaces only one of the two methods.
 func Default() Policy { return &gathered{} }
 
 const (
@@ -19,7 +19,7 @@ const (
 	togetherTicks = 300
 )
 
-// gathered implements adaptive batching.
+// gathered is the default policy.
 //
 // Every entry costs each member a write, a sync, messages and wake-ups, however many commands it
 // holds. Closed-loop clients whose commands share an entry get their responses at the same time, so

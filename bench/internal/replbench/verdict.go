@@ -31,7 +31,7 @@ func Judge(m harness.Machine, results []harness.Result) (*Verdict, error) {
 		{func(s *setting) { s.sync = policies[2] }, "With a delay before each sync (" + policies[2].String() + ")"},
 		{func(s *setting) { s.sync = wal.Policy{Mode: wal.SyncNone} }, "Without syncs (none; a power failure may lose commands)"},
 		{func(s *setting) { s.pipeline = false }, "Without pipelining"},
-		{func(s *setting) { s.batch = atOnce }, "Without adaptive batching (at-once)"},
+		{func(s *setting) { s.batch = atOnce }, "Without gathering (at-once)"},
 		{func(s *setting) { s.batch = each }, "With one entry per command (each)"},
 		{func(s *setting) { s.batch = adaptive }, "With one entry in flight (adaptive)"},
 		{func(s *setting) { s.batch = byBytes }, "With one entry in flight until 16 KiB are pending (16k)"},
