@@ -159,6 +159,7 @@ var rules = map[string]rule{
 	"internal/checkout":                       {nil, "only reads go.mod files"},
 	"internal/faultnet":                       {[]string{"internal/platform", "internal/proc"}, "forwards bytes between any processes"},
 	"internal/test/echo":                      {nil, "a test helper that needs only sockets"},
+	"internal/test/poll":                      {nil, "waits for any condition, in the tests of any package"},
 	"server/servertest":                       {[]string{"raft", "server", "server/internal/settings", "internal/disk", "internal/disk/testdisk", "internal/faultnet", "internal/proc", "internal/recovery", etcdClient, grpc, zap}, "runs the real server under the fault injectors that torture uses"},
 	"internal/test/clients":                   {nil, "only tests, from outside"},
 	"internal/test/library":                   {nil, "only tests, from outside"},
