@@ -387,10 +387,17 @@ func (c *countIs) begin(w *World, _ *statement) {
 func (c *countIs) holds(w *World) bool { return w.count.byDashedName(c.name)-c.from >= c.least }
 
 func (c *countIs) found(w *World) string {
-	if n := w.count.byDashedName(c.name); n > 0 {
-		return fmt.Sprintf("%q is %d", c.name, n)
+	n := w.count.byDashedName(c.name)
+	text := fmt.Sprintf("%q is %d", c.name, n)
+	if c.more {
+		text += fmt.Sprintf(", and was %d at this line", c.from)
 	}
-	return fmt.Sprintf("this run has no counter %q%s", c.name, suggest.DidYouMean(c.name, append(Marks(), w.count.Names()...), ""))
+	// A run has no entry for a counter that is zero, so only a name that is unknown here can be misspelled.
+	known := slices.Concat(Marks(), w.count.Names(), []string{countEntriesLost, countWritesLost})
+	if slices.ContainsFunc(known, func(name string) bool { return strings.ReplaceAll(name, "-", " ") == c.name }) {
+		return text
+	}
+	return text + suggest.DidYouMean(c.name, known, "")
 }
 
 // byDashedName finds a counter by its name with blanks for dashes.

@@ -95,3 +95,17 @@ func TestRefusedCompaction(t *testing.T) {
 		}
 	}
 }
+
+func TestCounterOfZeroIsNotCalledUnknown(t *testing.T) {
+	for condition, want := range map[string]string{
+		"damaged-logs-mended >= 1":        `"damaged logs mended" is 0`,
+		"hand-overs-for-a-full-disk >= 1": `"hand overs for a full disk" is 0`,
+		"acknowledged-writes-lost >= 1":   `"acknowledged writes lost" is 0`,
+		"damaged-log-mended >= 1":         `"damaged log mended" is 0 (did you mean damaged logs mended?)`,
+		"raft-became-leader >= 1 more":    `"raft became leader" is 1, and was 1 at this line`,
+	} {
+		if got := failureOf(t, "nodes 1\nexpect leader\nput x 1\nexpect count "+condition+" within 1ms\n"); !strings.HasSuffix(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

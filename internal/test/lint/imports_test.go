@@ -146,7 +146,7 @@ var rules = map[string]rule{
 	"cmd/holdfast/internal/simcmd": {[]string{"cmd/holdfast/internal/rebuild", "internal/cli", "internal/platform", "internal/suggest", "sim", "sim/operator", "sim/report", "sim/sweep", "internal/page", cobra},
 		"--bug compiles it from the embedded sources, so it links no server"},
 	"cmd/holdfast/internal/rebuild/simulator": {[]string{"cmd/holdfast/internal/simcmd", "internal/cli"}, "only main"},
-	"cmd/holdfast/internal/lab/unit":          {[]string{"mvcc", "raft"}, "drives a student's code through its public API"},
+	"cmd/holdfast/internal/lab/unit":          {[]string{"mvcc", "raft", "vfs", "wal"}, "drives a student's code through its public API"},
 	"internal/test/clitest":                   {[]string{"internal/cli", cobra}, "runs whichever commands a test passes in"},
 	"internal/test/reference":                 {nil, "formats Markdown and compares pages"},
 	"cmd/holdfast":                            {[]string{"cmd/holdfast/app"}, "only main"},

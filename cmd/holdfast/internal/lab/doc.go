@@ -6,7 +6,8 @@
 // that file alone, and Grade runs each of the lab's checks in a process of its own. No solution is stored: the reference
 // solution is the production code.
 //
-// To add a lab, add a row to labs.go, a handout to handouts/ and wrong solutions to solutions_test.go, then run
-// `make labs`. A correct solution may draw other timeouts than the production code, so a scenario in scenarios/ must
-// pass with every seed. A mistake that does no harm in a simulated cluster needs a check in package unit.
+// To add a lab, add a row to labs.go and a handout to handouts/. Give each requirement of the handout a wrong solution,
+// as in wrong_raft_test.go; a quick test lists the sentences that have none. Then run `make labs`. A correct solution may
+// choose other timeouts than the production code, so a scenario in scenarios/ must pass with every seed. A mistake that
+// a simulated cluster rarely exposes needs a check in package unit. feedback.go has the sentences that students see.
 package lab

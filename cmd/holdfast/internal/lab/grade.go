@@ -15,9 +15,11 @@ import (
 // FullMarks is the score of a solution that passes every check.
 const FullMarks = 100
 
-// The verdicts of a Result, besides the simulator's "crashed", "unsafe" and "stuck", and unit.Failed.
+// The verdicts of a Result, besides the simulator's "stuck" and unit.Failed.
 const (
 	Passed    = "passed"
+	Unsafe    = "unsafe" // a safety check failed, which fails the lab
+	crashed   = "crashed"
 	Unwritten = "unwritten" // the run reached a function that still has its placeholder
 	Exited    = "exited"    // the process ended during the run
 	Limit     = "limit"     // the run exceeded its time or memory
@@ -33,7 +35,10 @@ type Result struct {
 	Verdict string `json:"verdict"`
 	// Invariant is the simulator's check that failed (sim/README.md).
 	Invariant string `json:"invariant,omitempty"`
-	Reason    string `json:"reason,omitempty"`
+	// Reason is one sentence about the harm.
+	Reason string `json:"reason,omitempty"`
+	// Detail is the simulator's own message, or the value of a panic.
+	Detail string `json:"detail,omitempty"`
 	// Events is the length of the run; 0 for a unit check, or if the process ended without a result.
 	Events uint64 `json:"events"`
 	// Stack has the innermost positions in the lab's package, for a panic or a hang.
@@ -45,9 +50,12 @@ type Result struct {
 // Report is a grade.
 type Report struct {
 	Lab string `json:"lab"`
-	// Score is the percentage of the lab's checks that passed, rounded down. A check that was not run has not passed.
-	Score         int      `json:"score"`
-	MaxScore      int      `json:"max_score"`
+	// Score is the percentage of the lab's checks that passed, rounded down, or 0 if Unsafe is set. A check that was not
+	// run has not passed.
+	Score    int `json:"score"`
+	MaxScore int `json:"max_score"`
+	// Unsafe is set if a check has the verdict Unsafe.
+	Unsafe        bool     `json:"unsafe"`
 	Passed        int      `json:"passed"`
 	Total         int      `json:"total"`
 	CompileErrors string   `json:"compile_errors,omitempty"`
@@ -61,8 +69,11 @@ func (l *Lab) Report(results []Result) *Report {
 		if result.Verdict == Passed {
 			r.Passed++
 		}
+		r.Unsafe = r.Unsafe || result.Verdict == Unsafe
 	}
-	r.Score = FullMarks * r.Passed / r.Total
+	if !r.Unsafe {
+		r.Score = FullMarks * r.Passed / r.Total
+	}
 	return r
 }
 
@@ -141,11 +152,14 @@ func (b *Build) run(ctx context.Context, c Check) (Result, error) {
 	if err != nil || o.Verdict == Passed {
 		return Result{Name: c.Name, Verdict: Passed, Events: o.Events}, err
 	}
-	reason, stacks, _ := strings.Cut(o.Reason, "\n")
-	r := Result{Name: c.Name, Verdict: o.Verdict, Invariant: o.Check, Reason: reason, Events: o.Events, Stack: b.stack(stacks), Output: lastLines(o.Output)}
-	if strings.HasPrefix(reason, unwritten) {
-		r.Verdict, r.Invariant = Unwritten, ""
+	message, stacks, _ := strings.Cut(o.Reason, "\n")
+	r := Result{Name: c.Name, Verdict: o.Verdict, Events: o.Events, Stack: b.stack(stacks), Output: lastLines(o.Output)}
+	if strings.HasPrefix(message, unwritten) {
+		r.Verdict, r.Reason = Unwritten, message
+		return r, nil
 	}
+	r.Invariant, r.Detail = o.Check, message
+	r.explain()
 	return r, nil
 }
 
@@ -168,7 +182,11 @@ func lastLines(output string) []string {
 	lines := strings.FieldsFunc(output, func(r rune) bool { return r == '\n' || r == '\r' })
 	lines = lines[max(0, len(lines)-linesMax):]
 	for i, line := range lines {
-		lines[i] = strings.ToValidUTF8(line[:min(len(line), lineBytesMax)], "")
+		lines[i] = shortened(line)
 	}
 	return lines
+}
+
+func shortened(line string) string {
+	return strings.ToValidUTF8(line[:min(len(line), lineBytesMax)], "")
 }

@@ -54,7 +54,7 @@ func TestSimStoryMistakes(t *testing.T) {
 		{"a wrong value", "put x 1\nexpect value x 2", nil, 12, "the value is 1"},
 		{"a member that isn't there", "expect leader\nisolate 7", nil, 12, "there is no member 7, only 1 to 3"},
 		{"one that runs", "expect leader\nstart 1", nil, 12, "member 1 is already running"},
-		{"a counter", "expect count torn-tail >= 1 within 1s", nil, 12, `has no counter "torn tail" (did you mean torn tails?)`},
+		{"a counter", "expect count torn-tail >= 1 within 1s", nil, 12, `"torn tail" is 0 (did you mean torn tails?)`},
 		{"a word", "expect leader\nisolat 1", nil, cli.ExitUsage, "(did you mean isolate?)"},
 		{"a condition", "expect leadr", nil, cli.ExitUsage, "(did you mean leader?)"},
 	} {

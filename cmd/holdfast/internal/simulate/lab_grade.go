@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,16 +19,17 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
-const labGradeHelp = `Compile the simulator with the lab's file in DIR, and run the lab's scenarios and seeds.
-The score is the percentage of these checks that pass. No other file in DIR is read. On a
-terminal, the shortest failure then opens in the explorer.
+const labGradeHelp = `Compile the simulator with the lab's file in DIR, and run the lab's checks.
+The score is the percentage of the checks that pass, but 0 if any check finds the code
+unsafe. No other file in DIR is read. On a terminal, the shortest failure then opens in the
+explorer.
 
 A run fails if it takes 20 s of CPU time or 1 GiB of memory, or stalls for 5 s. After two
 such runs, the remaining checks are skipped. The code runs with your permissions.
 
 Exit codes:
   0   every check that was run passed
-  1   a check failed
+  1   a check failed; if it was a safety check, the score is 0
   64  invalid command line, or DIR is not a workspace
   65  the code does not compile; the score is 0
   69  no score: Go is missing, the build failed for another reason, or grading was
@@ -131,33 +133,22 @@ func labProgress(c *cobra.Command, p *cli.Printer, total int) func(lab.Result) {
 	count := 0
 	return func(r lab.Result) {
 		count++
-		detail := r.Reason
-		if r.Invariant != "" && r.Invariant != "scenario" && r.Verdict != "crashed" {
-			detail = r.Invariant
-		}
-		line := fmt.Sprintf("%2d/%d  %-20s %-9s %s", count, total, r.Name, r.Verdict, cli.Visible(detail))
+		line := fmt.Sprintf("%2d/%d  %-20s %-9s %s", count, total, r.Name, r.Verdict, cli.Visible(r.Reason))
 		status.Say(strings.TrimRight(line, " "), r.Verdict != lab.Passed)
 	}
 }
 
-// summary describes the shortest failure, or else the first, and gives the score.
+// summary describes the first unsafe check and the shortest failure, or else the first failure, and gives the score.
 func (g labGrade) summary() string {
 	var text strings.Builder
-	failure := g.Report.ShortestFailure()
-	for i := range g.Checks {
-		if failure == nil && g.Checks[i].Verdict != lab.Passed {
-			failure = &g.Checks[i]
-		}
+	shortest := g.Report.ShortestFailure()
+	switch {
+	case g.Unsafe && (shortest == nil || shortest.Verdict != lab.Unsafe):
+		describeFailure(&text, g.first(func(r lab.Result) bool { return r.Verdict == lab.Unsafe }))
+	case shortest == nil:
+		describeFailure(&text, g.first(func(r lab.Result) bool { return r.Verdict != lab.Passed }))
 	}
-	if failure != nil {
-		fmt.Fprintf(&text, "\n%s: %s\n", failure.Name, cli.Visible(failure.Reason))
-		for _, place := range failure.Stack {
-			fmt.Fprintf(&text, "  at %s\n", place)
-		}
-		for _, line := range failure.Output {
-			fmt.Fprintf(&text, "  printed: %s\n", cli.Visible(line))
-		}
-	}
+	describeFailure(&text, shortest)
 	if g.Explore != "" {
 		fmt.Fprintf(&text, "  step through this run: %s\n", g.Explore)
 	}
@@ -166,7 +157,31 @@ func (g labGrade) summary() string {
 		notRun = fmt.Sprintf(", %d not run", n)
 	}
 	fmt.Fprintf(&text, "\nscore: %d of %d (%d of %d checks passed%s)\n", g.Score, g.MaxScore, g.Passed, g.Total, notRun)
+	if g.Unsafe {
+		text.WriteString("The code is unsafe. A failed safety check fails the whole lab.\n")
+	}
 	return text.String()
+}
+
+// first returns the first matching result, or nil.
+func (g labGrade) first(match func(lab.Result) bool) *lab.Result {
+	if i := slices.IndexFunc(g.Checks, match); i >= 0 {
+		return &g.Checks[i]
+	}
+	return nil
+}
+
+func describeFailure(w io.Writer, failure *lab.Result) {
+	if failure == nil {
+		return
+	}
+	fmt.Fprintf(w, "\n%s: %s\n", failure.Name, cli.Visible(failure.Reason))
+	for _, place := range failure.Stack {
+		fmt.Fprintf(w, "  at %s\n", place)
+	}
+	for _, line := range failure.Output {
+		fmt.Fprintf(w, "  printed: %s\n", cli.Visible(line))
+	}
 }
 
 func labExploreCommand(w *lab.Workspace, check string) string {

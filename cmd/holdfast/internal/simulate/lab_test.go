@@ -137,6 +137,17 @@ func TestLabSummaryOfOneCheck(t *testing.T) {
 	}
 }
 
+func TestLabSummaryOfUnsafeCode(t *testing.T) {
+	text := labGrade{Report: lab.Labs[0].Report([]lab.Result{
+		{Name: "a", Verdict: lab.Passed}, {Name: "b", Verdict: "stuck", Reason: "slow"}, {Name: "all-quorums", Verdict: lab.Unsafe, Reason: "two leaders"},
+	})}.summary()
+	for _, want := range []string{"all-quorums: two leaders", "b: slow", "score: 0 of 100", "fails the whole lab"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("got %q, want %q", text, want)
+		}
+	}
+}
+
 func TestLabErrors(t *testing.T) {
 	dir, _ := startLab(t)
 	t.Setenv("PATH", "")
@@ -201,7 +212,7 @@ func TestLabEndToEnd(t *testing.T) {
 
 	t.Setenv("MISTAKE", "half")
 	g = gradeLab(t, cli.ExitNo, dir, "--check", "even-split")
-	if g.ShortestFailure != "even-split" || !strings.HasSuffix(g.Explore, " lab explore 'my lab' even-split") {
+	if !g.Unsafe || g.ShortestFailure != "even-split" || !strings.HasSuffix(g.Explore, " lab explore 'my lab' even-split") {
 		t.Fatalf("%+v: %+v", g, g.Report)
 	}
 	exploreLab(t, dir, g.Checks[0])

@@ -1,59 +1,142 @@
 package unit
 
 import (
-	"errors"
-	"fmt"
+	"slices"
 
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// acknowledged returns the highest index that the messages acknowledge.
-func acknowledged(sent []raft.Message) (match raft.Index) {
-	for _, m := range sent {
-		if m.Type == raft.AppendEntriesReply && !m.Reject {
+// acknowledged returns the highest index that the member has acknowledged.
+func (o output) acknowledged() (match raft.Index) {
+	for _, m := range o.sent(raft.AppendEntriesReply) {
+		if !m.Reject {
 			match = max(match, m.Match)
 		}
 	}
 	return match
 }
 
-// entries returns a log of term 1.
-func entries(last raft.Index) (log []raft.Entry) {
-	for i := raft.Index(1); i <= last; i++ {
-		e := raft.Entry{Index: i, Term: 1, Type: raft.EntryNoop}
-		e.CRC = raft.EntryCRC(e)
-		log = append(log, e)
-	}
-	return log
+// appendRequest is a request of member 2, the leader of this term, with entries of the given terms.
+func appendRequest(term raft.Term, prev raft.EntryID, commit raft.Index, terms ...raft.Term) raft.Message {
+	return raft.Message{Type: raft.AppendEntries, From: 2, Term: term, Prev: prev, Commit: commit, Entries: entries(prev.Index, terms...)}
 }
 
-// staleSuffix: the leader of term 1 replicates 1@1 to 3@1. The leader of term 2 shares only 1@1 and 2@1, has committed its
-// own 3@2, and sends 2@1 alone. Holdfast's leader would not: it never probes below the last shared entry.
-func staleSuffix() error {
-	m, log := newMember(0, 0), entries(3)
-	if match := acknowledged(m.receive(raft.Message{Type: raft.AppendEntries, From: 2, Term: 1, Entries: log})); match != 3 {
-		return fmt.Errorf("a follower with an empty log received entries 1@1 to 3@1, and acknowledged index %d instead of 3", match)
+// staleSuffix: the leader of term 2 shares only 1@1 and 2@1 with the follower, has committed its own 3@2, and sends 2@1
+// alone. The paper's leader may do so, but Holdfast's never probes below the last shared entry.
+func staleSuffix() {
+	for _, request := range []raft.Message{appendRequest(2, entryID(1, 1), 3, 1), appendRequest(2, entryID(2, 1), 3)} {
+		m := setup{terms: []raft.Term{1, 1, 1}}.follower()
+		match := m.receive(request).acknowledged()
+		const situation = "a follower with entries 1@1 to 3@1 received a request that ends at 2@1 from a leader that has committed 3@2, and "
+		forbid(m.Commit() > 2, situation+"committed its stale entry 3@1")
+		forbid(match > 2, situation+"acknowledged index 3, where its entry differs from the leader's")
+		require(m.Commit() == 2, situation+"did not commit index 2, so its clients wait")
+		require(match == 2, situation+"did not acknowledge index 2, so the leader can't continue")
 	}
-	const situation = "a follower with entries 1@1 to 3@1 received only 2@1 from a leader that has committed 3@2, and "
-	match := acknowledged(m.receive(raft.Message{Type: raft.AppendEntries, From: 3, Term: 2, Prev: log[0].ID(), Entries: log[1:2], Commit: 3}))
-	switch commit := m.Status().Commit; {
-	case commit > 2:
-		return errors.New(situation + "committed its stale entry 3@1")
-	case match > 2:
-		return errors.New(situation + "acknowledged index 3, where its entry differs from the leader's")
-	case commit != 2 || match != 2:
-		return fmt.Errorf(situation+"has commit index %d and acknowledged index %d; both must be 2", commit, match)
-	}
-	return nil
 }
 
-func lateRequests() error {
-	m, log := newMember(3, 0), entries(4)
-	for _, c := range []struct{ last, want raft.Index }{{2, 3}, {4, 4}} {
-		match := acknowledged(m.receive(raft.Message{Type: raft.AppendEntries, From: 2, Term: 1, Prev: log[0].ID(), Entries: log[1:c.last]}))
-		if match != c.want {
-			return fmt.Errorf("a follower that has committed and compacted up to index 3 received the entries after 1@1 up to %d@1, and did not acknowledge index %d", c.last, c.want)
+func staleRequest() {
+	m := setup{snapshot: 2, terms: []raft.Term{1}}.follower()
+	forbid(m.receive(appendRequest(2, entryID(1, 1), 0, 1)).acknowledged() > 2,
+		"a follower acknowledged its stale entry 3@1 after a request of term 2 with only committed entries, so the leader counts a copy that doesn't exist")
+}
+
+func missingPrev() {
+	for _, prev := range []raft.EntryID{entryID(3, 2), entryID(4, 2)} {
+		for _, terms := range [][]raft.Term{nil, {2}} {
+			m := setup{terms: []raft.Term{1, 1, 1}}.follower()
+			o := m.receive(appendRequest(2, prev, 0, terms...))
+			const situation = "a follower with entries 1@1 to 3@1 received a request with the previous entry %v, and "
+			forbid(o.acknowledged() > 0 || m.last() > 3, situation+"accepted it, so logs that agree on an entry differ before that entry", prev)
+			response, _ := o.sentTo(2, raft.AppendEntriesReply)
+			require(response.Reject, situation+"did not reject it, so the leader never repairs the log", prev)
 		}
 	}
-	return nil
+}
+
+func conflictingEntry() {
+	m := setup{terms: []raft.Term{1, 1, 1, 1}}.follower()
+	match := m.receive(appendRequest(2, entryID(1, 1), 1, 1, 2)).acknowledged()
+	const situation = "a follower with entries 1@1 to 4@1 received 2@1 and 3@2 with the commit index 1, and "
+	term, _ := m.TermAt(3)
+	forbid(match >= 3 && term != 2, situation+"acknowledged index 3 without storing 3@2, so the members apply different entries")
+	forbid(m.Commit() > 1, situation+"committed entries that the leader has not committed")
+	require(match == 3 && m.last() == 3, situation+"did not replace its entries from index 3 and acknowledge them, so its log is never repaired")
+}
+
+func lateRequests() {
+	m := setup{}.follower()
+	require(m.receive(appendRequest(1, raft.EntryID{}, 0, 1, 1, 1)).acknowledged() == 3, "a follower with an empty log did not acknowledge entries 1@1 to 3@1, so no write commits")
+	for _, terms := range [][]raft.Term{{1}, nil} {
+		m.receive(appendRequest(1, entryID(1, 1), 0, terms...))
+		forbid(m.last() < 3, "a late request made a follower remove entries that it had acknowledged, so a committed entry can be lost")
+	}
+}
+
+func compactedEntries() {
+	m := setup{snapshot: 3}.follower()
+	const situation = "a follower that has committed and compacted up to index 3 received the entries after 1@1 up to %d@1, and "
+	require(m.receive(appendRequest(1, entryID(1, 1), 0, 1)).acknowledged() == 3, situation+"did not acknowledge index 3, so the leader keeps sending committed entries", 2)
+	match := m.receive(appendRequest(1, entryID(1, 1), 0, 1, 1, 1)).acknowledged()
+	forbid(match > m.last(), situation+"acknowledged an entry that it has not stored, so a committed entry can be lost", 4)
+	require(match == 4, situation+"did not acknowledge index 4, so it never catches up", 4)
+}
+
+func durableAcknowledgement() {
+	m := setup{}.follower()
+	m.slowDisk = true
+	for range 2 { // the duplicate finds the entry in memory
+		forbid(m.receive(appendRequest(1, raft.EntryID{}, 0, 1)).acknowledged() > 0, "a follower acknowledged an entry before the entry was on disk, so a crash can lose a committed entry")
+	}
+	require(m.completeWrite().acknowledged() == 1, "a follower did not acknowledge an entry that is on its disk, so no write commits")
+}
+
+func overloadedFollower() {
+	m := setup{snapshot: 1, configure: func(c *raft.Config) { c.UncommittedBytesMax = entryBytes }}.follower()
+	m.slowDisk = true
+	m.receive(appendRequest(1, entryID(1, 1), 0, 1))
+	m.receive(appendRequest(1, entryID(2, 1), 0, 1))
+	require(m.last() == 3, "a follower dropped entries before twice UncommittedBytesMax waited for its disk, so replication is slower than necessary")
+	o := m.receive(appendRequest(1, entryID(3, 1), 0, 1))
+	require(m.last() == 3, "a follower appended entries although twice UncommittedBytesMax waited for its disk, so a stalled disk exhausts its memory")
+	require(o.dropped(raft.ReasonOverloaded, 2), "an overloaded follower dropped a request"+unreported)
+	m.receive(appendRequest(1, entryID(3, 1), 2))
+	require(m.Commit() == 2, "an overloaded follower dropped a request without entries, so it does not learn the commit index")
+}
+
+func appendedConfiguration() {
+	m := setup{}.follower()
+	request := appendRequest(1, raft.EntryID{}, 0, 1, 1, 1)
+	e := &request.Entries[1]
+	e.Type, e.Data = raft.EntryConfig, raft.AppendConfiguration(nil, setup{members: voters(3, raft.Member{ID: 4})}.disk().Snapshot.Config.Config)
+	e.CRC = raft.EntryCRC(*e)
+	m.receive(request)
+	forbid(m.last() >= 2 && m.ConfigAt().Index != 2, "a follower appended a configuration without adopting it, so it can win an election with a quorum of the old members")
+	o := m.receive(request)
+	require(!slices.ContainsFunc(o.Events, func(e raft.Event) bool { return e.Kind == raft.EventConfigAppended }), "a follower adopted a configuration again after a duplicate request, although its log already had the entry")
+}
+
+func twoLeaders() {
+	m := setup{}.follower()
+	for _, terms := range [][]raft.Term{nil, {1}, {1}} {
+		m.tick(1)
+		m.receive(appendRequest(1, raft.EntryID{}, 0, terms...))
+		elapsed, _ := m.ElectionTimer()
+		require(elapsed == 0 && m.Leader() == 2, "a follower did not note a request as a message from its leader, so it can start an election although the leader is alive")
+	}
+	rival := appendRequest(1, entryID(1, 1), 0, 1)
+	rival.From = 3
+	m.receive(rival)
+	forbid(m.last() > 1, "a follower appended the entries of a second leader in one term although heardLeader returned false, so its log mixes two histories")
+}
+
+func lazyFollower() {
+	commitOfResponse := func(lazy bool) raft.Index {
+		m := setup{}.follower()
+		m.SetLazyCommit(lazy)
+		response, _ := m.receive(appendRequest(1, raft.EntryID{}, 1, 1, 1)).sentTo(2, raft.AppendEntriesReply)
+		return response.Commit
+	}
+	require(commitOfResponse(true) == 1, "with lazyCommit, an acknowledgement lacked the follower's current commit index, so the leader sends an extra message for each commit")
+	require(commitOfResponse(false) == 0, "without lazyCommit, an acknowledgement had a commit index, so the leader delays commits for which the follower's clients wait")
 }

@@ -3,68 +3,125 @@ package unit
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
+func (s store) compact(rev int64) {
+	err := s.Compact(rev)
+	require(err == nil, "a store at revision %d refused to compact at revision %d, so its history grows without bound", s.Revision(), rev)
+}
+
 // compacted returns a store with one key, written at revisions 2 to 6, and the size that the compactions have reclaimed.
-func compacted(revisions ...int64) (s *mvcc.Store, reclaimed int64, err error) {
-	s = mvcc.NewStore(mvcc.Options{})
+func compacted(revisions ...int64) (s store, reclaimed int64) {
+	s = newStore()
 	for range 5 {
-		if _, err := s.Put(&mvcc.PutRequest{Key: []byte("x"), Value: []byte("value")}, nil); err != nil {
-			return nil, 0, err
-		}
+		s.put(putRequest("x", "value"))
 	}
 	before := s.Bytes()
 	for _, rev := range revisions {
-		if err := s.Compact(rev); err != nil {
-			return nil, 0, fmt.Errorf("a store at revision 6 refused to compact at revision %d: %w", rev, err)
+		s.compact(rev)
+	}
+	return s, before - s.Bytes()
+}
+
+// withVersions returns a store at revision 10 in which the key x has these versions, in the handout's notation.
+func withVersions(versions []string) store {
+	s := newStore()
+	for rev := 2; rev <= 10; rev++ {
+		switch {
+		case slices.Contains(versions, fmt.Sprint(rev)):
+			s.put(putRequest("x", "value"))
+		case slices.Contains(versions, fmt.Sprint("†", rev)):
+			s.delete("x")
+		default:
+			s.put(putRequest("other", "value"))
 		}
 	}
-	return s, before - s.Bytes(), nil
+	return s
 }
 
-func queuedWork() error {
-	s, reclaimed, err := compacted(3, 5)
-	switch {
-	case err != nil:
-		return err
-	case !s.Compacting():
-		return errors.New("a compaction queued no physical work, so the discarded versions stay in memory forever")
-	case s.Unfreed() != reclaimed:
-		return fmt.Errorf("compactions at revisions 3 and 5 reclaim %d bytes together, but their queued work has %d bytes", reclaimed, s.Unfreed())
+func (s store) versionsOfX() (versions []string) {
+	must(s.View().Export(func(r mvcc.Record) error {
+		switch {
+		case string(r.Key) != "x":
+		case r.Version == 0:
+			versions = append(versions, fmt.Sprint("†", r.Revision.Main))
+		default:
+			versions = append(versions, fmt.Sprint(r.Revision.Main))
+		}
+		return nil
+	}))
+	return versions
+}
+
+func kept() {
+	var surplus string
+	for _, c := range []struct {
+		versions string
+		rev      int64
+		want     []string
+	}{
+		{"3, 5, 9", 2, []string{"3", "5", "9"}}, {"3, 5, 9", 5, []string{"5", "9"}}, {"3, 5, 9", 8, []string{"5", "9"}}, {"3, 5, 9", 10, []string{"9"}},
+		{"3, †5", 4, []string{"3", "†5"}}, {"3, †5", 5, []string{"†5"}}, {"3, †5", 6, nil}, {"3, †5, 9", 6, []string{"9"}},
+	} {
+		s := withVersions(strings.Split(c.versions, ", "))
+		s.compact(c.rev)
+		got := s.versionsOfX()
+		situation := fmt.Sprintf("a compaction at revision %d of a key with the versions %s", c.rev, c.versions)
+		for _, version := range c.want {
+			forbid(!slices.Contains(got, version), "%s discarded version %s, which a read or a watch can still need", situation, version)
+		}
+		if len(got) > len(c.want) {
+			surplus = situation + " kept version " + got[0]
+		}
 	}
+	require(surplus == "", "%s, which no read or watch can need, so that memory is never freed", surplus)
+}
+
+func outOfRange() {
+	for _, c := range []struct {
+		rev  int64
+		want error
+	}{{7, mvcc.ErrFutureRevision}, {2, mvcc.ErrCompacted}, {4, mvcc.ErrCompacted}} {
+		s, _ := compacted(4)
+		hash, bytes, unfreed := s.Hash(), s.Bytes(), s.Unfreed()
+		err := s.Compact(c.rev)
+		const situation = "a store at revision 6 that is compacted at revision 4 was asked to compact at revision %d, and "
+		forbid(s.CompactRevision() > 6, situation+"did so, so even its current revision is unreadable", c.rev)
+		forbid(err == nil, situation+"reported success, so the client believes in a compaction that did not happen", c.rev)
+		forbid(s.CompactRevision() != 4 || s.Hash() != hash || s.Bytes() != bytes || s.Unfreed() != unfreed, situation+"changed although it returned an error", c.rev)
+		require(errors.Is(err, c.want), situation+"returned the error %q instead of %q, so the client reacts wrongly", c.rev, err, c.want)
+	}
+	compacted(0, 6)
+}
+
+func queuedWork() {
+	s, reclaimed := compacted(3, 5)
+	require(s.Compacting(), "a compaction queued no physical work, so the discarded versions stay in memory forever")
+	whole := newStore()
+	whole.put(putRequest("x", "value"))
+	require(reclaimed == 3*whole.Bytes(), "compactions that discard three versions of %d bytes reclaimed %d bytes, so the store enforces its quota with a wrong size", whole.Bytes(), reclaimed)
+	require(s.Unfreed() == reclaimed, "compactions at revisions 3 and 5 reclaim %d bytes together, but their queued work has %d bytes, so the store misreports its memory", reclaimed, s.Unfreed())
 	for !s.CompactStep(100) {
 	}
-	if done := s.View().CompactionHashes(); len(done) != 2 || done[1].CompactRevision != 3 || done[1].Revision != 5 {
-		return errors.New("after compactions at revisions 3 and 5, the second compaction's physical work did not cover the revisions from 3 to 5")
-	}
-	return nil
+	done := s.View().CompactionHashes()
+	require(len(done) == 2 && done[1].CompactRevision == 3 && done[1].Revision == 5,
+		"after compactions at revisions 3 and 5, the second compaction's physical work did not cover the revisions from 3 to 5, so its hash differs from that of other replicas")
 }
 
-func compactionHash() error {
-	both, _, err := compacted(3, 5)
-	if err != nil {
-		return err
-	}
-	second, _, err := compacted(5)
-	if err == nil && both.Hash() == second.Hash() {
-		return errors.New("a store that missed the first of two compactions has the same hash, so the replicas can't detect that they applied different commands")
-	}
-	return err
+func compactionHash() {
+	both, _ := compacted(3, 5)
+	second, _ := compacted(5)
+	require(both.Hash() != second.Hash(), "a store that missed the first of two compactions has the same hash, so the replicas can't detect that they applied different commands")
 }
 
-func freshView() error {
-	s, _, err := compacted()
-	if err != nil {
-		return err
-	}
+func freshView() {
+	s, _ := compacted()
 	s.View()
-	if err := s.Compact(3); err != nil {
-		return fmt.Errorf("a store at revision 6 refused to compact at revision 3: %w", err)
-	}
-	if rev := s.View().CompactRevision(); rev != 3 {
-		return fmt.Errorf("after a compaction at revision 3, readers got a view with the compacted revision %d, so they can still read the discarded history", rev)
-	}
-	return nil
+	s.compact(3)
+	rev := s.View().CompactRevision()
+	forbid(rev != 3, "after a compaction at revision 3, readers got a view with the compacted revision %d, so they can still read the discarded history", rev)
 }

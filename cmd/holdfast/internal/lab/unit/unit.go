@@ -1,27 +1,116 @@
-// Package unit has the lab checks that drive one member or one store through the public API of its package. They cover
-// requirements that a cluster of Holdfast's members doesn't exercise, or whose violation costs only time or memory.
+// Package unit has the lab checks that drive one member, one store or one WAL through the public API of its package. They
+// create each situation that a handout describes, including those that a simulated cluster reaches rarely or never.
 package unit
 
-// Failed is the verdict for a violation.
+import "fmt"
+
+// Failed is the verdict for a violation that is not unsafe.
 const Failed = "wrong"
 
-// Check is one scripted test. Run returns the violation as one sentence.
+// Check is a list of independent cases. A case stops at its first violation, so it tests safety first.
 type Check struct {
 	About string
-	Run   func() error
+	cases []func()
 }
+
+func check(about string, cases ...func()) Check { return Check{about, cases} }
 
 // Checks are the unit checks by name.
 var Checks = map[string]Check{
-	"stale-suffix":      {"One follower gets a request that ends before its stale entries, as the paper's leader may send.", staleSuffix},
-	"late-requests":     {"One follower gets requests for entries that it has committed and compacted.", lateRequests},
-	"repeated-vote":     {"One voter gets the same request twice.", repeatedVote},
-	"voter-timer":       {"One member grants a vote, and later refuses one, shortly before its election timeout.", voterTimer},
-	"refused-candidate": {"One voter must refuse a candidate, and can then vote in the same term.", refusedCandidate},
-	"lost-election":     {"One candidate is refused by both other voters.", lostElection},
-	"timeout-range":     {"One member resets its election timer many times.", timeoutRange},
-	"vote-requests":     {"One candidate requests votes in a cluster with a learner.", voteRequests},
-	"fresh-view":        {"One store is read before and after a compaction.", freshView},
-	"queued-work":       {"One store is compacted twice before the physical work begins.", queuedWork},
-	"compaction-hash":   {"One of two stores misses a compaction.", compactionHash},
+	"all-quorums":  check("Every set of members is tested as a quorum, in every configuration of up to five members.", allQuorums),
+	"quorum-index": check("One leader receives acknowledgements of different indexes.", quorumIndex, jointIndex),
+
+	"repeated-vote":     check("One voter gets the same request twice.", repeatedVote, voteBeforeDisk),
+	"voter-timer":       check("One member grants a vote, and later refuses one, shortly before its election timeout.", voterTimer),
+	"refused-candidate": check("One voter must refuse a candidate, for each reason in the handout.", comparedLogs, secondCandidate, knownLeader, ignoredElection),
+
+	"lost-election": check("One candidate is refused by both other voters.", lostElection, lostPreVote, lostOnSlowDisk),
+	"timeout-range": check("One member resets its election timer many times.", timeoutRange, repeatableTimeouts, savedRequest),
+	"vote-requests": check("One member becomes a candidate, after a pre-vote or at the leader's request.", voteRequests, requestedElection, returningLeader),
+	"own-vote":      check("One candidate has a slow disk.", ownVote, unsentRequests),
+
+	"commit-rule":   check("One leader receives acknowledgements that permit a commit, and others that don't.", earlierTerm, leaderDisk, lostDisk, quorumIndex),
+	"commit-steps":  check("One leader commits entries in memory, entries on disk, and its own removal.", releasedBudget, removedLeader),
+	"stale-suffix":  check("One follower gets requests that conflict with its log, or end before its stale entries.", staleSuffix, staleRequest, missingPrev, conflictingEntry),
+	"late-requests": check("One follower gets requests for entries that it already has.", lateRequests, compactedEntries),
+	"append-steps":  check("One follower has a slow disk, gets a configuration, and hears from two leaders.", durableAcknowledgement, overloadedFollower, appendedConfiguration, twoLeaders, lazyFollower),
+
+	"hints":            check("One follower with the log of Figure 7 (f) rejects requests.", hints),
+	"rejections":       check("One leader with the log of Figure 7 receives current and stale rejections.", rejections, staleRejections, rejectionDuringLoad),
+	"acknowledgements": check("One leader receives acknowledgements in each state.", pipeline, acknowledgedSnapshot, lazyCommit, transferTarget, removedLeader),
+
+	"read-rounds":    check("One leader of five receives reads before, during and after a round.", readDuringRound, earlierResponses, roundIndex, laterRound, readBeforeFirstCommit),
+	"read-shortcuts": check("One member serves reads alone, with one other member, and under overload.", readAlone, readShortcut, readOfFollower, tooManyReads),
+
+	"versions":     check("One store runs the handout's example, and transactions with and without writes.", versions, transactions),
+	"put-options":  check("One store receives puts with leases and with each option.", putOptions),
+	"kept":         check("One store is compacted as in each of the handout's examples.", kept),
+	"out-of-range": check("One store is asked to compact at revisions that it must refuse.", outOfRange),
+
+	"fresh-view":      check("One store is read before and after a compaction.", freshView),
+	"queued-work":     check("One store is compacted twice before the physical work begins.", queuedWork),
+	"compaction-hash": check("One of two stores misses a compaction.", compactionHash),
+
+	"torn-tail":      check("One WAL is opened with damage that nothing proves durable, and with none.", intactLog, unprovenBatch, tornBatch, reorderedWrites, unreadableTail),
+	"proven-damage":  check("One WAL is opened with damage in batches that later headers prove durable.", damagedEntries, damagedProof, lostBatch, damagedHeader),
+	"short-files":    check("One WAL is opened after a segment was truncated or deleted.", truncatedSegment, truncatedBatch, damagedSegmentEnd, deletedSegment, deletedVote),
+	"invalid-writes": check("One WAL has a batch with correct checksums and invalid content.", invalidTable, invalidEntry),
+}
+
+// Violation is a difference between a solution and its handout.
+type Violation struct {
+	// Harm is one sentence for the student.
+	Harm string
+	// Unsafe is set if the mistake can lose data, elect two leaders or return a wrong result.
+	Unsafe bool
+}
+
+// Run returns the first unsafe violation. Without one, it returns the violation of the first failed case, or repeats
+// that case's panic. It returns nil if all cases pass.
+func (c Check) Run() *Violation {
+	var failed func()
+	var first *Violation
+	for _, run := range c.cases {
+		p := panicOf(run)
+		v, _ := p.(*Violation)
+		if v != nil && v.Unsafe {
+			return v
+		}
+		if p != nil && failed == nil {
+			failed, first = run, v
+		}
+	}
+	if failed != nil && first == nil {
+		failed() // the caller needs the stack of the panic
+		return &Violation{Harm: "the code panicked in only one of two equal runs, so it is not deterministic"}
+	}
+	return first
+}
+
+func panicOf(run func()) (p any) {
+	defer func() { p = recover() }()
+	run()
+	return nil
+}
+
+// require stops the case unless ok is true.
+func require(ok bool, format string, args ...any) {
+	if !ok {
+		panic(&Violation{Harm: fmt.Sprintf(format, args...)})
+	}
+}
+
+// forbid stops the case if it has observed unsafe behavior. That fails the whole lab, so the absence of a response
+// must never make the condition true.
+func forbid(observed bool, format string, args ...any) {
+	if observed {
+		panic(&Violation{Harm: fmt.Sprintf(format, args...), Unsafe: true})
+	}
+}
+
+// must is for the errors of a case's setup, which no solution can cause.
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
 }

@@ -72,10 +72,14 @@ func judgeUnit(c unit.Check) (o rebuild.Outcome) {
 			o = rebuild.Outcome{Verdict: sim.Crashed.String(), Reason: fmt.Sprintf("%v\n%s", p, debug.Stack())}
 		}
 	}()
-	if err := c.Run(); err != nil {
-		return rebuild.Outcome{Verdict: unit.Failed, Reason: err.Error()}
+	switch v := c.Run(); {
+	case v == nil:
+		return rebuild.Outcome{Verdict: sim.Passed.String()}
+	case v.Unsafe:
+		return rebuild.Outcome{Verdict: sim.Unsafe.String(), Reason: v.Harm}
+	default:
+		return rebuild.Outcome{Verdict: unit.Failed, Reason: v.Harm}
 	}
-	return rebuild.Outcome{Verdict: sim.Passed.String()}
 }
 
 // options leaves Porcupine off, as the explorer does, so that the explorer can show each failure.

@@ -1,0 +1,151 @@
+package unit
+
+import (
+	"slices"
+
+	"github.com/holdfast-db/holdfast/raft"
+)
+
+// figure7 has the leader's log in Figure 7 of the Raft paper. Once elected, the leader probes with the previous entry 10@6.
+var figure7 = setup{terms: []raft.Term{1, 1, 1, 4, 4, 5, 5, 6, 6, 6}}
+
+// oneAtATime is figure7 with one entry in each request, and two requests in flight.
+var oneAtATime = setup{terms: figure7.terms, configure: func(c *raft.Config) { c.MessageEntriesMax, c.InflightMessagesMax = 1, 2 }}
+
+// rejection is a response of member 2.
+func (m *member) rejection(prev raft.Index, hint raft.EntryID) output {
+	term, _ := m.TermAt(prev)
+	return m.receive(raft.Message{Type: raft.AppendEntriesReply, From: 2, Reject: true, RejectedPrev: entryID(prev, term), Hint: hint})
+}
+
+// fillPipeline acknowledges a probe of the leader oneAtATime, which then sends the next two entries.
+func (m *member) fillPipeline(match raft.Index) {
+	m.acknowledgement(2, match)
+	require(m.progress(2).Next == match+3, "a leader did not send the entries after the index that a follower had acknowledged, so the follower doesn't catch up")
+}
+
+func hints() {
+	for _, c := range []struct {
+		prev, hint raft.EntryID
+		why        raft.Reason
+	}{
+		{entryID(10, 6), entryID(10, 3), raft.ReasonConflict},
+		{entryID(11, 7), entryID(11, 3), raft.ReasonConflict},
+		{entryID(12, 7), entryID(11, 3), raft.ReasonMissing},
+		{entryID(9, 2), entryID(6, 2), raft.ReasonConflict},
+	} {
+		m := setup{terms: []raft.Term{1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3}}.follower()
+		m.slowDisk = true
+		o := m.receive(appendRequest(7, c.prev, 0))
+		forbid(len(o.sent(raft.AppendEntriesReply)) > 0, "a follower responded in a new term before that term was on disk, so after a crash it can follow the leader of an earlier term")
+		response, ok := m.completeWrite().sentTo(2, raft.AppendEntriesReply)
+		const situation = "a follower with the terms 1 1 1 2 2 2 3 3 3 3 3 received a request with the previous entry %v, and "
+		require(ok && response.Reject && response.RejectedPrev == c.prev, situation+"sent no rejection that names this entry, so the leader never repairs the log", c.prev)
+		require(response.Hint == c.hint, situation+"gave the hint %v instead of %v, so the repair takes more round trips or entries than necessary", c.prev, response.Hint, c.hint)
+		require(o.reported(raft.EventAppendRejected, c.why, 2, c.prev.Index), "a follower rejected a request"+unreported)
+	}
+}
+
+func rejections() {
+	for _, c := range []struct {
+		hint raft.EntryID
+		prev raft.Index
+	}{{entryID(10, 3), 3}, {entryID(7, 4), 5}, {entryID(4, 4), 4}, {entryID(10, 6), 9}} {
+		o := figure7.leader().rejection(10, c.hint)
+		const situation = "a leader with the terms 1 1 1 4 4 5 5 6 6 6 received a rejection of index 10 with the hint %v, and "
+		probe, ok := o.sentTo(2, raft.AppendEntries)
+		require(ok, situation+"sent no new probe at once, so the repair waits", c.hint)
+		require(probe.Prev.Index == c.prev, situation+"probed index %d instead of %d, so the repair takes more round trips or entries than necessary", c.hint, probe.Prev.Index, c.prev)
+		require(o.reported(raft.EventMatchLost, raft.ReasonRejected, 2, c.prev), "a leader processed a rejection"+unreported)
+	}
+	m := oneAtATime.leader()
+	m.fillPipeline(3)
+	m.rejection(5, entryID(3, 1))
+	require(m.progress(2).State == raft.Probe, "a leader did not return to Probe after a rejection in Replicate, so the follower doesn't get the entries that were lost")
+}
+
+func (m *member) requireStale(prev raft.Index, situation string) {
+	before := m.progress(2)
+	o := m.rejection(prev, entryID(1, 1))
+	after := m.progress(2)
+	require(after.State == before.State && after.Next == before.Next && len(o.Send)+len(o.SendSnapshot) == 0,
+		"a leader acted on a stale rejection %s, so each late message makes it send entries or a snapshot again", situation)
+	require(o.dropped(raft.ReasonStale, 2), "a leader ignored a stale rejection %s"+unreported, situation)
+}
+
+func staleRejections() {
+	m := oneAtATime.leader()
+	m.rejection(10, entryID(7, 4))
+	m.requireStale(10, "of an earlier probe")
+	m.requireStale(4, "of an index below the current probe")
+	m.fillPipeline(5)
+	m.requireStale(5, "of an index that the follower has acknowledged since")
+	m.requireStale(8, "of an index that its pipeline has not reached")
+	sendingSnapshot().requireStale(10, "while it was sending a snapshot")
+}
+
+func rejectionDuringLoad() {
+	m := setup{terms: figure7.terms, notInMemory: true}.leader()
+	m.rejection(10, entryID(7, 4))
+	o := m.rejection(5, entryID(3, 1))
+	require(slices.ContainsFunc(o.Load, func(l raft.LoadRequest) bool { return l.From == 4 }),
+		"after a rejection, a leader kept waiting for entries that it was loading for the previous probe, so the repair waits for a useless disk read")
+}
+
+func pipeline() {
+	m := oneAtATime.leader()
+	m.rejection(10, entryID(10, 3))
+	o := m.acknowledgement(2, 4)
+	forbid(m.progress(2).Match > 4, "a leader recorded more than a follower has acknowledged, so it can commit an entry that no quorum has")
+	require(m.progress(2).Match == 4, "a leader did not record an acknowledgement, so no write commits")
+	require(m.progress(2).State == raft.Replicate, "a leader did not start the pipeline after a successful probe, so each request waits for a round trip")
+	require(len(o.sent(raft.AppendEntries)) == 2, "a leader did not fill the pipeline at once after an acknowledgement, so the follower catches up slowly")
+	o = m.acknowledgement(2, 5)
+	require(len(o.sent(raft.AppendEntries)) > 0, "a leader sent nothing when an acknowledgement made room in the pipeline, so the follower catches up slowly")
+	require(len(o.sent(raft.AppendEntries)) == 1, "a leader restarted a running pipeline after an acknowledgement, so it sends the entries in flight again")
+}
+
+// sendingSnapshot returns a leader that has compacted up to index 5, and is sending a snapshot to member 2.
+func sendingSnapshot() *member {
+	m := setup{snapshot: 5, terms: figure7.terms[5:]}.leader()
+	require(len(m.rejection(10, entryID(3, 1)).SendSnapshot) == 1, "a leader sent no snapshot to a follower that needs compacted entries, so the follower never catches up")
+	return m
+}
+
+func acknowledgedSnapshot() {
+	m := sendingSnapshot()
+	o := m.acknowledgement(2, 4)
+	require(m.progress(2).State == raft.SnapshotTransfer && len(o.SendSnapshot) == 0, "a late acknowledgement below the start of the log ended a snapshot transfer, so the leader sends the snapshot twice")
+	m.acknowledgement(2, 5)
+	require(m.progress(2).State == raft.Replicate, "a leader kept waiting for a snapshot although the follower can continue from the log, so the follower gets no entries")
+
+	m = sendingSnapshot()
+	m.SnapshotSent(2, entryID(8, 6), true)
+	m.acknowledgement(2, 7)
+	require(m.progress(2).State == raft.SnapshotTransfer, "a late acknowledgement below the delivered snapshot started the pipeline, so the leader sends entries that the snapshot contains")
+	m.acknowledgement(2, 8)
+	require(m.progress(2).State == raft.Replicate, "a leader did not start the pipeline when a follower acknowledged the snapshot, so the follower gets no entries")
+}
+
+func lazyCommit() {
+	m := setup{}.establishedLeader()
+	notified := func(commitOfFollower raft.Index) bool {
+		m.propose(1)
+		_, ok := m.receive(raft.Message{Type: raft.AppendEntriesReply, From: 2, Match: m.last(), Commit: commitOfFollower}).sentTo(2, raft.AppendEntries)
+		return ok
+	}
+	require(!notified(1), "a leader sent its commit index at once to a follower that asked for lazy commits, so each write costs an extra message")
+	require(notified(0), "a leader did not send its commit index at once to a follower that no longer asks for lazy commits, so the follower's clients wait")
+}
+
+func transferTarget() {
+	m := setup{}.establishedLeader()
+	m.propose(2)
+	must(m.Transfer(2))
+	timeoutNow := func(from raft.NodeID, match raft.Index) bool {
+		return len(m.acknowledgement(from, match).sent(raft.TimeoutNow)) > 0
+	}
+	require(!timeoutNow(2, 2), "a leader sent TimeoutNow to a follower that lacks entries, so that follower loses the election and the cluster has no leader")
+	require(!timeoutNow(3, 3), "a leader sent TimeoutNow although the target of the transfer has not caught up, so leadership goes to the wrong member")
+	require(timeoutNow(2, 3), "a leader did not send TimeoutNow when the target of a transfer caught up, so writes are refused for longer than necessary")
+}

@@ -1,0 +1,173 @@
+package unit
+
+import (
+	"slices"
+
+	"github.com/holdfast-db/holdfast/raft"
+)
+
+// winPreVote gives the pre-vote of member 2 to a pre-candidate of a cluster of three.
+func (m *member) winPreVote() output {
+	term := m.Term() + 1
+	o := m.receive(raft.Message{Type: raft.RequestPreVoteReply, From: 2, Term: term})
+	forbid(m.Role() == raft.Leader, "a member became the leader with pre-votes, which bind no voter, so a term can have two leaders")
+	require(m.Role() == raft.Candidate, "a pre-candidate with a quorum of pre-votes did not become a candidate, so no leader is elected")
+	forbid(m.Term() != term, "a member campaigns in term %d after term %d, although the voters may have used their votes of that term", m.Term(), term-1)
+	forbid(m.Status().Vote != 1, "a candidate did not record its vote for itself, so it can also vote for a rival")
+	return o
+}
+
+func (m *member) refusal(voter raft.NodeID) output {
+	return m.receive(raft.Message{Type: raft.RequestVoteReply, From: voter, Reject: true})
+}
+
+func lostElection() {
+	m := setup{}.follower()
+	m.Campaign()
+	m.winPreVote()
+	m.refusal(2)
+	forbid(m.Role() == raft.Leader, "a candidate became the leader with only its own vote, so a term can have two leaders")
+	require(m.Role() == raft.Candidate, "a candidate did not wait for the third voter after one refusal, and so gives up an election that it can win")
+	m.tick(1)
+	o := m.refusal(3)
+	require(m.Role() == raft.Follower, "a candidate that two of three voters have refused did not give up, so it keeps waiting for an election that it can't win")
+	elapsed, _ := m.ElectionTimer()
+	require(elapsed > 0, "a candidate reset its election timer when it lost, so rivals that lose together split the vote again")
+	require(o.reported(raft.EventBecameFollower, raft.ReasonElectionLost, 0, 0), "a candidate gave up"+unreported)
+}
+
+func lostPreVote() {
+	m := setup{}.follower()
+	m.Campaign()
+	for _, voter := range []raft.NodeID{2, 3} {
+		m.receive(raft.Message{Type: raft.RequestPreVoteReply, From: voter, Reject: true})
+	}
+	require(m.Role() == raft.Follower, "a pre-candidate that two of three voters have refused did not give up, so a late response can still start an election")
+}
+
+// lostOnSlowDisk follows the rules for slow disks: after a slow write of its own, a candidate's timer pauses until
+// every voter has responded.
+func lostOnSlowDisk() {
+	m := setup{}.follower()
+	m.slowDisk = true
+	m.Campaign()
+	m.winPreVote()
+	m.tick(m.config.ElectionTicks)
+	m.completeWrite()
+	timerRuns := func() bool {
+		before, _ := m.ElectionTimer()
+		m.tick(1)
+		after, _ := m.ElectionTimer()
+		return after != before
+	}
+	require(!timerRuns(), "a candidate did not note that its vote is durable, so on slow disks it times out before any voter can respond")
+	m.refusal(2)
+	m.refusal(3)
+	require(timerRuns(), "a candidate did not note that it has lost, so on slow disks it keeps waiting for voters that have responded")
+}
+
+func timeoutRange() {
+	m := setup{configure: func(c *raft.Config) { c.ElectionTicks, c.HeartbeatTicks = 10, 1 }}.follower()
+	chosen := map[int]bool{}
+	for range 1000 {
+		m.tick(1)
+		m.grants(2) // each grant resets the timer
+		elapsed, timeout := m.ElectionTimer()
+		require(elapsed == 0, "the election timer kept running after a reset, so followers depose a leader that is alive")
+		require(timeout >= 10 && timeout < 20, "with ElectionTicks 10, a member chose an election timeout of %d ticks; the timeout must be 10 to 19 ticks", timeout)
+		chosen[timeout] = true
+	}
+	require(len(chosen) >= 5, "1000 election timeouts had only %d of the 10 possible values, so candidates often start together", len(chosen))
+}
+
+func repeatableTimeouts() {
+	for range 20 {
+		_, first := setup{}.follower().ElectionTimer()
+		_, second := setup{}.follower().ElectionTimer()
+		require(first == second, "two members with equal random sources chose different election timeouts, so a failed run can't be replayed")
+	}
+}
+
+func savedRequest() {
+	m := setup{}.follower()
+	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
+	m.receive(raft.Message{Type: raft.RequestVote, From: 2, Term: 2})
+	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
+	m.PeerClosed(3)
+	require(!m.drain().granted(2), "a member granted a vote request that it had saved before its leader's last heartbeat, and so spends its vote on a campaign that is over")
+}
+
+func voteRequests() {
+	// Members 1 and 2 are a quorum of this joint configuration.
+	members := []raft.Member{{ID: 1, Voter: true, OldVoter: true}, {ID: 2, Voter: true, OldVoter: true}, {ID: 3, Voter: true}, {ID: 4, OldVoter: true}, {ID: 5}}
+	m := setup{members: members, snapshot: 1, terms: []raft.Term{1, 1}}.follower()
+	m.Campaign()
+	m.tick(1)
+	o := m.winPreVote()
+	var asked []raft.NodeID
+	for _, request := range o.sent(raft.RequestVote) {
+		const situation = "a candidate with the last entry 3@1 requested a vote with the LogEnd %v, so "
+		forbid(request.LogEnd.Term > 1 || request.LogEnd.Index > 3, situation+"it can win without the committed entries", request.LogEnd)
+		require(request.LogEnd == entryID(3, 1), situation+"voters with the same log refuse it", request.LogEnd)
+		require(!request.Transfer, "a candidate set Transfer although no leader had asked for the election, so it can depose a leader that is alive")
+		asked = append(asked, request.To)
+	}
+	slices.Sort(asked)
+	require(slices.Equal(asked, []raft.NodeID{2, 3, 4}), "candidate 1 requested votes from the members %v; the other voters are 2, 3 and the outgoing voter 4, and 5 is a learner", asked)
+	elapsed, _ := m.ElectionTimer()
+	require(elapsed == 0, "a new candidate did not reset its election timer, so it can time out before the votes arrive")
+	require(o.reported(raft.EventBecameCandidate, raft.ReasonPreVoteWon, 0, 0), "a member became a candidate"+unreported)
+	m.receive(raft.Message{Type: raft.RequestVoteReply, From: 2})
+	require(m.Role() == raft.Leader, "a candidate with a quorum of votes, including its own, did not become the leader")
+}
+
+func requestedElection() {
+	m := setup{}.follower()
+	o := m.receive(raft.Message{Type: raft.TimeoutNow, From: 3})
+	request, _ := o.sentTo(2, raft.RequestVote)
+	require(request.Transfer, "a member that the leader asked to campaign sent no request with Transfer, so the voters refuse it and the transfer fails")
+	require(m.Leader() == 0, "a candidate still names the leader of the previous term, so it forwards requests to that member")
+	require(o.reported(raft.EventBecameCandidate, raft.ReasonTimeoutNow, 0, 0), "a member became a candidate"+unreported)
+}
+
+// returningLeader begins with the exit of the leader's process, which makes the member a pre-candidate.
+func returningLeader() {
+	m := setup{}.follower()
+	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
+	m.PeerClosed(3)
+	m.winPreVote()
+	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
+	require(m.Leader() == 3, "a candidate kept its record of the previous leader's exit, so it does not follow that member as the leader of the new term")
+}
+
+func withoutPreVote(c *raft.Config) { c.DisablePreVote = true }
+
+// ownVote starts a second election while the vote of the first is being written.
+func ownVote() {
+	const harm = "a candidate counted its own vote before that vote was on disk, so after a crash it can vote for a rival in the same term"
+	m := setup{configure: withoutPreVote}.follower()
+	m.slowDisk = true
+	m.Campaign()
+	forbid(len(m.drain().sent(raft.RequestVote)) > 0, "a candidate requested votes before its term and vote were on disk, so after a crash it can campaign or vote again in the same term")
+	m.Campaign()
+	m.completeWrite()
+	forbid(slices.Contains(m.Votes(), 1), harm)
+	m.completeWrite()
+	require(slices.Contains(m.Votes(), 1), "a candidate did not count its own vote once the vote was on disk, so it needs one more voter than a quorum")
+	m.receive(raft.Message{Type: raft.AppendEntries, From: 2, Entries: entries(0, m.Term())})
+	m.completeWrite()
+	require(len(m.Votes()) == 0, "a follower counted the vote of its lost election, so it can take itself for the winner")
+}
+
+func unsentRequests() {
+	m := setup{configure: withoutPreVote}.follower()
+	m.slowDisk = true
+	for range 3 {
+		m.Campaign()
+		m.drain()
+	}
+	m.completeWrite()
+	for _, request := range m.completeWrite().sent(raft.RequestVote) {
+		require(request.Term == m.Term(), "a candidate in term %d sent a request of its abandoned term %d, so messages pile up while its disk is slow", m.Term(), request.Term)
+	}
+}

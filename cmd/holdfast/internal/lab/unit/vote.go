@@ -1,0 +1,101 @@
+package unit
+
+import "github.com/holdfast-db/holdfast/raft"
+
+// fixedTimeout makes every election timeout ElectionTicks.
+func fixedTimeout(c *raft.Config) { c.ElectionSpreadTicks = 1 }
+
+// ask requests the member's vote in its current term.
+func (m *member) ask(candidate raft.NodeID, logEnd raft.EntryID) output {
+	return m.receive(raft.Message{Type: raft.RequestVote, From: candidate, LogEnd: logEnd})
+}
+
+func (o output) granted(candidate raft.NodeID) bool {
+	response, ok := o.sentTo(candidate, raft.RequestVoteReply)
+	return ok && !response.Reject
+}
+
+// grants asks for a candidate with an empty log.
+func (m *member) grants(candidate raft.NodeID) bool {
+	return m.ask(candidate, raft.EntryID{}).granted(candidate)
+}
+
+func (o output) requireRefusal(candidate raft.NodeID, logEnd raft.Index, why raft.Reason) {
+	_, responded := o.sentTo(candidate, raft.RequestVoteReply)
+	require(responded, "a member did not respond to a candidate that it must refuse, so the candidate can't learn that it has lost")
+	require(o.reported(raft.EventVoteRefused, why, candidate, logEnd), "a member refused a vote with a reason other than %q, so logs and the explorer are misleading", why)
+}
+
+const firstVote = "a member with an empty log that had not voted in the term did not grant its vote, so no leader can be elected"
+
+func repeatedVote() {
+	m := setup{}.follower()
+	require(m.grants(2), firstVote)
+	const harm = "did not grant a repeated request of the candidate that has its vote, so one lost response can cost the election"
+	require(m.grants(2), "a member "+harm)
+	m.receive(raft.Message{Type: raft.Heartbeat, From: 2})
+	require(m.receive(raft.Message{Type: raft.RequestVote, From: 2, Transfer: true}).granted(2), "a member that knows the leader "+harm)
+}
+
+func voteBeforeDisk() {
+	m := setup{snapshot: 3}.follower()
+	m.slowDisk = true
+	o := m.ask(2, entryID(5, 1))
+	forbid(o.granted(2), "a member granted its vote before the vote was on disk, so it can vote again in the same term after a crash")
+	require(m.completeWrite().granted(2), "a member did not grant its vote to a candidate with a longer log, so no leader can be elected")
+	require(o.reported(raft.EventVoteGranted, raft.ReasonNone, 2, 5), "a member granted its vote"+unreported)
+}
+
+// campaignsWithin lets ticks pass, and reports whether the member has started an election.
+func (m *member) campaignsWithin(ticks int) bool {
+	m.tick(ticks)
+	return m.Role() != raft.Follower
+}
+
+func voterTimer() {
+	m := setup{configure: fixedTimeout}.follower()
+	most := m.config.ElectionTicks * 3 / 4
+	require(!m.campaignsWithin(most) && m.grants(2), firstVote)
+	require(!m.campaignsWithin(most), "a member started an election less than an election timeout after it granted a vote, and so competes with its own candidate")
+	m.grants(3)
+	require(m.campaignsWithin(most), "a refused request reset the election timer, so a candidate that can't win can keep this member from campaigning")
+}
+
+func comparedLogs() {
+	voter := setup{terms: []raft.Term{1, 2, 2}}
+	ask := func(m *member, candidate raft.NodeID, logEnd raft.EntryID) output {
+		return m.receive(raft.Message{Type: raft.RequestVote, From: candidate, Term: 4, LogEnd: logEnd})
+	}
+	for _, end := range []raft.EntryID{entryID(2, 2), entryID(3, 1), entryID(9, 1), {}} {
+		forbid(ask(voter.follower(), 2, end).granted(2), "a member with the last entry 3@2 voted for a candidate with the last entry %v, so a leader can lack committed entries", end)
+	}
+	for _, end := range []raft.EntryID{entryID(3, 2), entryID(4, 2), entryID(2, 3)} {
+		require(ask(voter.follower(), 2, end).granted(2), "a member with the last entry 3@2 did not vote for a candidate with the last entry %v, so the cluster can stay without a leader", end)
+	}
+	m := voter.follower()
+	ask(m, 2, entryID(2, 2)).requireRefusal(2, 2, raft.ReasonLogBehind)
+	require(ask(m, 3, entryID(3, 2)).granted(3), "a member refused a candidate with an outdated log, and then did not vote for an up-to-date candidate of the same term")
+}
+
+func secondCandidate() {
+	m := setup{}.follower()
+	require(m.grants(2), firstVote)
+	o := m.ask(3, entryID(5, 1))
+	forbid(o.granted(3), "a member voted for two candidates in one term, so the term can have two leaders")
+	o.requireRefusal(3, 5, raft.ReasonAlreadyVoted)
+}
+
+// knownLeader sets Transfer, so that ignoresElections gives no reason.
+func knownLeader() {
+	m := setup{}.follower()
+	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
+	o := m.receive(raft.Message{Type: raft.RequestVote, From: 2, Transfer: true})
+	require(!o.granted(2), "a member that knows the leader of its term voted for another candidate, which then waits for an election that is over")
+	o.requireRefusal(2, 0, raft.ReasonAlreadyVoted)
+}
+
+func ignoredElection() {
+	o := setup{configure: func(c *raft.Config) { c.ReportTicks = 10 }}.follower().ask(2, raft.EntryID{})
+	forbid(o.granted(2), "a member that had just started voted although ignoresElections gave a reason, so a member with an outdated disk can help to elect a leader that lacks committed entries")
+	o.requireRefusal(2, 0, raft.ReasonStarted)
+}
