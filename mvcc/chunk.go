@@ -7,28 +7,28 @@ import (
 	"sync/atomic"
 )
 
-// chunkBytes is the size of a full-grown chunk. Small enough that rewriting
-// one is a slice of work, large enough that a store of a million keys has about
-// a thousand of them; both sizes are whole pages to the allocator.
+// chunkBytes and chunkBytesMin are the default maximum and the initial size of a chunk. The maximum is
+// small enough to rewrite a chunk quickly, and large enough that a million keys need only about a
+// thousand chunks. Both sizes suit the allocator's page size.
 const (
 	chunkBytes    = 256 << 10
 	chunkBytesMin = 4 << 10
 )
 
-// chunk is a piece of history: records in revision order in one byte array
-// without pointers, so that the garbage collector never looks inside. The same
-// bytes serve the index (a version points at its record) and history.
+// chunk is a section of the history: records in revision order, in one byte array. The array has no
+// pointers, so the garbage collector doesn't scan it. The index points into the same array (see
+// version), so each record is stored only once.
 //
 // Invariants:
-//  1. bytes [0, used) hold whole records in strictly increasing revision;
-//  2. a byte once written is never changed, and data is never reallocated;
-//  3. live is the encoded size of the records that the writer's index holds.
+//  1. data[:used] holds whole records in strictly increasing revision order.
+//  2. A written byte never changes, and data is never reallocated once readers can see it.
+//  3. live is the encoded size of the records to which the store's index points.
 //
-// data and first are fixed at creation and may be read by any goroutine that
-// was handed the chunk. The rest belongs to the writer; used is fixed, and so
-// readable, once a later chunk exists (a view knows its own end of the last).
+// data and first are set at creation, and any goroutine may read them. The other plain fields belong to
+// the writer, except that used is constant, and so safe to read, once a later chunk exists. For the
+// last chunk, a view records the end itself (extent.tail).
 //
-// A record:
+// A record is encoded as follows:
 //
 //	+--------------+-----+------+-----+---------+--------------+---------
 //	| key length   | key | main | sub | version | main−create, | dead
@@ -38,21 +38,21 @@ const (
 //	 value length uv. | value  |
 //	---------------------------+
 //
-// A tombstone has version 0 and ends after dead; the create distance, lease and
-// value are there for puts only. dead is the logical size that this change made
-// collectable: the version it replaced, and itself if it is a tombstone.
+// A tombstone has version 0, and omits main−create, the lease and the value. dead is the logical size
+// that a compaction past this record can reclaim: the size of the version that it replaced, plus its
+// own size if it is a tombstone.
 type chunk struct {
 	data  []byte
 	first Revision
 
-	// Shared with scans (scan.go):
-	scans   atomic.Int32 // how many have yet to read the chunk
-	retired atomic.Bool  // the store no longer has the chunk
+	// These fields are shared with scans (scan.go).
+	scans   atomic.Int32 // number of scans that have yet to read the chunk
+	retired atomic.Bool  // the store has dropped the chunk
 
 	used      int
 	live      int
 	last      Revision
-	deadAfter int64 // Store.dead as it was after the last record
+	deadAfter int64 // value of Store.dead after the chunk's last record
 }
 
 // record is a decoded record. Key and value alias the chunk.
@@ -67,27 +67,27 @@ type record struct {
 
 func (r *record) tombstone() bool { return r.version == 0 }
 
-// kv presents a put as clients see it.
+// kv returns the record as a KeyValue.
 func (r *record) kv() KeyValue {
 	return KeyValue{Key: r.key, Value: r.value, CreateRevision: r.create,
 		ModRevision: r.rev.Main, Version: r.version, Lease: r.lease}
 }
 
-// quota is what the record counts towards Store.Bytes.
+// quota returns the size that the record counts toward Store.Bytes.
 func (r *record) quota() int64 { return quotaOf(len(r.key), len(r.value)) }
 
-// versionOverhead is the bookkeeping of one version, in bytes: record header,
-// index item, its share of a tree node.
+// versionOverhead is the per-version overhead in bytes: the record header, the index item and a share
+// of a tree node.
 const versionOverhead = 64
 
 func quotaOf(keyBytes, valueBytes int) int64 {
 	return int64(keyBytes) + int64(valueBytes) + versionOverhead
 }
 
-// headMax bounds all of a record but key and value: eight varints.
+// headMax bounds the size of a record without its key and value: eight varints.
 const headMax = 8 * binary.MaxVarintLen64
 
-// appendTail encodes what follows the key, without the value.
+// appendTail appends the encoded fields between the key and the value.
 func (r *record) appendTail(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(r.rev.Main))
 	b = binary.AppendUvarint(b, uint64(r.rev.Sub))
@@ -103,8 +103,7 @@ func (r *record) appendTail(b []byte) []byte {
 	return b
 }
 
-// add copies the record to the end of the chunk and returns where it is; false
-// if it doesn't fit.
+// add appends r to the chunk and returns its location, or false if it doesn't fit.
 func (c *chunk) add(r *record) (version, bool) {
 	var head [headMax]byte
 	pre := binary.AppendUvarint(head[:0], uint64(len(r.key)))
@@ -125,15 +124,15 @@ func (c *chunk) add(r *record) (version, bool) {
 	return v, true
 }
 
-// trim gives back room that is worth it. It is for a chunk that nobody reads yet.
+// trim shrinks data if a significant part of it is unused. The chunk must not have readers yet.
 func (c *chunk) trim() {
 	if len(c.data)-c.used > c.used/16 {
 		c.data = append([]byte(nil), c.data[:c.used]...)
 	}
 }
 
-// read decodes the record at offset off and returns the offset after it.
-// The bytes are our own: a malformed record is a broken promise.
+// read decodes the record at offset off, and returns the offset of the next record. Only this package
+// writes chunks, so a malformed record indicates a bug or memory corruption, and read panics.
 func (c *chunk) read(off int) (r record, v version, next int) {
 	keyBytes, n := binary.Uvarint(c.data[off:])
 	keyAt := off + n

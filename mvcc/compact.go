@@ -4,12 +4,12 @@ import (
 	"hash/crc32"
 )
 
-// Compact forgets what can only be seen at revisions below rev. It takes effect
-// at once: such revisions can't be read any more. Reads at rev itself stay
-// valid. The work of freeing memory is CompactStep's. Errors: ErrCompacted if
-// rev is not above the last compaction (of a store without one: if it is
-// negative; 0 passes, as in etcd, and forgets nothing), ErrFutureRevision if it
-// is above the present revision.
+// Compact discards the versions that are visible only at revisions below rev. Those revisions become
+// unreadable immediately, while rev itself stays readable. [Store.CompactStep] frees the memory later.
+//
+// Compact returns [ErrFutureRevision] if rev is above the current revision, and [ErrCompacted] if rev
+// is not above the last compacted revision. As in etcd, a store that has never been compacted accepts
+// 0, which discards nothing.
 func (s *Store) Compact(rev int64) error {
 	if rev <= s.compacted {
 		return ErrCompacted
@@ -25,11 +25,11 @@ func (s *Store) Compact(rev int64) error {
 	return nil
 }
 
-// Compacting reports whether CompactStep has a compaction to finish.
+// Compacting reports whether [Store.CompactStep] has a compaction to finish.
 func (s *Store) Compacting() bool { return len(s.compactor.queue) > 0 }
 
-// Unfreed is the size, counted as in Bytes, of the versions that unfinished compactions have taken out of Bytes.
-// They may still be in memory. Unlike Bytes it differs between replicas.
+// Unfreed returns the size of the versions that unfinished compactions have subtracted from
+// [Store.Bytes], and that may still be in memory. Unlike Bytes, it can differ between replicas.
 func (s *Store) Unfreed() (bytes int64) {
 	for _, c := range s.compactor.queue {
 		bytes += c.bytes
@@ -37,33 +37,34 @@ func (s *Store) Unfreed() (bytes int64) {
 	return bytes
 }
 
-// compaction is one call of Compact; prev is the compacted revision before.
+// compaction records one call of Compact: at is its revision, and prev the previous compacted revision.
 type compaction struct {
 	prev, at int64
-	bytes    int64 // by which it lowered Store.Bytes
+	bytes    int64 // the amount by which it reduced Store.Bytes
 }
 
-// compactor does the physical work of compactions, oldest first, in
-// phases, each in slices:
+// compactor holds the progress of physical compaction. Compactions run oldest first, incrementally, in
+// these phases:
 //
-//	hash    the records as they are, for HashKV at this compaction's revision
-//	sweep   drop dead versions from the index, by walking the records in
-//	        [prev, at]: each has killed what came before it
-//	inspect and unindex: the tombstones at the compacted revision (unindex.go)
-//	rewrite merge chunks that are less than three quarters live
+//	hash     compute HashKV at the compaction's revision, before any record is dropped
+//	sweep    walk the records in [prev, at], and drop the versions that they supersede
+//	         from the index
+//	inspect  check whether the compacted revision consists only of tombstones
+//	unindex  if so, drop those tombstones from the index (unindex.go)
+//	rewrite  merge chunks that are less than three quarters live (merge.go)
 //
-// The sweep walks changes, not keys: its cost is what happened since the last
-// compaction. Versions of revision ≤ prev that are alive lie untouched.
+// The sweep walks changes rather than keys, so its cost is proportional to the writes since the last
+// compaction. It doesn't visit live versions older than prev.
 type compactor struct {
 	queue  []compaction
 	phase  phase
-	tidy   bool   // the last phases run for no compaction: after a load, and see tidyChunks
-	cursor cursor // all but rewrite
+	tidy   bool   // the last phases are running without a compaction: after a load, or see tidyChunks
+	cursor cursor // position in the history, in all phases but rewrite
 	hash   kvHash
-	merge  merge // rewrite
+	merge  merge // state of the rewrite phase
 
-	inspected int64  // the revision of inspect and unindex
-	lastKey   []byte // inspect
+	inspected int64  // the revision that inspect and unindex work on
+	lastKey   []byte // the last key that inspect has seen
 }
 
 type phase uint8
@@ -77,20 +78,20 @@ const (
 	phaseRewrite
 )
 
-// CompactStep does a slice of the work that Compact left, looking at about
-// budget keys or records, and tells whether all is done that can be: events
-// that a hub has still to publish are kept. Call it between batches; clients
-// can't see the difference.
+// CompactStep performs part of the pending physical compaction, visiting about budget keys or records.
+// It reports whether no more work is possible for now; a compaction waits until the [Hub] has published
+// the events up to its revision. Call it between transactions. It has no effect that clients can
+// observe.
 func (s *Store) CompactStep(budget int) (done bool) {
 	if s.log.opened >= tidyChunks && s.compactor.phase == phaseBegin && !s.Compacting() {
 		s.compactor.tidy = true
 		s.beginRewrite()
 	}
-	for left := max(budget, 1); left > 0 && s.ready(); {
+	for left := max(budget, 1); left > 0 && s.compactionReady(); {
 		switch s.compactor.phase {
 		case phaseBegin:
 			s.compactor.hash = newKVHash(s.raised)
-			s.enter(phaseHash, 0)
+			s.enterPhase(phaseHash, 0)
 		case phaseHash:
 			left = s.hashStep(s.compactor.queue[0], left)
 		case phaseSweep:
@@ -103,27 +104,28 @@ func (s *Store) CompactStep(budget int) (done bool) {
 			left = s.rewriteStep(left)
 		}
 	}
-	return !s.ready()
+	return !s.compactionReady()
 }
 
-// ready reports whether there is work that may be done now.
-func (s *Store) ready() bool {
+// compactionReady reports whether CompactStep has work that it may do now.
+func (s *Store) compactionReady() bool {
 	return s.compactor.tidy || s.Compacting() && (s.published == nil || s.compactor.queue[0].at <= s.published())
 }
 
-// enter starts a phase that reads history from revision from on.
-func (s *Store) enter(p phase, from int64) {
+// enterPhase starts a phase that reads the history starting at revision from.
+func (s *Store) enterPhase(p phase, from int64) {
 	s.compactor.phase, s.compactor.cursor = p, s.log.extent().seek(from)
 }
 
-// hashStep feeds HashKV's cached answer for this compaction.
+// hashStep continues to compute the HashKV result that is cached for compaction c. Like the other step
+// functions, it takes the remaining budget and returns the part that it hasn't used.
 func (s *Store) hashStep(c compaction, left int) int {
 	k := &s.compactor
 	for ; left > 0; left-- {
 		r, _, ok := k.cursor.next()
 		if !ok || r.rev.Main > c.at {
 			s.addHash(CompactionHash{Revision: c.at, CompactRevision: c.prev, Hash: k.hash.finish()})
-			s.enter(phaseSweep, c.prev)
+			s.enterPhase(phaseSweep, c.prev)
 			return left
 		}
 		if r.rev.Main > c.prev || s.hashedOld(&r, c) {
@@ -133,11 +135,12 @@ func (s *Store) hashStep(c compaction, left int) int {
 	return 0
 }
 
-// hashedOld reports whether a record at or below the previous compaction is in
-// the hash: if it is still there, no tombstone at that compaction, and kept by
-// this one. (etcd keeps all of them if a compaction keeps nothing at all. None
-// does: what happened at its revision is a put that it keeps or a tombstone
-// that it keeps. HashKV, which leaves out the tombstone, does need the rule.)
+// hashedOld reports whether a record at or below the previous compacted revision belongs in c's hash.
+// It does if it is still in the index, is not a tombstone, and survives c.
+//
+// etcd hashes all such records if a compaction keeps nothing at all. That can't happen here, because a
+// compaction always keeps the put or tombstone at its own revision. View.hashedOld, which excludes that
+// tombstone, does need the rule.
 func (s *Store) hashedOld(r *record, c compaction) bool {
 	it := s.tree.get(r.key)
 	if it == nil || r.tombstone() {
@@ -147,17 +150,17 @@ func (s *Store) hashedOld(r *record, c compaction) bool {
 	return i >= 0 && (i+1 == it.count() || it.nth(i+1).main > c.at)
 }
 
-// hashesMax is how many compactions HashKV answers exactly.
+// hashesMax is the number of recent compactions whose HashKV result is cached.
 const hashesMax = 10
 
-// CompactionHash is HashKV's answer for the exact revision of a compaction.
+// CompactionHash is the result of [View.HashKV] for the exact revision of a compaction.
 type CompactionHash struct {
 	Revision        int64
-	CompactRevision int64 // of the compaction before, -1 if none
+	CompactRevision int64 // revision of the previous compaction, or -1
 	Hash            uint32
 }
 
-// addHash remembers h; views share the old list, so it is copied.
+// addHash caches h. It copies the list, because views share it.
 func (s *Store) addHash(h CompactionHash) {
 	old := s.hashes
 	if len(old) == hashesMax {
@@ -167,8 +170,8 @@ func (s *Store) addHash(h CompactionHash) {
 	s.view = nil
 }
 
-// sweepStep drops from the index what the records in [prev, at] have killed.
-// prev itself is in it for the tombstones that the last compaction had to keep.
+// sweepStep drops from the index the versions that the records in [prev, at] supersede. The range
+// includes prev because the previous compaction had to keep the tombstones at that revision.
 func (s *Store) sweepStep(c compaction, left int) int {
 	k := &s.compactor
 	for left > 0 {
@@ -182,8 +185,8 @@ func (s *Store) sweepStep(c compaction, left int) int {
 	return max(left, 0)
 }
 
-// trim drops the versions of key that a compaction at rev doesn't keep. It
-// returns what it cost beyond the lookup, in keys.
+// trim drops the versions of key that a compaction at rev doesn't keep. It returns the budget that it
+// used in addition to the lookup.
 func (s *Store) trim(key []byte, rev int64) int {
 	it := s.tree.get(key)
 	if it == nil {
@@ -196,7 +199,7 @@ func (s *Store) trim(key []byte, rev int64) int {
 	return s.dropOldest(it, n)
 }
 
-// dropOldest removes n versions of an item from the index, and returns the cost as trim does.
+// dropOldest removes the n oldest versions of an item from the index, and returns the budget that it used.
 func (s *Store) dropOldest(it *item, n int) int {
 	for i := range n {
 		v := it.nth(i)
@@ -214,17 +217,17 @@ func (s *Store) dropOldest(it *item, n int) int {
 }
 
 const (
-	// versionsPerKey is how many versions of one key may be copied for the price
-	// of looking at a key.
+	// versionsPerKey is the number of versions that can be copied for one unit of budget. One unit is the
+	// cost of looking up a key.
 	versionsPerKey = 64
-	// keysPerChange is how many keys may be looked at for the price of changing one. A
-	// change copies the nodes that a view has, which takes some time, and more while the
-	// garbage is collected: who allocates has to help then.
+	// keysPerChange is the budget that changing a key costs. A change copies the tree nodes that are shared
+	// with views. That is slower than a lookup, especially during garbage collection, which allocating
+	// goroutines must assist.
 	keysPerChange = 4
 )
 
-// finish ends the rewrite phase, and with it the oldest compaction of the queue.
-func (s *Store) finish() {
+// finishCompaction ends the rewrite phase, and removes the completed compaction from the queue.
+func (s *Store) finishCompaction() {
 	k := &s.compactor
 	if !k.tidy {
 		k.queue = k.queue[1:]

@@ -1,15 +1,14 @@
 package mvcc
 
-// hit is a change that some watcher wants. Its events are made on demand, one
-// with and one without the version before, and shared by all watchers.
+// hit is a change that matches at least one watcher. Its two events, without and with the previous
+// version, are created on demand and shared by all watchers.
 type hit struct {
 	rec   record
 	event [2]*Event
 }
 
-// Publish offers what was applied since the last call to every watcher that is
-// not behind. A watcher whose stream lacks credit falls behind. Call it after
-// each batch.
+// Publish sends the events since the last call to every watcher that is up to date. A watcher whose
+// stream has no credit falls behind instead. Call Publish after each batch of commands.
 func (h *Hub) Publish(emit Emit) {
 	from, to := h.published+1, h.store.rev
 	if from > to {
@@ -21,7 +20,7 @@ func (h *Hub) Publish(emit Emit) {
 	}
 	h.pass++
 	h.gather(h.liveCursor(from), to, 0, func(g *group) int { return len(g.watchers) - g.behind })
-	h.published, h.live.ext = to, extent{} // the extent would keep chunks that a compaction removes
+	h.published, h.live.ext = to, extent{} // the extent would keep compacted chunks in memory
 	for _, g := range h.groups {
 		for _, w := range g.watchers {
 			if !w.behind {
@@ -32,7 +31,8 @@ func (h *Hub) Publish(emit Emit) {
 	h.endPass(emit)
 }
 
-// liveCursor is where the last publication ended.
+// liveCursor returns a cursor at revision from, the first unpublished revision. It reuses the cursor of
+// the last Publish unless compaction has replaced the list of chunks.
 func (h *Hub) liveCursor(from int64) *cursor {
 	ext := h.store.log.extent()
 	if h.liveGen == h.store.log.generation {
@@ -43,11 +43,10 @@ func (h *Hub) liveCursor(from int64) *cursor {
 	return &h.live
 }
 
-// Step serves watchers that are behind: it takes the next one in turn whose
-// stream has credit, reads on from its cursor for about budget records and
-// events, and serves all other watchers that are within that stretch of history
-// with it. Whole revisions only. It reports whether there is more that credit
-// allows.
+// Step lets lagging watchers catch up. It picks the next lagging watcher that has credit, in
+// round-robin order, and reads about budget records and events of history from that watcher's cursor,
+// in whole revisions. All other lagging watchers whose cursors are in that range are served in the same
+// pass. Step reports whether any watcher that has credit is still behind.
 func (h *Hub) Step(budget int, emit Emit) (more bool) {
 	h.cancelCompacted()
 	if w := h.next(); w != nil {
@@ -69,12 +68,12 @@ func (h *Hub) Step(budget int, emit Emit) (more bool) {
 	return h.next() != nil
 }
 
-// next returns the watcher whose turn it is: behind, with credit.
+// next returns the next lagging watcher whose stream has credit, or nil.
 func (h *Hub) next() *watcher {
 	n := len(h.behind)
 	for i := range n {
 		at := (h.turn + i) % n
-		if h.behind[at].stream.credit.some() {
+		if h.behind[at].stream.credit.available() {
 			h.turn = at
 			return h.behind[at]
 		}
@@ -82,9 +81,9 @@ func (h *Hub) next() *watcher {
 	return nil
 }
 
-// cancelCompacted ends the watchers that compaction has overtaken: events that
-// they still need may be gone. A watcher at exactly the compacted revision goes
-// on, for everything from there is kept.
+// cancelCompacted cancels the watchers whose next revision has been compacted, because events that they
+// need may be gone. A watcher at exactly the compacted revision continues, because all events from that
+// revision on are kept.
 func (h *Hub) cancelCompacted() {
 	for i := len(h.behind) - 1; i >= 0; i-- {
 		if w := h.behind[i]; w.cursor < h.store.compacted {
@@ -94,8 +93,8 @@ func (h *Hub) cancelCompacted() {
 	}
 }
 
-// advance moves the watchers that took part in a pass over [from, end] to
-// beyond it, except those that were stopped in it, and passes the turn on.
+// advance moves the cursors of the watchers that were served in a pass over [from, end] to end+1,
+// except for watchers that ran out of credit. It also advances the round-robin position.
 func (h *Hub) advance(from, end int64) {
 	h.turn++
 	for i := len(h.behind) - 1; i >= 0; i-- {
@@ -105,16 +104,16 @@ func (h *Hub) advance(from, end int64) {
 		}
 		w.cursor = end + 1
 		if w.cursor > h.published {
-			h.catchUp(w)
+			h.markCaughtUp(w)
 		}
 	}
 }
 
-// gather reads the records from c on up to revision to and notes in each group
-// the hits on it; groups for which weight is 0 are skipped. It stops after the
-// revision in which budget (0: none), counted as one a record and one for each
-// watcher of a hit, is spent, and returns the last revision that it read, or
-// to.
+// gather reads the records from c up to revision to, and adds each record to the hits of the matching
+// groups. weight returns the number of a group's watchers that take part in the pass; groups with none
+// are skipped. Each record costs one unit of budget, plus the weight of each matching group. If budget
+// is positive, gather stops at the end of the revision in which the budget runs out and returns that
+// revision. Otherwise it returns to.
 func (h *Hub) gather(c *cursor, to int64, budget int, weight func(*group) int) int64 {
 	spent, last := 0, int64(0)
 	for {
@@ -148,7 +147,7 @@ func (h *Hub) gather(c *cursor, to int64, budget int, weight func(*group) int) i
 	}
 }
 
-// endPass forgets the pass's hits.
+// endPass clears the state of the current pass and, if emit is not nil, emits the queued responses.
 func (h *Hub) endPass(emit Emit) {
 	for i, g := range h.groups {
 		g.hits, g.parts, g.built = reusable(g.hits), [variants][]part{}, [variants]bool{}
@@ -161,7 +160,8 @@ func (h *Hub) endPass(emit Emit) {
 	}
 }
 
-// reusable empties a list for the next pass, and drops it if a very large revision has made it grow.
+// reusable empties a list for reuse in the next pass. It drops the list instead if a very large
+// revision has made it grow.
 func reusable[T any](list []T) []T {
 	if cap(list) > 1<<16 {
 		return nil
@@ -169,12 +169,12 @@ func reusable[T any](list []T) []T {
 	return list[:0]
 }
 
-// deliver sends w the pass's events from revision from on, as far as credit
-// goes. If it ends early, w is behind at the first revision it didn't get.
+// deliver sends w the current pass's events, starting at revision from, while its stream has credit. If
+// the credit runs out, w falls behind at the first undelivered revision.
 func (h *Hub) deliver(w *watcher, from int64) {
 	for _, p := range h.partsOf(w, from) {
-		// The fragments of one revision belong together.
-		if !w.torn && !w.stream.credit.some() {
+		// Never stop between the fragments of one revision.
+		if !w.inFragment && !w.stream.credit.available() {
 			w.stalled = h.pass
 			if w.behind {
 				w.cursor = p.rev
@@ -185,13 +185,13 @@ func (h *Hub) deliver(w *watcher, from int64) {
 		}
 		w.stream.credit.Responses--
 		w.stream.credit.Bytes -= p.bytes
-		w.sent, w.torn = true, p.fragment
+		w.sent, w.inFragment = true, p.fragment
 		h.respond(w.stream, WatchResponse{ID: w.id, Events: p.events, Fragment: p.fragment, Revision: h.published})
 	}
 }
 
-// partsOf returns the pass's events for w from revision from on. Watchers of a
-// group that want the same share them.
+// partsOf returns the current pass's events for w, starting at revision from. Watchers in a group that
+// have the same options share the result.
 func (h *Hub) partsOf(w *watcher, from int64) []part {
 	g := w.group
 	if h.hits[g.hits[0]].rec.rev.Main < from {
@@ -203,7 +203,7 @@ func (h *Hub) partsOf(w *watcher, from int64) []part {
 	return g.parts[w.want]
 }
 
-// build makes the events of g that a variant wants from revision from on.
+// build creates g's events for the options in want, starting at revision from, and splits them into responses.
 func (h *Hub) build(g *group, want variant, from int64) []part {
 	var events []*Event
 	for _, i := range g.hits {
@@ -222,7 +222,7 @@ func (t *hit) eventType() EventType {
 	return EventPut
 }
 
-// eventOf makes the event of a hit, or returns the one made before.
+// eventOf returns the event for a hit, creating it on first use.
 func (h *Hub) eventOf(t *hit, prev bool) *Event {
 	form := 0
 	if prev {
@@ -234,16 +234,16 @@ func (h *Hub) eventOf(t *hit, prev bool) *Event {
 			e.KV = KeyValue{Key: t.rec.key, ModRevision: t.rec.rev.Main}
 		}
 		if prev {
-			e.Prev = h.store.before(&t.rec)
+			e.Prev = h.store.prevKV(&t.rec)
 		}
 		t.event[form] = e
 	}
 	return t.event[form]
 }
 
-// before returns the version that a change replaced: what a read at the revision
-// before it finds, and so nothing if that revision has been compacted.
-func (s *Store) before(r *record) *KeyValue {
+// prevKV returns the version that r replaced, as a read at the preceding revision would find it. It
+// returns nil if there is no such version or if that revision has been compacted.
+func (s *Store) prevKV(r *record) *KeyValue {
 	created := !r.tombstone() && r.create == r.rev.Main
 	if created || r.rev.Main-1 < s.compacted {
 		return nil

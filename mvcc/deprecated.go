@@ -1,12 +1,11 @@
 package mvcc
 
-// BytesInUse is Bytes: history is in use until it is compacted, and compaction
-// leaves no free pages.
+// BytesInUse equals Bytes, because compaction leaves no unused space.
 //
 // Deprecated: use [Store.Bytes].
 func (s *Store) BytesInUse() int64 { return s.Bytes() }
 
-// BytesInUse is Bytes.
+// BytesInUse equals Bytes.
 //
 // Deprecated: use [View.Bytes].
 func (v *View) BytesInUse() int64 { return v.bytes }

@@ -12,7 +12,7 @@
 //   - A [View] is an immutable snapshot that is safe for concurrent use. Readers
 //     and watchers never block the single writer.
 //   - A watcher receives every matching event exactly once, in order, with each
-//     revision delivered whole. If compaction overtakes it, it is cancelled.
+//     revision delivered whole. If compaction overtakes it, it is canceled.
 //   - Commands are deterministic: they use no clock, randomness, map order or
 //     goroutine. The progress of physical compaction affects no response, hash or
 //     reported size.

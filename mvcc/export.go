@@ -6,76 +6,79 @@ import (
 	"slices"
 )
 
-// SnapshotMeta describes an exported store; the loader checks all of it.
+// SnapshotMeta describes an exported store. A [Loader] checks the records against it.
 type SnapshotMeta struct {
 	Revision        int64
-	CompactRevision int64 // -1: never compacted
+	CompactRevision int64 // -1 if the store was never compacted
 	Keys            uint64
 	Records         uint64
-	Chain           uint64 // the state hash's memory of all effects
-	Live            uint64 // the state hash over the keys that exist
-	// Raised is a revision to which an offline tool of etcd's (or an import) has
-	// raised that of a restored store, so that it lies above all that clients have
-	// seen; 0: none. It is compacted. etcd's table has a record for it that no
-	// client sees, but HashKV does.
+	Chain           uint64 // the part of the state hash that covers all changes in order
+	Live            uint64 // the part of the state hash that covers the existing keys
+	// Raised is the revision to which a restored store was bumped ([Store.Raise], or etcd's offline
+	// restore), so that it exceeds every revision that clients have seen. It is 0 if there was no bump. The
+	// store is compacted at least to that revision. etcd stores an empty record there, which clients can't
+	// see but HashKV includes.
 	Raised int64
 }
 
-// Record is one version of one key in a snapshot. Records come in increasing
-// revision, which is the order of history, so that a loader writes each once
-// and to its place; Rank is the position of its key in the sorted index, so
-// that the loader compares no keys either.
+// Record is one version of one key in a snapshot. Records are exported in revision order, which is also
+// the order of the history, so a loader can simply append them. Rank lets the loader place each key in
+// the index without searching.
 type Record struct {
-	Rank           uint64 // position of the key among all exported ones, from 0
-	Key, Value     []byte // aliases of the store's bytes: don't modify
+	Rank           uint64 // zero-based position of the key among all exported keys, in key order
+	Key, Value     []byte // alias the store's memory and must not be modified
 	Revision       Revision
 	CreateRevision int64
-	Version        int64 // 0: a tombstone, which has neither value nor lease
+	Version        int64 // 0 for a tombstone, which has no value or lease
 	Lease          int64
 }
 
-// Exporter returns what a snapshot must hold: every version that compaction at
-// the view's compacted revision keeps, however far physical compaction is. So
-// equal states export equal records.
+// Exporter produces the records of a snapshot: every version that survives compaction at the view's
+// compacted revision, regardless of the progress of physical compaction. Equal states therefore export
+// equal records.
 //
-// An Exporter doesn't keep its view. It holds the chunks that it has yet to read (scan.go), and two to six bytes for each record.
+// An Exporter doesn't retain its view. It retains only the chunks that it has yet to read (scan.go),
+// and two to six bytes per record.
 type Exporter struct {
 	meta SnapshotMeta
 	scan scan
-	// packed has the records of each chunk of the scan, as exportedChunk.refs does.
+	// packed holds the exportedChunk.refs of each chunk after the current chunk.
 	packed [][]byte
-	// current has the records of the first chunk, sorted; those from next on are to come.
+	// current holds the sorted refs of the current chunk, and next is the position of the next ref to export.
 	current []ref
 	next    int
 }
 
-// ref is a record of a chunk: its offset, then its rank. So refs sort by revision.
+// ref identifies a record within a chunk. The high 32 bits are its offset and the low 32 bits its rank,
+// so refs sort in revision order.
 type ref uint64
 
 // exportedChunk collects the refs of one chunk.
 type exportedChunk struct {
 	any version
-	// refs has two varints for each record: how its offset and its rank differ from those of the record before.
+	// refs holds two varints per record: the deltas of its offset and rank from the previous record.
 	refs         []byte
-	offset, rank int64 // of the last record
+	offset, rank int64 // values of the last record added
 }
 
-// Exporter prepares an export: it walks the index and notes in which chunk each version is.
-// Next sorts the versions of a chunk when it comes to it: all at once would take long.
+// Exporter starts an export. It walks the index and groups the versions by chunk. [Exporter.Next] sorts
+// each chunk's versions only when it reaches the chunk, to avoid one long pause.
 func (v *View) Exporter() *Exporter {
 	e := &Exporter{meta: SnapshotMeta{Revision: v.rev, CompactRevision: v.compacted, Raised: v.raised,
 		Chain: v.state.chain, Live: v.state.live}}
 	c, kept := &refCollector{byChunk: map[*chunk]*exportedChunk{}}, v.tombstones()
 	var leaves [][]item
 	v.tree.ascendLeaves(span{open: true}, 0, func(items []item) bool { leaves = append(leaves, items); return true })
-	for i := range leaves { // v isn't used from here on: the leaves that the writer has replaced are freed one by one
+	// v is not used after this point, so each leaf that the writer has replaced can be freed once it is read.
+	for i := range leaves {
 		for j := range leaves[i] {
 			e.collect(&leaves[i][j], kept, c)
 		}
 		leaves[i] = nil
 	}
 	e.collectBelow(nil, kept, c)
-	// Chunks don't overlap in the versions that the index has, even in the middle of a merge.
+	// The indexed versions of different chunks never overlap in revision, even during a merge, so any
+	// version of a chunk determines its position.
 	slices.SortFunc(c.found, func(a, b *exportedChunk) int {
 		if a.any.less(&b.any) {
 			return -1
@@ -91,7 +94,8 @@ func (v *View) Exporter() *Exporter {
 	return e
 }
 
-// collect notes the versions of one key that are exported, after the unindexed tombstones of the keys before it.
+// collect adds the exported versions of one key. It first adds the unindexed tombstones (unindex.go) of
+// smaller keys.
 func (e *Exporter) collect(it *item, kept *tombstones, c *refCollector) {
 	first := 0
 	if e.meta.CompactRevision >= 0 {
@@ -116,7 +120,7 @@ func (e *Exporter) collect(it *item, kept *tombstones, c *refCollector) {
 	}
 }
 
-// collectBelow notes the unindexed tombstones of the keys below end; nil: of all keys.
+// collectBelow adds the unindexed tombstones of the keys below end, or all remaining ones if end is nil.
 func (e *Exporter) collectBelow(end []byte, kept *tombstones, c *refCollector) {
 	for ; kept.more() && (end == nil || bytes.Compare(kept.at.key(), end) < 0); kept.advance() {
 		e.add(kept.at, c)
@@ -131,7 +135,7 @@ type refCollector struct {
 	last    *exportedChunk
 }
 
-// add notes a version of the key whose turn it is.
+// add records a version of the current key, whose rank is e.meta.Keys.
 func (e *Exporter) add(v version, c *refCollector) {
 	if c.last == nil || c.last.any.at != v.at {
 		if c.last = c.byChunk[v.at]; c.last == nil {
@@ -146,7 +150,7 @@ func (e *Exporter) add(v version, c *refCollector) {
 	e.meta.Records++
 }
 
-// unpack makes the first chunk of the scan the current one.
+// unpack decodes and sorts the refs of the next chunk into e.current.
 func (e *Exporter) unpack() {
 	e.current, e.next = e.current[:0], 0
 	if len(e.packed) == 0 {
@@ -164,10 +168,10 @@ func (e *Exporter) unpack() {
 	slices.Sort(e.current)
 }
 
-// Meta describes what Next will return.
+// Meta describes the records that Next returns.
 func (e *Exporter) Meta() SnapshotMeta { return e.meta }
 
-// Next returns the next record; false after the last.
+// Next returns the next record, or false after the last record.
 func (e *Exporter) Next() (Record, bool) {
 	if e.next == len(e.current) {
 		return Record{}, false
@@ -182,16 +186,16 @@ func (e *Exporter) Next() (Record, bool) {
 		CreateRevision: r.create, Version: r.version, Lease: r.lease}, true
 }
 
-// Retained is how many bytes the export keeps in memory that the store has freed since the view was taken.
+// Retained returns the bytes that the store has freed but the export still keeps in memory.
 func (e *Exporter) Retained() int64 { return e.scan.retained() }
 
-// Close ends an export before its last record.
+// Close releases an export that hasn't been read to the end.
 func (e *Exporter) Close() {
 	e.scan.close()
 	e.packed, e.current, e.next = nil, nil, 0
 }
 
-// Export calls f for every record; an error of f ends it.
+// Export calls f for every record, and stops at the first error from f.
 func (v *View) Export(f func(Record) error) error {
 	e := v.Exporter()
 	defer e.Close()

@@ -86,7 +86,7 @@ func (s *Store) checkItem(it *item) error {
 // check returns the depth of n, whose keys are in [lo, hi).
 func (n *node) check(lo, hi []byte, root bool) (depth int, err error) {
 	sum := node{items: n.items, children: n.children}
-	sum.sum()
+	sum.recount()
 	switch {
 	case sum.live != n.live:
 		return 0, fmt.Errorf("node counts %d live keys of %d", n.live, sum.live)

@@ -6,8 +6,8 @@ import (
 	"math/bits"
 )
 
-// kvHash computes etcd's HashKV: CRC-32C of "key", the name of etcd's table,
-// and then of every record in revision order:
+// kvHash computes etcd's HashKV: the CRC-32C of "key", which is the name of etcd's bucket, followed by
+// every record in revision order, encoded as follows:
 //
 //	+---------------+---+--------------+-----------+---------------------+
 //	| main 8 bytes  | _ | sub 8 bytes  | t: only a | mvccpb.KeyValue in  |
@@ -19,23 +19,23 @@ import (
 type kvHash struct {
 	sum    uint32
 	buf    []byte
-	raised int64 // the revision of that record while it is still to come; 0: none
+	raised int64 // the revision of that extra record until it is hashed, then 0
 }
 
 func newKVHash(raised int64) kvHash {
 	return kvHash{sum: crc32.Update(0, castagnoli, []byte("key")), raised: raised}
 }
 
-// revisionBytes is the length of a revision in etcd's table, without the mark of a tombstone.
+// revisionBytes is the length of an encoded revision in etcd's bucket, without the tombstone suffix.
 const revisionBytes = 8 + 1 + 8
 
-// appendRevision encodes a revision as etcd's table has it.
+// appendRevision appends a revision in the encoding of etcd's bucket.
 func appendRevision(b []byte, r Revision) []byte {
 	b = append(binary.BigEndian.AppendUint64(b, uint64(r.Main)), '_')
 	return binary.BigEndian.AppendUint64(b, uint64(r.Sub))
 }
 
-// add appends one record.
+// add adds one record to the hash.
 func (h *kvHash) add(r *record) {
 	if r.rev.Main > h.raised {
 		h.finish()
@@ -48,7 +48,7 @@ func (h *kvHash) add(r *record) {
 	h.sum = crc32.Update(h.sum, castagnoli, h.buf)
 }
 
-// finish returns the hash after the last record.
+// finish adds the record for a raised revision, if it is still pending, and returns the hash.
 func (h *kvHash) finish() uint32 {
 	if h.raised > 0 {
 		h.sum = crc32.Update(h.sum, castagnoli, appendRevision(nil, Revision{Main: h.raised}))
@@ -57,9 +57,9 @@ func (h *kvHash) finish() uint32 {
 	return h.sum
 }
 
-// appendKeyValue encodes mvccpb.KeyValue {key=1 create_revision=2
-// mod_revision=3 version=4 value=5 lease=6} as protobuf does: fields in order,
-// zero ones left out. A tombstone has a key only.
+// appendKeyValue appends the protobuf encoding of mvccpb.KeyValue {key=1 create_revision=2
+// mod_revision=3 version=4 value=5 lease=6}, with the fields in order and zero values omitted. A
+// tombstone has only a key.
 func appendKeyValue(b []byte, r *record) []byte {
 	b = appendBytes(b, 1, r.key)
 	if r.tombstone() {
@@ -72,7 +72,7 @@ func appendKeyValue(b []byte, r *record) []byte {
 	return appendInt(b, 6, r.lease)
 }
 
-// sizeKeyValue is the length of what appendKeyValue appends. It reads no value.
+// sizeKeyValue returns the length of appendKeyValue's output, without reading the value's bytes.
 func sizeKeyValue(r *record) int {
 	size := sizeBytes(r.key)
 	if r.tombstone() {
@@ -81,7 +81,7 @@ func sizeKeyValue(r *record) int {
 	return size + sizeInt(r.create) + sizeInt(r.rev.Main) + sizeInt(r.version) + sizeBytes(r.value) + sizeInt(r.lease)
 }
 
-// sizeInt and sizeBytes are the lengths of fields.
+// sizeInt and sizeBytes return the encoded length of a protobuf field.
 func sizeInt(x int64) int {
 	if x == 0 {
 		return 0
@@ -113,12 +113,13 @@ func appendBytes(b []byte, field byte, x []byte) []byte {
 	return append(b, x...)
 }
 
-// HashKV is etcd's hash of all revisions up to rev (0: the present), with the
-// compacted revision that it was taken at, -1 if there was none, and the
-// revision it is of. At the exact revision of one of the last ten compactions
-// it is the hash from just before that compaction, with the compacted revision
-// of then. It reads everything: milliseconds for ten thousand keys. Errors:
-// ErrCompacted, ErrFutureRevision.
+// HashKV returns etcd's hash of all revisions up to rev, or up to the current revision if rev is 0.
+// compactRev is the compacted revision on which the hash is based, or -1, and hashRev is the last
+// revision hashed. If rev is exactly the revision of one of the last ten compactions, the results
+// describe the store just before that compaction.
+//
+// HashKV reads the whole history, which takes milliseconds per ten thousand keys. It fails with
+// [ErrCompacted] or [ErrFutureRevision].
 func (v *View) HashKV(rev int64) (hash uint32, compactRev, hashRev int64, err error) {
 	for _, h := range v.hashes {
 		if h.Revision == rev {
@@ -146,17 +147,17 @@ func (v *View) HashKV(rev int64) (hash uint32, compactRev, hashRev int64, err er
 	}
 }
 
-// hashedOld selects the versions at or below the compacted revision that belong to
-// the hash at rev: those that compaction keeps, and of them only what a compaction
-// at rev would keep too, unless that would keep nothing at all. A tombstone at the
-// compacted revision is never in it.
+// hashedOld selects the versions at or below the compacted revision that belong in the hash at rev. As
+// in etcd, these are the versions that survived the last compaction and would also survive a compaction
+// at rev. If a compaction at rev would keep nothing at all, the second condition doesn't apply. A
+// tombstone at the compacted revision is never included.
 func (v *View) hashedOld(rev int64) selection {
 	old := v.selectOld()
 	if v.compacted < 0 || rev < v.compacted {
 		return old
 	}
 	all := span{open: true}
-	keepAny := v.raised > 0 // compaction always keeps that record
+	keepAny := v.raised > 0 // a compaction always keeps the record of a raised revision
 	v.tree.ascend(all, func(it *item) bool {
 		keepAny = keepAny || it.liveAt(rev)
 		return !keepAny

@@ -5,22 +5,23 @@ import (
 	"encoding/binary"
 )
 
-// heads make a search in a node short. Its keys begin alike, often for most of their length: a
-// comparison of two keys would pass these bytes each time, after fetching the key from its chunk. So
-// a node knows how many bytes all its keys have in common, and the four that follow in each:
+// heads speeds up the search within a tree node. The keys of a node often share a long prefix, and a
+// full comparison would have to load each key from its chunk and scan that prefix again. Each node
+// therefore stores the length of its keys' common prefix, and for each key the next four bytes, called
+// its head:
 //
 //	registry/pods/default/web-7    common 22   heads  "7"
 //	registry/pods/default/web-8a                      "8a"
 //	registry/pods/default/web-9                       "9"
 //
-// Few keys have equal heads; only these are compared.
+// A search compares heads as integers, and compares full keys only where the heads are equal.
 type heads struct {
-	known  bool // false in a leaf that was loaded, and not written to since
+	known  bool // false in a leaf that was loaded from a snapshot and hasn't been written since
 	common int32
 	of     [nodeMax + 1]uint32
 }
 
-// headOf is the number whose order is that of the first four bytes of b.
+// headOf returns the first four bytes of b, padded with zeros, as an integer that sorts like the bytes.
 func headOf(b []byte) uint32 {
 	if len(b) >= 4 {
 		return binary.BigEndian.Uint32(b)
@@ -30,10 +31,11 @@ func headOf(b []byte) uint32 {
 	return binary.BigEndian.Uint32(head[:])
 }
 
-// narrow returns between which of count keys the place of key is: those before lo are below it, those
-// from hi on above it. one is any of the keys.
-func (h *heads) narrow(key, one []byte, count int) (lo, hi int) {
-	common := one[:h.common]
+// narrow returns the range [lo, hi) of the node's count keys that a search for key must still compare.
+// Keys before lo are smaller than key, and keys from hi on are larger. sample is any key of the node, and
+// supplies the common prefix.
+func (h *heads) narrow(key, sample []byte, count int) (lo, hi int) {
+	common := sample[:h.common]
 	switch bytes.Compare(key[:min(len(key), len(common))], common) {
 	case -1:
 		return 0, 0
@@ -55,7 +57,7 @@ func (h *heads) narrow(key, one []byte, count int) (lo, hi int) {
 	return lo, hi
 }
 
-// keyCount and key give the keys that a node is searched by.
+// keyCount and key access a node's search keys: the items of a leaf, or the separators of an inner node.
 func (n *node) keyCount() int {
 	if n.leaf() {
 		return len(n.items)
@@ -70,7 +72,7 @@ func (n *node) key(i int) []byte {
 	return n.keys[i]
 }
 
-// rehead finds the heads anew.
+// rehead recomputes the common prefix and all heads.
 func (n *node) rehead() {
 	count := n.keyCount()
 	n.heads.known, n.heads.common = true, 0
@@ -78,7 +80,7 @@ func (n *node) rehead() {
 		return
 	}
 	first, last := n.key(0), n.key(count-1)
-	n.heads.common = int32(commonLen(first, last)) // and that of all between them
+	n.heads.common = int32(commonLen(first, last)) // the keys are sorted, so all share this prefix
 	for i := range count {
 		n.heads.of[i] = headOf(n.key(i)[n.heads.common:])
 	}
@@ -93,7 +95,7 @@ func commonLen(a, b []byte) int {
 	return min(len(a), len(b))
 }
 
-// addHead follows the insertion of key i.
+// addHead updates the heads after key i has been inserted.
 func (n *node) addHead(i int) {
 	count, key := n.keyCount(), n.key(i)
 	if count == 1 || !bytes.HasPrefix(key, n.key((i + 1) % count)[:n.heads.common]) {
@@ -104,5 +106,5 @@ func (n *node) addHead(i int) {
 	n.heads.of[i] = headOf(key[n.heads.common:])
 }
 
-// removeHead follows the removal of key i.
+// removeHead updates the heads after key i has been removed.
 func (n *node) removeHead(i int) { copy(n.heads.of[i:], n.heads.of[i+1:]) }

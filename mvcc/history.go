@@ -2,16 +2,15 @@ package mvcc
 
 import "sort"
 
-// extent is the directory of history at one moment: chunks in revision order
-// and the end of the last one. The writer's later appends lie beyond it, and a
-// compaction replaces the writer's directory instead of changing this one, so
-// an extent may be read by any goroutine at any time.
+// extent is an immutable snapshot of the history: the list of chunks in revision order, and the end of
+// the last chunk. The writer appends only beyond that end, and compaction replaces the list instead of
+// modifying it, so any goroutine may read an extent at any time.
 type extent struct {
 	chunks []*chunk
 	tail   int // bytes of the last chunk that belong to the extent
 }
 
-// end is the number of bytes of chunk i in the extent.
+// end returns the number of bytes of chunk i that belong to the extent.
 func (e extent) end(i int) int {
 	if i == len(e.chunks)-1 {
 		return e.tail
@@ -31,7 +30,7 @@ func (e extent) seek(rev int64) cursor {
 		before := c
 		r, _, ok := c.next()
 		if !ok || r.rev.Main >= rev {
-			return before // at the end too: more may be appended to the last chunk
+			return before // also at the end, since the last chunk may still grow
 		}
 	}
 }
@@ -42,7 +41,7 @@ type cursor struct {
 	chunk, off int
 }
 
-// next returns the next record and where it is; false at the end.
+// next returns the next record and its location, or false at the end.
 func (c *cursor) next() (record, version, bool) {
 	for c.chunk < len(c.ext.chunks) && c.off >= c.ext.end(c.chunk) {
 		c.chunk, c.off = c.chunk+1, 0
@@ -55,16 +54,15 @@ func (c *cursor) next() (record, version, bool) {
 	return r, v, true
 }
 
-// history is the writer's directory. It only appends, until a compaction
-// installs another list of chunks.
+// history is the writer's list of chunks. Writes only append to it. Compaction replaces it with a new list.
 type history struct {
 	chunks     []*chunk
-	chunkBytes int // size of a full-grown chunk
-	generation int // counts the directories that compaction has installed
-	opened     int // chunks that were begun since the last rewrite began
+	chunkBytes int // maximum size of a normal chunk
+	generation int // incremented whenever compaction replaces the list
+	opened     int // chunks created since the last rewrite phase began
 }
 
-// extent is the directory as it is now.
+// extent returns a snapshot of the current history.
 func (h *history) extent() extent {
 	n := len(h.chunks)
 	if n == 0 {
@@ -73,8 +71,8 @@ func (h *history) extent() extent {
 	return extent{chunks: h.chunks[:n:n], tail: h.chunks[n-1].used}
 }
 
-// append adds a record at the end. deadBefore is what the last chunk must
-// remember if this record opens a new one.
+// append adds a record at the end. deadBefore is the value of Store.dead before r. If r starts a new
+// chunk, that value becomes the previous chunk's deadAfter.
 func (h *history) append(r *record, deadBefore int64) version {
 	if n := len(h.chunks); n > 0 {
 		if v, ok := h.chunks[n-1].add(r); ok {
@@ -84,8 +82,7 @@ func (h *history) append(r *record, deadBefore int64) version {
 	}
 	c := newChunk(h.nextSize(r), r.rev)
 	h.opened++
-	// extent hands out a full slice expression, so this never writes into an
-	// array element that a view can see.
+	// An extent's slice is limited to its length, so this append never writes to an element that a view can see.
 	h.chunks = append(h.chunks, c)
 	v, ok := c.add(r)
 	if !ok {
@@ -94,8 +91,8 @@ func (h *history) append(r *record, deadBefore int64) version {
 	return v
 }
 
-// join adds full chunks, whose deadAfter counts from their beginning. It is for a history that
-// nobody reads yet.
+// join appends complete chunks while a store is being loaded and has no readers. The chunks' deadAfter
+// values are relative, and are increased by deadBefore.
 func (h *history) join(chunks []*chunk, deadBefore int64) {
 	if n := len(h.chunks); n > 0 {
 		h.chunks[n-1].deadAfter = deadBefore
@@ -107,7 +104,8 @@ func (h *history) join(chunks []*chunk, deadBefore int64) {
 	h.chunks = append(h.chunks, chunks...)
 }
 
-// nextSize grows chunks with the store, so that a small one stays small.
+// nextSize returns the size of a new chunk for r. Sizes double up to the maximum, so that a small store
+// uses little memory.
 func (h *history) nextSize(r *record) int {
 	size := min(chunkBytesMin, h.chunkBytes)
 	if n := len(h.chunks); n > 0 {
@@ -115,15 +113,15 @@ func (h *history) nextSize(r *record) int {
 	}
 	need := headMax + len(r.key) + len(r.value)
 	if need > size/16 {
-		size -= size % need // large records tend to be of one size: leave no room that is too small for another
+		size -= size % need // large records often have equal sizes, so allocate a whole multiple
 	}
 	return max(size, need)
 }
 
-// deadAt is the sum of record.dead over all records of main revision ≤ rev,
-// also those that compaction has removed; total is the sum over all. It reads
-// at most the records of one chunk: compaction never removes a record that is
-// newer than the revisions asked for here.
+// deadAt returns the sum of record.dead over all records whose main revision is at most rev, including
+// records that compaction has removed. total is the sum over all records. deadAt reads at most one
+// chunk, and subtracts the records after rev. Those still exist, because rev is never below the
+// compacted revision.
 func (h *history) deadAt(rev, total int64) int64 {
 	i := sort.Search(len(h.chunks), func(i int) bool { return h.chunks[i].last.Main > rev })
 	if i == len(h.chunks) {

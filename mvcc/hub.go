@@ -4,49 +4,47 @@ import "fmt"
 
 // HubOptions configures a Hub.
 type HubOptions struct {
-	// FragmentBytes is the size above which events are spread over several
-	// responses, by Event sizes as Credit counts them; 0: 2 MiB, which is etcd's
-	// largest request and its allowance for the frame.
+	// FragmentBytes is the size above which events are split across several responses, measured as for
+	// [Credit]. The default is 2 MiB, which is etcd's maximum request size plus its allowance for framing.
 	FragmentBytes int
 }
 
-// Emit takes responses of one stream, in order; the slice is the callee's. It is
-// called on the caller's goroutine and must not call the hub.
+// Emit receives the responses for one stream, in order, and may keep the slice. It is called
+// synchronously by the [Hub], and must not call the Hub.
 type Emit func(StreamID, []WatchResponse)
 
-// Hub delivers changes to watchers. It belongs to the store's owner, keeps no
-// copy of an event and no queue: a watcher is a revision, and history is the
-// queue. A stream that can't take more is left behind and catches up later from
-// history, so a slow stream costs nothing and loses nothing, until compaction
-// passes it.
+// Hub delivers changes to watchers. It must be used only by the store's owner.
 //
-// The owner calls Publish after each batch that it applied, Step as long as it
-// has time and Step returns true, and CompactStep only with Publish done.
-// Responses to a stream are to be sent in the order in which they came out of
-// the hub, whether returned or emitted.
+// The Hub has no event queues: each watcher is a position in the store's history. A watcher whose
+// stream can't accept more events falls behind and later catches up from the history. A slow stream
+// thus uses no extra memory and loses no events, unless compaction overtakes it.
+//
+// The owner must call Publish after each batch of commands, and before CompactStep. It should call Step
+// whenever it has time, until Step returns false. It must send each stream's responses in the order in
+// which the Hub returned or emitted them.
 type Hub struct {
 	store     *Store
 	limit     int   // FragmentBytes
-	published int64 // all events up to here were offered to live watchers
+	published int64 // last revision offered to the up-to-date watchers
 
 	streams map[StreamID]*stream // for lookup; never ranged over
 	order   []*stream
 	index   watchIndex
 	count   int
 	behind  []*watcher
-	turn    int // whose turn it is in behind
+	turn    int // round-robin position in behind
 
-	live    cursor // after the last record published, if fresh
-	liveGen int    // the directory that live belongs to; -1: none
+	live    cursor // position after the last published record
+	liveGen int    // the history.generation for which live is valid, or -1
 
-	// The pass that is going on.
+	// State of the current pass, which is one scan of the history by Publish or Step.
 	pass       uint64
 	hits       []hit
 	groups     []*group
 	responding []*stream
 }
 
-// NewHub returns a hub without streams. A store has one hub at most.
+// NewHub returns a hub without streams. A store can have at most one hub.
 func NewHub(s *Store, o HubOptions) *Hub {
 	h := &Hub{limit: o.FragmentBytes, streams: map[StreamID]*stream{}, index: newWatchIndex()}
 	if h.limit <= 0 {
@@ -56,22 +54,22 @@ func NewHub(s *Store, o HubOptions) *Hub {
 	return h
 }
 
-// attach makes s the store; its compaction waits for the hub from now on.
+// attach connects the hub to s. From then on, s compacts only revisions that the hub has published.
 func (h *Hub) attach(s *Store) {
 	h.store, h.published, h.liveGen = s, s.rev, -1
 	s.published = func() int64 { return h.published }
 }
 
-// Watchers is the number of watchers.
+// Watchers returns the number of watchers.
 func (h *Hub) Watchers() int { return h.count }
 
-// Behind is the number of watchers with events still to come from history.
+// Behind returns the number of watchers that are catching up from the history.
 func (h *Hub) Behind() int { return len(h.behind) }
 
-// Streams is the number of open streams.
+// Streams returns the number of open streams.
 func (h *Hub) Streams() int { return len(h.order) }
 
-// Open adds a stream, without credit. Its id must be new.
+// Open adds a stream that has no credit yet. It panics if the ID is already in use.
 func (h *Hub) Open(id StreamID) {
 	if h.streams[id] != nil {
 		panic(fmt.Sprintf("mvcc: watch stream %d opened twice", id))
@@ -97,9 +95,9 @@ func (h *Hub) Close(id StreamID) {
 	h.order = h.order[:len(h.order)-1]
 }
 
-// Grant adds to what a stream may be sent. Responses that a call returns, and
-// cancellations, are sent without credit: the first answer what the client
-// asked, the second come once a watcher.
+// Grant adds flow-control credit to a stream. Two kinds of response need no credit, because their
+// number is bounded anyway: direct responses to the client's requests, and cancellations, of which each
+// watcher gets at most one.
 func (h *Hub) Grant(id StreamID, more Credit) {
 	if s := h.streams[id]; s != nil {
 		s.credit.Responses += more.Responses
@@ -107,11 +105,15 @@ func (h *Hub) Grant(id StreamID, more Credit) {
 	}
 }
 
-// Create adds a watcher and returns what to send: Created; or Created and
-// Canceled in one with a reason (empty range, id in use, negative start); or
-// Created and then Canceled with the compacted revision, if the start has been
-// compacted. The text of a reason is an error's of this package; etcd's wire
-// text for it is the API's to make. A stream that is closed gets nothing.
+// Create adds a watcher and returns the responses to send:
+//   - normally, one response with Created set;
+//   - for an empty range, a duplicate ID or a negative start revision, one response with Created,
+//     Canceled and a CancelReason;
+//   - if the start revision is compacted, a Created response followed by a Canceled response with the
+//     compacted revision.
+//
+// The CancelReason is the text of one of this package's errors, which the API layer must translate to
+// etcd's text. For a closed stream, Create returns nil.
 func (h *Hub) Create(id StreamID, req *WatchRequest) []WatchResponse {
 	s := h.streams[id]
 	if s == nil {
@@ -139,7 +141,7 @@ func (h *Hub) Create(id StreamID, req *WatchRequest) []WatchResponse {
 	return []WatchResponse{created}
 }
 
-// checkWatch checks a request and returns the watcher's id.
+// checkWatch validates a request and returns the new watcher's ID.
 func (s *stream) checkWatch(req *WatchRequest, at span) (WatchID, error) {
 	switch {
 	case req.StartRevision < 0:
@@ -158,12 +160,13 @@ func (s *stream) checkWatch(req *WatchRequest, at span) (WatchID, error) {
 	return req.ID, nil
 }
 
-// compactedResponse has no revision but the compacted one, as in etcd.
+// compactedResponse returns the cancellation for a watcher that needs compacted history. As in etcd,
+// its Revision is 0.
 func (h *Hub) compactedResponse(id WatchID) WatchResponse {
 	return WatchResponse{ID: id, Canceled: true, CompactRevision: h.store.compacted}
 }
 
-// Cancel removes a watcher; an unknown one is ignored.
+// Cancel removes a watcher and returns the response to send. It ignores an unknown watcher.
 func (h *Hub) Cancel(id StreamID, watch WatchID) []WatchResponse {
 	s := h.streams[id]
 	if s == nil || s.watchers[watch] == nil {
@@ -173,32 +176,31 @@ func (h *Hub) Cancel(id StreamID, watch WatchID) []WatchResponse {
 	return []WatchResponse{{ID: watch, Canceled: true, Revision: h.store.rev}}
 }
 
-// RequestProgress answers with the revision up to which the stream has all its
-// events, if that is true of each of its watchers; a watcher with a start to
-// come, a watcher behind or a stream without any gets no answer, as in etcd.
+// RequestProgress returns a progress notification: the revision up to which the stream has received all
+// events. As in etcd, it returns nothing if the stream has no watchers, or if any of its watchers is
+// behind or starts at a future revision.
 func (h *Hub) RequestProgress(id StreamID) []WatchResponse {
 	s := h.streams[id]
 	if s == nil || len(s.list) == 0 {
 		return nil
 	}
 	for _, w := range s.list {
-		if !h.complete(w) {
+		if !h.upToDate(w) {
 			return nil
 		}
 	}
 	return []WatchResponse{{ID: NoWatchID, Revision: h.published}}
 }
 
-// complete reports whether w has all its events and may report progress.
-func (h *Hub) complete(w *watcher) bool { return !w.behind && w.start <= h.published }
+// upToDate reports whether w has started and has received all published events, so that it may report progress.
+func (h *Hub) upToDate(w *watcher) bool { return !w.behind && w.start <= h.published }
 
-// ProgressTick ends an interval of periodic progress: every watcher that wants
-// progress, has all its events and got none since the last tick is sent the
-// revision, if its stream has credit.
+// ProgressTick sends periodic progress notifications. A watcher receives one if it requested them, is
+// up to date, has had no events since the last call, and its stream has credit.
 func (h *Hub) ProgressTick(emit Emit) {
 	for _, s := range h.order {
 		for _, w := range s.list {
-			if w.progress && !w.sent && h.complete(w) && s.credit.some() {
+			if w.progress && !w.sent && h.upToDate(w) && s.credit.available() {
 				s.credit.Responses--
 				h.respond(s, WatchResponse{ID: w.id, Revision: h.published})
 			}
@@ -208,10 +210,9 @@ func (h *Hub) ProgressTick(emit Emit) {
 	h.flush(emit)
 }
 
-// Reset attaches the hub to another store that holds the same history further
-// on, after a snapshot was installed. Each watcher goes on from its position:
-// Step sends what it missed, or cancels it if the snapshot no longer has that
-// revision.
+// Reset attaches the hub to a store that holds a later state of the same history, after a snapshot was
+// installed. Each watcher resumes from its position: Step sends the events that it missed, or cancels
+// it if the new store has compacted them.
 func (h *Hub) Reset(s *Store) {
 	before := h.published
 	if s.rev < before {
@@ -242,10 +243,10 @@ func (h *Hub) insert(w *watcher, at span) {
 	h.count++
 }
 
-// remove forgets w.
+// remove unregisters w from its stream and group.
 func (h *Hub) remove(w *watcher) {
 	if w.behind {
-		h.catchUp(w)
+		h.markCaughtUp(w)
 	}
 	s, g := w.stream, w.group
 	lastInStream, lastInGroup := s.list[len(s.list)-1], g.watchers[len(g.watchers)-1]
@@ -259,15 +260,15 @@ func (h *Hub) remove(w *watcher) {
 	h.count--
 }
 
-// fallBehind makes w one of the watchers that catch up, from revision rev.
+// fallBehind marks w as lagging, with rev as its next revision.
 func (h *Hub) fallBehind(w *watcher, rev int64) {
 	w.behind, w.cursor, w.inBehind = true, rev, len(h.behind)
 	h.behind = append(h.behind, w)
 	w.group.behind++
 }
 
-// catchUp makes w live again.
-func (h *Hub) catchUp(w *watcher) {
+// markCaughtUp removes w from the lagging watchers.
+func (h *Hub) markCaughtUp(w *watcher) {
 	last := h.behind[len(h.behind)-1]
 	h.behind[w.inBehind], last.inBehind = last, w.inBehind
 	h.behind = pop(h.behind)
@@ -275,7 +276,7 @@ func (h *Hub) catchUp(w *watcher) {
 	w.group.behind--
 }
 
-// respond queues a response for the end of the call.
+// respond queues a response until the next flush.
 func (h *Hub) respond(s *stream, r WatchResponse) {
 	if len(s.out) == 0 {
 		h.responding = append(h.responding, s)
@@ -283,7 +284,7 @@ func (h *Hub) respond(s *stream, r WatchResponse) {
 	s.out = append(s.out, r)
 }
 
-// flush emits the queued responses, one batch a stream.
+// flush emits the queued responses, with one call per stream.
 func (h *Hub) flush(emit Emit) {
 	for i, s := range h.responding {
 		out := s.out

@@ -1,9 +1,8 @@
 package mvcc
 
-// Recheck asks for every watcher whether it may go on, and cancels those for
-// which reason returns one. The owner calls it, after Publish, when the
-// permissions of watchers have changed: each watcher has then been offered all
-// earlier changes, and a cancelled one gets no later change.
+// Recheck calls reason for every watcher, and cancels the watcher if the result is not empty. The owner
+// calls it directly after Publish when permissions have changed. Each watcher has then been offered all
+// earlier changes, and a canceled watcher receives no later change.
 func (h *Hub) Recheck(reason func(stream StreamID, key, end []byte) string, emit Emit) {
 	for _, s := range h.order {
 		for i := len(s.list) - 1; i >= 0; i-- {
@@ -18,7 +17,7 @@ func (h *Hub) Recheck(reason func(stream StreamID, key, end []byte) string, emit
 	h.flush(emit)
 }
 
-// ends is the inverse of spanOf.
+// ends returns the key and range end of s. It is the inverse of spanOf.
 func (s span) ends() (key, end []byte) {
 	switch {
 	case s.single:

@@ -5,41 +5,40 @@ import (
 	"slices"
 )
 
-// nodeMax is the most items or children of a node, nodeMin the fewest that it
-// is left with before it is merged with a neighbour if they fit together.
-// A node holds nodeMax+1 of them just before it is split.
+// nodeMax is the maximum number of items or children in a node; a node briefly holds one more before it
+// is split. A node with fewer than nodeMin is merged with a neighbor if their contents fit together.
 const (
 	nodeMax = 63
 	nodeMin = nodeMax / 4
 )
 
-// edition marks the nodes that one writer made since it last took a clone: only
-// those may it change in place.
-type edition struct{ _ byte }
+// cowOwner is a copy-on-write ownership token. The writer takes a new token at each clone, and may
+// modify in place only the nodes that carry its current token.
+type cowOwner struct{ _ byte }
 
-// tree is the index: a copy-on-write B+ tree of items ordered by key, with the
-// number of live keys kept below each node.
+// tree is the index: a copy-on-write B+ tree of items ordered by key. Each node also counts the live
+// keys in its subtree.
 //
-// A clone is two words. It shares all nodes with its original; the writer
-// copies a node, and so the path to it, the first time it changes it after a
-// clone was taken. Clones are for reading.
+// A clone is read-only, takes two words, and shares all nodes with the original. The first time the
+// writer modifies a node after a clone, it copies that node and the path to it.
 //
-// Invariants of a node:
-//  1. a leaf has items in increasing key, in place: a million objects of their own
-//     would keep the garbage collector busy. An inner node has children and, between
-//     each two of them, a key: not above any key right of it, above every key
-//     left of it. These keys are copies: an alias would keep a dead chunk;
-//  2. all leaves are at one depth; no node but the root is empty;
-//  3. live counts the items below whose newest version is not a tombstone;
-//  4. no version below has a main revision above newest;
-//  5. heads, if known, are those of the keys (heads.go).
+// Invariants:
+//  1. A leaf holds its items in key order. They are stored inline, because millions of separate
+//     objects would burden the garbage collector.
+//  2. An inner node has a separator key between each two children. The separator is greater than
+//     every key to its left, and at most every key to its right. Separators are copies, because
+//     an alias would keep a compacted chunk in memory.
+//  3. All leaves are at the same depth, and only the root may be empty.
+//  4. live counts the items in the subtree whose newest version is not a tombstone.
+//  5. No version in the subtree has a main revision above newest.
+//  6. heads, if known, matches the node's keys (heads.go).
 type tree struct {
 	root *node
-	own  *edition
+	own  *cowOwner
 }
 
 type node struct {
-	own      *edition
+	own      *cowOwner
 	items    []item
 	children []*node
 	keys     [][]byte
@@ -49,26 +48,26 @@ type node struct {
 }
 
 func newTree() tree {
-	own := new(edition)
+	own := new(cowOwner)
 	return tree{root: &node{own: own}, own: own}
 }
 
-// clone returns the tree as it is; t goes on with copying what it changes.
+// clone returns a read-only snapshot of t. From then on, t copies each shared node before modifying it.
 func (t *tree) clone() tree {
-	t.own = new(edition)
+	t.own = new(cowOwner)
 	return tree{root: t.root}
 }
 
 func (n *node) leaf() bool { return n.children == nil }
 
-// mutable returns n itself or a copy that own may change.
-func (n *node) mutable(own *edition) *node {
+// mutable returns n if it belongs to own, and otherwise a copy of n that does.
+func (n *node) mutable(own *cowOwner) *node {
 	if n.own == own {
 		return n
 	}
 	c := &node{own: own, live: n.live, newest: n.newest, heads: n.heads}
 	if n.leaf() {
-		c.items = fitted(n.items)
+		c.items = cloneItems(n.items)
 		return c
 	}
 	c.children = append(make([]*node, 0, nodeMax+1), n.children...)
@@ -76,16 +75,18 @@ func (n *node) mutable(own *edition) *node {
 	return c
 }
 
-// leafSpare is how many items a leaf has room for beyond those it holds, before the allocator rounds up. The index
-// is most of the memory of small keys, and leaves of full capacity would be a third empty on average.
+// leafSpare is the spare capacity of a leaf, in items, before the allocator rounds up. With small keys
+// the index uses most of the memory, and leaves allocated at full capacity would be a third empty on
+// average.
 const leafSpare = 4
 
-// fitted returns a copy of a leaf's items with room for a few more.
-func fitted(items []item) []item {
+// cloneItems returns a copy of a leaf's items with a little spare capacity.
+func cloneItems(items []item) []item {
 	return append(slices.Grow([]item(nil), min(len(items)+leafSpare, nodeMax)), items...)
 }
 
-// slot finds key among the items of a leaf.
+// slot returns the position of key in a leaf, or the position at which it would be inserted, and
+// whether it was found.
 func (n *node) slot(key []byte) (int, bool) {
 	lo, hi := 0, len(n.items)
 	if n.heads.known && hi > 0 {
@@ -105,7 +106,7 @@ func (n *node) slot(key []byte) (int, bool) {
 	return lo, false
 }
 
-// child is the position of the child that may hold key.
+// child returns the position of the child whose subtree would contain key.
 func (n *node) child(key []byte) int {
 	if len(n.keys) == 0 {
 		return 0
@@ -122,8 +123,8 @@ func (n *node) child(key []byte) int {
 	return lo
 }
 
-// get returns the item of key, nil if there is none. It lies in the tree: of one
-// that is written to, it is valid until the next change.
+// get returns the item for key, or nil. The result points into the tree, so it is valid only until the
+// tree is next modified.
 func (t *tree) get(key []byte) *item {
 	n := t.root
 	for !n.leaf() {
@@ -135,19 +136,19 @@ func (t *tree) get(key []byte) *item {
 	return nil
 }
 
-// set puts a copy of it in the place of the item with the same key, or adds it.
+// set inserts a copy of the item, replacing any item with the same key.
 func (t *tree) set(it *item) {
 	t.root = t.root.mutable(t.own)
 	if right, key := t.root.set(it, t.own); right != nil {
 		left := t.root
 		t.root = &node{own: t.own, children: append(make([]*node, 0, nodeMax+1), left, right),
 			keys: append(make([][]byte, 0, nodeMax), key)}
-		t.root.settle()
+		t.root.refresh()
 	}
 }
 
-// set returns the new right neighbour and its smallest key if n was split.
-func (n *node) set(it *item, own *edition) (*node, []byte) {
+// set inserts the item into n's subtree. If n splits, set returns the new right sibling and its smallest key.
+func (n *node) set(it *item, own *cowOwner) (*node, []byte) {
 	if n.leaf() {
 		return n.setItem(it, own)
 	}
@@ -171,7 +172,7 @@ func (n *node) set(it *item, own *edition) (*node, []byte) {
 	return n.splitInner(own, i+1 == len(n.children)-1)
 }
 
-func (n *node) setItem(it *item, own *edition) (*node, []byte) {
+func (n *node) setItem(it *item, own *cowOwner) (*node, []byte) {
 	if !n.heads.known {
 		n.rehead()
 	}
@@ -185,28 +186,28 @@ func (n *node) setItem(it *item, own *edition) (*node, []byte) {
 		return nil, nil
 	}
 	if len(n.items) == cap(n.items) && len(n.items) < nodeMax {
-		n.items = fitted(n.items)
+		n.items = cloneItems(n.items)
 	}
 	n.items = insertAt(n.items, i, *it)
 	n.addHead(i)
 	if len(n.items) <= nodeMax {
 		return nil, nil
 	}
-	// Keys that come in order would leave every leaf half empty if it were
-	// split in the middle: split where they come.
+	// Split in the middle, unless the new key is the last. With sequential inserts, a middle split would
+	// leave every leaf half empty.
 	at, right := len(n.items)/2, &node{own: own}
 	if i == len(n.items)-1 {
 		at, right.items = i, append(make([]item, 0, nodeMax), *it)
 	} else {
-		right.items = fitted(n.items[at:])
+		right.items = cloneItems(n.items[at:])
 	}
 	n.items = slices.Clone(n.items[:at])
-	n.settle()
-	right.settle()
+	n.refresh()
+	right.refresh()
 	return right, bytes.Clone(right.items[0].key())
 }
 
-func (n *node) splitInner(own *edition, atEnd bool) (*node, []byte) {
+func (n *node) splitInner(own *cowOwner, atEnd bool) (*node, []byte) {
 	at := len(n.children) / 2
 	if atEnd {
 		at = len(n.children) - 2
@@ -218,19 +219,19 @@ func (n *node) splitInner(own *edition, atEnd bool) (*node, []byte) {
 	clear(n.children[at:])
 	clear(n.keys[at-1:])
 	n.children, n.keys = n.children[:at], n.keys[:at-1]
-	n.settle()
-	right.settle()
+	n.refresh()
+	right.refresh()
 	return right, key
 }
 
-// settle finds anew what n knows of what is below it.
-func (n *node) settle() {
-	n.sum()
+// refresh recomputes n's counts and heads.
+func (n *node) refresh() {
+	n.recount()
 	n.rehead()
 }
 
-// sum recomputes live and newest from what is directly below.
-func (n *node) sum() {
+// recount recomputes live and newest from n's items or children.
+func (n *node) recount() {
 	n.live, n.newest = 0, 0
 	for i := range n.items {
 		n.live += liveCount(&n.items[i])
@@ -261,14 +262,14 @@ func (t *tree) delete(key []byte) {
 	}
 }
 
-// delete removes key, which is there.
-func (n *node) delete(key []byte, own *edition) {
+// delete removes key from n's subtree, which must contain it.
+func (n *node) delete(key []byte, own *cowOwner) {
 	if n.leaf() {
 		i, _ := n.slot(key)
 		n.live -= liveCount(&n.items[i])
 		n.items = removeAt(n.items, i)
 		if cap(n.items) > (len(n.items)+leafSpare)*3/2 {
-			n.items = fitted(n.items)
+			n.items = cloneItems(n.items)
 		}
 		n.removeHead(i)
 		return
@@ -286,10 +287,10 @@ func (n *node) delete(key []byte, own *edition) {
 
 func (n *node) size() int { return len(n.items) + len(n.children) }
 
-// shrink removes child i if it is empty and joins it with a neighbour if both
-// fit into one node with room to spare. A node is otherwise left small: keys
-// are deleted by compaction in bulk, so an even fill isn't worth its moves.
-func (n *node) shrink(i int, own *edition) {
+// shrink removes child i if it is empty, or merges it with a neighbor if both fit into one node with
+// room to spare. Otherwise the child stays small: compaction deletes keys in bulk, so rebalancing isn't
+// worth its cost.
+func (n *node) shrink(i int, own *cowOwner) {
 	if n.children[i].size() == 0 {
 		n.children = removeAt(n.children, i)
 		if len(n.keys) > 0 {
@@ -306,8 +307,8 @@ func (n *node) shrink(i int, own *edition) {
 	}
 }
 
-// join moves what is in child l+1 into child l.
-func (n *node) join(l int, own *edition) {
+// join merges child l+1 into child l.
+func (n *node) join(l int, own *cowOwner) {
 	left, right := n.children[l].mutable(own), n.children[l+1]
 	n.children[l] = left
 	if left.leaf() {
@@ -316,14 +317,14 @@ func (n *node) join(l int, own *edition) {
 		left.keys = append(append(left.keys, n.keys[l]), right.keys...)
 		left.children = append(left.children, right.children...)
 	}
-	left.settle()
+	left.refresh()
 	n.children = removeAt(n.children, l+1)
 	n.keys = removeAt(n.keys, l)
 	n.removeHead(l)
 }
 
-// ascend calls f for the items of s in key order until it returns false. They lie in
-// the tree, as with get.
+// ascend calls f for each item of s in key order, until f returns false. As with get, the items point
+// into the tree.
 func (t *tree) ascend(s span, f func(*item) bool) {
 	if s.single {
 		if it := t.get(s.lo); it != nil {
@@ -334,8 +335,7 @@ func (t *tree) ascend(s span, f func(*item) bool) {
 	t.ascendLeaves(s, 0, func(items []item) bool { return ascendItems(s, items, f) })
 }
 
-// ascendLive is ascend for reads at revision rev: it leaves out many of the keys that don't
-// exist there, though not all.
+// ascendLive is like ascend, but may skip keys that don't exist at revision rev. f must still check each item.
 func (t *tree) ascendLive(s span, rev int64, f func(*item) bool) {
 	if s.single {
 		t.ascend(s, f)
@@ -353,15 +353,16 @@ func ascendItems(s span, items []item, f func(*item) bool) bool {
 	return true
 }
 
-// ascendLeaves calls f for the leaves that hold keys of s, without those below s; the last one
-// may have others above it. Subtrees without a key that exists at rev may be left out.
+// ascendLeaves calls f with the items of each leaf, starting at s.lo, until f returns false. f must
+// detect the end of s itself. Subtrees in which no key exists at rev may be skipped.
 func (t *tree) ascendLeaves(s span, rev int64, f func([]item) bool) {
 	if !s.empty() {
 		t.root.ascendLeaves(s, rev, true, f)
 	}
 }
 
-// ascendLeaves visits n; bounded means that n may hold keys below s.lo.
+// ascendLeaves implements tree.ascendLeaves for n's subtree. bounded means that the subtree may hold
+// keys below s.lo.
 func (n *node) ascendLeaves(s span, rev int64, bounded bool, f func([]item) bool) bool {
 	if n.live == 0 && n.newest <= rev {
 		return true
@@ -385,9 +386,9 @@ func (n *node) ascendLeaves(s span, rev int64, bounded bool, f func([]item) bool
 	return true
 }
 
-// count returns how many keys of s exist at revision rev. A subtree that is
-// wholly in s and didn't change after rev is answered by its root, so that a
-// count at the present costs one path at either end.
+// count returns the number of keys in s that exist at revision rev. For a subtree that is entirely
+// within s and unchanged since rev, it uses the stored count. At the current revision, it therefore
+// visits only the paths to the two ends of s.
 func (t *tree) count(s span, rev int64) int64 {
 	if s.single {
 		if it := t.get(s.lo); it != nil && it.liveAt(rev) {
@@ -401,7 +402,7 @@ func (t *tree) count(s span, rev int64) int64 {
 	return t.root.count(s, rev, true, !s.open)
 }
 
-// count visits n; low and high mean that n may hold keys below or beyond s.
+// count implements tree.count for n's subtree. low and high mean that the subtree may hold keys before or after s.
 func (n *node) count(s span, rev int64, low, high bool) (total int64) {
 	if !low && !high && n.newest <= rev {
 		return n.live
@@ -438,8 +439,8 @@ func (n *node) countItems(s span, rev int64, low, high bool) (total int64) {
 	return total
 }
 
-// buildTree returns a tree with these leaves, which it keeps: each has items, at most
-// nodeMax, and all of them together are in strictly increasing key order.
+// buildTree builds a tree bottom-up from the given leaves, and takes ownership of them. Each leaf must
+// have 1 to nodeMax items, and the keys must be strictly increasing across all leaves.
 func buildTree(leaves [][]item) tree {
 	t := newTree()
 	if len(leaves) == 0 {
@@ -449,7 +450,7 @@ func buildTree(leaves [][]item) tree {
 	var firsts [][]byte
 	for _, items := range leaves {
 		n := &node{own: t.own, items: items}
-		n.sum()
+		n.recount()
 		level, firsts = append(level, n), append(firsts, bytes.Clone(items[0].key()))
 	}
 	for len(level) > 1 {
@@ -459,8 +460,8 @@ func buildTree(leaves [][]item) tree {
 	return t
 }
 
-// buildLevel puts inner nodes above level; firsts are the smallest keys.
-func buildLevel(own *edition, level []*node, firsts [][]byte) (up []*node, upFirsts [][]byte) {
+// buildLevel creates the parent nodes for level. firsts and upFirsts hold the smallest key of each node's subtree.
+func buildLevel(own *cowOwner, level []*node, firsts [][]byte) (up []*node, upFirsts [][]byte) {
 	for i := 0; i < len(level); {
 		k := min(nodeMax, len(level)-i)
 		if rest := len(level) - i - k; rest == 1 {
@@ -469,7 +470,7 @@ func buildLevel(own *edition, level []*node, firsts [][]byte) (up []*node, upFir
 		n := &node{own: own,
 			children: append(make([]*node, 0, nodeMax+1), level[i:i+k]...),
 			keys:     append(make([][]byte, 0, nodeMax), firsts[i+1:i+k]...)}
-		n.settle()
+		n.refresh()
 		up, upFirsts = append(up, n), append(upFirsts, firsts[i])
 		i += k
 	}

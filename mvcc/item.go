@@ -7,7 +7,7 @@ import (
 	"sort"
 )
 
-// version points at one record: 24 bytes that stand for a KeyValue.
+// version is a 24-byte reference to one record in a chunk.
 type version struct {
 	at    *chunk
 	main  int64
@@ -29,7 +29,7 @@ func (v *version) tombstone() bool { return v.meta&tombstoneBit != 0 }
 
 func (v *version) keyBytes() int { return int(v.meta &^ tombstoneBit) }
 
-// key aliases the chunk.
+// key returns the record's key, which aliases the chunk.
 func (v *version) key() []byte {
 	end := int(v.keyAt) + v.keyBytes()
 	return v.at.data[v.keyAt:end:end]
@@ -41,7 +41,7 @@ func (v *version) load() (r record) {
 	return r
 }
 
-// sub is the revision's second part, which is only in the record.
+// sub decodes the sub-revision, which is stored only in the record.
 func (v *version) sub() int64 {
 	p := int(v.keyAt) + v.keyBytes()
 	_, n := binary.Uvarint(v.at.data[p:])
@@ -56,7 +56,7 @@ func (v *version) less(o *version) bool {
 	return v.main < o.main || v.main == o.main && v.sub() < o.sub()
 }
 
-// encodedBytes is the record's whole length in its chunk.
+// encodedBytes returns the record's total length in its chunk.
 func (v *version) encodedBytes() int {
 	var r record
 	end := v.at.readAt(int(v.keyAt), v.keyBytes(), &r)
@@ -64,33 +64,32 @@ func (v *version) encodedBytes() int {
 	return end - int(v.keyAt) + binary.PutUvarint(pre[:], uint64(v.keyBytes()))
 }
 
-// item is a key in the index: the newest version inline, the older ones behind
-// a pointer that most keys don't need.
+// item is the index entry for one key. The newest version is stored inline. Most keys have no older
+// versions, so those are stored separately.
 //
 // Invariants:
-//  1. an item that a view can see is never changed: a write puts another one into
-//     a copy of the leaf, whose older slice may share this one's backing array (a
-//     reader of this item sees its own, shorter length);
-//  2. versions are in increasing revision, all of the same key;
-//  3. two tombstones never follow each other, and the oldest version is a
-//     tombstone only at the compacted revision, or below it as long as
-//     physical compaction lags.
+//  1. An item that a view can see never changes. A write stores a new item in a copy of the leaf.
+//     The two items' lists may share a backing array, since the old item sees a shorter length.
+//  2. All versions have the same key, and are in increasing revision order.
+//  3. Two tombstones are never adjacent. The oldest version is a tombstone only if it is at the
+//     compacted revision, or below that revision while physical compaction is pending.
 type item struct {
 	version
 	older *past
 }
 
-// past holds the versions before the newest. A deleted key usually has exactly one, and a delete
-// is accepted when the quota is exhausted, so that case takes 24 bytes and no list.
+// past holds the versions before the newest. The case of a single older version takes only 24 bytes and
+// no list. It is typical of deleted keys, and must be cheap because deletes are accepted even when the
+// quota is exhausted.
 type past struct {
-	// The only version, without its revision, which is in the record:
+	// at, keyAt and meta describe the single older version if list is nil. Its revision is read from the record.
 	at          *chunk
 	keyAt, meta uint32
 
-	list *[]version // nil: one version
+	list *[]version // all older versions, if there are at least two
 }
 
-// pastOf returns a past that keeps the list, which has at least two versions.
+// pastOf returns a past that takes ownership of list, which must have at least two versions.
 func pastOf(list []version) *past {
 	both := &struct { // one allocation
 		past
@@ -121,7 +120,7 @@ func (it *item) history(buf *[1]version) []version {
 	return buf[:]
 }
 
-// with returns the item that has v as its newest version.
+// with returns a copy of the item with v added as its newest version. The receiver may be nil.
 func (it *item) with(v version) item {
 	switch {
 	case it == nil:
@@ -134,8 +133,8 @@ func (it *item) with(v version) item {
 	return item{version: v, older: pastOf(append(*it.older.list, it.version))}
 }
 
-// versionAt returns the version that a reader at revision rev sees, a tombstone
-// included; false if the key was never written until then.
+// versionAt returns the newest version at or below revision rev, which may be a tombstone. It returns
+// false if there is no such version.
 func (it *item) versionAt(rev int64) (version, bool) {
 	if it.main <= rev {
 		return it.version, true
@@ -154,7 +153,7 @@ func (it *item) liveAt(rev int64) bool {
 	return ok && !v.tombstone()
 }
 
-// count is the number of versions.
+// count returns the number of versions.
 func (it *item) count() int {
 	switch {
 	case it.older == nil:
@@ -165,7 +164,7 @@ func (it *item) count() int {
 	return len(*it.older.list) + 1
 }
 
-// nth is the i-th oldest version.
+// nth returns the i-th version, counting from the oldest at 0.
 func (it *item) nth(i int) version {
 	if i+1 >= it.count() {
 		return it.version
@@ -189,9 +188,9 @@ func (it *item) find(rev Revision) int {
 	return -1
 }
 
-// kept returns the position of the first version that a compaction at rev
-// keeps: the newest at or below rev, unless it is a tombstone below rev, and
-// everything after it. It equals count() if nothing is kept.
+// kept returns the position of the first version that a compaction at rev keeps, or count() if it keeps
+// none. A compaction keeps all versions above rev. It also keeps the newest version at or below rev,
+// unless that is a tombstone below rev.
 func (it *item) kept(rev int64) int {
 	old := it.history(new([1]version))
 	i := sort.Search(len(old), func(i int) bool { return old[i].main > rev })
@@ -207,8 +206,8 @@ func (it *item) kept(rev int64) int {
 	return i - 1
 }
 
-// from returns the item without its first n versions, copied: a re-sliced
-// array would keep alive what compaction is to free.
+// from returns the item without its n oldest versions. It copies the list, because a subslice would
+// keep the dropped versions' chunks in memory.
 func (it *item) from(n int) item {
 	switch left := it.count() - 1 - n; {
 	case left <= 0:
@@ -219,7 +218,7 @@ func (it *item) from(n int) item {
 	return item{version: it.version, older: pastOf(slices.Clone((*it.older.list)[n:]))}
 }
 
-// moved returns the item with its i-th version replaced by v.
+// moved returns a copy of the item with its i-th version replaced by v.
 func (it *item) moved(i int, v version) item {
 	switch {
 	case i+1 == it.count():
@@ -232,14 +231,14 @@ func (it *item) moved(i int, v version) item {
 	return item{version: it.version, older: pastOf(versions)}
 }
 
-// span is the set of keys that key and range end name.
+// span is the set of keys that a request's key and range end select.
 type span struct {
 	lo, hi []byte
-	single bool // just lo
+	single bool // only the key lo
 	open   bool // every key from lo on
 }
 
-// spanOf reads a key and range end as etcd's Range does.
+// spanOf interprets a key and range end as etcd's Range does.
 func spanOf(key, end []byte) span {
 	switch {
 	case len(end) == 0:
@@ -253,7 +252,7 @@ func spanOf(key, end []byte) span {
 // empty reports whether no key can be in s.
 func (s span) empty() bool { return !s.single && !s.open && bytes.Compare(s.lo, s.hi) >= 0 }
 
-// below reports whether key is not beyond the end of s.
+// below reports whether key is within or before s.
 func (s span) below(key []byte) bool {
 	if s.single {
 		return bytes.Compare(key, s.lo) <= 0

@@ -1,42 +1,42 @@
 package mvcc
 
-// List is a range of keys in key order that are read one by one, as often as the caller
-// wants. It takes no memory for them.
+// List is the result of a range request as an iterator. It yields the keys in order, can be iterated
+// repeatedly, and allocates no memory per key.
 type List struct {
-	// Revision, Count and More are RangeResult's.
+	// Revision, Count and More are as in [RangeResult].
 	Revision int64
 	Count    int64
 	More     bool
 
-	view  *View
-	keys  span
-	at    int64
-	limit int64
-	bare  bool
+	view     *View
+	keys     span
+	at       int64
+	limit    int64
+	keysOnly bool
 
-	fetched int // keeps fetch from being optimized away
+	fetched int // keeps the compiler from eliminating prefetch
 }
 
-// Listable reports whether the answer to a request can be read as a [List]: its keys are neither
-// sorted nor filtered.
+// Listable reports whether the request's result can be returned as a [List], which supports neither
+// sorting nor filtering nor CountOnly.
 func (q *RangeRequest) Listable() bool {
 	return !q.CountOnly && q.SortTarget == SortByKey && q.SortOrder != SortDescend && !q.filters()
 }
 
-// List is Range for a listable request.
+// List is like Range, but returns an iterator. The request must be Listable.
 func (v *View) List(req *RangeRequest) (*List, error) {
 	at, err := v.reader().revision(req.Revision)
 	if err != nil {
 		return nil, err
 	}
-	l := &List{Revision: v.rev, view: v, keys: spanOf(req.Key, req.End), at: at, limit: req.Limit, bare: req.KeysOnly}
+	l := &List{Revision: v.rev, view: v, keys: spanOf(req.Key, req.End), at: at, limit: req.Limit, keysOnly: req.KeysOnly}
 	l.Count = v.tree.count(l.keys, at)
 	l.More = l.limit > 0 && l.Count > l.limit
 	return l, nil
 }
 
-// Each calls f for each key until it returns false. The next call changes what f was given, but no
-// key or value.
+// Each calls f for each key until f returns false. The KeyValue struct is reused between calls, but its
+// Key and Value slices stay valid.
 func (l *List) Each(f func(*KeyValue) bool) {
 	left, kv := l.Count, new(KeyValue)
 	if l.limit > 0 {
@@ -46,7 +46,7 @@ func (l *List) Each(f func(*KeyValue) bool) {
 		return
 	}
 	l.view.tree.ascendLeaves(l.keys, l.at, func(items []item) bool {
-		l.fetched += fetch(items)
+		l.fetched += prefetch(items)
 		for i := range items {
 			it := &items[i]
 			if !l.keys.below(it.key()) {
@@ -58,7 +58,7 @@ func (l *List) Each(f func(*KeyValue) bool) {
 			}
 			record := v.load()
 			*kv = record.kv()
-			if l.bare {
+			if l.keysOnly {
 				kv.Value = nil
 			}
 			if left--; !f(kv) || left == 0 {
@@ -69,9 +69,9 @@ func (l *List) Each(f func(*KeyValue) bool) {
 	})
 }
 
-// fetch reads a byte of each key. Neighbouring keys lie anywhere in history: the processor waits for
-// many of them at once here, and for one after the other otherwise.
-func fetch(items []item) (sum int) {
+// prefetch reads one byte of each key, to load the keys into the CPU cache. Adjacent keys are scattered
+// across the history, and this tight loop lets the CPU overlap their cache misses.
+func prefetch(items []item) (sum int) {
 	for i := range items {
 		sum += int(items[i].at.data[items[i].keyAt])
 	}

@@ -10,35 +10,33 @@ import (
 	"sync/atomic"
 )
 
-// ErrBadSnapshot is wrapped by every error of a Loader: the records can't have
-// come from an Exporter.
+// ErrBadSnapshot is wrapped by every error of a [Loader]. It means that the records are not a valid export.
 var ErrBadSnapshot = errors.New("mvcc: bad snapshot")
 
-// loadKeysMax bounds the keys of a snapshot, and with it what a wrong header
-// can make the loader allocate before it meets the first record: 32 MiB.
+// loadKeysMax bounds the number of keys in a snapshot, and so limits what a corrupt header can make the
+// loader allocate before the first record to about 4 MiB.
 const loadKeysMax = 1 << 31
 
-// Loader builds a Store from exported records. It trusts nothing: what it
-// returns without error satisfies the invariants of a store, and its state hash
-// is that of the store that was exported.
+// Loader builds a [Store] from exported records. It validates all input: a store that it returns
+// satisfies all invariants and has the same state hash as the exported store.
 type Loader struct {
 	store *Store
 	meta  SnapshotMeta
 	last  Revision
 	count uint64
-	pages []*loadPage // items by rank; one without a chunk hasn't come yet
+	pages []*loadPage // the items by rank; an item's chunk is nil until its first record
 
-	foreign bool          // of an importer
-	idle    []*LoaderPart // to be used again
-	run     func(task func()) (wait func())
-	fetched atomic.Int64 // keeps fetch from being optimized away
+	importing bool          // created by NewImporter
+	idle      []*LoaderPart // joined parts, for reuse
+	run       func(task func()) (wait func())
+	fetched   atomic.Int64 // keeps the compiler from eliminating prefetch
 }
 
-// loadPage holds the leaves of neighbouring ranks. Both are made when they are needed, so
-// that a wrong header takes little memory.
+// loadPage holds the leaves for a range of consecutive ranks. Pages and leaves are allocated on demand,
+// so that a corrupt header can't cause a large allocation.
 type loadPage [64][]item
 
-// NewLoader begins a store that is described by meta.
+// NewLoader returns a loader for the store that meta describes.
 func NewLoader(meta SnapshotMeta, o Options) (*Loader, error) {
 	switch {
 	case meta.Revision < 1, meta.CompactRevision < -1, meta.CompactRevision > meta.Revision:
@@ -56,13 +54,13 @@ func NewLoader(meta SnapshotMeta, o Options) (*Loader, error) {
 
 func runHere(task func()) (wait func()) { task(); return func() {} }
 
-// SetRun has the loader leave to run what several goroutines can do: run starts a task, and returns
-// how to wait for its end. What is loaded doesn't depend on it.
+// SetRun lets the loader run tasks in parallel. run must start task and return a function that waits
+// for it to finish. The loaded store is the same either way.
 func (l *Loader) SetRun(run func(task func()) (wait func())) { l.run = run }
 
 func leavesFor(keys uint64) uint64 { return (keys + nodeMax - 1) / nodeMax }
 
-// Add takes the next record and copies its bytes.
+// Add validates the next record and copies it into the store.
 func (l *Loader) Add(in Record) error {
 	err := l.check(&in, l.last)
 	if l.count == l.meta.Records {
@@ -85,7 +83,7 @@ func (l *Loader) Add(in Record) error {
 	return nil
 }
 
-// place writes the record to history and makes it its key's newest version.
+// place appends the record to the history and makes it the newest version of its key.
 func (l *Loader) place(slot *item, in *Record, prev *record) {
 	s := l.store
 	r := record{key: in.Key, value: in.Value, rev: in.Revision,
@@ -99,7 +97,7 @@ func (l *Loader) place(slot *item, in *Record, prev *record) {
 	} else {
 		s.state.live += sumRecord(&r)
 	}
-	if l.foreign {
+	if l.importing {
 		sum := sumRecord(&r)
 		s.state.chain = mix(s.state.chain^sum, sum)
 	}
@@ -116,7 +114,7 @@ func (l *Loader) slot(rank uint64) *item {
 	return &(*l.leaf(rank / nodeMax))[rank%nodeMax]
 }
 
-// leaf returns the leaf with that number; only the last one isn't full.
+// leaf returns leaf n, allocating it if necessary. Every leaf but the last has nodeMax items.
 func (l *Loader) leaf(n uint64) *[]item {
 	size := uint64(len(loadPage{}))
 	page := &l.pages[n/size]
@@ -142,7 +140,7 @@ var (
 	errSuccession = errors.New("version is not consecutive")
 )
 
-// check judges a record by itself and by the revision of the one before it.
+// check validates a record's fields, and that its revision follows last, the previous record's revision.
 func (l *Loader) check(in *Record, last Revision) error {
 	switch {
 	case in.Rank >= l.meta.Keys:
@@ -160,7 +158,8 @@ func (l *Loader) check(in *Record, last Revision) error {
 	return nil
 }
 
-// checkSuccession judges a record by the version before it, if there is one.
+// checkSuccession validates a record against prev, the previous version of its key. first means that
+// there is no previous version.
 func (l *Loader) checkSuccession(in *Record, first bool, prev *record) error {
 	switch {
 	case first:
@@ -178,7 +177,7 @@ func (l *Loader) checkSuccession(in *Record, first bool, prev *record) error {
 	return nil
 }
 
-// checkFirst judges the oldest version of a key.
+// checkFirst validates the oldest version of a key.
 func (l *Loader) checkFirst(in *Record) error {
 	switch {
 	case l.MayBeFirst(in.Revision.Main, in.Version):
@@ -189,9 +188,9 @@ func (l *Loader) checkFirst(in *Record) error {
 	return errSuccession
 }
 
-// MayBeFirst reports whether a version can be the oldest of its key: only one at or below the
-// compacted revision may have had others before it, and only a tombstone at exactly that revision
-// is kept without them.
+// MayBeFirst reports whether a version can be the oldest of its key in a snapshot. A put can be if it
+// created the key, or if it is at or below the compacted revision, so that earlier versions were
+// discarded. A tombstone (version 0) can be only if it is at exactly the compacted revision.
 func (l *Loader) MayBeFirst(main, version int64) bool {
 	if version == 0 {
 		return main == l.meta.CompactRevision
@@ -199,13 +198,13 @@ func (l *Loader) MayBeFirst(main, version int64) bool {
 	return version == 1 || main <= l.meta.CompactRevision
 }
 
-// Finish returns the store after the last record. The loader is then spent.
+// Finish returns the store after the last record has been added. The loader must not be used afterwards.
 func (l *Loader) Finish() (*Store, error) {
 	if l.count != l.meta.Records {
 		return nil, fmt.Errorf("%w: %d records of %d", ErrBadSnapshot, l.count, l.meta.Records)
 	}
 	s := l.store
-	if !l.foreign && s.state.live != l.meta.Live {
+	if !l.importing && s.state.live != l.meta.Live {
 		return nil, fmt.Errorf("%w: state hash is %#x, expected %#x", ErrBadSnapshot, s.state.live, l.meta.Live)
 	}
 	if err := l.checkOrder(); err != nil {
@@ -222,10 +221,10 @@ func (l *Loader) Finish() (*Store, error) {
 	return s, nil
 }
 
-// orderTasks is how many parts the check of the order of keys has.
+// orderTasks is the number of parallel tasks that checkOrder uses.
 const orderTasks = 16
 
-// checkOrder reports whether there is a key for each rank, above those before it.
+// checkOrder verifies that every rank has a key, and that the keys are strictly increasing.
 func (l *Loader) checkOrder() error {
 	leaves := leavesFor(l.meta.Keys)
 	each := leaves/orderTasks + 1
@@ -240,7 +239,7 @@ func (l *Loader) checkOrder() error {
 	return cmp.Or(errs[:]...)
 }
 
-// checkLeaves does it for some leaves, and changes nothing.
+// checkLeaves does the work of checkOrder for the leaves in [from, to). It doesn't modify them.
 func (l *Loader) checkLeaves(from, to uint64) error {
 	var before []byte
 	if from > 0 && from < to {
@@ -253,7 +252,7 @@ func (l *Loader) checkLeaves(from, to uint64) error {
 		if i := slices.IndexFunc(items, func(it item) bool { return it.at == nil }); items == nil || i >= 0 {
 			return fmt.Errorf("%w: no record for key %d of %d", ErrBadSnapshot, n*nodeMax+uint64(max(i, 0)), l.meta.Keys)
 		}
-		l.fetched.Store(int64(fetch(items)))
+		l.fetched.Store(int64(prefetch(items)))
 		for i := range items {
 			key := items[i].key()
 			if bytes.Compare(before, key) >= 0 {
@@ -265,7 +264,7 @@ func (l *Loader) checkLeaves(from, to uint64) error {
 	return nil
 }
 
-// loaded returns the leaf with that number, nil if none of its keys has come.
+// loaded returns leaf n, or nil if no record for it has been added.
 func (l *Loader) loaded(n uint64) []item {
 	size := uint64(len(loadPage{}))
 	if page := l.pages[n/size]; page != nil {

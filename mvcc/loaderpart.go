@@ -2,15 +2,15 @@ package mvcc
 
 import "fmt"
 
-// LoaderPart is a stretch of a snapshot's records that gets chunks of its own, on any goroutine,
-// before its Loader takes it in. It knows no other version of a key, so each of them must be one
-// that may be the first: see [Loader.MayBeFirst].
+// LoaderPart loads a run of consecutive snapshot records into separate chunks, on any goroutine.
+// [Loader.Join] then adds the part to the store. A part has no access to earlier versions, so each of
+// its records must satisfy [Loader.MayBeFirst].
 type LoaderPart struct {
-	loader   *Loader // only what NewLoader has fixed is read
+	loader   *Loader // the part reads only the loader's immutable fields
 	ranks    []uint32
 	versions []version
 	chunks   []*chunk
-	expected int // bytes of the first chunk
+	expected int // expected size of the first chunk
 	last     Revision
 	err      error
 
@@ -18,10 +18,10 @@ type LoaderPart struct {
 	written, dead int64
 }
 
-// Part returns an empty part for records of about that many bytes. An importer has none: its hash
-// needs all records in order.
+// Part returns an empty part for about the given number of bytes of records. It panics for an importer,
+// which must hash all records in order.
 func (l *Loader) Part(bytes int) *LoaderPart {
-	if l.foreign {
+	if l.importing {
 		panic("mvcc: an importer does not support parts")
 	}
 	last := len(l.idle) - 1
@@ -34,7 +34,7 @@ func (l *Loader) Part(bytes int) *LoaderPart {
 	return p
 }
 
-// Add takes the next record and copies its bytes. Join tells what is wrong with it.
+// Add validates the next record and copies it into the part. [Loader.Join] reports any error.
 func (p *LoaderPart) Add(in Record) {
 	if p.err != nil {
 		return
@@ -68,8 +68,7 @@ func (p *LoaderPart) write(r *record) version {
 		}
 		p.Close()
 	}
-	// A quarter more than full-grown, lest the end of a part that is a little longer gets a chunk
-	// of its own.
+	// Allow a quarter more than the normal maximum, so that a slightly oversized part still fits in one chunk.
 	size := p.loader.store.log.chunkBytes * 5 / 4
 	if len(p.chunks) == 0 {
 		size = min(size, p.expected)
@@ -80,7 +79,7 @@ func (p *LoaderPart) write(r *record) version {
 	return v
 }
 
-// Close ends the part after the last record.
+// Close completes the part after its last record.
 func (p *LoaderPart) Close() {
 	if n := len(p.chunks); n > 0 {
 		p.chunks[n-1].trim()
@@ -88,7 +87,7 @@ func (p *LoaderPart) Close() {
 	}
 }
 
-// Join takes in a closed part, in the order of records. It may not be used after that.
+// Join adds a closed part to the store. Parts must be joined in record order, and must not be used afterwards.
 func (l *Loader) Join(p *LoaderPart) error {
 	s, count := l.store, uint64(len(p.ranks))
 	switch {
@@ -105,7 +104,7 @@ func (l *Loader) Join(p *LoaderPart) error {
 		slot, v := l.slot(uint64(p.ranks[i])), &p.versions[i]
 		if slot.at == nil {
 			slot.version = *v
-		} else if err := l.follow(slot, v); err != nil {
+		} else if err := l.appendVersion(slot, v); err != nil {
 			return fmt.Errorf("%w: record %d of %q at %v: %w", ErrBadSnapshot, l.count+uint64(i), v.key(), v.revision(), err)
 		}
 	}
@@ -119,9 +118,9 @@ func (l *Loader) Join(p *LoaderPart) error {
 	return nil
 }
 
-// follow makes v, which could have been its key's first version, the newest of one that has others:
-// it may only follow a tombstone.
-func (l *Loader) follow(slot *item, v *version) error {
+// appendVersion adds v, which a part loaded as the first version of its key, to a key that has earlier
+// versions. That is valid only if the previous version is a tombstone.
+func (l *Loader) appendVersion(slot *item, v *version) error {
 	r, prev := v.load(), slot.load()
 	in := Record{Key: r.key, Revision: r.rev, CreateRevision: r.create, Version: r.version}
 	if err := l.checkSuccession(&in, false, &prev); err != nil {

@@ -1,21 +1,21 @@
 package mvcc
 
-// merge is the rewrite phase of a compaction. It walks the directory and
-// replaces each run of neighbouring chunks that are sparse by one
-// chunk with what is alive in them. Items are pointed to the copies one slice
-// at a time; the sources stay in the directory, whole, until the last record
-// has moved, so that history reads the same all the while.
+// merge is the state of a compaction's rewrite phase. The phase walks the list of chunks, and replaces
+// each run of adjacent sparse chunks with one new chunk that holds their live records. Index items are
+// redirected to the copies incrementally. The source chunks stay in the history until the last record
+// has been copied, so readers of the history are unaffected.
 type merge struct {
-	next int // the first chunk of the directory that wasn't looked at
-	// While a run is being copied:
-	sources int    // how many chunks from next on; 0: none
-	out     *chunk // where their live records go; nil while nothing is copied
-	chunk   int    // the source and
-	off     int    // the offset in it that come next
+	next int // position of the next chunk to examine, or of the current run
+	// These fields are set while a run is being copied.
+	sources int    // number of chunks in the run; 0 if there is no run
+	out     *chunk // the new chunk
+	chunk   int    // position within the run of the chunk being copied
+	off     int    // offset of the next record in that chunk
 }
 
-// sparse reports whether more than a quarter of c is dead or was never used: so history takes at most 4/3 of what
-// is alive. A copy of a chunk that a scan has yet to read frees nothing for now, so it is made only if it is small.
+// sparse reports whether c is worth rewriting. Normally it is if more than a quarter is dead or unused,
+// so the history takes at most 4/3 of the live size. If a scan has yet to read c, rewriting frees no
+// memory until then, so c is rewritten only if little of it is live.
 func (c *chunk) sparse() bool {
 	if c.scans.Load() > 0 {
 		return c.live < len(c.data)/8
@@ -23,21 +23,24 @@ func (c *chunk) sparse() bool {
 	return c.live < len(c.data)-len(c.data)/4
 }
 
-// small chunks, which a merge has left or the store began with, may join a run but don't start one.
+// small reports whether c is less than half the maximum size, as a store's first chunks and merged
+// chunks can be. A small chunk may be merged with a sparse neighbor, but doesn't start a merge.
 func (s *Store) small(c *chunk) bool { return 2*len(c.data) < s.log.chunkBytes }
 
-// tidyChunks is after how many new chunks the rewrite phase runs without a compaction. It then finds the chunks
-// that a large record ended early, and those that were left for a scan.
+// tidyChunks is the number of new chunks after which the rewrite phase runs even without a compaction.
+// It then merges chunks that were closed early because a large record didn't fit, and chunks that were
+// skipped for a scan.
 const tidyChunks = 64
 
-// beginRewrite enters the rewrite phase. The cursor of the earlier phases would keep every source in memory.
+// beginRewrite enters the rewrite phase. It drops the cursor of the earlier phases, which would keep
+// all source chunks in memory.
 func (s *Store) beginRewrite() {
 	k := &s.compactor
 	k.phase, k.cursor, k.lastKey, k.merge = phaseRewrite, cursor{}, nil, merge{}
 	s.log.opened = 0
 }
 
-// rewriteStep does a slice of the merge and ends the compaction after it.
+// rewriteStep continues the rewrite phase, and finishes the compaction when no sparse chunk remains.
 func (s *Store) rewriteStep(left int) int {
 	m := &s.compactor.merge
 	for left > 0 {
@@ -46,11 +49,11 @@ func (s *Store) rewriteStep(left int) int {
 			continue
 		}
 		last := len(s.log.chunks) - 1 // the writer is still filling it
-		for m.next < last && (!s.log.chunks[m.next].sparse() || s.keeps(s.log.chunks[m.next])) {
+		for m.next < last && (!s.log.chunks[m.next].sparse() || s.holdsUnindexed(s.log.chunks[m.next])) {
 			m.next++
 		}
 		if m.next >= last {
-			s.finish()
+			s.finishCompaction()
 			return left
 		}
 		s.beginMerge()
@@ -59,12 +62,12 @@ func (s *Store) rewriteStep(left int) int {
 	return max(left, 0)
 }
 
-// beginMerge chooses the run around the sparse chunk at next.
+// beginMerge selects the run of chunks to merge around the sparse chunk at m.next.
 func (s *Store) beginMerge() {
 	m := &s.compactor.merge
 	chunks := s.log.chunks
 	joins := func(c *chunk, total int) bool {
-		return (c.sparse() || s.small(c)) && !s.keeps(c) && total+c.live <= s.log.chunkBytes
+		return (c.sparse() || s.small(c)) && !s.holdsUnindexed(c) && total+c.live <= s.log.chunkBytes
 	}
 	first, end, total := m.next, m.next+1, chunks[m.next].live
 	for first > 0 && joins(chunks[first-1], total) {
@@ -77,13 +80,13 @@ func (s *Store) beginMerge() {
 	}
 	*m = merge{next: first, sources: end - first}
 	if total == 0 {
-		s.install() // all dead: there is nothing to look for in them
+		s.install() // no live records to copy
 		return
 	}
 	m.out = newChunk(total, chunks[first].first)
 }
 
-// copyRecords moves up to left live records of the run to its new chunk.
+// copyRecords copies the run's live records to the new chunk until the budget left is used up.
 func (s *Store) copyRecords(left int) int {
 	m := &s.compactor.merge
 	for ; left > 0; left-- {
@@ -103,8 +106,8 @@ func (s *Store) copyRecords(left int) int {
 	return left
 }
 
-// move copies r to the new chunk if the index still has it. It returns what it
-// cost beyond the lookup, in keys.
+// move copies r to the new chunk if the index still references it. It returns the budget that it used
+// in addition to the lookup.
 func (s *Store) move(r *record) int {
 	it := s.tree.get(r.key)
 	if it == nil {
@@ -123,7 +126,7 @@ func (s *Store) move(r *record) int {
 	return keysPerChange + moved.count()/versionsPerKey
 }
 
-// install puts the new chunk in the place of the run, in a new directory.
+// install replaces the run with the new chunk. It builds a new list of chunks, because views share the old list.
 func (s *Store) install() {
 	m := &s.compactor.merge
 	old := s.log.chunks

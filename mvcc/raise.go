@@ -5,9 +5,10 @@ import (
 	"math"
 )
 
-// Raise skips revisions and compacts at the last of them. Whatever clients have seen of
-// another history then lies below, and their watches learn that they have to read again.
-// It is for a store that begins a new cluster, before any client uses it.
+// Raise increases the revision by the given amount, and compacts the store at the new revision.
+// Revisions that clients saw in an earlier cluster are then compacted, which forces their watches to
+// fail and the clients to read again. Call it only on the store of a new cluster, before any client
+// uses it.
 func (s *Store) Raise(by int64) error {
 	if by <= 0 || by > math.MaxInt64/2-s.rev {
 		return fmt.Errorf("mvcc: revision %d can't be raised by %d", s.rev, by)

@@ -6,15 +6,14 @@ import (
 	"slices"
 )
 
-// reader answers reads from one tree. It serves the owner, within transactions
-// too, and views alike.
+// reader executes reads on one tree. It is used both by views and by the store, including within a transaction.
 type reader struct {
 	tree      *tree
-	rev       int64 // the present, also of a transaction in progress
+	rev       int64 // the current revision, including a transaction in progress
 	compacted int64
 }
 
-// revision resolves the revision of a request: ≤ 0 is the present.
+// revision validates a request's revision, and maps values ≤ 0 to the current revision.
 func (r reader) revision(rev int64) (int64, error) {
 	switch {
 	case rev > r.rev:
@@ -27,7 +26,7 @@ func (r reader) revision(rev int64) (int64, error) {
 	return rev, nil
 }
 
-// rangeKeys answers a RangeRequest.
+// rangeKeys executes a RangeRequest.
 func (r reader) rangeKeys(req *RangeRequest) (*RangeResult, error) {
 	rev, err := r.revision(req.Revision)
 	if err != nil {
@@ -43,7 +42,7 @@ func (r reader) rangeKeys(req *RangeRequest) (*RangeResult, error) {
 	res.KVs = r.collect(s, rev, limit)
 	res.Count = int64(len(res.KVs))
 	if limit > 0 && res.Count == limit {
-		res.Count = r.tree.count(s, rev) // the rest is only counted
+		res.Count = r.tree.count(s, rev) // count the remaining keys without reading them
 	}
 	res.KVs = slices.DeleteFunc(res.KVs, req.filtered)
 	req.sort(res.KVs)
@@ -58,8 +57,8 @@ func (r reader) rangeKeys(req *RangeRequest) (*RangeResult, error) {
 	return res, nil
 }
 
-// collect reads the keys of s that exist at rev, in key order, at most limit
-// if that is positive.
+// collect returns the keys in s that exist at rev, in key order. If limit is positive, it returns at
+// most that many.
 func (r reader) collect(s span, rev, limit int64) []KeyValue {
 	var kvs []KeyValue
 	r.tree.ascendLive(s, rev, func(it *item) bool {
@@ -72,13 +71,13 @@ func (r reader) collect(s span, rev, limit int64) []KeyValue {
 	return kvs
 }
 
-// Reads is how many keys the request may read, 0 for all of its range: more than
-// it answers with if they are sorted or filtered.
+// Reads returns the maximum number of keys that executing the request reads, or 0 if it may read the
+// whole range. With sorting or filtering, this can be many more keys than the result contains.
 func (q *RangeRequest) Reads() int64 { return q.fetchLimit() }
 
-// fetchLimit is how many keys have to be read: one more than asked for shows
-// whether there are more, but an order or a filter must see all of them. A sort
-// target without an order is no order to etcd here: it sorts the first keys.
+// fetchLimit returns the number of keys to read, or 0 for all. One key beyond the limit determines
+// RangeResult.More, but sorting and filtering need all keys. As in etcd, a sort target without a sort
+// order doesn't lift the limit, so only the first keys are sorted.
 func (q *RangeRequest) fetchLimit() int64 {
 	ordered := q.SortOrder == SortNone || q.SortOrder == SortAscend && q.SortTarget == SortByKey
 	switch {
@@ -90,7 +89,7 @@ func (q *RangeRequest) fetchLimit() int64 {
 	return q.Limit + 1
 }
 
-// filters reports whether the request has bounds for revisions.
+// filters reports whether the request filters keys by revision.
 func (q *RangeRequest) filters() bool {
 	return q.MinModRevision != 0 || q.MaxModRevision != 0 || q.MinCreateRevision != 0 || q.MaxCreateRevision != 0
 }
@@ -103,8 +102,8 @@ func (q *RangeRequest) filtered(kv KeyValue) bool {
 		q.MinCreateRevision != 0 && kv.CreateRevision < q.MinCreateRevision
 }
 
-// sort orders keys that come in key order. Ties stay in key order, so that the
-// answer is one; etcd leaves them to its sort.
+// sort sorts kvs, which must be in key order, as the request specifies. Ties stay in key order so that
+// the result is deterministic; etcd leaves their order unspecified.
 func (q *RangeRequest) sort(kvs []KeyValue) {
 	if q.SortTarget == SortByKey {
 		if q.SortOrder == SortDescend {
@@ -119,7 +118,7 @@ func (q *RangeRequest) sort(kvs []KeyValue) {
 	slices.SortStableFunc(kvs, compare)
 }
 
-// compare orders by the target.
+// compare compares the field of a and b that t names.
 func (t SortTarget) compare(a, b KeyValue) int {
 	switch t {
 	case SortByVersion:
@@ -134,8 +133,7 @@ func (t SortTarget) compare(a, b KeyValue) int {
 	return bytes.Compare(a.Key, b.Key)
 }
 
-// checkIgnore returns an error if a put wants to keep a value or lease and
-// there is no key.
+// checkIgnore returns ErrKeyNotFound if a put asks to keep the value or lease of a key that doesn't exist.
 func (r reader) checkIgnore(req *PutRequest) error {
 	if !req.IgnoreValue && !req.IgnoreLease {
 		return nil

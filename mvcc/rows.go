@@ -2,26 +2,25 @@ package mvcc
 
 import "slices"
 
-// Rows returns, row by row, what etcd's table "key" would hold in the place of
-// the view: the versions that Exporter has, in the order of revisions, encoded
-// as hashkv.go draws them, and the row of a raised revision. It can be read
-// again from the start.
+// Rows iterates over the rows that etcd's "key" bucket would hold for a view. These are the versions
+// that an [Exporter] produces, in revision order and encoded as described in hashkv.go, plus the row
+// for a raised revision. The iteration can be restarted.
 //
-// It needs little memory, since history has that order already. What is above
-// the compacted revision all stays; which of the versions below it stay is
-// known to the index alone, so those are marked first.
+// Rows needs little memory, because the history is already in revision order. All records above the
+// compacted revision are included. Only the index can tell which older records survived compaction, so
+// those are selected in advance.
 type Rows struct {
 	log        extent
-	raisedTo   int64 // the view's
+	raisedTo   int64 // View.raised
 	scan       scan  // see Consume
 	old        selection
 	next       cursor
 	raised     int64 // as in kvHash
 	key, value []byte
-	held       record // comes after the row of the raised revision
+	held       record // a record that was read ahead, to return after the raised revision's row
 }
 
-// Rows prepares the reading. If the store was compacted, that walks the index.
+// Rows returns an iterator over the view's rows. If the store has been compacted, it first walks the index.
 func (v *View) Rows() *Rows {
 	r := &Rows{log: v.log, raisedTo: v.raised, old: v.selectOld()}
 	r.old.whole = v.unindexed
@@ -39,23 +38,23 @@ func (v *View) Rows() *Rows {
 	return r
 }
 
-// Rewind begins again with the first row.
+// Rewind restarts the iteration at the first row.
 func (r *Rows) Rewind() {
 	r.next, r.raised, r.held = cursor{ext: r.log}, r.raisedTo, record{}
 }
 
-// Consume is Rewind for the last time: the memory of rows that were read is released (scan.go).
+// Consume restarts the iteration for a final pass, which releases the memory of rows once they are read (scan.go).
 func (r *Rows) Consume() {
 	r.log.chunks = slices.Clone(r.log.chunks)
 	r.scan = newScan(r.log.chunks)
 	r.Rewind()
 }
 
-// Retained is how many bytes the rows keep in memory that the store has freed since the view was taken. It is 0
-// before Consume.
+// Retained returns the bytes that the store has freed but the iterator still keeps in memory. It
+// returns 0 before Consume.
 func (r *Rows) Retained() int64 { return r.scan.retained() }
 
-// Close releases the rows that are left after Consume.
+// Close releases the rows that remain unread after Consume.
 func (r *Rows) Close() {
 	r.scan.close()
 	*r = Rows{}
@@ -64,12 +63,12 @@ func (r *Rows) Close() {
 // release drops the chunks that the cursor has passed.
 func (r *Rows) release() {
 	for len(r.scan.chunks) > len(r.log.chunks)-r.next.chunk {
-		delete(r.old.marks, r.scan.chunks[0])
+		delete(r.old.bitmaps, r.scan.chunks[0])
 		r.scan.advance()
 	}
 }
 
-// Next returns the next row, valid until the call after it; false at the end.
+// Next returns the next row, which is valid until the next call. ok is false at the end.
 func (r *Rows) Next() (key, value []byte, ok bool) {
 	rec, ok := r.record()
 	if r.raised > 0 && (!ok || rec.rev.Main > r.raised) {
@@ -88,8 +87,8 @@ func (r *Rows) Next() (key, value []byte, ok bool) {
 	return r.key, r.value, true
 }
 
-// Skip returns how long the next row's key and value are, and passes over it; false at the end. It takes a fraction of
-// Next's time.
+// Skip advances past the next row, and returns the lengths of its key and value. ok is false at the
+// end. Skip is much faster than Next.
 func (r *Rows) Skip() (key, value int, ok bool) {
 	rec, ok := r.record()
 	if r.raised > 0 && (!ok || rec.rev.Main > r.raised) {

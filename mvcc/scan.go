@@ -1,16 +1,17 @@
 package mvcc
 
-// scan is the memory of a long read of all history, for a snapshot or a backup. A view would keep the whole old store
-// until the read ends, while clients compact and fill the quota again. A scan keeps only the chunks that it has yet to
-// read, and tells how many of their bytes the store no longer has, so that its driver can hurry.
+// scan holds the chunks for a long sequential read of the history, such as a snapshot or backup. A view
+// would keep the whole old store in memory until the read finishes, while clients compact and refill
+// the quota. A scan keeps only the chunks that it has yet to read. It also reports how much of that
+// memory the store has freed, so that the driver can prioritize the read.
 //
-// Invariant: each of the chunks counts the scan in chunk.scans. A scan that is abandoned without close only makes
-// compaction slower to rewrite these chunks.
+// Invariant: the scan is counted in chunk.scans of each of its chunks. If a scan is abandoned without
+// close, the only effect is that compaction rewrites those chunks later than usual.
 type scan struct {
-	chunks []*chunk // the first is being read
+	chunks []*chunk // chunks[0] is being read
 }
 
-// newScan keeps the list and changes it.
+// newScan returns a scan of chunks. It takes ownership of the slice.
 func newScan(chunks []*chunk) scan {
 	for _, c := range chunks {
 		c.scans.Add(1)
@@ -30,7 +31,7 @@ func (s *scan) close() {
 	}
 }
 
-// retained is the size of the chunks that only readers keep in memory.
+// retained returns the size of the scan's chunks that the store has already dropped.
 func (s *scan) retained() (bytes int64) {
 	for _, c := range s.chunks {
 		if c.retired.Load() {
@@ -40,7 +41,7 @@ func (s *scan) retained() (bytes int64) {
 	return bytes
 }
 
-// retire tells scans that the store no longer has these chunks.
+// retire marks chunks as dropped by the store, for scan.retained.
 func retire(chunks []*chunk) {
 	for _, c := range chunks {
 		c.retired.Store(true)

@@ -1,39 +1,41 @@
 package mvcc
 
-// selection has some of the records at or below the compacted revision, and all above it. What is chosen in the order of
-// keys can so be read in the order of revisions, without sorting and in little memory.
+// selection is a set of records: all records above the compacted revision, and chosen records at or
+// below it. Records can be chosen in key order, by walking the index, and then read in revision order,
+// by walking the history. This needs no sorting and little memory.
 type selection struct {
 	compacted int64
-	whole     int64               // a revision all of whose records are selected; 0: none
-	marks     map[*chunk][]uint64 // a bit for each place where a record's key may begin
+	whole     int64               // a revision whose records are all selected, or 0
+	bitmaps   map[*chunk][]uint64 // per chunk, one bit for every bitmapStride bytes of key offset
 	moved     map[Revision]bool   // see add
-	// The chunk that is being read, and its marks:
+	// at and bits cache the most recently used entry of bitmaps.
 	at   *chunk
 	bits []uint64
 }
 
-// markBytes is less than the distance of two records.
-const markBytes = 4
+// bitmapStride is smaller than any record, so no two records share a bit.
+const bitmapStride = 4
 
-// selectOld returns a selection without old records.
+// selectOld returns a selection in which no record at or below the compacted revision is chosen yet.
 func (v *View) selectOld() selection {
-	s := selection{compacted: v.compacted, marks: map[*chunk][]uint64{}, moved: map[Revision]bool{}}
+	s := selection{compacted: v.compacted, bitmaps: map[*chunk][]uint64{}, moved: map[Revision]bool{}}
 	for _, c := range v.log.chunks {
 		if c.first.Main <= v.compacted {
-			s.marks[c] = make([]uint64, len(c.data)/(64*markBytes)+1)
+			s.bitmaps[c] = make([]uint64, len(c.data)/(64*bitmapStride)+1)
 		}
 	}
 	return s
 }
 
-// add selects an old version. If a compaction is being worked on, the index may have
-// a copy in a chunk that isn't in history yet; there is one such chunk at most.
+// add selects a version at or below the compacted revision. During a merge, the index may point to a
+// copy in the new chunk, which isn't in the history yet. Such a version is recorded by its revision
+// instead. There is at most one such chunk.
 func (s *selection) add(v *version) {
 	if s.at != v.at {
-		s.at, s.bits = v.at, s.marks[v.at]
+		s.at, s.bits = v.at, s.bitmaps[v.at]
 	}
 	if s.bits != nil {
-		at := v.keyAt / markBytes
+		at := v.keyAt / bitmapStride
 		s.bits[at/64] |= 1 << (at % 64)
 		return
 	}
@@ -45,8 +47,8 @@ func (s *selection) has(r *record, v *version) bool {
 		return true
 	}
 	if s.at != v.at {
-		s.at, s.bits = v.at, s.marks[v.at]
+		s.at, s.bits = v.at, s.bitmaps[v.at]
 	}
-	at := v.keyAt / markBytes
+	at := v.keyAt / bitmapStride
 	return s.bits[at/64]&(1<<(at%64)) != 0 || len(s.moved) > 0 && s.moved[r.rev]
 }

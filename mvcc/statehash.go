@@ -5,19 +5,19 @@ import (
 	"math/bits"
 )
 
-// stateHash is the fingerprint that replicas compare at equal applied index. It
-// follows logical effects only, so it doesn't know how far physical compaction
-// has come, and it costs two passes over a record at a write.
+// stateHash is the hash that replicas compare at the same applied index. It covers only logical
+// changes, so it is independent of the progress of physical compaction. Each write hashes the new
+// record and the record that it replaces.
 //
-// chain folds in every effect in order: replicas that took different paths to
-// equal keys differ for ever. live is the sum over the keys that exist; it can
-// be computed again from the data, and a loaded store is checked against it.
+// chain accumulates every change in order, so replicas that reached equal keys by different paths still
+// differ. live is the sum of the hashes of the existing keys. It can be recomputed from the data, so a
+// loaded store is verified against it.
 type stateHash struct {
 	chain uint64
 	live  uint64
 }
 
-// write adds the effect of replacing prev, which may be zero, by r.
+// write updates the hash for a record r that replaces prev. prev is zero for a new key.
 func (h *stateHash) write(r, prev *record) {
 	var sum uint64
 	if prev.version > 0 {
@@ -33,12 +33,12 @@ func (h *stateHash) write(r, prev *record) {
 	}
 }
 
-// compact adds the effect of forgetting history below rev.
+// compact updates the hash for a compaction at rev.
 func (h *stateHash) compact(rev int64) {
 	h.chain = mix(h.chain^seedCompact, uint64(rev))
 }
 
-// sum combines the state's parts.
+// sum returns the final hash, which also covers the current and compacted revisions.
 func (h *stateHash) sum(rev, compacted int64) uint64 {
 	return mix(mix(h.chain, h.live), mix(uint64(rev), uint64(compacted)))
 }
@@ -52,15 +52,14 @@ const (
 	seedCompact = 0xa54ff53a5f1d36f1
 )
 
-// mix folds two words into one through a 128-bit product. Unlike a plain
-// product neither a zero word nor an equal pair loses the other's bits.
+// mix combines two words using their 128-bit product. Unlike a plain product, it preserves one word's
+// influence if the other is zero or the two are equal.
 func mix(a, b uint64) uint64 {
 	hi, lo := bits.Mul64(a^seedA, b^seedB)
 	return hi ^ lo ^ bits.RotateLeft64(a, 32) ^ seedC
 }
 
-// sumRecord hashes what is logical in a record. It is not a cryptographic
-// hash: it finds faults, not forgeries.
+// sumRecord hashes a record's logical fields. The hash is not cryptographic: it detects faults, not tampering.
 func sumRecord(r *record) uint64 { return sumBytes(sumHead(r), r.value) }
 
 // sumHead hashes a record without its value.
@@ -100,16 +99,17 @@ func sumTwo(g uint64, a []byte, h uint64, b []byte) (uint64, uint64) {
 	return sumWords(x^seedA, a[common:]), sumWords(y^seedA, b[common:])
 }
 
-// mixSeeded returns mix(x^seedA, word)^seedA. The constants are folded, so that a single
-// XOR lies between the high half of one product and the next multiplication.
+// mixSeeded returns mix(x^seedA, word)^seedA. It folds the constants together, so that only one XOR
+// separates the high half of a product from the next multiplication.
 func mixSeeded(x, word uint64) uint64 {
 	hi, lo := bits.Mul64(x, word^seedB)
 	return hi ^ (lo ^ (bits.RotateLeft64(x, 32) ^ foldedSeeds))
 }
 
-// foldedSeeds never changes. The compiler would move an XOR with a constant behind the product.
+// foldedSeeds never changes. It is a variable because the compiler would reorder an XOR with a constant
+// to after the product, which lengthens the dependency chain.
 var foldedSeeds = bits.RotateLeft64(seedA, 32) ^ seedC ^ seedA
 
-// Hash is the state hash: equal on replicas that applied the same commands,
-// whatever physical compaction each has done.
+// Hash returns the state hash. It is equal on replicas that have applied the same commands, regardless
+// of the progress of physical compaction.
 func (s *Store) Hash() uint64 { return s.state.sum(s.rev, s.compacted) }

@@ -9,44 +9,42 @@ import (
 
 // Options configures a Store.
 type Options struct {
-	// ChunkBytes is the size of a full-grown history chunk; 0: 256 KiB.
-	// Simulations set it small so that chunks end, die and are rewritten.
+	// ChunkBytes is the maximum size of a history chunk; the default is 256 KiB. Simulations use a small
+	// size to exercise the filling, freeing and rewriting of chunks.
 	ChunkBytes int
 }
 
-// Store is the multi-version key-value state. It has one owner, the apply
-// actor: none of its methods may run concurrently with another. Everything
-// that others may read, they read from a View.
+// Store is a multi-version key-value store. It is owned by one goroutine, and its methods must not be
+// called concurrently. Other goroutines read it through a [View].
 //
 // Invariants:
-//  1. rev ≥ 1, and every revision in (compacted, rev] can be read;
-//  2. what a client can see (values, revisions, counts, events, both hashes)
-//     is a function of the commands applied, never of how far physical
-//     compaction has come;
-//  3. nothing reachable from a published View is ever changed.
+//  1. rev ≥ 1, and every revision in (compacted, rev] is readable.
+//  2. Everything that a client can observe (values, revisions, counts, events and both hashes)
+//     depends only on the applied commands, never on the progress of physical compaction.
+//  3. Nothing that is reachable from a View is ever modified.
 type Store struct {
 	tree tree
 	log  history
 	rev  int64
-	// compacted is the last compaction's revision, -1 if there was none.
+	// compacted is the revision of the last compaction, or -1.
 	compacted int64
-	raised    int64 // see SnapshotMeta
+	raised    int64 // see SnapshotMeta.Raised
 	unindexed int64 // see unindexedAt
 
-	changes int64 // of the transaction in progress: the next sub-revision
+	changes int64 // writes in the current transaction, and so the next sub-revision
 	state   stateHash
 
-	written   int64 // Σ quota of every record ever kept here
-	dead      int64 // Σ record.dead, also of records that are gone
-	reclaimed int64 // dead at the compacted revision
+	written   int64 // sum of record.quota over all records ever stored
+	dead      int64 // sum of record.dead over all records ever stored
+	reclaimed int64 // value of dead at the compacted revision
 
 	compactor compactor
-	hashes    []CompactionHash // the last ten, oldest first; replaced, not changed
+	hashes    []CompactionHash // the last ten, oldest first; replaced rather than modified
 
-	view *View // as published last; nil after a change
+	view *View // cached view; nil after a change
 
-	// published, if there is a hub, is how far live watchers have been served:
-	// physical compaction doesn't pass it.
+	// published is set if the store has a Hub, and returns the last revision that the Hub has published.
+	// Physical compaction doesn't go beyond that revision.
 	published func() int64
 }
 
@@ -64,23 +62,22 @@ func (o Options) chunkBytes() int {
 	return o.ChunkBytes
 }
 
-// Revision is the store's present revision.
+// Revision returns the current revision.
 func (s *Store) Revision() int64 { return s.rev }
 
-// CompactRevision is the revision of the last compaction, the lowest that can
-// be read; -1 if there was none.
+// CompactRevision returns the revision of the last compaction, which is the lowest readable revision,
+// or -1 if the store has never been compacted.
 func (s *Store) CompactRevision() int64 { return s.compacted }
 
-// Bytes is the logical size of all versions that compaction at the compacted
-// revision leaves (keys, values and a fixed overhead for each version): what the
-// quota is about. Deleting adds a tombstone, only compaction frees bytes. It is
-// the same on every replica at the same applied index.
+// Bytes returns the logical size that counts toward the quota: the keys, values and a fixed overhead of
+// all versions that haven't been compacted. A delete increases it by a tombstone; only compaction
+// reduces it. It is equal on all replicas at the same applied index.
 func (s *Store) Bytes() int64 { return s.written - s.reclaimed }
 
-// Written is the size of all versions ever kept here, counted as in Bytes: it never falls.
+// Written returns the total size of all versions ever stored, counted as for Bytes. It never decreases.
 func (s *Store) Written() int64 { return s.written }
 
-// Keys is the number of keys that exist.
+// Keys returns the number of existing keys.
 func (s *Store) Keys() int64 { return s.tree.root.live }
 
 // Put sets one key. If it returns ErrLeaseNotFound or ErrKeyNotFound, the store is unchanged.
@@ -96,22 +93,20 @@ func (s *Store) Put(req *PutRequest, leases Leases) (*PutResult, error) {
 	return res, nil
 }
 
-// DeleteRange deletes the keys that exist in a range; if there is none the
-// revision stays.
+// DeleteRange deletes the existing keys in a range. If there are none, the revision doesn't change.
 func (s *Store) DeleteRange(req *DeleteRangeRequest, leases Leases) (*DeleteRangeResult, error) {
 	res := s.deleteRange(req, leases)
 	s.commit()
 	return res, nil
 }
 
-// DeleteKeys deletes those of keys that exist, in one revision and in the order
-// given: what the end of a lease does, with its keys sorted. It returns the
-// revision afterwards.
+// DeleteKeys deletes the given keys in order and in one revision, skipping keys that don't exist. It
+// returns the resulting revision. Revoking a lease deletes the lease's keys in this way.
 func (s *Store) DeleteKeys(keys [][]byte, leases Leases) int64 {
 	return s.DeleteEach(slices.Values(keys), leases)
 }
 
-// DeleteEach is DeleteKeys for more keys than should be in a list at once.
+// DeleteEach is like DeleteKeys, but takes an iterator, so that the keys need not all be in memory at once.
 func (s *Store) DeleteEach(keys iter.Seq[[]byte], leases Leases) int64 {
 	for key := range keys {
 		if it := s.tree.get(key); it != nil && !it.tombstone() {
@@ -122,8 +117,8 @@ func (s *Store) DeleteEach(keys iter.Seq[[]byte], leases Leases) int64 {
 	return s.rev
 }
 
-// AscendLeased visits the keys that exist and have a lease, in order, until visit returns false. The key aliases the
-// store's bytes.
+// AscendLeased calls visit for each existing key that has a lease, in key order, until visit returns
+// false. The key aliases the store's memory.
 func (s *Store) AscendLeased(visit func(lease int64, key []byte) bool) {
 	s.tree.ascendLive(span{open: true}, math.MaxInt64, func(it *item) bool {
 		r := it.load()
@@ -131,25 +126,25 @@ func (s *Store) AscendLeased(visit func(lease int64, key []byte) bool) {
 	})
 }
 
-// Discard drops all keys and their history, so that another store can be loaded into the memory. Views stay valid.
-// The store keeps its revisions, and must not be read or written again.
+// Discard drops all keys and their history, to free memory for loading another store. Existing views
+// stay valid. The store still reports its revisions, but must not be read or written again.
 func (s *Store) Discard() {
 	retire(s.log.chunks)
 	s.tree, s.log.chunks, s.compactor, s.view = newTree(), nil, compactor{}, nil
 }
 
-// Range reads the store as it is. Errors: ErrCompacted, ErrFutureRevision.
+// Range executes a range request. It fails with [ErrCompacted] or [ErrFutureRevision].
 func (s *Store) Range(req *RangeRequest) (*RangeResult, error) {
 	return s.reader().rangeKeys(req)
 }
 
-// reader sees what the owner sees, in a transaction also its writes so far.
+// reader returns a reader of the current state, including the writes of a transaction in progress.
 func (s *Store) reader() reader {
 	return reader{tree: &s.tree, rev: s.writing(), compacted: s.compacted}
 }
 
-// writing is the revision that reads see: the one in progress, if something
-// was written in it.
+// writing returns the revision that reads see: the next revision if the current transaction has written
+// anything, and otherwise the current revision.
 func (s *Store) writing() int64 {
 	if s.changes > 0 {
 		return s.rev + 1
@@ -157,7 +152,7 @@ func (s *Store) writing() int64 {
 	return s.rev
 }
 
-// commit ends a transaction; its writes, if any, become the next revision.
+// commit completes a transaction. Its writes, if any, become the next revision.
 func (s *Store) commit() {
 	s.rev = s.writing()
 	s.changes = 0
@@ -191,7 +186,7 @@ func (s *Store) put(req *PutRequest, leases Leases) *PutResult {
 // deleteBatch is how many keys of a range are looked up before they are deleted.
 const deleteBatch = 1024
 
-// deleteRange writes a tombstone for every key of the range that exists.
+// deleteRange writes a tombstone for every existing key in the range.
 func (s *Store) deleteRange(req *DeleteRangeRequest, leases Leases) *DeleteRangeResult {
 	res := &DeleteRangeResult{}
 	var victims []item
@@ -212,7 +207,7 @@ func (s *Store) deleteRange(req *DeleteRangeRequest, leases Leases) *DeleteRange
 	}
 }
 
-// existing appends the first deleteBatch keys of a span that exist.
+// existing appends the items of a span's first deleteBatch existing keys to victims.
 func (s *Store) existing(in span, victims []item) []item {
 	s.tree.ascendLive(in, math.MaxInt64, func(it *item) bool {
 		if !it.tombstone() {
@@ -223,7 +218,7 @@ func (s *Store) existing(in span, victims []item) []item {
 	return victims
 }
 
-// writeTombstone deletes a key that exists and returns its last version.
+// writeTombstone deletes an existing key and returns its last version.
 func (s *Store) writeTombstone(it *item, leases Leases) record {
 	prev := it.load()
 	s.write(it, &record{key: prev.key}, &prev)
@@ -231,9 +226,9 @@ func (s *Store) writeTombstone(it *item, leases Leases) record {
 	return prev
 }
 
-// write appends r as the newest version of the key of it (nil: a new key). prev
-// is the version that exists, or zero. The revision and, for a new key, the
-// create revision are filled in here.
+// write appends r as the newest version of a key. The argument it is the key's index item, or nil if
+// the key has none. prev is the key's current version, or zero if the key doesn't exist. write sets r's
+// revision and, for a new key, its create revision.
 func (s *Store) write(it *item, r, prev *record) {
 	r.rev = Revision{Main: s.rev + 1, Sub: s.changes}
 	if r.version == 1 {
@@ -254,7 +249,7 @@ func (s *Store) write(it *item, r, prev *record) {
 	s.view = nil
 }
 
-// moveLease reports to leases that key went from one to another; 0 is none.
+// moveLease tells leases that key has moved from one lease to another. An ID of 0 means no lease.
 func moveLease(leases Leases, key []byte, from, to int64) {
 	if from == to {
 		return

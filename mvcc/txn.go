@@ -6,15 +6,14 @@ import (
 	"math"
 )
 
-// Txn runs a transaction. Branches of nested ones are chosen first, against
-// the state before the outermost; then everything that can fail is checked on
-// the chosen path; then the operations run and can't fail. So an error, which
-// every replica returns alike, leaves nothing behind. Errors: ErrCompacted,
-// ErrFutureRevision, ErrLeaseNotFound, ErrKeyNotFound.
+// Txn executes a transaction atomically. It first evaluates the comparisons, including those of nested
+// transactions, against the state before the transaction. It then validates all operations in the
+// chosen branches, and only then executes them. An error therefore leaves the store unchanged, and is
+// the same on every replica: [ErrCompacted], [ErrFutureRevision], [ErrLeaseNotFound] or
+// [ErrKeyNotFound].
 //
-// A transaction that changed nothing leaves the revision as it was. That no
-// key is written twice on one path is for the caller to have checked, as etcd
-// does; here the later write would win.
+// A transaction that changes nothing doesn't increment the revision. The caller must reject a
+// transaction that writes a key twice, as etcd does; otherwise the last write wins.
 func (s *Store) Txn(req *TxnRequest, leases Leases) (*TxnResult, error) {
 	r := s.reader()
 	path := r.choose(req, nil)
@@ -27,8 +26,7 @@ func (s *Store) Txn(req *TxnRequest, leases Leases) (*TxnResult, error) {
 	return res, nil
 }
 
-// ReadTxn runs a transaction that only reads, on a view. An Op that would
-// write is a caller's mistake and panics.
+// ReadTxn executes a read-only transaction on the view. It panics if the chosen branch contains a write.
 func (v *View) ReadTxn(req *TxnRequest) (*TxnResult, error) {
 	r := v.reader()
 	path := r.choose(req, nil)
@@ -39,8 +37,8 @@ func (v *View) ReadTxn(req *TxnRequest) (*TxnResult, error) {
 	return res, nil
 }
 
-// choose appends the verdict of req, and then those of the transactions nested
-// in the branch it takes, depth first.
+// choose evaluates req's comparisons and appends the outcome to path. It then does the same, depth
+// first, for the transactions nested in the chosen branch.
 func (r reader) choose(req *TxnRequest, path []bool) []bool {
 	ok := true
 	for i := range req.Compare {
@@ -65,7 +63,7 @@ func (q *TxnRequest) branch(ok bool) []Op {
 	return q.Failure
 }
 
-// holds evaluates one condition.
+// holds evaluates one comparison.
 func (r reader) holds(c *Compare) bool {
 	found, ok := false, true
 	r.tree.ascendLive(spanOf(c.Key, c.End), math.MaxInt64, func(it *item) bool {
@@ -82,8 +80,7 @@ func (r reader) holds(c *Compare) bool {
 	return ok
 }
 
-// match compares one version with the condition. etcd's zero result for a
-// target that it doesn't know means "equal".
+// match evaluates the comparison for one version. As in etcd, an unknown target compares as equal.
 func (c *Compare) match(r *record) bool {
 	var result int
 	switch c.Target {
@@ -111,7 +108,7 @@ func (c *Compare) match(r *record) bool {
 	return true
 }
 
-// checkTxn checks every operation on the path and returns the rest of it.
+// checkTxn validates the operations in the branches that path selects, and returns the unused part of path.
 func (r reader) checkTxn(req *TxnRequest, path []bool, leases Leases) (rest []bool, err error) {
 	ok, rest := path[0], path[1:]
 	for _, op := range req.branch(ok) {
@@ -135,9 +132,9 @@ func (r reader) checkTxn(req *TxnRequest, path []bool, leases Leases) (rest []bo
 	return rest, nil
 }
 
-// checkRange is etcd's check of a range in a transaction, against the revision
-// before it. It differs from a plain range in one point: a negative revision
-// other than -1 on a store without compaction counts as compacted.
+// checkRange validates a range within a transaction against the revision before the transaction, as
+// etcd does. A standalone range treats a negative revision as the current revision. Here it counts as
+// compacted, except for -1 on a store that has never been compacted.
 func (r reader) checkRange(req *RangeRequest) error {
 	switch {
 	case req.Revision == 0:
@@ -150,8 +147,8 @@ func (r reader) checkRange(req *RangeRequest) error {
 	return nil
 }
 
-// runTxn runs the operations on the path. Results carry the revision as it is
-// at that point; a nested transaction's is left 0, as in etcd.
+// runTxn executes the operations in the branches that path selects. Each result carries the revision at
+// that point, except that a nested transaction's revision is 0, as in etcd.
 func (s *Store) runTxn(req *TxnRequest, path []bool, leases Leases) (*TxnResult, []bool) {
 	ok, rest := path[0], path[1:]
 	res := &TxnResult{Succeeded: ok}
@@ -172,7 +169,7 @@ func (s *Store) runTxn(req *TxnRequest, path []bool, leases Leases) (*TxnResult,
 	return res, rest
 }
 
-// runReads is runTxn for a path without writes.
+// runReads is like runTxn for a transaction without writes.
 func (r reader) runReads(req *TxnRequest, path []bool) (*TxnResult, []bool) {
 	ok, rest := path[0], path[1:]
 	res := &TxnResult{Succeeded: ok, Revision: r.rev}
@@ -192,7 +189,7 @@ func (r reader) runReads(req *TxnRequest, path []bool) (*TxnResult, []bool) {
 	return res, rest
 }
 
-// mustRange reads a range that checkTxn has passed.
+// mustRange executes a range that checkTxn has validated.
 func (r reader) mustRange(req *RangeRequest) *RangeResult {
 	res, err := r.rangeKeys(req)
 	if err != nil {

@@ -6,9 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// Revision names one change: Main counts transactions that changed something,
-// Sub the changes inside one (etcd API guarantees). An empty store stands at
-// revision 1.
+// Revision identifies one change. Main counts the transactions that changed something, and Sub counts
+// the changes within one transaction (etcd API guarantees). An empty store is at revision 1.
 type Revision struct {
 	Main, Sub int64
 }
@@ -27,11 +26,11 @@ type KeyValue struct {
 	Key, Value     []byte
 	CreateRevision int64 // main revision of the put that created the key
 	ModRevision    int64 // main revision of this version
-	Version        int64 // 1 at creation, +1 a put; 0 in a delete event
+	Version        int64 // 1 at creation, incremented by each put; 0 in a delete event
 	Lease          int64 // 0: none
 }
 
-// Errors that every replica returns alike for the same command.
+// Errors of commands and watches. Every replica returns the same error for the same command.
 var (
 	ErrCompacted       = errors.New("mvcc: required revision has been compacted")
 	ErrFutureRevision  = errors.New("mvcc: required revision is a future revision")
@@ -53,8 +52,7 @@ const (
 	SortByValue
 )
 
-// SortOrder is the direction; SortNone with a target other than the key
-// behaves as SortAscend, as in etcd.
+// SortOrder is the direction of a sort. As in etcd, SortNone behaves like SortAscend if the target is not the key.
 type SortOrder uint8
 
 const (
@@ -63,18 +61,18 @@ const (
 	SortDescend
 )
 
-// RangeRequest reads keys in [Key, End) at Revision.
+// RangeRequest reads the keys in [Key, End) at Revision.
 //
-// End nil or empty: the one key. End "\x00": all keys ≥ Key. Key and End both
-// "\x00": every key. Revision ≤ 0: the present. Limit ≤ 0: no limit. Filters
-// of 0 are off. Count in the result is not affected by Limit or filters.
+// An empty End selects only Key. An End of "\x00" selects all keys ≥ Key, or every key if Key is also
+// "\x00". A Revision ≤ 0 means the current revision, a Limit ≤ 0 means no limit, and a revision filter
+// of 0 is disabled. Neither Limit nor the filters affect the result's Count.
 type RangeRequest struct {
 	Key, End          []byte
 	Limit             int64
 	Revision          int64
 	SortOrder         SortOrder
 	SortTarget        SortTarget
-	Serializable      bool // not read here: says how the view was obtained
+	Serializable      bool // ignored here; the caller uses it to choose the view
 	KeysOnly          bool
 	CountOnly         bool
 	MinModRevision    int64
@@ -83,8 +81,8 @@ type RangeRequest struct {
 	MaxCreateRevision int64
 }
 
-// RangeResult answers a RangeRequest. Revision is the store's present one,
-// also for a historical read.
+// RangeResult is the result of a [RangeRequest]. Revision is the store's current revision, even for a
+// read at an earlier revision.
 type RangeResult struct {
 	KVs      []KeyValue
 	More     bool
@@ -92,8 +90,8 @@ type RangeResult struct {
 	Revision int64
 }
 
-// PutRequest sets a key. IgnoreValue keeps the present value, IgnoreLease the
-// present lease; both fail with ErrKeyNotFound if there is no key.
+// PutRequest sets a key. IgnoreValue keeps the current value, and IgnoreLease the current lease. With
+// either, the put fails with [ErrKeyNotFound] if the key doesn't exist.
 type PutRequest struct {
 	Key, Value  []byte
 	Lease       int64
@@ -102,20 +100,19 @@ type PutRequest struct {
 	IgnoreLease bool
 }
 
-// PutResult answers a PutRequest; Prev is nil unless asked for and present.
+// PutResult is the result of a [PutRequest]. Prev is the replaced version, if there was one and PrevKV was set.
 type PutResult struct {
 	Prev     *KeyValue
 	Revision int64
 }
 
-// DeleteRangeRequest deletes the keys in [Key, End), as RangeRequest reads them.
+// DeleteRangeRequest deletes the keys in [Key, End). The range is interpreted as in [RangeRequest].
 type DeleteRangeRequest struct {
 	Key, End []byte
 	PrevKV   bool
 }
 
-// DeleteRangeResult answers a DeleteRangeRequest. Deleting nothing leaves the
-// revision as it was.
+// DeleteRangeResult is the result of a [DeleteRangeRequest]. If no key was deleted, the revision is unchanged.
 type DeleteRangeResult struct {
 	Deleted  int64
 	Prev     []KeyValue
@@ -140,22 +137,23 @@ const (
 	CompareGreater
 	CompareLess
 	CompareNotEqual
-	// CompareUnknown stands for every value that etcd doesn't know: it holds.
+	// CompareUnknown represents any operator that etcd doesn't define. As in etcd, it evaluates to true.
 	CompareUnknown
 )
 
-// Compare is one condition of a transaction. With End it must hold for every
-// key of the range; an empty range counts as one missing key. A missing key
-// compares as all zeros, but a CompareValue on it never holds, even NotEqual.
+// Compare is one condition of a transaction. If End is set, the condition must hold for every key in
+// the range, and an empty range is treated as one missing key. A missing key's revisions, version and
+// lease are 0. A CompareValue on a missing key is always false, even with CompareNotEqual.
 type Compare struct {
 	Op       CompareOp
 	Target   CompareTarget
 	Key, End []byte
-	Number   int64  // for all targets but the value
+	Number   int64  // the operand for all targets except CompareValue
 	Value    []byte // for CompareValue
 }
 
-// Op is exactly one of four requests; all nil: ErrKeyNotFound, as etcd has it.
+// Op is one operation of a transaction. Exactly one field must be set. If none is, the transaction
+// fails with [ErrKeyNotFound], as in etcd.
 type Op struct {
 	Range  *RangeRequest
 	Put    *PutRequest
@@ -163,17 +161,16 @@ type Op struct {
 	Txn    *TxnRequest
 }
 
-// TxnRequest runs Success if all Compare hold, else Failure. The branches of
-// nested transactions are chosen once, against the state before the outermost
-// one; every check comes before every write, so a failed one leaves nothing.
-// All writes share one main revision.
+// TxnRequest executes Success if all comparisons hold, and Failure otherwise. The comparisons of nested
+// transactions are also evaluated against the state before the outermost transaction. All validation
+// precedes all writes, so a failed transaction changes nothing. All writes share one main revision.
 type TxnRequest struct {
 	Compare []Compare
 	Success []Op
 	Failure []Op
 }
 
-// OpResult holds the result of the Op that stood there.
+// OpResult is the result of the [Op] at the same position in the executed branch.
 type OpResult struct {
 	Range  *RangeResult
 	Put    *PutResult
@@ -181,18 +178,18 @@ type OpResult struct {
 	Txn    *TxnResult
 }
 
-// TxnResult answers a TxnRequest.
+// TxnResult is the result of a [TxnRequest].
 type TxnResult struct {
 	Succeeded bool
 	Ops       []OpResult
 	Revision  int64
 }
 
-// Leases is what a write needs to know of leases, and reports to them. Calls
-// are made by the writer only, in an order that is the same on every replica.
+// Leases is the store's interface to the lease table: writes check that a lease exists, and report
+// which keys are attached to it. Only the writer calls it, in the same order on every replica.
 //
-// A key passed here is valid only during the call: copy it to keep it. A put
-// that leaves its key with the lease it had makes no call. Detach comes before
+// A key argument is valid only during the call, and must be copied to be kept. A put that doesn't
+// change a key's lease calls neither Attach nor Detach. A put that does change it calls Detach before
 // Attach.
 type Leases interface {
 	Exists(id int64) bool
@@ -213,16 +210,15 @@ const (
 type Event struct {
 	Type EventType
 	KV   KeyValue
-	// Prev is the version before, nil if there was none, it is compacted or the
-	// watcher didn't ask for it.
+	// Prev is the previous version. It is nil if there was none, if it has been compacted, or if the
+	// watcher didn't request it.
 	Prev *KeyValue
 
 	encoded atomic.Pointer[[]byte]
 }
 
-// Encoded returns what encode makes of the event, and remembers it: however
-// many watchers share the event, it is encoded about once. Every caller must
-// pass the same pure function. Safe for any goroutine.
+// Encoded returns encode(e) and caches the result, so that an event shared by many watchers is usually
+// encoded only once. All callers must pass the same pure function. Encoded is safe for concurrent use.
 func (e *Event) Encoded(encode func(*Event) []byte) []byte {
 	if b := e.encoded.Load(); b != nil {
 		return *b
@@ -232,20 +228,21 @@ func (e *Event) Encoded(encode func(*Event) []byte) []byte {
 	return b
 }
 
-// StreamID and WatchID name a client's watch stream and a watcher on it.
+// StreamID identifies a client's watch stream, and WatchID a watcher within a stream.
 type StreamID uint64
 type WatchID int64
 
-// AutoWatchID asks Create to choose the next free id, from 0; ids of cancelled
-// watchers aren't given out again.
+// AutoWatchID asks [Hub.Create] to assign the next free ID, starting at 0. An ID that it has assigned
+// is not reused after the watcher is canceled.
 const AutoWatchID WatchID = -1
 
-// NoWatchID stands in responses that concern no single watcher: a create that
-// failed, and progress of the whole stream.
+// NoWatchID is the ID in responses that don't refer to one watcher: a failed create, or a progress
+// notification for the whole stream.
 const NoWatchID WatchID = -1
 
-// WatchRequest creates a watcher on [Key, End) as RangeRequest reads it.
-// StartRevision 0 is "from now", a future one delivers nothing earlier.
+// WatchRequest creates a watcher for [Key, End). The range is interpreted as in [RangeRequest]. A
+// StartRevision of 0 starts after the current revision. A future StartRevision delivers no events
+// before that revision.
 type WatchRequest struct {
 	Key, End       []byte
 	StartRevision  int64
@@ -257,21 +254,22 @@ type WatchRequest struct {
 	Fragment       bool
 }
 
-// WatchResponse is what a stream must send next. It is one of five shapes:
-// Created; Canceled; both, for a create that failed, with the reason; Events; or
-// progress (none of them set).
-// All events of one revision come in one response, or in consecutive ones that
-// are marked Fragment but for the last. Events may be shared with other
-// watchers, the slice too: read only.
+// WatchResponse is a response to send on a watch stream. It has one of five forms: Created; Canceled;
+// both, with a CancelReason, for a failed create; Events; or none of these, for a progress
+// notification.
+//
+// All events of one revision are in one response, or in consecutive responses of which all but the last
+// have Fragment set. The events and their slice may be shared with other watchers, and must not be
+// modified.
 type WatchResponse struct {
-	ID              WatchID // NoWatchID: a failed create, or progress of the stream
+	ID              WatchID // NoWatchID for a failed create or for the stream's progress
 	Created         bool
 	Canceled        bool
-	CompactRevision int64 // with Canceled: the watch asked for compacted history
+	CompactRevision int64 // set with Canceled if the watcher needs compacted history
 	CancelReason    string
 	Events          []*Event
 	Fragment        bool
-	// Revision is the store's when the response was made: for progress, all
-	// events up to it were delivered; 0 with CompactRevision.
+	// Revision is the store's revision when the response was created. In a progress notification, all
+	// events up to it have been delivered. It is 0 if CompactRevision is set.
 	Revision int64
 }

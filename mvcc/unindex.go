@@ -2,15 +2,16 @@ package mvcc
 
 import "bytes"
 
-// A compaction keeps the tombstones at its own revision, and Bytes no longer counts them. The usual remedy for a full
-// store is one delete of a range, then a compaction at that revision: so there can be as many of them as fit into the
-// quota, while clients fill the quota again.
+// A compaction keeps the tombstones at its own revision, but Store.Bytes no longer counts them. They
+// can use a lot of memory: the usual remedy for a full store is to delete a large range and compact at
+// that revision, after which clients refill the quota.
 //
-// Reads don't need these tombstones. If the compacted revision consists of tombstones in key order, they leave the
-// index, which is two thirds of their memory, and stay in history only. Watchers read them there anyway. Exporter
-// and Rows take them from there, too, and no chunk that holds them is rewritten.
+// Reads don't need these tombstones. If the compacted revision consists only of tombstones in key
+// order, they are therefore removed from the index ("unindexed"), which frees two thirds of their
+// memory. They stay in the history, where watchers, Exporter and Rows read them. Chunks that hold them
+// are not rewritten.
 
-// unindexedAt returns the revision whose tombstones the index may lack although they are kept; 0 if there is none.
+// unindexedAt returns the revision whose tombstones are kept but may be missing from the index, or 0.
 func (s *Store) unindexedAt() int64 {
 	if s.unindexed != s.compacted {
 		return 0
@@ -18,20 +19,20 @@ func (s *Store) unindexedAt() int64 {
 	return s.unindexed
 }
 
-// keeps reports whether c may hold tombstones that its live bytes don't count.
-func (s *Store) keeps(c *chunk) bool {
+// holdsUnindexed reports whether c may hold unindexed tombstones, which c.live doesn't count.
+func (s *Store) holdsUnindexed(c *chunk) bool {
 	rev := s.unindexedAt()
 	return c.first.Main <= rev && rev <= c.last.Main
 }
 
-// beginInspect enters the phase that looks at the records of the compacted revision. Every older version of their
-// keys must have been swept.
+// beginInspect enters the inspect phase, which examines the records of the compacted revision rev. The
+// sweep must already have dropped all older versions of their keys.
 func (s *Store) beginInspect(rev int64) {
-	if rev <= 0 || rev != s.compacted { // the next compaction will drop them altogether
+	if rev <= 0 || rev != s.compacted { // a later compaction will drop these tombstones anyway
 		s.beginRewrite()
 		return
 	}
-	s.enter(phaseInspect, rev)
+	s.enterPhase(phaseInspect, rev)
 	s.compactor.inspected, s.compactor.lastKey = rev, nil
 }
 
@@ -43,7 +44,7 @@ func (s *Store) inspectStep(left int) int {
 		switch {
 		case !ok || r.rev.Main > k.inspected:
 			s.unindexed, s.view = k.inspected, nil
-			s.enter(phaseUnindex, k.inspected)
+			s.enterPhase(phaseUnindex, k.inspected)
 			return left
 		case !r.tombstone() || bytes.Compare(k.lastKey, r.key) >= 0:
 			s.beginRewrite()
@@ -54,10 +55,10 @@ func (s *Store) inspectStep(left int) int {
 	return 0
 }
 
-// unindexStep removes these tombstones from the index. Each is the oldest version of its key.
+// unindexStep removes the inspected revision's tombstones from the index. Each is the oldest version of its key.
 func (s *Store) unindexStep(left int) int {
 	k := &s.compactor
-	for ; left > 0; left -= 2 { // keys in order share the nodes that are copied
+	for ; left > 0; left -= 2 { // cheaper than keysPerChange: consecutive keys share copied nodes
 		r, _, ok := k.cursor.next()
 		if !ok || r.rev.Main > k.inspected {
 			s.beginRewrite()
@@ -70,11 +71,11 @@ func (s *Store) unindexStep(left int) int {
 	return 0
 }
 
-// tombstones reads the unindexed revision of a view in key order.
+// tombstones iterates over a view's unindexed tombstones in key order.
 type tombstones struct {
 	rev    int64
 	cursor cursor
-	at     version // the present tombstone; at.at is nil after the last
+	at     version // the current tombstone; at.at is nil at the end
 }
 
 func (v *View) tombstones() *tombstones {

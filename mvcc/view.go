@@ -1,8 +1,7 @@
 package mvcc
 
-// View is the store as it was at one moment. It never changes, costs a few
-// words to make and may be read by any number of goroutines while the store
-// goes on. It keeps alive what it can see, so drop it when done.
+// View is an immutable snapshot of the store. It is cheap to create, and any number of goroutines may
+// read it while the store changes. It keeps all data that it can see in memory, so drop it when done.
 type View struct {
 	tree      tree
 	log       extent
@@ -15,10 +14,9 @@ type View struct {
 	hashes    []CompactionHash
 }
 
-// View returns the store as it is between two transactions. The first write to
-// each node of the index after this copies the node, so take views when they
-// will be read, not after every write; without a change in between the same
-// view is returned again.
+// View returns a snapshot of the store. It must not be called within a transaction. After a view is
+// taken, the first write to each index node copies that node, so take a view only when it will be read.
+// If the store hasn't changed, View returns the previous view.
 func (s *Store) View() *View {
 	if s.changes != 0 {
 		panic("mvcc: View called inside a transaction")
@@ -30,28 +28,27 @@ func (s *Store) View() *View {
 	return s.view
 }
 
-// Revision is the present revision of the view.
+// Revision returns the store's revision at the time of the view.
 func (v *View) Revision() int64 { return v.rev }
 
-// CompactRevision is the lowest revision that can be read, -1 if the store was
-// never compacted.
+// CompactRevision returns the lowest readable revision, or -1 if the store had never been compacted.
 func (v *View) CompactRevision() int64 { return v.compacted }
 
-// Bytes is Store.Bytes at the time of the view.
+// Bytes returns [Store.Bytes] at the time of the view.
 func (v *View) Bytes() int64 { return v.bytes }
 
-// Keys is the number of keys that exist.
+// Keys returns the number of existing keys.
 func (v *View) Keys() int64 { return v.tree.root.live }
 
-// Hash is the state hash (Store.Hash) of the view.
+// Hash returns [Store.Hash] at the time of the view.
 func (v *View) Hash() uint64 { return v.state.sum(v.rev, v.compacted) }
 
-// Range reads keys. Errors: ErrCompacted, ErrFutureRevision.
+// Range executes a range request. It fails with [ErrCompacted] or [ErrFutureRevision].
 func (v *View) Range(req *RangeRequest) (*RangeResult, error) {
 	return v.reader().rangeKeys(req)
 }
 
-// Count is the number of keys that exist in [key, end) at the present.
+// Count returns the number of keys in [key, end) that exist at the view's revision.
 func (v *View) Count(key, end []byte) int64 {
 	return v.tree.count(spanOf(key, end), v.rev)
 }
@@ -60,6 +57,6 @@ func (v *View) reader() reader {
 	return reader{tree: &v.tree, rev: v.rev, compacted: v.compacted}
 }
 
-// CompactionHashes are HashKV's answers for the latest compactions, the oldest
-// first; at most ten, none from before a restart. Shared: don't modify.
+// CompactionHashes returns the cached HashKV results for up to ten recent compactions, oldest first.
+// They don't survive a restart. The caller must not modify the result.
 func (v *View) CompactionHashes() []CompactionHash { return v.hashes }

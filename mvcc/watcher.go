@@ -1,34 +1,33 @@
 package mvcc
 
-// watcher is one watch of one stream.
+// watcher is one watch on a stream. Its position is the next revision that it needs. For a lagging
+// watcher, that is cursor. Otherwise it is max(cursor, Hub.published+1), so that Publish need not
+// update watchers for which it has no events.
 //
 // Invariants:
-//  1. every event that it wants at a revision below its position was handed
-//     out, once and in order. The position is cursor if it is behind, else the
-//     larger of cursor and what comes after Hub.published: so a publication
-//     doesn't touch the watchers that it has nothing for;
-//  2. behind if and only if its position is at or below Hub.published;
-//  3. its position never falls, whatever happens to the store.
+//  1. Every matching event below the position has been delivered, once and in order.
+//  2. behind is true if and only if the position is at most Hub.published.
+//  3. The position never decreases, even if the store is replaced.
 type watcher struct {
 	stream *stream
 	group  *group
 	id     WatchID
-	start  int64 // as asked for; no progress is reported below it
+	start  int64 // requested start revision; no progress is reported below it
 	cursor int64
 	want   variant
 
-	progress bool // wants periodic progress
-	sent     bool // events since the last tick of progress
-	behind   bool
-	torn     bool // the last response was a fragment with more to come
+	progress   bool // the watcher requested periodic progress notifications
+	sent       bool // events were sent since the last ProgressTick
+	behind     bool
+	inFragment bool // the last response was a fragment, and more must follow
 
 	stalled  uint64 // the last pass in which its stream ran out of credit
-	inGroup  int    // positions in group.watchers,
-	inStream int    // stream.list
-	inBehind int    // and Hub.behind
+	inGroup  int    // position in group.watchers
+	inStream int    // position in stream.list
+	inBehind int    // position in Hub.behind
 }
 
-// variant is the form of a group's events that a watcher takes.
+// variant is a bit set of the watch options that affect the content of responses.
 type variant uint8
 
 const (
@@ -49,7 +48,7 @@ func variantOf(req *WatchRequest) (v variant) {
 	return v
 }
 
-// skips reports whether the watcher filters out such events.
+// skips reports whether the options filter out events of type t.
 func (v variant) skips(t EventType) bool {
 	return t == EventPut && v&noPut != 0 || t == EventDelete && v&noDelete != 0
 }
@@ -61,21 +60,21 @@ type stream struct {
 	list     []*watcher
 	nextID   WatchID
 	credit   Credit
-	out      []WatchResponse // what the call that is going on emits
+	out      []WatchResponse // responses queued for the next flush
 	inOrder  int             // position in Hub.order
 }
 
-// Credit is how much a stream's driver can still take: that many responses of
-// that many bytes together (keys, values and 64 bytes for each). A stream gets
-// something as long as both are positive, and the last response may overdraw:
-// a revision is never torn for want of credit.
+// Credit is a stream's flow-control allowance: the number of responses and the total bytes that its
+// driver can still accept. Each key-value pair counts its key, its value and 64 bytes. A stream
+// receives responses while both numbers are positive. The credit may be overdrawn, because a revision
+// is never delivered partially.
 type Credit struct {
 	Responses int
 	Bytes     int
 }
 
-// Cost is the credit that a response with events or periodic progress took; the
-// answers to requests come without.
+// Cost returns the credit that a response with events or periodic progress consumed. Direct responses
+// to requests consume none.
 func (r *WatchResponse) Cost() Credit {
 	c := Credit{Responses: 1}
 	for _, ev := range r.Events {
@@ -84,22 +83,22 @@ func (r *WatchResponse) Cost() Credit {
 	return c
 }
 
-func (c Credit) some() bool { return c.Responses > 0 && c.Bytes > 0 }
+func (c Credit) available() bool { return c.Responses > 0 && c.Bytes > 0 }
 
-// part is one response's worth of events.
+// part holds the events of one response.
 type part struct {
 	events   []*Event
-	rev      int64 // of the first event
+	rev      int64 // revision of the first event
 	bytes    int
-	fragment bool // the revision goes on in the next part
+	fragment bool // the revision continues in the next part
 }
 
-// split cuts events into parts of at most limit bytes, between revisions, or if
-// a revision alone is larger and the watcher allows it, within one. An event is
-// never cut, so that a part may be larger.
+// split divides events into parts of at most limit bytes, at revision boundaries. A revision that
+// exceeds the limit by itself is split only if fragments is true. A single event is never split. A part
+// can therefore exceed the limit.
 func split(events []*Event, limit int, fragments bool) []part {
 	var parts []part
-	var open part // whole revisions so far
+	var open part // the part being filled, with whole revisions
 	flush := func() {
 		if len(open.events) > 0 {
 			parts = append(parts, open)
@@ -125,7 +124,7 @@ func split(events []*Event, limit int, fragments bool) []part {
 	return parts
 }
 
-// revisionAt returns the end and the size of the revision that begins at i.
+// revisionAt returns the end position and the size of the events that have the same revision as events[i].
 func revisionAt(events []*Event, i int) (end, bytes int) {
 	for end = i; end < len(events) && events[end].KV.ModRevision == events[i].KV.ModRevision; end++ {
 		bytes += events[end].size()
@@ -133,7 +132,7 @@ func revisionAt(events []*Event, i int) (end, bytes int) {
 	return end, bytes
 }
 
-// splitRevision cuts one revision into fragments.
+// splitRevision splits the events of one revision into fragments.
 func splitRevision(events []*Event, limit int) (parts []part) {
 	for len(events) > 0 {
 		n, bytes := 1, events[0].size()
@@ -148,10 +147,10 @@ func splitRevision(events []*Event, limit int) (parts []part) {
 	return parts
 }
 
-// eventOverhead is more than protobuf adds to a key and a value.
+// eventOverhead is an upper bound on the bytes that protobuf adds to a key and value.
 const eventOverhead = 64
 
-// size bounds the encoded size.
+// size returns an upper bound on the event's encoded size.
 func (e *Event) size() int {
 	n := len(e.KV.Key) + len(e.KV.Value) + eventOverhead
 	if e.Prev != nil {

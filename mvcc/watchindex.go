@@ -2,36 +2,35 @@ package mvcc
 
 import "bytes"
 
-// watchIndex finds the watchers of a key. Watchers of the same key or range
-// form a group; groups of single keys are in a map, groups of ranges in an
-// interval tree: a search tree ordered by start, then end, in which every node
-// knows the largest end below it, so that a search leaves out what ends before
-// the key. The tree is balanced as a treap whose priorities are hashes of the
-// range, so that its shape depends on the set of ranges only.
+// watchIndex finds the watchers that match a key. Watchers of the same key or range form a group.
+// Groups for single keys are in a map. Groups for ranges are in an interval tree, ordered by start and
+// then by end, in which each node stores the largest end in its subtree so that a search can skip
+// ranges that end before the key. The tree is a treap whose priorities are hashes of the ranges, so its
+// shape depends only on the set of ranges.
 type watchIndex struct {
 	single map[string]*group
 	ranges *group
 }
 
-// group is the watchers of one key or range.
+// group holds the watchers of one key or range.
 type group struct {
 	span     span
 	watchers []*watcher
-	behind   int   // how many of them are behind
-	hits     []int // the events of the pass that is going on, in Hub.hits
+	behind   int   // number of lagging watchers
+	hits     []int // the group's changes in the current pass, as positions in Hub.hits
 	parts    [variants][]part
 	built    [variants]bool
 
-	// Range groups only: the tree.
+	// The interval tree's fields, used only by groups for ranges.
 	left, right *group
 	priority    uint64
-	maxHi       []byte // largest end in the subtree,
-	maxOpen     bool   // unless one is open
+	maxHi       []byte // largest range end in the subtree
+	maxOpen     bool   // some range in the subtree has no end
 }
 
 func newWatchIndex() watchIndex { return watchIndex{single: map[string]*group{}} }
 
-// join returns the group of s, made if need be. It keeps no alias of s.
+// join returns the group for s, creating it if necessary. It doesn't retain s's slices.
 func (x *watchIndex) join(s span) *group {
 	g := x.find(s)
 	if g != nil {
@@ -73,8 +72,8 @@ func (x *watchIndex) remove(g *group) {
 	x.ranges = x.ranges.remove(g.span)
 }
 
-// visit calls f for every group that key belongs to: the single key first, then
-// ranges by start and end.
+// visit calls f for every group that matches key: first the group for that single key, then the ranges
+// in order of start and end.
 func (x *watchIndex) visit(key []byte, f func(*group)) {
 	if g := x.single[string(key)]; g != nil {
 		f(g)
@@ -82,7 +81,7 @@ func (x *watchIndex) visit(key []byte, f func(*group)) {
 	x.ranges.visit(key, f)
 }
 
-// compare orders ranges by start, then end, an open one last.
+// compare orders ranges by start and then by end. A range without an end sorts last.
 func (s span) compare(o span) int {
 	if c := bytes.Compare(s.lo, o.lo); c != 0 {
 		return c
@@ -98,8 +97,8 @@ func (s span) compare(o span) int {
 	return bytes.Compare(s.hi, o.hi)
 }
 
-// visit skips subtrees that end at or before key, and those right of a start
-// beyond it.
+// visit calls f for the groups in g's subtree whose range contains key. It skips subtrees whose ranges
+// all end at or before key, or all start after it.
 func (g *group) visit(key []byte, f func(*group)) {
 	if g == nil || !g.maxOpen && bytes.Compare(g.maxHi, key) <= 0 {
 		return
@@ -148,7 +147,7 @@ func (g *group) insert(n *group) *group {
 	return g
 }
 
-// split parts the tree into what is below s and what is above.
+// split divides the tree into the ranges before s and those after s.
 func (g *group) split(s span) (below, above *group) {
 	if g == nil {
 		return nil, nil
@@ -163,7 +162,7 @@ func (g *group) split(s span) (below, above *group) {
 	return below, g
 }
 
-// remove takes the node of s out and returns the new root.
+// remove deletes the node for s and returns the new root.
 func (g *group) remove(s span) *group {
 	if g == nil {
 		return nil
@@ -180,7 +179,7 @@ func (g *group) remove(s span) *group {
 	return g
 }
 
-// joinTreaps makes one tree of two, all of l below all of r.
+// joinTreaps merges two treaps. All ranges in l must sort before all ranges in r.
 func joinTreaps(l, r *group) *group {
 	switch {
 	case l == nil:

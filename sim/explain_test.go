@@ -219,7 +219,7 @@ func TestExplanationsOfForcedCluster(t *testing.T) {
 		}
 		return Options{Scenario: s, Film: true}
 	})
-	if seen["server/replica/alone.go"] == 0 {
+	if seen["server/replica/force_new_cluster.go"] == 0 {
 		t.Errorf("no entry was explained as forced: %v", seen)
 	}
 }

@@ -13,49 +13,52 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Config is fixed for the life of a Replica. Times are in ticks; the driver
-// says how long a tick is (TickMicros) and sends a TickEvent when some have passed.
+// Config configures a [Replica] and must not change while the Replica is open. Times are in ticks. The
+// driver sets the length of a tick (TickMicros), and sends a [TickEvent] when ticks have elapsed.
 type Config struct {
 	// FS is the file system. Here and in every function of this package, nil means [vfs.OS].
 	FS  vfs.FS
-	Dir string // holds snapshots, and LOCK, super and segments unless LogDir is set
-	// LogDir, if set, holds the log, for a disk of its own.
+	Dir string // holds the snapshots, and the WAL unless LogDir is set
+	// LogDir, if set, holds the WAL, so that the WAL can have its own disk.
 	LogDir string
 
 	Member  raft.NodeID
 	Cluster uint64
-	// Initial is the first configuration of a new cluster, alike on all its
-	// members. A joining member starts with the configuration that the cluster
-	// gives it: the one that includes the member, at index 0, is never used to vote.
+	// Initial is the first configuration of a new cluster, and must be the same on all its members. A
+	// joining member passes the configuration that the cluster gave it, which includes the member. That
+	// configuration has index 0 and is never used for voting.
 	Initial raft.Configuration
-	// Incarnation is that of a new member; 0: drawn. A readmitted one has asked for its own.
+	// Incarnation is the disk ID of a new member. If it is 0, a random ID is generated. A readmitted member
+	// passes the ID from its readmission request.
 	Incarnation raft.Incarnation
-	// Lineages says that the driver sends a PeerReportEvent for each connection. The cluster
-	// then gets a lineage, and a starting member waits for the reports before it votes.
+	// Lineages enables cluster history IDs ([raft.Lineage]). The driver must then send a [PeerReportEvent]
+	// for each connection, and a starting member waits for these reports before it votes.
 	Lineages bool
 	// RevisionFloor is the revision at which a restored cluster continues if this member is
 	// its first leader. It must exceed every revision of earlier restores of the same backup.
 	RevisionFloor int64
-	// Rand is the only source of randomness: incarnation, salts, timeouts.
+	// Rand is the only source of randomness, for the incarnation, WAL salts and election timeouts.
 	Rand *rand.Rand
 
 	TickMicros int64
-	// LateTicks is by how many ticks an actor's clock may lag behind true time when
-	// it takes an event: one for the grid, and those that the driver may hold back. A
-	// lease gets them on top of its TTL, so that it never ends early.
+	// LateTicks is the number of ticks by which an actor's clock may lag real time when the actor handles
+	// an event: one tick for rounding, plus the ticks that the driver may delay. It is added to every
+	// lease's TTL, so that no lease expires early.
 	LateTicks      int
 	ElectionTicks  int
 	HeartbeatTicks int
-	PeerClosedTick int // ticks of delay per rank after PeerClosed; 0: off
-	// DisablePreVote lets campaigns begin without asking whether they can be won.
+	// PeerClosedTick is [raft.Config.PeerClosedTicks]: the delay per rank before a follower campaigns after
+	// the leader's process has exited. 0 disables such early elections.
+	PeerClosedTick int
+	// DisablePreVote lets a member start an election without a pre-vote round (thesis §9.6).
 	DisablePreVote bool
-	// ElectionSpreadTicks and DisableCheckQuorum are raft.Config's, for the simulator's experiments.
+	// ElectionSpreadTicks and DisableCheckQuorum are passed to [raft.Config], for experiments in the simulator.
 	ElectionSpreadTicks int
 	DisableCheckQuorum  bool
-	// ShortFirstWait shortens the first election timeout to two heartbeats and
-	// its random part once a quorum can be reached.
+	// ShortFirstWait shortens the first election timeout after a start. Once a quorum is reachable, the
+	// timeout is two heartbeat intervals plus its random part.
 	ShortFirstWait bool
-	// RequestTimeoutTicks bounds how long a request waits for its answer.
+	// RequestTimeoutTicks bounds how long a request waits for its reply.
 	RequestTimeoutTicks int
 
 	Sync         wal.Policy
@@ -67,88 +70,88 @@ type Config struct {
 	// default reads it. If Clock is nil, that policy's time advances in ticks.
 	Clock func() int64
 
-	// BatchCommandsMax and BatchBytesMax bound one log entry.
+	// BatchCommandsMax and BatchBytesMax bound the size of one log entry.
 	BatchCommandsMax int
 	BatchBytesMax    int
-	// PendingMax bounds the requests that wait on this member.
+	// PendingMax bounds the number of pending requests on this member.
 	PendingMax int
-	// ApplyGapMax: with more committed entries than this not yet applied, new
-	// requests are refused with ErrTooManyRequests.
+	// ApplyGapMax bounds the number of entries that are committed but not yet applied. Beyond it, new
+	// requests fail with [ErrTooManyRequests].
 	ApplyGapMax int
-	// CheckpointTicks is the time between two checkpoints of a lease; 0: none are
-	// made. Those that others made count all the same.
+	// CheckpointTicks is the interval between checkpoints of a lease's remaining TTL. If it is 0, this
+	// member proposes no checkpoints, but still honors those that other leaders proposed.
 	CheckpointTicks int
-	// PriorityRevoke lets revocations of leases pass up to twice that.
+	// PriorityRevoke doubles ApplyGapMax for lease revocations.
 	PriorityRevoke bool
-	// ApplyBytesMax bounds what the apply actor was handed and hasn't applied.
+	// ApplyBytesMax bounds the bytes of entries that have been sent to the apply actor but not yet applied.
 	ApplyBytesMax int
 
-	// A snapshot is taken when the log since the last one exceeds
-	// max(SnapshotLogBytesMin, a quarter of the last snapshot's size), or the changes since then, as the
-	// quota counts them, max(SnapshotLogBytesMin, a quarter of the state). While little is written, much
-	// less is enough now and then (snapshots.go).
+	// SnapshotLogBytesMin determines when a snapshot is due. That is the case when either
+	//   - the log written since the last snapshot exceeds both SnapshotLogBytesMin and a quarter of that
+	//     snapshot's size, or
+	//   - the changes since the last snapshot, as the quota counts them, exceed both SnapshotLogBytesMin and
+	//     a quarter of the state's size.
+	//
+	// Under light load, a member occasionally takes a snapshot much earlier (see snapshots.due).
 	SnapshotLogBytesMin int64
-	// SnapshotBenches may be shared by replicas that one goroutine runs; nil: the
-	// replica's own.
+	// SnapshotBenches holds reusable buffers for writing snapshots. Replicas that run on the same goroutine
+	// may share it. If it is nil, the replica allocates its own.
 	SnapshotBenches *snapshot.Benches
-	// CatchUpEntries are kept in the log below a snapshot for slow followers, as far as they
-	// fit into half of QuotaBytes or into SnapshotLogBytesMin.
+	// CatchUpEntries is the number of entries before a snapshot that stay in the log for slow followers.
+	// Their size is limited to half of QuotaBytes or to SnapshotLogBytesMin, whichever is larger.
 	CatchUpEntries int
 
-	// Raft's own limits.
+	// These limits are passed to [raft.Config].
 	MessageEntriesMax, MessageBytesMax    int
 	InflightMessagesMax, InflightBytesMax int
 	UncommittedBytesMax                   int
 	TailBytesMax, TailEntriesMax          int
 
-	// HashEntries: members compare their states after each entry whose index is a multiple
-	// of it. It must be the same on all; 0: never.
+	// HashEntries is the interval of state comparisons: members compare their state hashes after each entry
+	// whose index is a multiple of it. It must be the same on all members. 0 disables the comparison.
 	HashEntries int
 
-	// ScrubTicks is the time between two scrub passes, in which cold segments of the log
-	// and snapshots are read once through; 0: never. A piece of 256 KiB is read each
-	// ScrubPauseTicks.
+	// ScrubTicks is the interval between scrub passes. A pass reads and verifies the snapshots and the WAL
+	// segments that are no longer written, 256 KiB every ScrubPauseTicks. 0 disables scrubbing.
 	ScrubTicks, ScrubPauseTicks int
 
-	// AuthChanged, if set, is called whenever users, roles or permissions have
-	// changed, on the apply actor's turn, before anything that is applied later
-	// shows; TokenAssigned with each login.
+	// AuthChanged, if set, is called by the apply actor whenever users, roles or permissions change, before
+	// the effect of any later command is visible. TokenAssigned, if set, is called for each login.
 	AuthChanged   func(*auth.View)
 	TokenAssigned func(state.Token)
 
-	// LoadRunner, if set, lets snapshots be decoded in parallel when they are
-	// loaded; nil: one block after the other. What is loaded is the same.
+	// LoadRunner, if set, decodes a snapshot's blocks in parallel. If it is nil, they are decoded
+	// sequentially, with the same result.
 	LoadRunner snapshot.Runner
 
-	// WatchFragmentBytes splits large watch responses of watchers that ask for it.
+	// WatchFragmentBytes is the size at which watch responses are split, for watchers that request fragmentation.
 	WatchFragmentBytes int
-	// RemovalTicks is how long a member that one other refuses as removed waits for a
-	// third that still counts it (see removal).
+	// RemovalTicks applies when a single peer reports that this member has been removed. The member shuts
+	// down if it reaches no other peer for that long (see removal.go).
 	RemovalTicks int
 	// WatchProgressTicks is the period of progress notifications.
 	WatchProgressTicks int
 
-	// HistoryChunkBytes is the size of a full-grown chunk of history; what lies
-	// scattered in old ones is rewritten by compaction.
+	// HistoryChunkBytes is the maximum size of a chunk of MVCC history ([mvcc.Options]). Compaction
+	// rewrites the versions that remain in old, sparse chunks.
 	HistoryChunkBytes int
-	// WatchStepEvents and CompactStepKeys bound what the apply actor does for
-	// watchers that are behind, and for compaction, between two looks at its queue.
+	// WatchStepEvents and CompactStepKeys bound the background work that the apply actor does before it
+	// checks its queue again: the events read for lagging watchers, and the keys visited by compaction.
 	WatchStepEvents, CompactStepKeys int
-	// QuotaBytes is the size that clients may fill; 0: no limit. It changes no result. Compactions and snapshots
-	// hurry when the memory that they will free is a large part of it.
+	// QuotaBytes is the storage quota, or 0 for no limit. Here it affects no command's result: it only
+	// speeds up compactions and snapshots when the memory that they will free is a large part of the quota.
 	QuotaBytes int64
 }
 
-// Actor is one of the three state machines of a Replica. The driver gives it
-// events one at a time, then Flush once its queue is drained: that is where
-// batches form. Neither blocks, and neither may run concurrently with itself;
-// different actors may run concurrently.
+// Actor is one of the three state machines of a [Replica]. The driver calls Step for each queued event,
+// and then Flush, which processes the accumulated work as a batch. Neither method blocks. Calls to one
+// actor must not be concurrent, but different actors may run concurrently.
 type Actor interface {
 	Step(ev Event, out *Output)
 	Flush(out *Output)
 }
 
-// ActorID names an actor within its Replica.
+// ActorID identifies an actor within its [Replica].
 type ActorID uint8
 
 const (
@@ -157,44 +160,43 @@ const (
 	ToApply
 )
 
-// Event is an input of an actor: one of the types whose name ends in Event.
+// Event is an input to an actor. The names of all implementations end in "Event".
 type Event interface{ actor() ActorID }
 
-// Output collects what the driver must do, in order within each list. Events
-// to actors must be delivered in order and exactly once, for as long as the
-// process lives.
+// Output collects the actions that the driver must perform, in order within each list. While the
+// process runs, events must be delivered in order and exactly once.
 type Output struct {
-	// Events to other actors (or the same).
+	// Events are to be delivered to their actors (see [ActorOf]), which may include the sender.
 	Events []Event
-	// Frames to send; may be lost.
+	// Frames are to be sent to peers. They may be lost.
 	Frames []OutFrame
-	// Jobs to run, each to its end or to the process's.
+	// Jobs are to be run until they finish or the process exits.
 	Jobs []Job
-	// Timers to run down, then to deliver their event.
+	// Timers are to be started. When a timer fires, the driver delivers its event.
 	Timers []Timer
-	// Snapshots to stream to members; each ends with a SnapshotSentEvent.
+	// Snapshots are to be streamed to peers. The driver reports each outcome with a [SnapshotSentEvent].
 	Snapshots []SnapshotOrder
-	// Peers, if not nil, is the new address book.
+	// Peers, if not nil, is the new configuration, from which the driver takes the peers' addresses.
 	Peers *raft.Configuration
-	// Removed: the other members have removed this one, which must end. (A member
-	// that has applied its removal finds it in its state.)
+	// Removed reports that the peers have removed this member, so the driver must shut it down. (A member
+	// that applies its own removal sees the removal in its state machine instead.)
 	Removed bool
-	// HandOver: this leader began to hand leadership over by itself, for this reason.
+	// HandOver, if set, is the reason why this leader has started a leadership transfer on its own initiative.
 	HandOver HandOverReason
-	// Damage lists places on this member's disk that it has found damaged while it
-	// runs. Healed tells when a new snapshot stands for all that was found.
+	// Damage lists corruption that the running member has found on its disk. Healed is set when a new
+	// snapshot has replaced all corrupt data.
 	Damage []Damage
 	Healed Healed
 	// PolicyError reports the batching policy's first invalid decision, which was ignored.
 	PolicyError error
-	// Trace is what raft decided and why.
+	// Trace lists Raft's decisions and their reasons.
 	Trace []raft.Event
-	// Fatal stops the process: a failed disk, or data that can't be trusted.
+	// Fatal, if not nil, means that the process must exit, because its disk has failed or its data can't be trusted.
 	Fatal error
 }
 
-// Reset empties the output and keeps its memory, for the next turn. What it held
-// must have been carried out or copied.
+// Reset empties the output and keeps its memory for reuse. The caller must have performed or copied the
+// actions in it.
 func (o *Output) Reset() {
 	events, frames, jobs, timers, snapshots, trace := o.Events, o.Frames, o.Jobs, o.Timers, o.Snapshots, o.Trace
 	clear(events)
@@ -206,35 +208,35 @@ func (o *Output) Reset() {
 	o.Events, o.Frames, o.Jobs, o.Timers, o.Snapshots, o.Trace = events[:0], frames[:0], jobs[:0], timers[:0], snapshots[:0], trace[:0]
 }
 
-// OutFrame is an encoded frame on its way to a member.
+// OutFrame is an encoded frame to send to a peer.
 type OutFrame struct {
 	To    raft.NodeID
 	Frame []byte
-	// Answers: the frame answers one of the receiver's.
+	// Answers is true if the frame is a response to a frame from the recipient.
 	Answers bool
 }
 
-// Job is work that takes long. Step does a slice of it, on no actor's state,
-// and reports when all is done; then the driver delivers JobDoneEvent to Owner.
+// Job is long-running background work. The driver calls Step repeatedly until it reports done, and then
+// delivers a [JobDoneEvent] to Owner. Step does a bounded amount of work and accesses no actor's state.
 type Job struct {
 	Name  string
 	Owner ActorID
 	Step  func() (done bool, err error)
-	// Finish runs on the owner, by JobDoneEvent.
+	// Finish is called by the owning actor when it receives the JobDoneEvent.
 	Finish func(err error, out *Output)
 	// Urgent, if set, may be called between two Steps. It reports that the job holds so much memory or
 	// disk space that it should not pause for other work.
 	Urgent func() bool
 }
 
-// Timer asks for Event after Micros microseconds.
+// Timer asks the driver to deliver Event after Micros microseconds.
 type Timer struct {
 	Micros int64
 	Event  Event
 }
 
-// SnapshotOrder asks the driver to stream the member's snapshot file Last
-// (OpenSnapshot) to a member.
+// SnapshotOrder asks the driver to stream the snapshot whose last entry is Last to the peer To. The
+// driver opens the file with [Replica.OpenSnapshot].
 type SnapshotOrder struct {
 	To   raft.NodeID
 	Term raft.Term
@@ -243,47 +245,51 @@ type SnapshotOrder struct {
 
 // Events to the core.
 type (
-	// TickEvent: time has passed, by the clock; Ticks says how much (0: one tick).
-	// Every actor gets its own, before the events that came by then.
+	// TickEvent reports that Ticks ticks have elapsed; 0 means one tick. The driver sends each actor its
+	// own TickEvent, before the events that arrived during that time.
 	TickEvent struct {
 		To    ActorID
 		Ticks int
 	}
-	// FrameEvent: a frame has arrived from a member. Made by DecodeFrame.
+	// FrameEvent carries a frame received from a peer. [DecodeFrame] creates it.
 	FrameEvent struct {
 		from    raft.NodeID
 		message *raft.Message
 		forward *forwardBatch
-		answers *answerBatch
+		replies *replyBatch
 	}
-	// SubmitEvent: requests of this member's clients.
+	// SubmitEvent carries requests from this member's clients.
 	SubmitEvent struct{ Requests []*Request }
-	// PersistedEvent: the write and all before it are durable.
+	// PersistedEvent reports that Write and all earlier writes are durable.
 	PersistedEvent struct {
 		Write raft.Write
 		Stats wal.Stats
 	}
-	// LoadedEvent answers a load of older entries.
+	// LoadedEvent carries older entries that the log actor has read for Raft.
 	LoadedEvent struct {
 		Loaded raft.Loaded
-		damage *wal.CorruptError // why they can't be read; nil: they can, or are compacted
+		damage *wal.CorruptError // set if the entries are unreadable because of corruption
 	}
-	// AppliedEvent: the state machine stands at Index; Bytes of credit return;
-	// no own request below PendingFrom still waits for its outcome; of the reads that
-	// the core has passed on, about so many were answered since the start. Watched:
-	// clients watch keys here, or have lately read what is applied here. ManyChanges:
-	// a start would take long to make those since the last snapshot again, however
-	// short their log is.
+	// AppliedEvent reports the apply actor's progress.
 	AppliedEvent struct {
-		Index       raft.Index
-		Bytes       int
+		// Index is the applied index.
+		Index raft.Index
+		// Bytes is the apply credit that is returned to the core.
+		Bytes int
+		// PendingFrom is the lowest sequence number of a local request that may still be pending.
 		PendingFrom uint64
-		Answered    uint64
-		Watched     bool
+		// Answered is the approximate number of reads that have been completed since the start, of those that
+		// the core has passed to the apply actor.
+		Answered uint64
+		// Watched is true if clients have watches on this member, or have recently made serializable reads on
+		// it.
+		Watched bool
+		// ManyChanges is true if replaying the changes since the last snapshot would make a restart slow, even
+		// if their log entries are small.
 		ManyChanges bool
 	}
-	// SnapshotArrivedEvent: the file of a peer's snapshot, of so many bytes, is complete,
-	// verified and durable in this member's directory.
+	// SnapshotArrivedEvent reports that a snapshot from a peer is complete, verified and durable in this
+	// member's directory. Bytes is the size of the file.
 	SnapshotArrivedEvent struct {
 		From        raft.NodeID
 		Incarnation raft.Incarnation
@@ -291,42 +297,43 @@ type (
 		Meta        raft.SnapshotMeta
 		Bytes       int64
 	}
-	// SnapshotSentEvent ends a SnapshotOrder. Unreadable: it failed for this
-	// member's own file, which is damaged, or gone.
+	// SnapshotSentEvent reports the outcome of a [SnapshotOrder]. Unreadable means that the transfer failed
+	// because the local file is corrupt or missing.
 	SnapshotSentEvent struct {
 		To         raft.NodeID
 		Last       raft.EntryID
 		OK         bool
 		Unreadable bool
 	}
-	// PeerClosedEvent: the member's process is gone. Package transport/tcp describes
-	// how a link finds out; see raft.Node.PeerClosed for what follows.
+	// PeerClosedEvent reports that the peer's process has exited. Package transport/tcp describes how this
+	// is detected, and [raft.Node.PeerClosed] how Raft reacts.
 	PeerClosedEvent struct{ Peer raft.NodeID }
-	// PeerUnreachableEvent: frames to the member were lost.
+	// PeerUnreachableEvent reports that frames to the peer were lost.
 	PeerUnreachableEvent struct{ Peer raft.NodeID }
-	// PeerConnectedEvent: frames to the member get through from now on. With FirstRelease
-	// its process is of the first release, and doesn't know all that can be asked.
+	// PeerConnectedEvent reports that frames can now be sent to the peer. FirstRelease means that the peer
+	// runs Holdfast's first release, which doesn't support [ReadmitMember].
 	PeerConnectedEvent struct {
 		Peer         raft.NodeID
 		FirstRelease bool
 	}
-	// PeerReportEvent carries what a peer said in its Hello.
+	// PeerReportEvent carries the report that a peer sent in its connection handshake.
 	PeerReportEvent struct{ Report raft.PeerReport }
-	// HoldFoundingEvent sets or clears the hold of raft.Node.HoldFounding.
+	// HoldFoundingEvent suspends or resumes the bootstrap of a new cluster (see [raft.Node.HoldFounding]).
 	HoldFoundingEvent struct{ Hold bool }
-	// PeerRefusedEvent: the member refuses a connection, for it has applied that this
-	// one was removed. With Other it refuses this process alone, and says which one
-	// counts for this member.
+	// PeerRefusedEvent reports that the peer refuses connections because it has applied this member's
+	// removal. If Other is set, the peer refuses only this process, and Other describes the process that
+	// the peer accepts as this member.
 	PeerRefusedEvent struct {
 		Peer  raft.NodeID
 		Other string
 	}
-	// OtherDiskEvent: other members refuse this one, for they know it with another disk: a
-	// majority of them, or By alone, which counts only for a member that begins a cluster.
+	// OtherDiskEvent reports that peers refuse this member because they know it with a different disk
+	// (incarnation). If By is 0, a majority refuses. Otherwise only the peer By refuses, which is decisive
+	// only while this member is bootstrapping a cluster.
 	OtherDiskEvent struct{ By raft.NodeID }
-	// OutvotedEvent: a majority has another state after the entry At than this member.
+	// OutvotedEvent reports that this member's state after the entry At differs from the majority's.
 	OutvotedEvent struct{ At raft.EntryID }
-	// JobDoneEvent returns a job to its owner.
+	// JobDoneEvent reports a finished [Job] to its owner.
 	JobDoneEvent struct {
 		Job Job
 		Err error
@@ -335,8 +342,8 @@ type (
 
 // Events to the log actor, from the driver.
 type (
-	// CopiesEvent asks for entries that another member has lost. Done gets those that are
-	// intact here, from the first on, as many as one answer holds.
+	// CopiesEvent requests entries that a peer needs to repair its WAL. Done receives the wanted entries
+	// that are intact on this member, in index order, up to the size limit of one response.
 	CopiesEvent struct {
 		Wanted wal.Wanted
 		Done   func([]raft.Entry)
@@ -345,7 +352,7 @@ type (
 
 // Events to the apply actor, from the driver.
 type (
-	// ReadLocalEvent asks for a view of what is applied now (serializable).
+	// ReadLocalEvent requests a view of the currently applied state (a serializable read).
 	ReadLocalEvent struct{ Request *Request }
 	// WatchOpenEvent opens a client's watch stream. Sink is called by the apply
 	// actor and must not block.
@@ -353,12 +360,12 @@ type (
 		Stream mvcc.StreamID
 		Sink   func([]mvcc.WatchResponse)
 	}
-	// WatchCreateEvent, WatchCancelEvent and WatchProgressEvent are the
-	// client's three requests.
+	// WatchCreateEvent, WatchCancelEvent and WatchProgressEvent carry the three requests that a client can
+	// send on a watch stream.
 	WatchCreateEvent struct {
 		Stream  mvcc.StreamID
 		Request mvcc.WatchRequest
-		// Session is the login whose permissions count, for all watches of the stream.
+		// Session is the login whose permissions apply to all watches of the stream.
 		Session auth.Session
 	}
 	WatchCancelEvent struct {
@@ -366,83 +373,83 @@ type (
 		ID     mvcc.WatchID
 	}
 	WatchProgressEvent struct{ Stream mvcc.StreamID }
-	// WatchGrantEvent: the stream can take so much more.
+	// WatchGrantEvent grants the stream additional flow-control credit.
 	WatchGrantEvent struct {
 		Stream mvcc.StreamID
 		Credit mvcc.Credit
 	}
-	// WatchCloseEvent ends a stream and all its watchers.
+	// WatchCloseEvent closes a stream and cancels all its watchers.
 	WatchCloseEvent struct{ Stream mvcc.StreamID }
 )
 
-// RequestKind is what a client asks for.
+// RequestKind is the type of a client request.
 type RequestKind uint8
 
 const (
-	// Write goes through the log: Body is state.AppendBody's.
+	// Write replicates a command through the log. Body is encoded by [state.AppendBody].
 	Write RequestKind = iota
-	// Read answers with a View that is at least as new as every write that was
-	// acknowledged before the request came (linearizable).
+	// Read is a linearizable read. The reply's View includes every write that was acknowledged before the
+	// request arrived.
 	Read
 	// KeepAlive renews Lease, on the leader.
 	KeepAlive
 	// TimeToLive asks the leader for Lease's remaining TTL.
 	TimeToLive
-	// Reconfigure changes the members by raft's own terms, on the leader.
+	// Reconfigure proposes Change, a Raft configuration change. It must be submitted on the leader.
 	Reconfigure
-	// TransferLeader hands leadership to Member (0: to the best voter).
+	// TransferLeader transfers leadership to Member, or to the most suitable voter if Member is 0.
 	TransferLeader
-	// ChangeMember is Body, an encoded MemberChange, through any member.
+	// ChangeMember proposes the [MemberChange] encoded in Body. It may be submitted on any member.
 	ChangeMember
 )
 
-// Request is one client's. It is answered exactly once, unless the process
-// ends first.
+// Request is a client request. It is completed exactly once, unless the process exits first.
 type Request struct {
 	Kind   RequestKind
 	Body   []byte
-	Caller auth.Caller // of a Write
+	Caller auth.Caller // for Write
 	Lease  int64
 	Change *raft.ConfigChange
 	Member raft.NodeID
-	// Done gets the answer, on an actor's turn: it must not block.
+	// Done receives the reply. It is called by an actor and must not block.
 	Done func(Reply)
-	// Client, if set, returns an error once the client of a Write has given up. A Write that is
-	// still waiting for a leader then is answered with that error and never proposed.
+	// Client, if set, returns an error once the client has canceled a Write. If the Write is still waiting
+	// for a leader, it fails with that error and is never proposed.
 	Client interface{ Err() error }
 
 	id       state.RequestID
 	deadline uint64 // tick
-	sentTo   raft.NodeID
-	away     bool   // it was sent to the leader, another member
-	again    uint64 // 1 + the tick in which it was last sent again
-	term     raft.Term
-	// firstRound is the raft.ReadID.Seq of the first quorum round that began after the request
-	// arrived; 0: none yet. That round and every later round can confirm the request.
+	// forwardedBy is the follower that forwarded the request to this member, or 0 for a local request.
+	forwardedBy raft.NodeID
+	forwarded   bool   // this member has forwarded the request to the leader
+	resentAt    uint64 // 1 + the tick of the last resend; 0 if never resent
+	term        raft.Term
+	// firstRound is the raft.ReadID.Seq of the first quorum round that began after the request arrived, or
+	// 0 if none has begun. That round and every later round can confirm the request.
 	firstRound uint64
-	// newAt, of a ChangeMember: 1 + the index of the configuration up to which the
-	// request is known not to have been made.
-	newAt raft.Index
+	// checkedAt is used by ChangeMember requests. It is 1 + the index of the configuration as of which the
+	// request is known not to be a duplicate (see duplicate_change.go).
+	checkedAt raft.Index
 }
 
-// Reply is the answer. Err is one of this package's errors (the request may
-// or may not have happened: see each), state.ErrNoSpace if this member's disk
-// is full (it has not happened), or nil.
+// Reply is the outcome of a [Request]. Err is nil, one of this package's errors, or [state.ErrNoSpace]
+// if the disk is full. After an error that is marked ambiguous below, the request may still take
+// effect. After ErrNoSpace, it has had no effect.
 type Reply struct {
 	Err    error
 	Result *state.Result // Write, Reconfigure, ChangeMember
 	View   *state.View   // Read
-	// TTL is what remains of the lease, in seconds; -1: there is no such lease.
+	// TTL is the lease's remaining time in seconds, or -1 if the lease doesn't exist.
 	TTL int64
-	// GrantedTTL is what the lease was granted for. After a KeepAlive 0: a
-	// checkpoint stands, which must be taken back (a LeaseCheckpointRequest with 0)
-	// before the client may rely on the TTL.
+	// GrantedTTL is the TTL with which the lease was granted. In the reply to a KeepAlive, 0 means that the
+	// lease has a checkpoint. The caller must then clear the checkpoint (with a
+	// [state.LeaseCheckpointRequest] whose remaining time is 0) before the client may rely on the TTL.
 	GrantedTTL int64
 	Term       raft.Term
 }
 
-// Errors of a Reply. "Ambiguous" means that the request may have happened or
-// may still happen; with the others it has not and will not.
+// Errors of a [Reply]. After an "ambiguous" error, the request may have taken effect or may still do
+// so. After any other error, it has not and will not.
 var (
 	ErrNoLeader            = errors.New("replica: no leader")
 	ErrNotLeader           = errors.New("replica: not the leader")

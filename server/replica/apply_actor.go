@@ -11,51 +11,52 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// Apply is the third actor: it runs committed commands on the state machine,
-// answers this member's clients, feeds watchers and hands out views. It never
-// waits for a client.
+// Apply is the actor that owns the state machine. It applies committed commands, replies to this
+// member's clients, delivers watch events and provides views for reads. It never blocks on a client.
 type Apply struct {
 	cfg   Config
 	state *state.State
 	hub   *mvcc.Hub
-	// expiries counts revocations that this member proposed as the leader.
+	// expiries counts the lease expirations that this member has proposed as leader.
 	expiries uint64
 	sinks    map[mvcc.StreamID]func([]mvcc.WatchResponse)
-	// sessions are the logins of watch streams; a stream without one is anonymous.
+	// sessions holds the login of each watch stream. A stream without a login is anonymous.
 	sessions map[mvcc.StreamID]auth.Session
 	origin   state.RequestID // this member, incarnation and boot
-	now      uint64          // ticks that came since start; not the core's (fromCore)
-	// readUntil is the tick until which a client counts that has read here without asking the leader.
+	now      uint64          // ticks since the start, on this actor's clock (see fromCore)
+	// readUntil is the tick until which the last serializable read counts as recent (AppliedEvent.Watched).
 	readUntil uint64
 
 	pending     pending
-	ready       []readyEvent // answered once their index is applied, in order
+	ready       []readyEvent // confirmed reads, in order, waiting for their index to be applied
 	lessor      lessor
-	gaps        gaps
+	stalls      stalls
 	checkpoints checkpoints
-	// leadTerm is the term this member leads in according to the core; the
-	// lessor follows once an entry of that term is applied.
+	// leadTerm is the term in which this member leads according to the core, or 0. The lessor starts to
+	// track deadlines once an entry of that term is applied.
 	leadTerm raft.Term
-	config   raft.ConfigAt // of the last configuration entry applied
-	stamps   raft.Stamps   // of the applied entries, for snapshots
+	config   raft.ConfigAt // from the last applied configuration entry
+	stamps   raft.Stamps   // from the applied entries; stored in snapshots
 	hashes   []StateHash
 
-	unreported int // applied bytes whose credit isn't returned yet
+	unreported int // applied bytes whose credit hasn't been returned to the core yet
 	reported   AppliedEvent
-	answered   uint64 // requests of readyEvents that are answered, or given up
-	continuing bool   // a continueEvent is under way
+	answered   uint64 // number of requests from readyEvents that have completed or timed out
+	continuing bool   // a continueEvent is queued
 	compacting bool
-	snapshotAt int64 // what the state had written when its last snapshot began
+	snapshotAt int64 // the store's Written counter when the last snapshot began
 	open       func(raft.EntryID) (*state.State, raft.SnapshotMeta, error)
 	snapshot   func(*state.State, raft.SnapshotMeta) Job
 
-	// See memory.go.
-	slicedAt  int64            // what the state had written at the last slice of compaction
-	signals   *snapshotSignals // to the latest snapshot job
-	discarded bool             // the state was freed for a snapshot that then failed to load: nothing may be served
+	// These fields limit memory use; see memory.go.
+	slicedAt int64            // the store's Written counter at the last compaction step
+	signals  *snapshotSignals // shared with the latest snapshot job
+	// discarded is true if the state was freed to load a snapshot, and loading failed. The actor must then
+	// serve nothing.
+	discarded bool
 }
 
-// Step takes one event.
+// Step handles one event.
 func (a *Apply) Step(ev Event, out *Output) {
 	if a.discarded {
 		return
@@ -74,7 +75,7 @@ func (a *Apply) Step(ev Event, out *Output) {
 		a.refused(ev, out)
 	case newLeaderEvent:
 		for seq := a.pending.low; seq < a.pending.high; seq++ {
-			if r := a.pending.peek(seq); r != nil && r.away && r.Kind == Write {
+			if r := a.pending.peek(seq); r != nil && r.forwarded && r.Kind == Write {
 				a.sendAgain(seq, false, out)
 			}
 		}
@@ -106,9 +107,9 @@ func (a *Apply) Step(ev Event, out *Output) {
 	}
 }
 
-// fromCore translates a tick of the core's clock, read when that showed now,
-// into this actor's. The two are clocks of their own: each actor learns of the time
-// when it gets to it. An event's way here counts as no time.
+// fromCore converts tick from the core's clock to this actor's clock. now is the core's time when it
+// sent the event. The clocks can differ because each actor processes its TickEvents independently. The
+// time that the event spent in the queue is ignored.
 func (a *Apply) fromCore(tick, now uint64) uint64 {
 	if tick >= now {
 		return a.now + (tick - now)
@@ -116,19 +117,19 @@ func (a *Apply) fromCore(tick, now uint64) uint64 {
 	return a.now - min(a.now, now-tick)
 }
 
-// Flush publishes what the Steps since the last one did.
+// Flush publishes the effects of the Steps since the last Flush, and does one step of background work.
 func (a *Apply) Flush(out *Output) {
 	if a.discarded {
 		return
 	}
-	a.answerReady(out)
+	a.serveReady(out)
 	a.hub.Publish(a.emit)
 	a.workSlice(out)
 	a.report(out)
 }
 
-// workSlice does a bounded part of compaction and of catching up with history, and
-// sends itself a continueEvent if some is left.
+// workSlice does a bounded amount of compaction and of catch-up for lagging watchers. If work remains,
+// it queues a continueEvent for this actor.
 func (a *Apply) workSlice(out *Output) {
 	if a.continuing {
 		return
@@ -142,8 +143,8 @@ func (a *Apply) workSlice(out *Output) {
 	}
 }
 
-// report returns credit to the core, with the index that the state has reached. For
-// answered reads alone it does so in large parts: they are quick, and many.
+// report sends the applied index and the freed credit to the core. Reads are cheap and frequent, so
+// completed reads alone trigger a report only after many have accumulated.
 func (a *Apply) report(out *Output) {
 	ev := AppliedEvent{Index: raft.Index(a.state.AppliedIndex()), Bytes: a.unreported, PendingFrom: a.pendingFrom(),
 		Answered: a.reported.Answered, Watched: len(a.sinks) > 0 || a.now < a.readUntil, ManyChanges: a.manyChanges()}
@@ -157,7 +158,8 @@ func (a *Apply) report(out *Output) {
 	out.Events = append(out.Events, ev)
 }
 
-// manyChanges goes by the measure of the quota, which counts each change of a transaction.
+// manyChanges computes AppliedEvent.ManyChanges. It measures changes as the quota does, which counts
+// each change in a transaction.
 func (a *Apply) manyChanges() bool {
 	s := a.state.Store()
 	return s.Written()-a.snapshotAt >= max(a.cfg.SnapshotLogBytesMin, s.Bytes()/4)
@@ -194,7 +196,7 @@ func (a *Apply) applyEntry(e *raft.Entry) (err error) {
 	return err
 }
 
-// applyConfig makes a committed configuration the member table.
+// applyConfig updates the state machine's member table from a committed configuration entry.
 func (a *Apply) applyConfig(e *raft.Entry) error {
 	config, err := raft.DecodeConfiguration(e.Data)
 	if err != nil {
@@ -204,7 +206,7 @@ func (a *Apply) applyConfig(e *raft.Entry) error {
 	return a.state.ApplyConfig(uint64(e.Index), uint64(e.Term), membershipAt(e.Index, config), a.reply)
 }
 
-// membership translates raft's configuration into what the state machine keeps.
+// membership converts a Raft configuration to the state machine's representation.
 func membership(config raft.Configuration) state.Membership {
 	m := state.Membership{Context: config.Context, Final: !config.Joint()}
 	for _, row := range config.Members {
@@ -238,7 +240,7 @@ func (a *Apply) reply(id state.RequestID, r *state.Result) {
 	}
 }
 
-// refused handles a request that the leader did not take.
+// refused handles a request that the leader did not propose: the request either fails or is resent.
 func (a *Apply) refused(ev refusedEvent, out *Output) {
 	if ev.Err != nil {
 		if r := a.pending.take(ev.Seq); r != nil {
@@ -249,34 +251,34 @@ func (a *Apply) refused(ev refusedEvent, out *Output) {
 	a.sendAgain(ev.Seq, ev.Later, out)
 }
 
-// sendAgain lets the core send a copy of a request that still waits. If both arrive, the state
-// machine applies one.
+// sendAgain asks the core to send a copy of a pending request. If both the original and the copy reach
+// the log, the state machine executes only the first.
 func (a *Apply) sendAgain(seq uint64, later bool, out *Output) {
-	// No other member is asked to Reconfigure, so a refusal of that is a late one, of a request
-	// that had the same number before.
+	// Reconfigure requests are never forwarded. A refusal that matches one is therefore stale: it refers to
+	// an earlier request that had the same sequence number.
 	if r := a.pending.peek(seq); r != nil && r.Kind != Reconfigure {
 		again := &Request{Kind: r.Kind, Body: r.Body, Caller: r.Caller, id: r.id, term: r.term}
 		left := max(r.deadline, a.now) - a.now
-		out.Events = append(out.Events, retryEvent{Request: again, Left: left, Later: later || r.again == a.now+1})
-		r.again = a.now + 1
+		out.Events = append(out.Events, retryEvent{Request: again, Left: left, Later: later || r.resentAt == a.now+1})
+		r.resentAt = a.now + 1
 	}
 }
 
-// answerReady serves reads whose index is applied, all from one view.
-func (a *Apply) answerReady(out *Output) {
+// serveReady completes the reads whose index has been applied, all from the same view.
+func (a *Apply) serveReady(out *Output) {
 	n := 0
 	for n < len(a.ready) && uint64(a.ready[n].Index) <= a.state.AppliedIndex() {
-		a.answerRound(&a.ready[n], out)
+		a.serveRound(&a.ready[n], out)
 		n++
 	}
 	if n > 0 {
-		a.ready = slices.Delete(a.ready, 0, n) // clears the answered rounds, whose callers hold views
+		a.ready = slices.Delete(a.ready, 0, n) // also drops the references to completed requests, which hold views
 	}
 }
 
-func (a *Apply) answerRound(round *readyEvent, out *Output) {
+func (a *Apply) serveRound(round *readyEvent, out *Output) {
 	a.answered += uint64(len(round.Requests))
-	answers := followerAnswers{}
+	replies := followerReplies{}
 	for _, r := range round.Requests {
 		reply := Reply{Term: round.Term}
 		switch r.Kind {
@@ -288,19 +290,19 @@ func (a *Apply) answerRound(round *readyEvent, out *Output) {
 			reply = a.timeToLive(r.Lease, round)
 		}
 		switch {
-		case r.sentTo != 0:
-			answers.add(r, reply)
+		case r.forwardedBy != 0:
+			replies.add(r, reply)
 		case reply.Err == ErrLeaderChanged:
 			out.Events = append(out.Events, askAgainEvent{Request: r, Left: max(r.deadline, a.now) - a.now})
 		default:
 			r.Done(reply)
 		}
 	}
-	answers.send(out)
+	replies.send(out)
 }
 
-// tick lets time pass, by the clock. What came due during a long gap is given up
-// with the next tick, as in the core; leases have more time (gaps).
+// tick advances the clock by passed ticks. As in the core, requests whose deadline passed during a long
+// stall time out only at the next tick. Leases get a longer grace period (see stalls).
 func (a *Apply) tick(passed uint64, out *Output) {
 	before := a.now
 	a.now++
@@ -309,14 +311,14 @@ func (a *Apply) tick(passed uint64, out *Output) {
 	}
 	a.expireReady()
 	a.now = before + passed
-	a.gaps.tick(before, passed, &a.cfg)
+	a.stalls.tick(before, passed, &a.cfg)
 	a.expireLeases(out)
 	a.checkpointLeases(out)
 	a.tickWatch(before)
 }
 
-// timeoutOf chooses etcd's words: a change of leader since the request came is
-// the likely cause.
+// timeoutOf returns the timeout error that etcd would return. If the term has changed since the request
+// arrived, the likely cause is a leader failure.
 func (a *Apply) timeoutOf(r *Request) error {
 	if uint64(r.term) != a.state.AppliedTerm() {
 		return ErrTimeoutLeaderFailed
@@ -324,7 +326,7 @@ func (a *Apply) timeoutOf(r *Request) error {
 	return ErrTimeout
 }
 
-// expireReady gives up on reads whose index doesn't come.
+// expireReady fails the reads whose index was not applied before their deadline.
 func (a *Apply) expireReady() {
 	for i := range a.ready {
 		keep := a.ready[i].Requests[:0]
@@ -332,7 +334,7 @@ func (a *Apply) expireReady() {
 			switch {
 			case r.deadline > a.now:
 				keep = append(keep, r)
-			case r.sentTo == 0:
+			case r.forwardedBy == 0:
 				r.Done(Reply{Err: ErrTimeoutApplied})
 			}
 		}
@@ -341,7 +343,7 @@ func (a *Apply) expireReady() {
 	}
 }
 
-// restore replaces the state by a snapshot that was installed.
+// restore replaces the state with the contents of an installed snapshot.
 func (a *Apply) restore(ev restoreEvent, out *Output) {
 	a.discardState()
 	s, meta, err := a.open(ev.Meta.Last)
@@ -357,7 +359,7 @@ func (a *Apply) restore(ev restoreEvent, out *Output) {
 	a.checkLead()
 }
 
-// beginSnapshot starts the job that writes what is applied now to a file.
+// beginSnapshot starts a job that writes the currently applied state to a snapshot file.
 func (a *Apply) beginSnapshot(out *Output) {
 	meta := raft.SnapshotMeta{
 		Last:   raft.EntryID{Term: raft.Term(a.state.AppliedTerm()), Index: raft.Index(a.state.AppliedIndex())},
@@ -367,6 +369,5 @@ func (a *Apply) beginSnapshot(out *Output) {
 	out.Jobs = append(out.Jobs, a.snapshot(a.state, meta))
 }
 
-// State is the state machine, for checks between events. Only the apply
-// actor's goroutine may use it.
+// State returns the state machine, for inspection between events. Only the apply actor's goroutine may use it.
 func (a *Apply) State() *state.State { return a.state }

@@ -5,8 +5,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// checkLead makes the lessor primary once this member leads and has applied an
-// entry of its term: then it holds every lease that any earlier leader granted.
+// checkLead makes the lessor track deadlines once this member is the leader and has applied an entry of
+// its own term. At that point the state contains every lease that an earlier leader granted.
 func (a *Apply) checkLead() {
 	if a.leadTerm == 0 || a.lessor.term == a.leadTerm || raft.Term(a.state.AppliedTerm()) != a.leadTerm {
 		return
@@ -20,8 +20,8 @@ func (a *Apply) checkLead() {
 	})
 }
 
-// leaseTicks is how many ticks after now a lease ends: its TTL and what this
-// member's clock may lag behind.
+// leaseTicks converts a TTL to ticks. It adds the maximum lag of this actor's clock, so that the lease
+// doesn't expire early.
 func (a *Apply) leaseTicks(seconds int64) uint64 {
 	perSecond := uint64(max(1_000_000/a.cfg.TickMicros, 1))
 	return uint64(max(seconds, 0))*perSecond + uint64(a.cfg.LateTicks)
@@ -32,7 +32,7 @@ func (a *Apply) seconds(ticks uint64) int64 {
 	return int64(ticks / perSecond)
 }
 
-// leaseChanged follows what the state machine applies.
+// leaseChanged updates the lessor after the state machine has changed a lease.
 func (a *Apply) leaseChanged(c state.LeaseChange) {
 	if a.lessor.term == 0 {
 		return
@@ -43,18 +43,19 @@ func (a *Apply) leaseChanged(c state.LeaseChange) {
 	}
 	a.lessor.extend(c.Lease.ID, a.now+a.leaseTicks(c.Lease.RemainingTTL()))
 	if c.Lease.Remaining == 0 {
-		a.lessor.setCheckpointed(c.Lease.ID, false) // what is on its way is void
+		a.lessor.setCheckpointed(c.Lease.ID, false) // the state machine will ignore any checkpoint still in flight
 	}
 }
 
-// keepAlive renews a lease, on the leader of the round's term. The deadline
-// counts from now: the client may count from when it gets the answer.
+// keepAlive renews a lease if this member is still the leader of the round's term. The new deadline is
+// measured from now, not from the request's arrival, because the client may measure the TTL from when
+// it receives the reply.
 func (a *Apply) keepAlive(id int64, round *readyEvent) Reply {
 	if a.lessor.term == 0 || a.lessor.term != round.Term {
 		return Reply{Err: ErrLeaderChanged}
 	}
 	lease, ok := a.state.Lease(id)
-	if !ok || a.lessor.ending(id) {
+	if !ok || a.lessor.revoking(id) {
 		return Reply{TTL: -1, Term: round.Term}
 	}
 	a.lessor.extend(id, a.now+a.leaseTicks(lease.TTL))
@@ -65,7 +66,7 @@ func (a *Apply) keepAlive(id int64, round *readyEvent) Reply {
 	return reply
 }
 
-// timeToLive returns what remains of a lease, on the leader.
+// timeToLive returns a lease's remaining TTL if this member is still the leader of the round's term.
 func (a *Apply) timeToLive(id int64, round *readyEvent) Reply {
 	if a.lessor.term == 0 || a.lessor.term != round.Term {
 		return Reply{Err: ErrLeaderChanged}
@@ -75,21 +76,20 @@ func (a *Apply) timeToLive(id int64, round *readyEvent) Reply {
 		return Reply{TTL: -1, Term: round.Term}
 	}
 	ticks, _ := a.lessor.remaining(id, a.now)
-	ticks -= min(ticks, uint64(a.cfg.LateTicks)+1) // whole seconds that are left, as in etcd: 89 of 90 at once
+	ticks -= min(ticks, uint64(a.cfg.LateTicks)+1) // round down as etcd does: a new 90 s lease reports 89
 	return Reply{TTL: a.seconds(ticks), GrantedTTL: lease.TTL, Term: round.Term}
 }
 
-// leasesPerTick are ended at most with one tick event: up to 20,000 a second at the
-// default tick, in one entry each time. A member that is slow to apply them takes
-// fewer events, and so proposes fewer.
+// leasesPerTick is the maximum number of leases that expire per TickEvent. At the default tick length,
+// that is 20,000 per second, in one entry per tick. A member that applies revocations slowly handles
+// fewer TickEvents, and therefore proposes fewer revocations.
 const leasesPerTick = 200
 
-// expireLeases proposes the revocation of leases that ran out, a bounded number at
-// a time.
+// expireLeases proposes the revocation of up to leasesPerTick expired leases.
 func (a *Apply) expireLeases(out *Output) {
 	var commands []state.Encoded
 	retry := uint64(2 * a.cfg.ElectionTicks)
-	due := a.gaps.due(a.now)
+	due := a.stalls.due(a.now)
 	for len(commands) < leasesPerTick {
 		id, again, ok := a.lessor.expired(due, a.now+retry)
 		if !ok {

@@ -7,14 +7,14 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// watchEvent passes a client's watch request on to the hub.
+// watchEvent passes a client's watch request to the watch hub.
 func (a *Apply) watchEvent(ev Event) {
 	switch ev := ev.(type) {
 	case WatchOpenEvent:
 		a.sinks[ev.Stream] = ev.Sink
 		a.hub.Open(ev.Stream)
 	case WatchCreateEvent:
-		a.hub.Publish(a.emit) // "from now" begins behind what is applied
+		a.hub.Publish(a.emit) // a watch "from now" must start after everything applied so far
 		a.emit(ev.Stream, a.createWatch(&ev))
 	case WatchCancelEvent:
 		a.emit(ev.Stream, a.hub.Cancel(ev.Stream, ev.ID))
@@ -32,8 +32,8 @@ func (a *Apply) watchEvent(ev Event) {
 	}
 }
 
-// createWatch refuses a watch that its session may not have, by the permissions
-// that are applied now. A start that can't be is refused first, as in etcd.
+// createWatch creates a watch if the session's current permissions allow it. As in etcd, an invalid
+// start revision is reported in preference to a missing permission.
 func (a *Apply) createWatch(ev *WatchCreateEvent) []mvcc.WatchResponse {
 	err := a.state.Auth().CheckSession(ev.Session, ev.Request.Key, ev.Request.End)
 	if err != nil && ev.Request.StartRevision >= 0 {
@@ -44,9 +44,9 @@ func (a *Apply) createWatch(ev *WatchCreateEvent) []mvcc.WatchResponse {
 	return a.hub.Create(ev.Stream, &ev.Request)
 }
 
-// authChanged is called in the middle of applying, after the command that
-// changed users or permissions: watchers get what was applied before, and a watcher
-// that has lost its permission gets nothing of what comes after.
+// authChanged is called while an entry is being applied, directly after a command that changed users or
+// permissions. It publishes all earlier events and then cancels the watchers that have lost their
+// permission, so that those watchers receive no later event.
 func (a *Apply) authChanged(v *auth.View) {
 	if a.cfg.AuthChanged != nil {
 		a.cfg.AuthChanged(v)
@@ -60,14 +60,14 @@ func (a *Apply) authChanged(v *auth.View) {
 	}, a.emit)
 }
 
-// emit hands responses to the stream's client.
+// emit passes responses to the stream's sink.
 func (a *Apply) emit(stream mvcc.StreamID, responses []mvcc.WatchResponse) {
 	if sink := a.sinks[stream]; sink != nil && len(responses) > 0 {
 		sink(responses)
 	}
 }
 
-// tickWatch sends periodic progress to the watchers that asked for it.
+// tickWatch sends periodic progress notifications to the watchers that requested them.
 func (a *Apply) tickWatch(before uint64) {
 	if every := uint64(a.cfg.WatchProgressTicks); every > 0 && a.now/every != before/every {
 		a.hub.Publish(a.emit)

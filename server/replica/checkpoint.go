@@ -6,32 +6,31 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// Checkpoints let a lease go on where it was when the leader changes (etcd's
-// feature LeaseCheckpoint): from time to time the leader writes down what remains
-// of each long lease, and the next leader counts from there and not from the
-// full TTL. Else leaders that change more often than leases end keep all of them
-// alive for ever.
+// Lease checkpoints preserve a lease's remaining TTL across leader changes (etcd's LeaseCheckpoint
+// feature). The leader periodically replicates the remaining TTL of each long lease, and the next
+// leader counts from that value instead of the full TTL. Without checkpoints, a lease never expires if
+// the leader changes more often than once per TTL.
 //
-// A lease that is renewed must not be ended by what was written down before, or
-// is just being written down. So a keep-alive of one with a checkpoint, applied or
-// on its way, isn't over until that is taken back through the log:
-// Reply.GrantedTTL = 0 asks the caller to do so. What was counted before it was taken
-// back, or before the lease was granted, is void (LeaseCheckpointRequest.AsOf).
+// A renewed lease must not expire because of an earlier checkpoint. If a lease has a checkpoint,
+// applied or in flight, a keep-alive is therefore complete only after a command in the log has cleared
+// the checkpoint. A Reply with GrantedTTL = 0 asks the caller to propose that command. The state
+// machine ignores a checkpoint that was computed before the lease was granted or its checkpoint was
+// last cleared (LeaseCheckpointRequest.AsOf).
 
-// checkpointsPerTick is how many leases are looked at in a tick.
+// checkpointsPerTick is the number of leases that are examined per tick.
 const checkpointsPerTick = 100
 
-// checkpoints is where the leader is in its rounds through the leases.
+// checkpoints is the leader's position in its periodic scan of all leases.
 type checkpoints struct {
-	next uint64 // tick in which the round begins, or goes on
-	from int64  // the first lease of the next tick
+	next uint64 // tick at which the scan starts or resumes
+	from int64  // lease ID at which the scan resumes
 }
 
 func (c *checkpoints) wait(now, ticks uint64) {
 	*c = checkpoints{next: now + ticks, from: math.MinInt64}
 }
 
-// checkpointLeases proposes the checkpoints of some leases, if it is time.
+// checkpointLeases continues the scan if it is due, and proposes checkpoints for the leases that need one.
 func (a *Apply) checkpointLeases(out *Output) {
 	every := uint64(a.cfg.CheckpointTicks)
 	if every == 0 || a.lessor.term == 0 || a.now < a.checkpoints.next {
@@ -45,7 +44,7 @@ func (a *Apply) checkpointLeases(out *Output) {
 			return false
 		}
 		looked++
-		if remaining := a.worthCheckpoint(l); remaining > 0 {
+		if remaining := a.checkpointTTL(l); remaining > 0 {
 			list = append(list, state.LeaseCheckpoint{ID: l.ID, Remaining: remaining})
 			a.lessor.setCheckpointed(l.ID, true)
 		}
@@ -61,9 +60,9 @@ func (a *Apply) checkpointLeases(out *Output) {
 	}
 }
 
-// worthCheckpoint returns the seconds to write down, 0 for a lease that ends
-// before the next round or has lost no time.
-func (a *Apply) worthCheckpoint(l state.Lease) int64 {
+// checkpointTTL returns the remaining TTL to record for l, in seconds. It returns 0 if no checkpoint is
+// needed, because the lease expires before the next scan or its recorded TTL wouldn't decrease.
+func (a *Apply) checkpointTTL(l state.Lease) int64 {
 	perSecond := a.leaseTicks(1) - uint64(a.cfg.LateTicks)
 	ticks, ok := a.lessor.remaining(l.ID, a.now)
 	if !ok || ticks <= uint64(a.cfg.CheckpointTicks) {

@@ -11,27 +11,27 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Checkup is what a stopped member's directories hold, and what a start makes of that.
+// Checkup describes the contents of a stopped member's directories, and whether the member could start.
 type Checkup struct {
 	Log wal.Report
-	// Snapshots are all that are there, oldest first.
+	// Snapshots lists all snapshots, oldest first.
 	Snapshots []CheckedSnapshot
-	// Start is why Open would fail; nil if it wouldn't. Forgetful tells whether the
-	// cluster can help.
+	// Start is the error that [Open] would return, or nil. [Forgetful] reports whether the member could
+	// recover by rejoining its cluster.
 	Start error
 
-	// Salvaged is how far the data goes.
+	// Salvaged describes the data that can be read.
 	Salvaged
 }
 
-// CheckedSnapshot is a snapshot that was read as a whole.
+// CheckedSnapshot is a snapshot that has been read completely and verified.
 type CheckedSnapshot struct {
 	snapshot.Info
-	Err error // why it can't be used
+	Err error // why the snapshot is unusable; nil if it is intact
 }
 
-// Check reads all of a member's directories and changes nothing. The error is about a log
-// of which nothing can be read.
+// Check reads and verifies a member's directories without modifying them. It reports corruption in the
+// [Checkup], and returns an error only if the WAL or the snapshot directory can't be read at all.
 func Check(fs vfs.FS, dir, logDir string) (*Checkup, error) {
 	fs = orOS(fs)
 	log, err := wal.OpenSalvage(fs, logDir)
@@ -51,13 +51,13 @@ func Check(fs vfs.FS, dir, logDir string) (*Checkup, error) {
 	return c, nil
 }
 
-// Configuration lists the members that the cluster had.
+// Configuration returns the cluster's last known configuration.
 func (s *Salvaged) Configuration() raft.Configuration { return s.config }
 
-// Content returns the data at Last, for Restore. Begin and View must not be called afterwards.
+// Content returns the data as of Last, for [Restore]. Begin and View must not be called afterwards.
 func (s *Salvaged) Content() *state.Import { return s.state.Content() }
 
-// View returns the data at Last; nil if none can be read.
+// View returns the data as of Last, or nil if no data could be read.
 func (s *Salvaged) View() *state.View {
 	if s.state == nil {
 		return nil
@@ -65,8 +65,8 @@ func (s *Salvaged) View() *state.View {
 	return s.state.View()
 }
 
-// CheckSnapshots reads a member's snapshots, except for those that are known already. One that
-// a running member removes meanwhile is left out.
+// CheckSnapshots verifies a member's snapshots. For those listed in known, it reuses the earlier
+// result. It omits a snapshot that a running member deletes in the meantime.
 func CheckSnapshots(fs vfs.FS, dir string, cluster uint64, known ...CheckedSnapshot) ([]CheckedSnapshot, error) {
 	fs = orOS(fs)
 	snapshots, infos, err := openSnapshots(fs, dir, cluster)
@@ -102,7 +102,7 @@ func coversDamage(log *wal.Salvage, snapshots []CheckedSnapshot) bool {
 	return false
 }
 
-// startError returns why Open would fail. It decides by the same rules.
+// startError returns the error that Open would return, by applying the same rules without modifying the disk.
 func startError(log *wal.Salvage, snapshots []CheckedSnapshot) error {
 	covered := false
 	if log.Corrupt != nil {
@@ -111,7 +111,7 @@ func startError(log *wal.Salvage, snapshots []CheckedSnapshot) error {
 		}
 	}
 	rec := log.Recovered()
-	if err := checkRemembered(&Config{Member: raft.NodeID(rec.Member), Dir: log.Dir}, rec); err != nil {
+	if err := checkNotFenced(&Config{Member: raft.NodeID(rec.Member), Dir: log.Dir}, rec); err != nil {
 		return err
 	}
 	if covered {
@@ -123,14 +123,14 @@ func startError(log *wal.Salvage, snapshots []CheckedSnapshot) error {
 		infos[i], problems[s.Last] = s.Info, s.Err
 	}
 	var damaged []error
-	for _, info := range reachable(rec, infos) {
+	for _, info := range usableSnapshots(rec, infos) {
 		if problems[info.Last] == nil {
 			return nil
 		}
 		damaged = append(damaged, problems[info.Last])
 	}
 	if rec.First > 1 {
-		return unreached(rec, damaged)
+		return noSnapshotError(rec, damaged)
 	}
 	return nil
 }

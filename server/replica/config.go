@@ -8,9 +8,9 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// DefaultConfig holds the limits that fit a server on one machine; identity,
-// disk, randomness and initial members are the caller's. Times are for ticks
-// of 10 ms: heartbeats every 100 ms, elections after 1 to 2 s, as etcd.
+// DefaultConfig returns limits that suit one server per machine. The caller must set the identity,
+// directory, source of randomness and initial members. A tick is 10 ms, heartbeats are sent every 100
+// ms, and the election timeout is 1 to 2 s, as in etcd.
 func DefaultConfig() Config {
 	return Config{
 		TickMicros:          10_000,
@@ -19,7 +19,7 @@ func DefaultConfig() Config {
 		HeartbeatTicks:      10,
 		PeerClosedTick:      3,
 		ShortFirstWait:      true,
-		RequestTimeoutTicks: 700, // 5 s + 2 elections
+		RequestTimeoutTicks: 700, // 5 s + 2 election timeouts
 		Sync:                wal.Policy{Mode: wal.SyncGroup},
 		SegmentBytes:        16 << 20,
 		BatchCommandsMax:    4096,
@@ -27,7 +27,7 @@ func DefaultConfig() Config {
 		PendingMax:          60_000,
 		ApplyGapMax:         5000,
 		ApplyBytesMax:       8 << 20,
-		SnapshotLogBytesMin: 256 << 20, // two to three seconds of a start
+		SnapshotLogBytesMin: 256 << 20, // two to three seconds of replay at startup
 		CatchUpEntries:      5000,
 		HashEntries:         4096,
 		ScrubTicks:          8_640_000, // a day
@@ -39,7 +39,7 @@ func DefaultConfig() Config {
 		UncommittedBytesMax: 16 << 20,
 		TailBytesMax:        8 << 20,
 		TailEntriesMax:      8192,
-		RemovalTicks:        6_000, // a minute: another member may be restarting
+		RemovalTicks:        6_000, // a minute, because a peer may be restarting
 		WatchFragmentBytes:  2 << 20,
 		WatchProgressTicks:  60_000, // 10 min
 		HistoryChunkBytes:   256 << 10,
@@ -48,7 +48,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// logDir is where the log lies.
+// logDir returns the WAL's directory.
 func (c *Config) logDir() string {
 	if c.LogDir != "" {
 		return c.LogDir
@@ -56,10 +56,11 @@ func (c *Config) logDir() string {
 	return c.Dir
 }
 
-// quietLogBytes is how much log makes a snapshot due in quiet times, if the last one isn't large.
+// quietLogBytes returns the amount of log that triggers a snapshot under light load, unless the last
+// snapshot is large (see snapshots.quietLog).
 func (c *Config) quietLogBytes() int64 { return min(8<<20, c.SnapshotLogBytesMin/8) }
 
-// validate reports the first setting that can't work, by name.
+// validate returns an error that names the first invalid setting.
 func (c *Config) validate() error {
 	if c.Rand == nil || c.Dir == "" {
 		return errors.New("replica: Dir and Rand must be set")

@@ -7,60 +7,59 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Core is the first of the three actors: raft, the requests of clients until
-// they are proposed, and linearizable reads.
+// Core is the actor that runs Raft. It also holds client requests until they are proposed or forwarded,
+// and confirms linearizable reads.
 //
-// It gathers: Step only queues what comes, Flush turns all of it into at most a
-// few entries, one read round and one write to the log. While the log syncs that
-// write the next Steps gather the next one. The batching policy may delay an entry or a
-// write (policy.go).
+// Core works in batches. Step only queues requests, and Flush turns the queues into a few entries, at
+// most one read round and at most one WAL write. While that write is being synced, further Steps
+// accumulate the next batch. The batching policy may delay an entry or a write (policy.go).
 type Core struct {
 	cfg    Config
 	node   *raft.Node
-	origin state.RequestID // this member, incarnation and boot; Seq is the last one given out
+	origin state.RequestID // this member, incarnation and boot; Seq is the last number assigned
 	now    uint64          // ticks since start
 
-	gate      *batching.Gate // runs the batching policy
-	writes    writeQueue
-	reads     readQueue
-	asked     askedQueue
-	revoking  revocations
-	transfers []*Request // leadership transfers under way
-	snaps     snapshots
-	log       logState
+	gate          *batching.Gate // runs the batching policy
+	writes        writeQueue
+	reads         readQueue
+	leaseRequests leaseRequestQueue
+	revoking      revocations
+	transfers     []*Request // leadership transfers in progress
+	snaps         snapshots
+	log           logState
 
-	// applyCredit is how many bytes the apply actor still takes.
+	// applyCredit is the number of bytes of entries that may still be sent to the apply actor.
 	applyCredit int
 	applied     raft.Index
-	// pendingFrom: no own request below it still waits (see pending).
+	// pendingFrom is the lowest sequence number of a local request that may still be pending.
 	pendingFrom uint64
-	watched     bool // clients look at the state here (AppliedEvent)
+	watched     bool // see AppliedEvent.Watched
 
-	// What raft's state was at the last look, to notice changes.
-	role      raft.Role
-	leader    raft.NodeID
-	term      raft.Term
-	configAt  raft.EntryID
-	joining   []raft.NodeID // members that are to be made voters
-	handOver  handOver
-	outvoted  outvotedState
-	firstWait firstWait
-	removal   removal
-	heard     bool // a frame has come: some member's link leads to this process
-	older     older
-	marks     savedMarks
-	verdict   bool // endWithVerdict was called
+	// Raft's state at the last call of noticeChange.
+	role          raft.Role
+	leader        raft.NodeID
+	term          raft.Term
+	configAt      raft.EntryID
+	joining       []raft.NodeID // learners to promote to voters once they have caught up
+	handOver      handOver
+	outvoted      outvotedState
+	firstWait     firstWait
+	removal       removal
+	receivedFrame bool // a peer has sent a frame to this process
+	firstRelease  firstReleasePeers
+	marks         savedMarks
+	fencing       bool // fenceAndExit has been called
 }
 
 // logState is the core's view of the log actor.
 type logState struct {
-	writing bool           // a write is under way
-	since   uint64         // the tick at which it began
-	after   []raft.Message // its Persist.After: to send once it is durable
+	writing bool           // a WAL write is in flight
+	since   uint64         // tick at which the write began
+	after   []raft.Message // the write's Persist.After: messages to send once it is durable
 	stats   wal.Stats
-	low     bool // the log's reserve of disk space is half used up
-	// stuck: the write under way waits for room. promising is what the log was asked
-	// to make durable meanwhile.
+	low     bool // the WAL has used half of its reserved disk space
+	// stuck is true while the write in flight waits for disk space. promising is the term and vote that the
+	// log actor was last asked to persist separately in that state (see full_disk_vote.go).
 	stuck     bool
 	promising raft.HardState
 }
@@ -89,8 +88,8 @@ func (c *Core) Step(ev Event, out *Output) {
 	case PeerClosedEvent, PeerUnreachableEvent, PeerRefusedEvent, PeerConnectedEvent, PeerReportEvent, HoldFoundingEvent:
 		c.noteLink(ev)
 	case OtherDiskEvent:
-		if ev.By == 0 || c.founding() {
-			c.replaced(out)
+		if ev.By == 0 || c.bootstrapping() {
+			c.exitOtherDisk(out)
 		}
 	case JobDoneEvent:
 		ev.Job.Finish(ev.Err, out)
@@ -101,7 +100,7 @@ func (c *Core) Step(ev Event, out *Output) {
 	case damagedEvent:
 		c.snaps.damaged(ev)
 	case marksTakenEvent:
-		c.marks.underWay = false
+		c.marks.inFlight = false
 	case diskLowEvent:
 		c.setLow(ev.Low)
 	case stuckEvent:
@@ -114,9 +113,9 @@ func (c *Core) Step(ev Event, out *Output) {
 	case retryEvent:
 		c.writes.retry(ev, c.now)
 	case askAgainEvent:
-		c.askAgain(ev)
+		c.retryLease(ev)
 	case repeatedEvent:
-		c.askedRepeated(ev)
+		c.duplicateChecked(ev)
 	case proposeEvent:
 		c.queueInternal(ev)
 	default:
@@ -124,14 +123,14 @@ func (c *Core) Step(ev Event, out *Output) {
 	}
 }
 
-// askAgain queues a question about a lease for the next leader.
-func (c *Core) askAgain(ev askAgainEvent) {
+// retryLease queues a KeepAlive or TimeToLive request again, for the next leader.
+func (c *Core) retryLease(ev askAgainEvent) {
 	ev.Request.deadline = c.now + ev.Left
 	c.reads.waiting = append(c.reads.waiting, ev.Request)
 }
 
-// queueInternal takes the apply actor's commands, unless their term is over or the log has
-// overtaken them.
+// queueInternal queues commands from the apply actor. It drops them if this member no longer leads in
+// their term, and drops lease expirations that later log entries have made obsolete (see revocations).
 func (c *Core) queueInternal(ev proposeEvent) {
 	if c.node.Role() == raft.Leader && c.node.Term() == ev.Term {
 		for _, command := range ev.Commands {
@@ -142,7 +141,7 @@ func (c *Core) queueInternal(ev proposeEvent) {
 	}
 }
 
-// noteLink takes news of the links to other members.
+// noteLink handles a change in the connection to a peer.
 func (c *Core) noteLink(ev Event) {
 	switch ev := ev.(type) {
 	case PeerClosedEvent:
@@ -159,14 +158,14 @@ func (c *Core) noteLink(ev Event) {
 		c.removal.refusedBy(ev)
 	case PeerConnectedEvent:
 		c.removal.connected(ev.Peer)
-		c.older.note(ev)
+		c.firstRelease.note(ev)
 		c.node.PeerConnected(ev.Peer)
 		c.node.Announce(ev.Peer)
 		c.peerReached(ev.Peer)
 	}
 }
 
-// noteApplied takes credit back from the apply actor.
+// noteApplied records the apply actor's progress and the credit that it returns.
 func (c *Core) noteApplied(ev AppliedEvent, out *Output) {
 	c.applyCredit += ev.Bytes
 	c.applied = max(c.applied, ev.Index)
@@ -177,7 +176,7 @@ func (c *Core) noteApplied(ev AppliedEvent, out *Output) {
 	c.revoking.applied(ev.Index)
 	c.reads.answered, c.watched, c.snaps.manyChanges = ev.Answered, ev.Watched, ev.ManyChanges
 	c.node.Applied(ev.Index)
-	c.snaps.loaded(ev.Index, out)
+	c.snaps.retireAfterRestore(ev.Index, out)
 }
 
 // Flush processes everything queued since the last Flush as one batch.
@@ -198,17 +197,17 @@ func (c *Core) Flush(out *Output) {
 	c.flushPromise(out)
 	c.flushMarks(out)
 	c.flushPolicyError(out)
-	// The commit index may arrive lazily unless a local watcher or forwarded write is waiting for it.
+	// Let the leader delay commit index updates, unless a local watcher or forwarded write is waiting.
 	c.node.SetLazyCommit(!c.watched && c.pendingFrom > c.origin.Seq)
 }
 
-// tick lets time pass. Requests and retries go by the clock. Raft doesn't catch up
-// with a long gap: a member that stood still has heard no leader because it didn't
-// listen, and must hear what waits for it before it campaigns. So its elections
-// come late, never early.
+// tick advances the clock by passed ticks. Request deadlines and retries follow the clock, but Raft
+// receives at most raftTicksMax ticks. A member that has stalled missed the leader's heartbeats only
+// because it wasn't running, and should process its queued messages before it campaigns. Elections can
+// therefore start late, but never early.
 //
-// What came due during the gap is given up with the next tick, so that answers
-// that are already here come first.
+// Requests whose deadline passed during the stall time out only at the next tick, so that responses
+// that are already queued are processed first.
 func (c *Core) tick(passed uint64, out *Output) {
 	c.now++
 	c.campaignIfAlone()
@@ -221,18 +220,17 @@ func (c *Core) tick(passed uint64, out *Output) {
 	c.expireReconfigure()
 	c.promoteJoined()
 	c.reads.expire(c)
-	c.asked.expire(c)
+	c.leaseRequests.expire(c)
 	c.checkTransfers()
 	c.checkDisk(out)
 	c.checkOutvoted(out)
 	c.checkRemoval(out)
 	c.now += passed - 1
-	c.removal.counted += passed - 1 // a member that stands still looks for no other
+	c.removal.counted += passed - 1 // stalled time doesn't count toward RemovalTicks
 }
 
-// noticeChange compares role, leader, term and configuration with what they were,
-// and passes changes on to the apply actor and the driver. It reports whether role,
-// leader or term changed.
+// noticeChange detects changes of the role, leader, term and configuration since its last call, and
+// notifies the apply actor and the driver. It reports whether the role, leader or term changed.
 func (c *Core) noticeChange(out *Output) bool {
 	role, leader, term := c.node.Role(), c.node.Leader(), c.node.Term()
 	changed := role != c.role || leader != c.leader || term != c.term
@@ -247,7 +245,7 @@ func (c *Core) noticeChange(out *Output) bool {
 		}
 		if leader != c.leader || term != c.term {
 			c.firstWait.over = c.firstWait.over || leader != 0
-			c.reads.waiting = append(c.reads.waiting, c.asked.takeAll()...)
+			c.reads.waiting = append(c.reads.waiting, c.leaseRequests.takeAll()...)
 		}
 		if leader != 0 && (leader != c.leader || term != c.term) && c.pendingFrom <= c.origin.Seq {
 			out.Events = append(out.Events, newLeaderEvent{})
@@ -318,8 +316,8 @@ func (c *Core) writeDone(ev PersistedEvent, out *Output) {
 	c.node.Persisted(ev.Write)
 }
 
-// entryOverheadBytes is charged for an entry besides its payload, so that
-// empty entries use credit too.
+// entryOverheadBytes is charged for each entry in addition to its payload, so that empty entries also
+// consume credit.
 const entryOverheadBytes = 64
 
 func applyBytes(entries []raft.Entry) int {
@@ -330,9 +328,9 @@ func applyBytes(entries []raft.Entry) int {
 	return n
 }
 
-// Status describes raft, for people and metrics. Only who steps the core may
-// call it.
+// Status returns Raft's status, for display and metrics. Only the core's goroutine may call it.
 func (c *Core) Status() raft.Status { return c.node.Status() }
 
-// Nonce tells this process from others that run as this member (transport.Process).
+// Nonce returns a random number that distinguishes this process from others that run as the same member
+// (see [transport.Process]).
 func (c *Core) Nonce() uint64 { return c.node.Life().Nonce }

@@ -6,39 +6,38 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// Damage is a place on this member's disk that was found damaged while it runs.
+// Damage describes corruption that a running member has found on its disk.
 type Damage struct {
 	File   string
 	Offset int64
-	// First and Last bound the entries of the log that it concerns; Last is 0, or below
-	// First, if it concerns none.
+	// First and Last are the range of affected log entries. If no entry is affected, Last is 0 or less than First.
 	First, Last raft.Index
 	What        string
 }
 
-// Healed: a new snapshot, and a log that begins at First, take the place of so many
-// damaged ones.
+// Healed reports that corruption has been repaired: Snapshot and a log that starts at First have
+// replaced the corrupt data. Places is the number of [Damage] reports that this resolves.
 type Healed struct {
 	Places   int
 	Snapshot raft.EntryID
 	First    raft.Index
 }
 
-// snapshotDamage is what the core knows to be damaged on this member's disk. The state in
-// memory is sound, so a new snapshot is written at once, be it of the same state as the
-// newest one, and the log's start moves above what is damaged.
+// snapshotDamage is the corruption that the core knows of on this member's disk. The state in memory is
+// intact, so the member immediately writes a new snapshot, even if nothing has been applied since the
+// last one, and compacts the log past the corruption.
 type snapshotDamage struct {
 	places int
-	// unreadable: the newest snapshot can't be read any more. It isn't offered again.
+	// unreadable is true if the newest snapshot is corrupt or missing. It is then no longer sent to peers.
 	unreadable bool
-	// to: the log up to here, or a snapshot that ends here, can't be relied upon.
+	// to is the highest index of an unreliable log entry, or of the last entry of a corrupt older snapshot.
 	to raft.Index
 }
 
 func (d *snapshotDamage) found() bool { return d.unreadable || d.to > 0 }
 
-// damaged takes a finding. A snapshot that isn't the newest is an older one that the log
-// still depended on.
+// damaged records a report of corruption. If the report names a snapshot other than the newest, that is
+// an older snapshot on which the log still depends.
 func (s *snapshots) damaged(ev damagedEvent) {
 	s.damage.places++
 	if ev.Snapshot.Index > 0 && ev.Snapshot == s.newest.Last {
@@ -48,14 +47,14 @@ func (s *snapshots) damaged(ev damagedEvent) {
 	s.damage.to = max(s.damage.to, ev.To, ev.Snapshot.Index)
 }
 
-// unsound reports whether a start that begins with the newest snapshot would not get far:
-// the file is damaged, or the log that follows it.
-func (s *snapshots) unsound() bool {
+// needsRepair reports whether a restart from the newest snapshot would run into corruption, either in
+// the snapshot or in the log after it.
+func (s *snapshots) needsRepair() bool {
 	return s.damage.unreadable || s.newest.Last.Index < s.damage.to
 }
 
-// heal notes that the log now begins at first, and tells the driver if nothing that was
-// found damaged is relied upon any more.
+// heal records that the log now starts at first. It notifies the driver once the member no longer
+// depends on any corrupt data.
 func (s *snapshots) heal(first raft.Index, out *Output) {
 	if first > s.damage.to {
 		s.damage.to = 0
@@ -66,9 +65,10 @@ func (s *snapshots) heal(first raft.Index, out *Output) {
 	}
 }
 
-// loaded passes on what the log has read for raft. A leader ends if it can't read entries for
-// another member that its own state doesn't hold yet: no snapshot can stand for them, and if
-// they aren't committed, they never will be while it leads. The others can go on without it.
+// loaded passes entries that the log actor has read to Raft. A leader exits if a follower needs entries
+// that are corrupt on the leader's disk and that the leader hasn't applied yet. No snapshot can replace
+// those entries, and if they are uncommitted, they can never commit under this leader. The other
+// members can continue without it.
 func (c *Core) loaded(ev LoadedEvent, out *Output) {
 	if d := ev.damage; d != nil && c.node.Role() == raft.Leader && max(ev.Loaded.Request.From, d.Faults[0].First) > c.applied {
 		out.Fatal = fmt.Errorf("replica: cannot read unapplied entries that a follower needs: %w", d)

@@ -6,6 +6,6 @@ import (
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
-// orOS returns fs, or the operating system's file system if fs is nil. It is the
-// package's only way to real I/O, and the simulator always passes its own file system.
+// orOS returns fs, or the operating system's file system if fs is nil. This is the
+// package's only access to real I/O. The simulator always passes its own file system.
 func orOS(fs vfs.FS) vfs.FS { return cmp.Or(fs, vfs.OS()) }

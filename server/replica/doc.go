@@ -57,7 +57,7 @@
 // A lease's ID, TTL and keys are replicated. Only the leader tracks its deadline
 // (lessor.go). When the lease expires, the leader proposes its revocation. The core
 // discards that proposal if the member has lost leadership in the meantime, or if the
-// log already ends the lease (revocations.go).
+// log already revokes the lease (revocations.go).
 //
 // # Time
 //
@@ -65,7 +65,7 @@
 // that time. A busy or stalled actor receives many ticks at once. Request timeouts
 // and lease expiry follow this clock, with two exceptions after a long stall: the
 // election timer does not catch up (Core.tick), and leases that clients could not
-// renew during the stall expire only after a further election timeout (gaps.go).
+// renew during the stall expire only after a further election timeout (stalls.go).
 //
 // The actors' clocks can differ. An event with a deadline therefore also carries the
 // sender's current tick, and the receiver converts the deadline to its own clock
@@ -76,10 +76,10 @@
 // The WAL preallocates its next segment as a reserve. When the disk is full and half
 // of the reserve is used, the member tells the leader (raft/disk_space.go). While a quorum
 // has space, writes continue, and a leader with a full disk transfers leadership
-// (hand_over.go). Otherwise only requests that add no data are accepted (room.go).
+// (hand_over.go). Otherwise only requests that add no data are accepted (disk_space.go).
 //
 // A WAL write that finds no space is retried every second. Meanwhile the member
-// acknowledges no entries, but can still vote (promise.go). A snapshot that does not
+// acknowledges no entries, but can still vote (full_disk_vote.go). A snapshot that does not
 // fit is abandoned and retried later.
 //
 // A leader whose disk is several times slower than the quorum's also transfers

@@ -6,130 +6,130 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Events that only actors send to each other; drivers carry them unread.
+// Events that actors send to each other. Drivers deliver them without inspecting them.
 type (
-	// writeEvent (core → log): make this durable, answer with PersistedEvent. A sync covers at
-	// most EntriesMax entries, unless that is 0.
+	// writeEvent (core → log) asks to make Persist durable. The response is a PersistedEvent. Unless
+	// EntriesMax is 0, one sync covers at most that many entries.
 	writeEvent struct {
 		Persist    *raft.Persist
 		EntriesMax int
 	}
-	// loadEvent (core → log): read older entries, answer with LoadedEvent.
+	// loadEvent (core → log) asks to read older entries. The response is a LoadedEvent.
 	loadEvent struct{ Request raft.LoadRequest }
-	// compactEvent (core → log): the durable snapshot Meta exists, and Oldest
-	// stays as well; forget entries below First, save in the newest Keep bytes of
-	// the log and those from CatchUp on that are in the newest CatchUpBytes, and answer with compactedEvent.
+	// compactEvent (core → log) asks to compact the WAL, now that the snapshot Meta is durable. Oldest is
+	// the oldest snapshot to keep. Entries before First are discarded, with two exceptions: those in the
+	// last Keep bytes of the log, and those from CatchUp on that are in the last CatchUpBytes bytes. The
+	// response is a compactedEvent.
 	compactEvent struct {
 		Meta, Oldest       raft.SnapshotMeta
 		First, CatchUp     raft.Index
 		Keep, CatchUpBytes int64
 	}
-	// retireEvent (core → log): the state was restored from the installed
-	// snapshot Last, which the log continues; older files can go.
+	// retireEvent (core → log) reports that the state has been restored from the installed snapshot Last,
+	// so older snapshot files can be deleted.
 	retireEvent struct{ Last raft.EntryID }
-	// compactedEvent (log → core): the log on disk starts at First, and counts
-	// anew towards the next snapshot.
+	// compactedEvent (log → core) reports that the WAL now starts at First. In Stats, the log growth that
+	// triggers the next snapshot is counted from Meta.
 	compactedEvent struct {
 		Meta  raft.SnapshotMeta
 		First raft.Index
 		Stats wal.Stats
 	}
-	// damagedEvent (log → core): a snapshot file is damaged or gone, or, if that is zero,
-	// the log up to To can't be relied upon. Another snapshot has to stand for it.
+	// damagedEvent (log → core) reports that the file of Snapshot is corrupt or missing or, if Snapshot is
+	// zero, that the log up to To is unreliable. A new snapshot must replace the corrupt data.
 	damagedEvent struct {
 		Snapshot raft.EntryID
 		To       raft.Index
 	}
-	// peerMarksEvent (core → log): save this of the peers in the superblock; with
-	// Fenced, end the process with that error once the superblock is written.
+	// peerMarksEvent (core → log) asks to save the peers' high-water marks in the superblock. If Fenced is
+	// set, the process exits with that error once the superblock is written.
 	peerMarksEvent struct {
 		Peers  []raft.PeerMark
 		Fenced error
 	}
-	// copiedEvent (core → log): end the process with Err. If it is Unheard, no member has
-	// counted it, and its start is taken back first.
+	// copiedEvent (core → log) asks to exit with Err, because this is a duplicate process. Unheard means
+	// that no peer has sent this process a frame; its boot number is then rolled back first.
 	copiedEvent struct {
 		Err     error
 		Unheard bool
 	}
-	// marksTakenEvent (log → core): the log has the last peerMarksEvent, and takes
-	// another.
+	// marksTakenEvent (log → core) acknowledges a peerMarksEvent, so that the core may send the next.
 	marksTakenEvent struct{}
-	// diskLowEvent (log → core): the log's reserve of disk space is low, or no more.
+	// diskLowEvent (log → core) reports whether the WAL's reserved disk space is low.
 	diskLowEvent struct{ Low bool }
-	// stuckEvent (log → core): the write under way waits for room.
+	// stuckEvent (log → core) reports that the write in flight is waiting for disk space.
 	stuckEvent struct{}
-	// promiseEvent (core → log): make this term and vote durable, though the log is
-	// stuck; answer with promisedEvent.
+	// promiseEvent (core → log) asks to make a term and vote durable while WAL writes wait for disk space.
+	// The response is a promisedEvent.
 	promiseEvent struct{ Hard raft.HardState }
-	// promisedEvent (log → core): they are.
+	// promisedEvent (log → core) reports that the term and vote are durable.
 	promisedEvent struct{ Hard raft.HardState }
-	// gatheredEvent (core → core, by timer): a wait of the batching policy has reached its deadline.
+	// gatheredEvent (core → core, by timer) reports that a delay set by the batching policy has elapsed.
 	gatheredEvent struct{ Timer uint64 }
-	// proposeEvent (apply → core): commands that no client waits for, void unless this
-	// member still leads in Term.
+	// proposeEvent (apply → core) carries lease expirations or checkpoints, for which no client waits. The
+	// core drops them unless this member still leads in Term.
 	proposeEvent struct {
 		Term     raft.Term
 		Commands []state.Encoded
 	}
 
-	// applyEvent (core → apply): committed entries, contiguous.
+	// applyEvent (core → apply) carries consecutive committed entries.
 	applyEvent struct {
 		Entries []raft.Entry
 		Bytes   int
 	}
-	// restoreEvent (core → apply): replace the state by an installed snapshot.
+	// restoreEvent (core → apply) asks to replace the state with an installed snapshot.
 	restoreEvent struct{ Meta raft.SnapshotMeta }
-	// registerEvent (core → apply): these requests are on their way; their
-	// outcome will be met in the log, or their deadline. Now is the core's tick:
-	// the deadlines count from it (see Apply.fromCore).
+	// registerEvent (core → apply) carries requests that have been proposed or forwarded. The apply actor
+	// completes each when its command is applied or its deadline passes. Now is the core's current tick,
+	// for converting the deadlines (see Apply.fromCore).
 	registerEvent struct {
 		Requests []*Request
 		Now      uint64
 	}
-	// refusedEvent (core → apply): a registered request was not proposed by the
-	// member that was asked. It is to be sent again, Later if that one was
-	// overloaded or if it was sent again in this tick already: a network that
-	// repeats frames must not make requests multiply. It is never answered as
-	// refused: another copy may have been taken, and by another leader.
+	// refusedEvent (core → apply) reports that the presumed leader did not propose a registered request.
+	// Unless Err is set, the request is resent and the client doesn't see the refusal, because another copy
+	// may have been proposed, possibly by another leader. The resend waits for the next tick if the leader
+	// was overloaded (Later) or if the request has already been resent in this tick, so that a network that
+	// duplicates frames can't multiply requests.
 	refusedEvent struct {
 		Seq   uint64
 		Later bool
-		Err   error // not nil: for good
+		Err   error // if not nil, the request fails with this error
 	}
-	// newLeaderEvent (core → apply): commands that were sent to the leader before may be lost with
-	// it, and are to be sent again, to this one. (Changes of members aren't: operators look first.)
+	// newLeaderEvent (core → apply) asks to resend forwarded writes, which may have been lost with the
+	// previous leader. Membership changes are not resent: the operator should check their outcome first.
 	newLeaderEvent struct{}
-	// retryEvent (apply → core): a copy of a registered request to send again;
-	// its Done is nil, since the original still waits with the apply actor.
+	// retryEvent (apply → core) carries a copy of a registered request to resend. The copy's Done is nil,
+	// because the original is still pending in the apply actor.
 	retryEvent struct {
-		Request *Request // without a deadline
+		Request *Request // its deadline is not set
 		Left    uint64   // ticks until its deadline
-		Later   bool     // with the next tick
+		Later   bool     // resend at the next tick
 	}
-	// askAgainEvent (apply → core): this member stopped leading before it answered its client's
-	// question about a lease, which now goes to the next leader.
+	// askAgainEvent (apply → core) returns a local KeepAlive or TimeToLive request that this member
+	// couldn't serve because it lost leadership. The core forwards the request to the next leader.
 	askAgainEvent struct {
 		Request *Request
 		Left    uint64 // ticks until its deadline
 	}
-	// readyEvent (core → apply): answer these once Index is applied. Their
-	// deadlines count from the core's tick Now.
+	// readyEvent (core → apply) carries confirmed reads and lease requests, to be served once Index is
+	// applied. Now is the core's current tick, for converting the deadlines.
 	readyEvent struct {
 		Index    raft.Index
 		Term     raft.Term
 		Now      uint64
 		Requests []*Request
 	}
-	// leadEvent (core → apply): this member leads in Term; 0: it doesn't lead.
+	// leadEvent (core → apply) reports that this member leads in Term or, if Term is 0, no longer leads.
 	leadEvent struct{ Term raft.Term }
-	// snapshotEvent (core → apply): begin a snapshot of what is applied.
+	// snapshotEvent (core → apply) asks to start a snapshot of the applied state.
 	snapshotEvent struct{}
-	// continueEvent (apply → apply): go on with sliced work.
+	// continueEvent (apply → apply) triggers the next step of background work (see Apply.workSlice).
 	continueEvent struct{}
 )
 
-// passed returns the number of ticks.
+// passed returns the number of elapsed ticks.
 func (e TickEvent) passed() uint64 { return uint64(max(e.Ticks, 1)) }
 
 func (e TickEvent) actor() ActorID          { return e.To }
@@ -184,5 +184,5 @@ func (WatchProgressEvent) actor() ActorID   { return ToApply }
 func (WatchGrantEvent) actor() ActorID      { return ToApply }
 func (WatchCloseEvent) actor() ActorID      { return ToApply }
 
-// ActorOf returns the actor that an event is for.
+// ActorOf returns the actor to which an event must be delivered.
 func ActorOf(e Event) ActorID { return e.actor() }

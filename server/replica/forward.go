@@ -7,10 +7,10 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// refusals are the answers to one member, gathered into one frame.
+// refusals collects the refusals for one follower, which are sent in one frame.
 type refusals struct {
 	boot    uint64
-	answers []answer
+	replies []forwardReply
 }
 
 // forwardWrites sends the queued client requests to the leader. From then on, a timeout leaves
@@ -23,15 +23,14 @@ func (c *Core) forwardWrites(out *Output) {
 	c.forward(own, out)
 }
 
-// forward sends requests that have not left this member yet, or that may be sent
-// again.
+// forward sends requests to the leader. Each request either hasn't been sent before or is safe to resend.
 func (c *Core) forward(own []*Request, out *Output) {
 	if len(own) == 0 {
 		return
 	}
-	c.number(own)
+	c.assignIDs(own)
 	for _, r := range own {
-		r.away = true
+		r.forwarded = true
 	}
 	c.register(own, out)
 	for _, batch := range c.splitForward(own) {
@@ -39,7 +38,7 @@ func (c *Core) forward(own []*Request, out *Output) {
 	}
 }
 
-// splitForward cuts requests into batches within the limits of a frame.
+// splitForward splits requests into batches that each fit in one frame.
 func (c *Core) splitForward(rs []*Request) [][]*Request {
 	var batches [][]*Request
 	start, bytes := 0, 0
@@ -53,25 +52,25 @@ func (c *Core) splitForward(rs []*Request) [][]*Request {
 	return append(batches, rs[start:])
 }
 
-// forwarded takes the requests of another member's clients.
+// forwarded queues or refuses the requests that a follower has forwarded.
 func (c *Core) forwarded(from raft.NodeID, f *forwardBatch) {
 	for _, it := range f.items {
 		refuse := c.checkForwarded(it.kind, it.body)
 		id := state.RequestID{Member: uint64(from), Incarnation: f.incarnation, Boot: f.boot, Seq: it.seq}
 		switch {
-		case refuse != answerOK:
+		case refuse != replyOK:
 			c.refuse(id, refuse)
 		case it.kind == Write && c.refusesForRoom(it.body):
-			c.refuse(id, answerTooMany)
+			c.refuse(id, replyTooMany)
 		case it.kind == Write:
 			c.queueForeign(state.Encoded{ID: id, Caller: it.caller, Body: it.body})
 		default:
 			r := &Request{
-				Kind: it.kind, Lease: it.lease, id: id, sentTo: from,
+				Kind: it.kind, Lease: it.lease, id: id, forwardedBy: from,
 				deadline: c.now + uint64(c.cfg.RequestTimeoutTicks),
 			}
 			if it.kind == ChangeMember {
-				r.Body = bytes.Clone(it.body) // it may wait, the frame doesn't
+				r.Body = bytes.Clone(it.body) // the request may outlive the frame's buffer
 				c.writes.reconfigure = append(c.writes.reconfigure, r)
 				continue
 			}
@@ -80,27 +79,26 @@ func (c *Core) forwarded(from raft.NodeID, f *forwardBatch) {
 	}
 }
 
-// checkForwarded returns why a request of another member is refused; answerOK if it
-// is not.
-func (c *Core) checkForwarded(kind RequestKind, body []byte) answerCode {
+// checkForwarded returns the reason to refuse a forwarded request, or replyOK to accept it.
+func (c *Core) checkForwarded(kind RequestKind, body []byte) replyCode {
 	if c.node.Role() != raft.Leader {
-		return answerNotLeader
+		return replyNotLeader
 	}
 	if c.overloaded(kind, body) {
-		return answerTooMany
+		return replyTooMany
 	}
-	return answerOK
+	return replyOK
 }
 
-func (c *Core) refuseForeign(code answerCode) {
+func (c *Core) refuseForeign(code replyCode) {
 	for _, e := range c.writes.foreign {
 		c.refuse(e.ID, code)
 	}
 	c.writes.foreign, c.writes.foreignBytes = nil, 0
 }
 
-// refuse answers a member that its request was not proposed.
-func (c *Core) refuse(id state.RequestID, code answerCode) {
+// refuse queues a reply that tells a follower that its request was not proposed.
+func (c *Core) refuse(id state.RequestID, code replyCode) {
 	w, to := &c.writes, raft.NodeID(id.Member)
 	if w.refused == nil {
 		w.refused = map[raft.NodeID]*refusals{}
@@ -111,24 +109,23 @@ func (c *Core) refuse(id state.RequestID, code answerCode) {
 		w.refused[to] = r
 		w.refusedOrder = append(w.refusedOrder, to)
 	}
-	r.answers = append(r.answers, answer{code: code, seq: id.Seq})
+	r.replies = append(r.replies, forwardReply{code: code, seq: id.Seq})
 }
 
 func (c *Core) flushRefusals(out *Output) {
 	for _, to := range c.writes.refusedOrder {
 		if r := c.writes.refused[to]; r != nil {
 			delete(c.writes.refused, to)
-			out.Frames = append(out.Frames, OutFrame{To: to, Frame: appendAnswers(r.boot, r.answers), Answers: true})
+			out.Frames = append(out.Frames, OutFrame{To: to, Frame: appendReplies(r.boot, r.replies), Answers: true})
 		}
 	}
 	c.writes.refusedOrder = c.writes.refusedOrder[:0]
 }
 
-// followerAnswers gathers answers to requests that followers forwarded, one
-// frame for each follower and boot.
-type followerAnswers struct {
+// followerReplies collects the replies to forwarded requests, in one frame per follower and boot number.
+type followerReplies struct {
 	order []followerKey
-	rows  map[followerKey][]answer
+	rows  map[followerKey][]forwardReply
 }
 
 type followerKey struct {
@@ -136,21 +133,21 @@ type followerKey struct {
 	boot uint64
 }
 
-func (f *followerAnswers) add(r *Request, reply Reply) {
-	key := followerKey{to: r.sentTo, boot: r.id.Boot}
+func (f *followerReplies) add(r *Request, reply Reply) {
+	key := followerKey{to: r.forwardedBy, boot: r.id.Boot}
 	if f.rows == nil {
-		f.rows = map[followerKey][]answer{}
+		f.rows = map[followerKey][]forwardReply{}
 	}
 	if f.rows[key] == nil {
 		f.order = append(f.order, key)
 	}
-	f.rows[key] = append(f.rows[key], answer{
-		code: answerTo(reply.Err), seq: r.id.Seq, ttl: reply.TTL, granted: reply.GrantedTTL,
+	f.rows[key] = append(f.rows[key], forwardReply{
+		code: replyCodeOf(reply.Err), seq: r.id.Seq, ttl: reply.TTL, granted: reply.GrantedTTL,
 	})
 }
 
-func (f *followerAnswers) send(out *Output) {
+func (f *followerReplies) send(out *Output) {
 	for _, key := range f.order {
-		out.Frames = append(out.Frames, OutFrame{To: key.to, Frame: appendAnswers(key.boot, f.rows[key]), Answers: true})
+		out.Frames = append(out.Frames, OutFrame{To: key.to, Frame: appendReplies(key.boot, f.rows[key]), Answers: true})
 	}
 }

@@ -17,52 +17,52 @@ import (
 //	           caller: as in a batch (package state)
 //	           kind: Write (body as in the log), KeepAlive or TimeToLive (body: lease, varint), or
 //	           ChangeMember (body: AppendMemberChange)
-//	reply    = version u8 | boot uvarint | count uvarint | answer…
-//	answer   = code u8 | seq uvarint | ttl varint | granted varint
+//	reply    = version u8 | boot uvarint | count uvarint | outcome…
+//	outcome  = code u8 | seq uvarint | ttl varint | granted varint
 //
-// A write that the leader took has no answer: the follower sees it in the log,
-// under its request id. The frame around it carries length and CRC.
+// The leader sends no reply for a write that it has proposed: the follower recognizes the request ID
+// when it applies the entry. The enclosing frame carries the length and CRC.
 const forwardVersion = 2
 
-// forwardItemsMax bounds a frame, before anything is allocated for it.
+// forwardItemsMax bounds the number of items in a frame. It is checked before any memory is allocated.
 const forwardItemsMax = 1 << 16
 
 var errForward = errors.New("replica: malformed forward frame")
 
-// answerCode is the outcome of a forwarded request.
-type answerCode uint8
+// replyCode is the outcome of a forwarded request.
+type replyCode uint8
 
 const (
-	answerOK answerCode = iota // keep-alives and TTLs
-	answerNotLeader
-	answerTooMany
-	answerLeaderChanged
-	answerMember // and so on: memberErrors
+	replyOK replyCode = iota // only sent for KeepAlive and TimeToLive
+	replyNotLeader
+	replyTooMany
+	replyLeaderChanged
+	replyMember // first of the codes for memberErrors
 )
 
-const answerCodes = answerMember + answerCode(len(memberErrors))
+const replyCodes = replyMember + replyCode(len(memberErrors))
 
-func (c answerCode) err() error {
-	if c >= answerMember {
-		return memberErrors[c-answerMember]
+func (c replyCode) err() error {
+	if c >= replyMember {
+		return memberErrors[c-replyMember]
 	}
 	return [...]error{nil, ErrNotLeader, ErrTooManyRequests, ErrLeaderChanged}[c]
 }
 
-// answerTo maps a reply's error to the code that a follower gets for it.
-func answerTo(err error) answerCode {
+// replyCodeOf maps a reply's error to the code that is sent to the follower.
+func replyCodeOf(err error) replyCode {
 	switch {
 	case err == nil:
-		return answerOK
+		return replyOK
 	case errors.Is(err, ErrTooManyRequests):
-		return answerTooMany
+		return replyTooMany
 	case errors.Is(err, ErrLeaderChanged):
-		return answerLeaderChanged
+		return replyLeaderChanged
 	}
-	return answerNotLeader
+	return replyNotLeader
 }
 
-// forwardItem is one request on its way to the leader.
+// forwardItem is one forwarded request.
 type forwardItem struct {
 	kind   RequestKind
 	seq    uint64
@@ -130,9 +130,9 @@ func decodeForward(b []byte) (forwardBatch, error) {
 	return f, r.end()
 }
 
-// check verifies the commands of a batch as those of own clients are before
-// they are submitted: what no state machine can run must not get into the log,
-// where every member would stop at it, at every start.
+// check validates the forwarded commands, as the server validates local commands before it submits
+// them. A command that the state machine can't decode must never enter the log, because every member
+// would crash on it, again after every restart.
 func (f *forwardBatch) check() error {
 	for i := range f.items {
 		it := &f.items[i]
@@ -155,18 +155,18 @@ func (f *forwardBatch) check() error {
 	return nil
 }
 
-// answer is one row of a KindForwardReply.
-type answer struct {
-	code         answerCode
+// forwardReply is one item of a KindForwardReply frame.
+type forwardReply struct {
+	code         replyCode
 	seq          uint64
 	ttl, granted int64
 }
 
-func appendAnswers(boot uint64, answers []answer) []byte {
+func appendReplies(boot uint64, replies []forwardReply) []byte {
 	b := []byte{forwardVersion}
 	b = binary.AppendUvarint(b, boot)
-	b = binary.AppendUvarint(b, uint64(len(answers)))
-	for _, a := range answers {
+	b = binary.AppendUvarint(b, uint64(len(replies)))
+	for _, a := range replies {
 		b = append(b, byte(a.code))
 		b = binary.AppendUvarint(b, a.seq)
 		b = binary.AppendVarint(b, a.ttl)
@@ -175,33 +175,33 @@ func appendAnswers(boot uint64, answers []answer) []byte {
 	return transport.AppendFrame(nil, transport.KindForwardReply, b)
 }
 
-// answerBatch is a decoded KindForwardReply payload.
-type answerBatch struct {
+// replyBatch is a decoded KindForwardReply payload.
+type replyBatch struct {
 	boot    uint64
-	answers []answer
+	replies []forwardReply
 }
 
-func decodeAnswers(b []byte) (answerBatch, error) {
+func decodeReplies(b []byte) (replyBatch, error) {
 	r := &payloadReader{rest: b}
 	if v := r.byte(); r.err == nil && v != forwardVersion {
-		return answerBatch{}, fmt.Errorf("%w: version %d", errForward, v)
+		return replyBatch{}, fmt.Errorf("%w: version %d", errForward, v)
 	}
-	batch := answerBatch{boot: r.uvarint()}
+	batch := replyBatch{boot: r.uvarint()}
 	n := r.count()
 	for range n {
-		a := answer{code: answerCode(r.byte()), seq: r.uvarint(), ttl: r.varint(), granted: r.varint()}
-		if a.code >= answerCodes {
+		a := forwardReply{code: replyCode(r.byte()), seq: r.uvarint(), ttl: r.varint(), granted: r.varint()}
+		if a.code >= replyCodes {
 			r.fail()
 		}
 		if r.err != nil {
-			return answerBatch{}, r.err
+			return replyBatch{}, r.err
 		}
-		batch.answers = append(batch.answers, a)
+		batch.replies = append(batch.replies, a)
 	}
 	return batch, r.end()
 }
 
-// payloadReader reads a payload front to back; the first failure sticks.
+// payloadReader decodes a payload sequentially. After the first error, all reads return zero values.
 type payloadReader struct {
 	rest []byte
 	err  error
@@ -271,7 +271,7 @@ func (r *payloadReader) varint() int64 {
 	return v
 }
 
-// count reads a number of items; each takes at least one byte of what follows.
+// count reads an item count, and checks it against the remaining bytes: each item needs at least one.
 func (r *payloadReader) count() uint64 {
 	n := r.uvarint()
 	if n > forwardItemsMax || n > uint64(len(r.rest)) {

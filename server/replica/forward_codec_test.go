@@ -26,8 +26,8 @@ func payloadOf(t testing.TB, frame []byte, kind transport.Kind) []byte {
 func exampleForward() []*Request {
 	return []*Request{
 		{Kind: Write, Body: []byte("body"), Caller: auth.Caller{Name: "bob", Revision: 3}, id: state.RequestID{Seq: 7}},
-		{Kind: KeepAlive, Lease: -5, id: state.RequestID{Seq: askedBit | 1}},
-		{Kind: TimeToLive, Lease: 1 << 40, id: state.RequestID{Seq: askedBit | 2}},
+		{Kind: KeepAlive, Lease: -5, id: state.RequestID{Seq: leaseRequestBit | 1}},
+		{Kind: TimeToLive, Lease: 1 << 40, id: state.RequestID{Seq: leaseRequestBit | 2}},
 	}
 }
 
@@ -39,8 +39,8 @@ func TestForwardRoundTrip(t *testing.T) {
 	}
 	want := forwardBatch{incarnation: 9, boot: 2, items: []forwardItem{
 		{kind: Write, seq: 7, caller: auth.Caller{Name: "bob", Revision: 3}, body: []byte("body")},
-		{kind: KeepAlive, seq: askedBit | 1, lease: -5, body: []byte{9}},
-		{kind: TimeToLive, seq: askedBit | 2, lease: 1 << 40, body: got.items[2].body},
+		{kind: KeepAlive, seq: leaseRequestBit | 1, lease: -5, body: []byte{9}},
+		{kind: TimeToLive, seq: leaseRequestBit | 2, lease: 1 << 40, body: got.items[2].body},
 	}}
 	if diff := cmp.Diff(want, got, cmp.AllowUnexported(forwardBatch{}, forwardItem{})); diff != "" {
 		t.Error(diff)
@@ -48,12 +48,12 @@ func TestForwardRoundTrip(t *testing.T) {
 }
 
 func TestAnswersRoundTrip(t *testing.T) {
-	want := []answer{{code: answerOK, seq: 1, ttl: 5, granted: 10}, {code: answerTooMany, seq: 1 << 63, ttl: -1}}
-	got, err := decodeAnswers(payloadOf(t, appendAnswers(4, want), transport.KindForwardReply))
+	want := []forwardReply{{code: replyOK, seq: 1, ttl: 5, granted: 10}, {code: replyTooMany, seq: 1 << 63, ttl: -1}}
+	got, err := decodeReplies(payloadOf(t, appendReplies(4, want), transport.KindForwardReply))
 	if err != nil || got.boot != 4 {
 		t.Fatal(got.boot, err)
 	}
-	if diff := cmp.Diff(want, got.answers, cmp.AllowUnexported(answer{})); diff != "" {
+	if diff := cmp.Diff(want, got.replies, cmp.AllowUnexported(forwardReply{})); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -66,7 +66,7 @@ func TestForwardGolden(t *testing.T) {
 	}{
 		{"forward", "020900000000000000020300070303626f6204626f6479028180808080808080800100010903828080808080808080010006808080808040",
 			payloadOf(t, appendForward(9, 2, exampleForward()), transport.KindForward)},
-		{"answers", "02040100 010a14", payloadOf(t, appendAnswers(4, []answer{{code: answerOK, seq: 1, ttl: 5, granted: 10}}), transport.KindForwardReply)},
+		{"answers", "02040100 010a14", payloadOf(t, appendReplies(4, []forwardReply{{code: replyOK, seq: 1, ttl: 5, granted: 10}}), transport.KindForwardReply)},
 	} {
 		want, err := hex.DecodeString(string(bytes.ReplaceAll([]byte(c.want), []byte(" "), nil)))
 		if err != nil {
@@ -142,10 +142,10 @@ func FuzzForward(f *testing.F) {
 }
 
 func FuzzAnswers(f *testing.F) {
-	f.Add(payloadOf(f, appendAnswers(4, []answer{{seq: 1, ttl: 5}}), transport.KindForwardReply))
+	f.Add(payloadOf(f, appendReplies(4, []forwardReply{{seq: 1, ttl: 5}}), transport.KindForwardReply))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if got, err := decodeAnswers(b); err == nil && len(got.answers) > len(b) {
-			t.Errorf("%d answers from %d bytes", len(got.answers), len(b))
+		if got, err := decodeReplies(b); err == nil && len(got.replies) > len(b) {
+			t.Errorf("%d answers from %d bytes", len(got.replies), len(b))
 		}
 	})
 }

@@ -37,11 +37,11 @@ func DecodeFrame(from raft.NodeID, f transport.Frame) (Event, error) {
 		}
 		ev.forward = &batch
 	case transport.KindForwardReply:
-		batch, err := decodeAnswers(f.Payload)
+		batch, err := decodeReplies(f.Payload)
 		if err != nil {
 			return nil, err
 		}
-		ev.answers = &batch
+		ev.replies = &batch
 	default:
 		return nil, fmt.Errorf("replica: unexpected frame of kind %v from member %v", f.Kind, from)
 	}
@@ -51,15 +51,15 @@ func DecodeFrame(from raft.NodeID, f transport.Frame) (Event, error) {
 // receiveFrame passes a Raft message to the node, queues forwarded requests, and handles responses
 // to forwarded requests.
 func (c *Core) receiveFrame(ev FrameEvent, out *Output) {
-	c.heard = true
+	c.receivedFrame = true
 	switch {
 	case ev.message != nil:
 		c.node.Receive(*ev.message)
 	case ev.forward != nil:
 		c.forwarded(ev.from, ev.forward)
-	case ev.answers != nil && ev.answers.boot == c.origin.Boot:
-		for _, a := range ev.answers.answers {
-			c.answered(a, out)
+	case ev.replies != nil && ev.replies.boot == c.origin.Boot:
+		for _, a := range ev.replies.replies {
+			c.handleReply(a, out)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func (c *Core) send(messages []raft.Message, out *Output) {
 	}
 }
 
-// messageFrame makes a buffer that need not grow: a member sends all the time.
+// messageFrame encodes m into a buffer of sufficient size, to avoid reallocation on this hot path.
 func messageFrame(m *raft.Message) []byte {
 	return transport.AppendMessageFrame(make([]byte, 0, transport.MessageBytesHint(m)), m)
 }

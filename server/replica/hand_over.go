@@ -6,26 +6,26 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// handOver decides when a leader gives leadership away for its disk's sake: the disk
-// is full, or so slow that the others commit without it. Clients then go on writing. So
-// does a leader whose state differs from that of a majority (outvoted.go).
+// handOver decides when a leader transfers leadership on its own initiative, so that clients can keep
+// writing. The leader does so if its disk is full, if its disk is so slow that the followers commit
+// without it, or if its state differs from the majority's (diverged_state.go).
 //
-// Leaders must not change without end where all disks are bad. So a full leader
-// hands over only if the others are a quorum that has room, to a member with room; and
-// a slow one only if its own disk takes several times as long as the others need to commit
-// without it, and not soon after it was elected.
+// Leadership must not circulate endlessly when all disks are bad. A leader with a full disk therefore
+// transfers only if the other members form a quorum that has space, and only to a member with space. A
+// leader with a slow disk transfers only if its disk takes several times as long as the followers need
+// to commit, and not soon after its election.
 type handOver struct {
-	ledSince uint64 // tick; 0: this member doesn't lead
-	// shortOfRoom: full disks leave no quorum that can take entries for long.
+	ledSince uint64 // tick at which this member became leader; 0 if it isn't the leader
+	// shortOfRoom is true if so many disks are full that no quorum can keep accepting entries.
 	shortOfRoom bool
-	// late was held by the others at the tick lateSince, and isn't durable here yet.
+	// late is an index that was durable on other members at tick lateSince, but isn't durable locally yet.
 	late      raft.Index
 	lateSince uint64
 	pace      pace
-	// asked are the successors that didn't take over, and until when not to ask again.
+	// asked lists the members to which a transfer was recently attempted. Each is skipped until its pause ends.
 	asked []askedSuccessor
 
-	refusedUntil uint64 // on a follower: see noteRefused
+	refusedUntil uint64 // used on followers; see Core.noteRefused
 }
 
 type askedSuccessor struct {
@@ -33,29 +33,29 @@ type askedSuccessor struct {
 	until uint64 // tick
 }
 
-// HandOverReason is why a leader hands over by itself.
+// HandOverReason is the reason why a leader transfers leadership on its own initiative.
 type HandOverReason uint8
 
 const (
 	HandOverNone HandOverReason = iota
-	// HandOverFull: its disk has no room for another segment of the log.
+	// HandOverFull means that the leader's disk has no space for another WAL segment.
 	HandOverFull
-	// HandOverSlow: its disk has a write under way that another member's finished long ago.
+	// HandOverSlow means that the leader is still writing entries that other members made durable long ago.
 	HandOverSlow
-	// HandOverOutvoted: its state differs from that of a majority.
+	// HandOverOutvoted means that the leader's state differs from the majority's.
 	HandOverOutvoted
 )
 
-// String prints the reason as words.
+// String returns a short description of the reason.
 func (r HandOverReason) String() string {
 	return [...]string{"none", "full disk", "slow disk", "wrong state"}[r]
 }
 
-// handOverPause is for how many election timeouts a successor that didn't take over
-// isn't asked again, and for how many a new leader keeps to a slow disk.
+// handOverPause is a delay in election timeouts. It applies before a transfer to the same member is
+// retried, and before a new leader may transfer leadership because of a slow disk.
 const handOverPause = 10
 
-// checkDisk is called with each tick.
+// checkDisk starts a leadership transfer if handOver finds a reason for one. It is called on every tick.
 func (c *Core) checkDisk(out *Output) {
 	h := &c.handOver
 	if c.node.Role() != raft.Leader {
@@ -69,7 +69,7 @@ func (c *Core) checkDisk(out *Output) {
 	held := c.node.HeldByOthers()
 	h.noteLate(held, c.node.PersistedIndex(), c.now)
 	if h.pace.sample(held, c.node.Checkpoint().End.Index, c.now); !c.node.OthersSuffice() {
-		h.pace = pace{} // the wait for an absent member says nothing about its disk
+		h.pace = pace{} // time spent waiting for an unreachable member doesn't measure its disk
 	}
 	why := h.reason(c)
 	if why == HandOverNone || c.node.Transferee() != 0 {
@@ -86,9 +86,10 @@ func (c *Core) checkDisk(out *Output) {
 	out.HandOver = why
 }
 
-// noteLate keeps the time for which another member's disk has been ahead of this one's.
-// Under load one always is, with the newest entries; it is an old one that counts. It
-// need not be committed: a leader whose disk hangs can't read what a third member needs.
+// noteLate tracks how long the local disk has lagged behind the other members' disks. Under load, some
+// peer is always ahead by the newest entries, so noteLate follows one index until it is durable
+// locally. The index need not be committed: a leader whose disk hangs can't read the entries that a
+// third member needs, which can block the commit.
 func (h *handOver) noteLate(match, persisted raft.Index, now uint64) {
 	switch {
 	case match <= persisted:
@@ -98,15 +99,15 @@ func (h *handOver) noteLate(match, persisted raft.Index, now uint64) {
 	}
 }
 
-// slowerBy is how many times the others' pace a leader's disk may lag. Equal disks differ by a
-// sync or two, because their writes begin at different moments.
+// slowerBy is the factor by which the leader's disk must be slower than the followers' to count as
+// slow. Even identical disks differ by a sync or two, because their writes start at different times.
 const slowerBy = 4
 
-// pace measures how long the others take to hold a new entry, one entry at a time.
+// pace measures how long the followers take to make a new entry durable, by timing one entry at a time.
 type pace struct {
-	index raft.Index // the entry being timed; 0: none
-	since uint64     // tick
-	took  uint64     // ticks, for the entry before
+	index raft.Index // the entry being timed, or 0
+	since uint64     // tick at which the timing began
+	took  uint64     // result for the previous entry, in ticks
 }
 
 func (p *pace) sample(held, last raft.Index, now uint64) {
@@ -118,7 +119,8 @@ func (p *pace) sample(held, last raft.Index, now uint64) {
 	}
 }
 
-// ticks counts the entry being timed too, because all disks may just have become slow.
+// ticks returns the followers' latency. It includes the unfinished measurement, because all disks may
+// just have become slow.
 func (p *pace) ticks(now uint64) uint64 {
 	if p.index == 0 {
 		return p.took

@@ -5,10 +5,10 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// What follows lets the simulator and tests look at the events between actors. A
-// driver that only runs a Replica needs none of it.
+// This file lets the simulator and tests inspect the events between actors. A driver that only runs a
+// Replica doesn't need it.
 
-// PersistOf returns the write that an event asks the log for, or nil.
+// PersistOf returns the WAL write that ev requests, or nil.
 func PersistOf(ev Event) *raft.Persist {
 	if p, ok := ev.(writeEvent); ok {
 		return p.Persist
@@ -16,21 +16,19 @@ func PersistOf(ev Event) *raft.Persist {
 	return nil
 }
 
-// PromiseOf returns the term and vote that an event asks the log to keep while its
-// writes wait for room.
+// PromiseOf returns the term and vote that ev asks the log actor to persist while the disk is full, if any.
 func PromiseOf(ev Event) (raft.HardState, bool) {
 	p, ok := ev.(promiseEvent)
 	return p.Hard, ok
 }
 
-// PromisedOf returns those that an event reports to be durable.
+// PromisedOf returns the term and vote that ev reports as persisted while the disk is full, if any.
 func PromisedOf(ev Event) (raft.HardState, bool) {
 	p, ok := ev.(promisedEvent)
 	return p.Hard, ok
 }
 
-// EntriesOf returns the committed entries that an event hands to the apply
-// actor, or nil.
+// EntriesOf returns the committed entries that ev carries to the apply actor, or nil.
 func EntriesOf(ev Event) []raft.Entry {
 	if a, ok := ev.(applyEvent); ok {
 		return a.Entries
@@ -38,16 +36,15 @@ func EntriesOf(ev Event) []raft.Entry {
 	return nil
 }
 
-// WithEntries returns an event of EntriesOf with other entries: what a machine gives its
-// state machine whose memory has failed.
+// WithEntries returns a copy of ev with different entries, to simulate memory corruption. ev must be an
+// event for which [EntriesOf] returns entries.
 func WithEntries(ev Event, entries []raft.Entry) Event {
 	a := ev.(applyEvent)
 	a.Entries = entries
 	return a
 }
 
-// RestoreOf returns the snapshot that an event makes the apply actor restore,
-// or nil.
+// RestoreOf returns the snapshot that ev asks the apply actor to restore, or nil.
 func RestoreOf(ev Event) *raft.SnapshotMeta {
 	if r, ok := ev.(restoreEvent); ok {
 		return &r.Meta
@@ -55,8 +52,7 @@ func RestoreOf(ev Event) *raft.SnapshotMeta {
 	return nil
 }
 
-// CompactOf returns the snapshot up to which an event makes the log move its
-// start, or nil.
+// CompactOf returns the snapshot after which ev asks the log actor to compact the WAL, or nil.
 func CompactOf(ev Event) *raft.SnapshotMeta {
 	if c, ok := ev.(compactEvent); ok {
 		return &c.Meta
@@ -64,11 +60,10 @@ func CompactOf(ev Event) *raft.SnapshotMeta {
 	return nil
 }
 
-// RequestIDOf returns the identity that a request was given, or the zero one
-// if it was refused before.
+// RequestIDOf returns the ID assigned to r, or the zero ID if r was refused before it got an ID.
 func RequestIDOf(r *Request) state.RequestID { return r.id }
 
-// MessageOf returns the message of raft's that a peer's frame carries, or nil.
+// MessageOf returns the Raft message that a [FrameEvent] carries, or nil.
 func MessageOf(ev Event) *raft.Message {
 	if f, ok := ev.(FrameEvent); ok {
 		return f.message
@@ -76,36 +71,34 @@ func MessageOf(ev Event) *raft.Message {
 	return nil
 }
 
-// Raft is the core's protocol state, for checks between events. Only the
-// core's goroutine may use it.
+// Raft returns the Raft node, for inspection between events. Only the core's goroutine may use it.
 func (c *Core) Raft() *raft.Node { return c.node }
 
-// Waiting counts what a member holds for clients and peers, each kind by its name.
-// Between events only; on an idle cluster all of it comes down to the open
-// watch streams.
+// Waiting counts the requests and other resources that a member holds for clients and peers. On an idle
+// cluster, only the counts for open watch streams and live leases remain.
 type Waiting struct {
-	// Core: requests not proposed yet, reads without a round's answer, questions
-	// to the leader, transfers under way.
+	// In the core: writes not yet proposed, reads not yet confirmed, lease requests forwarded to the
+	// leader, and leadership transfers in progress.
 	Writes, Reads, Asked, Moves int
-	// Apply: requests whose outcome isn't known, reads whose index isn't applied.
+	// In the apply actor: requests whose outcome is unknown, and reads whose index isn't applied yet.
 	Pending, Ready int
-	// Streams are watch streams, Sinks their ways out, Deadlines those of leases.
+	// Open watch streams, their sinks, and lease deadlines.
 	Streams, Sinks, Deadlines int
 }
 
-// LeaseTicks returns how many of its ticks this member, if it leads, still gives
-// a lease. Between events, and in a Request's Done, only.
+// LeaseTicks returns the ticks until a lease expires, if this member is the leader. It may be called
+// only between events or from a Request's Done.
 func (r *Replica) LeaseTicks(id int64) (ticks uint64, ok bool) {
 	return r.Apply.lessor.remaining(id, r.Apply.now)
 }
 
-// Waiting looks through all queues.
+// Waiting counts the contents of all internal queues. It may be called only between events.
 func (r *Replica) Waiting() Waiting {
 	c, a := r.Core, r.Apply
 	w := Waiting{
 		Writes: len(c.writes.own) + len(c.writes.later) + len(c.writes.laterSeq) + len(c.writes.foreign) + len(c.writes.internal) +
 			len(c.writes.reconfigure) + len(c.writes.refused) + len(c.writes.refusedSeq),
-		Reads: len(c.reads.waiting) + len(c.reads.round), Asked: len(c.asked.bySeq) + len(c.asked.order), Moves: len(c.transfers),
+		Reads: len(c.reads.waiting) + len(c.reads.round), Asked: len(c.leaseRequests.bySeq) + len(c.leaseRequests.order), Moves: len(c.transfers),
 		Streams: a.hub.Streams(), Sinks: len(a.sinks), Deadlines: a.lessor.count(),
 	}
 	for seq := a.pending.low; seq < a.pending.high; seq++ {
@@ -119,22 +112,22 @@ func (r *Replica) Waiting() Waiting {
 	return w
 }
 
-// Queued is what waits in an actor's queue, counted by what bounds it.
+// Queued counts the events in an actor's queue, grouped by the limit that bounds them.
 type Queued struct {
-	// To the log: writes, reads of older entries, and what is remembered of peers.
+	// For the log actor: writes, reads of older entries, and updates of the peers' high-water marks.
 	Writes, Loads, Marks int
-	// To the state machine: the payload of committed entries, and of the largest one;
-	// requests of this member's clients that are on their way, and reads to answer.
+	// For the apply actor: the payload bytes of all committed entries and of the largest entry, local
+	// requests that were proposed or forwarded, and reads to serve.
 	EntryBytes, LargestEntry, Registered, Reads int
-	// Refused are requests that the leader didn't take; a network may repeat its answers.
+	// Refused counts requests that the leader didn't propose. The network may duplicate refusals.
 	Refused int
-	// Frames of other members and requests of clients: the driver bounds them.
+	// Outside counts frames from peers and requests from clients, which the driver must bound.
 	Outside int
-	// Others are small, and there are few in a tick.
+	// Others counts the remaining events, which are small and occur only a few times per tick.
 	Others int
 }
 
-// QueuedIn looks through a queue.
+// QueuedIn counts the events of a queue.
 func QueuedIn(events []Event) (q Queued) {
 	for _, ev := range events {
 		switch ev := ev.(type) {
@@ -157,7 +150,7 @@ func QueuedIn(events []Event) (q Queued) {
 			q.Reads++
 		case readyEvent:
 			for _, r := range ev.Requests {
-				if r.sentTo == 0 {
+				if r.forwardedBy == 0 {
 					q.Reads++
 				}
 			}

@@ -2,8 +2,8 @@ package replica
 
 import "github.com/holdfast-db/holdfast/raft"
 
-// transfer begins to hand leadership over; the request is answered when
-// another member leads, or the attempt was given up.
+// transfer starts a leadership transfer. The request completes when another member has become leader or
+// the transfer is aborted.
 func (c *Core) transfer(r *Request) {
 	if c.node.Role() != raft.Leader {
 		r.Done(Reply{Err: ErrNotLeader})
@@ -21,7 +21,7 @@ func (c *Core) transfer(r *Request) {
 	c.transfers = append(c.transfers, r)
 }
 
-// checkTransfers answers transfers that have ended, well or not.
+// checkTransfers completes the transfer requests that have succeeded or failed.
 func (c *Core) checkTransfers() {
 	keep := c.transfers[:0]
 	for _, r := range c.transfers {

@@ -7,39 +7,38 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/sorted"
 )
 
-// lessor keeps the deadlines of leases, in ticks of this member, while this
-// member leads. Deadlines are not replicated: a lease's only shared facts are
-// its ID, TTL, checkpoint and keys (server/state).
+// lessor tracks lease deadlines, in local ticks, while this member is the leader. Deadlines are not
+// replicated; only a lease's ID, TTL, checkpoint and keys are (package state).
 //
-// A lease never expires early, whatever the leaders do:
+// These rules ensure that a lease never expires early, even across leader changes:
 //
-//   - a keep-alive is confirmed by a quorum round that began after the request
-//     came, so a deposed leader can't promise time that its successor doesn't give;
-//   - a new leader starts every lease afresh with its full TTL (or checkpointed
-//     remainder) plus an election timeout, as etcd does;
-//   - a revocation carries the term it was decided in and is void in another
-//     (etcd #15247);
-//   - a revocation never follows a new grant of the same ID in the log (revocations);
-//   - a leader that stood still hears the renewals that wait before it ends what
-//     came due meanwhile (gaps);
-//   - once it is decided, keep-alives of that lease find it gone: one that
-//     succeeded now would be overtaken by the revocation on its way.
+//   - A keep-alive is confirmed by a quorum round that began after the request arrived, so a deposed
+//     leader can't grant time that its successor won't honor.
+//   - A new leader restarts every lease with its full TTL (or checkpointed remainder) plus an election
+//     timeout, as etcd does.
+//   - An expiration carries the term in which it was decided, and is ignored in any other term (etcd
+//     #15247).
+//   - An expiration never follows a new grant of the same ID in the log (see revocations).
+//   - After a stall, the leader processes queued keep-alives before it expires any lease (see stalls).
+//   - Once an expiration is proposed, keep-alives report that the lease doesn't exist. Otherwise a
+//     keep-alive could succeed just before the revocation is applied.
 type lessor struct {
-	term raft.Term // leading in this term; 0: not leading
-	// Both hold every deadline, and are nil while this member doesn't lead. The flags count in byID only.
+	term raft.Term // the term in which this member leads, or 0
+	// byID and queue both contain every deadline, ordered by lease ID and by tick. They are nil unless this
+	// member leads. Only the flags in byID are up to date.
 	byID, queue *sorted.Set[leaseDeadline]
 }
 
-// leaseDeadline is a lease's deadline in 16 bytes: there may be tens of millions.
+// leaseDeadline is a lease's deadline, packed into 16 bytes because there may be tens of millions of leases.
 type leaseDeadline struct {
 	id   int64
-	bits uint64 // the tick, above the flags
+	bits uint64 // tick<<leaseFlagBits | flags
 }
 
 const (
-	// leaseRevoking: its revocation was proposed and will be until it is applied.
+	// leaseRevoking means that the lease's revocation has been proposed. It is retried until it is applied.
 	leaseRevoking = 1 << iota
-	// leaseCheckpointed: a checkpoint was proposed since the lease's TTL was last its own.
+	// leaseCheckpointed means that a checkpoint has been proposed since the lease last had its full TTL.
 	leaseCheckpointed
 
 	leaseFlagBits = iota
@@ -48,12 +47,12 @@ const (
 
 func (d leaseDeadline) tick() uint64 { return d.bits >> leaseFlagBits }
 
-// lead makes the lessor primary for a term, without any deadline yet.
+// lead starts tracking deadlines for a term, with an empty set.
 func (l *lessor) lead(term raft.Term) {
 	*l = lessor{
 		term: term,
 		byID: sorted.New(func(a, b leaseDeadline) int { return cmp.Compare(a.id, b.id) }),
-		// By tick, then ID, so that expiry is the same in every run.
+		// Order by tick, then by ID, so that the order of expiry is deterministic.
 		queue: sorted.New(func(a, b leaseDeadline) int {
 			if a.tick() != b.tick() {
 				return cmp.Compare(a.tick(), b.tick())
@@ -63,10 +62,10 @@ func (l *lessor) lead(term raft.Term) {
 	}
 }
 
-// follow forgets all deadlines.
+// follow stops tracking and discards all deadlines.
 func (l *lessor) follow() { *l = lessor{} }
 
-// count is the number of deadlines.
+// count returns the number of deadlines.
 func (l *lessor) count() int {
 	if l.term == 0 {
 		return 0
@@ -81,20 +80,20 @@ func (l *lessor) get(id int64) (d leaseDeadline, ok bool) {
 	return l.byID.Get(leaseDeadline{id: id})
 }
 
-// set gives a lease a deadline, later or earlier than it had.
+// set sets a lease's deadline, which may be earlier than its current deadline.
 func (l *lessor) set(id int64, tick uint64) {
 	old, had := l.get(id)
 	l.replace(old, had, id, tick)
 }
 
-// extend moves a deadline, never to an earlier tick.
+// extend sets a lease's deadline, unless its current deadline is later.
 func (l *lessor) extend(id int64, tick uint64) {
 	if old, had := l.get(id); !had || old.tick() < tick {
 		l.replace(old, had, id, tick)
 	}
 }
 
-// replace keeps the flags of old.
+// replace stores a new deadline in place of old, and keeps old's flags.
 func (l *lessor) replace(old leaseDeadline, had bool, id int64, tick uint64) {
 	if had {
 		l.queue.Delete(old)
@@ -104,7 +103,7 @@ func (l *lessor) replace(old leaseDeadline, had bool, id int64, tick uint64) {
 	l.queue.Put(d)
 }
 
-// remove forgets a lease.
+// remove discards a lease's deadline.
 func (l *lessor) remove(id int64) {
 	if d, had := l.byID.Delete(leaseDeadline{id: id}); had {
 		l.queue.Delete(d)
@@ -120,19 +119,19 @@ func (l *lessor) remaining(id int64, now uint64) (ticks uint64, ok bool) {
 	return d.tick() - now, true
 }
 
-// ending reports whether the lease's revocation is on its way.
-func (l *lessor) ending(id int64) bool {
+// revoking reports whether the lease's revocation has been proposed.
+func (l *lessor) revoking(id int64) bool {
 	d, _ := l.get(id)
 	return d.bits&leaseRevoking != 0
 }
 
-// checkpointed reports what setCheckpointed was last told.
+// checkpointed returns the flag set by setCheckpointed.
 func (l *lessor) checkpointed(id int64) bool {
 	d, _ := l.get(id)
 	return d.bits&leaseCheckpointed != 0
 }
 
-// setCheckpointed notes whether a checkpoint of a lease with a deadline may be on its way.
+// setCheckpointed records whether a checkpoint of the lease may be in flight. It ignores unknown leases.
 func (l *lessor) setCheckpointed(id int64, on bool) {
 	if d, ok := l.get(id); ok && on != (d.bits&leaseCheckpointed != 0) {
 		d.bits ^= leaseCheckpointed
@@ -140,8 +139,9 @@ func (l *lessor) setCheckpointed(id int64, on bool) {
 	}
 }
 
-// expired returns a lease whose deadline was due by a tick and puts its next try at
-// another, in case the revocation is lost. again is true for such a retry.
+// expired returns a lease whose deadline is at or before the tick due. It marks the lease as being
+// revoked and moves its deadline to the tick retry, in case the revocation is lost. again is true if
+// the lease has been returned before.
 func (l *lessor) expired(due, retry uint64) (id int64, again, ok bool) {
 	if l.term == 0 {
 		return 0, false, false

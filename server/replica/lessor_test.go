@@ -60,7 +60,7 @@ func lessorModel(t *rapid.T) {
 				if ending[i] {
 					want = 0
 				}
-				if !ok || left != want || l.ending(i) != ending[i] {
+				if !ok || left != want || l.revoking(i) != ending[i] {
 					t.Fatalf("remaining(%d) = %d, %v; want %d", i, left, ok, want)
 				}
 			}
@@ -76,18 +76,18 @@ func TestLessorEnding(t *testing.T) {
 	var l lessor
 	l.lead(1)
 	l.set(7, 10)
-	if l.ending(7) {
+	if l.revoking(7) {
 		t.Error("ending before its deadline")
 	}
 	if id, again, ok := l.expired(10, 15); !ok || again || id != 7 {
 		t.Fatalf("expired %d %v", id, ok)
 	}
-	if left, ok := l.remaining(7, 10); !ok || left != 0 || !l.ending(7) {
-		t.Errorf("%d ticks left, %v, ending %v", left, ok, l.ending(7))
+	if left, ok := l.remaining(7, 10); !ok || left != 0 || !l.revoking(7) {
+		t.Errorf("%d ticks left, %v, ending %v", left, ok, l.revoking(7))
 	}
 	l.remove(7)
 	l.set(7, 20) // granted again
-	if l.ending(7) {
+	if l.revoking(7) {
 		t.Error("a new lease of that id is ending")
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// readStamps returns the stamps of a snapshot and of the entries after it.
+// readStamps returns the stamps ([raft.Stamp]) of a snapshot and of the entries after it.
 func readStamps(log *wal.Log, rec *wal.Recovered, meta raft.SnapshotMeta) (raft.Stamps, error) {
 	stamps := meta.Stamps
 	for _, i := range StampIndexes(rec, meta) {
@@ -21,7 +21,8 @@ func readStamps(log *wal.Log, rec *wal.Recovered, meta raft.SnapshotMeta) (raft.
 	return stamps, nil
 }
 
-// StampIndexes lists, in order, the entries after a snapshot that may hold a raft.Stamp.
+// StampIndexes returns the sorted indexes of the entries after a snapshot that may hold a [raft.Stamp]
+// (the random ID of a term): the first entry of each term, and entries that start a lineage.
 func StampIndexes(rec *wal.Recovered, meta raft.SnapshotMeta) (list []raft.Index) {
 	for _, c := range rec.Configs {
 		if c.Config.Lineage.Index == c.At.Index {
@@ -38,7 +39,7 @@ func StampIndexes(rec *wal.Recovered, meta raft.SnapshotMeta) (list []raft.Index
 	return slices.DeleteFunc(slices.Compact(list), func(i raft.Index) bool { return i <= meta.Last.Index })
 }
 
-// commandsOf returns the batch of commands in an entry. A no-op entry's data belongs to raft.
+// commandsOf returns the batch of commands in an entry. A no-op entry has none; only Raft uses its data.
 func commandsOf(e *raft.Entry) []byte {
 	if e.Type == raft.EntryNoop {
 		return nil
@@ -46,8 +47,8 @@ func commandsOf(e *raft.Entry) []byte {
 	return e.Data
 }
 
-// membershipAt translates the configuration entry at an index. The entry that introduces a
-// lineage also carries its revision floor.
+// membershipAt is like membership, for the configuration entry at index. If that entry starts a
+// lineage, the result also carries the lineage's minimum revision.
 func membershipAt(index raft.Index, config raft.Configuration) state.Membership {
 	m := membership(config)
 	if config.Lineage.Index == index {

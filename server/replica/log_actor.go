@@ -8,30 +8,29 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Log is the second actor: it owns the files of the log, appends and syncs.
-// One write is under way at a time; its completion is what lets the core hand
-// out the next.
+// Log is the actor that owns the WAL, and appends to and syncs it. Only one write is in flight at a
+// time: the core issues the next write after the previous one has completed.
 type Log struct {
 	cfg Config
 	wal *wal.Log
-	// writing is the write under way, waiting what of it is not written yet:
-	// more than nothing only while the disk is full.
+	// writing identifies the write in flight. waiting holds its batches that haven't been written yet;
+	// between events, it is non-empty only while the disk is full.
 	writing raft.Write
 	waiting []*raft.Persist
-	low     bool // as last sent to the core
-	// promising is the term and vote that the superblock is to hold, while writes wait.
+	low     bool // the WAL's reserved space is low, as last reported to the core
+	// promising is the term and vote being written to the superblock while the disk is full.
 	promising raft.HardState
-	// idle: no write since the last tick.
+	// idle is true if there has been no write since the last tick.
 	idle  bool
 	scrub scrubber
 	// retire removes snapshots that the log no longer depends on.
-	retire func(oldest, newest raft.EntryID) error
-	ticks  int64
-	fenced error // why the process ends once the superblock holds the verdict
-	copied error // why it ends once the superblock is as before this start
+	retire    func(oldest, newest raft.EntryID) error
+	ticks     int64
+	fenced    error // the error to exit with once the fence record is durable
+	duplicate error // the error to exit with once the boot number is rolled back
 }
 
-// Step takes one event.
+// Step handles one event.
 func (l *Log) Step(ev Event, out *Output) {
 	var err error
 	switch ev := ev.(type) {
@@ -47,7 +46,7 @@ func (l *Log) Step(ev Event, out *Output) {
 		l.savePeerMarks(ev)
 		out.Events = append(out.Events, marksTakenEvent{})
 	case copiedEvent:
-		l.endCopied(ev, out)
+		l.exitDuplicate(ev, out)
 	case retireEvent:
 		l.scrub.newest = ev.Last
 		err = l.retire(ev.Last, ev.Last)
@@ -65,8 +64,8 @@ func (l *Log) Step(ev Event, out *Output) {
 	}
 }
 
-// Flush hands out background work that has come due: the superblock, the next segment,
-// recycling. It runs beside appends, on files of its own.
+// Flush starts the WAL's background jobs that are due: writing the superblock, preparing the next
+// segment and recycling old segments. The jobs use separate files and run concurrently with appends.
 func (l *Log) Flush(out *Output) {
 	if out.Fatal != nil {
 		return
@@ -85,9 +84,9 @@ func (l *Log) job(j *wal.Job) Job {
 				out.Fatal = err
 				return
 			}
-			l.endFenced(out)
-			if l.copied != nil && l.wal.StartTakenBack() {
-				out.Fatal = l.copied
+			l.exitIfFenced(out)
+			if l.duplicate != nil && l.wal.StartTakenBack() {
+				out.Fatal = l.duplicate
 			}
 			l.promised(out)
 		},
@@ -109,7 +108,7 @@ func (l *Log) write(p *raft.Persist, entriesMax int, out *Output) error {
 // append writes the pending batches; wal.Log.Append returns when a batch is durable. A full disk is
 // not fatal (docs/log-format.md, "Failing disks"): the write is retried after a second, or when
 // compaction frees a segment. Meanwhile the member acknowledges no entries, but can still vote
-// (promise.go).
+// (full_disk_vote.go).
 func (l *Log) append(out *Output) error {
 	for len(l.waiting) > 0 {
 		if err := l.wal.Append(l.waiting[0]); err != nil {
@@ -123,7 +122,7 @@ func (l *Log) append(out *Output) error {
 	return nil
 }
 
-// unlessFull returns err, or nil if the disk was only too full for another segment.
+// unlessFull returns err, or nil if err only means that the disk has no space for another segment.
 func unlessFull(err error) error {
 	if errors.Is(err, wal.ErrNoSpace) && !errors.Is(err, wal.ErrFailed) {
 		return nil
@@ -131,13 +130,12 @@ func unlessFull(err error) error {
 	return err
 }
 
-// writeBytesMax bounds the payload of one batch of the log. Raft collects all
-// that comes while a sync lasts, which has no bound of its own, and the log's
-// format has one.
+// writeBytesMax bounds the payload of one WAL batch. Raft accumulates any amount of entries during a
+// sync, but the WAL format limits the size of a batch.
 const writeBytesMax = 64 << 20
 
-// SplitWrite cuts a write into as few batches as writeBytesMax allows, each with at most
-// entriesMax entries unless that is 0.
+// SplitWrite splits a write into as few WAL batches as the size limit allows. Unless entriesMax is 0,
+// each batch has at most that many entries.
 func SplitWrite(p *raft.Persist, entriesMax int) []*raft.Persist {
 	var parts []*raft.Persist
 	for from := 0; from < len(p.Entries); {
@@ -157,8 +155,8 @@ func SplitWrite(p *raft.Persist, entriesMax int) []*raft.Persist {
 	return parts
 }
 
-// partOf is the part of a write with Entries[from:to]. Cuts and resets come
-// with the first.
+// partOf returns the part of p that contains Entries[from:to]. Only the first part carries p's
+// truncation or reset.
 func partOf(p *raft.Persist, from, to int) *raft.Persist {
 	part := *p
 	part.Entries, part.Configs = p.Entries[from:to:to], nil
@@ -175,9 +173,10 @@ func partOf(p *raft.Persist, from, to int) *raft.Persist {
 	return &part
 }
 
-// load reads older entries. What can't be read for another member is not the end: that
-// one gets a snapshot, unless none can stand for the entries (Core.loaded). But if this
-// member's own state needs them, only a start can find out what is left.
+// load reads older entries. If entries for a follower are corrupt, the member continues and sends a
+// snapshot instead, provided that a snapshot can cover them (see Core.loaded). If entries for the local
+// state machine are corrupt, the error is fatal, and recovery at the next start determines what is
+// intact.
 func (l *Log) load(r raft.LoadRequest, out *Output) error {
 	entries, err := l.wal.Read(r.From, r.To, r.BytesMax)
 	damage := (*wal.CorruptError)(nil)
@@ -192,7 +191,8 @@ func (l *Log) load(r raft.LoadRequest, out *Output) error {
 }
 
 func (l *Log) compact(ev compactEvent, out *Output) error {
-	// Early snapshots leave the log as long as others do: a follower that was away for a while needs it.
+	// Keep ev.Keep bytes, so that frequent snapshots under light load don't discard entries that a briefly
+	// absent follower needs.
 	first := min(ev.First, l.wal.NewestFrom(ev.Keep), max(ev.CatchUp, l.wal.NewestFrom(ev.CatchUpBytes)))
 	if err := l.wal.Compact(ev.Oldest, first); err != nil {
 		return err
@@ -206,9 +206,9 @@ func (l *Log) compact(ev compactEvent, out *Output) error {
 	return nil
 }
 
-// tick writes a mark after the first tick without a write: it proves that the
-// last batch was durable (docs/log-format.md, "Marks"). Once a second the superblock
-// may follow.
+// tick runs the periodic work. After the first tick without a write, it appends a mark batch, which
+// proves that the last batch was durable (docs/log-format.md, "Marks"). Once per second it may also
+// update the superblock.
 func (l *Log) tick(passed int64, out *Output) error {
 	second := max(1_000_000/l.cfg.TickMicros, 1)
 	l.ticks += passed
@@ -228,8 +228,8 @@ func (l *Log) tick(passed int64, out *Output) error {
 	return unlessFull(l.wal.Idle())
 }
 
-// everySecond tries again what a full disk refused, and reports to the core when the
-// reserve is low, or is there again: without writes nothing else does.
+// everySecond retries a write that failed for lack of space. It also reports to the core when the WAL's
+// reserved space becomes low or recovers, which the core would otherwise learn only from a write.
 func (l *Log) everySecond(out *Output) error {
 	if low := l.wal.Stats().Low || len(l.waiting) > 0; low != l.low {
 		l.low = low

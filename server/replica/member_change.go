@@ -11,41 +11,41 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// MemberOp is what a MemberChange does.
+// MemberOp is the operation of a [MemberChange].
 type MemberOp uint8
 
 const (
-	// AddMember adds a member that isn't listed. A voter is added as a learner
-	// that is made a voter once it has caught up (raft.Member.Joining): until then
-	// it can't cost the quorum, even if it is never started.
+	// AddMember adds a new member. A voter is first added as a learner, and is promoted automatically once
+	// it has caught up (raft.Member.Joining). Until then it doesn't count toward the quorum, so a member
+	// that is never started can't make the cluster unavailable.
 	AddMember MemberOp = iota + 1
-	// RemoveMember removes a member, the leader included.
+	// RemoveMember removes a member, which may be the leader.
 	RemoveMember
 	// UpdateMember replaces a member's peer URLs.
 	UpdateMember
-	// PromoteMember makes a voter of a learner that has caught up.
+	// PromoteMember promotes a learner that has caught up to a voter.
 	PromoteMember
-	// ReadmitMember takes a member in again whose disk has forgotten (readmit.go).
-	// Leaders of the first release aren't asked, and the answer is ErrBadMemberChange.
+	// ReadmitMember lets a member that has lost its durable state rejoin under its ID (readmit.go). If the
+	// leader runs Holdfast's first release, the request is not forwarded and fails with
+	// [ErrBadMemberChange].
 	ReadmitMember
 )
 
-// MemberChange is a request of kind ChangeMember. The leader checks it against
-// the configuration in force when it proposes it, so that what was true when the
-// client asked is still true when it takes effect.
+// MemberChange is the body of a [ChangeMember] request. The leader validates it against the active
+// configuration at the moment of proposal, so the checks still hold when the change takes effect.
 type MemberChange struct {
 	Op   MemberOp
 	ID   raft.NodeID
-	URLs []string // of AddMember and UpdateMember; without commas
-	// Learner: add a learner, of which there may be LearnersMax then; or readmit a
-	// member that is to stay one.
+	URLs []string // for AddMember and UpdateMember; must not contain commas
+	// Learner makes AddMember add a learner, provided that the cluster then has at most LearnersMax
+	// learners. For ReadmitMember, it means that the member stays a learner.
 	Learner     bool
 	LearnersMax uint64
-	// Incarnation is that of the member's new disk, of ReadmitMember.
+	// Incarnation is the ID of the member's new disk, for ReadmitMember.
 	Incarnation raft.Incarnation
 }
 
-// Errors of a MemberChange: it has not happened.
+// Errors of a [MemberChange]. The change has not taken effect.
 var (
 	ErrMemberExists    = errors.New("replica: member ID already exists")
 	ErrMemberNotFound  = errors.New("replica: member not found")
@@ -58,8 +58,8 @@ var (
 	errRepeatedChange  = errors.New("replica: membership change is already in progress")
 )
 
-// MemberURLsBytesMax bounds a member's peer URLs, joined by commas: a member names them
-// in the greeting of each link.
+// MemberURLsBytesMax bounds the length of a member's comma-separated peer URLs, which the member sends
+// in the handshake of each connection.
 const MemberURLsBytesMax = transport.HelloURLsBytesMax
 
 const memberChangeLearner byte = 1
@@ -67,7 +67,7 @@ const memberChangeLearner byte = 1
 // AppendMemberChange encodes a change for Request.Body and for the wire:
 //
 //	op u8 | flags u8 (1: learner) | id fixed64 | learners max uvarint | count uvarint | URL: length uvarint, bytes; …
-//	of ReadmitMember: incarnation fixed64
+//	for ReadmitMember only: incarnation fixed64
 func AppendMemberChange(dst []byte, m MemberChange) []byte {
 	var flags byte
 	if m.Learner {
@@ -84,8 +84,7 @@ func AppendMemberChange(dst []byte, m MemberChange) []byte {
 	return dst
 }
 
-// DecodeMemberChange reads what AppendMemberChange wrote; errors wrap
-// ErrBadMemberChange.
+// DecodeMemberChange decodes the output of [AppendMemberChange]. Errors wrap [ErrBadMemberChange].
 func DecodeMemberChange(b []byte) (m MemberChange, err error) {
 	r := &payloadReader{rest: b}
 	m.Op = MemberOp(r.byte())
@@ -105,7 +104,7 @@ func DecodeMemberChange(b []byte) (m MemberChange, err error) {
 	return m, nil
 }
 
-// wellFormed reports whether the leader can judge the change.
+// wellFormed reports whether the fields are valid for the operation, regardless of the configuration.
 func (m *MemberChange) wellFormed() bool {
 	for _, u := range m.URLs {
 		if u == "" || strings.Contains(u, ",") {
@@ -118,8 +117,8 @@ func (m *MemberChange) wellFormed() bool {
 		len(strings.Join(m.URLs, ",")) <= MemberURLsBytesMax
 }
 
-// against turns the change into one of the configuration in force. Checks and
-// their order are etcd's.
+// toConfigChange validates m against the active configuration and converts it to a Raft configuration
+// change. The checks and their order are the same as in etcd.
 func (m *MemberChange) toConfigChange(config *raft.Configuration) (raft.ConfigChange, error) {
 	row, found := config.Find(m.ID)
 	if m.Op != AddMember && !found {
@@ -150,10 +149,11 @@ func (m *MemberChange) toConfigChange(config *raft.Configuration) (raft.ConfigCh
 	return raft.ConfigChange{Set: []raft.Member{row}}, nil
 }
 
-// fits reports whether the log has room for the configurations that a change goes
-// through. A change that makes none longer always passes, since it may be the way out.
-func fits(config *raft.Configuration, change *raft.ConfigChange) bool {
-	longest := config.Clone() // with the members to remove, as in a joint configuration
+// configFits reports whether every configuration that results from change, including a joint
+// configuration, is within the WAL's size limit. A change that doesn't enlarge the configuration always
+// passes, because it may be needed to shrink an oversized one.
+func configFits(config *raft.Configuration, change *raft.ConfigChange) bool {
+	longest := config.Clone() // keeps the members to be removed, as a joint configuration does
 	for _, m := range change.Set {
 		i := slices.IndexFunc(longest.Members, func(old raft.Member) bool { return old.ID == m.ID })
 		if i < 0 {
@@ -166,7 +166,7 @@ func fits(config *raft.Configuration, change *raft.ConfigChange) bool {
 	return !grows || wal.ConfigurationFits(longest)
 }
 
-// taken reports whether another member has one of the URLs.
+// urlTaken reports whether another member already has one of m's URLs.
 func (m *MemberChange) urlTaken(config *raft.Configuration) bool {
 	return slices.ContainsFunc(config.Members, func(other raft.Member) bool {
 		return other.ID != m.ID && slices.ContainsFunc(splitURLs(other.Address), func(u string) bool {

@@ -7,19 +7,21 @@ import (
 	"github.com/holdfast-db/holdfast/snapshot"
 )
 
-// The quota limits the data that clients can read. A compaction frees quota at once and memory later, and a snapshot
-// keeps what it has yet to write. Both normally yield to clients. When clients fill the quota again faster than
-// that, the work that frees memory goes first.
+// The quota limits only the data that clients can read, and memory use can exceed it. A compaction
+// releases quota immediately but frees memory later, and a snapshot retains the data that it hasn't
+// written yet. Both normally yield to client requests. When clients refill the quota faster than memory
+// is freed, compactions and snapshots get priority.
 
 const (
-	// compactionPaceBytes is for how many written bytes a compaction that is behind looks at one more key. It looks
-	// about eight times at a key, which counts 65 bytes or more, and frees memory from the third time on.
+	// compactionPaceBytes paces a compaction that has fallen behind: it visits one extra key for every
+	// compactionPaceBytes bytes written. A compaction visits each key about eight times and frees memory
+	// from the third visit on, and a key counts at least 65 bytes toward the quota.
 	compactionPaceBytes = 2
-	// compactionBudgetMax bounds one such slice to some tenths of a second.
+	// compactionBudgetMax limits such an enlarged compaction step to a few tenths of a second.
 	compactionBudgetMax = 1 << 20
 )
 
-// compactionBudget is how many keys the next slice of compaction may look at.
+// compactionBudget returns the number of keys that the next compaction step may visit.
 func (a *Apply) compactionBudget() int {
 	s, quota := a.state.Store(), a.cfg.QuotaBytes
 	written := s.Written() - a.slicedAt
@@ -30,22 +32,25 @@ func (a *Apply) compactionBudget() int {
 	return a.cfg.CompactStepKeys + int(min(written/compactionPaceBytes, compactionBudgetMax))
 }
 
-// snapshotSignals is how the apply actor influences the job that writes a snapshot.
+// snapshotSignals holds the flags that the apply actor sets for a running snapshot job.
 type snapshotSignals struct {
-	// late: half a quota was written since the snapshot began. The log keeps all of that on the disk.
+	// late is set once half of the quota has been written since the snapshot began. The WAL must keep all
+	// of that data until the snapshot finishes.
 	late atomic.Bool
-	// overtaken: a peer's snapshot replaces the state. The job would keep the old state in memory for a useless file.
+	// overtaken is set when a peer's snapshot replaces the state. The job then aborts, rather than keep the
+	// old state in memory to write an obsolete file.
 	overtaken atomic.Bool
 }
 
-// signalLate tells the latest snapshot job when it is late.
+// signalLate sets the late flag of the latest snapshot job once that job has fallen behind.
 func (a *Apply) signalLate() {
 	if quota := a.cfg.QuotaBytes; quota > 0 && a.signals != nil && a.state.Store().Written()-a.snapshotAt > quota/2 {
 		a.signals.late.Store(true)
 	}
 }
 
-// discardState frees the state for a peer's snapshot, which is durable and verified, and has replaced the log.
+// discardState frees the state before a peer's snapshot is loaded. That snapshot is already durable and
+// verified, and has replaced the log.
 func (a *Apply) discardState() {
 	if a.signals != nil {
 		a.signals.overtaken.Store(true)
@@ -65,7 +70,7 @@ type snapshotRun struct {
 }
 
 func (r *snapshotRun) step() (done bool, err error) {
-	// After the rename one step is left, which makes the name durable.
+	// Don't abort after the rename: the only remaining step makes the new name durable.
 	if r.abandoned = r.signals.overtaken.Load() && !r.writer.Renamed(); r.abandoned {
 		r.writer.Abort()
 		done = true

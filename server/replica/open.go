@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Replica is one member, as three actors. See the package comment.
+// Replica is one cluster member, consisting of three actors. See the package comment.
 type Replica struct {
 	Core  *Core
 	Log   *Log
@@ -28,22 +28,22 @@ type Replica struct {
 	loadRunner snapshot.Runner
 }
 
-// SnapshotDir is where snapshots lie within Config.Dir.
+// SnapshotDir is the subdirectory of Config.Dir that holds the snapshots.
 const SnapshotDir = "snap"
 
-// ErrIdentity: the data directory belongs to another member or cluster.
+// ErrIdentity means that the data directory belongs to another member or cluster.
 var ErrIdentity = errors.New("replica: data directory belongs to another member or cluster")
 
-// Open recovers a member from its directory, or makes a new one there. All
-// disk work happens before it returns; a damaged disk is an error that names what
-// is damaged and what to do.
+// Open recovers a member from its directory, or creates a new member if the directory has none. All
+// recovery I/O completes before Open returns. If the disk is corrupt, the error describes the
+// corruption and what the operator should do.
 func Open(cfg Config) (*Replica, error) {
 	cfg.FS = orOS(cfg.FS)
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
 	if cfg.Sync.OneByOne() {
-		cfg.BatchCommandsMax = 1 // for forwarded requests; the policy limits entries
+		cfg.BatchCommandsMax = 1 // limits forwarded batches; the batching policy limits entries
 	}
 	log, rec, err := openLog(&cfg)
 	if err != nil {
@@ -56,7 +56,7 @@ func Open(cfg Config) (*Replica, error) {
 	return r, nil
 }
 
-// openLog opens the log, after making it if the directory holds none.
+// openLog opens the WAL, after creating it if necessary.
 func openLog(cfg *Config) (*wal.Log, *wal.Recovered, error) {
 	options := walOptions(cfg)
 	exists, err := wal.Exists(cfg.FS, cfg.logDir())
@@ -70,7 +70,7 @@ func openLog(cfg *Config) (*wal.Log, *wal.Recovered, error) {
 		}
 	}
 	log, rec, err := wal.Open(options)
-	if damage := err; mendable(damage) {
+	if damage := err; onlyEntriesCorrupt(damage) {
 		if covered, failed := coverDamage(cfg, options); !covered {
 			err = cmp.Or(failed, damage)
 		} else if log, rec, err = wal.Open(options); err == nil {
@@ -85,7 +85,7 @@ func openLog(cfg *Config) (*wal.Log, *wal.Recovered, error) {
 			ErrIdentity, cfg.logDir(), rec.Member, rec.Cluster, uint64(cfg.Member), cfg.Cluster)
 		return nil, nil, errors.Join(err, log.Close())
 	}
-	if err := cmp.Or(checkVolumes(cfg, rec), checkRemembered(cfg, rec)); err != nil {
+	if err := cmp.Or(checkVolumes(cfg, rec), checkNotFenced(cfg, rec)); err != nil {
 		return nil, nil, errors.Join(err, log.Close())
 	}
 	return log, rec, nil
@@ -99,13 +99,13 @@ func walOptions(cfg *Config) wal.Options {
 	}
 }
 
-// newIdentity is that of a member that has no data yet.
+// newIdentity returns the identity for a new member's WAL.
 func newIdentity(cfg *Config) wal.Identity {
-	drawn := raft.Incarnation(cfg.Rand.Uint64() | 1)
-	return wal.Identity{Cluster: cfg.Cluster, Member: uint64(cfg.Member), Incarnation: cmp.Or(cfg.Incarnation, drawn)}
+	generated := raft.Incarnation(cfg.Rand.Uint64() | 1)
+	return wal.Identity{Cluster: cfg.Cluster, Member: uint64(cfg.Member), Incarnation: cmp.Or(cfg.Incarnation, generated)}
 }
 
-// assemble builds the three actors from what was recovered.
+// assemble builds the three actors from the recovered WAL and the newest usable snapshot.
 func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 	dir, err := snapshot.OpenDir(snapshot.Options{
 		FS: cfg.FS, Path: path.Join(cfg.Dir, SnapshotDir), Cluster: cfg.Cluster, Benches: cfg.SnapshotBenches,
@@ -150,15 +150,15 @@ func hubOptions(cfg *Config) mvcc.HubOptions {
 	return mvcc.HubOptions{FragmentBytes: cfg.WatchFragmentBytes}
 }
 
-// restoreNewest makes the state from the newest snapshot that the log holds
-// the last entry of, or from nothing. A damaged file is passed over if the one
-// before it will do, with the log that follows it.
+// restoreNewest loads the state from the newest snapshot that the log continues. If that snapshot is
+// corrupt, it falls back to an older snapshot that the log also continues. Without a usable snapshot,
+// it starts from the empty state, provided that the log starts at index 1.
 func (r *Replica) restoreNewest(rec *wal.Recovered) (meta raft.SnapshotMeta, bytes int64, err error) {
 	infos, err := r.dir.List()
 	if err != nil {
 		return meta, 0, err
 	}
-	for _, info := range reachable(rec, infos) {
+	for _, info := range usableSnapshots(rec, infos) {
 		s, meta, err := r.loadState(info.Last)
 		if err == nil {
 			r.Apply.state, r.Apply.config = s, meta.Config
@@ -167,15 +167,15 @@ func (r *Replica) restoreNewest(rec *wal.Recovered) (meta raft.SnapshotMeta, byt
 		r.damaged = append(r.damaged, err)
 	}
 	if rec.First > 1 {
-		return meta, 0, unreached(rec, r.damaged)
+		return meta, 0, noSnapshotError(rec, r.damaged)
 	}
 	initial := rec.Snapshot
 	if initial.Last.Index > 0 {
-		// The log is whole, so it holds every configuration but the first; and
-		// no command comes before the one that follows that (see Core.propose).
+		// The log is complete, so it contains every configuration except the initial one. No command precedes
+		// the first configuration entry (see Core.propose), so no result depends on the initial one.
 		first := raft.ConfigAt{Config: r.Apply.cfg.Initial}
 		if initial.Config.At.Index == 0 {
-			first = initial.Config // it is still the first one, whatever the settings say now
+			first = initial.Config // prefer the stored initial configuration to the current settings
 		}
 		initial = raft.SnapshotMeta{Config: first}
 	}
@@ -184,26 +184,26 @@ func (r *Replica) restoreNewest(rec *wal.Recovered) (meta raft.SnapshotMeta, byt
 	return initial, 0, nil
 }
 
-// reachable lists the snapshots from which the log goes on, the newest first.
-func reachable(rec *wal.Recovered, infos []snapshot.Info) (list []snapshot.Info) {
+// usableSnapshots returns the snapshots that the log continues without a gap, newest first.
+func usableSnapshots(rec *wal.Recovered, infos []snapshot.Info) (list []snapshot.Info) {
 	for _, info := range slices.Backward(infos) {
-		if info.Last.Index+1 >= rec.First && holds(rec, info.Last) {
+		if info.Last.Index+1 >= rec.First && logContains(rec, info.Last) {
 			list = append(list, info)
 		}
 	}
 	return list
 }
 
-// unreached makes the error of a member whose snapshots are all lost or damaged.
-func unreached(rec *wal.Recovered, damaged []error) error {
+// noSnapshotError returns the error for a member whose snapshots are all missing or corrupt.
+func noSnapshotError(rec *wal.Recovered, damaged []error) error {
 	return fmt.Errorf("replica: the WAL starts at entry %d and no snapshot covers the earlier entries; a member with peers fetches a snapshot from them, and a sole member needs a backup: %w",
 		rec.First, errors.Join(append(damaged, errNoSnapshot)...))
 }
 
 var errNoSnapshot = errors.New("replica: no usable snapshot")
 
-// holds reports whether the recovered log has an entry of that identity.
-func holds(rec *wal.Recovered, id raft.EntryID) bool {
+// logContains reports whether id is an entry of the recovered log, or the entry directly before it.
+func logContains(rec *wal.Recovered, id raft.EntryID) bool {
 	if id == rec.Prev {
 		return true
 	}
@@ -245,20 +245,20 @@ func raftConfig(cfg *Config, rec *wal.Recovered) raft.Config {
 	}
 }
 
-// Recovered returns what was found on the disk at Open.
+// Recovered returns the result of WAL recovery in [Open].
 func (r *Replica) Recovered() *wal.Recovered { return r.recovered }
 
-// DamagedSnapshots returns why Open has passed over snapshots: an older one did, with the
-// log that follows it. The next snapshot takes their place.
+// DamagedSnapshots returns the errors of the corrupt snapshots that [Open] skipped in favor of an older
+// snapshot and the log after it. The next snapshot replaces them.
 func (r *Replica) DamagedSnapshots() []error { return r.damaged }
 
-// Actor returns an actor by its name.
+// Actor returns the actor with the given ID.
 func (r *Replica) Actor(id ActorID) Actor {
 	return [...]Actor{ToCore: r.Core, ToLog: r.Log, ToApply: r.Apply}[id]
 }
 
-// Close ends a member cleanly: what is known is marked durable, files are
-// closed. No actor may be used afterwards.
+// Close shuts the member down cleanly: it records in the WAL that all writes are durable, and closes
+// the files. No actor may be used afterwards.
 func (r *Replica) Close() error {
 	if reading := r.Log.scrub.pass.reading; reading != nil {
 		reading.Close()

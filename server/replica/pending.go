@@ -1,16 +1,13 @@
 package replica
 
-// pendingSlots is the size of the window of own requests in flight; equal to
-// the window that state keeps per member, so a request that is still waiting
-// can't have fallen out of it.
+// pendingSlots is the maximum span of sequence numbers of local requests in flight. It equals the size
+// of the state machine's deduplication window, so a pending request is always inside that window.
 const pendingSlots = 1 << 16
 
-// pending holds this member's requests that were proposed or sent to the
-// leader and whose outcome isn't known yet.
+// pending holds the local requests that have been proposed or forwarded and whose outcome isn't known yet.
 //
-// Sequence numbers are given out in order and all wait equally long, so the
-// table is a ring: the slot of seq is seq mod its size, which doubles when more
-// wait at once, up to pendingSlots.
+// Sequence numbers are assigned in order and all requests have the same timeout, so the table is a ring
+// buffer indexed by seq modulo its size. The size doubles as needed, up to pendingSlots.
 //
 // Invariants:
 //  1. Every waiting request has low ≤ id.Seq < high, and high-low ≤ len(slots) ≤ pendingSlots.
@@ -20,7 +17,7 @@ type pending struct {
 	low, high uint64
 }
 
-// pendingSlotsFirst is the ring's first size: few members ever have more waiting.
+// pendingSlotsFirst is the ring's initial size. Most members never need more.
 const pendingSlotsFirst = 1 << 10
 
 func newPending() pending {
@@ -29,7 +26,7 @@ func newPending() pending {
 
 func (p *pending) slot(seq uint64) **Request { return &p.slots[seq%uint64(len(p.slots))] }
 
-// grow makes room for seq.
+// grow enlarges the ring until seq fits.
 func (p *pending) grow(seq uint64) {
 	size := uint64(len(p.slots))
 	for seq-p.low >= size {

@@ -2,11 +2,11 @@ package replica
 
 import "github.com/holdfast-db/holdfast/internal/batching"
 
-// The batching policy acts in two places: it can hold commands back before they are proposed, and
-// it can withhold Raft's credit for a write. Acknowledgements depend only on PersistedEvent, which
-// the log actor sends after the sync, so no decision can make an acknowledgement early.
+// The batching policy acts in two places: it can delay the proposal of commands, and it can withhold
+// Raft's credit for a WAL write. Acknowledgements depend only on PersistedEvent, which the log actor
+// sends after the sync, so no policy can cause a premature acknowledgement.
 
-// openGate creates this member's policy.
+// openGate creates the gate that runs this member's batching policy.
 func (c *Core) openGate() (err error) {
 	clock := c.cfg.Clock
 	if clock == nil {
@@ -16,8 +16,8 @@ func (c *Core) openGate() (err error) {
 	return err
 }
 
-// gathers reports whether the waiting commands must wait for more before they are proposed.
-func (c *Core) gathers(waiting int, out *Output) bool {
+// holdCommands reports whether the batching policy delays the queued commands to wait for more.
+func (c *Core) holdCommands(waiting int, out *Output) bool {
 	bytes := 0
 	if c.gate.NeedsBytes() {
 		bytes = c.writes.bodyBytes()
@@ -49,7 +49,7 @@ func (c *Core) flushPolicyError(out *Output) {
 	}
 }
 
-// bodyBytes is the size of the commands that wait to be proposed.
+// bodyBytes returns the total size of the commands that are waiting to be proposed.
 func (w *writeQueue) bodyBytes() (bytes int) {
 	for _, r := range w.own {
 		bytes += len(r.Body)

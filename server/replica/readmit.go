@@ -2,16 +2,16 @@ package replica
 
 import "github.com/holdfast-db/holdfast/raft"
 
-// A member whose disk has forgotten (it was emptied, is an older copy, or is damaged) must
-// not vote on what it no longer knows, but it need not be lost: the others take it in again
-// under its id, with a new disk and a new incarnation (docs/log-format.md, recovery step 11).
+// A member whose disk was wiped, rolled back or corrupted has lost durable state and must not vote. It
+// can rejoin under the same member ID with a new disk, and so with a new incarnation
+// (docs/log-format.md, recovery step 11).
 //
-// A voter can't get another incarnation (raft/incarnation.go), so it takes two changes:
-// first the member becomes a learner, then a joining member with the new incarnation, which
-// promoteJoined makes a voter once it has caught up. Whoever asks repeats the request until
-// the answer is ErrMemberExists.
+// A voter's incarnation can't change (raft/incarnation.go), so readmission takes two configuration
+// changes. The first demotes the member to a learner. The second makes it a joining member with the new
+// incarnation, which promoteJoined promotes once it has caught up. The requester repeats ReadmitMember
+// until the reply is ErrMemberExists.
 
-// readmit returns the next of these changes.
+// readmit returns the next configuration change of a readmission.
 func (c *Core) readmit(m *MemberChange) (raft.ConfigChange, error) {
 	status := c.node.Status()
 	row, found := status.Config.Config.Find(m.ID)
@@ -19,10 +19,10 @@ func (c *Core) readmit(m *MemberChange) (raft.ConfigChange, error) {
 	case !found:
 		return raft.ConfigChange{}, ErrMemberNotFound
 	case status.Config.At.Index > status.Commit:
-		return raft.ConfigChange{}, raft.ErrConfigPending // it may be rolled back
+		return raft.ConfigChange{}, raft.ErrConfigPending // the active configuration may still be rolled back
 	case row.Incarnation == m.Incarnation:
 		return raft.ConfigChange{}, ErrMemberExists
-	case c.runs(&status, m.ID):
+	case c.isActive(&status, m.ID):
 		return raft.ConfigChange{}, ErrMemberRuns
 	case row.Voter:
 		row.Voter = false
@@ -32,9 +32,9 @@ func (c *Core) readmit(m *MemberChange) (raft.ConfigChange, error) {
 	return raft.ConfigChange{Set: []raft.Member{row}}, nil
 }
 
-// runs reports whether a member takes part, or may: then whoever wants to be readmitted in
-// its name is another process, started with the same settings.
-func (c *Core) runs(status *raft.Status, id raft.NodeID) bool {
+// isActive reports whether a member may still be participating in the cluster. If so, a readmission
+// request in its name comes from a second process that was started with the same settings.
+func (c *Core) isActive(status *raft.Status, id raft.NodeID) bool {
 	for _, p := range status.Progress {
 		if p.ID == id {
 			return p.SilentTicks < c.cfg.ElectionTicks
@@ -43,13 +43,13 @@ func (c *Core) runs(status *raft.Status, id raft.NodeID) bool {
 	return true // the leader itself
 }
 
-// older are the members whose process is of the first release. Such a leader closes the link
-// on a request that it can't read, and whatever else was on its way is lost.
-type older map[raft.NodeID]bool
+// firstReleasePeers records which peers run Holdfast's first release. Such a leader closes the
+// connection when it can't decode a request, which also loses all other requests in flight.
+type firstReleasePeers map[raft.NodeID]bool
 
-func (o *older) note(ev PeerConnectedEvent) {
+func (o *firstReleasePeers) note(ev PeerConnectedEvent) {
 	if *o == nil {
-		*o = older{}
+		*o = firstReleasePeers{}
 	}
 	(*o)[ev.Peer] = ev.FirstRelease
 }

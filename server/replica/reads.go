@@ -7,26 +7,26 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// readQueue gathers linearizable reads (and keep-alives, which need the same
-// proof of leadership) into quorum rounds: all that wait at one moment share
-// one round (thesis §6.4). While it is under way the next ones gather.
+// readQueue batches linearizable reads into ReadIndex quorum rounds (thesis §6.4). Lease requests need
+// the same proof of leadership and are included. All waiting requests share one round, and requests
+// that arrive during a round wait for the next.
 type readQueue struct {
 	waiting []*Request
-	round   []*Request // waiting for the answer to id
+	round   []*Request // the requests of the round in flight, which id identifies
 	id      raft.ReadID
-	start   uint64 // tick before which no message of the round was sent
+	start   uint64 // tick at which the round began
 	active  bool
-	// passedOn counts the requests that the state machine was to answer, answered
-	// those of them that it has (Apply.report).
+	// passedOn counts the requests sent to the apply actor, and answered counts those that the apply actor
+	// has reported as complete (see Apply.report).
 	passedOn, answered uint64
 }
 
-// readRetryTicks: a round without an answer for so long (half a second at the
-// default tick) is asked again under a fresh id, together with the requests that
-// have arrived since. See lateReadReady for the old answer.
+// readRetryTicks returns how long a round may go without a response (half a second by default). The
+// round is then retried under a new ID, together with the requests that have arrived since.
+// lateReadReady handles a late response to the old ID.
 func (c *Core) readRetryTicks() uint64 { return uint64(max(c.cfg.ElectionTicks/2, 1)) }
 
-// flushReads begins a round for what waits.
+// flushReads starts a round for the waiting requests, unless a round is in flight.
 func (c *Core) flushReads(out *Output) {
 	q := &c.reads
 	if q.active || len(q.waiting) == 0 || c.leader == 0 {
@@ -42,7 +42,7 @@ func (c *Core) flushReads(out *Output) {
 	}
 	id, err := c.node.ReadIndex()
 	if err != nil {
-		q.waiting = round // no leader: until there is one, or their deadline
+		q.waiting = round // no leader: wait for one, or for the deadline
 		return
 	}
 	for _, r := range round {
@@ -51,7 +51,7 @@ func (c *Core) flushReads(out *Output) {
 	q.round, q.id, q.start, q.active = round, id, c.now, true
 }
 
-// readReady passes an answered round on to the apply actor.
+// readReady handles the result of a round, and passes confirmed requests to the apply actor.
 func (c *Core) readReady(ready raft.ReadReady, out *Output) {
 	q := &c.reads
 	if !q.active || ready.ID != q.id {
@@ -97,12 +97,13 @@ func (c *Core) passOnReads(round []*Request, ready raft.ReadReady, out *Output) 
 	out.Events = append(out.Events, readyEvent{Index: ready.Index, Term: ready.Term, Now: c.now, Requests: round})
 }
 
-// readFailed lets a request wait for a round with the next leader, until its deadline. A read whose
-// leader changed under it fails instead, as in etcd, and the driver or the client repeats it.
+// readFailed handles a request whose round failed. A forwarded request is refused. A read that was
+// interrupted by a leader change fails, as in etcd, and the driver or client retries it. Any other
+// request waits for a round with the next leader, until its deadline.
 func (c *Core) readFailed(r *Request, err error) {
 	switch {
-	case r.sentTo != 0:
-		c.refuse(r.id, answerLeaderChanged)
+	case r.forwardedBy != 0:
+		c.refuse(r.id, replyLeaderChanged)
 	case r.Kind == Read && err != raft.ErrNoLeader:
 		r.Done(Reply{Err: ErrLeaderChanged})
 	default:
@@ -110,7 +111,7 @@ func (c *Core) readFailed(r *Request, err error) {
 	}
 }
 
-// expire answers reads that waited too long and frees a round that was lost.
+// expire requeues the requests of an overdue round, and fails the requests whose deadline has passed.
 func (q *readQueue) expire(c *Core) {
 	if q.active && c.now-q.start >= c.readRetryTicks() {
 		q.waiting = append(q.round, q.waiting...)
@@ -121,47 +122,47 @@ func (q *readQueue) expire(c *Core) {
 		switch {
 		case r.deadline > c.now:
 			keep = append(keep, r)
-		case r.sentTo != 0:
-			// The follower that asked has given up by itself.
+		case r.forwardedBy != 0:
+			// The follower that forwarded the request applies its own timeout.
 		default:
-			r.Done(Reply{Err: c.askedTimeout(r)})
+			r.Done(Reply{Err: c.readTimeoutError(r)})
 		}
 	}
 	q.waiting = keep
 }
 
-// askedTimeout chooses etcd's words: who asks about a lease learns that there is no
-// leader to ask.
-func (c *Core) askedTimeout(r *Request) error {
+// readTimeoutError returns the timeout error that etcd would return. A lease request fails with
+// ErrNoLeader if there is no leader.
+func (c *Core) readTimeoutError(r *Request) error {
 	if r.Kind != Read && c.leader == 0 {
 		return ErrNoLeader
 	}
 	return ErrTimeout
 }
 
-// askedQueue holds keep-alives and TTL questions that were sent to the leader,
+// leaseRequestQueue holds the KeepAlive and TimeToLive requests that have been forwarded to the leader,
 // in order of their sequence numbers.
-type askedQueue struct {
-	seq   uint64 // last one given out
+type leaseRequestQueue struct {
+	seq   uint64 // last sequence number assigned
 	bySeq map[uint64]*Request
 	order []*Request
 }
 
-// askedBit sets the numbers of questions apart from those of writes.
-const askedBit = 1 << 63
+// leaseRequestBit distinguishes the sequence numbers of lease requests from those of writes.
+const leaseRequestBit = 1 << 63
 
-// forwardLeases sends lease questions to the leader and returns the reads.
+// forwardLeases forwards the lease requests in rs to the leader, and returns the remaining reads.
 func (c *Core) forwardLeases(rs []*Request, out *Output) []*Request {
 	var reads, leases []*Request
 	for _, r := range rs {
 		switch {
 		case r.Kind == Read:
 			reads = append(reads, r)
-		case r.sentTo != 0:
-			c.refuse(r.id, answerNotLeader)
+		case r.forwardedBy != 0:
+			c.refuse(r.id, replyNotLeader)
 		default:
 			r.term = c.term
-			c.asked.add(r, c.origin)
+			c.leaseRequests.add(r, c.origin)
 			leases = append(leases, r)
 		}
 	}
@@ -173,20 +174,20 @@ func (c *Core) forwardLeases(rs []*Request, out *Output) []*Request {
 	return reads
 }
 
-// add numbers a question, only so that its answer can be matched.
-func (a *askedQueue) add(r *Request, origin state.RequestID) {
+// add queues a request and assigns it a sequence number, which serves only to match the reply.
+func (a *leaseRequestQueue) add(r *Request, origin state.RequestID) {
 	if a.bySeq == nil {
 		a.bySeq = map[uint64]*Request{}
 	}
 	a.seq++
 	r.id = origin
-	r.id.Seq = a.seq | askedBit
+	r.id.Seq = a.seq | leaseRequestBit
 	a.bySeq[r.id.Seq] = r
 	a.order = append(a.order, r)
 }
 
-// takeAll removes and returns the unanswered questions, which a former leader may never answer.
-func (a *askedQueue) takeAll() (unanswered []*Request) {
+// takeAll removes and returns all outstanding requests, because a former leader may never reply to them.
+func (a *leaseRequestQueue) takeAll() (unanswered []*Request) {
 	for _, r := range a.order {
 		if a.bySeq[r.id.Seq] == r {
 			delete(a.bySeq, r.id.Seq)
@@ -197,8 +198,8 @@ func (a *askedQueue) takeAll() (unanswered []*Request) {
 	return unanswered
 }
 
-// expire answers what the leader didn't.
-func (a *askedQueue) expire(c *Core) {
+// expire fails the requests to which the leader didn't reply before their deadline.
+func (a *leaseRequestQueue) expire(c *Core) {
 	for len(a.order) > 0 {
 		r := a.order[0]
 		waits := a.bySeq[r.id.Seq] == r
@@ -208,44 +209,44 @@ func (a *askedQueue) expire(c *Core) {
 		a.order = a.order[1:]
 		if waits {
 			delete(a.bySeq, r.id.Seq)
-			r.Done(Reply{Err: c.askedTimeout(r)})
+			r.Done(Reply{Err: c.readTimeoutError(r)})
 		}
 	}
 }
 
-// answered handles one row of a leader's reply.
-func (c *Core) answered(a answer, out *Output) {
-	r := c.asked.bySeq[a.seq]
+// handleReply handles the leader's reply to one forwarded request.
+func (c *Core) handleReply(a forwardReply, out *Output) {
+	r := c.leaseRequests.bySeq[a.seq]
 	if r == nil {
 		c.writeRefused(a, out)
 		return
 	}
-	delete(c.asked.bySeq, a.seq)
-	if a.code == answerNotLeader || a.code == answerLeaderChanged {
-		c.reads.waiting = append(c.reads.waiting, r) // asking again does no harm
+	delete(c.leaseRequests.bySeq, a.seq)
+	if a.code == replyNotLeader || a.code == replyLeaderChanged {
+		c.reads.waiting = append(c.reads.waiting, r) // lease requests are safe to retry
 		return
 	}
 	r.Done(Reply{Err: a.code.err(), TTL: a.ttl, GrantedTTL: a.granted})
 }
 
-// writeRefused: the member that was asked did not propose our write.
-func (c *Core) writeRefused(a answer, out *Output) {
+// writeRefused handles a reply that says that a forwarded write or membership change was not proposed.
+func (c *Core) writeRefused(a forwardReply, out *Output) {
 	switch a.code {
-	case answerNotLeader:
+	case replyNotLeader:
 		c.passOnRefusal(refusedEvent{Seq: a.seq}, out)
-	case answerTooMany:
+	case replyTooMany:
 		c.noteRefused()
 		c.passOnRefusal(refusedEvent{Seq: a.seq, Later: true}, out)
 	default:
-		if a.code >= answerMember {
+		if a.code >= replyMember {
 			c.passOnRefusal(refusedEvent{Seq: a.seq, Err: a.code.err()}, out)
 		}
 	}
 }
 
-// passOnRefusal gives the apply actor one refusal at a time for each request that may still wait,
-// so Config.PendingMax bounds the queued refusals. A peer can send any number: of requests that
-// timed out while it stood still, and of duplicates.
+// passOnRefusal sends a refusal to the apply actor, unless the request is no longer pending or already
+// has a refusal queued. Config.PendingMax therefore bounds the queued refusals. A peer can send any
+// number of them, for duplicated frames and for requests that timed out while the peer was stalled.
 func (c *Core) passOnRefusal(ev refusedEvent, out *Output) {
 	w := &c.writes
 	if ev.Seq < c.pendingFrom || ev.Seq > c.origin.Seq || w.refusedSeq[ev.Seq] {

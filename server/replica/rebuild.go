@@ -10,9 +10,10 @@ import (
 	"github.com/holdfast-db/holdfast/snapshot"
 )
 
-// Repairable reports whether Open failed only for lack of entries or of a snapshot. Any peer
-// with copies can repair such a disk, without a quorum: the member still knows its votes.
-func Repairable(err error) bool { return mendable(err) || errors.Is(err, errNoSnapshot) }
+// Repairable reports whether [Open] failed only because entries or a snapshot are corrupt or missing.
+// The member still has its term and vote, so any peer with copies can repair the disk, without a
+// quorum.
+func Repairable(err error) bool { return onlyEntriesCorrupt(err) || errors.Is(err, errNoSnapshot) }
 
 // RebuildSnapshot writes the snapshot that ends at last into dir. It applies entries to the
 // snapshot in dir that ends at base, or to the empty state if base is zero.

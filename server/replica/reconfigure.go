@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// flushReconfigure proposes changes of members on the leader and sends them to
-// it from elsewhere. Without a leader in sight they wait.
+// flushReconfigure proposes the queued membership changes on a leader, and forwards them on a follower.
+// Without a leader they stay queued.
 func (c *Core) flushReconfigure(out *Output) {
 	w := &c.writes
 	if len(w.reconfigure) == 0 {
@@ -27,14 +27,14 @@ func (c *Core) flushReconfigure(out *Output) {
 	var forward []*Request
 	for _, r := range waiting {
 		switch {
-		case r.sentTo != 0:
-			c.refuse(r.id, answerNotLeader)
+		case r.forwardedBy != 0:
+			c.refuse(r.id, replyNotLeader)
 		case r.Kind == Reconfigure:
 			r.Done(Reply{Err: ErrNotLeader})
 		case c.leader == 0:
 			w.reconfigure = append(w.reconfigure, r)
-		case c.older[c.leader] && isReadmission(r):
-			failed(r, ErrBadMemberChange, out)
+		case c.firstRelease[c.leader] && isReadmission(r):
+			failRequest(r, ErrBadMemberChange, out)
 		default:
 			forward = append(forward, r)
 		}
@@ -42,48 +42,48 @@ func (c *Core) flushReconfigure(out *Output) {
 	c.forward(forward, out)
 }
 
-// proposeConfig proposes one change, keeps it for later if another is under way,
-// or answers why not.
+// proposeConfig proposes one membership change. If the change can't be proposed yet, it is queued
+// again; if it is invalid, the request fails.
 func (c *Core) proposeConfig(r *Request, out *Output) {
-	if c.mayBeRepeated(r, out) {
+	if c.awaitDuplicateCheck(r, out) {
 		return
 	}
 	own := []*Request{r}
-	if r.sentTo == 0 {
-		c.number(own)
+	if r.forwardedBy == 0 {
+		c.assignIDs(own)
 	}
 	err := c.tryConfig(r)
 	if err == nil {
-		if r.sentTo == 0 {
+		if r.forwardedBy == 0 {
 			c.register(own, out)
 		}
 		return
 	}
-	if r.sentTo == 0 {
-		c.unnumber(own)
+	if r.forwardedBy == 0 {
+		c.releaseIDs(own)
 	}
 	switch {
-	case errors.Is(err, errRepeatedChange): // a second copy: the first one answers
+	case errors.Is(err, errRepeatedChange): // a duplicate; the original completes the request
 	case r.Kind == ChangeMember && temporary(err):
 		c.writes.reconfigure = append(c.writes.reconfigure, r)
-	case r.sentTo != 0:
-		c.refuse(r.id, memberAnswer(err))
+	case r.forwardedBy != 0:
+		c.refuse(r.id, memberReplyCode(err))
 	default:
-		failed(r, err, out)
+		failRequest(r, err, out)
 	}
 }
 
-// failed answers a request of this member's own clients.
-func failed(r *Request, err error, out *Output) {
-	if r.Done == nil { // registered when it was sent to an earlier leader
+// failRequest completes a local request with an error.
+func failRequest(r *Request, err error, out *Output) {
+	if r.Done == nil { // a resent copy: the original is registered with the apply actor
 		out.Events = append(out.Events, refusedEvent{Seq: r.id.Seq, Err: err})
 		return
 	}
 	r.Done(Reply{Err: err})
 }
 
-// tryConfig hands a change to raft. Its context is the request's id: by that the
-// request is answered when the change takes effect.
+// tryConfig validates a change and proposes it to Raft. The change carries the request ID as its
+// context, by which the apply actor completes the request when the change is applied.
 func (c *Core) tryConfig(r *Request) error {
 	context := state.AppendRequestID(nil, r.id)
 	change := raft.ConfigChange{}
@@ -110,7 +110,7 @@ func (c *Core) tryConfig(r *Request) error {
 			return err
 		}
 	}
-	if !fits(&config, &change) {
+	if !configFits(&config, &change) {
 		return ErrBadMemberChange
 	}
 	change.Context = context
@@ -121,50 +121,50 @@ func (c *Core) tryConfig(r *Request) error {
 	return err
 }
 
-// temporary reports whether a refusal is over soon: another change is under way, a
-// leader is new, leadership is being handed over.
+// temporary reports whether Raft refused a change for a transient reason: another change is in
+// progress, the leader is new, or leadership is being transferred.
 func temporary(err error) bool {
 	return errors.Is(err, raft.ErrConfigPending) || errors.Is(err, raft.ErrNotReady) || errors.Is(err, raft.ErrTransferring)
 }
 
-// memberErrors are the refusals of a MemberChange that travel, by answerCode
-// from answerMember on.
+// memberErrors lists the MemberChange errors that a leader can send to a follower. The error at
+// position i has the code replyMember + i.
 var memberErrors = [...]error{
 	ErrMemberExists, ErrMemberNotFound, ErrPeerURLExists, ErrNotLearner, ErrLearnerNotReady, ErrTooManyLearners,
-	ErrBadMemberChange, // and whatever else raft finds wrong
-	ErrMemberRuns,      // only after a ReadmitMember, which the first release doesn't send
+	ErrBadMemberChange, // also sent for any error that isn't listed
+	ErrMemberRuns,      // only in reply to ReadmitMember, which the first release never sends
 }
 
-func memberAnswer(err error) answerCode {
+func memberReplyCode(err error) replyCode {
 	if errors.Is(err, raft.ErrNotLeader) {
-		return answerNotLeader
+		return replyNotLeader
 	}
 	for i, e := range memberErrors {
 		if errors.Is(err, e) {
-			return answerMember + answerCode(i)
+			return replyMember + replyCode(i)
 		}
 	}
-	return memberAnswer(ErrBadMemberChange)
+	return memberReplyCode(ErrBadMemberChange)
 }
 
-// expireReconfigure gives up on changes that found no leader, or none that is
-// free, in time. They have not left this member, except for those that
-// an earlier leader got: the apply actor has their deadline.
+// expireReconfigure drops the queued membership changes whose deadline has passed, and fails those that
+// never left this member. For a change that was sent to an earlier leader, the apply actor reports the
+// timeout.
 func (c *Core) expireReconfigure() {
 	keep := c.writes.reconfigure[:0]
 	for _, r := range c.writes.reconfigure {
 		switch {
 		case r.deadline > c.now:
 			keep = append(keep, r)
-		case r.Done != nil && r.sentTo == 0:
+		case r.Done != nil && r.forwardedBy == 0:
 			r.Done(Reply{Err: c.timeout(r)})
 		}
 	}
 	c.writes.reconfigure = keep
 }
 
-// promoteJoined makes voters of members that were added as such, once they hold
-// most of the log and are there (raft checks the former).
+// promoteJoined promotes a joining member (a learner that was added as a future voter) once it is
+// active and has nearly caught up. Raft checks the latter condition.
 func (c *Core) promoteJoined() {
 	if c.role != raft.Leader || len(c.joining) == 0 {
 		return
@@ -177,8 +177,8 @@ func (c *Core) promoteJoined() {
 		}
 		m.Joining, m.Voter = false, true
 		_, err := c.node.ProposeConfig(raft.ConfigChange{Set: []raft.Member{m}, Context: status.Config.Config.Context})
-		if !errors.Is(err, raft.ErrLearnerNotCaughtUp) { // the next one may have
-			return // other refusals pass, or another leader does it
+		if !errors.Is(err, raft.ErrLearnerNotCaughtUp) { // if it lags, try the next member
+			return // proposed, or left to a later tick or another leader
 		}
 	}
 }
@@ -192,8 +192,8 @@ func joiningOf(config *raft.Configuration) (ids []raft.NodeID) {
 	return ids
 }
 
-// knowsBinding reports whether a member holds the active configuration. A readmitted member
-// refuses to vote until its log binds its new disk, so it must not be promoted earlier.
+// knowsBinding reports whether a member's log contains the active configuration. A readmitted member
+// refuses to vote until its own log records its new incarnation, so it must not be promoted earlier.
 func knowsBinding(status *raft.Status, id raft.NodeID) bool {
 	return slices.ContainsFunc(status.Progress, func(p raft.Progress) bool { return p.ID == id && p.Match >= status.Config.At.Index })
 }

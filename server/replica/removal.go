@@ -7,59 +7,58 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// removal decides whether this member was removed from its cluster without having
-// applied that: it was down, or cut off. The others then refuse its connections and
-// say why. One of them alone may be wrong (it was made a cluster of its own with
-// --force-new-cluster), and must not end a member that a working cluster counts.
+// removal detects that this member was removed from the cluster while it was down or partitioned, so
+// that it never applied its removal. Its former peers then refuse its connections and give the reason.
+// A single peer may be wrong, for example after --force-new-cluster made it a separate cluster, so one
+// refusal must not shut down a member of a working cluster.
 //
-// In the same way a process learns that it runs on a copy of the member's disk, and
-// that another one counts (see copied).
+// The same rules detect a duplicate process, which runs on a copy of the member's disk (see ErrCopied).
 type removal struct {
-	peers []peerStance // by id
-	// counted is the last tick at which another member may still have counted this one.
+	peers []peerStatus // sorted by id
+	// counted is the last tick at which some peer may still have regarded this member as part of the cluster.
 	counted uint64
 }
 
-// peerStance is how another member answered last.
-type peerStance struct {
+// peerStatus is the outcome of the latest attempt to connect to a peer.
+type peerStatus struct {
 	id      raft.NodeID
-	reached bool // a link to it stands
-	refuses bool // it says that this member was removed, or this process is a copy
-	// other is what it says of the process that counts for this member.
+	reached bool // a connection is established
+	refuses bool // the peer reports that this member was removed, or that this process is a duplicate
+	// other is the peer's description of the process that it accepts as this member.
 	other string
 }
 
-func (r *removal) note(id raft.NodeID, change func(*peerStance)) {
-	k, ok := slices.BinarySearchFunc(r.peers, id, func(p peerStance, id raft.NodeID) int { return cmp.Compare(p.id, id) })
+func (r *removal) note(id raft.NodeID, change func(*peerStatus)) {
+	k, ok := slices.BinarySearchFunc(r.peers, id, func(p peerStatus, id raft.NodeID) int { return cmp.Compare(p.id, id) })
 	if !ok {
-		r.peers = slices.Insert(r.peers, k, peerStance{id: id})
+		r.peers = slices.Insert(r.peers, k, peerStatus{id: id})
 	}
 	change(&r.peers[k])
 }
 
 func (r *removal) connected(id raft.NodeID) {
-	r.note(id, func(p *peerStance) { p.reached, p.refuses = true, false })
+	r.note(id, func(p *peerStatus) { p.reached, p.refuses = true, false })
 }
 
 func (r *removal) unreachable(id raft.NodeID) {
-	r.note(id, func(p *peerStance) { p.reached = false })
+	r.note(id, func(p *peerStatus) { p.reached = false })
 }
 
 func (r *removal) refusedBy(ev PeerRefusedEvent) {
-	r.note(ev.Peer, func(p *peerStance) { p.reached, p.refuses, p.other = false, true, ev.Other })
+	r.note(ev.Peer, func(p *peerStatus) { p.reached, p.refuses, p.other = false, true, ev.Other })
 }
 
 func (r *removal) refuses(id raft.NodeID) bool {
-	return slices.ContainsFunc(r.peers, func(p peerStance) bool { return p.id == id && p.refuses })
+	return slices.ContainsFunc(r.peers, func(p peerStatus) bool { return p.id == id && p.refuses })
 }
 
-// checkRemoval ends this member if the others have removed it: so many refuse it that
-// the rest of its configuration is no quorum; or one does, and for RemovalTicks this
-// member has reached no other one.
+// checkRemoval shuts this member down if it has no leader and its peers have removed it. That is the
+// case if the members that don't refuse it form no quorum, or if one peer refuses it and it has reached
+// no other peer for RemovalTicks.
 func (c *Core) checkRemoval(out *Output) {
 	r := &c.removal
-	refused := slices.ContainsFunc(r.peers, func(p peerStance) bool { return p.refuses })
-	reached := slices.ContainsFunc(r.peers, func(p peerStance) bool { return p.reached })
+	refused := slices.ContainsFunc(r.peers, func(p peerStatus) bool { return p.refuses })
+	reached := slices.ContainsFunc(r.peers, func(p peerStatus) bool { return p.reached })
 	if !refused || c.leader != 0 {
 		r.counted = c.now
 		return
@@ -70,15 +69,15 @@ func (c *Core) checkRemoval(out *Output) {
 		r.counted = c.now
 	}
 	if len(config.Members) > 0 && !config.Quorum(rest) || c.now-r.counted >= uint64(c.cfg.RemovalTicks) {
-		c.endRefused(out)
+		c.exitRefused(out)
 	}
 }
 
-// endRefused ends this member as removed, or this process as a copy of it.
-func (c *Core) endRefused(out *Output) {
+// exitRefused shuts down a member that was removed, or a process that is a duplicate.
+func (c *Core) exitRefused(out *Output) {
 	for _, p := range c.removal.peers {
 		if p.refuses && p.other != "" {
-			out.Events = append(out.Events, copiedEvent{Err: copied(&c.cfg, p), Unheard: !c.heard})
+			out.Events = append(out.Events, copiedEvent{Err: duplicateProcessError(&c.cfg, p), Unheard: !c.receivedFrame})
 			return
 		}
 	}

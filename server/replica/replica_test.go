@@ -385,10 +385,10 @@ func TestLeaseRevocationPassesOverload(t *testing.T) {
 			put, revoke bool
 		}{{100, true, true}, {101, false, priority}, {200, false, priority}, {201, false, false}} {
 			core.applied = core.node.Commit() - tt.gap
-			if got := core.checkOverload(put) == nil; got != tt.put || got != (core.checkForwarded(Write, put.Body) == answerOK) {
+			if got := core.checkOverload(put) == nil; got != tt.put || got != (core.checkForwarded(Write, put.Body) == replyOK) {
 				t.Errorf("priority %t, gap %d: put taken: %t", priority, tt.gap, got)
 			}
-			if got := core.checkOverload(revoke) == nil; got != tt.revoke || got != (core.checkForwarded(Write, revoke.Body) == answerOK) {
+			if got := core.checkOverload(revoke) == nil; got != tt.revoke || got != (core.checkForwarded(Write, revoke.Body) == replyOK) {
 				t.Errorf("priority %t, gap %d: revocation taken: %t", priority, tt.gap, got)
 			}
 			if core.checkOverload(&Request{Kind: Read}) == nil != tt.put {
@@ -538,7 +538,7 @@ func TestInstalledSnapshotStaysUntilRead(t *testing.T) {
 	}
 	for _, c := range []struct{ applied, retired raft.Index }{{5, 0}, {10, 0}, {20, 20}, {21, 0}} {
 		var out Output
-		s.loaded(c.applied, &out)
+		s.retireAfterRestore(c.applied, &out)
 		got := raft.Index(0)
 		for _, ev := range out.Events {
 			got = ev.(retireEvent).Last.Index

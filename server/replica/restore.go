@@ -11,18 +11,18 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// restored is the entry that a restored member's snapshot stands for. No log
-// has it: each member of the new cluster begins right behind it, with the same
-// snapshot, so all of them must be restored from the same file.
+// restoredEntry is the last entry of a restored member's snapshot. No log contains this entry. Every
+// member of the new cluster starts its log directly after it and assumes the same state, so all members
+// must be restored from the same file.
 var restoredEntry = raft.EntryID{Term: 1, Index: 1}
 
-// ErrHasData: what would be restored over is there.
+// ErrHasData means that [Restore] would overwrite an existing member.
 var ErrHasData = errors.New("replica: the data directory already contains a member")
 
-// Restore makes the data directory of a new cluster's member that begins with
-// an imported state: a snapshot, and a log that continues it. cfg.Initial must
-// be the same for all members. What an attempt that broke off leaves is not taken for
-// a member, and is overwritten by the next.
+// Restore creates the data directory for a member of a new cluster that starts from an imported state.
+// It writes a snapshot, and a WAL that continues the snapshot. cfg.Initial must be the same for all
+// members. The files of an interrupted Restore are not recognized as a member, and the next attempt
+// overwrites them.
 func Restore(cfg Config, in *state.Import) error {
 	cfg.FS = orOS(cfg.FS)
 	exists, err := wal.Exists(cfg.FS, cfg.logDir())
@@ -39,9 +39,9 @@ func Restore(cfg Config, in *state.Import) error {
 	if err := cfg.FS.MkdirAll(cfg.Dir); err != nil {
 		return fmt.Errorf("replica: %w", err)
 	}
-	// The configuration stands in no entry, as that of any new cluster: so nothing
-	// is proposed before the first leader has bound the members' incarnations, at
-	// which their request windows begin (see Core.propose).
+	// As in any new cluster, the initial configuration has index 0. No command is therefore proposed until
+	// the first leader has recorded the members' incarnations, which starts their deduplication windows
+	// (see Core.propose).
 	meta := raft.SnapshotMeta{Last: restoredEntry, Config: raft.ConfigAt{Config: cfg.Initial}}
 	if err := writeSnapshot(cfg, s, meta); err != nil {
 		return err

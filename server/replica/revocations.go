@@ -19,14 +19,14 @@ import (
 // no lease expires until they are all applied (Apply.checkLead).
 type revocations struct {
 	byLease map[int64]revocation // the last revocation of each lease
-	order   []revocation         // all, by index
+	order   []revocation         // all revocations, in index order
 }
 
 type revocation struct {
 	lease int64
 	index raft.Index // the last entry of the proposal
-	// blocked is the index of the lease's last revocation that is an expiry or that a grant
-	// follows. Expiries are discarded until that entry is applied.
+	// blocked is an entry's index: the lease's expiries are discarded until that entry is applied.
+	// It is set by an expiry, and by a client's revocation followed by a new grant of the same ID.
 	blocked raft.Index
 }
 

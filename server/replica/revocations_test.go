@@ -23,7 +23,7 @@ func (c *cluster) stopCommits() {
 // tickUntilExpired returns once the leader has decided that a lease has expired.
 func (c *cluster) tickUntilExpired(l *member, id int64) {
 	c.t.Helper()
-	for i := 0; !l.r.Apply.lessor.ending(id); i++ {
+	for i := 0; !l.r.Apply.lessor.revoking(id); i++ {
 		if c.tick(1); i == 100 {
 			c.t.Fatal("the lease doesn't expire")
 		}

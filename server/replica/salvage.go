@@ -15,28 +15,28 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Salvaged is what a member's disk still tells, where too few members are left that
-// remember what they promised (holdfast recover). The disk may have forgotten, too, or be
-// damaged; the member must not be running.
+// Salvaged is the data that can still be read from a stopped member's disk, which may be corrupt or
+// rolled back. It is used when too few members with intact durable state remain to form a quorum
+// (holdfast recover).
 type Salvaged struct {
 	Member  raft.NodeID
 	Cluster uint64
-	// Last is the last entry that can be used. Of several disks the one with the
-	// highest, by term and then index, is furthest on (Raft §5.4.1).
+	// Last is the last usable entry. Among several disks, the most up-to-date has the highest Last,
+	// compared by term and then by index (Raft §5.4.1).
 	Last raft.EntryID
-	// Revision is that of the data at Last. Committed is the highest revision that this
-	// disk knows to be committed: everything up to it was acknowledged or might have been,
-	// and is here. What is above may have been acknowledged by a majority that is gone.
+	// Revision is the revision of the data as of Last. Committed is the highest revision that this disk
+	// knows to be committed; all changes up to it are present. Later changes may also have been committed
+	// and acknowledged by the lost majority.
 	Revision, Committed int64
-	// Missing says what is known to have been acknowledged, or durable, and isn't here.
+	// Missing describes the data that is known to have been acknowledged or durable, but can't be read.
 	Missing []string
 
 	state     *state.State
 	config    raft.Configuration
-	snapshots []CheckedSnapshot // those that were read
+	snapshots []CheckedSnapshot // the snapshots that have been read
 }
 
-// Salvage reads a member's directories and changes nothing.
+// Salvage reads the usable data in a member's directories without modifying them.
 func Salvage(fs vfs.FS, dir, logDir string) (*Salvaged, error) {
 	fs = orOS(fs)
 	log, err := wal.OpenSalvage(fs, logDir)
@@ -50,7 +50,7 @@ func Salvage(fs vfs.FS, dir, logDir string) (*Salvaged, error) {
 	return s, nil
 }
 
-// salvage returns what it has found also with an error.
+// salvage implements Salvage for an open WAL. It returns a partial result even with an error.
 func salvage(fs vfs.FS, dir string, log *wal.Salvage) (*Salvaged, error) {
 	s := &Salvaged{Member: raft.NodeID(log.Super.Member), Cluster: log.Super.Cluster}
 	if err := s.read(fs, dir, log); err != nil {
@@ -60,15 +60,15 @@ func salvage(fs vfs.FS, dir string, log *wal.Salvage) (*Salvaged, error) {
 	return s, nil
 }
 
-// SalvageSnapshot reads the newest sound snapshot of a member whose log is lost as a whole. It
-// doesn't tell which member that was.
+// SalvageSnapshot reads the newest intact snapshot of a member whose WAL is completely lost. The result
+// doesn't identify the member.
 func SalvageSnapshot(fs vfs.FS, dir string) (*Salvaged, error) {
 	fs = orOS(fs)
 	snapshots, infos, err := openSnapshots(fs, dir, 0)
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(infos, func(a, b snapshot.Info) int { return order(b.Last, a.Last) })
+	slices.SortFunc(infos, func(a, b snapshot.Info) int { return compareEntryIDs(b.Last, a.Last) })
 	s := &Salvaged{Missing: []string{"all entries after the snapshot, because the WAL is not used"}}
 	for _, info := range infos {
 		from, meta, err := loadState(snapshots, info.Last, nil, salvageOptions)
@@ -87,10 +87,11 @@ func salvageOptions(c raft.Configuration) state.Options {
 	return state.Options{Members: membership(c).Members}
 }
 
-// openSnapshots opens a member's snapshots for reading. cluster 0: whichever they are of.
+// openSnapshots opens and lists a member's snapshot directory for reading. If cluster is 0, it accepts
+// snapshots of any cluster.
 func openSnapshots(fs vfs.FS, dir string, cluster uint64) (*snapshot.Dir, []snapshot.Info, error) {
 	snapshots, err := snapshot.OpenDir(snapshot.Options{
-		FS: untouched{fs}, Path: path.Join(dir, SnapshotDir), Cluster: cluster, AnyCluster: cluster == 0,
+		FS: noCleanupFS{fs}, Path: path.Join(dir, SnapshotDir), Cluster: cluster, AnyCluster: cluster == 0,
 	})
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil, nil, nil
@@ -102,19 +103,20 @@ func openSnapshots(fs vfs.FS, dir string, cluster uint64) (*snapshot.Dir, []snap
 	return snapshots, infos, err
 }
 
-// untouched is a disk on which what only tidies up does nothing.
-type untouched struct{ vfs.FS }
+// noCleanupFS ignores the calls with which opening a snapshot directory would modify the disk.
+type noCleanupFS struct{ vfs.FS }
 
-func (untouched) MkdirAll(string) error { return nil }
-func (untouched) Remove(string) error   { return nil }
+func (noCleanupFS) MkdirAll(string) error { return nil }
+func (noCleanupFS) Remove(string) error   { return nil }
 
-// read makes the state from the snapshot that leads furthest, and the log behind it.
+// read builds the state from the intact snapshot from which the log reaches furthest, and from the
+// entries after that snapshot.
 func (s *Salvaged) read(fs vfs.FS, dir string, log *wal.Salvage) error {
 	snapshots, infos, err := openSnapshots(fs, dir, s.Cluster)
 	if err != nil {
 		return err
 	}
-	slices.SortStableFunc(infos, func(a, b snapshot.Info) int { return order(log.End(b.Last), log.End(a.Last)) })
+	slices.SortStableFunc(infos, func(a, b snapshot.Info) int { return compareEntryIDs(log.End(b.Last), log.End(a.Last)) })
 	var damaged error
 	for _, info := range infos {
 		from, meta, err := loadState(snapshots, info.Last, nil, salvageOptions)
@@ -133,12 +135,12 @@ func (s *Salvaged) read(fs vfs.FS, dir string, log *wal.Salvage) error {
 	return s.apply(raft.EntryID{}, log)
 }
 
-// order compares the ends of two logs: which is further on (Raft §5.4.1).
-func order(a, b raft.EntryID) int {
+// compareEntryIDs compares the last entries of two logs, to find the more up-to-date log (Raft §5.4.1).
+func compareEntryIDs(a, b raft.EntryID) int {
 	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
 }
 
-// apply runs the log behind the state. What can't be read any more ends it.
+// apply applies the entries after from to the state, up to the first unreadable entry.
 func (s *Salvaged) apply(from raft.EntryID, log *wal.Salvage) error {
 	s.Last, s.Committed = from, s.state.Revision()
 	meta := raft.SnapshotMeta{Config: raft.ConfigAt{Config: s.config}}
@@ -162,10 +164,10 @@ func (s *Salvaged) apply(from raft.EntryID, log *wal.Salvage) error {
 
 func noReply(state.RequestID, *state.Result) {}
 
-// findMissing compares what can be used with what the log once held, and with what other
-// members were told or remember.
+// findMissing fills in s.Missing. It compares the usable entries with the WAL's last index and commit
+// index, and with the high-water marks in the superblock.
 func (s *Salvaged) findMissing(log *wal.Salvage) {
-	// Promises don't matter to a new cluster.
+	// The loss of only the term and vote doesn't matter to a new cluster.
 	if c := log.Corrupt; c != nil && c.Reason != "" && !log.OnlySuper {
 		s.Missing = append(s.Missing, c.Reason)
 	}
@@ -181,7 +183,7 @@ func (s *Salvaged) findMissing(log *wal.Salvage) {
 	}
 	term := log.HardState.Term
 	for _, p := range log.Super.Peers {
-		if p.ID == s.Member && p.Boot == 0 && p.Match > 0 { // see checkRemembered
+		if p.ID == s.Member && p.Boot == 0 && p.Match > 0 { // see Core.fenceAndExit
 			s.Missing = append(s.Missing, fmt.Sprintf("the data can't be trusted: after entry %d this member's state differed from the majority's", p.Match))
 			continue
 		}
@@ -196,9 +198,9 @@ func (s *Salvaged) findMissing(log *wal.Salvage) {
 	}
 }
 
-// Begin makes the directories of a new cluster's first member from what was salvaged. It
-// alone votes. The other members are expected as joining ones, with any disk that is new
-// in this cluster. raise is how many revisions are skipped. It can be called once.
+// Begin creates the directories of a new cluster's first member from the salvaged data. That member is
+// the only voter. The other former voters are listed as joining members, and may join with any disk
+// that is new to this cluster. raise is the number of revisions to skip. Begin may be called only once.
 func (s *Salvaged) Begin(cfg Config, raise int64) error {
 	for _, m := range s.config.Members {
 		self := m.ID == s.Member
@@ -218,7 +220,7 @@ func (s *Salvaged) Begin(cfg Config, raise int64) error {
 	}
 	in := s.state.Content()
 	for _, m := range s.state.Members() {
-		if m.ID == uint64(s.Member) { // so whoever asks learns at once that this cluster has data
+		if m.ID == uint64(s.Member) { // a published name shows peers at once that the cluster has data
 			in.Published = append(in.Published, state.MemberAttributesRequest{Member: m.ID, Name: m.Name, ClientURLs: m.ClientURLs})
 		}
 	}

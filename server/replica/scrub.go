@@ -4,37 +4,39 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/vfs"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// scrubber reads what nobody reads otherwise: the segments that the log no longer writes
-// to, and the snapshots that it depends on. So a member finds rot while its state is
-// sound in memory and other members have their copies. A pass is a chain of jobs, each
-// reads one piece, with a pause between two: it never holds up the log's writes for long.
+// scrubber periodically verifies the files that are otherwise not read: the WAL segments that are no
+// longer written, and the snapshots on which the WAL depends. The member thus finds corruption while
+// its state is intact in memory and its peers still have copies. A pass is a series of jobs that each
+// read one piece, with pauses in between, so it never delays WAL writes for long.
 type scrubber struct {
 	dir    *snapshot.Dir
 	newest raft.EntryID // the newest snapshot that the log depends on
 
-	due, began int64 // ticks of the next piece, and of the pass
+	due, began int64 // ticks at which the next piece is due and the pass began
 	pass       scrubPass
 	done       Scrubbed
 }
 
-// scrubPass is how far a pass has come.
+// scrubPass is the progress of one pass.
 type scrubPass struct {
-	reading fileScrub // the file under way
-	out     bool      // a job reads a piece of it
-	above   uint64
-	files   []raft.EntryID // snapshots to read once there is no segment above that one
-	listed  bool           // files was made
-	known   []knownDamage  // of the log
+	reading    fileScrub // the file being read
+	jobRunning bool      // a job is reading a piece of the file
+	// above is the number of the last WAL segment that the pass has started to read.
+	above  uint64
+	files  []raft.EntryID // snapshots to read after the last segment
+	listed bool           // files has been filled
+	known  []knownDamage  // WAL corruption already reported in this pass
 }
 
-// knownDamage was reported. A snapshot up to an entry takes the place of what is damaged in
-// the segment. The newest segment stays meanwhile, and may rot again behind that entry.
+// knownDamage is WAL corruption that has been reported. A snapshot that reaches index to replaces the
+// corrupt data in the segment. The newest segment remains in use even then, and may become corrupt
+// again after that index.
 type knownDamage struct {
 	segment string
 	to      raft.Index
@@ -47,25 +49,25 @@ type fileScrub interface {
 	Close()
 }
 
-// Scrubbed counts what was read since the start.
+// Scrubbed counts the bytes scrubbed and the passes completed since the member started.
 type Scrubbed struct{ Bytes, Passes int64 }
 
-// scrubFirstPart: the first pass begins after this part of the time between two. The start
-// has just read nearly everything.
+// scrubFirstPart delays the first pass by Config.ScrubTicks / scrubFirstPart, because recovery has just
+// read nearly all files.
 const scrubFirstPart = 24
 
 func newScrubber(cfg *Config, dir *snapshot.Dir, rec *wal.Recovered, newest raft.EntryID) scrubber {
 	s := scrubber{dir: dir, newest: newest, due: int64(cfg.ScrubTicks / scrubFirstPart)}
 	if len(rec.Damage) > 0 {
-		s.due = 0 // what is harmless alone may not be so with the next damage
+		s.due = 0 // scrub now: tolerable corruption may become fatal together with more
 	}
 	return s
 }
 
-// scrubNext hands out the next piece of work if it is due.
+// scrubNext starts a job for the next piece if it is due.
 func (l *Log) scrubNext(out *Output) {
 	s := &l.scrub
-	if l.cfg.ScrubTicks == 0 || s.pass.out || l.ticks < s.due {
+	if l.cfg.ScrubTicks == 0 || s.pass.jobRunning || l.ticks < s.due {
 		return
 	}
 	if s.pass.reading == nil && !s.nextFile(l.wal) {
@@ -75,12 +77,12 @@ func (l *Log) scrubNext(out *Output) {
 		return
 	}
 	reading, over, before := s.pass.reading, false, s.pass.reading.BytesRead()
-	s.pass.out = true
+	s.pass.jobRunning = true
 	out.Jobs = append(out.Jobs, Job{
 		Name: "scrub", Owner: ToLog,
 		Step: func() (bool, error) { over = reading.Step(); return true, nil },
 		Finish: func(_ error, out *Output) {
-			s.pass.out, s.due = false, l.ticks+int64(l.cfg.ScrubPauseTicks)
+			s.pass.jobRunning, s.due = false, l.ticks+int64(l.cfg.ScrubPauseTicks)
 			s.done.Bytes += reading.BytesRead() - before
 			if over {
 				s.pass.reading = nil
@@ -90,7 +92,7 @@ func (l *Log) scrubNext(out *Output) {
 	})
 }
 
-// nextFile begins to read the next file of the pass; false: there is none.
+// nextFile opens the next file of the pass. It returns false if no file remains.
 func (s *scrubber) nextFile(log *wal.Log) bool {
 	p := &s.pass
 	if segment := log.Scrub(p.above); segment != nil {
@@ -107,13 +109,13 @@ func (s *scrubber) nextFile(log *wal.Log) bool {
 	return true
 }
 
-// snapshots lists those that a start may begin with: the newest, even if its file is gone,
-// and the older ones that are there.
+// snapshots lists the snapshots from which a restart could load the state: the existing older
+// snapshots, and the newest snapshot even if its file is missing.
 func (s *scrubber) snapshots() (list []raft.EntryID) {
 	if s.newest.Index == 0 {
 		return nil // the log begins with the initial state
 	}
-	infos, _ := s.dir.List() // if that fails, the newest alone is read
+	infos, _ := s.dir.List() // on an error, only the newest snapshot is read
 	for _, info := range infos {
 		if info.Last.Index < s.newest.Index {
 			list = append(list, info.Last)
@@ -122,7 +124,7 @@ func (s *scrubber) snapshots() (list []raft.EntryID) {
 	return append(list, s.newest)
 }
 
-// scrubbed takes a file that was read.
+// scrubbed reports any corruption in a file that has been read completely.
 func (l *Log) scrubbed(file fileScrub, out *Output) {
 	switch file := file.(type) {
 	case *wal.Scrub:
@@ -131,8 +133,8 @@ func (l *Log) scrubbed(file fileScrub, out *Output) {
 		}
 	case *snapshot.Scrub:
 		last := file.Last()
-		if file.Err() == nil || errors.Is(file.Err(), disk.ErrNotExist) && last != l.scrub.newest {
-			return // sound, or retired meanwhile
+		if file.Err() == nil || errors.Is(file.Err(), vfs.ErrNotExist) && last != l.scrub.newest {
+			return // intact, or obsolete and deleted in the meantime
 		}
 		found := Damage{File: snapshot.FileName(last), What: file.Err().Error()}
 		if damage := (*snapshot.CorruptError)(nil); errors.As(file.Err(), &damage) {
@@ -143,7 +145,7 @@ func (l *Log) scrubbed(file fileScrub, out *Output) {
 	}
 }
 
-// damaged reports a part of the log that can't be read, once.
+// damaged reports WAL corruption to the driver and the core, unless it was already reported in this pass.
 func (l *Log) damaged(damage *wal.CorruptError, out *Output) {
 	fault := damage.Faults[0]
 	to := l.wal.CoverTo(fault)
@@ -157,5 +159,5 @@ func (l *Log) damaged(damage *wal.CorruptError, out *Output) {
 	out.Events = append(out.Events, damagedEvent{To: to})
 }
 
-// Scrubbed returns how much was scrubbed. Only the log actor's goroutine may call it.
+// Scrubbed returns the scrubber's counters. Only the log actor's goroutine may call it.
 func (l *Log) Scrubbed() Scrubbed { return l.scrub.done }

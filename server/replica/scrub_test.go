@@ -240,7 +240,7 @@ func TestInstalledSnapshotEndsDamage(t *testing.T) {
 	var out Output
 	s.damaged(damagedEvent{To: 900})
 	s.restored(raft.SnapshotMeta{Last: raft.EntryID{Index: 500, Term: 2}}, &out)
-	if s.unsound() || s.damage.found() || out.Healed.Places != 1 {
+	if s.needsRepair() || s.damage.found() || out.Healed.Places != 1 {
 		t.Errorf("still damaged: %+v, healed %+v", s.damage, out.Healed)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// snapshotJob makes the job that writes the present state to a file, from a
-// view, while the state goes on; the core gets the outcome.
+// snapshotJob returns a job that writes the current state to a snapshot file. The job reads an
+// immutable view, so the apply actor can continue. The core receives the outcome.
 func (r *Replica) snapshotJob(s *state.State, meta raft.SnapshotMeta) Job {
 	source := s.Export()
 	source.Stream()
@@ -28,7 +28,7 @@ func (r *Replica) snapshotJob(s *state.State, meta raft.SnapshotMeta) Job {
 	return Job{Name: "snapshot", Owner: ToCore, Step: run.step, Urgent: run.urgent, Finish: finish}
 }
 
-// loadState reads a snapshot into a new state and compares its hash.
+// loadState reads a snapshot into a new state and verifies the state's hash.
 func (r *Replica) loadState(last raft.EntryID) (*state.State, raft.SnapshotMeta, error) {
 	return loadState(r.dir, last, r.loadRunner, r.stateOptions)
 }
@@ -56,14 +56,13 @@ func loadState(dir *snapshot.Dir, last raft.EntryID, run snapshot.Runner, option
 	return s, meta, nil
 }
 
-// retire removes the snapshots that the log doesn't depend on: all but newest,
-// the one before it that stays, and those above newest. A peer's snapshot may be
-// among the latter that was received and then not installed, since its leader
-// was deposed meanwhile; a log that doesn't hold its last entry can't use it, so
-// it must not push out one of the two, nor what comes in of the next.
+// retire deletes the snapshots on which the log doesn't depend. It keeps oldest, newest, and any
+// snapshot after newest. Such a later snapshot may have been received from a leader that was deposed
+// before it was installed. A log that lacks its last entry can't use it, so it must not displace the
+// two retained snapshots or a snapshot that is being received.
 //
-// If newest was deleted by someone else, the older snapshots stay and the member continues: the
-// scrubber reports the missing file, and the member then writes a new snapshot.
+// If newest was deleted externally, the older snapshots stay and the member continues: the scrubber
+// reports the missing file, and the member then writes a new snapshot.
 func (r *Replica) retire(oldest, newest raft.EntryID) error {
 	if err := r.dir.Retain(oldest, newest); err != nil && !errors.Is(err, snapshot.ErrMissing) {
 		return fmt.Errorf("%w: remove old snapshots: %w", wal.ErrFailed, err)
@@ -71,23 +70,22 @@ func (r *Replica) retire(oldest, newest raft.EntryID) error {
 	return nil
 }
 
-// OpenSnapshot opens the file of a SnapshotOrder, for the driver to stream. If
-// that fails, or a read of it does (Sender.Failed), the SnapshotSentEvent is marked
-// Unreadable.
+// OpenSnapshot opens the file of a [SnapshotOrder] for the driver to stream. If opening or reading the
+// file fails (Sender.Failed), the driver must set Unreadable in the [SnapshotSentEvent].
 func (r *Replica) OpenSnapshot(last raft.EntryID) (*snapshot.Sender, error) {
 	return r.dir.OpenToSend(last)
 }
 
-// NewestSnapshot opens the newest snapshot, for a member that asks for it by itself.
+// NewestSnapshot opens the newest snapshot, for a peer that requests it directly rather than through Raft.
 func (r *Replica) NewestSnapshot() (*snapshot.Sender, error) { return r.dir.OpenNewestToSend() }
 
-// ReceiveSnapshot begins to take in a peer's snapshot. When it is whole, the
-// driver calls Finish on the receiver and sends the core a SnapshotArrivedEvent.
+// ReceiveSnapshot starts to receive a peer's snapshot. When the transfer is complete, the driver calls
+// Finish on the receiver and sends the core a [SnapshotArrivedEvent].
 func (r *Replica) ReceiveSnapshot(in snapshot.Incoming) (*snapshot.Receiver, error) {
 	return r.dir.Receive(in)
 }
 
-// VerifySnapshot reads a received snapshot once through before it is installed.
+// VerifySnapshot reads and verifies a received snapshot before it is installed.
 func (r *Replica) VerifySnapshot(last raft.EntryID) error {
 	file, err := r.dir.Open(last)
 	if err != nil {

@@ -6,58 +6,59 @@ import (
 	"math"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/vfs"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// snapshots is what the core knows of this member's snapshot files.
+// snapshots is the core's state for this member's snapshot files.
 //
-// A snapshot goes through these steps, each after the one before is durable:
-// the apply actor makes a view, a job writes the file (temporary, sync, rename,
-// sync directory), and once this member's own log holds the snapshot's last
-// entry durably, the log's start moves (the superblock, then segments become spares).
+// Taking a snapshot has three steps:
+//  1. The apply actor creates a view of the state.
+//  2. A job writes a temporary file, syncs it, renames it and syncs the directory.
+//  3. Once the snapshot's last entry is also durable in the local WAL, the WAL is compacted: the
+//     superblock records the new start, and then the obsolete segments are recycled.
 type snapshots struct {
-	// newest is durable and the log builds on it; index 0: the initial state.
+	// newest is the newest durable snapshot that the log continues. Index 0 denotes the initial state.
 	newest raft.SnapshotMeta
-	bytes  int64 // of newest
+	bytes  int64 // size of newest
 	damage snapshotDamage
-	// recoveredFrom is the older snapshot that the log named when it was opened. It
-	// is above newest only if that one and its successor were damaged.
+	// recoveredFrom is the index of the older snapshot, which the WAL recorded as its base when it was
+	// opened. It exceeds newest's index only if that snapshot and its successor were both corrupt.
 	recoveredFrom raft.Index
-	// replayTo is up to where the log was known to be committed when it was opened.
+	// replayTo is the commit index that was recovered at startup.
 	replayTo raft.Index
 	writing  bool
-	// ready is written but the log doesn't reach it yet.
+	// ready is a snapshot that has been written, but for which the WAL hasn't been compacted yet.
 	ready *writtenSnapshot
-	// arrived is the size of the last that came from a peer.
+	// arrived is the size of the last snapshot received from a peer.
 	arrived int64
-	// installed is a peer's that the state machine isn't known to have read yet.
+	// installed is a peer's snapshot that the apply actor may not have loaded yet.
 	installed raft.EntryID
-	// compacting: the log is moving its start.
+	// compacting is true while the log actor compacts the WAL.
 	compacting bool
-	// notBefore is the tick of the next try after the disk was full.
+	// notBefore is the tick of the next attempt after a snapshot failed for lack of space.
 	notBefore uint64
-	// calm is since which tick, and how many bytes, the log has grown slowly.
+	// calm is the tick and the log size at the start of the current period of slow log growth.
 	calm struct{ since, bytes uint64 }
-	// early is the tick of the last early snapshot; 0: none yet.
+	// early is the tick of the last early snapshot (see due), or 0.
 	early       uint64
 	manyChanges bool // see AppliedEvent
-	// outgoing are those on their way to members.
+	// outgoing lists the snapshots that are being sent, or were recently sent, to followers.
 	outgoing []outgoingSnapshot
 }
 
-// outgoingSnapshot is a snapshot on its way to a member. The log that follows it
-// stays until the member can go on from it; else, where it takes longer to send
-// a snapshot than to write the next one, the member would need one for ever.
+// outgoingSnapshot is a snapshot that is being sent to a follower. The entries after it are kept until
+// the follower can resume replication. Otherwise, if sending a snapshot takes longer than the interval
+// between snapshots, the follower would need one snapshot after another and never catch up.
 type outgoingSnapshot struct {
 	to   raft.NodeID
 	last raft.EntryID
-	// until is the tick at which the member should have gone on; 0: under way.
+	// until is the tick by which the follower should have resumed replication, or 0 during the transfer.
 	until uint64
-	// compactions that it has held up: after outgoingCompactionsMax it no longer does,
-	// so that a member that hangs can't fill the disk.
+	// compactions counts the WAL compactions that this snapshot has limited. After outgoingCompactionsMax
+	// of them, it no longer retains entries, so that a hung follower can't fill the leader's disk.
 	compactions int
 }
 
@@ -68,21 +69,21 @@ type writtenSnapshot struct {
 	bytes int64
 }
 
-// maybeBegin starts a snapshot when the log has grown enough, and moves the
-// log's start when one is ready.
+// maybeBegin compacts the WAL if a new snapshot is ready, and starts a snapshot if the log has grown
+// enough or corruption has been found.
 func (s *snapshots) maybeBegin(c *Core, out *Output) {
 	if s.ready != nil && s.ready.meta.Last.Index+1 < c.node.FirstIndex() {
-		s.ready = nil // a peer's newer snapshot has replaced the log meanwhile
+		s.ready = nil // a newer snapshot from a peer has replaced the log
 	}
 	if s.ready != nil && !s.compacting && c.node.PersistedIndex() >= s.ready.meta.Last.Index {
 		s.compacting = true
 		ev := compactEvent{Meta: s.ready.meta, Oldest: s.newest, First: s.keepFrom(c), Keep: 8 * s.quietLog(c)}
 		ev.CatchUp, ev.CatchUpBytes = s.catchUp(c)
-		if s.newest.Last.Index < s.recoveredFrom || s.unsound() {
-			ev.Oldest = s.ready.meta // the only sound one
+		if s.newest.Last.Index < s.recoveredFrom || s.needsRepair() {
+			ev.Oldest = s.ready.meta // the only intact snapshot
 		}
 		if s.damage.found() {
-			ev.Keep = 0 // the log has to move beyond what is damaged
+			ev.Keep = 0 // the compaction must discard the corrupt entries
 		}
 		out.Events = append(out.Events, ev)
 	}
@@ -104,10 +105,10 @@ func (s *snapshots) maybeBegin(c *Core, out *Output) {
 	out.Events = append(out.Events, snapshotEvent{})
 }
 
-// due reports whether the log since the last snapshot is long enough for the next. A start
-// has to replay it; but a busy member that wrote all of its state again and again would have
-// less time for clients. While it has little to do, much less log is enough: a restart in a
-// quiet hour finds nearly everything in the snapshot.
+// due reports whether enough log has accumulated for another snapshot. A long log slows a restart, but
+// frequent snapshots take time from clients. The threshold is therefore high under load. Under light
+// load, an early snapshot is taken after much less log, so that a restart in a quiet period has little
+// to replay.
 func (s *snapshots) due(c *Core) bool {
 	slow, quiet := uint64(c.cfg.quietLogBytes()/8), uint64(10*c.cfg.ElectionTicks)
 	bytes := c.log.stats.BytesSinceSnapshot
@@ -120,8 +121,8 @@ func (s *snapshots) due(c *Core) bool {
 	if bytes < uint64(s.quietLog(c)) || c.now-s.calm.since < quiet {
 		return false
 	}
-	// Where little is written, but all the time, early snapshots write no more than such a log may, not many
-	// times that.
+	// Under light but steady load, space early snapshots so that on average they write no faster than a
+	// slowly growing log does.
 	if s.early > 0 && (c.now-s.early)/quiet*slow < uint64(s.bytes) {
 		return false
 	}
@@ -129,21 +130,22 @@ func (s *snapshots) due(c *Core) bool {
 	return true
 }
 
-// quietLog is how much log makes a snapshot due in quiet times. Eight times that is kept for followers.
+// quietLog returns the amount of log that triggers a snapshot under light load. Compaction keeps eight
+// times as much for followers.
 func (s *snapshots) quietLog(c *Core) int64 { return max(c.cfg.quietLogBytes(), s.bytes/32) }
 
-// worthwhile: a snapshot now would stand for at least half of the log since the
-// last one. At a start the log is there long before the state machine has read
-// it: a snapshot then would let less go, and clients would wait longer for the rest.
+// worthwhile reports whether startup replay has finished, and a snapshot would cover at least half of
+// the entries since the last snapshot. During replay the state machine lags far behind the log, so a
+// snapshot would free little log and would delay clients further.
 func (s *snapshots) worthwhile(c *Core) bool {
 	return c.applied >= s.replayTo && c.node.PersistedIndex()+s.newest.Last.Index <= 2*c.applied
 }
 
-// keepFrom is the first entry to keep: everything above the older of the two
-// snapshots that stay, so that recovery can fall back to it, and what follows
+// keepFrom returns the first entry that compaction must keep. The log keeps all entries after the older
+// of the two retained snapshots, so that recovery can fall back to that snapshot, and all entries after
 // a snapshot that is being sent.
 func (s *snapshots) keepFrom(c *Core) raft.Index {
-	first := s.newest.Last.Index + 1 // becomes the older one
+	first := s.newest.Last.Index + 1 // s.newest is about to become the older snapshot
 	last := s.ready.meta.Last.Index
 	s.outgoing = slices.DeleteFunc(s.outgoing, func(h outgoingSnapshot) bool { return h.until != 0 && h.until <= c.now })
 	for i := range s.outgoing {
@@ -158,8 +160,8 @@ func (s *snapshots) keepFrom(c *Core) raft.Index {
 	return max(first, c.node.FirstIndex())
 }
 
-// catchUp is the first entry to keep for followers that lag a little, and how many bytes of log that may take. An
-// entry can have more than a megabyte, so the count alone doesn't bound the disk space.
+// catchUp returns the first entry to keep for slightly lagging followers, and a limit on the size of
+// those entries. An entry can exceed a megabyte, so a count alone wouldn't bound the disk space.
 func (s *snapshots) catchUp(c *Core) (first raft.Index, bytes int64) {
 	last := s.ready.meta.Last.Index
 	first = last - min(last, raft.Index(c.cfg.CatchUpEntries)) + 1
@@ -173,25 +175,25 @@ func (s *snapshots) catchUp(c *Core) (first raft.Index, bytes int64) {
 	return max(first, c.node.FirstIndex()), bytes
 }
 
-// snapshotRetryTicks is the pause after a snapshot for which there was no room.
+// snapshotRetryTicks returns the delay before a snapshot that failed for lack of space is retried.
 func (c *Core) snapshotRetryTicks() uint64 { return uint64(5 * c.cfg.ElectionTicks) }
 
-// snapshotWritten is called when the job that writes a snapshot has ended. A
-// full disk is no reason to stop: the log goes on without a snapshot.
+// snapshotWritten handles the outcome of a snapshot job. A full disk is not fatal: the member continues
+// without the snapshot and retries later.
 func (c *Core) snapshotWritten(meta raft.SnapshotMeta, bytes int64, err error, out *Output) {
 	s := &c.snaps
 	s.writing = false
 	switch {
-	case errors.Is(err, disk.ErrNoSpace):
+	case errors.Is(err, vfs.ErrNoSpace):
 		s.notBefore = c.now + c.snapshotRetryTicks()
 	case err != nil:
 		out.Fatal = fmt.Errorf("%w: write a snapshot: %w", wal.ErrFailed, err)
-	case meta.Last.Index > s.newest.Last.Index: // else a peer's overtook it
+	case meta.Last.Index > s.newest.Last.Index: // false if a peer's newer snapshot was installed meanwhile
 		s.ready = &writtenSnapshot{meta: meta, bytes: bytes}
-	case meta.Last == s.newest.Last: // in the place of the damaged file
+	case meta.Last == s.newest.Last: // the new file replaces a corrupt one
 		s.bytes, s.damage.unreadable = bytes, false
 		if s.damage.to > 0 {
-			s.ready = &writtenSnapshot{meta: meta, bytes: bytes} // the log has to move, too
+			s.ready = &writtenSnapshot{meta: meta, bytes: bytes} // the log is corrupt too, and must be compacted
 		}
 		s.heal(c.node.FirstIndex(), out)
 	}
@@ -208,17 +210,17 @@ func (c *Core) compacted(ev compactedEvent, out *Output) {
 	s.heal(ev.First, out)
 }
 
-// restored: a peer's snapshot replaced the log and the state.
+// restored records that a peer's snapshot has replaced the log and the state.
 func (s *snapshots) restored(meta raft.SnapshotMeta, out *Output) {
 	s.newest, s.bytes, s.ready, s.installed = meta, s.arrived, nil, meta.Last
-	s.damage = snapshotDamage{places: s.damage.places} // what was damaged is gone, even if it reached further
+	s.damage = snapshotDamage{places: s.damage.places} // all corrupt data is discarded, even after the snapshot
 	s.heal(meta.Last.Index+1, out)
 }
 
-// loaded lets the snapshots before an installed one go once the state machine
-// was restored from it: until then it may still have to read one of them that
-// was installed just before.
-func (s *snapshots) loaded(applied raft.Index, out *Output) {
+// retireAfterRestore has older snapshots deleted once the apply actor has loaded the installed
+// snapshot. Until then, the apply actor may still need to load a snapshot that was installed just
+// before.
+func (s *snapshots) retireAfterRestore(applied raft.Index, out *Output) {
 	if s.installed.Index == 0 || applied < s.installed.Index {
 		return
 	}
@@ -226,8 +228,7 @@ func (s *snapshots) loaded(applied raft.Index, out *Output) {
 	s.installed = raft.EntryID{}
 }
 
-// snapshotArrived hands a peer's complete snapshot to raft, which decides
-// whether it is still of use.
+// snapshotArrived passes a snapshot received from a peer to Raft, which decides whether to install it.
 func (c *Core) snapshotArrived(ev SnapshotArrivedEvent) {
 	c.snaps.arrived = ev.Bytes
 	meta := ev.Meta
@@ -237,21 +238,21 @@ func (c *Core) snapshotArrived(ev SnapshotArrivedEvent) {
 	})
 }
 
-// send orders the newest snapshot to be streamed to a member.
+// send asks the driver to stream the newest snapshot to a follower.
 func (s *snapshots) send(c *Core, to raft.NodeID, out *Output) {
-	if s.newest.Last.Index == 0 || s.unsound() {
-		c.node.SnapshotSent(to, raft.EntryID{}, false) // none yet: raft probes again later
+	if s.newest.Last.Index == 0 || s.needsRepair() {
+		c.node.SnapshotSent(to, raft.EntryID{}, false) // no usable snapshot yet; Raft retries later
 		return
 	}
 	s.outgoing = append(s.outgoing, outgoingSnapshot{to: to, last: s.newest.Last})
 	out.Snapshots = append(out.Snapshots, SnapshotOrder{To: to, Term: c.node.Term(), Last: s.newest.Last})
 }
 
-// snapshotSent ends an order. A member that has got its snapshot is given two
-// election timeouts to ask for what follows.
+// snapshotSent handles the outcome of a SnapshotOrder. After a successful transfer, the entries after
+// the snapshot are kept for two more election timeouts, so that the follower can fetch them.
 func (c *Core) snapshotSent(ev SnapshotSentEvent, out *Output) {
 	s := &c.snaps
-	if ev.Unreadable && ev.Last == s.newest.Last && !s.damage.unreadable { // else it was retired meanwhile
+	if ev.Unreadable && ev.Last == s.newest.Last && !s.damage.unreadable { // older snapshots may be deleted
 		s.damaged(damagedEvent{Snapshot: ev.Last})
 		out.Damage = append(out.Damage, Damage{File: snapshot.FileName(ev.Last), What: "the snapshot could not be read for sending"})
 	}

@@ -30,7 +30,7 @@ func TestStalledLog(t *testing.T) {
 	}
 	resume()
 	c.checkEqual()
-	if m.r.Core.marks.underWay {
+	if m.r.Core.marks.inFlight {
 		t.Error("the log has not taken the last marks")
 	}
 }

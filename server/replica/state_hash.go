@@ -6,15 +6,15 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// Members that have applied the same entries have equal states. If one hasn't, its memory
-// or this program has failed, and it answers falsely. So each remembers the hash of its
-// state after every entry whose index is a multiple of Config.HashEntries, and the driver
-// compares the members' from time to time (CompareStates). A member that differs from a
-// majority ends, and gets the others' state at its next start (OutvotedEvent).
+// Members that have applied the same entries must have equal states. A difference indicates faulty
+// memory or a bug, and the affected member returns wrong results. Each member therefore records its
+// state hash after every entry whose index is a multiple of Config.HashEntries, and the driver
+// periodically compares the members' hashes (CompareStates). A member that differs from the majority
+// exits (OutvotedEvent), and copies a peer's state at its next start.
 //
-// The hash is a sum that is kept up to date as commands run. So it tells when commands had
-// another effect here than elsewhere. A bit that flips in memory is found once a command
-// reads it.
+// The hash is a sum that is updated incrementally as commands are applied, so it detects commands that
+// had different effects on different members. A bit flip in memory is detected only once a command
+// reads the affected data.
 
 // StateHash is the hash of the state after an entry.
 type StateHash struct {
@@ -22,53 +22,54 @@ type StateHash struct {
 	Hash uint64
 }
 
-// stateHashesMax is how many a member remembers: another one may be behind.
+// stateHashesMax is the number of hashes that a member keeps, for comparison with members that lag.
 const stateHashesMax = 64
 
-// noteHash remembers the hash after an entry, if it is due. The list is replaced, never
-// changed: others may read it.
+// noteHash records the state hash after e if a hash is due. It replaces the slice instead of modifying
+// it, because other goroutines may be reading it.
 func (a *Apply) noteHash(e *raft.Entry) {
 	if a.cfg.HashEntries == 0 || uint64(e.Index)%uint64(a.cfg.HashEntries) != 0 || a.config.At.Index == 0 {
-		return // before the first configuration a member's list of members is its own
+		return // before the first configuration entry, member tables may differ
 	}
 	keep := a.hashes[max(0, len(a.hashes)-stateHashesMax+1):]
 	a.hashes = append(slices.Clone(keep), StateHash{At: e.ID(), Hash: a.state.Hash()})
 }
 
-// StateHashes returns the newest hashes of the state, oldest first. Only the apply actor's
-// goroutine may call it; others may read the list.
+// StateHashes returns the most recent state hashes, oldest first. Only the apply actor's goroutine may
+// call it, but any goroutine may read the result.
 func (a *Apply) StateHashes() []StateHash { return a.hashes }
 
 // Comparison is the outcome of CompareStates.
 type Comparison uint8
 
 const (
-	// StatesUnknown: too few members tell their state at an entry that this one remembers.
+	// StatesUnknown means that too few members reported a hash for any entry for which this member has one.
 	StatesUnknown Comparison = iota
-	// StatesEqual: a majority has this member's state.
+	// StatesEqual means that a majority has the same state as this member.
 	StatesEqual
-	// StatesDiffer: some member has another state, and no majority says which one is right.
+	// StatesDiffer means that some member has a different state, and that no state has a majority.
 	StatesDiffer
-	// StatesOutvoted: a majority has one state, and this member has another.
+	// StatesOutvoted means that a majority agrees on a state that differs from this member's.
 	StatesOutvoted
 )
 
-// String prints the outcome as a word.
+// String returns the outcome as a word.
 func (c Comparison) String() string {
 	return [...]string{"unknown", "equal", "different", "outvoted"}[c]
 }
 
-// MemberHashes are the hashes that a member tells.
+// MemberHashes holds the state hashes that one member reports.
 type MemberHashes struct {
 	Member raft.NodeID
 	Hashes []StateHash
-	// Copied, if not 0: up to this entry the state is another member's, and not confirmed yet.
+	// Copied, if not 0, is the index up to which the member's state was copied from a peer's snapshot and
+	// hasn't been confirmed yet (see [MarkCopied]).
 	Copied raft.Index
 }
 
-// CompareStates compares what a member remembers of its own state with what others do. It
-// goes by the newest entry at which a majority of all voters has one state, whether or not
-// they answer. at is that entry, or the newest one at which states differ.
+// CompareStates compares this member's state hashes with those of other members. The result is based on
+// the newest entry at which a majority agrees; voters that didn't respond count toward the size of the
+// cluster. at is that entry or, for [StatesDiffer], the newest entry at which the states differ.
 func CompareStates(config *raft.Configuration, own MemberHashes, others []MemberHashes) (c Comparison, at raft.EntryID) {
 	all := append([]MemberHashes{own}, others...)
 	for _, mine := range slices.Backward(own.Hashes) {
@@ -77,7 +78,7 @@ func CompareStates(config *raft.Configuration, own MemberHashes, others []Member
 			if !known {
 				continue
 			}
-			majority := decides(config, func(id raft.NodeID, copies bool) bool {
+			majority := isAuthoritative(config, func(id raft.NodeID, copies bool) bool {
 				return slices.ContainsFunc(all, func(m MemberHashes) bool {
 					if m.Member != id {
 						return false
@@ -92,7 +93,7 @@ func CompareStates(config *raft.Configuration, own MemberHashes, others []Member
 			case majority && c == StatesUnknown:
 				return StatesEqual, mine.At
 			case majority:
-				return c, at // they have come to differ since
+				return c, at // the states agreed here, but differ at a later entry
 			case hash != mine.Hash && c == StatesUnknown:
 				c, at = StatesDiffer, mine.At
 			}
@@ -101,9 +102,9 @@ func CompareStates(config *raft.Configuration, own MemberHashes, others []Member
 	return c, at
 }
 
-// decides reports whether the members that have a state are enough to call it the right one.
-// A copied state is no second opinion, so it counts only if all voters have the same.
-func decides(config *raft.Configuration, have func(id raft.NodeID, copies bool) bool) bool {
+// isAuthoritative reports whether enough members have a given state to consider it correct. A state
+// copied from a peer is not independent evidence, so copies count only if all voters have that state.
+func isAuthoritative(config *raft.Configuration, have func(id raft.NodeID, copies bool) bool) bool {
 	own := config.Quorum(func(id raft.NodeID) bool { return have(id, false) })
 	return own || config.Quorum(func(id raft.NodeID) bool { return have(id, true) }) &&
 		!slices.ContainsFunc(config.Members, func(m raft.Member) bool { return (m.Voter || m.OldVoter) && !have(m.ID, true) })

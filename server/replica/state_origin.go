@@ -10,17 +10,17 @@ import (
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
-// A state that came with another member's snapshot has that one's faults. Two members that
-// share a wrong state would outvote the third, which is right. So an empty file beside the
-// snapshots says in its name up to which entry the state is another member's. It goes once
-// the state is confirmed by members that came to it by themselves (CompareStates).
+// A state that was loaded from a peer's snapshot inherits any errors in that peer's state, and two
+// members that share a wrong state would outvote a correct third member. An empty marker file in the
+// snapshot directory therefore records, in its name, the index up to which the state was copied. The
+// file is deleted once members that computed the state independently have confirmed it (CompareStates).
 
 const copiedPrefix = "copied-"
 
 func copiedName(last raft.Index) string { return fmt.Sprintf("%s%016x", copiedPrefix, uint64(last)) }
 
-// MarkCopied notes that the state up to an entry will be another member's. It must be
-// durable before the snapshot is used.
+// MarkCopied durably records that the state up to the entry last is copied from a peer. It must be
+// called before the peer's snapshot is used.
 func MarkCopied(fs vfs.FS, dir string, last raft.Index) error {
 	fs = orOS(fs)
 	dir = path.Join(dir, SnapshotDir)
@@ -34,15 +34,16 @@ func MarkCopied(fs vfs.FS, dir string, last raft.Index) error {
 	return errors.Join(f.Close(), fs.SyncDir(dir))
 }
 
-// Copied returns up to which entry the state is another member's; 0: nothing says so.
+// Copied returns the highest index recorded by [MarkCopied] and not yet confirmed, or 0.
 func Copied(fs vfs.FS, dir string) (last raft.Index, err error) {
 	fs = orOS(fs)
 	err = eachCopied(fs, dir, func(_ string, at raft.Index) error { last = max(last, at); return nil })
 	return last, err
 }
 
-// Confirm ends that for entries up to one after which the state was confirmed. A file that
-// comes back after a power loss is removed the next time.
+// Confirm records that the state after the entry at has been confirmed, by deleting the marker files of
+// [MarkCopied] up to that index. The deletion isn't synced: if a power loss undoes it, the next call
+// repeats it.
 func Confirm(fs vfs.FS, dir string, at raft.Index) error {
 	fs = orOS(fs)
 	return eachCopied(fs, dir, func(name string, last raft.Index) error {

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// checkVolumes refuses a data directory whose snapshots are of another history than the WAL,
-// as after only one of two volumes was mounted. The member would load such a snapshot if its
-// term and index happen to match, and would delete it otherwise.
+// checkVolumes returns an error if the snapshots and the WAL belong to different histories, as when
+// only one of two volumes was mounted correctly. Without this check, the member would load a foreign
+// snapshot whose term and index happen to match, and would delete any other.
 func checkVolumes(cfg *Config, rec *wal.Recovered) error {
 	if cfg.logDir() == cfg.Dir {
 		return nil
@@ -37,8 +37,9 @@ func checkVolumes(cfg *Config, rec *wal.Recovered) error {
 	return nil
 }
 
-// unrelated reports whether c shares neither its lineage nor a disk with any configuration in
-// the WAL. A WAL that hasn't reached its own binding yet proves nothing.
+// unrelated reports whether c shares neither its lineage nor any member's incarnation with a
+// configuration in the WAL. It returns false if the WAL's configurations don't yet record this member's
+// own incarnation, because they then prove nothing.
 func unrelated(c raft.Configuration, rec *wal.Recovered) bool {
 	bound := false
 	for _, known := range append(slices.Clip(rec.Configs), rec.Snapshot.Config) {

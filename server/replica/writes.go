@@ -5,28 +5,27 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// writeQueue holds requests until they are proposed here or sent to the leader.
+// writeQueue holds requests until they are proposed or forwarded to the leader.
 type writeQueue struct {
-	// own were submitted by this member's clients. With no leader in sight they
-	// wait here, safe to give up at any time: they have not left this member.
+	// own holds the requests of this member's clients. They wait here while there is no leader. A request
+	// that has never left this member can safely be failed at any time.
 	own []*Request
-	// later were refused by an overloaded leader and are sent again with the
-	// next tick.
+	// later holds requests that an overloaded leader refused, to be resent at the next tick.
 	later    []*Request
-	laterSeq map[uint64]bool // of later: each once
-	// refusedSeq are the requests whose refusal went to the apply actor, until they are retried
-	// or have ended.
+	laterSeq map[uint64]bool // the sequence numbers in later, to avoid duplicates
+	// refusedSeq holds the sequence numbers of requests whose refusal has been sent to the apply actor,
+	// until they are retried or completed.
 	refusedSeq map[uint64]bool
-	// foreign were sent by other members, which number them.
+	// foreign holds the commands that followers have forwarded. They already have request IDs.
 	foreign      []state.Encoded
 	foreignBytes int
-	// internal come from this member's own apply actor (expired leases).
+	// internal holds the commands of this member's apply actor: lease expirations and checkpoints.
 	internal []state.Encoded
-	// reconfigure are membership changes, one entry each; foreign ones too.
+	// reconfigure holds local and forwarded membership changes. Each needs its own entry.
 	reconfigure []*Request
-	// answers to followers, gathered into one frame for each.
+	// refused holds the refusals to send, in one frame per follower.
 	refused      map[raft.NodeID]*refusals
-	refusedOrder []raft.NodeID // of refused, in order of arrival
+	refusedOrder []raft.NodeID // the keys of refused, in insertion order
 	shedAt       uint64        // tick of the last shedBacklog
 }
 
@@ -60,10 +59,10 @@ func (c *Core) submit(r *Request) {
 	}
 }
 
-// number gives requests their identity, for ever, just before they leave. The
-// numbers of registered requests are consecutive, so the window of those still
-// waiting can't be stretched by requests without a client.
-func (c *Core) number(rs []*Request) {
+// assignIDs gives each new request its ID, just before it is proposed or forwarded. Assigning IDs this
+// late keeps the sequence numbers of registered requests consecutive, so requests that fail earlier
+// don't use up the deduplication window.
+func (c *Core) assignIDs(rs []*Request) {
 	for _, r := range rs {
 		if r.id.Seq == 0 {
 			c.origin.Seq++
@@ -72,9 +71,9 @@ func (c *Core) number(rs []*Request) {
 	}
 }
 
-// unnumber takes the numbers back from requests that did not leave after all;
-// they are the last ones given out.
-func (c *Core) unnumber(rs []*Request) {
+// releaseIDs undoes assignIDs for requests that were not proposed after all. Their IDs must be the most
+// recently assigned.
+func (c *Core) releaseIDs(rs []*Request) {
 	for _, r := range rs {
 		if r.Done != nil && r.id.Seq != 0 {
 			c.origin.Seq--
@@ -83,25 +82,25 @@ func (c *Core) unnumber(rs []*Request) {
 	}
 }
 
-// checkOverload refuses work that would only queue up: too much committed and not yet
-// applied (etcd: "too many requests"), or too many requests waiting here. The
-// window of unanswered sequence numbers stays below what state remembers of
-// each member, so that a repeated command is always recognised.
+// checkOverload rejects a request if too many committed entries are waiting to be applied (etcd's "too
+// many requests"), or if too many requests are pending on this member. The second limit also keeps the
+// pending sequence numbers within the state machine's deduplication window, so that a duplicate command
+// is always recognized.
 func (c *Core) checkOverload(r *Request) error {
 	if c.overloaded(r.Kind, r.Body) {
 		return ErrTooManyRequests
 	}
 	unanswered := int(c.origin.Seq+1-c.pendingFrom) + len(c.writes.own) + len(c.writes.reconfigure)
-	asking := len(c.reads.waiting) + len(c.reads.round) + len(c.asked.bySeq) + int(c.reads.passedOn-c.reads.answered)
+	asking := len(c.reads.waiting) + len(c.reads.round) + len(c.leaseRequests.bySeq) + int(c.reads.passedOn-c.reads.answered)
 	if max(unanswered, asking) >= c.cfg.PendingMax {
 		return ErrTooManyRequests
 	}
 	return nil
 }
 
-// overloaded reports whether too much is committed and not yet applied for one more
-// request. With PriorityRevoke the limit for the end of a lease is twice as high (etcd's
-// PriorityRequest): keys whose owner is gone must not stay because others write.
+// overloaded reports whether the number of committed but unapplied entries is too high to accept a
+// request. With Config.PriorityRevoke, the limit for lease revocations is doubled (etcd's
+// PriorityRequest), so that heavy write load can't keep the keys of a departed client alive.
 func (c *Core) overloaded(kind RequestKind, body []byte) bool {
 	gap, limit := int64(c.node.Commit())-int64(c.applied), int64(c.cfg.ApplyGapMax)
 	if gap > limit && c.cfg.PriorityRevoke && kind == Write && state.IsLeaseRevoke(body) {
@@ -120,7 +119,7 @@ func (c *Core) flushWrites(out *Output) {
 		c.forwardWrites(out)
 	}
 	if c.role != raft.Leader {
-		c.refuseForeign(answerNotLeader)
+		c.refuseForeign(replyNotLeader)
 		c.writes.internal = nil
 	}
 	c.flushReconfigure(out)
@@ -134,11 +133,11 @@ func (c *Core) flushWrites(out *Output) {
 // based on its origin's row in the member table, so every replica must derive that table from the
 // log. The initial configuration exists only in the founding members' settings, and a member that
 // joins later has a different one. The wait is short: the first leader immediately appends a
-// configuration entry to bind its incarnation.
+// configuration entry to record its incarnation.
 func (c *Core) propose(out *Output) {
 	w := &c.writes
 	waiting := len(w.own) + len(w.foreign) + len(w.internal)
-	if c.gathers(waiting, out) || waiting == 0 || c.configAt.Index == 0 {
+	if c.holdCommands(waiting, out) || waiting == 0 || c.configAt.Index == 0 {
 		return
 	}
 	room := c.node.ProposalRoom()
@@ -148,7 +147,7 @@ func (c *Core) propose(out *Output) {
 	}
 	ownCount, foreignCount := w.fitting(room)
 	own := w.own[:ownCount]
-	c.number(own)
+	c.assignIDs(own)
 	commands := make([]state.Encoded, 0, ownCount+foreignCount+len(w.internal))
 	// Lease expirations go first: after a new grant of the same ID, the revocation would revoke the new lease.
 	commands = append(commands, w.internal...)
@@ -162,7 +161,7 @@ func (c *Core) propose(out *Output) {
 	entries := c.entries(commands)
 	first, err := c.node.Propose(entries)
 	if err != nil { // leadership transfer: the commands wait for the new leader or their deadline
-		c.unnumber(own)
+		c.releaseIDs(own)
 		return
 	}
 	last := first.Index + raft.Index(len(entries)) - 1
@@ -209,7 +208,7 @@ func (c *Core) entries(commands []state.Encoded) [][]byte {
 	return datas
 }
 
-// retry takes back a request that the member that was asked did not propose.
+// retry queues a request for resending, either immediately or at the next tick.
 func (w *writeQueue) retry(ev retryEvent, now uint64) {
 	delete(w.refusedSeq, ev.Request.id.Seq)
 	ev.Request.deadline = now + ev.Left
@@ -220,7 +219,7 @@ func (w *writeQueue) retry(ev retryEvent, now uint64) {
 	w.requeue(ev.Request)
 }
 
-// again queues a request that was refused before.
+// requeue returns a request to the queue for its kind.
 func (w *writeQueue) requeue(r *Request) {
 	if r.Kind == ChangeMember {
 		w.reconfigure = append(w.reconfigure, r)
@@ -247,7 +246,8 @@ func (w *writeQueue) resend() {
 	w.later, w.laterSeq = nil, nil
 }
 
-// expire gives up on requests that have not left this member.
+// expire removes the queued requests that were canceled or whose deadline has passed, and fails them.
+// For a resent copy, the apply actor reports the timeout.
 func (w *writeQueue) expire(c *Core) {
 	keep := w.own[:0]
 	for _, r := range w.own {
@@ -266,7 +266,7 @@ func (w *writeQueue) expire(c *Core) {
 	w.own = keep
 }
 
-// timeout chooses etcd's words for a request that was not answered in time.
+// timeout returns the error that etcd would return for a request that timed out.
 func (c *Core) timeout(r *Request) error {
 	if r.term != c.term || c.leader == 0 {
 		return ErrTimeoutLeaderFailed

@@ -7,11 +7,12 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// alarms is sorted by member, then kind. It is replaced, never modified, so
-// that views may share it.
+// alarms is a list sorted by member, then by kind. It is replaced rather than modified, so that views
+// can share it.
 type alarms []Alarm
 
-// Public returns the alarm as etcd's API lists and disarms it: that API has no kind for a conflict.
+// Public returns the alarm as etcd's API represents it. That API has no kind for [AlarmConflict], which
+// it shows as [AlarmCorrupt].
 func (a Alarm) Public() Alarm {
 	if a.Kind == AlarmConflict {
 		a.Kind = AlarmCorrupt
@@ -42,10 +43,9 @@ func (list alarms) raised(kind AlarmKind) bool {
 	return slices.ContainsFunc(list, func(a Alarm) bool { return a.Kind == kind })
 }
 
-// alarm raises or disarms an alarm and returns it if that had an effect. As in
-// etcd, raising a raised alarm returns it, too; disarming a missing one returns
-// none. An alarm of member 0 belongs to no member in particular and stays until
-// it is disarmed.
+// alarm raises or disarms an alarm, and returns the affected alarm. As in etcd, raising an alarm that
+// is already raised returns it, and disarming an alarm that isn't raised returns nothing. An alarm with
+// member ID 0 belongs to the whole cluster, and stays until it is disarmed.
 func (s *State) alarm(q *AlarmRequest) ([]Alarm, error) {
 	a := Alarm{Member: q.Member, Kind: q.Kind}
 	if q.Kind == AlarmNone {
@@ -66,11 +66,12 @@ func (s *State) alarm(q *AlarmRequest) ([]Alarm, error) {
 	return []Alarm{a}, nil
 }
 
-// CheckAlarms returns ErrNoSpace or ErrCorrupt if a raised alarm forbids a
-// command. NOSPACE stops every command that may add data, even in the branch of
-// a transaction that wouldn't run; CORRUPT stops every write of keys and leases
-// (etcd's capped and corrupt appliers). Apply decides by its own state; a check
-// before proposing keeps commands that would be refused out of the log.
+// CheckAlarms returns [ErrNoSpace] or [ErrCorrupt] if a raised alarm forbids a command. NOSPACE blocks
+// every command that may add data, even if only in a transaction branch that wouldn't run. CORRUPT
+// blocks every write to keys and leases. These are the rules of etcd's capped and corrupt appliers.
+//
+// [State.Apply] makes the authoritative check. Calling CheckAlarms before proposing only keeps commands
+// that would fail out of the log.
 func CheckAlarms(body Body, noSpace, corrupt bool) error {
 	switch {
 	case corrupt && writesData(body):
@@ -81,7 +82,7 @@ func CheckAlarms(body Body, noSpace, corrupt bool) error {
 	return nil
 }
 
-// check is CheckAlarms with the alarms that are raised.
+// check calls CheckAlarms for the alarms in the list.
 func (list alarms) check(body Body) error {
 	if len(list) == 0 {
 		return nil

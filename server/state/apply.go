@@ -44,15 +44,16 @@ func (s *State) applyCommand(c *Encoded) (*Result, error) {
 		return nil, err
 	}
 	result := &Result{}
-	if result.Err = s.refuse(c, body); result.Err == nil {
+	if result.Err = s.checkCommand(c, body); result.Err == nil {
 		s.run(c, body, result)
 	}
 	result.Revision = s.store.Revision()
 	return result, nil
 }
 
-// refuse returns why a command must not run, nil if it may.
-func (s *State) refuse(c *Encoded, body Body) error {
+// checkCommand returns the reason why a command must not run, or nil. It also records the command's
+// request ID as applied.
+func (s *State) checkCommand(c *Encoded, body Body) error {
 	if c.ID.Seq != 0 {
 		if err := s.members.markApplied(c.ID); err != nil {
 			return err

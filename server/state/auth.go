@@ -7,26 +7,26 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// LoginRequest makes a token known to all members. The password was compared
-// before, in server/api, because that takes long.
+// LoginRequest distributes an authentication token to all members. Package server/api verifies the
+// password before it proposes the request, because verification is slow.
 type LoginRequest struct {
 	User string
-	// Since identifies the password that was compared. If the user has another
-	// one by now, the request fails with auth.ErrOldRevision.
+	// Since identifies the password that was verified, by the auth revision at which it was set. If the
+	// password has changed since, the request fails with [auth.ErrOldRevision].
 	Since uint64
-	// Prefix is the random part of the token; the entry's index completes it.
+	// Prefix is the random part of the token. The entry's index is appended to it.
 	Prefix string
 }
 
-// tokenPrefixMax limits what a login may write into the log.
+// tokenPrefixMax bounds the length of LoginRequest.Prefix.
 const tokenPrefixMax = 64
 
-// Token is the argument of Options.TokenAssigned.
+// Token describes an authentication token, for Options.TokenAssigned.
 type Token struct {
 	Text string
 	User string
-	// Since is the revision of the user's password, EnabledAt that at which
-	// auth was turned on. The token is void if either has changed.
+	// Since is the auth revision at which the user's password was set, and EnabledAt the revision at which
+	// authentication was enabled. The token is invalid once either changes.
 	Since, EnabledAt uint64
 }
 
@@ -44,8 +44,8 @@ func checkChange(c auth.Change) error {
 	return nil
 }
 
-// login completes a token and passes it to Options.TokenAssigned. Tokens are no
-// part of the state: a restarted member has none, as in etcd.
+// login builds a token and passes it to Options.TokenAssigned. Tokens are not part of the state, so a
+// restart discards them, as in etcd.
 func (s *State) login(q *LoginRequest) (string, error) {
 	u := s.auth.User(q.User)
 	switch {

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// Encoded is a Command whose body is encoded already. The core joins many of
-// them into one log entry without decoding them.
+// Encoded is a [Command] whose body is already encoded, so that many commands can be packed into one
+// log entry without being decoded.
 type Encoded struct {
 	ID     RequestID
 	Term   uint64
@@ -16,11 +16,10 @@ type Encoded struct {
 	Body   []byte
 }
 
-// batchVersion is the first byte of every batch; another one means another
-// format.
+// batchVersion is the format version, which is the first byte of every batch.
 const batchVersion = 2
 
-// An entry's data, and a forwarded batch of requests, is:
+// An entry's data is a batch of commands:
 //
 //	+---------+-------+---------------------------------------------------+
 //	| version | count | per command                                       |
@@ -34,17 +33,16 @@ const batchVersion = 2
 //	  user    bytes, the caller's name; absent with auth 0
 //	  body    bytes
 //
-// Most commands of a batch come from one member, so its 17 bytes or more are
-// written once.
+// The origin takes at least 17 bytes, so consecutive commands from the same member share it.
 const (
 	originNone byte = iota
 	originSame
 	originNew
 )
 
-const commandSizeMin = 4 // origin none, term, auth, empty body's length
+const commandSizeMin = 4 // smallest encoded command: origin, term, auth and body length
 
-// CommandOverheadMax is the most that AppendBatch adds to a command's body.
+// CommandOverheadMax is the maximum number of bytes that [AppendBatch] adds to a command's body.
 const CommandOverheadMax = 1 + 8 + 8 + 6*binary.MaxVarintLen64 + auth.NameBytesMax
 
 // AppendBatch appends the encoding of a batch of commands. It copies the
@@ -90,7 +88,7 @@ func sameOrigin(a, b *RequestID) bool {
 //	}
 //	if err := b.Err(); err != nil { … }
 type Batch struct {
-	// Command is the one that Next has read. Its Body aliases the data.
+	// Command is the command that Next last read. Its Body aliases the batch's data.
 	Command Encoded
 
 	r      reader
@@ -98,7 +96,7 @@ type Batch struct {
 	origin RequestID
 }
 
-// OpenBatch begins to read a batch. Next and Err report errors.
+// OpenBatch returns a reader for an encoded batch. [Batch.Err] reports any decoding error.
 func OpenBatch(data []byte) Batch {
 	b := Batch{r: reader{b: data}}
 	if v := b.r.byte(); b.r.err == nil && v != batchVersion {
@@ -108,7 +106,7 @@ func OpenBatch(data []byte) Batch {
 	return b
 }
 
-// Len returns how many commands are left.
+// Len returns the number of unread commands.
 func (b *Batch) Len() int { return b.left }
 
 // Next reads the next command, and reports whether there was one.
@@ -126,8 +124,8 @@ func (b *Batch) Next() bool {
 	return b.r.err == nil
 }
 
-// AppendCaller encodes a command's caller, as a batch does: the revision, and
-// if there is one the name, which has at most auth.NameBytesMax bytes.
+// AppendCaller appends a command's caller in the batch encoding: the auth revision and, unless that is
+// 0, the name. The name must have at most auth.NameBytesMax bytes.
 func AppendCaller(dst []byte, c auth.Caller) []byte {
 	if c.Revision == 0 {
 		return append(dst, 0)
@@ -135,7 +133,7 @@ func AppendCaller(dst []byte, c auth.Caller) []byte {
 	return appendBytes(binary.AppendUvarint(dst, c.Revision), c.Name)
 }
 
-// DecodeCaller reads what AppendCaller wrote from the front of data.
+// DecodeCaller decodes the output of [AppendCaller] from the start of data, and returns the remaining bytes.
 func DecodeCaller(data []byte) (c auth.Caller, rest []byte, err error) {
 	r := reader{b: data}
 	c = r.caller()
@@ -178,8 +176,7 @@ func (b *Batch) id() RequestID {
 	return b.origin
 }
 
-// Err returns the error that stopped Next before the end of the batch. Bytes
-// after the last command are an error, too.
+// Err returns the error that stopped Next, if any. Trailing bytes after the last command are also an error.
 func (b *Batch) Err() error {
 	if b.left > 0 && b.r.err == nil {
 		panic(fmt.Sprintf("state: Batch.Err with %d commands unread", b.left))
@@ -187,15 +184,15 @@ func (b *Batch) Err() error {
 	return b.r.close()
 }
 
-// AppendRequestID encodes a request id for a configuration's Context: member
-// and incarnation fixed64, boot and sequence uvarint.
+// AppendRequestID appends the encoding of a request ID, for use as a configuration's Context: the
+// member and incarnation as fixed64, then the boot and sequence numbers as uvarint.
 func AppendRequestID(dst []byte, id RequestID) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, id.Member)
 	dst = binary.LittleEndian.AppendUint64(dst, id.Incarnation)
 	return binary.AppendUvarint(binary.AppendUvarint(dst, id.Boot), id.Seq)
 }
 
-// DecodeRequestID reads what AppendRequestID wrote; no bytes mean no request.
+// DecodeRequestID decodes the output of [AppendRequestID]. Empty data yields the zero ID.
 func DecodeRequestID(data []byte) (RequestID, error) {
 	if len(data) == 0 {
 		return RequestID{}, nil

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// A body is a kind and its fields (primitives: wire.go):
+// An encoded body is a kind byte followed by the fields of that kind (wire.go defines the primitives):
 //
 //	+------+---------------------------------------------------------------+
 //	| kind | fields                                                        |
@@ -20,13 +20,13 @@ import (
 //	| 4    | compact     revision varint                                   |
 //	| 5    | grant       id varint, ttl varint                             |
 //	| 6    | revoke      id varint, expired byte                           |
-//	| 7    | checkpoint  count, {id varint, remaining varint}…             |
+//	| 7    | checkpoint  as-of uvarint, count, {id, remaining varint}…     |
 //	| 8    | alarm       activate byte, kind byte, member fixed64          |
 //	| 9    | attributes  member fixed64, name bytes, client URLs: count, … |
 //	| 32 … | login, and changes of users and roles (body_auth.go)         |
 //	+------+---------------------------------------------------------------+
 //
-// A number never changes its meaning: a changed format gets a new kind.
+// The meaning of a kind never changes. A new format needs a new kind.
 type bodyKind byte
 
 const (
@@ -48,10 +48,10 @@ const (
 	putFlags = putPrevKV | putIgnoreValue | putIgnoreLease
 )
 
-// putHeadMax is the most that a put takes besides key and value: kind, flags, three varints.
+// putHeadMax is the maximum encoded size of a put without its key and value: kind, flags and three varints.
 const putHeadMax = 2 + 3*binary.MaxVarintLen64
 
-// EncodeBody is CheckBody and AppendBody in one.
+// EncodeBody validates a body with [CheckBody] and returns its encoding.
 func EncodeBody(body Body) ([]byte, error) {
 	if err := CheckBody(body); err != nil {
 		return nil, err
@@ -59,9 +59,8 @@ func EncodeBody(body Body) ([]byte, error) {
 	return appendBody(nil, body), nil
 }
 
-// AppendBody appends the encoding of a body that CheckBody accepts, and panics
-// on any other. It is called once for each request, on the caller's goroutine;
-// the log and the network carry these same bytes.
+// AppendBody appends the encoding of body. It panics if [CheckBody] rejects the body. Each request is
+// encoded once, on its own goroutine, and the same bytes are then forwarded and logged.
 func AppendBody(dst []byte, body Body) []byte {
 	if err := CheckBody(body); err != nil {
 		panic(fmt.Sprintf("state: AppendBody of an unchecked body: %v", err))
@@ -72,7 +71,7 @@ func AppendBody(dst []byte, body Body) []byte {
 func appendBody(dst []byte, body Body) []byte {
 	switch b := body.(type) {
 	case *mvcc.PutRequest:
-		dst = slices.Grow(dst, putHeadMax+len(b.Key)+len(b.Value)) // once, not step by step
+		dst = slices.Grow(dst, putHeadMax+len(b.Key)+len(b.Value)) // allocate only once
 		return appendPut(append(dst, byte(kindPut)), b)
 	case *mvcc.DeleteRangeRequest:
 		return appendDelete(append(dst, byte(kindDelete)), b)
@@ -128,9 +127,8 @@ func appendCheckpoints(dst []byte, list []LeaseCheckpoint) []byte {
 	return dst
 }
 
-// DecodeBody reads what AppendBody wrote. Keys and values alias data. CheckBody
-// accepts every body that it returns; other data is ErrMalformed,
-// ErrUnknownFormat or ErrInvalidBody.
+// DecodeBody decodes the output of [AppendBody]. Keys and values in the result alias data. The result
+// always passes [CheckBody]. Errors wrap [ErrMalformed], [ErrUnknownFormat] or [ErrInvalidBody].
 func DecodeBody(data []byte) (Body, error) {
 	r := reader{b: data}
 	body := r.body()
@@ -205,7 +203,7 @@ func IsLeaseGrant(encoded []byte) bool {
 	return len(encoded) > 0 && bodyKind(encoded[0]) == kindLeaseGrant
 }
 
-// IsLeaseRevoke reports whether an encoded body ends a lease.
+// IsLeaseRevoke reports whether an encoded body revokes a lease.
 func IsLeaseRevoke(encoded []byte) bool {
 	return len(encoded) > 0 && bodyKind(encoded[0]) == kindLeaseRevoke
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// Bodies about users and roles (primitives: wire.go):
+// Encodings of the bodies that concern users and roles (wire.go defines the primitives):
 //
 //	+------+---------------------------------------------------------------+
 //	| kind | fields                                                        |

@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// CheckBody is the last check before the log: every replica can decode and
-// apply a command that passes. server/api checks more, and with etcd's errors;
-// this check stops what it missed before that could stop a whole cluster.
+// CheckBody is the last validation before a command enters the log: every replica can decode and apply
+// a body that passes. Package server/api validates requests more thoroughly, with etcd's errors.
+// CheckBody is a safety net, because an invalid command in the log would stop every member.
 func CheckBody(body Body) error {
 	switch b := body.(type) {
 	case *mvcc.PutRequest:

@@ -7,22 +7,21 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// RequestID identifies a client's request for ever: by the member that took it,
-// that member's incarnation, its boot and a sequence number. State has a window
-// of them for each member, so a command that the network duplicated applies
-// once.
+// RequestID uniquely identifies a client request. It consists of the ID of the member that received the
+// request, that member's incarnation (disk ID) and boot number, and a sequence number. [State] tracks
+// each member's recently applied IDs, so that a duplicated command is applied only once.
 type RequestID struct {
 	Member      uint64
 	Incarnation uint64
 	Boot        uint64
-	Seq         uint64 // from 1; 0: an internal command, which gets no reply
+	Seq         uint64 // starts at 1; 0 marks an internal command, which gets no reply
 }
 
 // Command is a client's request in the log.
 type Command struct {
 	ID RequestID
-	// Term is the proposer's: a lease revocation by a deposed leader has no
-	// effect.
+	// Term is the term in which the command was proposed. It lets the state machine ignore a lease
+	// expiration from a deposed leader.
 	Term uint64
 	// Caller is the user that made the request. Its permission is checked when
 	// the command is applied.
@@ -30,9 +29,9 @@ type Command struct {
 	Body   Body
 }
 
-// Body is one of the request types below or mvcc's *PutRequest,
-// *DeleteRangeRequest, *TxnRequest, or an auth.Change. A body is encoded once,
-// on the caller's goroutine (AppendBody), before the core gets it.
+// Body is a command's request: one of this package's request types, an *mvcc.PutRequest,
+// *mvcc.DeleteRangeRequest or *mvcc.TxnRequest, or an auth.Change. The caller encodes it with
+// [AppendBody] before submitting it.
 type Body any
 
 // CompactRequest removes the history below Revision.
@@ -40,47 +39,46 @@ type CompactRequest struct {
 	Revision int64
 }
 
-// LeaseGrantRequest creates a lease. ID was chosen before proposing, and isn't
-// 0.
+// LeaseGrantRequest creates a lease. The proposer chooses the ID, which must not be 0.
 type LeaseGrantRequest struct {
 	ID  int64
-	TTL int64 // seconds, already raised to the minimum
+	TTL int64 // in seconds; the proposer has already applied the minimum TTL
 }
 
-// LeaseRevokeRequest ends a lease and deletes its keys in one revision. Expired
-// marks a revocation by the leader itself, which has no effect if Command.Term
-// is stale.
+// LeaseRevokeRequest revokes a lease and deletes its keys in one revision. Expired means that the
+// leader proposed the revocation because the lease expired. Such a revocation has no effect unless
+// Command.Term equals the term of its entry.
 type LeaseRevokeRequest struct {
 	ID      int64
 	Expired bool
 }
 
-// LeaseCheckpointRequest records remaining TTLs (seconds), as the leader
-// counted them when it had applied all entries up to AsOf, or takes them back.
+// LeaseCheckpointRequest records or clears the remaining TTLs of leases. AsOf is the leader's applied
+// index when it computed the TTLs.
 type LeaseCheckpointRequest struct {
 	AsOf        uint64
 	Checkpoints []LeaseCheckpoint
 }
 
-// LeaseCheckpoint is one lease's remaining TTL in seconds. 0 takes back a
-// checkpoint that was recorded, or that is on its way.
+// LeaseCheckpoint is one lease's remaining TTL in seconds. A value of 0 clears the lease's checkpoint
+// and invalidates any checkpoint that is still in flight.
 type LeaseCheckpoint struct {
 	ID, Remaining int64
 }
 
-// AlarmKind has etcd's numbers.
+// AlarmKind is the type of an alarm. The values that etcd also has are numbered as in etcd.
 type AlarmKind uint8
 
 const (
 	AlarmNone AlarmKind = iota
 	AlarmNoSpace
 	AlarmCorrupt
-	// AlarmConflict records that a member holds committed entries which contradict the
-	// cluster's. It refuses no command. Only a cluster with a lineage may raise it.
+	// AlarmConflict records that a member holds committed entries that contradict the cluster's log. It
+	// blocks no command. It may be raised only in a cluster that has a history ID (raft.Lineage).
 	AlarmConflict
 )
 
-// String returns etcd's name of the kind.
+// String returns etcd's name for the kind.
 func (k AlarmKind) String() string {
 	switch k {
 	case AlarmNone:
@@ -111,9 +109,9 @@ type MemberAttributesRequest struct {
 type Result struct {
 	// Err is one of mvcc's or state's sentinel errors, or nil.
 	Err error
-	// Revision is the store's after the command.
+	// Revision is the store's revision after the command.
 	Revision int64
-	// At most one of these is set, by the kind of the body.
+	// At most one of the following fields is set, depending on the type of the body.
 	Put    *mvcc.PutResult
 	Delete *mvcc.DeleteRangeResult
 	Txn    *mvcc.TxnResult

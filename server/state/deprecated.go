@@ -1,11 +1,11 @@
 package state
 
-// Admit does what CheckAlarms does.
+// Admit is equivalent to CheckAlarms.
 //
 // Deprecated: use [CheckAlarms].
 func Admit(body Body, noSpace, corrupt bool) error { return CheckAlarms(body, noSpace, corrupt) }
 
-// BytesInUse is Bytes: compaction leaves nothing unused.
+// BytesInUse equals Bytes, because compaction leaves no unused space.
 //
 // Deprecated: use [State.Bytes].
 func (s *State) BytesInUse() int64 { return s.Bytes() }

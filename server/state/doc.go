@@ -89,7 +89,7 @@
 //
 // # Limits
 //
-// A member can have at most [WindowSize] (65,536) requests in flight. Its window takes
+// A member can have at most [WindowSize] (65,536) requests in flight. Its window takes up to
 // 8 KiB, in memory and in each snapshot.
 //
 // Transactions nest at most [TxnDepthMax] (1,024) deep. Nested transactions share the

@@ -6,44 +6,41 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// Results of a command, in Result.Err: every replica returns the same one for
-// the same entry. server/api maps them to etcd's texts and codes.
+// Errors of a command, in Result.Err. Every replica returns the same error for the same entry. Package
+// server/api maps them to etcd's messages and codes.
 var (
-	// ErrLeaseExists: the id of a grant is in use.
+	// ErrLeaseExists means that the ID of a new lease is already in use.
 	ErrLeaseExists = errors.New("state: lease already exists")
-	// ErrLeaseTTLTooLarge: the TTL of a grant exceeds LeaseTTLMax.
+	// ErrLeaseTTLTooLarge means that the TTL of a new lease exceeds [LeaseTTLMax].
 	ErrLeaseTTLTooLarge = errors.New("state: too large lease TTL")
-	// ErrLeaseNotFound: no such lease (the same value as mvcc's).
+	// ErrLeaseNotFound means that the lease doesn't exist.
 	ErrLeaseNotFound = mvcc.ErrLeaseNotFound
-	// ErrStaleTerm: the revocation of an expired lease was proposed in another
-	// term than it was committed in. It has no effect, since a newer leader may
-	// have promised the lease's owner more time.
+	// ErrStaleTerm means that a lease expiration was decided in a different term than that of its entry.
+	// The expiration has no effect, because a newer leader may have extended the lease.
 	ErrStaleTerm = errors.New("state: proposed in another term")
-	// ErrNoSpace: a NOSPACE alarm is raised and the command would add data.
+	// ErrNoSpace means that a NOSPACE alarm is raised and the command may add data.
 	ErrNoSpace = errors.New("state: database space exceeded")
-	// ErrCorrupt: a CORRUPT alarm is raised, so nothing is written.
+	// ErrCorrupt means that a CORRUPT alarm is raised, which blocks writes to keys and leases.
 	ErrCorrupt = errors.New("state: corrupt cluster")
-	// ErrMemberNotFound: attributes or an alarm of a member that doesn't exist.
+	// ErrMemberNotFound means that an alarm or attributes refer to a member that doesn't exist.
 	ErrMemberNotFound = errors.New("state: member not found")
 
-	// ErrDuplicate: the same request was applied before, and not again now. Its
-	// first result was the answer.
+	// ErrDuplicate means that the request was skipped because it had already been applied. The client
+	// receives the result of the first execution.
 	ErrDuplicate = errors.New("state: request was applied before")
-	// ErrAmbiguous: the request may have been applied before (it is below its
-	// member's window, of an earlier boot, or of another incarnation), so it
-	// was not applied now.
+	// ErrAmbiguous means that the request was skipped because it may already have been applied: it is older
+	// than its member's deduplication window, or comes from an earlier boot or another incarnation.
 	ErrAmbiguous = errors.New("state: request may have been applied before")
 )
 
-// Errors of decoding. Entries and snapshots are checked before they are stored
-// or sent, so on a replica these mean damage or a newer format, never a
-// client's mistake.
+// Decoding errors. Entries and snapshots are validated before they are stored or sent, so on a replica
+// these errors indicate corruption or a newer format, never a client's mistake.
 var (
-	// ErrMalformed: the bytes are not what this package writes.
+	// ErrMalformed means that the data is not a valid encoding.
 	ErrMalformed = errors.New("state: malformed data")
-	// ErrUnknownFormat: a version, kind or section that this release doesn't
-	// know, probably written by a newer one.
+	// ErrUnknownFormat means that the data has a version, kind or section that this release doesn't know. A
+	// newer release probably wrote it.
 	ErrUnknownFormat = errors.New("state: unknown format")
-	// ErrInvalidBody: a request that must not be proposed (CheckBody).
+	// ErrInvalidBody means that a request fails [CheckBody] and must not be proposed.
 	ErrInvalidBody = errors.New("state: invalid request")
 )

@@ -7,26 +7,25 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// The sections of a snapshot, in file order, and their records (primitives:
-// wire.go). A section without records is not there.
+// The sections of a snapshot in file order, with the encoding of their records (wire.go defines the
+// primitives). A section without records is omitted.
 //
 //	meta     version byte, applied, term, auth revision, auth enabled at uvarint,
 //	         members known byte, hash fixed64
-//	roles    one each: name bytes, then a permission: access byte, key, end bytes
-//	users    one each: name bytes, flags, hash bytes, since uvarint, roles: count, …
-//	members  one each: id, incarnation fixed64, flags, name, peer URLs, client URLs;
-//	         then those that were removed
-//	windows  one each: member, incarnation fixed64, boot, high uvarint, ring bytes
-//	alarms   one each: member fixed64, kind byte
-//	leases   one each: id, TTL, remaining varint, since uvarint
-//	kv       first: revision, compact revision varint, keys, records uvarint,
-//	         chain, live fixed64, and only if there is one: the revision that
-//	         the store was raised to, varint; then one a version, in order of revision:
-//	         rank, main revision less the one before, sub, version uvarint,
-//	         key bytes; with version > 0: main less create revision uvarint,
-//	         lease varint, value bytes
+//	roles    per role: name bytes, then per permission: access byte, key, end bytes
+//	users    per user: name bytes, flags, hash bytes, since uvarint, roles: count, …
+//	members  per member: id, incarnation fixed64, flags, name, peer URLs, client URLs;
+//	         then the removed members
+//	windows  per member: member, incarnation fixed64, boot, high uvarint, ring bytes
+//	alarms   per alarm: member fixed64, kind byte
+//	leases   per lease: id, TTL, remaining varint, since uvarint
+//	kv       first record: revision, compact revision varint, keys, records uvarint,
+//	         chain, live fixed64, and raised revision varint if there is one;
+//	         then per version, in revision order: rank, main revision minus that of
+//	         the previous record, sub, version uvarint, key bytes; if version > 0:
+//	         main minus create revision uvarint, lease varint, value bytes
 //
-// The keys of a lease are not written, since the newest versions name their leases.
+// A lease's keys are not stored, because each key's newest version names its lease.
 const (
 	sectionMeta    = "meta"
 	sectionRoles   = "roles"
@@ -38,12 +37,11 @@ const (
 	sectionKV      = "kv"
 )
 
-// exportVersion is the version of the records; the file around them has its
-// own.
+// exportVersion is the format version of the records. The snapshot file has a separate version.
 const exportVersion = 4
 
-// Format is the version of what makes up a state. Members compare the hashes of their
-// states only if it is the same.
+// Format is the version of the state's representation. Members compare state hashes only if their
+// formats are equal.
 const Format = exportVersion
 
 const (
@@ -51,14 +49,14 @@ const (
 	memberRemoved      // a removed member: only its id is stored
 )
 
-// Exporter returns the records of a snapshot, one by one, while the State may
-// change. It has a view and copies of the request windows. Package snapshot
-// uses it as a source.
+// Exporter produces the records of a snapshot one at a time. It holds a view and copies of the
+// deduplication windows, so the State may change in the meantime. It is the source of a
+// snapshot.Writer.
 type Exporter struct {
 	view    *View
 	hash    uint64
 	known   bool
-	members []memberRow // with windows; copies
+	members []memberRow // copies, including their windows
 	removed []uint64
 	roles   []*auth.Role
 	users   []*auth.User
@@ -67,15 +65,15 @@ type Exporter struct {
 	names []string
 	at    int // index of the record within its part
 
-	leases []Lease // the rest of a batch
-	after  int64   // the last lease taken
+	leases []Lease // the unwritten leases of the current batch
+	after  int64   // ID of the last lease read from the tree
 	kv     *mvcc.Exporter
 	stream bool  // see Stream
-	main   int64 // of the last kv record
+	main   int64 // main revision of the last kv record
 }
 
-// Export takes the present state for a snapshot. It costs as much as View and
-// Hash, and up to 8 KiB for each member; Next does the rest, on any goroutine.
+// Export starts an export of the current state. It costs a call of View and Hash, and copies up to 8
+// KiB per member. [Exporter.Next] does the remaining work, and may run on any goroutine.
 func (s *State) Export() *Exporter {
 	e := &Exporter{view: s.View(), hash: s.Hash(), known: s.members.known, removed: s.members.removed}
 	for _, row := range s.members.rows {
@@ -91,14 +89,14 @@ func (s *State) Export() *Exporter {
 	return e
 }
 
-// View returns the state that is exported.
+// View returns a view of the exported state.
 func (e *Exporter) View() *View { return e.view }
 
-// Stream has the exporter drop its view once it has reached the keys, so that it keeps in memory only the
-// records that are still to come. View returns nil from then on.
+// Stream makes the exporter drop its view when it reaches the keys, so that it keeps only the
+// unexported records in memory. From that point on, View returns nil.
 func (e *Exporter) Stream() { e.stream = true }
 
-// Retained is how many bytes of keys and values the exporter keeps in memory that the State has freed meanwhile.
+// Retained returns the bytes of keys and values that the State has freed but the exporter still keeps in memory.
 func (e *Exporter) Retained() int64 {
 	if e.kv == nil {
 		return 0
@@ -106,7 +104,7 @@ func (e *Exporter) Retained() int64 {
 	return e.kv.Retained()
 }
 
-// Close ends an export before its last record.
+// Close releases an export that hasn't been read to the end.
 func (e *Exporter) Close() {
 	if e.kv != nil {
 		e.kv.Close()
@@ -117,9 +115,9 @@ func (e *Exporter) Close() {
 // Hash returns the exported State's Hash.
 func (e *Exporter) Hash() uint64 { return e.hash }
 
-// Next appends the next record to buf and returns its section; false after the
-// last. The first call that reaches the keys sorts all of them by revision,
-// which takes a fraction of a microsecond for each.
+// Next appends the next record to buf, and returns it with the name of its section. ok is false after
+// the last record. The first call that reaches the keys walks the whole index, which takes a fraction
+// of a microsecond per key.
 func (e *Exporter) Next(buf []byte) (section string, record []byte, ok bool) {
 	for len(e.parts) > 0 {
 		if record, ok := e.parts[0](e, buf); ok {
@@ -167,7 +165,7 @@ func (e *Exporter) removedMember(b []byte) ([]byte, bool) {
 	return append(b, memberRemoved, 0, 0, 0), true
 }
 
-// window skips members that sent no request and have no incarnation bound.
+// window appends the next member's deduplication window, skipping empty windows.
 func (e *Exporter) window(b []byte) ([]byte, bool) {
 	for ; e.at < len(e.members); e.at++ {
 		if m := &e.members[e.at]; !m.window.empty() {
@@ -186,7 +184,7 @@ func (w *window) append(b []byte) []byte {
 	for _, word := range w.bits {
 		b = binary.LittleEndian.AppendUint64(b, word)
 	}
-	return append(b, make([]byte, 8*(windowWords-len(w.bits)))...) // the whole ring is stored
+	return append(b, make([]byte, 8*(windowWords-len(w.bits)))...) // pad to the full ring size
 }
 
 func (e *Exporter) alarm(b []byte) ([]byte, bool) {

@@ -40,12 +40,12 @@ func (e *Exporter) user(b []byte) ([]byte, bool) {
 	return appendStrings(binary.AppendUvarint(b, u.Since), u.Roles), true
 }
 
-// role reads a role; Finish checks order and validity.
+// role decodes a role. Finish checks the order and validity of all roles.
 func (l *Loader) role(r *reader) {
 	role := &auth.Role{Name: r.string()}
 	for r.err == nil && len(r.b) > 0 {
 		p := r.permission()
-		p.Key, p.End = append([]byte(nil), p.Key...), append([]byte(nil), p.End...) // the record isn't kept
+		p.Key, p.End = append([]byte(nil), p.Key...), append([]byte(nil), p.End...) // the caller may reuse the record
 		role.Permissions = append(role.Permissions, p)
 	}
 	l.roles = append(l.roles, role)

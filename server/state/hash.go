@@ -2,11 +2,11 @@ package state
 
 import "github.com/holdfast-db/holdfast/server/internal/statehash"
 
-// Hash returns a hash of the whole replicated state: keys with their history,
-// leases with their keys, users and roles, alarms, members and those removed,
-// request windows. Replicas with equal applied index have equal hashes, however
-// far physical compaction is. It costs some 20 microseconds for each member,
-// whose window it walks; sums of the rest are kept up to date.
+// Hash returns a hash of the whole replicated state: keys and their history, leases and their keys,
+// users, roles, alarms, current and removed members, and deduplication windows. Replicas at the same
+// applied index have the same hash, regardless of the progress of physical compaction. Hash takes about
+// 20 microseconds per member to scan the windows; the large tables have incrementally maintained
+// hashes.
 func (s *State) Hash() uint64 {
 	h := statehash.Sum(s.store.Hash()).Add(s.auth.Hash())
 	h = s.leases.hash(h)

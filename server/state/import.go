@@ -10,20 +10,19 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/statehash"
 )
 
-// Import is the initial content of a new cluster: everything that clients could
-// see of another one.
+// Import is the initial content of a new cluster: all client-visible data of another cluster.
 type Import struct {
 	Store  *mvcc.Store
 	Leases []Lease
-	Alarms []Alarm // sorted by member and kind; of member 0
+	Alarms []Alarm // sorted; all have member ID 0
 	Auth   *auth.Table
-	// Published are names and client URLs of members that the new cluster has.
+	// Published holds the names and client URLs of members of the new cluster.
 	Published []MemberAttributesRequest
 }
 
-// Content is what clients can see of a state, to begin a new cluster with. The state
-// must not be used any more. Alarms become those of member 0, which stands for none in
-// particular: a member that doesn't come back could never disarm its own.
+// Content returns the client-visible data of s, for starting a new cluster. s must not be used
+// afterwards. All alarms get member ID 0 (the whole cluster), because a member that doesn't join the
+// new cluster could never disarm its own alarm.
 func (s *State) Content() *Import {
 	in := &Import{Store: s.store, Auth: s.auth}
 	s.AscendLeases(func(l Lease) bool {
@@ -39,7 +38,7 @@ func (s *State) Content() *Import {
 	return in
 }
 
-// Hash identifies the content: equal imports have equal hashes.
+// Hash returns a hash of the content. Equal imports have equal hashes.
 func (in *Import) Hash() uint64 {
 	h := statehash.Sum(in.Store.Hash()).Add(in.Auth.Hash())
 	for _, l := range in.Leases {
@@ -51,11 +50,11 @@ func (in *Import) Hash() uint64 {
 	return uint64(h)
 }
 
-// ErrBadImport is wrapped if the parts of an Import contradict each other.
+// ErrBadImport is wrapped by errors about an inconsistent [Import].
 var ErrBadImport = errors.New("state: bad import")
 
-// Begin makes the state of a cluster of these members, as if the log up to
-// entry index of term had led to it. It can be called once.
+// Begin returns the initial state of a cluster with the given members, as if it had applied a log that
+// ends at index and term. Begin may be called only once.
 func (in *Import) Begin(index, term uint64, members []ConfigMember) (*State, error) {
 	s := New(Options{})
 	s.applied, s.term = index, term
@@ -78,7 +77,7 @@ func (in *Import) Begin(index, term uint64, members []ConfigMember) (*State, err
 	return s, nil
 }
 
-// attachAll attaches the keys to the leases that their newest versions name.
+// attachAll attaches each key to the lease that its newest version names.
 func (s *State) attachAll() error {
 	if err := s.leases.attachAll(s.store); err != nil {
 		return fmt.Errorf("%w: %w", ErrBadImport, err)
@@ -94,5 +93,5 @@ func (s *State) raiseTo(floor int64) error {
 	case by > 0:
 		return s.store.Raise(by)
 	}
-	return s.store.Raise(1e9) // the leader's clock is behind the backup
+	return s.store.Raise(1e9) // the floor, derived from the leader's clock, is too low for the backup
 }

@@ -11,26 +11,24 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/statehash"
 )
 
-// LeaseTTLMax is the longest lease, in seconds, as in etcd.
+// LeaseTTLMax is the maximum TTL of a lease in seconds, as in etcd.
 const LeaseTTLMax = 9_000_000_000
 
-// Lease is the replicated part of a lease. When it expires is decided by the
-// leader, which counts its own ticks (server/replica): a deadline here would
-// make Apply depend on a clock.
+// Lease is the replicated part of a lease. It has no deadline, because that would make Apply depend on
+// a clock. The leader decides by its own ticks when a lease expires (package server/replica).
 type Lease struct {
 	ID int64
-	// TTL in seconds, as granted.
+	// TTL is the granted TTL in seconds.
 	TTL int64
-	// Remaining is the last checkpoint, in seconds; 0: none.
+	// Remaining is the remaining TTL in seconds at the last checkpoint, or 0 if there is no checkpoint.
 	Remaining int64
-	// Since is the index of the entry that granted the lease or took back its
-	// checkpoint. A remaining time that was counted before that entry is out of
-	// date.
+	// Since is the index of the entry that granted the lease or last cleared its checkpoint. A checkpoint
+	// that was computed before that entry is stale.
 	Since uint64
 }
 
-// RemainingTTL returns the time that a new leader gives the lease: the
-// checkpoint, or without one the whole TTL.
+// RemainingTTL returns the TTL that a new leader gives the lease: the checkpointed remainder if there
+// is one, and otherwise the full TTL.
 func (l Lease) RemainingTTL() int64 {
 	if l.Remaining > 0 {
 		return l.Remaining
@@ -38,30 +36,29 @@ func (l Lease) RemainingTTL() int64 {
 	return l.TTL
 }
 
-// LeaseChange tells Options.LeaseChanged what happened to a lease.
+// LeaseChange describes a change to a lease, for Options.LeaseChanged.
 type LeaseChange struct {
 	Lease Lease
-	// Gone: the lease was revoked. Else it was granted or has a new checkpoint.
+	// Gone is true if the lease was revoked, and false if it was granted or its checkpoint changed.
 	Gone bool
 }
 
-// attachment is one key of one lease. The empty key sorts before all keys of a
-// lease.
+// attachment records that a key belongs to a lease. An attachment with an empty key sorts before all
+// keys of that lease, and is used to seek to them.
 type attachment struct {
 	lease int64
 	key   string
 }
 
-// leaseTable has the leases and their keys in two trees, which are cloned in
-// O(1) for views: a lease with 100,000 keys costs a view nothing. mvcc uses it
-// as its Leases.
+// leaseTable holds the leases and their keys in two copy-on-write trees. A view clones the trees in
+// O(1), however many keys a lease has. leaseTable implements mvcc.Leases.
 //
 // Invariants:
 //  1. Each attachment's lease exists.
 //  2. The attachments are exactly the live keys whose newest version names a
-//     lease, so a snapshot needn't contain them.
+//     lease, so a snapshot need not contain them.
 //  3. sum is the sum of the hashes of all leases and attachments.
-//  4. shared is nil or equals the table.
+//  4. shared is nil or an up-to-date clone of the table.
 type leaseTable struct {
 	byID   *sorted.Set[Lease]
 	keys   *sorted.Set[attachment]
@@ -81,9 +78,8 @@ func newLeaseTable() leaseTable {
 	}
 }
 
-// share returns a table for views, which never changes. It clones the table
-// only if that has changed since, because after a clone the next writes copy
-// their paths in the trees.
+// share returns an immutable clone of the table, for views. It reuses the previous clone if nothing has
+// changed, because every clone forces later writes to copy tree nodes.
 func (t *leaseTable) share() *leaseTable {
 	if t.shared == nil {
 		t.shared = &leaseTable{byID: t.byID.Clone(), keys: t.keys.Clone(), sum: t.sum}
@@ -153,7 +149,7 @@ func (t *leaseTable) ascendKeys(id int64, visit func(key string) bool) {
 // keysOf returns copies of the keys of a lease, sorted.
 func (t *leaseTable) keysOf(id int64) [][]byte { return t.firstKeys(id, math.MaxInt) }
 
-// firstKeys is keysOf with a limit.
+// firstKeys is like keysOf, but returns at most limit keys.
 func (t *leaseTable) firstKeys(id int64, limit int) (keys [][]byte) {
 	t.ascendKeys(id, func(key string) bool {
 		keys = append(keys, []byte(key))
@@ -165,7 +161,7 @@ func (t *leaseTable) firstKeys(id int64, limit int) (keys [][]byte) {
 // revokeBatch is how many keys of a revoked lease are copied at a time.
 const revokeBatch = 1024
 
-// drain yields the keys of a lease in order, to a caller that detaches each.
+// drain yields the keys of a lease in order. The caller must detach each key.
 func (t *leaseTable) drain(id int64, yield func([]byte) bool) {
 	for more := true; more; {
 		keys := t.firstKeys(id, revokeBatch)
@@ -178,7 +174,7 @@ func (t *leaseTable) drain(id int64, yield func([]byte) bool) {
 	}
 }
 
-// attachAll attaches the keys of a loaded store to the leases that their newest versions name.
+// attachAll attaches each key of a loaded store to the lease that its newest version names.
 func (t *leaseTable) attachAll(store *mvcc.Store) (err error) {
 	store.AscendLeased(func(id int64, key []byte) bool {
 		if !t.Exists(id) {
@@ -196,8 +192,8 @@ func (t *leaseTable) keyCount(id int64) (n int) {
 	return n
 }
 
-// hash adds the table to a hash. sum doesn't depend on the order, so it is
-// updated with each change instead of walking the trees.
+// hash adds the table to h. t.sum is independent of order, so it is maintained incrementally and the
+// trees need not be walked.
 func (t *leaseTable) hash(h statehash.Sum) statehash.Sum {
 	return h.Add(t.sum).Add(uint64(t.byID.Len())).Add(uint64(t.keys.Len()))
 }
@@ -222,10 +218,9 @@ func (s *State) grant(q *LeaseGrantRequest) (*LeaseGrantRequest, error) {
 	return q, nil
 }
 
-// revoke ends a lease and deletes its keys, in their order and in one revision.
-// The revocation of an expired lease has an effect only in an entry of the term
-// in which the lease expired: a newer leader has given the lease its whole
-// TTL again (etcd #15247).
+// revoke removes a lease and deletes its keys, in key order and in one revision. An expiration takes
+// effect only if it was decided in the term of its entry (proposed == committed), because a newer
+// leader restarts the lease's TTL (etcd #15247).
 func (s *State) revoke(q *LeaseRevokeRequest, proposed, committed uint64) error {
 	if q.Expired && proposed != committed {
 		return ErrStaleTerm
@@ -240,9 +235,8 @@ func (s *State) revoke(q *LeaseRevokeRequest, proposed, committed uint64) error 
 	return nil
 }
 
-// checkpoint records remaining TTLs, or takes them back. It skips leases that
-// no longer exist, and those that were given their whole TTL again while the
-// checkpoint was on its way.
+// checkpoint records or clears remaining TTLs. It skips leases that no longer exist, and leases that
+// were granted or renewed while the checkpoint was in flight.
 func (s *State) checkpoint(q *LeaseCheckpointRequest) {
 	for _, c := range q.Checkpoints {
 		lease, ok := s.leases.get(c.ID)

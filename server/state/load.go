@@ -9,20 +9,18 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// ErrBadSnapshot is wrapped by errors about a snapshot whose records can be
-// read but don't fit together.
+// ErrBadSnapshot is wrapped by errors about a snapshot whose records are well-formed but inconsistent.
 var ErrBadSnapshot = errors.New("state: bad snapshot")
 
-// Loader builds a State from an Exporter's records. It checks all of them: the
-// State that Finish returns satisfies all invariants and has the hash that was
-// exported.
+// Loader builds a [State] from an [Exporter]'s records. It validates every record: the State that
+// Finish returns satisfies all invariants and has the exported hash.
 type Loader struct {
 	state *State
-	hash  uint64 // as exported
-	begun bool   // the section meta was read
+	hash  uint64 // the hash recorded in the snapshot
+	begun bool   // the meta section has been read
 	kv    *mvcc.Loader
-	main  int64 // of the last kv record
-	// leased: some version names a lease. Else Finish needn't look for their keys.
+	main  int64 // main revision of the last kv record
+	// leased is true if any version names a lease. Otherwise Finish skips the search for attached keys.
 	leased bool
 
 	authRevision, authEnabledAt uint64
@@ -30,14 +28,14 @@ type Loader struct {
 	users                       []*auth.User
 }
 
-// NewLoader begins a State with these options.
+// NewLoader returns a loader for a State with the given options.
 func NewLoader(o Options) *Loader {
 	return &Loader{state: New(o)}
 }
 
-// Add reads the next record of a section, in the Exporter's order. It doesn't
-// keep the record. Errors wrap ErrMalformed, ErrUnknownFormat or
-// ErrBadSnapshot; after one the Loader can't be used any more.
+// Add loads the next record of a section. Records must be added in the order of export. Add doesn't
+// retain the record. Errors wrap [ErrMalformed], [ErrUnknownFormat] or [ErrBadSnapshot], and leave the
+// Loader unusable.
 func (l *Loader) Add(section string, record []byte) error {
 	if l.begun == (section == sectionMeta) {
 		return fmt.Errorf("%w: unexpected section %q: the meta section must come first, exactly once", ErrBadSnapshot, section)
@@ -97,7 +95,7 @@ func (l *Loader) member(r *reader) {
 	t.rows = append(t.rows, row)
 }
 
-// removed reads the id of a removed member; it has no other data.
+// removed records the ID of a removed member, and checks that the row has no other data.
 func (l *Loader) removed(r *reader, row *memberRow) {
 	t := &l.state.members
 	n := len(t.removed)
@@ -160,7 +158,7 @@ func (l *Loader) lease(r *reader) error {
 	return nil
 }
 
-// version reads a record of the section kv. The first describes the others.
+// version reads a record of the kv section. The first record is a header that describes the others.
 func (l *Loader) version(r *reader) error {
 	if l.kv == nil {
 		meta := mvcc.SnapshotMeta{Revision: r.varint(), CompactRevision: r.varint(),
@@ -183,11 +181,12 @@ func (l *Loader) version(r *reader) error {
 	if err := r.close(); err != nil {
 		return err
 	}
-	l.note(&v)
+	l.noteLease(&v)
 	return l.kv.Add(v)
 }
 
-// readVersion reads a version of a key; main is the revision of the one before it, and then its own.
+// readVersion decodes one version of a key. *main must be the previous record's main revision, and is
+// advanced to this record's.
 func readVersion(r *reader, main *int64) mvcc.Record {
 	v := mvcc.Record{Rank: r.uvarint()}
 	*main += int64(r.uvarint())
@@ -201,8 +200,8 @@ func readVersion(r *reader, main *int64) mvcc.Record {
 	return v
 }
 
-// note remembers whether a version names a lease.
-func (l *Loader) note(v *mvcc.Record) { l.leased = l.leased || v.Lease != 0 }
+// noteLease records whether v names a lease.
+func (l *Loader) noteLease(v *mvcc.Record) { l.leased = l.leased || v.Lease != 0 }
 
 // Finish returns the State after the last record.
 func (l *Loader) Finish() (*State, error) {

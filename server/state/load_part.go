@@ -6,9 +6,10 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// Take is Add for several records of a section, each behind its length as a uvarint. It returns
-// what is to be done with them: work, on any goroutine, then finish, in the order of the records,
-// until which they may not change. Either may be nil.
+// Take is like Add for a block of records from one section, each prefixed with its length as a uvarint.
+// It allows blocks to be decoded in parallel. The caller must run work, on any goroutine, and then
+// finish, in the order of the blocks. Either function may be nil. records must not be modified until
+// finish has returned.
 func (l *Loader) Take(section string, records []byte) (work func(), finish func() error, err error) {
 	r := reader{b: records}
 	for len(r.b) > 0 && (section != sectionKV || l.kv == nil) {
@@ -20,39 +21,41 @@ func (l *Loader) Take(section string, records []byte) (work func(), finish func(
 		return nil, nil, r.err
 	}
 	p := &loadPart{records: r.b, main: l.main}
-	apart, size := l.passOver(r.b)
-	if !apart {
+	independent, size := l.scanVersions(r.b)
+	if !independent {
 		return nil, func() error { return p.addEach(l) }, nil
 	}
 	p.kv = l.kv.Part(size)
 	return p.build, func() error { return p.join(l) }, nil
 }
 
-// passOver moves main behind some versions, and reports whether each may be the oldest of its key:
-// then they can be loaded without looking at any other. size is what the store needs for them.
-func (l *Loader) passOver(records []byte) (apart bool, size int) {
-	apart = true
+// scanVersions advances l.main past a block of versions without loading them. It reports whether every
+// version can be the oldest of its key, in which case the block can be loaded independently of earlier
+// blocks. size estimates the memory that the store needs for the block.
+func (l *Loader) scanVersions(records []byte) (independent bool, size int) {
+	independent = true
 	for r := (reader{b: records}); len(r.b) > 0; {
 		head := reader{b: r.bytes()}
 		_ = head.uvarint() // rank
 		l.main += int64(head.uvarint())
-		size += len(head.b) + (bits.Len64(uint64(l.main))+6)/7 + 1 // the revision itself, and what it has replaced: nothing
-		_ = head.uvarint()                                         // sub-revision
-		apart = apart && l.kv.MayBeFirst(l.main, int64(head.uvarint()))
+		// The store's record also has the absolute revision, and one byte for the replaced size.
+		size += len(head.b) + (bits.Len64(uint64(l.main))+6)/7 + 1
+		_ = head.uvarint() // sub-revision
+		independent = independent && l.kv.MayBeFirst(l.main, int64(head.uvarint()))
 	}
-	return apart, size
+	return independent, size
 }
 
-// loadPart is a stretch of the section kv.
+// loadPart is one block of the kv section.
 type loadPart struct {
 	records []byte
-	main    int64 // of the version before
+	main    int64 // main revision of the previous record
 	kv      *mvcc.LoaderPart
 	leased  bool // see Loader
 	err     error
 }
 
-// build does what needs nothing from the records before.
+// build decodes the block into chunks. It doesn't depend on earlier blocks, and may run on any goroutine.
 func (p *loadPart) build() {
 	p.err = p.each(func(v *mvcc.Record) error {
 		p.leased = p.leased || v.Lease != 0
@@ -70,17 +73,17 @@ func (p *loadPart) join(l *Loader) error {
 	return l.kv.Join(p.kv)
 }
 
-// addEach loads the versions one after the other.
+// addEach loads the block's versions sequentially.
 func (p *loadPart) addEach(l *Loader) error {
 	return p.each(func(v *mvcc.Record) error {
-		l.note(v)
+		l.noteLease(v)
 		return l.kv.Add(*v)
 	})
 }
 
 func (p *loadPart) each(f func(*mvcc.Record) error) error {
 	all := reader{b: p.records}
-	var v mvcc.Record // one for all: f lets it escape
+	var v mvcc.Record // reused, because passing it to f moves it to the heap
 	for len(all.b) > 0 {
 		r := reader{b: all.bytes()}
 		v = readVersion(&r, &p.main)

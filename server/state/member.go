@@ -11,7 +11,7 @@ import (
 // ConfigMember is a member in raft's configuration.
 type ConfigMember struct {
 	ID uint64
-	// Incarnation is the one bound to the member; 0: none yet.
+	// Incarnation is the member's disk ID, or 0 if the configuration doesn't record it yet.
 	Incarnation uint64
 	PeerURLs    []string
 	Learner     bool
@@ -23,16 +23,17 @@ type Membership struct {
 	// Context is the encoded RequestID of the request that changed the
 	// configuration (AppendRequestID), or empty.
 	Context []byte
-	// Final is false for a joint configuration: the change isn't complete.
+	// Final is false for a joint configuration, whose change isn't complete yet.
 	Final bool
-	// RevisionFloor, if not 0, raises the revision to at least that value and compacts there.
+	// RevisionFloor, if not 0, raises the store's revision to at least this value and compacts the store at
+	// the new revision.
 	RevisionFloor int64
 }
 
-// memberRow is a member with everything that is removed together with it.
+// memberRow is a member together with the state that is deleted when the member is removed.
 type memberRow struct {
 	Member
-	incarnation uint64 // bound; 0: none
+	incarnation uint64 // from the configuration; 0 if not recorded yet
 	window      window
 }
 
@@ -54,29 +55,25 @@ func hashStrings(h statehash.Sum, list []string) statehash.Sum {
 	return h
 }
 
-// memberTable joins raft's configuration with the attributes that members
-// publish.
+// memberTable joins Raft's configuration with the attributes that members publish.
 //
-// The initial configuration is in no entry, and a member that joins later and
-// replays the log doesn't know it. So until the first configuration entry the
-// table isn't known: every member that an entry names gets a row, so that no
-// command's result depends on the configuration that a member was started with.
-// (The first leader binds incarnations by such an entry within the first
-// second.)
+// The initial configuration is not in the log, so a member that joins later and replays the log doesn't
+// have it. Until the first configuration entry, known is therefore false, and every member that a
+// command names gets a row. No command's result then depends on the configuration with which a replica
+// was started. (The first leader appends a configuration entry within its first second, to record the
+// incarnations.)
 //
 // Invariants:
-//  1. rows are sorted by ID, without repetition. If known they are the last
-//     configuration's members, else those that entries have named.
-//  2. removed has the members that a configuration left out and no later one
-//     took in again, sorted, without repetition. Their messages must never be
-//     accepted again.
-//  3. published is nil or what list returns; it is never modified once it was
-//     returned.
+//  1. rows is sorted by ID, without duplicates. If known is true, it holds the members of the
+//     last configuration; otherwise, the members that commands have named.
+//  2. removed holds the IDs of the members that were removed and not added again, sorted and
+//     without duplicates. Messages from these members must be rejected.
+//  3. published is nil or the cached result of list. It is never modified once returned.
 type memberTable struct {
 	rows      []*memberRow
 	known     bool
 	removed   []uint64
-	initial   []ConfigMember // shown until known; no part of the state
+	initial   []ConfigMember // listed while known is false; not part of the replicated state
 	published []Member
 }
 
@@ -84,7 +81,7 @@ func (t *memberTable) search(id uint64) (at int, found bool) {
 	return slices.BinarySearchFunc(t.rows, id, func(m *memberRow, id uint64) int { return cmp.Compare(m.ID, id) })
 }
 
-// find returns a member's row, nil if it has none.
+// find returns a member's row, or nil.
 func (t *memberTable) find(id uint64) *memberRow {
 	if at, found := t.search(id); found {
 		return t.rows[at]
@@ -92,8 +89,8 @@ func (t *memberTable) find(id uint64) *memberRow {
 	return nil
 }
 
-// findOrAdd returns the row of a member that an entry names. It adds one while
-// the table isn't known; after that it returns nil for unknown members.
+// findOrAdd returns the row of a member that a command names. For an unlisted member, it adds a row
+// before the first configuration entry, and returns nil afterwards.
 func (t *memberTable) findOrAdd(id uint64) *memberRow {
 	at, found := t.search(id)
 	switch {
@@ -107,9 +104,8 @@ func (t *memberTable) findOrAdd(id uint64) *memberRow {
 	return row
 }
 
-// setConfig replaces the rows by those of a configuration. Members that stay
-// keep their attributes and window; a newly bound incarnation starts a new
-// window.
+// setConfig replaces the rows with the members of a configuration. Members that remain keep their
+// attributes. They also keep their deduplication window, unless their incarnation changes.
 func (t *memberTable) setConfig(config []ConfigMember) {
 	rows := make([]*memberRow, 0, len(config))
 	for _, c := range config {
@@ -133,9 +129,8 @@ func (t *memberTable) setConfig(config []ConfigMember) {
 	t.rows, t.known, t.published = rows, true, nil
 }
 
-// updateRemoved updates removed before rows, sorted, become the table. While
-// the table isn't known, no member was in a configuration that it could have
-// left.
+// updateRemoved updates t.removed for the new, sorted rows, before they replace t.rows. The first
+// configuration entry removes nobody, because the earlier rows didn't come from a configuration.
 func (t *memberTable) updateRemoved(rows []*memberRow) {
 	listed := func(id uint64) bool {
 		_, found := slices.BinarySearchFunc(rows, id, func(m *memberRow, id uint64) int { return cmp.Compare(m.ID, id) })
@@ -162,7 +157,7 @@ func (t *memberTable) publish(q *MemberAttributesRequest) error {
 	return nil
 }
 
-// list returns the members, safe for concurrent use.
+// list returns the members. The result is immutable and safe for concurrent use.
 func (t *memberTable) list() []Member {
 	if t.published != nil {
 		return t.published
@@ -185,9 +180,8 @@ func (t *memberTable) list() []Member {
 	return t.published
 }
 
-// markApplied marks a request as applied in its member's window. A member that
-// isn't in a known table has no window, so whether its late requests were
-// applied can't be known.
+// markApplied records a request in its member's deduplication window. A removed member has no window,
+// so its delayed requests can't be checked and fail with ErrAmbiguous.
 func (t *memberTable) markApplied(id RequestID) error {
 	row := t.findOrAdd(id.Member)
 	if row == nil {
@@ -196,8 +190,8 @@ func (t *memberTable) markApplied(id RequestID) error {
 	return row.window.markApplied(id)
 }
 
-// Applied reports whether a request was applied, or may have been: to apply it now
-// would be once more. That is so for every request of a member that isn't listed.
+// Applied reports whether a request has been applied or may have been, so that applying it now could
+// execute it twice. This holds for every request from a member that isn't in the configuration.
 func (s *State) Applied(id RequestID) bool {
 	row := s.members.find(id.Member)
 	if row == nil {
@@ -212,17 +206,15 @@ func (s *State) Removed(id uint64) bool {
 	return found
 }
 
-// RemovedMembers returns the ids of members that were removed, sorted. Shared:
-// don't modify.
+// RemovedMembers returns the sorted IDs of the removed members. The caller must not modify the result.
 func (s *State) RemovedMembers() []uint64 { return s.members.removed }
 
-// ApplyConfig applies a configuration entry: it becomes the member table, and
-// windows and alarms of removed members go with them. Raft has acted on a
-// configuration already, so it is applied even if its request was before; the
-// request is marked, and answered once the change is Final. A Context that
-// can't be decoded is an error, returned before anything changed.
+// ApplyConfig applies a configuration entry. It updates the member table, and deletes the deduplication
+// windows and alarms of removed members. Raft has already adopted the configuration, so it is applied
+// even if its request is a duplicate. For a Final configuration, ApplyConfig also records the request
+// as applied and calls reply. If m.Context can't be decoded, it returns an error and changes nothing.
 func (s *State) ApplyConfig(index, term uint64, m Membership, reply func(RequestID, *Result)) error {
-	asker, err := DecodeRequestID(m.Context)
+	requester, err := DecodeRequestID(m.Context)
 	if err != nil {
 		return fmt.Errorf("state: context of configuration %d: %w", index, err)
 	}
@@ -234,12 +226,12 @@ func (s *State) ApplyConfig(index, term uint64, m Membership, reply func(Request
 	s.alarms = s.alarms.without(func(a Alarm) bool {
 		return a.Member != 0 && s.members.find(a.Member) == nil
 	})
-	if !m.Final || asker.Seq == 0 {
+	if !m.Final || requester.Seq == 0 {
 		return nil
 	}
-	_ = s.members.markApplied(asker) // an error doesn't matter: a removed member has no window
+	_ = s.members.markApplied(requester) // may fail harmlessly, as when the requester removed itself
 	if reply != nil {
-		reply(asker, &Result{Revision: s.store.Revision(), Members: s.members.list()})
+		reply(requester, &Result{Revision: s.store.Revision(), Members: s.members.list()})
 	}
 	return nil
 }

@@ -5,27 +5,27 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// Permit returns nil if a caller may run a command, or the error that Apply
-// would return in this state. The rules are etcd's:
+// Permit returns nil if a caller may run a command, and otherwise the error that Apply would return in
+// this state. The required permissions are the same as in etcd:
 //
 //	put           WRITE on the key, and on every key of the lease that it names, since
-//	              attaching a key to a lease requires the permission to end the lease;
+//	              attaching a key to a lease requires the permission to revoke the lease;
 //	              READ for prev_kv
 //	range         READ
 //	delete        WRITE; READ for prev_kv
-//	txn           all of it: compares need READ, and both branches count
+//	txn           READ for comparisons, and the permissions for both branches
 //	revoke        WRITE on every key of the lease
-//	users, roles  role root
-//	others        checked by server/api, or the members' own commands
+//	users, roles  the root role
+//	others        none here: server/api checks them, or only members propose them
 func (v *View) Permit(c auth.Caller, body Body) error {
 	return permit(v.auth, v.leases, c, body)
 }
 
-// PermitKeys is Permit by users and roles alone. It knows no leases, so it may
-// accept a command that their keys forbid.
+// PermitKeys is like [View.Permit], but ignores leases. It may therefore accept a command that a
+// lease's keys forbid.
 func PermitKeys(v *auth.View, c auth.Caller, body Body) error { return permit(v, nil, c, body) }
 
-// PermitRange is Permit for a read outside a transaction.
+// PermitRange is like [View.Permit] for a read outside a transaction.
 func (v *View) PermitRange(c auth.Caller, key, end []byte) error {
 	return v.auth.Keys(c, auth.Read, key, end)
 }
@@ -46,12 +46,12 @@ func permit(a *auth.View, leases *leaseTable, c auth.Caller, body Body) error {
 	case *mvcc.DeleteRangeRequest:
 		return p.delete(b)
 	case *mvcc.TxnRequest:
-		if err := a.Login(c); err != nil { // even an empty one returns the revision
+		if err := a.Login(c); err != nil { // even an empty transaction reveals the revision
 			return err
 		}
 		return p.txn(b)
 	case *LeaseRevokeRequest:
-		if b.Expired { // the leader's own command
+		if b.Expired { // proposed by the leader, not by a client
 			return nil
 		}
 		if err := a.Login(c); err != nil {
@@ -67,7 +67,7 @@ func permit(a *auth.View, leases *leaseTable, c auth.Caller, body Body) error {
 // permitter checks one caller's permissions.
 type permitter struct {
 	auth   *auth.View
-	leases *leaseTable // nil: not known
+	leases *leaseTable // nil if leases are not checked
 	caller auth.Caller
 }
 
@@ -100,8 +100,8 @@ func (p permitter) delete(b *mvcc.DeleteRangeRequest) error {
 	return nil
 }
 
-// lease requires access to each key of a lease; an empty or unknown lease has
-// none.
+// lease checks that the caller has access to every key of a lease. A lease that has no keys or doesn't
+// exist passes.
 func (p permitter) lease(access auth.Access, id int64) (err error) {
 	if p.leases == nil || p.auth.Admin(p.caller) == nil {
 		return nil

@@ -2,11 +2,12 @@ package state
 
 import "github.com/holdfast-db/holdfast/mvcc"
 
-// shortOpsMax is how many operations short commands have, all together.
+// shortOpsMax is the maximum total number of operations in a short batch.
 const shortOpsMax = 100
 
-// Short reports whether a batch is applied in microseconds, whatever is stored: it names each key
-// that it touches. A range may hold millions.
+// Short reports whether a batch can be applied in microseconds, regardless of how much data is stored.
+// Such a batch has few operations, and none on a key range, because a range may contain millions of
+// keys.
 func Short(batch []byte) bool {
 	b, left := OpenBatch(batch), shortOpsMax
 	for b.Next() {
@@ -17,12 +18,12 @@ func Short(batch []byte) bool {
 	return b.r.close() == nil
 }
 
-// shortOps returns the number of a command's operations, more than shortOpsMax if one isn't short.
+// shortOps returns the number of operations in a command, or more than shortOpsMax if any of them may be slow.
 func shortOps(body []byte) int {
 	if len(body) > 0 {
 		switch bodyKind(body[0]) {
 		case kindPut, kindLeaseGrant:
-			return 1 // needs no look inside
+			return 1 // no need to decode the body
 		case kindTxn:
 			if txn, err := DecodeBody(body); err == nil {
 				return shortTxn(txn.(*mvcc.TxnRequest))

@@ -7,44 +7,42 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// Options are fixed for the life of a State. None of them may change what a
-// command does, or replicas would differ.
+// Options configures a [State]. No option may affect the result of a command, or replicas would diverge.
 type Options struct {
-	// Members are shown until the first configuration entry is applied. They
-	// are no part of the state, so a member that joined later may have others.
+	// Members is the member list that is reported until the first configuration entry is applied. It is not
+	// part of the replicated state, and may differ between members.
 	Members []ConfigMember
-	// LeaseChanged, if set, is called with each grant, checkpoint and
-	// revocation as it is applied, so that the leader's deadlines can follow.
+	// LeaseChanged, if set, is called when a grant, checkpoint or revocation is applied, so that the leader
+	// can update its deadlines.
 	LeaseChanged func(LeaseChange)
-	// AuthChanged, if set, is called with each change of users, roles and
-	// permissions as it is applied, before anything after it is.
+	// AuthChanged, if set, is called when a change to users, roles or permissions is applied, before the next command.
 	AuthChanged func(*auth.View)
 	// TokenAssigned, if set, is called with each login that is applied.
 	TokenAssigned func(Token)
-	// Run, if set, is for a Loader: see mvcc.Loader.SetRun.
+	// Run, if set, lets a [Loader] run tasks in parallel; see [mvcc.Loader.SetRun].
 	Run func(task func()) (wait func())
-	// Store is passed on to mvcc.
+	// Store configures the key-value store.
 	Store mvcc.Options
 }
 
-// State is the replicated state machine. One goroutine owns it: the apply
-// actor. Others read Views.
+// State is the replicated state machine. It is owned by one goroutine, the apply actor. Other
+// goroutines read it through a [View].
 //
 // Invariants:
-//  1. It depends only on the entries applied, in their order.
-//  2. Entries are applied once each, without a gap: applied grows by one.
-//  3. Invariants of window, leaseTable and memberTable.
+//  1. The state depends only on the sequence of applied entries.
+//  2. Entries are applied once each and without gaps.
+//  3. The invariants of window, leaseTable and memberTable hold.
 type State struct {
 	options Options
 
-	applied, term uint64 // the last entry
+	applied, term uint64 // index and term of the last applied entry
 	store         *mvcc.Store
 	leases        leaseTable
 	alarms        alarms
 	members       memberTable
 	auth          *auth.Table
 
-	view *View // of the present state; nil: none made yet
+	view *View // cached view of the current state, or nil
 }
 
 // New returns the state before the first entry.
@@ -60,62 +58,61 @@ func (s *State) AppliedIndex() uint64 { return s.applied }
 // AppliedTerm returns the term of the entry at AppliedIndex.
 func (s *State) AppliedTerm() uint64 { return s.term }
 
-// Store returns the key space, for watch hubs and for compaction. Only the
-// State's owner may use it, and only Apply writes it.
+// Store returns the key-value store, for watches and compaction. Only the State's owner may use it, and
+// only Apply may write to it.
 func (s *State) Store() *mvcc.Store { return s.store }
 
-// Revision is the store's revision.
+// Revision returns the store's revision.
 func (s *State) Revision() int64 { return s.store.Revision() }
 
-// leaseBytes is what each lease adds to Bytes.
+// leaseBytes is the size that each lease counts toward Bytes.
 const leaseBytes = 64
 
-// Bytes returns the logical size that the quota is compared with: that of the
-// store (mvcc.Store.Bytes) and leaseBytes for each lease, since leases without
-// keys take memory, too.
+// Bytes returns the logical size that counts toward the quota: [mvcc.Store.Bytes] plus a fixed amount
+// per lease, because even a lease without keys uses memory.
 func (s *State) Bytes() int64 { return s.store.Bytes() + s.leaseBytes() }
 
 func (s *State) leaseBytes() int64 { return int64(s.leases.byID.Len()) * leaseBytes }
 
-// Members returns the member table, by id. Shared: don't modify.
+// Members returns the members, sorted by ID. The caller must not modify the result.
 func (s *State) Members() []Member { return s.members.list() }
 
-// Lease returns a lease.
+// Lease returns the lease with the given ID, if it exists.
 func (s *State) Lease(id int64) (Lease, bool) { return s.leases.get(id) }
 
-// Alarms returns the raised alarms, by member and kind. Shared: don't modify.
+// Alarms returns the raised alarms, sorted by member and kind. The caller must not modify the result.
 func (s *State) Alarms() []Alarm { return s.alarms }
 
-// AscendLeases visits the leases by id until visit returns false. A new leader
-// uses it to set its deadlines.
+// AscendLeases calls visit for each lease in ID order, until visit returns false. A new leader uses it
+// to set the leases' deadlines.
 func (s *State) AscendLeases(visit func(Lease) bool) {
 	s.leases.byID.Ascend(func(l Lease) bool { return visit(l) })
 }
 
-// AscendLeasesFrom visits the leases from an id on.
+// AscendLeasesFrom is like AscendLeases, but starts at the first lease whose ID is at least id.
 func (s *State) AscendLeasesFrom(id int64, visit func(Lease) bool) {
 	s.leases.byID.AscendFrom(Lease{ID: id}, func(l Lease) bool { return visit(l) })
 }
 
-// Auth returns users, roles and permissions as they are now.
+// Auth returns an immutable view of the current users, roles and permissions.
 func (s *State) Auth() *auth.View { return s.auth.Share() }
 
-// CompactStep does a part of the physical work that compactions left, looking
-// at about that many keys, and reports whether all is done. No command, view or
-// hash can see a difference.
+// CompactStep performs part of the pending physical compaction, visiting about the given number of
+// keys, and reports whether no work remains. It has no effect on commands, views or hashes.
 func (s *State) CompactStep(keys int) (done bool) {
-	s.view = nil // it would keep what this frees
+	s.view = nil // the cached view would retain the memory that this step frees
 	return s.store.CompactStep(keys)
 }
 
-// Discard drops keys and leases, so that another State can be loaded into the memory. Views stay valid. The State
-// keeps its index, revision, members and alarms, and must not be read, hashed or applied to again.
+// Discard drops the keys and leases, to free memory for loading another State. Existing views stay
+// valid. The State still reports its index, revision, members and alarms, but must not otherwise be
+// used.
 func (s *State) Discard() {
 	s.store.Discard()
 	s.leases, s.view = newLeaseTable(), nil
 }
 
-// begin starts to apply the entry at index.
+// begin advances the applied index to the entry that is about to be applied.
 func (s *State) begin(index, term uint64) {
 	if index != s.applied+1 || term < s.term {
 		panic(fmt.Sprintf("state: entry %d@%d applied after %d@%d", index, term, s.applied, s.term))

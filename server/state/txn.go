@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// A transaction is three lists; a nested one is an operation with tag 4:
+// A transaction is encoded as three lists. A nested transaction is an operation with tag 4:
 //
 //	txn      count, compare…   count, op… (success)   count, op… (failure)
 //	compare  op byte, target byte, key bytes, end bytes,
@@ -32,10 +32,9 @@ const (
 	rangeFlags = 1<<iota - 1
 )
 
-// TxnDepthMax limits how deep transactions nest; a flat one has depth 1. It
-// keeps a replica's stack small even if the limit of operations is raised. With
-// the default limit of 128, which each level shares with those around it,
-// clients reach depth 128 (129 if the innermost transaction is empty).
+// TxnDepthMax limits the nesting depth of transactions; a transaction without nesting has depth 1. It
+// bounds a replica's stack even if --max-txn-ops is raised. All levels share that limit, so with its
+// default of 128, clients can reach depth 128 (129 if the innermost transaction is empty).
 const TxnDepthMax = 1024
 
 func appendTxn(dst []byte, t *mvcc.TxnRequest) []byte {
@@ -128,7 +127,8 @@ func (r *reader) txn(depth int) *mvcc.TxnRequest {
 	return t
 }
 
-// compareSizeMin: op, target, key of one byte, empty end, number or length.
+// compareSizeMin is the smallest encoded comparison: op, target, a one-byte key, an empty end and a
+// one-byte operand.
 const compareSizeMin = 6
 
 func (r *reader) compare(c *mvcc.Compare) {

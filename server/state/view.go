@@ -5,9 +5,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// View is the state after one entry. It never changes and is safe for
-// concurrent use. A view that is kept also keeps the memory of everything that
-// has changed since.
+// View is an immutable snapshot of the state after one entry, and is safe for concurrent use. While it
+// is referenced, it keeps in memory all data that has since been replaced.
 type View struct {
 	// KV is the view of keys and their history.
 	KV *mvcc.View
@@ -19,8 +18,8 @@ type View struct {
 	auth          *auth.View
 }
 
-// View returns the present state. It costs about a microsecond if an entry was
-// applied since the last call, else nothing.
+// View returns a view of the current state. It takes about a microsecond, and returns the same view
+// until the state changes.
 func (s *State) View() *View {
 	if s.view == nil {
 		s.view = &View{
@@ -42,22 +41,22 @@ func (v *View) AppliedIndex() uint64 { return v.applied }
 // AppliedTerm returns the term of the entry at AppliedIndex.
 func (v *View) AppliedTerm() uint64 { return v.term }
 
-// Revision is the store's revision.
+// Revision returns the store's revision.
 func (v *View) Revision() int64 { return v.KV.Revision() }
 
 // CompactRevision returns the revision at which the history was compacted.
 func (v *View) CompactRevision() int64 { return v.KV.CompactRevision() }
 
-// Bytes returns the logical size that the quota is compared with.
+// Bytes returns the logical size that counts toward the quota (see [State.Bytes]).
 func (v *View) Bytes() int64 { return v.KV.Bytes() + int64(v.leases.byID.Len())*leaseBytes }
 
-// Lease returns a lease.
+// Lease returns the lease with the given ID, if it exists.
 func (v *View) Lease(id int64) (Lease, bool) { return v.leases.get(id) }
 
 // LeaseCount returns the number of leases.
 func (v *View) LeaseCount() int { return v.leases.byID.Len() }
 
-// AscendLeases visits the leases by id until visit returns false.
+// AscendLeases calls visit for each lease in ID order, until visit returns false.
 func (v *View) AscendLeases(visit func(Lease) bool) {
 	v.leases.byID.Ascend(func(l Lease) bool { return visit(l) })
 }
@@ -73,10 +72,10 @@ func (v *View) WithoutKeys() *View {
 // LeaseKeys returns copies of the keys of a lease, sorted.
 func (v *View) LeaseKeys(id int64) [][]byte { return v.leases.keysOf(id) }
 
-// Alarms returns the raised alarms, by member and kind. Shared: don't modify.
+// Alarms returns the raised alarms, sorted by member and kind. The caller must not modify the result.
 func (v *View) Alarms() []Alarm { return v.alarms }
 
-// Members returns the member table, by id. Shared: don't modify.
+// Members returns the members, sorted by ID. The caller must not modify the result.
 func (v *View) Members() []Member { return v.members }
 
 // Auth returns the users, roles and permissions.

@@ -12,36 +12,35 @@ const WindowSize = 1 << 16
 
 const windowWords = WindowSize / 64
 
-// window remembers which requests of one member were applied, so that each
-// applies at most once however often the network or a retry repeats it.
+// window is a member's deduplication window. It records which of the member's requests have been
+// applied, so that each is applied at most once, however often it is duplicated or resent.
 //
-// For the last WindowSize sequence numbers it has a ring of bits, the bit of
-// seq at seq mod WindowSize. Earlier numbers are forgotten: such a request may
-// have been applied, so it is refused.
+// The last WindowSize sequence numbers are tracked in a ring of bits, indexed by seq modulo WindowSize.
+// An older request is rejected, because it may have been applied. With h = high:
 //
 //	seq  …  h-65536 | h-65535  …  h-2  h-1   h | h+1 …
 //	        forgotten |   1         1    0   1 | fresh
 //
 // Invariants:
-//  1. high is 0 iff nothing was applied in this boot; then bits are all zero.
-//  2. The bit of high is set; bits stand for (high-WindowSize, high] only, and are
-//     as many words as that needs.
-//  3. boot never falls while incarnation stays.
+//  1. high is 0 if and only if no request of this boot has been applied; bits is then nil.
+//  2. The bit for high is set. bits covers only (high-WindowSize, high], and has
+//     wordsFor(high) words.
+//  3. boot never decreases unless incarnation changes.
 type window struct {
-	incarnation uint64 // 0: no request yet, and none bound
+	incarnation uint64 // 0 until a request or configuration supplies it
 	boot        uint64
 	high        uint64
 	bits        []uint64 // nil until the first request
 }
 
-// wordsFor returns how many words the ring has with this highest number.
+// wordsFor returns the ring's length in words when the highest sequence number is high.
 func wordsFor(high uint64) int { return int(min(high/64, windowWords-1)) + 1 }
 
-// empty reports whether the member sent no request and has no incarnation bound.
+// empty reports whether the window has seen neither a request nor an incarnation.
 func (w *window) empty() bool { return w.incarnation == 0 && w.boot == 0 && w.high == 0 }
 
-// markApplied marks a request as applied. The error is ErrDuplicate if it was
-// marked before, or ErrAmbiguous if that can't be known.
+// markApplied records a request as applied. It returns ErrDuplicate if the request was already
+// recorded, and ErrAmbiguous if the window can't tell.
 func (w *window) markApplied(id RequestID) error {
 	switch {
 	case w.incarnation == 0:
@@ -58,7 +57,7 @@ func (w *window) markApplied(id RequestID) error {
 	return w.markSeq(id.Seq)
 }
 
-// applied reports whether markApplied would refuse a request.
+// applied reports whether markApplied would return an error for id.
 func (w *window) applied(id RequestID) bool {
 	switch {
 	case w.incarnation != 0 && w.incarnation != id.Incarnation, id.Boot < w.boot:
@@ -69,7 +68,7 @@ func (w *window) applied(id RequestID) bool {
 	return w.high-id.Seq >= WindowSize || w.has(id.Seq)
 }
 
-// markSeq marks a sequence number of the present boot.
+// markSeq records a sequence number of the current boot.
 func (w *window) markSeq(seq uint64) error {
 	if seq == 0 {
 		panic("state: window.markSeq of sequence 0")
@@ -88,7 +87,7 @@ func (w *window) markSeq(seq uint64) error {
 	return nil
 }
 
-// raiseHigh makes seq the highest number and clears the bits of those skipped.
+// raiseHigh advances the window to seq, and clears the bits of the skipped sequence numbers.
 func (w *window) raiseHigh(seq uint64) {
 	if more := wordsFor(seq) - len(w.bits); more > 0 {
 		w.bits = append(w.bits, make([]uint64, more)...)
@@ -112,13 +111,13 @@ func (w *window) set(seq uint64) {
 	w.bits[seq/64%windowWords] |= 1 << (seq % 64)
 }
 
-// restart begins a later boot, whose sequence numbers start over.
+// restart resets the window for a later boot, whose sequence numbers start again at 1.
 func (w *window) restart(boot uint64) {
 	*w = window{incarnation: w.incarnation, boot: boot}
 }
 
-// bind sets the incarnation whose requests count from now on. Requests of
-// another one were applied or refused before, so their window is dropped.
+// bind sets the incarnation whose requests are accepted from now on. If the incarnation changes, the
+// window is reset: later requests from the old incarnation are rejected anyway.
 func (w *window) bind(incarnation uint64) {
 	if incarnation == 0 || incarnation == w.incarnation {
 		return

@@ -36,9 +36,8 @@ func appendBool(dst []byte, v bool) []byte {
 	return append(dst, 0)
 }
 
-// reader reads primitives from the front of b. After the first failure all
-// reads return zeros, so a decoder checks err once, at its end. Slices that it
-// returns alias b.
+// reader decodes primitives from the start of b. After the first error, all reads return zero values,
+// so a decoder needs to check err only once, at the end. Returned slices alias b.
 type reader struct {
 	b   []byte
 	err error
@@ -86,7 +85,7 @@ func (r *reader) flags(known byte) byte {
 	return v
 }
 
-// enum reads a byte up to max.
+// enum reads a byte whose value must not exceed max.
 func (r *reader) enum(what string, max byte) byte {
 	v := r.byte()
 	if v > max {
@@ -107,7 +106,7 @@ func (r *reader) fixed64() uint64 {
 }
 
 func (r *reader) uvarint() uint64 {
-	if len(r.b) > 0 && r.b[0] < 0x80 { // most are that small
+	if len(r.b) > 0 && r.b[0] < 0x80 { // fast path for the common one-byte case
 		v := r.b[0]
 		r.b = r.b[1:]
 		return uint64(v)
@@ -130,9 +129,9 @@ func (r *reader) varint() int64 {
 	return int64(u>>1) ^ -int64(u&1)
 }
 
-// count reads the length of a list whose elements take at least sizeMin bytes
-// each. A length that the remaining bytes can't hold is an error, so no memory
-// is allocated for it.
+// count reads the length of a list whose elements take at least sizeMin bytes each. It fails if the
+// remaining input is too short for that many elements, so that corrupt input can't cause a large
+// allocation.
 func (r *reader) count(sizeMin int) int {
 	n := r.uvarint()
 	if n > uint64(len(r.b)/sizeMin) {
@@ -142,7 +141,8 @@ func (r *reader) count(sizeMin int) int {
 	return int(n)
 }
 
-// bytes returns a slice of the input with no spare capacity; nil if empty.
+// bytes reads a length-prefixed byte string. It returns a slice of the input without spare capacity, or
+// nil if the string is empty.
 func (r *reader) bytes() []byte {
 	n := r.count(1)
 	if n == 0 {
@@ -167,7 +167,7 @@ func (r *reader) strings() []string {
 	return list
 }
 
-// close returns the first failure; bytes left over are one.
+// close returns the first error. Unread bytes are also an error.
 func (r *reader) close() error {
 	if r.err == nil && len(r.b) > 0 {
 		r.fail("trailing bytes")

@@ -12,7 +12,7 @@ var diskMutants = []mutant{
 		{"raft/disk_space.go", "func (p *progress) replied() bool { return p.ackedRound > 0 }", "func (p *progress) replied() bool { return true }"},
 	}},
 	{id: "83d", name: "a vote waits behind entries that don't fit on the disk", tests: "./server/replica", run: "TestFullFollowerVotes", edits: []edit{
-		{"server/replica/promise.go", "	if !c.log.stuck {\n", "	if true {\n"},
+		{"server/replica/full_disk_vote.go", "	if !c.log.stuck {\n", "	if true {\n"},
 	}},
 	{id: "83e", name: "a write that waited for space overwrites the vote kept in the superblock", tests: "./wal", run: "TestPromiseOnAFullDisk", edits: []edit{
 		{"wal/job.go", "	l.super = s\n", "	l.super, l.promised = s, raft.HardState{}\n"},

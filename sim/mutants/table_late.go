@@ -36,10 +36,10 @@ var creditMutants = []mutant{
 		{"server/replica/core_actor.go", "			c.applyCredit -= bytes\n", ""},
 	}},
 	{id: "79d", name: "events are sent to a watcher without backpressure", edits: []edit{
-		{"mvcc/deliver.go", "		if !w.torn && !w.stream.credit.some() {\n", "		if false {\n"},
+		{"mvcc/deliver.go", "		if !w.inFragment && !w.stream.credit.available() {\n", "		if false {\n"},
 	}},
 	{id: "79e", name: "peer marks are queued repeatedly for a stalled log actor", edits: []edit{
-		{"server/replica/forgotten.go", "	if c.marks.underWay || turns", "	if turns"},
+		{"server/replica/lost_state.go", "	if c.marks.inFlight || urgentChanges", "	if urgentChanges"},
 	}},
 	{id: "79f", name: "reads that wait for a stalled state machine are not bounded", edits: []edit{
 		{"server/replica/writes.go", " + int(c.reads.passedOn-c.reads.answered)", ""},

@@ -3,7 +3,7 @@ package main
 // joinerMutants are about members that are added and don't get on, and about many members.
 var joinerMutants = []mutant{
 	{id: "81a", name: "a joiner that lags keeps the next one waiting", edits: []edit{
-		{"server/replica/reconfigure.go", "		if !errors.Is(err, raft.ErrLearnerNotCaughtUp) { // the next one may have\n", "		if err != nil {\n"},
+		{"server/replica/reconfigure.go", "		if !errors.Is(err, raft.ErrLearnerNotCaughtUp) { // if it lags, try the next member\n", "		if err != nil {\n"},
 	}, faults: "failed-joiner"},
 	{id: "81b", name: "a joiner that was never started keeps the next one waiting", edits: []edit{
 		{"server/replica/reconfigure.go", "!m.Joining || m.Incarnation == 0 || !p.RecentActive || !knowsBinding(&status, p.ID) {\n			continue\n", "!m.Joining {\n			continue\n		}\n		if m.Incarnation == 0 || !p.RecentActive || !knowsBinding(&status, p.ID) {\n			return\n"},

@@ -9,10 +9,10 @@ var operatorMutants = []mutant{
 		{"server/replica/member_change.go", "	case UpdateMember:\n		row.Address = strings.Join(m.URLs, \",\")\n", "	case UpdateMember:\n"},
 	}},
 	{id: "82d", name: "a duplicated membership change is applied twice", edits: []edit{
-		{"server/replica/repeated.go", "	if r.Kind != ChangeMember || r.id.Seq == 0", "	if r.Kind == ChangeMember || r.id.Seq == 0"},
+		{"server/replica/duplicate_change.go", "	if r.Kind != ChangeMember || r.id.Seq == 0", "	if r.Kind == ChangeMember || r.id.Seq == 0"},
 	}, faults: "operator,replay"},
 	{id: "82c", name: "--force-new-cluster drops entries that the survivor doesn't know to be committed", edits: []edit{
-		{"server/replica/alone.go", "	e := raft.Entry{Index: rec.Last + 1,", "	truncate := rec.HardState.Commit + 1\n	e := raft.Entry{Index: truncate,"},
-		{"server/replica/alone.go", "	return &raft.Persist{\n", "	if truncate > rec.Last {\n		truncate = 0\n	}\n	return &raft.Persist{\n		Truncate: truncate,\n"},
+		{"server/replica/force_new_cluster.go", "	e := raft.Entry{Index: rec.Last + 1,", "	truncate := rec.HardState.Commit + 1\n	e := raft.Entry{Index: truncate,"},
+		{"server/replica/force_new_cluster.go", "	return &raft.Persist{\n", "	if truncate > rec.Last {\n		truncate = 0\n	}\n	return &raft.Persist{\n		Truncate: truncate,\n"},
 	}},
 }

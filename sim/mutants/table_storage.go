@@ -95,10 +95,10 @@ var snapshotMutants = []mutant{
 		{"server/replica/snapshots.go", "		first = max(first, s.damage.to+1)\n", ""},
 	}},
 	{id: "85a", name: "a member's own state hash counts as a majority", edits: []edit{
-		{"server/replica/state_hash.go", "majority := decides(", "majority := true || decides("},
+		{"server/replica/state_hash.go", "majority := isAuthoritative(", "majority := true || isAuthoritative("},
 	}, faults: "spoilt-state"},
 	{id: "85b", name: "a member whose state differs from the majority's continues", edits: []edit{
-		{"server/replica/outvoted.go", "	if c.outvoted.at == 0 {\n", "	if false {\n"},
+		{"server/replica/diverged_state.go", "	if c.outvoted.at == 0 {\n", "	if false {\n"},
 	}, faults: "spoilt-state"},
 	{id: "85e", name: "any single member, not a majority, outvotes a differing state", edits: []edit{
 		{"server/replica/state_hash.go", "case majority && hash != mine.Hash:", "case hash != mine.Hash:"},

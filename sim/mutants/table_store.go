@@ -85,10 +85,10 @@ var leaseMutants = []mutant{
 		{"server/replica/apply_leases.go", "a.lessor.set(l.ID, a.now+a.leaseTicks(l.RemainingTTL())+grace)", "a.lessor.set(l.ID, a.now+grace-grace)"},
 	}},
 	{id: "66a", name: "a keep-alive succeeds while the revocation is in flight", edits: []edit{
-		{"server/replica/apply_leases.go", "	if !ok || a.lessor.ending(id) {", "	if !ok {"},
+		{"server/replica/apply_leases.go", "	if !ok || a.lessor.revoking(id) {", "	if !ok {"},
 	}},
 	{id: "66b", name: "a keep-alive confirmed by an earlier term's leader counts", edits: []edit{
-		{"server/replica/apply_leases.go", "	if a.lessor.term == 0 || a.lessor.term != round.Term {\n		return Reply{Err: ErrLeaderChanged}\n	}\n	lease, ok := a.state.Lease(id)\n	if !ok || a.lessor.ending(id) {", "	if a.lessor.term == 0 {\n		return Reply{Err: ErrLeaderChanged}\n	}\n	lease, ok := a.state.Lease(id)\n	if !ok || a.lessor.ending(id) {"},
+		{"server/replica/apply_leases.go", "	if a.lessor.term == 0 || a.lessor.term != round.Term {\n		return Reply{Err: ErrLeaderChanged}\n	}\n	lease, ok := a.state.Lease(id)\n	if !ok || a.lessor.revoking(id) {", "	if a.lessor.term == 0 {\n		return Reply{Err: ErrLeaderChanged}\n	}\n	lease, ok := a.state.Lease(id)\n	if !ok || a.lessor.revoking(id) {"},
 	}, harmless: "The current leader restarted every lease's TTL at its election, after the earlier term's quorum round, so the renewal guarantees nothing more. A lease that expired in between is absent from the state that responds."},
 	{id: "66c", name: "a revocation by an earlier leader counts", edits: []edit{
 		{"server/state/lease.go", "	if q.Expired && proposed != committed {", "	if q.Expired && proposed > committed {"},
@@ -106,7 +106,7 @@ var leaseMutants = []mutant{
 		{"server/replica/apply_leases.go", "*perSecond + uint64(a.cfg.LateTicks)\n", "*perSecond\n"},
 	}},
 	{id: "67d", name: "leases that came due during a leader's stall expire at once", edits: []edit{
-		{"server/replica/gaps.go", "	if len(g.open) > 0 {\n", "	if false {\n"},
+		{"server/replica/stalls.go", "	if len(g.open) > 0 {\n", "	if false {\n"},
 	}},
 	{id: "67a", name: "leases expire after half their TTL", edits: []edit{
 		{"server/replica/apply_leases.go", "	return uint64(max(seconds, 0))*perSecond + uint64(a.cfg.LateTicks)\n", "	return uint64(max(seconds, 0))*perSecond/2 + uint64(a.cfg.LateTicks)\n"},

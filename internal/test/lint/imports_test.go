@@ -73,7 +73,7 @@ var rules = map[string]rule{
 	"server/internal/sorted":            {nil, "orders items; what they mean is not its affair"},
 	"server/auth":                       {[]string{btree, "server/internal/statehash"}, "decides who may do what; how callers prove who they are is not its affair"},
 	"server/state":                      {[]string{"mvcc", "server/auth", "server/internal/statehash", "server/internal/sorted"}, "what is replicated must not know how it is replicated"},
-	"server/replica":                    {[]string{"raft", "wal", "snapshot", "mvcc", "transport", "server/auth", "server/state", "server/internal/sorted", "vfs", "internal/disk", "internal/batching", "server/batch"}, "decides, and leaves all acting to a driver: no socket, no gRPC"},
+	"server/replica":                    {[]string{"raft", "wal", "snapshot", "mvcc", "transport", "server/auth", "server/state", "server/internal/sorted", "vfs", "internal/batching", "server/batch"}, "decides, and leaves all acting to a driver: no socket, no gRPC"},
 	"internal/recovery":                 {[]string{"raft", "wal", "snapshot", "transport", "server/state", "server/replica", "internal/disk", "internal/reason"}, "decides how a member starts and whom it trusts, for both drivers: no socket, no clock"},
 	"server/token":                      {[]string{"server/auth", "server/state", jwt}, "proves who a caller is; what he may do is not its affair"},
 	"linearizability":                   {[]string{porcupine}, "an oracle shares no code with what it judges"},

@@ -12,11 +12,11 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// copiesBytesMax bounds the entries of one answer to a member that has lost some. A single
-// entry may be larger.
+// copiesBytesMax bounds the entries in one response to a peer that is repairing its WAL. A single entry
+// may exceed it.
 const copiesBytesMax = 1 << 20
 
-// copies reads entries for a member that has lost them. An error would be about its request.
+// copies reads entries for a peer that is repairing its WAL. Corrupt entries are skipped and cause no error.
 func (l *Log) copies(ev CopiesEvent) error {
 	entries, err := l.wal.Intact(ev.Wanted, copiesBytesMax)
 	if err == nil {
@@ -25,13 +25,14 @@ func (l *Log) copies(ev CopiesEvent) error {
 	return err
 }
 
-// mendable reports whether the log doesn't open for want of entries alone.
-func mendable(err error) bool {
+// onlyEntriesCorrupt reports whether err means that the WAL can't be opened only because entries are corrupt, so
+// that copies of them would repair it.
+func onlyEntriesCorrupt(err error) bool {
 	corrupt := (*wal.CorruptError)(nil)
 	return errors.As(err, &corrupt) && corrupt.Mendable()
 }
 
-// coveredPlaces tells the operator what coverDamage has got over.
+// coveredPlaces describes, for the operator, the corruption that coverDamage has repaired.
 func coveredPlaces(err error) (places []wal.Damage) {
 	if corrupt := (*wal.CorruptError)(nil); errors.As(err, &corrupt) {
 		for _, f := range corrupt.Faults {
@@ -41,17 +42,18 @@ func coveredPlaces(err error) (places []wal.Damage) {
 	return places
 }
 
-// coverDamage looks for a sound snapshot on this disk behind all damaged entries: the log
-// depends on the older of two. It reports whether the log can be opened then. A failed write or
-// sync is an error, since a later repair must not retry it. After any other failure the caller
-// reports the damage itself.
+// coverDamage tries to repair the WAL with an intact local snapshot that covers all corrupt entries.
+// Such a snapshot can exist because the WAL is kept from the older of two snapshots. coverDamage
+// reports whether the WAL can now be opened. It returns an error only if a write or sync fails, because
+// a later repair must not retry that operation. After any other failure, the caller reports the
+// original corruption.
 func coverDamage(cfg *Config, options wal.Options) (covered bool, err error) {
 	dir, err := snapshot.OpenDir(snapshot.Options{FS: cfg.FS, Path: path.Join(cfg.Dir, SnapshotDir), Cluster: cfg.Cluster})
 	if err != nil {
 		return false, nil
 	}
 	infos, err := dir.List()
-	if err != nil || cfg.FS.SyncDir(path.Join(cfg.Dir, SnapshotDir)) != nil { // the WAL is about to depend on a name
+	if err != nil || cfg.FS.SyncDir(path.Join(cfg.Dir, SnapshotDir)) != nil { // the file's name must be durable
 		return false, nil
 	}
 	stateOptions := func(c raft.Configuration) state.Options { return state.Options{Members: membership(c).Members} }
@@ -68,7 +70,7 @@ func coverDamage(cfg *Config, options wal.Options) (covered bool, err error) {
 			err := m.Finish()
 			return err == nil, unlessFull(err)
 		}
-		_ = m.Close() // the others may have the entries
+		_ = m.Close() // peers may still have copies of the entries
 		return false, nil
 	}
 	return false, nil

@@ -2,11 +2,11 @@ package replica
 
 import "github.com/holdfast-db/holdfast/raft"
 
-// A write that finds no room on the disk waits, and the next one behind it. Term and
-// vote must not: a full member's vote may be the one that a new leader needs. The
-// superblock has a place for them that takes no room (wal.Log.Promise).
+// On a full disk, a WAL write waits for space, and all later writes wait for it. The term and vote must
+// not wait, because a new leader may need this member's vote. They are therefore written to the
+// superblock, which needs no additional space (wal.Log.Promise).
 
-// flushPromise asks the log for that while it is stuck.
+// flushPromise asks the log actor to persist a changed term or vote while WAL writes are waiting for space.
 func (c *Core) flushPromise(out *Output) {
 	if !c.log.stuck {
 		return
@@ -17,13 +17,13 @@ func (c *Core) flushPromise(out *Output) {
 	}
 }
 
-// promise has the next superblock hold a term and a vote.
+// promise schedules a superblock write with the given term and vote.
 func (l *Log) promise(h raft.HardState) {
 	l.promising = h
 	l.wal.Promise(h)
 }
 
-// promised tells the core once it does. It is called after each job.
+// promised notifies the core once the term and vote are durable. It is called after each WAL job.
 func (l *Log) promised(out *Output) {
 	if l.promising != (raft.HardState{}) && l.wal.Promised(l.promising) {
 		out.Events = append(out.Events, promisedEvent{Hard: l.promising})

@@ -7,19 +7,17 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// ErrNotMember: the member's data doesn't list it among the members.
+// ErrNotMember means that the configuration in the data directory doesn't include this member.
 var ErrNotMember = errors.New("replica: the data directory belongs to a member that was removed, or that has not joined its cluster yet")
 
-// StandAlone makes a cluster of one of a member's data, for an operator who has
-// lost the majority for good (etcd's --force-new-cluster). It appends a
-// configuration of this member alone, as the leader of a new term would, and
-// closes the log; Open then finds the only voter there is. It returns the members
-// that were left out: none if the member was alone already.
+// StandAlone turns a member's data directory into a single-member cluster, for an operator who has
+// permanently lost the majority (etcd's --force-new-cluster). It appends a configuration that contains
+// only this member, as the leader of a new term would, and closes the WAL. At the next [Open], the
+// member is the only voter. StandAlone returns the members that it removed, if any.
 //
-// Identity and data stay. What the log holds is kept as a whole, also the end of it
-// that this member doesn't know to be committed: a majority that is gone may have
-// acknowledged it. With Config.Lineages the member begins a new lineage, so it exchanges no
-// messages with the members that were left out.
+// The member keeps its identity and its whole log, including entries that it doesn't know to be
+// committed, because the lost majority may have acknowledged them. With Config.Lineages, the member
+// starts a new [raft.Lineage], so it exchanges no messages with the removed members.
 func StandAlone(cfg Config) (left []raft.Member, err error) {
 	r, err := Open(cfg)
 	if err != nil {
@@ -45,21 +43,21 @@ func (r *Replica) standAlone() (left []raft.Member, err error) {
 	}
 	alone := raft.Configuration{Members: []raft.Member{{ID: self.ID, Incarnation: self.Incarnation, Address: self.Address, Voter: true}}}
 	if !r.Core.cfg.Lineages && active.Lineage.ID == 0 {
-		return left, r.Log.wal.Append(r.ownTerm(alone))
+		return left, r.Log.wal.Append(r.newTermWrite(alone))
 	}
 	alone.Members[0].Incarnation = r.recovered.Incarnation
 	alone.Lineage = raft.Lineage{ID: r.Core.cfg.Rand.Uint64() | 1, Index: r.recovered.Last + 1, Origin: raft.Forced}
 	if active.Lineage.ID == 0 && active.Lineage.Origin == raft.Restored { // no leader has raised the revision yet
 		alone.Lineage.RevisionFloor = max(active.Lineage.RevisionFloor, uint64(max(r.Core.cfg.RevisionFloor, 0)))
 	}
-	write := r.ownTerm(alone)
-	write.HardState.Commit = alone.Lineage.Index // the lineage separates this member before its first message
+	write := r.newTermWrite(alone)
+	write.HardState.Commit = alone.Lineage.Index // the new lineage must be in effect before the first message
 	return left, r.Log.wal.Append(write)
 }
 
-// ownTerm is what the leader of a new term, elected by this member alone, would
-// have written with its first entry.
-func (r *Replica) ownTerm(config raft.Configuration) *raft.Persist {
+// newTermWrite returns the WAL write that this member would issue if it had elected itself in a new
+// term and appended config as its first entry.
+func (r *Replica) newTermWrite(config raft.Configuration) *raft.Persist {
 	rec := r.recovered
 	term := max(rec.HardState.Term, rec.Prev.Term)
 	if n := len(rec.Terms); n > 0 {

@@ -1,0 +1,52 @@
+package replica
+
+import (
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/state"
+)
+
+// refusesForRoom reports whether a command must be rejected because disks are full. While a quorum has
+// space, all commands are accepted: a leader without space transfers leadership (hand_over.go), and a
+// follower forwards as usual. Otherwise the WALs' remaining reserved space is kept for the commands
+// that allowedOnFullDisk accepts (docs/log-format.md, "Failing disks").
+func (c *Core) refusesForRoom(body []byte) bool {
+	return c.shortOfRoom() && !c.allowedOnFullDisk(body)
+}
+
+// shortOfRoom reports whether the cluster appears to be out of disk space. A leader knows which
+// members' disks are full. A follower knows only about its own disk, and whether the leader has
+// recently refused a command.
+func (c *Core) shortOfRoom() bool {
+	switch {
+	case c.node.Role() == raft.Leader:
+		return c.handOver.shortOfRoom || c.log.low && c.node.ShortOfRoom() // the first flag is from the last tick
+	case c.log.stuck:
+		return true // this follower can't append, so it would never learn the command's outcome
+	}
+	return c.log.low && c.now < c.handOver.refusedUntil
+}
+
+// setLow records whether this member's reserved disk space is low. Raft reports that to the leader.
+func (c *Core) setLow(low bool) {
+	c.log.low = low
+	c.node.SetNoRoom(low)
+}
+
+// noteRefused records, for one election timeout, that the leader refused a forwarded command as overload.
+func (c *Core) noteRefused() { c.handOver.refusedUntil = c.now + uint64(c.cfg.ElectionTicks) }
+
+// allowedOnFullDisk reports whether a command is accepted while disks are full. Alarms, lease
+// revocations, compactions and member attributes always are, because they free space or inform
+// operators. Other commands that add no data are accepted until the WAL has only a quarter of a segment
+// left.
+func (c *Core) allowedOnFullDisk(encoded []byte) bool {
+	body, err := state.DecodeBody(encoded)
+	if err != nil {
+		return false
+	}
+	switch body.(type) {
+	case *state.AlarmRequest, *state.LeaseRevokeRequest, *state.CompactRequest, *state.MemberAttributesRequest:
+		return true
+	}
+	return state.CheckAlarms(body, true, false) == nil && c.log.stats.BytesLeft > c.cfg.SegmentBytes/4
+}

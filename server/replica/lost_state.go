@@ -1,0 +1,121 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/wal"
+)
+
+// ErrForgotten means that the member has lost durable state, because its data directory was rolled back
+// to an older copy. A peer has seen a later state of this member than the disk held at startup, so the
+// disk may lack votes that the member cast or entries that it acknowledged.
+var ErrForgotten = errors.New("replica: this data directory was rolled back to an older state")
+
+// rolledBackError wraps ErrForgotten with what a peer has seen, what the disk held, and instructions
+// for the operator.
+func rolledBackError(cfg *Config, source string, mark raft.PeerMark, found raft.Life) error {
+	return fmt.Errorf("%w: %s boot %d of member %x at term %d with entry %d acknowledged; this is boot %d, and %s had term %d and entry %d. "+
+		"(If these positions match, another copy of this directory has run in the meantime.) The member may have lost votes or acknowledged entries, so it must not participate with this data. "+
+		"It rejoins by itself once a quorum reaches it at its listed peer URL; if it has moved, run holdfast member update. "+
+		"With --rejoin=never, move its data directory away, and replace the member: etcdctl member remove %x; etcdctl member add …. "+
+		"If all members were rolled back, start them all; if they keep waiting, or this is the only member, see holdfast recover --help",
+		ErrForgotten, source, mark.Boot, uint64(cfg.Member), mark.Term, mark.Match, found.Boot, cfg.Dir, found.Term, found.Last, uint64(cfg.Member))
+}
+
+// checkNotFenced returns an error if an earlier run fenced this disk, that is, found it to be rolled
+// back, replaced or diverged. The superblock's list of peers then contains a record with this member's
+// own ID (see Core.fenceAndExit).
+func checkNotFenced(cfg *Config, rec *wal.Recovered) error {
+	for _, p := range rec.Peers {
+		switch {
+		case p.ID != cfg.Member:
+		case isOutvoted(p):
+			return divergedError(cfg, p.Match)
+		case p.Boot == 0:
+			return otherDiskError(cfg)
+		default:
+			found := raft.Life{Boot: rec.Boot, Term: rec.HardState.Term, Last: rec.Last}
+			return rolledBackError(cfg, "before the last restart, a peer had seen", p, found)
+		}
+	}
+	return nil
+}
+
+// otherDiskError returns the error for a member that its peers know with a different disk. This happens
+// if the member was started on an empty disk while those peers were down.
+func otherDiskError(cfg *Config) error {
+	return fmt.Errorf("%w: the cluster knows member %x with a different data directory, and %s lacks its votes and acknowledged entries; if no quorum still has its data, see holdfast recover --help", ErrForgotten, uint64(cfg.Member), cfg.Dir)
+}
+
+// exitOtherDisk fences a member that its peers know with a different disk.
+func (c *Core) exitOtherDisk(out *Output) {
+	c.fenceAndExit(raft.PeerMark{}, otherDiskError(&c.cfg), out)
+}
+
+// fenceAndExit asks the log actor to write a fence record to the superblock, and then to exit with err.
+// The record prevents any restart with this disk. It is a peer mark with this member's own ID, whose
+// other fields give the reason:
+//   - Boot > 0: the disk was rolled back, and the record is what a peer had seen.
+//   - Boot = 0, Match > 0: the state diverged from the majority's after entry Match.
+//   - Boot = 0, Match = 0: the peers know this member with a different disk.
+func (c *Core) fenceAndExit(own raft.PeerMark, err error, out *Output) {
+	if c.fencing {
+		return // the log actor keeps only the first record, and every refused dial would queue another
+	}
+	c.fencing = true
+	list, _, _ := c.node.PeerMarks()
+	own.ID = c.cfg.Member
+	out.Events = append(out.Events, peerMarksEvent{Peers: append([]raft.PeerMark{own}, list...), Fenced: err})
+}
+
+// savedMarks tracks which version of the peers' high-water marks ([raft.PeerMark]) the core has sent to
+// the log actor.
+type savedMarks struct {
+	urgentChanges, changes uint64
+	due                    uint64 // tick of the next save, unless an urgent change occurs
+	inFlight               bool   // the log actor hasn't acknowledged the last save; its disk may be stalled
+}
+
+// flushMarks asks the log actor to save the peers' high-water marks, so that this member can detect a
+// peer's rollback even after its own restart. Urgent changes (a peer's restart, a new term or a
+// detected rollback) are saved immediately, and other changes once per second.
+func (c *Core) flushMarks(out *Output) {
+	urgentChanges, changes := c.node.MarksMoved()
+	if c.marks.inFlight || urgentChanges == c.marks.urgentChanges && (changes == c.marks.changes || c.now < c.marks.due) {
+		return
+	}
+	list, _, _ := c.node.PeerMarks()
+	c.marks = savedMarks{urgentChanges: urgentChanges, changes: changes, due: c.now + uint64(max(1_000_000/c.cfg.TickMicros, 1)), inFlight: true}
+	out.Events = append(out.Events, peerMarksEvent{Peers: list})
+}
+
+// fenced handles a peer's proof that this member's disk was rolled back: it fences the disk and exits.
+func (c *Core) fenced(f *raft.FenceNotice, out *Output) {
+	c.fenceAndExit(f.Mark, rolledBackError(&c.cfg, fmt.Sprintf("member %x has seen", uint64(f.By)), f.Mark, f.Life), out)
+}
+
+// savePeerMarks schedules a superblock write with the peers' high-water marks. If they include a fence
+// record for this member, later updates are ignored, and the process exits once the record is durable.
+func (l *Log) savePeerMarks(ev peerMarksEvent) {
+	if l.fenced != nil {
+		return
+	}
+	l.wal.SetPeers(ev.Peers)
+	l.fenced = ev.Fenced
+}
+
+// exitIfFenced exits the process once the fence record is durable in the superblock. It is called after
+// each WAL job.
+func (l *Log) exitIfFenced(out *Output) {
+	if l.fenced != nil && l.wal.Remembers(l.cfg.Member) {
+		out.Fatal = l.fenced
+	}
+}
+
+// Forgetful reports whether an error from [Open] or from a running member means that the member's
+// durable state is lost or untrustworthy. Such a member can rejoin its cluster with [ReadmitMember].
+func Forgetful(err error) bool {
+	return errors.Is(err, ErrForgotten) || errors.Is(err, ErrOutvoted) || errors.Is(err, wal.ErrAmnesiac) || errors.As(err, new(*wal.CorruptError)) || errors.Is(err, errNoSnapshot)
+}
