@@ -60,6 +60,7 @@ func permissionError(err error) bool {
 func (w *World) checkRead(o *op, view *state.View, applied int64) {
 	rev := view.Revision()
 	if !o.query.Serializable && rev < o.floor {
+		o.staleAt, o.revision = w.now, rev
 		w.unsafe("C1 linearizable", uint8(o.node.id), "%s reads at revision %d, but a client had seen revision %d before the call", o.text(), rev, o.floor)
 	}
 	if rev > applied {

@@ -90,6 +90,7 @@ type op struct {
 	// floor is the largest revision that any client had been told of when
 	// this operation was called: a linearizable answer is at least as new.
 	floor        int64
+	staleAt      int64            // when a member served this linearizable read below its floor, µs; 0: it did not
 	request      *replica.Request // nil: it never arrived
 	given        bool             // by a scenario: its value may repeat
 	by           string           // who asks in the story

@@ -12,7 +12,7 @@ import (
 // Subject selects something that a Film shows at one moment.
 type Subject struct {
 	// Kind is "entry" (Node, Index), "member" (Node), "frame" (Node sent it to Peer at Began, with
-	// Text) or "ask" (Client sent the request to Node at Began).
+	// Text), "ask" (Client sent the request to Node at Began) or "violation" (the checks that have failed).
 	Kind   string `json:"kind"`
 	At     int64  `json:"at"` // the moment, µs
 	Node   uint8  `json:"node,omitempty"`
@@ -63,8 +63,10 @@ func (r *Result) Explain(s Subject) (*Explanation, error) {
 		return x.frame(s)
 	case "ask":
 		return x.request(s)
+	case "violation":
+		return x.violations(), nil
 	}
-	return nil, fmt.Errorf("unknown subject %q; expected entry, member, frame or ask", s.Kind)
+	return nil, fmt.Errorf("unknown subject %q; expected entry, member, frame, ask or violation", s.Kind)
 }
 
 // explainer replays a film up to a moment.
@@ -75,6 +77,8 @@ type explainer struct {
 	next    int // the first look after now
 	members []*memberView
 	labels  map[raft.EntryID]string
+	// failures has the first failure of each check, in order of time.
+	failures []Failure
 }
 
 // memberView is a member's last Look with the terms of its whole log.
@@ -89,6 +93,7 @@ func newExplainer(film *Film, l *ledger) *explainer {
 		return nil
 	}
 	x := &explainer{film: film, ledger: l, labels: map[raft.EntryID]string{}}
+	x.failures = withFailure(l.w.film.failures, l.w.failure) // the check of the history fails outside the film
 	for _, e := range film.Entries {
 		x.labels[raft.EntryID{Index: raft.Index(e.Index), Term: raft.Term(e.Term)}] = e.Text
 	}

@@ -6,6 +6,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/raft"
 )
 
@@ -41,8 +42,17 @@ var explainedDecisions = []string{
 	raft.EventAppendRejected.String(), raft.EventTruncated.String(), raft.EventSnapshotInstalled.String(),
 }
 
-// member explains a member's role, and the latest of its explainedDecisions.
+// member explains the checks that have failed on a member, and then its state.
 func (x *explainer) member(id raft.NodeID) *Explanation {
+	state := x.memberState(id)
+	e := &Explanation{Title: state.Title, Paper: state.Paper, Code: state.Code}
+	x.violationsOf(e, id)
+	e.Text = append(e.Text, state.Text...)
+	return e
+}
+
+// memberState explains a member's role, and the latest of its explainedDecisions.
+func (x *explainer) memberState(id raft.NodeID) *Explanation {
 	e := &Explanation{Title: "n" + id.String(), Paper: "§5.1", Code: "raft/node.go"}
 	m := x.view(id)
 	if m == nil {
@@ -86,6 +96,17 @@ func (x *explainer) member(id raft.NodeID) *Explanation {
 func (x *explainer) role(e *Explanation, m *memberView) {
 	self, listed := x.ledger.configAt(m.id, x.now).Find(m.id)
 	switch l := x.leader(); {
+	case m.Removed:
+		e.say("n%d is not running: it was removed from the cluster.", m.id)
+	case m.Awaits == string(reason.Starting):
+		e.say("n%d is not running Raft yet: its disk is empty, so it asks its peers whether their cluster already knows it.", m.id)
+		e.say("If so, it repeats that check for 5 s before it concludes that it has lost its data. It then asks the cluster to readmit it.")
+		e.cite("", "internal/recovery/found.go")
+	case m.Awaits == string(reason.Rejoining):
+		x.rejoin(e, m)
+	case m.Awaits == string(reason.Repairing):
+		e.say("n%d is not running Raft yet: it has found damaged data on its disk, and waits for intact copies from its peers.", m.id)
+		e.cite("", "internal/recovery/repair.go")
 	case m.Recovering:
 		e.say("n%d is starting, and is not running Raft yet: it must first recover its data or join the cluster.", m.id)
 	case !m.Up:
@@ -109,6 +130,19 @@ func (x *explainer) role(e *Explanation, m *memberView) {
 	default:
 		e.say("n%d is a %s in term %d.", m.id, m.Role, m.Term)
 	}
+}
+
+// rejoin says what a member that has lost its durable state waits for.
+func (x *explainer) rejoin(e *Explanation, m *memberView) {
+	e.say("n%d is not running Raft yet: it has lost durable state, so it may have forgotten votes and acknowledgements.", m.id)
+	e.say("It waits until a leader and a majority of the voters, not counting n%d, readmit it. It then catches up as a learner, and becomes a voter again.", m.id)
+	if down := x.names(func(o *memberView) bool { return o != m && !o.Up && !o.Removed }); down != "" {
+		e.say("Not running Raft now: %s.", down)
+	}
+	if x.leader() == nil {
+		e.say("There is no leader now.")
+	}
+	e.cite("", "internal/recovery/rejoin.go")
 }
 
 // lastNote returns a member's latest note that passes a test, or nil.

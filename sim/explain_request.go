@@ -96,6 +96,9 @@ func (x *explainer) write(e *Explanation, o *op) {
 func (x *explainer) read(e *Explanation, o *op, answer Answer) {
 	m := x.view(o.node.id)
 	switch {
+	case o.staleAt != 0 && o.staleAt <= x.now:
+		e.say("Violation: this read is stale. %s", x.staleness(o))
+		e.quote(rule{"A linearizable read must reflect every write that was acknowledged before the read was sent. A leader must therefore confirm with a majority, after the read has arrived, that it is still the leader.", "thesis §6.4", "raft/read.go"})
 	case o.query.Serializable:
 		e.quote(rule{"A serializable read returns the state that one member has applied. That state can be stale.", "", "server/replica/reads.go"})
 	case o.unconfirmed:

@@ -111,6 +111,10 @@ type Note struct {
 	// Of a question: the possible answers, and which one is right.
 	Answers []string `json:"answers,omitempty"`
 	Right   int      `json:"right,omitempty"`
+	// Corrections is empty, or says for each answer why it is wrong ("" if the scenario doesn't say).
+	Corrections []string `json:"corrections,omitempty"`
+	// Highlights names the parts of the picture that a text is about, such as "member 2" or "entry 4 on 1".
+	Highlights []string `json:"highlights,omitempty"`
 	// Rule restricts a text to runs with, or without, the story's rule.
 	Rule string `json:"rule,omitempty"`
 }
@@ -155,6 +159,8 @@ type camera struct {
 	rotten  map[raft.NodeID][]uint64
 	storage *storageCamera
 	changes []*filmedChange
+	// failures has the first failure of each check, except for the scenario's own expectations.
+	failures []Failure
 }
 
 // filmed is what the last Look of a member showed.
@@ -358,7 +364,16 @@ func (c *camera) failure(f *Failure) {
 	if c == nil || f.Check != scenarioCheck && slices.ContainsFunc(c.Notes, func(n Note) bool { return n.What == f.Check }) {
 		return
 	}
+	c.failures = withFailure(c.failures, f)
 	c.note(Note{Kind: NoteFailure, Node: f.Node, What: f.Check, Text: f.Text})
+}
+
+// withFailure adds the first failure of a check to a list. f may be nil.
+func withFailure(list []Failure, f *Failure) []Failure {
+	if f == nil || f.Check == scenarioCheck || slices.ContainsFunc(list, func(o Failure) bool { return o.Check == f.Check }) {
+		return list
+	}
+	return append(list, *f)
 }
 
 func (c *camera) note(n Note) {

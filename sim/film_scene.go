@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/raft"
 )
 
@@ -21,8 +22,10 @@ type Standing struct {
 	Paused       bool  `json:"paused,omitempty"`
 	// Recovering: the process has started, but has not opened its replica yet.
 	Recovering bool `json:"recovering,omitempty"`
-	Removed    bool `json:"removed,omitempty"`
-	SlowDisk   bool `json:"slowDisk,omitempty"`
+	// Awaits is the reason code of a recovering member, such as "rejoining" or "repairing"; "starting" on an empty disk.
+	Awaits   string `json:"awaits,omitempty"`
+	Removed  bool   `json:"removed,omitempty"`
+	SlowDisk bool   `json:"slowDisk,omitempty"`
 	// Armed: the member will stop during one of its next disk operations.
 	Armed bool `json:"armed,omitempty"`
 }
@@ -59,7 +62,7 @@ type scene struct {
 }
 
 func (s *Standing) same(b *Standing) bool {
-	return s.SnapshotFrom == b.SnapshotFrom && s.Paused == b.Paused && s.Recovering == b.Recovering && s.Removed == b.Removed &&
+	return s.SnapshotFrom == b.SnapshotFrom && s.Paused == b.Paused && s.Recovering == b.Recovering && s.Awaits == b.Awaits && s.Removed == b.Removed &&
 		s.SlowDisk == b.SlowDisk && s.Armed == b.Armed && slices.Equal(s.Learners, b.Learners) &&
 		slices.Equal(s.OldVoters, b.OldVoters) && slices.Equal(s.Granted, b.Granted) && slices.Equal(s.Progress, b.Progress)
 }
@@ -70,6 +73,9 @@ func (s *Standing) faulty() bool { return s.Paused || s.SlowDisk || s.Armed || s
 // standing takes the member's status, nil if no replica runs, and appends a leader's progress to a buffer.
 func (n *Node) standing(status *raft.Status, progress []FilmedProgress) Standing {
 	s := Standing{Recovering: n.waiting(), Removed: n.removed, SlowDisk: n.disk.slow > 0, Progress: progress}
+	if s.Recovering {
+		s.Awaits = string(n.awaits())
+	}
 	if status == nil {
 		return s
 	}
@@ -94,6 +100,15 @@ func (n *Node) standing(status *raft.Status, progress []FilmedProgress) Standing
 		}
 	}
 	return s
+}
+
+// awaits returns the reason for which a recovering member waits. A member on a replaced disk reports no reason while it
+// checks whether its cluster is running.
+func (n *Node) awaits() reason.Code {
+	if code := n.host.Condition.Code; code != "" || !n.damaged || n.shadow.last() > 0 {
+		return code
+	}
+	return reason.Starting
 }
 
 // timer records a member's election timer if the last record no longer predicts it.

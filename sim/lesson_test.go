@@ -124,7 +124,8 @@ func unclaimed(statements []statement) (problems []string) {
 			if len(facts) == 0 {
 				problems = append(problems, fmt.Sprintf("line %d: no claim directly precedes the text", st.line))
 			}
-			for _, fact := range narratedFact.FindAllString(strings.ToLower(do.note.Text), -1) {
+			text := strings.Join(append([]string{do.note.Text}, do.note.Corrections...), " ")
+			for _, fact := range narratedFact.FindAllString(strings.ToLower(text), -1) {
 				if !slices.Contains(facts, fact) {
 					problems = append(problems, fmt.Sprintf("line %d: no preceding claim names %s", st.line, fact))
 				}
@@ -135,7 +136,7 @@ func unclaimed(statements []statement) (problems []string) {
 	return slices.Compact(problems)
 }
 
-// TestNarrationIsClaimed: every text of a lesson directly follows claims that name its members, terms and entries.
+// TestNarrationIsClaimed: every text of a lesson, with the explanations of its wrong answers, directly follows claims that name its members, terms and entries.
 func TestNarrationIsClaimed(t *testing.T) {
 	for _, l := range lessonRuns(t) {
 		for _, problem := range unclaimed(story(t, l.file).variant(l.without).statements) {
@@ -263,7 +264,8 @@ func TestRefusalsAreDrawn(t *testing.T) {
 	}
 }
 
-// TestPartsAreIntroducedSingly: a step of a lesson adds at most one part to the picture, so "all" may add only the details.
+// TestPartsAreIntroducedSingly: a step of a lesson adds at most one part to the picture, so "all" may add only the details,
+// among them the list of requests.
 // The roles don't count, because the text about another part may need their names: a timer belongs to a follower.
 func TestPartsAreIntroducedSingly(t *testing.T) {
 	for _, l := range lessonRuns(t) {
@@ -274,7 +276,7 @@ func TestPartsAreIntroducedSingly(t *testing.T) {
 			if show, ok := st.do.(*showStep); ok {
 				parts := show.parts
 				if slices.Contains(parts, "all") {
-					parts = slices.DeleteFunc(slices.Clone(partNames), func(p string) bool { return p == "heartbeats" })
+					parts = slices.DeleteFunc(slices.Clone(partNames), func(p string) bool { return p == "heartbeats" || p == "requests" })
 				}
 				for _, part := range parts {
 					if !slices.Contains(shown, part) {
@@ -288,6 +290,43 @@ func TestPartsAreIntroducedSingly(t *testing.T) {
 				}
 				narrated, added = true, nil
 			}
+		}
+	}
+}
+
+// TestLessonsAreFocused: a lesson hides the idle panels up to its last text, highlights the subject of each text, and
+// explains each wrong answer. The browser's TestLessons checks that the highlighted things are in the picture.
+func TestLessonsAreFocused(t *testing.T) {
+	for _, l := range lessonRuns(t) {
+		statements := story(t, l.file).variant(l.without).statements
+		hides := false
+		for i, st := range statements {
+			switch do := st.do.(type) {
+			case *showStep:
+				hides = !slices.Contains(do.parts, "all")
+			case *tellStep:
+				if !hides && slices.ContainsFunc(statements[i+1:], isNarration) {
+					t.Errorf("%s, line %d: all panels are shown; name the needed parts in a show step", l, st.line)
+				}
+				if len(do.note.Highlights) == 0 {
+					t.Errorf("%s, line %d: the text has no highlight line", l, st.line)
+				}
+				for k := range do.note.Answers {
+					if k != do.note.Right && (do.note.Corrections == nil || do.note.Corrections[k] == "") {
+						t.Errorf("%s, line %d: answer %d has no wrong line", l, st.line, k+1)
+					}
+				}
+			}
+		}
+	}
+}
+
+// TestElectionsPrecedeFigure8: the lessons about the commit rule of Figure 8 rely on terms and votes.
+func TestElectionsPrecedeFigure8(t *testing.T) {
+	elections := story(t, "election.txt").Lesson
+	for _, l := range lessonRuns(t) {
+		if s := story(t, l.file); s.Rule.Bug == "6" && s.Lesson < elections {
+			t.Errorf("%s is lesson %d, but elections are lesson %d", l, s.Lesson, elections)
 		}
 	}
 }

@@ -167,6 +167,8 @@ func (s *Scenario) line(t *tokens, text string) error {
 	case *claim:
 		do.seed = s.Seed
 		return s.checkRule()
+	case *annotation:
+		return s.annotate(do, &begin)
 	case *showStep, *viewStep:
 		return s.checkRule()
 	}

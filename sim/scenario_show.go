@@ -10,7 +10,7 @@ const noteShow NoteKind = "show"
 
 // partNames are the parts that the explorer can hide (web/film.js), "all" of them, and the heartbeats, which are
 // otherwise drawn only if the user asks for them.
-var partNames = []string{"roles", "clients", "logs", "messages", "commits", "terms", "timers", "all", "heartbeats"}
+var partNames = []string{"roles", "clients", "logs", "messages", "commits", "terms", "timers", "requests", "all", "heartbeats"}
 
 // showStep is "show [PART …]". In a scenario with this step, the explorer hides each part until a step names the part.
 type showStep struct{ parts []string }

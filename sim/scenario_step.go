@@ -18,14 +18,19 @@ func (t *tokens) stepOf(text string) (step, error) {
 	if w := t.peek(); w == "tell" || w == "question" {
 		return t.tell(text)
 	}
-	if t.peek() == "branch" {
+	switch t.peek() {
+	case "highlight":
+		return t.highlight()
+	case "wrong":
+		return t.wrong(text)
+	case "branch":
 		return t.branchStep()
 	}
 	return t.step()
 }
 
 // stepNames are the words that begin a step, beside the actions.
-var stepNames = []string{"put", "send", "expect", "claim", "wait", "name", "lease", "keep", "revoke", "delete", "compact", "view", "show", "watch", "user", "auth", "tell", "question", "branch"}
+var stepNames = []string{"put", "send", "expect", "claim", "wait", "name", "lease", "keep", "revoke", "delete", "compact", "view", "show", "watch", "user", "auth", "tell", "question", "highlight", "wrong", "branch"}
 
 // step reads a step that does something.
 func (t *tokens) step() (step, error) {

@@ -35,6 +35,7 @@ func (n *Node) start() {
 	set := n.settings()
 	if n.host.Start(set, n.config(), n.started); n.waiting() {
 		world.attend(set)
+		w.film.look(n)
 	}
 }
 
@@ -120,6 +121,9 @@ func (p process) After(d time.Duration, f func()) {
 		}
 		if f(); n.waiting() && n.diskStopped() {
 			n.crashAtDisk("recovery")
+		}
+		if n.waiting() {
+			n.w.film.look(n) // the reason for the wait may have changed
 		}
 	})
 }

@@ -33,18 +33,36 @@ const clipped = `[
 	...[...document.querySelectorAll("#clients:not(:has(> :nth-child(5))) .ask")].filter((e) => e.getBoundingClientRect().bottom > e.parentNode.getBoundingClientRect().bottom + 1),
 ].map((e) => e.textContent + " is cut off").join(", ")`
 
+// unfocused describes what is wrong with the focus of a step: a highlight that marks nothing visible, or a wrong answer
+// that has no explanation or no room for it.
+const unfocused = `(() => {
+	const lit = [...document.querySelectorAll(".lit")].filter((e) => e.checkVisibility()).flatMap((e) => e.dataset.names.split("|"));
+	const problems = highlights.shift().filter((name) => !lit.includes(name)).map((name) => name + " is not highlighted");
+	for (let i = 0; i < document.getElementById("answers").children.length; i++) {
+		document.getElementById("answers").children[i].click();
+		if (Boolean(document.querySelector("#answers .wrong")) !== Boolean(text("correction"))) problems.push("answer " + (i + 1) + " has the explanation " + JSON.stringify(text("correction")));
+		problems.push(` + overflow + `);
+	}
+	return problems.filter(Boolean).join(", ");
+})()`
+
 // throughLesson presses Page Down up to a lesson's last step, and lists the problems of its steps.
-const throughLesson = `(() => {
+const throughLesson = `(async () => {
+	const address = new URLSearchParams(location.hash.slice(1)), body = JSON.stringify({story: address.get("story"), bug: address.get("bug") || ""});
+	const {film} = await (await fetch("api/play", {method: "POST", headers: {"Content-Type": "application/json"}, body})).json();
+	const highlights = film.notes.filter((n) => n.kind === "tell" || n.kind === "question").map((n) => n.highlights);
 	const text = (id) => document.getElementById(id).textContent, told = new Set(), problems = new Set();
 	let last = {};
 	for (let presses = 0; presses < 100; presses++) {
 		told.add(text("tell"));
 		const problem = ` + overflow + ` || ` + overlaps + ` || ` + clipped + ` || document.querySelector("#verdict.failed, #tell.past")?.textContent;
+		const blurred = ` + unfocused + `;
+		if (blurred) problems.add("step " + told.size + ": " + blurred);
 		if (problem) problems.add("step " + told.size + ": " + problem);
 		const now = {tell: text("tell"), asks: text("answers"), picture: ` + pictureText + `};
 		if (now.tell !== last.tell && !now.asks && !last.asks && now.picture === last.picture) problems.add("step " + told.size + " has the picture of the step before");
 		last = now;
-		if (text("next") !== "Next" && text("next") !== "Answer") break;
+		if (text("next") !== "Next") break;
 		document.body.dispatchEvent(new KeyboardEvent("keydown", {key: "PageDown", bubbles: true}));
 	}
 	return told.size < 3 ? "only " + told.size + " steps" : [...problems].join("; ");
@@ -234,6 +252,50 @@ func TestSandbox(t *testing.T) {
 	if after := ask[string](t, p.ctx, picture); after != before {
 		t.Errorf("the link shows\n%s\ninstead of\n%s", after, before)
 	}
+}
+
+// TestSandboxRepairs follows the waits of a replaced disk, removes a crashed member, and switches to the paper's Raft.
+func TestSandboxRepairs(t *testing.T) {
+	p := open(t, explore(t, binary(t))+"#sandbox=5&t=1000000")
+	p.click(".member.follower")
+	p.tool("Crash")
+	p.stepUntil(".member.down")
+	p.tool("Replace the disk")
+	p.stepUntil(".member[aria-label*='checks with peers']")
+	p.await(query("#why") + `.textContent.includes("its disk is empty")`)
+	p.show("#sandbox=3&t=7000000&select=member-3&act=at+1+crash+2&act=at+1+replace-disk+3+for+1ms")
+	p.await(query(".member[aria-label*='needs a quorum to rejoin']"))
+	p.await(query("#why") + `.textContent.includes("Not running Raft now: n2.")`)
+
+	p.show("#sandbox=5&t=1000000")
+	p.click(".member.follower")
+	p.tool("Crash")
+	p.stepUntil(".member.down")
+	p.tool("Remove")
+	p.stepUntil(".member[aria-label*=removed]")
+
+	p.show("#sandbox=3&t=0")
+	p.click("#paper")
+	p.stepUntil(".member:is(.candidate, .pre-candidate)")
+	p.await(`location.hash.includes("paper=1")`)
+	p.visit(ask[string](t, p.ctx, "location.href"))
+	if p.count(".member.candidate") == 0 || !p.is(query("#paper")+".checked") {
+		t.Errorf("in the paper's Raft, the first timeout shows %q", p.text("#ring"))
+	}
+	p.replays(p.save())
+}
+
+// TestWhyExplainsAViolation: without a selection, the explanation is about the failed check.
+func TestWhyExplainsAViolation(t *testing.T) {
+	p := open(t, explore(t, binary(t))+"#story=stale-read&bug=21")
+	if p.is(query("#why") + ".checkVisibility()") {
+		t.Error("the lesson shows an idle panel")
+	}
+	p.click("#all-panels")
+	p.pageUntil("the result is stale")
+	p.await(query("#why") + `.checkVisibility() && ` + query("#why") + `.textContent.includes('"Ben writes x = 2" had returned revision 3')`)
+	p.press(kb.PageUp)
+	p.await(query("#why") + `.textContent.includes("Events, newest first")`)
 }
 
 // TestDelay delays a message by dragging it, and another one by keyboard.

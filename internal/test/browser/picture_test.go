@@ -67,9 +67,9 @@ func TestShortestTimerEndsFirst(t *testing.T) {
 	}
 }
 
-// TestFirstLesson follows a request from its client to the leader, and the response back, in a picture that grows.
-func TestFirstLesson(t *testing.T) {
-	p := open(t, explore(t, binary(t)))
+// TestReplicationLesson follows a request from its client to the leader, and the response back, in a picture that grows.
+func TestReplicationLesson(t *testing.T) {
+	p := open(t, explore(t, binary(t), "first-minute"))
 	const visible = `[".member", ".role", ".entry", ".term", "[data-part=timers]", "#inspector"].filter((s) => document.querySelector(s)?.getBoundingClientRect().width).join(" ")`
 	if got := ask[string](t, p.ctx, visible); got != ".member" || p.count("#story.large") != 1 {
 		t.Errorf("the first step shows %q", got)
@@ -179,6 +179,7 @@ func TestScreenshots(t *testing.T) {
 			for step, more := 1, true; more; step++ {
 				if p.text("#next") == "Answer" {
 					p.press(kb.PageDown)
+					p.click("#answers :not(.right)") // shows the explanation of a wrong answer
 				}
 				var image []byte
 				p.do(chromedp.CaptureScreenshot(&image))

@@ -25,6 +25,9 @@ set Net.DelayMean 2000
 set Disk.SyncMean 5000
 `
 
+// paperSettings turn off the two additions to the paper's elections.
+const paperSettings = "prevote off\ncheckquorum off\n"
+
 // savedFile is the name under which the page saves a scenario (web/panels.js).
 const savedFile = "scenario.txt"
 
@@ -55,6 +58,9 @@ func (q *Request) withActs(text string) (string, error) {
 	lines := []string{"", "# Actions recorded by holdfast explore."}
 	if q.Sandbox != 0 {
 		text = fmt.Sprintf(sandboxHead, q.Sandbox)
+		if q.Paper {
+			text += paperSettings
+		}
 	} else {
 		if strings.Contains(text, "-rule:") {
 			lines = append(lines, "both:") // ends the section of a variant

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/sim"
@@ -100,5 +101,45 @@ func BenchmarkSandbox(b *testing.B) {
 				b.ReportMetric(float64(a.Events), "events")
 			}
 		})
+	}
+}
+
+// TestPaperSandbox: an isolated follower keeps its term with pre-vote, and raises it in the paper's Raft. An isolated leader
+// steps down only with CheckQuorum.
+func TestPaperSandbox(t *testing.T) {
+	for _, paper := range []bool{false, true} {
+		a := replays(t, &Request{Sandbox: 3, Paper: paper, Until: 3_000_000, Acts: []string{"at 1 isolate 1", "at 1 isolate 2"}})
+		var term uint64
+		leads := map[uint8]bool{}
+		for _, look := range a.Film.Looks {
+			if look.At < 3_000_000 {
+				term, leads[look.Node] = max(term, look.Term), look.Role == "leader"
+			}
+		}
+		preVotes := slices.ContainsFunc(a.Film.Frames, func(f sim.FilmedFrame) bool { return f.Kind == "RequestPreVote" })
+		if leader := leads[1] || leads[2] || leads[3]; preVotes == paper || (term > 3) != paper || leader != paper {
+			t.Errorf("paper %v: pre-votes %v, highest term %d, a leader %v", paper, preVotes, term, leader)
+		}
+	}
+}
+
+// TestSandboxShowsTheWait: a member with a replaced disk waits for a quorum, and a crashed member can be removed.
+func TestSandboxShowsTheWait(t *testing.T) {
+	q := Request{Sandbox: 3, Until: 16_000_000, Acts: []string{
+		"at 1 crash 2", "at 1 crash 3", "at 1.1 replace-disk 3 for 1ms", "at 8 start 2", "at 12 crash 3", "at 13 remove 3",
+	}}
+	replays(t, &q)
+	for at, want := range map[int64]string{
+		1_101_001:  "its disk is empty",
+		6_000_000:  "it repeats that check for 5 s",
+		6_500_000:  "It waits until a leader and a majority of the voters, not counting n3, readmit it.",
+		7_900_000:  "Not running Raft now: n2. There is no leader now.",
+		11_900_000: "n3 is a follower",
+		15_900_000: "it was removed",
+	} {
+		q.Why = &sim.Subject{Kind: "member", Node: 3, At: at}
+		if text := strings.Join(mustPlay(t, q).Why.Text, " "); !strings.Contains(text, want) {
+			t.Errorf("at %d: want %q in: %s", at, want, text)
+		}
 	}
 }

@@ -36,13 +36,13 @@ func TestPlay(t *testing.T) {
 func TestTales(t *testing.T) {
 	first := false
 	for _, tale := range Tales() {
-		first = first || tale.Name == "first-minute" && tale.Lesson == 1 && tale.Rule != ""
+		first = first || tale.Name == "election" && tale.Lesson == 1 && tale.Rule != ""
 		if tale.Title == "" {
 			t.Errorf("%s has no title", tale.Name)
 		}
 	}
 	if !first {
-		t.Error("first-minute isn't told")
+		t.Error("election is not the first lesson")
 	}
 }
 

@@ -16,6 +16,8 @@ type Request struct {
 	Seed  uint64 `json:"seed,omitempty"`
 	// Sandbox is the number of members of a cluster without a script.
 	Sandbox int `json:"sandbox,omitempty"`
+	// Paper runs the sandbox without pre-vote and CheckQuorum, as in Figure 2 of the Raft paper.
+	Paper bool `json:"paper,omitempty"`
 	// Acts are the user's actions in a scenario or the sandbox, such as "at 1.5 crash 2", in order of time.
 	// The run then lasts until Until, µs.
 	Acts  []string `json:"acts,omitempty"`

@@ -91,7 +91,7 @@ func first() (string, error) {
 }
 
 // beginning is the story that the page shows to who asks for none (address.js).
-const beginning = "first-minute"
+const beginning = "election"
 
 // build compiles the simulator.
 func (s *site) build() error {

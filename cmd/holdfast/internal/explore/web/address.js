@@ -7,7 +7,7 @@ import {freeFrom, timeOfAct} from "./film.js";
 /** @typedef {Request & {t?: number, event?: number, select?: string, view?: string}} Place t is the time in µs; older links have an event */
 
 /** @type {Place} */
-export const BEGINNING = {story: "first-minute"};
+export const BEGINNING = {story: "election"};
 
 /** A run without a script is simulated in parts of this length, for at most FREE_MAX (branch.go). Both are µs. */
 const PART = 5_000_000, FREE_MAX = 60_000_000;
@@ -29,6 +29,7 @@ export function readAddress(hash = location.hash) {
     if (Number.isSafeInteger(value) && (value > 0 || key === "t")) place[key] = value;
   }
   if (words.has("sandbox")) place.sandbox ||= 5;
+  if (place.sandbox && words.get("paper") === "1") place.paper = true;
   if (words.has("do")) place.do = words.getAll("do");
   if (words.has("act")) place.acts = words.getAll("act");
   if (place.sandbox || place.acts) place.until ||= untilAfter(place, Math.max(place.t || 0, ...(place.acts || []).map(timeOfAct)));
@@ -39,6 +40,7 @@ export function readAddress(hash = location.hash) {
 export function addressOf(place) {
   const words = new URLSearchParams();
   for (const key of [...TEXTS, ...NUMBERS]) if (place[key] || place[key] === 0) words.set(key, String(place[key]));
+  if (place.paper) words.set("paper", "1");
   for (const line of place.do || []) words.append("do", line);
   for (const line of place.acts || []) words.append("act", line);
   return `#${words}`;

@@ -7,6 +7,7 @@ import {drawClients} from "./clients.js";
 import {$, clock, el, setText} from "./dom.js";
 import {Film, isCut, timeOfAct, upTo} from "./film.js";
 import {Hand} from "./hand.js";
+import {highlight} from "./highlight.js";
 import {Hunting} from "./hunt.js";
 import {Inspector} from "./inspector.js";
 import {Ring} from "./network.js";
@@ -55,6 +56,8 @@ const actions = {
 
 const cursor = /** @type {HTMLInputElement} */ ($("cursor"));
 const routine = /** @type {HTMLInputElement} */ ($("routine"));
+const allPanels = /** @type {HTMLInputElement} */ ($("all-panels"));
+const paper = /** @type {HTMLInputElement} */ ($("paper"));
 const tales = /** @type {HTMLSelectElement} */ ($("tales"));
 const still = matchMedia("(prefers-reduced-motion: reduce)");
 const player = new Player(draw, remember);
@@ -129,6 +132,8 @@ function load(wanted, run, push) {
   document.title = `${title} · Holdfast`;
   $("title").textContent = title;
   tales.value = place.story || "";
+  paper.checked = Boolean(place.paper);
+  $("paper-switch").hidden = !place.sandbox;
   hunting?.load(run);
   const f = new Film(run, requestOf(place));
   const atEvent = place.event ? f.moments[upTo(f.moments, place.event, (t) => f.event(t)) - 1] : undefined;
@@ -142,6 +147,7 @@ function project(f, time) {
   drawn = -1;
   ring.reset();
   $("clients").replaceChildren();
+  $("all-switch").hidden = !f.shows.length;
   story.load(f);
   panels.load(f);
   const pace = place.sandbox ? steady : place.acts?.length ? (/** @type {number} */ µs) => Math.max(steady(µs) / 4, elastic(µs)) : elastic;
@@ -238,18 +244,21 @@ function draw() {
   if (!film) return;
   const {time} = player, moment = upTo(film.moments, time, (t) => t);
   // A user who selects something, chooses a view or acts sees the whole picture.
-  const thing = thingOf(film, place.select), hidden = thing || marked || place.view || time >= story.changedAt ? [] : film.hidden(time);
+  const thing = thingOf(film, place.select), hidden = allPanels.checked || thing || marked || place.view || time >= story.changedAt ? [] : film.hidden(time);
+  const highlights = time > story.changedAt ? [] : film.highlights(time);
   /** @type {Scene} */
-  const scene = {film, time, cluster: film.cluster(time), thing, selected: place.select || "", marked, hidden};
+  const scene = {film, time, cluster: film.cluster(time), thing, selected: place.select || "", marked, hidden, highlights};
   if (moment !== drawn) {
     drawn = moment;
     document.body.dataset.hidden = hidden.join(" ");
+    document.body.classList.toggle("alone", scene.cluster.length === 1);
     panels.draw(scene, place.view);
     ring.draw(scene, drawClients(scene, actions));
     hand.draw(scene);
     inspector.draw(scene);
   }
   ring.animate(scene, film.flights(time, routine.checked));
+  highlight(highlights);
   story.draw(film, time, player.playing, Boolean(nextLesson()));
   setText($("play"), player.playing ? "Pause" : "Play");
   setText($("clock"), clock(time));
@@ -301,6 +310,8 @@ $("close").addEventListener("click", () => say(""));
 $("sandbox").addEventListener("click", () => show(readAddress("#sandbox"), {play: !still.matches}));
 $("speed").addEventListener("change", (e) => { player.speed = Number(/** @type {HTMLSelectElement} */ (e.target).value); });
 routine.addEventListener("change", redraw);
+allPanels.addEventListener("change", redraw);
+paper.addEventListener("change", () => actions.change({paper: paper.checked}));
 cursor.addEventListener("input", () => player.rest(Math.round(player.timeAt(player.length * Number(cursor.value) / Number(cursor.max)))));
 tales.addEventListener("change", () => show({story: tales.value}));
 $("seed").addEventListener("change", (e) => {

@@ -30,7 +30,7 @@ export const timeOfAct = (line) => Math.round(Number(line.split(" ")[1]) * 1e6);
 export const freeFrom = (request) => (request.sandbox ? 0 : request.acts?.length ? timeOfAct(request.acts[0]) : Infinity);
 
 /** The parts of the picture that a scenario's show steps introduce (sim/scenario_show.go). Only "all" shows the details. */
-const PARTS = ["roles", "clients", "logs", "messages", "commits", "terms", "timers", "details"];
+const PARTS = ["roles", "clients", "logs", "messages", "commits", "terms", "timers", "requests", "details"];
 
 /** The request's way to the member and the response's way back, as far as they were completed. @param {Ask} a */
 export const tripsOf = (a) => [
@@ -60,6 +60,8 @@ export class Film {
     this.notes = (film.notes || []).filter((n) => !n.rule || (n.rule === "without-rule") === Boolean(run.bug));
     /** @type {Note[]} */
     this.beats = this.notes.filter((n) => n.kind === "tell" || n.kind === "question");
+    /** The failed checks, without the scenario's own expectations. */
+    this.violations = this.notes.filter((n) => n.kind === "failure" && n.what !== "scenario");
     /** @type {Ask[]} */
     this.asked = film.asked || [];
     /** The trips of the named clients' messages, for which playback slows down. */
@@ -192,6 +194,12 @@ export class Film {
   hidden(time) {
     const shown = this.#introduced(time);
     return this.shows.length && !shown.includes("all") ? PARTS.filter((part) => !shown.includes(part)) : [];
+  }
+
+  /** The names of the things that the text of a moment is about. @param {number} time */
+  highlights(time) {
+    const beat = this.beats[upTo(this.beats, time, at) - 1];
+    return beat?.at === time && beat.highlights || [];
   }
 
   /** The duration of the latest trip if that trip is under way at a time, or else Infinity. @param {number} time */

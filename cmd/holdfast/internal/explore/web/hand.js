@@ -15,7 +15,9 @@ function memberTools({cluster}, m, write) {
   /** @type {Tool} */
   const corrupt = ["Corrupt a sector", "Overwrites a sector of a synced WAL batch. The member finds the damage when it next reads the batch, as in a restart.", `rot ${n} payload garbage pick ${m.durable}`];
   if (m.removed || m.joining) return [];
-  if (!m.up) return [["Restart", "Starts the member from its disk.", `start ${n}`], ["Replace the disk", "Starts the member with an empty disk.", `replace-disk ${n} for 1ms`], corrupt];
+  /** @type {Tool[]} */
+  const remove = leader && cluster.length > 1 ? [["Remove", "Removes the member from the configuration.", `remove ${n}`]] : [];
+  if (!m.up) return [["Restart", "Starts the member from its disk.", `start ${n}`], ["Replace the disk", "Starts the member with an empty disk.", `replace-disk ${n} for 1ms`], corrupt, ...remove];
   /** @type {(Tool | false | undefined)[]} */
   const list = [
     ["Crash", "Cuts the power. Unsynced writes may be lost.", `crash ${n}`],
@@ -27,7 +29,7 @@ function memberTools({cluster}, m, write) {
     !m.slowDisk && ["Slow disk", "Adds 100 ms to each sync, for two simulated seconds.", `slowdisk ${n} 100ms for 2s`],
     follows && leader.learners?.includes(n) && ["Promote", "Makes the learner a voter, through a joint configuration.", `promote ${n}`],
     follows && leader.voters?.includes(n) && ["Make leader", "Transfers the leadership to this member.", `transfer ${leader.node} ${n}`],
-    leader && cluster.length > 1 && ["Remove", "Removes the member from the configuration.", `remove ${n}`],
+    ...remove,
   ];
   return list.filter((t) => t !== false && t !== undefined);
 }

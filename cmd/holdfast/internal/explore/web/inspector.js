@@ -1,4 +1,4 @@
-// The explanation of the selection or, without a selection, the latest events.
+// The explanation of the selection or, without a selection, of a failed check or else the latest events.
 
 /** @import {Scene} from "./types.js" */
 /** @import {Source} from "./source.js" */
@@ -24,6 +24,14 @@ function overview({film, time}) {
   ];
 }
 
+/** The time at which to explain the checks that have failed, or undefined if none has. @param {Scene} scene */
+function violatedAt({film, time}) {
+  const {failure, more} = film.run;
+  if (film.violations.some((n) => n.at <= time)) return time;
+  // The final checks follow the last moment of the film.
+  return failure && failure.check !== "scenario" && time >= film.ends && !more && film.freeFrom === Infinity ? failure.at : undefined;
+}
+
 export class Inspector {
   /** @param {Source} source */
   constructor(source) {
@@ -36,28 +44,29 @@ export class Inspector {
   /** Only one question is outstanding at a time; scenes that pass meanwhile are skipped. @param {Scene} scene */
   async draw(scene) {
     this.scene = scene;
-    if (!scene.thing || scene.thing.kind === "link") {
-      update($("why"), scene.thing ? linkText(scene, scene.thing.a, scene.thing.b) : overview(scene));
+    const {thing} = scene, time = thing ? scene.time : violatedAt(scene);
+    if (time === undefined || thing?.kind === "link") {
+      update($("why"), thing?.kind === "link" ? linkText(scene, thing.a, thing.b) : overview(scene));
       return;
     }
     if (this.asking) return;
     this.asking = true;
     $("why").setAttribute("aria-busy", "true");
-    const parts = await this.#explain(scene, scene.thing);
+    const parts = await this.#explain(scene.film, thing || {kind: "violation"}, time);
     this.asking = false;
     $("why").setAttribute("aria-busy", "false");
     if (this.scene.film === scene.film && this.scene.selected === scene.selected) update($("why"), parts);
     if (this.scene !== scene) await this.draw(this.scene);
   }
 
-  /** @param {Scene} scene @param {Exclude<import("./types.js").Thing, {kind: "link"}>} thing */
-  async #explain({film, time}, thing) {
+  /** @param {Scene["film"]} film @param {import("./why.js").Subject} thing @param {number} time */
+  async #explain(film, thing, time) {
     try {
       const {title, text, paper, code} = await why(this.source, film.request, thing, time);
       const from = [];
       if (paper) from.push(el("a", {href: paper.startsWith("thesis") ? THESIS : PAPER, target: "_blank", rel: "noreferrer"}, `Raft ${paper}`), " ");
       if (code) from.push(this.source.code ? el("a", {href: this.source.code(code), target: "_blank"}, code) : code);
-      return [el("h2", {}, title), ...text.map((t) => el("p", {}, t)), el("p", {class: "source"}, ...from)];
+      return [el("h2", {}, title), ...text.map((t) => el("p", {class: t.startsWith("Violation:") ? "wrong" : undefined}, t)), el("p", {class: "source"}, ...from)];
     } catch (e) {
       return [el("p", {class: "wrong"}, `The explanation is unavailable: ${e instanceof Error ? e.message : e}`)];
     }

@@ -4,6 +4,7 @@
 /** @import {Film} from "./film.js" */
 import {$, button, el, update} from "./dom.js";
 import {leaderOf, termAt} from "./film.js";
+import {named} from "./highlight.js";
 import {roleOf} from "./words.js";
 
 const GAP = 0.13; // between columns, rem
@@ -76,7 +77,8 @@ export class Logs {
     /** @type {Map<number, number>} */
     const widths = new Map([[0, 1]]);
     const widthOf = (/** @type {number} */ i) => widths.get(i) ?? widths.set(i, columnWidth(film, cluster, i)).get(i) ?? 0;
-    const wanted = [...thing?.kind === "entry" && thing.index <= Math.max(...cluster.map(lastOf)) ? [thing.index] : [], ...leader?.progress?.flatMap((p) => (p.match ? [p.next, p.match + 1] : [p.next])) || []];
+    const highlighted = scene.highlights.filter((name) => name.startsWith("entry ")).map((name) => Number(name.split(" ")[1])).filter((i) => i <= Math.max(...cluster.map(lastOf)));
+    const wanted = [...highlighted, ...thing?.kind === "entry" && thing.index <= Math.max(...cluster.map(lastOf)) ? [thing.index] : [], ...leader?.progress?.flatMap((p) => (p.match ? [p.next, p.match + 1] : [p.next])) || []];
     const columns = columnsOf(cluster, wanted, this.expanded ? Infinity : room, widthOf);
     const template = `${head}rem auto ${columns.map((i) => (i ? `minmax(${widthOf(i)}rem, ${Math.max(3.8, 1.25 * widthOf(i))}rem)` : "1rem")).join(" ")} minmax(0, 1fr) repeat(2, ${numbers}rem)`;
     const progress = (/** @type {(string | Node)[]} */ cells) => (narrow ? [] : cells.map((c, i) => el("span", {class: "number", style: `grid-column:${columns.length + 4 + i}`}, c)));
@@ -86,8 +88,8 @@ export class Logs {
     const rows = cluster.map((m) => {
       const p = leader?.progress?.find((p) => p.node === m.node);
       const mark = (/** @type {number} */ index, /** @type {string} */ sign) => (columns.includes(index) && index ? [el("span", {class: "mark", style: `grid-column:${columns.indexOf(index) + 3}`}, sign)] : []);
-      return el("div", {class: `row ${m.up ? m.role : "down"}`, role: "group", "aria-label": `Log of n${m.node}`, "data-node": m.node, "data-group": true},
-        this.#head(m, cluster), el("span", {class: "config"}, ...film.reconfigures ? configOf(m) : []), ...this.#entries(scene, m, columns),
+      return el("div", {class: `row ${m.up ? m.role : "down"}`, role: "group", "aria-label": `Log of n${m.node}`, "data-node": m.node, "data-group": true, ...named(`log ${m.node}`)},
+        this.#head(m, cluster), el("span", {class: "config", ...named(film.reconfigures && "voters")}, ...film.reconfigures ? configOf(m) : []), ...this.#entries(scene, m, columns),
         ...p ? [...mark(p.match, "●"), ...mark(p.next, "▲"), ...progress([String(p.match), String(p.next)])] : []);
     });
     const grid = el("div", {class: `grid${cluster.length > 5 ? " many" : cluster.length < 4 ? " few" : ""}`, "data-group": true}, header, ...rows);
@@ -109,7 +111,7 @@ export class Logs {
   /** @param {Scene} scene @param {Member} m @param {number[]} columns */
   #entries({film, selected}, m, columns) {
     const compacted = columns.findLastIndex((i) => i > 0 && i < m.first) + 1;
-    const cells = compacted ? [el("span", {class: "snapshot", style: `grid-column:3/span ${compacted}`, title: `Entries up to ${m.first - 1} are compacted: a snapshot holds their result`}, "compacted", el("br"), `up to ${m.first - 1}`)] : [];
+    const cells = compacted ? [el("span", {class: "snapshot", ...named("discarded"), style: `grid-column:3/span ${compacted}`, title: `Entries up to ${m.first - 1} are compacted: a snapshot holds their result`}, "compacted", el("br"), `up to ${m.first - 1}`)] : [];
     const last = columns.findLast((i) => termAt(m, i));
     columns.forEach((index, k) => {
       const term = termAt(m, index), style = `grid-column:${k + 3}`, key = `entry-${m.node}-${index}`;
@@ -119,6 +121,7 @@ export class Logs {
       const text = {"": "no-op", members: "config", command: "cmd"}[label] ?? label, title = `entry ${index}, term ${term}, ${text}: ${words}`;
       cells.push(button(key, () => this.actions.select({kind: "entry", node: m.node, index}), {
         class: `entry ${state} term-${term % 7}`, style, tabindex: index === last ? 0 : -1, "aria-pressed": String(selected === key), "aria-label": title, title,
+        ...named(`entry ${index}`, `entry ${index} on ${m.node}`),
       }, el("i", {"data-part": "terms"}, String(term)), el("span", {"data-part": "commits"}, sign), el("b", {class: text === label ? undefined : "internal"}, text)));
     });
     return cells;

@@ -5,6 +5,7 @@
 import {$, button, el, svg, update} from "./dom.js";
 import {draggable} from "./drag.js";
 import {isCut} from "./film.js";
+import {named} from "./highlight.js";
 import {HEIGHT, Layout, along, distance, placed} from "./layout.js";
 import {Routes} from "./routes.js";
 import {describe, messageOf, names, roleOf} from "./words.js";
@@ -33,9 +34,12 @@ function sides(nodes, network) {
   return groups.sort((a, b) => b.length - a.length || a[0] - b[0]);
 }
 
+/** What a recovering member waits for, by its reason code. @type {Record<string, string>} */
+const AWAITS = {starting: "checks with peers for 5 s", rejoining: "needs a quorum to rejoin", repairing: "needs copies from peers"};
+
 /** The second line of a member's label: a fault, or its part in an election. @param {Member} m @param {Member[]} cluster */
 function detail(m, cluster) {
-  if (!m.up) return "";
+  if (!m.up) return AWAITS[m.awaits || ""] || "";
   if (m.paused) return roleOf(m, cluster);
   if (m.snapshotFrom) return "receiving snapshot";
   if (m.role === "candidate" && !m.granted?.includes(m.node)) return "syncing term";
@@ -92,7 +96,7 @@ export class Ring {
     const label = el("span", {class: "role", "data-part": "roles", style: `margin-left:${((at.x - 50) / 12).toFixed(2)}cqw`},
       el("span", {}, role), el("small", {"data-part": "terms"}, more));
     return button(`member-${m.node}`, () => this.actions.select({kind: "member", node: m.node}), {
-      class: `member ${m.up ? role : "down"} term-${m.term % 7}${this.layout.isUpper(m.node) ? " upper" : ""}`, style: placed(at), "aria-pressed": String(pressed),
+      class: `member ${m.up ? role : "down"} term-${m.term % 7}${this.layout.isUpper(m.node) ? " upper" : ""}`, style: placed(at), "aria-pressed": String(pressed), ...named(`member ${m.node}`),
       "aria-label": [`n${m.node}`, role, `term ${m.term}`, more, cut.length ? `can't send to ${names(cut)}` : ""].filter(Boolean).join(", "),
     }, el("b", {}, `n${m.node}`), el("span", {class: "term", "data-part": "terms", style: `--digits:${String(m.term).length}`}, "term", el("b", {}, String(m.term))), label);
   }
@@ -128,7 +132,7 @@ export class Ring {
         line(along(to, from, 0, 1.1), along(to, from, 1, 1.1), ""), arrow(to, from, head, 1.1, ""));
     }
     const key = `link-${a}-${b}`, state = there && back ? "cut" : there ? `cut from n${a} to n${b}` : back ? `cut from n${b} to n${a}` : degraded ? "slow or lossy" : "connected";
-    return svg("g", {class: `link${selected === key ? " chosen" : ""}${m.up && o.up ? "" : " unused"}`, "data-key": key, "data-state": state, onclick: () => this.actions.clickLink(a, b)},
+    return svg("g", {class: `link${selected === key ? " chosen" : ""}${m.up && o.up ? "" : " unused"}`, "data-key": key, "data-state": state, ...named(`link ${a}-${b}`), onclick: () => this.actions.clickLink(a, b)},
       svg("title", {}, `n${a}–n${b}: ${state}`), line(p, q, "hit"), ...parts);
   }
 
@@ -157,7 +161,7 @@ export class Ring {
     const known = this.pills.get(frame);
     if (known) return known;
     const {symbol, style} = messageOf(frame), lost = frame.arrives < 0;
-    const pill = el("button", {type: "button", tabindex: -1, class: `pill ${style}`, title: describe(frame) + (lost ? "" : "\nDrag to delay.")}, symbol);
+    const pill = el("button", {type: "button", tabindex: -1, class: `pill ${style}`, ...named("messages", `messages-from ${frame.from}`), title: describe(frame) + (lost ? "" : "\nDrag to delay.")}, symbol);
     if (!lost) {
       draggable(pill, {
         hold: (held) => {

@@ -3,7 +3,7 @@
 /** @import {Actions, Note, Scene} from "./types.js" */
 /** @import {Film} from "./film.js" */
 /** @import {Place} from "./address.js" */
-import {$, button, clock, el, update} from "./dom.js";
+import {$, button, clock, el, setText, update} from "./dom.js";
 import {leaderOf, timeOfAct} from "./film.js";
 import {Logs} from "./logs.js";
 import {drawStorage, storageViews} from "./storage.js";
@@ -69,6 +69,9 @@ export class Panels {
     update($("tabs"), [...tabs.map((t) => button(`tab-${t.name}`, () => this.actions.view(t.name), {"aria-pressed": String(t.name === view)}, t.label)),
       el("span", {"data-group": true}, ...stores ? members : save)]);
     document.body.classList.toggle("storage", stores);
+    // Without the tabs, a heading says whose storage the view shows.
+    $("subject").hidden = !stores || !scene.hidden.includes("details");
+    setText($("subject"), `${storage.find((t) => t.name === view)?.heading ?? ""}${view === "history" ? "" : ` of n${node}`}`);
     const shown = {logs: view === "logs", storage: stores, log: view === "events", replay: view === "replay", hunting: view === "hunt"};
     for (const [id, visible] of Object.entries(shown)) $(id).hidden = !visible;
     if (shown.logs) this.logs.draw(scene);

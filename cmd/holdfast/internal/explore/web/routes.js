@@ -5,6 +5,7 @@
 import {isPending, resultOf} from "./clients.js";
 import {button, el, svg, update} from "./dom.js";
 import {tripsOf} from "./film.js";
+import {named} from "./highlight.js";
 import {onRoute, placed} from "./layout.js";
 
 const CLIENTS_MAX = 6;
@@ -47,8 +48,8 @@ export class Routes {
     update(this.clients, names.flatMap((name, i) => {
       const ask = current.findLast((a) => slotOf(a) === i), style = `${placed(placeOf(i))};width:${(width - 0.6).toFixed(2)}cqw`;
       const label = el("b", {style: `font-size:min(1em, ${(1.4 * width / Math.max(1, name.length)).toFixed(2)}cqw)`}, name);
-      if (!ask) return film.asked.some((a) => a.by && a.at <= time && slotOf(a) === i) ? [el("span", {class: "client", style}, label)] : [];
-      return [button(`client-${film.asked.indexOf(ask)}`, () => this.actions.select({kind: "ask", ask}), {class: `client ${stateOf(ask, time)}`, style, tabindex: -1},
+      if (!ask) return film.asked.some((a) => a.by && a.at <= time && slotOf(a) === i) ? [el("span", {class: "client", style, ...named(`client ${name}`)}, label)] : [];
+      return [button(`client-${film.asked.indexOf(ask)}`, () => this.actions.select({kind: "ask", ask}), {class: `client ${stateOf(ask, time)}`, style, tabindex: -1, ...named(`client ${name}`)},
         label, el("small", {}, resultOf(ask, time).replace("outcome ", "")))];
     }));
   }

@@ -2,6 +2,7 @@
 
 /** @import {Film} from "./film.js" */
 import {clock, el} from "./dom.js";
+import {named} from "./highlight.js";
 
 /**
  * @typedef {{node: number, at: number, until?: number}} Span
@@ -48,7 +49,7 @@ export const entries = (first, last) => (first === last ? `entry ${first}` : fir
 export const plural = (n, noun) => `${n} ${noun}${n === 1 ? "" : "s"}`;
 
 /** A number with its caption. @param {number | string} value @param {string} caption */
-export const figure = (value, caption, kind = "") => el("span", {class: `st-figure ${kind}`}, el("b", {}, String(value)), ` ${caption}`);
+export const figure = (value, caption, kind = "", name = "") => el("span", {class: `st-figure ${kind}`, ...named(name)}, el("b", {}, String(value)), ` ${caption}`);
 
 /** @param {[string, string][]} keys the class of each swatch, and its meaning */
 export const legend = (keys) => el("p", {class: "st-legend"}, ...keys.map(([kind, text]) => el("span", {}, el("i", {class: kind}), text)));

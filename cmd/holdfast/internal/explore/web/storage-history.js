@@ -2,6 +2,7 @@
 
 /** @import {Moment, Operation, StorageFilm, Verdict} from "./storage-data.js" */
 import {el} from "./dom.js";
+import {named} from "./highlight.js";
 import {client, empty, legend} from "./storage-data.js";
 
 const OPERATIONS = 8; // that are shown
@@ -24,11 +25,11 @@ export function drawHistory(storage, at) {
   const culprit = violation && whole.find((o) => o.return === violation.at);
   const lanes = lanesOf(framed).flatMap((lane) => [el("div", {class: "st-label st-key"}, client(lane[0])),
     el("div", {class: "st-track"}, ...lane.filter((o) => ops.includes(o)).flatMap((o) => {
-      const bar = operationBar(o, done(o), o === culprit), point = points.get(o);
+      const bar = operationBar(o, done(o), o === culprit, all.indexOf(o) + 1), point = points.get(o);
       bar.style.left = `${x(o.call)}%`;
       bar.style.width = `${right(o) - x(o.call)}%`;
       if (point === undefined) return [bar];
-      const dot = el("i", {class: "st-point"}, String(point.rank));
+      const dot = el("i", {class: "st-point", ...named("order")}, String(point.rank));
       dot.style.left = `${point.x}%`;
       return [bar, dot];
     }))]);
@@ -39,17 +40,17 @@ export function drawHistory(storage, at) {
 
 /** @param {Verdict} verdict @param {Operation | undefined} culprit */
 function verdictLine(verdict, culprit) {
-  if (verdict.result === "holds") return el("p", {class: "st-verdict"}, el("b", {}, "✓ Linearizable"), " One order explains every response.");
+  if (verdict.result === "holds") return el("p", {class: "st-verdict", ...named("verdict")}, el("b", {}, "✓ Linearizable"), " One order explains every response.");
   const what = culprit ? `${client(culprit)}'s ${culprit.text}${culprit.result ? ` → ${culprit.result}` : ""}` : "every response";
-  return el("p", {class: "st-verdict st-bad"}, el("b", {}, "✗ Not linearizable"), ` No order explains ${what}.`);
+  return el("p", {class: "st-verdict st-bad", ...named("verdict")}, el("b", {}, "✗ Not linearizable"), ` No order explains ${what}.`);
 }
 
-/** @param {Operation} o @param {boolean} done @param {boolean} wrong */
-function operationBar(o, done, wrong) {
+/** @param {Operation} o @param {boolean} done @param {boolean} wrong @param {number} number of the request in the run, from 1 */
+function operationBar(o, done, wrong, number) {
   const open = !done || undecided(o);
   const outcome = !done ? "" : o.result ? ` → ${o.result}` : o.answer === "ok" ? "" : undecided(o) ? " ?" : " → error";
   const text = `${o.kind === "put" ? "put " : ""}${o.text}${outcome}`, where = `n${o.node}${o.serializable ? ", serializable" : ""}`;
-  return el("div", {class: `st-op${o.kind === "range" ? "" : " st-write"}${open ? " st-open" : ""}${wrong ? " st-wrong" : ""}`, title: `${text} (${where})`},
+  return el("div", {class: `st-op${o.kind === "range" ? "" : " st-write"}${open ? " st-open" : ""}${wrong ? " st-wrong" : ""}`, title: `${text} (${where})`, ...named(`request ${number}`)},
     el("b", {}, text), el("small", {}, where));
 }
 

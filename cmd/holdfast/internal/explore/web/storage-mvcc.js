@@ -2,11 +2,12 @@
 
 /** @import {Moment, Operation, StorageFilm, Store, Version, Watch} from "./storage-data.js" */
 import {el} from "./dom.js";
+import {named} from "./highlight.js";
 import {client, empty, figure, legend, lookAt, outdated, plural} from "./storage-data.js";
 
 const REVISIONS = 10; // columns
 
-/** @typedef {(row: number, from: number, to: number, kind: string, ...text: (Node | string)[]) => void} Place */
+/** @typedef {(row: number, from: number, to: number, kind: string, text?: Node | string, name?: string) => void} Place */
 
 /** @param {StorageFilm} storage @param {Moment} at */
 export function drawStore(storage, at) {
@@ -17,18 +18,18 @@ export function drawStore(storage, at) {
   const grid = el("div", {class: "st-grid"});
   grid.style.gridTemplateColumns = `max-content repeat(${Math.max(8, store.revision - first + 1)}, minmax(0, 1fr))`;
   /** @type {Place} Puts something in a row, from one revision to another; revision 0 is the row's label. */
-  const place = (row, from, to, kind, ...text) => {
+  const place = (row, from, to, kind, text = "", name = "") => {
     if (from && (to < first || from > Math.min(to, store.revision))) return;
-    const cell = el("div", {class: kind}, ...text);
+    const cell = el("div", {class: kind, ...named(name)}, text);
     cell.style.gridRow = row ? String(row) : `1 / ${rows + 1}`;
     cell.style.gridColumn = from ? `${Math.max(from, first) - first + 2} / ${Math.min(to, store.revision) - first + 3}` : "1";
     grid.append(cell);
   };
   const read = latestRead(storage, at), readAt = read?.saw ?? read?.revision ?? 0;
-  place(0, 1, store.compacted - 1, "st-compacted");
+  place(0, 1, store.compacted - 1, "st-compacted", "", "discarded");
   if (readAt) place(0, readAt, readAt, `st-reading ${read?.saw ? "" : "st-bad"}`);
   place(1, 0, 0, "st-label", "revision");
-  for (let r = first; r <= store.revision; r++) place(1, r, r, `st-revision ${r < store.compacted ? "st-gone" : ""}`, String(r));
+  for (let r = first; r <= store.revision; r++) place(1, r, r, `st-revision ${r < store.compacted ? "st-gone" : ""}`, String(r), `revision ${r}`);
   keys.forEach((k, i) => versionRow(place, 2 + i, k.key, k.versions, store, read?.key === k.key ? read.saw ?? 0 : 0));
   watches.forEach((w, i) => watchRow(place, 2 + keys.length + i, w, at.time));
   return [outdated(store, at.time), storeFigures(store), grid, keys.length ? "" : empty("The store has no keys."), store.more ? empty(`${plural(store.more, "more key")} not shown`) : "",
@@ -50,27 +51,28 @@ function latestRead(storage, at) {
 /** @param {Operation} read */
 function readLine(read) {
   const result = read.saw ? (read.result === "none" ? "no such key" : String(read.result)) : `error: ${read.result} revision`;
-  return el("p", {class: "st-read"}, `${client(read)} reads ${read.key}${read.revision ? ` at revision ${read.revision}` : ""} → `,
+  return el("p", {class: "st-read", ...named("read")}, `${client(read)} reads ${read.key}${read.revision ? ` at revision ${read.revision}` : ""} → `,
     el("b", {class: read.saw ? "" : "st-bad"}, result));
 }
 
 /** @param {Place} place @param {number} row @param {string} key @param {Version[]} versions @param {Store} store @param {number} readAt */
 function versionRow(place, row, key, versions, store, readAt) {
-  place(row, 0, 0, "st-label st-key", key);
+  place(row, 0, 0, "st-label st-key", key, `key ${key}`);
   versions.forEach((v, i) => {
     const last = (versions[i + 1]?.revision ?? store.revision + 1) - 1, found = v.revision <= readAt && readAt <= last ? " st-found" : "";
-    if (v.deleted) place(row, v.revision, last, `st-tombstone${found}`, el("span", {title: `deleted at revision ${v.revision}`}, "†"));
-    else place(row, v.revision, last, `st-version${found}`, el("span", {title: `written at revision ${v.revision}`}, v.value));
+    if (v.deleted) place(row, v.revision, last, `st-tombstone${found}`, el("span", {title: `deleted at revision ${v.revision}`}, "†"), `version ${v.revision}`);
+    else place(row, v.revision, last, `st-version${found}`, el("span", {title: `written at revision ${v.revision}`}, v.value), `version ${v.revision}`);
   });
 }
 
 /** What a watch has received. @param {Place} place @param {number} row @param {Watch} watch @param {number} time */
 function watchRow(place, row, watch, time) {
   place(row, 0, 0, "st-label st-watcher", `${client(watch)} watches ${watch.key}`);
+  const name = `watch ${client(watch)}`;
   let received = 0;
   for (const e of (watch.events ?? []).filter((e) => e.at <= time)) {
-    if (e.compacted) place(row, received + 1, e.compacted - 1, "st-cancelled", "cancelled");
-    else place(row, e.revision, e.revision, "st-event", e.deleted ? "†" : e.value);
+    if (e.compacted) place(row, received + 1, e.compacted - 1, "st-cancelled", "cancelled", name);
+    else place(row, e.revision, e.revision, "st-event", e.deleted ? "†" : e.value, name);
     received = e.compacted ? e.compacted - 1 : e.revision;
   }
 }

@@ -2,6 +2,7 @@
 
 /** @import {Batch, BatchState, Disk, Moment, Recovery, StorageFilm} from "./storage-data.js" */
 import {el} from "./dom.js";
+import {named} from "./highlight.js";
 import {empty, entries, figure, legend, lookAt, outdated, plural} from "./storage-data.js";
 
 /** @typedef {{batch: number, layer: "cache" | "disk", sector: number}} Choice */
@@ -31,6 +32,7 @@ export function drawWAL(storage, at) {
       (layer, sector) => show({batch: start + i, layer, sector}, end, `${b.segment}:${b.offset}:${layer}:${sector}`)));
     body.replaceChildren(el("div", {class: "st-cards"}, turn(-1, "Earlier batches"), ...cards, turn(1, "Later batches")),
       sectorDetail(storage, batches[choice.batch], choice, at));
+    body.classList.toggle("st-opened", Boolean(focus)); // a lesson hides the bytes until the user asks for them
     if (focus) /** @type {HTMLElement | null} */ (body.querySelector(`[data-id="${focus}"]`))?.focus();
   };
   if (batches.length) {
@@ -63,7 +65,7 @@ function firstChoice(batches, batch, disk) {
 /** @param {Disk} disk */
 function counters(disk) {
   return el("p", {class: "st-figures"}, el("small", {}, `Since ${(Math.floor(disk.since / 1e3) / 1e3).toFixed(3)} s:`),
-    figure(disk.syncs, disk.syncs === 1 ? "sync" : "syncs", "st-syncs"),
+    figure(disk.syncs, disk.syncs === 1 ? "sync" : "syncs", "st-syncs", "syncs"),
     disk.failed ? figure(disk.failed, "failed", "st-bad") : "",
     disk.writes >= 0 ? figure(disk.writes, `${disk.writes === 1 ? "write" : "writes"} stored`, "st-writes") : "");
 }
@@ -75,7 +77,7 @@ function recoveryLine(r) {
     clean: entries(r.first, r.last), torn: `${entries(r.first, r.last)} and a torn tail`, corrupt: lost ? `${lost} corrupt` : "corruption",
     unreadable: "an unreadable WAL", none: "no WAL",
   }[r.verdict];
-  return el("p", {class: `st-recovery st-${r.verdict}`, title: "What the WAL's recovery code reads from the disk, without the page cache"},
+  return el("p", {class: `st-recovery st-${r.verdict}`, ...named("recovery"), title: "What the WAL's recovery code reads from the disk, without the page cache"},
     "On disk: ", el("b", {}, text));
 }
 
@@ -90,7 +92,8 @@ function card(b, disk, choice, choose) {
   const title = b.kind === "repair" ? `repair of ${entries(b.first, b.last)}` : b.first <= b.last ? entries(b.first, b.last) : b.kind === "open" ? "new segment" : b.kind || "unreadable";
   const strip = (/** @type {"cache" | "disk"} */ layer) => el("div", {class: `st-strip st-${layer}`}, ...b[layer].map((_, i) =>
     sectorCell(b, layer, i, choice?.layer === layer && choice.sector === i, () => choose(layer, i))));
-  return el("section", {class: `st-card st-${b.state}${choice ? " st-chosen" : ""}`},
+  const names = b.kind === "mark" ? [`mark ${b.last}`] : Array.from({length: b.last - b.first + 1}, (_, i) => `batch ${b.first + i}`);
+  return el("section", {class: `st-card st-${b.state}${choice ? " st-chosen" : ""}`, ...named(...names)},
     el("h3", {}, title, el("span", {class: "st-state", title: b.state === "proven" && "On disk, and a later record says that it was synced"}, STATES[b.state])),
     el("p", {class: "st-holds"}, contents(b)),
     el("div", {class: "st-layers"},

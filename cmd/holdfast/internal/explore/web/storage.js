@@ -8,18 +8,18 @@ import {drawStore} from "./storage-mvcc.js";
 import {drawFiles} from "./storage-snapshot.js";
 import {drawWAL} from "./storage-wal.js";
 
-/** @type {{name: string, label: string, draw: (storage: StorageFilm, at: Moment) => (Node | string)[]}[]} */
+/** @type {{name: string, label: string, heading: string, draw: (storage: StorageFilm, at: Moment) => (Node | string)[]}[]} */
 const STORAGE_VIEWS = [
-  {name: "wal", label: "WAL", draw: drawWAL},
-  {name: "mvcc", label: "MVCC", draw: drawStore},
-  {name: "snapshot", label: "Snapshots", draw: drawFiles},
-  {name: "history", label: "History", draw: drawHistory},
+  {name: "wal", label: "WAL", heading: "Write-ahead log", draw: drawWAL},
+  {name: "mvcc", label: "MVCC", heading: "Key-value store", draw: drawStore},
+  {name: "snapshot", label: "Snapshots", heading: "Files", draw: drawFiles},
+  {name: "history", label: "History", heading: "History of the clients", draw: drawHistory},
 ];
 
 /** @param {Run} run @returns {StorageFilm | undefined} */
 const storageOf = (run) => /** @type {{storage?: StorageFilm}} */ (run.film).storage;
 
-/** The views that a run has data for, in tab order. @param {Film} film @returns {{name: string, label: string}[]} */
+/** The views that a run has data for, in tab order. @param {Film} film @returns {{name: string, label: string, heading: string}[]} */
 export function storageViews(film) {
   const storage = storageOf(film.run);
   return storage ? STORAGE_VIEWS.filter((v) => v.name !== "history" || storage.verdicts) : [];

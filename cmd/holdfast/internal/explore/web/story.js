@@ -6,6 +6,7 @@ import {$, button, setText, update} from "./dom.js";
 import {upTo} from "./film.js";
 
 const SANDBOX = "This cluster runs Holdfast's production code in slow motion. Select a member or click a link to inject a fault. Rewind and act again to start another branch.";
+const PAPER = "Pre-vote and CheckQuorum are off, as in Figure 2 of the Raft paper: a member that times out starts a new term at once, and a leader steps down only when it sees a higher term.";
 
 /** A narration whose texts have at most this many characters is set in large type. */
 const SHORT = 120;
@@ -57,11 +58,12 @@ export class Story {
   draw(film, time, playing, more) {
     const {run, beats, request} = film, changed = time >= this.changedAt, over = time >= film.ends;
     const step = changed ? 0 : upTo(beats, time, (b) => b.at), beat = beats[step - 1], narrated = beats.length > 0 && !changed;
-    setText($("tell"), changed ? stopped(film) : beat ? beat.text : request.sandbox ? SANDBOX : introduction(film));
+    setText($("tell"), changed ? stopped(film) : beat ? beat.text : request.sandbox ? (request.paper ? PAPER : SANDBOX) : introduction(film));
     // A step's text describes one moment. At other moments it is dimmed.
     $("tell").classList.toggle("past", Boolean(beat) && time !== beat.at);
     this.open = beat?.answers && time === beat.at && !this.given.has(beat) ? beat : undefined;
     update($("answers"), beat?.answers ? this.#answers(beat, beat.answers) : []);
+    setText($("correction"), beat?.corrections?.[this.given.get(beat) ?? -1] || "");
     const [verdict, failed] = verdictAt(film, time, changed);
     setText($("verdict"), verdict);
     $("verdict").classList.toggle("failed", failed);

@@ -26,6 +26,7 @@
  * @property {number} [snapshotFrom]
  * @property {boolean} [paused]
  * @property {boolean} [recovering]
+ * @property {string} [awaits] the reason code of a recovering member
  * @property {boolean} [removed]
  * @property {boolean} [slowDisk]
  * @property {boolean} [armed]
@@ -64,6 +65,8 @@
  * @property {number} [index]
  * @property {string[]} [answers]
  * @property {number} [right]
+ * @property {string[]} [corrections]
+ * @property {string[]} [highlights]
  * @property {string} [rule]
  */
 
@@ -123,6 +126,7 @@
  * @property {string} [text]
  * @property {number} [seed]
  * @property {number} [sandbox]
+ * @property {boolean} [paper]
  * @property {string[]} [acts]
  * @property {number} [until]
  * @property {string[]} [do]
@@ -157,6 +161,7 @@
  * @property {string} selected the key of the selection
  * @property {number[] | undefined} marked one side of a partition, while the user chooses it
  * @property {string[]} hidden the parts of the picture that the lesson has not introduced yet
+ * @property {string[]} highlights the names of the things that the lesson's text is about
  */
 
 /**

@@ -1,4 +1,4 @@
-// Requests the explanation of an entry, a member, a message or a client's request. sim/explain.go computes it.
+// Requests the explanation of an entry, a member, a message, a client's request or a violation. sim/explain.go computes it.
 
 /** @import {Ask, Frame, Request} from "./types.js" */
 
@@ -6,7 +6,7 @@
 
 /**
  * @typedef {{kind: "entry", node: number, index: number} | {kind: "member", node: number} | {kind: "frame", frame: Frame}
- *   | {kind: "ask", ask: Ask}} Subject
+ *   | {kind: "ask", ask: Ask} | {kind: "violation"}} Subject
  */
 
 /**
@@ -28,5 +28,6 @@ function identity(thing) {
     case "member": return {node: thing.node};
     case "frame": return {node: thing.frame.from, peer: thing.frame.to, began: thing.frame.sent, text: thing.frame.text};
     case "ask": return {node: thing.ask.node, client: thing.ask.client, began: thing.ask.at};
+    case "violation": return {};
   }
 }
