@@ -8,7 +8,7 @@ import (
 // refusesForRoom reports whether a command must be rejected because disks are full. While a quorum has
 // space, all commands are accepted: a leader without space transfers leadership (hand_over.go), and a
 // follower forwards as usual. Otherwise the WALs' remaining reserved space is kept for the commands
-// that allowedOnFullDisk accepts (docs/log-format.md, "Failing disks").
+// that allowedOnFullDisk accepts (docs/disk-faults.md).
 func (c *Core) refusesForRoom(body []byte) bool {
 	return c.shortOfRoom() && !c.allowedOnFullDisk(body)
 }

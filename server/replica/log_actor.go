@@ -106,7 +106,7 @@ func (l *Log) write(p *raft.Persist, entriesMax int, out *Output) error {
 }
 
 // append writes the pending batches; wal.Log.Append returns when a batch is durable. A full disk is
-// not fatal (docs/log-format.md, "Failing disks"): the write is retried after a second, or when
+// not fatal (docs/disk-faults.md): the write is retried after a second, or when
 // compaction frees a segment. Meanwhile the member acknowledges no entries, but can still vote
 // (full_disk_vote.go).
 func (l *Log) append(out *Output) error {
