@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,34 +60,24 @@ func newBenchFsync() *cobra.Command {
 		if err := p.check(args); err != nil {
 			return err
 		}
-		ctx, stop := cli.UntilSignal(cli.CommandContext(cmd))
-		defer stop()
-		report := p.describe("Fsync", "sync")
-		var err error
-		if report.Results, err = p.benchFsync(ctx, cli.NewStatusLine(cmd.ErrOrStderr())); err != nil {
-			return cli.ExitWith(cli.ExitDisk, p.explain(err))
-		}
-		verdict, err := fsync.Judge(report.Machine, report.Results)
-		if err != nil {
-			return cli.ExitWith(cli.ExitDisk, err)
-		}
-		report.Verdict, report.Words = verdict, verdict.String()
-		if err := p.output.write(cmd, report); err != nil {
-			return err
-		}
-		if !verdict.Fit {
-			return cli.ExitWith(cli.ExitNo, fmt.Errorf("%s is not fit for a leader", report.Machine.Dir))
-		}
-		return nil
+		var unfit error
+		err := p.measureAndReport(cmd, diskBench{
+			name: "Fsync", step: "sync", space: fsync.Space(), measure: p.benchFsync,
+			judge: func(r *harness.Report) (fmt.Stringer, error) {
+				verdict, err := fsync.Judge(r.Machine, r.Results)
+				if err == nil && !verdict.Fit {
+					unfit = cli.ExitWith(cli.ExitNo, fmt.Errorf("%s is not fit for a leader", r.Machine.Dir))
+				}
+				return verdict, err
+			},
+		})
+		return cmp.Or(err, unfit)
 	})
 	return cmd
 }
 
 // benchFsync runs the settings on files that it removes again.
 func (p *benchPlan) benchFsync(ctx context.Context, status *cli.StatusLine) (results []harness.Result, err error) {
-	if err := p.needs(fsync.Space()); err != nil {
-		return nil, err
-	}
 	disk, err := fsync.Open(p.dir)
 	if err != nil {
 		return nil, err

@@ -46,6 +46,37 @@ func (p *benchPlan) check(args []string) error {
 	return p.output.check()
 }
 
+// diskBench describes a benchmark that writes its files under the plan's directory.
+type diskBench struct {
+	name, step string // see harness.Report
+	space      int64  // the most bytes that the files need
+	measure    measureFunc
+	judge      func(*harness.Report) (verdict fmt.Stringer, err error)
+}
+
+// measureFunc runs all rounds of a benchmark, and shows the progress on the status line.
+type measureFunc func(context.Context, *cli.StatusLine) ([]harness.Result, error)
+
+// measureAndReport runs a benchmark and prints its report. The caller has called check.
+func (p *benchPlan) measureAndReport(cmd *cobra.Command, b diskBench) error {
+	ctx, stop := cli.UntilSignal(cli.CommandContext(cmd))
+	defer stop()
+	report := p.describe(b.name, b.step)
+	err := p.needs(b.space)
+	if err == nil {
+		report.Results, err = b.measure(ctx, cli.NewStatusLine(cmd.ErrOrStderr()))
+	}
+	if err != nil {
+		return cli.ExitWith(cli.ExitDisk, p.explain(err))
+	}
+	verdict, err := b.judge(report)
+	if err != nil {
+		return cli.ExitWith(cli.ExitDisk, err)
+	}
+	report.Verdict, report.Words = verdict, verdict.String()
+	return p.output.write(cmd, report)
+}
+
 // describe begins a report about the directory.
 func (p *benchPlan) describe(name, step string) *harness.Report {
 	version, revision := cli.BuildVersion()

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/bench/internal/policybench"
 	"github.com/holdfast-db/holdfast/internal/batching"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -104,21 +106,19 @@ func (p *benchPlan) comparePolicies(cmd *cobra.Command, args []string, name stri
 			p.slice = max(p.slice, 10*time.Second/time.Duration(slices.Min(f.rates)))
 		}
 	}
-	ctx, stop := cli.UntilSignal(cli.CommandContext(cmd))
-	defer stop()
-	report := p.describe(name, "command")
-	cases, err := e.Cases()
-	if err == nil {
-		err = p.needs(policybench.Space())
-	}
-	if err == nil {
-		start := 100*time.Millisecond + 6*e.RTT + 3*e.SyncDelay // of the members, for each slice
-		report.Results, err = p.run(ctx, cli.NewStatusLine(cmd.ErrOrStderr()), cases, time.Duration(p.rounds*len(cases))*(p.slice+start))
-	}
-	if err != nil {
-		return cli.ExitWith(cli.ExitDisk, p.explain(err))
-	}
-	verdict := e.Judge(report.Machine, report.Results)
-	report.Verdict, report.Words, report.Plots = verdict, verdict.String(), e.Plots(report.Results)
-	return p.output.write(cmd, report)
+	return p.measureAndReport(cmd, diskBench{
+		name: name, step: "command", space: policybench.Space(),
+		measure: func(ctx context.Context, status *cli.StatusLine) ([]harness.Result, error) {
+			cases, err := e.Cases()
+			if err != nil {
+				return nil, err
+			}
+			start := 100*time.Millisecond + 6*e.RTT + 3*e.SyncDelay // of the members, for each slice
+			return p.run(ctx, status, cases, time.Duration(p.rounds*len(cases))*(p.slice+start))
+		},
+		judge: func(r *harness.Report) (fmt.Stringer, error) {
+			r.Plots = e.Plots(r.Results)
+			return e.Judge(r.Machine, r.Results), nil
+		},
+	})
 }

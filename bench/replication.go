@@ -68,8 +68,11 @@ func newBenchReplication() *cobra.Command {
 		if policies.given(cmd) {
 			return p.comparePolicies(cmd, args, "Replication", policies)
 		}
-		return p.besideRivals(cmd, args, diskBench{
-			name: "Replication", step: "command", rivals: "replication", beside: rivals, space: replbench.Space(), measure: p.benchReplication,
+		if err := p.check(args); err != nil {
+			return err
+		}
+		return p.measureAndReport(cmd, diskBench{
+			name: "Replication", step: "command", space: replbench.Space(), measure: p.orRivals(rivals, "replication", p.benchReplication),
 			judge: func(r *harness.Report) (fmt.Stringer, error) { return replbench.Judge(r.Machine, r.Results) },
 		})
 	})

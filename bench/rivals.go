@@ -6,8 +6,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/spf13/cobra"
-
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/bench/internal/rivals"
 	"github.com/holdfast-db/holdfast/internal/checkout"
@@ -15,40 +13,18 @@ import (
 	"github.com/holdfast-db/holdfast/internal/platform"
 )
 
-// diskBench is a benchmark on a disk that other programs can take, too.
-type diskBench struct {
-	name, step string // of the report
-	rivals     string // what bench/rivals calls it
-	beside     bool   // measure them as well
-	space      int64  // that its files take
-	measure    func(context.Context, *cli.StatusLine) ([]harness.Result, error)
-	judge      func(*harness.Report) (fmt.Stringer, error)
-}
-
-// besideRivals runs it, and prints what came out. Without the others it measures Holdfast alone.
-func (p *benchPlan) besideRivals(cmd *cobra.Command, args []string, b diskBench) error {
-	if err := p.check(args); err != nil {
-		return err
+// orRivals returns alone, unless --rivals is set. With --rivals it returns a function that runs the benchmark what in
+// bench/rivals, and that falls back to alone if bench/rivals can't be built.
+func (p *benchPlan) orRivals(set bool, what string, alone measureFunc) measureFunc {
+	if !set {
+		return alone
 	}
-	ctx, stop := cli.UntilSignal(cli.CommandContext(cmd))
-	defer stop()
-	report, status := p.describe(b.name, b.step), cli.NewStatusLine(cmd.ErrOrStderr())
-	err := p.needs(b.space)
-	if err == nil && b.beside {
-		report.Results, err = p.withRivals(ctx, status, b.rivals)
+	return func(ctx context.Context, status *cli.StatusLine) ([]harness.Result, error) {
+		if results, err := p.withRivals(ctx, status, what); err != nil || results != nil {
+			return results, err
+		}
+		return alone(ctx, status)
 	}
-	if err == nil && report.Results == nil {
-		report.Results, err = b.measure(ctx, status)
-	}
-	if err != nil {
-		return cli.ExitWith(cli.ExitDisk, p.explain(err))
-	}
-	verdict, err := b.judge(report)
-	if err != nil {
-		return cli.ExitWith(cli.ExitDisk, err)
-	}
-	report.Verdict, report.Words = verdict, verdict.String()
-	return p.output.write(cmd, report)
 }
 
 // withRivals measures what (wal or replication) together with other programs' in bench/rivals, which has their packages.

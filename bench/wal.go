@@ -60,8 +60,11 @@ func newBenchWAL() *cobra.Command {
 		if policies.given(cmd) {
 			return p.comparePolicies(cmd, args, "WAL", policies)
 		}
-		return p.besideRivals(cmd, args, diskBench{
-			name: "WAL", step: "write", rivals: "wal", beside: rivals, space: walbench.Space(), measure: p.benchWAL,
+		if err := p.check(args); err != nil {
+			return err
+		}
+		return p.measureAndReport(cmd, diskBench{
+			name: "WAL", step: "write", space: walbench.Space(), measure: p.orRivals(rivals, "wal", p.benchWAL),
 			judge: func(r *harness.Report) (fmt.Stringer, error) { return walbench.Judge(r.Machine, r.Results) },
 		})
 	})

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/grpcclient"
+	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/internal/batching"
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/mvcc"
@@ -84,7 +85,7 @@ func (c *cluster) add(id raft.NodeID, members int, policy batching.Choice) (err 
 	}
 	m := &member{cluster: c, links: map[raft.NodeID]*link{}}
 	for i := range m.boxes {
-		m.boxes[i].wake = make(chan struct{}, 1)
+		m.boxes[i] = harness.NewMailbox[input]()
 	}
 	if m.replica, err = replica.Open(cfg); err == nil {
 		c.members = append(c.members, m)
@@ -118,7 +119,7 @@ func (c *cluster) run() {
 		for ; c.ctx.Err() == nil; <-clock.C {
 			for _, m := range c.members {
 				for id := range m.boxes {
-					m.boxes[id].signal()
+					m.boxes[id].Signal()
 				}
 			}
 		}

@@ -1,10 +1,10 @@
 package policybench
 
 import (
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
@@ -13,50 +13,20 @@ import (
 type member struct {
 	cluster *cluster
 	replica *replica.Replica
-	boxes   [3]mailbox // by replica.ActorID
+	boxes   [3]*harness.Mailbox[input] // by replica.ActorID
 	links   map[raft.NodeID]*link
 	// syncs and marks are the WAL's counters after the log actor's last turn.
 	syncs, marks atomic.Uint64
 }
 
-// mailbox is an actor's queue.
-type mailbox struct {
-	mu       sync.Mutex
-	events   []replica.Event
-	requests []*replica.Request
-	wake     chan struct{}
+// input is an item in an actor's queue: either an event or a client's request.
+type input struct {
+	event   replica.Event
+	request *replica.Request
 }
 
-func (b *mailbox) signal() {
-	select {
-	case b.wake <- struct{}{}:
-	default:
-	}
-}
-
-func (b *mailbox) take() ([]replica.Event, []*replica.Request) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	events, requests := b.events, b.requests
-	b.events, b.requests = nil, nil
-	return events, requests
-}
-
-func (m *member) post(ev replica.Event) {
-	b := &m.boxes[replica.ActorOf(ev)]
-	b.mu.Lock()
-	b.events = append(b.events, ev)
-	b.mu.Unlock()
-	b.signal()
-}
-
-func (m *member) submit(r *replica.Request) {
-	b := &m.boxes[replica.ToCore]
-	b.mu.Lock()
-	b.requests = append(b.requests, r)
-	b.mu.Unlock()
-	b.signal()
-}
+func (m *member) post(ev replica.Event)     { m.boxes[replica.ActorOf(ev)].Put(input{event: ev}) }
+func (m *member) submit(r *replica.Request) { m.boxes[replica.ToCore].Put(input{request: r}) }
 
 // campaign advances the core's time until the election timeout, before the actors run.
 func (m *member) campaign() {
@@ -72,20 +42,27 @@ func (m *member) campaign() {
 func (m *member) run(id replica.ActorID) {
 	actor, began, told := m.replica.Actor(id), time.Now(), 0
 	var out replica.Output
+	var inputs []input
 	for {
 		select {
-		case <-m.boxes[id].wake:
+		case <-m.boxes[id].Wake():
 		case <-m.cluster.ctx.Done():
 			return
 		}
-		events, requests := m.boxes[id].take()
+		inputs = m.boxes[id].Take(inputs)
 		if passed := int(time.Since(began)/tick) - told; passed > 0 {
 			told += passed
 			actor.Step(replica.TickEvent{To: id, Ticks: passed}, &out)
 		}
-		for _, ev := range events {
-			actor.Step(ev, &out)
+		var requests []*replica.Request
+		for _, in := range inputs {
+			if in.request != nil {
+				requests = append(requests, in.request)
+			} else {
+				actor.Step(in.event, &out)
+			}
 		}
+		clear(inputs)
 		if len(requests) > 0 {
 			actor.Step(replica.SubmitEvent{Requests: requests}, &out)
 		}
@@ -135,10 +112,9 @@ func (m *member) runJob(job replica.Job) {
 
 // close releases the member's files after its goroutines have ended. The WAL first needs its jobs back.
 func (m *member) close() {
-	events, _ := m.boxes[replica.ToLog].take()
-	for _, ev := range events {
-		if _, done := ev.(replica.JobDoneEvent); done {
-			m.replica.Log.Step(ev, &replica.Output{})
+	for _, in := range m.boxes[replica.ToLog].Take(nil) {
+		if _, done := in.event.(replica.JobDoneEvent); done {
+			m.replica.Log.Step(in.event, &replica.Output{})
 		}
 	}
 	_ = m.replica.Close() // reports the syncs that the stop has interrupted; the files are removed next

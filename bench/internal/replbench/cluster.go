@@ -62,7 +62,7 @@ func start(ctx context.Context, dir string, s setting) (_ *cluster, err error) {
 	if err := wait(ctx, "links between the members", func() bool { return int(connected.Load()) >= s.members*(s.members-1) }); err != nil {
 		return nil, err
 	}
-	c.members[0].box.put(event{campaign: true})
+	c.members[0].box.Put(event{campaign: true})
 	return c, wait(ctx, "leader", c.members[0].leads.Load)
 }
 
@@ -104,7 +104,7 @@ func (c *cluster) run() {
 				return
 			case <-clock.C:
 				for _, m := range c.members {
-					m.box.put(event{tick: true})
+					m.box.Put(event{tick: true})
 				}
 			}
 		}
@@ -113,7 +113,7 @@ func (c *cluster) run() {
 
 // propose waits until the leader has applied the command; false: it never will.
 func (c *cluster) propose(p *proposal) bool {
-	c.members[0].box.put(event{proposal: p})
+	c.members[0].box.Put(event{proposal: p})
 	select {
 	case <-p.done:
 		return true

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/internal/batching"
 	"github.com/holdfast-db/holdfast/internal/lowload"
 	"github.com/holdfast-db/holdfast/raft"
@@ -20,7 +21,7 @@ type member struct {
 	id      raft.NodeID
 	setting setting
 	node    *raft.Node
-	box     mailbox
+	box     *harness.Mailbox[event]
 	log     *logger
 	send    func(to raft.NodeID, m *raft.Message)
 	leads   atomic.Bool
@@ -53,7 +54,7 @@ func newMember(id raft.NodeID, s setting, found *wal.Recovered, log *logger) (*m
 	if err != nil {
 		return nil, err
 	}
-	m, began := &member{id: id, setting: s, node: node, log: log, box: mailbox{wake: make(chan struct{}, 1)}}, time.Now()
+	m, began := &member{id: id, setting: s, node: node, log: log, box: harness.NewMailbox[event]()}, time.Now()
 	m.gate, err = batching.NewGate(batching.Choice{Batch: string(s.batch), Sync: s.sync}, func() int64 { return time.Since(began).Microseconds() })
 	return m, err
 }
@@ -64,7 +65,7 @@ func (m *member) run(over <-chan struct{}) {
 		select {
 		case <-over:
 			return
-		case <-m.box.wake:
+		case <-m.box.Wake():
 		}
 		m.turn.Lock()
 		m.step()
@@ -76,18 +77,18 @@ func (m *member) run(over <-chan struct{}) {
 // is little to do.
 func (m *member) bring(ev event) {
 	switch {
-	case !m.box.add(ev):
+	case !m.box.Add(ev):
 	case lowload.Process.Now() && m.turn.TryLock():
 		m.step()
 		m.turn.Unlock()
 	default:
-		m.box.signal()
+		m.box.Signal()
 	}
 }
 
 // step takes all that has gathered.
 func (m *member) step() {
-	m.events = m.box.take(m.events)
+	m.events = m.box.Take(m.events)
 	lowload.Process.Events(len(m.events))
 	for i := range m.events {
 		m.handle(&m.events[i])
@@ -161,7 +162,7 @@ func (m *member) gathers() bool {
 // holds starts the policy's timer, if there is one.
 func (m *member) holds(hold bool, t batching.Timer) bool {
 	if t.Wait > 0 {
-		time.AfterFunc(t.Wait, func() { m.box.put(event{gathered: t.ID}) })
+		time.AfterFunc(t.Wait, func() { m.box.Put(event{gathered: t.ID}) })
 	}
 	return hold
 }

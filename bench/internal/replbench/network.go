@@ -13,7 +13,7 @@ import (
 // connectInMemory hands messages over as they are.
 func connectInMemory(members []*member) {
 	for _, m := range members {
-		m.send = func(to raft.NodeID, message *raft.Message) { members[to-1].box.put(event{message: message}) }
+		m.send = func(to raft.NodeID, message *raft.Message) { members[to-1].box.Put(event{message: message}) }
 	}
 }
 
@@ -30,7 +30,7 @@ func (p *peer) OnFrame(_ raft.NodeID, _ raft.Incarnation, f transport.Frame) err
 	case err != nil:
 		return err
 	case f.More:
-		p.member.box.put(event{message: &m})
+		p.member.box.Put(event{message: &m})
 	default:
 		p.member.bring(event{message: &m})
 	}

@@ -100,7 +100,7 @@ func (d *Disk) benchmark(b *testing.B, s setting) {
 			<-answers
 			out--
 		}
-		c.members[0].box.put(event{proposal: &proposal{data, answers}})
+		c.members[0].box.Put(event{proposal: &proposal{data, answers}})
 		out++
 	}
 	for ; out > 0; out-- {

@@ -2,7 +2,6 @@ package replbench
 
 import (
 	"math/rand/v2"
-	"sync"
 
 	"github.com/holdfast-db/holdfast/raft"
 )
@@ -30,39 +29,4 @@ func newProposal(size int) *proposal {
 		p.data[i] = byte(rand.Uint32()) // so that no layer can compress it
 	}
 	return p
-}
-
-// mailbox is a core's queue. Its owner takes all that has gathered.
-type mailbox struct {
-	mu     sync.Mutex
-	events []event
-	wake   chan struct{}
-}
-
-func (m *mailbox) put(ev event) {
-	m.add(ev)
-	m.signal()
-}
-
-// add reports whether nothing else is queued.
-func (m *mailbox) add(ev event) (first bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.events = append(m.events, ev)
-	return len(m.events) == 1
-}
-
-func (m *mailbox) signal() {
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
-}
-
-func (m *mailbox) take(spare []event) []event {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	taken := m.events
-	m.events = spare[:0]
-	return taken
 }
