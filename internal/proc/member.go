@@ -50,10 +50,8 @@ type Member struct {
 
 // process is one process of the member.
 type process struct {
-	cmd      *exec.Cmd
-	logStart int64         // size of the log when the process started
-	exited   chan struct{} // closed once the process is gone and reaped
-	err      error         // of Wait; read it after exited is closed
+	*Process
+	logStart int64 // size of the log when the process started
 }
 
 // Start starts the process with the member's flags and extra ones after them (the last of a repeated flag wins).
@@ -67,7 +65,7 @@ func (m *Member) StartCommand(edit func(*exec.Cmd)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.runningLocked() {
-		return fmt.Errorf("proc: %s is already running (pid %d)", m.Name, m.process.cmd.Process.Pid)
+		return fmt.Errorf("proc: %s is already running (pid %d)", m.Name, m.process.Cmd.Process.Pid)
 	}
 	log, err := os.OpenFile(m.LogPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -86,13 +84,7 @@ func (m *Member) StartCommand(edit func(*exec.Cmd)) error {
 	if err := m.spawn(cmd.Start); err != nil {
 		return fmt.Errorf("proc: start %s: %w", m.Name, err)
 	}
-	platform.Adopt(cmd.Process)
-	l := &process{cmd: cmd, logStart: start, exited: make(chan struct{})}
-	go func() {
-		l.err = cmd.Wait()
-		close(l.exited)
-	}()
-	m.process = l
+	m.process = &process{Watch(cmd), start}
 	m.starts++
 	return nil
 }
@@ -174,16 +166,10 @@ func (m *Member) Stop(grace time.Duration) error {
 	if err != nil {
 		return err
 	}
-	timer := time.NewTimer(grace)
-	defer timer.Stop()
-	select {
-	case <-l.exited:
-		return nil
-	case <-timer.C:
+	if l.WaitOrKill(time.Now().Add(grace)) {
+		return fmt.Errorf("proc: %s did not exit within %v of SIGTERM", m.Name, grace)
 	}
-	_ = l.cmd.Process.Kill() // fails only if it has just ended
-	<-l.exited
-	return fmt.Errorf("proc: %s did not exit within %v of SIGTERM", m.Name, grace)
+	return nil
 }
 
 // Pause stops the process with SIGSTOP: its sockets stay open, and it sends nothing.
@@ -216,7 +202,7 @@ func (m *Member) ExitCode() int {
 	if m.process == nil || m.runningLocked() {
 		return -1
 	}
-	return m.process.cmd.ProcessState.ExitCode()
+	return m.process.Cmd.ProcessState.ExitCode()
 }
 
 // Pid returns the process id, 0 if no process runs.
@@ -226,7 +212,7 @@ func (m *Member) Pid() int {
 	if !m.runningLocked() {
 		return 0
 	}
-	return m.process.cmd.Process.Pid
+	return m.process.Cmd.Process.Pid
 }
 
 // Log returns all that the member has printed since its last start.
@@ -288,7 +274,7 @@ func (m *Member) signal(s syscall.Signal) (*process, error) {
 	if s == syscall.SIGTERM {
 		send = platform.Terminate
 	}
-	if err := send(m.process.cmd.Process); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if err := send(m.process.Cmd.Process); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return nil, fmt.Errorf("proc: %v to %s: %w", s, m.Name, err)
 	}
 	return m.process, nil

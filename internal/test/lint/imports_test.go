@@ -129,7 +129,7 @@ var rules = map[string]rule{
 	"internal/cli/srv":                   {nil, "only queries DNS"},
 	"internal/cli/conn":                  {[]string{"internal/cli", "internal/cli/srv", "internal/platform", "internal/reason", etcdAPI, etcdClient, grpc, zap, cobra, xterm}, "a client of any etcd server; it imports no public package"},
 	"cmd/holdfast/internal/advice":       {[]string{"internal/cli", "internal/reason"}, "only texts, by reason code"},
-	"cmd/holdfast/internal/serve": {[]string{"internal/cli/...", "internal/capacity", "internal/disk", "internal/logpipe", "internal/platform", "internal/recovery",
+	"cmd/holdfast/internal/serve": {[]string{"internal/cli/...", "internal/capacity", "internal/disk", "internal/logpipe", "internal/platform", "internal/proc", "internal/recovery",
 		"wal", "server", "server/api", "server/grpcproxy", "server/options", "server/replica", "server/tcpproxy", etcdClient, grpc, zap, cobra, systemd}, "starts servers and proxies; it imports no other group of commands"},
 	"cmd/holdfast/internal/admin": {[]string{"cmd/holdfast/internal/advice", "cmd/holdfast/internal/serve", "internal/cli/...", "internal/capacity", "internal/disk", "internal/pki", "internal/platform", "internal/reason", "internal/setaside",
 		"wal", "server", "server/api", "server/options", etcdAPI, etcdClient, grpc, cobra}, "a client of a running cluster; doctor also reads a member's settings and disk"},

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/logpipe"
 	"github.com/holdfast-db/holdfast/internal/platform"
+	"github.com/holdfast-db/holdfast/internal/proc"
 )
 
 const localHelp = `Start a cluster on this machine, with one process per member, and print the merged
@@ -67,8 +68,7 @@ func newLocal() *cobra.Command {
 // child is one member's process.
 type child struct {
 	name string
-	cmd  *exec.Cmd
-	done chan error
+	*proc.Process
 }
 
 func (o *localOptions) run(ctx context.Context, out io.Writer) error {
@@ -89,7 +89,7 @@ func (o *localOptions) run(ctx context.Context, out io.Writer) error {
 	defer pipe.Flush()
 	lines := &lineWriter{w: pipe, color: cli.WantColor(out), raw: o.raw}
 	children, err := o.start(lines)
-	defer stopChildren(children)
+	defer stopChildren(children, childStopTimeout)
 	if err != nil {
 		return err
 	}
@@ -126,10 +126,7 @@ func (o *localOptions) start(lines *lineWriter) (children []*child, err error) {
 		if err := cmd.Start(); err != nil {
 			return children, err
 		}
-		platform.Adopt(cmd.Process)
-		c := &child{name: name, cmd: cmd, done: make(chan error, 1)}
-		go func() { c.done <- cmd.Wait() }()
-		children = append(children, c)
+		children = append(children, &child{name, proc.Watch(cmd)})
 	}
 	return children, nil
 }
@@ -167,7 +164,7 @@ func (o *localOptions) greet(ctx context.Context, lines *lineWriter, children []
 	var b strings.Builder
 	fmt.Fprintf(&b, "\nThe cluster is ready. Data: %s\n", o.dataDir)
 	for i, c := range children {
-		fmt.Fprintf(&b, "  %s  %s  pid %d\n", c.name, o.client(i), c.cmd.Process.Pid)
+		fmt.Fprintf(&b, "  %s  %s  pid %d\n", c.name, o.client(i), c.Cmd.Process.Pid)
 	}
 	list := strings.Join(endpoints, ",")
 	fmt.Fprintf(&b, "Try:\n  etcdctl --endpoints=%s put greeting hello\n  holdfast status --endpoints %[1]s\n  holdfast console --endpoints %[1]s\nCtrl-C stops the cluster.\n\n", list)
@@ -199,9 +196,7 @@ func waitChildren(ctx context.Context, lines *lineWriter, children []*child) err
 	var left sync.WaitGroup
 	for _, c := range children {
 		left.Go(func() {
-			err := <-c.done
-			c.done <- err // stopChildren reads it as well
-			if ctx.Err() == nil {
+			if err := c.Wait(); ctx.Err() == nil {
 				lines.write(fmt.Sprintf("%s exited (%v); the other members keep running\n", c.name, endOf(err)))
 			}
 		})
@@ -227,17 +222,13 @@ func endOf(err error) string {
 // childStopTimeout is how long a member may take to stop before it is killed.
 const childStopTimeout = 15 * time.Second
 
-func stopChildren(children []*child) {
+// stopChildren asks all members to exit, and kills those that are still running after the grace period.
+func stopChildren(children []*child, grace time.Duration) {
 	for _, c := range children {
-		_ = platform.Terminate(c.cmd.Process) // it may have ended already
+		_ = platform.Terminate(c.Cmd.Process) // it may have ended already
 	}
-	deadline := time.After(childStopTimeout)
+	deadline := time.Now().Add(grace)
 	for _, c := range children {
-		select {
-		case <-c.done:
-		case <-deadline:
-			_ = c.cmd.Process.Kill() // as above
-			<-c.done
-		}
+		c.WaitOrKill(deadline)
 	}
 }
