@@ -143,11 +143,7 @@ func (c *cluster) client(members ...int) *clientv3.Client {
 
 func freeURL(t testing.TB) string {
 	t.Helper()
-	port, err := proc.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return fmt.Sprintf("http://127.0.0.1:%d", port)
+	return "http://" + proc.UnusedAddress(t)
 }
 
 // within returns a context with a timeout for one step of a test.

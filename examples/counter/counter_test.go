@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -196,11 +195,7 @@ type cluster struct {
 func startCluster(t *testing.T, snapshotEvery int) *cluster {
 	c := &cluster{t: t, dir: t.TempDir(), snapshotEvery: snapshotEvery}
 	for range 3 {
-		port, err := proc.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.addresses = append(c.addresses, fmt.Sprintf("127.0.0.1:%d", port))
+		c.addresses = append(c.addresses, proc.UnusedAddress(t))
 	}
 	t.Cleanup(func() {
 		c.kill(0, 1, 2)

@@ -3,7 +3,6 @@ package grpcproxy
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -75,7 +74,7 @@ func TestTLS(t *testing.T) {
 	proxy := startProxy(t, member, func(c *Config) {
 		c.MembersTLS = certs.client("proxy", "")
 		c.ClientTLS = ClientTLS{CertFile: cert, KeyFile: key, TrustedCAFile: certs.path("ca.crt"), MinVersion: "TLS1.3"}
-		c.MetricsAddr = fmt.Sprintf("https://127.0.0.1:%d", must(proc.FreePort())(t))
+		c.MetricsAddr = "https://" + proc.UnusedAddress(t)
 	})
 	secured := certs.client("alice", "alice")
 	c := connect(t, "https://"+proxy.Addr(), func(c *clientv3.Config) { c.TLS = secured })

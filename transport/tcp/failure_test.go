@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/proc"
 	"github.com/holdfast-db/holdfast/transport"
 )
 
@@ -387,12 +388,7 @@ func TestBackoff(t *testing.T) {
 func TestHelloEndsBackoff(t *testing.T) {
 	a := start(t, 1, loopback, with(func(c *Config) { c.BackoffMin, c.BackoffMax = time.Hour, time.Hour }))
 	// b's address is known before it listens.
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := "http://" + free.Addr().String()
-	free.Close()
+	address := "http://" + proc.UnusedAddress(t)
 	a.peers(&member{id: 2, url: address})
 	a.awaitEvent("unreachable 2")
 	b := start(t, 2, address)

@@ -3,7 +3,6 @@ package conn
 import (
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -14,11 +13,7 @@ import (
 // A member that exits during the diagnosis closes its connection, as a server with another protocol does.
 func TestMemberThatExitsIsDown(t *testing.T) {
 	for _, secure := range []*tls.Config{nil, {}} {
-		port, err := proc.FreePort() // no other test takes it once it is closed
-		if err != nil {
-			t.Fatal(err)
-		}
-		listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
+		listener, err := net.Listen("tcp", proc.UnusedAddress(t)) // no other test takes the port once it is closed
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -41,11 +41,7 @@ func TestMember(t *testing.T) {
 
 func freeURL(t *testing.T) string {
 	t.Helper()
-	port, err := proc.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return fmt.Sprintf("http://127.0.0.1:%d", port)
+	return "http://" + proc.UnusedAddress(t)
 }
 
 // startProxy runs "grpc-proxy start" before a member until the test ends.

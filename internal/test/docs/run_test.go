@@ -136,8 +136,8 @@ func (r *reader) checkStaying(t *testing.T) {
 
 func newReader(t *testing.T) *reader {
 	t.Helper()
-	client, peer, url := freePort(t), freePort(t), "http://127.0.0.1:"
-	ports := map[string]string{"127.0.0.1:2379": "127.0.0.1:" + client, "10.0.0.1:2379": "127.0.0.1:" + client, "10.0.0.1:2380": "127.0.0.1:" + peer}
+	client, peer, url := proc.UnusedAddress(t), proc.UnusedAddress(t), "http://"
+	ports := map[string]string{"127.0.0.1:2379": client, "10.0.0.1:2379": client, "10.0.0.1:2380": peer}
 	folder := t.TempDir()
 	for _, name := range []string{"lib", "tmp", "backups"} {
 		if err := os.Mkdir(filepath.Join(folder, name), 0o755); err != nil {
@@ -170,15 +170,6 @@ func freeRowOfPorts(t *testing.T) string {
 	}
 }
 
-func freePort(t *testing.T) string {
-	t.Helper()
-	port, err := proc.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return fmt.Sprint(port)
-}
-
 var pagePort = regexp.MustCompile(`127\.0\.0\.1:(2379|7\d\d\d)\b|\b10\.0\.0\.\d+:\d+\b`)
 
 // onThisMachine replaces the ports of a page by free ones, its machines by this one, and /var by a folder of the test.
@@ -186,7 +177,7 @@ func (r *reader) onThisMachine(t *testing.T, text string) string {
 	text = strings.ReplaceAll(text, "/var/", r.folder+"/")
 	return pagePort.ReplaceAllStringFunc(text, func(address string) string {
 		if r.ports[address] == "" {
-			r.ports[address] = "127.0.0.1:" + freePort(t)
+			r.ports[address] = proc.UnusedAddress(t)
 		}
 		return r.ports[address]
 	})

@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -123,7 +122,7 @@ func TestReplaceMember(t *testing.T) {
 
 func freeURL(t *testing.T) string {
 	t.Helper()
-	return fmt.Sprintf("http://127.0.0.1:%d", must(proc.FreePort())(t))
+	return "http://" + proc.UnusedAddress(t)
 }
 
 // memberStates are the states of all members by name, as one of them sees it.

@@ -33,7 +33,7 @@ func startMode(t *testing.T, c *proc.Cluster, mode, ready string, args ...string
 	for _, m := range c.Members {
 		endpoints = append(endpoints, m.ClientURL)
 	}
-	address := fmt.Sprintf("127.0.0.1:%d", must(proc.FreePort())(t))
+	address := proc.UnusedAddress(t)
 	args = append([]string{mode, "start", "--listen-addr", address, "--endpoints", strings.Join(endpoints, ",")}, args...)
 	p := &proxyProcess{address: address, log: &proc.Output{}, cmd: exec.Command(serverBinary, args...), ended: make(chan error, 1)}
 	p.cmd.Dir, p.cmd.Stdout, p.cmd.Stderr = t.TempDir(), p.log, p.log

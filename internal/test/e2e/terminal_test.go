@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -19,8 +18,8 @@ import (
 // and its client URL. A `trap` before exec is how nohup leaves SIGHUP ignored.
 func startAlone(t *testing.T, shell string, stderr *os.File, args ...string) (*exec.Cmd, string) {
 	t.Helper()
-	client := fmt.Sprintf("http://127.0.0.1:%d", must(proc.FreePort())(t))
-	peer := fmt.Sprintf("http://127.0.0.1:%d", must(proc.FreePort())(t))
+	client := "http://" + proc.UnusedAddress(t)
+	peer := "http://" + proc.UnusedAddress(t)
 	cmd := exec.Command("sh", append([]string{"-c", shell + `exec "$0" "$@"`, serverBinary, "--data-dir", filepath.Join(t.TempDir(), "data"),
 		"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
 		"--initial-cluster", "default=" + peer}, args...)...)

@@ -39,7 +39,7 @@ func background(t *testing.T, cmd *exec.Cmd, ready string) (interrupt func()) {
 
 // play returns the film of a story, as the page requests it.
 func (b *build) play(t *testing.T) string {
-	address := freeAddress(t)
+	address := proc.UnusedAddress(t)
 	defer background(t, b.command(t, "explore", "--open=false", "--listen", address), address)()
 	response, err := http.Post("http://"+address+"/api/play", "application/json", strings.NewReader(`{"story": "figure-8"}`))
 	if err != nil {
@@ -59,7 +59,7 @@ func (b *build) testLocal(t *testing.T) {
 	}
 	var address string
 	for range 22 { // local needs a range of ports, and FreePort counts up
-		if next := freeAddress(t); address == "" {
+		if next := proc.UnusedAddress(t); address == "" {
 			address = next
 		}
 	}

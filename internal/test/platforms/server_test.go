@@ -116,7 +116,7 @@ func (s *store) files(m *proc.Member, pattern string) []string {
 
 // checkLock starts a second process on a running member's data directory.
 func (s *store) checkLock(b *build) {
-	client, peer := "http://"+freeAddress(s.t), "http://"+freeAddress(s.t)
+	client, peer := "http://"+proc.UnusedAddress(s.t), "http://"+proc.UnusedAddress(s.t)
 	out, err := b.command(s.t, "--name=n1", "--data-dir="+s.Members[0].DataDir, "--listen-client-urls="+client, "--advertise-client-urls="+client, "--listen-peer-urls="+peer).CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "another process") {
 		s.t.Fatalf("a second process on one data directory: %v\n%s", err, out)
@@ -158,12 +158,4 @@ func (s *store) verify() {
 			})
 		}
 	}
-}
-
-func freeAddress(t *testing.T) string {
-	port, err := proc.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return fmt.Sprint("127.0.0.1:", port)
 }

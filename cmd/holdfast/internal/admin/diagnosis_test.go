@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -42,11 +41,7 @@ func startPair(t *testing.T) (plain, plainPeer, secure, securePeer string, in fu
 // TestFaultsAreNamed: a command says what is wrong with the endpoints long before its timeout, also with several.
 func TestFaultsAreNamed(t *testing.T) {
 	plain, plainPeer, secure, securePeer, in := startPair(t)
-	port, err := proc.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed := fmt.Sprintf("127.0.0.1:%d", port)
+	closed := proc.UnusedAddress(t)
 	ca, pair := " --cacert "+in("tls/ca.crt"), " --cert "+in("tls/client.crt")+" --key "+in("tls/client.key")
 	for _, c := range []struct{ flags, says string }{
 		{closed, "connection refused by"},

@@ -3,7 +3,6 @@ package admin
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -47,14 +46,7 @@ func TestStartFlags(t *testing.T) {
 func TestMemberCommands(t *testing.T) {
 	address := servertest.Start(t, 1).Addr(0)
 	t.Setenv("HOLDFAST_ENDPOINTS", address)
-	free := func() string {
-		t.Helper()
-		port, err := proc.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return fmt.Sprintf("http://127.0.0.1:%d", port)
-	}
+	free := func() string { return "http://" + proc.UnusedAddress(t) }
 	var list []memberRow
 	members := func() []memberRow {
 		t.Helper()
