@@ -11,24 +11,21 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// Action is one thing that is done to the world from outside: a fault, its end,
-// or an operator's request. World.perform does all of them and records each. So
-// the list of a run's actions, with its seed, is the run: the random swarm is
-// one way to make such a list, a file is another, and a list that fails can be
-// cut down until every line of it matters.
+// Action is an external intervention in a run: a fault, the end of a fault, or an operator's request. World.perform
+// executes and records every action, so a seed and a list of actions reproduce a run. The list can come from the
+// random fault planner or from a file, and the list of a failing run can be minimized.
 //
-// An action decides nothing by itself: what the swarm draws (which member, how
-// long) is drawn before and stands in its fields. Its text form is one
-// statement of the scenario language (scenarios/README.md):
+// An action makes no random choices of its own: the fault planner chooses the member and the duration, and stores
+// them in the action's fields. The text form of an action is one statement of the scenario language
+// (scenarios/README.md):
 //
 //	at 1.204113 partition 1 2 | 3 4 5 for 803.2ms
 //
-// Which fields count depends on the verb; the others are zero.
+// The verb determines which fields are used; the other fields are zero.
 type Action struct {
 	At   int64  // µs
-	Verb string // names a row of the verb table
-	// Who is the member that it is done to, Peer the other one if there are
-	// two.
+	Verb string // the kind of action, such as "crash"
+	// Who is the affected member. Peer is the second member, if the action has two.
 	Who, Peer Target
 	Links     []Link
 	Groups    [][]Target
@@ -38,32 +35,32 @@ type Action struct {
 	For   int64
 	Count int64
 	Word  string
-	// How the data is damaged: a bit, zeros, garbage, a block.
+	// How is the kind of damage: a flipped bit, zeros, garbage or a whole block.
 	How string
-	// Scattered: each of the damaged entries is intact on the other disks.
+	// Scattered is set if every damaged entry is intact on the other members' disks.
 	Scattered bool
 	// Disk says which operations of a disk fail.
 	Disk DiskErrors
 }
 
-// DiskErrors picks operations: of these kinds, on names that contain Part, the
-// Times that follow the first After of them.
+// DiskErrors selects the disk operations that fail. Of the operations with one of the Kinds, on files whose names
+// contain Part, the first After succeed and the next Times fail.
 type DiskErrors struct {
-	Kinds []disk.OpKind // nil: all that change the disk
+	Kinds []disk.OpKind // nil selects all operations that change the disk
 	Part  string
 	After int64
-	Times int64 // 0: all
-	// Landing percent of a failing write's bytes reach the file all the same.
+	Times int64 // 0 means no limit
+	// Landing is the percentage of a failed write's bytes that still reach the file.
 	Landing int64
 }
 
-// Target names a member: by its id, or by what it is at the moment of the action.
+// Target identifies a member by its ID, or by a name that is resolved when the action runs.
 type Target struct {
 	ID   raft.NodeID
 	Name string // "leader", or a name that the scenario gave; only if ID is 0
 }
 
-// leaderName means the member that leads in the highest term, if any.
+// leaderName is the target name of the leader with the highest term.
 const leaderName = "leader"
 
 func byID(id raft.NodeID) Target { return Target{ID: id} }
@@ -75,17 +72,17 @@ func (w Target) String() string {
 	return strconv.FormatUint(uint64(w.ID), 10)
 }
 
-// Link is one direction between two members.
+// Link is the connection from one member to another, in one direction.
 type Link struct{ From, To Target }
 
 func (l Link) String() string { return l.From.String() + ">" + l.To.String() }
 
-// String is the statement, with its time.
+// String returns the action as a scenario statement, including its time.
 func (a Action) String() string {
 	return "at " + secondsText(a.At) + " " + a.Text()
 }
 
-// Text is the statement without its time.
+// Text returns the action as a scenario statement, without its time.
 func (a *Action) Text() string {
 	b := &strings.Builder{}
 	b.WriteString(a.Verb)
@@ -97,7 +94,7 @@ func (a *Action) Text() string {
 	return b.String()
 }
 
-// Members lists the members that an action names by their ids.
+// Members returns the members that the action identifies by ID.
 func (a *Action) Members() (ids []raft.NodeID) {
 	all := append([]Target{a.Who, a.Peer}, slices.Concat(a.Groups...)...)
 	for _, l := range a.Links {
@@ -111,15 +108,14 @@ func (a *Action) Members() (ids []raft.NodeID) {
 	return ids
 }
 
-// perform does an action now. An action that found nothing to do is not
-// recorded.
+// perform executes an action now, and reports whether it applied. An action that didn't apply is not recorded.
 func (w *World) perform(a Action) bool {
 	v := verbNamed(a.Verb)
 	if v == nil {
 		panic("sim: unknown action " + a.Verb)
 	}
 	a.Verb, a.At = v.name, w.now
-	// Recorded first: it may be what ends the run.
+	// Record the action first, because executing it may end the run.
 	w.script = append(w.script, a)
 	if !v.do(w, &a) {
 		w.script = w.script[:len(w.script)-1]
@@ -132,7 +128,7 @@ func (w *World) perform(a Action) bool {
 	return true
 }
 
-// target finds the member that is meant; nil: there is none now.
+// target returns the member that a Target currently identifies, or nil.
 func (w *World) target(name Target) *Node {
 	switch {
 	case name.ID != 0:
@@ -144,10 +140,10 @@ func (w *World) target(name Target) *Node {
 	}
 }
 
-// secondsText prints a virtual time as seconds, with all its microseconds.
+// secondsText formats a virtual time in seconds, with microsecond precision.
 func secondsText(µs int64) string { return decimal(µs, second) }
 
-// durationText prints a duration so that parseDuration gives it back.
+// durationText formats a duration exactly, in a form that parseDuration accepts.
 func durationText(µs int64) string {
 	switch {
 	case µs >= second:
@@ -159,7 +155,7 @@ func durationText(µs int64) string {
 	}
 }
 
-// decimal divides by a power of ten and prints what is left without an error.
+// decimal formats v/unit as an exact decimal number. unit must be a power of ten.
 func decimal(v, unit int64) string {
 	whole, rest := v/unit, v%unit
 	if rest == 0 {
@@ -169,11 +165,10 @@ func decimal(v, unit int64) string {
 	return fmt.Sprintf("%d.%s", whole, strings.TrimRight(fmt.Sprintf("%0*d", digits, rest), "0"))
 }
 
-// verb is one kind of action: its name, its parameters in a script, and the
-// function that performs it. The function returns false if it found no target.
-// It may use the world's reaction stream for what is not part of the action
-// (how soon others notice), never the fault stream, which exists only while the
-// swarm runs.
+// verb is one kind of action: its name, its parameters in a script, and the function that performs it. The function
+// returns false if it found no target. For random consequences of the action, such as how soon peers notice a
+// crash, the function may use World.reactions. It must not use World.faultDraw, which a replayed script doesn't
+// advance.
 type verb struct {
 	name   string
 	params []param
@@ -181,7 +176,7 @@ type verb struct {
 	help   string // for the manual
 }
 
-// verbs by name. Each file of actions has its own table.
+// verbs maps names to verbs. init builds it from the tables in the action files.
 var verbs map[string]*verb
 
 func init() {
@@ -197,14 +192,14 @@ func init() {
 	}
 }
 
-// param is a part of an action's text: how it is written and read.
+// param describes how one parameter of an action is formatted and parsed.
 type param struct {
 	usage  string
 	format func(b *strings.Builder, a *Action)
 	parse  func(t *tokens, a *Action) error
 }
 
-// The parts that verbs are made of.
+// The parameters that several verbs share.
 var (
 	pTarget = param{"MEMBER", func(b *strings.Builder, a *Action) { word(b, a.Who.String()) }, parseTarget}
 	pPeer   = param{"MEMBER", func(b *strings.Builder, a *Action) { word(b, a.Peer.String()) }, parsePeer}
@@ -257,7 +252,7 @@ func formatGroups(b *strings.Builder, a *Action) {
 	}
 }
 
-// pCount is a number behind a keyword, left out if it is 0.
+// pCount returns a parameter for a keyword followed by Action.Count. Both are omitted if the count is 0.
 func pCount(keyword string) param {
 	return param{
 		usage: "[" + keyword + " N]",
@@ -276,7 +271,7 @@ func pCount(keyword string) param {
 	}
 }
 
-// pWord is one of some words; with may it can be left out.
+// pWord returns a parameter for Action.Word, which must be one of words. If may is set, the parameter is optional.
 func pWord(may bool, words ...string) param {
 	usage := strings.Join(words, "|")
 	if may {
@@ -304,9 +299,8 @@ func pWord(may bool, words ...string) param {
 	}
 }
 
-// pAfter says at which of the next disk operations something happens: "torn" is
-// the first sync of the log, "sync N" the N-th, "op N" behind the N-th operation
-// of any kind that changes the disk.
+// pAfter selects the upcoming disk operation at which the action takes effect: "torn" is the WAL's first sync,
+// "sync N" is its N-th sync, and "op N" is just after the N-th operation of any kind that changes the disk.
 var pAfter = param{
 	usage: "[torn|sync N|op N]",
 	format: func(b *strings.Builder, a *Action) {
@@ -332,7 +326,7 @@ var pAfter = param{
 	},
 }
 
-// pInstead names the member that a promoted one replaces in the same change.
+// pInstead names the member that a promoted learner replaces in the same membership change.
 var pInstead = param{
 	usage: "[replacing MEMBER]",
 	format: func(b *strings.Builder, a *Action) {
@@ -349,7 +343,7 @@ var pInstead = param{
 	},
 }
 
-// verbNames lists them in alphabetical order.
+// verbNames returns the names of all verbs, sorted.
 func verbNames() []string {
 	names := make([]string, 0, len(verbs))
 	for name := range verbs {

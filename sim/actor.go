@@ -7,26 +7,26 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// actor is one of the three state machines of a member. The server gives each a
-// goroutine; here each is a queue: an event wakes it, it takes the events that
-// have gathered, works for a drawn time, and only then its output exists. So
-// completions of one actor meet the others at every possible moment, and a crash
-// between work and output loses the output but not what it did to the disk.
+// actor drives one of a member's three state machines (core, log and apply). The server runs each on a goroutine;
+// the simulator runs each in turns. In a turn the actor processes a batch of queued events, and its output is
+// released after a random delay. The actors therefore interleave in many orders, and a crash during the delay loses
+// the turn's output but not its disk writes.
 type actor struct {
 	id      replica.ActorID
 	machine replica.Actor
 	queue   []replica.Event
-	spare   []replica.Event // the memory of the batch before
-	events  []replica.Event // of the current turn
-	info    turnInfo        // of the current turn
-	out     replica.Output  // of the turn whose output does not exist yet
-	running bool            // a turn or its output is scheduled
-	ticks   int             // that have passed since it was last told
-	oneTick replica.Event   // what it is told nearly always
-	told    int64           // when that was
-	emptied int64           // when it last took all that was in the queue
-	gap     standstill      // its last one
-	// What the schedule runs: made once, since there are hundreds of thousands.
+	spare   []replica.Event // the previous batch's memory, for reuse
+	events  []replica.Event // the current turn's batch
+	info    turnInfo        // the state before the current turn
+	out     replica.Output  // the turn's output, until it is released
+	running bool            // whether a turn or the release of its output is scheduled
+	ticks   int             // ticks not yet delivered to the actor
+	oneTick replica.Event   // a preallocated event for the common case of one tick
+	told    int64           // when ticks were last delivered
+	emptied int64           // when a turn last emptied the queue
+	gap     standstill      // the actor's last stall
+	// take starts a turn, and give releases its output. The closures are allocated once, because a run has hundreds
+	// of thousands of turns.
 	take, give func()
 	task       task
 }
@@ -37,8 +37,8 @@ func (a *actor) init(n *Node, id replica.ActorID, m replica.Actor) {
 	a.oneTick = replica.TickEvent{To: id, Ticks: 1}
 }
 
-// tick wakes the actors. Each learns at the beginning of its turn how much time has
-// passed, as in the server: one that was busy or stood still learns of it all at once.
+// tick adds a tick to each actor and wakes it. As in the server, an actor receives its pending ticks at the start
+// of a turn, so a busy or stalled actor receives several at once.
 func (n *Node) tick() {
 	for id := range n.actors {
 		n.actors[id].ticks++
@@ -56,10 +56,10 @@ func (n *Node) wakeActors() {
 	}
 }
 
-// standstill is a time in which an actor took no events.
+// standstill is a stall: an interval of virtual time in which an actor processed no events.
 type standstill struct{ from, until int64 }
 
-// tellTime gives an actor the ticks that have passed.
+// tellTime delivers an actor's pending ticks.
 func (n *Node) tellTime(a *actor) {
 	if a.ticks == 0 {
 		return
@@ -81,26 +81,25 @@ func (n *Node) tellTime(a *actor) {
 	a.ticks = 0
 }
 
-// asleep reports whether an actor stands still now: by itself, or with its
-// process.
+// asleep reports whether the actor is stalled or its whole process is paused.
 func (n *Node) asleep(id replica.ActorID) bool {
 	return max(n.pausedUntil, n.stalledUntil[id]) > n.w.now
 }
 
-// sleepUntil records the end of a pause in until, and resumes the process then.
+// sleepUntil extends the pause or stall that ends at *until to at least µs from now, and schedules the resumption.
 func (n *Node) sleepUntil(until *int64, µs int64) {
 	*until = max(*until, n.w.now+µs)
 	n.later(µs, eventHeal, n.resume)
 }
 
-// endPauses ends all pauses.
+// endPauses ends the process's pause and all stalls of its actors.
 func (n *Node) endPauses() {
 	n.pausedUntil, n.stalledUntil = 0, [3]int64{}
 	n.resume()
 }
 
-// resume runs what was put off during a pause; each function checks whether it
-// still has to wait.
+// resume schedules the functions that were parked during a pause. Each function parks itself again if a pause or
+// stall still applies.
 func (n *Node) resume() {
 	parked := n.parked
 	n.parked = nil
@@ -111,7 +110,7 @@ func (n *Node) resume() {
 
 var actorNames = [...]string{"core", "log", "apply"}
 
-// enqueue hands an event to its actor.
+// enqueue adds an event to the queue of the actor that handles it.
 func (n *Node) enqueue(ev replica.Event) {
 	a := &n.actors[replica.ActorOf(ev)]
 	a.queue = append(a.queue, ev)
@@ -126,8 +125,7 @@ func (n *Node) wake(a *actor) {
 	n.later(n.w.wakeMicros(), eventActor, a.take)
 }
 
-// turn lets an actor process its queue, or a part of it: batches then differ in
-// size, as they do under a real scheduler.
+// turn lets an actor process all or part of its queue, so that batch sizes vary as they do under a real scheduler.
 func (n *Node) turn(a *actor) {
 	if n.asleep(a.id) {
 		n.parked = append(n.parked, a.take)
@@ -146,7 +144,7 @@ func (n *Node) turn(a *actor) {
 	n.endTurn(a)
 }
 
-// stepActor gives an actor the events of its turn.
+// stepActor feeds the pending ticks and the turn's events to the actor's state machine.
 func (n *Node) stepActor(a *actor) {
 	n.tellTime(a)
 	for _, ev := range a.events {
@@ -155,20 +153,20 @@ func (n *Node) stepActor(a *actor) {
 	a.machine.Flush(&a.out)
 }
 
-// endTurn checks a turn and schedules its output.
+// endTurn checks a turn and schedules the release of its output.
 func (n *Node) endTurn(a *actor) {
 	for _, j := range a.out.Jobs {
 		n.jobs = append(n.jobs, &running{job: j})
 	}
 	if !n.after(a, &a.info, &a.out) {
-		return // it crashed inside this turn
+		return // the process stopped or hung during this turn
 	}
 	clear(a.events)
 	n.later(a.info.work, eventOutput, a.give)
 }
 
-// batch takes events from the queue. They stay valid until the next turn:
-// events that arrive meanwhile are kept elsewhere.
+// batch removes the next turn's events from the queue: usually all of them, sometimes a random prefix. The result
+// stays valid until the next turn, because new events go to another slice.
 func (a *actor) batch(n *Node) []replica.Event {
 	take := len(a.queue)
 	if take > 1 && !n.w.jitters() && n.w.nodeDraw.percent(20) {
@@ -182,7 +180,7 @@ func (a *actor) batch(n *Node) []replica.Event {
 	return batch
 }
 
-// give makes the output of the last turn exist, and starts the next turn.
+// give releases the output of the actor's last turn, and schedules the next turn if input is waiting.
 func (n *Node) give(a *actor) {
 	a.running = false
 	n.emit(&a.out)
@@ -196,7 +194,7 @@ func (n *Node) give(a *actor) {
 	n.wake(a)
 }
 
-// taken updates the counts of what waits in the queue.
+// taken removes from n.jobs the jobs whose completion is in the batch.
 func (a *actor) taken(n *Node, batch []replica.Event) {
 	for _, ev := range batch {
 		switch ev := ev.(type) {
@@ -206,7 +204,8 @@ func (a *actor) taken(n *Node, batch []replica.Event) {
 	}
 }
 
-// emit carries out what an actor asked for.
+// emit performs the effects in an actor's output: events for other actors, frames, jobs, timers and snapshot
+// transfers.
 func (n *Node) emit(out *replica.Output) {
 	if change := n.w.variant.output; change != nil {
 		change(n, out)
@@ -236,15 +235,15 @@ func (n *Node) emit(out *replica.Output) {
 	}
 }
 
-// running is a job whose owner has not processed its end yet. over: it has
-// ended.
+// running is a job whose completion its owner has not processed yet. over is set once the job has finished.
 type running struct {
 	job  replica.Job
 	over bool
 	err  error
 }
 
-// is compares jobs by name: an owner has one of each kind at a time.
+// is reports whether r is the job j. Owner and name identify a job, because an owner runs one job of each kind at a
+// time.
 func (r *running) is(j replica.Job) bool { return r.job.Name == j.Name && r.job.Owner == j.Owner }
 
 // jobRun drives one job. Its functions are allocated once, not for each step.
@@ -297,18 +296,17 @@ func (r *jobRun) endStep() {
 	n.later(delay, eventJob, func() { n.enqueue(replica.JobDoneEvent{Job: r.job, Err: r.err}) })
 }
 
-// turnInfo is the state before an actor's turn, to check the turn against.
+// turnInfo is the state before an actor's turn, which the checks compare with the turn's result.
 type turnInfo struct {
-	work       int64 // µs until the output exists, not counting syncs
+	work       int64 // µs until the output is released, not counting syncs
 	raft       raft.Checkpoint
 	persist    []*raft.Persist
-	leaderTerm raft.Term // a candidate's term, if a message of its leader is in the batch
-	refused    []refusal // in the batch of a core
-	late       bool      // an answer to an earlier term is in the batch of a leader
+	leaderTerm raft.Term // see termOfLeaderHeard
+	refused    []refusal // the AppendEntries rejections in the core's batch
+	late       bool      // whether a leader's batch has a response from an earlier term
 }
 
-// before records the state at the beginning of a turn, and draws how long it
-// takes.
+// before records and checks the state at the start of a turn, and randomly chooses the turn's duration.
 func (n *Node) before(a *actor, t *turnInfo, batch []replica.Event) {
 	t.work = n.w.nodeDraw.between(1, 40)
 	switch a.id {
@@ -345,8 +343,7 @@ func (n *Node) before(a *actor, t *turnInfo, batch []replica.Event) {
 	}
 }
 
-// after checks what a turn did; false if the process ended during it, or will
-// never see its end.
+// after checks the result of a turn. It returns false if the process stopped or hung during the turn.
 func (n *Node) after(a *actor, t *turnInfo, out *replica.Output) bool {
 	n.disk.logging = false
 	if n.diskStopped() {
@@ -378,7 +375,7 @@ func (n *Node) after(a *actor, t *turnInfo, out *replica.Output) bool {
 	return true
 }
 
-// afterLog records the writes that the log reports as durable.
+// afterLog updates the shadow with the writes that the log actor reports as durable.
 func (n *Node) afterLog(out *replica.Output) {
 	for _, ev := range out.Events {
 		if h, ok := replica.PromisedOf(ev); ok {
@@ -400,7 +397,8 @@ func (n *Node) afterLog(out *replica.Output) {
 	}
 }
 
-// afterCore checks raft's own invariants and those between members.
+// afterCore checks the Raft node's own invariants, and the invariants between members, after a turn of the core
+// actor.
 func (n *Node) afterCore(t *turnInfo, out *replica.Output) {
 	w, node := n.w, raftOf(n.rep)
 	if err := raft.CheckState(node); err != nil {
@@ -470,7 +468,7 @@ func (n *Node) noteConfig(node *raft.Node) {
 	}
 }
 
-// afterApply compares the state machine with the oracle and with the others.
+// afterApply compares the member's state machine with the oracle and with the other members.
 func (n *Node) afterApply() {
 	s := stateOf(n.rep)
 	if s.AppliedIndex() == n.last.applied {

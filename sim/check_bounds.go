@@ -8,14 +8,14 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// snapshotFilesMax: two that are kept, one that was just written and whose
-// predecessor is about to go, one that is being written, and one that was being
-// received from each of two senders.
+// snapshotFilesMax is the most snapshot files that a member can have: two retained snapshots, a new snapshot whose
+// predecessor is about to be deleted, a snapshot that is being written, and a partial snapshot from each of two
+// senders.
 const snapshotFilesMax = 6
 
-// checkBounded is V4 for disks, at the end of a run: old snapshots go, and with
-// them the log before the older one. (For work it is a number of events, see
-// runUntil; raft.CheckState bounds what is in flight.)
+// checkBounded checks V4 (bounded resources) for disks at the end of a run: members delete old snapshots, and the
+// WAL segments that precede the older retained snapshot. World.runUntil bounds the number of events, and
+// raft.CheckState bounds the messages in flight.
 func (w *World) checkBounded() {
 	for _, n := range w.survivors() {
 		if !n.up {
@@ -32,18 +32,18 @@ func (w *World) checkBounded() {
 	}
 }
 
-// segmentsMax is generous: the log between three snapshots and what gathers
-// while one is written, entries for slow followers (a batch takes at least 4
-// KiB), uncommitted entries that a later leader has replaced (they stay until a
-// snapshot has passed them), and some segments that are prepared or begun. The
-// headers and ends of small segments take up to half of them.
+// segmentsMax returns a generous bound on the number of the member's WAL segments. The bound allows for the log
+// that spans three snapshots and grows while another is written, the entries retained for slow followers (a batch
+// takes at least 4 KiB), uncommitted entries that a later leader has overwritten (they stay on disk until a
+// snapshot covers them), and a few segments that are preallocated or partly filled. Headers and unused space can
+// take up half of a small segment.
 func (n *Node) segmentsMax() int {
 	k := n.w.plan.Replica
 	log := 4*max(k.SnapshotLogBytesMin, 256<<10) + (int64(k.CatchUpEntries)+int64(n.tailMax))*int64(8<<10)
 	return int(2*log/k.SegmentBytes) + 12
 }
 
-// list names files in a directory of the member's, by their ends.
+// list returns the names with one of the suffixes in a subdirectory of the member's data directory.
 func (n *Node) list(dir string, suffixes ...string) (names []string) {
 	all, err := n.fs.List(dataDir + "/" + dir)
 	if err != nil {
@@ -59,9 +59,9 @@ func (n *Node) list(dir string, suffixes ...string) (names []string) {
 	return names
 }
 
-// checkQueue is V4 for memory: while an actor stands still, what the others hand to it
-// stays within their credit. It is called before the actor takes anything, when the
-// queue is longest.
+// checkQueue checks V4 (bounded resources) for an actor's input queue: even while the actor is stalled, the other
+// actors must respect its flow-control limits. checkQueue runs at the start of the actor's turn, when the queue is
+// longest.
 func (n *Node) checkQueue(a *actor) {
 	if a.ticks > 100 {
 		n.w.count.add("queues of an actor that stood still")
@@ -70,9 +70,9 @@ func (n *Node) checkQueue(a *actor) {
 		return
 	}
 	k, q := &n.w.plan.Replica, replica.QueuedIn(a.queue)
-	// All links may break at once, and again after a while. What counts is the true time
-	// since the queue was last empty: an actor that has stood still may take a part of it
-	// first, and links come and go while its machine's clock stands.
+	// The remaining events include link failures, and all links can fail at once, repeatedly. The limit therefore
+	// grows with the time since the queue was last empty. It can't use the actor's ticks: after a stall the actor
+	// may take only part of its queue, and links also fail while the machine's clock is frozen.
 	others := 64 + 4*len(n.w.nodes) + 2*int((n.w.now-a.emptied)/n.tickMicros)
 	bounded := func(what string, got, most int) {
 		if got > most {
@@ -80,8 +80,8 @@ func (n *Node) checkQueue(a *actor) {
 		}
 	}
 	bounded("writes", q.Writes, 1)
-	bounded("loads of older entries", q.Loads, 2*(len(n.w.nodes)+1)) // each may be asked for anew, once refused
-	bounded("peer marks", q.Marks, 2)                                // the second one is the last: the member's own verdict
+	bounded("loads of older entries", q.Loads, 2*(len(n.w.nodes)+1)) // a refused load may be requested again
+	bounded("peer marks", q.Marks, 2)                                // one update, and one if the member is fenced
 	bounded("bytes of committed entries", q.EntryBytes, k.ApplyBytesMax+q.LargestEntry)
 	bounded("requests in flight", q.Registered, k.PendingMax)
 	bounded("refusals", q.Refused, k.PendingMax+others)
@@ -94,8 +94,9 @@ func (n *Node) queueTooLong(a *actor, what string, got, most int) {
 		got, what, n.id, actorNames[a.id], most, a.ticks)
 }
 
-// checkEntryMemory is V4 for the entries that raft holds, whatever stalls. A limit may be exceeded
-// by the message or the entries that reach it. The check scans the entries, so it skips most ticks.
+// checkEntryMemory checks V4 (bounded resources) for the entries that the Raft node holds in memory, whichever
+// actor is stalled. The message or entry that reaches a limit may exceed that limit. The check scans the entries,
+// so it runs only on every 16th tick.
 func (n *Node) checkEntryMemory(node *raft.Node) {
 	if n.ticks[replica.ToCore]%16 != 0 {
 		return
@@ -107,9 +108,9 @@ func (n *Node) checkEntryMemory(node *raft.Node) {
 	}
 }
 
-// checkRoom is V4 for watchers: a stream is sent events, and progress that it has not
-// asked for, only while it has room. Fragments of one revision belong together. It
-// is called as the state machine sends.
+// checkRoom checks V4 (bounded resources) for a watch stream: the member sends events and unrequested progress
+// notifications only while the stream has flow-control credit. The remaining fragments of a revision need no
+// credit. checkRoom is called when the state machine sends the responses.
 func (s *watchStream) checkRoom(responses []mvcc.WatchResponse) {
 	for i := range responses {
 		r := &responses[i]
@@ -130,21 +131,20 @@ func (s *watchStream) checkRoom(responses []mvcc.WatchResponse) {
 	}
 }
 
-// checkIdle is V5: when clients have had their answers, no member holds a
-// request any more. A request that is left would be held for ever, and the next
-// million of them would exhaust the member.
+// checkIdle checks V5: once all clients have their responses, no member holds a request. A request that remains has
+// leaked, and enough such requests would exhaust the member's memory.
 func (w *World) checkIdle() {
 	for _, n := range w.nodes {
 		if _, listed := w.oracle.config.Find(n.id); n.waiting() && (!listed || n.outForGood()) || n.predatesForce() {
-			n.kill() // a process that can't join keeps asking its peers, as a client would
+			n.kill() // a process that can't join would keep sending requests to its peers
 		}
 	}
-	// Requests whose client gave up end with their deadline.
+	// Wait for the deadlines of the requests that clients have abandoned.
 	ticks := int64(2*w.plan.Replica.RequestTimeoutTicks + 4*w.plan.Raft.ElectionTicks)
 	w.runUntil(w.now+ticks*w.plan.Raft.TickMicros*(1_000_000+w.plan.DriftPPM)/1_000_000, nil)
 	for _, n := range w.survivors() {
 		if !n.up {
-			continue // a power loss that was left armed
+			continue // a power loss that was still armed has stopped the member
 		}
 		got, want := n.rep.Waiting(), replica.Waiting{}
 		for _, s := range w.load.streams {
@@ -152,7 +152,7 @@ func (w *World) checkIdle() {
 				want.Streams, want.Sinks = want.Streams+1, want.Sinks+1
 			}
 		}
-		if w.program != nil { // its leases may outlive the run
+		if w.program != nil { // the program's leases may outlive the run
 			want.Deadlines = min(got.Deadlines, len(w.oracle.model.Granted))
 		}
 		if got != want {

@@ -11,13 +11,12 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/model"
 )
 
-// checkReply compares a member's answer to a write or a lease request with the
-// model: R10 (an acknowledged write is in the log, applied once) and C1 (its
-// result is what the one order of all commands gives).
+// checkReply checks a member's response to a write or a lease request. For a write it checks R10 (an acknowledged
+// write is in the committed log) and C1 (the result equals the model's result for that log).
 func (w *World) checkReply(o *op, rep replica.Reply) {
 	switch {
 	case o.write() && o.serverAnswer == AnswerOK:
-		w.checkWritten(o, rep.Result)
+		w.checkWriteResult(o, rep.Result)
 	case !o.write() && o.serverAnswer == AnswerOK:
 		o.ttl = rep.TTL
 		if o.kind == opKeepAlive {
@@ -26,7 +25,7 @@ func (w *World) checkReply(o *op, rep replica.Reply) {
 	}
 }
 
-func (w *World) checkWritten(o *op, got *state.Result) {
+func (w *World) checkWriteResult(o *op, got *state.Result) {
 	id := replica.RequestIDOf(o.request)
 	o.result = got
 	if got.Err == state.ErrAmbiguous || got.Err == state.ErrDuplicate {
@@ -49,14 +48,14 @@ func (w *World) checkWritten(o *op, got *state.Result) {
 	o.revision = got.Revision
 }
 
-// permissionError reports whether a write was refused for want of a permission.
+// permissionError reports whether a request was refused for lack of a permission.
 func permissionError(err error) bool {
 	return err == auth.ErrDenied || err == auth.ErrOldRevision || err == auth.ErrUserEmpty
 }
 
-// checkRead compares a read with the model at the revision of its view (C1,
-// C2), and the view with real time: a linearizable view is not older than
-// anything that a client had been told when the read was called.
+// checkRead executes a read on a member's view and compares the result with the model at the view's revision (C1,
+// C2). It also checks real-time order: a linearizable read must not use a view older than any revision that a
+// client had seen before the read was called. applied is the highest revision that any member has applied.
 func (w *World) checkRead(o *op, view *state.View, applied int64) {
 	rev := view.Revision()
 	if !o.query.Serializable && rev < o.floor {
@@ -86,11 +85,11 @@ func (w *World) checkRead(o *op, view *state.View, applied int64) {
 	o.read = got
 }
 
-// checkSession is C1 for one connection: a member's answers to a client never
-// go back in time, not even serializable ones.
+// checkSession checks C1 for one connection: the revisions in a process's responses to a client never decrease,
+// even for serializable reads.
 func (c *client) checkSession(o *op) {
 	if o.revision == 0 {
-		return // about a lease: no revision in it
+		return // responses about leases have no revision
 	}
 	if c.heardNode != o.node || c.heardLife != o.life {
 		c.heard, c.heardNode, c.heardLife = 0, o.node, o.life
@@ -101,8 +100,8 @@ func (c *client) checkSession(o *op) {
 	c.heard = o.revision
 }
 
-// checkRefusals is the other half of R10: what a member refused has not
-// happened, and no value was ever written twice.
+// checkRefusals checks the part of R10 that needs the complete log: a refused write has not been applied, and no
+// write was applied twice.
 func (w *World) checkRefusals() {
 	times := w.oracle.model.TimesPut()
 	for _, o := range w.load.ops {
@@ -119,23 +118,22 @@ func (w *World) checkRefusals() {
 	}
 }
 
-// openRequest is a client's request that a member has taken and not answered yet,
-// with the ticks that the member had counted then.
+// openRequest is a client request that a member has accepted but not yet responded to.
 type openRequest struct {
 	op    *op
 	life  uint64
-	ticks [3]int64 // by actor
+	ticks [3]int64 // the member's tick counts when it accepted the request, by actor
 }
 
-// expectAnswer begins to wait for the answer to a request.
+// expectAnswer records that the member has accepted a request and owes a response.
 func (n *Node) expectAnswer(o *op) {
 	n.open = append(n.open, openRequest{op: o, life: n.life, ticks: n.ticks})
 }
 
-// checkAnswered is R11: a member that lives answers each request, at the latest
-// when its time is over. That time is counted by the core until the request has
-// left it, and then by the apply actor; a stall of either one stretches it. A
-// renewal of a lease that had a checkpoint is two requests.
+// checkAnswered checks R11: a running member responds to every request, at the latest when the request times out.
+// The core actor counts the timeout until it hands the request over, and the apply actor counts from then on, so a
+// stall of either actor delays the response. The limit allows for a keep-alive of a checkpointed lease, which takes
+// two internal requests.
 func (n *Node) checkAnswered() {
 	limit := int64(3*n.w.plan.Replica.RequestTimeoutTicks + 4*n.w.plan.Raft.ElectionTicks)
 	for len(n.open) > 0 {
@@ -145,23 +143,23 @@ func (n *Node) checkAnswered() {
 			if waited > limit {
 				n.w.unsafe("R11 every request is answered", uint8(n.id), "%s has no response after %d ticks", r.op.text(), waited)
 			}
-			return // those behind it came later
+			return // the remaining requests are newer
 		}
 		n.open = n.open[1:]
 	}
 }
 
-// lockBook is K1 from the clients' point of view: what the lockers were told.
-// The writes that a lock guards, in the order of their revisions, never go back
-// to an earlier holder, and every fence has one holder.
+// lockBook checks K1 (mutual exclusion) from the responses that the clients of a lock received. A fencing token, or
+// fence, is the revision at which a client acquired the lock. Each token has one holder, and the tokens of the
+// guarded writes never decrease in revision order.
 type lockBook struct {
 	w       *World
-	holders map[int64]int // client by fence
-	fences  []int64       // of all holders, sorted
+	holders map[int64]int // client ID by fencing token
+	fences  []int64       // all fencing tokens, sorted
 	writes  []guardedWrite
 }
 
-// guardedWrite is an acknowledged one; writes are sorted by revision.
+// guardedWrite is an acknowledged write that was conditional on holding the lock. lockBook sorts them by revision.
 type guardedWrite struct {
 	client          int
 	fence, revision int64
@@ -185,7 +183,7 @@ func (b *lockBook) acquired(c *client, fence int64) {
 	}
 }
 
-// wrote takes a guarded write that was acknowledged to its holder.
+// wrote records a guarded write that was acknowledged to the client c, and checks it against the other holders.
 func (b *lockBook) wrote(c *client, fence, revision int64) {
 	i := sort.Search(len(b.writes), func(i int) bool { return b.writes[i].revision >= revision })
 	b.writes = append(b.writes, guardedWrite{})
@@ -200,7 +198,7 @@ func (b *lockBook) wrote(c *client, fence, revision int64) {
 				z.client, z.revision, z.fence, a.client, a.revision, a.fence)
 		}
 	}
-	// A later holder may not have written anything yet.
+	// The comparison above misses a later holder that has not written yet.
 	if i, _ := slices.BinarySearch(b.fences, fence+1); i < len(b.fences) && b.fences[i] < revision {
 		next := b.fences[i]
 		b.w.unsafe("K1 guarded writes never interleave", 0, "c%d wrote at revision %d with fencing token %d, but c%d held the lock from revision %d",
@@ -211,13 +209,12 @@ func (b *lockBook) wrote(c *client, fence, revision int64) {
 	}
 }
 
-// A1: clients see only permitted keys. Each decision about a request is compared
-// with the model where it is made (Model.Apply for writes, mayRead for reads,
-// below for watches). Here the outcome is checked key by key, which needs no rule
-// about ranges or transactions: each key of an answer, and each event, is one that
-// its reader may read.
+// The rest of this file checks A1: clients see only the keys that they may read. Each authorization decision is
+// compared with the model elsewhere (Model.Apply for writes, mayRead for reads, checkCreation for watches). As an
+// independent check that needs no rules for ranges or transactions, the code below also verifies that the user may
+// read each key in a response or watch event.
 
-// checkSecrets looks at the outcome of a write.
+// checkSecrets checks that the caller may read every key in the result of a write.
 func (w *World) checkSecrets(c auth.Caller, r *state.Result) {
 	a := w.oracle.model.Auth.Now()
 	if !a.Enabled() || r.Err != nil {
@@ -234,7 +231,7 @@ func (w *World) checkSecrets(c auth.Caller, r *state.Result) {
 	}
 }
 
-// secrets checks what one user gets to see.
+// secrets checks the keys that are returned to one user against that user's read permissions.
 type secrets struct {
 	w    *World
 	a    *model.AuthState
@@ -269,10 +266,9 @@ func (s secrets) txn(t *mvcc.TxnResult) {
 	}
 }
 
-// checkSent looks at responses at the moment at which the member sends them. A
-// watcher may see an event if it may read the key now, or might when the change
-// was committed: events from before a permission was revoked may still be on
-// their way.
+// checkSent checks A1 for watch responses when the member sends them. A watcher may receive an event if its user
+// may read the key now, or could read it when the change was committed: events that precede the revocation of a
+// permission may still be in flight.
 func (s *watchStream) checkSent(responses []mvcc.WatchResponse) {
 	if s.user == "" {
 		return
@@ -299,8 +295,8 @@ func (s *watchStream) checkSent(responses []mvcc.WatchResponse) {
 	}
 }
 
-// checkCreation compares the members' answers to watch requests with the model,
-// in the order in which the watches were asked for.
+// checkCreation checks that the member accepts a watch request exactly if the model permits it. Responses arrive in
+// the order of the requests.
 func (s *watchStream) checkCreation(r *mvcc.WatchResponse, a *model.AuthState) {
 	if len(s.asked) == 0 {
 		s.broken("W9 creation comes once", nil, r, "no watch was requested")

@@ -7,25 +7,25 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// checkExpiry is L1: in true time, less what clocks may drift, a lease never
-// ends before its TTL after its last acknowledged renewal was asked for.
+// checkExpiry checks L1 when a lease expires: at least the TTL must have passed since the last acknowledged
+// keep-alive was sent. The check uses true time, and allows for clock drift.
 func (b *leaseBook) checkExpiry(l *leaseRecord) {
 	w := b.w
-	if w.now < l.renewed+b.leastLife(l) {
+	if w.now < l.renewed+b.minLifetime(l) {
 		w.unsafe("L1 no lease expires early", 0, "lease %d of %ds expired %s after its last keep-alive request",
 			l.id, l.ttl, micros(w.now-l.renewed))
 	}
 }
 
-// checkGap is L5: a leader that stood still, for longer than a heartbeat, gives leases
-// that came due meanwhile, or come due right after, an election timeout: the renewals
-// of their holders wait for it.
+// checkGap checks L5 when the leader of term expires a lease. After a stall longer than a heartbeat interval, the
+// leader must wait an election timeout before it expires leases that became due during or just after the stall,
+// because their keep-alives may still be queued.
 func (b *leaseBook) checkGap(l *leaseRecord, term raft.Term) {
 	w := b.w
 	k := w.plan.Raft
 	for _, n := range w.nodes {
 		gap := n.actors[replica.ToApply].gap
-		if !n.up || n.last.role != raft.Leader || n.last.term != term || gap.until == 0 || l.renewed+b.leastLife(l) <= gap.from+2*k.TickMicros {
+		if !n.up || n.last.role != raft.Leader || n.last.term != term || gap.until == 0 || l.renewed+b.minLifetime(l) <= gap.from+2*k.TickMicros {
 			continue
 		}
 		grace := int64(k.ElectionTicks-2) * k.TickMicros * int64(1_000_000-n.fast) / 1_000_000
@@ -37,16 +37,16 @@ func (b *leaseBook) checkGap(l *leaseRecord, term raft.Term) {
 	}
 }
 
-// leastLife is how long a lease lives at least after a renewal was asked for.
-func (b *leaseBook) leastLife(l *leaseRecord) int64 {
+// minLifetime returns the minimum time from a keep-alive request to the expiry of the lease, in µs: the TTL less
+// the largest possible clock error.
+func (b *leaseBook) minLifetime(l *leaseRecord) int64 {
 	ttl := l.ttl * second
 	return ttl - ttl/1_000_000*(b.w.plan.DriftPPM+b.w.plan.ClockPPM)
 }
 
-// checkKeepAlive is L4, and feeds L1: a renewal that is answered with a TTL
-// promises that much from the moment it was asked for; no renewal succeeds that
-// was asked for after the lease had ended. term is the one in which the
-// answering member leads; 0: it has passed on the leader's answer.
+// checkKeepAlive checks a successful keep-alive, and records it for L1. The response guarantees the TTL from the
+// time when the request was sent (L1), and a request that was sent after the lease was gone must not succeed (L4).
+// term is the term in which the responding member leads, or 0 if the member forwarded the leader's response.
 func (b *leaseBook) checkKeepAlive(o *op, term raft.Term) {
 	l := b.byID[o.lease]
 	if o.ttl <= 0 || l == nil {
@@ -56,7 +56,7 @@ func (b *leaseBook) checkKeepAlive(o *op, term raft.Term) {
 		b.w.unsafe("L4 no keep-alive of a dead lease", uint8(o.node.id), "%s of lease %d returns a TTL of %ds, but the lease was gone at %s",
 			o.text(), o.lease, o.ttl, micros(l.goneAt))
 	}
-	if l.expired && l.goneAt < o.call+b.leastLife(l) {
+	if l.expired && l.goneAt < o.call+b.minLifetime(l) {
 		b.w.unsafe("L1 no lease expires early", uint8(o.node.id), "%s of lease %d returns a TTL of %ds, but the lease expired %s after the request",
 			o.text(), o.lease, o.ttl, micros(l.goneAt-o.call))
 	}
@@ -66,42 +66,41 @@ func (b *leaseBook) checkKeepAlive(o *op, term raft.Term) {
 	}
 }
 
-// checkDeadline is L1 at the moment of the promise: a leader that reports a
-// lease as renewed has put its end off for as long as it reports. That another
-// leader may take over by then, and give the lease more time, is luck.
+// checkDeadline checks L1 when a leader responds to a keep-alive: the leader must really have extended the lease's
+// deadline by the TTL. A check at expiry alone could miss the bug, because a leader change also extends the lease.
 func (b *leaseBook) checkDeadline(o *op, l *leaseRecord) {
 	ticks, ok := o.node.rep.LeaseTicks(l.id)
 	if !ok {
-		return // it no longer leads
+		return // the member is no longer the leader
 	}
 	left := int64(ticks) * o.node.tickMicros
-	if b.w.now+left < o.call+b.leastLife(l) {
+	if b.w.now+left < o.call+b.minLifetime(l) {
 		b.w.unsafe("L1 no lease expires early", uint8(o.node.id), "%s of lease %d returns a TTL of %ds, %s after the request, but the deadline is only %s away",
 			o.text(), l.id, o.ttl, micros(b.w.now-o.call), micros(left))
 	}
 	b.w.count.add("deadlines of leases compared")
 }
 
-// expirySlack is what the end of a lease may take besides ticks: a revocation is
-// proposed, synced by a quorum and applied, behind others.
+// expirySlack is the time allowed for the revocation of an expired lease to be proposed, committed and applied,
+// after the entries that precede it.
 const expirySlack = 2 * second
 
-// commitSlow is how long an entry waits for a quorum, at least, for all entries
-// behind it to be excused: a configuration, for example, in which a member has
-// to catch up first, entry by entry over a long way.
-const commitSlow = second
+// slowCommitLatency is the commit latency above which L2 restarts its time limit, because a slow entry also delays
+// the revocations that follow it. For example, a configuration entry may wait for a distant member to catch up
+// entry by entry.
+const slowCommitLatency = second
 
-// touch notes that a client asked for a renewal, or stopped waiting for one:
-// until then the renewal may have been granted.
+// touch records that a client has sent a keep-alive, or has stopped waiting for the response. The lease may have
+// been renewed at any time up to now.
 func (b *leaseBook) touch(id int64) {
 	if l := b.byID[id]; l != nil {
 		l.touched = b.w.now
 	}
 }
 
-// checkExpiryDue is L2: with nothing broken and a leader that stays, a lease ends
-// within its TTL, an election timeout of grace and a bound. One that never ends
-// keeps the cluster from converging (V1).
+// checkExpiryDue checks L2 when a lease expires: without faults and under a stable leader, a lease expires within
+// its TTL, a grace period of an election timeout, and a bounded delay. A lease that never expires fails V1 instead,
+// because the cluster doesn't converge.
 func (b *leaseBook) checkExpiryDue(l *leaseRecord) {
 	w := b.w
 	if w.phase < PhaseConverge {
@@ -111,23 +110,23 @@ func (b *leaseBook) checkExpiryDue(l *leaseRecord) {
 	ticks := (3*int64(k.ElectionTicks) + 2) * k.TickMicros
 	life := l.ttl*second + ticks
 	life += life/1_000_000*w.plan.DriftPPM + expirySlack
-	// The lease may have been renewed, or given a new life by a new leader, or
-	// have waited for one, or behind a log that moved slowly.
+	// The limit counts from the last possible renewal, the last election (a new leader extends all leases), the
+	// start of the phase or the last slow commit, whichever is latest.
 	from := max(l.touched, w.elected.since, w.entered, w.oracle.slow)
 	if w.now > from+life {
 		w.fail(Stuck, "L2 leases expire in time", 0, "lease %d of %ds expired %s after its last possible renewal", l.id, l.ttl, micros(w.now-from))
 	}
 }
 
-// ending is the end of one lease in the one log: the revision that it made, 0 if
-// it had no keys, and what it deleted.
+// ending records the revocation or expiry of a lease that had keys: the revision of the deletion, and the deleted
+// keys.
 type ending struct {
 	revision int64
 	keys     []string
 }
 
-// noteEnding is called after the model has run a revocation; before is the
-// number of changes that there were.
+// noteEnding records the keys that the model has just deleted for a lease revocation at the given log index. before
+// is the length of the model's change list before the revocation.
 func (o *oracle) noteEnding(index uint64, before int) {
 	e := ending{}
 	for _, c := range o.model.Changes[before:] {
@@ -138,8 +137,8 @@ func (o *oracle) noteEnding(index uint64, before int) {
 	}
 }
 
-// checkEndings is L3: the end of a lease deletes exactly its keys, in one
-// revision, on each member that applies it.
+// checkEndings checks L3 for the entries from..to that the member has just applied: a revocation deletes exactly
+// the lease's keys, in one revision.
 func (n *Node) checkEndings(from, to uint64) {
 	for i := from; i <= to; i++ {
 		for _, e := range n.w.oracle.endings[i] {
@@ -151,7 +150,7 @@ func (n *Node) checkEndings(from, to uint64) {
 func (n *Node) checkEnding(index uint64, e *ending) {
 	view := stateOf(n.rep).View().KV
 	if e.revision-1 < view.CompactRevision() {
-		return // the state before the end can't be read any more
+		return // the revision before the revocation is compacted
 	}
 	total := func(rev int64) int64 {
 		r, err := view.Range(&mvcc.RangeRequest{Key: []byte{0}, End: []byte{0}, Revision: rev, CountOnly: true})
@@ -172,9 +171,8 @@ func (n *Node) checkEnding(index uint64, e *ending) {
 	n.w.count.add("lease ends compared")
 }
 
-// checkCheckpoint is L1 at the moment in which a checkpoint begins to count:
-// the next leader, however soon it is elected, may end the lease when the
-// checkpoint says. No holder may have been promised more by then.
+// checkCheckpoint checks L1 when a checkpoint of a lease's remaining TTL is committed. From then on, any new leader
+// may expire the lease after that remaining time, so no acknowledged keep-alive may guarantee a later expiry.
 func (b *leaseBook) checkCheckpoint(asOf uint64, c state.LeaseCheckpoint) {
 	w, l := b.w, b.byID[c.ID]
 	known := w.oracle.model.Granted[c.ID]
@@ -183,15 +181,15 @@ func (b *leaseBook) checkCheckpoint(asOf uint64, c state.LeaseCheckpoint) {
 		return
 	}
 	w.count.add("checkpoints of leases")
-	if w.now+c.Remaining*second < l.renewed+b.leastLife(l) {
+	if w.now+c.Remaining*second < l.renewed+b.minLifetime(l) {
 		w.unsafe("L1 no lease expires early", 0, "a checkpoint gives lease %d of %ds another %ds, %s after its last keep-alive request",
 			l.id, l.ttl, c.Remaining, micros(w.now-l.renewed))
 	}
 }
 
-// checkLeases is M2 for leases, where a member has applied as much as the model
-// and a checkpoint was written: the remaining time of each lease is the same in
-// both. The members' hashes agree even if all of them are wrong.
+// checkLeases checks M2 for leases: the member and the model have the same leases, TTLs and checkpointed remaining
+// TTLs. The member must have applied the whole committed log. Comparing state hashes (M1) is not enough, because
+// they also agree if all members make the same mistake.
 func (n *Node) checkLeases(s *state.State) {
 	w := n.w
 	found := 0

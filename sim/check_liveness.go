@@ -11,11 +11,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// converge is V1: once the faults have ended, a majority whose members reach
-// each other elects a leader, accepts writes, brings every remaining member to
-// the same index, revision and hash, delivers every event to every watcher, and
-// ends every lease that is not renewed. The clients go on for a while, then
-// stop.
+// converge checks V1 (liveness). Once the faults have stopped, a connected majority must elect a leader, accept
+// writes, bring every surviving member to the same index, revision and hash, deliver every event to every watcher,
+// and expire every lease that is not renewed. The clients keep running for a while, and then stop.
 func (w *World) converge(p Phase) {
 	w.enter(p)
 	began := w.now
@@ -24,7 +22,7 @@ func (w *World) converge(p Phase) {
 	w.awaitWrites(began)
 	if w.plan.Load.Clients > 0 {
 		if p == PhaseConverge && w.plan.Seed%3 == 0 {
-			w.calmTransfer()
+			w.checkTransfer()
 		}
 		w.runUntil(w.now+w.plan.Converge, w.everyTenMillis(func() bool { return w.count[CountOps] >= opsMin }))
 	}
@@ -32,7 +30,7 @@ func (w *World) converge(p Phase) {
 		w.fail(Stuck, "V1 a leader takes writes", 0, "authentication could not be disabled: %s", w.clusterStatus())
 	}
 	if p == PhaseConverge && w.plan.Load.Clients > 0 && w.plan.Seed%3 != 0 {
-		w.calmDisk()
+		w.checkLeaderDiskFault()
 	}
 	w.load.quiet()
 	end := w.now + w.plan.Converge
@@ -43,7 +41,7 @@ func (w *World) converge(p Phase) {
 	w.trace.line(w.now, eventPhase, 0, "converged %s after the last fault", micros(w.now-began))
 }
 
-// awaitWrites waits until a write of this phase is acknowledged.
+// awaitWrites runs the world until a write that was sent at or after began is acknowledged, or fails V1.
 func (w *World) awaitWrites(began int64) {
 	done := func() bool {
 		for i := len(w.load.ops) - 1; i >= 0 && w.load.ops[i].call >= began; i-- {
@@ -62,17 +60,15 @@ func (w *World) awaitWrites(began int64) {
 	}
 }
 
-// outForGood reports whether this member won't take part, or not again: it was left
-// broken, was stopped by damage, has a disk that only an operator may replace, or
-// was never started.
+// outForGood reports whether the member is permanently out of the cluster: it was left broken, was never started,
+// was removed, or has a disk that only an operator may replace.
 func (n *Node) outForGood() bool {
 	return n.broken || n.absent || n.removed || n.predatesForce() || n.forgetful() && n.w.plan.neverRejoin()
 }
 
-// beyondBudget reports whether so many disks are damaged that the rest need not
-// go on: in the committed configuration, or in one that a member's log holds,
-// which may be the promotion of a voter that was under way when its disk was
-// damaged.
+// beyondBudget reports whether so many disks are damaged that no intact quorum remains, so that the cluster need
+// not recover. It considers the committed configuration and each survivor's active configuration, because a
+// member's promotion to voter may have been in progress when its disk was damaged.
 func (w *World) beyondBudget() bool {
 	if !w.plan.BeyondBudget {
 		return false
@@ -84,8 +80,8 @@ func (w *World) beyondBudget() bool {
 	return slices.ContainsFunc(w.survivors(), func(n *Node) bool { return !w.quorum(&n.config0, whole) })
 }
 
-// runBeyondBudget ends a run whose cluster need not come back: members may
-// stop, but their answers must still be right.
+// runBeyondBudget finishes a run in which no intact quorum remains. It checks only safety: members may become
+// unavailable, but their responses must still be correct.
 func (w *World) runBeyondBudget() {
 	w.count.add(CountBeyond)
 	w.enter(PhaseConverge)
@@ -96,8 +92,8 @@ func (w *World) runBeyondBudget() {
 	w.checkRefusals()
 }
 
-// everyTenMillis keeps an expensive condition from being evaluated after each
-// event.
+// everyTenMillis wraps an expensive condition for runUntil, so that it is evaluated at most every 10 ms of virtual
+// time. Each evaluation also checks the delivery of watch events.
 func (w *World) everyTenMillis(ask func() bool) func() bool {
 	next := w.now
 	return func() bool {
@@ -112,8 +108,8 @@ func (w *World) everyTenMillis(ask func() bool) func() bool {
 	}
 }
 
-// survivors lists the members that must converge: those of the committed
-// configuration that were not left broken.
+// survivors returns the members that must converge: the members of the committed configuration that are not
+// permanently out.
 func (w *World) survivors() []*Node {
 	var list []*Node
 	for _, m := range w.oracle.config.Members {
@@ -134,7 +130,7 @@ func (w *World) converged() bool {
 			return false
 		}
 	}
-	if w.leader() == nil || w.load.leases.pending() || slices.ContainsFunc(w.nodes, (*Node).goesOn) {
+	if w.leader() == nil || w.load.leases.pending() || slices.ContainsFunc(w.nodes, (*Node).mustStillExit) {
 		return false
 	}
 	for _, s := range w.load.streams {
@@ -145,7 +141,7 @@ func (w *World) converged() bool {
 	return true
 }
 
-// joins reports whether a member that was added as a voter is still to become one.
+// joins reports whether m was added as a voter, is still catching up as a learner, and can still be promoted.
 func (w *World) joins(m raft.Member) bool { return m.Joining && !w.node(m.ID).outForGood() }
 
 // clusterStatus describes all members and lagging watchers, for the report of a
@@ -190,7 +186,7 @@ func (s *watchStream) where() raft.NodeID {
 	return s.node.id
 }
 
-// checkEnd is the full check after the last convergence.
+// checkEnd runs the final checks, after the cluster has converged for the last time.
 func (w *World) checkEnd() {
 	var first *Node
 	for _, n := range w.survivors() {
@@ -207,14 +203,13 @@ func (w *World) checkEnd() {
 	w.checkIdle()
 }
 
-// refusal is a member's answer that it lacks the entry before those that it was
-// sent.
+// refusal is a follower's rejection of AppendEntries, because its log doesn't match at index prev.
 type refusal struct {
 	from raft.NodeID
 	prev raft.Index
 }
 
-// refusals lists those that a core is about to process.
+// refusals returns the AppendEntries rejections in a batch of events for the core actor.
 func refusals(batch []replica.Event) (list []refusal) {
 	for _, ev := range batch {
 		if m := replica.MessageOf(ev); m != nil && m.Type == raft.AppendEntriesReply && m.Reject {
@@ -224,10 +219,8 @@ func refusals(batch []replica.Event) (list []refusal) {
 	return list
 }
 
-// checkSearch is a part of V1: a leader that looks for the place where a log
-// still agrees with its own looks further back after each refusal, down to
-// where only a snapshot helps. A leader that sends the same question again
-// would do so for ever.
+// checkSearch checks a part of V1: after each rejected AppendEntries, the leader probes a lower index, until the
+// logs match or the follower needs a snapshot. A leader that repeated the same probe would never make progress.
 func (n *Node) checkSearch(heard []refusal, trace []raft.Event) {
 	for i := range trace {
 		ev := &trace[i]
@@ -246,14 +239,14 @@ func (n *Node) checkSearch(heard []refusal, trace []raft.Event) {
 	}
 }
 
-// transferTries is more than one because a slow disk may use up the election
-// timeout that a single attempt gets.
+// transferTries is the number of attempts at a leadership transfer. One attempt is not enough, because it is
+// limited to an election timeout, which a slow disk can use up.
 const transferTries = 6
 
-// calmTransfer is V1 for operators: with nothing broken, and clients writing
-// all the time, leadership can be transferred. A leader that went on accepting
-// writes meanwhile would never see its successor caught up (thesis §3.10).
-func (w *World) calmTransfer() {
+// checkTransfer checks a part of V1: without faults, a leadership transfer succeeds while clients write
+// continuously. If the leader kept accepting writes during the transfer, the target might never catch up (thesis
+// §3.10).
+func (w *World) checkTransfer() {
 	for range transferTries {
 		n := w.leader()
 		to := w.successor(n)
@@ -269,7 +262,7 @@ func (w *World) calmTransfer() {
 	w.fail(Stuck, "V1 a transfer succeeds in calm", 0, "%d attempts failed; %s", transferTries, w.clusterStatus())
 }
 
-// successor is another voter that is up and reachable; nil if there is none.
+// successor returns another voter that is running, connected to the leader and nearly caught up, or nil.
 func (w *World) successor(leader *Node) *Node {
 	if leader == nil {
 		return nil
@@ -284,7 +277,8 @@ func (w *World) successor(leader *Node) *Node {
 	return nil
 }
 
-// transferTo asks for one transfer and waits for its answer.
+// transferTo asks the leader n to transfer leadership, waits for the response, and reports whether the transfer
+// succeeded.
 func (w *World) transferTo(n, to *Node) bool {
 	answered, ok := false, false
 	r := &replica.Request{Kind: replica.TransferLeader, Member: to.id}
@@ -298,10 +292,10 @@ func (w *World) transferTo(n, to *Node) bool {
 	return ok || w.elected.leaders[w.elected.newest] == to.id
 }
 
-// calmDisk is V1 for a single bad disk: with nothing else broken, and clients writing
-// all the time, the leader's disk fills up, or a sync of it never returns. Writes
-// through another member must go on, and leadership must move on by itself.
-func (w *World) calmDisk() {
+// checkLeaderDiskFault checks a part of V1: in an otherwise healthy cluster, the leader's disk fills up, or one of
+// its syncs hangs. Writes through another member must keep succeeding, and another member must become the leader
+// without an operator's help.
+func (w *World) checkLeaderDiskFault() {
 	n := w.leader()
 	other := w.successor(n)
 	if other == nil || !w.quorum(&w.oracle.config, func(o *Node) bool { return o != n && w.healthy(o) }) {
@@ -318,7 +312,7 @@ func (w *World) calmDisk() {
 	n.disk.hang = true
 	life := n.life
 	w.keepWriting(n, other, "V1 writes go on while the leader's disk hangs")
-	if n.life == life { // only an operator can end the process
+	if n.life == life { // the process is still hung, so restart it as an operator would
 		n.disk.hang = false
 		n.kill()
 		w.faults.notifyClosed(n)
@@ -326,7 +320,7 @@ func (w *World) calmDisk() {
 	}
 }
 
-// healthy reports whether a member is up, and linked to all others.
+// healthy reports whether a member is running, has an intact disk, and is connected to all other members.
 func (w *World) healthy(n *Node) bool {
 	if !n.up || n.outForGood() || n.damaged {
 		return false
@@ -339,25 +333,26 @@ func (w *World) healthy(n *Node) bool {
 	return true
 }
 
-// calmPuts fill the reserve of the largest segments, and what may wait in memory.
-const calmPuts = 400
+// diskFaultPutsMax is enough puts to fill the preallocated space of the largest WAL segments, and the limit on
+// entries in memory.
+const diskFaultPutsMax = 400
 
-// stayFull lets other programs take what the member has set free on a full disk. With
-// the room of a log that a snapshot has just cut, it could write on for long.
-func (n *Node) stayFull() {
+// keepDiskFull takes away the space that the member has freed on a full disk, as other programs would. Otherwise
+// the member could keep writing for a long time after a snapshot has compacted its log.
+func (n *Node) keepDiskFull() {
 	if n.disk.full {
 		n.fs.SetSpace(n.fs.Used())
 	}
 }
 
-// keepWriting puts through one member until another one than n leads, and then a few
-// more times. Between two acknowledged puts there is a new leader's pause before it
-// gives up a slow disk, and the patience of a client.
+// keepWriting sends puts to the member through until n is no longer the leader, and then sends five more. Each put
+// must be acknowledged within a limit. The limit allows for the time that a newly elected leader waits before it
+// steps down for a slow disk, and for client timeouts.
 func (w *World) keepWriting(n, through *Node, check string) {
 	election := int64(w.plan.Raft.ElectionTicks) * w.plan.Raft.TickMicros
 	limit := 15*election + 2*w.plan.Load.Timeout
 	more := 5
-	for i := 0; i < calmPuts && more > 0; i++ {
+	for i := 0; i < diskFaultPutsMax && more > 0; i++ {
 		acked := false
 		for end := w.now + limit; !acked; {
 			o := &op{kind: opPut, given: true, body: &mvcc.PutRequest{Key: []byte("calm"), Value: []byte(micros(w.now).String() + strings.Repeat(" ", 2000))}}
@@ -368,32 +363,29 @@ func (w *World) keepWriting(n, through *Node, check string) {
 			}
 		}
 		w.runUntil(w.now+election/10, nil)
-		n.stayFull()
+		n.keepDiskFull()
 		if w.leader() != n {
 			more--
 		}
 	}
 	if more > 0 {
-		w.fail(Stuck, check, uint8(n.id), "the member is still the leader after %d puts; %s", calmPuts, w.clusterStatus())
+		w.fail(Stuck, check, uint8(n.id), "the member is still the leader after %d puts; %s", diskFaultPutsMax, w.clusterStatus())
 	}
 	w.count.add("leaders replaced for their disk in calm")
 }
 
-// What V2 allows: the time that a cluster gets to settle on a leader with links
-// that never come back, and how many terms may begin after that; times are in the
-// longest election timeout that a member can draw.
+// The limits of V2. The cluster has stableSettle timeouts to elect a leader. During the next stableWatch timeouts,
+// at most stableChangesMax terms may begin. The unit is the longest randomized election timeout.
 const (
 	stableSettle     = 5
 	stableWatch      = 12
 	stableChangesMax = 1
 )
 
-// stable is V2: under a permanent one-way cut, a bridge or a member that
-// receives nothing, a cluster in which some member reaches a quorum both ways
-// settles on a leader and stays with it. That needs pre-votes (a member that
-// can't win raises no term), leases (a member that hears a leader elects no
-// other) and a leader that steps down when it hears no quorum (Cloudflare 2020;
-// openraft #2080).
+// stable checks V2. It cuts some links for the whole phase (see drawTopology). If some member can still exchange
+// messages with a quorum, the cluster must elect a leader and keep it. This requires pre-vote (a member that can't
+// win doesn't raise the term), leader stickiness (a member that hears from a leader votes for no other member) and
+// check-quorum (a leader that doesn't hear from a quorum steps down). See Cloudflare 2020 and openraft #2080.
 func (w *World) stable() {
 	d := newDraw(w.plan.Seed, "stable")
 	members := w.oracle.config.Members
@@ -413,8 +405,7 @@ func (w *World) stable() {
 	open()
 }
 
-// watchStable counts the terms that begin from now on, and expects acknowledged
-// writes.
+// watchStable runs the world for span, and checks that few terms begin and that a write is acknowledged.
 func (w *World) watchStable(what string, span micros) {
 	before, began := w.elected.opened, w.now
 	w.runUntil(w.now+int64(span), nil)
@@ -429,11 +420,10 @@ func (w *World) watchStable(what string, span micros) {
 	w.fail(Stuck, "V2 stable under permanent faults", 0, "no write was acknowledged within %s under %s; %s", span, what, w.clusterStatus())
 }
 
-// electable reports whether some voter is up that has links both ways to enough
-// others whose logs are not ahead of its own: then it, or one like it, must
-// become the leader. Links alone are not enough: if a minority is left broken,
-// the only member that reaches a quorum may lack the last committed entries,
-// and without a leader no member sends them to it.
+// electable reports whether some running voter is connected in both directions to a quorum whose logs are no more
+// up to date than its own. If so, the cluster must elect a leader. Connectivity alone is not enough: if a minority
+// is left broken, the only member that reaches a quorum may lack the last committed entries, and without a leader
+// it never receives them.
 func (w *World) electable() bool {
 	c := &w.oracle.config
 	for _, n := range w.live() {
@@ -448,13 +438,14 @@ func (w *World) electable() bool {
 	return false
 }
 
-// ahead reports whether a member's log is more up to date than another's (Raft
-// §5.4.1), so that it would refuse it its vote.
+// ahead reports whether n's log is more up to date than other's (Raft §5.4.1), so that n would not vote for other.
 func (n *Node) ahead(other *Node) bool {
 	return later(endOf(raftOf(n.rep)), endOf(raftOf(other.rep)))
 }
 
-// drawTopology chooses the links that are gone for good.
+// drawTopology randomly chooses a partial partition, and returns the links to cut and the partition's name. It cuts
+// one link in one or both directions, all links to a member ("deaf"), all links from a member ("mute"), or all
+// links between two groups that only one member connects ("bridge").
 func drawTopology(d draw, members []raft.Member) (links [][2]raft.NodeID, what string) {
 	id := func(i int) raft.NodeID { return members[i%len(members)].ID }
 	at := d.IntN(len(members))
@@ -484,16 +475,17 @@ func drawTopology(d draw, members []raft.Member) (links [][2]raft.NodeID, what s
 	return links, "bridge"
 }
 
-// What V7 allows, in syncs and in election timeouts. A term or a vote takes two syncs and may
-// wait for others, so an election and a commit take up to ten; the rest is for split votes.
+// The time limits of V7, each the sum of a number of syncs and a number of election timeouts. Persisting a term or
+// a vote takes two syncs and may wait for other syncs, so an election and a commit take up to ten. The rest allows
+// for split votes.
 const (
 	slowElectionSyncs, slowElectionTimeouts = 50, 30
 	slowWatchSyncs, slowWatchTimeouts       = 20, 15
 )
 
-// checkSlowDisks is V7: some or all disks become slow and stay so, with syncs of up to ten
-// election timeouts. The cluster loses its leader, or all members restart. Then a leader must be
-// elected, commit, and stay.
+// checkSlowDisks checks V7 in some of the random runs. It makes some or all disks slow, with syncs of up to ten
+// election timeouts, and then kills the leader or restarts all members. The cluster must elect a leader that
+// commits entries and stays the leader.
 func (w *World) checkSlowDisks() {
 	d := newDraw(w.plan.Seed, "slow disks")
 	members := w.survivors()
@@ -525,7 +517,7 @@ func (w *World) checkSlowDisks() {
 	}
 }
 
-// loseLeader kills the leader, which it returns, or restarts all members.
+// loseLeader either kills the leader and returns it, or restarts all members and returns nil.
 func (w *World) loseLeader(members []*Node, d draw) *Node {
 	leader := w.leader()
 	if leader != nil && d.percent(60) && w.quorum(&w.oracle.config, func(n *Node) bool { return n != leader }) {
@@ -558,8 +550,9 @@ func (w *World) awaitSlowCommit(limit int64) {
 	}
 }
 
-// watchSlowLeader sends a put after each pause. Its client may time out, so the log counts, not
-// the response. Leadership may move once, from a slow disk to a fast one.
+// watchSlowLeader sends a put every pause µs for span µs, and checks that the cluster commits. It examines the
+// committed log instead of the responses, because the clients may time out. Leadership may move once, from a slow
+// disk to a fast disk.
 func (w *World) watchSlowLeader(span, pause int64) {
 	term, committed := w.elected.newest, len(w.oracle.log)
 	var terms []raft.Term
@@ -587,10 +580,9 @@ func (w *World) watchSlowLeader(span, pause int64) {
 	}
 }
 
-// furtherSyncs returns how much longer a quorum needs to write an entry than with group commit, µs.
-// V7's limits count one sync for a write. Under the policy "always" a write takes a sync for each
-// of its entries, and Raft acknowledges only whole writes. The result is 0 unless a quorum holds
-// the entry or is writing it.
+// furtherSyncs returns the additional time, in µs, that a quorum needs to persist entry i under the sync policy
+// "always". V7's limits assume one sync per write, but this policy syncs once per entry, and Raft acknowledges only
+// complete writes. The result is 0 under other policies, and unless a quorum has or is writing the entry.
 func (w *World) furtherSyncs(i raft.Index) int64 {
 	if !w.plan.policy().Sync.OneByOne() {
 		return 0
@@ -611,8 +603,8 @@ func (w *World) furtherSyncs(i raft.Index) int64 {
 	return 0
 }
 
-// furtherSyncs returns the time for one sync per entry, after the first, of the unfinished write
-// that has this entry. ok: there is such a write, or the entry is durable.
+// furtherSyncs returns the time for the additional syncs (one per entry after the first) of the member's in-flight
+// write that contains entry i. ok is true if there is such a write, or if the entry is already durable.
 func (n *Node) furtherSyncs(i raft.Index) (µs int64, ok bool) {
 	for _, p := range n.shadow.inflight {
 		if slices.ContainsFunc(p.Entries, func(e raft.Entry) bool { return e.Index == i }) {

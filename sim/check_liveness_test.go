@@ -47,7 +47,7 @@ func TestFullDiskStaysFull(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	w.calmDisk()
+	w.checkLeaderDiskFault()
 	if w.count["leaders replaced for their disk in calm"] != 1 {
 		t.Error("no leader was replaced")
 	}
@@ -207,10 +207,10 @@ func TestRemovedMembersKeepEachOther(t *testing.T) {
 			w.node(5).start()
 			w.runUntil(w.now+2*removalWait, nil)
 			n := w.node(4)
-			if !n.runsRemoved() || !w.node(5).runsRemoved() || n.goesOn() {
-				t.Fatalf("n4 must exit: %v; %s", n.goesOn(), w.clusterStatus())
+			if !n.runsRemoved() || !w.node(5).runsRemoved() || n.mustStillExit() {
+				t.Fatalf("n4 must exit: %v; %s", n.mustStillExit(), w.clusterStatus())
 			}
-			if change(w, mend); !n.goesOn() {
+			if change(w, mend); !n.mustStillExit() {
 				t.Error("V1 lets n4 run")
 			}
 			if !w.runUntil(w.now+2*removalWait, func() bool { return !n.up }) {

@@ -9,20 +9,20 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// checkSuccession is R9 for committed configurations: from one to the next the
-// voters change only through a joint configuration that both understand.
-func (o *oracle) checkSuccession(n *Node, e *raft.Entry, next raft.Configuration) {
+// checkConfigTransition checks R9 for two consecutive committed configurations: the set of voters changes only
+// through a joint configuration that contains both the old and the new set (Raft §6).
+func (o *oracle) checkConfigTransition(n *Node, e *raft.Entry, next raft.Configuration) {
 	before := o.config
 	if err := next.Check(); err != nil {
 		o.w.unsafe("R9 configurations are sane", uint8(n.id), "%v: %v", e.ID(), err)
 	}
 	switch {
 	case o.w.forcedAt(e, &next):
-		// An operator has decided it, not the voters before.
+		// An operator has forced a new cluster, which bypasses joint consensus.
 	case before.Joint() && next.Joint():
 		o.w.unsafe("R9 one change at a time", uint8(n.id), "joint %v follows joint %v at %v", next, before, e.ID())
 	case before.Joint():
-		// The end of a joint phase: the incoming voters stay.
+		// Leaving a joint configuration must keep exactly its new voters.
 		if voters(next) != voters(before) {
 			o.w.unsafe("R9 a joint phase ends in its new half", uint8(n.id), "%v follows %v at %v", next, before, e.ID())
 		}
@@ -35,10 +35,10 @@ func (o *oracle) checkSuccession(n *Node, e *raft.Entry, next raft.Configuration
 	}
 }
 
-// checkOnce is R10 for changes of the membership: a request that a network repeats, or
-// that is sent again to another leader, is made once. A member that was added as a voter
-// becomes one under the request that added it.
-func (o *oracle) checkOnce(n *Node, e *raft.Entry, next raft.Configuration) {
+// checkChangeAppliedOnce checks R10 for membership changes: a request takes effect once, even if the network
+// duplicates it or it is retried at another leader. Consecutive configurations may carry the same request, for
+// example when a member that was added as a voter catches up and is promoted.
+func (o *oracle) checkChangeAppliedOnce(n *Node, e *raft.Entry, next raft.Configuration) {
 	asker, err := state.DecodeRequestID(next.Context)
 	if err != nil || asker.Seq == 0 || bytes.Equal(next.Context, o.config.Context) {
 		return
@@ -48,7 +48,7 @@ func (o *oracle) checkOnce(n *Node, e *raft.Entry, next raft.Configuration) {
 	}
 }
 
-// voterSet is a set of ids up to maxMembers.
+// voterSet is a bit set of member IDs up to maxMembers.
 type voterSet [maxMembers/64 + 1]uint64
 
 func (s *voterSet) add(id raft.NodeID) { s[id/64] |= 1 << (id % 64) }
@@ -73,18 +73,18 @@ func oldVoters(c raft.Configuration) voterSet {
 	return s
 }
 
-// checkChanged is R9 for the operator that asked: a change that was answered
-// without an error is in force in a configuration that was committed since.
+// checkChanged checks R9 for an acknowledged membership change: a committed configuration must reflect the change.
+// known is the number of configurations that were committed when the change was requested.
 func (n *Node) checkChanged(change *raft.ConfigChange, known int) {
 	for i := known; i < len(n.w.oracle.configs); i++ {
-		if c := &n.w.oracle.configs[i].config; !c.Joint() && fulfils(c, change) {
+		if c := &n.w.oracle.configs[i].config; !c.Joint() && reflectsChange(c, change) {
 			return
 		}
 	}
 	n.w.unsafe("R9 a change does what was asked", uint8(n.id), "%+v was acknowledged, but no later configuration reflects it: %v", *change, n.w.oracle.config)
 }
 
-func fulfils(c *raft.Configuration, change *raft.ConfigChange) bool {
+func reflectsChange(c *raft.Configuration, change *raft.ConfigChange) bool {
 	for _, want := range change.Set {
 		if m, ok := c.Find(want.ID); !ok || m.Voter != want.Voter {
 			return false
@@ -98,9 +98,9 @@ func fulfils(c *raft.Configuration, change *raft.ConfigChange) bool {
 	return true
 }
 
-// checkConfigured is R9 for every member: the configuration that it uses is not
-// older than the last one at or below its commit index, whether it got that
-// from the log, a snapshot of its own, or one that was sent to it.
+// checkConfigured checks R9 for a member whose commit index has advanced: its active configuration is at least as
+// new as the last configuration at or below that index. This holds whether the member got the configuration from
+// its log, from its own snapshot or from a leader's snapshot.
 func (n *Node) checkConfigured(commit raft.Index) {
 	if commit == n.last.commit {
 		return
@@ -118,13 +118,14 @@ func (n *Node) checkConfigured(commit raft.Index) {
 	}
 }
 
-// A removed member whose machine nobody switches off has to end by itself: it applies
-// its removal, or the others refuse it and say why.
+// A removed member that no operator stops must exit by itself. It either applies its own removal, or learns of the
+// removal when its peers refuse its connections.
 
-// removalWait is how long a member that only one other refuses waits for a third.
+// removalWait is how long a member keeps running after one peer has refused it as removed, if it reaches no other
+// peer (replica.Config.RemovalTicks).
 const removalWait = 5 * second
 
-// The counters of removed members that end, by how they know, and what that is to a reader.
+// Counter names for the two ways in which a member learns of its removal. removalReasons has the text for films.
 const (
 	removalApplied = "removals applied by the removed"
 	removalTold    = "removals told by others"
@@ -135,8 +136,8 @@ var removalReasons = map[string]string{
 	removalTold:    "it was removed from the cluster: the others refuse it, and say so",
 }
 
-// endRemoved ends a process that takes itself for removed, as the server does. how it
-// knows is the name of a counter.
+// endRemoved stops a process that considers itself removed, as the server does, and checks R12: the member really
+// was removed. how is removalApplied or removalTold.
 func (n *Node) endRemoved(how string) {
 	if _, listed := n.w.oracle.config.Find(n.id); listed {
 		n.w.unsafe("R12 only removed members end as removed", uint8(n.id), "the member is listed in %v, but exits as removed (%s)", n.w.oracle.config, how)
@@ -148,32 +149,32 @@ func (n *Node) endRemoved(how string) {
 	n.w.count.add(how)
 }
 
-// goesOn reports whether a removed member runs though one that it reaches could tell it
-// of its removal, and the member would have to believe that.
-func (n *Node) goesOn() bool {
+// mustStillExit reports whether a removed member is still running although it must eventually exit, because it can
+// reach a peer that will report the removal.
+func (n *Node) mustStillExit() bool {
 	if !n.runsRemoved() {
 		return false
 	}
 	for _, m := range n.config0.Members {
 		o := n.w.node(m.ID)
 		if o != n && o.up && !o.staysOn && n.w.net.open(n.id, o.id) && n.w.net.open(o.id, n.id) && n.knowsAddressOf(o) {
-			return !slices.Contains(n.w.removedForEver(), n)
+			return !slices.Contains(n.w.removedThatMayRun(), n)
 		}
 	}
 	return false
 }
 
-// runsRemoved reports whether a removed member was left running. A removal that was asked for
-// may have failed.
+// runsRemoved reports whether a member was removed and left running. It consults the committed configuration,
+// because a requested removal may have failed.
 func (n *Node) runsRemoved() bool {
 	_, listed := n.w.oracle.config.Find(n.id)
 	return !listed && n.staysOn && n.up
 }
 
-// removedForEver lists the removed members that need never exit. A member exits once the peers
-// that don't refuse it are no quorum, or once it is refused and reaches no peer that accepts it
-// (docs/differences.md). So removed members can keep each other running.
-func (w *World) removedForEver() []*Node {
+// removedThatMayRun returns the removed members that are allowed to keep running. A member exits once the peers
+// that don't refuse it no longer form a quorum, or once a peer refuses it and no reachable peer accepts it
+// (docs/differences.md). Removed members can therefore keep each other running.
+func (w *World) removedThatMayRun() []*Node {
 	list := slices.DeleteFunc(w.live(), func(n *Node) bool { return !n.runsRemoved() })
 	exits := func(n *Node) bool {
 		refuses := func(o *Node) bool { return o != n && n.canDial(o) && o.learnsRemovalOf(n) }
@@ -187,7 +188,7 @@ func (w *World) removedForEver() []*Node {
 	return list
 }
 
-// learnsRemovalOf reports whether this member has applied another's removal, or is still listed
+// learnsRemovalOf reports whether n has applied the removal of the other member, or is still in the configuration
 // and so will apply it.
 func (n *Node) learnsRemovalOf(removed *Node) bool {
 	if _, listed := n.w.oracle.config.Find(n.id); listed {
@@ -202,32 +203,32 @@ func (n *Node) learnsRemovalOf(removed *Node) bool {
 	return false
 }
 
-// knowsAddressOf reports whether this member would dial the address at which another one listens.
-// A member that was removed before the other moved has no way to learn the new address.
+// knowsAddressOf reports whether n would dial the address at which o listens. A member that was removed before o
+// moved can't learn the new address.
 func (n *Node) knowsAddressOf(o *Node) bool {
 	route := &n.at.routes[o.id]
 	return route.Settled(o.at.own) || slices.Contains(route.Proven(), o.at.own) || slices.Contains(route.Addresses(), o.at.own)
 }
 
-// joinerTicks is how long a leader may keep a joiner that is ready.
+// joinerTicks is how long a leader may take to promote a joiner that has caught up.
 const joinerTicks = 10
 
-// checkJoiners is a part of V1: a member that was added to vote, and has caught up,
-// becomes a voter soon, whatever becomes of other joiners. It is called after each
-// turn of a core, and looks once a tick.
+// checkJoiners checks a part of V1. A joiner is a member that was added as a voter, and is a learner until it
+// catches up. Once a joiner has caught up, the leader must promote it soon, regardless of other joiners.
+// checkJoiners is called after each turn of the core actor, but checks only once per tick.
 func (n *Node) checkJoiners(node *raft.Node, role raft.Role) {
 	if role == raft.Leader && n.joiners && n.joinersSeen != n.ticks[replica.ToCore] {
 		s := node.Status()
 		term, _ := node.TermAt(s.Commit)
-		n.checkWaiting(&s, term == s.Term)
+		n.checkReadyJoiners(&s, term == s.Term)
 	}
 }
 
-// checkWaiting looks at what a leader knows of its joiners. opened: an entry of its
-// term is committed, before which it changes no configuration.
-func (n *Node) checkWaiting(s *raft.Status, opened bool) {
+// checkReadyJoiners fails V1 if a joiner has been ready for promotion for more than joinerTicks. opened reports
+// whether the leader has committed an entry of its own term, which it must do before it changes the configuration.
+func (n *Node) checkReadyJoiners(s *raft.Status, opened bool) {
 	now := n.ticks[replica.ToCore]
-	led := now == n.joinersSeen+1 // and had joiners, one tick ago
+	led := now == n.joinersSeen+1 // the member was also a leader with joiners one tick ago
 	n.joinersSeen = now
 	free := led && opened && s.Config.At.Index <= s.Commit && !s.Config.Config.Joint() && s.Transferee == 0
 	for _, p := range s.Progress {
@@ -243,10 +244,10 @@ func (n *Node) checkWaiting(s *raft.Status, opened bool) {
 	}
 }
 
-// noteJoiners counts what became of the members that were to vote, from one committed
-// configuration to the next.
+// noteJoiners updates the coverage counters for the joiners that are promoted or removed between two consecutive
+// committed configurations.
 func (w *World) noteJoiners(before, next *raft.Configuration) {
-	waiting := false // a joiner that was added earlier
+	waiting := false // whether a joiner that was added earlier is still a learner
 	for _, m := range before.Members {
 		if !m.Joining {
 			continue
@@ -268,10 +269,9 @@ func (w *World) noteJoiners(before, next *raft.Configuration) {
 	}
 }
 
-// checkRelied is V6: a member that they were told is a voter, since they
-// put it in the place of another, moved it or restarted it, votes and acknowledges. So
-// the smallest quorum with it elects a leader and takes writes while the others, the
-// leader first, can't be reached.
+// checkRelied checks V6: after an operator has added, moved or restarted a voter, that voter really votes and
+// acknowledges entries. The check isolates as many other voters as possible, starting with the leader. The
+// remaining minimal quorum, which needs this voter, must elect a leader and accept writes.
 func (w *World) checkRelied() {
 	n := w.node(w.reliedOn)
 	if n == nil || w.plan.LeaveBroken {
@@ -279,9 +279,9 @@ func (w *World) checkRelied() {
 	}
 	m, _ := w.oracle.config.Find(n.id)
 	if !m.Voter || n.outForGood() {
-		return // changed since
+		return // the member has since been demoted, removed or broken
 	}
-	without := w.spare(n)
+	without := w.dispensableVoters(n)
 	if len(without) == 0 {
 		return
 	}
@@ -291,7 +291,7 @@ func (w *World) checkRelied() {
 	}
 	w.trace.line(w.now, eventPhase, uint8(n.id), "is relied on: %d others are cut off", len(without))
 	began := w.now
-	if !w.runUntil(w.now+w.plan.Converge, w.everyTenMillis(w.writtenWithout(without))) {
+	if !w.runUntil(w.now+w.plan.Converge, w.everyTenMillis(w.writeProbeExcluding(without))) {
 		w.fail(Stuck, "V6 a member that operators rely on votes", uint8(n.id), "%s after the other members were isolated, the minimal quorum with n%d accepts no writes: %s",
 			micros(w.now-began), n.id, w.clusterStatus())
 	}
@@ -304,9 +304,9 @@ func (w *World) checkRelied() {
 	}
 }
 
-// spare lists the voters that a quorum with this one can do without, the leader first;
-// none if one of the others is broken for good.
-func (w *World) spare(n *Node) (list []*Node) {
+// dispensableVoters returns as many voters other than n as the cluster can lose without losing its quorum, starting
+// with the leader. It returns nil if another voter is permanently out.
+func (w *World) dispensableVoters(n *Node) (list []*Node) {
 	voters, _ := w.faults.countVoters(w.oracle.config)
 	leader := w.leader()
 	for _, first := range []bool{true, false} {
@@ -326,9 +326,9 @@ func (w *World) spare(n *Node) (list []*Node) {
 	return list
 }
 
-// writtenWithout writes again and again, at a leader that isn't one of these, until a
-// write succeeds.
-func (w *World) writtenWithout(others []*Node) func() bool {
+// writeProbeExcluding returns a condition for runUntil. The condition repeatedly sends a write to a leader that is
+// not in others, and becomes true when a write succeeds.
+func (w *World) writeProbeExcluding(others []*Node) func() bool {
 	ids := map[raft.NodeID]bool{}
 	for _, o := range others {
 		ids[o.id] = true

@@ -8,23 +8,22 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// elections checks R1 (at most one leader a term, ever, and each with the
-// durable votes of a quorum), R2 (one durable vote a member and term, across
-// restarts), R5 (a leader holds all that was committed in earlier terms) and V3
-// (terms grow only by candidacies).
+// elections records all votes and leaders of a run. It checks R1 (each term has at most one leader, elected by the
+// durable votes of a quorum), R2 (a member casts one durable vote per term, across restarts), R5 (a leader has all
+// entries committed in earlier terms) and V3 (only a candidate starts a term).
 type elections struct {
-	w       *World
-	leaders map[raft.Term]raft.NodeID
-	votes   map[ballot]raft.NodeID
-	knew    map[ballot]raft.Index // the voter's hearsay when it voted
-	newest  raft.Term             // in which any member has led
-	since   int64                 // when that began, µs
-	opened  raft.Term             // the largest in which any member has stood
+	w           *World
+	leaders     map[raft.Term]raft.NodeID
+	votes       map[ballot]raft.NodeID
+	knownCommit map[ballot]raft.Index // the voter's Node.hearsay when it voted
+	newest      raft.Term             // the highest term that has had a leader
+	since       int64                 // when the leader of that term was elected, µs
+	opened      raft.Term             // the highest term that has had a candidate
 }
 
 type ballot struct {
 	voter raft.NodeID
-	disk  int // a vote is lost with its disk
+	disk  int // which of the voter's successive disks stores the vote (see diskHistory)
 	term  raft.Term
 }
 
@@ -32,7 +31,8 @@ func (n *Node) ballot(term raft.Term) ballot {
 	return ballot{voter: n.id, disk: len(n.disks.lost), term: term}
 }
 
-// ballotFor finds a voter's durable vote for a candidate, on the newest disk that c accepts.
+// ballotFor finds the voter's durable vote for the candidate in term. It searches the voter's disks that the
+// configuration c accepts, newest first.
 func (e *elections) ballotFor(candidate *Node, term raft.Term, voter *Node, c *raft.Configuration) (ballot, bool) {
 	for b := voter.ballot(term); b.disk >= 0; b.disk-- {
 		if e.votes[b] == candidate.id && voter.accepted(c, b.disk) {
@@ -43,12 +43,12 @@ func (e *elections) ballotFor(candidate *Node, term raft.Term, voter *Node, c *r
 }
 
 func newElections(w *World) *elections {
-	return &elections{w: w, leaders: map[raft.Term]raft.NodeID{}, votes: map[ballot]raft.NodeID{}, knew: map[ballot]raft.Index{}}
+	return &elections{w: w, leaders: map[raft.Term]raft.NodeID{}, votes: map[ballot]raft.NodeID{}, knownCommit: map[ballot]raft.Index{}}
 }
 
-// leads is called when a member becomes leader.
+// leads records and checks the election of n as the leader of term.
 func (e *elections) leads(n *Node, term raft.Term) {
-	e.judgeElection(n, term)
+	e.endIfElectionForks(n, term)
 	if other, ok := e.leaders[term]; ok && other != n.id {
 		e.w.unsafe("R1 election safety", uint8(n.id), "n%d and n%d are both leaders of term %d", other, n.id, term)
 	}
@@ -61,13 +61,13 @@ func (e *elections) leads(n *Node, term raft.Term) {
 		e.newest, e.since = term, e.w.now
 	}
 	e.w.trace.line(e.w.now, eventRole, uint8(n.id), "leads in term %d", term)
-	e.checkComplete(n, term)
+	e.checkLeaderCompleteness(n, term)
 }
 
-// checkComplete is R5, Leader Completeness. An entry counts if it was known to
-// be committed in an earlier term; a leader whose votes were slow may stand
-// beside a later one and lack what that one committed.
-func (e *elections) checkComplete(n *Node, term raft.Term) {
+// checkLeaderCompleteness checks R5, Leader Completeness (Raft §5.4). The new leader needs only the entries that
+// were known to be committed in an earlier term. If its votes were delayed, a leader of a later term may already
+// have committed entries that it lacks.
+func (e *elections) checkLeaderCompleteness(n *Node, term raft.Term) {
 	log := e.w.oracle.log
 	for i := len(log); i > 0; i-- {
 		if log[i-1].commitTerm >= term {
@@ -81,7 +81,7 @@ func (e *elections) checkComplete(n *Node, term raft.Term) {
 	}
 }
 
-// voted records a durable vote.
+// voted records a durable vote, and checks that the member has not voted for another candidate in that term (R2).
 func (e *elections) voted(n *Node, hard raft.HardState) {
 	if hard.Vote == 0 {
 		return
@@ -93,9 +93,9 @@ func (e *elections) voted(n *Node, hard raft.HardState) {
 	e.votes[b] = hard.Vote
 }
 
-// checkVotes is the cause of R1: a quorum of the candidate's configuration has
-// voted for it, in both halves of a joint one, and those votes are durable. One
-// turn may win an election and append a configuration, so either counts.
+// checkVotes checks the condition on which R1 depends: a quorum of the new leader's configuration (both halves, if
+// it is joint) has durably voted for it. A member can win an election and append a configuration in the same turn,
+// so the configurations before and after the turn are both accepted.
 func (e *elections) checkVotes(n *Node, term raft.Term) {
 	before, now := n.config0, raftOf(n.rep).Status().Config.Config
 	elected := func(c *raft.Configuration) bool {
@@ -106,10 +106,9 @@ func (e *elections) checkVotes(n *Node, term raft.Term) {
 	}
 }
 
-// began is V3, bounded term growth, at its root: a term begins when a member
-// that has won a pre-vote, or was told to campaign by the leader, stands in it.
-// A request for a pre-vote raises no term, however often it is sent and from
-// behind whatever cut.
+// began checks V3, which bounds the growth of terms: no member's term is higher than the highest term that has had
+// a candidate. A member becomes a candidate after it has won a pre-vote or has received TimeoutNow. Pre-vote
+// requests never raise a term, however often a partitioned member sends them.
 func (e *elections) began(n *Node, events []raft.Event, term raft.Term) {
 	for i := range events {
 		if events[i].Kind == raft.EventBecameCandidate {
@@ -121,12 +120,13 @@ func (e *elections) began(n *Node, events []raft.Event, term raft.Term) {
 	}
 }
 
-// promiseBytesMax bounds the messages that make a promise; none is larger.
+// promiseBytesMax is an upper bound on the frame size of votes and acknowledgements. checkPromise skips larger
+// frames.
 const promiseBytesMax = 256
 
-// checkPromise compares what a member sends with what is durable there (R2,
-// R7): a vote, a candidacy or an acknowledgement that a crash could undo is
-// false, even if no crash comes.
+// checkPromise checks an outgoing frame against the sender's durable state (R2, R7). A term, vote or
+// acknowledgement must be durable before it is sent. Comparing with the shadow detects a violation even if no crash
+// follows.
 func (n *Node) checkPromise(to raft.NodeID, frame []byte) {
 	if len(frame) > promiseBytesMax || transport.Kind(frame[4]) != transport.KindRaft {
 		return
@@ -153,16 +153,15 @@ func (n *Node) checkPromise(to raft.NodeID, frame []byte) {
 		}
 		n.checkSameEntry(&m, to)
 	case raft.TimeoutNow:
-		n.checkOrder(&m, to)
+		n.checkTimeoutNow(&m, to)
 	}
 }
 
-// checkOrder is a part of V1: a member that is ordered to take over has all
-// that the leader has, or it would depose the leader and lose the election
-// (thesis §3.10). In the turn in which the leader gives the transfer up it
-// accepts proposals again, and an order from before that may still be on its
-// way. A member that is in a later term ignores it.
-func (n *Node) checkOrder(m *raft.Message, to raft.NodeID) {
+// checkTimeoutNow checks a part of V1: the target of TimeoutNow has the leader's whole log. Otherwise the target
+// would depose the leader and then lose the election (thesis §3.10). There are two exceptions. A leader that aborts
+// the transfer accepts proposals again in the same turn, while an earlier TimeoutNow may still be in its output.
+// And a target in a later term ignores the message.
+func (n *Node) checkTimeoutNow(m *raft.Message, to raft.NodeID) {
 	node, other := raftOf(n.rep), n.w.node(to)
 	if node.Role() != raft.Leader || node.Term() != m.Term || other == nil || other.outForGood() || other.damaged || n.aborted || other.shadow.hard.Term > m.Term {
 		return
@@ -182,8 +181,8 @@ func (n *Node) checkVoteDurable(m *raft.Message, candidate raft.NodeID) {
 		m.Type, candidate, m.Term, n.shadow.text())
 }
 
-// checkSameEntry: what is durable at the acknowledged index is the entry that
-// is meant, not one that was to be overwritten.
+// checkSameEntry checks that the durable entry at an acknowledged index is the entry that the member means to
+// acknowledge, and not a conflicting entry that has yet to be overwritten (R7).
 func (n *Node) checkSameEntry(m *raft.Message, to raft.NodeID) {
 	node := raftOf(n.rep)
 	if m.Reject || node.Term() != m.Term {
@@ -195,17 +194,18 @@ func (n *Node) checkSameEntry(m *raft.Message, to raft.NodeID) {
 	}
 }
 
-// origin of an entry: what Log Matching says is unique for (index, term).
+// entryOrigin holds the properties that, by Log Matching (Raft §5.3), all entries with the same index and term
+// share. prev is the term of the preceding entry.
 type entryOrigin struct {
 	prev raft.Term
 	crc  uint32
 	kind raft.EntryType
-	at   int64 // µs, when it was first written anywhere
+	at   int64 // when any member first wrote the entry, µs
 }
 
-// checkWrites looks at writes to a log before they are durable: R3 (a leader
-// never rewrites its log) and R4 (Log Matching: two entries of the same index
-// and term are equal, and so are those before them, by induction).
+// checkWrites checks writes to a member's log before they are durable. It checks R3 (a leader never truncates its
+// log) and R4 (Log Matching: entries with the same index and term are equal and follow entries of the same term, so
+// by induction all earlier entries are equal too).
 func (n *Node) checkWrites(writes []*raft.Persist) {
 	w := n.w
 	for _, p := range writes {
@@ -219,8 +219,8 @@ func (n *Node) checkWrites(writes []*raft.Persist) {
 	}
 }
 
-// termBefore finds the term of the entry in front of entry i of a write. It is
-// not known if unfinished writes stand between.
+// termBefore returns the term of the entry that precedes p.Entries[i]. It returns false if that entry is in another
+// write that is not durable yet.
 func (n *Node) termBefore(p *raft.Persist, i int) (raft.Term, bool) {
 	if i > 0 {
 		return p.Entries[i-1].Term, true
@@ -254,15 +254,14 @@ func (n *Node) checkMatching(e *raft.Entry, prev raft.Term, known bool) {
 	}
 }
 
-// checkCommitted is R7, Committed Is Durable: when a leader moves its commit
-// index, a majority (in a joint configuration one of each half) holds that
-// entry in synced storage at that moment. A member that the leader knew to run
-// on an older copy of its disk holds nothing, whatever it had acknowledged.
+// checkCommitted checks R7 when a leader advances its commit index: at that moment, the entry is durable on a
+// majority (of each half, in a joint configuration). A member doesn't count if the leader knew that it had lost
+// durable state, whatever the member had acknowledged before.
 func (n *Node) checkCommitted(commit raft.Index) {
 	node := raftOf(n.rep)
 	term, ok := termAt(node, commit)
 	if !ok {
-		return // compacted: it was checked when it was committed
+		return // the entry is compacted; it was checked when it was committed
 	}
 	id := raft.EntryID{Index: commit, Term: term}
 	if led := n.last.role == raft.Leader && n.last.term == node.Term(); led && term != node.Term() {
@@ -277,7 +276,7 @@ func (n *Node) checkCommitted(commit raft.Index) {
 	if durable(&n.config0) {
 		return
 	}
-	// One turn may commit under a configuration and then append the next one.
+	// The leader may have changed its configuration during this turn, so try the new configuration too.
 	now := node.Status().Config.Config
 	if !durable(&now) {
 		n.w.unsafe("R7 committed is durable", uint8(n.id), "leader of term %d commits %v in %v (%v before); durable: %s",
@@ -285,9 +284,8 @@ func (n *Node) checkCommitted(commit raft.Index) {
 	}
 }
 
-// noteDisowned keeps the peers that a member knows to have lost state, for the
-// checks of the next turn: in one turn it may commit first and learn of that
-// afterwards.
+// noteDisowned records the peers that the member knows to have lost durable state, for checkCommitted in the next
+// turn. The current turn can't use the list, because the member may have committed before it learned of the loss.
 func (n *Node) noteDisowned(node *raft.Node) {
 	n.disowns = n.disowns[:0]
 	if !n.w.restored {
@@ -301,14 +299,14 @@ func (n *Node) noteDisowned(node *raft.Node) {
 	}
 }
 
-// quorum reports whether a majority of both halves of a configuration has a
-// property.
+// quorum reports whether has is true for a majority of c's voters. A joint configuration needs a majority of each
+// half.
 func (w *World) quorum(c *raft.Configuration, has func(*Node) bool) bool {
 	return w.majority(c, false, has) && w.majority(c, true, has)
 }
 
-// majority counts one half of a configuration. A half without voters (there is
-// no outgoing one) always agrees.
+// majority reports whether has is true for a majority of c's new voters, or of its old voters if old is set. The
+// result is true for an empty set, such as the old voters of a configuration that is not joint.
 func (w *World) majority(c *raft.Configuration, old bool, has func(*Node) bool) bool {
 	voters, held := 0, 0
 	for i := range c.Members {
@@ -334,9 +332,8 @@ func (w *World) durableText(c *raft.Configuration) string {
 	return text
 }
 
-// checkSynced is R7 where it begins: when the log reports a write as durable, a
-// power loss can take nothing of it. The shadow relies on that report, so it is
-// compared with the disk at once, not only after a power loss.
+// checkSynced checks the basis of R7: when the WAL reports a write as durable, the disk has no unsynced part of it.
+// The shadow trusts that report, so the report is verified at once, and not only after a power loss.
 func (n *Node) checkSynced(write raft.Write) {
 	if n.w.plan.unsynced() {
 		return
@@ -348,9 +345,9 @@ func (n *Node) checkSynced(write raft.Write) {
 	}
 }
 
-// countLate counts the answers that come to a member which leads, or stands for
-// election, again since they were sent, and those that were meant for a rival. It
-// reports whether a leader gets a late one.
+// countLate updates the coverage counters for stale responses in the batch of a leader or candidate: responses from
+// an earlier term, and votes that were meant for another candidate. It reports whether a leader receives an append
+// or heartbeat response from an earlier term.
 func (n *Node) countLate(batch []replica.Event) (late bool) {
 	node := raftOf(n.rep)
 	if node.Role() == raft.Follower {
@@ -362,7 +359,7 @@ func (n *Node) countLate(batch []replica.Event) (late bool) {
 			continue
 		}
 		if m.To != n.id {
-			n.countStray(node, m)
+			n.countMisdelivered(node, m)
 			continue
 		}
 		if m.Term >= node.Term() {
@@ -387,8 +384,8 @@ func (n *Node) countLate(batch []replica.Event) (late bool) {
 	return late
 }
 
-// countStray counts votes and pre-votes for another member that would help this one.
-func (n *Node) countStray(node *raft.Node, m *raft.Message) {
+// countMisdelivered counts the misdelivered votes and pre-votes that this candidate could mistake for its own.
+func (n *Node) countMisdelivered(node *raft.Node, m *raft.Message) {
 	switch {
 	case m.Reject:
 	case m.Type == raft.RequestVoteReply && node.Role() == raft.Candidate && m.Term == node.Term():
@@ -398,16 +395,16 @@ func (n *Node) countStray(node *raft.Node, m *raft.Message) {
 	}
 }
 
-// checkAnswers is R7 and C1 at their root: what a leader counts of another member,
-// entries for a commit and echoes for a read, that member has answered to it in
-// this very term. Since an earlier one its log, or the leader's, may have lost
-// what it acknowledged then, and it may have followed others.
+// checkAnswers checks a basis of R7 and C1: the match index (for commits) and the heartbeat round (for reads) that
+// a leader records for a follower were acknowledged by that follower in the leader's current term. A response from
+// an earlier term proves nothing: either log may have been truncated since, and the follower may have followed
+// other leaders.
 func (n *Node) checkAnswers(term raft.Term) {
 	for _, p := range raftOf(n.rep).Status().Progress {
 		a := n.w.node(p.ID).answered[n.id]
 		switch {
 		case a.term > term:
-			continue // it has told this leader of a later term, which is the last that is known
+			continue // the follower has moved to a later term, and only its latest term is recorded
 		case a.term < term:
 			a = answers{}
 		}
@@ -419,8 +416,7 @@ func (n *Node) checkAnswers(term raft.Term) {
 	}
 }
 
-// checkPreVotes is a part of V3: a member raises the term only if a quorum would
-// vote for it, each by its own answer to this member.
+// checkPreVotes checks a part of V3: a member that wins a pre-vote has really been granted pre-votes by a quorum.
 func (n *Node) checkPreVotes(trace []raft.Event) {
 	for i := range trace {
 		ev := &trace[i]
@@ -436,7 +432,8 @@ func (n *Node) checkPreVotes(trace []raft.Event) {
 	}
 }
 
-// countSuccession counts how members go on once their leader's process is gone.
+// countSuccession updates the coverage counters for the fast election that starts when the leader's connections
+// close.
 func (n *Node) countSuccession(trace []raft.Event) {
 	for i := range trace {
 		switch ev := &trace[i]; {
@@ -446,15 +443,15 @@ func (n *Node) countSuccession(trace []raft.Event) {
 				n.w.count.add("turns taken over from a shorter log")
 			}
 		case ev.Kind == raft.EventPreVoteGranted && i > 1 && trace[i-2].Kind == raft.EventPeerClosed:
-			n.w.count.add("pre-votes granted after a refusal") // EventLeaderLost stands between
+			n.w.count.add("pre-votes granted after a refusal") // trace[i-1] is EventLeaderLost
 		case ev.Kind == raft.EventVoteGranted && i > 2 && trace[i-3].Kind == raft.EventPeerClosed:
-			n.w.count.add("votes granted after a refusal") // and EventTermAdvanced
+			n.w.count.add("votes granted after a refusal") // after EventLeaderLost and EventTermAdvanced
 		}
 	}
 }
 
-// checkMonotonic is R8 within one life: term, commit and applied never fall,
-// and applied ≤ commit ≤ last. It is called after each turn of the core.
+// checkMonotonic checks R8 for one process: the term and commit index never decrease, and applied ≤ commit. If a
+// leader has advanced its commit index, it also checks R7. It is called after each turn of the core actor.
 func (n *Node) checkMonotonic(term raft.Term, commit raft.Index) {
 	w := n.w
 	if term < n.last.term || commit < n.last.commit {
@@ -471,9 +468,8 @@ func (n *Node) checkMonotonic(term raft.Term, commit raft.Index) {
 	}
 }
 
-// termOfLeaderHeard returns a candidate's term if the batch has a message of
-// that term's leader: then the election is over and the candidate has to
-// follow. Otherwise it returns 0.
+// termOfLeaderHeard returns the member's term if the member is a candidate and the batch has a message from the
+// leader of that term. The candidate must then become a follower. Otherwise the result is 0.
 func (n *Node) termOfLeaderHeard(batch []replica.Event) raft.Term {
 	node := raftOf(n.rep)
 	if node.Role() != raft.Candidate {
@@ -484,16 +480,16 @@ func (n *Node) termOfLeaderHeard(batch []replica.Event) raft.Term {
 		if m == nil || m.To != n.id || m.Term != node.Term() || n.w.elected.leaders[m.Term] != m.From {
 			continue
 		}
-		if (m.Type == raft.AppendEntries || m.Type == raft.Heartbeat) && !late(m, node, batch) && !n.heardOfCommitAfter(m.Term) {
+		if (m.Type == raft.AppendEntries || m.Type == raft.Heartbeat) && !senderRestarted(m, node, batch) && !n.heardOfCommitAfter(m.Term) {
 			return m.Term
 		}
 	}
 	return 0
 }
 
-// late reports whether a member hears of a later start of the message's sender before, or with, the
-// message, which counts no more then: the leader has died since.
-func late(m *raft.Message, node *raft.Node, batch []replica.Event) bool {
+// senderRestarted reports whether the sender of m has restarted since it sent m, and the member knows of the
+// restart already or learns of it in this batch. The member then ignores m.
+func senderRestarted(m *raft.Message, node *raft.Node, batch []replica.Event) bool {
 	marks, _, _ := node.PeerMarks()
 	for _, p := range marks {
 		if p.ID == m.From && p.Boot > m.Life.Boot {
@@ -506,19 +502,17 @@ func late(m *raft.Message, node *raft.Node, batch []replica.Event) bool {
 	})
 }
 
-// checkFollowsLeader is a part of V1: a candidate that gets a message of its
-// term's leader becomes its follower (Raft §5.2), and doesn't go on with an
-// election that is decided.
+// checkFollowsLeader checks a part of V1: a candidate that receives a message from the leader of its term becomes a
+// follower (Raft §5.2). heard is the result of termOfLeaderHeard before the turn.
 func (n *Node) checkFollowsLeader(heard raft.Term, role raft.Role, term raft.Term) {
 	if heard != 0 && role == raft.Candidate && term == heard {
 		n.w.fail(Stuck, "V1 a candidate that hears the leader follows it", uint8(n.id), "n%d is still a candidate in term %d, although it received a message from that term's leader", n.id, term)
 	}
 }
 
-// checkLeads is R9 for leaders: once the configuration without it is committed,
-// a leader that was removed or demoted leads no longer (thesis §4.2.2). And a
-// voter that it makes out of a learner has nearly all that it has itself, or
-// commits would have to wait for the newcomer (thesis §4.2.1).
+// checkLeads checks R9 for a leader. A leader that was removed or demoted steps down once that configuration is
+// committed (thesis §4.2.2). A leader promotes only a learner that has nearly caught up, because commits would
+// otherwise wait for the new voter (thesis §4.2.1).
 func (n *Node) checkLeads(role raft.Role, commit raft.Index) {
 	if role != raft.Leader {
 		return
@@ -539,18 +533,18 @@ func (n *Node) checkLeads(role raft.Role, commit raft.Index) {
 	}
 }
 
-// promotionLag: the part of the leader's log, as 1/n, that a learner may lack.
+// promotionLag bounds the lag of a learner at its promotion: it may lack 1/promotionLag of the leader's log.
 const promotionLag = 10
 
 func (n *Node) checkPromoted(next *raft.Configuration) {
-	mine := n.last.persisted // what was written in this turn may have come after the leader's decision
+	mine := n.last.persisted // from before this turn, since the leader may have decided before its latest write
 	for _, m := range next.Members {
 		before, known := n.config0.Find(m.ID)
 		if !m.Voter || !known || !before.Learner() {
 			continue
 		}
 		o := n.w.node(m.ID)
-		if has := o.shadow.last(); has < mine-mine/promotionLag && !o.forgetful() { // the leader may not have heard yet that a disk was exchanged
+		if has := o.shadow.last(); has < mine-mine/promotionLag && !o.forgetful() { // the leader may not know yet that the learner lost its disk
 			n.w.unsafe("R9 only caught-up learners are promoted", uint8(n.id), "n%d is promoted with last index %d; the leader's is %d", m.ID, has, mine)
 		}
 	}

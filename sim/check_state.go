@@ -11,9 +11,8 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/model"
 )
 
-// checkApplied is M1 and, now and then, M2: a member at applied index i has the
-// revision that the model had there, and the same hash as every other member at
-// i; and its answer at a random revision is the model's.
+// checkApplied checks M1: a member at applied index i has the model's revision at i, and the same state hash as
+// every other member at i. At random, it also compares the member's keys with the model (M2).
 func (n *Node) checkApplied(s *state.State) {
 	w, index := n.w, s.AppliedIndex()
 	if index < n.last.applied {
@@ -30,7 +29,7 @@ func (n *Node) checkApplied(s *state.State) {
 		w.unsafe("M1 revision identity", uint8(n.id), "revision %d at index %d, the model has %d", s.Revision(), index, at.revision)
 	}
 	if len(w.oracle.configs) < 2 || raft.Index(index) < w.oracle.configs[1].index {
-		return // until the log holds a configuration, a new member's table of members is its own
+		return // before the first configuration entry, the members' membership tables may differ
 	}
 	hash := s.Hash()
 	if !at.hashed {
@@ -47,7 +46,8 @@ func (n *Node) checkApplied(s *state.State) {
 	}
 }
 
-// checkModel is M2: a whole range at a random revision, and its edges.
+// checkModel checks M2 by reading all keys from the member and the model at up to four revisions: the current
+// revision, a random readable revision, a compacted revision and a future revision.
 func (n *Node) checkModel(v *state.View) {
 	w, m := n.w, n.w.oracle.model
 	compact, now := max(v.CompactRevision(), 0), v.Revision()
@@ -74,12 +74,12 @@ func (n *Node) checkModel(v *state.View) {
 	w.count.add("model comparisons")
 }
 
-// checkHashKV is M2 for etcd's HashKV at the present revision. The hash covers
-// every version that is kept, not only those that a range finds.
+// checkHashKV checks M2 for etcd's HashKV at the current revision. The hash covers every retained version of each
+// key, including versions that the ranges of checkModel don't return.
 func (n *Node) checkHashKV(v *state.View) {
 	m, now, compact := n.w.oracle.model, v.Revision(), v.CompactRevision()
 	if slices.ContainsFunc(m.Compactions, func(c mvccmodel.Compaction) bool { return c.Revision == now }) {
-		return // answered from memory, if the member remembers
+		return // the member may return the hash that it cached during that compaction
 	}
 	got, _, _, err := v.KV.HashKV(now)
 	if want, _, _, _ := m.ViewAt(now, compact).HashKV(now); err != nil || got != want {
@@ -87,9 +87,9 @@ func (n *Node) checkHashKV(v *state.View) {
 	}
 }
 
-// checkNotOutvoted is the part of M1 for a comparison of states that lets a member continue:
-// no quorum of members with intact memory has reported another hash for the member's newest
-// hashed entry.
+// checkNotOutvoted checks M1 for a member with corrupted memory that keeps running after a comparison of state
+// hashes. The member may continue only if no quorum of intact members has reported a different hash at the member's
+// newest hashed entry.
 func (n *Node) checkNotOutvoted(config *raft.Configuration, others []replica.MemberHashes) {
 	own := n.rep.Apply.StateHashes()
 	if n.memory != memorySpoilt || len(own) == 0 {

@@ -13,7 +13,8 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// checkStarted compares a member that has come up with what its disk held before.
+// checkStarted compares the recovered state of a member that has just started with its durable state before the
+// start.
 func (n *Node) checkStarted(s *recovery.Started) {
 	found := raftOf(n.rep).Status()
 	bound, _ := n.w.oracle.config.Find(n.id)
@@ -24,7 +25,7 @@ func (n *Node) checkStarted(s *recovery.Started) {
 		n.forced(found)
 	case found.Incarnation == n.incarnation:
 		repaired = len(n.waitedWith) > 0
-	case s.Rejoined || bound.Incarnation == found.Incarnation: // an earlier start may have crashed at its very end
+	case s.Rejoined || bound.Incarnation == found.Incarnation: // an earlier start may have crashed just after it rejoined
 		n.rejoined()
 	}
 	n.incarnation, n.waitedWith = found.Incarnation, nil
@@ -33,7 +34,7 @@ func (n *Node) checkStarted(s *recovery.Started) {
 	if repaired {
 		n.w.count.add("damaged logs mended")
 	}
-	if repaired || n.scattered { // it holds again what it needs, or has never needed what was damaged
+	if repaired || n.scattered { // the damaged entries were repaired, or were not needed
 		n.markRepaired()
 	}
 	if n.oldDisk != nil && n.oldDisk.nonce == 0 {
@@ -41,7 +42,7 @@ func (n *Node) checkStarted(s *recovery.Started) {
 	}
 }
 
-// rejoined follows a member that the cluster has accepted with a new, empty log.
+// rejoined checks and records that the cluster has readmitted the member with a new, empty log.
 func (n *Node) rejoined() {
 	n.checkSetAside(n.waitedWith)
 	n.loseDisk()
@@ -52,24 +53,24 @@ func (n *Node) rejoined() {
 	n.w.count.add("members taken in again")
 }
 
-// markRepaired returns a disk to the damage budget, unless it has lost writes or is about to.
+// markRepaired stops counting the member's disk as damaged, unless the disk has lost writes or an active fault will
+// lose some. The fault planner may then damage another disk.
 func (n *Node) markRepaired() {
 	n.scattered, n.rotten = false, nil
 	n.damaged = n.forgetful() || slices.ContainsFunc(n.disk.troubles, func(t *trouble) bool { return t.lost && (t.left > 0 || n.disk.errors > 0) })
 }
 
-// adoptShadow makes the log that a start has found the shadow.
+// adoptShadow replaces the shadow with the term, vote and log that the member has recovered.
 func (n *Node) adoptShadow(found raft.Status) {
 	term := func(i raft.Index) raft.Term { t, _ := termAt(raftOf(n.rep), i); return t }
 	n.shadow = shadow{hard: raft.HardState{Term: found.Term, Vote: found.Vote}, base: raft.EntryID{Index: found.First - 1, Term: term(found.First - 1)}}
 	for i := found.First; i <= found.Last; i++ {
-		n.shadow.log = append(n.shadow.log, entryMark{term: term(i)})
+		n.shadow.log = append(n.shadow.log, entryDigest{term: term(i)})
 	}
 }
 
-// checkRecovered is S1 and the durable half of R2 and R8: a restarted member
-// finds on its disk what it had synced before, with each write that was cut
-// short there whole or not at all.
+// checkRecovered checks S1, and R2 and R8 across restarts: a restarted member recovers everything that it had
+// synced, and recovers each interrupted write either completely or not at all.
 func (n *Node) checkRecovered(repaired bool) {
 	w, node := n.w, raftOf(n.rep)
 	found := node.Status()
@@ -98,9 +99,9 @@ func (n *Node) checkRecovered(repaired bool) {
 	switch {
 	case n.installed(found):
 	case n.disk.unproven != proofThere && n.shadow.keeps(found):
-		// The disk lost the newest batch before the mark that proves it
-		// (docs/log-format.md, recovery step 6): entries, never a term or a vote,
-		// which are written twice.
+		// The disk lost the newest batch before a mark batch proved it durable, which recovery can't tell from a
+		// torn write (docs/log-format.md, recovery step 6). Only entries can be lost this way, because terms and
+		// votes are written twice.
 		w.count.add("losses that nothing can tell")
 		n.loseDisk()
 		n.adoptShadow(found)
@@ -112,12 +113,13 @@ func (n *Node) checkRecovered(repaired bool) {
 	default:
 		w.unsafe("S1 recovery finds what was synced", uint8(n.id), "term %d vote %v log [%d, %d] matches no possible durable state: %s",
 			found.Term, found.Vote, found.First, found.Last, strings.Join(tried, "; "))
-		n.adoptShadow(found) // for a run that goes on
+		n.adoptShadow(found) // in case the run continues (Options.GoOn)
 	}
 }
 
 func (n *Node) matches(o *shadow, found raft.Status) bool {
-	// The last entry's term counts even if the log is empty: a snapshot can replace a log that ends at the same index.
+	// Compare the last entry's term even if the log is empty: a snapshot can replace a log that ends at the same
+	// index.
 	if found.Term != o.hard.Term || found.Vote != o.hard.Vote || endOf(raftOf(n.rep)) != o.end() {
 		return false
 	}
@@ -130,10 +132,9 @@ func (n *Node) matches(o *shadow, found raft.Status) bool {
 	return true
 }
 
-// installed reports whether the log was reset to the snapshot that the member
-// has loaded, by a write that the shadow has not seen completed
-// (docs/log-format.md, recovery steps 9 and 10). A snapshot from a later term
-// brings that term, without a vote.
+// installed reports whether recovery has completed the installation of a snapshot: the log was reset to the
+// member's snapshot, although the shadow has no such completed write (docs/log-format.md, recovery steps 9 and 10).
+// If so, installed updates the shadow. A snapshot from a later term advances the term and clears the vote.
 func (n *Node) installed(found raft.Status) bool {
 	applied := raft.Index(stateOf(n.rep).AppliedIndex())
 	log := n.w.oracle.log
@@ -152,29 +153,29 @@ func (n *Node) installed(found raft.Status) bool {
 	return true
 }
 
-// superHeld is the newest version of the superblock that is durable; 0 where it
-// isn't looked up, because that costs a pass through the log.
+// superHeld returns the newest durable version of the WAL's superblock. Finding the version takes a scan of the
+// WAL, so superHeld returns 0 unless the coming power loss will tear all unsynced writes on an undamaged disk.
 func (n *Node) superHeld() uint64 {
 	if !n.tears || n.damaged {
 		return 0
 	}
-	return superOn(n.fs.Crash(n.w.diskDraw.Rand, disk.CrashOptions{DropAll: true}))
+	return superVersion(n.fs.Crash(n.w.diskDraw.Rand, disk.CrashOptions{DropAll: true}))
 }
 
-// checkSuper is S1 for the superblock: no power loss takes a version that was
-// durable. Of the two blocks of each version one is written and synced before
-// the other, so that one block of either version is whole at any time.
+// checkSuper checks S1 for the superblock after a power loss: the version on disk is at least held, the version
+// that was durable before. The WAL writes and syncs the superblock's two copies one after the other, so one copy is
+// always intact.
 func (n *Node) checkSuper(held uint64) {
 	if held == 0 {
 		return
 	}
-	if found := superOn(n.fs.Clone()); found < held {
+	if found := superVersion(n.fs.Clone()); found < held {
 		n.w.unsafe("S1 super keeps what was synced", uint8(n.id), "the superblock has version %d after a power loss, but version %d was durable", found, held)
 	}
 	n.w.count.add("versions of super compared")
 }
 
-func superOn(fs *disk.Mem) uint64 {
+func superVersion(fs *disk.Mem) uint64 {
 	report, err := wal.Verify(fs, dataDir)
 	if err != nil {
 		return 0
@@ -192,8 +193,8 @@ const (
 
 func (o snapshotOrigin) String() string { return [...]string{"written", "received"}[o] }
 
-// noteSnapshotName records that a snapshot got its final name, which need not be durable
-// until the member reports the snapshot.
+// noteSnapshotName records that a snapshot file was renamed to its final name. The rename need not be durable until
+// the member reports the snapshot as complete.
 func (d *diskState) noteSnapshotName(old, name string) {
 	origin := snapshotWritten
 	if strings.HasSuffix(old, ".part") {
@@ -202,13 +203,12 @@ func (d *diskState) noteSnapshotName(old, name string) {
 	d.unreported[origin] = name
 }
 
-// checkSnapshots is a part of S1: a member that reports a snapshot as written,
-// or received, has it for good. No power loss takes the file or its name away
-// any more, so that the log may drop what the snapshot holds.
+// checkSnapshots checks a part of S1: when a member reports a snapshot as written or received, the file and its
+// name are durable. The WAL may then discard the entries that the snapshot covers.
 func (n *Node) checkSnapshots(origin snapshotOrigin) {
 	n.disk.unreported[origin] = ""
 	if n.damaged || n.disk.errors > 0 {
-		return // its disk loses writes that it has acknowledged, or has returned an error
+		return // the disk loses synced writes, or has returned an error
 	}
 	for _, name := range n.fs.Volatile() {
 		if strings.HasSuffix(name, ".snap") && !slices.Contains(n.disk.unreported[:], name) {
@@ -218,9 +218,9 @@ func (n *Node) checkSnapshots(origin snapshotOrigin) {
 	n.w.count.add("snapshots compared with the disk")
 }
 
-// checkCut is the other half: the log drops what a snapshot holds only when the
-// member's own log reaches the snapshot's end durably. A member applies what a
-// quorum holds, so its snapshots can be ahead of its disk.
+// checkCut checks a part of S1: the log is compacted up to a snapshot only when the member's own log is durable up
+// to the snapshot's last entry. A member applies entries once they are durable on a quorum, so its snapshot can be
+// ahead of its own WAL.
 func (n *Node) checkCut(events []replica.Event) {
 	for _, ev := range events {
 		meta := replica.CompactOf(ev)
@@ -233,8 +233,8 @@ func (n *Node) checkCut(events []replica.Event) {
 	}
 }
 
-// noteUnread follows what the core learns of snapshots: which can't be read,
-// and that another one is written, perhaps in its place.
+// noteUnread tracks, from the core actor's input, the snapshot that the member knows to be unreadable. Writing a
+// new snapshot clears the record, because the new file may replace the unreadable file.
 func (n *Node) noteUnread(batch []replica.Event) {
 	for _, ev := range batch {
 		switch ev := ev.(type) {
@@ -250,8 +250,8 @@ func (n *Node) noteUnread(batch []replica.Event) {
 	}
 }
 
-// checkOffers is a part of V1: a member that needs a snapshot would be offered
-// an unreadable one for ever. Another one is written instead.
+// checkOffers checks a part of V1: a leader never offers a snapshot that it knows to be unreadable, since the
+// follower would never catch up. The leader must write a new snapshot instead.
 func (n *Node) checkOffers(orders []replica.SnapshotOrder) {
 	for _, o := range orders {
 		if o.Last == n.unread {
@@ -260,15 +260,15 @@ func (n *Node) checkOffers(orders []replica.SnapshotOrder) {
 	}
 }
 
-// rotten follows the damage of a file that a running member no longer looks at by itself: a
-// segment that it doesn't write to any more, or a snapshot.
+// rotten tracks bit rot in a cold file, which only the scrubber of a running member reads: a snapshot, or a WAL
+// segment that is no longer written.
 type rotten struct {
-	passes int64 // that must have ended before the disk is looked at
-	looks  int   // that have found the disk damaged all the same
+	passes   int64 // the number of completed scrub passes after which the disk is checked
+	failures int   // the number of checks that have found the disk still damaged
 }
 
-// markRotten records the damage of a file. If nothing else is wrong with the disk, and the
-// member doesn't use the file now, scrubbing has to find it.
+// markRotten records that a file was damaged. If the file is cold and the disk has no other damage, the member's
+// scrubber must find and repair the damage (see checkScrubbed).
 func (n *Node) markRotten(file string) {
 	alone := !n.damaged
 	n.markDamaged()
@@ -278,10 +278,10 @@ func (n *Node) markRotten(file string) {
 	}
 }
 
-// awaitPass sets when the disk is looked at: after a pass that begins from now on.
+// awaitPass defers the check of the disk until a scrub pass that starts after now has completed.
 func (n *Node) awaitPass() { n.rotten.passes = n.rep.Log.Scrubbed().Passes + 2 }
 
-// cold returns how to tell a cold file: a snapshot, or a segment that the log doesn't write to.
+// cold returns a function that reports whether a file is a snapshot, or a WAL segment other than the newest.
 func (n *Node) cold() func(file string) bool {
 	rows, err := wal.List(n.fs.Clone(), dataDir)
 	newest := lastSegment(rows)
@@ -290,7 +290,8 @@ func (n *Node) cold() func(file string) bool {
 	}
 }
 
-// noteDamage follows what the member says about its disk.
+// noteDamage records the disk damage and the repairs that the member reports. Reporting damage that was never
+// injected fails S1.
 func (n *Node) noteDamage(out *replica.Output) {
 	for _, d := range out.Damage {
 		n.unhealed++
@@ -306,9 +307,9 @@ func (n *Node) noteDamage(out *replica.Output) {
 	}
 }
 
-// checkScrubbed is a part of S1: once a pass that began after the damage is over, and the
-// member says that all is healed, it can start on its disk as it is. From then on nothing
-// excuses it if it doesn't come back.
+// checkScrubbed checks a part of S1: once a full scrub pass has run since the damage, and the member reports all
+// damage as repaired, a replica can be opened on a copy of the disk. The disk then counts as intact, so any later
+// failure to restart is a bug.
 func (n *Node) checkScrubbed() {
 	r := n.rotten
 	if r == nil || n.unhealed > 0 || n.rep.Log.Scrubbed().Passes < r.passes {
@@ -321,15 +322,15 @@ func (n *Node) checkScrubbed() {
 		n.w.count.add("disks healed by a scrub")
 		n.w.trace.line(n.w.now, eventFault, uint8(n.id), "its disk is sound again")
 		return
-	} else if r.looks++; r.looks > scrubLooks {
+	} else if r.failures++; r.failures > scrubFailuresMax {
 		n.w.unsafe("S1 scrubbing heals the disk", uint8(n.id), "the member reports all damage as repaired, but could not start from this disk: %v", err)
 	}
 	n.awaitPass()
 }
 
-// scrubLooks is how often a disk may be found damaged: the superblock that names the log's
-// new start may still be being written.
-const scrubLooks = 3
+// scrubFailuresMax is how often checkScrubbed tolerates a disk that is still damaged, because the superblock with
+// the log's new start may not be written yet.
+const scrubFailuresMax = 3
 
 const (
 	checkLastCopy   = "H1 no automatic step destroys data that may be unique"
@@ -338,8 +339,8 @@ const (
 
 const setAsideDir = dataDir + "/set-aside"
 
-// checkKept is H1 for each disk operation of a member: a file that was set aside is never
-// changed, replaced or removed.
+// checkKept checks H1 for each disk operation of a member: a file in the set-aside directory is never changed,
+// replaced or removed.
 func (n *Node) checkKept(op disk.Op) {
 	if op.Kind == disk.OpRename && strings.HasPrefix(op.NewName, setAsideDir) {
 		op.Name = op.NewName
@@ -364,14 +365,14 @@ func dataFiles(fs *disk.Mem, dir string) (files []string) {
 
 // noteFiles records the durable data files of a waiting member.
 func (n *Node) noteFiles() {
-	n.fs.SetInjector(nil) // the check's operations are not the member's
+	n.fs.SetInjector(nil) // don't inject faults into the check's own operations
 	defer n.attachInjector()
 	volatile := n.fs.Volatile()
 	n.waitedWith = slices.DeleteFunc(dataFiles(n.fs, dataDir), func(file string) bool { return slices.Contains(volatile, path.Join(dataDir, file)) })
 }
 
-// checkSetAside is H1 for a member that has rejoined: the files that it held while it waited
-// are all set aside. A member can't know which of them hold the last copy of a write.
+// checkSetAside checks H1 for a member that has rejoined: every data file that it held while it waited to rejoin
+// has been moved to the set-aside directory. The member can't know which file has the last copy of a write.
 func (n *Node) checkSetAside(held []string) {
 	fs := n.fs.Clone()
 	dirs, _ := fs.List(setAsideDir) // missing if the disk was empty
@@ -389,8 +390,8 @@ func (n *Node) checkSetAside(held []string) {
 	}
 }
 
-// checkRewritten is H1 for a log that a repair or --force-new-cluster has changed: the term,
-// the vote and all committed entries are still there.
+// checkRewritten checks S1 and H1 for a log that a repair or --force-new-cluster has rewritten: the term, the vote
+// and all committed entries are preserved.
 func (n *Node) checkRewritten(found raft.Status) {
 	if !n.shadow.keeps(found) {
 		n.w.unsafe("S1 recovery finds what was synced", uint8(n.id), "recovered term %d vote %v, but the durable state was %s", found.Term, found.Vote, n.shadow.text())
@@ -403,8 +404,9 @@ func (n *Node) checkRewritten(found raft.Status) {
 	}
 }
 
-// checkRefusal is H2 for connections. An unavoidable fork ends the run, so all members of
-// a run have one history, and a member refuses only removed peers and replaced disks.
+// checkRefusal checks H2 when n refuses a peer's connection. All members of a run share one history, because an
+// unavoidable fork ends the run. A member may therefore refuse only a removed peer or a replaced disk, unless
+// either disk predates a forced new cluster.
 func (n *Node) checkRefusal(peer *Node, refusal *transport.Refusal) {
 	switch {
 	case refusal.Code == transport.RefusedRemoved:
@@ -417,21 +419,22 @@ func (n *Node) checkRefusal(peer *Node, refusal *transport.Refusal) {
 	}
 }
 
-// readmittedMeanwhile reports whether the member has restarted on a disk that was unreadable for a while,
-// although the cluster has granted the readmission that the member asked for then.
+// readmittedMeanwhile reports whether the member has restarted on its old disk, although the cluster expects a new
+// disk. This happens if the member asked to rejoin while the old disk was temporarily unreadable.
 func (n *Node) readmittedMeanwhile() bool {
 	bound, _ := n.w.oracle.config.Find(n.id)
 	return n.waitedUnreadable && bound.Learner() && bound.Incarnation != 0 && bound.Incarnation != n.incarnation
 }
 
-// checkConflict is H2 for messages: no leader contradicts a member's committed entries.
+// checkConflict checks H2 for Raft messages: no leader contradicts a member's committed entries.
 func (n *Node) checkConflict(ev *raft.Event) {
 	if ev.Kind == raft.EventConflict {
 		n.w.unsafe(checkOneHistory, uint8(n.id), "n%d halts: %v", n.id, ev)
 	}
 }
 
-// checkLineage is H2 for committed configurations: only an operator replaces a lineage.
+// checkLineage checks H2 for a committed configuration: once the cluster has a lineage (the ID of its history),
+// only an operator's forced restart changes it.
 func (o *oracle) checkLineage(n *Node, e *raft.Entry, next raft.Configuration) {
 	switch before := o.config.Lineage; {
 	case before == next.Lineage:

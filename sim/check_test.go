@@ -104,7 +104,7 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 			s.Progress = append(s.Progress, raft.Progress{ID: 4, Match: s.Persisted, RecentActive: true})
 			for range joinerTicks + 3 {
 				n.ticks[replica.ToCore]++
-				n.checkWaiting(&s, true)
+				n.checkReadyJoiners(&s, true)
 			}
 		}},
 		"a change that was answered and not made": {"R9", func(w *World) {
@@ -214,7 +214,7 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 		}},
 		"a leader without a committed entry": {"R5", func(w *World) {
 			w.oracle.log = append(w.oracle.log, committedEntry{term: 98, commitTerm: 98})
-			w.elected.checkComplete(w.leader(), 99)
+			w.elected.checkLeaderCompleteness(w.leader(), 99)
 		}},
 		"another entry applied": {"R6", func(w *World) {
 			w.oracle.entry(w.nodes[0], &raft.Entry{Index: 1, Term: 99})
@@ -228,7 +228,7 @@ func TestChecksReportPlantedErrors(t *testing.T) {
 		}},
 		"voters that change at once": {"R9", func(w *World) {
 			next := raft.Configuration{Members: []raft.Member{{ID: 1, Voter: true}}}
-			w.oracle.checkSuccession(w.nodes[0], &raft.Entry{Index: 9, Term: 1}, next)
+			w.oracle.checkConfigTransition(w.nodes[0], &raft.Entry{Index: 9, Term: 1}, next)
 		}},
 		"an acknowledged write that isn't in the log": {"R10", func(w *World) {
 			o := &op{node: w.nodes[0], body: &mvcc.PutRequest{Key: []byte("k")}, request: &replica.Request{}, serverAnswer: AnswerOK}

@@ -6,11 +6,10 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/model"
 )
 
-// checkResponse compares every response with the model's history: W1 filter, W2
-// ordered, W3 unique, W4 atomic, W5 reliable, W6 resumable, W7 bookmarkable, W8
-// previous values, W9 creation and cancelling. A watcher's position in the
-// history determines what must come next, so one comparison covers most of
-// them: the next event is the next change that matches, no other.
+// checkResponse compares a watch response with the model's list of changes. It checks that events are filtered
+// (W1), ordered (W2), unique (W3), atomic per revision (W4), complete (W5) and resumable (W6), and it checks
+// progress notifications (W7), previous values (W8), and creation and cancellation (W9). One comparison covers most
+// of these properties: the next event must be the next matching change after the watcher's position in the list.
 func (s *watchStream) checkResponse(r *mvcc.WatchResponse) {
 	if r.ID == mvcc.NoWatchID && r.Created && len(s.denied) > 0 {
 		at := s.denied[0]
@@ -63,7 +62,8 @@ func (at *watcher) text() string {
 	return string(at.request.Key) + "…" + string(at.request.End)
 }
 
-// start: a watch from now begins after the revision of its creation.
+// start handles the response that creates the watcher. A watch without a start revision begins after the revision
+// in that response.
 func (at *watcher) start(r *mvcc.WatchResponse) {
 	if at.created {
 		at.stream.broken("W9 creation comes once", at, r, "created twice")
@@ -78,14 +78,14 @@ func (at *watcher) start(r *mvcc.WatchResponse) {
 	}
 }
 
-// matches reports whether the watcher wants a change.
+// matches reports whether a change matches the watcher's key range, start revision and filters.
 func (at *watcher) matches(c *mvccmodel.Change) bool {
 	q := &at.request
 	return c.ModRevision >= q.StartRevision && mvccmodel.InRange(c.Key, q.Key, q.End) && !(c.Deleted() && q.NoDelete) && !(!c.Deleted() && q.NoPut)
 }
 
-// skip moves over changes that don't match and returns the next that does.
-func (at *watcher) skip() *mvccmodel.Change {
+// nextChange advances the watcher's position to the next matching change and returns that change, or nil.
+func (at *watcher) nextChange() *mvccmodel.Change {
 	changes := at.stream.w.oracle.model.Changes
 	for at.next < len(changes) {
 		if c := &changes[at.next]; at.matches(c) {
@@ -99,7 +99,7 @@ func (at *watcher) skip() *mvccmodel.Change {
 func (at *watcher) events(r *mvcc.WatchResponse) {
 	s := at.stream
 	for _, ev := range r.Events {
-		want := at.skip()
+		want := at.nextChange()
 		if want == nil {
 			s.broken("W5 events are history", at, r, "event %s at %d, but nothing was committed there", model.KVText(&ev.KV), ev.KV.ModRevision)
 		}
@@ -110,11 +110,11 @@ func (at *watcher) events(r *mvcc.WatchResponse) {
 		if want.ModRevision > r.Revision {
 			s.broken("W2 events are not ahead of their header", at, r, "event at %d, header %d", want.ModRevision, r.Revision)
 		}
-		at.from = want.ModRevision // seen in part
+		at.from = want.ModRevision // more events of this revision may follow
 	}
 	at.partial = r.Fragment
 	if !r.Fragment {
-		if more := at.skip(); more != nil && more.ModRevision == at.from {
+		if more := at.nextChange(); more != nil && more.ModRevision == at.from {
 			s.broken("W4 a revision comes whole", at, r, "an event of revision %d is missing: %s", more.ModRevision, model.KVText(&more.KeyValue))
 		}
 		at.from++
@@ -142,10 +142,9 @@ func (at *watcher) checkEvent(r *mvcc.WatchResponse, ev *mvcc.Event, want *mvccm
 	}
 }
 
-// progress checks the promise that all events up to the revision were
-// delivered.
+// progress checks a progress notification (W7): all events up to its revision must have been delivered.
 func (at *watcher) progress(r *mvcc.WatchResponse) {
-	if c := at.skip(); c != nil && c.ModRevision <= r.Revision {
+	if c := at.nextChange(); c != nil && c.ModRevision <= r.Revision {
 		at.stream.broken("W7 progress is true", at, r, "progress notification for revision %d, but the event at %d was not delivered: %s", r.Revision, c.ModRevision, model.KVText(&c.KeyValue))
 	}
 	at.ordered(r)
@@ -160,7 +159,8 @@ func (at *watcher) ordered(r *mvcc.WatchResponse) {
 	at.heard = r.Revision
 }
 
-// canceled: the only reason here is history that is truly compacted.
+// canceled checks a cancellation (W9): the revision that the watcher needs must really be compacted. It then
+// creates the watcher again, from the compaction revision.
 func (at *watcher) canceled(r *mvcc.WatchResponse) {
 	s := at.stream
 	if r.CompactRevision == 0 || r.CompactRevision > s.w.oracle.model.Compacted || at.from >= r.CompactRevision {
@@ -176,8 +176,8 @@ func (at *watcher) canceled(r *mvcc.WatchResponse) {
 	s.create(at)
 }
 
-// caughtUp reports whether all events up to now were delivered.
-func (at *watcher) caughtUp() bool { return at.skip() == nil }
+// caughtUp reports whether the watcher has received all matching changes so far.
+func (at *watcher) caughtUp() bool { return at.nextChange() == nil }
 
 func (s *watchStream) caughtUp() bool {
 	if s.node == nil {
@@ -191,17 +191,16 @@ func (s *watchStream) caughtUp() bool {
 	return true
 }
 
-// deliveryTicks is how many ticks an event may take to its watcher on a member
-// that has applied it, once nothing is broken and the watcher reads.
+// deliveryTicks is the time allowed for an applied event to reach a watcher, when there are no faults and the
+// watcher is reading.
 const deliveryTicks = 100
 
-// checkDelivery is W9's bound, checked now and then after the faults have
-// ended: an event that the member has applied reaches a watcher that reads
-// within deliveryTicks, in particular a watcher that was created, or overtaken
-// by compaction, before.
+// checkDelivery checks W9's time limit: an event that the member has applied reaches a reading watcher within
+// deliveryTicks. This includes watchers that were created, or fell behind a compaction, during the faults. It is
+// called periodically after the faults have stopped.
 func (s *watchStream) checkDelivery() {
 	w := s.w
-	// What a slow reader has taken before is digested first.
+	// Give a slow reader time to work off its backlog first.
 	if s.node == nil || !s.node.up || w.now < w.entered+w.plan.Load.SlowWatcher*20+second {
 		return
 	}
@@ -218,8 +217,8 @@ func (s *watchStream) checkDelivery() {
 	}
 }
 
-// due is the revision that a watcher should get next; 0: none. The answer to
-// its creation counts as revision 1.
+// due returns the revision of the next applied event that the watcher should receive, or 0 if there is none. A
+// missing creation response counts as revision 1.
 func (at *watcher) due() int64 {
 	if at.backingOff {
 		return 0
@@ -227,7 +226,7 @@ func (at *watcher) due() int64 {
 	if !at.created {
 		return 1
 	}
-	if c := at.skip(); c != nil && c.ModRevision <= stateOf(at.stream.node.rep).Revision() {
+	if c := at.nextChange(); c != nil && c.ModRevision <= stateOf(at.stream.node.rep).Revision() {
 		return c.ModRevision
 	}
 	return 0

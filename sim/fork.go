@@ -7,14 +7,14 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// A member whose disk was reverted or wiped can break the promises that Raft rests on. If a
-// quorum depends on such a member, the history forks. This file decides whether any
-// implementation could have prevented the fork. It uses only physical facts: what each disk
-// held, who voted, and what the reachable members knew to be committed. It never asks what
-// the members concluded.
+// A member whose disk was reverted or wiped loses votes and entries that Raft assumes to be durable. If a quorum
+// depends on such a member, the history can fork: the cluster loses or contradicts committed entries. This file
+// decides whether any implementation could have prevented the fork. It uses only facts of the simulation (what each
+// disk held, who voted, and which commit indexes the reachable members knew), and never the members' own
+// conclusions.
 //
-// An unavoidable fork ends the run, because the other checks rest on one log. Any other fork
-// is left to those checks, which fail.
+// An unavoidable fork ends the run, because the other checks assume a single committed log. After an avoidable fork
+// the run continues, and those checks fail.
 
 // lostDisk is what a member's disk held when it was reverted, wiped or set aside.
 type lostDisk struct {
@@ -25,8 +25,8 @@ type lostDisk struct {
 // diskHistory lists a member's lost disks. The number of the current disk is len(lost).
 type diskHistory struct {
 	lost []lostDisk
-	// released counts the disks that were lost before the member last rejoined. The cluster
-	// has agreed to do without their promises.
+	// released is the number of disks that were lost before the member last rejoined. The cluster no longer relies
+	// on the votes and acknowledgements from these disks.
 	released int
 	// changedAt is when the last disk was lost, µs.
 	changedAt int64
@@ -38,12 +38,13 @@ func (n *Node) loseDisk() {
 	n.disks.changedAt = n.w.now
 }
 
-// forgotten returns the lost disks whose promises the cluster still counts on.
+// forgotten returns the lost disks whose votes and acknowledgements the cluster still relies on.
 func (n *Node) forgotten() []lostDisk { return n.disks.lost[n.disks.released:] }
 
 func (n *Node) forgetful() bool { return len(n.forgotten()) > 0 }
 
-// heldDurably reports whether an entry is or was durable on a disk that c accepts.
+// heldDurably reports whether an entry is or was durable on one of the member's disks that the configuration c
+// accepts.
 func (n *Node) heldDurably(c *raft.Configuration, id raft.EntryID) bool {
 	for disk := range len(n.disks.lost) {
 		if n.disks.lost[disk].holds(id) && n.accepted(c, disk) {
@@ -53,7 +54,8 @@ func (n *Node) heldDurably(c *raft.Configuration, id raft.EntryID) bool {
 	return n.shadow.holds(id) && n.accepted(c, len(n.disks.lost))
 }
 
-// accepted reports whether a configuration binds the member to this disk, or to none.
+// accepted reports whether the configuration c accepts the member's disk with the given number: c lists either that
+// disk's incarnation for the member, or no incarnation.
 func (n *Node) accepted(c *raft.Configuration, disk int) bool {
 	incarnation := n.incarnation
 	if disk < len(n.disks.lost) {
@@ -63,10 +65,12 @@ func (n *Node) accepted(c *raft.Configuration, disk int) bool {
 	return m.Incarnation == 0 || m.Incarnation == incarnation
 }
 
-// met records a contact with a peer, whether or not either side accepts the other.
+// met records that n has reached a peer and so could learn its commit index, even if either side refuses the
+// connection.
 func (n *Node) met(peer *Node) { n.hearsay = max(n.hearsay, peer.last.commit) }
 
-// heardOfCommitAfter reports whether a peer that the process reached had committed in a later term.
+// heardOfCommitAfter reports whether the process has reached a peer that had committed an entry of a term later
+// than term.
 func (n *Node) heardOfCommitAfter(term raft.Term) bool {
 	o := n.w.oracle
 	if int(n.hearsay) > len(o.log) {
@@ -75,27 +79,29 @@ func (n *Node) heardOfCommitAfter(term raft.Term) bool {
 	return n.hearsay > 0 && o.log[n.hearsay-1].term > term
 }
 
-// noteHearsay records, after a turn of the core, what the member could know when it voted.
+// noteHearsay is called after a turn of the core actor. For each vote in the turn, it records the highest commit
+// index that the member could have learned from its peers.
 func (n *Node) noteHearsay(events []raft.Event) {
 	for i := range events {
 		if ev := &events[i]; ev.Kind == raft.EventVoteGranted || ev.Kind == raft.EventBecameCandidate {
 			b := n.ballot(ev.Term)
-			if _, repeated := n.w.elected.knew[b]; !repeated {
-				n.w.elected.knew[b] = n.hearsay
+			if _, repeated := n.w.elected.knownCommit[b]; !repeated {
+				n.w.elected.knownCommit[b] = n.hearsay
 			}
 		}
 	}
 }
 
-// judgeElection ends the run if a new leader forks the history, and its voters could not know.
-func (e *elections) judgeElection(leader *Node, term raft.Term) {
+// endIfElectionForks ends the run if the election of leader is an unavoidable fork: the leader's quorum depends on
+// a member that has lost a disk, and the voters could not have known of a committed entry that the leader lacks.
+func (e *elections) endIfElectionForks(leader *Node, term raft.Term) {
 	w, c := e.w, &leader.config0
 	if !slices.ContainsFunc(w.nodes, (*Node).forgetful) {
 		return
 	}
 	sound := func(n *Node) bool {
 		b, voted := e.ballotFor(leader, term, n, c)
-		return voted && !n.breaksPromise(b, leader)
+		return voted && !n.unreliableVote(b, leader)
 	}
 	if w.quorum(c, sound) {
 		return
@@ -103,7 +109,7 @@ func (e *elections) judgeElection(leader *Node, term raft.Term) {
 	missing := w.firstMissing(leader)
 	unaware := func(n *Node) bool {
 		b, voted := e.ballotFor(leader, term, n, c)
-		return voted && (missing == 0 || e.knew[b] < missing)
+		return voted && (missing == 0 || e.knownCommit[b] < missing)
 	}
 	switch rival := w.leader(); {
 	case !w.quorum(c, unaware):
@@ -118,14 +124,15 @@ func (e *elections) judgeElection(leader *Node, term raft.Term) {
 	}
 }
 
-// breaksPromise reports whether the member has lost this vote, or a disk that would have refused it.
-func (n *Node) breaksPromise(b ballot, candidate *Node) bool {
+// unreliableVote reports whether the vote b is unreliable because of a lost disk. Either the vote itself was lost,
+// or a lost disk had reached b's term or had a more up-to-date log than the candidate.
+func (n *Node) unreliableVote(b ballot, candidate *Node) bool {
 	return slices.ContainsFunc(n.forgotten(), func(d lostDisk) bool {
 		return b.disk < len(n.disks.lost) || d.hard.Term >= b.term || later(d.end(), candidate.shadow.end())
 	})
 }
 
-// later compares the ends of two logs (Raft §5.4.1).
+// later reports whether a log that ends at a is more up to date than a log that ends at b (Raft §5.4.1).
 func later(a, b raft.EntryID) bool { return a.Term > b.Term || a.Term == b.Term && a.Index > b.Index }
 
 // firstMissing returns the first committed index whose entry a member lacks, or 0.
@@ -141,8 +148,8 @@ func (w *World) firstMissing(n *Node) raft.Index {
 	return 0
 }
 
-// judgeResponse ends the run if a member that has lost its record of a later term gives a
-// deposed leader a quorum, and could not know.
+// judgeResponse ends the run if the response m causes an unavoidable fork: n has lost the disk that recorded a
+// later term, could not have learned of that term from its peers, and now completes a quorum for a deposed leader.
 func (n *Node) judgeResponse(m *raft.Message, leader *Node) {
 	w := n.w
 	if m.Term >= w.elected.newest || !leader.up || leader.last.role != raft.Leader || leader.last.term != m.Term {
@@ -160,8 +167,8 @@ func (n *Node) judgeResponse(m *raft.Message, leader *Node) {
 	}
 }
 
-// endIfResumed ends the run if a member continues alone after disks were reverted, which moves the
-// start of its lineage. Package sim/operator checks such histories.
+// endIfResumed ends the run if a member has continued as a single-member cluster after disks were reverted, which
+// shows as a new start index of its lineage. Package sim/operator checks such histories.
 func (n *Node) endIfResumed(found raft.Lineage) {
 	w := n.w
 	if known := w.oracle.config.Lineage; found.ID == 0 || found.ID != known.ID || found.Index == known.Index {
@@ -173,9 +180,9 @@ func (n *Node) endIfResumed(found raft.Lineage) {
 	w.endForked("n%d continues alone, because reverted disks have left no quorum", n.id)
 }
 
-// endForked ends a run at an unavoidable fork. A written scenario fails, because its remaining
-// expectations can't be checked. Without syncs a fork is an expected outcome, so the scenario
-// fails only if an expectation remains.
+// endForked ends a run at an unavoidable fork. A scenario then fails, because its remaining expectations can't be
+// checked. Under the sync policy "none" a fork is an expected outcome, so the scenario fails only if it has an
+// unmet expectation.
 func (w *World) endForked(format string, args ...any) {
 	w.fork = fmt.Sprintf(format, args...)
 	w.count.add(CountForks)

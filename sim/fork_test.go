@@ -73,7 +73,7 @@ func TestHistoryChecksReportPlantedErrors(t *testing.T) {
 			found := raftOf(n.rep).Status()
 			for range 1000 {
 				n.w.oracle.log = append(n.w.oracle.log, committedEntry{term: found.Term})
-				n.shadow.log = append(n.shadow.log, entryMark{term: found.Term})
+				n.shadow.log = append(n.shadow.log, entryDigest{term: found.Term})
 			}
 			n.checkRewritten(found)
 		}},

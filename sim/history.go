@@ -10,9 +10,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// history translates the clients' operations and answers for package
-// linearizability, which knows neither this package nor the replicas: its
-// checkers are a second opinion on the results of the online checks.
+// history converts the clients' operations and watches to a history for package linearizability. That package is
+// independent of the simulator and the replicas, so it cross-checks the checks that run during the simulation.
 func (w *World) history() *linearizability.History {
 	h := &linearizability.History{Log: []linearizability.Change{}}
 	if w.load == nil {
@@ -21,7 +20,7 @@ func (w *World) history() *linearizability.History {
 	h.Operations = slices.Grow(h.Operations, len(w.load.ops))
 	h.Log = slices.Grow(h.Log, len(w.oracle.model.Changes))
 	for _, o := range w.load.ops {
-		if request, ok := requestOf(o); ok && !w.vanished(o) {
+		if request, ok := requestOf(o); ok && !w.neverApplied(o) {
 			h.Operations = append(h.Operations, operationOf(o, request))
 		}
 	}
@@ -34,55 +33,55 @@ func (w *World) history() *linearizability.History {
 	return h
 }
 
-// vanished reports whether a write without a clear answer never took effect: at
-// the end of the run it is not in the log. Such writes are left out, for they
-// would only slow the search.
-func (w *World) vanished(o *op) bool {
+// neverApplied reports whether o is a write with an unknown outcome that, according to the oracle, was never
+// applied. The history omits such writes, because they would only slow down the search for a linearization.
+func (w *World) neverApplied(o *op) bool {
 	if !o.write() || o.answer == AnswerOK || o.answer == AnswerRefused {
 		return false
 	}
 	if o.request == nil {
-		return true // it never arrived
+		return true // the request never reached a member
 	}
 	out := w.oracle.outcomes[replica.RequestIDOf(o.request)]
 	return out == nil || !out.applied
 }
 
-// countUndecided counts the searches that took too long. A search can take for ever.
+// countUndecided is the name of the counter for linearizability searches that timed out.
 const countUndecided = "searches without an answer"
 
-// checkHistory is C1, C2 and W1–W9 once more, by independent code: witness,
-// real time and watches on every run, Porcupine's searches if they are wanted.
+// checkHistory checks C1, C2 and W1–W9 again, with package linearizability. It always checks the order given by the
+// revisions (the witness), real-time order and watches. If porcupine is set, it also runs Porcupine's searches.
 func (w *World) checkHistory(h *linearizability.History, porcupine bool) {
 	report := linearizability.Check(h, linearizability.Options{LeasesExpire: true, Windows: 2, NoSearch: !porcupine})
-	w.judgeHistory(report.Verdicts)
+	w.applyVerdicts(report.Verdicts)
 	if porcupine {
 		w.count["full-state windows checked"] += int64(report.Windows)
 	}
 }
 
-// judgeHistory fails the run for the first failed verdict. A search that timed out, as with many
-// concurrent clients, is only counted: the witness has proven an order before.
-func (w *World) judgeHistory(verdicts []linearizability.Verdict) {
+// applyVerdicts fails the run for the first failed verdict. A search that timed out, which happens with many
+// concurrent clients, is only counted, because the witness check has already verified a linearization.
+func (w *World) applyVerdicts(verdicts []linearizability.Verdict) {
 	for _, v := range verdicts {
 		switch {
 		case v.Result == linearizability.Unknown && (v.Check == "per-key" || v.Check == "window"):
 			w.count.add(countUndecided)
-		case v.Failed() && w.failure == nil: // a run that goes on keeps its first failure
+		case v.Failed() && w.failure == nil: // with Options.GoOn, keep an earlier failure
 			w.failure = &Failure{Class: Unsafe, Check: "C1 history: " + v.Check, At: w.now, Text: v.Reason}
 			return
 		}
 	}
 }
 
-// Render draws the history of a run as a page of HTML; false if there is none.
+// Render writes the run's client history as an HTML page, if the history fails a check of package linearizability.
+// It reports whether it has written a page.
 func (r *Result) Render(out io.Writer) (bool, error) {
 	if r.History == nil || len(r.History.Operations) == 0 {
 		return false, nil
 	}
 	report := linearizability.Check(r.History, linearizability.Options{LeasesExpire: true})
 	if report.OK() {
-		return false, nil // the online checks saw what the clients' history doesn't show
+		return false, nil // any failure of the run is not visible in the client history
 	}
 	return true, linearizability.Render(out, r.History, report)
 }
@@ -111,19 +110,18 @@ func textOf(err error) string {
 	return err.Error()
 }
 
-// responseOf translates an answer. An error of the data is a failure, of which
-// two kinds are claims that can be checked.
+// responseOf converts the response to an operation. An error from the store becomes a failed operation.
 func responseOf(o *op) linearizability.Response {
 	if o.result == nil {
 		if o.err != nil {
-			return linearizability.Response{Outcome: linearizability.Failed, Error: claimOf(o.err)}
+			return linearizability.Response{Outcome: linearizability.Failed, Error: checkerError(o.err)}
 		}
 		r := rangeResponse(o.read)
 		r.Outcome, r.Revision = linearizability.OK, o.revision
 		return r
 	}
 	if o.result.Err != nil {
-		return linearizability.Response{Outcome: linearizability.Failed, Error: claimOfWrite(o)}
+		return linearizability.Response{Outcome: linearizability.Failed, Error: checkerWriteError(o)}
 	}
 	var r linearizability.Response
 	switch {
@@ -138,7 +136,7 @@ func responseOf(o *op) linearizability.Response {
 	return r
 }
 
-func claimOf(err error) string {
+func checkerError(err error) string {
 	switch err {
 	case mvcc.ErrCompacted:
 		return linearizability.ErrorCompacted
@@ -148,13 +146,14 @@ func claimOf(err error) string {
 	return err.Error()
 }
 
-// claimOfWrite: "compacted" is a claim about the revision that a request names;
-// a transaction may name several.
-func claimOfWrite(o *op) string {
+// checkerWriteError returns the error text of a failed write for the checkers. The checkers verify a "compacted" or
+// "future revision" error against the request's revision. A transaction can have several revisions, so its error
+// gets a prefix that exempts it from this check.
+func checkerWriteError(o *op) string {
 	if _, ok := o.body.(*mvcc.TxnRequest); ok {
 		return "transaction: " + o.result.Err.Error()
 	}
-	return claimOf(o.result.Err)
+	return checkerError(o.result.Err)
 }
 
 func rangeResponse(r *mvcc.RangeResult) linearizability.Response {
@@ -213,9 +212,8 @@ func kvsOf(kvs []mvcc.KeyValue) []linearizability.KeyValue {
 	return list
 }
 
-// requestOf translates a request; false for those that the checkers can't
-// express: lease bookkeeping, and ranges with an order or filters, which are
-// reads and can be left out.
+// requestOf converts the request of an operation. It returns false for requests that the checkers don't model and
+// that change no keys: lease requests other than revocations, and ranges with a sort order or filters.
 func requestOf(o *op) (linearizability.Request, bool) {
 	switch b := o.body.(type) {
 	case nil:
@@ -271,9 +269,8 @@ func txnRequest(b *mvcc.TxnRequest) linearizability.Request {
 	return t
 }
 
-// unmodelled reports whether an operation of a transaction is a read of the past, or
-// one with an order or filters. The checkers can't express such reads; the oracle has
-// checked them.
+// unmodelled reports whether an operation in a transaction is a read that the checkers don't model: a read at a
+// past revision, or with a sort order or filters. The oracle has checked these reads.
 func unmodelled(o *mvcc.Op) bool {
 	return o.Range != nil && (o.Range.Revision > 0 || filtered(o.Range) || sorted(o.Range))
 }
@@ -310,7 +307,7 @@ func compareOf(c *mvcc.Compare) linearizability.Compare {
 	}
 }
 
-// recordWatch begins the record of one watcher on one connection.
+// recordWatch adds a watch to the client history. A watcher gets a new record each time it is created.
 func (at *watcher) recordWatch(q *mvcc.WatchRequest) {
 	w := at.stream.w
 	at.record = &linearizability.Watch{
@@ -320,7 +317,7 @@ func (at *watcher) recordWatch(q *mvcc.WatchRequest) {
 	w.load.watches = append(w.load.watches, at.record)
 }
 
-// recordResponse notes what came.
+// recordResponse adds a response to the watcher's record in the client history.
 func (at *watcher) recordResponse(r *mvcc.WatchResponse) {
 	if r.Created {
 		at.record.Created = r.Revision

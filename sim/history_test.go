@@ -13,10 +13,10 @@ func TestUndecidedSearchIsNotUnsafe(t *testing.T) {
 		{Check: "window", Result: linearizability.Violated},
 	}
 	w := &World{count: Counters{}}
-	if w.judgeHistory(verdicts[:2]); w.failure != nil || w.count[countUndecided] != 2 {
+	if w.applyVerdicts(verdicts[:2]); w.failure != nil || w.count[countUndecided] != 2 {
 		t.Errorf("%v, %v", w.failure, w.count)
 	}
-	if w.judgeHistory(verdicts); w.failure == nil {
+	if w.applyVerdicts(verdicts); w.failure == nil {
 		t.Error("the violation was not reported")
 	}
 }

@@ -15,102 +15,100 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Node is one simulated machine: a disk, a clock that may drift, and the
-// process that runs on it now, if any.
+// Node is one simulated machine: a disk, a clock that may drift, and the member's current process, if any.
 type Node struct {
 	w       *World
 	id      raft.NodeID
 	initial raft.Configuration
-	// incarnation is that of its disk; 0 until a process has come up on the disk.
+	// incarnation is the ID of the member's disk. It is 0 until a process has started on the disk.
 	incarnation raft.Incarnation
 	fs          *disk.Mem
 
-	host    *host.Host // of its process; nil: there is none
-	up      bool       // the process has opened its replica
+	host    *host.Host // starts and runs the process; nil if there is no process
+	up      bool       // whether the process has opened its replica
 	monitor monitor
-	// served: a process of this member would have published its client URLs, in a run that publishes none.
+	// served is set once a process of this member would have published its client URLs, in a run that doesn't
+	// publish them.
 	served  bool
 	hearsay raft.Index // the highest commit index among the peers that the process has reached
 	force   forceFlag
-	// life numbers the processes; events that an earlier one scheduled are void.
+	// life numbers the machine's successive processes. Events that an earlier process scheduled are dropped.
 	life      uint64
 	rep       *replica.Replica
 	actors    [3]actor
-	at        addresses // of members, as this machine knows them
-	removed   bool      // no longer a member; its machine is switched off
-	abandoned bool      // a survivor's cluster was begun without it
-	absent    bool      // it was added, and nobody starts its machine
-	staysOn   bool      // nobody switches its machine off once it is removed
-	broken    bool      // stays down in the liveness phase
-	damaged   bool      // its disk doesn't hold all that was written to it
-	scattered bool      // each of the damaged entries is intact on the other disks
+	at        addresses // the members' addresses, as this machine knows them
+	removed   bool      // removed from the cluster and switched off
+	abandoned bool      // left out of a forced new cluster
+	absent    bool      // added to the cluster, but never started
+	staysOn   bool      // keeps running after its removal, until it exits by itself
+	broken    bool      // stays down after the faults are healed
+	damaged   bool      // the disk has lost or corrupted data
+	scattered bool      // every damaged entry is intact on the other members' disks
 	disks     diskHistory
-	// waitedWith lists the data files of its damaged disk while a start waits for peers.
+	// waitedWith lists the data files on the member's damaged disk while a starting process waits for its peers.
 	waitedWith []string
-	// waitedUnreadable: a process has waited for its peers after a disk error.
+	// waitedUnreadable is set once a process has waited for its peers after a disk error.
 	waitedUnreadable bool
-	setAside         []string  // the data files that it has set aside
-	oldCopy          *diskCopy // an earlier state of its disk, if a copy was taken
-	oldDisk          *oldDisk  // its disk is such a copy
-	rotten           *rotten   // its disk's only damage is one that scrubbing has to find
-	unhealed         int       // places that its process has found damaged and not healed yet
-	scarred          bool      // damage has struck its disk; what is harmless by now may still lie there
+	setAside         []string  // the data files that the member has set aside
+	oldCopy          *diskCopy // a saved earlier state of the disk, or nil
+	oldDisk          *oldDisk  // set if the disk was reverted to such a copy
+	rotten           *rotten   // set if the disk's only damage is for the scrubber to find
+	unhealed         int       // damaged places that the process has found but not yet repaired
+	scarred          bool      // the disk was damaged at some time; harmless damage may remain
 
-	// tickMicros is this machine's tick in true time; onTick is ticked.
+	// tickMicros is the length of this machine's tick in true time. onTick is n.ticked, allocated once.
 	tickMicros   int64
 	onTick       func()
 	pausedUntil  int64
 	stalledUntil [3]int64
 	// parked are functions that wait for the end of a pause.
 	parked []func()
-	// The clock runs fast by so many parts per million now, and stands still.
+	// The clock currently runs fast by fast parts per million, and is frozen until the time frozenUntil.
 	fast        int
 	frozenUntil int64
-	// jobs are those whose end the owner has not processed.
+	// jobs lists the jobs whose completion their owner has not processed yet.
 	jobs   []*running
 	disk   diskState
-	outage int64 // after a stop inside a disk operation, µs; 0: until an action starts it
-	tears  bool  // the next power loss tears all that was not synced
-	// lostPower: the power has failed since a process last recovered the disk.
+	outage int64 // downtime after a crash in a disk operation, µs; 0: until an action starts the member
+	tears  bool  // the next power loss tears all unsynced writes
+	// lostPower is set if the power has failed since a process last recovered the disk.
 	lostPower bool
 
-	ticks [3]int64      // that each actor has taken, ever; late ones come as one
-	ended uint64        // leases that its process wanted to end
-	open  []openRequest // oldest first
+	ticks [3]int64      // tick events that each actor has received; a delayed group counts once
+	ended uint64        // the number of lease expiries that the process has requested
+	open  []openRequest // requests that await a response, oldest first
 
-	tailMax  raft.Index // the most entries behind its commit index, ever
+	tailMax  raft.Index // the most durable but uncommitted entries that the log has ever had
 	shadow   shadow
 	last     seen
-	aborted  bool               // a transfer, in the core's last turn
-	config0  raft.Configuration // active after the core's last turn
+	aborted  bool               // the core's last turn aborted a leadership transfer
+	config0  raft.Configuration // the active configuration after the core's last turn
 	configAt raft.EntryID
-	clientUp bool // false: clients can't reach it
+	clientUp bool // whether clients can reach the member
 	memory   memory
-	statesAt int64 // when its state is compared next
-	// outvotedAt is when its process was first told that its state is wrong; 0: it wasn't.
+	statesAt int64 // when the member next compares state hashes with its peers
+	// outvotedAt is when the process first learned that its state differs from the majority's, or 0.
 	outvotedAt int64
-	// joiners: its configuration has members that are to vote. joinerReady is the tick at
-	// which each was last not ready for that, as this leader sees it; joinersSeen the tick
-	// of the last look.
+	// These fields serve checkJoiners. joiners is set if the configuration has learners that were added as voters.
+	// joinerReady is the last tick at which this leader saw each of them not ready for promotion. joinersSeen is
+	// the tick of the last check.
 	joiners     bool
 	joinerReady [maxMembers + 1]int64
 	joinersSeen int64
-	// killAt, if set, is the action that ends the process at a disk operation.
+	// killAt, if set, is the action that kills the process at a disk operation.
 	killAt *Action
 
-	// cutFor is the end of the newest snapshot for which the log lets entries go.
+	// cutFor is the last entry of the newest snapshot for which the log was compacted.
 	cutFor    raft.EntryID
-	receiving *outgoing // the snapshot stream that comes in, one at a time
-	// unread is the snapshot that this process knows to be unreadable, until
-	// another file takes its place.
+	receiving *outgoing // the incoming snapshot stream; there is at most one
+	// unread identifies the snapshot that this process knows to be unreadable, until a new snapshot is written.
 	unread raft.EntryID
-	// disowned is the last of its processes that was told that it has lost
-	// state.
+	// disowned is the life of the last process that learned from a peer that it has lost durable state.
 	disowned uint64
-	disowns  []raft.NodeID // peers that it knew to have lost state after the core's last turn
+	disowns  []raft.NodeID // the peers known to have lost durable state, after the core's last turn
 
-	answered [maxMembers + 1]answers // what it has told each of the others
-	cutIn    raft.Term               // the last term in which a part of its log was replaced
+	answered [maxMembers + 1]answers // the member's latest responses to each peer
+	cutIn    raft.Term               // the last term in which the member's log was truncated
 }
 
 // seen is the state of a member after its last turn.
@@ -138,8 +136,7 @@ func newNode(w *World, id raft.NodeID, initial raft.Configuration) *Node {
 // localMicros converts a duration on this machine's clock to true time.
 func (n *Node) localMicros(d int64) int64 { return d * n.tickMicros / n.w.plan.Raft.TickMicros }
 
-// later schedules an event of this process; it is void once the process has
-// ended.
+// later schedules an event of the current process. The event is dropped if the process stops first.
 func (n *Node) later(delay int64, kind EventKind, run func()) {
 	w := n.w
 	w.seq++
@@ -190,28 +187,29 @@ func (n *Node) ticked() {
 	n.scheduleTick()
 }
 
-// armSync makes the power fail when the k-th write to the log waits for its
-// sync: the moment that tears tails.
+// armSync schedules a power loss during the k-th next sync of the WAL. A power loss at that moment can tear the
+// WAL's tail.
 func (n *Node) armSync(k int) {
 	n.stopWhen(disk.FailOn(disk.OpSync, ".wal", k, disk.Times, disk.ErrStopped))
 }
 
-// stopWhen ends the machine at the operation that an injector chooses.
+// stopWhen stops the machine at the disk operation that the injector selects.
 func (n *Node) stopWhen(stop disk.Injector) { n.disk.stop, n.disk.hit = stop, false }
 
-// armed reports whether a stop at a disk operation is set.
+// armed reports whether the machine is set to stop at a disk operation.
 func (n *Node) armed() bool { return n.disk.stop != nil }
 
 func (n *Node) diskStopped() bool { return n.disk.hit }
 
-// disarm cancels a stop at a disk operation that was not reached.
+// disarm cancels a stop at a disk operation, unless that operation has already been reached.
 func (n *Node) disarm() {
 	if !n.disk.hit {
 		n.disk.stop, n.killAt, n.tears = nil, nil, false
 	}
 }
 
-// crashAtDisk ends the process in the middle of its disk operations.
+// crashAtDisk stops the process in the middle of a disk operation, by a kill if killAt is set and otherwise by a
+// power loss.
 func (n *Node) crashAtDisk(where string) {
 	if n.killAt != nil {
 		n.killAtDisk(where)
@@ -227,7 +225,7 @@ func (n *Node) crashAtDisk(where string) {
 	n.w.faults.restartAfter(n, n.outage)
 }
 
-// kill ends the process; the machine and its page cache stay.
+// kill kills the process. The machine keeps running, so the page cache survives.
 func (n *Node) kill() {
 	if n.host == nil {
 		return
@@ -238,8 +236,7 @@ func (n *Node) kill() {
 	n.w.load.connectionsLost(n)
 }
 
-// powerLoss ends the process and loses the un-synced writes of the disk, or a
-// part of them.
+// powerLoss stops the process, and loses some or all of the disk's unsynced writes.
 func (n *Node) powerLoss() {
 	if n.host != nil {
 		n.stop()
@@ -274,26 +271,26 @@ func (n *Node) stop() {
 	n.w.film.look(n)
 }
 
-// addresses is what a machine knows of where members are. A member's address changes
-// as operators change it: first in the configuration, then by a restart of the member.
-// In between, and for a member that was down meanwhile, the listed address is wrong.
+// addresses holds the peer addresses that a machine knows. An operator moves a member in two steps: the operator
+// updates the address in the configuration, and then restarts the member at the new address. The listed address is
+// wrong between the two steps, and on a member that was down during the update.
 type addresses struct {
-	own string // where this machine's process listens, and what its Hello says
-	// next is what the configuration is to list for this member, or lists already.
+	own string // the address at which the process listens, as sent in its Hello
+	// next is this member's newest address, which the configuration lists or will list.
 	next   string
 	moves  int
-	routes [maxMembers + 1]transport.Route // of this process to the others
+	routes [maxMembers + 1]transport.Route // from this process to each peer
 }
 
-// addressOf is the address of a member after so many moves.
+// addressOf returns the address of a member after the given number of moves.
 func (w *World) addressOf(id raft.NodeID, moves int) string {
 	host := fmt.Sprintf("n%d-%d", id, moves)
 	const around = len("http://:2380")
 	return "http://" + host + strings.Repeat("x", max(0, w.plan.AddressBytes-len(host)-around)) + ":2380"
 }
 
-// follow takes a configuration as the address book. Members that are no longer listed
-// stay in it, for the removed ones are still to hear of that.
+// follow updates the routes from a configuration. It keeps the routes to removed members, because they still have
+// to learn of their removal.
 func (a *addresses) follow(config raft.Configuration) {
 	for _, m := range config.Members {
 		if m.Address != "" {
@@ -302,12 +299,12 @@ func (a *addresses) follow(config raft.Configuration) {
 	}
 }
 
-// finds reports whether a machine's links lead to another one: at an address that the
-// transport would dial, the other's process listens.
+// finds reports whether n's frames can reach other: other listens at one of the addresses that n's transport would
+// dial.
 func (n *Node) finds(other *Node) bool {
 	route := &n.at.routes[other.id]
 	switch {
-	case route.Settled(other.at.own): // as nearly always
+	case route.Settled(other.at.own): // the common case
 	case slices.Contains(route.Proven(), other.at.own):
 		n.w.count.add("frames to a former address")
 	case slices.Contains(route.Addresses(), other.at.own):
@@ -320,8 +317,7 @@ func (n *Node) finds(other *Node) bool {
 	return true
 }
 
-// heardFrom notes the address in another member's Hello, which begins the connection
-// that its frames come over.
+// heardFrom records the address that other advertises in the Hello at the start of its connection to n.
 func (n *Node) heardFrom(other *Node) {
 	route := &n.at.routes[other.id]
 	if !other.up || len(route.Told) == 1 && route.Told[0] == other.at.own || route.Settled(other.at.own) {
@@ -335,7 +331,7 @@ func (n *Node) heardFrom(other *Node) {
 	route.Tell([]string{other.at.own}, &hello, raftOf(n.rep).Status().Config.At.Index, n.lastProcess(other.id))
 }
 
-// lastProcess returns the process of another member that counted last.
+// lastProcess returns the newest process of the peer id that n's Raft node has accepted.
 func (n *Node) lastProcess(id raft.NodeID) transport.Process {
 	marks, _, _ := raftOf(n.rep).PeerMarks()
 	for _, p := range marks {
@@ -346,7 +342,7 @@ func (n *Node) lastProcess(id raft.NodeID) transport.Process {
 	return transport.Process{}
 }
 
-// doUpdate asks for a new address of a member, which is not restarted with it yet.
+// doUpdate requests a new address for a member in the configuration. It doesn't restart the member.
 func doUpdate(w *World, a *Action) bool {
 	m, ok := w.member(a.Who)
 	if !ok || w.leader() == nil {
@@ -374,10 +370,10 @@ func doMove(w *World, a *Action) bool {
 	return true
 }
 
-// finishMove ends a member's process if it listens elsewhere than the committed
-// configuration says; it is then started at the listed address. Operators finish what
-// they began: two members that were both restarted at their former addresses can't find
-// each other, with etcd neither.
+// finishMove completes an address change when the faults are healed. If the member listens at another address than
+// the committed configuration lists, finishMove kills its process, so that it restarts at the listed address. An
+// operator has to complete such a change: as in etcd, two members that were both restarted at their old addresses
+// can't find each other.
 func (n *Node) finishMove() {
 	m, ok := n.w.oracle.config.Find(n.id)
 	if !ok || m.Address == "" || n.at.own == m.Address || n.removed || n.broken {
@@ -391,8 +387,8 @@ func (n *Node) finishMove() {
 	n.w.count.add("moves finished by the heal")
 }
 
-// finishLateMove does the same where the address was asked for before the heal, and is
-// listed only after it.
+// finishLateMove completes an address change that was requested before the faults were healed, but committed
+// afterwards.
 func (n *Node) finishLateMove() {
 	runs := n.up
 	if n.finishMove(); runs && !n.up {
@@ -411,8 +407,8 @@ func (f *faultPlanner) move() bool {
 	return f.w.perform(Action{Verb: "update", Who: byID(c.Members[f.d.IntN(len(c.Members))].ID)})
 }
 
-// The simulator looks at raft and at the state machine between turns. What it
-// needs for that beyond the interface of a replica's driver is gathered here.
+// The checks inspect the Raft node and the state machine between turns. The functions below provide that access,
+// which a production driver doesn't need.
 
 const clusterID = 0xc0ffee
 
@@ -425,15 +421,15 @@ func stateOf(r *replica.Replica) *state.State { return r.Apply.State() }
 
 func termAt(n *raft.Node, i raft.Index) (raft.Term, bool) { return n.TermAt(i) }
 
-// endOf is the identity of a log's last entry.
+// endOf returns the index and term of the last entry in a node's log.
 func endOf(n *raft.Node) raft.EntryID {
 	last := n.Status().Last
 	term, _ := n.TermAt(last)
 	return raft.EntryID{Index: last, Term: term}
 }
 
-// holdsEntry reports whether a log holds an entry; entries before its start
-// count as held, for only committed ones are compacted.
+// holdsEntry reports whether a node's log contains an entry. Compacted entries count as present, because only
+// committed entries are compacted.
 func holdsEntry(n *raft.Node, id raft.EntryID) bool {
 	s := n.Status()
 	if id.Index < s.First {
@@ -455,7 +451,7 @@ func (w *World) countRefusal(err error) {
 	}
 }
 
-// countRecovery counts what a recovery met.
+// countRecovery updates the coverage counters for the torn tail and the damage that recovery has found.
 func (w *World) countRecovery(n *Node) {
 	if torn := n.rep.Recovered().Torn; torn != nil {
 		w.count.add(CountTornTails)

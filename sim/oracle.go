@@ -7,38 +7,38 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/model"
 )
 
-// oracle replays the committed log. The first member to apply an index defines
-// the entry there; from then on every member must apply the same one (R6, State
-// Machine Safety), and every reply must be the model's result.
+// oracle records the committed log, and applies it to the reference model. The first member to apply an index
+// defines the entry at that index. Every other member must apply the same entry (R6, State Machine Safety), and
+// every response must equal the model's result.
 type oracle struct {
 	w       *World
 	draw    draw
-	log     []committedEntry // index-1
+	log     []committedEntry // log[i] is the entry at index i+1
 	entries map[raft.EntryID]entryOrigin
 	model   *model.Model
 	origins map[uint64]*requestOrigin
-	// outcomes of requests, by id; absent: not committed (yet).
+	// outcomes has the result of each committed request.
 	outcomes map[state.RequestID]*outcome
-	endings  map[uint64][]ending // of leases, by index
-	config   raft.Configuration  // the last committed one
+	endings  map[uint64][]ending // lease revocations, by log index
+	config   raft.Configuration  // the last committed configuration
 	configs  []committedConfig
-	// newestCommit is the last entry that a leader has committed; log may not have it yet.
+	// newestCommit is the last entry that any leader has committed. It is not in log until a member applies it.
 	newestCommit raft.EntryID
-	slow         int64 // when an entry was last committed that had waited long for it
+	slow         int64 // when an entry last took longer than slowCommitLatency to commit, µs
 }
 
-// committedEntry is one index of the log for all members and all times.
+// committedEntry describes one entry of the committed log.
 type committedEntry struct {
 	term raft.Term
 	crc  uint32
 	kind raft.EntryType
-	// commitTerm is the term of the member that first applied it: the entry
-	// was committed in it or in an earlier one.
+	// commitTerm is the term of the member that first applied the entry. The entry was committed in that term or
+	// earlier.
 	commitTerm raft.Term
-	revision   int64 // the store's after the entry
+	revision   int64 // the model's revision after the entry
 	hashed     bool
-	hash       uint64 // the state's after the entry
-	leases     bool   // it holds a checkpoint of leases
+	hash       uint64 // the state hash after the entry, if hashed is set
+	leases     bool   // whether the entry contains a lease checkpoint
 }
 
 type committedConfig struct {
@@ -49,10 +49,10 @@ type committedConfig struct {
 // outcome is the model's result for one request.
 type outcome struct {
 	index   raft.Index
-	applied bool // false: refused as a duplicate or ambiguous
+	applied bool // false if the request was rejected as duplicate or ambiguous
 	times   int
 	result  state.Result
-	at      int64 // µs when it was first applied
+	at      int64 // when the request was first applied, µs
 }
 
 func newOracle(w *World) *oracle {
@@ -63,7 +63,7 @@ func newOracle(w *World) *oracle {
 	}
 }
 
-// observe checks what a member is about to apply.
+// observe checks the snapshot or entries that a member is about to apply.
 func (o *oracle) observe(n *Node, ev replica.Event) {
 	if meta := replica.RestoreOf(ev); meta != nil {
 		o.restored(n, meta)
@@ -73,7 +73,7 @@ func (o *oracle) observe(n *Node, ev replica.Event) {
 	}
 }
 
-// restored checks that a snapshot holds only what was committed.
+// restored checks that the snapshot that a member installs ends at a committed entry (R6).
 func (o *oracle) restored(n *Node, meta *raft.SnapshotMeta) {
 	o.w.count.add(CountInstalls)
 	i := meta.Last.Index
@@ -100,7 +100,7 @@ func (o *oracle) entry(n *Node, e *raft.Entry) {
 // commit adds a new entry to the committed log.
 func (o *oracle) commit(n *Node, e *raft.Entry) {
 	o.log = append(o.log, committedEntry{term: e.Term, crc: e.CRC, kind: e.Type, commitTerm: n.last.term})
-	if o.w.now-o.entries[e.ID()].at > commitSlow {
+	if o.w.now-o.entries[e.ID()].at > slowCommitLatency {
 		o.slow = o.w.now
 	}
 	o.model.Index = uint64(e.Index)
@@ -131,7 +131,7 @@ func (o *oracle) commands(n *Node, e *raft.Entry) {
 	}
 }
 
-// command runs one command, unless its request was seen before.
+// command applies one command to the model, unless the command's request is a duplicate.
 func (o *oracle) command(e *raft.Entry, c *state.Encoded, body state.Body) {
 	if c.ID.Seq == 0 {
 		r := o.run(e, c, body)
@@ -158,7 +158,8 @@ func (o *oracle) command(e *raft.Entry, c *state.Encoded, body state.Body) {
 	o.w.load.leases.committed(body, &out.result)
 }
 
-// run lets the model apply a command, and notes which keys a lease deleted.
+// run applies a command to the model, checks the result's keys against the caller's permissions, and records the
+// keys that a lease revocation deletes.
 func (o *oracle) run(e *raft.Entry, c *state.Encoded, body state.Body) state.Result {
 	before := len(o.model.Changes)
 	r := o.model.Apply(c, body, uint64(e.Term))
@@ -171,16 +172,15 @@ func (o *oracle) run(e *raft.Entry, c *state.Encoded, body state.Body) state.Res
 	return r
 }
 
-// configure follows the membership: a removed member's window of requests is
-// removed with it.
+// configure checks and records a newly committed configuration entry.
 func (o *oracle) configure(n *Node, e *raft.Entry) {
 	config, err := raft.DecodeConfiguration(e.Data)
 	if err != nil {
 		o.w.unsafe("S2 entries decode", uint8(n.id), "configuration %v: %v", e.ID(), err)
 	}
-	o.checkSuccession(n, e, config)
+	o.checkConfigTransition(n, e, config)
 	o.checkLineage(n, e, config)
-	o.checkOnce(n, e, config)
+	o.checkChangeAppliedOnce(n, e, config)
 	o.w.noteJoiners(&o.config, &config)
 	o.w.noteTable(&config)
 	o.config = config
@@ -195,15 +195,16 @@ func (o *oracle) configure(n *Node, e *raft.Entry) {
 	o.w.faults.configured(config)
 }
 
-// requestOrigin is the simulator's own record of a member's requests: a set,
-// where the replicas keep a window of bits.
+// requestOrigin records which of a member's requests were applied, to detect duplicates independently of the state
+// machine. It uses a set, where the state machine uses a sliding window of bits.
 type requestOrigin struct {
 	incarnation uint64
 	boot, high  uint64
 	seen        map[uint64]bool
 }
 
-// rebind sets the origins to the members of a configuration.
+// rebind updates the request origins for a new configuration. It adds new members, resets members with a new
+// incarnation, and drops removed members.
 func (o *oracle) rebind(c raft.Configuration) {
 	members := map[uint64]bool{}
 	for _, m := range c.Members {
@@ -223,7 +224,8 @@ func (o *oracle) rebind(c raft.Configuration) {
 	}
 }
 
-// markSeen reports whether a request takes effect, and records it.
+// markSeen records a committed request and reports whether it takes effect. A request has no effect if it is a
+// duplicate, is older than the window, or comes from a removed member or a superseded process.
 func (o *oracle) markSeen(id state.RequestID) bool {
 	origin := o.origins[id.Member]
 	if origin == nil {

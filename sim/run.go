@@ -9,24 +9,23 @@ import (
 	"github.com/holdfast-db/holdfast/linearizability"
 )
 
-// Options choose a run. Everything else is drawn from the seed.
+// Options configure a run. The seed determines all other settings.
 type Options struct {
 	Seed uint64
-	// Nodes is the first size of the cluster; 0: drawn from 1 to 5.
+	// Nodes is the initial size of the cluster. If it is 0, the seed chooses a size from 1 to 5.
 	Nodes int
-	// Chaos is the length of the fault phase in µs; 0: drawn.
+	// Chaos is the length of the fault phase in µs. If it is 0, the seed chooses the length.
 	Chaos int64
-	// Faults, if not empty, are the groups or kinds of faults that may happen
-	// (FaultNames); else the seed draws which do.
+	// Faults lists the groups or kinds of faults that may occur (see [FaultNames]). If it is empty, the seed
+	// chooses them.
 	Faults []string
 	// BatchPolicy, if not empty, replaces the policy that the seed or the scenario chooses. It is a
 	// value of --batch-policy (CheckPolicy), which may name a policy that was registered with package batch.
 	BatchPolicy string
-	// Script, if not nil, is the list of actions, in order of time; the swarm
-	// draws no faults then. With a run's own Result.Script it is that run
-	// again.
+	// Script, if not nil, replaces the random faults with a list of actions, in order of time. Passing a run's
+	// Result.Script reproduces that run.
 	Script []Action
-	// Scenario, if not nil, is the story to play; seed and size are its own.
+	// Scenario, if not nil, is the scenario to run. The scenario sets its own seed and cluster size.
 	Scenario *Scenario
 	// WithoutRule removes the Scenario's Rule from every member, and runs the scenario's
 	// "without-rule:" steps instead of its "with-rule:" steps (CheckWithoutRule).
@@ -35,61 +34,61 @@ type Options struct {
 	// It starts with the faults. Random faults end when it finishes, or after Chaos; it must
 	// finish within five simulated minutes after the faults have ended.
 	Program func(*Client)
-	// Do is what is done beside the script, the scenario or the swarm: lines of a scenario
-	// that begin with "at event N" (CheckDo).
+	// Do lists additional scenario statements that begin with "at event N" (see [CheckDo]). They run alongside the
+	// script, the scenario or the random faults.
 	Do []string
-	// Trace, if not nil, gets one line an event; TraceJSON makes it NDJSON.
+	// Trace, if not nil, receives one line per event. With TraceJSON, each line is a JSON object.
 	Trace     io.Writer
 	TraceJSON bool
-	// Record keeps what is needed to draw the run (Result.Recording).
+	// Record collects the data for the HTML report in Result.Recording.
 	Record bool
-	// Film keeps what is needed to look at the run moment by moment (Result.Film),
-	// from FilmFrom up to FilmTo, µs (0: to the end).
+	// Film collects the cluster's state step by step in Result.Film, for the explorer. It covers the time from
+	// FilmFrom to FilmTo, in µs. A FilmTo of 0 means the end of the run.
 	Film     bool
 	FilmFrom int64
 	FilmTo   int64
-	// GoOn: after a check has failed the run goes on, as far as it can, so that a film
-	// shows what the check protects. The result is that of the first failure.
+	// GoOn continues the run as far as possible after a check has failed, so that a film can show the consequences.
+	// The result still describes the first failure.
 	GoOn bool
-	// Porcupine adds its searches, by key and in windows, to what judges the
-	// clients' history at the end. The rest of package linearizability (witness,
-	// real time, watches) and the online checks always run.
+	// Porcupine adds Porcupine's searches for a linearization, per key and per time window, to the final check of
+	// the client history. The other checks of package linearizability, and the checks during the run, are always
+	// on.
 	Porcupine bool
 }
 
 // Result is the outcome of a run.
 type Result struct {
 	Seed    uint64
-	Plan    string // as it is printed
-	Hash    uint64 // of the trace: equal seeds give equal hashes
+	Plan    string // the run's settings, as text
+	Hash    uint64 // the hash of the trace; equal options give equal hashes
 	Events  uint64
-	Virtual int64 // µs simulated
+	Virtual int64 // simulated time, µs
 	Count   Counters
 	Class   Class
 	Failure *Failure
-	// Fork, if not empty, explains why the run ended early: so much was lost from the disks
-	// that no member could keep the history from forking.
+	// Fork, if not empty, explains why the run ended early: the disks lost so much data that no implementation
+	// could have kept the history from forking.
 	Fork string
-	// Recording is there if Options.Record asked for it, Film if Options.Film did.
+	// Recording is set if Options.Record was set, and Film if Options.Film was set.
 	Recording *Recording
 	Film      *Film
 	// Script lists the actions of the run.
 	Script []Action
 	// Recent are the last lines of the trace before a failure.
 	Recent []string
-	// History of the clients, for the checkers and for drawing.
+	// History is the clients' history, for package linearizability and [Result.Render].
 	History *linearizability.History
 
 	// Metrics are the measurements of a scenario; nil for any other run. See also [Measure].
 	Metrics *Metrics
 
-	failedLine int        // of the scenario
+	failedLine int        // the scenario's first unfinished line
 	calls      []string   // the last calls of Options.Program
-	explainer  *explainer // nil: there is no Film
+	explainer  *explainer // nil if there is no Film
 }
 
-// Plan returns the text that a run prints first: the settings that its seed
-// draws and the faults that it turns on. It is known before anything runs.
+// Plan returns the text that a run prints first: the settings and the faults that its seed selects. It doesn't run
+// the simulation.
 func (o Options) Plan() string {
 	p := planOf(o)
 	return p.text()
@@ -105,7 +104,7 @@ func planOf(o Options) Plan {
 	return p
 }
 
-// basePlan draws the plan, or takes a story's own.
+// basePlan generates a plan from the seed, or returns the scenario's plan.
 func basePlan(o Options) Plan {
 	if o.Scenario == nil {
 		p := newPlan(o)
@@ -116,7 +115,7 @@ func basePlan(o Options) Plan {
 	}
 	p, err := o.Scenario.plan(o.Program != nil)
 	if err != nil {
-		panic(err) // it was parsed, so it has one
+		panic(err) // parsing has already validated the scenario
 	}
 	return p
 }
@@ -127,8 +126,7 @@ func (p *Plan) text() string {
 	return text.String()
 }
 
-// Run runs one world to its end and judges it. Nothing runs in parallel, and equal
-// options give equal results.
+// Run simulates and checks one run. The simulation is sequential, and equal options give equal results.
 func Run(o Options) Result { return newWorld(o).runAndJudge(o) }
 
 func (w *World) runAndJudge(o Options) (r Result) {
@@ -149,14 +147,14 @@ func (w *World) runAndJudge(o Options) (r Result) {
 	return r
 }
 
-// caught turns a panic into the run's failure: the simulator's own stop, or a
-// panic of the code under test.
+// caught handles a panic during a run. A stopRun is the simulator's own way to stop; any other panic becomes the
+// run's failure.
 func (w *World) caught(p any) {
 	if _, ours := p.(stopRun); ours {
 		return
 	}
 	if w.goOn && w.failure != nil {
-		return // a check that has failed leaves its own notes wrong: so far one can look, no further
+		return // a failed check leaves the checkers inconsistent, so a later panic only ends the run
 	}
 	stack := string(trimStack(debug.Stack()))
 	if t, ok := p.(threadPanic); ok {
@@ -182,7 +180,7 @@ func (w *World) result() Result {
 	if r.Metrics = w.metrics; len(w.unplayed) > 0 {
 		r.failedLine = w.unplayed[0].line
 	}
-	if w.clientHistory == nil { // the run was ended
+	if w.clientHistory == nil { // the run stopped early
 		r.History = w.history()
 	}
 	r.Recording, r.Film = w.rec.finish(w), w.film.finish()
@@ -200,22 +198,21 @@ func (w *World) result() Result {
 	return r
 }
 
-// Class is the kind of promise that was broken; it decides the exit code.
+// Class is the kind of a run's failure. It determines the exit code.
 type Class uint8
 
 const (
-	// Passed: nothing was broken.
+	// Passed means that no check failed.
 	Passed Class = iota
-	// Crashed: the code under test panicked, or stopped itself without a
-	// fault that justifies it.
+	// Crashed means that the code under test panicked, or exited without a fault that justifies it.
 	Crashed
-	// Unsafe: an answer was false, or acknowledged data was lost.
+	// Unsafe means that a safety check failed: for example, a response was wrong or acknowledged data was lost.
 	Unsafe
-	// Stuck: after the faults ended the cluster did not come back in time.
+	// Stuck means that a liveness check failed: for example, the cluster did not recover in time after the faults.
 	Stuck
 )
 
-// ExitCode is what `holdfast sim` ends with.
+// ExitCode returns the exit code of `holdfast sim` for the class.
 func (c Class) ExitCode() int {
 	return [...]int{0, 10, 11, 12}[c]
 }
@@ -224,10 +221,10 @@ func (c Class) String() string {
 	return [...]string{"passed", "crashed", "unsafe", "stuck"}[c]
 }
 
-// Failure is one broken promise: which check saw it, when, and the values.
+// Failure describes a failed check: its name, the time, the member and the offending values.
 type Failure struct {
 	Class Class
-	Check string // the id of the property (README.md, "Checks") and its name
+	Check string // the property's ID and name (README.md, "Checks")
 	At    int64  // µs
 	Node  uint8
 	Text  string
@@ -237,9 +234,8 @@ func (f Failure) Error() string {
 	return fmt.Sprintf("%s: %s at %.6fs: %s", f.Class, checkText(f.Check), float64(f.At)/float64(second), f.Text)
 }
 
-// stopRun ends a run at its first failure. What follows a broken promise
-// proves nothing, and the shortest trace is the best one. It is thrown as a
-// panic by World.fail and caught by Run.
+// stopRun is the panic value that stops a run, usually at its first failure: later events prove nothing, and a
+// short trace is easier to read. World.fail panics with it, and Run recovers.
 type stopRun struct{}
 
 func (w *World) fail(class Class, check string, node uint8, format string, args ...any) {
@@ -253,10 +249,11 @@ func (w *World) fail(class Class, check string, node uint8, format string, args 
 	panic(stopRun{})
 }
 
-// failedAt is how far the trace had come at the first failure of a run that goes on.
+// failedAt is the trace's hash and event count at the first failure of a run that continues (Options.GoOn).
 type failedAt struct{ hash, events uint64 }
 
-// noteFailure keeps the first failure. A run that gets stuck has nothing more to show.
+// noteFailure records the first failure of a run that continues. It stops a stuck run, which has nothing more to
+// show.
 func (w *World) noteFailure(f *Failure) {
 	if w.failure == nil {
 		w.failure, w.failed = f, &failedAt{hash: w.trace.sum(), events: w.trace.events}
@@ -266,7 +263,7 @@ func (w *World) noteFailure(f *Failure) {
 	}
 }
 
-// unsafe reports a broken safety property.
+// unsafe fails the run for a violated safety property.
 func (w *World) unsafe(check string, node uint8, format string, args ...any) {
 	w.fail(Unsafe, check, node, format, args...)
 }

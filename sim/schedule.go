@@ -1,37 +1,36 @@
 package sim
 
-// event is something that will happen at a virtual time.
+// event is a function that is scheduled to run at a virtual time.
 type event struct {
 	at  int64 // µs of virtual time
 	seq uint64
-	// kind and node go into the trace hash: two runs of one seed must agree
-	// on every event, not only on where they end.
+	// kind and node are part of the trace hash, so that two runs of one seed must agree on every event, and not
+	// only on the final state.
 	kind EventKind
 	node uint8
 	run  func()
-	// proc, if not nil, is the machine and life the number of the process that
-	// the event belongs to: once that process has ended, the event is void.
+	// If proc is not nil, the event belongs to the process with the number life on the machine proc. The event is
+	// dropped if that process has stopped.
 	proc *Node
 	life uint64
 }
 
-// void reports whether the process that the event belongs to has ended.
+// void reports whether the event's process has stopped, so that the event must be dropped.
 func (e *event) void() bool { return e.proc != nil && (e.proc.life != e.life || !e.proc.up) }
 
-// schedule is what will happen, in the order of (at, seq): events of one instant run in
-// the order in which they were scheduled, so a run has no ties to break.
+// schedule is the queue of future events, ordered by (at, seq). Events of the same instant run in the order in
+// which they were scheduled, so the order is deterministic.
 //
-// Of a hundred events that wait, a new one comes before all but three or four: an actor
-// works for microseconds, while ticks and frames take milliseconds. So the next event
-// stands at the end of a sorted list, and finding a place from there is cheaper than
-// keeping a heap.
+// The queue is a sorted slice with the next event at its end. Insertion from that end is cheaper than a heap: of a
+// hundred pending events, typically only three or four precede a new event, because an actor's turn takes
+// microseconds while ticks and frames take milliseconds.
 //
-// Only an event's key is moved; the rest waits in a slot. Keys have no
-// pointers, so the garbage collector doesn't look at them.
+// Insertion moves only keys; each event stays in its slot. Keys contain no pointers, so the garbage collector
+// doesn't scan them.
 type schedule struct {
-	keys  []eventKey // the last one is the next to happen
+	keys  []eventKey // in descending order: the last key is the next event
 	slots []event
-	free  []uint32 // slots that hold nothing
+	free  []uint32 // the indexes of unused slots
 }
 
 type eventKey struct {
@@ -41,12 +40,12 @@ type eventKey struct {
 
 func (s *schedule) len() int { return len(s.keys) }
 
-// next is when the first event happens; there must be one.
+// next returns the time of the next event. The schedule must not be empty.
 func (s *schedule) next() int64 { return s.keys[len(s.keys)-1].at }
 
 // push schedules an event. The result is valid until the next push.
 //
-// Events are built and read in their slots: copying them was 2 % of a run.
+// Events are written and read in place, because copying them took 2% of a run's time.
 func (s *schedule) push(at int64, seq uint64, kind EventKind, node uint8, run func()) *event {
 	k := eventKey{at: at, slot: s.freeSlot()}
 	s.keys = append(s.keys, k)

@@ -7,26 +7,26 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// shadow is the data that a member must find on its disk after a crash, kept
-// beside the disk from the writes whose sync has completed. The same shadow
-// answers "what is durable where" (R7), "what did this member promise" (R2),
-// and, after a restart, "did recovery find exactly that" (S1).
+// shadow is the simulator's record of a member's durable Raft state, built from the writes whose sync has
+// completed. The checks use it to find which entries are durable on which members (R7), whether a term or vote is
+// durable (R2), and whether a restarted member has recovered exactly that state (S1).
 //
 // Invariants:
-//  1. The log is base, then one entry for each element of log, contiguous.
-//  2. inflight are writes that began and whose end was not seen: a crash leaves
-//     each of them, in order, whole or not at all.
+//
+//  1. log[i] describes the entry at index base.Index+1+i.
+//  2. inflight lists the writes that have started but are not known to be durable. After a crash, the disk has
+//     a prefix of these writes.
 type shadow struct {
 	hard     raft.HardState
 	base     raft.EntryID
-	log      []entryMark
+	log      []entryDigest
 	inflight []*raft.Persist
-	// promise is the newest term and vote that the log was asked to keep apart (expectPromises).
+	// promise is the newest term and vote that the WAL was asked to save in its superblock (see expectPromises).
 	promise raft.HardState
 }
 
-// entryMark is the identity of an entry without its payload.
-type entryMark struct {
+// entryDigest identifies an entry by its term and checksum.
+type entryDigest struct {
 	term raft.Term
 	crc  uint32
 }
@@ -35,8 +35,7 @@ func (s *shadow) init() { *s = shadow{} }
 
 func (s *shadow) last() raft.Index { return s.base.Index + raft.Index(len(s.log)) }
 
-// holds reports whether the entry is durable here; entries that a snapshot
-// covers are.
+// holds reports whether the entry is durable on this disk. Entries that the snapshot covers count as durable.
 func (s *shadow) holds(id raft.EntryID) bool {
 	if id.Index <= s.base.Index {
 		return true
@@ -53,8 +52,8 @@ func (s *shadow) end() raft.EntryID {
 
 func (s *shadow) begin(writes []*raft.Persist) { s.inflight = append(s.inflight, writes...) }
 
-// finish makes the writes up to one durable, and returns them. Later ones keep
-// waiting: a full disk holds them back.
+// finish records the in-flight writes up to and including upTo as durable, and returns them. Later writes stay in
+// flight, for example because the disk is full.
 func (s *shadow) finish(upTo raft.Write) []*raft.Persist {
 	i := 0
 	for i < len(s.inflight) && s.inflight[i].Write <= upTo {
@@ -82,20 +81,20 @@ func (s *shadow) write(p *raft.Persist) {
 		if e.Index != s.last()+1 {
 			panic(fmt.Sprintf("sim: write %d appends %v after index %d", p.Write, e.ID(), s.last()))
 		}
-		s.log = append(s.log, entryMark{term: e.Term, crc: e.CRC})
+		s.log = append(s.log, entryDigest{term: e.Term, crc: e.CRC})
 	}
 }
 
 func (s *shadow) clone() shadow {
 	c := *s
-	c.log = append([]entryMark(nil), s.log...)
+	c.log = append([]entryDigest(nil), s.log...)
 	c.inflight, c.promise = nil, raft.HardState{}
 	return c
 }
 
-// outcomes lists what a crash may have left: none of the unfinished writes,
-// the first, the first two, … With perEntry (sync policy "always") a write goes
-// to disk one entry at a time.
+// outcomes returns the durable states that a crash can leave, one for each prefix of the in-flight writes. With
+// perEntry (sync policy "always"), a write reaches the disk one entry at a time, so a crash can also leave a prefix
+// of a write's entries.
 func (s *shadow) outcomes(perEntry bool) []shadow {
 	list := []shadow{s.clone()}
 	for _, p := range s.inflight {
@@ -115,7 +114,7 @@ func (s *shadow) outcomes(perEntry bool) []shadow {
 	return s.withPromise(list)
 }
 
-// before is the shadow with all unfinished writes in front of p.
+// before returns a copy of the shadow in which the in-flight writes that precede p are durable.
 func (s *shadow) before(p *raft.Persist) shadow {
 	c := s.clone()
 	for _, q := range s.inflight {
@@ -127,8 +126,7 @@ func (s *shadow) before(p *raft.Persist) shadow {
 	return c
 }
 
-// keeps reports whether a member still has the term and the vote that it had
-// made durable.
+// keeps reports whether the recovered state has the durable term and vote, or a later term.
 func (s *shadow) keeps(found raft.Status) bool {
 	return found.Term > s.hard.Term || found.Term == s.hard.Term && (s.hard.Vote == 0 || found.Vote == s.hard.Vote)
 }
@@ -137,11 +135,11 @@ func (s *shadow) text() string {
 	return fmt.Sprintf("term %d vote %v log (%v, %v]", s.hard.Term, s.hard.Vote, s.base, s.end())
 }
 
-// A member whose log waits for room keeps term and vote in its superblock. So these
-// can be durable before the write that was to bring them, which then must not take
-// them back.
+// While its disk is full, a member saves its term and vote in the WAL's superblock (see raft.Node.Promise). The
+// term and vote can then be durable before the log writes that carry them, and an older log write must not revert
+// them.
 
-// expectPromises notes the terms and votes that the log was asked to keep apart.
+// expectPromises records the newest term and vote that a batch of events asks the WAL to save in its superblock.
 func (s *shadow) expectPromises(batch []replica.Event) {
 	for _, ev := range batch {
 		if h, ok := replica.PromiseOf(ev); ok {
@@ -150,10 +148,10 @@ func (s *shadow) expectPromises(batch []replica.Event) {
 	}
 }
 
-// promised makes them durable.
+// promised records that the term and vote of h are durable in the superblock.
 func (s *shadow) promised(h raft.HardState) { s.hard = newer(s.hard, h) }
 
-// withPromise adds to the outcomes of a crash those in which the superblock was written.
+// withPromise extends the possible outcomes of a crash with those in which the pending superblock write completed.
 func (s *shadow) withPromise(list []shadow) []shadow {
 	if s.promise == (raft.HardState{}) {
 		return list
@@ -168,8 +166,8 @@ func (s *shadow) withPromise(list []shadow) []shadow {
 	return list
 }
 
-// newer returns h with the term and vote of o, if o is of a later term or holds the
-// first vote of the same one.
+// newer returns h with the term and vote of o, if o has a later term, or the same term while h has no vote.
+// Otherwise it returns h unchanged.
 func newer(h, o raft.HardState) raft.HardState {
 	if o.Term > h.Term || o.Term == h.Term && h.Vote == 0 {
 		h.Term, h.Vote = o.Term, o.Vote

@@ -9,18 +9,17 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Under the sync policy "none", the WAL acknowledges entries that are only in the page cache.
-// A power loss then has the effect of a reverted disk (fork.go), and the run counts the cost
-// instead of failing R7 or S1. A process crash must still lose nothing, and a power loss must
-// not lose a term or a vote.
+// Under the sync policy "none", the WAL acknowledges entries that are only in the page cache. A power loss then has
+// the same effect as a reverted disk (see fork.go), and the run counts the lost writes instead of failing R7 or S1.
+// A process crash must still lose nothing, and a power loss must not lose a term or a vote.
 
 // unsynced reports whether the members run without syncs of their entries.
 func (p *Plan) unsynced() bool {
 	return strings.Contains(p.Replica.Sync, "none") && !p.policy().Sync.Safe()
 }
 
-// notePowerLoss counts the entries that the WAL has just lost. It reads the disk, because a
-// member may learn of its loss from its peers, and rejoin without ever serving from this WAL.
+// notePowerLoss counts the entries that the WAL has lost in a power loss. It reads the disk instead of waiting for
+// recovery, because the member may learn of the loss from its peers and rejoin without ever serving from this WAL.
 func (n *Node) notePowerLoss() {
 	if n.w.plan.unsynced() && !n.lostPower {
 		if report, err := wal.Verify(n.fs.Clone(), dataDir); err == nil && report.Last.Index < n.shadow.last() {
@@ -30,7 +29,7 @@ func (n *Node) notePowerLoss() {
 	n.lostPower = true
 }
 
-// loseUnsynced accepts the log that a member has recovered after a power loss.
+// loseUnsynced accepts a recovered log that lost unsynced entries in a power loss, and treats the disk as reverted.
 func (n *Node) loseUnsynced(found raft.Status) {
 	n.loseDisk()
 	n.adoptShadow(found)
@@ -67,7 +66,7 @@ func (w *World) endIfQuorumLostEntries() {
 	w.endForked("%s: too many members have lost entries, so the cluster waits for an operator", w.countLostWrites(missing))
 }
 
-// countLostWrites counts the acknowledged writes from an index on, and describes the loss.
+// countLostWrites counts the acknowledged writes at log index from and above as lost, and returns a description.
 func (w *World) countLostWrites(from raft.Index) string {
 	var acknowledged, lost int64
 	for _, o := range w.load.ops {
@@ -87,8 +86,9 @@ func (w *World) countLostWrites(from raft.Index) string {
 	return fmt.Sprintf("without syncs, %s lost %d of %d acknowledged writes", cause, lost, acknowledged)
 }
 
-// checkNoOpenExpectation fails a scenario whose run ends before one of its expectations is met.
-// Counters are final at that point; other conditions count only on the current line.
+// checkNoOpenExpectation fails a scenario whose run ends before all of its expectations are met. An expectation
+// about a counter can be evaluated early, because the counters are final. Other conditions are evaluated only if
+// they are the current statement.
 func (w *World) checkNoOpenExpectation() {
 	for i := range w.unplayed {
 		st := &w.unplayed[i]

@@ -7,74 +7,74 @@ import (
 	"github.com/holdfast-db/holdfast/snapshot"
 )
 
-// World is one run: a cluster, its network and disks, its clients and the
-// checks that watch them, on one thread of control and one virtual clock.
+// World is one simulated run: a cluster with its network, disks, clients and checks. Everything runs on one thread
+// of control, under one virtual clock.
 type World struct {
 	plan  Plan
-	now   int64 // µs
+	now   int64 // virtual time, µs
 	seq   uint64
 	ahead schedule
 	trace *trace
 	count Counters
 
-	// One stream of randomness for each part of the world.
-	// reactions is for what operators and machines do in response: it belongs to
-	// the run, while a script replaces the faults that faultDraw gives.
+	// Each part of the world has its own random stream. reactions decides how operators and machines respond to
+	// faults. It is separate from faultDraw, so that a script that replaces the random faults gets the same
+	// reactions.
 	netDraw, diskDraw, faultDraw, loadDraw, nodeDraw, reactions draw
 
 	benches snapshot.Benches
 	threads threads
 
-	rec           *recorder                // nil: the run is not recorded
-	film          *camera                  // nil: it is not filmed
-	ledger        *ledger                  // nil: it is not filmed
-	variant       variant                  // zero: all rules apply
-	goOn          bool                     // after a failure
+	rec           *recorder                // nil unless Options.Record is set
+	film          *camera                  // nil unless Options.Film is set
+	ledger        *ledger                  // nil unless Options.Film is set
+	variant       variant                  // the rule that the members omit; zero if all rules apply
+	goOn          bool                     // continue after a failure (Options.GoOn)
 	failed        *failedAt                // the state of the trace at the first failure
-	script        []Action                 // what was done to this world so far
-	clientHistory *linearizability.History // what the clients know, once the run is over
-	changeAskedAt int64                    // when the membership was last to be changed
-	reliedOn      raft.NodeID              // the last member that operators rely on
-	aloneAt       raft.EntryID             // the configuration of the last survivor that was made a cluster
-	// restored: a disk was exchanged for an older copy.
+	script        []Action                 // the actions performed so far
+	clientHistory *linearizability.History // set at the end of the run
+	changeAskedAt int64                    // when a membership change was last requested
+	reliedOn      raft.NodeID              // the voter that checkRelied tests (V6)
+	aloneAt       raft.EntryID             // the configuration entry of the last forced new cluster
+	// restored is set once any disk has been reverted to an older state.
 	restored bool
-	// publishes: members publish their client URLs.
+	// publishes is set if members publish their client URLs.
 	publishes bool
-	// diskReplaced: a replace-disk action has run.
+	// diskReplaced is set once a replace-disk action has run.
 	diskReplaced bool
 	// unplayed are the statements of a scenario that have not finished, the current one first.
 	unplayed []statement
 	// branch is the line of a scenario that will abandon the current statement, or nil.
 	branch *branchStep
-	// standby suspends the run; nil: the run is not a Standby.
+	// standby suspends the run; it is nil unless the run is a [Standby].
 	standby *Standby
 	// fork explains the unavoidable fork that ended the run, if one did.
 	fork string
 
-	// Of a scenario: the names it gave, puts by their labels, how many clients it
-	// had, and which entries hold the requests (nil: no scenario).
+	// The state of a scenario: the names that it gave to members, its labeled puts, the number of its clients, and
+	// the entries that contain each request. placed is nil if there is no scenario.
 	names          map[string]raft.NodeID
 	labels         map[string]*op
 	oneShotClients int
 	placed         map[state.RequestID][]raft.EntryID
-	awaited        *decides // the last decision that the story waited for
-	expected       *arrival // the last frame that it waited for
+	awaited        *decides // the last Raft decision that the scenario waited for
+	expected       *arrival // the last frame that the scenario waited for
 	inserted       []insertion
 	leaseNames     map[string]int64
 	watches        map[string]*watcher
 	viewedAt       int64      // the time of the first view statement
-	judged         *judgement // the last verdict on the history so far
-	between        uint64     // how many events there were when the present one began
+	judged         *judgement // the last verdict on the client history
+	between        uint64     // the number of trace events before the current event
 
 	meter    *meter   // measures a scenario, until its last line
 	metrics  *Metrics // the result of the meter
 	timeouts timeouts
 
-	nodes   []*Node // by id-1; ids are never used again
+	nodes   []*Node // nodes[i] has ID i+1; IDs are never reused
 	net     *network
 	faults  *faultPlanner
 	load    *workload
-	program *program // nil: the run has none
+	program *program // nil unless Options.Program is set
 	oracle  *oracle
 	elected *elections
 	phase   Phase
@@ -82,24 +82,22 @@ type World struct {
 	failure *Failure
 }
 
-// Phase of a run.
+// Phase is a stage of a run.
 type Phase uint8
 
 const (
-	// PhaseWarmup: clients only.
+	// PhaseWarmup runs the clients without faults.
 	PhaseWarmup Phase = iota
-	// PhaseChaos: faults.
+	// PhaseChaos injects faults.
 	PhaseChaos
-	// PhaseStable: in some runs, links that stay cut for a long time, and nothing
-	// else that is broken.
+	// PhaseStable, which only some runs have, keeps some links cut for a long time, without other faults.
 	PhaseStable
-	// PhaseConverge: no new faults; what was broken is healed (or, in some
-	// runs, a minority is left broken) and the rest must agree.
+	// PhaseConverge injects no new faults and heals the existing faults; some runs leave a minority broken. The
+	// surviving members must reach the same state.
 	PhaseConverge
-	// PhaseBlackout: at the very end all members lose power at once, come back
-	// by themselves and must have lost nothing.
+	// PhaseBlackout cuts the power of all members at once. The members must restart without having lost data.
 	PhaseBlackout
-	// PhaseDone: over.
+	// PhaseDone is the end of the run.
 	PhaseDone
 )
 
@@ -140,7 +138,7 @@ func newWorld(o Options) *World {
 	return w
 }
 
-// build makes the first members and the clients.
+// build creates and starts the initial members and the clients.
 func (w *World) build() {
 	config := raft.Configuration{}
 	for i := 0; i < w.plan.Nodes; i++ {
@@ -154,12 +152,12 @@ func (w *World) build() {
 	for i := 0; i < w.plan.Nodes; i++ {
 		w.addNode(config).start()
 	}
-	w.runUntil(0, nil) // the founders survey each other
+	w.runUntil(0, nil) // let the initial members contact each other and bootstrap
 	w.load = newWorkload(w)
 	w.load.start()
 }
 
-// addNode makes a machine with an empty disk, not started yet.
+// addNode creates a machine with an empty disk. It doesn't start a process.
 func (w *World) addNode(initial raft.Configuration) *Node {
 	n := newNode(w, raft.NodeID(len(w.nodes)+1), initial)
 	w.nodes = append(w.nodes, n)
@@ -173,20 +171,21 @@ func (w *World) node(id raft.NodeID) *Node {
 	return w.nodes[id-1]
 }
 
-// at schedules run after a delay.
+// at schedules the function run after delay µs.
 func (w *World) at(delay int64, kind EventKind, node uint8, run func()) {
 	w.seq++
 	w.ahead.push(w.now+max(delay, 0), w.seq, kind, node, run)
 }
 
-// strikeAfter schedules a fault. Of all events of one instant faults come last,
-// so that a recorded list of them finds the world in the same state.
+// strikeAfter schedules a fault after delay µs. Faults run after all other events of the same instant, so that the
+// replay of a recorded script finds the world in the same state.
 func (w *World) strikeAfter(delay int64, run func()) {
 	w.seq++
 	w.ahead.push(w.now+max(delay, 0), w.seq|1<<63, eventFault, 0, run)
 }
 
-// runUntil runs events up to a virtual time, or until done returns true.
+// runUntil runs events until the virtual time end, or until done, which may be nil, returns true. It reports
+// whether done returned true.
 func (w *World) runUntil(end int64, done func() bool) bool {
 	if w.branch != nil && end > w.branch.at {
 		return w.runToBranch(done)
@@ -203,13 +202,13 @@ func (w *World) runUntil(end int64, done func() bool) bool {
 		if w.seq > eventsMax && w.seq > eventsMax+w.eventsExplained() {
 			w.fail(Stuck, "V4 bounded work", e.node, "the run exceeds its limit with %d events; the last is of kind %s", w.seq, e.kind)
 		}
-		kind, node := e.kind, e.node // run may reuse the event's slot
+		kind, node := e.kind, e.node // e.run may reuse the event's slot
 		if !e.void() {
 			e.run()
 			w.film.lookAtStorage(kind, node)
 		}
-		// What draws faults goes on when there are none any more. A recorded run has no such event, and
-		// must end its phases at the same moments.
+		// Don't evaluate done after a fault event. The random fault planner keeps scheduling such events after the
+		// faults have stopped, but a replayed script has none, and must end its phases at the same times.
 		if done != nil && kind != eventFault && done() {
 			return true
 		}
@@ -229,7 +228,7 @@ func (w *World) enter(p Phase) {
 // eventsExplained is a generous bound on the events that the ticks and the client requests
 // of the run have caused so far.
 func (w *World) eventsExplained() uint64 {
-	const perTick, perRequest = 32, 64 // on each member
+	const perTick, perRequest = 32, 64 // events per member
 	events := uint64(w.now/w.plan.Raft.TickMicros) * perTick
 	if w.load != nil {
 		events += uint64(len(w.load.ops)) * perRequest
@@ -237,18 +236,16 @@ func (w *World) eventsExplained() uint64 {
 	return events * uint64(len(w.nodes))
 }
 
-// A random run has 50,000 to 1.2 million events, so five million that neither time nor
-// load explains mean that something repeats without end. The other two
-// are waited for, not demanded: a cluster may take longer than its run lasts
-// (README.md, "Phases").
+// A random run has 50,000 to 1.2 million events, so eventsMax events beyond eventsExplained indicate an endless
+// loop. opsMin and faultsMin are targets, not requirements: a run waits a limited time to reach them (README.md,
+// "Phases").
 const (
 	eventsMax = 5_000_000
 	opsMin    = 1000
 	faultsMin = 10
 )
 
-// run goes through all phases: warm-up, chaos, convergence, blackout, full
-// check.
+// run executes all phases: warm-up, chaos, convergence, blackout and the final checks.
 func (w *World) run(o Options) {
 	w.build()
 	w.enter(PhaseWarmup)
@@ -277,7 +274,7 @@ func (w *World) beginChaos() {
 	w.program.start()
 }
 
-// end is the part of a run without new faults.
+// end runs the phases that follow the chaos phase, and the final checks.
 func (w *World) end() {
 	if w.beyondBudget() {
 		w.runBeyondBudget()
@@ -294,7 +291,7 @@ func (w *World) end() {
 	w.checkInserted()
 }
 
-// swarm draws faults from the seed.
+// swarm runs the warm-up and a chaos phase with random faults, whose kinds the seed selects (swarm testing).
 func (w *World) swarm() {
 	w.runUntil(w.plan.Warmup, nil)
 	w.beginChaos()
@@ -303,17 +300,17 @@ func (w *World) swarm() {
 		w.runUntil(w.now+w.plan.Chaos, w.program.finished)
 	} else {
 		w.runUntil(w.now+w.plan.Chaos, nil)
-		// Few clients on a cluster that is mostly down complete few operations; and a
-		// run without faults tests nothing.
+		// Extend the phase if it has tested too little: it injected few faults, or the cluster was down so long
+		// that the clients completed few operations.
 		w.runUntil(w.now+2*w.plan.Chaos, func() bool { return w.count[CountFaults] >= faultsMin && w.count[CountOps] >= opsMin*2/3 })
 	}
-	w.runUntil(w.now, nil) // the other events of this instant
+	w.runUntil(w.now, nil) // run the remaining events of this instant
 	w.faults.heal()
 	w.perform(Action{Verb: "end"})
 }
 
-// follow performs a script, each action as the last event of its instant. A
-// script that doesn't heal is healed at its end.
+// follow replays a script. Each action runs as the last event of its instant. If the script doesn't heal its
+// faults, follow heals them at the end.
 func (w *World) follow(script []Action) {
 	begin := w.plan.Warmup
 	if len(script) > 0 {
@@ -331,7 +328,7 @@ func (w *World) follow(script []Action) {
 	}
 }
 
-// live lists the members that are up, in order of id.
+// live returns the running members, in order of ID.
 func (w *World) live() []*Node {
 	var up []*Node
 	for _, n := range w.nodes {
@@ -342,7 +339,7 @@ func (w *World) live() []*Node {
 	return up
 }
 
-// leader returns the up member that leads in the highest term, or nil.
+// leader returns the running leader with the highest term, or nil.
 func (w *World) leader() *Node {
 	var best *Node
 	for _, n := range w.nodes {

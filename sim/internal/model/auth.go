@@ -7,23 +7,23 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// AuthHistory is the model of users and roles. Every state that there was is
-// kept, for members are asked at different times.
+// AuthHistory models users and roles. It keeps every past state, because a member may lag behind the model.
 type AuthHistory struct {
-	past []*AuthState // the last one is in force
+	past []*AuthState // oldest first; the last state is current
 }
 
-// AuthState is one state of the table; it never changes.
+// AuthState is an immutable state of the users and roles.
 type AuthState struct {
 	*authmodel.Table
-	since int64 // the store's revision when it came into force
+	since int64 // the store's revision when the state took effect
 }
 
 func newAuthHistory() AuthHistory { return AuthHistory{past: []*AuthState{{Table: authmodel.New()}}} }
 
 func (m *AuthHistory) Now() *AuthState { return m.past[len(m.past)-1] }
 
-// At finds the state that a member says it is in; nil: there never was one.
+// At returns the newest state with the given auth revision and enabled flag, or nil if there never was such a
+// state.
 func (m *AuthHistory) At(revision uint64, enabled bool) *AuthState {
 	for i := len(m.past) - 1; i >= 0; i-- {
 		if a := m.past[i]; a.Revision == revision && a.Enabled() == enabled {
@@ -33,7 +33,7 @@ func (m *AuthHistory) At(revision uint64, enabled bool) *AuthState {
 	return nil
 }
 
-// When is the state in force when the store made a revision.
+// When returns the state that was in effect when the store created the revision main.
 func (m *AuthHistory) When(main int64) *AuthState {
 	i := len(m.past) - 1
 	for i > 0 && m.past[i].since >= main {
@@ -42,7 +42,7 @@ func (m *AuthHistory) When(main int64) *AuthState {
 	return m.past[i]
 }
 
-// ChangeAuth applies a change of the table.
+// ChangeAuth applies a change to the users and roles.
 func (m *Model) ChangeAuth(c auth.Change) error {
 	old := m.Auth.Now()
 	table, err := old.Apply(c)
@@ -52,7 +52,7 @@ func (m *Model) ChangeAuth(c auth.Change) error {
 	return err
 }
 
-// permit is the model's answer to a whole request: nil, or why not.
+// permit returns nil if the caller may make the request, and otherwise the error that a member must return.
 func (m *Model) permit(c auth.Caller, body state.Body) error {
 	a := m.Auth.Now()
 	if !a.Enabled() {
@@ -121,7 +121,7 @@ func permitDelete(a *AuthState, c auth.Caller, b *mvcc.DeleteRangeRequest) error
 	return err
 }
 
-// permitTxn: all of it counts, whichever branch is taken.
+// permitTxn requires permission for all comparisons and for both branches, whichever branch is taken.
 func (m *Model) permitTxn(a *AuthState, c auth.Caller, t *mvcc.TxnRequest) error {
 	for i := range t.Compare {
 		if err := a.May(c, auth.Read, t.Compare[i].Key, t.Compare[i].End); err != nil {
@@ -147,13 +147,14 @@ func (m *Model) permitTxn(a *AuthState, c auth.Caller, t *mvcc.TxnRequest) error
 	return nil
 }
 
-// WatchSession is the state that a watcher's permission rests on, by the model.
+// WatchSession identifies the login under which a watch was created. A session becomes invalid when its user is
+// deleted or gets a new password, or when authentication is enabled again at another auth revision.
 type WatchSession struct {
 	User             string
 	Since, EnabledAt uint64
 }
 
-// SessionValid reports whether a session may go on reading a range.
+// SessionValid reports whether a session is still valid, and its user may read the range from key to end.
 func (a *AuthState) SessionValid(s WatchSession, key, end []byte) bool {
 	u, known := a.Users[s.User]
 	switch {

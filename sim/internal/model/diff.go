@@ -9,9 +9,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// DiffResult compares a replica's result with the model's; "" if they agree.
-// Revisions inside the operations of a transaction are the store's and say
-// nothing more than the outer one.
+// DiffResult describes the first difference between a member's result and the model's, or returns "" if they agree.
+// It ignores the revisions of a transaction's operations, which add nothing to the transaction's own revision.
 func DiffResult(got, want *state.Result) string {
 	switch {
 	case got.Err != want.Err:

@@ -10,20 +10,20 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// Model is what a replica's state must be: the naive key-value store that the
-// tests of mvcc use as well, and beside it leases, users and roles. It shares no
-// line of code with mvcc or server/state.
+// Model is the expected state of a member. It extends the naive key-value store that the tests of mvcc also use
+// with leases, users and roles. It shares no logic with mvcc or server/state.
 type Model struct {
 	*mvccmodel.Store
-	Index   uint64 // of the entry that is applied
+	Index   uint64 // the index of the entry that is being applied
 	Granted map[int64]*Lease
 	Auth    AuthHistory
 }
 
-// Lease is what is known of a lease besides its keys, which the store has.
+// Lease describes a granted lease. The Store tracks the lease's keys.
 type Lease struct {
 	ID, TTL int64
-	// Remaining is the last checkpoint, Since the entry before which none counts.
+	// Remaining is the remaining TTL at the last checkpoint, in seconds, or 0. Since is the index of the entry that
+	// granted the lease or last cleared its checkpoint. Checkpoints taken before Since are ignored.
 	Remaining int64
 	Since     uint64
 }
@@ -32,7 +32,7 @@ func New() *Model {
 	return &Model{Store: mvccmodel.New(), Granted: map[int64]*Lease{}, Auth: newAuthHistory()}
 }
 
-// Apply runs one command by the model's own rules. term is the entry's.
+// Apply authorizes and executes one command. term is the term of the command's entry.
 func (m *Model) Apply(c *state.Encoded, body state.Body, term uint64) state.Result {
 	r := state.Result{Err: m.permit(c.Caller, body)}
 	if r.Err == nil {
@@ -59,7 +59,7 @@ func (m *Model) run(c *state.Encoded, body state.Body, term uint64) (r state.Res
 	case *state.LeaseCheckpointRequest:
 		m.applyCheckpoint(b)
 	case *state.MemberAttributesRequest, *state.AlarmRequest:
-		// no effect on what the model keeps
+		// The model doesn't track member attributes or alarms.
 	case auth.Change:
 		r.Err = m.ChangeAuth(b)
 	default:
@@ -111,7 +111,7 @@ func (m *Model) keysOf(lease int64) (keys [][]byte) {
 	return keys
 }
 
-// TimesPut counts how often each value was written by a put that names it.
+// TimesPut counts the puts of each value. It ignores puts that keep the key's current value.
 func (m *Model) TimesPut() map[string]int {
 	times := map[string]int{}
 	for i := range m.Changes {
