@@ -7,26 +7,28 @@ import (
 	"sync/atomic"
 )
 
-// chunkBytes and chunkBytesMin are the default maximum and the initial size of a chunk. The maximum is
-// small enough to rewrite a chunk quickly, and large enough that a million keys need only about a
-// thousand chunks. Both sizes suit the allocator's page size.
+// chunkBytes is the default maximum size of a chunk, one of the byte arrays that store the versions of keys.
+// chunkBytesMin is the size of a store's first chunk. The maximum is small enough for compaction to rewrite a
+// chunk quickly, and large enough that a million keys need only about a thousand chunks. Both sizes suit the
+// allocator's page size.
 const (
 	chunkBytes    = 256 << 10
 	chunkBytesMin = 4 << 10
 )
 
-// chunk is a section of the history: records in revision order, in one byte array. The array has no
-// pointers, so the garbage collector doesn't scan it. The index points into the same array (see
-// version), so each record is stored only once.
+// chunk is a section of the history, the store's list of all versions of all keys. A chunk holds records, one per
+// version, in revision order and in one byte array. The array has no pointers, so the garbage collector doesn't
+// scan it. The key index points into the same array (see the type version), so each record is stored only once.
 //
 // Invariants:
 //  1. data[:used] holds whole records in strictly increasing revision order.
 //  2. A written byte never changes, and data is never reallocated once readers can see it.
 //  3. live is the encoded size of the records to which the store's index points.
 //
-// data and first are set at creation, and any goroutine may read them. The other plain fields belong to
-// the writer, except that used is constant, and so safe to read, once a later chunk exists. For the
-// last chunk, a view records the end itself (extent.tail).
+// The fields data and first are set at creation, and any goroutine may read them. The other non-atomic fields
+// belong to the goroutine that writes to the store. The exception is used, which stops changing once a later chunk
+// exists and is then safe to read. For the last chunk, which still grows, a View keeps its own copy of used
+// (extent.tail).
 //
 // A record is encoded as follows:
 //
@@ -45,17 +47,18 @@ type chunk struct {
 	data  []byte
 	first Revision
 
-	// These fields are shared with scans (scan.go).
+	// The next two fields are shared with scans: snapshots and backups that read the chunks on other goroutines
+	// (scan.go).
 	scans   atomic.Int32 // number of scans that have yet to read the chunk
 	retired atomic.Bool  // the store has dropped the chunk
 
 	used      int
 	live      int
 	last      Revision
-	deadAfter int64 // value of Store.dead after the chunk's last record
+	deadAfter int64 // sum of record.dead over the store's records up to this chunk's last
 }
 
-// record is a decoded record. Key and value alias the chunk.
+// record is one version of one key, decoded from a chunk. The key and value slices point into the chunk's memory.
 type record struct {
 	key, value []byte
 	rev        Revision
@@ -73,11 +76,11 @@ func (r *record) kv() KeyValue {
 		ModRevision: r.rev.Main, Version: r.version, Lease: r.lease}
 }
 
-// quota returns the size that the record counts toward Store.Bytes.
+// quota returns the bytes that the record counts toward the storage quota (see Store.Bytes).
 func (r *record) quota() int64 { return quotaOf(len(r.key), len(r.value)) }
 
-// versionOverhead is the per-version overhead in bytes: the record header, the index item and a share
-// of a tree node.
+// versionOverhead is the number of bytes that each version counts toward the storage quota in addition to its key
+// and value. It covers the record header, the index item and a share of a tree node.
 const versionOverhead = 64
 
 func quotaOf(keyBytes, valueBytes int) int64 {
@@ -87,7 +90,7 @@ func quotaOf(keyBytes, valueBytes int) int64 {
 // headMax bounds the size of a record without its key and value: eight varints.
 const headMax = 8 * binary.MaxVarintLen64
 
-// appendTail appends the encoded fields between the key and the value.
+// appendTail encodes the fields that a stored record has between its key and its value, and appends them to b.
 func (r *record) appendTail(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(r.rev.Main))
 	b = binary.AppendUvarint(b, uint64(r.rev.Sub))
@@ -124,15 +127,17 @@ func (c *chunk) add(r *record) (version, bool) {
 	return v, true
 }
 
-// trim shrinks data if a significant part of it is unused. The chunk must not have readers yet.
+// trim reallocates the chunk's array to the size of its records, if a significant part of the array is unused. The
+// chunk must not have readers yet.
 func (c *chunk) trim() {
 	if len(c.data)-c.used > c.used/16 {
 		c.data = append([]byte(nil), c.data[:c.used]...)
 	}
 }
 
-// read decodes the record at offset off, and returns the offset of the next record. Only this package
-// writes chunks, so a malformed record indicates a bug or memory corruption, and read panics.
+// read decodes the record at offset off, and returns the record, a reference to it for the index, and the offset
+// of the next record. Only this package writes chunks, so a malformed record indicates a bug or memory corruption,
+// and read panics.
 func (c *chunk) read(off int) (r record, v version, next int) {
 	keyBytes, n := binary.Uvarint(c.data[off:])
 	keyAt := off + n
@@ -143,8 +148,8 @@ func (c *chunk) read(off int) (r record, v version, next int) {
 	return r, newVersion(c, keyAt, &r), next
 }
 
-// readAt decodes the record whose key is at keyAt and returns the offset
-// after it.
+// readAt decodes into r the record whose key starts at offset keyAt and is keyBytes long. It returns the offset of
+// the next record.
 func (c *chunk) readAt(keyAt, keyBytes int, r *record) int {
 	p := keyAt + keyBytes
 	r.key = c.data[keyAt:p:p]

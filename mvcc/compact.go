@@ -28,8 +28,9 @@ func (s *Store) Compact(rev int64) error {
 // Compacting reports whether [Store.CompactStep] has a compaction to finish.
 func (s *Store) Compacting() bool { return len(s.compactor.queue) > 0 }
 
-// Unfreed returns the size of the versions that unfinished compactions have subtracted from
-// [Store.Bytes], and that may still be in memory. Unlike Bytes, it can differ between replicas.
+// Unfreed returns the bytes that compactions have already subtracted from [Store.Bytes], but that may still be in
+// memory because [Store.CompactStep] hasn't finished those compactions. Unlike Bytes, the result can differ
+// between replicas.
 func (s *Store) Unfreed() (bytes int64) {
 	for _, c := range s.compactor.queue {
 		bytes += c.bytes
@@ -40,11 +41,12 @@ func (s *Store) Unfreed() (bytes int64) {
 // compaction records one call of Compact: at is its revision, and prev the previous compacted revision.
 type compaction struct {
 	prev, at int64
-	bytes    int64 // the amount by which it reduced Store.Bytes
+	bytes    int64 // the amount by which the call reduced Store.Bytes
 }
 
-// compactor holds the progress of physical compaction. Compactions run oldest first, incrementally, in
-// these phases:
+// compactor holds the progress of physical compaction, which frees the memory of the versions that Store.Compact
+// has made unreadable. Compactions run oldest first, in small steps. Each goes through the following phases, where
+// at is the compaction's revision and prev the previous compaction's:
 //
 //	hash     compute HashKV at the compaction's revision, before any record is dropped
 //	sweep    walk the records in [prev, at], and drop the versions that they supersede
@@ -56,15 +58,19 @@ type compaction struct {
 // The sweep walks changes rather than keys, so its cost is proportional to the writes since the last
 // compaction. It doesn't visit live versions older than prev.
 type compactor struct {
-	queue  []compaction
-	phase  phase
-	tidy   bool   // the last phases are running without a compaction: after a load, or see tidyChunks
+	queue []compaction
+	phase phase
+	// tidy is true while the final phases run without a queued compaction. That happens after a snapshot is
+	// loaded, and after every tidyChunks new chunks.
+	tidy   bool
 	cursor cursor // position in the history, in all phases but rewrite
 	hash   kvHash
 	merge  merge // state of the rewrite phase
 
-	inspected int64  // the revision that inspect and unindex work on
-	lastKey   []byte // the last key that inspect has seen
+	// inspected is the compacted revision whose tombstones the inspect and unindex phases examine and remove from
+	// the index.
+	inspected int64
+	lastKey   []byte // the last key that the inspect phase has read
 }
 
 type phase uint8
@@ -107,18 +113,21 @@ func (s *Store) CompactStep(budget int) (done bool) {
 	return !s.compactionReady()
 }
 
-// compactionReady reports whether CompactStep has work that it may do now.
+// compactionReady reports whether CompactStep has work that it may do now. A queued compaction must wait until the
+// watch Hub, if there is one, has published the events up to the compaction's revision.
 func (s *Store) compactionReady() bool {
 	return s.compactor.tidy || s.Compacting() && (s.published == nil || s.compactor.queue[0].at <= s.published())
 }
 
-// enterPhase starts a phase that reads the history starting at revision from.
+// enterPhase switches the compactor to phase p, and positions its cursor at the first record of revision from or
+// later.
 func (s *Store) enterPhase(p phase, from int64) {
 	s.compactor.phase, s.compactor.cursor = p, s.log.extent().seek(from)
 }
 
-// hashStep continues to compute the HashKV result that is cached for compaction c. Like the other step
-// functions, it takes the remaining budget and returns the part that it hasn't used.
+// hashStep adds more records to the HashKV result for compaction c. When the hash is complete, hashStep caches it
+// and starts the sweep phase. left is the number of records that the call may read, and the result is the unused
+// part of that budget.
 func (s *Store) hashStep(c compaction, left int) int {
 	k := &s.compactor
 	for ; left > 0; left-- {
@@ -135,12 +144,12 @@ func (s *Store) hashStep(c compaction, left int) int {
 	return 0
 }
 
-// hashedOld reports whether a record at or below the previous compacted revision belongs in c's hash.
-// It does if it is still in the index, is not a tombstone, and survives c.
+// hashedOld reports whether r, a record at or below the previous compacted revision, belongs in the HashKV result
+// for compaction c. The record belongs there if it is still in the index, is not a tombstone, and is kept by c.
 //
-// etcd hashes all such records if a compaction keeps nothing at all. That can't happen here, because a
-// compaction always keeps the put or tombstone at its own revision. View.hashedOld, which excludes that
-// tombstone, does need the rule.
+// etcd has a special case: if a compaction would keep no version of any key, etcd hashes all of these old records.
+// The case can't arise here, because a compaction always keeps the put or tombstone at its own revision.
+// View.hashedOld excludes that tombstone, and so does need the special case.
 func (s *Store) hashedOld(r *record, c compaction) bool {
 	it := s.tree.get(r.key)
 	if it == nil || r.tombstone() {
@@ -160,7 +169,8 @@ type CompactionHash struct {
 	Hash            uint32
 }
 
-// addHash caches h. It copies the list, because views share it.
+// addHash adds h to the cached hashes of recent compactions, evicting the oldest if the cache is full. It builds a
+// new slice, because existing views share the old slice.
 func (s *Store) addHash(h CompactionHash) {
 	old := s.hashes
 	if len(old) == hashesMax {
@@ -170,8 +180,10 @@ func (s *Store) addHash(h CompactionHash) {
 	s.view = nil
 }
 
-// sweepStep drops from the index the versions that the records in [prev, at] supersede. The range
-// includes prev because the previous compaction had to keep the tombstones at that revision.
+// sweepStep continues the sweep phase of compaction c. For each key that was written from revision c.prev to c.at,
+// it removes from the index the versions that c discards. The range includes c.prev because the previous
+// compaction had to keep the tombstones at that revision. left is the work budget, and the result is its unused
+// part.
 func (s *Store) sweepStep(c compaction, left int) int {
 	k := &s.compactor
 	for left > 0 {
@@ -185,8 +197,8 @@ func (s *Store) sweepStep(c compaction, left int) int {
 	return max(left, 0)
 }
 
-// trim drops the versions of key that a compaction at rev doesn't keep. It returns the budget that it
-// used in addition to the lookup.
+// trim removes from the index the versions of key that a compaction at rev discards. It returns the cost of that
+// work in units of CompactStep's budget, not counting the lookup of the key.
 func (s *Store) trim(key []byte, rev int64) int {
 	it := s.tree.get(key)
 	if it == nil {
@@ -199,7 +211,8 @@ func (s *Store) trim(key []byte, rev int64) int {
 	return s.dropOldest(it, n)
 }
 
-// dropOldest removes the n oldest versions of an item from the index, and returns the budget that it used.
+// dropOldest removes the n oldest versions of a key from the index. It returns the cost of that work in units of
+// CompactStep's budget.
 func (s *Store) dropOldest(it *item, n int) int {
 	for i := range n {
 		v := it.nth(i)
@@ -217,16 +230,17 @@ func (s *Store) dropOldest(it *item, n int) int {
 }
 
 const (
-	// versionsPerKey is the number of versions that can be copied for one unit of budget. One unit is the
-	// cost of looking up a key.
+	// versionsPerKey is the number of a key's versions that compaction can copy for one unit of CompactStep's
+	// budget. One unit is the cost of looking up a key.
 	versionsPerKey = 64
-	// keysPerChange is the budget that changing a key costs. A change copies the tree nodes that are shared
-	// with views. That is slower than a lookup, especially during garbage collection, which allocating
-	// goroutines must assist.
+	// keysPerChange is the cost of changing a key's index entry, in units of CompactStep's budget. A change copies
+	// the tree nodes that are shared with views. That is slower than a lookup, especially during garbage
+	// collection, which allocating goroutines must assist.
 	keysPerChange = 4
 )
 
-// finishCompaction ends the rewrite phase, and removes the completed compaction from the queue.
+// finishCompaction resets the compactor after its last phase. It removes the completed compaction from the queue,
+// unless the phases ran only to tidy up, without a queued compaction.
 func (s *Store) finishCompaction() {
 	k := &s.compactor
 	if !k.tidy {

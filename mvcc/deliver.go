@@ -1,14 +1,16 @@
 package mvcc
 
-// hit is a change that matches at least one watcher. Its two events, without and with the previous
-// version, are created on demand and shared by all watchers.
+// hit is a put or delete that matches at least one watcher. event caches the Event for the change in two forms:
+// event[0] without the key's previous version, and event[1] with it. Each form is created on first use and shared
+// by all watchers.
 type hit struct {
 	rec   record
 	event [2]*Event
 }
 
-// Publish sends the events since the last call to every watcher that is up to date. A watcher whose
-// stream has no credit falls behind instead. Call Publish after each batch of commands.
+// Publish sends the events since the last call to every watcher that is up to date. If a watcher's stream has no
+// flow-control [Credit] left, the watcher falls behind instead, and [Hub.Step] sends its events later. Call
+// Publish after each batch of commands.
 func (h *Hub) Publish(emit Emit) {
 	from, to := h.published+1, h.store.rev
 	if from > to {
@@ -20,7 +22,8 @@ func (h *Hub) Publish(emit Emit) {
 	}
 	h.pass++
 	h.gather(h.liveCursor(from), to, 0, func(g *group) int { return len(g.watchers) - g.behind })
-	h.published, h.live.ext = to, extent{} // the extent would keep compacted chunks in memory
+	// Drop the cursor's list of chunks, which would keep compacted chunks in memory until the next call.
+	h.published, h.live.ext = to, extent{}
 	for _, g := range h.groups {
 		for _, w := range g.watchers {
 			if !w.behind {
@@ -31,8 +34,9 @@ func (h *Hub) Publish(emit Emit) {
 	h.endPass(emit)
 }
 
-// liveCursor returns a cursor at revision from, the first unpublished revision. It reuses the cursor of
-// the last Publish unless compaction has replaced the list of chunks.
+// liveCursor returns a cursor into the store's history at revision from, the first revision that Publish hasn't
+// sent yet. To avoid a search, it reuses the cursor of the previous Publish, unless compaction has replaced the
+// list of chunks since then.
 func (h *Hub) liveCursor(from int64) *cursor {
 	ext := h.store.log.extent()
 	if h.liveGen == h.store.log.generation {
@@ -43,10 +47,11 @@ func (h *Hub) liveCursor(from int64) *cursor {
 	return &h.live
 }
 
-// Step lets lagging watchers catch up. It picks the next lagging watcher that has credit, in
-// round-robin order, and reads about budget records and events of history from that watcher's cursor,
-// in whole revisions. All other lagging watchers whose cursors are in that range are served in the same
-// pass. Step reports whether any watcher that has credit is still behind.
+// Step sends past events to watchers that have fallen behind. In round-robin order, it picks a lagging watcher
+// whose stream has [Credit], and reads the history from the next revision that the watcher needs. It stops at the
+// end of a revision, once the records read plus the events to send reach about budget. Other lagging watchers
+// whose next revision is in the range that was read receive their events too. Step reports whether any watcher
+// with credit is still behind.
 func (h *Hub) Step(budget int, emit Emit) (more bool) {
 	h.cancelCompacted()
 	if w := h.next(); w != nil {
@@ -68,7 +73,8 @@ func (h *Hub) Step(budget int, emit Emit) (more bool) {
 	return h.next() != nil
 }
 
-// next returns the next lagging watcher whose stream has credit, or nil.
+// next returns the next lagging watcher, in round-robin order, whose stream has flow-control credit to accept
+// events. It returns nil if there is none.
 func (h *Hub) next() *watcher {
 	n := len(h.behind)
 	for i := range n {
@@ -93,8 +99,9 @@ func (h *Hub) cancelCompacted() {
 	}
 }
 
-// advance moves the cursors of the watchers that were served in a pass over [from, end] to end+1,
-// except for watchers that ran out of credit. It also advances the round-robin position.
+// advance updates the lagging watchers after Step has delivered the revisions [from, end]. Each watcher whose
+// cursor was in that range moves to end+1, unless its stream ran out of flow-control credit during the delivery.
+// advance also moves the round-robin position, so that the next Step starts with another watcher.
 func (h *Hub) advance(from, end int64) {
 	h.turn++
 	for i := len(h.behind) - 1; i >= 0; i-- {
@@ -109,11 +116,12 @@ func (h *Hub) advance(from, end int64) {
 	}
 }
 
-// gather reads the records from c up to revision to, and adds each record to the hits of the matching
-// groups. weight returns the number of a group's watchers that take part in the pass; groups with none
-// are skipped. Each record costs one unit of budget, plus the weight of each matching group. If budget
-// is positive, gather stops at the end of the revision in which the budget runs out and returns that
-// revision. Otherwise it returns to.
+// gather reads the records from cursor c up to revision to, and matches them against the groups of watchers (a
+// group is all watchers of one key or range). It appends each matching record to h.hits, and notes the record's
+// position in each matching group. weight returns how many of a group's watchers the caller will deliver to;
+// groups of weight 0 are skipped. Each record costs one unit of budget, plus the weight of each matching group.
+// The result is the last revision covered: to, or, if a positive budget runs out, the revision in which it ran
+// out.
 func (h *Hub) gather(c *cursor, to int64, budget int, weight func(*group) int) int64 {
 	spent, last := 0, int64(0)
 	for {
@@ -147,7 +155,8 @@ func (h *Hub) gather(c *cursor, to int64, budget int, weight func(*group) int) i
 	}
 }
 
-// endPass clears the state of the current pass and, if emit is not nil, emits the queued responses.
+// endPass discards the matches and events that one Publish or Step call has collected. If emit is not nil, endPass
+// also passes the queued responses to emit.
 func (h *Hub) endPass(emit Emit) {
 	for i, g := range h.groups {
 		g.hits, g.parts, g.built = reusable(g.hits), [variants][]part{}, [variants]bool{}
@@ -160,8 +169,8 @@ func (h *Hub) endPass(emit Emit) {
 	}
 }
 
-// reusable empties a list for reuse in the next pass. It drops the list instead if a very large
-// revision has made it grow.
+// reusable returns list truncated to length 0, so that the next Publish or Step can reuse its array. It returns
+// nil instead if a very large revision has grown the array, so that the memory is freed.
 func reusable[T any](list []T) []T {
 	if cap(list) > 1<<16 {
 		return nil
@@ -169,11 +178,12 @@ func reusable[T any](list []T) []T {
 	return list[:0]
 }
 
-// deliver sends w the current pass's events, starting at revision from, while its stream has credit. If
-// the credit runs out, w falls behind at the first undelivered revision.
+// deliver queues responses for w with the events that gather has collected, starting at revision from. If w's
+// stream runs out of flow-control credit, w is marked as lagging at the first undelivered revision.
 func (h *Hub) deliver(w *watcher, from int64) {
 	for _, p := range h.partsOf(w, from) {
-		// Never stop between the fragments of one revision.
+		// Stop if the stream has no credit, unless a revision has been sent only in part: its remaining fragments
+		// must follow regardless.
 		if !w.inFragment && !w.stream.credit.available() {
 			w.stalled = h.pass
 			if w.behind {
@@ -190,8 +200,9 @@ func (h *Hub) deliver(w *watcher, from int64) {
 	}
 }
 
-// partsOf returns the current pass's events for w, starting at revision from. Watchers in a group that
-// have the same options share the result.
+// partsOf returns the events that gather has collected for w, starting at revision from and divided into one part
+// per response. Watchers of the same key or range with the same options share the result, unless from excludes
+// some of the changes.
 func (h *Hub) partsOf(w *watcher, from int64) []part {
 	g := w.group
 	if h.hits[g.hits[0]].rec.rev.Main < from {
@@ -203,7 +214,8 @@ func (h *Hub) partsOf(w *watcher, from int64) []part {
 	return g.parts[w.want]
 }
 
-// build creates g's events for the options in want, starting at revision from, and splits them into responses.
+// build creates the events for the changes that matched the watcher group g, starting at revision from and
+// honoring the watch options in want. It divides the events into one part per response.
 func (h *Hub) build(g *group, want variant, from int64) []part {
 	var events []*Event
 	for _, i := range g.hits {
@@ -222,7 +234,8 @@ func (t *hit) eventType() EventType {
 	return EventPut
 }
 
-// eventOf returns the event for a hit, creating it on first use.
+// eventOf returns the Event for the change t, with the key's previous version if prev is true. The event is
+// created on first use and cached in t.
 func (h *Hub) eventOf(t *hit, prev bool) *Event {
 	form := 0
 	if prev {

@@ -39,10 +39,9 @@
 //	before     apple 2 4 †6     banana 3 5     cherry 7     damson 8
 //	after      apple     †6     banana   5     cherry 7     damson 8
 //
-// Apple's tombstone is an exception because it is at exactly revision 6: a watch
-// may start at 6 and must see the delete (etcd #18089, #19179). The next compaction
-// removes it. Until then it may be in the history but not in the index
-// (unindex.go).
+// Apple's tombstone is an exception because it is at exactly revision 6: a watch may start at 6 and must see the
+// delete (etcd #18089, #19179). The next compaction removes it. Until then the tombstone may be in the history,
+// the list of all versions in revision order, without being in the key index (unindex.go).
 //
 // # Data structures
 //
@@ -95,14 +94,12 @@
 //
 // # Watches
 //
-// The [Hub] has no per-watcher queues. Each watcher has a cursor, a revision in the
-// shared history. Publish sends new events to each up-to-date watcher whose stream
-// has credit, which is how a slow client exerts backpressure. A watcher without
-// credit keeps its cursor and falls behind. Step lets lagging watchers catch up from
-// the history in bounded batches, each shared by the watchers with nearby cursors.
-// A slow client thus costs only a cursor and loses no events (etcd #17529). After a
-// snapshot is installed, each watcher resumes from its cursor in the new history
-// (etcd #15271).
+// The [Hub] has no per-watcher queues. Each watcher has a cursor, a revision in the shared history. Publish sends
+// new events to each up-to-date watcher whose stream has credit, the flow-control allowance of responses and bytes
+// that the client can still accept. A watcher without credit keeps its cursor and falls behind. Step lets lagging
+// watchers catch up from the history in bounded batches, each shared by the watchers with nearby cursors. A slow
+// client thus costs only a cursor and loses no events (etcd #17529). After a snapshot is installed, each watcher
+// resumes from its cursor in the new history (etcd #15271).
 //
 // # Hashes
 //

@@ -12,12 +12,14 @@ type SnapshotMeta struct {
 	CompactRevision int64 // -1 if the store was never compacted
 	Keys            uint64
 	Records         uint64
-	Chain           uint64 // the part of the state hash that covers all changes in order
-	Live            uint64 // the part of the state hash that covers the existing keys
-	// Raised is the revision to which a restored store was bumped ([Store.Raise], or etcd's offline
-	// restore), so that it exceeds every revision that clients have seen. It is 0 if there was no bump. The
-	// store is compacted at least to that revision. etcd stores an empty record there, which clients can't
-	// see but HashKV includes.
+	// Chain and Live are the two parts of the state hash ([Store.Hash]). Chain covers every change in order, and
+	// Live covers the keys that currently exist.
+	Chain uint64
+	Live  uint64 // the Loader recomputes Live from the records
+	// Raised is the revision to which a restored store was bumped ([Store.Raise], or etcd's offline restore), so
+	// that it exceeds every revision that clients have seen. It is 0 if there was no bump. The store is compacted
+	// at least to that revision. At that revision etcd stores an empty record, which clients can't see but HashKV
+	// includes.
 	Raised int64
 }
 
@@ -37,32 +39,37 @@ type Record struct {
 // compacted revision, regardless of the progress of physical compaction. Equal states therefore export
 // equal records.
 //
-// An Exporter doesn't retain its view. It retains only the chunks that it has yet to read (scan.go),
-// and two to six bytes per record.
+// An Exporter doesn't keep its View in memory. It keeps only the chunks (the byte arrays that store the records)
+// that it has yet to read, and two to six bytes per record. See scan.go.
 type Exporter struct {
 	meta SnapshotMeta
 	scan scan
-	// packed holds the exportedChunk.refs of each chunk after the current chunk.
+	// packed has one element for each chunk after the chunk being read. The element lists the records to export
+	// from that chunk, in the encoding of exportedChunk.refs.
 	packed [][]byte
-	// current holds the sorted refs of the current chunk, and next is the position of the next ref to export.
+	// current lists the records to export from the chunk being read, in revision order. current[next] is the
+	// record that Next returns next.
 	current []ref
 	next    int
 }
 
-// ref identifies a record within a chunk. The high 32 bits are its offset and the low 32 bits its rank,
-// so refs sort in revision order.
+// ref identifies a record to export within a chunk. The high 32 bits are the record's offset in the chunk, so refs
+// sort in revision order. The low 32 bits are the position of its key in key order (Record.Rank).
 type ref uint64
 
-// exportedChunk collects the refs of one chunk.
+// exportedChunk lists the records to export from one chunk. The field any is an arbitrary version in the chunk,
+// which identifies the chunk and its place in revision order.
 type exportedChunk struct {
 	any version
-	// refs holds two varints per record: the deltas of its offset and rank from the previous record.
+	// refs holds two varints per record: the record's offset in the chunk and its Record.Rank, each as the
+	// difference from the previous record's.
 	refs         []byte
 	offset, rank int64 // values of the last record added
 }
 
-// Exporter starts an export. It walks the index and groups the versions by chunk. [Exporter.Next] sorts
-// each chunk's versions only when it reaches the chunk, to avoid one long pause.
+// Exporter starts an export of the view. It walks the index in key order, and groups the versions by the chunk
+// that stores them. To avoid one long pause, sorting a chunk's versions into revision order is deferred until
+// [Exporter.Next] reaches that chunk.
 func (v *View) Exporter() *Exporter {
 	e := &Exporter{meta: SnapshotMeta{Revision: v.rev, CompactRevision: v.compacted, Raised: v.raised,
 		Chain: v.state.chain, Live: v.state.live}}
@@ -77,8 +84,9 @@ func (v *View) Exporter() *Exporter {
 		leaves[i] = nil
 	}
 	e.collectBelow(nil, kept, c)
-	// The indexed versions of different chunks never overlap in revision, even during a merge, so any
-	// version of a chunk determines its position.
+	// Sort the chunks into revision order. The versions that the index references in different chunks never
+	// overlap in revision, even while compaction is merging chunks, so comparing any one version of each chunk is
+	// enough.
 	slices.SortFunc(c.found, func(a, b *exportedChunk) int {
 		if a.any.less(&b.any) {
 			return -1
@@ -94,8 +102,9 @@ func (v *View) Exporter() *Exporter {
 	return e
 }
 
-// collect adds the exported versions of one key. It first adds the unindexed tombstones (unindex.go) of
-// smaller keys.
+// collect adds to the export the versions of one key that survive compaction. It is called for each index item in
+// key order. kept iterates, also in key order, over the tombstones at the compacted revision that may have been
+// removed from the index (unindex.go); collect merges in those up to and including this key.
 func (e *Exporter) collect(it *item, kept *tombstones, c *refCollector) {
 	first := 0
 	if e.meta.CompactRevision >= 0 {
@@ -107,7 +116,7 @@ func (e *Exporter) collect(it *item, kept *tombstones, c *refCollector) {
 	before := e.meta.Records
 	if kept.more() && bytes.Equal(kept.at.key(), it.key()) {
 		if first < it.count() && it.nth(first).main == kept.rev {
-			first++ // the index still has the same tombstone
+			first++ // skip the index's reference to the same tombstone, so that it is exported once
 		}
 		e.add(kept.at, c)
 		kept.advance()
@@ -120,7 +129,8 @@ func (e *Exporter) collect(it *item, kept *tombstones, c *refCollector) {
 	}
 }
 
-// collectBelow adds the unindexed tombstones of the keys below end, or all remaining ones if end is nil.
+// collectBelow adds to the export the tombstones from kept whose keys sort before end, or all remaining tombstones
+// if end is nil. These keys are no longer in the index, so each tombstone counts as a key of its own.
 func (e *Exporter) collectBelow(end []byte, kept *tombstones, c *refCollector) {
 	for ; kept.more() && (end == nil || bytes.Compare(kept.at.key(), end) < 0); kept.advance() {
 		e.add(kept.at, c)
@@ -128,14 +138,15 @@ func (e *Exporter) collectBelow(end []byte, kept *tombstones, c *refCollector) {
 	}
 }
 
-// refCollector groups versions by chunk.
+// refCollector groups the versions to export by the chunk that stores them.
 type refCollector struct {
 	found   []*exportedChunk
 	byChunk map[*chunk]*exportedChunk // for lookup; never ranged over
 	last    *exportedChunk
 }
 
-// add records a version of the current key, whose rank is e.meta.Keys.
+// add adds v to the records to export. Keys are visited in order, so the position of v's key (Record.Rank) is
+// e.meta.Keys, the number of keys completed so far.
 func (e *Exporter) add(v version, c *refCollector) {
 	if c.last == nil || c.last.any.at != v.at {
 		if c.last = c.byChunk[v.at]; c.last == nil {
@@ -150,7 +161,8 @@ func (e *Exporter) add(v version, c *refCollector) {
 	e.meta.Records++
 }
 
-// unpack decodes and sorts the refs of the next chunk into e.current.
+// unpack prepares the next chunk for reading: it decodes the chunk's list of records from e.packed into e.current,
+// and sorts the list into revision order.
 func (e *Exporter) unpack() {
 	e.current, e.next = e.current[:0], 0
 	if len(e.packed) == 0 {
@@ -186,7 +198,8 @@ func (e *Exporter) Next() (Record, bool) {
 		CreateRevision: r.create, Version: r.version, Lease: r.lease}, true
 }
 
-// Retained returns the bytes that the store has freed but the export still keeps in memory.
+// Retained returns the size in bytes of the data that the store has dropped, but that stays in memory because the
+// export has yet to read it.
 func (e *Exporter) Retained() int64 { return e.scan.retained() }
 
 // Close releases an export that hasn't been read to the end.

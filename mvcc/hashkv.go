@@ -14,22 +14,24 @@ import (
 //	| big-endian    |   | big-endian   | tombstone | protobuf            |
 //	+---------------+---+--------------+-----------+---------------------+
 //
-// A store whose revision was raised has one more record, without a key or value
-// (see [SnapshotMeta]).
+// A store whose revision was bumped during a restore has one more record, at the bumped revision and without a key
+// or value (see Raised in [SnapshotMeta]).
 type kvHash struct {
 	sum    uint32
 	buf    []byte
-	raised int64 // the revision of that extra record until it is hashed, then 0
+	raised int64 // revision of the empty record for a revision bump; 0 if there is none or it has been hashed
 }
 
 func newKVHash(raised int64) kvHash {
 	return kvHash{sum: crc32.Update(0, castagnoli, []byte("key")), raised: raised}
 }
 
-// revisionBytes is the length of an encoded revision in etcd's bucket, without the tombstone suffix.
+// revisionBytes is the length of a revision as etcd encodes it for the keys of its database, without the suffix
+// that marks a tombstone.
 const revisionBytes = 8 + 1 + 8
 
-// appendRevision appends a revision in the encoding of etcd's bucket.
+// appendRevision appends r to b as etcd encodes it for the keys of its database: the main revision, an underscore
+// and the sub-revision.
 func appendRevision(b []byte, r Revision) []byte {
 	b = append(binary.BigEndian.AppendUint64(b, uint64(r.Main)), '_')
 	return binary.BigEndian.AppendUint64(b, uint64(r.Sub))
@@ -48,7 +50,8 @@ func (h *kvHash) add(r *record) {
 	h.sum = crc32.Update(h.sum, castagnoli, h.buf)
 }
 
-// finish adds the record for a raised revision, if it is still pending, and returns the hash.
+// finish returns the hash. If the store's revision was bumped during a restore, finish first hashes the empty
+// record that etcd stores at that revision, unless the record has already been hashed.
 func (h *kvHash) finish() uint32 {
 	if h.raised > 0 {
 		h.sum = crc32.Update(h.sum, castagnoli, appendRevision(nil, Revision{Main: h.raised}))
@@ -147,17 +150,17 @@ func (v *View) HashKV(rev int64) (hash uint32, compactRev, hashRev int64, err er
 	}
 }
 
-// hashedOld selects the versions at or below the compacted revision that belong in the hash at rev. As
-// in etcd, these are the versions that survived the last compaction and would also survive a compaction
-// at rev. If a compaction at rev would keep nothing at all, the second condition doesn't apply. A
-// tombstone at the compacted revision is never included.
+// hashedOld returns the set of records that HashKV(rev) may hash: all records above the compacted revision, and
+// some of the older records. As in etcd, an older record is included if it survived the last compaction and would
+// also survive a compaction at rev. If a compaction at rev would keep no version of any key, the second condition
+// doesn't apply. A tombstone at the compacted revision is never included.
 func (v *View) hashedOld(rev int64) selection {
 	old := v.selectOld()
 	if v.compacted < 0 || rev < v.compacted {
 		return old
 	}
 	all := span{open: true}
-	keepAny := v.raised > 0 // a compaction always keeps the record of a raised revision
+	keepAny := v.raised > 0 // a compaction always keeps the empty record of a revision bump
 	v.tree.ascend(all, func(it *item) bool {
 		keepAny = keepAny || it.liveAt(rev)
 		return !keepAny

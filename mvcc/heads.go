@@ -57,7 +57,8 @@ func (h *heads) narrow(key, sample []byte, count int) (lo, hi int) {
 	return lo, hi
 }
 
-// keyCount and key access a node's search keys: the items of a leaf, or the separators of an inner node.
+// keyCount returns the number of keys that a search in n compares: the items of a leaf, or the separators of an
+// inner node.
 func (n *node) keyCount() int {
 	if n.leaf() {
 		return len(n.items)
@@ -72,7 +73,8 @@ func (n *node) key(i int) []byte {
 	return n.keys[i]
 }
 
-// rehead recomputes the common prefix and all heads.
+// rehead recomputes n.heads, the search shortcut that holds the length of the common prefix of n's keys and the
+// next four bytes of each key.
 func (n *node) rehead() {
 	count := n.keyCount()
 	n.heads.known, n.heads.common = true, 0
@@ -95,7 +97,8 @@ func commonLen(a, b []byte) int {
 	return min(len(a), len(b))
 }
 
-// addHead updates the heads after key i has been inserted.
+// addHead updates n.heads, the abbreviated keys that speed up searches, after a key has been inserted at position
+// i.
 func (n *node) addHead(i int) {
 	count, key := n.keyCount(), n.key(i)
 	if count == 1 || !bytes.HasPrefix(key, n.key((i + 1) % count)[:n.heads.common]) {
@@ -106,5 +109,6 @@ func (n *node) addHead(i int) {
 	n.heads.of[i] = headOf(key[n.heads.common:])
 }
 
-// removeHead updates the heads after key i has been removed.
+// removeHead updates n.heads, the abbreviated keys that speed up searches, after the key at position i has been
+// removed.
 func (n *node) removeHead(i int) { copy(n.heads.of[i:], n.heads.of[i+1:]) }

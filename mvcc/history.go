@@ -2,15 +2,17 @@ package mvcc
 
 import "sort"
 
-// extent is an immutable snapshot of the history: the list of chunks in revision order, and the end of
-// the last chunk. The writer appends only beyond that end, and compaction replaces the list instead of
-// modifying it, so any goroutine may read an extent at any time.
+// extent is an immutable snapshot of the history, the store's records in revision order. It consists of the list
+// of chunks and the length of the last chunk when the snapshot was taken. The writer appends only beyond that
+// length, and compaction replaces the list instead of modifying it, so any goroutine may read an extent at any
+// time.
 type extent struct {
 	chunks []*chunk
-	tail   int // bytes of the last chunk that belong to the extent
+	tail   int // bytes used in the last chunk when the snapshot was taken
 }
 
-// end returns the number of bytes of chunk i that belong to the extent.
+// end returns the offset at which the records of chunk i ended when the snapshot e was taken. The last chunk may
+// have grown since then.
 func (e extent) end(i int) int {
 	if i == len(e.chunks)-1 {
 		return e.tail
@@ -30,12 +32,14 @@ func (e extent) seek(rev int64) cursor {
 		before := c
 		r, _, ok := c.next()
 		if !ok || r.rev.Main >= rev {
-			return before // also at the end, since the last chunk may still grow
+			// At the end of the history too, return the earlier position: next has moved c past the last chunk,
+			// but that chunk may still grow.
+			return before
 		}
 	}
 }
 
-// cursor walks an extent in revision order.
+// cursor iterates in revision order over the records in ext, a snapshot of the store's history.
 type cursor struct {
 	ext        extent
 	chunk, off int
@@ -54,12 +58,13 @@ func (c *cursor) next() (record, version, bool) {
 	return r, v, true
 }
 
-// history is the writer's list of chunks. Writes only append to it. Compaction replaces it with a new list.
+// history stores all versions of all keys, as records in revision order in a list of chunks. Only the store's
+// writer uses it. Writes only append to the list, and compaction replaces the list with a new one.
 type history struct {
 	chunks     []*chunk
 	chunkBytes int // maximum size of a normal chunk
 	generation int // incremented whenever compaction replaces the list
-	opened     int // chunks created since the last rewrite phase began
+	opened     int // chunks created since compaction last began to look for chunks to merge
 }
 
 // extent returns a snapshot of the current history.
@@ -71,8 +76,9 @@ func (h *history) extent() extent {
 	return extent{chunks: h.chunks[:n:n], tail: h.chunks[n-1].used}
 }
 
-// append adds a record at the end. deadBefore is the value of Store.dead before r. If r starts a new
-// chunk, that value becomes the previous chunk's deadAfter.
+// append stores r at the end of the history, and returns its location. deadBefore is the total of reclaimable
+// bytes (Store.dead) before r was written. If r needs a new chunk, the total is saved in the previous chunk for
+// deadAt.
 func (h *history) append(r *record, deadBefore int64) version {
 	if n := len(h.chunks); n > 0 {
 		if v, ok := h.chunks[n-1].add(r); ok {
@@ -82,7 +88,8 @@ func (h *history) append(r *record, deadBefore int64) version {
 	}
 	c := newChunk(h.nextSize(r), r.rev)
 	h.opened++
-	// An extent's slice is limited to its length, so this append never writes to an element that a view can see.
+	// Views share the array behind h.chunks, but each sees only the elements that existed when it was created.
+	// This append therefore never writes to an element that a view can read.
 	h.chunks = append(h.chunks, c)
 	v, ok := c.add(r)
 	if !ok {
@@ -91,8 +98,9 @@ func (h *history) append(r *record, deadBefore int64) version {
 	return v
 }
 
-// join appends complete chunks while a store is being loaded and has no readers. The chunks' deadAfter
-// values are relative, and are increased by deadBefore.
+// join appends chunks that were filled separately during a snapshot load, while the store has no readers. Each
+// chunk's running total of reclaimable bytes (deadAfter) counts from the first of these chunks, so join adds
+// deadBefore, the total for all earlier records.
 func (h *history) join(chunks []*chunk, deadBefore int64) {
 	if n := len(h.chunks); n > 0 {
 		h.chunks[n-1].deadAfter = deadBefore
@@ -118,10 +126,10 @@ func (h *history) nextSize(r *record) int {
 	return max(size, need)
 }
 
-// deadAt returns the sum of record.dead over all records whose main revision is at most rev, including
-// records that compaction has removed. total is the sum over all records. deadAt reads at most one
-// chunk, and subtracts the records after rev. Those still exist, because rev is never below the
-// compacted revision.
+// deadAt returns the total bytes that compactions up to revision rev reclaim: the sum of record.dead over all
+// records at or below rev, including records that are already removed. total is the same sum over all records.
+// deadAt starts from the running total at the end of the chunk in which rev ends, and subtracts that chunk's
+// records after rev. Those records still exist, because rev is never below the compacted revision.
 func (h *history) deadAt(rev, total int64) int64 {
 	i := sort.Search(len(h.chunks), func(i int) bool { return h.chunks[i].last.Main > rev })
 	if i == len(h.chunks) {

@@ -13,7 +13,7 @@ type HubOptions struct {
 // synchronously by the [Hub], and must not call the Hub.
 type Emit func(StreamID, []WatchResponse)
 
-// Hub delivers changes to watchers. It must be used only by the store's owner.
+// Hub delivers the store's changes to watchers. Only the goroutine that owns the [Store] may use the Hub.
 //
 // The Hub has no event queues: each watcher is a position in the store's history. A watcher whose
 // stream can't accept more events falls behind and later catches up from the history. A slow stream
@@ -32,12 +32,13 @@ type Hub struct {
 	index   watchIndex
 	count   int
 	behind  []*watcher
-	turn    int // round-robin position in behind
+	turn    int // index in behind at which Step looks for the next watcher to serve
 
 	live    cursor // position after the last published record
-	liveGen int    // the history.generation for which live is valid, or -1
+	liveGen int    // history.generation when live was set, or -1; live is invalid if the two differ
 
-	// State of the current pass, which is one scan of the history by Publish or Step.
+	// The remaining fields describe the current pass. A pass is one call of Publish or Step, which reads a range
+	// of the history and delivers the matching events.
 	pass       uint64
 	hits       []hit
 	groups     []*group
@@ -69,7 +70,8 @@ func (h *Hub) Behind() int { return len(h.behind) }
 // Streams returns the number of open streams.
 func (h *Hub) Streams() int { return len(h.order) }
 
-// Open adds a stream that has no credit yet. It panics if the ID is already in use.
+// Open adds a watch stream. The stream receives no events until [Hub.Grant] gives it flow-control credit. Open
+// panics if the ID is already in use.
 func (h *Hub) Open(id StreamID) {
 	if h.streams[id] != nil {
 		panic(fmt.Sprintf("mvcc: watch stream %d opened twice", id))
@@ -192,11 +194,12 @@ func (h *Hub) RequestProgress(id StreamID) []WatchResponse {
 	return []WatchResponse{{ID: NoWatchID, Revision: h.published}}
 }
 
-// upToDate reports whether w has started and has received all published events, so that it may report progress.
+// upToDate reports whether w's start revision has been reached and w has received all published events. Only such
+// a watcher may be sent a progress notification.
 func (h *Hub) upToDate(w *watcher) bool { return !w.behind && w.start <= h.published }
 
-// ProgressTick sends periodic progress notifications. A watcher receives one if it requested them, is
-// up to date, has had no events since the last call, and its stream has credit.
+// ProgressTick sends periodic progress notifications. A watcher receives one if it requested them, is up to date,
+// has had no events since the last call, and its stream has flow-control credit.
 func (h *Hub) ProgressTick(emit Emit) {
 	for _, s := range h.order {
 		for _, w := range s.list {
@@ -210,9 +213,9 @@ func (h *Hub) ProgressTick(emit Emit) {
 	h.flush(emit)
 }
 
-// Reset attaches the hub to a store that holds a later state of the same history, after a snapshot was
-// installed. Each watcher resumes from its position: Step sends the events that it missed, or cancels
-// it if the new store has compacted them.
+// Reset attaches the hub to s, a store that was loaded from a snapshot and holds a later state than the hub's
+// previous store. Each watcher resumes at the next revision that it needs: Step sends the missed events, or
+// cancels the watcher if s has compacted them.
 func (h *Hub) Reset(s *Store) {
 	before := h.published
 	if s.rev < before {
@@ -232,7 +235,7 @@ func (h *Hub) Reset(s *Store) {
 	}
 }
 
-// insert registers w with its stream and group.
+// insert adds w to its stream, and to the group of all watchers of the key or range at.
 func (h *Hub) insert(w *watcher, at span) {
 	s := w.stream
 	w.group = h.index.join(at)
@@ -243,7 +246,7 @@ func (h *Hub) insert(w *watcher, at span) {
 	h.count++
 }
 
-// remove unregisters w from its stream and group.
+// remove removes w from its stream, from the lagging watchers, and from the group of watchers of its key or range.
 func (h *Hub) remove(w *watcher) {
 	if w.behind {
 		h.markCaughtUp(w)

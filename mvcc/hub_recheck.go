@@ -1,8 +1,9 @@
 package mvcc
 
-// Recheck calls reason for every watcher, and cancels the watcher if the result is not empty. The owner
-// calls it directly after Publish when permissions have changed. Each watcher has then been offered all
-// earlier changes, and a canceled watcher receives no later change.
+// Recheck cancels the watchers that are no longer permitted. It calls reason with each watcher's stream and key
+// range; a non-empty result cancels the watcher and becomes the CancelReason. Call Recheck directly after Publish
+// when permissions have changed. All earlier changes have then been published, and a canceled watcher receives no
+// later change.
 func (h *Hub) Recheck(reason func(stream StreamID, key, end []byte) string, emit Emit) {
 	for _, s := range h.order {
 		for i := len(s.list) - 1; i >= 0; i-- {
@@ -17,7 +18,7 @@ func (h *Hub) Recheck(reason func(stream StreamID, key, end []byte) string, emit
 	h.flush(emit)
 }
 
-// ends returns the key and range end of s. It is the inverse of spanOf.
+// ends returns the key and range end with which a request would select the keys in s. It is the inverse of spanOf.
 func (s span) ends() (key, end []byte) {
 	switch {
 	case s.single:

@@ -12,12 +12,12 @@ const (
 	nodeMin = nodeMax / 4
 )
 
-// cowOwner is a copy-on-write ownership token. The writer takes a new token at each clone, and may
-// modify in place only the nodes that carry its current token.
+// cowOwner is a copy-on-write ownership token. A tree gets a new token each time it is cloned, and may modify in
+// place only the nodes that carry its current token. All other nodes may be shared with a clone.
 type cowOwner struct{ _ byte }
 
-// tree is the index: a copy-on-write B+ tree of items ordered by key. Each node also counts the live
-// keys in its subtree.
+// tree is the store's key index: a copy-on-write B+ tree with one item per key, ordered by key. Each node also
+// counts the keys in its subtree that currently exist, that is, are not deleted.
 //
 // A clone is read-only, takes two words, and shares all nodes with the original. The first time the
 // writer modifies a node after a clone, it copies that node and the path to it.
@@ -60,7 +60,8 @@ func (t *tree) clone() tree {
 
 func (n *node) leaf() bool { return n.children == nil }
 
-// mutable returns n if it belongs to own, and otherwise a copy of n that does.
+// mutable returns a node that the tree with the copy-on-write token own may modify: n itself if n carries that
+// token, and otherwise a copy of n.
 func (n *node) mutable(own *cowOwner) *node {
 	if n.own == own {
 		return n
@@ -147,7 +148,8 @@ func (t *tree) set(it *item) {
 	}
 }
 
-// set inserts the item into n's subtree. If n splits, set returns the new right sibling and its smallest key.
+// set inserts or replaces the item in n's subtree. If n overflows and splits, set returns the new right sibling
+// and the separator key for the parent. Otherwise it returns nil.
 func (n *node) set(it *item, own *cowOwner) (*node, []byte) {
 	if n.leaf() {
 		return n.setItem(it, own)
@@ -224,13 +226,14 @@ func (n *node) splitInner(own *cowOwner, atEnd bool) (*node, []byte) {
 	return right, key
 }
 
-// refresh recomputes n's counts and heads.
+// refresh recomputes the fields that summarize n's contents: live, newest and heads.
 func (n *node) refresh() {
 	n.recount()
 	n.rehead()
 }
 
-// recount recomputes live and newest from n's items or children.
+// recount recomputes, from n's items or children, the number of existing keys (n.live) and the highest revision
+// (n.newest) in n's subtree.
 func (n *node) recount() {
 	n.live, n.newest = 0, 0
 	for i := range n.items {
@@ -323,8 +326,8 @@ func (n *node) join(l int, own *cowOwner) {
 	n.removeHead(l)
 }
 
-// ascend calls f for each item of s in key order, until f returns false. As with get, the items point
-// into the tree.
+// ascend calls f for each item whose key is in the range s, in key order, until f returns false. The item pointers
+// are valid only until the tree is next modified.
 func (t *tree) ascend(s span, f func(*item) bool) {
 	if s.single {
 		if it := t.get(s.lo); it != nil {
@@ -335,7 +338,8 @@ func (t *tree) ascend(s span, f func(*item) bool) {
 	t.ascendLeaves(s, 0, func(items []item) bool { return ascendItems(s, items, f) })
 }
 
-// ascendLive is like ascend, but may skip keys that don't exist at revision rev. f must still check each item.
+// ascendLive is like ascend, but may skip keys that don't exist at revision rev. Not all such keys are skipped, so
+// f must still check whether each key exists.
 func (t *tree) ascendLive(s span, rev int64, f func(*item) bool) {
 	if s.single {
 		t.ascend(s, f)
@@ -353,8 +357,9 @@ func ascendItems(s span, items []item, f func(*item) bool) bool {
 	return true
 }
 
-// ascendLeaves calls f with the items of each leaf, starting at s.lo, until f returns false. f must
-// detect the end of s itself. Subtrees in which no key exists at rev may be skipped.
+// ascendLeaves calls f with the items of each leaf in key order, starting at the first key of the range s, until f
+// returns false. It doesn't stop at the end of s; f must check for that. Subtrees in which no key exists at
+// revision rev may be skipped.
 func (t *tree) ascendLeaves(s span, rev int64, f func([]item) bool) {
 	if !s.empty() {
 		t.root.ascendLeaves(s, rev, true, f)
@@ -402,7 +407,8 @@ func (t *tree) count(s span, rev int64) int64 {
 	return t.root.count(s, rev, true, !s.open)
 }
 
-// count implements tree.count for n's subtree. low and high mean that the subtree may hold keys before or after s.
+// count implements tree.count for n's subtree. low means that the subtree may hold keys before the range s, and
+// high that it may hold keys after s.
 func (n *node) count(s span, rev int64, low, high bool) (total int64) {
 	if !low && !high && n.newest <= rev {
 		return n.live
@@ -460,7 +466,8 @@ func buildTree(leaves [][]item) tree {
 	return t
 }
 
-// buildLevel creates the parent nodes for level. firsts and upFirsts hold the smallest key of each node's subtree.
+// buildLevel creates the parents of the nodes in level, and returns them as up. firsts[i] is the smallest key
+// under level[i], and upFirsts[i] the smallest key under up[i].
 func buildLevel(own *cowOwner, level []*node, firsts [][]byte) (up []*node, upFirsts [][]byte) {
 	for i := 0; i < len(level); {
 		k := min(nodeMax, len(level)-i)

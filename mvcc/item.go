@@ -7,7 +7,8 @@ import (
 	"sort"
 )
 
-// version is a 24-byte reference to one record in a chunk.
+// version is the index's reference to one version of a key. It locates the record, which holds the key and value,
+// in a chunk of the history, and takes 24 bytes.
 type version struct {
 	at    *chunk
 	main  int64
@@ -41,7 +42,8 @@ func (v *version) load() (r record) {
 	return r
 }
 
-// sub decodes the sub-revision, which is stored only in the record.
+// sub returns the version's sub-revision, its position among the writes of its transaction. The sub-revision is
+// decoded from the chunk, because v caches only the main revision.
 func (v *version) sub() int64 {
 	p := int(v.keyAt) + v.keyBytes()
 	_, n := binary.Uvarint(v.at.data[p:])
@@ -78,18 +80,20 @@ type item struct {
 	older *past
 }
 
-// past holds the versions before the newest. The case of a single older version takes only 24 bytes and
-// no list. It is typical of deleted keys, and must be cheap because deletes are accepted even when the
-// quota is exhausted.
+// past holds a key's versions other than the newest. A single older version is stored inline, in 24 bytes and
+// without a list. That case is typical of a deleted key (one put, then the tombstone), and must be cheap because
+// deletes are accepted even when the storage quota is exhausted.
 type past struct {
-	// at, keyAt and meta describe the single older version if list is nil. Its revision is read from the record.
+	// at, keyAt and meta locate the only older version if list is nil, like the same fields of the type version.
+	// To save space, the revision is not cached but decoded from the record.
 	at          *chunk
 	keyAt, meta uint32
 
 	list *[]version // all older versions, if there are at least two
 }
 
-// pastOf returns a past that takes ownership of list, which must have at least two versions.
+// pastOf wraps list, a key's older versions, in a past. list must have at least two elements, and the result takes
+// ownership of it.
 func pastOf(list []version) *past {
 	both := &struct { // one allocation
 		past
@@ -108,7 +112,8 @@ func (p *past) only() version {
 	return v
 }
 
-// history returns the versions before the newest, oldest first. A single version is returned in buf.
+// history returns the key's versions other than the newest, oldest first. If there is exactly one, the result uses
+// buf as its storage, to avoid an allocation.
 func (it *item) history(buf *[1]version) []version {
 	switch {
 	case it.older == nil:
@@ -252,7 +257,7 @@ func spanOf(key, end []byte) span {
 // empty reports whether no key can be in s.
 func (s span) empty() bool { return !s.single && !s.open && bytes.Compare(s.lo, s.hi) >= 0 }
 
-// below reports whether key is within or before s.
+// below reports whether key precedes the end of the range s, that is, whether key is in s or sorts before s.
 func (s span) below(key []byte) bool {
 	if s.single {
 		return bytes.Compare(key, s.lo) <= 0

@@ -14,7 +14,7 @@ type List struct {
 	limit    int64
 	keysOnly bool
 
-	fetched int // keeps the compiler from eliminating prefetch
+	fetched int // accumulates the results of prefetch, so that the compiler can't optimize its reads away
 }
 
 // Listable reports whether the request's result can be returned as a [List], which supports neither
@@ -69,8 +69,9 @@ func (l *List) Each(f func(*KeyValue) bool) {
 	})
 }
 
-// prefetch reads one byte of each key, to load the keys into the CPU cache. Adjacent keys are scattered
-// across the history, and this tight loop lets the CPU overlap their cache misses.
+// prefetch reads one byte of each item's key, to load the keys into the CPU cache. Keys are stored in the order in
+// which they were written, so adjacent keys are scattered in memory, and this tight loop lets the CPU overlap the
+// cache misses. The caller must store the meaningless result, or the compiler could remove the reads.
 func prefetch(items []item) (sum int) {
 	for i := range items {
 		sum += int(items[i].at.data[items[i].keyAt])

@@ -13,8 +13,8 @@ import (
 // ErrBadSnapshot is wrapped by every error of a [Loader]. It means that the records are not a valid export.
 var ErrBadSnapshot = errors.New("mvcc: bad snapshot")
 
-// loadKeysMax bounds the number of keys in a snapshot, and so limits what a corrupt header can make the
-// loader allocate before the first record to about 4 MiB.
+// loadKeysMax is the largest number of keys that a snapshot may declare. The loader sizes a table by that number
+// before it reads any record, and the limit keeps a corrupt header from making the table larger than about 4 MiB.
 const loadKeysMax = 1 << 31
 
 // Loader builds a [Store] from exported records. It validates all input: a store that it returns
@@ -24,16 +24,17 @@ type Loader struct {
 	meta  SnapshotMeta
 	last  Revision
 	count uint64
-	pages []*loadPage // the items by rank; an item's chunk is nil until its first record
+	// pages holds the index items, ordered by Record.Rank. An item is zero until its key's first record is added.
+	pages []*loadPage
 
 	importing bool          // created by NewImporter
-	idle      []*LoaderPart // joined parts, for reuse
+	idle      []*LoaderPart // parts that Join has consumed, which Part reuses
 	run       func(task func()) (wait func())
-	fetched   atomic.Int64 // keeps the compiler from eliminating prefetch
+	fetched   atomic.Int64 // receives the results of prefetch, so that its reads aren't optimized away
 }
 
-// loadPage holds the leaves for a range of consecutive ranks. Pages and leaves are allocated on demand,
-// so that a corrupt header can't cause a large allocation.
+// loadPage holds 64 consecutive leaves of the index that a Loader is building. Pages and leaves are allocated when
+// a record first needs them, so that a corrupt key count in the header can't cause a large allocation.
 type loadPage [64][]item
 
 // NewLoader returns a loader for the store that meta describes.
@@ -83,7 +84,8 @@ func (l *Loader) Add(in Record) error {
 	return nil
 }
 
-// place appends the record to the history and makes it the newest version of its key.
+// place appends the validated record to the store's history, and makes it the newest version in slot, its key's
+// index item. prev is the key's previous version, or zero if there is none.
 func (l *Loader) place(slot *item, in *Record, prev *record) {
 	s := l.store
 	r := record{key: in.Key, value: in.Value, rev: in.Revision,
@@ -114,7 +116,8 @@ func (l *Loader) slot(rank uint64) *item {
 	return &(*l.leaf(rank / nodeMax))[rank%nodeMax]
 }
 
-// leaf returns leaf n, allocating it if necessary. Every leaf but the last has nodeMax items.
+// leaf returns the items of the n-th leaf of the index being built, allocating the leaf if necessary. Every leaf
+// but the last has nodeMax items.
 func (l *Loader) leaf(n uint64) *[]item {
 	size := uint64(len(loadPage{}))
 	page := &l.pages[n/size]
@@ -177,7 +180,7 @@ func (l *Loader) checkSuccession(in *Record, first bool, prev *record) error {
 	return nil
 }
 
-// checkFirst validates the oldest version of a key.
+// checkFirst returns an error if the record can't be the oldest version of its key in a snapshot (see MayBeFirst).
 func (l *Loader) checkFirst(in *Record) error {
 	switch {
 	case l.MayBeFirst(in.Revision.Main, in.Version):
@@ -188,9 +191,10 @@ func (l *Loader) checkFirst(in *Record) error {
 	return errSuccession
 }
 
-// MayBeFirst reports whether a version can be the oldest of its key in a snapshot. A put can be if it
-// created the key, or if it is at or below the compacted revision, so that earlier versions were
-// discarded. A tombstone (version 0) can be only if it is at exactly the compacted revision.
+// MayBeFirst reports whether a record with the given main revision and version number can be the oldest record of
+// its key in a snapshot. A put qualifies if it created the key, or if it is at or below the compacted revision,
+// where compaction has discarded the earlier versions. A tombstone (version 0) qualifies only if it is at exactly
+// the compacted revision.
 func (l *Loader) MayBeFirst(main, version int64) bool {
 	if version == 0 {
 		return main == l.meta.CompactRevision
@@ -224,7 +228,8 @@ func (l *Loader) Finish() (*Store, error) {
 // orderTasks is the number of parallel tasks that checkOrder uses.
 const orderTasks = 16
 
-// checkOrder verifies that every rank has a key, and that the keys are strictly increasing.
+// checkOrder verifies that every key position (Record.Rank) up to the declared key count has received a record,
+// and that the keys at those positions are strictly increasing.
 func (l *Loader) checkOrder() error {
 	leaves := leavesFor(l.meta.Keys)
 	each := leaves/orderTasks + 1
@@ -239,7 +244,8 @@ func (l *Loader) checkOrder() error {
 	return cmp.Or(errs[:]...)
 }
 
-// checkLeaves does the work of checkOrder for the leaves in [from, to). It doesn't modify them.
+// checkLeaves verifies that the index leaves numbered [from, to) have no missing items and that their keys are
+// strictly increasing. It modifies no leaf, so checkOrder can run several calls in parallel.
 func (l *Loader) checkLeaves(from, to uint64) error {
 	var before []byte
 	if from > 0 && from < to {
@@ -264,7 +270,8 @@ func (l *Loader) checkLeaves(from, to uint64) error {
 	return nil
 }
 
-// loaded returns leaf n, or nil if no record for it has been added.
+// loaded returns the items of the n-th leaf of the index being built, or nil if no record for that leaf has been
+// added.
 func (l *Loader) loaded(n uint64) []item {
 	size := uint64(len(loadPage{}))
 	if page := l.pages[n/size]; page != nil {

@@ -2,9 +2,9 @@ package mvcc
 
 import "fmt"
 
-// LoaderPart loads a run of consecutive snapshot records into separate chunks, on any goroutine.
-// [Loader.Join] then adds the part to the store. A part has no access to earlier versions, so each of
-// its records must satisfy [Loader.MayBeFirst].
+// LoaderPart lets a snapshot be loaded in parallel. Each part copies a sequence of consecutive records into memory
+// of its own, on any goroutine, and [Loader.Join] then adds the part to the store. A part can't look up a key's
+// earlier versions, so it accepts only records that could be the oldest of their key ([Loader.MayBeFirst]).
 type LoaderPart struct {
 	loader   *Loader // the part reads only the loader's immutable fields
 	ranks    []uint32
@@ -18,8 +18,8 @@ type LoaderPart struct {
 	written, dead int64
 }
 
-// Part returns an empty part for about the given number of bytes of records. It panics for an importer,
-// which must hash all records in order.
+// Part returns an empty LoaderPart with room for about the given number of bytes of records. It panics if the
+// loader comes from [NewImporter], because such a loader must hash all records sequentially.
 func (l *Loader) Part(bytes int) *LoaderPart {
 	if l.importing {
 		panic("mvcc: an importer does not support parts")
@@ -60,7 +60,7 @@ func (p *LoaderPart) Add(in Record) {
 	p.last = in.Revision
 }
 
-// write puts the record into the last chunk, or into a new one.
+// write stores r in the part's last chunk, or in a new chunk if r doesn't fit, and returns r's location.
 func (p *LoaderPart) write(r *record) version {
 	if n := len(p.chunks); n > 0 {
 		if v, ok := p.chunks[n-1].add(r); ok {
@@ -87,7 +87,8 @@ func (p *LoaderPart) Close() {
 	}
 }
 
-// Join adds a closed part to the store. Parts must be joined in record order, and must not be used afterwards.
+// Join adds the records of p, on which Close must have been called, to the store. Parts must be joined in the
+// order of their records, and must not be used afterwards.
 func (l *Loader) Join(p *LoaderPart) error {
 	s, count := l.store, uint64(len(p.ranks))
 	switch {
@@ -118,8 +119,9 @@ func (l *Loader) Join(p *LoaderPart) error {
 	return nil
 }
 
-// appendVersion adds v, which a part loaded as the first version of its key, to a key that has earlier
-// versions. That is valid only if the previous version is a tombstone.
+// appendVersion adds v to slot, the index item of a key that already has versions. A LoaderPart loaded v as if it
+// were the key's first version, which is valid only if the previous version is a tombstone. Otherwise
+// appendVersion returns an error.
 func (l *Loader) appendVersion(slot *item, v *version) error {
 	r, prev := v.load(), slot.load()
 	in := Record{Key: r.key, Revision: r.rev, CreateRevision: r.create, Version: r.version}

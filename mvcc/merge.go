@@ -1,21 +1,23 @@
 package mvcc
 
-// merge is the state of a compaction's rewrite phase. The phase walks the list of chunks, and replaces
-// each run of adjacent sparse chunks with one new chunk that holds their live records. Index items are
-// redirected to the copies incrementally. The source chunks stay in the history until the last record
-// has been copied, so readers of the history are unaffected.
+// merge is the state of compaction's last phase, the rewrite, which frees the memory of discarded records. The
+// phase walks the list of chunks and looks for runs of adjacent chunks with much wasted space. It replaces each
+// run with one new chunk that holds only the live records, those that the index still references. Index items are
+// redirected to the new chunk as their records are copied. The source chunks stay in the history until the last
+// record has been copied, so readers of the history are unaffected.
 type merge struct {
-	next int // position of the next chunk to examine, or of the current run
-	// These fields are set while a run is being copied.
+	next int // index of the next chunk to examine, or of the first chunk of the run being copied
+	// The remaining fields are set while a run of adjacent chunks is being copied into one new chunk.
 	sources int    // number of chunks in the run; 0 if there is no run
 	out     *chunk // the new chunk
 	chunk   int    // position within the run of the chunk being copied
 	off     int    // offset of the next record in that chunk
 }
 
-// sparse reports whether c is worth rewriting. Normally it is if more than a quarter is dead or unused,
-// so the history takes at most 4/3 of the live size. If a scan has yet to read c, rewriting frees no
-// memory until then, so c is rewritten only if little of it is live.
+// sparse reports whether c wastes enough space for compaction to rewrite it. The normal threshold is a quarter of
+// c being discarded records or unused space, so that the history takes at most 4/3 of the size of its live
+// records. If a snapshot or backup has yet to read c, rewriting frees no memory until that read, so c then counts
+// as sparse only if less than an eighth is live.
 func (c *chunk) sparse() bool {
 	if c.scans.Load() > 0 {
 		return c.live < len(c.data)/8
@@ -23,24 +25,26 @@ func (c *chunk) sparse() bool {
 	return c.live < len(c.data)-len(c.data)/4
 }
 
-// small reports whether c is less than half the maximum size, as a store's first chunks and merged
-// chunks can be. A small chunk may be merged with a sparse neighbor, but doesn't start a merge.
+// small reports whether c is less than half the maximum chunk size, as a store's first chunks and the results of
+// merges can be. Compaction merges a small chunk along with a neighbor that has much wasted space, but being small
+// is no reason by itself to rewrite a chunk.
 func (s *Store) small(c *chunk) bool { return 2*len(c.data) < s.log.chunkBytes }
 
-// tidyChunks is the number of new chunks after which the rewrite phase runs even without a compaction.
-// It then merges chunks that were closed early because a large record didn't fit, and chunks that were
-// skipped for a scan.
+// tidyChunks is the number of new chunks after which CompactStep looks for chunks to merge even if no compaction
+// is pending. This reclaims the space in chunks that were left partly empty because a large record didn't fit, and
+// in chunks that an earlier compaction skipped because a snapshot or backup had yet to read them.
 const tidyChunks = 64
 
-// beginRewrite enters the rewrite phase. It drops the cursor of the earlier phases, which would keep
-// all source chunks in memory.
+// beginRewrite starts compaction's last phase, which merges chunks with much wasted space. It clears the cursor of
+// the earlier phases, whose list of chunks would keep the replaced chunks in memory.
 func (s *Store) beginRewrite() {
 	k := &s.compactor
 	k.phase, k.cursor, k.lastKey, k.merge = phaseRewrite, cursor{}, nil, merge{}
 	s.log.opened = 0
 }
 
-// rewriteStep continues the rewrite phase, and finishes the compaction when no sparse chunk remains.
+// rewriteStep continues to merge chunks that have much wasted space, and finishes the compaction once it has
+// examined all chunks. left is the work budget, and the result is its unused part.
 func (s *Store) rewriteStep(left int) int {
 	m := &s.compactor.merge
 	for left > 0 {
@@ -48,7 +52,7 @@ func (s *Store) rewriteStep(left int) int {
 			left = s.copyRecords(left)
 			continue
 		}
-		last := len(s.log.chunks) - 1 // the writer is still filling it
+		last := len(s.log.chunks) - 1 // the last chunk is never merged, because new records are appended to it
 		for m.next < last && (!s.log.chunks[m.next].sparse() || s.holdsUnindexed(s.log.chunks[m.next])) {
 			m.next++
 		}
@@ -62,7 +66,8 @@ func (s *Store) rewriteStep(left int) int {
 	return max(left, 0)
 }
 
-// beginMerge selects the run of chunks to merge around the sparse chunk at m.next.
+// beginMerge selects the adjacent chunks to merge into one, and allocates the new chunk. It starts with the chunk
+// at m.next, and adds sparse or small neighbors on both sides while their live records fit into one chunk.
 func (s *Store) beginMerge() {
 	m := &s.compactor.merge
 	chunks := s.log.chunks
@@ -86,7 +91,8 @@ func (s *Store) beginMerge() {
 	m.out = newChunk(total, chunks[first].first)
 }
 
-// copyRecords copies the run's live records to the new chunk until the budget left is used up.
+// copyRecords copies the records that the index still references from the chunks being merged to the new chunk,
+// and installs the new chunk after the last record. left is the work budget, and the result is its unused part.
 func (s *Store) copyRecords(left int) int {
 	m := &s.compactor.merge
 	for ; left > 0; left-- {
@@ -106,8 +112,9 @@ func (s *Store) copyRecords(left int) int {
 	return left
 }
 
-// move copies r to the new chunk if the index still references it. It returns the budget that it used
-// in addition to the lookup.
+// move copies r to the chunk that the current merge is filling and points the index at the copy, unless the index
+// no longer references r. It returns the cost of that work in units of CompactStep's budget, not counting the
+// lookup of the key.
 func (s *Store) move(r *record) int {
 	it := s.tree.get(r.key)
 	if it == nil {
@@ -126,7 +133,8 @@ func (s *Store) move(r *record) int {
 	return keysPerChange + moved.count()/versionsPerKey
 }
 
-// install replaces the run with the new chunk. It builds a new list of chunks, because views share the old list.
+// install completes a merge: it replaces the source chunks in the history with the new chunk, or just removes them
+// if they had no live records. It builds a new list of chunks, because views share the old list.
 func (s *Store) install() {
 	m := &s.compactor.merge
 	old := s.log.chunks

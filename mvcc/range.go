@@ -6,14 +6,16 @@ import (
 	"slices"
 )
 
-// reader executes reads on one tree. It is used both by views and by the store, including within a transaction.
+// reader executes range requests and comparisons on a key index. A View reads its own snapshot of the index
+// through a reader, and the Store reads the current index, including within a transaction.
 type reader struct {
 	tree      *tree
 	rev       int64 // the current revision, including a transaction in progress
 	compacted int64
 }
 
-// revision validates a request's revision, and maps values ≤ 0 to the current revision.
+// revision returns the revision at which to read for a request that asks for rev. A value ≤ 0 means the current
+// revision. It fails if rev is compacted or in the future.
 func (r reader) revision(rev int64) (int64, error) {
 	switch {
 	case rev > r.rev:
@@ -75,9 +77,10 @@ func (r reader) collect(s span, rev, limit int64) []KeyValue {
 // whole range. With sorting or filtering, this can be many more keys than the result contains.
 func (q *RangeRequest) Reads() int64 { return q.fetchLimit() }
 
-// fetchLimit returns the number of keys to read, or 0 for all. One key beyond the limit determines
-// RangeResult.More, but sorting and filtering need all keys. As in etcd, a sort target without a sort
-// order doesn't lift the limit, so only the first keys are sorted.
+// fetchLimit returns the number of keys that the request must read from the index, or 0 for the whole range.
+// Normally that is Limit+1, where the extra key determines RangeResult.More. A request that sorts or filters needs
+// the whole range. The exception, as in etcd, is a sort target without a sort order: only the first Limit+1 keys
+// are read and sorted.
 func (q *RangeRequest) fetchLimit() int64 {
 	ordered := q.SortOrder == SortNone || q.SortOrder == SortAscend && q.SortTarget == SortByKey
 	switch {
@@ -94,7 +97,7 @@ func (q *RangeRequest) filters() bool {
 	return q.MinModRevision != 0 || q.MaxModRevision != 0 || q.MinCreateRevision != 0 || q.MaxCreateRevision != 0
 }
 
-// filtered reports whether kv is outside the revision bounds.
+// filtered reports whether the request's minimum and maximum revisions exclude kv from the result.
 func (q *RangeRequest) filtered(kv KeyValue) bool {
 	return q.MaxModRevision != 0 && kv.ModRevision > q.MaxModRevision ||
 		q.MinModRevision != 0 && kv.ModRevision < q.MinModRevision ||

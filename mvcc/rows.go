@@ -2,22 +2,23 @@ package mvcc
 
 import "slices"
 
-// Rows iterates over the rows that etcd's "key" bucket would hold for a view. These are the versions
-// that an [Exporter] produces, in revision order and encoded as described in hashkv.go, plus the row
-// for a raised revision. The iteration can be restarted.
+// Rows iterates over the rows that etcd's database would hold in its "key" bucket for the state of a View. There
+// is one row for each version that an [Exporter] produces, in revision order and encoded as described in
+// hashkv.go. If the revision was bumped during a restore ([Store.Raise]), there is also an empty row at that
+// revision. The iteration can be restarted.
 //
 // Rows needs little memory, because the history is already in revision order. All records above the
 // compacted revision are included. Only the index can tell which older records survived compaction, so
 // those are selected in advance.
 type Rows struct {
 	log        extent
-	raisedTo   int64 // View.raised
-	scan       scan  // see Consume
+	raisedTo   int64 // the revision of a bump by Store.Raise, or 0
+	scan       scan  // the chunks yet to be read; set only by Consume
 	old        selection
 	next       cursor
-	raised     int64 // as in kvHash
+	raised     int64 // equals raisedTo until the empty row at that revision is returned, then 0
 	key, value []byte
-	held       record // a record that was read ahead, to return after the raised revision's row
+	held       record // a record that was read ahead, to be returned after the empty row
 }
 
 // Rows returns an iterator over the view's rows. If the store has been compacted, it first walks the index.
@@ -43,15 +44,16 @@ func (r *Rows) Rewind() {
 	r.next, r.raised, r.held = cursor{ext: r.log}, r.raisedTo, record{}
 }
 
-// Consume restarts the iteration for a final pass, which releases the memory of rows once they are read (scan.go).
+// Consume restarts the iteration for the last time. From then on, the iterator releases the memory of rows once it
+// has read them (see scan.go), so Rewind must not be called again.
 func (r *Rows) Consume() {
 	r.log.chunks = slices.Clone(r.log.chunks)
 	r.scan = newScan(r.log.chunks)
 	r.Rewind()
 }
 
-// Retained returns the bytes that the store has freed but the iterator still keeps in memory. It
-// returns 0 before Consume.
+// Retained returns the size in bytes of the data that the store has dropped, but that stays in memory because the
+// iterator has yet to read it. It returns 0 before Consume is called.
 func (r *Rows) Retained() int64 { return r.scan.retained() }
 
 // Close releases the rows that remain unread after Consume.
@@ -60,7 +62,8 @@ func (r *Rows) Close() {
 	*r = Rows{}
 }
 
-// release drops the chunks that the cursor has passed.
+// release lets the garbage collector free the chunks that the iterator has finished reading. It does nothing
+// before Consume is called.
 func (r *Rows) release() {
 	for len(r.scan.chunks) > len(r.log.chunks)-r.next.chunk {
 		delete(r.old.bitmaps, r.scan.chunks[0])

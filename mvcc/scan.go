@@ -1,9 +1,9 @@
 package mvcc
 
-// scan holds the chunks for a long sequential read of the history, such as a snapshot or backup. A view
-// would keep the whole old store in memory until the read finishes, while clients compact and refill
-// the quota. A scan keeps only the chunks that it has yet to read. It also reports how much of that
-// memory the store has freed, so that the driver can prioritize the read.
+// scan holds the chunks for a long sequential read of the history, such as a snapshot or backup. A View would keep
+// all of the old data in memory until the read finishes, while clients compact the store and fill it up to the
+// quota again. A scan keeps only the chunks that it has yet to read. It also reports how many of those bytes the
+// store itself no longer needs, so that the caller can speed up the read.
 //
 // Invariant: the scan is counted in chunk.scans of each of its chunks. If a scan is abandoned without
 // close, the only effect is that compaction rewrites those chunks later than usual.
@@ -19,7 +19,7 @@ func newScan(chunks []*chunk) scan {
 	return scan{chunks: chunks}
 }
 
-// advance releases the first chunk.
+// advance releases the chunk that the scan has just finished reading, and moves on to the next chunk.
 func (s *scan) advance() {
 	s.chunks[0].scans.Add(-1)
 	s.chunks[0], s.chunks = nil, s.chunks[1:]
@@ -41,7 +41,8 @@ func (s *scan) retained() (bytes int64) {
 	return bytes
 }
 
-// retire marks chunks as dropped by the store, for scan.retained.
+// retire marks chunks that the store no longer uses. A snapshot or backup that has yet to read them can then
+// report how much memory it alone keeps alive (scan.retained).
 func retire(chunks []*chunk) {
 	for _, c := range chunks {
 		c.retired.Store(true)

@@ -1,22 +1,25 @@
 package mvcc
 
-// selection is a set of records: all records above the compacted revision, and chosen records at or
-// below it. Records can be chosen in key order, by walking the index, and then read in revision order,
-// by walking the history. This needs no sorting and little memory.
+// selection is a set of records: all records above the compacted revision, and chosen records at or below it. It
+// separates the old records that survived compaction from discarded records that are still in memory. The caller
+// adds records in key order while walking the index, and then tests each record in revision order while walking
+// the history. This needs no sorting and little memory.
 type selection struct {
 	compacted int64
 	whole     int64               // a revision whose records are all selected, or 0
-	bitmaps   map[*chunk][]uint64 // per chunk, one bit for every bitmapStride bytes of key offset
-	moved     map[Revision]bool   // see add
+	bitmaps   map[*chunk][]uint64 // per chunk, a bit for each selected record, at key offset / bitmapStride
+	moved     map[Revision]bool   // selected records whose chunk has no bitmap; see add
 	// at and bits cache the most recently used entry of bitmaps.
 	at   *chunk
 	bits []uint64
 }
 
-// bitmapStride is smaller than any record, so no two records share a bit.
+// bitmapStride is the number of bytes of a chunk that one bit of a selection's bitmap stands for. Every record is
+// longer, so no two records share a bit.
 const bitmapStride = 4
 
-// selectOld returns a selection in which no record at or below the compacted revision is chosen yet.
+// selectOld returns a selection that contains the view's records above the compacted revision. The caller then
+// adds the older records that it wants.
 func (v *View) selectOld() selection {
 	s := selection{compacted: v.compacted, bitmaps: map[*chunk][]uint64{}, moved: map[Revision]bool{}}
 	for _, c := range v.log.chunks {
@@ -27,9 +30,10 @@ func (v *View) selectOld() selection {
 	return s
 }
 
-// add selects a version at or below the compacted revision. During a merge, the index may point to a
-// copy in the new chunk, which isn't in the history yet. Such a version is recorded by its revision
-// instead. There is at most one such chunk.
+// add adds v, a version at or below the compacted revision, to the selection. Normally it sets a bit in the bitmap
+// of v's chunk. While compaction is merging chunks, however, v may point to a copy in the new chunk, which isn't
+// in the history yet and has no bitmap. Such a version is recorded by its revision instead. There is at most one
+// such chunk.
 func (s *selection) add(v *version) {
 	if s.at != v.at {
 		s.at, s.bits = v.at, s.bitmaps[v.at]

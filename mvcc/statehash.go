@@ -5,9 +5,9 @@ import (
 	"math/bits"
 )
 
-// stateHash is the hash that replicas compare at the same applied index. It covers only logical
-// changes, so it is independent of the progress of physical compaction. Each write hashes the new
-// record and the record that it replaces.
+// stateHash is an incrementally updated hash of the store, which replicas compare at the same applied log index to
+// detect divergence. It covers only logical changes, so it doesn't depend on how much memory compaction has freed
+// so far. Each write hashes the new record and the record that it replaces.
 //
 // chain accumulates every change in order, so replicas that reached equal keys by different paths still
 // differ. live is the sum of the hashes of the existing keys. It can be recomputed from the data, so a
@@ -52,8 +52,8 @@ const (
 	seedCompact = 0xa54ff53a5f1d36f1
 )
 
-// mix combines two words using their 128-bit product. Unlike a plain product, it preserves one word's
-// influence if the other is zero or the two are equal.
+// mix hashes two words into one, using their 128-bit product. Unlike a plain product, the result still depends on
+// one word if the other is zero or the two are equal.
 func mix(a, b uint64) uint64 {
 	hi, lo := bits.Mul64(a^seedA, b^seedB)
 	return hi ^ lo ^ bits.RotateLeft64(a, 32) ^ seedC
@@ -70,7 +70,7 @@ func sumHead(r *record) uint64 {
 	return sumBytes(h, r.key)
 }
 
-// sumBytes continues h with the length and the bytes of b.
+// sumBytes mixes the length and the bytes of b into the hash h, and returns the new hash.
 func sumBytes(h uint64, b []byte) uint64 { return sumWords(mix(h, uint64(len(b))), b) }
 
 // sumWords mixes b into h, eight bytes at a time. The last word is padded with zeros.
@@ -99,15 +99,16 @@ func sumTwo(g uint64, a []byte, h uint64, b []byte) (uint64, uint64) {
 	return sumWords(x^seedA, a[common:]), sumWords(y^seedA, b[common:])
 }
 
-// mixSeeded returns mix(x^seedA, word)^seedA. It folds the constants together, so that only one XOR
-// separates the high half of a product from the next multiplication.
+// mixSeeded returns mix(x^seedA, word)^seedA, but is faster in a loop that feeds each result into the next call.
+// The constants are combined in advance, so only one XOR has to run between one multiplication and the next.
 func mixSeeded(x, word uint64) uint64 {
 	hi, lo := bits.Mul64(x, word^seedB)
 	return hi ^ (lo ^ (bits.RotateLeft64(x, 32) ^ foldedSeeds))
 }
 
-// foldedSeeds never changes. It is a variable because the compiler would reorder an XOR with a constant
-// to after the product, which lengthens the dependency chain.
+// foldedSeeds is the combination of the constants that mixSeeded XORs into its result. It never changes, but is
+// declared as a variable: the compiler would move an XOR with a constant to after the multiplication, which
+// lengthens the chain of dependent instructions.
 var foldedSeeds = bits.RotateLeft64(seedA, 32) ^ seedC ^ seedA
 
 // Hash returns the state hash. It is equal on replicas that have applied the same commands, regardless

@@ -9,8 +9,9 @@ import (
 
 // Options configures a Store.
 type Options struct {
-	// ChunkBytes is the maximum size of a history chunk; the default is 256 KiB. Simulations use a small
-	// size to exercise the filling, freeing and rewriting of chunks.
+	// ChunkBytes is the maximum size of a chunk, one of the byte arrays in which the store keeps the versions of
+	// keys. The default is 256 KiB. Simulations use a small size to exercise the filling, freeing and rewriting of
+	// chunks.
 	ChunkBytes int
 }
 
@@ -28,23 +29,24 @@ type Store struct {
 	rev  int64
 	// compacted is the revision of the last compaction, or -1.
 	compacted int64
-	raised    int64 // see SnapshotMeta.Raised
-	unindexed int64 // see unindexedAt
+	raised    int64 // the revision to which Raise bumped the store, or 0
+	unindexed int64 // a revision whose tombstones were removed from the index; see unindexedAt
 
 	changes int64 // writes in the current transaction, and so the next sub-revision
 	state   stateHash
 
-	written   int64 // sum of record.quota over all records ever stored
-	dead      int64 // sum of record.dead over all records ever stored
-	reclaimed int64 // value of dead at the compacted revision
+	written   int64 // bytes of all versions ever stored, as counted for the quota
+	dead      int64 // the part of written that was overwritten or deleted, plus tombstones
+	reclaimed int64 // the part of dead that compactions have subtracted from Bytes
 
 	compactor compactor
-	hashes    []CompactionHash // the last ten, oldest first; replaced rather than modified
+	hashes    []CompactionHash // HashKV results of the last ten compactions, oldest first; shared with views
 
 	view *View // cached view; nil after a change
 
-	// published is set if the store has a Hub, and returns the last revision that the Hub has published.
-	// Physical compaction doesn't go beyond that revision.
+	// published returns the last revision whose events the store's Hub has published to watchers. It is nil if the
+	// store has no Hub. CompactStep doesn't start a compaction above that revision, so that no unpublished event
+	// is freed.
 	published func() int64
 }
 
@@ -69,9 +71,9 @@ func (s *Store) Revision() int64 { return s.rev }
 // or -1 if the store has never been compacted.
 func (s *Store) CompactRevision() int64 { return s.compacted }
 
-// Bytes returns the logical size that counts toward the quota: the keys, values and a fixed overhead of
-// all versions that haven't been compacted. A delete increases it by a tombstone; only compaction
-// reduces it. It is equal on all replicas at the same applied index.
+// Bytes returns the logical size that counts toward the storage quota: the keys, values and a fixed overhead of
+// all versions that haven't been compacted. Even a delete increases the size, because it adds a tombstone; only
+// compaction reduces the size. The result is equal on all replicas at the same applied log index.
 func (s *Store) Bytes() int64 { return s.written - s.reclaimed }
 
 // Written returns the total size of all versions ever stored, counted as for Bytes. It never decreases.
@@ -207,7 +209,8 @@ func (s *Store) deleteRange(req *DeleteRangeRequest, leases Leases) *DeleteRange
 	}
 }
 
-// existing appends the items of a span's first deleteBatch existing keys to victims.
+// existing finds the first deleteBatch keys in the given range that aren't deleted, appends their index items to
+// victims, and returns the extended slice.
 func (s *Store) existing(in span, victims []item) []item {
 	s.tree.ascendLive(in, math.MaxInt64, func(it *item) bool {
 		if !it.tombstone() {
@@ -249,7 +252,8 @@ func (s *Store) write(it *item, r, prev *record) {
 	s.view = nil
 }
 
-// moveLease tells leases that key has moved from one lease to another. An ID of 0 means no lease.
+// moveLease updates the lease table for a key whose lease changes: it detaches key from the lease from, and
+// attaches key to the lease to. An ID of 0 means no lease.
 func moveLease(leases Leases, key []byte, from, to int64) {
 	if from == to {
 		return

@@ -37,8 +37,8 @@ func (v *View) ReadTxn(req *TxnRequest) (*TxnResult, error) {
 	return res, nil
 }
 
-// choose evaluates req's comparisons and appends the outcome to path. It then does the same, depth
-// first, for the transactions nested in the chosen branch.
+// choose decides which branches a transaction takes. It appends to path whether all of req's comparisons hold,
+// then does the same, depth first, for the transactions nested in the chosen branch. It returns the extended path.
 func (r reader) choose(req *TxnRequest, path []bool) []bool {
 	ok := true
 	for i := range req.Compare {
@@ -63,7 +63,8 @@ func (q *TxnRequest) branch(ok bool) []Op {
 	return q.Failure
 }
 
-// holds evaluates one comparison.
+// holds reports whether the comparison is true for every existing key in its range. If there is no such key, a
+// comparison of values is false, and any other comparison is made against zero.
 func (r reader) holds(c *Compare) bool {
 	found, ok := false, true
 	r.tree.ascendLive(spanOf(c.Key, c.End), math.MaxInt64, func(it *item) bool {
@@ -80,7 +81,8 @@ func (r reader) holds(c *Compare) bool {
 	return ok
 }
 
-// match evaluates the comparison for one version. As in etcd, an unknown target compares as equal.
+// match reports whether the comparison is true for r, one version of a key. As in etcd, an unknown target compares
+// as equal.
 func (c *Compare) match(r *record) bool {
 	var result int
 	switch c.Target {
@@ -108,7 +110,9 @@ func (c *Compare) match(r *record) bool {
 	return true
 }
 
-// checkTxn validates the operations in the branches that path selects, and returns the unused part of path.
+// checkTxn returns the error that executing req would cause, if any. path lists the outcomes of the comparisons of
+// req and its nested transactions, as computed by choose, and only the chosen branches are checked. rest is path
+// without the outcomes that req consumed.
 func (r reader) checkTxn(req *TxnRequest, path []bool, leases Leases) (rest []bool, err error) {
 	ok, rest := path[0], path[1:]
 	for _, op := range req.branch(ok) {
@@ -132,9 +136,9 @@ func (r reader) checkTxn(req *TxnRequest, path []bool, leases Leases) (rest []bo
 	return rest, nil
 }
 
-// checkRange validates a range within a transaction against the revision before the transaction, as
-// etcd does. A standalone range treats a negative revision as the current revision. Here it counts as
-// compacted, except for -1 on a store that has never been compacted.
+// checkRange validates the revision of a range request within a transaction against the store before the
+// transaction, as etcd does. Outside a transaction, a negative revision means the current revision. Within a
+// transaction it fails with ErrCompacted, except for -1 on a store that has never been compacted.
 func (r reader) checkRange(req *RangeRequest) error {
 	switch {
 	case req.Revision == 0:
@@ -147,8 +151,10 @@ func (r reader) checkRange(req *RangeRequest) error {
 	return nil
 }
 
-// runTxn executes the operations in the branches that path selects. Each result carries the revision at
-// that point, except that a nested transaction's revision is 0, as in etcd.
+// runTxn executes a validated transaction. path lists the outcomes of the comparisons of req and its nested
+// transactions, as computed by choose; runTxn returns the result and the outcomes that it didn't consume. Each
+// operation's result carries the store's revision after that operation, except that a nested transaction's
+// revision is 0, as in etcd.
 func (s *Store) runTxn(req *TxnRequest, path []bool, leases Leases) (*TxnResult, []bool) {
 	ok, rest := path[0], path[1:]
 	res := &TxnResult{Succeeded: ok}

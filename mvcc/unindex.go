@@ -2,16 +2,18 @@ package mvcc
 
 import "bytes"
 
-// A compaction keeps the tombstones at its own revision, but Store.Bytes no longer counts them. They
-// can use a lot of memory: the usual remedy for a full store is to delete a large range and compact at
-// that revision, after which clients refill the quota.
+// A compaction keeps the tombstones at exactly its own revision, because a watch may start there and must see the
+// deletes. Store.Bytes no longer counts these tombstones, but they can use a lot of memory: the usual remedy for a
+// full store is to delete a large range and compact at that revision, after which clients fill the store up to the
+// quota again.
 //
-// Reads don't need these tombstones. If the compacted revision consists only of tombstones in key
-// order, they are therefore removed from the index ("unindexed"), which frees two thirds of their
-// memory. They stay in the history, where watchers, Exporter and Rows read them. Chunks that hold them
-// are not rewritten.
+// Range requests don't need these tombstones. If the compacted revision consists only of tombstones in key order,
+// they are therefore removed from the key index ("unindexed"), which frees two thirds of their memory. They stay
+// in the history, where watchers, Exporter and Rows read them. Compaction doesn't rewrite the chunks that hold
+// them.
 
-// unindexedAt returns the revision whose tombstones are kept but may be missing from the index, or 0.
+// unindexedAt returns the compacted revision if its tombstones, which must be kept for watchers, may have been
+// removed from the key index to save memory. Otherwise it returns 0.
 func (s *Store) unindexedAt() int64 {
 	if s.unindexed != s.compacted {
 		return 0
@@ -19,14 +21,17 @@ func (s *Store) unindexedAt() int64 {
 	return s.unindexed
 }
 
-// holdsUnindexed reports whether c may hold unindexed tombstones, which c.live doesn't count.
+// holdsUnindexed reports whether c may hold tombstones that are still needed although the index no longer
+// references them. Compaction must not rewrite such a chunk, because a rewrite keeps only the records that the
+// index references.
 func (s *Store) holdsUnindexed(c *chunk) bool {
 	rev := s.unindexedAt()
 	return c.first.Main <= rev && rev <= c.last.Main
 }
 
-// beginInspect enters the inspect phase, which examines the records of the compacted revision rev. The
-// sweep must already have dropped all older versions of their keys.
+// beginInspect starts the compaction phase that checks whether rev, the compaction's revision, consists only of
+// tombstones, which can then be removed from the index. All older versions of their keys must already have been
+// removed from the index.
 func (s *Store) beginInspect(rev int64) {
 	if rev <= 0 || rev != s.compacted { // a later compaction will drop these tombstones anyway
 		s.beginRewrite()
@@ -36,7 +41,9 @@ func (s *Store) beginInspect(rev int64) {
 	s.compactor.inspected, s.compactor.lastKey = rev, nil
 }
 
-// inspectStep checks that the revision consists of tombstones in key order.
+// inspectStep continues to check that the compaction's revision consists only of tombstones in key order. If so,
+// the next phase removes them from the index; otherwise that phase is skipped. left is the work budget, and the
+// result is its unused part.
 func (s *Store) inspectStep(left int) int {
 	k := &s.compactor
 	for ; left > 0; left-- {
@@ -55,10 +62,14 @@ func (s *Store) inspectStep(left int) int {
 	return 0
 }
 
-// unindexStep removes the inspected revision's tombstones from the index. Each is the oldest version of its key.
+// unindexStep continues to remove from the index the tombstones at the compaction's revision, which range requests
+// don't need. Earlier phases have removed the versions before them, so each tombstone is the oldest version of its
+// key. left is the work budget, and the result is its unused part.
 func (s *Store) unindexStep(left int) int {
 	k := &s.compactor
-	for ; left > 0; left -= 2 { // cheaper than keysPerChange: consecutive keys share copied nodes
+	// A removal costs 2 rather than keysPerChange, because consecutive keys are in the same tree nodes, which are
+	// copied only once.
+	for ; left > 0; left -= 2 {
 		r, _, ok := k.cursor.next()
 		if !ok || r.rev.Main > k.inspected {
 			s.beginRewrite()
@@ -71,7 +82,8 @@ func (s *Store) unindexStep(left int) int {
 	return 0
 }
 
-// tombstones iterates over a view's unindexed tombstones in key order.
+// tombstones iterates in key order over the tombstones at a view's compacted revision, if compaction has begun to
+// remove them from the index. It reads them from the history. Otherwise the iteration is empty.
 type tombstones struct {
 	rev    int64
 	cursor cursor

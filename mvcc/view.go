@@ -8,7 +8,7 @@ type View struct {
 	rev       int64
 	compacted int64
 	raised    int64
-	unindexed int64 // see Store.unindexedAt
+	unindexed int64 // the revision whose tombstones may be missing from tree, or 0
 	state     stateHash
 	bytes     int64
 	hashes    []CompactionHash

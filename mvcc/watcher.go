@@ -1,8 +1,8 @@
 package mvcc
 
-// watcher is one watch on a stream. Its position is the next revision that it needs. For a lagging
-// watcher, that is cursor. Otherwise it is max(cursor, Hub.published+1), so that Publish need not
-// update watchers for which it has no events.
+// watcher is one watch on a stream. The watcher's position is the next revision that it needs. For a lagging
+// watcher, the position is the field cursor. For an up-to-date watcher, the position is max(cursor,
+// Hub.published+1), so that Publish need not update watchers for which it has no events.
 //
 // Invariants:
 //  1. Every matching event below the position has been delivered, once and in order.
@@ -21,7 +21,7 @@ type watcher struct {
 	behind     bool
 	inFragment bool // the last response was a fragment, and more must follow
 
-	stalled  uint64 // the last pass in which its stream ran out of credit
+	stalled  uint64 // value of Hub.pass when the stream last ran out of credit for this watcher
 	inGroup  int    // position in group.watchers
 	inStream int    // position in stream.list
 	inBehind int    // position in Hub.behind
@@ -64,17 +64,18 @@ type stream struct {
 	inOrder  int             // position in Hub.order
 }
 
-// Credit is a stream's flow-control allowance: the number of responses and the total bytes that its
-// driver can still accept. Each key-value pair counts its key, its value and 64 bytes. A stream
-// receives responses while both numbers are positive. The credit may be overdrawn, because a revision
-// is never delivered partially.
+// Credit is a stream's flow-control allowance: the number of responses and the total bytes that the code sending
+// to the client can still accept. Each key-value pair counts its key, its value and 64 bytes. A stream receives
+// responses while both numbers are positive. The credit may be overdrawn, because a revision is never delivered
+// partially.
 type Credit struct {
 	Responses int
 	Bytes     int
 }
 
-// Cost returns the credit that a response with events or periodic progress consumed. Direct responses
-// to requests consume none.
+// Cost returns the flow-control credit that the Hub deducted for r, which must be a response with events or a
+// periodic progress notification. The caller can grant that credit again once r is sent. Direct responses to a
+// client's requests consume no credit.
 func (r *WatchResponse) Cost() Credit {
 	c := Credit{Responses: 1}
 	for _, ev := range r.Events {
@@ -85,7 +86,7 @@ func (r *WatchResponse) Cost() Credit {
 
 func (c Credit) available() bool { return c.Responses > 0 && c.Bytes > 0 }
 
-// part holds the events of one response.
+// part holds the events that are sent together in one WatchResponse.
 type part struct {
 	events   []*Event
 	rev      int64 // revision of the first event
@@ -93,9 +94,9 @@ type part struct {
 	fragment bool // the revision continues in the next part
 }
 
-// split divides events into parts of at most limit bytes, at revision boundaries. A revision that
-// exceeds the limit by itself is split only if fragments is true. A single event is never split. A part
-// can therefore exceed the limit.
+// split divides events into parts, one per response, of at most limit bytes each. It splits between revisions. A
+// revision that exceeds the limit by itself is split only if fragments is true, and a single event is never split,
+// so a part can exceed the limit.
 func split(events []*Event, limit int, fragments bool) []part {
 	var parts []part
 	var open part // the part being filled, with whole revisions
@@ -124,7 +125,8 @@ func split(events []*Event, limit int, fragments bool) []part {
 	return parts
 }
 
-// revisionAt returns the end position and the size of the events that have the same revision as events[i].
+// revisionAt finds the events, starting at events[i], that share one revision. It returns the index after the last
+// of them, and their total size in bytes.
 func revisionAt(events []*Event, i int) (end, bytes int) {
 	for end = i; end < len(events) && events[end].KV.ModRevision == events[i].KV.ModRevision; end++ {
 		bytes += events[end].size()

@@ -17,7 +17,7 @@ type group struct {
 	span     span
 	watchers []*watcher
 	behind   int   // number of lagging watchers
-	hits     []int // the group's changes in the current pass, as positions in Hub.hits
+	hits     []int // indexes in Hub.hits of the changes that the current Publish or Step matched
 	parts    [variants][]part
 	built    [variants]bool
 
@@ -30,7 +30,8 @@ type group struct {
 
 func newWatchIndex() watchIndex { return watchIndex{single: map[string]*group{}} }
 
-// join returns the group for s, creating it if necessary. It doesn't retain s's slices.
+// join returns the group of watchers for the key or range s, creating an empty group if necessary. It doesn't
+// retain s's slices.
 func (x *watchIndex) join(s span) *group {
 	g := x.find(s)
 	if g != nil {
@@ -113,7 +114,8 @@ func (g *group) visit(key []byte, f func(*group)) {
 	g.right.visit(key, f)
 }
 
-// update recomputes the largest end.
+// update recomputes maxHi and maxOpen, which describe the largest range end in g's subtree, from g and its
+// children.
 func (g *group) update() {
 	g.maxHi, g.maxOpen = g.span.hi, g.span.open
 	for _, c := range [2]*group{g.left, g.right} {
@@ -127,7 +129,8 @@ func (g *group) update() {
 	}
 }
 
-// insert adds n, whose span isn't in the tree, and returns the new root.
+// insert adds the group n to the interval tree rooted at g, and returns the new root. The tree must not already
+// contain n's range.
 func (g *group) insert(n *group) *group {
 	if g == nil {
 		n.update()
@@ -162,7 +165,7 @@ func (g *group) split(s span) (below, above *group) {
 	return below, g
 }
 
-// remove deletes the node for s and returns the new root.
+// remove deletes the group for the range s from the interval tree rooted at g, and returns the new root.
 func (g *group) remove(s span) *group {
 	if g == nil {
 		return nil

@@ -7,12 +7,12 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// alarms is a list sorted by member, then by kind. It is replaced rather than modified, so that views
-// can share it.
+// alarms is the list of raised alarms, sorted by member and then by kind. A change builds a new list rather than
+// modifying the old one, so that immutable views can share the list.
 type alarms []Alarm
 
-// Public returns the alarm as etcd's API represents it. That API has no kind for [AlarmConflict], which
-// it shows as [AlarmCorrupt].
+// Public returns the alarm as etcd's API represents it. That API has no kind for [AlarmConflict], so Public
+// reports such an alarm as [AlarmCorrupt].
 func (a Alarm) Public() Alarm {
 	if a.Kind == AlarmConflict {
 		a.Kind = AlarmCorrupt
@@ -43,9 +43,10 @@ func (list alarms) raised(kind AlarmKind) bool {
 	return slices.ContainsFunc(list, func(a Alarm) bool { return a.Kind == kind })
 }
 
-// alarm raises or disarms an alarm, and returns the affected alarm. As in etcd, raising an alarm that
-// is already raised returns it, and disarming an alarm that isn't raised returns nothing. An alarm with
-// member ID 0 belongs to the whole cluster, and stays until it is disarmed.
+// alarm applies a request to raise or disarm an alarm, and returns the affected alarm as a list of at most one. As
+// in etcd, raising an alarm that is already raised still returns the alarm, and disarming an alarm that isn't
+// raised returns an empty list. An alarm with member ID 0 belongs to the whole cluster, so removing a member never
+// clears it.
 func (s *State) alarm(q *AlarmRequest) ([]Alarm, error) {
 	a := Alarm{Member: q.Member, Kind: q.Kind}
 	if q.Kind == AlarmNone {
@@ -66,12 +67,12 @@ func (s *State) alarm(q *AlarmRequest) ([]Alarm, error) {
 	return []Alarm{a}, nil
 }
 
-// CheckAlarms returns [ErrNoSpace] or [ErrCorrupt] if a raised alarm forbids a command. NOSPACE blocks
-// every command that may add data, even if only in a transaction branch that wouldn't run. CORRUPT
-// blocks every write to keys and leases. These are the rules of etcd's capped and corrupt appliers.
+// CheckAlarms returns [ErrNoSpace] or [ErrCorrupt] if a raised alarm forbids a command. NOSPACE blocks every
+// command that may add data, even if only in a transaction branch that wouldn't run. CORRUPT blocks every write to
+// keys and leases. etcd applies the same rules.
 //
-// [State.Apply] makes the authoritative check. Calling CheckAlarms before proposing only keeps commands
-// that would fail out of the log.
+// [State.Apply] makes the authoritative check. Calling CheckAlarms before proposing a command is only an
+// optimization, which keeps commands that would fail out of the log.
 func CheckAlarms(body Body, noSpace, corrupt bool) error {
 	switch {
 	case corrupt && writesData(body):
@@ -82,7 +83,7 @@ func CheckAlarms(body Body, noSpace, corrupt bool) error {
 	return nil
 }
 
-// check calls CheckAlarms for the alarms in the list.
+// check returns ErrNoSpace or ErrCorrupt if an alarm in the list forbids the command (see CheckAlarms).
 func (list alarms) check(body Body) error {
 	if len(list) == 0 {
 		return nil

@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// Apply applies the entry at index: a batch of commands, in order and each atomically. Empty data
-// is a leader's no-op entry. For each command with a request ID, Apply calls reply, if not nil,
-// with a result that the callee may keep.
+// Apply applies the log entry with the given index and term. data is an encoded batch of commands, which are
+// executed in order and each atomically; empty data is a leader's no-op entry. Unless reply is nil, Apply calls it
+// for each command that has a request ID, passing a result that reply may keep.
 //
 // An error means that this release cannot decode the data. Commands are validated before they are
 // proposed, so the cause is corruption or a newer format. The commands before the error have been
@@ -36,8 +36,9 @@ func (s *State) Apply(index, term uint64, data []byte, reply func(RequestID, *Re
 	return nil
 }
 
-// applyCommand runs a command unless it is a duplicate, is blocked by an alarm, or lacks
-// permission. The request ID is consumed in every case.
+// applyCommand decodes and runs one command, unless the command is a duplicate, is blocked by an alarm, or lacks
+// permission. Those rejections are reported in Result.Err; the error result is only for a command that can't be
+// decoded. Even a rejected command's request ID is recorded as applied, so that a duplicate can't succeed later.
 func (s *State) applyCommand(c *Encoded) (*Result, error) {
 	body, err := DecodeBody(c.Body)
 	if err != nil {

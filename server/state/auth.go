@@ -7,26 +7,30 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// LoginRequest distributes an authentication token to all members. Package server/api verifies the
-// password before it proposes the request, because verification is slow.
+// LoginRequest is the command that creates an authentication token. It goes through the log so that every member
+// learns the token. Package server/api verifies the password before it proposes the command, because verification
+// is slow.
 type LoginRequest struct {
 	User string
-	// Since identifies the password that was verified, by the auth revision at which it was set. If the
-	// password has changed since, the request fails with [auth.ErrOldRevision].
+	// Since identifies the password that was verified: it is the auth revision, a counter of changes to users and
+	// roles, at which that password was set. If the user's password has changed by the time the command is
+	// applied, the command fails with [auth.ErrOldRevision].
 	Since uint64
-	// Prefix is the random part of the token. The entry's index is appended to it.
+	// Prefix is the random part of the token. The full token is Prefix, a dot, and the index of the command's log
+	// entry.
 	Prefix string
 }
 
 // tokenPrefixMax bounds the length of LoginRequest.Prefix.
 const tokenPrefixMax = 64
 
-// Token describes an authentication token, for Options.TokenAssigned.
+// Token describes the authentication token that a login has created. It is passed to Options.TokenAssigned.
 type Token struct {
 	Text string
 	User string
-	// Since is the auth revision at which the user's password was set, and EnabledAt the revision at which
-	// authentication was enabled. The token is invalid once either changes.
+	// Since is the auth revision (a counter of changes to users and roles) at which the user's password was set.
+	// EnabledAt is the auth revision at which authentication was enabled. The token becomes invalid when the
+	// password is changed or authentication is disabled.
 	Since, EnabledAt uint64
 }
 
@@ -44,8 +48,8 @@ func checkChange(c auth.Change) error {
 	return nil
 }
 
-// login builds a token and passes it to Options.TokenAssigned. Tokens are not part of the state, so a
-// restart discards them, as in etcd.
+// login applies a LoginRequest: it builds the user's token, passes the token to Options.TokenAssigned, and returns
+// its text. Tokens are not part of the replicated state or its snapshots, so a restart discards them, as in etcd.
 func (s *State) login(q *LoginRequest) (string, error) {
 	u := s.auth.User(q.User)
 	switch {

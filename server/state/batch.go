@@ -19,7 +19,8 @@ type Encoded struct {
 // batchVersion is the format version, which is the first byte of every batch.
 const batchVersion = 2
 
-// An entry's data is a batch of commands:
+// A log entry's data is a batch of commands, encoded as shown below. A command's origin is its RequestID without
+// the sequence number, and identifies the process that received the request.
 //
 //	+---------+-------+---------------------------------------------------+
 //	| version | count | per command                                       |
@@ -33,7 +34,8 @@ const batchVersion = 2
 //	  user    bytes, the caller's name; absent with auth 0
 //	  body    bytes
 //
-// The origin takes at least 17 bytes, so consecutive commands from the same member share it.
+// An origin takes at least 17 bytes, so it is omitted if it is the same as the previous command's. The constants
+// are the values of the origin byte.
 const (
 	originNone byte = iota
 	originSame
@@ -124,8 +126,9 @@ func (b *Batch) Next() bool {
 	return b.r.err == nil
 }
 
-// AppendCaller appends a command's caller in the batch encoding: the auth revision and, unless that is
-// 0, the name. The name must have at most auth.NameBytesMax bytes.
+// AppendCaller appends the identity of the user who issued a command, as it is encoded in a batch: c.Revision,
+// followed by c.Name unless the revision is 0, which means that the caller isn't authenticated. The name must have
+// at most auth.NameBytesMax bytes.
 func AppendCaller(dst []byte, c auth.Caller) []byte {
 	if c.Revision == 0 {
 		return append(dst, 0)
@@ -184,8 +187,9 @@ func (b *Batch) Err() error {
 	return b.r.close()
 }
 
-// AppendRequestID appends the encoding of a request ID, for use as a configuration's Context: the
-// member and incarnation as fixed64, then the boot and sequence numbers as uvarint.
+// AppendRequestID appends the encoding of a request ID: the member and incarnation as 8 bytes each, then the boot
+// and sequence numbers as uvarints. A membership change carries this encoding in Membership.Context, to identify
+// the request that caused the change.
 func AppendRequestID(dst []byte, id RequestID) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, id.Member)
 	dst = binary.LittleEndian.AppendUint64(dst, id.Incarnation)

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// An encoded body is a kind byte followed by the fields of that kind (wire.go defines the primitives):
+// bodyKind is the first byte of an encoded command body, and identifies the type of request. The fields of that
+// type follow (wire.go defines the primitives):
 //
 //	+------+---------------------------------------------------------------+
 //	| kind | fields                                                        |
@@ -26,7 +27,7 @@ import (
 //	| 32 … | login, and changes of users and roles (body_auth.go)         |
 //	+------+---------------------------------------------------------------+
 //
-// The meaning of a kind never changes. A new format needs a new kind.
+// The meaning of a kind never changes, because later releases must read old logs. A new format needs a new kind.
 type bodyKind byte
 
 const (
@@ -59,8 +60,9 @@ func EncodeBody(body Body) ([]byte, error) {
 	return appendBody(nil, body), nil
 }
 
-// AppendBody appends the encoding of body. It panics if [CheckBody] rejects the body. Each request is
-// encoded once, on its own goroutine, and the same bytes are then forwarded and logged.
+// AppendBody appends the encoding of body to dst. It panics if [CheckBody] rejects the body. Each request is
+// encoded only once, on the goroutine that received it; the same bytes are then forwarded to the leader and
+// written to the log.
 func AppendBody(dst []byte, body Body) []byte {
 	if err := CheckBody(body); err != nil {
 		panic(fmt.Sprintf("state: AppendBody of an unchecked body: %v", err))

@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// CheckBody is the last validation before a command enters the log: every replica can decode and apply
-// a body that passes. Package server/api validates requests more thoroughly, with etcd's errors.
-// CheckBody is a safety net, because an invalid command in the log would stop every member.
+// CheckBody returns an error that wraps [ErrInvalidBody] if body must not enter the log. Every replica can decode
+// and apply a body that passes. Package server/api has already validated client requests more thoroughly, with
+// etcd's errors; CheckBody is a safety net, because an invalid command in the log would stop every member.
 func CheckBody(body Body) error {
 	switch b := body.(type) {
 	case *mvcc.PutRequest:

@@ -7,9 +7,10 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// RequestID uniquely identifies a client request. It consists of the ID of the member that received the
-// request, that member's incarnation (disk ID) and boot number, and a sequence number. [State] tracks
-// each member's recently applied IDs, so that a duplicated command is applied only once.
+// RequestID uniquely identifies a client request. Member is the member that received the request. Incarnation
+// identifies that member's disk, and changes if the disk is replaced. Boot counts the member's starts, and Seq
+// numbers the requests within one start. [State] tracks each member's recently applied IDs, so that a command that
+// is in the log twice is applied only once.
 type RequestID struct {
 	Member      uint64
 	Incarnation uint64
@@ -20,8 +21,8 @@ type RequestID struct {
 // Command is a client's request in the log.
 type Command struct {
 	ID RequestID
-	// Term is the term in which the command was proposed. It lets the state machine ignore a lease
-	// expiration from a deposed leader.
+	// Term is the Raft term in which the command was proposed. It lets the state machine ignore a lease expiration
+	// that was decided by a leader that has since been replaced.
 	Term uint64
 	// Caller is the user that made the request. Its permission is checked when
 	// the command is applied.
@@ -29,9 +30,8 @@ type Command struct {
 	Body   Body
 }
 
-// Body is a command's request: one of this package's request types, an *mvcc.PutRequest,
-// *mvcc.DeleteRangeRequest or *mvcc.TxnRequest, or an auth.Change. The caller encodes it with
-// [AppendBody] before submitting it.
+// Body is a command's request: one of this package's request types, an *mvcc.PutRequest, *mvcc.DeleteRangeRequest
+// or *mvcc.TxnRequest, or an auth.Change. A body is encoded with [AppendBody] before it is proposed.
 type Body any
 
 // CompactRequest removes the history below Revision.
@@ -42,26 +42,28 @@ type CompactRequest struct {
 // LeaseGrantRequest creates a lease. The proposer chooses the ID, which must not be 0.
 type LeaseGrantRequest struct {
 	ID  int64
-	TTL int64 // in seconds; the proposer has already applied the minimum TTL
+	TTL int64 // in seconds; the proposer has already raised a smaller TTL to the minimum
 }
 
-// LeaseRevokeRequest revokes a lease and deletes its keys in one revision. Expired means that the
-// leader proposed the revocation because the lease expired. Such a revocation has no effect unless
-// Command.Term equals the term of its entry.
+// LeaseRevokeRequest revokes a lease and deletes its keys in one revision. Expired means that the leader proposed
+// the revocation because the lease expired. Such a revocation has no effect unless Command.Term equals the term of
+// the log entry that contains it, because a newer leader may have extended the lease.
 type LeaseRevokeRequest struct {
 	ID      int64
 	Expired bool
 }
 
-// LeaseCheckpointRequest records or clears the remaining TTLs of leases. AsOf is the leader's applied
-// index when it computed the TTLs.
+// LeaseCheckpointRequest records the remaining TTLs of leases (checkpoints), so that a new leader doesn't restart
+// the leases with their full TTLs. It can also clear checkpoints. AsOf is the leader's applied log index when it
+// computed the TTLs. A TTL is ignored if its lease was granted or renewed after that index.
 type LeaseCheckpointRequest struct {
 	AsOf        uint64
 	Checkpoints []LeaseCheckpoint
 }
 
-// LeaseCheckpoint is one lease's remaining TTL in seconds. A value of 0 clears the lease's checkpoint
-// and invalidates any checkpoint that is still in flight.
+// LeaseCheckpoint holds one lease's remaining TTL in seconds. A Remaining of 0, which is used when the lease is
+// renewed, clears the recorded TTL. It also invalidates any checkpoint that was computed earlier but hasn't been
+// applied yet.
 type LeaseCheckpoint struct {
 	ID, Remaining int64
 }
@@ -73,8 +75,9 @@ const (
 	AlarmNone AlarmKind = iota
 	AlarmNoSpace
 	AlarmCorrupt
-	// AlarmConflict records that a member holds committed entries that contradict the cluster's log. It
-	// blocks no command. It may be raised only in a cluster that has a history ID (raft.Lineage).
+	// AlarmConflict records that a member holds committed entries that contradict the cluster's log. This alarm
+	// blocks no command. It may be raised only in a cluster that has a lineage, the ID that distinguishes the
+	// histories of otherwise identical clusters (raft.Lineage).
 	AlarmConflict
 )
 
@@ -98,7 +101,8 @@ type AlarmRequest struct {
 	Kind     AlarmKind
 }
 
-// MemberAttributesRequest publishes a member's name and client URLs.
+// MemberAttributesRequest records a member's name and client URLs in the replicated member table, so that every
+// member can list them.
 type MemberAttributesRequest struct {
 	Member     uint64
 	Name       string
@@ -129,8 +133,8 @@ type Alarm struct {
 	Kind   AlarmKind
 }
 
-// Member is a row of the member table: raft's configuration joined with the
-// attributes that members publish.
+// Member describes one member of the cluster. ID, PeerURLs and Learner come from Raft's configuration. Name and
+// ClientURLs are announced by the member itself, with a [MemberAttributesRequest].
 type Member struct {
 	ID         uint64
 	Name       string

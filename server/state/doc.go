@@ -1,6 +1,6 @@
-// Package state implements the replicated state machine: keys (package mvcc), leases,
-// users and roles (package auth), alarms, the member table, and the windows that
-// deduplicate requests.
+// Package state implements the replicated state machine: keys (package mvcc), leases, users and roles (package
+// auth), alarms, the member table, and one deduplication window per member, which records the IDs of that member's
+// recently applied requests.
 //
 // [State.Apply] is deterministic: its result depends only on the previous state and
 // the entry, never on a clock, flag, quota, random number or map order. Members at
@@ -51,20 +51,18 @@
 // (batch.go). [CheckBody] validates a command before it is proposed, so every replica
 // can apply every logged command; Apply treats anything else as corruption.
 //
-// Leases (lease.go) hold the replicated fields: ID, TTL, checkpoint and keys. Only the
-// leader tracks expiry (package server/replica); it learns of changes through
-// Options.LeaseChanged.
+// Leases (lease.go) hold the replicated fields: ID, TTL, checkpoint and keys. Only the leader tracks expiry
+// (package server/replica); the leader learns of changes through Options.LeaseChanged.
 //
 // Alarms (alarm.go) are raised and disarmed through the log. NOSPACE rejects commands
 // that may add data, and CORRUPT rejects writes to keys and leases. The quota is not
 // replicated: each member checks it before proposing, and raises the alarm (package
 // server/api).
 //
-// The member table (member.go) joins Raft's configuration with the names and client
-// URLs that members publish. Removing a member deletes its window and its alarms; if
-// it is added again, it is a new member. Requests from unknown members are accepted
-// until the first configuration entry, because the initial configuration is not in
-// the log and a member that joins later does not know it.
+// The member table (member.go) joins Raft's configuration with the names and client URLs that members publish.
+// Removing a member deletes its deduplication window and its alarms; if the same ID is added again, it counts as a
+// new member. Requests from unknown members are accepted until the first configuration entry, because the initial
+// configuration is not in the log and a member that joins later does not know it.
 //
 // Users, roles and permissions (auth.go) are a table of package auth. Each command
 // carries its caller, and permit.go authorizes it at apply time: a put with a lease
@@ -89,8 +87,8 @@
 //
 // # Limits
 //
-// A member can have at most [WindowSize] (65,536) requests in flight. Its window takes up to
-// 8 KiB, in memory and in each snapshot.
+// A member can have at most [WindowSize] (65,536) requests in flight. Its deduplication window takes up to 8 KiB,
+// in memory and in each snapshot.
 //
 // Transactions nest at most [TxnDepthMax] (1,024) deep. Nested transactions share the
 // budget of --max-txn-ops, so with its default of 128 clients can reach depth 128.

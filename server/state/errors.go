@@ -15,21 +15,24 @@ var (
 	ErrLeaseTTLTooLarge = errors.New("state: too large lease TTL")
 	// ErrLeaseNotFound means that the lease doesn't exist.
 	ErrLeaseNotFound = mvcc.ErrLeaseNotFound
-	// ErrStaleTerm means that a lease expiration was decided in a different term than that of its entry.
-	// The expiration has no effect, because a newer leader may have extended the lease.
+	// ErrStaleTerm means that a leader proposed the revocation of an expired lease in one term, but the command
+	// was appended to the log in another. The revocation has no effect, because a newer leader may have extended
+	// the lease.
 	ErrStaleTerm = errors.New("state: proposed in another term")
 	// ErrNoSpace means that a NOSPACE alarm is raised and the command may add data.
 	ErrNoSpace = errors.New("state: database space exceeded")
 	// ErrCorrupt means that a CORRUPT alarm is raised, which blocks writes to keys and leases.
 	ErrCorrupt = errors.New("state: corrupt cluster")
-	// ErrMemberNotFound means that an alarm or attributes refer to a member that doesn't exist.
+	// ErrMemberNotFound means that an [AlarmRequest] or [MemberAttributesRequest] names a member that doesn't
+	// exist.
 	ErrMemberNotFound = errors.New("state: member not found")
 
 	// ErrDuplicate means that the request was skipped because it had already been applied. The client
 	// receives the result of the first execution.
 	ErrDuplicate = errors.New("state: request was applied before")
-	// ErrAmbiguous means that the request was skipped because it may already have been applied: it is older
-	// than its member's deduplication window, or comes from an earlier boot or another incarnation.
+	// ErrAmbiguous means that the request was skipped because the state can't tell whether it was already applied.
+	// The state remembers only the last [WindowSize] requests of each current member, and forgets them when the
+	// member restarts or its disk is replaced.
 	ErrAmbiguous = errors.New("state: request may have been applied before")
 )
 

@@ -40,8 +40,8 @@ const (
 // exportVersion is the format version of the records. The snapshot file has a separate version.
 const exportVersion = 4
 
-// Format is the version of the state's representation. Members compare state hashes only if their
-// formats are equal.
+// Format is the version of the state's representation in snapshots. [State.Hash] may differ between formats, so
+// members compare their state hashes only if their formats are equal.
 const Format = exportVersion
 
 const (
@@ -49,31 +49,31 @@ const (
 	memberRemoved      // a removed member: only its id is stored
 )
 
-// Exporter produces the records of a snapshot one at a time. It holds a view and copies of the
-// deduplication windows, so the State may change in the meantime. It is the source of a
-// snapshot.Writer.
+// Exporter produces the records of a snapshot one at a time, for a snapshot.Writer. It holds an immutable View and
+// a copy of each member's record of applied requests (its deduplication window), so the State may continue to
+// change during the export.
 type Exporter struct {
 	view    *View
 	hash    uint64
 	known   bool
-	members []memberRow // copies, including their windows
+	members []memberRow // copies of the member table's rows, including the deduplication windows
 	removed []uint64
 	roles   []*auth.Role
 	users   []*auth.User
 
 	parts []func(e *Exporter, buf []byte) ([]byte, bool)
 	names []string
-	at    int // index of the record within its part
+	at    int // index of the next record within the current section
 
-	leases []Lease // the unwritten leases of the current batch
-	after  int64   // ID of the last lease read from the tree
+	leases []Lease // leases that takeLeases has fetched and that are not exported yet
+	after  int64   // ID of the last lease that takeLeases has fetched
 	kv     *mvcc.Exporter
-	stream bool  // see Stream
-	main   int64 // main revision of the last kv record
+	stream bool  // drop the view when the keys are reached; set by Stream
+	main   int64 // main revision of the last key version exported
 }
 
-// Export starts an export of the current state. It costs a call of View and Hash, and copies up to 8
-// KiB per member. [Exporter.Next] does the remaining work, and may run on any goroutine.
+// Export starts an export of the current state. The call is cheap: it calls View and Hash, and copies up to 8 KiB
+// per member. [Exporter.Next] does the remaining work, and may run on any goroutine.
 func (s *State) Export() *Exporter {
 	e := &Exporter{view: s.View(), hash: s.Hash(), known: s.members.known, removed: s.members.removed}
 	for _, row := range s.members.rows {
@@ -92,11 +92,13 @@ func (s *State) Export() *Exporter {
 // View returns a view of the exported state.
 func (e *Exporter) View() *View { return e.view }
 
-// Stream makes the exporter drop its view when it reaches the keys, so that it keeps only the
-// unexported records in memory. From that point on, View returns nil.
+// Stream reduces the memory that a long export retains. Keys and values are the last section of a snapshot. After
+// a call of Stream, the exporter drops its View when it starts that section, so that data that is already exported
+// can be freed. From that point on, [Exporter.View] returns nil.
 func (e *Exporter) Stream() { e.stream = true }
 
-// Retained returns the bytes of keys and values that the State has freed but the exporter still keeps in memory.
+// Retained returns the bytes of keys and values that the State has dropped, but that stay in memory because the
+// exporter has yet to export them.
 func (e *Exporter) Retained() int64 {
 	if e.kv == nil {
 		return 0
@@ -115,9 +117,9 @@ func (e *Exporter) Close() {
 // Hash returns the exported State's Hash.
 func (e *Exporter) Hash() uint64 { return e.hash }
 
-// Next appends the next record to buf, and returns it with the name of its section. ok is false after
-// the last record. The first call that reaches the keys walks the whole index, which takes a fraction
-// of a microsecond per key.
+// Next appends the next record to buf, and returns the result together with the name of the record's snapshot
+// section. ok is false after the last record. One call is slow: the call that starts the last section, the keys
+// and values, walks the whole key index, which takes a fraction of a microsecond per key.
 func (e *Exporter) Next(buf []byte) (section string, record []byte, ok bool) {
 	for len(e.parts) > 0 {
 		if record, ok := e.parts[0](e, buf); ok {
@@ -165,7 +167,8 @@ func (e *Exporter) removedMember(b []byte) ([]byte, bool) {
 	return append(b, memberRemoved, 0, 0, 0), true
 }
 
-// window appends the next member's deduplication window, skipping empty windows.
+// window appends to b the snapshot record for the next member's deduplication window, the record of that member's
+// applied requests. It skips empty windows, and returns false if no window is left.
 func (e *Exporter) window(b []byte) ([]byte, bool) {
 	for ; e.at < len(e.members); e.at++ {
 		if m := &e.members[e.at]; !m.window.empty() {
@@ -184,7 +187,7 @@ func (w *window) append(b []byte) []byte {
 	for _, word := range w.bits {
 		b = binary.LittleEndian.AppendUint64(b, word)
 	}
-	return append(b, make([]byte, 8*(windowWords-len(w.bits)))...) // pad to the full ring size
+	return append(b, make([]byte, 8*(windowWords-len(w.bits)))...) // the format always has the full-size bitmap
 }
 
 func (e *Exporter) alarm(b []byte) ([]byte, bool) {
@@ -195,7 +198,7 @@ func (e *Exporter) alarm(b []byte) ([]byte, bool) {
 	return append(binary.LittleEndian.AppendUint64(b, a.Member), byte(a.Kind)), true
 }
 
-// leaseBatch is how many leases are read from the tree at a time.
+// leaseBatch is the number of leases that an Exporter fetches from the lease table at a time.
 const leaseBatch = 256
 
 func (e *Exporter) lease(b []byte) ([]byte, bool) {

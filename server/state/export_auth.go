@@ -40,12 +40,13 @@ func (e *Exporter) user(b []byte) ([]byte, bool) {
 	return appendStrings(binary.AppendUvarint(b, u.Since), u.Roles), true
 }
 
-// role decodes a role. Finish checks the order and validity of all roles.
+// role decodes one role from a snapshot record. Loader.Finish later checks the order and validity of all roles.
 func (l *Loader) role(r *reader) {
 	role := &auth.Role{Name: r.string()}
 	for r.err == nil && len(r.b) > 0 {
 		p := r.permission()
-		p.Key, p.End = append([]byte(nil), p.Key...), append([]byte(nil), p.End...) // the caller may reuse the record
+		// copy: Add's caller may reuse the record's buffer
+		p.Key, p.End = append([]byte(nil), p.Key...), append([]byte(nil), p.End...)
 		role.Permissions = append(role.Permissions, p)
 	}
 	l.roles = append(l.roles, role)

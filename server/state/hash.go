@@ -2,11 +2,11 @@ package state
 
 import "github.com/holdfast-db/holdfast/server/internal/statehash"
 
-// Hash returns a hash of the whole replicated state: keys and their history, leases and their keys,
-// users, roles, alarms, current and removed members, and deduplication windows. Replicas at the same
-// applied index have the same hash, regardless of the progress of physical compaction. Hash takes about
-// 20 microseconds per member to scan the windows; the large tables have incrementally maintained
-// hashes.
+// Hash returns a hash of the whole replicated state: keys and their history, leases and their keys, users, roles,
+// alarms, current and removed members, and each member's record of applied requests (its deduplication window).
+// Replicas at the same applied index have the same hash, however much memory compaction has freed on each. Hash
+// takes about 20 microseconds per member to scan the windows; the hashes of the large tables are maintained
+// incrementally.
 func (s *State) Hash() uint64 {
 	h := statehash.Sum(s.store.Hash()).Add(s.auth.Hash())
 	h = s.leases.hash(h)

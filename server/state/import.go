@@ -10,11 +10,12 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/statehash"
 )
 
-// Import is the initial content of a new cluster: all client-visible data of another cluster.
+// Import is the initial content of a new cluster that is created from another cluster's data, for example from a
+// backup. It holds everything that the other cluster's clients could see.
 type Import struct {
 	Store  *mvcc.Store
 	Leases []Lease
-	Alarms []Alarm // sorted; all have member ID 0
+	Alarms []Alarm // sorted; all have member ID 0, which means the whole cluster
 	Auth   *auth.Table
 	// Published holds the names and client URLs of members of the new cluster.
 	Published []MemberAttributesRequest
@@ -53,8 +54,9 @@ func (in *Import) Hash() uint64 {
 // ErrBadImport is wrapped by errors about an inconsistent [Import].
 var ErrBadImport = errors.New("state: bad import")
 
-// Begin returns the initial state of a cluster with the given members, as if it had applied a log that
-// ends at index and term. Begin may be called only once.
+// Begin returns the initial State of the new cluster, with the imported data and the given members, as if it had
+// applied a log that ends at index and term. The State takes ownership of the data, so Begin may be called only
+// once.
 func (in *Import) Begin(index, term uint64, members []ConfigMember) (*State, error) {
 	s := New(Options{})
 	s.applied, s.term = index, term
@@ -77,7 +79,8 @@ func (in *Import) Begin(index, term uint64, members []ConfigMember) (*State, err
 	return s, nil
 }
 
-// attachAll attaches each key to the lease that its newest version names.
+// attachAll rebuilds the list of each lease's keys after an import, from the lease IDs stored with the keys. It
+// fails if a key names a lease that doesn't exist.
 func (s *State) attachAll() error {
 	if err := s.leases.attachAll(s.store); err != nil {
 		return fmt.Errorf("%w: %w", ErrBadImport, err)
@@ -85,7 +88,8 @@ func (s *State) attachAll() error {
 	return nil
 }
 
-// raiseTo applies Membership.RevisionFloor.
+// raiseTo raises the store's revision to floor (see Membership.RevisionFloor), and compacts the store at the new
+// revision. A floor of 0 means no change.
 func (s *State) raiseTo(floor int64) error {
 	switch by := floor - s.store.Revision(); {
 	case floor == 0:
@@ -93,5 +97,7 @@ func (s *State) raiseTo(floor int64) error {
 	case by > 0:
 		return s.store.Raise(by)
 	}
-	return s.store.Raise(1e9) // the floor, derived from the leader's clock, is too low for the backup
+	// The floor, which is derived from a clock, is not above the restored revision. Raise the revision by a large
+	// fixed amount instead, to get past the revisions that clients are likely to have seen.
+	return s.store.Raise(1e9)
 }

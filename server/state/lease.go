@@ -14,21 +14,22 @@ import (
 // LeaseTTLMax is the maximum TTL of a lease in seconds, as in etcd.
 const LeaseTTLMax = 9_000_000_000
 
-// Lease is the replicated part of a lease. It has no deadline, because that would make Apply depend on
-// a clock. The leader decides by its own ticks when a lease expires (package server/replica).
+// Lease is the replicated part of a lease. It has no deadline, because that would make Apply depend on a clock.
+// The leader alone measures time and decides when a lease expires (package server/replica).
 type Lease struct {
 	ID int64
 	// TTL is the granted TTL in seconds.
 	TTL int64
-	// Remaining is the remaining TTL in seconds at the last checkpoint, or 0 if there is no checkpoint.
+	// Remaining is the remaining TTL in seconds that the leader last recorded through the log (a checkpoint), or 0
+	// if there is no checkpoint.
 	Remaining int64
-	// Since is the index of the entry that granted the lease or last cleared its checkpoint. A checkpoint
-	// that was computed before that entry is stale.
+	// Since is the index of the log entry that granted the lease, or that last cleared Remaining because the lease
+	// was renewed. A checkpoint that the leader computed before that entry is stale, and is ignored.
 	Since uint64
 }
 
-// RemainingTTL returns the TTL that a new leader gives the lease: the checkpointed remainder if there
-// is one, and otherwise the full TTL.
+// RemainingTTL returns the TTL in seconds with which a new leader restarts the lease: the remaining TTL that an
+// earlier leader recorded, if there is one, and otherwise the full TTL.
 func (l Lease) RemainingTTL() int64 {
 	if l.Remaining > 0 {
 		return l.Remaining
@@ -39,19 +40,21 @@ func (l Lease) RemainingTTL() int64 {
 // LeaseChange describes a change to a lease, for Options.LeaseChanged.
 type LeaseChange struct {
 	Lease Lease
-	// Gone is true if the lease was revoked, and false if it was granted or its checkpoint changed.
+	// Gone is true if the lease was revoked. It is false if the lease was granted, or if its recorded remaining
+	// TTL was set or cleared.
 	Gone bool
 }
 
-// attachment records that a key belongs to a lease. An attachment with an empty key sorts before all
-// keys of that lease, and is used to seek to them.
+// attachment records that a key belongs to a lease. Attachments are sorted by lease and then by key, so an
+// attachment with an empty key serves as the starting point for a search of one lease's keys.
 type attachment struct {
 	lease int64
 	key   string
 }
 
-// leaseTable holds the leases and their keys in two copy-on-write trees. A view clones the trees in
-// O(1), however many keys a lease has. leaseTable implements mvcc.Leases.
+// leaseTable holds the leases and their keys in two copy-on-write trees: byID has the leases, and keys has an
+// attachment for each key that belongs to a lease. A View clones the trees in O(1), however many keys a lease has.
+// leaseTable implements mvcc.Leases.
 //
 // Invariants:
 //  1. Each attachment's lease exists.
@@ -161,7 +164,9 @@ func (t *leaseTable) firstKeys(id int64, limit int) (keys [][]byte) {
 // revokeBatch is how many keys of a revoked lease are copied at a time.
 const revokeBatch = 1024
 
-// drain yields the keys of a lease in order. The caller must detach each key.
+// drain calls yield for each key of lease id, in order, until yield returns false. yield must detach the key from
+// the lease: drain fetches the keys in batches, each from the start of the lease's remaining keys, and would
+// otherwise repeat them.
 func (t *leaseTable) drain(id int64, yield func([]byte) bool) {
 	for more := true; more; {
 		keys := t.firstKeys(id, revokeBatch)
@@ -174,7 +179,8 @@ func (t *leaseTable) drain(id int64, yield func([]byte) bool) {
 	}
 }
 
-// attachAll attaches each key of a loaded store to the lease that its newest version names.
+// attachAll fills in the table's list of each lease's keys, from the lease IDs stored with the keys of a newly
+// loaded store. It fails if a key names a lease that isn't in the table.
 func (t *leaseTable) attachAll(store *mvcc.Store) (err error) {
 	store.AscendLeased(func(id int64, key []byte) bool {
 		if !t.Exists(id) {
@@ -192,8 +198,8 @@ func (t *leaseTable) keyCount(id int64) (n int) {
 	return n
 }
 
-// hash adds the table to h. t.sum is independent of order, so it is maintained incrementally and the
-// trees need not be walked.
+// hash mixes the table's contents into h, and returns the result. It doesn't walk the trees: t.sum, the sum of the
+// hashes of all leases and their keys, is updated with every change.
 func (t *leaseTable) hash(h statehash.Sum) statehash.Sum {
 	return h.Add(t.sum).Add(uint64(t.byID.Len())).Add(uint64(t.keys.Len()))
 }
@@ -218,9 +224,10 @@ func (s *State) grant(q *LeaseGrantRequest) (*LeaseGrantRequest, error) {
 	return q, nil
 }
 
-// revoke removes a lease and deletes its keys, in key order and in one revision. An expiration takes
-// effect only if it was decided in the term of its entry (proposed == committed), because a newer
-// leader restarts the lease's TTL (etcd #15247).
+// revoke removes a lease and deletes its keys, in key order and in one revision. proposed is the term in which the
+// command was proposed, and committed is the term of its log entry. If the lease is revoked because it expired,
+// the two terms must be equal: a newer leader restarts the lease's TTL, so an earlier leader's decision no longer
+// holds (etcd #15247).
 func (s *State) revoke(q *LeaseRevokeRequest, proposed, committed uint64) error {
 	if q.Expired && proposed != committed {
 		return ErrStaleTerm
@@ -235,8 +242,9 @@ func (s *State) revoke(q *LeaseRevokeRequest, proposed, committed uint64) error 
 	return nil
 }
 
-// checkpoint records or clears remaining TTLs. It skips leases that no longer exist, and leases that
-// were granted or renewed while the checkpoint was in flight.
+// checkpoint records or clears the remaining TTLs of the leases in q. It skips leases that no longer exist. It
+// also skips a TTL that is out of date, because the lease was granted or renewed after the leader computed the
+// TTL.
 func (s *State) checkpoint(q *LeaseCheckpointRequest) {
 	for _, c := range q.Checkpoints {
 		lease, ok := s.leases.get(c.ID)

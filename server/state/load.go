@@ -19,8 +19,9 @@ type Loader struct {
 	hash  uint64 // the hash recorded in the snapshot
 	begun bool   // the meta section has been read
 	kv    *mvcc.Loader
-	main  int64 // main revision of the last kv record
-	// leased is true if any version names a lease. Otherwise Finish skips the search for attached keys.
+	main  int64 // main revision of the last key version read; the next is stored as a delta
+	// leased is true if any key version read so far has a lease. If none has, Finish can skip walking all keys to
+	// attach them to their leases.
 	leased bool
 
 	authRevision, authEnabledAt uint64
@@ -95,7 +96,8 @@ func (l *Loader) member(r *reader) {
 	t.rows = append(t.rows, row)
 }
 
-// removed records the ID of a removed member, and checks that the row has no other data.
+// removed adds the ID in row to the list of members that were removed from the cluster. It sets r's error if the
+// row has any other data, or if the ID is out of order or belongs to a current member.
 func (l *Loader) removed(r *reader, row *memberRow) {
 	t := &l.state.members
 	n := len(t.removed)
@@ -158,7 +160,8 @@ func (l *Loader) lease(r *reader) error {
 	return nil
 }
 
-// version reads a record of the kv section. The first record is a header that describes the others.
+// version loads one record of the snapshot's kv section. The section's first record is a header that describes the
+// store, and each later record is one version of a key.
 func (l *Loader) version(r *reader) error {
 	if l.kv == nil {
 		meta := mvcc.SnapshotMeta{Revision: r.varint(), CompactRevision: r.varint(),
@@ -185,8 +188,8 @@ func (l *Loader) version(r *reader) error {
 	return l.kv.Add(v)
 }
 
-// readVersion decodes one version of a key. *main must be the previous record's main revision, and is
-// advanced to this record's.
+// readVersion decodes one version of a key. A record stores its main revision as the difference from the previous
+// record's, so *main must hold the previous record's main revision. readVersion updates *main for the next call.
 func readVersion(r *reader, main *int64) mvcc.Record {
 	v := mvcc.Record{Rank: r.uvarint()}
 	*main += int64(r.uvarint())
@@ -200,7 +203,7 @@ func readVersion(r *reader, main *int64) mvcc.Record {
 	return v
 }
 
-// noteLease records whether v names a lease.
+// noteLease sets l.leased if v has a lease, so that Finish knows that it must attach keys to leases.
 func (l *Loader) noteLease(v *mvcc.Record) { l.leased = l.leased || v.Lease != 0 }
 
 // Finish returns the State after the last record.
@@ -225,7 +228,8 @@ func (l *Loader) Finish() (*State, error) {
 	return s, nil
 }
 
-// attach attaches the keys to their leases.
+// attach rebuilds the list of each lease's keys, which a snapshot doesn't store, from the lease IDs of the loaded
+// keys.
 func (l *Loader) attach() error {
 	if !l.leased {
 		return nil

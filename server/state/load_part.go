@@ -6,10 +6,10 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// Take is like Add for a block of records from one section, each prefixed with its length as a uvarint.
-// It allows blocks to be decoded in parallel. The caller must run work, on any goroutine, and then
-// finish, in the order of the blocks. Either function may be nil. records must not be modified until
-// finish has returned.
+// Take is like Add for a block of records from one section, each prefixed with its length as a uvarint. So that
+// blocks can be decoded in parallel, Take may leave the loading to the two functions that it returns. The caller
+// must first run work, on any goroutine, and then finish; the finish functions must run in the order of the
+// blocks. Either function may be nil. records must not be modified until finish has returned.
 func (l *Loader) Take(section string, records []byte) (work func(), finish func() error, err error) {
 	r := reader{b: records}
 	for len(r.b) > 0 && (section != sectionKV || l.kv == nil) {
@@ -29,16 +29,18 @@ func (l *Loader) Take(section string, records []byte) (work func(), finish func(
 	return p.build, func() error { return p.join(l) }, nil
 }
 
-// scanVersions advances l.main past a block of versions without loading them. It reports whether every
-// version can be the oldest of its key, in which case the block can be loaded independently of earlier
-// blocks. size estimates the memory that the store needs for the block.
+// scanVersions inspects a block of encoded key versions without loading them. independent is true if every version
+// could be the oldest of its key, in which case the block can be loaded without looking at earlier blocks. size
+// estimates the memory that the store needs for the block. scanVersions also advances l.main to the block's last
+// revision, from which the next block's revisions are counted.
 func (l *Loader) scanVersions(records []byte) (independent bool, size int) {
 	independent = true
 	for r := (reader{b: records}); len(r.b) > 0; {
 		head := reader{b: r.bytes()}
 		_ = head.uvarint() // rank
 		l.main += int64(head.uvarint())
-		// The store's record also has the absolute revision, and one byte for the replaced size.
+		// In memory, a record takes its encoded size plus a varint for its full revision, and about one byte for
+		// the size of the version that it replaced.
 		size += len(head.b) + (bits.Len64(uint64(l.main))+6)/7 + 1
 		_ = head.uvarint() // sub-revision
 		independent = independent && l.kv.MayBeFirst(l.main, int64(head.uvarint()))
@@ -46,16 +48,17 @@ func (l *Loader) scanVersions(records []byte) (independent bool, size int) {
 	return independent, size
 }
 
-// loadPart is one block of the kv section.
+// loadPart is one block of key versions from a snapshot, which Loader.Take has set aside to be decoded later.
 type loadPart struct {
 	records []byte
 	main    int64 // main revision of the previous record
 	kv      *mvcc.LoaderPart
-	leased  bool // see Loader
+	leased  bool // some version in the block has a lease
 	err     error
 }
 
-// build decodes the block into chunks. It doesn't depend on earlier blocks, and may run on any goroutine.
+// build decodes the block's key versions into p.kv, which join later adds to the store. build doesn't depend on
+// earlier blocks, and may run on any goroutine.
 func (p *loadPart) build() {
 	p.err = p.each(func(v *mvcc.Record) error {
 		p.leased = p.leased || v.Lease != 0
@@ -73,7 +76,8 @@ func (p *loadPart) join(l *Loader) error {
 	return l.kv.Join(p.kv)
 }
 
-// addEach loads the block's versions sequentially.
+// addEach adds the block's key versions to l one at a time. It is used for a block that can't be loaded in
+// parallel, because some of its versions follow earlier versions of the same key.
 func (p *loadPart) addEach(l *Loader) error {
 	return p.each(func(v *mvcc.Record) error {
 		l.noteLease(v)

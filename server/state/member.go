@@ -11,29 +11,33 @@ import (
 // ConfigMember is a member in raft's configuration.
 type ConfigMember struct {
 	ID uint64
-	// Incarnation is the member's disk ID, or 0 if the configuration doesn't record it yet.
+	// Incarnation identifies the member's disk, and changes if the disk is replaced. It is 0 if the configuration
+	// doesn't record it yet.
 	Incarnation uint64
 	PeerURLs    []string
 	Learner     bool
 }
 
-// Membership is a committed configuration.
+// Membership is a committed Raft configuration, in the form that [State.ApplyConfig] takes.
 type Membership struct {
 	Members []ConfigMember
 	// Context is the encoded RequestID of the request that changed the
 	// configuration (AppendRequestID), or empty.
 	Context []byte
-	// Final is false for a joint configuration, whose change isn't complete yet.
+	// Final is false for a joint configuration, the intermediate step of a membership change in which both the old
+	// and the new voters must agree.
 	Final bool
-	// RevisionFloor, if not 0, raises the store's revision to at least this value and compacts the store at
-	// the new revision.
+	// RevisionFloor, if not 0, raises the store's revision to at least this value and compacts the store at the
+	// new revision. A cluster that was restored from a backup uses it to avoid reusing revisions that clients have
+	// already seen.
 	RevisionFloor int64
 }
 
-// memberRow is a member together with the state that is deleted when the member is removed.
+// memberRow is the member table's entry for one member: its description, the ID of its disk, and the record of its
+// applied requests. All three are deleted when the member is removed.
 type memberRow struct {
 	Member
-	incarnation uint64 // from the configuration; 0 if not recorded yet
+	incarnation uint64 // the ID of the member's disk; 0 if the configuration doesn't record it yet
 	window      window
 }
 
@@ -55,13 +59,14 @@ func hashStrings(h statehash.Sum, list []string) statehash.Sum {
 	return h
 }
 
-// memberTable joins Raft's configuration with the attributes that members publish.
+// memberTable lists the cluster's members. It combines Raft's configuration with the name and client URLs that
+// each member announces through the log.
 //
-// The initial configuration is not in the log, so a member that joins later and replays the log doesn't
-// have it. Until the first configuration entry, known is therefore false, and every member that a
-// command names gets a row. No command's result then depends on the configuration with which a replica
-// was started. (The first leader appends a configuration entry within its first second, to record the
-// incarnations.)
+// The initial configuration is not in the log, so a member that joins later and replays the log doesn't have it.
+// Until the first configuration entry is applied, the field known is therefore false, and every member that a
+// command names gets a row. That way, no command's result depends on the configuration with which a replica was
+// started. (The first leader appends a configuration entry within its first second, to record the IDs of the
+// members' disks.)
 //
 // Invariants:
 //  1. rows is sorted by ID, without duplicates. If known is true, it holds the members of the
@@ -73,7 +78,7 @@ type memberTable struct {
 	rows      []*memberRow
 	known     bool
 	removed   []uint64
-	initial   []ConfigMember // listed while known is false; not part of the replicated state
+	initial   []ConfigMember // the members that list reports while known is false; not replicated
 	published []Member
 }
 
@@ -89,8 +94,9 @@ func (t *memberTable) find(id uint64) *memberRow {
 	return nil
 }
 
-// findOrAdd returns the row of a member that a command names. For an unlisted member, it adds a row
-// before the first configuration entry, and returns nil afterwards.
+// findOrAdd returns the row for member id, which a command has named. If there is no such row and no configuration
+// entry has been applied yet, the membership is still unknown, so findOrAdd adds a row. After the first
+// configuration entry, it returns nil for an ID that isn't a member.
 func (t *memberTable) findOrAdd(id uint64) *memberRow {
 	at, found := t.search(id)
 	switch {
@@ -104,8 +110,9 @@ func (t *memberTable) findOrAdd(id uint64) *memberRow {
 	return row
 }
 
-// setConfig replaces the rows with the members of a configuration. Members that remain keep their
-// attributes. They also keep their deduplication window, unless their incarnation changes.
+// setConfig replaces the table's rows with the members of a new Raft configuration. A member that was already
+// listed keeps its name and client URLs. It also keeps the record of its applied requests, unless its incarnation
+// (the ID of its disk) has changed.
 func (t *memberTable) setConfig(config []ConfigMember) {
 	rows := make([]*memberRow, 0, len(config))
 	for _, c := range config {
@@ -129,8 +136,10 @@ func (t *memberTable) setConfig(config []ConfigMember) {
 	t.rows, t.known, t.published = rows, true, nil
 }
 
-// updateRemoved updates t.removed for the new, sorted rows, before they replace t.rows. The first
-// configuration entry removes nobody, because the earlier rows didn't come from a configuration.
+// updateRemoved updates the list of removed members for a new configuration, whose sorted rows are about to
+// replace t.rows. IDs that are missing from rows are added to the list, and IDs that have returned are dropped
+// from it. The first configuration entry removes nobody, because the earlier rows were created by commands rather
+// than by a configuration.
 func (t *memberTable) updateRemoved(rows []*memberRow) {
 	listed := func(id uint64) bool {
 		_, found := slices.BinarySearchFunc(rows, id, func(m *memberRow, id uint64) int { return cmp.Compare(m.ID, id) })
@@ -146,7 +155,8 @@ func (t *memberTable) updateRemoved(rows []*memberRow) {
 	t.removed = removed
 }
 
-// publish records a member's attributes.
+// publish stores the name and client URLs that a member has announced. It returns ErrMemberNotFound if the member
+// is not in the cluster.
 func (t *memberTable) publish(q *MemberAttributesRequest) error {
 	row := t.findOrAdd(q.Member)
 	if row == nil {
@@ -180,8 +190,9 @@ func (t *memberTable) list() []Member {
 	return t.published
 }
 
-// markApplied records a request in its member's deduplication window. A removed member has no window,
-// so its delayed requests can't be checked and fail with ErrAmbiguous.
+// markApplied records request id as applied, in the deduplication window of the member that received the request.
+// It returns ErrDuplicate or ErrAmbiguous if the request was, or may have been, applied before. A removed member's
+// window is deleted, so its delayed requests always fail with ErrAmbiguous.
 func (t *memberTable) markApplied(id RequestID) error {
 	row := t.findOrAdd(id.Member)
 	if row == nil {
@@ -190,8 +201,9 @@ func (t *memberTable) markApplied(id RequestID) error {
 	return row.window.markApplied(id)
 }
 
-// Applied reports whether a request has been applied or may have been, so that applying it now could
-// execute it twice. This holds for every request from a member that isn't in the configuration.
+// Applied reports whether a request has been applied or may have been, so that applying it now could execute it
+// twice. The result is true for every request from a member that isn't in the configuration, because the state
+// keeps no record of such a member's requests.
 func (s *State) Applied(id RequestID) bool {
 	row := s.members.find(id.Member)
 	if row == nil {
@@ -209,10 +221,11 @@ func (s *State) Removed(id uint64) bool {
 // RemovedMembers returns the sorted IDs of the removed members. The caller must not modify the result.
 func (s *State) RemovedMembers() []uint64 { return s.members.removed }
 
-// ApplyConfig applies a configuration entry. It updates the member table, and deletes the deduplication
-// windows and alarms of removed members. Raft has already adopted the configuration, so it is applied
-// even if its request is a duplicate. For a Final configuration, ApplyConfig also records the request
-// as applied and calls reply. If m.Context can't be decoded, it returns an error and changes nothing.
+// ApplyConfig applies a log entry that holds a Raft configuration. It updates the member table, and deletes the
+// alarms and deduplication windows of removed members. The table is updated even if the client request behind the
+// change is a duplicate, because Raft has already adopted the configuration. If m.Final is set and m.Context
+// identifies a request, ApplyConfig also records that request as applied and calls reply. If m.Context can't be
+// decoded, ApplyConfig returns an error and changes nothing.
 func (s *State) ApplyConfig(index, term uint64, m Membership, reply func(RequestID, *Result)) error {
 	requester, err := DecodeRequestID(m.Context)
 	if err != nil {
@@ -229,7 +242,9 @@ func (s *State) ApplyConfig(index, term uint64, m Membership, reply func(Request
 	if !m.Final || requester.Seq == 0 {
 		return nil
 	}
-	_ = s.members.markApplied(requester) // may fail harmlessly, as when the requester removed itself
+	// The error is irrelevant, because the change has taken effect anyway. It occurs, for example, if the request
+	// removed the member that received it.
+	_ = s.members.markApplied(requester)
 	if reply != nil {
 		reply(requester, &Result{Revision: s.store.Revision(), Members: s.members.list()})
 	}

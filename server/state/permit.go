@@ -5,8 +5,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// Permit returns nil if a caller may run a command, and otherwise the error that Apply would return in
-// this state. The required permissions are the same as in etcd:
+// Permit returns nil if user c has permission to run the command, and otherwise the error that Apply would return
+// in the view's state. The required permissions are the same as in etcd:
 //
 //	put           WRITE on the key, and on every key of the lease that it names, since
 //	              attaching a key to a lease requires the permission to revoke the lease;
@@ -21,11 +21,12 @@ func (v *View) Permit(c auth.Caller, body Body) error {
 	return permit(v.auth, v.leases, c, body)
 }
 
-// PermitKeys is like [View.Permit], but ignores leases. It may therefore accept a command that a
-// lease's keys forbid.
+// PermitKeys is like [View.Permit], but needs only the users and roles, and skips the checks on the keys attached
+// to a lease. It may therefore accept a command that Apply rejects.
 func PermitKeys(v *auth.View, c auth.Caller, body Body) error { return permit(v, nil, c, body) }
 
-// PermitRange is like [View.Permit] for a read outside a transaction.
+// PermitRange returns nil if user c may read the keys in [key, end), and otherwise a permission error. It is for
+// range requests outside a transaction, which are not commands.
 func (v *View) PermitRange(c auth.Caller, key, end []byte) error {
 	return v.auth.Keys(c, auth.Read, key, end)
 }
@@ -100,8 +101,8 @@ func (p permitter) delete(b *mvcc.DeleteRangeRequest) error {
 	return nil
 }
 
-// lease checks that the caller has access to every key of a lease. A lease that has no keys or doesn't
-// exist passes.
+// lease returns an error unless the caller has the given access to every key attached to lease id. It returns nil
+// if the lease has no keys or doesn't exist.
 func (p permitter) lease(access auth.Access, id int64) (err error) {
 	if p.leases == nil || p.auth.Admin(p.caller) == nil {
 		return nil

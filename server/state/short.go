@@ -2,11 +2,11 @@ package state
 
 import "github.com/holdfast-db/holdfast/mvcc"
 
-// shortOpsMax is the maximum total number of operations in a short batch.
+// shortOpsMax is the largest total number of operations in a batch for which Short returns true.
 const shortOpsMax = 100
 
-// Short reports whether a batch can be applied in microseconds, regardless of how much data is stored.
-// Such a batch has few operations, and none on a key range, because a range may contain millions of
+// Short reports whether an encoded batch of commands can be applied in microseconds, regardless of how much data
+// is stored. Such a batch has few operations, and none on a key range, because a range may contain millions of
 // keys.
 func Short(batch []byte) bool {
 	b, left := OpenBatch(batch), shortOpsMax
@@ -18,7 +18,8 @@ func Short(batch []byte) bool {
 	return b.r.close() == nil
 }
 
-// shortOps returns the number of operations in a command, or more than shortOpsMax if any of them may be slow.
+// shortOps returns the number of operations in an encoded command. If the command may be slow to apply, shortOps
+// returns more than shortOpsMax, so that Short rejects the batch.
 func shortOps(body []byte) int {
 	if len(body) > 0 {
 		switch bodyKind(body[0]) {

@@ -12,12 +12,12 @@ type Options struct {
 	// Members is the member list that is reported until the first configuration entry is applied. It is not
 	// part of the replicated state, and may differ between members.
 	Members []ConfigMember
-	// LeaseChanged, if set, is called when a grant, checkpoint or revocation is applied, so that the leader
-	// can update its deadlines.
+	// LeaseChanged, if set, is called when a lease is granted or revoked, or its recorded remaining TTL changes,
+	// so that the leader can update the lease's deadline.
 	LeaseChanged func(LeaseChange)
 	// AuthChanged, if set, is called when a change to users, roles or permissions is applied, before the next command.
 	AuthChanged func(*auth.View)
-	// TokenAssigned, if set, is called with each login that is applied.
+	// TokenAssigned, if set, is called with the authentication token that each successful [LoginRequest] creates.
 	TokenAssigned func(Token)
 	// Run, if set, lets a [Loader] run tasks in parallel; see [mvcc.Loader.SetRun].
 	Run func(task func()) (wait func())
@@ -25,8 +25,8 @@ type Options struct {
 	Store mvcc.Options
 }
 
-// State is the replicated state machine. It is owned by one goroutine, the apply actor. Other
-// goroutines read it through a [View].
+// State is the replicated state machine. Only one goroutine at a time may use it: the one that applies committed
+// entries. Other goroutines read the state through a [View].
 //
 // Invariants:
 //  1. The state depends only on the sequence of applied entries.
@@ -65,7 +65,7 @@ func (s *State) Store() *mvcc.Store { return s.store }
 // Revision returns the store's revision.
 func (s *State) Revision() int64 { return s.store.Revision() }
 
-// leaseBytes is the size that each lease counts toward Bytes.
+// leaseBytes is the number of bytes that each lease counts toward the storage quota (see State.Bytes).
 const leaseBytes = 64
 
 // Bytes returns the logical size that counts toward the quota: [mvcc.Store.Bytes] plus a fixed amount
@@ -97,8 +97,9 @@ func (s *State) AscendLeasesFrom(id int64, visit func(Lease) bool) {
 // Auth returns an immutable view of the current users, roles and permissions.
 func (s *State) Auth() *auth.View { return s.auth.Share() }
 
-// CompactStep performs part of the pending physical compaction, visiting about the given number of
-// keys, and reports whether no work remains. It has no effect on commands, views or hashes.
+// CompactStep frees some of the memory of the key versions that compactions have discarded. It visits about the
+// given number of keys, and reports whether no more work is possible for now. It has no effect on commands, views
+// or hashes.
 func (s *State) CompactStep(keys int) (done bool) {
 	s.view = nil // the cached view would retain the memory that this step frees
 	return s.store.CompactStep(keys)
@@ -112,7 +113,8 @@ func (s *State) Discard() {
 	s.leases, s.view = newLeaseTable(), nil
 }
 
-// begin advances the applied index to the entry that is about to be applied.
+// begin advances the applied index and term to those of the entry that is about to be applied. It panics if that
+// entry doesn't directly follow the last applied entry.
 func (s *State) begin(index, term uint64) {
 	if index != s.applied+1 || term < s.term {
 		panic(fmt.Sprintf("state: entry %d@%d applied after %d@%d", index, term, s.applied, s.term))

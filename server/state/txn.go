@@ -32,9 +32,10 @@ const (
 	rangeFlags = 1<<iota - 1
 )
 
-// TxnDepthMax limits the nesting depth of transactions; a transaction without nesting has depth 1. It
-// bounds a replica's stack even if --max-txn-ops is raised. All levels share that limit, so with its
-// default of 128, clients can reach depth 128 (129 if the innermost transaction is empty).
+// TxnDepthMax limits the nesting depth of transactions; a transaction without nesting has depth 1. The limit
+// bounds a replica's stack even if an operator raises --max-txn-ops. Normally that flag is the tighter limit,
+// because all nesting levels share its budget of operations: with its default of 128, clients can reach depth 128
+// (129 if the innermost transaction is empty).
 const TxnDepthMax = 1024
 
 func appendTxn(dst []byte, t *mvcc.TxnRequest) []byte {

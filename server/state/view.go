@@ -5,8 +5,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// View is an immutable snapshot of the state after one entry, and is safe for concurrent use. While it
-// is referenced, it keeps in memory all data that has since been replaced.
+// View is an immutable snapshot of the state after one log entry, and is safe for concurrent use. As long as a
+// View is referenced, its data stays in memory even if the State has since overwritten or deleted that data.
 type View struct {
 	// KV is the view of keys and their history.
 	KV *mvcc.View
@@ -61,7 +61,8 @@ func (v *View) AscendLeases(visit func(Lease) bool) {
 	v.leases.byID.Ascend(func(l Lease) bool { return visit(l) })
 }
 
-// WithoutKeys returns a view that keeps no keys in memory: its KV is nil, and its leases have no keys.
+// WithoutKeys returns a copy of the view that keeps no keys or values in memory, for callers that need only the
+// rest of the state. The copy's KV is nil, and its leases have no keys.
 func (v *View) WithoutKeys() *View {
 	rest, leases := *v, newLeaseTable()
 	leases.byID = v.leases.byID

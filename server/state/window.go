@@ -7,7 +7,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/statehash"
 )
 
-// WindowSize is the number of requests that a member may have in flight.
+// WindowSize is the number of a member's most recent request sequence numbers that the state remembers, in order
+// to detect duplicates. It is therefore also the number of requests that a member may have in flight.
 const WindowSize = 1 << 16
 
 const windowWords = WindowSize / 64
@@ -15,8 +16,9 @@ const windowWords = WindowSize / 64
 // window is a member's deduplication window. It records which of the member's requests have been
 // applied, so that each is applied at most once, however often it is duplicated or resent.
 //
-// The last WindowSize sequence numbers are tracked in a ring of bits, indexed by seq modulo WindowSize.
-// An older request is rejected, because it may have been applied. With h = high:
+// The last WindowSize sequence numbers are tracked in a ring of bits, indexed by seq modulo WindowSize. An older
+// request is rejected, because it may have been applied. Sequence numbers start over each time the member starts
+// (RequestID.Boot). In the diagram, h is the field high, the highest sequence number applied:
 //
 //	seq  …  h-65536 | h-65535  …  h-2  h-1   h | h+1 …
 //	        forgotten |   1         1    0   1 | fresh
@@ -27,20 +29,23 @@ const windowWords = WindowSize / 64
 //     wordsFor(high) words.
 //  3. boot never decreases unless incarnation changes.
 type window struct {
-	incarnation uint64 // 0 until a request or configuration supplies it
+	incarnation uint64 // ID of the member's disk; 0 until a request or configuration supplies it
 	boot        uint64
 	high        uint64
 	bits        []uint64 // nil until the first request
 }
 
-// wordsFor returns the ring's length in words when the highest sequence number is high.
+// wordsFor returns the length of window.bits when the highest applied sequence number is high. The bitmap grows
+// with the sequence numbers until it has WindowSize bits.
 func wordsFor(high uint64) int { return int(min(high/64, windowWords-1)) + 1 }
 
-// empty reports whether the window has seen neither a request nor an incarnation.
+// empty reports whether the window is in its zero state: no request has been recorded, and the ID of the member's
+// disk is not known yet.
 func (w *window) empty() bool { return w.incarnation == 0 && w.boot == 0 && w.high == 0 }
 
-// markApplied records a request as applied. It returns ErrDuplicate if the request was already
-// recorded, and ErrAmbiguous if the window can't tell.
+// markApplied records a request as applied. It returns ErrDuplicate if the request was already recorded. It
+// returns ErrAmbiguous if the window can't tell, because the request is too old, predates the member's last
+// restart, or comes from another disk of the member.
 func (w *window) markApplied(id RequestID) error {
 	switch {
 	case w.incarnation == 0:
@@ -57,7 +62,8 @@ func (w *window) markApplied(id RequestID) error {
 	return w.markSeq(id.Seq)
 }
 
-// applied reports whether markApplied would return an error for id.
+// applied reports whether request id has been applied or may have been, in which case markApplied would return an
+// error. It doesn't change the window.
 func (w *window) applied(id RequestID) bool {
 	switch {
 	case w.incarnation != 0 && w.incarnation != id.Incarnation, id.Boot < w.boot:
@@ -68,7 +74,8 @@ func (w *window) applied(id RequestID) bool {
 	return w.high-id.Seq >= WindowSize || w.has(id.Seq)
 }
 
-// markSeq records a sequence number of the current boot.
+// markSeq records that the request with sequence number seq, from the member's current run, has been applied. It
+// returns ErrDuplicate if seq was already recorded, and ErrAmbiguous if seq is too old for the window.
 func (w *window) markSeq(seq uint64) error {
 	if seq == 0 {
 		panic("state: window.markSeq of sequence 0")
@@ -87,7 +94,9 @@ func (w *window) markSeq(seq uint64) error {
 	return nil
 }
 
-// raiseHigh advances the window to seq, and clears the bits of the skipped sequence numbers.
+// raiseHigh records seq as the new highest applied sequence number. It clears the bits of the numbers between the
+// old maximum and seq: those requests haven't been applied, but their bits in the ring may still be set for older
+// numbers.
 func (w *window) raiseHigh(seq uint64) {
 	if more := wordsFor(seq) - len(w.bits); more > 0 {
 		w.bits = append(w.bits, make([]uint64, more)...)
@@ -111,13 +120,15 @@ func (w *window) set(seq uint64) {
 	w.bits[seq/64%windowWords] |= 1 << (seq % 64)
 }
 
-// restart resets the window for a later boot, whose sequence numbers start again at 1.
+// restart clears the window after the member has restarted. boot is the member's new start count, for which
+// sequence numbers begin again at 1.
 func (w *window) restart(boot uint64) {
 	*w = window{incarnation: w.incarnation, boot: boot}
 }
 
-// bind sets the incarnation whose requests are accepted from now on. If the incarnation changes, the
-// window is reset: later requests from the old incarnation are rejected anyway.
+// bind restricts the window to requests from the given incarnation, the ID of the member's disk in Raft's
+// configuration. If the incarnation changes, the window is cleared. That is safe because delayed requests from the
+// old incarnation are rejected from then on. An incarnation of 0 means unknown, and changes nothing.
 func (w *window) bind(incarnation uint64) {
 	if incarnation == 0 || incarnation == w.incarnation {
 		return

@@ -75,7 +75,7 @@ func (r *reader) bool() bool {
 	return v == 1
 }
 
-// flags reads a byte in which only the bits of known may be set.
+// flags reads a byte of bit flags. It fails with ErrUnknownFormat if a bit outside the mask known is set.
 func (r *reader) flags(known byte) byte {
 	v := r.byte()
 	if v&^known != 0 {
@@ -85,7 +85,8 @@ func (r *reader) flags(known byte) byte {
 	return v
 }
 
-// enum reads a byte whose value must not exceed max.
+// enum reads a one-byte enumeration value. It fails with ErrUnknownFormat if the value exceeds max; the error
+// message calls the field what.
 func (r *reader) enum(what string, max byte) byte {
 	v := r.byte()
 	if v > max {
@@ -141,8 +142,8 @@ func (r *reader) count(sizeMin int) int {
 	return int(n)
 }
 
-// bytes reads a length-prefixed byte string. It returns a slice of the input without spare capacity, or
-// nil if the string is empty.
+// bytes reads a length-prefixed byte string, and returns nil if the string is empty. The result points into the
+// input. Its capacity equals its length, so that appending to it can't overwrite the input.
 func (r *reader) bytes() []byte {
 	n := r.count(1)
 	if n == 0 {
@@ -167,7 +168,8 @@ func (r *reader) strings() []string {
 	return list
 }
 
-// close returns the first error. Unread bytes are also an error.
+// close ends the decoding, and returns the first error that occurred. If there was none but input remains unread,
+// close returns an error for that.
 func (r *reader) close() error {
 	if r.err == nil && len(r.b) > 0 {
 		r.fail("trailing bytes")

@@ -11,32 +11,38 @@ import (
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
-// addressBook lists the peers that the transport connects to: the members of the current configuration and, for
-// a grace period, recently removed members. The grace period is needed because a configuration takes effect as
-// soon as its entry is appended. Without a connection, a removed member would never learn that the entry has
-// committed, and could not return if the entry is rolled back.
+// addressBook lists the peers that the transport connects to: the members of the current Raft configuration and,
+// for a grace period, recently removed members. The grace period is needed because a configuration takes effect as
+// soon as its log entry is appended, before it commits. Without a connection, a removed peer would never learn
+// that the entry has committed, and could not return if the entry is rolled back.
 //
-// The address book is accessed only in the core's turn.
+// The address book has no lock. Only the goroutine that is running the core actor, which drives Raft, may access
+// it.
 type addressBook struct {
 	config  raft.Configuration
 	leaving []leavingMember
-	// grace is how long a removed member stays connected. It matches how long the leader keeps sending the log
-	// to that member (raft/progress.go, syncProgress).
+	// grace is how long a removed peer stays connected. It matches how long the leader keeps sending the log to
+	// that peer (raft/progress.go, syncProgress).
 	grace time.Duration
-	// removed reports whether this member has applied a peer's removal, and therefore refuses that peer.
+	// removed reports whether this member has applied the log entry that removes the given peer, after which this
+	// member refuses the peer's connections.
 	removed func(raft.NodeID) bool
 }
 
-// leavingMember is a member that the current configuration no longer lists.
+// leavingMember is a peer that the Raft configuration stopped listing at the time since, but that is still
+// connected so that it can learn of its removal.
 type leavingMember struct {
 	raft.Member
 	since time.Time
 }
 
-// change switches to a new configuration, and starts the grace period of the members that it removes.
+// change switches the address book to a new Raft configuration. Peers that the new configuration no longer lists
+// move to b.leaving, and stay connected for at least b.grace.
 func (b *addressBook) change(config raft.Configuration, now time.Time) {
 	if len(config.Members) == 0 {
-		return // a joining member keeps the member list that it received when it joined
+		// A member that has just joined has no Raft configuration yet. Keep the peers that it was told about when
+		// it joined.
+		return
 	}
 	listed := func(id raft.NodeID) bool { _, ok := config.Find(id); return ok }
 	b.leaving = slices.DeleteFunc(b.leaving, func(m leavingMember) bool { return listed(m.ID) })
@@ -48,8 +54,8 @@ func (b *addressBook) change(config raft.Configuration, now time.Time) {
 	b.config = config
 }
 
-// expire drops the leaving members whose grace period is over and whose removal has been applied. It reports
-// whether it dropped any.
+// expire forgets each removed peer once b.grace has passed since the configuration dropped the peer, and this
+// member has applied the removal. It reports whether it forgot any peer.
 func (b *addressBook) expire(now time.Time) bool {
 	before := len(b.leaving)
 	b.leaving = slices.DeleteFunc(b.leaving, func(m leavingMember) bool {
@@ -72,8 +78,8 @@ func (d *driver) setPeers(config raft.Configuration) {
 	d.publishPeers()
 }
 
-// expirePeers disconnects the removed members whose grace period is over. Such a member redials, and the
-// refusal informs it of its removal.
+// expirePeers disconnects the peers that were removed from the cluster long enough ago (see addressBook.expire).
+// Such a peer dials this member again and is refused, which tells the peer that it was removed.
 func (d *driver) expirePeers() {
 	if d.peers.expire(time.Now()) {
 		d.publishPeers()
@@ -82,13 +88,14 @@ func (d *driver) expirePeers() {
 
 func (d *driver) publishPeers() { d.setAddressBook(d.peers.members()) }
 
-// relink closes the connections with the given members, and dials them again.
+// relink closes the connections with the given peers and dials them again, by briefly removing the peers from the
+// transport's list.
 func (d *driver) relink(ids []raft.NodeID) {
 	d.setAddressBook(slices.DeleteFunc(d.peers.members(), func(m raft.Member) bool { return slices.Contains(ids, m.ID) }))
 	d.publishPeers()
 }
 
-// setAddressBook passes members to the transport as its address book.
+// setAddressBook tells the transport to keep connections with exactly the given members.
 func (d *driver) setAddressBook(members []raft.Member) {
 	peers := make([]tcp.Peer, 0, len(members))
 	for _, m := range members {
@@ -99,8 +106,9 @@ func (d *driver) setAddressBook(members []raft.Member) {
 	}
 }
 
-// lastProcess returns the process that this member last accepted as member id before this start, according to
-// the peer marks on disk. The result is zero if no such process is recorded.
+// lastProcess identifies the run of peer id (its disk, start count and nonce) that this member last accepted
+// before this member's own start. The information comes from the records about peers in this member's WAL
+// (raft.PeerMark). The result is zero if no run of the peer is recorded.
 func (d *driver) lastProcess(id raft.NodeID) transport.Process {
 	for _, p := range d.replica.Recovered().Peers {
 		if p.ID == id && p.Nonce != 0 {
@@ -110,8 +118,9 @@ func (d *driver) lastProcess(id raft.NodeID) transport.Process {
 	return transport.Process{}
 }
 
-// dialableURLs returns a member's valid URLs. Validation should have rejected an invalid URL earlier, but the
-// transport would reject the whole address book because of it, so it is dropped here.
+// dialableURLs returns the valid peer URLs of m, and logs the others. An invalid URL should have been rejected
+// before it entered the configuration. It is dropped here because the transport would otherwise reject the whole
+// list of peers.
 func (d *driver) dialableURLs(m raft.Member) []string {
 	return slices.DeleteFunc(strings.Split(m.Address, ","), func(u string) bool {
 		err := tcp.CheckURL(u)

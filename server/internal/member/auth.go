@@ -10,14 +10,15 @@ import (
 	"github.com/holdfast-db/holdfast/server/token"
 )
 
-// authState holds the data for permission checks: the users and roles that the apply actor has published, and
-// the tokens.
+// authState holds the data for permission checks on client requests: the users and roles as of the last applied
+// change, and the authentication tokens.
 type authState struct {
 	view   atomic.Pointer[auth.View]
 	tokens token.Keeper
 }
 
-// defaultTokenTTL is etcd's default. It also applies if --auth-token-ttl is 0.
+// defaultTokenTTL is the lifetime of an authentication token if --auth-token-ttl is 0. The value is etcd's
+// default.
 const defaultTokenTTL = 300 * time.Second
 
 // openAuth reads --auth-token and the key files that it names.

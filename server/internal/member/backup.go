@@ -10,9 +10,10 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )
 
-// Backup implements api.Backend. The database file is generated as the client reads it, so a backup needs no
-// disk space or disk I/O unless it falls behind compaction (see [spillingBackup]). Concurrent calls prepare
-// their backups one at a time.
+// Backup implements api.Backend. It returns a reader for a backup in the format of etcd's database file. The file
+// is generated from memory as the client reads it, so a backup normally needs no disk space or disk I/O. If
+// compactions discard much data that the client hasn't read yet, the rest goes to a temporary file (see
+// [spillingBackup]). Concurrent calls prepare their backups one at a time.
 func (m *Member) Backup(ctx context.Context) (api.Backup, error) {
 	select {
 	case m.backups <- struct{}{}:
@@ -40,8 +41,8 @@ func (m *Member) Backup(ctx context.Context) (api.Backup, error) {
 	}), nil
 }
 
-// spillWALReserve is the disk space that a backup's temporary file leaves for the WAL. The file also leaves space for
-// one snapshot, without which the WAL could not be truncated.
+// spillWALReserve is the disk space that must stay free for the WAL when a slow backup is written to a temporary
+// file. Backup reserves space for one snapshot in addition, because the WAL can't be truncated without a snapshot.
 const spillWALReserve = 256 << 20
 
 func (m *Member) logSpill(err error) {

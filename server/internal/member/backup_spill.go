@@ -30,10 +30,10 @@ type spillingBackup struct {
 	watcher sync.WaitGroup
 
 	mu   sync.Mutex
-	sent int64    // bytes read from db so far
-	db   database // nil after a spill, even a failed one
-	file *os.File // the rest of the backup, after a spill
-	err  error    // why the spill failed
+	sent int64    // bytes that the client has read from db so far
+	db   database // nil once a move to a temporary file was attempted, even if it failed
+	file *os.File // the temporary file with the rest of the backup, or nil
+	err  error    // why the temporary file could not be written
 }
 
 type spillOptions struct {
@@ -45,7 +45,8 @@ type spillOptions struct {
 	reserve     int64 // the disk space that the file leaves for the WAL and snapshots
 }
 
-// spillCheckPeriod is the interval at which a backup checks how much memory it retains.
+// spillCheckPeriod is the interval at which a backup checks how much compacted data it keeps in memory, to decide
+// whether to move its unread part to a temporary file.
 const spillCheckPeriod = 100 * time.Millisecond
 
 var errSpillInUse = errors.New("another slow backup already uses a temporary file")
@@ -85,7 +86,7 @@ func (b *spillingBackup) Read(p []byte) (int, error) {
 	return b.file.Read(p)
 }
 
-// Close must be called once, and not during a Read.
+// Close releases the backup's memory and temporary file. It must be called once, and not during a Read.
 func (b *spillingBackup) Close() error {
 	close(b.closing)
 	b.watcher.Wait()
@@ -96,7 +97,9 @@ func (b *spillingBackup) Close() error {
 	return nil
 }
 
-// spillIfDue spills the backup if it retains too much memory, and reports whether a spill was attempted.
+// spillIfDue moves the unread part of the backup to a temporary file if the backup keeps more than retainedMax
+// bytes of compacted data in memory. It reports whether it attempted the move. If the move fails, later reads
+// return the error.
 func (b *spillingBackup) spillIfDue() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -113,7 +116,8 @@ func (b *spillingBackup) spillIfDue() bool {
 	return true
 }
 
-// spill writes the rest of the database to a file.
+// spill writes the part of the backup that the client hasn't read yet to a temporary file, and rewinds the file
+// for reading.
 func (b *spillingBackup) spill() error {
 	if !b.inUse.CompareAndSwap(false, true) {
 		return errSpillInUse
@@ -149,7 +153,8 @@ func (b *spillingBackup) spill() error {
 	}
 }
 
-// checkFreeSpace returns an error if writing the given number of bytes would use up reserved disk space.
+// checkFreeSpace returns an error if writing the given number of bytes would leave less free disk space than
+// b.reserve, which the WAL and snapshots need.
 func (b *spillingBackup) checkFreeSpace(bytes int64) error {
 	if free, known := b.freeBytes(b.dir); known && free < bytes+b.reserve {
 		return fmt.Errorf("the disk has %d MiB free, the backup needs %d MiB, and %d MiB are reserved for the WAL and a snapshot",

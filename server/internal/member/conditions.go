@@ -18,7 +18,8 @@ import (
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
-// Report describes the member for probes, metrics and tools. Report reads only published state.
+// Report describes this member's health for probes, metrics and tools. It reads only state that is safe for
+// concurrent use, so it never waits for Raft or the disk.
 func (m *Member) Report() reason.Report {
 	st := m.Status()
 	report := reason.Report{
@@ -27,7 +28,8 @@ func (m *Member) Report() reason.Report {
 		Term: uint64(st.Raft.Term), Index: uint64(st.Raft.Commit), Applied: st.Applied, Revision: st.Revision, Bytes: st.Bytes,
 		Conditions: slices.Concat(m.diskConditions(&st), m.Conditions(), m.raftConditions(&st), memoryConditions(&st)),
 	}
-	alarms := st.Alarms // not AllAlarms, which reports a conflict alarm as CORRUPT
+	// Use Alarms rather than AllAlarms, which would report a conflict alarm as CORRUPT.
+	alarms := st.Alarms
 	if own := (state.Alarm{Member: st.Member, Kind: state.AlarmNoSpace}); st.DiskFull && !slices.Contains(alarms, own) {
 		alarms = append(slices.Clone(alarms), own)
 	}
@@ -43,7 +45,8 @@ func (m *Member) Report() reason.Report {
 	return report
 }
 
-// unlistedURL returns the URL at which a peer was dialed, unless the configuration lists that URL.
+// unlistedURL returns the URL at which the connected peer l was dialed, if the Raft configuration doesn't list
+// that URL for the peer. Otherwise it returns "".
 func unlistedURL(st *raft.Status, l tcp.PeerStats) string {
 	if m, listed := st.Config.Config.Find(l.ID); listed && l.Connected && !slices.Contains(strings.Split(m.Address, ","), l.URL) {
 		return l.URL
@@ -64,13 +67,15 @@ func optionalID(id uint64) string {
 	return settings.Hex(id)
 }
 
-// newCondition returns a list with one condition. Released tools match fragments of the texts, so those
-// fragments must not change (see internal/test/compat).
+// newCondition formats a condition, a problem that the member's health report lists, and returns it as a list of
+// one. Released tools match fragments of the conditions' texts, so those fragments must not change (see
+// internal/test/compat).
 func newCondition(code reason.Code, format string, args ...any) []reason.Condition {
 	return []reason.Condition{{Code: code, Text: fmt.Sprintf(format, args...)}}
 }
 
-// diskConditions returns the condition of the disk, if the disk keeps the member from making progress.
+// diskConditions returns the health report's entry for a disk problem that keeps this member from making progress:
+// a removed data directory, a stalled write or a full disk. It returns nil if there is no such problem.
 func (m *Member) diskConditions(st *api.Status) []reason.Condition {
 	writing := time.Duration(m.published.writeTicks.Load()*settings.TickMS) * time.Millisecond
 	var needed string
@@ -94,15 +99,17 @@ func (m *Member) diskConditions(st *api.Status) []reason.Condition {
 
 const freeSpaceAdvice = "free some space, or delete set-aside data with holdfast set-aside delete DIR"
 
-// snapshotFailed records that the incoming snapshot at index didn't fit on the disk, if err says
-// so. The condition clears when the member has applied that index.
+// snapshotFailed is called when receiving the leader's snapshot at index has failed with err. If the cause is a
+// full disk, snapshotFailed logs a warning and records the index. The health report then shows a full disk until
+// this member has applied that index.
 func (d *driver) snapshotFailed(index raft.Index, err error) {
 	if errors.Is(err, disk.ErrNoSpace) && d.noRoomForSnapshot.Swap(uint64(index)) != uint64(index) {
 		d.log.Warn("the disk is full: no space for the leader's snapshot", "action", freeSpaceAdvice)
 	}
 }
 
-// raftConditions returns the condition, if any, that describes what the member still needs from its peers.
+// raftConditions returns the health report's entry for what this member still needs from its peers: a leader, the
+// entries to catch up, or a lineage, the ID of the cluster's history. It returns nil if nothing is missing.
 func (m *Member) raftConditions(st *api.Status) []reason.Condition {
 	switch {
 	case !st.HasLeader:
@@ -122,8 +129,9 @@ func (m *Member) raftConditions(st *api.Status) []reason.Condition {
 	return nil
 }
 
-// unconfirmed explains why the connected peers don't accept this process as the member, or returns "" if they
-// do.
+// unconfirmed returns an explanation, with advice for the operator, if the connected peers can't verify that this
+// process is the member it claims to be, rather than a copy running on a cloned disk. Peers normally verify that
+// by dialing the member's listed peer URL. The result is "" if there is no such problem.
 func (m *Member) unconfirmed() string {
 	obstacle := m.driver.network.Unconfirmed()
 	if obstacle == "" {
@@ -138,8 +146,8 @@ func (m *Member) unconfirmed() string {
 		"Otherwise make sure that no copy of this member is running, and restart it with --vouch-peer-url=%s", obstacle, m.set.AdvertisePeer[0])
 }
 
-// behindMin is the number of unapplied entries at which a member reports that it is catching up.
-// Under load some entries are always in flight.
+// behindMin is the number of committed but unapplied entries above which a member reports that it is catching up.
+// The threshold is not 0 because under load some entries are always waiting to be applied.
 const behindMin = 1000
 
 // describeWait describes what a member that is not serving yet is waiting for, and the state of its connection
@@ -174,7 +182,8 @@ func describeWait(st raft.Status, links []tcp.PeerStats) (waits string, peers []
 	return "waiting for a leader: a majority of the members is needed", peers
 }
 
-// leaderlessCode returns the most specific cause that the links show for the lack of a leader.
+// leaderlessCode returns the reason code that best explains why this member has no leader. It classifies the
+// connection with each peer, and picks the most specific cause found.
 func leaderlessCode(st raft.Status, links []tcp.PeerStats) reason.Code {
 	found := map[reason.Code]bool{reason.AwaitingLeader: len(st.Config.Config.Members) == 0}
 	for _, l := range links {
@@ -188,8 +197,9 @@ func leaderlessCode(st raft.Status, links []tcp.PeerStats) reason.Code {
 	return reason.NoLeader
 }
 
-// linkCode returns the reason code for the state of one link. It has to match error texts, because the
-// transport keeps only the text of a dial error. TestLeaderlessCode checks the matches against real errors.
+// linkCode classifies the connection with one peer as a possible reason why this member has no leader. It has to
+// match error texts, because the transport keeps only the text of a dial error. TestLeaderlessCode checks the
+// matches against real errors.
 func linkCode(l tcp.PeerStats) reason.Code {
 	switch {
 	case l.Connected:

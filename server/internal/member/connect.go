@@ -35,12 +35,13 @@ func (m *Member) linkConfig(c tcp.Config) tcp.Config {
 	return c
 }
 
-// ServePeers takes ownership of the peer listeners. They accept connections only after Start has set the
-// address book, because the transport doesn't check whether a peer outside the address book runs on a copy of a
-// member's disk.
+// ServePeers takes ownership of the listeners for peer connections. They accept connections only after Start has
+// given the transport the list of peers. The order matters: the transport checks only listed peers for running on
+// a copy of a member's disk, so an earlier connection would escape that check.
 func (m *Member) ServePeers(listeners []net.Listener) { m.driver.listeners = listeners }
 
-// DialIndirect is tcp.Transport.DialIndirect.
+// DialIndirect opens a connection to the peer at peerURL, if that peer is connected to this member but can't be
+// dialed. Both results are nil if the caller should dial the URL itself. See tcp.Transport.DialIndirect.
 func (m *Member) DialIndirect(ctx context.Context, peerURL *url.URL) (net.Conn, error) {
 	return m.driver.network.DialIndirect(ctx, peerURL)
 }

@@ -11,11 +11,12 @@ import (
 )
 
 // If a member's files are deleted while it runs, its memory may hold the last copy of the data, so the process
-// keeps running. The member stops its log actor and closes its peer connections, which looks like a crash to
-// the other members. Requests in flight time out, and new requests that need Raft are refused. The apply actor
-// still serves local reads, which is enough to take a backup.
+// keeps running. The member stops writing its WAL and closes its peer connections, which looks like a crash to the
+// peers. Requests in flight time out, and new requests that need Raft are refused. Reads of the local state still
+// work, which is enough to take a backup.
 
-// dataDirCheckInterval bounds how long a member keeps acknowledging writes after its files were removed.
+// dataDirCheckInterval is how often a member checks that its files still exist. It bounds how long the member
+// keeps acknowledging writes after the files were removed.
 const dataDirCheckInterval = 500 * time.Millisecond
 
 type dataDirLoss struct {
@@ -23,7 +24,8 @@ type dataDirLoss struct {
 	since time.Time
 }
 
-// guardFiles returns the file system for the replica to use, and the guard that detects removed files.
+// guardFiles wraps fs in a fileGuard, which detects when another process removes this member's files. It returns
+// the file system that the replica must use, and the guard.
 func (m *Member) guardFiles(fs disk.FS) (disk.FS, *fileGuard) {
 	if m.set.Seams.FS != nil || m.set.TestDisk != "" {
 		return fs, &fileGuard{} // a simulated disk's files don't exist in the OS
@@ -32,8 +34,8 @@ func (m *Member) guardFiles(fs disk.FS) (disk.FS, *fileGuard) {
 	return guard, guard
 }
 
-// watchDataDir polls the guard until the member halts. If files were removed, it disconnects the member and
-// stops the log actor.
+// watchDataDir periodically checks that this member's files still exist, until the member halts. If files were
+// removed or replaced, it records the loss, closes the peer connections and stops all writes to the WAL.
 func (m *Member) watchDataDir() {
 	d := m.driver
 	d.guard.watchMarker(datadir.Dirs{Data: m.set.DataDir})
@@ -57,16 +59,18 @@ func (m *Member) watchDataDir() {
 	log.stopped = true
 }
 
-// survivesFailure reports whether the process keeps running after an actor's fatal error, which it does if the
-// data directory was removed. A busy member may fail on the missing files before watchDataDir notices them.
+// survivesFailure reports whether the process should keep running although the given actor has had a fatal error.
+// It should if the data directory was removed, because memory may then hold the last copy of the data, unless the
+// failed actor is the one that holds that data. The check is needed because a busy member may fail on the missing
+// files before watchDataDir notices them.
 func (d *driver) survivesFailure(failed replica.ActorID) bool {
 	return failed != replica.ToApply && d.guard.check() != nil
 }
 
 func (m *Member) dataDirRemoved() bool { return m.published.dataDirRemoved.Load() != nil }
 
-// reportDataDir adds a removed data directory to a status. It also overrides the Raft role and leader, because
-// Raft does not know that the member has been disconnected.
+// reportDataDir updates st if this member's data directory was removed. Besides recording the loss, it makes st
+// show a follower without a leader, because Raft doesn't know that the member has closed its peer connections.
 func (m *Member) reportDataDir(st *api.Status) {
 	if loss := m.published.dataDirRemoved.Load(); loss != nil {
 		st.DataDirRemoved, st.Raft.Role, st.Raft.Leader = loss.what, raft.Follower, 0

@@ -12,8 +12,8 @@ import (
 
 var _ api.Direct = (*Member)(nil)
 
-// OnAnswers registers f to be called after each turn of an actor, so that the server can send the responses of
-// all direct requests that the turn completed. f must not block.
+// OnAnswers registers f to be called each time an actor has processed a batch of events. The RPC server uses f to
+// send the responses to all requests from Submit, Look and Renew that the batch completed. f must not block.
 func (m *Member) OnAnswers(f func()) { m.driver.onResponses.Store(&f) }
 
 // notifyResponses calls the function registered with OnAnswers, if any.
@@ -23,11 +23,13 @@ func (d *driver) notifyResponses() {
 	}
 }
 
-// Begun runs or wakes the actors for which Submit and Look have queued requests. The server calls it after each
-// batch of direct requests.
+// Begun starts processing the requests that Submit and Look have queued. Those methods don't wake the actors
+// themselves, so that requests that arrive together are processed as one batch. The RPC server calls Begun after
+// it has submitted such a batch.
 func (m *Member) Begun() { m.driver.runOrWake(actorSet(m.driver.pendingActors.Swap(0))) }
 
-// directWrite is a proposal that completes through a callback, so that no goroutine has to wait for it.
+// directWrite is a write request from Submit. It completes through a callback, so that no goroutine has to wait
+// for it.
 type directWrite struct {
 	request replica.Request
 	member  *Member
@@ -36,7 +38,9 @@ type directWrite struct {
 	ready   func(*state.Result, error)
 }
 
-// Submit implements api.Direct.
+// Submit implements api.Direct. It queues a write, which is processed after the next call of Begun at the latest,
+// and calls ready with the result. If it returns false, nothing was queued, and the caller must use Propose
+// instead.
 func (m *Member) Submit(caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool {
 	encoded, err := state.EncodeBody(body)
 	if err != nil || len(encoded) > m.set.RequestBytesMax() || m.unavailable() {
@@ -49,8 +53,8 @@ func (m *Member) Submit(caller auth.Caller, body state.Body, ready func(*state.R
 	return true
 }
 
-// done records the metrics of a completed write and passes its result to the API layer. It must not
-// block.
+// done is called with the reply to the write. It records the metrics and passes the result to the ready callback
+// of Submit. It must not block, because it runs inside the actor that replies.
 func (w *directWrite) done(r replica.Reply) {
 	m := w.member
 	m.publishReply(r)
@@ -62,7 +66,8 @@ func (w *directWrite) done(r replica.Reply) {
 	w.ready(r.Result, r.Err)
 }
 
-// directRead is a request for a read view that completes through a callback.
+// directRead is a request from Look for an immutable view of the state. It completes through a callback, so that
+// no goroutine has to wait for it.
 type directRead struct {
 	request replica.Request
 	member  *Member
@@ -70,7 +75,8 @@ type directRead struct {
 	ready   func(*state.View, error)
 }
 
-// Look implements api.Direct.
+// Look implements api.Direct. It queues a request for a view of the state, and calls ready with the result. If it
+// returns false, nothing was queued, and the caller must use View instead.
 func (m *Member) Look(linearizable bool, ready func(*state.View, error)) bool {
 	if m.unavailable() {
 		return false
@@ -91,11 +97,14 @@ func (r *directRead) done(reply replica.Reply) {
 		r.member.metrics.SlowReads.Inc()
 	}
 	ready := r.ready
-	r.ready = nil // a queue may still reference the request, which must not keep the view alive
+	// A queue may still reference the request. Clear the callback, through which the request could keep the view
+	// in memory.
+	r.ready = nil
 	ready(reply.View, reply.Err)
 }
 
-// Renew implements api.Direct.
+// Renew implements api.Direct. It starts the renewal of a lease, and calls ready with the new TTL. If it returns
+// false, nothing was started, and the caller must use KeepAlive instead.
 func (m *Member) Renew(lease int64, ready func(ttl int64, err error)) bool {
 	if m.unavailable() {
 		return false
@@ -103,7 +112,9 @@ func (m *Member) Renew(lease int64, ready func(ttl int64, err error)) bool {
 	m.driver.submit(&replica.Request{Kind: replica.KeepAlive, Lease: lease, Done: func(r replica.Reply) {
 		m.publishReply(r)
 		if r.Err == nil && r.TTL > 0 && r.GrantedTTL == 0 {
-			go func() { // finishRenewal will block while it clears the lease's checkpoint
+			// The lease has a recorded remaining TTL, which finishRenewal must clear through the log. That blocks,
+			// which this callback must not do.
+			go func() {
 				ready(m.finishRenewal(context.Background(), lease, r))
 				m.driver.notifyResponses()
 			}()
@@ -114,7 +125,8 @@ func (m *Member) Renew(lease int64, ready func(ttl int64, err error)) bool {
 	return true
 }
 
-// unavailable reports whether the member has stopped completing direct requests.
+// unavailable reports whether this member is shutting down or has lost its data directory. Submit, Look and Renew
+// then decline requests, because their callbacks might never be called.
 func (m *Member) unavailable() bool {
 	select {
 	case <-m.stopped:

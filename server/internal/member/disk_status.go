@@ -5,8 +5,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// publishDiskFull publishes whether the WAL's disk is full, and logs each change. It is called on the log
-// actor's goroutine.
+// publishDiskFull records for other goroutines whether the WAL's disk is full, and logs each change. It must be
+// called on the goroutine of the log actor, which owns the WAL.
 func (m *Member) publishDiskFull() {
 	full, left := m.replica.Log.NoRoom()
 	if m.published.diskFull.Swap(full) == full {
@@ -20,9 +20,10 @@ func (m *Member) publishDiskFull() {
 		"dir", m.logDir(), "bytes-left", left, "alarm", "NOSPACE")
 }
 
-// publishHandOver logs the reason when this member transfers its leadership. It also publishes how long the
-// current WAL write has been in progress, because the log actor can't report anything while it is blocked in a
-// sync. It is called in the core's turn.
+// publishHandOver logs the reason if out shows that this member is transferring its leadership. It also records
+// for other goroutines how long the current WAL write has been in progress, and logs a slow write. That duration
+// comes from the core actor, which runs Raft, because the actor that writes the WAL can't report anything while it
+// is blocked in a sync. The caller must be running the core actor.
 func (m *Member) publishHandOver(out *replica.Output) {
 	if why := out.HandOver; why != replica.HandOverNone {
 		m.metrics.HandOvers.Inc()
@@ -35,8 +36,8 @@ func (m *Member) publishHandOver(out *replica.Output) {
 	}
 }
 
-// publishDamage logs and counts the disk damage that was found or repaired while the member runs. It is called
-// in the turns of the core and the log actor.
+// publishDamage logs, and counts in the metrics, the damaged data on disk that out reports as found or repaired
+// while this member runs. It is called with the output of both the core (Raft) actor and the log (WAL) actor.
 func (m *Member) publishDamage(out *replica.Output) {
 	for _, d := range out.Damage {
 		attrs := []any{"file", d.File, "offset", d.Offset, "problem", d.What}

@@ -1,5 +1,8 @@
-// Package member drives one replica.Replica. It provides a goroutine for each actor, the disk, the
-// clock and the peer connections, and implements api.Backend for the client services.
+// Package member runs one replica.Replica, the deterministic logic of a cluster member. A Replica consists of
+// three actors, which are state machines that take events and produce output: the core runs Raft, the log actor
+// writes the write-ahead log (WAL), and the apply actor applies committed entries. This package provides a
+// goroutine for each actor, the disk, the clock and the peer connections, and implements api.Backend for the
+// client services.
 //
 //	client's handler ─▶ Member.Propose ────▶ ┌──────────────────────┐
 //	                                         │ mailbox → core       │
@@ -8,15 +11,16 @@
 //	ticker ────────────────────────────────▶ └──────────┬───────────┘
 //	client's handler ◀── call.finish ◀──────────────────┘
 //
-// Start reading at driver.go, whose loop handles every event. Each actor has one goroutine and one
-// mailbox. The goroutine drains the mailbox, steps the actor through the events and flushes; the
-// driver then executes the actor's output. This is how batches form: while the WAL syncs, requests
+// Start reading at driver.go, whose loop handles every event. Each actor has one goroutine and one event queue,
+// its mailbox. The goroutine drains the mailbox, passes each event to the actor's Step method and then calls
+// Flush; the driver then executes the actor's output. This is how batches form: while the WAL syncs, requests
 // accumulate in the core's mailbox, and the next Flush proposes all of them as one entry.
 //
 // Under low load, a goroutine that has an event for the core, or a cheap event for the apply actor, steps that
-// actor inline. Waking another goroutine costs more than the step, and with a single client these wake-ups
-// would be a large part of the write latency. Neither actor accesses the disk or blocks on a socket. One pass
-// over an actor's mailbox is called a turn, and a lock ensures that an actor runs one turn at a time (turn.go).
+// actor inline. Waking another goroutine costs more than the step, and with a single client these wake-ups would
+// be a large part of the write latency. Running them inline is safe because neither actor accesses the disk or
+// blocks on a socket. One pass over an actor's mailbox is called a turn, and a lock ensures that an actor runs one
+// turn at a time (turn.go).
 //
 // A client request needs no additional goroutine, timer or queue (requests.go). The handler's
 // goroutine encodes the request, puts it into the core's mailbox and waits on a pooled channel for

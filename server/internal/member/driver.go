@@ -17,8 +17,9 @@ import (
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
-// driver runs a Replica. It has a goroutine and a mailbox for each of the three actors, a ticker, and workers
-// for background jobs. It connects the actors' output to the disk, the network and the clock.
+// driver runs a Replica, which consists of three actors: the core (Raft), the log actor (the WAL) and the apply
+// actor (the state machine). The driver has a goroutine and an event queue (mailbox) for each actor, a ticker, and
+// workers for background jobs. It connects the actors to the disk, the network and the clock.
 type driver struct {
 	replica   *replica.Replica
 	mailboxes [3]*mailbox // indexed by replica.ActorID
@@ -35,19 +36,21 @@ type driver struct {
 	// noRoomForSnapshot is the index of the last incoming snapshot that didn't fit on the disk.
 	noRoomForSnapshot atomic.Uint64
 
-	// afterFlush publishes the state that an actor's Flush changed. It is called in that actor's turn.
-	afterFlush    func(id replica.ActorID, ticked bool, out *replica.Output)
-	onResponses   atomic.Pointer[func()] // set by Member.OnAnswers; may be nil
-	pendingActors atomic.Uint32          // set of actors with direct requests queued for Member.Begun
+	// afterFlush is called after actor id has processed a batch of events, while the actor is still locked. It
+	// copies the state that other goroutines need. ticked is true if the batch included a clock tick.
+	afterFlush  func(id replica.ActorID, ticked bool, out *replica.Output)
+	onResponses atomic.Pointer[func()] // set by Member.OnAnswers; may be nil
+	// pendingActors is the actorSet of actors that have queued requests and that Member.Begun must run or wake.
+	pendingActors atomic.Uint32
 
 	listeners []net.Listener
 
-	began   time.Time     // the origin of all actors' tick counts
-	stop    chan struct{} // closed to stop the actors after their current turn
+	began   time.Time     // the time from which the actors' ticks are counted
+	stop    chan struct{} // closed to stop the actors after their current batch of events
 	actors  sync.WaitGroup
 	workers sync.WaitGroup            // background jobs and snapshot transfers
 	halted  atomic.Pointer[time.Time] // when halt was called, or nil
-	// appliedIndex is the index up to which timeApply has counted entries.
+	// appliedIndex is the state machine's applied index at the last call of timeApply.
 	appliedIndex    uint64
 	slowApplyLogged time.Time
 	failOnce        sync.Once
@@ -75,9 +78,9 @@ func (d *driver) start() {
 	d.actors.Go(d.tick)
 }
 
-// halt stops the actors, and waits for them and their jobs. Queued events are lost, as in a crash. The
-// exception is the log actor's job completions, which are still delivered because the WAL can't be closed
-// without them.
+// halt stops the actors, and waits for their goroutines and background jobs. Queued events are lost, as in a
+// crash. The exception is events that report a finished background job of the log actor: halt still delivers
+// those, because the WAL can't be closed without them.
 func (d *driver) halt() {
 	now := time.Now()
 	d.halted.Store(&now)
@@ -86,7 +89,9 @@ func (d *driver) halt() {
 		m.close()
 	}
 	d.actors.Wait()
-	for i := range d.turns { // a peer connection could still run a turn inline
+	// The actors' goroutines have exited, but a goroutine that reads from a peer could still run an actor inline.
+	// Mark each actor as stopped to prevent that.
+	for i := range d.turns {
 		d.turns[i].mu.Lock()
 		d.turns[i].stopped = true
 		d.turns[i].mu.Unlock()
@@ -104,7 +109,8 @@ func (d *driver) halt() {
 	}
 }
 
-// run is the main loop of an actor's goroutine. It runs a turn whenever the mailbox is signaled.
+// run is the main loop of actor id's goroutine. Each time the actor's mailbox is signaled, run lets the actor
+// process the queued events.
 func (d *driver) run(id replica.ActorID) {
 	for {
 		select {
@@ -119,9 +125,10 @@ func (d *driver) run(id replica.ActorID) {
 	}
 }
 
-// step runs one turn of an actor: it drains the mailbox, reports the elapsed ticks, steps through the events,
-// flushes, and carries out the output. The caller must hold the turn's lock; owner is true on the actor's own
-// goroutine. After unlocking, the caller must pass the returned actors to runOrWake.
+// step lets actor id process one batch of events, which is called a turn. It empties the actor's mailbox, reports
+// the clock ticks since the last turn, passes in the events, calls Flush, and carries out the actor's output. The
+// caller must hold d.turns[id].mu. owner is true if the caller is the actor's own goroutine. The result is the set
+// of actors that now have events waiting, which the caller must pass to runOrWake after unlocking.
 //
 // The clock is read after the mailbox is drained, so the actor's tick count is less than one tick behind the
 // arrival time of any event that it processes.
@@ -132,7 +139,7 @@ func (d *driver) step(id replica.ActorID, owner bool) (next actorSet) {
 	}
 	events, requests, ok := d.mailboxes[id].take(owner)
 	if !ok {
-		return 0 // left to the actor's own goroutine, which was signalled
+		return 0 // an event needs the actor's own goroutine, which was already signaled
 	}
 	began := time.Now()
 	if id == replica.ToCore {
@@ -146,7 +153,7 @@ func (d *driver) step(id replica.ActorID, owner bool) (next actorSet) {
 	if passed > 0 {
 		t.ticksReported += passed
 		if tick := (replica.TickEvent{To: id, Ticks: passed}); id == replica.ToLog {
-			d.stepWAL(tick, out) // a tick may write a mark batch to the WAL
+			d.stepWAL(tick, out) // a tick can cause a WAL write, which the metrics must count
 		} else {
 			actor.Step(tick, out)
 		}
@@ -180,8 +187,9 @@ func (d *driver) step(id replica.ActorID, owner bool) (next actorSet) {
 	return next
 }
 
-// stepWAL steps the log actor, and records the batches and syncs that the event caused. A write of
-// only the commit index causes neither.
+// stepWAL passes ev to the log actor, which writes the WAL, and records in the metrics how many WAL batches and
+// syncs the event caused and how long it took. An event that only updates the commit index causes no batch or
+// sync.
 func (d *driver) stepWAL(ev replica.Event, out *replica.Output) {
 	log := d.replica.Log
 	before, began := log.Stats(), time.Now()
@@ -190,7 +198,8 @@ func (d *driver) stepWAL(ev replica.Event, out *replica.Output) {
 	d.metrics.Written(after.Batches-before.Batches, after.Syncs-before.Syncs, took)
 }
 
-// timeApply records the duration of the apply actor's turn, if the turn applied any entries.
+// timeApply records in the metrics how long the apply actor has worked since began, and logs a warning if that was
+// slow. It does nothing if no entries were applied since the last call.
 func (d *driver) timeApply(began time.Time) {
 	index := d.replica.Apply.State().AppliedIndex()
 	if index == d.appliedIndex {
@@ -206,8 +215,9 @@ func (d *driver) timeApply(began time.Time) {
 	}
 }
 
-// carryOut performs an actor's output and resets it. Frames are sent first, so that followers can
-// start their writes, then responses to clients.
+// carryOut performs the actions in out, the output of actor id, and resets out. Messages to peers are sent first,
+// so that followers can start their disk writes early; responses to clients come next. The result is the set of
+// actors that have received events, which the caller must pass to runOrWake.
 func (d *driver) carryOut(id replica.ActorID, out *replica.Output) (next actorSet) {
 	send, answer := d.network.Send, d.network.Answer
 	if len(out.Frames) > 0 && d.lowLoad.Now() {
@@ -241,10 +251,11 @@ func (d *driver) carryOut(id replica.ActorID, out *replica.Output) (next actorSe
 	return next
 }
 
-// post queues an event in its actor's mailbox, and wakes the actor.
+// post queues an event for the actor to which it is addressed, and wakes that actor's goroutine.
 func (d *driver) post(ev replica.Event) { d.mailboxes[replica.ActorOf(ev)].put(ev) }
 
-// tick wakes every actor once per tick. Each actor's turn then reads the clock.
+// tick wakes every actor once per tick interval, until the driver stops. It queues no event: step reads the clock
+// and tells the actor how many ticks have passed.
 func (d *driver) tick() {
 	ticker := time.NewTicker(settings.TickMS * time.Millisecond)
 	defer ticker.Stop()
@@ -268,7 +279,8 @@ func (d *driver) fail(err error) {
 	})
 }
 
-// infoEvents are logged at info level, for operators; all others at debug level.
+// infoEvents lists the Raft events that matter to operators, which are logged at info level. All other Raft events
+// are logged at debug level.
 var infoEvents = []raft.EventKind{
 	raft.EventBecameLeader, raft.EventLeaderLost, raft.EventTruncated, raft.EventConfigCommitted,
 	raft.EventConfigRolledBack, raft.EventSnapshotNeeded, raft.EventSnapshotInstalled,

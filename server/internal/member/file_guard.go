@@ -28,8 +28,8 @@ type fileGuard struct {
 	mu       sync.Mutex
 	files    map[string]os.FileInfo
 	changing map[string]int // names that the member is creating, renaming or removing
-	marker   string         // path of the marker file, if watched (see watchMarker)
-	loss     error          // permanent once set
+	marker   string         // path of the file that watchMarker has added, or ""
+	loss     error          // describes the lost file or directory; never cleared once set
 }
 
 func newFileGuard(fs disk.FS, newestSnapshot func() string, dirs ...string) *fileGuard {
@@ -40,7 +40,8 @@ func newFileGuard(fs disk.FS, newestSnapshot func() string, dirs ...string) *fil
 	return &fileGuard{FS: fs, dirs: dirs, newestSnapshot: newestSnapshot, files: map[string]os.FileInfo{}, changing: map[string]int{}}
 }
 
-// check returns an error that names the lost path, or nil.
+// check returns an error that names a removed or replaced file or directory that the member needs, or nil if there
+// is none. Once check has returned an error, it always returns that error.
 func (g *fileGuard) check() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -50,9 +51,10 @@ func (g *fileGuard) check() error {
 	return g.loss
 }
 
-// findLoss returns an error if a required directory or file is gone. It compares inodes only for the WAL's
-// files, which stay open, because some file systems renumber the inodes of closed files. It ignores spare
-// segments and older snapshots, which the next start doesn't need.
+// findLoss returns an error if a directory or file that the next start needs is gone: the data directories, the
+// WAL's files, the newest snapshot or the file added by watchMarker. Preallocated WAL segments and older snapshots
+// are not needed. findLoss also detects a replaced file by comparing inodes, but only for the WAL's files, which
+// stay open; some file systems renumber the inodes of closed files.
 func (g *fileGuard) findLoss() error {
 	for _, dir := range g.dirs {
 		if _, err := os.Stat(dir); isGone(err) {
@@ -77,9 +79,10 @@ func (g *fileGuard) findLoss() error {
 	return nil
 }
 
-// watchMarker also guards the marker file in the data directory's "member" folder (see package datadir), if the
-// next start would interpret a missing marker as a request to reset the member. That start would set aside
-// every write that the member has acknowledged.
+// watchMarker makes the guard also check the marker, a file in the data directory's "member" folder (see package
+// datadir). Operators reset a member by deleting that folder: a start that finds the marker missing moves the data
+// aside, including every write that the member has acknowledged. The marker is guarded only if the next start
+// would react that way.
 func (g *fileGuard) watchMarker(d datadir.Dirs) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -97,15 +100,16 @@ func isGone(err error) bool {
 	return errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
-// inUse reports whether folder holds the member's current data. It is false for folders such as set-aside,
-// which an operator may delete at any time.
+// inUse reports whether folder holds the member's current WAL or snapshots. It is false for other folders, such as
+// those with old data that a recovery has set aside, which an operator may delete at any time.
 func (g *fileGuard) inUse(folder string) bool {
 	return slices.ContainsFunc(g.dirs, func(dir string) bool {
 		return folder == filepath.Clean(dir) || folder == filepath.Join(dir, replica.SnapshotDir)
 	})
 }
 
-// track starts watching a file. g.mu must be held.
+// track adds the named file to those whose removal the guard detects. It ignores a file that the member is
+// currently creating, renaming or removing, and a file outside the folders of current data. g.mu must be held.
 func (g *fileGuard) track(name string) {
 	if g.files[name] != nil || g.changing[name] > 0 || !g.inUse(filepath.Dir(name)) {
 		return
@@ -115,8 +119,9 @@ func (g *fileGuard) track(name string) {
 	}
 }
 
-// change runs an operation that creates, renames or removes the named files, and updates the tracked files.
-// g.mu is released during the operation, because a removal can be slow.
+// change runs operation, which creates, renames or removes the named files on the member's behalf. The files are
+// not checked during the operation, so that the member's own change isn't mistaken for a loss. g.mu is not held
+// during the operation, because a removal can be slow.
 func (g *fileGuard) change(operation func() error, names ...string) error {
 	if err := g.check(); err != nil {
 		return err
@@ -143,7 +148,7 @@ func (g *fileGuard) change(operation func() error, names ...string) error {
 // Open implements disk.FS.
 func (g *fileGuard) Open(name string) (disk.File, error) {
 	if err := g.check(); err != nil {
-		return nil, err // the caller may be about to overwrite a spare segment
+		return nil, err // the directory may hold another member's files, which the caller could overwrite
 	}
 	file, err := g.FS.Open(name)
 	g.mu.Lock()

@@ -12,10 +12,11 @@ import (
 // a process that takes much longer to stop.
 const snapshotGraceMax = 5 * time.Second
 
-// runJob runs a background job step by step, and posts the result. The log actor's jobs are short, and run to
-// completion even if the member halts. Any other job writes a snapshot, which saves the next start from
-// reapplying the entries that it covers. After a halt, such a job may run for as long again as it has already
-// run, so that a snapshot that is half written is completed.
+// runJob runs a background job step by step, and posts the result to the actor that owns the job. The log actor's
+// jobs are short, and run to completion even if the member halts. Every other job writes a snapshot, and pauses
+// between steps to give way to client requests. A snapshot shortens the next start, so it is not abandoned as soon
+// as the member halts: the job may continue for as long as it had already run, up to snapshotGraceMax, which lets
+// a half-written snapshot finish.
 func (d *driver) runJob(job replica.Job) {
 	if job.Owner != replica.ToLog {
 		runtime.LockOSThread() // CPU time is measured per thread
@@ -48,7 +49,8 @@ func (d *driver) runJob(job replica.Job) {
 	}
 }
 
-// jobPauseMax bounds the pause after a slow step, such as a snapshot's first step.
+// jobPauseMax is the longest that a snapshot job pauses between two steps. Without the limit, a slow step, such as
+// the first, would cause a long pause.
 const jobPauseMax = 100 * time.Millisecond
 
 // jobPause returns how long a snapshot job pauses after a step, given the step's elapsed time (took) and CPU

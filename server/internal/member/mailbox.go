@@ -6,14 +6,14 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// mailboxBacklog is the number of queued events at which addWait and putWait block. Peer connections and watch
-// streams use those methods. Events between actors never block, because flow control (raft.Credit) bounds them.
-// Client requests are bounded by the number of requests in flight.
+// mailboxBacklog is the number of queued events at which addWait and putWait block, which slows down the peer
+// connections and watch streams that call them. Other senders never block: Raft's flow control (raft.Credit)
+// bounds the events between actors, and the limit on requests in flight bounds client requests.
 const mailboxBacklog = 8192
 
-// mailbox is an actor's queue. Many goroutines add events, and each turn of the actor takes all of them. The
-// events that accumulate during one turn form the next batch. The mailbox's owner is the actor's own goroutine;
-// other goroutines may also run a turn (see [turn]).
+// mailbox is the event queue of one actor. Many goroutines add events, and the goroutine that runs the actor takes
+// all of them at once. The events that arrive while the actor is busy thus form its next batch. The mailbox's
+// owner is the actor's own goroutine, but other goroutines may also run the actor (see [turn]).
 //
 // Invariants:
 //  1. Events from one goroutine are taken in the order in which they were added.
@@ -26,7 +26,7 @@ type mailbox struct {
 	events    []replica.Event
 	requests  []*replica.Request
 	scheduled bool // some goroutine is responsible for draining the mailbox
-	ownerOnly bool // only the owner may drain it, because an event may be slow
+	ownerOnly bool // a queued event may be slow, so only the actor's own goroutine may take it
 	closed    bool
 	wake      chan struct{}
 
@@ -40,7 +40,7 @@ func newMailbox() *mailbox {
 	return m
 }
 
-// put adds an event that only the owner may process, and wakes the owner. It never blocks.
+// put adds an event that only the actor's own goroutine may process, and wakes that goroutine. It never blocks.
 func (m *mailbox) put(ev replica.Event) {
 	m.mu.Lock()
 	m.append(ev)
@@ -49,28 +49,30 @@ func (m *mailbox) put(ev replica.Event) {
 	m.signal()
 }
 
-// add adds an event without waking the owner. If it returns true, the caller must arrange for the mailbox to be
-// drained. Otherwise another goroutine is already responsible for that.
+// add adds an event without waking the actor's goroutine. If add returns true, the caller must run or wake the
+// actor (driver.runOrWake). If it returns false, another goroutine is already responsible for that.
 func (m *mailbox) add(ev replica.Event) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.append(ev)
 }
 
-// append implements add. m.mu must be held.
+// append adds an event, and reports whether the caller must run or wake the actor, as add does. m.mu must be held.
 func (m *mailbox) append(ev replica.Event) bool {
 	m.events = append(m.events, ev)
 	return m.schedule()
 }
 
-// schedule sets m.scheduled, and reports whether it was previously false. m.mu must be held.
+// schedule notes that the mailbox needs to be drained. It returns true if no goroutine was responsible for that
+// yet, in which case the caller now is. m.mu must be held.
 func (m *mailbox) schedule() bool {
 	before := m.scheduled
 	m.scheduled = true
 	return !before
 }
 
-// addLazy adds an event without scheduling a turn. The event is processed in the actor's next turn.
+// addLazy adds an event that isn't urgent, without waking the actor. The actor processes the event the next time
+// it runs, at the next clock tick at the latest.
 func (m *mailbox) addLazy(ev replica.Event) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -91,7 +93,7 @@ func (m *mailbox) addWait(ev replica.Event) (mustDrain, open bool) {
 	return m.append(ev), true
 }
 
-// putWait calls addWait, and then wakes the owner.
+// putWait adds an event and wakes the actor's goroutine. Like addWait, it blocks while the mailbox is full.
 func (m *mailbox) putWait(ev replica.Event) {
 	m.addWait(ev)
 	m.signal()
@@ -106,7 +108,7 @@ func (m *mailbox) submit(r *replica.Request) bool {
 	return m.schedule()
 }
 
-// signal wakes the owner, even if nothing is queued.
+// signal wakes the actor's goroutine, even if nothing is queued. It never blocks.
 func (m *mailbox) signal() {
 	select {
 	case m.wake <- struct{}{}:
@@ -114,10 +116,12 @@ func (m *mailbox) signal() {
 	}
 }
 
-// take removes and returns all queued events and requests. The slices are valid until the next call. If the
-// caller is not the owner and an event requires the owner, take removes nothing and returns ok == false.
+// take removes and returns all queued events and requests. The slices are valid until the next call. owner is true
+// if the caller is the actor's own goroutine. If it is false and a queued event may be processed only by that
+// goroutine, take removes nothing and returns ok == false.
 func (m *mailbox) take(owner bool) (events []replica.Event, requests []*replica.Request, ok bool) {
-	// Let the previous batch be garbage collected. Only take uses the spare slices, so no lock is needed.
+	// The spare slices still hold the batch that the previous call returned. Clear them so that the batch can be
+	// garbage collected. Only take uses these slices, so m.mu is not needed.
 	clear(m.spareEvents)
 	clear(m.spareRequests)
 	m.mu.Lock()

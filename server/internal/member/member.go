@@ -17,9 +17,10 @@ import (
 	"github.com/holdfast-db/holdfast/server/tracing"
 )
 
-// Member is the interface between the client services and a running member. It holds a Replica with its driver,
-// the peer connections, and the published part of the member's state. It turns calls into requests for the
-// actors, and waits for the responses. A request has no goroutine, timer or queue of its own.
+// Member is the interface between the client services and a running cluster member. It holds the Replica, the
+// driver that runs the Replica's actors, the peer connections, and a copy of the state that any goroutine may
+// read. Its methods turn calls into requests for the actors, and wait for the responses. A request has no
+// goroutine, timer or queue of its own.
 type Member struct {
 	set     *settings.Settings
 	log     *slog.Logger
@@ -44,7 +45,8 @@ type Member struct {
 
 var _ api.Backend = (*Member)(nil)
 
-// New returns a member that is not yet open. It fails only if --auth-token is invalid.
+// New returns a Member on which Open must be called next. removed is called when this member learns that it was
+// removed from the cluster. New fails only if --auth-token is invalid.
 func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, tracer *tracing.Tracer, removed func()) (*Member, error) {
 	auth, err := openAuth(set, log)
 	if err != nil {
@@ -56,8 +58,8 @@ func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, trac
 	}, nil
 }
 
-// Open calls start to recover the replica from the disk, and prepares the driver. Close releases the resources
-// that Open acquired.
+// Open loads the member's data from fs, by calling start with the replica's configuration, and creates the driver
+// that Start will run. Close releases the resources that Open acquired.
 func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started, error)) error {
 	fs, guard := m.guardFiles(fs)
 	started, err := start(m.replicaConfig(fs))
@@ -65,7 +67,9 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 		return err
 	}
 	m.replica = started.Replica
-	m.replica.Recovered().Tail = nil // Raft now owns these entries; let it free them
+	// Raft has taken over the log entries that were read from the WAL. Drop this second reference, so that they
+	// can be freed.
+	m.replica.Recovered().Tail = nil
 	m.monitor.rules, m.monitor.began, m.monitor.ask = started.Monitor, time.Now(), make(chan string, asksMax)
 	m.publishMarks()
 	m.reportRecovery()
@@ -87,7 +91,8 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	return nil
 }
 
-// Start starts the actors. Connect must have been called.
+// Start starts the goroutines that run the replica and that watch the data directory. Open and Connect must have
+// been called.
 func (m *Member) Start() {
 	m.driver.start()
 	m.driver.actors.Go(m.watchDataDir)
@@ -100,14 +105,16 @@ func (m *Member) Failed() <-chan struct{} { return m.driver.failed }
 // called once the Failed channel is closed or Halt has returned.
 func (m *Member) Err() error { return m.driver.err }
 
-// Fail reports a fatal error that was detected outside the actors.
+// Fail reports a fatal error that was detected outside the replica. It closes the Failed channel, and Err returns
+// the first such error.
 func (m *Member) Fail(err error) { m.driver.fail(err) }
 
-// EndStreams cancels watches, keep-alive streams, and waits for locks and elections, which would otherwise
-// delay a shutdown indefinitely. Other requests continue.
+// EndStreams begins a shutdown by canceling the requests that could run indefinitely: watches, keep-alive streams,
+// and requests that wait for a lock or an election. Other requests continue.
 func (m *Member) EndStreams() { m.endStreams.Do(func() { close(m.draining) }) }
 
-// Draining returns a channel that EndStreams closes. Package api finds this method through a type assertion.
+// Draining returns a channel that is closed when EndStreams is called, to tell long-running requests to end.
+// Package api finds this method through a type assertion.
 func (m *Member) Draining() <-chan struct{} { return m.draining }
 
 // EndRequests cancels all streams, and all requests that are waiting for a response. The caller then calls Halt
@@ -117,7 +124,7 @@ func (m *Member) EndRequests() {
 	close(m.stopped)
 }
 
-// Halt stops the actors and their jobs.
+// Halt stops the goroutines that run the replica, and waits for them and for their background jobs.
 func (m *Member) Halt() { m.driver.halt() }
 
 // Close closes the WAL cleanly.

@@ -6,10 +6,11 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/memguard"
 )
 
-// SetMemory implements memguard.Member.
+// SetMemory stores the latest assessment of this member's memory, for status reports and request checks. It
+// implements memguard.Member.
 func (m *Member) SetMemory(s *memguard.State) { m.published.memory.Store(s) }
 
-// OwnCapacity implements peerhttp.Member.
+// OwnCapacity returns how many bytes of data this member's memory allows. It implements peerhttp.Member.
 func (m *Member) OwnCapacity() int64 { return m.memory().Own }
 
 var noMemoryLimit memguard.State
@@ -21,7 +22,8 @@ func (m *Member) memory() *memguard.State {
 	return &noMemoryLimit
 }
 
-// memoryConditions returns the condition of a member that refuses writes for lack of memory.
+// memoryConditions returns the health report's entry for a member that refuses writes for lack of memory, or nil
+// if st shows no such problem.
 func memoryConditions(st *api.Status) []reason.Condition {
 	if st.MemoryFull == "" {
 		return nil

@@ -15,23 +15,26 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// monitor drives a recovery.Monitor, which the transport's goroutines share with the core.
+// monitor wraps a recovery.Monitor, which decides which peers this member may connect to and when this member must
+// stop serving. The mutex is needed because both the transport's goroutines and the goroutine that runs Raft call
+// the Monitor.
 type monitor struct {
 	mu    sync.Mutex
 	rules *recovery.Monitor
 
 	began   time.Time
-	ticked  time.Time // accessed only in the core's turn
+	ticked  time.Time // time of the last Monitor.Tick; accessed only while running the core actor
 	serving atomic.Bool
-	marks   atomic.Pointer[[]raft.PeerMark] // Raft's peer marks, as of the last tick
-	ask     chan string                     // URLs for AskPeers
+	marks   atomic.Pointer[[]raft.PeerMark] // what each peer has reported as durable; see publishMarks
+	ask     chan string                     // peer URLs that AskPeers should query
 }
 
-// asksMax bounds both the concurrent and the queued roster requests. Further requests are dropped; the monitor
-// repeats them later.
+// asksMax bounds the requests with which AskPeers asks peers to describe their cluster: at most asksMax run at
+// once, and at most asksMax are queued. Further requests are dropped, and the recovery monitor repeats them later.
 const asksMax = 16
 
-// withMonitor calls f with the monitor locked, passing the member's current state.
+// withMonitor locks the recovery monitor, and calls f with the monitor and a description of this member's current
+// state.
 func (m *Member) withMonitor(f func(*recovery.Monitor, recovery.Self)) {
 	m.monitor.mu.Lock()
 	defer m.monitor.mu.Unlock()
@@ -63,8 +66,9 @@ func (m *Member) dialled(peer raft.NodeID, refusal *transport.Refusal) {
 	}
 }
 
-// tickMonitor ticks the recovery monitor if a tick is due, and performs the resulting actions. It is called in
-// the core's turn.
+// tickMonitor calls the recovery monitor's Tick method, at most once per recovery.TickEvery, and performs the
+// actions that Tick returns: posting events, reconnecting peers, querying peers or failing this member. The caller
+// must be running the core actor, which owns the Raft state.
 func (m *Member) tickMonitor(now time.Time) {
 	if now.Sub(m.monitor.ticked) < recovery.TickEvery {
 		return
@@ -91,8 +95,9 @@ func (m *Member) tickMonitor(now time.Time) {
 	}
 }
 
-// publishMarks publishes Raft's high-water marks of the peers (raft.PeerMark) for the transport. It is called
-// in the core's turn.
+// publishMarks copies Raft's record of the highest term and log index that each peer has reported as durable
+// (raft.PeerMark). The transport reads the copy to detect a peer that has lost data. The caller must be running
+// the core actor, which owns the Raft state.
 func (m *Member) publishMarks() {
 	marks, _, _ := m.replica.Core.Raft().PeerMarks()
 	m.monitor.marks.Store(&marks)
@@ -102,7 +107,9 @@ func (m *Member) peerMark(id raft.NodeID) raft.PeerMark {
 	return peering.MarkOf(*m.monitor.marks.Load(), id)
 }
 
-// AskPeers uses members to fetch the rosters that the monitor requests. It returns when the member stops.
+// AskPeers queries peers on behalf of the recovery monitor, until this member stops. For each peer URL that the
+// monitor requests, AskPeers calls members to fetch that peer's description of its cluster (a recovery.Roster),
+// and passes the result to the monitor.
 func (m *Member) AskPeers(members func(context.Context, string) (recovery.Roster, error)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var workers sync.WaitGroup
@@ -137,10 +144,12 @@ func (m *Member) responded(url string, roster recovery.Roster, failure error) {
 	})
 }
 
-// MarkServing must be called before the member accepts clients.
+// MarkServing tells the recovery monitor that this member is serving clients. It must be called before the first
+// client is accepted.
 func (m *Member) MarkServing() { m.monitor.serving.Store(true) }
 
-// Trusts reports whether a peer is known to share this member's history.
+// Trusts reports whether the peer's log is known to belong to the same cluster history as this member's log,
+// rather than to another cluster with the same IDs.
 func (m *Member) Trusts(peer uint64) (trusted bool) {
 	m.withMonitor(func(r *recovery.Monitor, _ recovery.Self) { trusted = r.Trusts(raft.NodeID(peer)) })
 	return trusted

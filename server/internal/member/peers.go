@@ -13,19 +13,21 @@ import (
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
-// peerHandler implements tcp.Handler. It turns frames and connection changes into events for the core.
+// peerHandler implements tcp.Handler. It turns messages from peers (frames) and changes of their connections into
+// events for the core, the actor that runs Raft.
 type peerHandler struct {
 	driver *driver
-	// dialled is called with the result of each dial: the peer's refusal, or nil.
+	// dialled is called with the outcome of each attempt to connect to a peer. The second argument is the peer's
+	// reason for refusing the connection, or nil if the peer didn't refuse.
 	dialled func(raft.NodeID, *transport.Refusal)
 
 	// receiving allows one incoming snapshot at a time, because two would only compete for the disk.
 	receiving sync.Mutex
 }
 
-// OnFrame decodes a frame and queues it for the core. A malformed frame closes the link. OnFrame
-// blocks while the core's mailbox is full, which applies backpressure to this peer's connection
-// only.
+// OnFrame decodes a message from a peer and queues it for the core actor, which runs Raft. For a malformed message
+// it returns an error, which closes the connection. OnFrame blocks while the core's queue is full, which applies
+// backpressure to this peer's connection only.
 func (h *peerHandler) OnFrame(from raft.NodeID, _ raft.Incarnation, f transport.Frame) error {
 	ev, err := replica.DecodeFrame(from, f)
 	if err != nil {
@@ -38,7 +40,7 @@ func (h *peerHandler) OnFrame(from raft.NodeID, _ raft.Incarnation, f transport.
 	case !open:
 		return tcp.ErrClosed
 	case !mustDrain:
-	case f.More: // more frames follow: let the core's goroutine batch them
+	case f.More: // more messages follow at once: let the core's goroutine batch them
 		box.signal()
 	default:
 		h.driver.runOrWake(1 << replica.ToCore)
@@ -46,15 +48,16 @@ func (h *peerHandler) OnFrame(from raft.NodeID, _ raft.Incarnation, f transport.
 	return nil
 }
 
-// OnConnected makes the core announce this process to the peer again (raft.Announce), because an earlier
-// announcement may have been lost. Raft retransmits all other messages by itself.
+// OnConnected is called when a connection with a peer is established. It makes Raft repeat the message that
+// announces this process to the peer (raft.Announce), because an earlier announcement may have been lost. Raft
+// retransmits all other messages by itself.
 func (h *peerHandler) OnConnected(id raft.NodeID, peer transport.Hello) {
 	h.dialled(id, nil)
 	h.driver.post(replica.PeerConnectedEvent{Peer: id, FirstRelease: peer.Nonce == 0})
 }
 
-// OnUnreachable reports to Raft that messages were lost, so that Raft probes the peer instead of waiting for
-// responses.
+// OnUnreachable is called when a peer can't be reached. It tells Raft that messages to the peer were lost, so that
+// Raft probes the peer instead of waiting for responses.
 func (h *peerHandler) OnUnreachable(id raft.NodeID, err error) {
 	var refusal *transport.Refusal
 	errors.As(err, &refusal)
@@ -70,8 +73,9 @@ func (h *peerHandler) OnPeerClosed(id raft.NodeID) {
 	h.driver.post(replica.PeerClosedEvent{Peer: id})
 }
 
-// OnSnapshot receives a snapshot, which the leader sends when its log no longer
-// holds the entries that this member needs next.
+// OnSnapshot accepts a snapshot transfer, and returns the sink to which the transport writes the file. The leader
+// sends a snapshot when its log no longer holds the entries that this member needs next. OnSnapshot returns
+// tcp.ErrBusy during another transfer.
 func (h *peerHandler) OnSnapshot(from raft.NodeID, incarnation raft.Incarnation, offer tcp.SnapshotOffer) (tcp.SnapshotSink, error) {
 	if !h.receiving.TryLock() {
 		return nil, tcp.ErrBusy
@@ -103,7 +107,8 @@ func (s *incomingSnapshot) Offset() int64 { return s.receiver.Offset() }
 
 func (s *incomingSnapshot) Write(p []byte) error { return s.receiver.Write(s.receiver.Offset(), p) }
 
-// Commit verifies the file and makes it durable before it posts the event to raft.
+// Commit is called after the last byte of the snapshot has arrived. It verifies the file and makes it durable, and
+// only then tells Raft that the snapshot can be installed.
 func (s *incomingSnapshot) Commit() error {
 	if !s.receiver.Done() {
 		return snapshot.ErrForeign // the bytes are valid, but the snapshot is incomplete
@@ -141,7 +146,8 @@ func (s *incomingSnapshot) end() {
 	}
 }
 
-// sendSnapshot sends a snapshot to a member that needs entries that are no longer in the log.
+// sendSnapshot sends a snapshot to a peer that needs entries that are no longer in this member's log, and reports
+// the outcome to Raft.
 func (d *driver) sendSnapshot(order replica.SnapshotOrder) {
 	unreadable, err := d.streamSnapshot(order)
 	if err != nil && !errors.Is(err, tcp.ErrClosed) {

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// published holds the state that the actors publish for other goroutines. Response headers, request validation,
-// metrics and health checks read it.
+// published holds copies of the replica's state that any goroutine may read. The actors that own the state update
+// the copies after processing events. Response headers, request validation, metrics and health checks read them.
 type published struct {
 	term, applied    atomic.Uint64
 	revision, bytes  atomic.Int64
@@ -24,8 +24,8 @@ type published struct {
 	compactedAt      atomic.Int64 // Unix time of the last compaction, or 0 if none since the start
 	authRevision     atomic.Uint64
 	leasesExpired    atomic.Uint64 // leases that expired while this member was the leader
-	tickApplied      uint64        // apply actor only: applied index when authRevision was stored
-	compactionLogged int64         // apply actor only: revision of the last finished compaction
+	tickApplied      uint64        // applied index when authRevision was last stored; apply actor only
+	compactionLogged int64         // revision of the last compaction logged as finished; apply actor only
 	noSpace          atomic.Bool
 	corrupt          atomic.Bool
 	dataDirRemoved   atomic.Pointer[dataDirLoss]
@@ -36,18 +36,20 @@ type published struct {
 	scrubPasses      atomic.Int64
 	logMarks         atomic.Uint64
 	writeTicks       atomic.Uint64                // duration of the WAL write in progress, in ticks
-	snapshot         atomic.Pointer[raft.EntryID] // see replica.Core.Snapshot
+	snapshot         atomic.Pointer[raft.EntryID] // last entry that the newest snapshot covers
 	raft             atomic.Pointer[raft.Status]
 	alarms           atomic.Pointer[[]state.Alarm]
 	roster           atomic.Pointer[roster]
 	learner          atomic.Bool
 	stateHashes      atomic.Pointer[[]replica.StateHash]
-	stateAgreed      atomic.Uint64             // last index at which the state hash matched a majority
-	stateDiffers     atomic.Bool               // state hashes differ, and no hash has a majority
-	leaderlessSince  atomic.Pointer[time.Time] // nil while there is a leader
+	// stateAgreed is the last log index at which this member's state hash matched that of a majority.
+	stateAgreed     atomic.Uint64
+	stateDiffers    atomic.Bool               // the members' state hashes differ, and none has a majority
+	leaderlessSince atomic.Pointer[time.Time] // nil while there is a leader
 }
 
-// setRaft publishes raft's status. It is called in the core's turn.
+// setRaft stores Raft's status for other goroutines to read, and notes since when there has been no leader. The
+// caller must be running the core actor, which owns the Raft state.
 func (p *published) setRaft(st raft.Status) {
 	storeMax(&p.term, uint64(st.Term))
 	p.raft.Store(&st)
@@ -60,13 +62,14 @@ func (p *published) setRaft(st raft.Status) {
 	case st.Leader != 0:
 		p.leaderlessSince.Store(nil)
 	case p.leaderlessSince.Load() == nil:
-		now := time.Now() // keeps the monotonic reading, so a clock step doesn't look like an outage
+		// includes the monotonic clock, so a change of the system time doesn't look like an outage
+		now := time.Now()
 		p.leaderlessSince.Store(&now)
 	}
 }
 
-// setState publishes the applied state, and reports whether the members changed. It is
-// called in the apply actor's turn.
+// setState stores the revision, size, alarms and member list of s for other goroutines to read. It reports whether
+// the member list has changed. The caller must be running the apply actor, which owns s.
 func (p *published) setState(s *state.State) (members bool) {
 	p.revision.Store(s.Revision())
 	if compact := s.Store().CompactRevision(); p.compactRevision.Swap(compact) != compact && p.applied.Load() > 0 {
@@ -81,7 +84,8 @@ func (p *published) setState(s *state.State) (members bool) {
 	return p.setMembers(s)
 }
 
-// setAlarms publishes the active alarms. It is called in the apply actor's turn.
+// setAlarms stores the raised alarms for other goroutines to read. The caller must be running the apply actor,
+// which owns the state machine.
 func (p *published) setAlarms(alarms []state.Alarm) {
 	noSpace, corrupt := false, false
 	for _, a := range alarms {

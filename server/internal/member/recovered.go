@@ -2,7 +2,9 @@ package member
 
 import "github.com/holdfast-db/holdfast/snapshot"
 
-// reportRecovery logs and counts the torn writes and the damage that this start has recovered from.
+// reportRecovery logs the problems that were found on disk and overcome during this start: an incomplete (torn)
+// write at the end of the WAL, corruption in the WAL, and damaged snapshots. A torn write is also counted in the
+// metrics.
 func (m *Member) reportRecovery() {
 	found := m.replica.Recovered()
 	if torn := found.Torn; torn != nil {
@@ -19,7 +21,8 @@ func (m *Member) reportRecovery() {
 	}
 }
 
-// publishSnapshot publishes the last entry of the newest snapshot. It is called in the core's turn.
+// publishSnapshot stores the ID of the last log entry that the newest snapshot covers, for other goroutines to
+// read. The caller must be running the core actor, which tracks the snapshots.
 func (m *Member) publishSnapshot() {
 	last := m.replica.Core.Snapshot()
 	if known := m.published.snapshot.Load(); known == nil || *known != last {
@@ -27,8 +30,8 @@ func (m *Member) publishSnapshot() {
 	}
 }
 
-// SnapshotName returns the file name of the newest snapshot, from which the log continues, or "" if there is no
-// snapshot.
+// SnapshotName returns the file name of the newest snapshot, which the next start needs in addition to the WAL, or
+// "" if there is no snapshot.
 func (m *Member) SnapshotName() string {
 	if last := m.published.snapshot.Load(); last != nil && last.Index > 0 {
 		return snapshot.FileName(*last)

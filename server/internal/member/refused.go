@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// noteRefused reports a peer that this member has refused to the recovery monitor, and logs the refusal at a
-// limited rate.
+// noteRefused is called after this member has refused a peer's connection. It logs the refusal at a limited rate.
+// If the peer had the wrong cluster or member ID, noteRefused also informs the recovery monitor.
 func (m *Member) noteRefused(peer transport.Hello, remote net.Addr, why *transport.Refusal) {
 	if why.Code == transport.RefusedCluster || why.Code == transport.RefusedMember {
 		m.withMonitor(func(r *recovery.Monitor, self recovery.Self) { r.OtherCluster(self, peer) })
@@ -25,8 +25,8 @@ func (m *Member) noteRefused(peer transport.Hello, remote net.Addr, why *transpo
 		"remote", remote.String(), "reason", why.Reason, "attempts", times)
 }
 
-// nameOf returns the name of the member that has the peer's ID or, failing that, one of its URLs. It returns ""
-// if there is no such member.
+// nameOf returns the name of a connecting peer, for log messages. It searches the member list for the peer's ID
+// or, failing that, for one of the peer's URLs. It returns "" if neither is listed.
 func (m *Member) nameOf(peer transport.Hello) string {
 	urls := strings.Split(peer.URLs, ",")
 	name := ""

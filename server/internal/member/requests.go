@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// call is a request together with the channel on which its caller waits.
+// call is a request to one of the replica's actors, together with the channel on which the requesting goroutine
+// waits for the reply.
 type call struct {
 	request replica.Request
 	member  *Member
@@ -16,12 +17,13 @@ type call struct {
 	done    chan struct{} // receives one value after reply is set
 }
 
-// doneChannels is a pool of empty channels for call.done. The request itself is not reused, because an actor
-// may still read it after responding.
+// doneChannels is a pool of empty channels for call.done. Only the channel is pooled, not the whole call, because
+// an actor may still read the request after it has replied.
 var doneChannels = sync.Pool{New: func() any { return make(chan struct{}, 1) }}
 
-// finish delivers the response. It runs in the turn of the responding actor. It first publishes the member's
-// state, so that a client that has the response never observes an older state.
+// finish is called by the actor that replies to the request, and wakes the waiting goroutine. Before that, it
+// updates the term and revision that status requests and response headers report, so that a client that has
+// received the reply never observes an older state.
 func (c *call) finish(r replica.Reply) {
 	c.reply = r
 	c.publish()
@@ -35,11 +37,13 @@ func (m *Member) publishReply(r replica.Reply) {
 	if r.Result == nil {
 		return
 	}
-	// Only the apply actor produces a Result, so this code runs in its turn and may read its state.
+	// Only the apply actor, which owns the state machine, replies with a Result. This code is therefore running
+	// inside that actor, and may read the state machine.
 	m.published.setState(m.replica.Apply.State())
 }
 
-// ask submits a request to the core, and waits for the response.
+// ask submits a request to the core actor, which runs Raft, and waits until the reply arrives, ctx is done or this
+// member stops.
 func (m *Member) ask(ctx context.Context, request replica.Request) (replica.Reply, error) {
 	return m.newCall(request).submit(ctx)
 }
@@ -63,7 +67,9 @@ func (c *call) wait(ctx context.Context) (replica.Reply, error) {
 	case <-c.done:
 		doneChannels.Put(c.done)
 		reply := c.reply
-		c.reply = replica.Reply{} // a queue may still reference the request; don't keep the view alive
+		// A queue may still reference c. Clear the reply, so that c doesn't keep the reply's view of the state in
+		// memory.
+		c.reply = replica.Reply{}
 		return reply, reply.Err
 	case <-ctx.Done(): // the response may still arrive, so the channel is not reused
 		return replica.Reply{}, ctx.Err()

@@ -32,13 +32,15 @@ func (m *Member) Connected(member uint64) (time.Duration, bool) {
 	return 0, false
 }
 
-// roster is the member list in this member's applied state, published for other goroutines.
+// roster lists the current and the removed members of the cluster, according to the entries that this member has
+// applied. It is immutable, so any goroutine may read it.
 type roster struct {
 	members []state.Member // sorted by ID
 	removed []uint64       // sorted
 }
 
-// setMembers publishes the roster, and reports whether it has changed. It is called in the apply actor's turn.
+// setMembers stores the current and removed members of s for other goroutines to read, and reports whether either
+// list has changed. The caller must be running the apply actor, which owns s.
 func (p *published) setMembers(s *state.State) bool {
 	old := p.roster.Load()
 	now := roster{members: s.Members(), removed: s.RemovedMembers()}
@@ -55,7 +57,7 @@ func sameSlice[T any](a, b []T) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
-// removed reports whether this member has applied the removal of member id.
+// removed reports whether this member has applied the log entry that removes member id from the cluster.
 func (p *published) removed(id raft.NodeID) bool {
 	r := p.roster.Load()
 	if r == nil {
@@ -65,7 +67,8 @@ func (p *published) removed(id raft.NodeID) bool {
 	return found
 }
 
-// Members returns the member list in this member's applied state, which may be out of date.
+// Members returns the cluster's members according to the entries that this member has applied, so the list may be
+// out of date.
 func (m *Member) Members() []state.Member {
 	if r := m.published.roster.Load(); r != nil {
 		return r.members

@@ -43,8 +43,8 @@ func (m *Member) Propose(ctx context.Context, body state.Body) (*state.Result, e
 // RangeTook implements api.Backend.
 func (m *Member) RangeTook(ok bool, took time.Duration) { m.metrics.Ranged(ok, took) }
 
-// slowRead is the duration above which a linearizable read counts as slow. It is the time after which etcd
-// repeats its read index request.
+// slowRead is the duration above which a linearizable read counts as slow in the metrics. The value is the time
+// after which etcd repeats a read's request to the leader (ReadIndex).
 const slowRead = 500 * time.Millisecond
 
 // View implements api.Backend.
@@ -53,7 +53,8 @@ func (m *Member) View(ctx context.Context, linearizable bool) (*state.View, erro
 	if linearizable {
 		began := time.Now()
 		reply, err := m.ask(ctx, request)
-		// etcd leaves this retry to the client, but client/v3 doesn't repeat a read-only transaction.
+		// Retry if the leader changed during the read. etcd leaves this retry to the client, but its Go client
+		// (client/v3) doesn't repeat a read-only transaction.
 		for err == replica.ErrLeaderChanged && time.Since(began) < m.set.RequestTimeout() {
 			reply, err = m.ask(ctx, request)
 		}
@@ -68,7 +69,8 @@ func (m *Member) View(ctx context.Context, linearizable bool) (*state.View, erro
 	return reply.View, err
 }
 
-// Copies reads entries from this member's WAL, for a peer that is repairing its own WAL.
+// Copies returns the log entries in the wanted range from this member's WAL. A peer requests them to replace
+// entries that are damaged in its own WAL.
 func (m *Member) Copies(ctx context.Context, wanted wal.Wanted) ([]raft.Entry, error) {
 	answer := make(chan []raft.Entry, 1)
 	m.driver.mailboxes[replica.ToLog].put(replica.CopiesEvent{Wanted: wanted, Done: func(entries []raft.Entry) { answer <- entries }})
@@ -80,8 +82,8 @@ func (m *Member) Copies(ctx context.Context, wanted wal.Wanted) ([]raft.Entry, e
 	}
 }
 
-// NewestSnapshot opens the newest snapshot on this member's disk, for a peer that has lost the entries that the
-// snapshot covers.
+// NewestSnapshot opens the newest snapshot on this member's disk, so that it can be sent to a peer that has lost
+// the log entries that the snapshot covers.
 func (m *Member) NewestSnapshot() (*snapshot.Sender, error) { return m.driver.replica.NewestSnapshot() }
 
 // KeepAlive implements api.Backend.
@@ -93,9 +95,10 @@ func (m *Member) KeepAlive(ctx context.Context, lease int64) (ttl int64, err err
 	return m.finishRenewal(ctx, lease, reply)
 }
 
-// finishRenewal completes a lease renewal after the leader has responded. If the lease has a checkpoint of its
-// remaining TTL (GrantedTTL is then 0), finishRenewal clears the checkpoint through the log, because a new
-// leader would otherwise restore the shorter TTL. It blocks only in that case.
+// finishRenewal completes the renewal of a lease, given the leader's reply, and returns the new TTL. A
+// reply.GrantedTTL of 0 means that the replicated state holds a checkpoint of the lease's remaining TTL from
+// before the renewal. finishRenewal then clears the checkpoint through the log, because a new leader would
+// otherwise restore that shorter TTL. It blocks only in that case.
 func (m *Member) finishRenewal(ctx context.Context, lease int64, reply replica.Reply) (ttl int64, err error) {
 	if reply.Err != nil || reply.TTL <= 0 {
 		return reply.TTL, reply.Err

@@ -12,7 +12,8 @@ const (
 	startLogDelay = 5 * time.Second
 )
 
-// WatchStart logs what the member waits for, until it serves clients or is stopped.
+// WatchStart periodically logs why this member isn't serving clients yet, if the start takes longer than
+// startLogDelay. It returns when ready or stopping is closed.
 func (m *Member) WatchStart(ready, stopping <-chan struct{}) {
 	var lines logging.Repeats
 	for pause := startLogDelay; ; pause = startLogInterval {

@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// publishHashes publishes the latest state hashes. It is called in the apply actor's turn.
+// publishHashes stores the latest hashes of the state machine for other goroutines, which compare them with the
+// peers' hashes. The caller must be running the apply actor, which computes the hashes.
 func (m *Member) publishHashes() {
 	if now := m.replica.Apply.StateHashes(); !sameSlice(now, m.stateHashes()) {
 		published := now
@@ -23,15 +24,15 @@ func (m *Member) stateHashes() []replica.StateHash {
 	return nil
 }
 
-// StateHashes returns the most recent hashes of this member's state, oldest first. The result also shows
-// whether the state was copied from another member.
+// StateHashes returns the most recent hashes of this member's state machine, oldest first, for comparison with the
+// peers' hashes. The result also says up to which index, if any, the state was copied from a peer's snapshot.
 func (m *Member) StateHashes() replica.MemberHashes {
 	return replica.MemberHashes{Member: raft.NodeID(m.set.Member), Hashes: m.stateHashes(), Copied: raft.Index(m.driver.origin.copied.Load())}
 }
 
-// stateOrigin tracks, in memory and on disk, the index up to which this member's state was copied from another
-// member's snapshot (replica.MarkCopied). A copied state is not independent evidence when state hashes are
-// compared.
+// stateOrigin tracks, in memory and on disk, the index up to which this member's state was copied from a peer's
+// snapshot (replica.MarkCopied). This matters when the members compare state hashes to find a corrupt member: a
+// copy shares any corruption of its source, so its hash is not an independent vote.
 type stateOrigin struct {
 	fs     disk.FS
 	dir    string
@@ -45,8 +46,8 @@ func (o *stateOrigin) open(fs disk.FS, dir string) error {
 	return err
 }
 
-// markCopied durably records that the state up to index last is a copy. It must be called before another
-// member's snapshot is installed.
+// markCopied durably records that this member's state up to index last comes from a peer's snapshot. It must be
+// called before that snapshot is installed.
 func (o *stateOrigin) markCopied(last raft.Index) error {
 	if err := replica.MarkCopied(o.fs, o.dir, last); err != nil {
 		return err
@@ -55,8 +56,9 @@ func (o *stateOrigin) markCopied(last raft.Index) error {
 	return nil
 }
 
-// confirm clears the record of a copied state, after a majority has agreed with this member's state at index
-// at.
+// confirm is called when a majority of the members had the same state hash as this member at index at. If the
+// state was copied from a peer's snapshot at or before that index, the copy is now verified, so confirm deletes
+// the record that marks it as a copy.
 func (o *stateOrigin) confirm(at raft.Index) error {
 	copied := o.copied.Load()
 	if copied == 0 || copied > uint64(at) {
@@ -69,9 +71,10 @@ func (o *stateOrigin) confirm(at raft.Index) error {
 	return err
 }
 
-// StateCompared handles the outcome of comparing this member's state hash with those of the other members. If a
-// majority has a different hash, this member exits, and receives the majority's state after its next start. If
-// no hash has a majority, no member is stopped: writes continue, and an operator must investigate.
+// StateCompared acts on the outcome of comparing this member's state hash at entry at with the peers' hashes. If a
+// majority agrees with this member, StateCompared records that. If a majority has a different hash, this member
+// exits, and receives the majority's state after its next start. If no hash has a majority, no member is stopped:
+// writes continue, and an operator must investigate.
 func (m *Member) StateCompared(outcome replica.Comparison, at raft.EntryID) {
 	m.published.stateDiffers.Store(outcome == replica.StatesDiffer)
 	switch outcome {

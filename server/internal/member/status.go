@@ -12,8 +12,10 @@ import (
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
-// publish publishes the state that an actor's Flush changed. A response may reach its client before publish
-// runs, so call.finish separately publishes the state that the client must observe.
+// publish copies the state that actor id owns to m.published, where other goroutines can read it, and logs notable
+// changes. It is called each time the actor has processed a batch of events; out is the actor's output, and ticked
+// is true if the batch included a clock tick. A response may reach its client before publish runs, so call.finish
+// separately copies the state that the client must observe.
 func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 	switch id {
 	case replica.ToCore:
@@ -68,8 +70,8 @@ func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 	}
 }
 
-// logCompaction logs when a compaction has finished removing old versions. A compaction that a restart
-// interrupted runs again, and is logged too.
+// logCompaction logs a message, once per compaction, when the store has finished removing the old versions from
+// memory. A compaction that a restart interrupted runs again, and is logged too.
 func (m *Member) logCompaction(s *state.State) {
 	at := s.Store().CompactRevision()
 	if at == m.published.compactionLogged || s.Store().Compacting() {

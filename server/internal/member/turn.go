@@ -6,14 +6,15 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// turn holds the lock and the state for running an actor. A turn is one pass over the actor's mailbox. Normally
-// the actor's own goroutine runs it. Under low load, a goroutine that has an event for an idle actor runs the
-// turn inline (see runOrWake), which is cheaper than waking the actor's goroutine:
+// turn holds the lock and the state for running one actor. A turn is the processing of one batch: all events
+// queued in the actor's mailbox. Normally the actor's own goroutine runs each turn. Under low load, a goroutine
+// that has an event for an idle actor runs the turn itself (see runOrWake), which is cheaper than waking the
+// actor's goroutine. A write then passes through the actors as follows, starting on the goroutine at the left:
 //
 //	client's reader:  request ─▶ core ─▶ log's goroutine: write, sync ─▶ core
 //	peer's reader:    acknowledgement ─▶ core ─▶ apply ─▶ the client's response
 //
-// The log actor blocks on the disk, so only its own goroutine runs its turns.
+// The log actor, which writes the WAL, blocks on the disk, so only its own goroutine runs its turns.
 type turn struct {
 	mu            sync.Mutex
 	out           replica.Output
@@ -26,8 +27,9 @@ type actorSet uint8
 
 func (s actorSet) has(id replica.ActorID) bool { return s&(1<<id) != 0 }
 
-// deliver puts the events that actor from has emitted into their mailboxes. The caller must hold that actor's
-// turn lock. After releasing the lock, the caller must pass the returned actors to runOrWake.
+// deliver queues the events that the actor from has emitted, each in the mailbox of the actor to which it is
+// addressed. It wakes the recipients' goroutines, except for recipients that the caller can cheaply run itself,
+// which it returns. The caller must hold d.turns[from].mu, and after unlocking must pass the result to runOrWake.
 func (d *driver) deliver(from replica.ActorID, events []replica.Event) (next actorSet) {
 	for _, ev := range events {
 		to := replica.ActorOf(ev)
@@ -45,11 +47,13 @@ func (d *driver) deliver(from replica.ActorID, events []replica.Event) (next act
 	return next
 }
 
-// turnsMax limits the consecutive turns that a goroutine runs inline before it returns to its own work.
+// turnsMax limits how many batches of actor events one call of runOrWake processes on the calling goroutine.
+// Further batches are left to the actors' own goroutines, so that the caller can return to its own work.
 const turnsMax = 8
 
-// runOrWake ensures that the given actors' mailboxes are drained. Under low load it runs an idle actor's turn
-// on the calling goroutine; otherwise it wakes the actor's own goroutine. It never waits for a turn's lock.
+// runOrWake ensures that the actors in next process their queued events. Under low load it runs an idle actor on
+// the calling goroutine, along with any actors that receive events as a result. Otherwise it wakes the actor's own
+// goroutine. It never waits for an actor that is already running.
 func (d *driver) runOrWake(next actorSet) {
 	for taken := 0; next != 0; taken++ {
 		id := replica.ToApply
@@ -67,15 +71,15 @@ func (d *driver) runOrWake(next actorSet) {
 	}
 }
 
-// submit queues a request for the core, and ensures that the core processes it.
+// submit queues a client request for the core actor, which runs Raft, and runs or wakes that actor.
 func (d *driver) submit(r *replica.Request) {
 	if d.mailboxes[replica.ToCore].submit(r) {
 		d.runOrWake(1 << replica.ToCore)
 	}
 }
 
-// enqueue queues a direct request for the core without waking it. Member.Begun later runs or wakes the core
-// once for the whole batch.
+// enqueue queues a client request for the core actor, which runs Raft, without waking that actor. Member.Begun
+// later runs or wakes the actor once for all requests that arrived together.
 func (d *driver) enqueue(r *replica.Request) {
 	if d.mailboxes[replica.ToCore].submit(r) {
 		d.pendingActors.Or(1 << replica.ToCore)

@@ -16,8 +16,9 @@ func (m *Member) OpenWatch(sink func([]mvcc.WatchResponse)) api.WatchStream {
 	return w
 }
 
-// watchStream posts a stream's requests to the apply actor. Requests that a client can send at an unlimited
-// rate block while the actor's mailbox is full, which applies backpressure to that client.
+// watchStream implements api.WatchStream by posting the stream's requests to the apply actor, which owns the state
+// machine and its watchers. Create, Cancel and Progress, which a client can request at an unlimited rate, block
+// while the actor's queue is full. That applies backpressure to the client.
 type watchStream struct {
 	box *mailbox
 	id  mvcc.StreamID
