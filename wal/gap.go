@@ -11,9 +11,10 @@ type gap struct {
 	end    Pos
 }
 
-// applyCorrupt handles a batch that is proven durable, but is damaged or does not continue the log. It opens
-// or extends the pending gap. If the batch has a readable header, applyCorrupt also resolves the gap, keeps
-// the batch's intact entries and records the others as faults.
+// applyCorrupt replays a batch that is damaged or does not continue the log, but cannot be a torn write:
+// either the batch is proven durable, or its own header proves that the preceding gap was. applyCorrupt
+// opens or extends the pending gap. If the batch has a readable header, applyCorrupt also resolves the gap,
+// keeps the batch's intact entries and records the others as faults.
 func (r *replay) applyCorrupt(im *segmentImage, sb scannedBatch) error {
 	if sb.problem == "" {
 		sb.problem = "batch is not contiguous with the preceding log"

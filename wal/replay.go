@@ -24,7 +24,8 @@ type replay struct {
 	// determined yet. Otherwise gap is nil.
 	gap *gap
 	// base is the position that the new segment will link to, and is valid once baseChosen is set. tail
-	// accumulates the effect of the batches after base; it is nil until replay reaches base.
+	// accumulates the effect of the batches after base; it is nil until replay reaches base. These
+	// three fields prepare the new segment (see [unprovenTail]), and don't affect how batches are classified.
 	base       Pos
 	baseChosen bool
 	tail       *unprovenTail
@@ -214,7 +215,8 @@ func (r *replay) stopAtTornTail(im *segmentImage, sb scannedBatch, batches int) 
 		r.recordDamage(im, sb)
 		return r.corruptError(fmt.Sprintf("%s at byte %d can't be read", im.name, int64(block)*blockBytes))
 	}
-	// Without any batch header, the rest of the segment is indistinguishable from free space.
+	// Report a torn write only if some batch header survives. Otherwise the rest of the segment is
+	// indistinguishable from free space.
 	if sb.h != nil || batches > 0 {
 		r.torn = &Torn{File: im.name, Offset: int64(sb.from) * blockBytes, Batches: batches}
 	}

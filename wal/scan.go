@@ -102,11 +102,11 @@ func (im *segmentImage) truncated() bool {
 	return err == nil && h.seq == im.seq && im.size < min(h.size, batchBytesMax)
 }
 
-// scannedBatch is a range of blocks found by [segmentImage.scan]: either a batch, or a gap without any
+// scannedBatch is a range of blocks found by [segmentImage.scan]: either a batch, or a run of blocks without any
 // readable header or trailer.
 type scannedBatch struct {
 	from, to uint32 // the blocks [from, to)
-	// h is the batch's header, or nil for a gap.
+	// h is the batch's header, or nil for headerless blocks.
 	h *header
 	// fromTrailer is set if the header is corrupt, and h was decoded from its copy in the trailer.
 	fromTrailer bool
@@ -119,7 +119,7 @@ type scannedBatch struct {
 	problem string
 }
 
-// scan divides the blocks [1, end) into batches and gaps, in order. It continues past damage, and leaves the
+// scan divides the blocks [1, end) into batches and headerless runs, in order. It continues past damage, and leaves the
 // distinction between torn and corrupt batches to [replay.replayBatches].
 func (im *segmentImage) scan(salt uint64, end uint32) []scannedBatch {
 	end = min(end, im.blocks())
@@ -127,7 +127,7 @@ func (im *segmentImage) scan(salt uint64, end uint32) []scannedBatch {
 	for at := uint32(1); at < end; {
 		sb := im.nextBatch(salt, at, end)
 		if sb.from > at {
-			batches = append(batches, scannedBatch{from: at, to: sb.from, problem: im.describeGap(at, sb.from)})
+			batches = append(batches, scannedBatch{from: at, to: sb.from, problem: im.describeHeaderless(at, sb.from)})
 		}
 		if sb.h == nil {
 			break
@@ -139,7 +139,7 @@ func (im *segmentImage) scan(salt uint64, end uint32) []scannedBatch {
 }
 
 // nextBatch returns the first batch in the blocks [at, end) that has a valid header or trailer. If there is
-// none, it returns an empty gap at end.
+// none, it returns an empty range at end.
 func (im *segmentImage) nextBatch(salt uint64, at, end uint32) scannedBatch {
 	for i := at; i < end; i++ {
 		b := im.block(i)
@@ -180,7 +180,7 @@ func (im *segmentImage) checkBatch(h header, fromTrailer bool) scannedBatch {
 
 var zeroBlock [blockBytes]byte
 
-// unreadableBlock returns the first block of sb whose read failed with an I/O error. For a gap, only the
+// unreadableBlock returns the first block of sb whose read failed with an I/O error. Without a header, only the
 // first block is considered, because the next batch would start there.
 func (im *segmentImage) unreadableBlock(sb scannedBatch) (block uint32, ok bool) {
 	for block = sb.from; block == sb.from || sb.h != nil && block < sb.to; block++ {
@@ -193,8 +193,8 @@ func (im *segmentImage) unreadableBlock(sb scannedBatch) (block uint32, ok bool)
 
 const readFailed = "I/O error on read"
 
-// describeGap describes the contents of the blocks [from, to) for a damage report.
-func (im *segmentImage) describeGap(from, to uint32) string {
+// describeHeaderless describes the contents of the blocks [from, to) for a damage report.
+func (im *segmentImage) describeHeaderless(from, to uint32) string {
 	zero := true
 	for i := from; i < to; i++ {
 		if im.unreadable[i] {
