@@ -18,15 +18,16 @@ func (s *starter) dirArguments() string {
 	return reason.ShellWord(s.cfg.Dir)
 }
 
-// historyChoices returns advice on the commands with which an operator chooses between this member's data and
-// that of its peers.
+// historyChoices returns advice for an operator whose member has a different history than its peers. The advice lists
+// the commands that keep either this member's data or the peers' data. dirs is the result of dirArguments.
 func historyChoices(dirs string) string {
 	return fmt.Sprintf("This member keeps its data and does not serve clients. If any member has the wrong volume mounted, "+
 		"mount the right volume and restart this member. Otherwise stop this member and choose: "+
 		"`holdfast recover --set-aside %s` joins the peers; `holdfast recover %[1]s` creates a new cluster from this member's data", dirs)
 }
 
-// separationCondition describes a member that can't join its peers because their histories differ.
+// separationCondition returns the health condition of a member that can't join its peers because their histories
+// differ. r says how they differ, peers names the peers, and dirs is the result of dirArguments.
 func separationCondition(r Relation, peers, dirs string) reason.Condition {
 	if r == Conflict {
 		return reason.Condition{Code: reason.HistoryConflict, Text: fmt.Sprintf(

@@ -14,17 +14,19 @@ import (
 // peers already run a cluster.
 var ErrClusterRunning = errors.New("cannot bootstrap a new cluster (--initial-cluster-state=new)")
 
-// bootstrap checks that a member without data may create a new cluster with the other members. It must not if
-// they already run a cluster, because they would then refuse this member permanently. Nothing has been written
-// to this member's disk yet, so after a failure the operator can restart it with other flags.
+// bootstrap checks that this member, which has no data, may create a new cluster with the other members. It must not
+// if they already run a cluster, because they would then refuse this member permanently. Nothing has been written to
+// this member's disk yet, so after a failure the operator can restart the member with other flags.
 //
-// The peers may be processes of an earlier cluster that are shutting down, so a failed check is retried until
-// joinTimeout.
+// The peers that respond may be processes of an earlier cluster that are shutting down, so a failed check is retried
+// until joinTimeout.
 func (s *starter) bootstrap() error {
 	var previous []Response
 	try := func() error {
 		responses := s.host.Survey(s.set.Others)
-		if fellSilent(previous, responses) { // a single timeout doesn't prove that the peer has exited
+		// If a peer that responded last time is now silent, ask once more. A single timeout doesn't prove that the
+		// peer has exited.
+		if fellSilent(previous, responses) {
 			responses = s.host.Survey(s.set.Others)
 		}
 		previous = responses
@@ -38,7 +40,8 @@ func (s *starter) bootstrap() error {
 	})
 }
 
-// fellSilent reports whether a peer responded to the previous survey, but not to the current one.
+// fellSilent reports whether some peer responded in the previous round of requests, but not in the current round.
+// Both slices hold one response per peer, in the same order.
 func fellSilent(previous, current []Response) bool {
 	responded := func(r Response) bool { return r.Err == nil || errors.Is(r.Err, ErrHasData) }
 	for i := range previous {
@@ -49,8 +52,8 @@ func fellSilent(previous, current []Response) bool {
 	return false
 }
 
-// errAwaitingRecovered means that a recovered cluster lists this member, but has not yet confirmed that with a
-// quorum.
+// errAwaitingRecovered means that a peer belongs to a cluster that `holdfast recover` created and that lists this
+// member, but a quorum of that cluster has not confirmed the member list yet.
 var errAwaitingRecovered = errors.New("waiting for the recovered cluster that lists this member")
 
 // checkBootstrap returns an error if the responses show that the other members already run a cluster. A peer
@@ -77,16 +80,16 @@ func (s *starter) checkBootstrap(responses []Response) error {
 	return nil
 }
 
-// expectsMember reports whether a running cluster lists this member as not yet started, although its cluster ID
-// differs from the ID derived from the flags. That cluster is then the recovered successor of this member's
-// cluster.
+// expectsMember reports whether a peer's cluster ID and member list describe a cluster that `holdfast recover`
+// created and that is waiting for this member. Such a cluster is running, lists this member as not yet started, and
+// has a different cluster ID than the one derived from the flags.
 func (s *starter) expectsMember(cluster uint64, members []ListedMember) bool {
 	own := s.findSelf(members)
 	return cluster != s.cfg.Cluster && own >= 0 && !started(members[own]) && slices.ContainsFunc(members, started)
 }
 
-// joinRecovered adopts the cluster and member IDs from the recovered cluster at peerURL, provided that a quorum
-// of that cluster confirms that it expects this member.
+// joinRecovered takes this member's cluster ID and member ID from the peer at peerURL, whose cluster was created by
+// `holdfast recover`. It fails unless a quorum of that cluster confirms that the cluster is waiting for this member.
 func (s *starter) joinRecovered(peerURL string) error {
 	r, err := s.host.Members(peerURL)
 	if err != nil || !s.expectsMember(r.Cluster, r.Members) {
@@ -98,8 +101,8 @@ func (s *starter) joinRecovered(peerURL string) error {
 	return nil
 }
 
-// findSelf returns the index of this member in members, or -1 if it is not listed. It matches by peer URLs, and
-// falls back to the member ID if the URLs don't resolve or have changed.
+// findSelf returns the index of this member in members, or -1 if this member is not listed. It matches by peer URLs,
+// and falls back to the member ID if the URLs don't resolve or have changed.
 func (s *starter) findSelf(members []ListedMember) int {
 	own := -1
 	for i, m := range members {
@@ -114,9 +117,9 @@ func (s *starter) findSelf(members []ListedMember) int {
 	return own
 }
 
-// checkRunning returns an error if a peer's cluster ID and member list show that this member, which has no
-// data, can't bootstrap a cluster with that peer. If no member has published client URLs, the peer's cluster
-// has never had a quorum, and there is no conflict.
+// checkRunning returns an error if a peer's cluster ID and member list show that this member, which has no data,
+// can't bootstrap a cluster with that peer. Members publish their client URLs through Raft. If the list has no client
+// URLs, the peer's cluster has therefore never had a quorum, and there is no conflict.
 func (s *starter) checkRunning(cluster uint64, members []ListedMember) error {
 	if !slices.ContainsFunc(members, started) {
 		return nil

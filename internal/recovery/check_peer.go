@@ -11,16 +11,18 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// contact records a peer's latest Hello, and how the peer's history relates to this member's.
+// contact records a peer's latest Hello (its handshake message), and how the peer's history relates to this member's.
 type contact struct {
 	hello    transport.Hello
 	history  *History
 	relation Relation
-	// seen is when the Hello arrived. due is when Tick next calls handleForeignPeer for this peer.
+	// seen is the time at which the Hello arrived. due applies to a peer with a different history, and is the time at
+	// which Tick next calls handleForeignPeer for that peer.
 	seen, due time.Duration
 }
 
-// contactURLsMax limits the URLs taken from a Hello, and thus the requests that one refused peer can cause.
+// contactURLsMax limits how many of the peer URLs in a handshake are used. Each URL may be sent a request, so the
+// limit also bounds the requests that one refused peer can cause.
 const contactURLsMax = 4
 
 func (c *contact) urls() []string {
@@ -32,7 +34,8 @@ func from(id raft.NodeID) func(contact) bool {
 	return func(c contact) bool { return c.hello.From == id }
 }
 
-// remember replaces a peer's contact, or adds it. A full list drops its oldest element.
+// remember returns list with c added, in place of any earlier contact from the same peer. If the list already has
+// raft.MembersMax elements, its oldest element is dropped.
 func remember(list []contact, c contact) []contact {
 	if i := slices.IndexFunc(list, from(c.hello.From)); i >= 0 {
 		c.due = list[i].due
@@ -42,7 +45,8 @@ func remember(list []contact, c contact) []contact {
 	return append(list[max(0, len(list)-raft.MembersMax+1):], c)
 }
 
-// Hello returns this member's Hello, without the fields that the transport fills in.
+// Hello returns the handshake message that this member sends to its peers, without the fields that the transport
+// fills in.
 func (m *Monitor) Hello(self Self) transport.Hello {
 	st := &self.Raft
 	return transport.Hello{
@@ -51,9 +55,9 @@ func (m *Monitor) Hello(self Self) transport.Hello {
 	}
 }
 
-// CheckPeer decides whether to accept a connection with a peer that has passed transport.CheckHello. A nil
-// refusal accepts the peer. If the event is not nil, the driver must post it before any of the peer's frames,
-// even if the peer is refused.
+// CheckPeer decides whether to accept a connection with a peer whose handshake has passed transport.CheckHello. It
+// returns the reason to refuse the peer, or nil to accept it. If the returned event is not nil, the driver must
+// deliver it to the replica before any of the peer's frames, and must do so even if the peer is refused.
 func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal, replica.Event) {
 	history, err := DecodeHistory(peer.History)
 	if err != nil {
@@ -70,8 +74,9 @@ func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal
 	return refusal, replica.PeerReportEvent{Report: report}
 }
 
-// compareHistory compares a peer's history with this member's, and updates foreignPeers. The returned report
-// includes the peer's commit position only if that position applies to this member's log.
+// compareHistory compares a peer's history with this member's, and keeps the peer in m.foreignPeers if and only if
+// the histories differ. It returns the result as a contact, together with a report on the peer for Raft. The report
+// includes the peer's commit position only if that position is meaningful in this member's log.
 func (m *Monitor) compareHistory(self *Self, peer transport.Hello, history *History) (contact, raft.PeerReport) {
 	own := HistoryOf(&self.Raft)
 	c := contact{hello: peer, history: history, relation: Relate(own, history), seen: self.Now}
@@ -81,8 +86,9 @@ func (m *Monitor) compareHistory(self *Self, peer transport.Hello, history *Hist
 		return c, report
 	}
 	m.foreignPeers = slices.DeleteFunc(m.foreignPeers, from(peer.From))
-	// The relation Same doesn't prove a common past: the peer may be a removed or joining member of another
-	// history.
+	// The relation Same alone doesn't prove that the logs have a common past: the peer may be a removed or joining
+	// member of another history. Use the peer's commit position only if a common past is proven, or if this member is
+	// new to the cluster and its configuration lists the peer.
 	if _, listed := self.Raft.Config.Config.Find(peer.From); history != nil && (listed && own.newcomer() || commonPast(own, history)) {
 		report.Commit, report.RevisionFloor = history.Commit, history.RevisionFloor
 		report.Resumed, m.sawCommonHistory = history.resumedSince(own), true
@@ -91,15 +97,16 @@ func (m *Monitor) compareHistory(self *Self, peer transport.Hello, history *Hist
 	return c, report
 }
 
-// OtherCluster records a dialer that transport.CheckHello has refused, either because its cluster ID differs or
-// because it expected another member at this address. Tick may then request the dialer's roster, which shows
-// whether its cluster lists this member.
+// OtherCluster records a peer whose incoming connection transport.CheckHello has refused, either because the peer has
+// a different cluster ID or because it expected another member at this address. Tick may then request the peer's
+// member list, to learn whether the peer's cluster lists this member.
 func (m *Monitor) OtherCluster(self Self, peer transport.Hello) {
 	m.foreignPeers = remember(m.foreignPeers, contact{hello: peer, relation: Foreign, seen: self.Now})
 }
 
-// refuse returns the reason to refuse a peer, or nil to accept the peer. It checks the history first, because
-// this member's records of incarnations and removals don't apply to a peer with another history.
+// refuse returns the reason to refuse the peer c, or nil to accept it. st is this member's Raft status. The histories
+// are compared first, because this member's records of disk IDs (incarnations) and removals don't apply to a peer
+// with another history.
 func refuse(st *raft.Status, c *contact) *transport.Refusal {
 	peer := &c.hello
 	switch {
@@ -111,7 +118,9 @@ func refuse(st *raft.Status, c *contact) *transport.Refusal {
 		return &transport.Refusal{Code: transport.RefusedLineage, Reason: fmt.Sprintf(
 			"members %v and %v hold data of different lineages (%x and %x)", st.ID, peer.From, st.Config.Config.Lineage.ID, c.history.Lineage)}
 	case st.Config.At.Index > st.Commit || peer.Config > st.Config.At.Index:
-		return nil // the local configuration is uncommitted, or is older than the peer's and may miss a rejoin
+		// Skip the check of the peer's disk ID. This member's configuration is uncommitted, or is older than the
+		// peer's and may not show that the peer has rejoined with a new disk.
+		return nil
 	}
 	if bound, _ := st.Config.Config.Find(peer.From); bound.Incarnation != 0 && bound.Incarnation != peer.Incarnation {
 		return &transport.Refusal{Code: transport.RefusedIncarnation, Reason: fmt.Sprintf(
@@ -127,8 +136,9 @@ func refusalCode(r Relation) transport.RefusalCode {
 	return transport.RefusedLineage
 }
 
-// recheckAccepted returns the previously accepted peers that this member would now refuse. Their Hellos may be
-// outdated, so the driver only reconnects to them, and the new handshake decides.
+// recheckAccepted returns the previously accepted peers that this member would now refuse, given its current state.
+// The check uses each peer's last handshake, which may be outdated. The driver therefore only reconnects to these
+// peers, and the new handshake decides.
 func (m *Monitor) recheckAccepted(self *Self) (refused []raft.NodeID) {
 	own := HistoryOf(&self.Raft)
 	m.accepted = slices.DeleteFunc(m.accepted, func(c contact) bool {
@@ -141,8 +151,9 @@ func (m *Monitor) recheckAccepted(self *Self) (refused []raft.NodeID) {
 	return refused
 }
 
-// Trusts reports whether a peer is known to share this member's history. Only between such members does a
-// different state hash indicate a faulty machine, whose state the majority may overrule.
+// Trusts reports whether a peer is known to share this member's history. State hashes should be compared only with
+// such peers: with any other peer, a different hash doesn't indicate a faulty machine whose state the majority may
+// overrule.
 func (m *Monitor) Trusts(id raft.NodeID) bool {
 	return slices.ContainsFunc(m.accepted, from(id)) && !slices.ContainsFunc(m.foreignPeers, from(id)) && m.refusals.of(id) == nil
 }

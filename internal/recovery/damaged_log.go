@@ -17,20 +17,23 @@ import (
 type damagedLog struct {
 	why    error // why the member can't start; usually the error from replica.Open
 	lock   io.Closer
-	repair *repair      // nil unless copies from peers can repair the disk
-	intact *wal.Salvage // nil if the WAL is unreadable
+	repair *repair      // nil unless data from peers can repair the disk
+	intact *wal.Salvage // reads the undamaged parts of the WAL; nil if the WAL is unreadable
 	dir    *snapshot.Dir
-	// offered is the last entry of the newest intact snapshot, which peers may fetch. It is zero if there is no
-	// such snapshot, or if the member's state may have diverged from the majority's.
+	// offered identifies, by its last entry, the snapshot that peers may fetch from this member: the newest intact
+	// snapshot. It is zero if there is no such snapshot, or if this member's state may have diverged from the
+	// majority's.
 	offered raft.EntryID
 
 	// cluster and history describe the data on the disk. They are zero if the data is unreadable.
 	cluster uint64
 	history *History
-	// standing is set only if the WAL is intact, and the member waits because its own disk or its peers' disks
-	// were reverted.
+	// standing describes how far this disk's log extends, so that the members can choose the disk from which the
+	// cluster resumes (resume.go). It is set only if the WAL is intact, and this member is waiting because its own
+	// disk or its peers' disks were replaced by older copies.
 	standing *Standing
-	// recovered and status are set together with standing.
+	// recovered is the WAL's content, and status is the Raft status reconstructed from it. Both are set only if
+	// standing is set.
 	recovered *wal.Recovered
 	status    *raft.Status
 
@@ -81,8 +84,8 @@ func (s *starter) inspect(fs disk.FS, l *damagedLog) (err error) {
 		l.recovered, l.status = l.intact.Recovered(), &st
 		l.standing = standingOf(l.recovered, l.status, reverted)
 	}
-	// Offer no snapshot if the member's state has diverged from the majority's. The superblock records such a
-	// divergence, so the same applies if the superblock is lost.
+	// Offer peers no snapshot if this member's state has diverged from the majority's. Offer none either if the WAL's
+	// superblock is lost (ErrAmnesiac), because the superblock is where a divergence would be recorded.
 	if errors.Is(l.why, replica.ErrOutvoted) || errors.Is(l.why, wal.ErrAmnesiac) {
 		return nil
 	}
@@ -91,8 +94,8 @@ func (s *starter) inspect(fs disk.FS, l *damagedLog) (err error) {
 
 func (s *starter) inspectSnapshots(fs disk.FS, l *damagedLog) (err error) {
 	if l.walFault == "" && !l.mayOpen && replica.Repairable(l.why) {
-		// The WAL is intact, so replica.Open failed to load a snapshot. Valid checksums don't prove that the
-		// next attempt will succeed, so run the full check.
+		// The WAL is intact, so replica.Open must have failed to load a snapshot. Valid checksums don't prove that a
+		// snapshot can be loaded, so run replica.Check, which loads it.
 		checkup, err := replica.Check(fs, s.cfg.Dir, s.cfg.LogDir)
 		if err != nil {
 			return err
@@ -114,7 +117,8 @@ func (s *starter) openSnapshots(folder string, cluster uint64) (*snapshot.Dir, e
 	return snapshot.OpenDir(snapshot.Options{FS: s.fs, Path: path.Join(s.cfg.Dir, folder), Cluster: cluster, Benches: s.cfg.SnapshotBenches})
 }
 
-// summary returns the History that this member sends to its peers.
+// summary returns the History that this member sends to its peers while it can't start. The result includes a copy of
+// l.standing, if that is set.
 func (l *damagedLog) summary() *History {
 	h := *l.history
 	if l.standing != nil {
@@ -124,7 +128,7 @@ func (l *damagedLog) summary() *History {
 	return &h
 }
 
-// repairable reports whether copies from peers can make the disk usable again.
+// repairable reports whether entries or snapshots fetched from peers can make the disk usable again.
 func (l *damagedLog) repairable() bool { return l.repair != nil }
 
 // close releases the files. It may be called twice.
@@ -142,7 +146,7 @@ func (l *damagedLog) close() (err error) {
 // copiesBytesMax bounds the total size of the entries in one response to a peer.
 const copiesBytesMax = 1 << 20
 
-// NewestSnapshot implements Intact.
+// NewestSnapshot implements [Intact]. It opens the newest intact snapshot for sending to a peer.
 func (l *damagedLog) NewestSnapshot() (*snapshot.Sender, error) {
 	if l.offered.Index == 0 {
 		return nil, errors.New("this member has no usable snapshot")
@@ -150,7 +154,7 @@ func (l *damagedLog) NewestSnapshot() (*snapshot.Sender, error) {
 	return l.dir.OpenToSend(l.offered)
 }
 
-// Copies implements Intact.
+// Copies implements [Intact]. It returns those of the wanted entries that are undamaged, up to copiesBytesMax.
 func (l *damagedLog) Copies(wanted wal.Wanted) ([]raft.Entry, error) {
 	if l.intact == nil {
 		return nil, errors.New("this member's WAL is unreadable")

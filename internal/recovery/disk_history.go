@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// diskStatus reconstructs as much of the Raft status as possible from the disk of a stopped member. The disk
-// may be damaged. dir may be nil.
+// diskStatus reconstructs as much of the Raft status as possible from the WAL and the snapshot directory dir of a
+// stopped member. The disk may be damaged. If dir is nil, no snapshot is read.
 func diskStatus(log *wal.Salvage, dir *snapshot.Dir) raft.Status {
 	rec := log.Recovered()
 	base := newestMeta(rec, dir)
@@ -38,15 +38,19 @@ func diskStatus(log *wal.Salvage, dir *snapshot.Dir) raft.Status {
 			st.Committed = c
 		}
 	}
-	if own, listed := st.Config.Config.Find(st.ID); listed && st.Incarnation == 0 { // the superblock is lost
+	// If the superblock, which stores the disk's ID (incarnation), is lost, take the ID from the configuration.
+	if own, listed := st.Config.Config.Find(st.ID); listed && st.Incarnation == 0 {
 		st.Incarnation = own.Incarnation
 	}
 	return st
 }
 
-// knownEnd returns the last index up to which the WAL's terms and stamps are known. That index normally
-// precedes the first corrupt entry. Once the cluster has a lineage, however, only the first entry of a term
-// carries a stamp, so knownEnd skips a corrupt range that begins no new term.
+// knownEnd returns the last index up to which the WAL's terms and stamps (the random values that identify each term's
+// leader) are known, starting from the snapshot base.
+//
+// That index normally precedes the first corrupt entry. Once the cluster has a history ID (lineage), however, only
+// the first entry of a term carries a stamp. A corrupt range in which no new term begins then hides nothing, and
+// knownEnd continues past it.
 func knownEnd(log *wal.Salvage, rec *wal.Recovered, base raft.SnapshotMeta) raft.Index {
 	end := log.End(base.Last)
 	for _, f := range log.Faults {
@@ -70,8 +74,9 @@ func knownConfigs(log *wal.Salvage, rec *wal.Recovered) []raft.ConfigAt {
 	return rec.Configs
 }
 
-// newestMeta returns the metadata of the newest snapshot that ends within the log's range and has a readable
-// header. If there is no such snapshot, it returns the metadata stored in the WAL, which has no stamps.
+// newestMeta returns the metadata of the newest snapshot that ends within the log's range and has a readable header.
+// If there is no such snapshot, it returns the copy of the snapshot metadata that the WAL stores. That copy lacks the
+// stamps ([raft.Stamp]), so they are marked as unknown.
 func newestMeta(rec *wal.Recovered, dir *snapshot.Dir) raft.SnapshotMeta {
 	var infos []snapshot.Info
 	if dir != nil {
@@ -101,9 +106,10 @@ func entryAt(log *wal.Salvage, i raft.Index) *raft.Entry {
 	return nil
 }
 
-// forkOf compares the WAL with another log, whose stamps up to index upTo are given. It returns the first index
-// at which the two logs provably differ, or 0 if there is none. Unlike [Relate], forkOf also compares the
-// entries after a damaged range and after the commit index.
+// forkOf returns the first index at which this member's WAL provably differs from another member's log, or 0 if no
+// difference can be proven. The other log is described by its stamps (the random values that identify each term's
+// leader) up to the index upTo. Unlike [Relate], forkOf also compares the entries after a damaged range and after the
+// commit index.
 func forkOf(log *wal.Salvage, stamps raft.Stamps, upTo raft.Index) raft.Index {
 	rec := log.Recovered()
 	var forks []raft.Index
@@ -117,8 +123,9 @@ func forkOf(log *wal.Salvage, stamps raft.Stamps, upTo raft.Index) raft.Index {
 	}
 	for k, stamp := range stamps {
 		compare(stamp.Index)
-		// Every stamp except the first is at the start of a term. If the other log has such a stamp inside a
-		// damaged range in which this log's term doesn't change, the logs differ there.
+		// The entry at the stamp's index may be unreadable in this WAL. But every stamp except the first is at the
+		// start of a term. If the other log starts a term inside a damaged range in which this WAL's term doesn't
+		// change, the logs differ there.
 		within := func(f wal.Fault) bool {
 			return rec.First <= f.First && f.First <= stamp.Index && stamp.Index <= f.Last && termAt(rec, f.First-1) == termAt(rec, f.Last)
 		}

@@ -16,7 +16,8 @@ import (
 // serving wrong results and receiving a full snapshot each time. The delay before a rejoin therefore grows with
 // each divergence, and eventually the member stops rejoining.
 
-// divergenceFile counts the member's consecutive divergences. It is removed after [DivergenceResetAfter].
+// divergenceFile is the file in the data directory that counts how many times in a row this member's state has
+// diverged from the majority's. The file is removed once the member has run for [DivergenceResetAfter].
 const divergenceFile = "wrong-state.json"
 
 // divergenceNote is the content of divergenceFile.
@@ -28,11 +29,13 @@ type divergenceNote struct {
 // the list is exhausted, the member no longer rejoins automatically.
 var rejoinPauses = []time.Duration{0, time.Minute, 10 * time.Minute, time.Hour}
 
-// DivergenceResetAfter is how long a member must run before its count of divergences is reset.
+// DivergenceResetAfter is how long a member must run without its state diverging from the majority's before its
+// earlier divergences are forgotten.
 const DivergenceResetAfter = 24 * time.Hour
 
-// delayAfterDivergence blocks until the member may request readmission. It returns immediately unless why is a
-// state divergence. After too many divergences, it blocks until the start is canceled.
+// delayAfterDivergence delays a rejoin if why, the error that keeps this member from starting, says that its state
+// has diverged from the majority's. The delay grows with each consecutive divergence (rejoinPauses). After too many
+// divergences, the call blocks until the start is canceled.
 func (s *starter) delayAfterDivergence(why error) error {
 	if !errors.Is(why, replica.ErrOutvoted) {
 		return nil
@@ -63,7 +66,8 @@ func (s *starter) delayAfterDivergence(why error) error {
 	return s.host.Sleep(pauses[past.Times])
 }
 
-// countDivergence increments the count in divergenceFile after a readmission, if why is a state divergence.
+// countDivergence increments the count in divergenceFile if why, the error that made this member rejoin, says that
+// its state has diverged from the majority's. It is called after the cluster has readmitted the member.
 func (s *starter) countDivergence(why error) error {
 	if !errors.Is(why, replica.ErrOutvoted) {
 		return nil
@@ -87,7 +91,8 @@ func (s *starter) loadDivergences() (past divergenceNote, err error) {
 	return past, err
 }
 
-// ResetDivergenceCount removes the count of divergences. The driver calls it once the member has run for
+// ResetDivergenceCount forgets how often this member's state has diverged from the majority's, so that the next
+// divergence delays a rejoin no longer than a first one. The driver calls it once the member has run for
 // [DivergenceResetAfter].
 func ResetDivergenceCount(fs disk.FS, dir string) error {
 	return dropNote(fs, path.Join(dir, divergenceFile))

@@ -19,22 +19,27 @@ const forcedFile = "forced.json"
 
 const forceIgnored = "--force-new-cluster was already set at the previous start and has no effect; remove the flag. To force again, start the member once without it"
 
-// ErrForceRefused means that forcing would create a second writable cluster.
+// ErrForceRefused means that --force-new-cluster was refused because the other members still have a quorum. The flag
+// would have created a second writable cluster.
 var ErrForceRefused = errors.New("refused because the other members have a quorum")
 
-// UnlistedCopy wraps [ErrForceRefused] if this process cannot be mistaken for a member: no peer lists its name
-// or address, and the configuration on its disk doesn't list its address. The caller may then give the data a
-// new identity, which clones the cluster, and call [Start] again.
+// UnlistedCopy is an error that wraps [ErrForceRefused]. It is returned if this process runs on a copy of a member's
+// data but can't be mistaken for that member: no peer lists this process's name or address, and neither does the
+// configuration on its disk list the address. The caller may then give the data a new identity, which clones the
+// cluster, and call [Start] again.
 type UnlistedCopy struct{ error }
 
 func (u UnlistedCopy) Unwrap() error { return u.error }
 
-// ForceRecorded reports whether --force-new-cluster would be ignored at the next start.
+// ForceRecorded reports whether the previous start had --force-new-cluster, in which case the next start ignores that
+// flag.
 func ForceRecorded(fs disk.FS, dir string) (bool, error) { return hasFile(fs, dir, forcedFile) }
 
-// recordForce creates or removes forcedFile to match the flag; recorded is true if the file exists. It runs
-// after the member is opened and before the member sends a message. After a crash before this point, the next
-// start forces again, which is harmless because the member is already the only voter.
+// recordForce creates forcedFile if --force-new-cluster is set, and removes the file otherwise. recorded is true if
+// the file already exists.
+//
+// recordForce runs after the member is opened and before the member sends a message. After a crash before this point,
+// the next start applies the flag again, which is harmless because the member is already the only voter.
 func (s *starter) recordForce(recorded bool) error {
 	name := path.Join(s.cfg.Dir, forcedFile)
 	switch {
@@ -48,8 +53,8 @@ func (s *starter) recordForce(recorded bool) error {
 	return nil
 }
 
-// force implements --force-new-cluster: it begins a new lineage with this member as the only member. It refuses
-// to do so if the other members have a quorum.
+// force implements --force-new-cluster: it begins a new cluster history (lineage) in which this member is the only
+// member. It refuses to do so if the other members have a quorum.
 func (s *starter) force() error {
 	log, err := wal.OpenSalvage(s.fs, s.cfg.LogDir)
 	if err != nil {
@@ -82,9 +87,10 @@ func (s *starter) force() error {
 	return nil
 }
 
-// quorumOfOthers checks whether the other members have a quorum without this member. If so, it returns the URLs
-// of the peers that prove it: either a single peer that has completed a linearizable read, perhaps under a
-// newer configuration, or a quorum of running peers, which may still be electing a leader.
+// quorumOfOthers checks whether the other members have a quorum without this member, and returns nil if they don't.
+// Otherwise it returns the URLs that prove the quorum. The proof is either one peer that has completed a linearizable
+// read, perhaps under a newer configuration, or enough running peers for a quorum, which may still be electing a
+// leader.
 func (s *starter) quorumOfOthers(st *raft.Status, responses []Response) (running []string) {
 	own := HistoryOf(st)
 	for i, r := range responses {
@@ -95,7 +101,8 @@ func (s *starter) quorumOfOthers(st *raft.Status, responses []Response) (running
 		if related && (r.History == nil || !r.History.newcomer()) {
 			running = append(running, u)
 		}
-		// The peer may have been forced too, for example if all members share their settings.
+		// Also ask a peer whose history differs only because it was started with --force-new-cluster too, as happens
+		// if all members share their settings.
 		forced := r.Cluster == s.cfg.Cluster && r.History != nil && r.History.Forced
 		if at := s.findSelf(r.Members); related || forced || at >= 0 && r.listsVoter(r.Members[at].ID) {
 			if _, err := s.host.Members(u); err == nil {
@@ -113,9 +120,9 @@ func (s *starter) quorumOfOthers(st *raft.Status, responses []Response) (running
 	return running
 }
 
-// unlisted reports whether this process's name and addresses differ from those of all known members. Only such
-// a process may become a clone of the cluster. Otherwise a real member that was started with the wrong flags
-// would serve the cluster's clients from the clone.
+// unlisted reports whether this process's name and addresses differ from those of every member in config and in the
+// peers' responses. Only such a process may become a clone of the cluster. Otherwise a real member that was started
+// with the wrong flags would serve the cluster's clients from the clone.
 func (s *starter) unlisted(config raft.Configuration, responses []Response) bool {
 	var known []ListedMember
 	for _, m := range config.Members {

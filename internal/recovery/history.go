@@ -10,25 +10,27 @@ import (
 // IDs, terms and indexes are not enough, because all of them can repeat after data is lost.
 type History struct {
 	Disk Disk
-	// Lineage is the lineage ID in the newest configuration, or 0. Established is true if the member knows that
-	// the lineage is committed, and that this disk belongs to the lineage.
+	// Lineage is the random ID of the cluster's history ([raft.Lineage]) according to the newest configuration, or 0.
+	// Established is true if the member knows that this ID is committed, and that this disk belongs to that history.
 	Lineage     uint64
 	Established bool
 	Forced      bool // the lineage began with --force-new-cluster
-	// LineageIndex is the index of the entry that began the lineage, or that resumed the lineage after disks
-	// were reverted.
+	// LineageIndex is the index of the entry that began the lineage or, if the cluster has since resumed from older
+	// copies of its disks (resume.go), of the entry with which it resumed.
 	LineageIndex raft.Index
 	// Restored is true if the data came from a backup, and no leader has appended a configuration since.
 	Restored bool
-	// RevisionFloor is the revision that the first leader must reach. It is 0 unless Restored.
+	// RevisionFloor is the minimum revision at which a cluster restored from a backup must continue. The first leader
+	// raises the revision to this value. RevisionFloor is 0 unless Restored is set.
 	RevisionFloor uint64
 	// Halted is true if the member has found that a leader's log contradicts its own log.
 	Halted bool
 	Commit raft.EntryID
-	Stamps raft.Stamps // up to Commit
-	// Bound lists the members to which the newest configuration has bound an incarnation.
+	Stamps raft.Stamps // random values that identify each term's leader, up to Commit
+	// Bound lists the members whose disk ID (incarnation) is recorded in the newest configuration, with those IDs.
 	Bound []Disk
-	// Standing is nil unless the member has intact data, and is waiting to resume after disks were reverted.
+	// Standing describes how far the disk's log extends. It is nil unless the member has intact data, and is waiting
+	// for the cluster to resume after disks were replaced by older copies (resume.go).
 	Standing *Standing
 }
 
@@ -38,13 +40,14 @@ type Disk struct {
 	Incarnation raft.Incarnation
 }
 
-// These limits on the lists in a History ensure that it fits into a transport.Hello.
+// stampsMax and boundMax limit the lengths of History.Stamps and History.Bound, so that an encoded History fits into
+// the connection handshake (transport.Hello).
 const (
 	stampsMax = 64
 	boundMax  = 48
 )
 
-// HistoryOf summarizes a member's log.
+// HistoryOf returns the History of the member whose Raft status is st.
 func HistoryOf(st *raft.Status) *History {
 	config := &st.Config.Config
 	h := &History{
@@ -75,8 +78,9 @@ const (
 	Conflict
 )
 
-// Relate compares the histories of two members with the same cluster ID. It is symmetric. peer is nil if the
-// peer runs a release without lineages; such a peer can't belong to a cluster that has a lineage.
+// Relate compares the histories of two members with the same cluster ID. Swapping two non-nil arguments gives the
+// same result. peer is nil if the peer runs an older release without history IDs (lineages); such a peer can't belong
+// to a cluster that has one.
 func Relate(own, peer *History) Relation {
 	switch {
 	case peer == nil && own.Established:
@@ -97,8 +101,8 @@ func Relate(own, peer *History) Relation {
 }
 
 // commonPast reports whether both logs contain the same random ID, which proves a common past. That ID is the
-// lineage ID or, because older clusters have no lineage, a member's incarnation. Incarnations are ignored after
-// --force-new-cluster, which deliberately separates a cluster from its predecessor.
+// cluster's history ID (lineage) or, because older clusters have none, the ID of a member's disk (incarnation). Disk
+// IDs are ignored after --force-new-cluster, which deliberately separates a cluster from its predecessor.
 func commonPast(a, b *History) bool {
 	if a.Lineage != 0 && a.Lineage == b.Lineage {
 		return true
@@ -115,17 +119,19 @@ func diverged(a, b *History) bool {
 		a.Stamps.Differ(b.Stamps, min(a.Commit.Index, b.Commit.Index))
 }
 
-// resumedSince reports whether h contains a resumption from reverted disks (resume.go) that other lacks.
+// resumedSince reports whether h's cluster has resumed from older copies of its disks (resume.go) at a point that the
+// history other doesn't include yet.
 func (h *History) resumedSince(other *History) bool {
 	return h.Lineage == other.Lineage && h.LineageIndex > other.LineageIndex
 }
 
-// newcomer reports whether the disk has not yet become part of a cluster: it is empty, or it holds only
-// replicated entries that precede the configuration that binds its incarnation.
+// newcomer reports whether the disk has not yet become part of a cluster. Either the disk is empty, or its log
+// doesn't yet reach the configuration entry that records the disk's ID (incarnation).
 func (h *History) newcomer() bool { return !h.Established && !slices.Contains(h.Bound, h.Disk) }
 
-// restoredOver reports whether h was restored from a backup, while the other disk's cluster still binds the same
-// member to a different disk. If the member rejoined that cluster, it would silently undo the restore.
+// restoredOver reports whether h's disk was restored from a backup, while the cluster of the history other still
+// lists the same member with a different disk. The member must not rejoin that cluster automatically, because
+// rejoining would silently undo the restore.
 func (h *History) restoredOver(other *History) bool {
 	return h.Restored && slices.ContainsFunc(other.Bound, func(d Disk) bool { return d.Member == h.Disk.Member && d != h.Disk })
 }

@@ -31,7 +31,7 @@ const (
 
 var errBadHistory = errors.New("malformed history summary")
 
-// flags lists the boolean fields, lowest bit first.
+// flags returns pointers to h's boolean fields, in the order of their bits in the encoded flags, lowest bit first.
 func (h *History) flags() []*bool { return []*bool{&h.Established, &h.Forced, &h.Restored, &h.Halted} }
 
 // Encode returns the History in the format of transport.Hello.History. A nil History is encoded as "".

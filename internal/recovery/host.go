@@ -25,7 +25,8 @@ type Settings struct {
 	Force       bool // --force-new-cluster
 	NeverRejoin bool // --rejoin=never
 	LearnersMax int
-	// RejoinPauses, if not nil, overrides rejoinPauses: the delays before a member with diverged state rejoins.
+	// RejoinPauses, if not nil, replaces the default delays (rejoinPauses) before a member whose state has diverged
+	// from the majority's rejoins. Element i applies after i earlier divergences in a row.
 	RejoinPauses []time.Duration
 	// Damaged, if not nil, is called with the number of damaged WAL entries before the member waits for repair.
 	Damaged func(entries int)
@@ -42,9 +43,11 @@ type Host interface {
 	Sleep(time.Duration) error
 	// Report publishes the reason why the member is waiting, for health probes.
 	Report(reason.Condition)
-	// Listen serves the contents of w to peers at this member's peer URLs, until stop is called.
+	// Listen starts to answer peers' requests at this member's peer URLs with the data in w. It doesn't block, and
+	// serves until stop is called.
 	Listen(w Waiting) (stop func(), err error)
-	// Callers returns the latest Hello of each peer in this cluster that has dialed this member during Listen.
+	// Callers returns the latest handshake message of each peer in this cluster that has tried to connect to this
+	// member since Listen was called.
 	Callers() []transport.Hello
 	// SameURLs reports whether two lists of URLs resolve to the same addresses. The error wraps ErrUnresolved
 	// if a host name doesn't resolve yet.
@@ -58,34 +61,38 @@ type Logger interface {
 	Error(message string, args ...any)
 }
 
-// Peers sends requests to peer URLs. Each request has a bounded duration.
+// Peers sends requests to other members, which it addresses by peer URL. Each request has a bounded duration.
 type Peers interface {
-	// Survey asks all peers concurrently for their rosters, which needs no quorum. It returns
-	// a response for each URL, in order, within SurveyTimeout.
+	// Survey asks the peers at urls concurrently for their cluster ID, member list and history (a [Roster]). A peer
+	// answers from its local state, so no quorum is needed. Survey returns one response per URL, in the same order,
+	// within SurveyTimeout.
 	Survey(urls []string) []Response
-	// Members returns a peer's roster after a linearizable read, or ErrNoQuorum.
+	// Members returns a peer's cluster ID, member list and history. The peer first confirms them with a linearizable
+	// read; if it can't, the error is ErrNoQuorum.
 	Members(url string) (Roster, error)
-	// Readmit sends a readmission request to a peer, which handles it with the function [Readmit].
+	// Readmit asks a peer to let this member rejoin with a new disk. The peer executes the request by calling the
+	// function [Readmit].
 	Readmit(url string, r Readmission) error
 	// Entries fetches the wanted entries from a peer. The peer returns only intact entries.
 	Entries(url string, wanted wal.Wanted) ([]raft.Entry, error)
 	// Snapshot downloads the peer's newest snapshot into dir, provided that the snapshot includes index
 	// wanted.Last and that useful returns true for its last entry.
 	Snapshot(url string, wanted wal.Wanted, dir *snapshot.Dir, useful func(raft.EntryID) bool) (raft.SnapshotMeta, error)
-	// Explain attaches to later requests the reason why this member can't join, so that the peers can log it.
+	// Explain sets a message that says why this member can't join. Later requests carry the message, so that the
+	// peers can log it.
 	Explain(why string)
 }
 
 // SurveyTimeout bounds the duration of a Survey, so that an unresponsive host can't block a bootstrap.
 const SurveyTimeout = time.Second
 
-// Response is a peer's response to a survey: its roster, or an error. If Err is ErrHasData, the roster has a
-// cluster ID and a history, but no members.
+// Response is a peer's response to Peers.Survey: its description of its cluster, or an error. If Err is ErrHasData,
+// the peer has data but can't start, and Roster has a cluster ID and a history, but no members.
 type Response struct {
 	Roster
 	Err error
-	// Undialed is true if the response arrived over a connection that the peer had opened. Such a response
-	// doesn't prove which process listens at the URL.
+	// Undialed is true if the response arrived over a connection that the peer had opened, rather than one that this
+	// member dialed. Such a response doesn't prove which process listens at the URL.
 	Undialed bool
 }
 
@@ -93,10 +100,10 @@ type Response struct {
 type Waiting struct {
 	// Response is returned to the peers' Survey and Members requests. Its error is ErrHasData or ErrNoQuorum.
 	Response Response
-	// Readmission is the member's pending request, or zero. Before a peer acts on a request, it fetches this
-	// value from the member's address in the configuration, to verify that the request came from there.
+	// Readmission is this member's pending request to rejoin, or zero. Before a peer acts on such a request, the peer
+	// fetches this value from the member's address in the configuration, to verify that the request came from there.
 	Readmission Readmission
-	// Intact is nil if the member has no data to serve.
+	// Intact serves the undamaged entries and snapshots. It is nil if the member has no data to serve.
 	Intact Intact
 }
 

@@ -24,18 +24,17 @@ const (
 // ErrJoin is wrapped by the error of a failed join.
 var ErrJoin = errors.New("cannot join the cluster that --initial-cluster describes")
 
-// join obtains this member's identity from a running cluster. It is used if the member has no data and
-// --initial-cluster-state=existing is set. The member needs the cluster ID and its own ID, which it can't
-// compute, because MemberAdd derives that ID from the current time. The member starts with an empty
-// configuration, so it can neither campaign nor elect another member. The leader's configuration lists the
-// member, so the leader sends it the log.
+// join obtains this member's identity from a running cluster. It is used if this member has no data and
+// --initial-cluster-state=existing is set. This member needs the cluster ID and its own member ID, which it can't
+// compute, because MemberAdd derives the member ID from the current time. It then starts with an empty configuration,
+// so it can neither campaign nor elect another member, and waits for the leader to send the log.
 //
-// The member list must be confirmed by a quorum. A partitioned peer may still list a removed member that had
-// the same address. If this member adopted that old ID, it could never join, because the other members have
-// bound that ID to another disk.
+// The member list must be confirmed by a quorum. A partitioned peer may still list a removed member that had the same
+// address. If this member adopted that old ID, it could never join, because the other members have recorded a
+// different disk for that ID.
 //
-// The other members may still be starting, so a failed attempt is retried until a timeout. While the cluster
-// has no quorum, the member waits indefinitely, because its own settings can't be the cause.
+// The other members may still be starting, so a failed attempt is retried until a timeout. While the cluster has no
+// quorum, this member waits indefinitely, because its own settings can't be the cause.
 func (s *starter) join() error {
 	return s.retry("waiting to join the cluster", s.tryJoin, func(err error) time.Duration {
 		switch {
@@ -56,7 +55,8 @@ type settingsMismatch struct{ error }
 
 func (m settingsMismatch) Unwrap() error { return m.error }
 
-// tryJoin asks each of the other members once, and uses the first roster that matches this member's settings.
+// tryJoin makes one attempt to join. It asks each of the other members in turn for the cluster's member list, and
+// takes this member's identity from the first list that matches --initial-cluster.
 func (s *starter) tryJoin() error {
 	failures := []error{ErrJoin}
 	for _, u := range s.set.Others {
@@ -91,7 +91,9 @@ func (s *starter) tryJoin() error {
 // joinListed adopts the IDs that a running cluster has assigned to this member. --initial-cluster must list
 // exactly the cluster's members. Members are matched by peer URLs, not by name. The error texts match etcd's.
 func (s *starter) joinListed(cluster uint64, members []ListedMember) error {
-	if own := s.findSelf(members); own >= 0 && started(members[own]) { // rejoin, even if --initial-cluster is outdated
+	// If the cluster lists this member as already started, the member has lost its data and must rejoin. Check that
+	// first, because it applies even if --initial-cluster is outdated.
+	if own := s.findSelf(members); own >= 0 && started(members[own]) {
 		return fmt.Errorf("member %x %w", members[own].ID, errBootstrapped)
 	}
 	if len(members) != len(s.set.Listed) {

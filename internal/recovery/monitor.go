@@ -19,21 +19,23 @@ import (
 type Monitor struct {
 	set          Settings
 	cfg          replica.Config
-	dirs         string // the result of starter.dirArguments, for messages
+	dirs         string // the command-line arguments that locate this member's data, for messages
 	boot, nonce  uint64
 	forceIgnored bool
-	resumed      string // see starter.resumed
+	// resumed is a message for operators if the cluster has resumed from this disk at startup (resume.go).
+	resumed string
 
-	accepted     []contact // the last accepted Hello of each peer
+	accepted     []contact // the last accepted handshake of each peer
 	foreignPeers []contact // recently refused peers whose history is Foreign or in Conflict
 	refusals     refusals
-	// sawCommonHistory is true once a peer has proven a common past with this disk.
+	// sawCommonHistory is true once a peer's history has proven that the peer's log and this member's log have a
+	// common past (see commonPast).
 	sawCommonHistory bool
 
 	reverted revertedPeers
 
-	silentDue time.Duration   // when askSilent next sends requests
-	reports   []replica.Event // peer reports that the next Tick returns in Actions.Events
+	silentDue time.Duration   // when askSilent next queries the peers that send no messages
+	reports   []replica.Event // information about peers for Raft; the next Tick returns it in Actions.Events
 }
 
 // Self is the current state of the running member. The driver passes it to the methods of [Monitor].
@@ -42,7 +44,7 @@ type Self struct {
 	Raft raft.Status
 	// Serving is true once this process has begun to accept clients.
 	Serving bool
-	// Removed reports whether the member has applied a peer's removal.
+	// Removed reports whether this member has applied the removal of the given peer from the cluster.
 	Removed func(raft.NodeID) bool
 	Alarms  []state.Alarm
 }
@@ -52,8 +54,9 @@ type Actions struct {
 	Events []replica.Event // to be posted to the replica's core actor
 	// Relink lists peers whose connections are to be closed and dialled again.
 	Relink []raft.NodeID
-	// Ask lists the URLs on which the driver must call Peers.Members. The driver passes each roster to
-	// [Monitor.Confirmed], or to [Monitor.PeerWaits] if the error is ErrHasData.
+	// Ask lists peer URLs from which the driver must fetch the member list, by calling Peers.Members. The driver
+	// passes each successful result to [Monitor.Confirmed], and each result with the error ErrHasData to
+	// [Monitor.PeerWaits].
 	Ask []string
 	// Exit, if not nil, is the error with which the member must stop.
 	Exit error
@@ -63,14 +66,15 @@ type Actions struct {
 const TickEvery = 200 * time.Millisecond
 
 const (
-	// foreignPeerTTL is how long a refused peer stays in foreignPeers. A running peer redials within this time.
+	// foreignPeerTTL is how long the Monitor remembers a peer that it has refused for having a different history. A
+	// peer that is still running tries to connect again within this time.
 	foreignPeerTTL = 5 * time.Second
 	// foreignPeerInterval is the minimum interval between calls of handleForeignPeer for the same peer.
 	foreignPeerInterval = time.Second
 )
 
-// ErrWithdrawn stops a member whose data contradicts that of a quorum, or whose peers' disks were reverted.
-// After a restart the member keeps its data and reports the condition, but serves no clients.
+// ErrWithdrawn stops a member whose data contradicts that of a quorum, or whose peers' disks were replaced by older
+// copies. After a restart the member keeps its data and reports the condition, but serves no clients.
 var ErrWithdrawn = errors.New("this member has stopped serving")
 
 func newMonitor(s *starter, forceIgnored bool) *Monitor {
@@ -102,8 +106,10 @@ func (m *Monitor) Tick(self Self) (a Actions) {
 	return a
 }
 
-// handleForeignPeer handles a peer with a different history. If this member may have to yield to the peer, it
-// requests the peer's roster. If the peer is a member with conflicting entries, it raises the conflict alarm.
+// handleForeignPeer decides what to do about the peer c, whose history differs from this member's. This member may
+// have to stop serving if that peer has a quorum (see yieldsTo). In that case the driver is asked to fetch the member
+// list from the peer, which succeeds only with a quorum. If the peer is a member of this cluster and has committed
+// conflicting entries, the conflict alarm is raised.
 func (m *Monitor) handleForeignPeer(self *Self, c *contact, a *Actions) {
 	if self.yieldsTo(c.relation) {
 		a.Ask = append(a.Ask, c.urls()...)
@@ -118,9 +124,10 @@ func (m *Monitor) handleForeignPeer(self *Self, c *contact, a *Actions) {
 	}
 }
 
-// yieldsTo reports whether this member must stop serving if a peer whose history has relation r proves to have
-// a quorum. A sole voter yields to any other history, and a serving member without a leader yields to a
-// conflicting history. A member that is part of a quorum of several disks never yields.
+// yieldsTo reports whether this member must stop serving if a peer proves to have a quorum, where r is the relation
+// of the peer's history to this member's. A member that is the only voter of its cluster must stop for any different
+// history. A serving member without a leader must stop for a conflicting history. A member that is part of a quorum
+// of several members never stops.
 func (s *Self) yieldsTo(r Relation) bool {
 	return r != Same && s.soleVoter() || r == Conflict && s.Serving && s.Raft.Leader == 0
 }
@@ -129,16 +136,18 @@ func (s *Self) soleVoter() bool {
 	return s.Raft.Config.Config.Quorum(func(id raft.NodeID) bool { return id == s.Raft.ID })
 }
 
-// Confirmed handles the roster of a peer in Actions.Ask, which the peer has confirmed with a quorum. If the
-// result is an error, the member must stop.
+// Confirmed decides whether this member must stop serving because a cluster with a different history lists it as a
+// member. If so, Confirmed returns the error with which this member must exit. r is the member list that the driver
+// has fetched from url, one of the URLs in Actions.Ask; a quorum of the peer's cluster has confirmed that list.
 func (m *Monitor) Confirmed(self Self, url string, r Roster) error {
 	i := slices.IndexFunc(m.foreignPeers, func(c contact) bool { return slices.Contains(c.urls(), url) })
 	relation := r.relate(m.cfg.Cluster, HistoryOf(&self.Raft))
 	if i < 0 || !self.yieldsTo(relation) {
 		return nil
 	}
-	// The peer dialed this address and expected to reach the member hello.To. That alone may be due to a
-	// mistyped URL, so also require that the peer's roster lists that member under this member's name.
+	// The peer's cluster may know this member under another ID: hello.To, the ID that the peer expected when it
+	// dialed this address. The dial alone may be due to a mistyped URL, so use that ID only if the peer also lists it
+	// under this member's name.
 	listedAs, expected := uint64(self.Raft.ID), uint64(m.foreignPeers[i].hello.To)
 	if slices.ContainsFunc(r.Members, func(l ListedMember) bool { return l.ID == expected && l.Name != "" && l.Name == m.set.Name }) {
 		listedAs = expected
@@ -156,7 +165,8 @@ func (m *Monitor) Confirmed(self Self, url string, r Roster) error {
 		}
 	}
 	if err := SaveNote(m.cfg.FS, path.Join(m.cfg.Dir, supersededFile), note); err != nil {
-		// Without the note, the member would serve again after a restart, so don't return ErrWithdrawn.
+		// Don't return ErrWithdrawn, which makes the driver restart the member. The file that prevents serving could
+		// not be written, so the restarted member would serve again.
 		return fmt.Errorf("%v: cannot record this condition: %w", note.condition(m.cfg.Dir, m.dirs), err)
 	}
 	return withdrawn(note.condition(m.cfg.Dir, m.dirs))
@@ -191,11 +201,14 @@ func (m *Monitor) Conditions(self Self) (list []reason.Condition) {
 	return list
 }
 
-// addressOwner returns the ID of another member whose peer URL this process advertises, or 0 if there is none.
-// A nonzero result means that the members' disks were swapped.
+// addressOwner returns the ID of another member whose peer URL this process advertises, or 0 if there is none. A
+// nonzero result means that the members' disks were swapped: this process runs at one member's address with another
+// member's data.
 func (m *Monitor) addressOwner(st *raft.Status) raft.NodeID {
 	if own, _ := st.Config.Config.Find(st.ID); own.Incarnation != st.Incarnation {
-		return 0 // a joining member replays old configurations, which may list a removed member at its address
+		// This member is still joining, and replays old configurations. Those may list a member that had the same
+		// address and has since been removed.
+		return 0
 	}
 	for _, other := range st.Config.Config.Members {
 		if other.ID != st.ID && overlap(strings.Split(other.Address, ","), m.set.URLs) {
@@ -205,12 +218,13 @@ func (m *Monitor) addressOwner(st *raft.Status) raft.NodeID {
 	return 0
 }
 
-// separatedFrom returns, as text, the peers that refuse this member or are refused by it because their
-// histories have relation r.
+// separatedFrom returns a comma-separated list, for messages, of the peers whose history has the relation r to this
+// member's. It includes both the peers that refuse this member and the peers that this member refuses.
 func (m *Monitor) separatedFrom(self *Self, r Relation) string {
 	ids := m.refusals.from(refusalCode(r))
 	for _, c := range m.foreignPeers {
-		// A peer of this cluster that sent no history was refused for its version, not for its history.
+		// Omit a peer of this cluster that sent no history. That peer was refused because it runs an older release,
+		// not because its history differs.
 		if c.relation == r && (c.history != nil || c.hello.Cluster != m.cfg.Cluster) {
 			ids = append(ids, c.hello.From)
 		}

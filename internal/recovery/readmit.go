@@ -11,13 +11,14 @@ import (
 // Readmission is the request of a member that has lost durable state to rejoin with a new disk.
 type Readmission struct {
 	Member       uint64 `json:"member"`
-	Incarnation  uint64 `json:"incarnation"` // of the new disk
+	Incarnation  uint64 `json:"incarnation"` // the ID of the new disk
 	Learner      bool   `json:"learner,omitempty"`
 	ReadsLineage bool   `json:"reads_lineage,omitempty"`
 }
 
-// Readmit handles a Readmission on a running member. change submits a membership change and
-// waits for the result. When Readmit returns nil, the cluster expects the new disk.
+// Readmit executes a peer's request to rejoin with a new disk. It runs on a working member, whose Raft status is st.
+// The callback change must submit a membership change and wait for the result. When Readmit returns nil, the
+// cluster's configuration lists the peer with its new disk.
 func Readmit(asked Readmission, st raft.Status, change func(replica.MemberChange) error) error {
 	if st.Config.Config.Lineage != (raft.Lineage{}) && !asked.ReadsLineage {
 		return fmt.Errorf("%w: %s", ErrOldVersion, needsUpgrade(raft.NodeID(asked.Member)))

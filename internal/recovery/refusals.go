@@ -15,20 +15,21 @@ import (
 // ErrRefused stops a starting member that a majority of its cluster keeps refusing.
 var ErrRefused = errors.New("the other members refuse this member")
 
-// These timeouts are how long a majority must keep refusing a member before the member exits or rejoins. A
-// refusal can be temporary: the processes of an earlier cluster may be about to exit, and a member that was
-// down while its peers moved reaches unrelated processes at the old addresses until the leader dials it.
+// These timeouts are how long a majority must keep refusing this member's connections before this member exits or
+// rejoins. The wait is needed because a refusal can be temporary. The refusing processes may belong to an earlier
+// cluster and be about to exit. Or the peers may have moved while this member was down, so that it reaches unrelated
+// processes at the old addresses until the leader connects to it.
 const (
 	refusalTimeoutShort = 5 * time.Second
 	refusalTimeoutLong  = time.Minute
 )
 
-// refusals tracks the peers that refused this member's most recent dial.
+// refusals tracks the peers that refused this member's most recent attempt to connect to them.
 type refusals struct {
 	list     []refusal
 	majority bool          // a majority currently refuses this member
 	since    time.Duration // when the majority began to refuse this member
-	holding  bool          // the value of Hold in the last replica.HoldFoundingEvent
+	holding  bool          // the bootstrap of a new cluster is currently suspended (see suspendBootstrap)
 }
 
 type refusal struct {
@@ -52,8 +53,8 @@ func (r *refusals) from(code transport.RefusalCode) (peers []raft.NodeID) {
 	return peers
 }
 
-// Dialled records the result of a dial. why is the peer's refusal, or nil if the peer accepted the connection
-// or didn't respond. If the returned event is not nil, the driver must post it.
+// Dialled records the result of an attempt to connect to peer. why is the peer's refusal, or nil if the peer accepted
+// the connection or didn't respond. If the returned event is not nil, the driver must deliver it to the replica.
 func (m *Monitor) Dialled(self Self, peer raft.NodeID, why *transport.Refusal) replica.Event {
 	r := &m.refusals
 	r.list = slices.DeleteFunc(r.list, func(x refusal) bool { return x.peer == peer })
@@ -73,10 +74,12 @@ func (m *Monitor) Dialled(self Self, peer raft.NodeID, why *transport.Refusal) r
 	return nil
 }
 
-// noteRemoval prevents a starting member from voting if a peer has committed the member's removal and the local
-// log lacks that entry. Otherwise removed members with outdated disks could elect a leader among themselves. A
-// refusing peer sends no Hello, so its commit index is unknown. The report to Raft therefore uses a lower
-// bound: the index after the end of the local log.
+// noteRemoval is called when peer refuses a connection because it has committed this member's removal. If this member
+// is starting and its log lacks the removal, noteRemoval keeps it from voting. Otherwise removed members with
+// outdated disks could elect a leader among themselves.
+//
+// It does so by reporting to Raft that the peer has committed entries that this member lacks. A refusing peer doesn't
+// send its commit index, so the report uses a lower bound: the index after the end of the local log.
 func (m *Monitor) noteRemoval(self *Self, peer raft.NodeID) {
 	st := &self.Raft
 	if _, listed := st.Config.Config.Find(st.ID); listed && !self.Serving && st.Lineage() != 0 {
@@ -85,9 +88,10 @@ func (m *Monitor) noteRemoval(self *Self, peer raft.NodeID) {
 	}
 }
 
-// checkRefusals handles a member that has not served clients yet, and that a majority has refused for longer
-// than a timeout. The member rejoins if the cluster has bound it to another disk, and exits otherwise. Refusals
-// because of a different history are ignored, because the members that share this member's history may return.
+// checkRefusals ends this run if this member has not served clients yet, and a majority has refused its connections
+// for longer than a timeout. If the peers refuse because they have recorded a different disk for this member, the
+// member restarts and rejoins. Otherwise it exits with ErrRefused. Refusals because of a different history are
+// ignored, because the members that share this member's history may return.
 func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 	r, config := &m.refusals, &self.Raft.Config.Config
 	r.list = slices.DeleteFunc(r.list, func(x refusal) bool { _, listed := config.Find(x.peer); return !listed })
@@ -107,15 +111,18 @@ func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 	case self.Now-r.since < timeout:
 	case replaced && !m.set.NeverRejoin && (m.sawCommonHistory || self.Raft.Lineage() != 0 || HistoryOf(&self.Raft).newcomer()):
 		r.majority = false
-		a.Events = append(a.Events, replica.OtherDiskEvent{}) // the next start asks for readmission
+		// This event makes the replica exit. The next start asks the cluster to readmit this member.
+		a.Events = append(a.Events, replica.OtherDiskEvent{})
 	default:
 		a.Exit = fmt.Errorf("%w: %s. %s", ErrRefused, why.Reason, m.adviseRefused(why.Code))
 	}
 }
 
-// suspendBootstrap prevents members with empty disks from bootstrapping a cluster while a peer may have data.
-// The survey in [starter.bootstrap] misses a peer that starts later, or that was restored and has not served
-// yet. A peer that refuses this member sends no Hello in response. Such a peer is therefore assumed to have
+// suspendBootstrap keeps this member, while its log is empty, from bootstrapping a cluster as long as a peer may have
+// data. The check at startup ([starter.bootstrap]) is not enough: it misses a peer that starts later, or that was
+// restored and has not served yet.
+//
+// A peer that refuses this member's connection doesn't describe its own log. Such a peer is therefore assumed to have
 // data, unless it has itself dialed this member and reported an empty log.
 func (m *Monitor) suspendBootstrap(self *Self, a *Actions) {
 	r := &m.refusals
@@ -132,9 +139,9 @@ func (m *Monitor) suspendBootstrap(self *Self, a *Actions) {
 	}
 }
 
-// byMajority returns one of the refusals if a majority refuses this member for reasons that persist until an
-// operator changes a member's data, settings or version. Otherwise it returns nil. The result has the code
-// RefusedIncarnation only if all of these refusals have that code.
+// byMajority returns one of the peers' refusals if a majority refuses this member for a reason that only an operator
+// or a rejoin can resolve: a wrong version, cluster ID or disk. Otherwise it returns nil. The result has the code
+// RefusedIncarnation (wrong disk) only if all of these refusals have that code.
 func (r *refusals) byMajority(config *raft.Configuration) *transport.Refusal {
 	peers := slices.Concat(r.from(transport.RefusedVersion), r.from(transport.RefusedCluster), r.from(transport.RefusedIncarnation))
 	if !config.Quorum(func(id raft.NodeID) bool { return slices.Contains(peers, id) }) {

@@ -10,18 +10,18 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// A member whose disk was emptied, reverted or damaged must not vote with its old incarnation
-// (docs/log-format.md, recovery step 11). If peers can't repair the disk, the member asks a quorum that shares
-// its history to readmit it with a new incarnation. The old data stays untouched until the quorum agrees, and
-// is then set aside.
+// A member whose disk was emptied, damaged or replaced by an older copy may have lost votes and acknowledged entries,
+// so it must not vote under its old disk ID, or incarnation (docs/log-format.md, recovery step 11). If peers can't
+// repair the disk, the member asks a quorum that shares its history to readmit it with a new incarnation. The old
+// data stays untouched until the quorum agrees, and is then moved to a subdirectory.
 
 const (
-	// elsewhereTimeout is how long the member retries while the cluster reports that another process runs as
-	// this member (ErrElsewhere). That process may have just exited.
+	// elsewhereTimeout is how long this member keeps asking to rejoin while the cluster reports that another process
+	// runs as this member (ErrElsewhere). The other process may have just exited.
 	elsewhereTimeout = time.Minute
 	rejoinPause      = time.Second
-	// postponedMax limits how often errRepairFirst postpones a readmission request, because some peers never
-	// qualify as a source for the repair.
+	// postponedMax limits how often a request to rejoin is postponed for another repair attempt (errRepairFirst). The
+	// limit is needed because a peer that has a quorum may never become usable as a source of repair data.
 	postponedMax = 10
 )
 
@@ -31,8 +31,8 @@ type rejoin struct {
 	why  error // why the member can't start
 	log  *damagedLog
 	note readmission
-	// published is the readmission request that this member currently serves to peers, so that they can verify
-	// it. stop closes the listener.
+	// published is the request to rejoin that this member currently serves at its peer URLs, where peers fetch it to
+	// verify its origin. stop closes the listener at those URLs.
 	published Readmission
 	stop      func()
 	// postponed counts how often a readmission request was postponed in favor of another repair attempt.
@@ -41,16 +41,18 @@ type rejoin struct {
 	// history.
 	sawQuorum bool
 	reread    rereadTimer
-	// obstacle is the reason why the last call of tryResume did not resume the cluster from this disk.
+	// obstacle is the reason why the last call of tryResume did not restart the cluster from this disk (resume.go).
 	obstacle error
-	// resumeDue is the earliest time at which the cluster may resume: resumePause after all voters were found
-	// waiting. It is 0 while a voter is missing.
+	// resumeDue is the earliest time at which the cluster may resume from older copies of its disks (resume.go). That
+	// is resumePause after all voters were found waiting. resumeDue is 0 while a voter is missing.
 	resumeDue time.Duration
 }
 
-// repairOrRejoin recovers a member that failed to start with the error why. It returns nil when the member can
-// be opened: peers have repaired the disk, the cluster has resumed from this disk, or the old data is set aside
-// and the cluster expects a new WAL. It returns errReadAgain if the fault may have been transient.
+// repairOrRejoin recovers a member that failed to start with the error why. It returns errReadAgain if the fault may
+// have been transient. It returns nil when the member can be opened, which is the case if
+//   - peers have repaired the disk,
+//   - the cluster has resumed from this disk (resume.go), or
+//   - the cluster has readmitted the member with a new WAL, and the old data has been moved aside.
 func (s *starter) repairOrRejoin(why error) (err error) {
 	r := &rejoin{starter: s, why: why, stop: func() {}}
 	if r.log, err = s.openDamaged(why); err != nil {
@@ -96,7 +98,8 @@ func damagedEntries(err error) (n int) {
 	return n
 }
 
-// prepare logs the fault and begins to respond to peers.
+// prepare logs why this member can't start, loads any request to rejoin that an earlier start has saved, and begins
+// to respond to peers. After a repeated state divergence, it also waits before the rejoin.
 func (r *rejoin) prepare() error {
 	switch {
 	case r.log.repairable():
@@ -109,7 +112,9 @@ func (r *rejoin) prepare() error {
 	if _, err := LoadNote(r.fs, r.readmissionPath(), &r.note); err != nil {
 		return err
 	}
-	if r.empty() { // the note prevents a later start from bootstrapping a new cluster
+	// If the data directory is empty, write readmissionFile now. The file shows that this member belongs to a
+	// cluster, and keeps a later start from bootstrapping a new one.
+	if r.empty() {
 		if err := r.saveReadmission(r.note); err != nil {
 			return err
 		}
@@ -123,8 +128,9 @@ func (r *rejoin) prepare() error {
 // empty reports whether the member is rejoining because its data directory is empty.
 func (r *rejoin) empty() bool { return errors.Is(r.why, errBootstrapped) }
 
-// listen starts or restarts serving peers at this member's peer URLs. By serving the request at those URLs,
-// this process proves that it is the member, and not a copy that runs elsewhere.
+// listen starts or restarts answering peers at this member's peer URLs. It serves the readable part of the disk, and
+// request, this member's pending request to rejoin. By serving the request at those URLs, this process proves that it
+// is the member, and not a copy that runs elsewhere.
 func (r *rejoin) listen(request Readmission) error {
 	w := Waiting{Readmission: request, Response: Response{Err: ErrNoQuorum}}
 	if !r.empty() {
@@ -155,8 +161,8 @@ type blocked struct{ reason.Condition }
 
 func (b blocked) Error() string { return b.Text }
 
-// report publishes what the member is waiting for, given the error of the last attempt. Released tools match
-// the text "take it in again", so that text must not change.
+// report publishes to health probes what this member is waiting for. err is the error of the last attempt to repair
+// or rejoin, or nil. Released tools match the text "take it in again", so that text must not change.
 func (r *rejoin) report(err error) {
 	b := blocked{reason.Condition{Code: reason.Rejoining,
 		Text: "waiting for peers to repair this member's WAL, or for a quorum to take it in again (rejoin): " + r.fault()}}
@@ -176,7 +182,7 @@ var errOtherData = errors.New("the other members belong to a different cluster")
 // readmitted this member and expects a new disk (repaired is false).
 func (r *rejoin) awaitRepairOrReadmission() (repaired bool, err error) {
 	r.report(nil)
-	// elsewhereSince is the start of the current run of ErrElsewhere results.
+	// elsewhereSince is the time since which every attempt has failed with ErrElsewhere.
 	for elsewhereSince := r.host.Now(); ; {
 		r.recordCallers()
 		var missing error
@@ -196,7 +202,7 @@ func (r *rejoin) awaitRepairOrReadmission() (repaired bool, err error) {
 		}
 		if errors.Is(err, errOtherData) {
 			r.host.Explain(err.Error())
-			r.host.Survey(r.set.Others) // delivers the explanation, which the peers log
+			r.host.Survey(r.set.Others) // these requests carry the explanation to the peers, which log it
 		}
 		if errors.Is(err, ErrNotListed) {
 			return false, fmt.Errorf("%w\nto join, the member needs an empty data directory; %s", err, r.howToAdd())
@@ -221,17 +227,18 @@ func (r *rejoin) awaitRepairOrReadmission() (repaired bool, err error) {
 	}
 }
 
-// mayRepair reports whether a repair may be attempted. After a readmission request has been sent, the cluster
-// may expect a new disk, so the old disk is no longer repaired.
+// mayRepair reports whether this member may try to repair its disk with data from peers. Once a request to rejoin has
+// been sent, the cluster may expect a new disk, so the old disk is no longer repaired.
 func (r *rejoin) mayRepair() bool {
 	return r.log.repairable() && (!r.note.Asked || r.set.NeverRejoin)
 }
 
-// errRepairFirst means that a peer has a quorum, but was not a source in the last repair attempt. The peer may
-// have started since that attempt, so the repair is retried before the member asks for readmission.
+// errRepairFirst means that a peer has a quorum, but the last attempt to repair the disk didn't fetch from that peer.
+// The peer may have started since then, so the repair is retried before this member asks to rejoin with a new disk.
 var errRepairFirst = errors.New("the repair is attempted again before a rejoin")
 
-// askPeers sends the readmission request to each peer in turn, until one of them grants it.
+// askPeers asks each peer in turn to readmit this member with a new disk. It returns nil once a peer has granted the
+// request and that fact is saved in readmissionFile.
 func (r *rejoin) askPeers() error {
 	if r.set.NeverRejoin {
 		return r.errNever()
@@ -260,8 +267,8 @@ func (r *rejoin) askPeers() error {
 	return errors.Join(failures...)
 }
 
-// prepareRequest checks that the peer at URL u has a quorum and shares this disk's history. It then finds this
-// member in the peer's roster, and builds the readmission request in r.note.
+// prepareRequest checks that the peer at URL u has a quorum and shares this disk's history. It then looks up this
+// member in the peer's member list, and builds the request to rejoin in r.note.
 func (r *rejoin) prepareRequest(u string) error {
 	roster, err := r.host.Members(u)
 	if err != nil {
@@ -293,12 +300,14 @@ func (r *rejoin) prepareRequest(u string) error {
 	return nil
 }
 
-// checkHistory returns an error if the peer has a different history. This disk's History may end at a damaged
-// entry, so the committed entries after the damage are compared separately.
+// checkHistory returns an error if peer, the history of the peer at URL u, differs from this disk's history. The
+// summary of this disk (r.log.history) may stop at a damaged entry, so the committed entries after the damage are
+// compared separately.
 func (r *rejoin) checkHistory(u string, peer *History) error {
 	relation := Relate(r.log.history, peer)
 	if relation == Same && peer != nil && r.log.intact != nil && len(r.log.intact.Faults) > 0 {
-		log, err := wal.OpenSalvage(r.fs, r.cfg.LogDir) // peers read r.log.intact concurrently
+		// Open a separate reader, because r.log.intact serves the peers' requests concurrently.
+		log, err := wal.OpenSalvage(r.fs, r.cfg.LogDir)
 		if err != nil {
 			return err
 		}
@@ -313,8 +322,8 @@ func (r *rejoin) checkHistory(u string, peer *History) error {
 	return nil
 }
 
-// ask sends the readmission request to one peer. It first records in the note that the request may take effect,
-// and undoes that record if the peer definitely rejects the request.
+// ask sends the request to rejoin to the peer at URL u. It first records in readmissionFile that the request may take
+// effect, so that a later start knows of it. It undoes that record if the peer definitely rejects the request.
 func (r *rejoin) ask(u string) error {
 	before := r.note.Asked
 	r.note.Asked = true

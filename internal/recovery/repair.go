@@ -12,8 +12,8 @@ import (
 )
 
 // repair fetches missing or damaged entries and snapshots from peers that share this disk's history
-// (docs/log-format.md, recovery step 9). The member keeps its incarnation, its vote and every entry that may
-// have committed, so the repair needs no quorum.
+// (docs/log-format.md, recovery step 9). The member keeps its disk ID (incarnation), its vote and every entry that
+// may have committed, so the repair needs no quorum.
 type repair struct {
 	*starter
 	disk *damagedLog
@@ -22,14 +22,15 @@ type repair struct {
 	// serves the peers' requests concurrently.
 	own *wal.Salvage
 
-	// base is the last entry of a fetched snapshot that ends before the start of the WAL, or zero.
-	// rebuildSnapshot applies the peers' entries to that snapshot to close the gap.
+	// base is the last entry of a snapshot that was fetched from a peer but ends before the start of the WAL, or
+	// zero. rebuildSnapshot closes the gap by applying entries from peers to that snapshot.
 	base raft.EntryID
-	// failed, if set, aborts the repair. It is errReadAgain or an error from this member's disk.
+	// failed, if set, aborts the repair. It is an error from this member's disk, or errReadAgain if data that was
+	// unreadable has become readable.
 	failed error
 	// from counts the fetched entries by peer URL.
 	from map[string]int
-	// asked lists the sources that the last attempt used.
+	// asked lists the peers from which the last attempt could fetch data.
 	asked []source
 }
 
@@ -44,12 +45,14 @@ func (s *starter) openRepair(fs disk.FS, l *damagedLog) (r *repair, err error) {
 	return r, nil
 }
 
-// Close releases the WAL and removes unused copies of peers' snapshots.
+// Close releases the WAL, and deletes the snapshots that were fetched from peers but not installed.
 func (r *repair) Close() error {
 	return errors.Join(removeAll(r.fs, path.Join(r.cfg.Dir, incomingDir)), r.own.Close(), r.mend.Close())
 }
 
-// fetch makes one attempt at the repair. If the attempt fails, missing explains why.
+// fetch makes one attempt to repair the disk with entries and snapshots from the peers. If the peers can't supply
+// everything, repaired is false and missing explains why; the caller may try again. err is set if the repair must be
+// aborted.
 func (r *repair) fetch() (repaired bool, missing, err error) {
 	sources, failures := r.sources()
 	r.asked = sources
@@ -77,7 +80,7 @@ func (r *repair) fetch() (repaired bool, missing, err error) {
 	return true, nil, nil
 }
 
-// consulted reports whether a peer was a source in the last attempt.
+// consulted reports whether the last repair attempt could fetch data from the peer at url.
 func (r *repair) consulted(url string) bool {
 	return slices.ContainsFunc(r.asked, func(s source) bool { return s.url == url })
 }
@@ -103,14 +106,15 @@ func (r *repair) fetchEntries(peer source) error {
 		}
 		kept := r.mend.Put(entries)
 		if r.from[peer.url] += kept; kept == 0 {
-			i++ // the peer may still have the next range
+			i++ // this peer can't supply range i, but may still have the next damaged range
 		}
 	}
 	return nil
 }
 
-// overrule replaces the damaged, uncommitted tail of the log if the peer has committed different entries at
-// those indexes.
+// overrule replaces the damaged, uncommitted tail of this member's log with the peer's entries, if the peer has
+// committed different entries at those indexes. This member's own entries there can then never commit, so discarding
+// them is safe.
 func (r *repair) overrule(peer source) error {
 	var committed []raft.Entry
 	for wanted, ok := r.mend.Disputed(peer.commit); ok && wanted.First <= wanted.Last; {

@@ -15,8 +15,9 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// incomingDir holds a peer's snapshot until it is complete and verified. A separate directory is needed because
-// the snapshot may have the same name as a damaged file, which must not be overwritten.
+// incomingDir is the subdirectory that holds a peer's snapshot until the snapshot is complete and verified. A
+// separate directory is needed because the snapshot may have the same name as a damaged file, which must not be
+// overwritten.
 const incomingDir = "snap.incoming"
 
 // hasState reports whether the member can rebuild its state machine: either the WAL starts at index 1, or the
@@ -26,14 +27,16 @@ func (r *repair) hasState() bool {
 	return r.mend.Start().Index == 0 || slices.ContainsFunc(r.disk.snapshots, usable)
 }
 
-// useful reports whether a snapshot that ends at entry last would advance the repair.
+// useful reports whether a peer's snapshot that ends at the entry last is worth fetching. A snapshot is useful if it
+// would replace damaged WAL entries or raise the commit index. If this member has no usable snapshot, two more kinds
+// are useful: a snapshot from which the WAL continues, and one that ends closer to the start of the WAL than r.base.
 func (r *repair) useful(last raft.EntryID) bool {
 	closer := r.base.Index < last.Index && last.Index < r.mend.Start().Index
 	return r.mend.Advances(last) || !r.hasState() && (r.mend.Continues(last) || closer)
 }
 
-// fetchSnapshot fetches a peer's newest snapshot, if the snapshot is useful. A snapshot that ends before the
-// start of the WAL is not installed, but kept as r.base.
+// fetchSnapshot fetches and installs a peer's newest snapshot, if that snapshot would advance the repair. A snapshot
+// that ends before the start of the WAL can't be installed. It is kept as r.base, for rebuildSnapshot to extend.
 func (r *repair) fetchSnapshot(peer source) error {
 	if r.missingData() == nil {
 		return nil
@@ -76,7 +79,8 @@ func (r *repair) rebuildSnapshot(sources []source) error {
 	return r.install(meta, "the peers' entries")
 }
 
-// stream yields the wanted entries in order, until no source has the next entry.
+// stream fetches the wanted entries from the peers in sources, and yields them in index order. It stops early if no
+// peer has the next entry.
 func (r *repair) stream(sources []source, wanted wal.Wanted) iter.Seq[raft.Entry] {
 	return func(yield func(raft.Entry) bool) {
 		for turn, misses := 0, 0; wanted.First <= wanted.Last && misses < len(sources); {
@@ -97,7 +101,8 @@ func (r *repair) stream(sources []source, wanted wal.Wanted) iter.Seq[raft.Entry
 	}
 }
 
-// install moves a snapshot out of incomingDir, after setting the damaged snapshots aside.
+// install moves the snapshot meta from incomingDir into this member's snapshot directory, after moving the damaged
+// snapshots out of the way. origin names the snapshot's source in the log message.
 func (r *repair) install(meta raft.SnapshotMeta, origin string) error {
 	if r.failed = r.confirmDamage(); r.failed != nil {
 		return r.failed
@@ -110,7 +115,9 @@ func (r *repair) install(meta raft.SnapshotMeta, origin string) error {
 		err = r.moveSnapshot(meta.Last, incomingDir, replica.SnapshotDir)
 	}
 	if err != nil {
-		if !errors.Is(err, disk.ErrNoSpace) { // a failed sync is never retried
+		// Only a full disk allows another attempt. Any other error may come from a failed sync, which is never
+		// retried.
+		if !errors.Is(err, disk.ErrNoSpace) {
 			r.failed = fmt.Errorf("%w: install a peer's snapshot: %w", wal.ErrFailed, err)
 		}
 		return err
@@ -121,7 +128,8 @@ func (r *repair) install(meta raft.SnapshotMeta, origin string) error {
 	return nil
 }
 
-// confirmDamage returns errReadAgain if a snapshot that was unreadable is intact now.
+// confirmDamage reads the disk again before damaged snapshots are moved away. It returns errReadAgain if a snapshot
+// that was unreadable is intact now.
 func (r *repair) confirmDamage() error {
 	if slices.ContainsFunc(r.disk.snapshots, damaged) && r.readAgain(r.disk.why).showsRestored(r.disk.snapshots) {
 		return errReadAgain
@@ -129,8 +137,8 @@ func (r *repair) confirmDamage() error {
 	return nil
 }
 
-// setDamagedAside moves the damaged snapshots to a set-aside directory. They are not deleted, because an
-// unreadable file may hold data that exists nowhere else.
+// setDamagedAside moves the damaged snapshots to a new numbered directory under setAsideDir. They are not deleted,
+// because an unreadable file may hold data that exists nowhere else.
 func (r *repair) setDamagedAside() error {
 	number, err := nextNumber(r.fs, setAsideDir, r.dirs())
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// source is a peer from which a repair may fetch data. It must share this disk's history, because in another
+// source is a peer from which a repair may fetch data. The peer must share this disk's history, because in another
 // history the same index and term can identify a different entry.
 type source struct {
 	url string
@@ -16,13 +16,15 @@ type source struct {
 	legacy bool
 	commit raft.EntryID
 	stamps raft.Stamps
-	// fork is an index in this member's uncommitted tail at which the peer's log differs, or 0.
+	// fork is the first index at which the peer's log provably differs from this member's, or 0. It is always beyond
+	// this member's commit index.
 	fork raft.Index
 }
 
 var errOtherHistory = errors.New("the peer's data belongs to a different history")
 
-// sources surveys the peers. It returns the usable sources, and an error for each of the other peers.
+// sources asks all peers for their histories. It returns the peers from which the repair may fetch data, and an error
+// for each of the other peers.
 func (r *repair) sources() (list []source, failures []error) {
 	for i, response := range r.host.Survey(r.set.Others) {
 		if peer, err := r.checkSource(r.set.Others[i], response); err != nil {
@@ -34,19 +36,22 @@ func (r *repair) sources() (list []source, failures []error) {
 	return list, failures
 }
 
-// checkSource returns the source for a peer's survey response, or an error if the repair can't use that peer.
+// checkSource decides from a peer's response to Peers.Survey whether the repair may fetch data from that peer. It
+// returns a description of the peer, and an error if the peer is unusable.
 func (r *repair) checkSource(url string, response Response) (source, error) {
 	peer, own, theirs := source{url: url}, r.disk.history, response.History
 	switch {
 	case response.Err != nil && !errors.Is(response.Err, ErrHasData):
 		return peer, response.Err
-	// A waiting member of an earlier release sends cluster ID 0. Such a peer is acceptable, because it checks
-	// the cluster ID of each request itself.
+	// Reject a peer with another cluster ID or history. Cluster ID 0 is acceptable: a member of an earlier release
+	// sends it while waiting to start, and such a peer checks the cluster ID of each request itself.
 	case response.Cluster != r.disk.cluster && response.Cluster != 0, Relate(own, theirs) != Same:
 		return peer, errOtherHistory
 	case theirs == nil:
 		return source{url: url, legacy: true}, nil
-	case len(own.Bound) > 0 && !commonPast(own, theirs): // an unbound disk may hold entries of any history
+	// If this member's configuration records disk IDs, require proof of a common past. Relate also accepts a peer
+	// that is new to its cluster, but such a peer may hold entries of any history.
+	case len(own.Bound) > 0 && !commonPast(own, theirs):
 		return peer, errOtherHistory
 	}
 	peer.commit, peer.stamps, peer.fork = theirs.Commit, theirs.Stamps, forkOf(r.own, theirs.Stamps, theirs.Commit.Index)
@@ -56,17 +61,18 @@ func (r *repair) checkSource(url string, response Response) (source, error) {
 	return peer, nil
 }
 
-// conflicts reports whether it is unsafe to use data from a log that contains entry id and differs from this
-// member's log at index fork (0 if the logs don't differ). There are two unsafe cases. This member may have
-// committed its own entry at fork. Or both logs may have an entry with the same index and term at or after
-// fork: that term then had two leaders, and Raft's log matching would not detect the fork.
+// conflicts reports whether it is unsafe to use data from a peer's log that contains the entry id, and that differs
+// from this member's log from the index fork on. fork is 0 if the logs don't differ. There are two unsafe cases:
+//   - This member has committed its own entry at fork.
+//   - id is at or after fork, and this member's log has an entry with the same index and term. That term then had two
+//     leaders, and Raft's log matching would not detect the difference.
 func (r *repair) conflicts(fork raft.Index, id raft.EntryID) bool {
 	return fork > 0 && (fork <= r.own.HardState.Commit || id.Index >= fork && termAt(r.own.Recovered(), id.Index) == id.Term)
 }
 
-// isForeignSnapshot reports whether a snapshot's metadata shows that it belongs to another history. Checking
-// the peer is not enough: a peer may hold a snapshot that it never installed, and a legacy peer has given no
-// other proof of a common past.
+// isForeignSnapshot reports whether a snapshot's metadata shows that the snapshot belongs to another cluster history.
+// Having checked the history of the peer that sent it is not enough: a peer may hold a snapshot that it never
+// installed, and a peer of an older release (peer.legacy) sends no history to check.
 func (r *repair) isForeignSnapshot(peer source, meta raft.SnapshotMeta) bool {
 	own, theirs := r.disk.history, HistoryOf(&raft.Status{Config: meta.Config})
 	return peer.legacy && len(own.Bound) > 0 && len(theirs.Bound) > 0 && !commonPast(own, theirs) ||

@@ -24,13 +24,14 @@ const (
 	replacementFile = "recovery.json"
 )
 
-// replacement is the content of replacementFile, the note in the data directory that records a swap in
-// progress.
+// replacement is the content of replacementFile. That file records that a member's data is being swapped for new
+// data, so that the swap can be completed after a crash.
 type replacement struct {
-	Number int  `json:"number"` // the numbered directory under replacedDir
+	Number int  `json:"number"` // names the directory under replacedDir that receives the old data
 	Moved  bool `json:"moved"`  // all old data has been moved, so any remaining data is new
 	Empty  bool `json:"empty"`  // there is no new data; the member will wait to rejoin its cluster
-	// Peers are URLs of the cluster that has superseded the old data.
+	// Peers are the peer URLs of the cluster that this member must join, if a cluster with a different history has
+	// taken over from the old data (see supersededFile).
 	Peers []string `json:"peers,omitempty"`
 }
 
@@ -52,7 +53,8 @@ func Replace(fs disk.FS, dirs ...string) (old []string, err error) {
 	return replacement{Empty: len(prepared) == 0, Peers: other.Peers}.begin(fs, dirs)
 }
 
-// begin chooses the directory for the old data, records the replacement in a note, and then performs it.
+// begin chooses the directory for the old data, saves r in replacementFile so that the replacement survives a crash,
+// and then performs the replacement. It returns the directories that hold the old data.
 func (r replacement) begin(fs disk.FS, dirs []string) (old []string, err error) {
 	if r.Number, err = nextNumber(fs, replacedDir, dirs); err != nil {
 		return nil, err
@@ -94,7 +96,8 @@ func CompleteReplacement(fs disk.FS, dirs ...string) error {
 			return err
 		}
 	}
-	for _, dir := range dirs { // the WAL directory, which holds the superblock, comes last
+	// The WAL directory is last in dirs, so the superblock, which makes the data look complete, is moved last.
+	for _, dir := range dirs {
 		if err := moveData(fs, Prepared(dir), dir); err != nil {
 			return err
 		}
@@ -105,9 +108,10 @@ func CompleteReplacement(fs disk.FS, dirs ...string) error {
 	return dropNote(fs, note)
 }
 
-// updateReadmission updates the readmission note after a replacement. If there is no new data, it writes a
-// note, so that the member waits to rejoin its cluster. Otherwise it removes the note, so that the next start
-// doesn't set the new data aside to complete a rejoin that began with the old data.
+// updateReadmission updates readmissionFile, which records a pending rejoin, after the data has been replaced. If
+// there is no new data, it writes the file, so that the member waits to rejoin its cluster. Otherwise it removes the
+// file. If the file remained, the next start could move the new data aside to complete a rejoin that began with the
+// old data.
 func (r replacement) updateReadmission(fs disk.FS, dir string) error {
 	if r.Empty {
 		return SaveNote(fs, path.Join(dir, readmissionFile), readmission{Peers: r.Peers})
@@ -115,7 +119,8 @@ func (r replacement) updateReadmission(fs disk.FS, dir string) error {
 	return dropNote(fs, path.Join(dir, readmissionFile))
 }
 
-// DropPrepared removes prepared data that has not been moved into place.
+// DropPrepared removes the [Prepared] subdirectory of each of dirs, with any new data that [Replace] has not moved
+// into place.
 func DropPrepared(fs disk.FS, dirs ...string) error {
 	for _, dir := range dirs {
 		names, err := fs.List(dir)

@@ -18,15 +18,17 @@ import (
 var (
 	// ErrReadFailed is wrapped by an error of Start if the disk returned I/O errors.
 	ErrReadFailed = errors.New("the disk returned I/O errors, so the data may be intact: check the disk, and start the member again")
-	// errReadAgain makes Start open the member again.
+	// errReadAgain means that a second read of the disk gave a different result, so the fault may have been
+	// transient. Start then tries to open the member again.
 	errReadAgain = errors.New("the disk reads differently now")
 )
 
 const (
-	// reopenedMax limits the immediate retries of replica.Open, which may keep failing although inspect finds
-	// no damage.
+	// reopenedMax limits how often replica.Open is retried immediately because a second read found no damage. The
+	// limit is needed because Open may keep failing for a reason that the second read doesn't detect.
 	reopenedMax = 2
-	// rereadPauseMax is the longest pause between two inspections of a small disk.
+	// rereadPauseMax caps the growing pause between a waiting member's inspections of its disk. The pause is longer
+	// only if an inspection itself is slow (see rereadFactor).
 	rereadPauseMax = 16 * time.Second
 	// rereadFactor is the minimum ratio of the interval between inspections to the duration of an inspection.
 	// It keeps a member with a large disk from reading continuously.
@@ -37,21 +39,22 @@ const (
 type findings struct {
 	walFault  string // describes the WAL's damage; empty if the WAL is intact
 	snapshots []replica.CheckedSnapshot
-	// mayOpen is true if the fault that replica.Open reported is no longer present.
+	// mayOpen is true if the fault that replica.Open reported is no longer present, so another attempt may succeed.
 	mayOpen bool
 	readErr error // the first I/O error
 }
 
 func damaged(file replica.CheckedSnapshot) bool { return file.Err != nil }
 
-// showsRestored reports whether f found a snapshot intact that was damaged in an earlier inspection.
+// showsRestored reports whether a snapshot that was damaged in an earlier inspection is intact in the inspection f.
 func (f findings) showsRestored(earlier []replica.CheckedSnapshot) bool {
 	return slices.ContainsFunc(earlier, func(file replica.CheckedSnapshot) bool {
 		return damaged(file) && slices.Contains(f.snapshots, replica.CheckedSnapshot{Info: file.Info})
 	})
 }
 
-// wrapReadError adds the inspection's I/O error, if there was one, to an error that aborts the start.
+// wrapReadError returns err, an error that aborts the start. If the inspection met an I/O error, the result also
+// wraps that error and ErrReadFailed, to tell the operator that the data may be intact.
 func (f findings) wrapReadError(err error) error {
 	if f.readErr == nil {
 		return err
@@ -59,7 +62,8 @@ func (f findings) wrapReadError(err error) error {
 	return fmt.Errorf("%w (%w)\n%w", ErrReadFailed, f.readErr, err)
 }
 
-// readAgain inspects the disk without disturbing a repair or the peers' requests.
+// readAgain inspects the disk once more and returns the result. why is the error that keeps the member from starting.
+// readAgain opens its own files, so it disturbs neither a repair in progress nor the peers' requests.
 func (s *starter) readAgain(why error) findings {
 	l := &damagedLog{why: why}
 	if err := errors.Join(s.inspect(l.watch(s.fs), l), l.close()); err != nil {
@@ -68,7 +72,8 @@ func (s *starter) readAgain(why error) findings {
 	return l.findings
 }
 
-// shouldReopen reports whether to retry opening the member immediately, and if so counts the attempt.
+// shouldReopen reports whether to try opening the member again immediately, because found, the result of a second
+// inspection, no longer shows the fault. It counts each such attempt, and allows at most reopenedMax.
 func (s *starter) shouldReopen(found findings) bool {
 	if !found.mayOpen || s.reopened >= reopenedMax {
 		return false
@@ -78,8 +83,9 @@ func (s *starter) shouldReopen(found findings) bool {
 	return true
 }
 
-// recheckWithoutPeers takes the place of repairOrRejoin for a member that has no peers. It inspects the disk
-// once more, and returns either errReadAgain or an error with which the member exits.
+// recheckWithoutPeers is called if a member that has no peers fails to start with the error why. No peer can repair
+// the disk, so it only inspects the disk once more. It returns errReadAgain if the fault is gone, and otherwise the
+// error with which the member exits.
 func (s *starter) recheckWithoutPeers(why error) error {
 	found := s.readAgain(why)
 	if s.shouldReopen(found) {
@@ -88,15 +94,17 @@ func (s *starter) recheckWithoutPeers(why error) error {
 	return found.wrapReadError(why)
 }
 
-// rereadTimer schedules the inspections of a waiting member.
+// rereadTimer schedules the periodic disk inspections of a member that is waiting for repair or readmission. due is
+// the time of the next inspection, and pause is the current interval.
 type rereadTimer struct{ due, pause time.Duration }
 
 // readsDifferently inspects the disk if an inspection is due, and reports whether the result has changed.
 func (r *rejoin) readsDifferently() bool {
 	before, began := r.log.findings, r.host.Now()
 	flawless := before.walFault == "" && !before.mayOpen && before.readErr == nil && !slices.ContainsFunc(before.snapshots, damaged)
-	// Don't return to the old disk while a readmission is in progress. The quorum may already have demoted this
-	// member to a learner, and only completing the rejoin makes it a voter again.
+	// Skip the inspection if there is no fault to recheck, or if none is due. Also skip it while a quorum is
+	// processing this member's request to rejoin, because the member must not return to its old disk then. The quorum
+	// may already have demoted the member to a learner, and only completing the rejoin makes it a voter again.
 	if r.empty() || flawless || began < r.reread.due || r.note.Asked && r.sawQuorum {
 		return false
 	}
@@ -110,11 +118,11 @@ func (r *rejoin) readsDifferently() bool {
 	return changed
 }
 
-// watchedFS records the first I/O error of a read. The WAL reports such an error as corruption, but the
-// operator needs to know that the data may be intact.
+// watchedFS wraps a file system and records the first I/O error of a read. The WAL reports such an error as
+// corruption, but the operator needs to know that the data may be intact.
 type watchedFS struct {
 	disk.FS
-	found *findings // nil after stop
+	found *findings // receives the error; nil after stop
 }
 
 func (f *findings) watch(fs disk.FS) *watchedFS { return &watchedFS{fs, f} }

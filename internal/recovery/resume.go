@@ -24,8 +24,9 @@ import (
 //  4. Each other member either rejoins, or discards its raft.PeerMark for the chosen member and catches up
 //     (raft.PeerReport.Resumed). It is then promoted to a voter as usual.
 
-// Standing describes the log position of a waiting member's disk, and what that disk records about its peers.
-// The voters compare their Standings to choose the disk from which the cluster resumes.
+// Standing describes how far a member's log extends, and what its disk records about its peers. After the members'
+// disks were replaced by older copies, the voters wait and compare their Standings, to choose the disk from which the
+// cluster resumes.
 type Standing struct {
 	// Reverted is true if a peer has detected that this disk is an older copy.
 	Reverted bool
@@ -36,7 +37,8 @@ type Standing struct {
 	// Term is the highest term on the disk, including the terms recorded for peers.
 	Term raft.Term
 	Boot uint64
-	// Token, if not 0, is a random value that distinguishes this process from one on a copy of the disk.
+	// Token, if not 0, is a random value that distinguishes this process from another process that runs on a copy of
+	// the same disk (see confirmAddress).
 	Token uint64
 	// Voters lists the voters of the committed configuration and of all later configurations.
 	Voters []raft.NodeID
@@ -76,8 +78,9 @@ func compareLastEntries(a, b raft.EntryID) int {
 	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
 }
 
-// waitingAt returns the History of member m, if the survey shows that m is waiting at its configured address
-// and has a Standing. Otherwise it returns nil.
+// waitingAt returns the History of the member m if survey, the peers' responses, shows that m is waiting at its
+// configured address for the cluster to resume. The History then includes m's Standing. Otherwise waitingAt returns
+// nil.
 func (r *rejoin) waitingAt(m raft.Member, survey []Response) *History {
 	if m.ID == r.cfg.Member {
 		return r.log.summary()
@@ -91,8 +94,10 @@ func (r *rejoin) waitingAt(m raft.Member, survey []Response) *History {
 	return nil
 }
 
-// tryResume resumes the cluster from this disk if the survey of all peers shows that this is safe. Otherwise it
-// stores the reason in r.obstacle. After a success, the listener and the disk are closed.
+// tryResume restarts the cluster from this member's disk, after the members' disks were replaced by older copies. It
+// does so only if survey, the peers' responses, shows that all voters are waiting and that this disk is the most
+// advanced. Otherwise it stores the reason in r.obstacle. After a success, this member's listener and files are
+// closed.
 func (r *rejoin) tryResume(survey []Response) (resumed bool, err error) {
 	rec, st := r.log.recovered, r.log.status
 	var disks []*History
@@ -125,13 +130,14 @@ func (r *rejoin) tryResume(survey []Response) (resumed bool, err error) {
 	return true, r.retryWhileDiskFull(func() error { return r.resume(rec, st.Config.Config, disks) })
 }
 
-// resumePause is the delay before a cluster resumes. It gives every running process time to dial the waiting
-// members, and gives those members time to publish the commit positions that they learn.
+// resumePause is how long the members wait, once all voters are present, before the cluster resumes from older copies
+// of its disks. The pause lets any member that is still running with newer data dial the waiting members, and lets
+// those members publish the commit position that they learn from it.
 const resumePause = 3 * time.Second
 
-// recordCallers records the addresses and commit positions of the running processes that have dialed this
-// member. A member that was added or moved after the disks were copied may hold later writes, although no
-// reverted disk lists its address.
+// recordCallers records the addresses and commit positions of the running members that have tried to connect to this
+// waiting member. Such a member may hold later writes. If it was added or moved after the disks were copied, none of
+// the older copies lists its address, so its calls are the only way to find it.
 func (r *rejoin) recordCallers() {
 	for _, hello := range r.host.Callers() {
 		r.addOthers(strings.Split(hello.URLs, ","))
@@ -141,16 +147,17 @@ func (r *rejoin) recordCallers() {
 	}
 }
 
-// publishCommitted raises Standing.Acknowledged to the latest entry that a peer has reported as committed, and
-// reports whether the Standing changed.
+// publishCommitted tells the other waiting members of the latest entry that a running peer has reported as committed,
+// so that the cluster doesn't resume from a disk that lacks that entry. It raises this member's Standing.Acknowledged
+// to the entry, and reports whether that value changed.
 func (r *rejoin) publishCommitted() (changed bool, err error) {
 	if compareLastEntries(r.peersCommitted, r.log.standing.Acknowledged) <= 0 {
 		return false, nil
 	}
 	r.log.standing.Acknowledged = r.peersCommitted
 	r.obstacle = fmt.Errorf("%w: a running member has reported entry %v as committed", errNoResume, r.peersCommitted)
-	// Persist the position. The reporting member may close its data too, and would then send no Hello after
-	// this process restarts.
+	// Save the commit position on disk. The peer that reported it may stop running Raft and wait too, and would then
+	// not report it again after this process restarts.
 	note := r.note
 	note.PeersReverted, note.Committed = r.peersReverted, r.peersCommitted
 	return true, errors.Join(r.saveReadmission(note), r.listen(r.published))
@@ -162,8 +169,9 @@ func laterEntry(a, b raft.EntryID) raft.EntryID {
 
 var errNoResume = errors.New("the cluster can't continue from reverted disks yet")
 
-// checkDisks returns nil if this member has the most advanced of the voters' disks, and its log contains every
-// entry that any of those disks records as acknowledged.
+// checkDisks returns nil if the cluster may resume from this member's disk, and otherwise the reason why not. disks
+// holds the histories of all voters. This member's log must be the most advanced, and must contain every entry that
+// any of the disks records as acknowledged.
 func (r *rejoin) checkDisks(disks []*History) error {
 	own, st := r.log.standing, *r.log.status
 	if row, _ := st.Config.Config.Find(st.ID); len(disks) < 2 || !row.Voter {
@@ -173,13 +181,16 @@ func (r *rejoin) checkDisks(disks []*History) error {
 		return cmp.Or(compareLastEntries(a.Standing.Last, b.Standing.Last), cmp.Compare(b.Disk.Member, a.Disk.Member))
 	})
 	chosen := best.Disk.Member == st.ID
-	if chosen { // the whole log is about to be committed
+	// Resuming commits this member's whole log, so compare the other disks with all of it.
+	if chosen {
 		st.Commit, st.CommitTerm = own.Last.Index, own.Last.Term
 	}
 	history := HistoryOf(&st)
 	for _, h := range disks {
 		id, voters := h.Disk.Member, h.Standing.Voters
-		// Stamps can't reveal a fork that precedes the lineage ID, so also compare the terms in the WAL.
+		// Relate detects differing logs by their stamps (random values that identify each term's leader), but entries
+		// from before the cluster had a lineage ID have no stamps. Therefore also compare the term of the peer's last
+		// committed entry with the term at that index in this WAL.
 		term := termAt(r.log.recovered, h.Commit.Index)
 		switch {
 		case h.newcomer() || chosen && term != 0 && term != h.Commit.Term || Relate(history, h) != Same || h.Commit.Index > best.Standing.Last.Index:
@@ -223,9 +234,11 @@ func (r *rejoin) confirmAddress() (bool, error) {
 	}), nil
 }
 
-// resume appends a configuration that makes this member the only voter, in a term higher than that of any disk.
-// The entry becomes durable before the superblock's record that this disk was reverted is cleared. After a
-// crash between the two writes, the next start therefore repeats the choice of a disk.
+// resume restarts the cluster from this member's disk. It appends a configuration that makes this member the only
+// voter, in a term higher than any term in disks, the voters' histories.
+//
+// The superblock may record that this disk is an older copy. That record is cleared only after the new entry is
+// durable, so after a crash between the two writes, the next start repeats the choice of a disk.
 func (r *rejoin) resume(rec *wal.Recovered, active raft.Configuration, disks []*History) error {
 	config := raft.Configuration{Lineage: active.Lineage}
 	config.Lineage.Index, config.Lineage.RevisionFloor = rec.Last+1, uint64(max(r.cfg.RevisionFloor, 1))
@@ -262,10 +275,13 @@ func (r *rejoin) resume(rec *wal.Recovered, active raft.Configuration, disks []*
 	return errors.Join(err, log.Close())
 }
 
-// marksAfterResume returns the peer marks (see raft.PeerMark) to store after the cluster has resumed. It
-// removes this member's own mark, which records that its disk was reverted. It marks as rolled back each peer
-// whose last entry is not in this log, so that the peer sets its data aside and rejoins instead of overwriting
-// entries that may be unique.
+// marksAfterResume returns the peer marks to store in the superblock after the cluster has resumed from this disk. A
+// mark ([raft.PeerMark]) is the most advanced state seen of a member, and exposes a disk that is older than that
+// state.
+//
+// This member's own mark, which records that its disk is an older copy, is removed. Each peer whose last entry is not
+// in this log gets a mark that makes its disk appear rolled back. That peer then moves its data aside and rejoins,
+// instead of overwriting entries that may exist nowhere else.
 func marksAfterResume(rec *wal.Recovered, disks []*History) []raft.PeerMark {
 	marks := slices.Clone(rec.Peers)
 	drop := func(id raft.NodeID) {

@@ -12,23 +12,26 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// When a cluster resumes from reverted disks (resume.go), every voter must take part in the choice of a disk,
-// including a voter whose own disk was not detected as reverted. Such a voter closes its data and waits. It
-// doesn't record its disk as reverted, and runs normally again as soon as a quorum is possible.
+// errPeersReverted means that so many voters' disks were replaced by older copies (reverted) that the other voters
+// form no quorum. The cluster must then resume from the most advanced disk (resume.go). Every voter must take part in
+// that choice, including a voter whose own disk was not detected as reverted. Such a voter stops with this error and
+// waits. It doesn't record its own disk as reverted, and runs normally again as soon as a quorum is possible.
 
 var errPeersReverted = errors.New("so many voters have older copies of their disks that no quorum is left")
 
-// revertedPause is how long a member must be without a leader before it asks its peers whether their disks were
-// reverted. It is also the interval between rounds of these requests.
+// revertedPause is how long this member must be without a leader before it asks its peers whether their disks were
+// replaced by older copies. It is also the interval between rounds of these requests.
 const revertedPause = 2 * time.Second
 
-// revertedPeers tracks the peers that are waiting because their disks were reverted.
+// revertedPeers tracks the peers that can't start because their disks were reverted, that is, replaced by older
+// copies.
 type revertedPeers struct {
 	ids []raft.NodeID // the peers that reported a reverted disk in the current round
 	due time.Duration // when the next round of requests begins
-	// first holds the first Hello that each peer has sent since this member started.
+	// first holds the first handshake that each peer has sent since this member started. A later handshake with a
+	// different nonce shows that the peer has restarted.
 	first []contact
-	// committed is the last entry that any process of this history has reported as committed.
+	// committed is the latest entry that any peer with this member's history has reported as committed.
 	committed raft.EntryID
 }
 
@@ -40,10 +43,12 @@ func (p *revertedPeers) remember(accepted []contact) {
 	}
 }
 
-// justStarted reports whether this member appears to have started together with the reverted peers, as it does
-// when a whole cluster is restored. Having served clients doesn't rule that out, because the first members to
-// start may serve until a later member detects a reverted disk. But if a serving member has seen a peer restart
-// on a reverted disk, only a part of the cluster was restored.
+// justStarted reports whether this member appears to have started together with the peers whose disks are older
+// copies, as happens when a whole cluster is restored from volume snapshots.
+//
+// A member that has not served clients yet has just started. A serving member may have too, because the first members
+// to start can serve until a later member detects an older copy. The result is false only if this member is serving
+// and has seen one of those peers restart, which shows that only part of the cluster was restored.
 func (m *Monitor) justStarted(self *Self) bool {
 	return !self.Serving || !slices.ContainsFunc(m.accepted, func(last contact) bool {
 		restarted := func(first contact) bool {
@@ -53,7 +58,8 @@ func (m *Monitor) justStarted(self *Self) bool {
 	})
 }
 
-// note records the sender of h if the sender shares this member's history and reports a reverted disk.
+// note adds the peer whose history is h to p.ids, if that peer shares this member's history and reports that its disk
+// is an older copy.
 func (p *revertedPeers) note(self *Self, h *History) {
 	id := h.Disk.Member
 	if h.Standing != nil && h.Standing.Reverted && Relate(HistoryOf(&self.Raft), h) == Same && !slices.Contains(p.ids, id) {
@@ -61,14 +67,15 @@ func (p *revertedPeers) note(self *Self, h *History) {
 	}
 }
 
-// leaveNoQuorum reports whether some members are reverted, and the remaining voters are too few to form a
-// quorum.
+// leaveNoQuorum reports whether the voters in config are too few for a quorum without the members in reverted, whose
+// disks are older copies. It returns false if reverted is empty.
 func leaveNoQuorum(reverted []raft.NodeID, config *raft.Configuration) bool {
 	return len(reverted) > 0 && !config.Quorum(func(id raft.NodeID) bool { return !slices.Contains(reverted, id) })
 }
 
-// checkReverted stops a voter that has just started if too many peers are reverted for a quorum to form. It
-// leaves a note, so that the next start calls awaitResume.
+// checkReverted stops this member if it is a voter that has just started, and so many peers' disks were replaced by
+// older copies that no quorum can form. It records that fact in readmissionFile, so that the next start waits for the
+// cluster to resume (awaitResume). To find such peers, it queries them periodically while there is no leader.
 func (m *Monitor) checkReverted(self *Self, a *Actions) {
 	p, st := &m.reverted, &self.Raft
 	p.remember(m.accepted)
@@ -94,8 +101,8 @@ func (m *Monitor) checkReverted(self *Self, a *Actions) {
 	}
 }
 
-// awaitResume keeps the member from starting while too many peers are reverted for a quorum to form. It returns
-// nil when a quorum is possible again, or when the cluster has resumed from this disk.
+// awaitResume keeps this member from starting while so many peers' disks are older copies that no quorum can form. It
+// returns nil when a quorum is possible again, or when the cluster has resumed from this member's disk (resume.go).
 func (s *starter) awaitResume() (err error) {
 	r := &rejoin{starter: s, why: errPeersReverted, stop: func() {}}
 	if r.log, err = s.openDamaged(r.why); err != nil {
@@ -125,7 +132,8 @@ func (s *starter) awaitResume() (err error) {
 	return nil
 }
 
-// revertedIn returns the members that, according to the survey, are waiting with a reverted disk.
+// revertedIn returns the members whose responses in survey show that they are waiting because their disks were
+// replaced by older copies.
 func (r *rejoin) revertedIn(survey []Response) (ids []raft.NodeID) {
 	for _, m := range r.log.status.Config.Config.Members {
 		if h := r.waitingAt(m, survey); h != nil && h.Standing.Reverted {

@@ -7,11 +7,12 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// Roster is a member's description of its cluster.
+// Roster is a member's description of its cluster: the cluster ID, the member list, and a summary of the sender's
+// log.
 type Roster struct {
 	Cluster uint64
 	Members []ListedMember
-	History *History // nil if the sender runs a release without lineages
+	History *History // nil if the sender runs an older release that sends no History
 }
 
 // ListedMember is one member of a [Roster]. Its JSON encoding matches etcd's.
@@ -32,7 +33,8 @@ func RosterOf(cluster uint64, st raft.Status, members []state.Member) Roster {
 	return r
 }
 
-// relate compares the history of the roster's sender with own, the history of a disk in the given cluster.
+// relate returns how the history of the peer that sent r relates to own, the history of this member's disk. cluster
+// is this member's cluster ID; a peer with a different ID is Foreign.
 func (r *Roster) relate(cluster uint64, own *History) Relation {
 	if r.Cluster != cluster {
 		return Foreign
@@ -40,9 +42,9 @@ func (r *Roster) relate(cluster uint64, own *History) Relation {
 	return Relate(own, r.History)
 }
 
-// listsVoter reports whether the roster lists member id as a voter, along with at least two other voters that
-// have served clients. If a quorum confirmed the roster without member id, at least two other disks therefore
-// agree on it. A single stale disk can never satisfy this condition.
+// listsVoter reports whether r lists the member id as a voter, along with at least two other voters that have served
+// clients. The second condition keeps a single stale disk from overruling the member id: if a quorum confirmed r
+// without that member, at least two other disks agree on r.
 func (r *Roster) listsVoter(id uint64) bool {
 	voters := slices.DeleteFunc(slices.Clone(r.Members), func(m ListedMember) bool { return m.IsLearner || m.ID != id && !started(m) })
 	return len(voters) > 2 && slices.ContainsFunc(voters, func(m ListedMember) bool { return m.ID == id })

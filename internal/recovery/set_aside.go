@@ -17,8 +17,8 @@ const (
 	// setAsideDir is the subdirectory that receives a member's old data, in a new numbered directory each time.
 	// Only an operator removes that data.
 	setAsideDir = "set-aside"
-	// readmissionFile stores the readmission request until the new WAL is durable. After a crash, the member
-	// repeats the same request and completes the rejoin.
+	// readmissionFile is the file in the data directory that stores this member's request to rejoin, until the new
+	// WAL is durable. After a crash, the member repeats the same request and completes the rejoin.
 	readmissionFile = "readmission.json"
 )
 
@@ -28,17 +28,19 @@ type readmission struct {
 	Cluster  uint64 `json:"cluster"`
 	Asked    bool   `json:"asked"`    // the request was sent, and may have taken effect
 	Accepted bool   `json:"accepted"` // the cluster expects the new disk
-	Aside    int    `json:"aside"`    // the numbered directory under setAsideDir
+	Aside    int    `json:"aside"`    // names the directory under setAsideDir for the old data
 	// Peers are peer URLs of the cluster to rejoin, which the flags may not list (see [superseded]).
 	Peers []string `json:"peers,omitempty"`
-	// PeersReverted makes the next start wait while too many peers are reverted for a quorum (see awaitResume).
+	// PeersReverted makes the next start wait while so many peers' disks are older copies that no quorum can form
+	// (see awaitResume).
 	PeersReverted bool `json:"peers_reverted,omitempty"`
 	// Committed is the last entry that any peer has reported as committed (see recordCallers).
 	Committed raft.EntryID `json:"committed,omitzero"`
 }
 
-// beginRejoin sets the old data aside, and adopts the identity under which the cluster has readmitted this
-// member. No Raft message has been sent with the new incarnation yet.
+// beginRejoin prepares this member to start with an empty WAL, after the cluster has accepted the request r. It moves
+// the old data to a subdirectory, and adopts the IDs in r. It may be repeated after a crash, because the member has
+// not yet sent a Raft message under the new disk ID (incarnation).
 func (s *starter) beginRejoin(r readmission) error {
 	s.result.HadData, s.result.Rejoined = false, true
 	id, err := wal.Identify(s.fs, s.cfg.LogDir)
@@ -47,7 +49,8 @@ func (s *starter) beginRejoin(r readmission) error {
 			return err
 		}
 	}
-	if err != nil || id.Incarnation != raft.Incarnation(r.Incarnation) { // otherwise the new WAL already exists
+	// Move the data aside, unless the WAL is already the new one, created by an earlier start.
+	if err != nil || id.Incarnation != raft.Incarnation(r.Incarnation) {
 		for _, dir := range s.dirs() {
 			to := path.Join(dir, setAsideDir, strconv.Itoa(r.Aside))
 			if err := s.retryWhileDiskFull(func() error { return moveData(s.fs, dir, to) }); err != nil {
@@ -61,9 +64,9 @@ func (s *starter) beginRejoin(r readmission) error {
 	return nil
 }
 
-// avoidOverwrite chooses a new set-aside directory if the current one already holds the old WAL. In that case
-// the unreadable WAL in the WAL directory was created by an interrupted start, and moving it would overwrite
-// the old files, which have the same names.
+// avoidOverwrite changes r.Aside to a new directory number if the current directory for old data already holds a
+// complete WAL. In that case an earlier start moved the old data there, and was interrupted while it created the new
+// WAL. Moving that unreadable WAL to the same directory would overwrite the old files, which have the same names.
 func (s *starter) avoidOverwrite(r *readmission) error {
 	moved, err := dataIn(s.fs, path.Join(s.cfg.LogDir, setAsideDir, strconv.Itoa(r.Aside)))
 	if err != nil || !slices.Contains(moved, "super") {

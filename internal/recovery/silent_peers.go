@@ -13,11 +13,14 @@ import (
 // A peer that is waiting for repair sends no Hello, but its roster shows which entries its disk knows to be
 // committed. The monitor therefore requests the roster of each peer from which it receives no messages.
 
-// silentPause is the interval between two requests to a silent peer.
+// silentPause is the interval between two requests for the member list of a peer that sends this member no Raft
+// messages.
 const silentPause = 2 * time.Second
 
-// askSilent passes queued peer reports to the driver, and periodically requests the rosters of silent peers. It
-// requests nothing on the first tick, because no peer has had time to connect.
+// askSilent periodically adds to a.Ask the URLs of the peers from which this member receives no messages. Such a peer
+// may be waiting for repair, and its response then shows which entries its disk knows to be committed. No peer is
+// asked on the first tick, because none has had time to connect. askSilent also moves the queued reports for Raft
+// (m.reports) to a.Events.
 func (m *Monitor) askSilent(self *Self, a *Actions) {
 	a.Events, m.reports = append(a.Events, m.reports...), nil
 	if m.silentDue == 0 {
@@ -36,7 +39,9 @@ func (m *Monitor) askSilent(self *Self, a *Actions) {
 	}
 }
 
-// PeerWaits handles the roster of a peer in Actions.Ask that responded with ErrHasData.
+// PeerWaits records the history of a peer that has data but can't start. The driver calls it with the response r if a
+// request to one of the URLs in Actions.Ask fails with ErrHasData. The next Tick reports the peer's commit position
+// to Raft.
 func (m *Monitor) PeerWaits(self Self, r Roster) {
 	if r.History == nil || r.Cluster != m.cfg.Cluster {
 		return

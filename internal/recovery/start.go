@@ -18,16 +18,19 @@ import (
 // Started is the result of [Start]: an open member that has not sent a Raft message yet.
 type Started struct {
 	Replica *replica.Replica
-	// Config has the identity with which the replica was opened.
+	// Config is the configuration with which the replica was opened. Its member and cluster IDs may differ from those
+	// passed to Start.
 	Config  replica.Config
 	Monitor *Monitor
-	// HadData is true if the member continues an existing WAL. Rejoined is true if the cluster has readmitted
-	// the member with a new WAL. Forced is true if --force-new-cluster has begun a new lineage.
+	// HadData is true if the member continues an existing WAL. Rejoined is true if the cluster has readmitted the
+	// member with a new WAL. Forced is true if --force-new-cluster has made the member the only member of a new
+	// cluster history.
 	HadData, Rejoined, Forced bool
-	// Joined lists the members of the cluster that a new member has joined. The member dials them until
-	// it has a configuration, because they may be unable to dial the member.
+	// Joined is set if this member is new and has just joined a cluster, and lists that cluster's members. This
+	// member dials them until it receives a configuration from the leader, because they may be unable to dial it.
 	Joined raft.Configuration
-	// DamagedEntries counts the entries that were repaired, or that made the member rejoin.
+	// DamagedEntries counts the damaged WAL entries found during the start, whether they were repaired or made the
+	// member rejoin.
 	DamagedEntries int
 }
 
@@ -41,10 +44,11 @@ type starter struct {
 	warnings []warning
 	// reopened counts the immediate retries of a failed replica.Open (see reopenedMax).
 	reopened int
-	// resumed is a message for operators if the cluster has resumed from this disk (resume.go), and otherwise
-	// "".
+	// resumed is a message for operators if the members' disks were replaced by older copies and the cluster has
+	// resumed from this member's disk (resume.go). Otherwise it is "".
 	resumed string
-	// peersReverted is true if the previous process exited with errPeersReverted.
+	// peersReverted is true if the previous process exited because too many peers' disks were older copies for a
+	// quorum to form (errPeersReverted).
 	peersReverted bool
 	// peersCommitted is the latest entry that a peer has reported as committed, to this process or the previous
 	// one.
@@ -66,7 +70,7 @@ func Start(host Host, set Settings, cfg replica.Config) (*Started, error) {
 	if err := s.recover(set.Force && !recorded); err != nil {
 		return nil, err
 	}
-	// The WAL is durable now, so any readmission request is complete.
+	// The member is open and its WAL is durable, so any rejoin is complete. Remove the saved request to rejoin.
 	if err := errors.Join(dropNote(s.fs, s.readmissionPath()), s.recordForce(recorded)); err != nil {
 		return nil, errors.Join(err, s.result.Replica.Close())
 	}
@@ -114,7 +118,8 @@ func (s *starter) recover(force bool) error {
 			recoveries++
 		case !errors.Is(err, errReadAgain):
 			return err
-		case s.result.HadData: // the identity may have been unreadable too
+		// The disk reads differently now. The member's IDs may have been unreadable before, so read them again.
+		case s.result.HadData:
 			if err := s.identifyFromDisk(); err != nil {
 				return err
 			}
@@ -123,14 +128,16 @@ func (s *starter) recover(force bool) error {
 	return err
 }
 
-// open opens the replica. If the superblock was unreadable earlier but is readable now, it also completes the
-// identification of the member.
+// open opens the replica. If the WAL's superblock, which stores the member and cluster IDs, was unreadable earlier
+// but is readable now, open also reads those IDs and makes the checks that depend on them.
 func (s *starter) open() error {
 	err := s.retryWhileDiskFull(func() (err error) {
 		s.result.Replica, err = replica.Open(s.cfg)
 		return err
 	})
-	if s.unidentified && errors.Is(err, replica.ErrIdentity) && s.reopened < reopenedMax { // the superblock is readable now
+	// ErrIdentity shows that the superblock has become readable, and holds other IDs than the flags gave. Adopt the
+	// stored IDs and try again.
+	if s.unidentified && errors.Is(err, replica.ErrIdentity) && s.reopened < reopenedMax {
 		s.reopened++
 		if err := s.identifyFromDisk(); err != nil {
 			return err
@@ -140,14 +147,16 @@ func (s *starter) open() error {
 	if err != nil || !s.unidentified {
 		return err
 	}
-	// The superblock is readable now, so make the check that identifyFromDisk had to skip.
+	// The disk's ID is known only now, so make the check that identifyFromDisk had to skip: whether this disk must
+	// not serve because another cluster has taken over.
 	if err := s.holdIfSuperseded(raft.Incarnation(s.result.Replica.Recovered().Incarnation)); err != nil {
 		return errors.Join(err, s.result.Replica.Close())
 	}
 	return nil
 }
 
-// identify sets the member and cluster IDs.
+// identify determines the member and cluster IDs. It takes them from an accepted request to rejoin, from the disk,
+// from a running cluster or, for a new cluster, from the flags.
 func (s *starter) identify() error {
 	empty, err := Prepare(s.fs, s.cfg.Dir, s.cfg.LogDir)
 	if err != nil {
@@ -159,14 +168,14 @@ func (s *starter) identify() error {
 	switch {
 	case err != nil:
 		return err
-	case r.Accepted: // an earlier start was interrupted
+	case r.Accepted: // the cluster readmitted this member, but that start was interrupted
 		return s.beginRejoin(r)
 	case !empty:
 		s.peersReverted, s.peersCommitted = r.PeersReverted, r.Committed
 		return s.identifyFromDisk()
 	case s.set.Existing && len(r.Peers) == 0:
 		return s.join()
-	case known && len(s.set.Others) > 0: // the note shows that this member already belongs to a cluster
+	case known && len(s.set.Others) > 0: // readmissionFile exists, so this member already belongs to a cluster
 		return fmt.Errorf("member %v %w", s.cfg.Member, errBootstrapped)
 	}
 	return s.bootstrap()
@@ -242,8 +251,8 @@ func (s *starter) addMembers(config raft.Configuration) {
 	}
 }
 
-// addOthers adds peer URLs that were learned from the disk or from peers, because --initial-cluster may be
-// outdated or missing.
+// addOthers adds urls to the peer URLs that this member contacts, omitting duplicates and its own URLs. The URLs come
+// from the disk or from peers, and are needed because --initial-cluster may be outdated or missing.
 func (s *starter) addOthers(urls []string) {
 	for _, u := range urls {
 		if u != "" && !slices.Contains(s.set.URLs, u) && !slices.Contains(s.set.Others, u) {

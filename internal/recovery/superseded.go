@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// supersededFile records that this member, the only voter of its cluster, has found a running cluster that has
-// a quorum and a different history, and that lists this member. The member must stop serving. A sole voter
-// needs no peer to serve, so without this record it would serve again after a restart.
+// supersededFile is a file in the data directory that keeps this member from serving. It is written when this member
+// is the only voter of its own cluster, but is also listed by a running cluster that has a quorum and a different
+// history. A sole voter needs no peer to serve, so without the file it would serve again after a restart.
 const supersededFile = "superseded.json"
 
 // superseded is the content of supersededFile.
@@ -21,8 +21,9 @@ type superseded struct {
 	Peers       []string         `json:"peers"`       // URLs of the other cluster
 }
 
-// condition describes the note for operators. The text also covers notes written by release 916dbc68, which
-// stopped a member merely because another cluster listed its address.
+// condition returns the health condition that tells operators why this member doesn't serve, and what to do. dir is
+// the data directory, and dirs is the result of dirArguments. The text also covers a supersededFile written by
+// release 916dbc68, which stopped a member merely because another cluster listed its address.
 func (n *superseded) condition(dir, dirs string) reason.Condition {
 	return reason.Condition{Code: reason.Superseded, Text: fmt.Sprintf(
 		"this member was the only voter of its cluster, but a cluster with a quorum and a different history lists it (%s): its disk was emptied, reverted, restored or forced. %s. "+
@@ -30,15 +31,17 @@ func (n *superseded) condition(dir, dirs string) reason.Condition {
 		strings.Join(n.Peers, ", "), historyChoices(dirs), reason.ShellWord(path.Join(dir, supersededFile)))}
 }
 
-// Superseded reports whether Start would keep the disk with this incarnation from serving.
+// Superseded reports whether [Start] would keep the disk with the given ID (incarnation) from serving, because a
+// cluster with a different history has taken over (see supersededFile).
 func Superseded(fs disk.FS, dir string, incarnation raft.Incarnation) bool {
 	var note superseded
 	found, _ := LoadNote(fs, path.Join(dir, supersededFile), &note) // Start reports an unreadable note
 	return found && note.Incarnation == incarnation
 }
 
-// holdIfSuperseded blocks while supersededFile names this incarnation, that is, until an operator removes the
-// file. It doesn't ask the other cluster, because that cluster may be running even if it is unreachable.
+// holdIfSuperseded blocks for as long as supersededFile says that the disk with the given ID (incarnation) must not
+// serve, that is, until an operator removes the file. It doesn't check whether the cluster that took over still
+// exists, because that cluster may be running even if it is unreachable.
 func (s *starter) holdIfSuperseded(incarnation raft.Incarnation) error {
 	for reported := false; ; reported = true {
 		var note superseded

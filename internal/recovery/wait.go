@@ -40,9 +40,9 @@ func (s *starter) waitForOperator(c reason.Condition) error {
 	}
 }
 
-// retryWhileDiskFull retries step while it fails because the disk is full, provided that the member is
-// rejoining or has set-aside data, which an operator can delete to free space. It returns any other error
-// immediately.
+// retryWhileDiskFull calls step, and repeats the call for as long as step fails because the disk is full. It does so
+// only if this member is rejoining or has old data in setAsideDir, which an operator can delete to free space. In
+// every other case it returns step's result immediately.
 func (s *starter) retryWhileDiskFull(step func() error) error {
 	for {
 		err := step()
@@ -64,7 +64,8 @@ type warning struct {
 	next, pause time.Duration
 }
 
-// warn logs a message at once, after a minute, and then at growing intervals of up to an hour.
+// warn logs message with the reason why, and rate-limits repeated calls with the same message. The first call logs at
+// once, the next logs only after a minute, and the interval then doubles up to an hour.
 func (s *starter) warn(message, why string) {
 	i := slices.IndexFunc(s.warnings, func(w warning) bool { return w.message == message })
 	if i < 0 {

@@ -24,18 +24,21 @@ type Config struct {
 
 	Member  raft.NodeID
 	Cluster uint64
-	// Initial is the first configuration of a new cluster, and must be the same on all its members. A
-	// joining member passes the configuration that the cluster gave it, which includes the member. That
-	// configuration has index 0 and is never used for voting.
+	// Initial is the first configuration (member list) of a new cluster, and must be the same on all founding
+	// members. A member that joins an existing cluster passes the configuration that the cluster gave it, which
+	// includes the joining member. That configuration has log index 0 and is never used for voting.
 	Initial raft.Configuration
-	// Incarnation is the disk ID of a new member. If it is 0, a random ID is generated. A readmitted member
-	// passes the ID from its readmission request.
+	// Incarnation is the ID to give this member's disk if Open creates the WAL. Peers use the ID to notice that a
+	// disk was replaced. If Incarnation is 0, a random ID is generated. A member that rejoins after losing its data
+	// passes the ID that it sent in its [ReadmitMember] request.
 	Incarnation raft.Incarnation
-	// Lineages enables cluster history IDs ([raft.Lineage]). The driver must then send a [PeerReportEvent]
-	// for each connection, and a starting member waits for these reports before it votes.
+	// Lineages enables cluster history IDs ([raft.Lineage]), which keep members apart if their logs stem from
+	// different bootstraps or restores. The driver must then send a [PeerReportEvent] for each connection, and a
+	// starting member waits for these reports before it votes.
 	Lineages bool
-	// RevisionFloor is the revision at which a restored cluster continues if this member is
-	// its first leader. It must exceed every revision of earlier restores of the same backup.
+	// RevisionFloor applies to a cluster that was restored from a backup. If this member becomes the first leader,
+	// the cluster continues at this revision. The value must exceed every revision that was used after earlier
+	// restores of the same backup.
 	RevisionFloor int64
 	// Rand is the only source of randomness, for the incarnation, WAL salts and election timeouts.
 	Rand *rand.Rand
@@ -47,16 +50,16 @@ type Config struct {
 	LateTicks      int
 	ElectionTicks  int
 	HeartbeatTicks int
-	// PeerClosedTick is [raft.Config.PeerClosedTicks]: the delay per rank before a follower campaigns after
-	// the leader's process has exited. 0 disables such early elections.
+	// PeerClosedTick sets [raft.Config.PeerClosedTicks]. When the leader's process exits, followers campaign without
+	// waiting for the election timeout, one after another and this many ticks apart. 0 disables such early elections.
 	PeerClosedTick int
 	// DisablePreVote lets a member start an election without a pre-vote round (thesis §9.6).
 	DisablePreVote bool
 	// ElectionSpreadTicks and DisableCheckQuorum are passed to [raft.Config], for experiments in the simulator.
 	ElectionSpreadTicks int
 	DisableCheckQuorum  bool
-	// ShortFirstWait shortens the first election timeout after a start. Once a quorum is reachable, the
-	// timeout is two heartbeat intervals plus its random part.
+	// ShortFirstWait shortens the first election timeout after a start. Once a quorum is reachable, the timeout is
+	// two heartbeat intervals plus the usual random addition that prevents split votes.
 	ShortFirstWait bool
 	// RequestTimeoutTicks bounds how long a request waits for its reply.
 	RequestTimeoutTicks int
@@ -64,7 +67,8 @@ type Config struct {
 	Sync         wal.Policy
 	SegmentBytes int64
 
-	// BatchPolicy names a policy of package batch; "" is the default. Sync applies in addition.
+	// BatchPolicy names the policy (package batch) that decides how long commands wait to share a log entry or a
+	// sync. "" selects the default policy. The WAL's sync policy, Sync, applies in addition.
 	BatchPolicy string
 	// Clock returns the member's monotonic time in microseconds. Only a BatchPolicy other than the
 	// default reads it. If Clock is nil, that policy's time advances in ticks.
@@ -78,10 +82,12 @@ type Config struct {
 	// ApplyGapMax bounds the number of entries that are committed but not yet applied. Beyond it, new
 	// requests fail with [ErrTooManyRequests].
 	ApplyGapMax int
-	// CheckpointTicks is the interval between checkpoints of a lease's remaining TTL. If it is 0, this
+	// CheckpointTicks is the interval at which a leader writes the leases' remaining TTLs to the log (lease
+	// checkpoints), so that the next leader doesn't restart them at their full TTL. If CheckpointTicks is 0, this
 	// member proposes no checkpoints, but still honors those that other leaders proposed.
 	CheckpointTicks int
-	// PriorityRevoke doubles ApplyGapMax for lease revocations.
+	// PriorityRevoke doubles the ApplyGapMax limit for lease revocations, so that an overloaded member still accepts
+	// them while it rejects other requests.
 	PriorityRevoke bool
 	// ApplyBytesMax bounds the bytes of entries that have been sent to the apply actor but not yet applied.
 	ApplyBytesMax int
@@ -97,8 +103,9 @@ type Config struct {
 	// SnapshotBenches holds reusable buffers for writing snapshots. Replicas that run on the same goroutine
 	// may share it. If it is nil, the replica allocates its own.
 	SnapshotBenches *snapshot.Benches
-	// CatchUpEntries is the number of entries before a snapshot that stay in the log for slow followers.
-	// Their size is limited to half of QuotaBytes or to SnapshotLogBytesMin, whichever is larger.
+	// CatchUpEntries is the number of entries before a snapshot that stay in the log, so that a slow follower can
+	// catch up without receiving the snapshot. If QuotaBytes is set, the total size of these entries is limited to
+	// half of QuotaBytes or to SnapshotLogBytesMin, whichever is larger.
 	CatchUpEntries int
 
 	// These limits are passed to [raft.Config].
@@ -126,10 +133,10 @@ type Config struct {
 
 	// WatchFragmentBytes is the size at which watch responses are split, for watchers that request fragmentation.
 	WatchFragmentBytes int
-	// RemovalTicks applies when a single peer reports that this member has been removed. The member shuts
-	// down if it reaches no other peer for that long (see removal.go).
+	// RemovalTicks is how long this member waits before it believes a single peer's report that it has been removed
+	// from the cluster. This member shuts down if it reaches no other peer for that long (see removal.go).
 	RemovalTicks int
-	// WatchProgressTicks is the period of progress notifications.
+	// WatchProgressTicks is the interval between progress notifications to the watchers that requested them.
 	WatchProgressTicks int
 
 	// HistoryChunkBytes is the maximum size of a chunk of MVCC history ([mvcc.Options]). Compaction
@@ -138,8 +145,8 @@ type Config struct {
 	// WatchStepEvents and CompactStepKeys bound the background work that the apply actor does before it
 	// checks its queue again: the events read for lagging watchers, and the keys visited by compaction.
 	WatchStepEvents, CompactStepKeys int
-	// QuotaBytes is the storage quota, or 0 for no limit. Here it affects no command's result: it only
-	// speeds up compactions and snapshots when the memory that they will free is a large part of the quota.
+	// QuotaBytes is the storage quota, or 0 for no limit. This package doesn't use the value to reject commands. It
+	// only speeds up compactions and snapshots when the memory that they will free is a large part of the quota.
 	QuotaBytes int64
 }
 
@@ -178,8 +185,9 @@ type Output struct {
 	Snapshots []SnapshotOrder
 	// Peers, if not nil, is the new configuration, from which the driver takes the peers' addresses.
 	Peers *raft.Configuration
-	// Removed reports that the peers have removed this member, so the driver must shut it down. (A member
-	// that applies its own removal sees the removal in its state machine instead.)
+	// Removed reports that peers refuse connections because this member has been removed from the cluster, so the
+	// driver must shut this member down. (Removed is not set when this member applies the log entry that removes it.
+	// The driver sees that removal in the state machine.)
 	Removed bool
 	// HandOver, if set, is the reason why this leader has started a leadership transfer on its own initiative.
 	HandOver HandOverReason
@@ -187,7 +195,8 @@ type Output struct {
 	// snapshot has replaced all corrupt data.
 	Damage []Damage
 	Healed Healed
-	// PolicyError reports the batching policy's first invalid decision, which was ignored.
+	// PolicyError describes the first invalid decision of the batching policy (Config.BatchPolicy). The decision was
+	// ignored.
 	PolicyError error
 	// Trace lists Raft's decisions and their reasons.
 	Trace []raft.Event
@@ -274,12 +283,14 @@ type (
 	AppliedEvent struct {
 		// Index is the applied index.
 		Index raft.Index
-		// Bytes is the apply credit that is returned to the core.
+		// Bytes is the size of the entries applied since the last AppliedEvent. The core may now send that many more
+		// bytes to the apply actor (see Config.ApplyBytesMax).
 		Bytes int
-		// PendingFrom is the lowest sequence number of a local request that may still be pending.
+		// PendingFrom is the lowest sequence number that a pending request from this member's clients may have. All
+		// requests with lower numbers have completed.
 		PendingFrom uint64
-		// Answered is the approximate number of reads that have been completed since the start, of those that
-		// the core has passed to the apply actor.
+		// Answered counts the reads that the apply actor has received from the core and completed since the start.
+		// The count may lag slightly. The core uses it to limit the number of outstanding reads.
 		Answered uint64
 		// Watched is true if clients have watches on this member, or have recently made serializable reads on
 		// it.
@@ -316,22 +327,25 @@ type (
 		Peer         raft.NodeID
 		FirstRelease bool
 	}
-	// PeerReportEvent carries the report that a peer sent in its connection handshake.
+	// PeerReportEvent carries a peer's description of its own state, sent in the connection handshake. Raft needs
+	// these reports if Config.Lineages is set.
 	PeerReportEvent struct{ Report raft.PeerReport }
 	// HoldFoundingEvent suspends or resumes the bootstrap of a new cluster (see [raft.Node.HoldFounding]).
 	HoldFoundingEvent struct{ Hold bool }
-	// PeerRefusedEvent reports that the peer refuses connections because it has applied this member's
-	// removal. If Other is set, the peer refuses only this process, and Other describes the process that
-	// the peer accepts as this member.
+	// PeerRefusedEvent reports that Peer refuses connections from this member. If Other is empty, the reason is that
+	// Peer has applied this member's removal from the cluster. Otherwise Peer already accepts a different process
+	// under this member's ID, and Other describes that process.
 	PeerRefusedEvent struct {
 		Peer  raft.NodeID
 		Other string
 	}
-	// OtherDiskEvent reports that peers refuse this member because they know it with a different disk
-	// (incarnation). If By is 0, a majority refuses. Otherwise only the peer By refuses, which is decisive
-	// only while this member is bootstrapping a cluster.
+	// OtherDiskEvent reports that peers refuse connections because they have recorded a different disk ID
+	// (incarnation) for this member, so this member's disk was wiped or replaced. If By is 0, a majority refuses, and
+	// this member exits. Otherwise only the peer By refuses, and this member exits only if it is bootstrapping a
+	// cluster.
 	OtherDiskEvent struct{ By raft.NodeID }
-	// OutvotedEvent reports that this member's state after the entry At differs from the majority's.
+	// OutvotedEvent reports that this member's state machine has diverged: after applying the entry At, its state
+	// hash differs from the hash on which a majority agrees.
 	OutvotedEvent struct{ At raft.EntryID }
 	// JobDoneEvent reports a finished [Job] to its owner.
 	JobDoneEvent struct {
@@ -342,8 +356,8 @@ type (
 
 // Events to the log actor, from the driver.
 type (
-	// CopiesEvent requests entries that a peer needs to repair its WAL. Done receives the wanted entries
-	// that are intact on this member, in index order, up to the size limit of one response.
+	// CopiesEvent asks for log entries on behalf of a peer whose own WAL is corrupt. Done receives those of the
+	// Wanted entries that are intact on this member, in index order, up to the size limit of one response.
 	CopiesEvent struct {
 		Wanted wal.Wanted
 		Done   func([]raft.Entry)
@@ -373,7 +387,8 @@ type (
 		ID     mvcc.WatchID
 	}
 	WatchProgressEvent struct{ Stream mvcc.StreamID }
-	// WatchGrantEvent grants the stream additional flow-control credit.
+	// WatchGrantEvent allows the apply actor to send more events on a watch stream, by adding Credit to the stream's
+	// flow-control allowance.
 	WatchGrantEvent struct {
 		Stream mvcc.StreamID
 		Credit mvcc.Credit
@@ -424,11 +439,12 @@ type Request struct {
 	forwarded   bool   // this member has forwarded the request to the leader
 	resentAt    uint64 // 1 + the tick of the last resend; 0 if never resent
 	term        raft.Term
-	// firstRound is the raft.ReadID.Seq of the first quorum round that began after the request arrived, or
-	// 0 if none has begun. That round and every later round can confirm the request.
+	// firstRound is set for reads and lease requests, which wait until a quorum round (ReadIndex) confirms the
+	// leader. It is the raft.ReadID.Seq of the first round that began after the request arrived, or 0 if none has
+	// begun. That round and every later round can confirm the request.
 	firstRound uint64
-	// checkedAt is used by ChangeMember requests. It is 1 + the index of the configuration as of which the
-	// request is known not to be a duplicate (see duplicate_change.go).
+	// checkedAt records that a ChangeMember request was found not to be a duplicate (see duplicate_change.go). It is
+	// 1 + the log index of the configuration that was active at that check, or 0 before the first check.
 	checkedAt raft.Index
 }
 
@@ -441,9 +457,10 @@ type Reply struct {
 	View   *state.View   // Read
 	// TTL is the lease's remaining time in seconds, or -1 if the lease doesn't exist.
 	TTL int64
-	// GrantedTTL is the TTL with which the lease was granted. In the reply to a KeepAlive, 0 means that the
-	// lease has a checkpoint. The caller must then clear the checkpoint (with a
-	// [state.LeaseCheckpointRequest] whose remaining time is 0) before the client may rely on the TTL.
+	// GrantedTTL is the TTL with which the lease was granted. In the reply to a KeepAlive for an existing lease, 0
+	// means that the lease has a checkpoint: a shorter remaining TTL in the log, from which a new leader would count.
+	// The caller must then clear the checkpoint (with a [state.LeaseCheckpointRequest] whose remaining time is 0)
+	// before the client may rely on the renewed TTL.
 	GrantedTTL int64
 	Term       raft.Term
 }

@@ -22,9 +22,12 @@ type Apply struct {
 	sinks    map[mvcc.StreamID]func([]mvcc.WatchResponse)
 	// sessions holds the login of each watch stream. A stream without a login is anonymous.
 	sessions map[mvcc.StreamID]auth.Session
-	origin   state.RequestID // this member, incarnation and boot
-	now      uint64          // ticks since the start, on this actor's clock (see fromCore)
-	// readUntil is the tick until which the last serializable read counts as recent (AppliedEvent.Watched).
+	// origin holds the member ID, incarnation and boot number that appear in the ID of every request submitted to
+	// this process.
+	origin state.RequestID
+	now    uint64 // ticks since the start, on this actor's clock (see fromCore)
+	// readUntil is the tick until which the last serializable read counts as recent. Until then, this actor sets
+	// AppliedEvent.Watched.
 	readUntil uint64
 
 	pending     pending
@@ -32,16 +35,18 @@ type Apply struct {
 	lessor      lessor
 	stalls      stalls
 	checkpoints checkpoints
-	// leadTerm is the term in which this member leads according to the core, or 0. The lessor starts to
-	// track deadlines once an entry of that term is applied.
+	// leadTerm is the term in which this member is the leader, as last reported by the core, or 0 if it isn't the
+	// leader. Tracking of lease deadlines starts once an entry of that term is applied (see checkLead).
 	leadTerm raft.Term
 	config   raft.ConfigAt // from the last applied configuration entry
-	stamps   raft.Stamps   // from the applied entries; stored in snapshots
-	hashes   []StateHash
+	// stamps holds the random IDs of terms ([raft.Stamp]) found in the applied entries. Snapshots store them.
+	stamps raft.Stamps
+	hashes []StateHash
 
-	unreported int // applied bytes whose credit hasn't been returned to the core yet
+	// unreported is the size of the entries applied since the last AppliedEvent was sent to the core.
+	unreported int
 	reported   AppliedEvent
-	answered   uint64 // number of requests from readyEvents that have completed or timed out
+	answered   uint64 // number of reads and lease requests in ready that have completed or timed out
 	continuing bool   // a continueEvent is queued
 	compacting bool
 	snapshotAt int64 // the store's Written counter when the last snapshot began
@@ -49,10 +54,10 @@ type Apply struct {
 	snapshot   func(*state.State, raft.SnapshotMeta) Job
 
 	// These fields limit memory use; see memory.go.
-	slicedAt int64            // the store's Written counter at the last compaction step
+	slicedAt int64            // the store's Written counter (bytes written so far) at the last compaction step
 	signals  *snapshotSignals // shared with the latest snapshot job
-	// discarded is true if the state was freed to load a snapshot, and loading failed. The actor must then
-	// serve nothing.
+	// discarded is true if the state was freed to make room for a peer's snapshot, and loading that snapshot failed.
+	// The actor then has no state and ignores all events.
 	discarded bool
 }
 
@@ -107,9 +112,9 @@ func (a *Apply) Step(ev Event, out *Output) {
 	}
 }
 
-// fromCore converts tick from the core's clock to this actor's clock. now is the core's time when it
-// sent the event. The clocks can differ because each actor processes its TickEvents independently. The
-// time that the event spent in the queue is ignored.
+// fromCore converts tick, a time on the core's clock such as a deadline, to this actor's clock. now is the core's
+// time when it sent the event that contains tick. The clocks can differ because each actor processes its TickEvents
+// independently. The time that the event spent in the queue is ignored.
 func (a *Apply) fromCore(tick, now uint64) uint64 {
 	if tick >= now {
 		return a.now + (tick - now)
@@ -128,8 +133,9 @@ func (a *Apply) Flush(out *Output) {
 	a.report(out)
 }
 
-// workSlice does a bounded amount of compaction and of catch-up for lagging watchers. If work remains,
-// it queues a continueEvent for this actor.
+// workSlice does a bounded amount of background work: it compacts MVCC history and sends past events to lagging
+// watchers. If work remains, workSlice queues a continueEvent for this actor, so that another Flush follows even if
+// no other event arrives.
 func (a *Apply) workSlice(out *Output) {
 	if a.continuing {
 		return
@@ -143,8 +149,9 @@ func (a *Apply) workSlice(out *Output) {
 	}
 }
 
-// report sends the applied index and the freed credit to the core. Reads are cheap and frequent, so
-// completed reads alone trigger a report only after many have accumulated.
+// report sends the core an AppliedEvent with the applied index and the number of bytes applied, if anything has
+// changed since the last report. Reads are cheap and frequent, so completed reads alone trigger a report only after
+// many have accumulated.
 func (a *Apply) report(out *Output) {
 	ev := AppliedEvent{Index: raft.Index(a.state.AppliedIndex()), Bytes: a.unreported, PendingFrom: a.pendingFrom(),
 		Answered: a.reported.Answered, Watched: len(a.sinks) > 0 || a.now < a.readUntil, ManyChanges: a.manyChanges()}
@@ -158,8 +165,8 @@ func (a *Apply) report(out *Output) {
 	out.Events = append(out.Events, ev)
 }
 
-// manyChanges computes AppliedEvent.ManyChanges. It measures changes as the quota does, which counts
-// each change in a transaction.
+// manyChanges reports whether enough has been written since the last snapshot to justify another. Bytes are counted
+// as for the storage quota, so a transaction that changes many keys counts in full even if its log entry is small.
 func (a *Apply) manyChanges() bool {
 	s := a.state.Store()
 	return s.Written()-a.snapshotAt >= max(a.cfg.SnapshotLogBytesMin, s.Bytes()/4)
@@ -180,8 +187,8 @@ func (a *Apply) apply(ev applyEvent, out *Output) {
 	a.compacting = true // checking is cheap when there is nothing to compact
 }
 
-// applyEntry applies a configuration or a batch of commands, then updates the stamps and the
-// recorded state hashes.
+// applyEntry applies one committed entry, which holds a configuration or a batch of commands. It also records the
+// entry's stamp (the random ID of a term) if there is one, and the state hash if one is due.
 func (a *Apply) applyEntry(e *raft.Entry) (err error) {
 	if e.Type == raft.EntryConfig {
 		err = a.applyConfig(e)
@@ -227,20 +234,22 @@ func splitURLs(address string) []string {
 	return strings.Split(address, ",")
 }
 
-// reply completes the client request with this ID, if this member received it since its last start.
+// reply delivers the result of an applied command to the waiting client. It does nothing unless id shows that the
+// request was submitted to this member since its last start.
 func (a *Apply) reply(id state.RequestID, r *state.Result) {
 	if id.Member != a.origin.Member || id.Incarnation != a.origin.Incarnation || id.Boot != a.origin.Boot {
 		return
 	}
 	if r.Err == state.ErrDuplicate {
-		return // completed when the first copy was applied
+		return // the command is in the log twice; the client got its reply from the first occurrence
 	}
 	if req := a.pending.take(id.Seq); req != nil {
 		req.Done(Reply{Result: r, Term: raft.Term(a.state.AppliedTerm())})
 	}
 }
 
-// refused handles a request that the leader did not propose: the request either fails or is resent.
+// refused reacts to the leader's refusal to propose a pending request. If ev.Err is set, the request fails with that
+// error. Otherwise the request is resent.
 func (a *Apply) refused(ev refusedEvent, out *Output) {
 	if ev.Err != nil {
 		if r := a.pending.take(ev.Seq); r != nil {
@@ -251,11 +260,12 @@ func (a *Apply) refused(ev refusedEvent, out *Output) {
 	a.sendAgain(ev.Seq, ev.Later, out)
 }
 
-// sendAgain asks the core to send a copy of a pending request. If both the original and the copy reach
-// the log, the state machine executes only the first.
+// sendAgain asks the core to send the pending request with sequence number seq to the leader again. The core waits
+// for the next tick if later is set, or if the request was already resent in this tick. Resending is safe: if the
+// command reaches the log twice, the state machine executes only the first occurrence.
 func (a *Apply) sendAgain(seq uint64, later bool, out *Output) {
-	// Reconfigure requests are never forwarded. A refusal that matches one is therefore stale: it refers to
-	// an earlier request that had the same sequence number.
+	// Skip Reconfigure requests, which are never forwarded. A refusal with the sequence number of such a request is
+	// stale: it refers to an earlier request that had the same number.
 	if r := a.pending.peek(seq); r != nil && r.Kind != Reconfigure {
 		again := &Request{Kind: r.Kind, Body: r.Body, Caller: r.Caller, id: r.id, term: r.term}
 		left := max(r.deadline, a.now) - a.now
@@ -264,7 +274,8 @@ func (a *Apply) sendAgain(seq uint64, later bool, out *Output) {
 	}
 }
 
-// serveReady completes the reads whose index has been applied, all from the same view.
+// serveReady completes the confirmed reads and lease requests whose read index has been applied. All these reads see
+// the same view of the state.
 func (a *Apply) serveReady(out *Output) {
 	n := 0
 	for n < len(a.ready) && uint64(a.ready[n].Index) <= a.state.AppliedIndex() {
@@ -301,8 +312,9 @@ func (a *Apply) serveRound(round *readyEvent, out *Output) {
 	replies.send(out)
 }
 
-// tick advances the clock by passed ticks. As in the core, requests whose deadline passed during a long
-// stall time out only at the next tick. Leases get a longer grace period (see stalls).
+// tick advances the clock by passed ticks, times out requests, and runs the periodic work for leases and watches.
+// Requests whose deadline passed during a long stall time out only at the next tick, so that results that are already
+// queued are delivered first. Leases get a longer grace period (see stalls).
 func (a *Apply) tick(passed uint64, out *Output) {
 	before := a.now
 	a.now++

@@ -5,8 +5,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// checkLead makes the lessor track deadlines once this member is the leader and has applied an entry of
-// its own term. At that point the state contains every lease that an earlier leader granted.
+// checkLead starts to track lease deadlines once this member is the leader and has applied an entry of its own term.
+// At that point the state contains every lease that an earlier leader granted. Each lease gets its remaining TTL plus
+// one election timeout.
 func (a *Apply) checkLead() {
 	if a.leadTerm == 0 || a.lessor.term == a.leadTerm || raft.Term(a.state.AppliedTerm()) != a.leadTerm {
 		return
@@ -20,8 +21,8 @@ func (a *Apply) checkLead() {
 	})
 }
 
-// leaseTicks converts a TTL to ticks. It adds the maximum lag of this actor's clock, so that the lease
-// doesn't expire early.
+// leaseTicks converts a TTL in seconds to ticks. It adds Config.LateTicks, the most by which this actor's clock can
+// lag real time, so that the lease doesn't expire early.
 func (a *Apply) leaseTicks(seconds int64) uint64 {
 	perSecond := uint64(max(1_000_000/a.cfg.TickMicros, 1))
 	return uint64(max(seconds, 0))*perSecond + uint64(a.cfg.LateTicks)
@@ -32,7 +33,8 @@ func (a *Apply) seconds(ticks uint64) int64 {
 	return int64(ticks / perSecond)
 }
 
-// leaseChanged updates the lessor after the state machine has changed a lease.
+// leaseChanged updates the leader's deadline for a lease that the state machine has just created, changed or deleted.
+// It does nothing on a follower.
 func (a *Apply) leaseChanged(c state.LeaseChange) {
 	if a.lessor.term == 0 {
 		return
@@ -47,9 +49,9 @@ func (a *Apply) leaseChanged(c state.LeaseChange) {
 	}
 }
 
-// keepAlive renews a lease if this member is still the leader of the round's term. The new deadline is
-// measured from now, not from the request's arrival, because the client may measure the TTL from when
-// it receives the reply.
+// keepAlive renews the lease id and returns the reply for the client. round is the quorum round that confirmed this
+// member's leadership; the request fails if this member no longer leads in that term. The new deadline is measured
+// from now, not from the request's arrival, because the client may measure the TTL from when it receives the reply.
 func (a *Apply) keepAlive(id int64, round *readyEvent) Reply {
 	if a.lessor.term == 0 || a.lessor.term != round.Term {
 		return Reply{Err: ErrLeaderChanged}
@@ -66,7 +68,8 @@ func (a *Apply) keepAlive(id int64, round *readyEvent) Reply {
 	return reply
 }
 
-// timeToLive returns a lease's remaining TTL if this member is still the leader of the round's term.
+// timeToLive returns a reply with the remaining TTL of the lease id. round is the quorum round that confirmed this
+// member's leadership; the request fails if this member no longer leads in that term.
 func (a *Apply) timeToLive(id int64, round *readyEvent) Reply {
 	if a.lessor.term == 0 || a.lessor.term != round.Term {
 		return Reply{Err: ErrLeaderChanged}

@@ -32,8 +32,9 @@ func (a *Apply) watchEvent(ev Event) {
 	}
 }
 
-// createWatch creates a watch if the session's current permissions allow it. As in etcd, an invalid
-// start revision is reported in preference to a missing permission.
+// createWatch creates a watch if the session's current permissions allow it, and returns the responses for the
+// client. As in etcd, a request with both a negative start revision and a missing permission gets the error for the
+// revision.
 func (a *Apply) createWatch(ev *WatchCreateEvent) []mvcc.WatchResponse {
 	err := a.state.Auth().CheckSession(ev.Session, ev.Request.Key, ev.Request.End)
 	if err != nil && ev.Request.StartRevision >= 0 {
@@ -44,9 +45,9 @@ func (a *Apply) createWatch(ev *WatchCreateEvent) []mvcc.WatchResponse {
 	return a.hub.Create(ev.Stream, &ev.Request)
 }
 
-// authChanged is called while an entry is being applied, directly after a command that changed users or
-// permissions. It publishes all earlier events and then cancels the watchers that have lost their
-// permission, so that those watchers receive no later event.
+// authChanged cancels the watchers that have lost their read permission. The state machine calls it while an entry is
+// being applied, directly after a command that changed users or permissions. Earlier events are published first, so a
+// canceled watcher receives every event before the change and none after it.
 func (a *Apply) authChanged(v *auth.View) {
 	if a.cfg.AuthChanged != nil {
 		a.cfg.AuthChanged(v)
@@ -60,14 +61,15 @@ func (a *Apply) authChanged(v *auth.View) {
 	}, a.emit)
 }
 
-// emit passes responses to the stream's sink.
+// emit delivers watch responses to the client, through the callback that was registered when the stream was opened.
 func (a *Apply) emit(stream mvcc.StreamID, responses []mvcc.WatchResponse) {
 	if sink := a.sinks[stream]; sink != nil && len(responses) > 0 {
 		sink(responses)
 	}
 }
 
-// tickWatch sends periodic progress notifications to the watchers that requested them.
+// tickWatch sends progress notifications to the watchers that requested them, if a new notification interval has
+// begun since the tick before.
 func (a *Apply) tickWatch(before uint64) {
 	if every := uint64(a.cfg.WatchProgressTicks); every > 0 && a.now/every != before/every {
 		a.hub.Publish(a.emit)

@@ -6,9 +6,9 @@ import "github.com/holdfast-db/holdfast/server/state"
 // durable. Further commands wait in the write queue (the backlog), so that a burst of large values
 // neither fails nor is copied into entries all at once.
 
-// Limits of the backlog, as multiples of Config.UncommittedBytesMax: backlogFactor for local commands,
-// and foreignBacklogFactor for forwarded commands. A follower keeps a refused command and resends it
-// later.
+// The size limits of the backlog (the commands that wait on the leader to be proposed) are multiples of
+// Config.UncommittedBytesMax: backlogFactor for commands from the leader's own clients, and foreignBacklogFactor for
+// commands that followers have forwarded. A follower keeps a refused command and resends it later.
 const (
 	backlogFactor        = 3
 	foreignBacklogFactor = 2
@@ -24,8 +24,8 @@ func (c *Core) queueForeign(e state.Encoded) {
 	w.foreign, w.foreignBytes = append(w.foreign, e), w.foreignBytes+encodedBytes(e)
 }
 
-// proposed removes the commands that have been proposed: the given numbers of local (own) and forwarded
-// (foreign) commands, and all internal commands.
+// proposed removes from the queue the commands that have just been proposed: the first own commands from this
+// member's clients, the first foreign commands from followers, and all commands from the apply actor.
 func (w *writeQueue) proposed(own, foreign int) {
 	for _, e := range w.foreign[:foreign] {
 		w.foreignBytes -= encodedBytes(e)
@@ -33,8 +33,9 @@ func (w *writeQueue) proposed(own, foreign int) {
 	w.own, w.foreign, w.internal = dropFirst(w.own, own), dropFirst(w.foreign, foreign), nil
 }
 
-// fitting returns how many local (own) and forwarded (foreign) commands fit into room bytes. Each kind
-// gets at least half of the space, and may exceed its share by one command.
+// fitting returns how many queued commands to propose when the log has room bytes available: own commands from this
+// member's clients, and foreign commands from followers. Each of the two groups may use at least half of the space,
+// and may exceed its share by one command.
 func (w *writeQueue) fitting(room int) (own, foreign int) {
 	_, foreignBytes := prefixReaching(w.foreign, room/2, encodedBytes)
 	own, ownBytes := prefixReaching(w.own, max(room-foreignBytes, 1), requestBytes)
@@ -42,8 +43,8 @@ func (w *writeQueue) fitting(room int) (own, foreign int) {
 	return own, foreign
 }
 
-// prefixReaching returns the length and size of the shortest prefix of list whose size reaches limit,
-// or of the whole list if it is smaller.
+// prefixReaching returns the length n and the total size of the shortest prefix of list whose total size is at least
+// limit. If there is no such prefix, it returns the length and total size of the whole list.
 func prefixReaching[T any](list []T, limit int, size func(T) int) (n, bytes int) {
 	for ; n < len(list) && bytes < limit; n++ {
 		bytes += size(list[n])
@@ -51,7 +52,7 @@ func prefixReaching[T any](list []T, limit int, size func(T) int) (n, bytes int)
 	return n, bytes
 }
 
-// commandOverheadBytes allows for a command's request ID and length fields in an entry.
+// commandOverheadBytes is added to each command's size to account for its request ID and length fields in an entry.
 const commandOverheadBytes = 64
 
 func requestBytes(r *Request) int { return len(r.Body) + len(r.Caller.Name) + commandOverheadBytes }
@@ -69,8 +70,9 @@ func dropFirst[T any](list []T, n int) []T {
 	return list[n:]
 }
 
-// shedBacklog rejects the newest local commands that exceed the backlog's limit. It scans the queue, so
-// it runs at most once per tick.
+// shedBacklog trims the queue of commands that wait to be proposed. If the commands from this member's clients exceed
+// their size limit (backlogFactor), the newest fail with ErrTooManyRequests. shedBacklog scans the queue, so it runs
+// at most once per tick.
 func (c *Core) shedBacklog() {
 	w := &c.writes
 	if w.shedAt == c.now {
@@ -82,7 +84,9 @@ func (c *Core) shedBacklog() {
 	own, _ := prefixReaching(w.own, backlogFactor*c.cfg.UncommittedBytesMax, requestBytes)
 	for _, r := range w.own[own:] {
 		if r.Done == nil {
-			w.sendLater(r) // a resent request must not fail: an earlier copy may have been proposed
+			// A request without Done is being resent. It must not fail, because an earlier attempt may have been
+			// proposed.
+			w.sendLater(r)
 			continue
 		}
 		r.Done(Reply{Err: ErrTooManyRequests})

@@ -17,10 +17,11 @@ import (
 // machine ignores a checkpoint that was computed before the lease was granted or its checkpoint was
 // last cleared (LeaseCheckpointRequest.AsOf).
 
-// checkpointsPerTick is the number of leases that are examined per tick.
+// checkpointsPerTick is the number of leases that the leader examines per tick to see if they need a checkpoint.
 const checkpointsPerTick = 100
 
-// checkpoints is the leader's position in its periodic scan of all leases.
+// checkpoints is the leader's position in its periodic scan of all leases, which finds the leases whose remaining TTL
+// should be written to the log.
 type checkpoints struct {
 	next uint64 // tick at which the scan starts or resumes
 	from int64  // lease ID at which the scan resumes
@@ -30,7 +31,8 @@ func (c *checkpoints) wait(now, ticks uint64) {
 	*c = checkpoints{next: now + ticks, from: math.MinInt64}
 }
 
-// checkpointLeases continues the scan if it is due, and proposes checkpoints for the leases that need one.
+// checkpointLeases examines the next few leases in the leader's periodic scan, if the scan is due. It proposes a
+// command that records the remaining TTL (a checkpoint) of those that need one.
 func (a *Apply) checkpointLeases(out *Output) {
 	every := uint64(a.cfg.CheckpointTicks)
 	if every == 0 || a.lessor.term == 0 || a.now < a.checkpoints.next {

@@ -16,8 +16,8 @@ type Checkup struct {
 	Log wal.Report
 	// Snapshots lists all snapshots, oldest first.
 	Snapshots []CheckedSnapshot
-	// Start is the error that [Open] would return, or nil. [Forgetful] reports whether the member could
-	// recover by rejoining its cluster.
+	// Start is the error that [Open] would return for these directories, or nil if the member could start. Pass the
+	// error to [Forgetful] to learn whether the member could recover by rejoining its cluster.
 	Start error
 
 	// Salvaged describes the data that can be read.
@@ -54,10 +54,11 @@ func Check(fs vfs.FS, dir, logDir string) (*Checkup, error) {
 // Configuration returns the cluster's last known configuration.
 func (s *Salvaged) Configuration() raft.Configuration { return s.config }
 
-// Content returns the data as of Last, for [Restore]. Begin and View must not be called afterwards.
+// Content returns the salvaged data as of the entry s.Last, in the form that [Restore] accepts. s.Begin and s.View
+// must not be called afterwards.
 func (s *Salvaged) Content() *state.Import { return s.state.Content() }
 
-// View returns the data as of Last, or nil if no data could be read.
+// View returns a read-only view of the salvaged data as of the entry s.Last, or nil if no data could be read.
 func (s *Salvaged) View() *state.View {
 	if s.state == nil {
 		return nil
@@ -65,8 +66,9 @@ func (s *Salvaged) View() *state.View {
 	return s.state.View()
 }
 
-// CheckSnapshots verifies a member's snapshots. For those listed in known, it reuses the earlier
-// result. It omits a snapshot that a running member deletes in the meantime.
+// CheckSnapshots verifies each snapshot in a member's data directory and returns the results. known holds results
+// from an earlier check; those snapshots are not read again. A snapshot that a running member deletes during the
+// check is omitted.
 func CheckSnapshots(fs vfs.FS, dir string, cluster uint64, known ...CheckedSnapshot) ([]CheckedSnapshot, error) {
 	fs = orOS(fs)
 	snapshots, infos, err := openSnapshots(fs, dir, cluster)
@@ -92,7 +94,8 @@ func verifySnapshot(dir *snapshot.Dir, last raft.EntryID) error {
 	return errors.Join(file.Verify(nil), file.Close())
 }
 
-// coversDamage reports whether coverDamage would succeed.
+// coversDamage reports whether the newest intact snapshot includes all corrupt entries of the WAL. If so, Open can
+// repair the WAL without a peer (see coverDamage).
 func coversDamage(log *wal.Salvage, snapshots []CheckedSnapshot) bool {
 	for _, s := range slices.Backward(snapshots) {
 		if s.Err == nil {
@@ -102,7 +105,8 @@ func coversDamage(log *wal.Salvage, snapshots []CheckedSnapshot) bool {
 	return false
 }
 
-// startError returns the error that Open would return, by applying the same rules without modifying the disk.
+// startError returns the error that Open would return for this WAL and these snapshots, or nil. It applies the same
+// rules as Open, without modifying the disk.
 func startError(log *wal.Salvage, snapshots []CheckedSnapshot) error {
 	covered := false
 	if log.Corrupt != nil {

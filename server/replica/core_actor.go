@@ -14,10 +14,12 @@ import (
 // most one read round and at most one WAL write. While that write is being synced, further Steps
 // accumulate the next batch. The batching policy may delay an entry or a write (policy.go).
 type Core struct {
-	cfg    Config
-	node   *raft.Node
-	origin state.RequestID // this member, incarnation and boot; Seq is the last number assigned
-	now    uint64          // ticks since start
+	cfg  Config
+	node *raft.Node
+	// origin is the template for the IDs of this member's requests: its member ID, incarnation and boot number.
+	// origin.Seq is the last sequence number assigned.
+	origin state.RequestID
+	now    uint64 // ticks since start
 
 	gate          *batching.Gate // runs the batching policy
 	writes        writeQueue
@@ -31,7 +33,7 @@ type Core struct {
 	// applyCredit is the number of bytes of entries that may still be sent to the apply actor.
 	applyCredit int
 	applied     raft.Index
-	// pendingFrom is the lowest sequence number of a local request that may still be pending.
+	// pendingFrom is the lowest sequence number that a pending request from this member's clients may have.
 	pendingFrom uint64
 	watched     bool // see AppliedEvent.Watched
 
@@ -48,18 +50,19 @@ type Core struct {
 	receivedFrame bool // a peer has sent a frame to this process
 	firstRelease  firstReleasePeers
 	marks         savedMarks
-	fencing       bool // fenceAndExit has been called
+	fencing       bool // this member is exiting because its disk must not be used again (see fenceAndExit)
 }
 
 // logState is the core's view of the log actor.
 type logState struct {
 	writing bool           // a WAL write is in flight
 	since   uint64         // tick at which the write began
-	after   []raft.Message // the write's Persist.After: messages to send once it is durable
+	after   []raft.Message // messages to send once that write is durable (its Persist.After)
 	stats   wal.Stats
 	low     bool // the WAL has used half of its reserved disk space
-	// stuck is true while the write in flight waits for disk space. promising is the term and vote that the
-	// log actor was last asked to persist separately in that state (see full_disk_vote.go).
+	// stuck is true while the write in flight waits for disk space. A new term or vote is then written to the WAL's
+	// superblock instead, and promising holds the last term and vote sent to the log actor for that purpose (see
+	// full_disk_vote.go).
 	stuck     bool
 	promising raft.HardState
 }
@@ -123,14 +126,16 @@ func (c *Core) Step(ev Event, out *Output) {
 	}
 }
 
-// retryLease queues a KeepAlive or TimeToLive request again, for the next leader.
+// retryLease queues a KeepAlive or TimeToLive request again, for the next leader. The apply actor returned the
+// request because this member lost leadership before it could be served.
 func (c *Core) retryLease(ev askAgainEvent) {
 	ev.Request.deadline = c.now + ev.Left
 	c.reads.waiting = append(c.reads.waiting, ev.Request)
 }
 
-// queueInternal queues commands from the apply actor. It drops them if this member no longer leads in
-// their term, and drops lease expirations that later log entries have made obsolete (see revocations).
+// queueInternal queues the apply actor's lease expirations and checkpoints for proposal. It drops them all if this
+// member no longer leads in the term in which they were issued. It also drops an expiration that unapplied log
+// entries have made obsolete (see revocations).
 func (c *Core) queueInternal(ev proposeEvent) {
 	if c.node.Role() == raft.Leader && c.node.Term() == ev.Term {
 		for _, command := range ev.Commands {
@@ -141,7 +146,8 @@ func (c *Core) queueInternal(ev proposeEvent) {
 	}
 }
 
-// noteLink handles a change in the connection to a peer.
+// noteLink passes an event about the connection to a peer on to Raft, and to the logic that detects this member's
+// removal from the cluster.
 func (c *Core) noteLink(ev Event) {
 	switch ev := ev.(type) {
 	case PeerClosedEvent:
@@ -165,7 +171,8 @@ func (c *Core) noteLink(ev Event) {
 	}
 }
 
-// noteApplied records the apply actor's progress and the credit that it returns.
+// noteApplied records the apply actor's progress: the applied index, the requests that have completed, and how many
+// more bytes of entries the apply actor can accept.
 func (c *Core) noteApplied(ev AppliedEvent, out *Output) {
 	c.applyCredit += ev.Bytes
 	c.applied = max(c.applied, ev.Index)
@@ -186,8 +193,8 @@ func (c *Core) Flush(out *Output) {
 	c.flushReads(out)
 	c.snaps.maybeBegin(c, out)
 	c.takeOutput(out)
-	// The role or leader may have changed meanwhile (a sole voter that has just
-	// persisted its vote). Flush the requests that were waiting for a leader.
+	// The role or leader may have changed during the calls above, for example if this member is the only voter and
+	// has just persisted its vote. If so, flush the requests that were waiting for a leader.
 	if c.noticeChange(out) {
 		c.flushWrites(out)
 		c.flushReads(out)
@@ -197,7 +204,8 @@ func (c *Core) Flush(out *Output) {
 	c.flushPromise(out)
 	c.flushMarks(out)
 	c.flushPolicyError(out)
-	// Let the leader delay commit index updates, unless a local watcher or forwarded write is waiting.
+	// Tell Raft whether this member needs to learn of commits promptly. It does if clients watch or read here, or if
+	// one of its own writes is pending. Otherwise the leader may delay commit index updates to save messages.
 	c.node.SetLazyCommit(!c.watched && c.pendingFrom > c.origin.Seq)
 }
 
@@ -226,7 +234,8 @@ func (c *Core) tick(passed uint64, out *Output) {
 	c.checkOutvoted(out)
 	c.checkRemoval(out)
 	c.now += passed - 1
-	c.removal.counted += passed - 1 // stalled time doesn't count toward RemovalTicks
+	// A stall doesn't count as time in which no peer could be reached (Config.RemovalTicks).
+	c.removal.counted += passed - 1
 }
 
 // noticeChange detects changes of the role, leader, term and configuration since its last call, and
@@ -261,11 +270,13 @@ func (c *Core) noticeChange(out *Output) bool {
 	return changed
 }
 
-// takeOutput dispatches Raft's output to the network and the other actors, as far as their credit
-// allows.
+// takeOutput dispatches Raft's output: messages to the network, writes and reads to the log actor, and committed
+// entries to the apply actor. Output stays in Raft while its recipient is at its limit, which is one WAL write in
+// flight or Config.ApplyBytesMax unapplied bytes.
 func (c *Core) takeOutput(out *Output) {
 	for {
-		// Apply in chunks, so that the log actor reads the next chunk while this one is applied.
+		// Take committed entries in chunks of a quarter of the limit, so that the log actor can read the next chunk
+		// from disk while the apply actor applies the previous chunk.
 		credit := raft.Credit{Persist: c.writeCredit(out), ApplyBytes: min(c.applyCredit, c.cfg.ApplyBytesMax/4+1)}
 		if !c.node.HasReady(credit) {
 			return
@@ -304,9 +315,9 @@ func (c *Core) takeOutput(out *Output) {
 	}
 }
 
-// writeDone sends the messages that waited for the completed write (raft.Persist.After) and reports
-// the write to Raft. Messages that Raft generated while the write was in flight come with its next
-// Output.
+// writeDone is called when the WAL write in flight has become durable. It sends the messages that had to wait for the
+// write (raft.Persist.After), and reports the write to Raft. Messages that Raft generated in the meantime are sent
+// later, by takeOutput.
 func (c *Core) writeDone(ev PersistedEvent, out *Output) {
 	c.log.writing, c.log.stuck, c.log.stats = false, false, ev.Stats
 	c.setLow(c.log.low || ev.Stats.Low)
@@ -316,8 +327,8 @@ func (c *Core) writeDone(ev PersistedEvent, out *Output) {
 	c.node.Persisted(ev.Write)
 }
 
-// entryOverheadBytes is charged for each entry in addition to its payload, so that empty entries also
-// consume credit.
+// entryOverheadBytes is added to each entry's payload size, so that empty entries also count toward the limit on
+// bytes queued for the apply actor (Config.ApplyBytesMax).
 const entryOverheadBytes = 64
 
 func applyBytes(entries []raft.Entry) int {

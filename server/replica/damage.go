@@ -23,14 +23,15 @@ type Healed struct {
 	First    raft.Index
 }
 
-// snapshotDamage is the corruption that the core knows of on this member's disk. The state in memory is
-// intact, so the member immediately writes a new snapshot, even if nothing has been applied since the
-// last one, and compacts the log past the corruption.
+// snapshotDamage is the corruption that the core knows of in this member's snapshots and WAL. The state in memory is
+// intact, so the member repairs the disk itself: it immediately writes a new snapshot, even if nothing has been
+// applied since the last one, and compacts the log past the corruption.
 type snapshotDamage struct {
 	places int
 	// unreadable is true if the newest snapshot is corrupt or missing. It is then no longer sent to peers.
 	unreadable bool
-	// to is the highest index of an unreliable log entry, or of the last entry of a corrupt older snapshot.
+	// to is the index through which the log must be compacted to remove the corruption, or 0. It is the highest index
+	// of an unreliable log entry, or of the last entry of a corrupt snapshot other than the newest.
 	to raft.Index
 }
 
@@ -53,8 +54,8 @@ func (s *snapshots) needsRepair() bool {
 	return s.damage.unreadable || s.newest.Last.Index < s.damage.to
 }
 
-// heal records that the log now starts at first. It notifies the driver once the member no longer
-// depends on any corrupt data.
+// heal clears the record of corrupt entries if the log, which now starts at index first, no longer contains them.
+// Once no known corruption remains, heal reports the repair to the driver in out.Healed.
 func (s *snapshots) heal(first raft.Index, out *Output) {
 	if first > s.damage.to {
 		s.damage.to = 0
@@ -65,10 +66,11 @@ func (s *snapshots) heal(first raft.Index, out *Output) {
 	}
 }
 
-// loaded passes entries that the log actor has read to Raft. A leader exits if a follower needs entries
-// that are corrupt on the leader's disk and that the leader hasn't applied yet. No snapshot can replace
-// those entries, and if they are uncommitted, they can never commit under this leader. The other
-// members can continue without it.
+// loaded passes Raft the entries that the log actor has read from disk.
+//
+// A leader exits instead if a follower needs entries that are corrupt on the leader's disk and that the leader hasn't
+// applied yet. No snapshot can replace those entries, and if they are uncommitted, they can never commit under this
+// leader. The other members can elect a new leader and continue.
 func (c *Core) loaded(ev LoadedEvent, out *Output) {
 	if d := ev.damage; d != nil && c.node.Role() == raft.Leader && max(ev.Loaded.Request.From, d.Faults[0].First) > c.applied {
 		out.Fatal = fmt.Errorf("replica: cannot read unapplied entries that a follower needs: %w", d)

@@ -5,10 +5,10 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// refusesForRoom reports whether a command must be rejected because disks are full. While a quorum has
-// space, all commands are accepted: a leader without space transfers leadership (hand_over.go), and a
-// follower forwards as usual. Otherwise the WALs' remaining reserved space is kept for the commands
-// that allowedOnFullDisk accepts (docs/disk-faults.md).
+// refusesForRoom reports whether the encoded command body must be rejected because disks are full. While a quorum has
+// space, all commands are accepted: a leader without space transfers leadership (hand_over.go), and a follower
+// forwards as usual. Otherwise the space that remains in the preallocated WAL segments is saved for the commands that
+// allowedOnFullDisk accepts (docs/disk-faults.md).
 func (c *Core) refusesForRoom(body []byte) bool {
 	return c.shortOfRoom() && !c.allowedOnFullDisk(body)
 }
@@ -19,20 +19,24 @@ func (c *Core) refusesForRoom(body []byte) bool {
 func (c *Core) shortOfRoom() bool {
 	switch {
 	case c.node.Role() == raft.Leader:
-		return c.handOver.shortOfRoom || c.log.low && c.node.ShortOfRoom() // the first flag is from the last tick
+		// handOver.shortOfRoom is updated only once per tick, so ask Raft directly if the local disk is full.
+		return c.handOver.shortOfRoom || c.log.low && c.node.ShortOfRoom()
 	case c.log.stuck:
 		return true // this follower can't append, so it would never learn the command's outcome
 	}
 	return c.log.low && c.now < c.handOver.refusedUntil
 }
 
-// setLow records whether this member's reserved disk space is low. Raft reports that to the leader.
+// setLow records whether this member's disk is full and the WAL's preallocated reserve is running out. Raft reports
+// the condition to the leader.
 func (c *Core) setLow(low bool) {
 	c.log.low = low
 	c.node.SetNoRoom(low)
 }
 
-// noteRefused records, for one election timeout, that the leader refused a forwarded command as overload.
+// noteRefused records that the leader has refused a forwarded command because it is overloaded or out of disk space.
+// For one election timeout, a follower whose own disk is full then assumes that the cluster is out of space (see
+// shortOfRoom).
 func (c *Core) noteRefused() { c.handOver.refusedUntil = c.now + uint64(c.cfg.ElectionTicks) }
 
 // allowedOnFullDisk reports whether a command is accepted while disks are full. Alarms, lease

@@ -24,9 +24,9 @@ func (e repeatedEvent) actor() ActorID {
 	return ToApply
 }
 
-// awaitDuplicateCheck reports whether r must wait for the apply actor to confirm that it is not a
-// duplicate, and starts that check if possible. A confirmation is valid until the configuration
-// changes.
+// awaitDuplicateCheck reports whether the membership change r must wait before it is proposed, because the apply
+// actor has yet to confirm that r wasn't applied before. If so, awaitDuplicateCheck starts that check or queues r for
+// a later attempt. A confirmation is valid until the configuration changes.
 func (c *Core) awaitDuplicateCheck(r *Request, out *Output) bool {
 	at := c.node.ConfigAt().Index
 	if r.Kind != ChangeMember || r.id.Seq == 0 || r.checkedAt == at+1 {
@@ -40,8 +40,9 @@ func (c *Core) awaitDuplicateCheck(r *Request, out *Output) bool {
 	return true
 }
 
-// duplicateChecked handles the result of the check. It drops a duplicate, because the original
-// completes the request, and queues any other change for proposal.
+// duplicateChecked receives the apply actor's answer to whether a membership change was already applied. A change
+// that was is dropped, because its first application completes the client's request. Any other change is queued for
+// proposal.
 func (c *Core) duplicateChecked(ev repeatedEvent) {
 	if ev.Repeated {
 		return

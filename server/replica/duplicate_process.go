@@ -10,7 +10,8 @@ import (
 // was started on a copy of the member's disk, or at a new address before the configuration was updated.
 var ErrCopied = errors.New("replica: another process runs as this member")
 
-// duplicateProcessError wraps ErrCopied with the peer's report and instructions for the operator.
+// duplicateProcessError returns an error that wraps ErrCopied. It includes the description of the other process that
+// the peer by has sent, and instructions for the operator.
 func duplicateProcessError(cfg *Config, by peerStatus) error {
 	return fmt.Errorf("%w: member %x reports: %s. This process is exiting; the cluster has accepted nothing from it. "+
 		"To move the member here, first stop the other process and update the member's peer URLs (etcdctl member update %x --peer-urls=…). "+
@@ -18,10 +19,12 @@ func duplicateProcessError(cfg *Config, by peerStatus) error {
 		ErrCopied, uint64(by.id), by.other, uint64(cfg.Member), cfg.Dir)
 }
 
-// exitDuplicate shuts down a duplicate process. If no peer has contacted the process, it first undoes
-// this start's increment of the boot number. The next start on this disk then repeats a boot number
-// that the other process has used. From that, peers detect that this disk lacks the other process's
-// later votes and acknowledged entries (raft/rollback.go).
+// exitDuplicate shuts this process down because another process is running as the same member.
+//
+// If no peer has contacted this process, exitDuplicate first undoes this start's increment of the boot number (the
+// count of starts stored on the disk). The next start on this disk then repeats a boot number that the other process
+// has used. From that repetition, peers detect that this disk lacks the other process's later votes and acknowledged
+// entries (raft/rollback.go).
 func (l *Log) exitDuplicate(ev copiedEvent, out *Output) {
 	switch {
 	case !ev.Unheard:

@@ -14,12 +14,13 @@ type (
 		Persist    *raft.Persist
 		EntriesMax int
 	}
-	// loadEvent (core → log) asks to read older entries. The response is a LoadedEvent.
+	// loadEvent (core → log) asks to read entries that Raft no longer holds in memory. The response is a LoadedEvent.
 	loadEvent struct{ Request raft.LoadRequest }
-	// compactEvent (core → log) asks to compact the WAL, now that the snapshot Meta is durable. Oldest is
-	// the oldest snapshot to keep. Entries before First are discarded, with two exceptions: those in the
-	// last Keep bytes of the log, and those from CatchUp on that are in the last CatchUpBytes bytes. The
-	// response is a compactedEvent.
+	// compactEvent (core → log) asks to compact the WAL, now that the snapshot Meta is durable. Oldest is the oldest
+	// snapshot to keep. The response is a compactedEvent. Entries before the index First are discarded, except that
+	// the following are kept for lagging followers:
+	//   - entries in the last Keep bytes of the log, and
+	//   - entries from the index CatchUp on that are in the last CatchUpBytes bytes of the log.
 	compactEvent struct {
 		Meta, Oldest       raft.SnapshotMeta
 		First, CatchUp     raft.Index
@@ -28,8 +29,8 @@ type (
 	// retireEvent (core → log) reports that the state has been restored from the installed snapshot Last,
 	// so older snapshot files can be deleted.
 	retireEvent struct{ Last raft.EntryID }
-	// compactedEvent (log → core) reports that the WAL now starts at First. In Stats, the log growth that
-	// triggers the next snapshot is counted from Meta.
+	// compactedEvent (log → core) reports that the WAL has been compacted for the snapshot Meta and now starts at the
+	// index First. Stats.BytesSinceSnapshot, which triggers the next snapshot, now counts from Meta.
 	compactedEvent struct {
 		Meta  raft.SnapshotMeta
 		First raft.Index
@@ -41,21 +42,23 @@ type (
 		Snapshot raft.EntryID
 		To       raft.Index
 	}
-	// peerMarksEvent (core → log) asks to save the peers' high-water marks in the superblock. If Fenced is
-	// set, the process exits with that error once the superblock is written.
+	// peerMarksEvent (core → log) asks to save Peers in the WAL's superblock. Each mark is the most advanced state
+	// that this member has seen of a peer, and serves to detect a rollback of that peer's disk. If Fenced is set, the
+	// process exits with that error once the superblock is written.
 	peerMarksEvent struct {
 		Peers  []raft.PeerMark
 		Fenced error
 	}
-	// copiedEvent (core → log) asks to exit with Err, because this is a duplicate process. Unheard means
-	// that no peer has sent this process a frame; its boot number is then rolled back first.
+	// copiedEvent (core → log) asks to exit with Err, because another process is running as the same member. Unheard
+	// means that no peer has sent this process a frame. The log actor then first undoes this start's increment of the
+	// boot number (see Log.exitDuplicate).
 	copiedEvent struct {
 		Err     error
 		Unheard bool
 	}
 	// marksTakenEvent (log → core) acknowledges a peerMarksEvent, so that the core may send the next.
 	marksTakenEvent struct{}
-	// diskLowEvent (log → core) reports whether the WAL's reserved disk space is low.
+	// diskLowEvent (log → core) reports whether the disk is full and the WAL's preallocated reserve is running out.
 	diskLowEvent struct{ Low bool }
 	// stuckEvent (log → core) reports that the write in flight is waiting for disk space.
 	stuckEvent struct{}
@@ -80,18 +83,19 @@ type (
 	}
 	// restoreEvent (core → apply) asks to replace the state with an installed snapshot.
 	restoreEvent struct{ Meta raft.SnapshotMeta }
-	// registerEvent (core → apply) carries requests that have been proposed or forwarded. The apply actor
-	// completes each when its command is applied or its deadline passes. Now is the core's current tick,
-	// for converting the deadlines (see Apply.fromCore).
+	// registerEvent (core → apply) hands over client requests that have been proposed or forwarded to the leader. The
+	// apply actor replies to each request when its command is applied or its deadline passes. Now is the core's
+	// current tick, for converting the deadlines (see Apply.fromCore).
 	registerEvent struct {
 		Requests []*Request
 		Now      uint64
 	}
-	// refusedEvent (core → apply) reports that the presumed leader did not propose a registered request.
-	// Unless Err is set, the request is resent and the client doesn't see the refusal, because another copy
-	// may have been proposed, possibly by another leader. The resend waits for the next tick if the leader
-	// was overloaded (Later) or if the request has already been resent in this tick, so that a network that
-	// duplicates frames can't multiply requests.
+	// refusedEvent (core → apply) reports that the member believed to be the leader did not propose the pending
+	// request with sequence number Seq. Unless Err is set, the request is resent and the client doesn't see the
+	// refusal, because another attempt may have been proposed, possibly by another leader.
+	//
+	// The resend waits for the next tick if the leader was overloaded (Later). It also waits if the request has
+	// already been resent in this tick, so that a network that duplicates frames can't multiply requests.
 	refusedEvent struct {
 		Seq   uint64
 		Later bool
@@ -100,8 +104,8 @@ type (
 	// newLeaderEvent (core → apply) asks to resend forwarded writes, which may have been lost with the
 	// previous leader. Membership changes are not resent: the operator should check their outcome first.
 	newLeaderEvent struct{}
-	// retryEvent (apply → core) carries a copy of a registered request to resend. The copy's Done is nil,
-	// because the original is still pending in the apply actor.
+	// retryEvent (apply → core) asks to send a pending request to the leader again. Request is a copy whose Done is
+	// nil, because the apply actor keeps the original and replies to the client.
 	retryEvent struct {
 		Request *Request // its deadline is not set
 		Left    uint64   // ticks until its deadline
@@ -113,8 +117,9 @@ type (
 		Request *Request
 		Left    uint64 // ticks until its deadline
 	}
-	// readyEvent (core → apply) carries confirmed reads and lease requests, to be served once Index is
-	// applied. Now is the core's current tick, for converting the deadlines.
+	// readyEvent (core → apply) carries reads and lease requests for which a quorum has confirmed the leader. The
+	// apply actor serves them once it has applied Index. Now is the core's current tick, for converting the deadlines
+	// (see Apply.fromCore).
 	readyEvent struct {
 		Index    raft.Index
 		Term     raft.Term

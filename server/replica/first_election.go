@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// firstWait tracks the first election timeout after a start. The member hasn't heard from a leader
-// since it started, so all time since the start counts as time without a leader.
+// firstWait holds the state for shortening the first election timeout after a start (Config.ShortFirstWait). A full
+// timeout is unnecessary once a quorum is reachable and no leader has made itself known.
 type firstWait struct {
 	ticked bool
 	over   bool // the timeout was shortened, must not be shortened, or a leader has been seen
@@ -15,8 +15,8 @@ type firstWait struct {
 	reached []raft.NodeID
 }
 
-// firstWaitHeartbeats is the remainder of the first election timeout, in heartbeat intervals, once a
-// quorum is reachable. It is long enough to receive a heartbeat from an existing leader.
+// firstWaitHeartbeats is how long a starting member still waits before it campaigns once a quorum is reachable, in
+// heartbeat intervals. The wait is long enough to receive a heartbeat from an existing leader.
 const firstWaitHeartbeats = 2
 
 // campaignIfAlone makes a sole voter campaign at its first tick, because it has no peers to wait for.
@@ -44,10 +44,11 @@ func (c *Core) voters() (others []raft.NodeID, me bool) {
 	return others, me
 }
 
-// peerReached shortens the first election timeout once this member is connected to enough voters to win
-// an election. A member that is bootstrapping a cluster waits for all voters instead: a voter that
-// connects slightly later may hold the data of an existing cluster, in which the other members' disks
-// were wiped.
+// peerReached records a connection to peer, and shortens the first election timeout once this member is connected to
+// enough voters to win an election.
+//
+// If this member is bootstrapping a cluster, it waits for all voters instead. Its disk may be empty only because it
+// was wiped, and a voter that connects slightly later may still hold the existing cluster's data.
 func (c *Core) peerReached(peer raft.NodeID) {
 	others, me := c.voters()
 	if c.firstWait.over || !c.cfg.ShortFirstWait || !me || !slices.Contains(others, peer) || slices.Contains(c.firstWait.reached, peer) {

@@ -47,11 +47,14 @@ func (r *Replica) standAlone() (left []raft.Member, err error) {
 	}
 	alone.Members[0].Incarnation = r.recovered.Incarnation
 	alone.Lineage = raft.Lineage{ID: r.Core.cfg.Rand.Uint64() | 1, Index: r.recovered.Last + 1, Origin: raft.Forced}
-	if active.Lineage.ID == 0 && active.Lineage.Origin == raft.Restored { // no leader has raised the revision yet
+	// If the cluster was restored from a backup and has never had a leader, its revision hasn't been raised yet.
+	// Carry the minimum revision over to the new lineage.
+	if active.Lineage.ID == 0 && active.Lineage.Origin == raft.Restored {
 		alone.Lineage.RevisionFloor = max(active.Lineage.RevisionFloor, uint64(max(r.Core.cfg.RevisionFloor, 0)))
 	}
 	write := r.newTermWrite(alone)
-	write.HardState.Commit = alone.Lineage.Index // the new lineage must be in effect before the first message
+	// Mark the entry as committed, so that the new lineage is in effect before this member exchanges any message.
+	write.HardState.Commit = alone.Lineage.Index
 	return left, r.Log.wal.Append(write)
 }
 

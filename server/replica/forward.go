@@ -7,7 +7,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// refusals collects the refusals for one follower, which are sent in one frame.
+// refusals collects the replies that tell one follower that its forwarded requests were not proposed. They are sent
+// in one frame.
 type refusals struct {
 	boot    uint64
 	replies []forwardReply
@@ -23,7 +24,8 @@ func (c *Core) forwardWrites(out *Output) {
 	c.forward(own, out)
 }
 
-// forward sends requests to the leader. Each request either hasn't been sent before or is safe to resend.
+// forward sends the requests in own to the leader, and hands them to the apply actor, which awaits their outcome.
+// Each request must be either new or safe to resend.
 func (c *Core) forward(own []*Request, out *Output) {
 	if len(own) == 0 {
 		return
@@ -122,7 +124,8 @@ func (c *Core) flushRefusals(out *Output) {
 	c.writes.refusedOrder = c.writes.refusedOrder[:0]
 }
 
-// followerReplies collects the replies to forwarded requests, in one frame per follower and boot number.
+// followerReplies collects the leader's replies to forwarded requests, so that each follower gets them in one frame.
+// Requests from different runs (boot numbers) of a follower are answered in separate frames.
 type followerReplies struct {
 	order []followerKey
 	rows  map[followerKey][]forwardReply

@@ -37,7 +37,7 @@ const (
 	replyNotLeader
 	replyTooMany
 	replyLeaderChanged
-	replyMember // first of the codes for memberErrors
+	replyMember // code of memberErrors[0]; the other membership errors follow in order
 )
 
 const replyCodes = replyMember + replyCode(len(memberErrors))
@@ -77,7 +77,8 @@ type forwardBatch struct {
 	items             []forwardItem
 }
 
-// appendForward encodes a complete frame.
+// appendForward returns a complete frame that forwards requests to the leader. incarnation and boot are the sender's,
+// and form part of each request's ID.
 func appendForward(incarnation, boot uint64, requests []*Request) []byte {
 	b := []byte{forwardVersion}
 	b = binary.LittleEndian.AppendUint64(b, incarnation)
@@ -130,9 +131,9 @@ func decodeForward(b []byte) (forwardBatch, error) {
 	return f, r.end()
 }
 
-// check validates the forwarded commands, as the server validates local commands before it submits
-// them. A command that the state machine can't decode must never enter the log, because every member
-// would crash on it, again after every restart.
+// check returns an error if a forwarded command is malformed. The server validates its own clients' commands in the
+// same way before it submits them. A command that the state machine can't decode must never enter the log, because
+// every member would crash on it, and would crash again after every restart.
 func (f *forwardBatch) check() error {
 	for i := range f.items {
 		it := &f.items[i]
@@ -271,7 +272,8 @@ func (r *payloadReader) varint() int64 {
 	return v
 }
 
-// count reads an item count, and checks it against the remaining bytes: each item needs at least one.
+// count reads the number of items in a list. It fails if the number exceeds forwardItemsMax or the number of
+// remaining bytes, since each item takes at least one byte.
 func (r *payloadReader) count() uint64 {
 	n := r.uvarint()
 	if n > forwardItemsMax || n > uint64(len(r.rest)) {

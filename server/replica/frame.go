@@ -22,8 +22,8 @@ func DecodeFrame(from raft.NodeID, f transport.Frame) (Event, error) {
 			return nil, fmt.Errorf("replica: member %v sent a message that claims to be from member %v", from, m.From)
 		}
 		if m.Type == raft.InstallSnapshot {
-			// To Raft this message means that the snapshot file is durable locally,
-			// which only the local driver can confirm (SnapshotArrivedEvent).
+			// Reject InstallSnapshot from the network. To Raft, the message means that the snapshot file is already
+			// durable on this member's disk, which only the local driver can confirm (SnapshotArrivedEvent).
 			return nil, fmt.Errorf("replica: member %v sent %v outside a snapshot transfer", from, m.Type)
 		}
 		ev.message = &m
@@ -48,8 +48,8 @@ func DecodeFrame(from raft.NodeID, f transport.Frame) (Event, error) {
 	return ev, nil
 }
 
-// receiveFrame passes a Raft message to the node, queues forwarded requests, and handles responses
-// to forwarded requests.
+// receiveFrame dispatches a frame from a peer. The frame holds a Raft message, requests that a follower has
+// forwarded, or the leader's replies to requests that this process has forwarded.
 func (c *Core) receiveFrame(ev FrameEvent, out *Output) {
 	c.receivedFrame = true
 	switch {

@@ -6,7 +6,8 @@ import "github.com/holdfast-db/holdfast/raft"
 // not wait, because a new leader may need this member's vote. They are therefore written to the
 // superblock, which needs no additional space (wal.Log.Promise).
 
-// flushPromise asks the log actor to persist a changed term or vote while WAL writes are waiting for space.
+// flushPromise asks the log actor to write a changed term or vote to the WAL's superblock. It does so only while
+// ordinary WAL writes, which normally store the term and vote, are waiting for disk space.
 func (c *Core) flushPromise(out *Output) {
 	if !c.log.stuck {
 		return
@@ -17,13 +18,14 @@ func (c *Core) flushPromise(out *Output) {
 	}
 }
 
-// promise schedules a superblock write with the given term and vote.
+// promise schedules a write of the term and vote in h to the WAL's superblock, which succeeds even on a full disk.
 func (l *Log) promise(h raft.HardState) {
 	l.promising = h
 	l.wal.Promise(h)
 }
 
-// promised notifies the core once the term and vote are durable. It is called after each WAL job.
+// promised notifies the core once the term and vote passed to promise are durable. It is called after each of the
+// WAL's background jobs, because one of those jobs writes the superblock.
 func (l *Log) promised(out *Output) {
 	if l.promising != (raft.HardState{}) && l.wal.Promised(l.promising) {
 		out.Events = append(out.Events, promisedEvent{Hard: l.promising})

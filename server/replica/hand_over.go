@@ -18,14 +18,18 @@ type handOver struct {
 	ledSince uint64 // tick at which this member became leader; 0 if it isn't the leader
 	// shortOfRoom is true if so many disks are full that no quorum can keep accepting entries.
 	shortOfRoom bool
-	// late is an index that was durable on other members at tick lateSince, but isn't durable locally yet.
+	// late is a log index that was already durable on other members at the tick lateSince, but isn't durable on this
+	// leader yet. It is 0 if the leader's disk is not behind.
 	late      raft.Index
 	lateSince uint64
 	pace      pace
-	// asked lists the members to which a transfer was recently attempted. Each is skipped until its pause ends.
+	// asked lists the members to which this leader recently tried to transfer leadership. Each is skipped as a
+	// successor for handOverPause election timeouts.
 	asked []askedSuccessor
 
-	refusedUntil uint64 // used on followers; see Core.noteRefused
+	// refusedUntil is the tick until which a follower remembers that the leader refused a command (see
+	// Core.noteRefused).
+	refusedUntil uint64
 }
 
 type askedSuccessor struct {
@@ -55,7 +59,8 @@ func (r HandOverReason) String() string {
 // retried, and before a new leader may transfer leadership because of a slow disk.
 const handOverPause = 10
 
-// checkDisk starts a leadership transfer if handOver finds a reason for one. It is called on every tick.
+// checkDisk starts a leadership transfer if this member is the leader and its disk is full or slow, or its state has
+// diverged. It is called on every tick.
 func (c *Core) checkDisk(out *Output) {
 	h := &c.handOver
 	if c.node.Role() != raft.Leader {
@@ -69,7 +74,9 @@ func (c *Core) checkDisk(out *Output) {
 	held := c.node.HeldByOthers()
 	h.noteLate(held, c.node.PersistedIndex(), c.now)
 	if h.pace.sample(held, c.node.Checkpoint().End.Index, c.now); !c.node.OthersSuffice() {
-		h.pace = pace{} // time spent waiting for an unreachable member doesn't measure its disk
+		// The other members can't commit without this leader. Discard the latency measurement, because time spent
+		// waiting for an unreachable member says nothing about that member's disk.
+		h.pace = pace{}
 	}
 	why := h.reason(c)
 	if why == HandOverNone || c.node.Transferee() != 0 {
@@ -86,10 +93,12 @@ func (c *Core) checkDisk(out *Output) {
 	out.HandOver = why
 }
 
-// noteLate tracks how long the local disk has lagged behind the other members' disks. Under load, some
-// peer is always ahead by the newest entries, so noteLate follows one index until it is durable
-// locally. The index need not be committed: a leader whose disk hangs can't read the entries that a
-// third member needs, which can block the commit.
+// noteLate tracks how long the leader's disk has lagged behind the other members' disks. match is an index that is
+// durable on other members, and persisted is the highest index that is durable locally.
+//
+// Under load, some peer is always ahead by the newest entries, so noteLate times one index until it is durable
+// locally. The index need not be committed: a leader whose disk hangs can't read the entries that a lagging follower
+// needs, and the commit may depend on that follower.
 func (h *handOver) noteLate(match, persisted raft.Index, now uint64) {
 	switch {
 	case match <= persisted:
@@ -119,8 +128,8 @@ func (p *pace) sample(held, last raft.Index, now uint64) {
 	}
 }
 
-// ticks returns the followers' latency. It includes the unfinished measurement, because all disks may
-// just have become slow.
+// ticks returns how many ticks the followers take to make an entry durable. If the entry being timed has already
+// taken longer than the previous entry, that time is used, because all disks may just have become slow.
 func (p *pace) ticks(now uint64) uint64 {
 	if p.index == 0 {
 		return p.took

@@ -8,8 +8,8 @@ import (
 // This file tells a driver which events are cheap enough to handle inline, on a goroutine that has
 // other duties, such as reading from the leader's connection.
 
-// shortEntriesMax is the largest number of entries in an event that counts as short. With a single
-// writing client, an event has one entry.
+// shortEntriesMax is the largest number of committed entries in an event that [Short] accepts as quick to apply. With
+// a single writing client, an event has one entry.
 const shortEntriesMax = 8
 
 // Short reports whether an event from another actor can be handled in microseconds, regardless of how

@@ -52,7 +52,7 @@ func RestoreOf(ev Event) *raft.SnapshotMeta {
 	return nil
 }
 
-// CompactOf returns the snapshot after which ev asks the log actor to compact the WAL, or nil.
+// CompactOf returns the new snapshot if ev asks the log actor to compact the WAL for it, and nil otherwise.
 func CompactOf(ev Event) *raft.SnapshotMeta {
 	if c, ok := ev.(compactEvent); ok {
 		return &c.Meta
@@ -77,12 +77,13 @@ func (c *Core) Raft() *raft.Node { return c.node }
 // Waiting counts the requests and other resources that a member holds for clients and peers. On an idle
 // cluster, only the counts for open watch streams and live leases remain.
 type Waiting struct {
-	// In the core: writes not yet proposed, reads not yet confirmed, lease requests forwarded to the
-	// leader, and leadership transfers in progress.
+	// These fields count the core's requests: Writes not yet proposed, Reads not yet confirmed, lease requests
+	// forwarded to the leader (Asked), and leadership transfers in progress (Moves).
 	Writes, Reads, Asked, Moves int
-	// In the apply actor: requests whose outcome is unknown, and reads whose index isn't applied yet.
+	// These fields count the apply actor's requests: writes whose outcome is unknown (Pending), and confirmed reads
+	// whose read index isn't applied yet (Ready).
 	Pending, Ready int
-	// Open watch streams, their sinks, and lease deadlines.
+	// These fields count the open watch streams, their response callbacks (Sinks), and the lease deadlines.
 	Streams, Sinks, Deadlines int
 }
 
@@ -114,10 +115,12 @@ func (r *Replica) Waiting() Waiting {
 
 // Queued counts the events in an actor's queue, grouped by the limit that bounds them.
 type Queued struct {
-	// For the log actor: writes, reads of older entries, and updates of the peers' high-water marks.
+	// These fields count the log actor's events: WAL writes, reads of older entries (Loads), and requests to save
+	// what this member has seen of its peers (Marks; see [raft.PeerMark]).
 	Writes, Loads, Marks int
-	// For the apply actor: the payload bytes of all committed entries and of the largest entry, local
-	// requests that were proposed or forwarded, and reads to serve.
+	// These fields describe the apply actor's events: the payload bytes of all committed entries (EntryBytes) and of
+	// the largest one (LargestEntry), this member's requests that were proposed or forwarded (Registered), and the
+	// reads to serve (Reads).
 	EntryBytes, LargestEntry, Registered, Reads int
 	// Refused counts requests that the leader didn't propose. The network may duplicate refusals.
 	Refused int

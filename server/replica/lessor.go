@@ -24,8 +24,9 @@ import (
 //     keep-alive could succeed just before the revocation is applied.
 type lessor struct {
 	term raft.Term // the term in which this member leads, or 0
-	// byID and queue both contain every deadline, ordered by lease ID and by tick. They are nil unless this
-	// member leads. Only the flags in byID are up to date.
+	// byID and queue both contain every deadline: byID is ordered by lease ID, and queue by expiry tick. Both are nil
+	// unless this member is the leader. A change to a deadline's flags may be stored in byID only, so flags must be
+	// read from there.
 	byID, queue *sorted.Set[leaseDeadline]
 }
 
@@ -38,7 +39,8 @@ type leaseDeadline struct {
 const (
 	// leaseRevoking means that the lease's revocation has been proposed. It is retried until it is applied.
 	leaseRevoking = 1 << iota
-	// leaseCheckpointed means that a checkpoint has been proposed since the lease last had its full TTL.
+	// leaseCheckpointed means that the lease's remaining TTL has been proposed for the log (a checkpoint) since the
+	// lease last had its full TTL.
 	leaseCheckpointed
 
 	leaseFlagBits = iota
@@ -47,7 +49,7 @@ const (
 
 func (d leaseDeadline) tick() uint64 { return d.bits >> leaseFlagBits }
 
-// lead starts tracking deadlines for a term, with an empty set.
+// lead resets the lessor when this member becomes the leader of term. The caller then adds the deadlines.
 func (l *lessor) lead(term raft.Term) {
 	*l = lessor{
 		term: term,
@@ -62,7 +64,7 @@ func (l *lessor) lead(term raft.Term) {
 	}
 }
 
-// follow stops tracking and discards all deadlines.
+// follow discards all deadlines and stops tracking them, as only a leader tracks deadlines.
 func (l *lessor) follow() { *l = lessor{} }
 
 // count returns the number of deadlines.
@@ -93,7 +95,8 @@ func (l *lessor) extend(id int64, tick uint64) {
 	}
 }
 
-// replace stores a new deadline in place of old, and keeps old's flags.
+// replace sets the deadline of the lease id to tick. If had is true, old is the lease's previous deadline, whose
+// flags are kept.
 func (l *lessor) replace(old leaseDeadline, had bool, id int64, tick uint64) {
 	if had {
 		l.queue.Delete(old)
@@ -110,7 +113,8 @@ func (l *lessor) remove(id int64) {
 	}
 }
 
-// remaining returns the ticks until the deadline, 0 if it has passed.
+// remaining returns the ticks until the lease expires, or 0 if its deadline has passed or its revocation has been
+// proposed. ok is false if the lease has no deadline on this member.
 func (l *lessor) remaining(id int64, now uint64) (ticks uint64, ok bool) {
 	d, ok := l.get(id)
 	if !ok || d.tick() <= now || d.bits&leaseRevoking != 0 {
@@ -125,7 +129,8 @@ func (l *lessor) revoking(id int64) bool {
 	return d.bits&leaseRevoking != 0
 }
 
-// checkpointed returns the flag set by setCheckpointed.
+// checkpointed reports whether a checkpoint of the lease's remaining TTL has been proposed since the lease last had
+// its full TTL.
 func (l *lessor) checkpointed(id int64) bool {
 	d, _ := l.get(id)
 	return d.bits&leaseCheckpointed != 0
@@ -139,9 +144,9 @@ func (l *lessor) setCheckpointed(id int64, on bool) {
 	}
 }
 
-// expired returns a lease whose deadline is at or before the tick due. It marks the lease as being
-// revoked and moves its deadline to the tick retry, in case the revocation is lost. again is true if
-// the lease has been returned before.
+// expired returns the ID of a lease whose deadline is at or before the tick due; ok is false if there is none. It
+// marks the lease as being revoked, and moves the deadline to the tick retry, so that the lease is returned again if
+// the revocation is lost. again is true for such a repetition.
 func (l *lessor) expired(due, retry uint64) (id int64, again, ok bool) {
 	if l.term == 0 {
 		return 0, false, false

@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// readStamps returns the stamps ([raft.Stamp]) of a snapshot and of the entries after it.
+// readStamps returns the stamps, the random IDs of terms ([raft.Stamp]), that this member's history contains: those
+// stored in the snapshot meta, and those in the log entries after that snapshot.
 func readStamps(log *wal.Log, rec *wal.Recovered, meta raft.SnapshotMeta) (raft.Stamps, error) {
 	stamps := meta.Stamps
 	for _, i := range StampIndexes(rec, meta) {
@@ -21,8 +22,9 @@ func readStamps(log *wal.Log, rec *wal.Recovered, meta raft.SnapshotMeta) (raft.
 	return stamps, nil
 }
 
-// StampIndexes returns the sorted indexes of the entries after a snapshot that may hold a [raft.Stamp]
-// (the random ID of a term): the first entry of each term, and entries that start a lineage.
+// StampIndexes returns the sorted indexes of the entries after the snapshot meta that may hold a [raft.Stamp] (the
+// random ID of a term). These are the first entry of each term, and the configuration entries that start a new
+// cluster history ([raft.Lineage]).
 func StampIndexes(rec *wal.Recovered, meta raft.SnapshotMeta) (list []raft.Index) {
 	for _, c := range rec.Configs {
 		if c.Config.Lineage.Index == c.At.Index {
@@ -30,7 +32,7 @@ func StampIndexes(rec *wal.Recovered, meta raft.SnapshotMeta) (list []raft.Index
 		}
 	}
 	if len(list) == 0 && len(meta.Stamps) == 0 {
-		return nil // no lineage
+		return nil // a cluster without a lineage has no stamps
 	}
 	for _, first := range rec.Terms {
 		list = append(list, first.Index)
@@ -47,8 +49,9 @@ func commandsOf(e *raft.Entry) []byte {
 	return e.Data
 }
 
-// membershipAt is like membership, for the configuration entry at index. If that entry starts a
-// lineage, the result also carries the lineage's minimum revision.
+// membershipAt converts config, the configuration in the entry at index, to the state machine's representation. If
+// that entry starts a new cluster history ([raft.Lineage]), as after a restore, the result also carries the minimum
+// revision at which the store must continue.
 func membershipAt(index raft.Index, config raft.Configuration) state.Membership {
 	m := membership(config)
 	if config.Lineage.Index == index {

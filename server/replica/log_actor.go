@@ -13,8 +13,8 @@ import (
 type Log struct {
 	cfg Config
 	wal *wal.Log
-	// writing identifies the write in flight. waiting holds its batches that haven't been written yet;
-	// between events, it is non-empty only while the disk is full.
+	// writing identifies the write in flight. A large write is split into several WAL batches, and waiting holds the
+	// batches that haven't been written yet. Between events, waiting is non-empty only while the disk is full.
 	writing raft.Write
 	waiting []*raft.Persist
 	low     bool // the WAL's reserved space is low, as last reported to the core
@@ -24,10 +24,14 @@ type Log struct {
 	idle  bool
 	scrub scrubber
 	// retire removes snapshots that the log no longer depends on.
-	retire    func(oldest, newest raft.EntryID) error
-	ticks     int64
-	fenced    error // the error to exit with once the fence record is durable
-	duplicate error // the error to exit with once the boot number is rolled back
+	retire func(oldest, newest raft.EntryID) error
+	ticks  int64
+	// fenced is set if this disk must not be used again (see Core.fenceAndExit). The process exits with this error
+	// once the superblock records the reason.
+	fenced error
+	// duplicate is set if another process runs as this member (see exitDuplicate). The process exits with this error
+	// once this start's increment of the boot number is undone.
+	duplicate error
 }
 
 // Step handles one event.
@@ -105,10 +109,9 @@ func (l *Log) write(p *raft.Persist, entriesMax int, out *Output) error {
 	return err
 }
 
-// append writes the pending batches; wal.Log.Append returns when a batch is durable. A full disk is
-// not fatal (docs/disk-faults.md): the write is retried after a second, or when
-// compaction frees a segment. Meanwhile the member acknowledges no entries, but can still vote
-// (full_disk_vote.go).
+// append writes the batches in l.waiting to the WAL, and sends the core a PersistedEvent once all are durable. A full
+// disk is not fatal (docs/disk-faults.md): the remaining batches stay in l.waiting and are retried every second.
+// Meanwhile the member acknowledges no entries, but can still vote (full_disk_vote.go).
 func (l *Log) append(out *Output) error {
 	for len(l.waiting) > 0 {
 		if err := l.wal.Append(l.waiting[0]); err != nil {
@@ -173,10 +176,10 @@ func partOf(p *raft.Persist, from, to int) *raft.Persist {
 	return &part
 }
 
-// load reads older entries. If entries for a follower are corrupt, the member continues and sends a
-// snapshot instead, provided that a snapshot can cover them (see Core.loaded). If entries for the local
-// state machine are corrupt, the error is fatal, and recovery at the next start determines what is
-// intact.
+// load reads entries from the WAL for Raft, and sends them to the core. If the entries are meant for a follower and
+// are corrupt, this member continues and sends the follower a snapshot instead, provided that a snapshot can cover
+// them (see Core.loaded). If entries for the local state machine are corrupt, the error is fatal, and recovery at the
+// next start determines what is intact.
 func (l *Log) load(r raft.LoadRequest, out *Output) error {
 	entries, err := l.wal.Read(r.From, r.To, r.BytesMax)
 	damage := (*wal.CorruptError)(nil)
@@ -191,8 +194,8 @@ func (l *Log) load(r raft.LoadRequest, out *Output) error {
 }
 
 func (l *Log) compact(ev compactEvent, out *Output) error {
-	// Keep ev.Keep bytes, so that frequent snapshots under light load don't discard entries that a briefly
-	// absent follower needs.
+	// Keep at least the last ev.Keep bytes of the log, so that frequent snapshots under light load don't discard
+	// entries that a briefly absent follower needs.
 	first := min(ev.First, l.wal.NewestFrom(ev.Keep), max(ev.CatchUp, l.wal.NewestFrom(ev.CatchUpBytes)))
 	if err := l.wal.Compact(ev.Oldest, first); err != nil {
 		return err
@@ -206,9 +209,9 @@ func (l *Log) compact(ev compactEvent, out *Output) error {
 	return nil
 }
 
-// tick runs the periodic work. After the first tick without a write, it appends a mark batch, which
-// proves that the last batch was durable (docs/log-format.md, "Marks"). Once per second it may also
-// update the superblock.
+// tick runs the log actor's periodic work. After the first tick without a write, it appends a mark to the WAL: a
+// batch without entries, which proves to recovery that the preceding batch was durable (docs/log-format.md, "Marks").
+// Once per second it may also update the superblock.
 func (l *Log) tick(passed int64, out *Output) error {
 	second := max(1_000_000/l.cfg.TickMicros, 1)
 	l.ticks += passed

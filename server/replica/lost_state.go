@@ -13,8 +13,9 @@ import (
 // disk may lack votes that the member cast or entries that it acknowledged.
 var ErrForgotten = errors.New("replica: this data directory was rolled back to an older state")
 
-// rolledBackError wraps ErrForgotten with what a peer has seen, what the disk held, and instructions
-// for the operator.
+// rolledBackError returns an error that wraps ErrForgotten and instructs the operator. mark is the state of this
+// member that a peer has seen, source introduces that peer in the message, and found is the older state that the disk
+// held at startup.
 func rolledBackError(cfg *Config, source string, mark raft.PeerMark, found raft.Life) error {
 	return fmt.Errorf("%w: %s boot %d of member %x at term %d with entry %d acknowledged; this is boot %d, and %s had term %d and entry %d. "+
 		"(If these positions match, another copy of this directory has run in the meantime.) The member may have lost votes or acknowledged entries, so it must not participate with this data. "+
@@ -24,9 +25,9 @@ func rolledBackError(cfg *Config, source string, mark raft.PeerMark, found raft.
 		ErrForgotten, source, mark.Boot, uint64(cfg.Member), mark.Term, mark.Match, found.Boot, cfg.Dir, found.Term, found.Last, uint64(cfg.Member))
 }
 
-// checkNotFenced returns an error if an earlier run fenced this disk, that is, found it to be rolled
-// back, replaced or diverged. The superblock's list of peers then contains a record with this member's
-// own ID (see Core.fenceAndExit).
+// checkNotFenced returns an error if an earlier run fenced this disk, that is, marked it as unusable because it was
+// rolled back or replaced, or because its state had diverged. The mark is a record with this member's own ID in the
+// superblock's list of peers (see Core.fenceAndExit).
 func checkNotFenced(cfg *Config, rec *wal.Recovered) error {
 	for _, p := range rec.Peers {
 		switch {
@@ -43,26 +44,29 @@ func checkNotFenced(cfg *Config, rec *wal.Recovered) error {
 	return nil
 }
 
-// otherDiskError returns the error for a member that its peers know with a different disk. This happens
-// if the member was started on an empty disk while those peers were down.
+// otherDiskError returns the error for the case that peers have recorded a different disk ID (incarnation) for this
+// member. This happens if this member was started on an empty disk while those peers were down.
 func otherDiskError(cfg *Config) error {
 	return fmt.Errorf("%w: the cluster knows member %x with a different data directory, and %s lacks its votes and acknowledged entries; if no quorum still has its data, see holdfast recover --help", ErrForgotten, uint64(cfg.Member), cfg.Dir)
 }
 
-// exitOtherDisk fences a member that its peers know with a different disk.
+// exitOtherDisk marks this disk as unusable and exits, because peers have recorded a different disk ID (incarnation)
+// for this member.
 func (c *Core) exitOtherDisk(out *Output) {
 	c.fenceAndExit(raft.PeerMark{}, otherDiskError(&c.cfg), out)
 }
 
-// fenceAndExit asks the log actor to write a fence record to the superblock, and then to exit with err.
-// The record prevents any restart with this disk. It is a peer mark with this member's own ID, whose
-// other fields give the reason:
-//   - Boot > 0: the disk was rolled back, and the record is what a peer had seen.
+// fenceAndExit asks the log actor to write a fence record to the WAL's superblock, and then to exit with err. A fence
+// record prevents any restart with this disk. It is stored in the superblock's list of peers, under this member's own
+// ID. own is the record, and its fields encode the reason:
+//   - Boot > 0: the disk was rolled back, and own is the later state of this member that a peer had seen.
 //   - Boot = 0, Match > 0: the state diverged from the majority's after entry Match.
-//   - Boot = 0, Match = 0: the peers know this member with a different disk.
+//   - Boot = 0, Match = 0: the peers have recorded a different disk ID for this member.
 func (c *Core) fenceAndExit(own raft.PeerMark, err error, out *Output) {
 	if c.fencing {
-		return // the log actor keeps only the first record, and every refused dial would queue another
+		// A record is already on its way, and the log actor keeps only the first. Without this check, every
+		// connection that a peer refuses would queue another.
+		return
 	}
 	c.fencing = true
 	list, _, _ := c.node.PeerMarks()
@@ -70,17 +74,18 @@ func (c *Core) fenceAndExit(own raft.PeerMark, err error, out *Output) {
 	out.Events = append(out.Events, peerMarksEvent{Peers: append([]raft.PeerMark{own}, list...), Fenced: err})
 }
 
-// savedMarks tracks which version of the peers' high-water marks ([raft.PeerMark]) the core has sent to
-// the log actor.
+// savedMarks tracks which version of the peer marks the core has sent to the log actor for saving. A peer mark
+// ([raft.PeerMark]) is the most advanced state that this member has seen of a peer.
 type savedMarks struct {
 	urgentChanges, changes uint64
 	due                    uint64 // tick of the next save, unless an urgent change occurs
 	inFlight               bool   // the log actor hasn't acknowledged the last save; its disk may be stalled
 }
 
-// flushMarks asks the log actor to save the peers' high-water marks, so that this member can detect a
-// peer's rollback even after its own restart. Urgent changes (a peer's restart, a new term or a
-// detected rollback) are saved immediately, and other changes once per second.
+// flushMarks asks the log actor to save the most advanced state that this member has seen of each peer
+// ([raft.PeerMark]). This member can then detect a rollback of a peer's disk even after its own restart. Urgent
+// changes (a peer's restart, a new term or a detected rollback) are saved immediately, and other changes once per
+// second.
 func (c *Core) flushMarks(out *Output) {
 	urgentChanges, changes := c.node.MarksMoved()
 	if c.marks.inFlight || urgentChanges == c.marks.urgentChanges && (changes == c.marks.changes || c.now < c.marks.due) {
@@ -91,13 +96,15 @@ func (c *Core) flushMarks(out *Output) {
 	out.Events = append(out.Events, peerMarksEvent{Peers: list})
 }
 
-// fenced handles a peer's proof that this member's disk was rolled back: it fences the disk and exits.
+// fenced marks this member's disk as unusable and exits. It is called when a peer has proved that the disk was rolled
+// back to an older state.
 func (c *Core) fenced(f *raft.FenceNotice, out *Output) {
 	c.fenceAndExit(f.Mark, rolledBackError(&c.cfg, fmt.Sprintf("member %x has seen", uint64(f.By)), f.Mark, f.Life), out)
 }
 
-// savePeerMarks schedules a superblock write with the peers' high-water marks. If they include a fence
-// record for this member, later updates are ignored, and the process exits once the record is durable.
+// savePeerMarks schedules a superblock write with the most advanced state that this member has seen of each peer. If
+// ev.Fenced is set, the list includes a record that marks this disk as unusable (see Core.fenceAndExit). Later
+// updates are then ignored, and the process exits once the record is durable.
 func (l *Log) savePeerMarks(ev peerMarksEvent) {
 	if l.fenced != nil {
 		return
@@ -106,8 +113,8 @@ func (l *Log) savePeerMarks(ev peerMarksEvent) {
 	l.fenced = ev.Fenced
 }
 
-// exitIfFenced exits the process once the fence record is durable in the superblock. It is called after
-// each WAL job.
+// exitIfFenced exits the process once the record that marks this disk as unusable (see Core.fenceAndExit) is durable
+// in the superblock. It is called after each of the WAL's background jobs.
 func (l *Log) exitIfFenced(out *Output) {
 	if l.fenced != nil && l.wal.Remembers(l.cfg.Member) {
 		out.Fatal = l.fenced

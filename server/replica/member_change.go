@@ -37,8 +37,9 @@ type MemberChange struct {
 	Op   MemberOp
 	ID   raft.NodeID
 	URLs []string // for AddMember and UpdateMember; must not contain commas
-	// Learner makes AddMember add a learner, provided that the cluster then has at most LearnersMax
-	// learners. For ReadmitMember, it means that the member stays a learner.
+	// Learner makes AddMember add a learner instead of a voter. The change fails if the cluster would then have more
+	// than LearnersMax learners. For ReadmitMember, Learner means that the member is not promoted to a voter after it
+	// has caught up.
 	Learner     bool
 	LearnersMax uint64
 	// Incarnation is the ID of the member's new disk, for ReadmitMember.
@@ -149,9 +150,9 @@ func (m *MemberChange) toConfigChange(config *raft.Configuration) (raft.ConfigCh
 	return raft.ConfigChange{Set: []raft.Member{row}}, nil
 }
 
-// configFits reports whether every configuration that results from change, including a joint
-// configuration, is within the WAL's size limit. A change that doesn't enlarge the configuration always
-// passes, because it may be needed to shrink an oversized one.
+// configFits reports whether every configuration that results from change, including an intermediate joint
+// configuration, is small enough to be stored in the WAL. A change that doesn't enlarge the configuration always
+// passes, because such a change may be needed to shrink an oversized configuration.
 func configFits(config *raft.Configuration, change *raft.ConfigChange) bool {
 	longest := config.Clone() // keeps the members to be removed, as a joint configuration does
 	for _, m := range change.Set {

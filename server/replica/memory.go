@@ -13,15 +13,19 @@ import (
 // is freed, compactions and snapshots get priority.
 
 const (
-	// compactionPaceBytes paces a compaction that has fallen behind: it visits one extra key for every
-	// compactionPaceBytes bytes written. A compaction visits each key about eight times and frees memory
-	// from the third visit on, and a key counts at least 65 bytes toward the quota.
+	// compactionPaceBytes speeds up an MVCC compaction that has fallen behind: the compaction visits one extra key
+	// for every compactionPaceBytes bytes that clients write. The value lets compaction outpace the writers. A new
+	// key counts at least 65 bytes toward the quota, and so pays for about 32 visits. A compaction visits each key
+	// about eight times, and frees memory from the third visit on.
 	compactionPaceBytes = 2
-	// compactionBudgetMax limits such an enlarged compaction step to a few tenths of a second.
+	// compactionBudgetMax limits the extra keys in one compaction step, so that a step takes at most a few tenths of
+	// a second.
 	compactionBudgetMax = 1 << 20
 )
 
-// compactionBudget returns the number of keys that the next compaction step may visit.
+// compactionBudget returns the number of keys that the next step of MVCC compaction may visit. The number is normally
+// Config.CompactStepKeys. While memory use exceeds the quota by more than a sixteenth, it grows with the bytes
+// written since the last step.
 func (a *Apply) compactionBudget() int {
 	s, quota := a.state.Store(), a.cfg.QuotaBytes
 	written := s.Written() - a.slicedAt
@@ -34,15 +38,16 @@ func (a *Apply) compactionBudget() int {
 
 // snapshotSignals holds the flags that the apply actor sets for a running snapshot job.
 type snapshotSignals struct {
-	// late is set once half of the quota has been written since the snapshot began. The WAL must keep all
-	// of that data until the snapshot finishes.
+	// late is set once clients have written half of the storage quota since the snapshot began. The job then becomes
+	// urgent, because the WAL must keep all of that data until the snapshot finishes.
 	late atomic.Bool
 	// overtaken is set when a peer's snapshot replaces the state. The job then aborts, rather than keep the
 	// old state in memory to write an obsolete file.
 	overtaken atomic.Bool
 }
 
-// signalLate sets the late flag of the latest snapshot job once that job has fallen behind.
+// signalLate tells the latest snapshot job to hurry once clients have written half of the storage quota since that
+// job began.
 func (a *Apply) signalLate() {
 	if quota := a.cfg.QuotaBytes; quota > 0 && a.signals != nil && a.state.Store().Written()-a.snapshotAt > quota/2 {
 		a.signals.late.Store(true)
@@ -70,7 +75,8 @@ type snapshotRun struct {
 }
 
 func (r *snapshotRun) step() (done bool, err error) {
-	// Don't abort after the rename: the only remaining step makes the new name durable.
+	// Abort if a peer's snapshot has made this snapshot obsolete, unless the file already has its final name. The
+	// only step that then remains makes the new name durable.
 	if r.abandoned = r.signals.overtaken.Load() && !r.writer.Renamed(); r.abandoned {
 		r.writer.Abort()
 		done = true
@@ -83,7 +89,8 @@ func (r *snapshotRun) step() (done bool, err error) {
 	return done, err
 }
 
-// urgent implements Job.Urgent.
+// urgent reports whether the job should run without pauses (Job.Urgent). It should if the WAL has grown a lot since
+// the job began, or if the snapshot keeps much otherwise unneeded data in memory.
 func (r *snapshotRun) urgent() bool {
 	return r.signals.late.Load() || r.quota > 0 && r.source.Retained() > r.quota/16
 }

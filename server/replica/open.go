@@ -43,7 +43,8 @@ func Open(cfg Config) (*Replica, error) {
 		return nil, err
 	}
 	if cfg.Sync.OneByOne() {
-		cfg.BatchCommandsMax = 1 // limits forwarded batches; the batching policy limits entries
+		// Forward one command per frame. The batching policy separately limits the commands per log entry.
+		cfg.BatchCommandsMax = 1
 	}
 	log, rec, err := openLog(&cfg)
 	if err != nil {
@@ -150,9 +151,10 @@ func hubOptions(cfg *Config) mvcc.HubOptions {
 	return mvcc.HubOptions{FragmentBytes: cfg.WatchFragmentBytes}
 }
 
-// restoreNewest loads the state from the newest snapshot that the log continues. If that snapshot is
-// corrupt, it falls back to an older snapshot that the log also continues. Without a usable snapshot,
-// it starts from the empty state, provided that the log starts at index 1.
+// restoreNewest loads the state from the newest snapshot that the log continues without a gap, and returns the
+// snapshot's metadata and file size. If that snapshot is corrupt, restoreNewest falls back to an older snapshot that
+// the log also continues. Without a usable snapshot, it starts from the empty state, provided that the log starts at
+// index 1.
 func (r *Replica) restoreNewest(rec *wal.Recovered) (meta raft.SnapshotMeta, bytes int64, err error) {
 	infos, err := r.dir.List()
 	if err != nil {
@@ -171,8 +173,10 @@ func (r *Replica) restoreNewest(rec *wal.Recovered) (meta raft.SnapshotMeta, byt
 	}
 	initial := rec.Snapshot
 	if initial.Last.Index > 0 {
-		// The log is complete, so it contains every configuration except the initial one. No command precedes
-		// the first configuration entry (see Core.propose), so no result depends on the initial one.
+		// The snapshot that the WAL names is unusable, so the whole log is replayed from index 1. The log contains
+		// every configuration except the initial one, which may no longer be known. That is harmless: no command
+		// precedes the first configuration entry (see Core.propose), so no result depends on the initial
+		// configuration.
 		first := raft.ConfigAt{Config: r.Apply.cfg.Initial}
 		if initial.Config.At.Index == 0 {
 			first = initial.Config // prefer the stored initial configuration to the current settings

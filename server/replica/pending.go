@@ -39,7 +39,8 @@ func (p *pending) grow(seq uint64) {
 	p.slots = slots
 }
 
-// add registers a request. checkOverload keeps the window small enough (invariant 1).
+// add registers a request that has been proposed or forwarded. Its sequence number must be less than p.low +
+// pendingSlots, which Core.checkOverload ensures by rejecting requests earlier.
 func (p *pending) add(r *Request) {
 	seq := r.id.Seq
 	if p.low == p.high {

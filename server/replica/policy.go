@@ -6,7 +6,8 @@ import "github.com/holdfast-db/holdfast/internal/batching"
 // Raft's credit for a WAL write. Acknowledgements depend only on PersistedEvent, which the log actor
 // sends after the sync, so no policy can cause a premature acknowledgement.
 
-// openGate creates the gate that runs this member's batching policy.
+// openGate creates c.gate, which consults the batching policy (Config.BatchPolicy) on whether to delay a proposal or
+// a WAL write.
 func (c *Core) openGate() (err error) {
 	clock := c.cfg.Clock
 	if clock == nil {
@@ -16,7 +17,8 @@ func (c *Core) openGate() (err error) {
 	return err
 }
 
-// holdCommands reports whether the batching policy delays the queued commands to wait for more.
+// holdCommands reports whether the batching policy delays the proposal of the queued commands, so that more commands
+// can join the batch. waiting is the number of queued commands.
 func (c *Core) holdCommands(waiting int, out *Output) bool {
 	bytes := 0
 	if c.gate.NeedsBytes() {
@@ -27,7 +29,8 @@ func (c *Core) holdCommands(waiting int, out *Output) bool {
 	return hold
 }
 
-// writeCredit reports whether the log actor may get a write now; only one write may be in flight.
+// writeCredit reports whether the core may send the log actor a WAL write now. It may not while another write is in
+// flight, or while the batching policy delays the write.
 func (c *Core) writeCredit(out *Output) bool {
 	if c.log.writing {
 		return false

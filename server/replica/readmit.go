@@ -11,7 +11,9 @@ import "github.com/holdfast-db/holdfast/raft"
 // incarnation, which promoteJoined promotes once it has caught up. The requester repeats ReadmitMember
 // until the reply is ErrMemberExists.
 
-// readmit returns the next configuration change of a readmission.
+// readmit returns the next configuration change that is needed to let the member m.ID rejoin with a new disk. A voter
+// is first demoted to a learner, and a learner then gets the new disk's ID (incarnation). ErrMemberExists means that
+// the readmission is complete.
 func (c *Core) readmit(m *MemberChange) (raft.ConfigChange, error) {
 	status := c.node.Status()
 	row, found := status.Config.Config.Find(m.ID)
@@ -32,8 +34,9 @@ func (c *Core) readmit(m *MemberChange) (raft.ConfigChange, error) {
 	return raft.ConfigChange{Set: []raft.Member{row}}, nil
 }
 
-// isActive reports whether a member may still be participating in the cluster. If so, a readmission
-// request in its name comes from a second process that was started with the same settings.
+// isActive reports whether the leader has heard from the member id within the last election timeout. If so, that
+// member is still running, and a readmission request in its name comes from a second process that was started with
+// the same settings.
 func (c *Core) isActive(status *raft.Status, id raft.NodeID) bool {
 	for _, p := range status.Progress {
 		if p.ID == id {
@@ -43,8 +46,9 @@ func (c *Core) isActive(status *raft.Status, id raft.NodeID) bool {
 	return true // the leader itself
 }
 
-// firstReleasePeers records which peers run Holdfast's first release. Such a leader closes the
-// connection when it can't decode a request, which also loses all other requests in flight.
+// firstReleasePeers records which peers run Holdfast's first release, which doesn't support ReadmitMember. That
+// request must not be forwarded to such a peer: the peer would fail to decode it and close the connection, which also
+// loses all other requests in flight.
 type firstReleasePeers map[raft.NodeID]bool
 
 func (o *firstReleasePeers) note(ev PeerConnectedEvent) {

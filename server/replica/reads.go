@@ -21,12 +21,13 @@ type readQueue struct {
 	passedOn, answered uint64
 }
 
-// readRetryTicks returns how long a round may go without a response (half a second by default). The
-// round is then retried under a new ID, together with the requests that have arrived since.
-// lateReadReady handles a late response to the old ID.
+// readRetryTicks returns how long a ReadIndex round may go without a response (half a second by default). The round's
+// requests are then retried in a new round, together with the requests that have arrived since. A late response to
+// the old round is still used (see lateReadReady).
 func (c *Core) readRetryTicks() uint64 { return uint64(max(c.cfg.ElectionTicks/2, 1)) }
 
-// flushReads starts a round for the waiting requests, unless a round is in flight.
+// flushReads starts a ReadIndex round for the waiting reads and lease requests, unless a round is in flight or there
+// is no leader. A follower forwards its lease requests to the leader instead.
 func (c *Core) flushReads(out *Output) {
 	q := &c.reads
 	if q.active || len(q.waiting) == 0 || c.leader == 0 {
@@ -51,7 +52,8 @@ func (c *Core) flushReads(out *Output) {
 	q.round, q.id, q.start, q.active = round, id, c.now, true
 }
 
-// readReady handles the result of a round, and passes confirmed requests to the apply actor.
+// readReady receives the result of a ReadIndex round. If a quorum confirmed the leader, the round's requests go to
+// the apply actor, which serves them once the read index is applied.
 func (c *Core) readReady(ready raft.ReadReady, out *Output) {
 	q := &c.reads
 	if !q.active || ready.ID != q.id {
@@ -69,14 +71,15 @@ func (c *Core) readReady(ready raft.ReadReady, out *Output) {
 	c.passOnReads(round, ready, out)
 }
 
-// lateReadReady handles the response to a round that has been retried. Discarding the response
-// would starve reads whenever a round takes longer than readRetryTicks. It confirms only the
-// requests that had arrived before that round began: its index may precede a write that was
-// acknowledged before a later request arrived (etcd #20418).
+// lateReadReady receives the response to a ReadIndex round that timed out and has been retried. Discarding the
+// response would starve reads whenever rounds take longer than readRetryTicks.
+//
+// The response confirms only the requests that had arrived before the old round began. For a later request, the old
+// read index could miss a write that was acknowledged before the request arrived (etcd #20418).
 func (c *Core) lateReadReady(ready raft.ReadReady, out *Output) {
 	q := &c.reads
 	if ready.Err != nil {
-		return // the retry has its own outcome
+		return // ignore the failure: the requests now depend on the newer round
 	}
 	var confirmed, later []*Request
 	for _, r := range q.round {
@@ -97,8 +100,8 @@ func (c *Core) passOnReads(round []*Request, ready raft.ReadReady, out *Output) 
 	out.Events = append(out.Events, readyEvent{Index: ready.Index, Term: ready.Term, Now: c.now, Requests: round})
 }
 
-// readFailed handles a request whose round failed. A forwarded request is refused. A read that was
-// interrupted by a leader change fails, as in etcd, and the driver or client retries it. Any other
+// readFailed fails or requeues a request whose ReadIndex round ended with err. A request from a follower is refused.
+// A read that was interrupted by a leader change fails, as in etcd, and the driver or client retries it. Any other
 // request waits for a round with the next leader, until its deadline.
 func (c *Core) readFailed(r *Request, err error) {
 	switch {
@@ -111,7 +114,8 @@ func (c *Core) readFailed(r *Request, err error) {
 	}
 }
 
-// expire requeues the requests of an overdue round, and fails the requests whose deadline has passed.
+// expire requeues the requests of a ReadIndex round that has had no response for readRetryTicks, and fails the
+// waiting requests whose deadline has passed.
 func (q *readQueue) expire(c *Core) {
 	if q.active && c.now-q.start >= c.readRetryTicks() {
 		q.waiting = append(q.round, q.waiting...)
@@ -148,7 +152,8 @@ type leaseRequestQueue struct {
 	order []*Request
 }
 
-// leaseRequestBit distinguishes the sequence numbers of lease requests from those of writes.
+// leaseRequestBit is set in the sequence numbers of forwarded lease requests. They are numbered separately from
+// writes, and the bit keeps a reply to one kind from matching a request of the other kind.
 const leaseRequestBit = 1 << 63
 
 // forwardLeases forwards the lease requests in rs to the leader, and returns the remaining reads.
@@ -186,7 +191,8 @@ func (a *leaseRequestQueue) add(r *Request, origin state.RequestID) {
 	a.order = append(a.order, r)
 }
 
-// takeAll removes and returns all outstanding requests, because a former leader may never reply to them.
+// takeAll removes and returns all requests that await a reply. It is called after a leader change, because the former
+// leader may never reply.
 func (a *leaseRequestQueue) takeAll() (unanswered []*Request) {
 	for _, r := range a.order {
 		if a.bySeq[r.id.Seq] == r {
@@ -214,7 +220,8 @@ func (a *leaseRequestQueue) expire(c *Core) {
 	}
 }
 
-// handleReply handles the leader's reply to one forwarded request.
+// handleReply processes the leader's reply to one forwarded request. A lease request is completed, or requeued if the
+// leader has changed. A reply to any other request is a refusal.
 func (c *Core) handleReply(a forwardReply, out *Output) {
 	r := c.leaseRequests.bySeq[a.seq]
 	if r == nil {
@@ -229,7 +236,8 @@ func (c *Core) handleReply(a forwardReply, out *Output) {
 	r.Done(Reply{Err: a.code.err(), TTL: a.ttl, GrantedTTL: a.granted})
 }
 
-// writeRefused handles a reply that says that a forwarded write or membership change was not proposed.
+// writeRefused tells the apply actor that the leader did not propose a forwarded write or membership change.
+// Depending on the reply's code, the request is then resent at once, resent at the next tick, or failed.
 func (c *Core) writeRefused(a forwardReply, out *Output) {
 	switch a.code {
 	case replyNotLeader:
@@ -244,9 +252,9 @@ func (c *Core) writeRefused(a forwardReply, out *Output) {
 	}
 }
 
-// passOnRefusal sends a refusal to the apply actor, unless the request is no longer pending or already
-// has a refusal queued. Config.PendingMax therefore bounds the queued refusals. A peer can send any
-// number of them, for duplicated frames and for requests that timed out while the peer was stalled.
+// passOnRefusal tells the apply actor that the leader refused a request, unless the request is no longer pending or a
+// refusal for it is already queued. This filter keeps the number of queued refusals within Config.PendingMax. A peer
+// can send any number of refusals, for duplicated frames and for requests that timed out while the peer was stalled.
 func (c *Core) passOnRefusal(ev refusedEvent, out *Output) {
 	w := &c.writes
 	if ev.Seq < c.pendingFrom || ev.Seq > c.origin.Seq || w.refusedSeq[ev.Seq] {

@@ -10,17 +10,19 @@ import (
 	"github.com/holdfast-db/holdfast/snapshot"
 )
 
-// Repairable reports whether [Open] failed only because entries or a snapshot are corrupt or missing.
-// The member still has its term and vote, so any peer with copies can repair the disk, without a
+// Repairable reports whether err means that [Open] failed only because log entries or a snapshot are corrupt or
+// missing. The member still has its term and vote, so it can repair its disk with data from any one peer, without a
 // quorum.
 func Repairable(err error) bool { return onlyEntriesCorrupt(err) || errors.Is(err, errNoSnapshot) }
 
-// RebuildSnapshot writes the snapshot that ends at last into dir. It applies entries to the
-// snapshot in dir that ends at base, or to the empty state if base is zero.
+// RebuildSnapshot writes into dir a snapshot whose last entry is last, and returns its metadata. It computes the
+// state by applying entries to the snapshot in dir whose last entry is base, or to the empty state if base is zero.
 func RebuildSnapshot(dir *snapshot.Dir, base, last raft.EntryID, entries iter.Seq[raft.Entry]) (meta raft.SnapshotMeta, err error) {
 	var s *state.State
 	for e := range entries {
-		if s == nil { // loading is expensive, and a waiting member retries while no peer has entries
+		// Load the base snapshot only once the first entry has arrived. Loading is expensive, and the caller retries
+		// for as long as no peer can supply entries.
+		if s == nil {
 			if s, meta, err = loadBase(dir, base); err != nil {
 				return meta, err
 			}
@@ -48,7 +50,8 @@ func loadBase(dir *snapshot.Dir, base raft.EntryID) (*state.State, raft.Snapshot
 	return loadState(dir, base, nil, salvageOptions)
 }
 
-// replayEntry applies an entry outside a running member, and advances meta with the state.
+// replayEntry applies the entry e to the state s outside a running member, and updates meta to describe the resulting
+// state.
 func replayEntry(s *state.State, meta *raft.SnapshotMeta, e *raft.Entry) error {
 	meta.Last, meta.Stamps = e.ID(), meta.Stamps.With(e)
 	if e.Type != raft.EntryConfig {

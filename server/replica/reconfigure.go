@@ -75,15 +75,17 @@ func (c *Core) proposeConfig(r *Request, out *Output) {
 
 // failRequest completes a local request with an error.
 func failRequest(r *Request, err error, out *Output) {
-	if r.Done == nil { // a resent copy: the original is registered with the apply actor
+	// A request without Done is being resent. The apply actor holds the original, and must reply to the client.
+	if r.Done == nil {
 		out.Events = append(out.Events, refusedEvent{Seq: r.id.Seq, Err: err})
 		return
 	}
 	r.Done(Reply{Err: err})
 }
 
-// tryConfig validates a change and proposes it to Raft. The change carries the request ID as its
-// context, by which the apply actor completes the request when the change is applied.
+// tryConfig validates the membership change in r and proposes it to Raft. The request ID is stored in the
+// configuration's Context field, so that the apply actor can find and complete the request when it applies the
+// change.
 func (c *Core) tryConfig(r *Request) error {
 	context := state.AppendRequestID(nil, r.id)
 	change := raft.ConfigChange{}
@@ -163,8 +165,9 @@ func (c *Core) expireReconfigure() {
 	c.writes.reconfigure = keep
 }
 
-// promoteJoined promotes a joining member (a learner that was added as a future voter) once it is
-// active and has nearly caught up. Raft checks the latter condition.
+// promoteJoined proposes the promotion of a joining member (a learner that was added as a future voter) once that
+// member responds to the leader and has nearly caught up. Raft's ProposeConfig checks whether the member has caught
+// up.
 func (c *Core) promoteJoined() {
 	if c.role != raft.Leader || len(c.joining) == 0 {
 		return
@@ -178,7 +181,7 @@ func (c *Core) promoteJoined() {
 		m.Joining, m.Voter = false, true
 		_, err := c.node.ProposeConfig(raft.ConfigChange{Set: []raft.Member{m}, Context: status.Config.Config.Context})
 		if !errors.Is(err, raft.ErrLearnerNotCaughtUp) { // if it lags, try the next member
-			return // proposed, or left to a later tick or another leader
+			return // the promotion was proposed, or must wait for a later tick or another leader
 		}
 	}
 }
@@ -192,8 +195,9 @@ func joiningOf(config *raft.Configuration) (ids []raft.NodeID) {
 	return ids
 }
 
-// knowsBinding reports whether a member's log contains the active configuration. A readmitted member
-// refuses to vote until its own log records its new incarnation, so it must not be promoted earlier.
+// knowsBinding reports whether the member id has replicated the entry with the active configuration. A member that
+// rejoined with a new disk refuses to vote until its own log records the new disk's ID (incarnation), so it must not
+// be promoted earlier.
 func knowsBinding(status *raft.Status, id raft.NodeID) bool {
 	return slices.ContainsFunc(status.Progress, func(p raft.Progress) bool { return p.ID == id && p.Match >= status.Config.At.Index })
 }

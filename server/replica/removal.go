@@ -16,6 +16,7 @@ import (
 type removal struct {
 	peers []peerStatus // sorted by id
 	// counted is the last tick at which some peer may still have regarded this member as part of the cluster.
+	// Config.RemovalTicks is measured from this tick.
 	counted uint64
 }
 
@@ -24,7 +25,8 @@ type peerStatus struct {
 	id      raft.NodeID
 	reached bool // a connection is established
 	refuses bool // the peer reports that this member was removed, or that this process is a duplicate
-	// other is the peer's description of the process that it accepts as this member.
+	// other is set if the peer refuses this process because it accepts another process under this member's ID. It
+	// describes that other process.
 	other string
 }
 
@@ -52,9 +54,10 @@ func (r *removal) refuses(id raft.NodeID) bool {
 	return slices.ContainsFunc(r.peers, func(p peerStatus) bool { return p.id == id && p.refuses })
 }
 
-// checkRemoval shuts this member down if it has no leader and its peers have removed it. That is the
-// case if the members that don't refuse it form no quorum, or if one peer refuses it and it has reached
-// no other peer for RemovalTicks.
+// checkRemoval shuts this member down if it knows no leader and refused connections show that it has been removed
+// from the cluster. The refusals are conclusive if the remaining members, which don't refuse, are too few for a
+// quorum. They are also conclusive if at least one peer refuses and no other peer has been reachable for
+// RemovalTicks.
 func (c *Core) checkRemoval(out *Output) {
 	r := &c.removal
 	refused := slices.ContainsFunc(r.peers, func(p peerStatus) bool { return p.refuses })
@@ -73,7 +76,8 @@ func (c *Core) checkRemoval(out *Output) {
 	}
 }
 
-// exitRefused shuts down a member that was removed, or a process that is a duplicate.
+// exitRefused shuts this process down because peers refuse its connections. If a peer has named another process that
+// runs as this member, this process exits with ErrCopied. Otherwise the driver is told that the member was removed.
 func (c *Core) exitRefused(out *Output) {
 	for _, p := range c.removal.peers {
 		if p.refuses && p.other != "" {

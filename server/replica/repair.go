@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// copiesBytesMax bounds the entries in one response to a peer that is repairing its WAL. A single entry
-// may exceed it.
+// copiesBytesMax bounds the total size of the entries in one response to a peer that is repairing its WAL. A single
+// entry may exceed the limit.
 const copiesBytesMax = 1 << 20
 
 // copies reads entries for a peer that is repairing its WAL. Corrupt entries are skipped and cause no error.
@@ -25,14 +25,15 @@ func (l *Log) copies(ev CopiesEvent) error {
 	return err
 }
 
-// onlyEntriesCorrupt reports whether err means that the WAL can't be opened only because entries are corrupt, so
-// that copies of them would repair it.
+// onlyEntriesCorrupt reports whether err means that the WAL can't be opened only because some entries are corrupt.
+// Fetching those entries from a peer would then repair the WAL.
 func onlyEntriesCorrupt(err error) bool {
 	corrupt := (*wal.CorruptError)(nil)
 	return errors.As(err, &corrupt) && corrupt.Mendable()
 }
 
-// coveredPlaces describes, for the operator, the corruption that coverDamage has repaired.
+// coveredPlaces lists, for the operator, the corrupt parts of the WAL that err names. It is called after coverDamage
+// has replaced them with a snapshot.
 func coveredPlaces(err error) (places []wal.Damage) {
 	if corrupt := (*wal.CorruptError)(nil); errors.As(err, &corrupt) {
 		for _, f := range corrupt.Faults {
@@ -42,18 +43,20 @@ func coveredPlaces(err error) (places []wal.Damage) {
 	return places
 }
 
-// coverDamage tries to repair the WAL with an intact local snapshot that covers all corrupt entries.
-// Such a snapshot can exist because the WAL is kept from the older of two snapshots. coverDamage
-// reports whether the WAL can now be opened. It returns an error only if a write or sync fails, because
-// a later repair must not retry that operation. After any other failure, the caller reports the
-// original corruption.
+// coverDamage tries to repair a WAL with corrupt entries by finding an intact local snapshot that includes those
+// entries, so that they can be dropped. Such a snapshot can exist because a member keeps two snapshots, and the WAL
+// reaches back to the older one. covered reports whether the WAL can now be opened.
+//
+// err is set only if a write or sync fails, because a later repair must not retry that operation. After any other
+// failure, err is nil and the caller reports the original corruption.
 func coverDamage(cfg *Config, options wal.Options) (covered bool, err error) {
 	dir, err := snapshot.OpenDir(snapshot.Options{FS: cfg.FS, Path: path.Join(cfg.Dir, SnapshotDir), Cluster: cfg.Cluster})
 	if err != nil {
 		return false, nil
 	}
 	infos, err := dir.List()
-	if err != nil || cfg.FS.SyncDir(path.Join(cfg.Dir, SnapshotDir)) != nil { // the file's name must be durable
+	// Sync the directory, because a snapshot's file name must be durable before the WAL depends on that snapshot.
+	if err != nil || cfg.FS.SyncDir(path.Join(cfg.Dir, SnapshotDir)) != nil {
 		return false, nil
 	}
 	stateOptions := func(c raft.Configuration) state.Options { return state.Options{Members: membership(c).Members} }
@@ -70,7 +73,7 @@ func coverDamage(cfg *Config, options wal.Options) (covered bool, err error) {
 			err := m.Finish()
 			return err == nil, unlessFull(err)
 		}
-		_ = m.Close() // peers may still have copies of the entries
+		_ = m.Close() // the repair is incomplete, but peers may still be able to supply the corrupt entries
 		return false, nil
 	}
 	return false, nil

@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// restoredEntry is the last entry of a restored member's snapshot. No log contains this entry. Every
-// member of the new cluster starts its log directly after it and assumes the same state, so all members
-// must be restored from the same file.
+// restoredEntry is the ID that a snapshot restored from a backup uses as its last entry. No log contains this entry.
+// Every member of the new cluster starts its log directly after this ID, and Raft assumes that they all have the same
+// state there, so all members must be restored from the same file.
 var restoredEntry = raft.EntryID{Term: 1, Index: 1}
 
 // ErrHasData means that [Restore] would overwrite an existing member.
@@ -39,9 +39,9 @@ func Restore(cfg Config, in *state.Import) error {
 	if err := cfg.FS.MkdirAll(cfg.Dir); err != nil {
 		return fmt.Errorf("replica: %w", err)
 	}
-	// As in any new cluster, the initial configuration has index 0. No command is therefore proposed until
-	// the first leader has recorded the members' incarnations, which starts their deduplication windows
-	// (see Core.propose).
+	// As in any new cluster, the initial configuration has index 0. No command is therefore proposed until the first
+	// leader has appended a configuration with the members' disk IDs (incarnations), which the state machine needs to
+	// deduplicate their requests (see Core.propose).
 	meta := raft.SnapshotMeta{Last: restoredEntry, Config: raft.ConfigAt{Config: cfg.Initial}}
 	if err := writeSnapshot(cfg, s, meta); err != nil {
 		return err

@@ -24,13 +24,15 @@ type revocations struct {
 
 type revocation struct {
 	lease int64
-	index raft.Index // the last entry of the proposal
-	// blocked is an entry's index: the lease's expiries are discarded until that entry is applied.
-	// It is set by an expiry, and by a client's revocation followed by a new grant of the same ID.
+	index raft.Index // last entry of the batch in which the revocation was proposed
+	// blocked is the log index that must be applied before the core accepts another expiry (a revocation that the
+	// leader issues when the TTL runs out) for this lease. It is set when an expiry is proposed, and when a client's
+	// revocation is followed by a new grant of the same lease ID.
 	blocked raft.Index
 }
 
-// proposed records commands that were appended in entries up to last.
+// proposed records the lease revocations among commands, and any grants that reuse the ID of a lease being revoked.
+// The leader has just appended the commands in entries that end at the index last.
 func (v *revocations) proposed(commands []state.Encoded, last raft.Index) {
 	for i := range commands {
 		encoded := commands[i].Body
@@ -60,7 +62,7 @@ func (v *revocations) add(q *state.LeaseRevokeRequest, index raft.Index) {
 	v.byLease[q.ID], v.order = r, append(v.order, r)
 }
 
-// applied forgets the revocations up to index.
+// applied stops tracking the revocations at or before index, which the state machine has now applied.
 func (v *revocations) applied(index raft.Index) {
 	for ; len(v.order) > 0 && v.order[0].index <= index; v.order = v.order[1:] {
 		if lease := v.order[0].lease; v.byLease[lease].index <= index {
@@ -72,7 +74,8 @@ func (v *revocations) applied(index raft.Index) {
 	}
 }
 
-// obsolete reports whether a command of the apply actor is an expiry that must be discarded.
+// obsolete reports whether command is a lease expiry that must be discarded. That is the case if the log after the
+// index applied already expires the lease, or revokes it and grants a new lease with the same ID.
 func (v *revocations) obsolete(command state.Encoded, applied raft.Index) bool {
 	if len(v.order) == 0 || !state.IsLeaseRevoke(command.Body) {
 		return false

@@ -109,8 +109,8 @@ type noCleanupFS struct{ vfs.FS }
 func (noCleanupFS) MkdirAll(string) error { return nil }
 func (noCleanupFS) Remove(string) error   { return nil }
 
-// read builds the state from the intact snapshot from which the log reaches furthest, and from the
-// entries after that snapshot.
+// read builds s's state by loading a snapshot and applying the log entries after it. Among the intact snapshots, it
+// chooses the one from which the log can be replayed furthest.
 func (s *Salvaged) read(fs vfs.FS, dir string, log *wal.Salvage) error {
 	snapshots, infos, err := openSnapshots(fs, dir, s.Cluster)
 	if err != nil {
@@ -164,10 +164,12 @@ func (s *Salvaged) apply(from raft.EntryID, log *wal.Salvage) error {
 
 func noReply(state.RequestID, *state.Result) {}
 
-// findMissing fills in s.Missing. It compares the usable entries with the WAL's last index and commit
-// index, and with the high-water marks in the superblock.
+// findMissing lists in s.Missing the data that is known to have existed but couldn't be read. It compares the last
+// usable entry with the WAL's last index and commit index, and with the highest acknowledged indexes that the
+// superblock records for each member.
 func (s *Salvaged) findMissing(log *wal.Salvage) {
-	// The loss of only the term and vote doesn't matter to a new cluster.
+	// Report the WAL's corruption, unless only the superblock is affected. That loses only the term and vote, which a
+	// new cluster doesn't need.
 	if c := log.Corrupt; c != nil && c.Reason != "" && !log.OnlySuper {
 		s.Missing = append(s.Missing, c.Reason)
 	}
@@ -183,7 +185,9 @@ func (s *Salvaged) findMissing(log *wal.Salvage) {
 	}
 	term := log.HardState.Term
 	for _, p := range log.Super.Peers {
-		if p.ID == s.Member && p.Boot == 0 && p.Match > 0 { // see Core.fenceAndExit
+		// A record under this member's own ID with these values means that its state had diverged from the majority's
+		// (see Core.fenceAndExit).
+		if p.ID == s.Member && p.Boot == 0 && p.Match > 0 {
 			s.Missing = append(s.Missing, fmt.Sprintf("the data can't be trusted: after entry %d this member's state differed from the majority's", p.Match))
 			continue
 		}
@@ -198,9 +202,10 @@ func (s *Salvaged) findMissing(log *wal.Salvage) {
 	}
 }
 
-// Begin creates the directories of a new cluster's first member from the salvaged data. That member is
-// the only voter. The other former voters are listed as joining members, and may join with any disk
-// that is new to this cluster. raise is the number of revisions to skip. Begin may be called only once.
+// Begin creates the directories of a new cluster's first member from the salvaged data. That member is the only
+// voter. The other former voters are listed as joining members, which become voters once they have caught up, and may
+// join with any disk that is new to this cluster. The store's revision is increased by raise, to skip revisions that
+// clients may have seen in the lost data. Begin may be called only once.
 func (s *Salvaged) Begin(cfg Config, raise int64) error {
 	for _, m := range s.config.Members {
 		self := m.ID == s.Member
@@ -220,7 +225,9 @@ func (s *Salvaged) Begin(cfg Config, raise int64) error {
 	}
 	in := s.state.Content()
 	for _, m := range s.state.Members() {
-		if m.ID == uint64(s.Member) { // a published name shows peers at once that the cluster has data
+		// Keep this member's name and client URLs. A member with a name has run before, so peers can tell at once
+		// that the cluster has data.
+		if m.ID == uint64(s.Member) {
 			in.Published = append(in.Published, state.MemberAttributesRequest{Member: m.ID, Name: m.Name, ClientURLs: m.ClientURLs})
 		}
 	}

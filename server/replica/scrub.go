@@ -18,12 +18,12 @@ type scrubber struct {
 	dir    *snapshot.Dir
 	newest raft.EntryID // the newest snapshot that the log depends on
 
-	due, began int64 // ticks at which the next piece is due and the pass began
+	due, began int64 // tick at which the next piece is to be read, and tick at which the pass began
 	pass       scrubPass
 	done       Scrubbed
 }
 
-// scrubPass is the progress of one pass.
+// scrubPass is the progress of one pass, which verifies every WAL segment and then every snapshot.
 type scrubPass struct {
 	reading    fileScrub // the file being read
 	jobRunning bool      // a job is reading a piece of the file
@@ -34,9 +34,9 @@ type scrubPass struct {
 	known  []knownDamage  // WAL corruption already reported in this pass
 }
 
-// knownDamage is WAL corruption that has been reported. A snapshot that reaches index to replaces the
-// corrupt data in the segment. The newest segment remains in use even then, and may become corrupt
-// again after that index.
+// knownDamage is corruption in a WAL segment that has already been reported. A snapshot that includes the index to
+// makes the corrupt data unnecessary. The newest segment remains in use even then, so corruption after that index
+// must be reported again.
 type knownDamage struct {
 	segment string
 	to      raft.Index
@@ -52,19 +52,22 @@ type fileScrub interface {
 // Scrubbed counts the bytes scrubbed and the passes completed since the member started.
 type Scrubbed struct{ Bytes, Passes int64 }
 
-// scrubFirstPart delays the first pass by Config.ScrubTicks / scrubFirstPart, because recovery has just
-// read nearly all files.
+// scrubFirstPart sets the delay of the first scrub pass after a start, which is Config.ScrubTicks / scrubFirstPart.
+// An immediate pass is unnecessary, because recovery has just read nearly all files.
 const scrubFirstPart = 24
 
 func newScrubber(cfg *Config, dir *snapshot.Dir, rec *wal.Recovered, newest raft.EntryID) scrubber {
 	s := scrubber{dir: dir, newest: newest, due: int64(cfg.ScrubTicks / scrubFirstPart)}
 	if len(rec.Damage) > 0 {
-		s.due = 0 // scrub now: tolerable corruption may become fatal together with more
+		// Recovery found corruption that it could tolerate. Scrub at once, because further corruption could make the
+		// next start fail.
+		s.due = 0
 	}
 	return s
 }
 
-// scrubNext starts a job for the next piece if it is due.
+// scrubNext starts a job that reads and verifies the next piece of a WAL segment or snapshot, if a piece is due. When
+// no file remains, it schedules the next pass.
 func (l *Log) scrubNext(out *Output) {
 	s := &l.scrub
 	if l.cfg.ScrubTicks == 0 || s.pass.jobRunning || l.ticks < s.due {
@@ -113,7 +116,7 @@ func (s *scrubber) nextFile(log *wal.Log) bool {
 // snapshots, and the newest snapshot even if its file is missing.
 func (s *scrubber) snapshots() (list []raft.EntryID) {
 	if s.newest.Index == 0 {
-		return nil // the log begins with the initial state
+		return nil // there is no snapshot yet
 	}
 	infos, _ := s.dir.List() // on an error, only the newest snapshot is read
 	for _, info := range infos {
@@ -145,7 +148,8 @@ func (l *Log) scrubbed(file fileScrub, out *Output) {
 	}
 }
 
-// damaged reports WAL corruption to the driver and the core, unless it was already reported in this pass.
+// damaged reports WAL corruption to the driver and the core, unless the same corruption was already reported during
+// the current scrub pass.
 func (l *Log) damaged(damage *wal.CorruptError, out *Output) {
 	fault := damage.Faults[0]
 	to := l.wal.CoverTo(fault)

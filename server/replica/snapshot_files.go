@@ -56,12 +56,14 @@ func loadState(dir *snapshot.Dir, last raft.EntryID, run snapshot.Runner, option
 	return s, meta, nil
 }
 
-// retire deletes the snapshots on which the log doesn't depend. It keeps oldest, newest, and any
-// snapshot after newest. Such a later snapshot may have been received from a leader that was deposed
-// before it was installed. A log that lacks its last entry can't use it, so it must not displace the
-// two retained snapshots or a snapshot that is being received.
+// retire deletes the snapshot files on which the log no longer depends. It keeps the snapshots oldest and newest, and
+// any snapshot with a later last entry than newest.
 //
-// If newest was deleted externally, the older snapshots stay and the member continues: the scrubber
+// Such a later snapshot may have come from a leader that was deposed before this member installed the snapshot. The
+// snapshot is unusable while the log lacks its last entry, so it must not cause the deletion of oldest, of newest, or
+// of a snapshot that is being received.
+//
+// If the file of newest was deleted externally, the older snapshots stay and the member continues: the scrubber
 // reports the missing file, and the member then writes a new snapshot.
 func (r *Replica) retire(oldest, newest raft.EntryID) error {
 	if err := r.dir.Retain(oldest, newest); err != nil && !errors.Is(err, snapshot.ErrMissing) {

@@ -20,29 +20,33 @@ import (
 //  3. Once the snapshot's last entry is also durable in the local WAL, the WAL is compacted: the
 //     superblock records the new start, and then the obsolete segments are recycled.
 type snapshots struct {
-	// newest is the newest durable snapshot that the log continues. Index 0 denotes the initial state.
+	// newest is the newest durable snapshot that the log continues without a gap. Its index is 0 if there is no
+	// snapshot yet.
 	newest raft.SnapshotMeta
 	bytes  int64 // size of newest
 	damage snapshotDamage
-	// recoveredFrom is the index of the older snapshot, which the WAL recorded as its base when it was
-	// opened. It exceeds newest's index only if that snapshot and its successor were both corrupt.
+	// recoveredFrom is the index of the snapshot that the WAL named as its base at startup, normally the older of the
+	// two retained snapshots. It exceeds newest's index only if both of those snapshots were corrupt, so that
+	// recovery started from an even earlier state.
 	recoveredFrom raft.Index
-	// replayTo is the commit index that was recovered at startup.
+	// replayTo is the commit index that was recovered at startup. Startup replay is complete once it is applied.
 	replayTo raft.Index
 	writing  bool
 	// ready is a snapshot that has been written, but for which the WAL hasn't been compacted yet.
 	ready *writtenSnapshot
-	// arrived is the size of the last snapshot received from a peer.
+	// arrived is the file size of the last snapshot received from a peer.
 	arrived int64
-	// installed is a peer's snapshot that the apply actor may not have loaded yet.
+	// installed is the last entry of a peer's snapshot that Raft has accepted, but that the apply actor may not have
+	// loaded yet. It is zero if there is no such snapshot.
 	installed raft.EntryID
 	// compacting is true while the log actor compacts the WAL.
 	compacting bool
 	// notBefore is the tick of the next attempt after a snapshot failed for lack of space.
 	notBefore uint64
-	// calm is the tick and the log size at the start of the current period of slow log growth.
+	// calm marks the start of the current period of light load, in which the log has grown only slowly. It holds the
+	// tick and the log size at that time.
 	calm struct{ since, bytes uint64 }
-	// early is the tick of the last early snapshot (see due), or 0.
+	// early is the tick of the last snapshot that was taken early because the load was light (see due), or 0.
 	early       uint64
 	manyChanges bool // see AppliedEvent
 	// outgoing lists the snapshots that are being sent, or were recently sent, to followers.
@@ -57,8 +61,9 @@ type outgoingSnapshot struct {
 	last raft.EntryID
 	// until is the tick by which the follower should have resumed replication, or 0 during the transfer.
 	until uint64
-	// compactions counts the WAL compactions that this snapshot has limited. After outgoingCompactionsMax
-	// of them, it no longer retains entries, so that a hung follower can't fill the leader's disk.
+	// compactions counts the WAL compactions that had to keep the entries after this snapshot. After
+	// outgoingCompactionsMax compactions the entries are no longer kept, so that a hung follower can't fill the
+	// leader's disk.
 	compactions int
 }
 
@@ -80,7 +85,7 @@ func (s *snapshots) maybeBegin(c *Core, out *Output) {
 		ev := compactEvent{Meta: s.ready.meta, Oldest: s.newest, First: s.keepFrom(c), Keep: 8 * s.quietLog(c)}
 		ev.CatchUp, ev.CatchUpBytes = s.catchUp(c)
 		if s.newest.Last.Index < s.recoveredFrom || s.needsRepair() {
-			ev.Oldest = s.ready.meta // the only intact snapshot
+			ev.Oldest = s.ready.meta // the previous snapshot is unusable, so keep only the new one
 		}
 		if s.damage.found() {
 			ev.Keep = 0 // the compaction must discard the corrupt entries
@@ -105,10 +110,9 @@ func (s *snapshots) maybeBegin(c *Core, out *Output) {
 	out.Events = append(out.Events, snapshotEvent{})
 }
 
-// due reports whether enough log has accumulated for another snapshot. A long log slows a restart, but
-// frequent snapshots take time from clients. The threshold is therefore high under load. Under light
-// load, an early snapshot is taken after much less log, so that a restart in a quiet period has little
-// to replay.
+// due reports whether enough log has accumulated for another snapshot. A long log slows a restart, but frequent
+// snapshots take time from clients. The threshold is therefore high under load. Under light load, a snapshot is taken
+// early, after much less log, so that a restart in a quiet period has little to replay.
 func (s *snapshots) due(c *Core) bool {
 	slow, quiet := uint64(c.cfg.quietLogBytes()/8), uint64(10*c.cfg.ElectionTicks)
 	bytes := c.log.stats.BytesSinceSnapshot
@@ -121,8 +125,8 @@ func (s *snapshots) due(c *Core) bool {
 	if bytes < uint64(s.quietLog(c)) || c.now-s.calm.since < quiet {
 		return false
 	}
-	// Under light but steady load, space early snapshots so that on average they write no faster than a
-	// slowly growing log does.
+	// A light but steady load would trigger one early snapshot after another. Space them out, so that on average they
+	// write no more bytes than light load may add to the log (slow bytes per quiet ticks).
 	if s.early > 0 && (c.now-s.early)/quiet*slow < uint64(s.bytes) {
 		return false
 	}
@@ -130,8 +134,8 @@ func (s *snapshots) due(c *Core) bool {
 	return true
 }
 
-// quietLog returns the amount of log that triggers a snapshot under light load. Compaction keeps eight
-// times as much for followers.
+// quietLog returns the number of bytes of log that trigger a snapshot under light load. WAL compaction keeps eight
+// times as many bytes for lagging followers.
 func (s *snapshots) quietLog(c *Core) int64 { return max(c.cfg.quietLogBytes(), s.bytes/32) }
 
 // worthwhile reports whether startup replay has finished, and a snapshot would cover at least half of
@@ -141,9 +145,9 @@ func (s *snapshots) worthwhile(c *Core) bool {
 	return c.applied >= s.replayTo && c.node.PersistedIndex()+s.newest.Last.Index <= 2*c.applied
 }
 
-// keepFrom returns the first entry that compaction must keep. The log keeps all entries after the older
-// of the two retained snapshots, so that recovery can fall back to that snapshot, and all entries after
-// a snapshot that is being sent.
+// keepFrom returns the index of the first entry that WAL compaction must keep. The log keeps all entries after the
+// older of the two retained snapshots, so that recovery can fall back to that snapshot. It also keeps all entries
+// after a snapshot that is being sent to a follower.
 func (s *snapshots) keepFrom(c *Core) raft.Index {
 	first := s.newest.Last.Index + 1 // s.newest is about to become the older snapshot
 	last := s.ready.meta.Last.Index
@@ -160,8 +164,9 @@ func (s *snapshots) keepFrom(c *Core) raft.Index {
 	return max(first, c.node.FirstIndex())
 }
 
-// catchUp returns the first entry to keep for slightly lagging followers, and a limit on the size of
-// those entries. An entry can exceed a megabyte, so a count alone wouldn't bound the disk space.
+// catchUp returns the index of the first entry that WAL compaction should keep for slightly lagging followers, and a
+// limit on the total size of those entries. An entry can exceed a megabyte, so a count alone wouldn't bound the disk
+// space.
 func (s *snapshots) catchUp(c *Core) (first raft.Index, bytes int64) {
 	last := s.ready.meta.Last.Index
 	first = last - min(last, raft.Index(c.cfg.CatchUpEntries)) + 1
@@ -178,8 +183,9 @@ func (s *snapshots) catchUp(c *Core) (first raft.Index, bytes int64) {
 // snapshotRetryTicks returns the delay before a snapshot that failed for lack of space is retried.
 func (c *Core) snapshotRetryTicks() uint64 { return uint64(5 * c.cfg.ElectionTicks) }
 
-// snapshotWritten handles the outcome of a snapshot job. A full disk is not fatal: the member continues
-// without the snapshot and retries later.
+// snapshotWritten records the outcome of the job that wrote the snapshot meta; bytes is the file's size. After a
+// success, the WAL can be compacted. A full disk is not fatal: the member continues without the snapshot and retries
+// later.
 func (c *Core) snapshotWritten(meta raft.SnapshotMeta, bytes int64, err error, out *Output) {
 	s := &c.snaps
 	s.writing = false
@@ -213,13 +219,14 @@ func (c *Core) compacted(ev compactedEvent, out *Output) {
 // restored records that a peer's snapshot has replaced the log and the state.
 func (s *snapshots) restored(meta raft.SnapshotMeta, out *Output) {
 	s.newest, s.bytes, s.ready, s.installed = meta, s.arrived, nil, meta.Last
-	s.damage = snapshotDamage{places: s.damage.places} // all corrupt data is discarded, even after the snapshot
+	// Forget all known corruption: installing the snapshot discards the whole log, including later entries.
+	s.damage = snapshotDamage{places: s.damage.places}
 	s.heal(meta.Last.Index+1, out)
 }
 
-// retireAfterRestore has older snapshots deleted once the apply actor has loaded the installed
-// snapshot. Until then, the apply actor may still need to load a snapshot that was installed just
-// before.
+// retireAfterRestore asks the log actor to delete older snapshots once the apply actor has loaded the latest snapshot
+// received from a peer. They can't be deleted earlier: if two snapshots arrive in quick succession, the apply actor
+// may still have to load the first.
 func (s *snapshots) retireAfterRestore(applied raft.Index, out *Output) {
 	if s.installed.Index == 0 || applied < s.installed.Index {
 		return
@@ -248,11 +255,13 @@ func (s *snapshots) send(c *Core, to raft.NodeID, out *Output) {
 	out.Snapshots = append(out.Snapshots, SnapshotOrder{To: to, Term: c.node.Term(), Last: s.newest.Last})
 }
 
-// snapshotSent handles the outcome of a SnapshotOrder. After a successful transfer, the entries after
-// the snapshot are kept for two more election timeouts, so that the follower can fetch them.
+// snapshotSent reports to Raft whether a snapshot was sent to a follower successfully. After a success, the entries
+// after the snapshot are kept for two more election timeouts, so that the follower can fetch them.
 func (c *Core) snapshotSent(ev SnapshotSentEvent, out *Output) {
 	s := &c.snaps
-	if ev.Unreadable && ev.Last == s.newest.Last && !s.damage.unreadable { // older snapshots may be deleted
+	// An unreadable file indicates corruption only if it is the newest snapshot. An older snapshot may simply have
+	// been deleted.
+	if ev.Unreadable && ev.Last == s.newest.Last && !s.damage.unreadable {
 		s.damaged(damagedEvent{Snapshot: ev.Last})
 		out.Damage = append(out.Damage, Damage{File: snapshot.FileName(ev.Last), What: "the snapshot could not be read for sending"})
 	}

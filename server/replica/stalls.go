@@ -11,8 +11,8 @@ const raftTicksMax = 4
 // Running time is counted separately from the clock. On a permanently overloaded machine, one stall
 // follows another, and leases must still expire there.
 type stalls struct {
-	// awake counts the ticks during which the member was running. One TickEvent adds at most a heartbeat
-	// interval; a longer TickEvent indicates a stall.
+	// awake counts the ticks during which the member was running. A TickEvent that covers more than a heartbeat
+	// interval indicates a stall, and adds only one heartbeat interval.
 	awake uint64
 	open  []stall // stalls whose grace period hasn't ended, oldest first
 }
@@ -33,7 +33,8 @@ func (g *stalls) tick(before, passed uint64, cfg *Config) {
 	}
 }
 
-// due returns the latest deadline at which leases may expire now.
+// due returns the cutoff tick for lease expiry: only leases with a deadline at or before it may expire. The cutoff is
+// normally now. During the grace period after a stall, it is the last tick before that stall.
 func (g *stalls) due(now uint64) uint64 {
 	if len(g.open) > 0 {
 		return g.open[0].from

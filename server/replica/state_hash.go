@@ -25,11 +25,13 @@ type StateHash struct {
 // stateHashesMax is the number of hashes that a member keeps, for comparison with members that lag.
 const stateHashesMax = 64
 
-// noteHash records the state hash after e if a hash is due. It replaces the slice instead of modifying
-// it, because other goroutines may be reading it.
+// noteHash records the hash of the state after the entry e, if e's index is a multiple of Config.HashEntries. It
+// replaces the slice a.hashes instead of modifying it, because other goroutines may be reading the slice.
 func (a *Apply) noteHash(e *raft.Entry) {
 	if a.cfg.HashEntries == 0 || uint64(e.Index)%uint64(a.cfg.HashEntries) != 0 || a.config.At.Index == 0 {
-		return // before the first configuration entry, member tables may differ
+		// No hash is due, or no configuration entry has been applied yet. Until then, members' states may
+		// legitimately differ in their member tables.
+		return
 	}
 	keep := a.hashes[max(0, len(a.hashes)-stateHashesMax+1):]
 	a.hashes = append(slices.Clone(keep), StateHash{At: e.ID(), Hash: a.state.Hash()})
@@ -102,8 +104,10 @@ func CompareStates(config *raft.Configuration, own MemberHashes, others []Member
 	return c, at
 }
 
-// isAuthoritative reports whether enough members have a given state to consider it correct. A state
-// copied from a peer is not independent evidence, so copies count only if all voters have that state.
+// isAuthoritative reports whether enough members have a particular state for it to be considered correct. have
+// reports whether the member id has that state; if copies is false, it excludes a member that took the state from a
+// peer's snapshot. A copied state is not independent evidence, so the state needs either a quorum without copies, or
+// all voters.
 func isAuthoritative(config *raft.Configuration, have func(id raft.NodeID, copies bool) bool) bool {
 	own := config.Quorum(func(id raft.NodeID) bool { return have(id, false) })
 	return own || config.Quorum(func(id raft.NodeID) bool { return have(id, true) }) &&

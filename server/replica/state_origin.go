@@ -34,16 +34,17 @@ func MarkCopied(fs vfs.FS, dir string, last raft.Index) error {
 	return errors.Join(f.Close(), fs.SyncDir(dir))
 }
 
-// Copied returns the highest index recorded by [MarkCopied] and not yet confirmed, or 0.
+// Copied returns the index up to which the state in dir was copied from a peer ([MarkCopied]) and not yet verified
+// against other members ([Confirm]). It returns 0 if there is no such index.
 func Copied(fs vfs.FS, dir string) (last raft.Index, err error) {
 	fs = orOS(fs)
 	err = eachCopied(fs, dir, func(_ string, at raft.Index) error { last = max(last, at); return nil })
 	return last, err
 }
 
-// Confirm records that the state after the entry at has been confirmed, by deleting the marker files of
-// [MarkCopied] up to that index. The deletion isn't synced: if a power loss undoes it, the next call
-// repeats it.
+// Confirm records that other members have independently computed the same state as this member, up to the index at.
+// It deletes the marker files that [MarkCopied] created for indexes up to at. The deletion isn't synced: if a power
+// loss undoes it, the next call repeats it.
 func Confirm(fs vfs.FS, dir string, at raft.Index) error {
 	fs = orOS(fs)
 	return eachCopied(fs, dir, func(name string, last raft.Index) error {

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// checkVolumes returns an error if the snapshots and the WAL belong to different histories, as when
-// only one of two volumes was mounted correctly. Without this check, the member would load a foreign
-// snapshot whose term and index happen to match, and would delete any other.
+// checkVolumes returns an error if the snapshots and the WAL are in separate directories and belong to different
+// cluster histories, as when the wrong volume is mounted for one of them. Without this check, the member would load a
+// foreign snapshot whose term and index happen to match the WAL, and would delete any other foreign snapshot.
 func checkVolumes(cfg *Config, rec *wal.Recovered) error {
 	if cfg.logDir() == cfg.Dir {
 		return nil
@@ -23,7 +23,7 @@ func checkVolumes(cfg *Config, rec *wal.Recovered) error {
 	for _, info := range infos {
 		file, err := dir.Open(info.Last)
 		if err != nil {
-			continue // restoreNewest handles damage
+			continue // restoreNewest skips or reports a corrupt snapshot later
 		}
 		foreign := file.Cluster() != rec.Cluster || unrelated(file.Meta().Config.Config, rec)
 		if err := file.Close(); err != nil {
@@ -37,9 +37,10 @@ func checkVolumes(cfg *Config, rec *wal.Recovered) error {
 	return nil
 }
 
-// unrelated reports whether c shares neither its lineage nor any member's incarnation with a
-// configuration in the WAL. It returns false if the WAL's configurations don't yet record this member's
-// own incarnation, because they then prove nothing.
+// unrelated reports whether c, the configuration in a snapshot, belongs to a different cluster history than the WAL.
+// It does if no configuration in the WAL has the same history ID (lineage) as c, or the same disk ID (incarnation)
+// for any member. unrelated returns false if the WAL's configurations don't yet record this member's own disk ID,
+// because they then prove nothing.
 func unrelated(c raft.Configuration, rec *wal.Recovered) bool {
 	bound := false
 	for _, known := range append(slices.Clip(rec.Configs), rec.Snapshot.Config) {

@@ -13,8 +13,8 @@ type writeQueue struct {
 	// later holds requests that an overloaded leader refused, to be resent at the next tick.
 	later    []*Request
 	laterSeq map[uint64]bool // the sequence numbers in later, to avoid duplicates
-	// refusedSeq holds the sequence numbers of requests whose refusal has been sent to the apply actor,
-	// until they are retried or completed.
+	// refusedSeq holds the sequence numbers of this member's requests for which the leader's refusal has been passed
+	// to the apply actor. A number is removed when its request is retried or completed.
 	refusedSeq map[uint64]bool
 	// foreign holds the commands that followers have forwarded. They already have request IDs.
 	foreign      []state.Encoded
@@ -23,7 +23,7 @@ type writeQueue struct {
 	internal []state.Encoded
 	// reconfigure holds local and forwarded membership changes. Each needs its own entry.
 	reconfigure []*Request
-	// refused holds the refusals to send, in one frame per follower.
+	// refused holds, for each follower, the replies that reject its forwarded requests and have yet to be sent.
 	refused      map[raft.NodeID]*refusals
 	refusedOrder []raft.NodeID // the keys of refused, in insertion order
 	shedAt       uint64        // tick of the last shedBacklog
@@ -59,9 +59,9 @@ func (c *Core) submit(r *Request) {
 	}
 }
 
-// assignIDs gives each new request its ID, just before it is proposed or forwarded. Assigning IDs this
-// late keeps the sequence numbers of registered requests consecutive, so requests that fail earlier
-// don't use up the deduplication window.
+// assignIDs gives each new request its ID, just before it is proposed or forwarded. The state machine detects
+// duplicates only within a limited window of sequence numbers. Assigning IDs this late keeps requests that are
+// rejected earlier from using up that window.
 func (c *Core) assignIDs(rs []*Request) {
 	for _, r := range rs {
 		if r.id.Seq == 0 {
@@ -126,14 +126,14 @@ func (c *Core) flushWrites(out *Output) {
 	c.flushRefusals(out)
 }
 
-// propose packs the queued commands into as few entries as possible, up to Raft's limit on
+// propose packs the queued commands into as few entries as possible and proposes them, up to Raft's limit on
 // uncommitted data (backlog.go).
 //
-// It proposes nothing until the log contains a configuration. The state machine accepts a command
-// based on its origin's row in the member table, so every replica must derive that table from the
-// log. The initial configuration exists only in the founding members' settings, and a member that
-// joins later has a different one. The wait is short: the first leader immediately appends a
-// configuration entry to record its incarnation.
+// Nothing is proposed until the log contains a configuration entry. The state machine decides whether to accept a
+// command by looking up the submitting member in its member table, so every replica must derive that table from the
+// log. The initial configuration is not in the log: it exists only in the founding members' settings, and a member
+// that joins later has a different one. The wait is short, because the first leader immediately appends a
+// configuration entry to record its disk ID (incarnation).
 func (c *Core) propose(out *Output) {
 	w := &c.writes
 	waiting := len(w.own) + len(w.foreign) + len(w.internal)
@@ -149,7 +149,8 @@ func (c *Core) propose(out *Output) {
 	own := w.own[:ownCount]
 	c.assignIDs(own)
 	commands := make([]state.Encoded, 0, ownCount+foreignCount+len(w.internal))
-	// Lease expirations go first: after a new grant of the same ID, the revocation would revoke the new lease.
+	// Lease expirations go first. If an expiration followed a client's new grant of the same lease ID, it would
+	// revoke the new lease.
 	commands = append(commands, w.internal...)
 	for _, r := range own {
 		commands = append(commands, state.Encoded{ID: r.id, Caller: r.Caller, Body: r.Body})
@@ -174,8 +175,8 @@ func (c *Core) propose(out *Output) {
 	}
 }
 
-// register passes requests to the apply actor, which completes them when their commands are
-// applied. Resent requests are already registered.
+// register passes requests to the apply actor, which replies to the clients when the commands are applied. It skips
+// requests that are being resent (their Done is nil), because the apply actor already holds the originals.
 func (c *Core) register(own []*Request, out *Output) {
 	fresh := make([]*Request, 0, len(own))
 	for _, r := range own {
@@ -188,7 +189,7 @@ func (c *Core) register(own []*Request, out *Output) {
 	}
 }
 
-// entries packs commands into entry payloads within the limits.
+// entries packs commands into the payloads of log entries, each within the limits on commands and bytes per entry.
 func (c *Core) entries(commands []state.Encoded) [][]byte {
 	var datas [][]byte
 	commandsMax := c.gate.CommandsMax(c.cfg.BatchCommandsMax)
@@ -246,8 +247,8 @@ func (w *writeQueue) resend() {
 	w.later, w.laterSeq = nil, nil
 }
 
-// expire removes the queued requests that were canceled or whose deadline has passed, and fails them.
-// For a resent copy, the apply actor reports the timeout.
+// expire removes the queued requests that were canceled or whose deadline has passed, and fails them. A request that
+// is being resent (its Done is nil) is only removed: the apply actor holds the original and reports the timeout.
 func (w *writeQueue) expire(c *Core) {
 	keep := w.own[:0]
 	for _, r := range w.own {
