@@ -5,6 +5,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // With --auto-compaction-retention the leader compacts, and the other members follow.
@@ -18,7 +20,7 @@ func TestAutoCompaction(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, func() bool {
+	poll.Until(t, "a compaction on every member", func() bool {
 		for _, s := range c.members {
 			if s.Status().Compact < 20 {
 				return false

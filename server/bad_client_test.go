@@ -17,6 +17,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // badClient is an HTTP/2 connection that sends what no gRPC client would.
@@ -98,13 +100,12 @@ const mib = 1 << 20
 // waitAtMost waits until a value is at most a bound.
 func waitAtMost(t *testing.T, what string, bound uint64, value func() uint64) {
 	t.Helper()
-	var last uint64
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if last = value(); last <= bound {
-			return
+	poll.Within(t, 10*time.Second, func() error {
+		if got := value(); got > bound {
+			return fmt.Errorf("%s: %d, want at most %d", what, got, bound)
 		}
-	}
-	t.Errorf("%s: %d, want at most %d", what, last, bound)
+		return nil
+	})
 }
 
 func goroutines() uint64 { return uint64(runtime.NumGoroutine()) }
@@ -209,7 +210,7 @@ func TestBadClientsCostLittle(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			time.Sleep(200 * time.Millisecond)
+			time.Sleep(200 * time.Millisecond) // responses pile up; a longer wait only makes the test stricter
 		}, 128 * mib}, // 50 answers, once each
 	} {
 		heap, running := memory(), goroutines()
@@ -251,6 +252,7 @@ func (r *badClient) status(stream uint32) string {
 
 // A client is disconnected if it sends only the beginning of a request.
 func TestStalledHandshakesAreClosed(t *testing.T) {
+	t.Parallel()
 	const timeout = 300 * time.Millisecond
 	p := newTestCerts(t)
 	c := newCluster(t, 1, func(cfg *Config) {

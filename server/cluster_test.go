@@ -11,6 +11,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // etcd's Go client works with a lone member.
@@ -46,16 +48,13 @@ func TestClientWithThreeMembers(t *testing.T) {
 func waitRevision(t *testing.T, cli *clientv3.Client, revision int64) {
 	t.Helper()
 	ctx := within(t, 10*time.Second)
-	for {
+	poll.Until(t, fmt.Sprint("revision ", revision), func() bool {
 		resp, err := cli.Get(ctx, "x", clientv3.WithSerializable())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if resp.Header.Revision >= revision {
-			return
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+		return resp.Header.Revision >= revision
+	})
 }
 
 func testClientScenarios(t *testing.T, c *cluster) {
@@ -315,6 +314,13 @@ func election(t *testing.T, c *cluster) {
 	won := make(chan error, 1)
 	e2 := concurrency.NewElection(s2, "election/")
 	go func() { won <- e2.Campaign(ctx, "two") }()
+	poll.Until(t, "the second candidate", func() bool {
+		candidates, err := s1.Client().Get(ctx, "election/", clientv3.WithPrefix(), clientv3.WithCountOnly())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return candidates.Count == 2
+	})
 	select {
 	case err := <-won:
 		t.Fatalf("the second won while the first leads: %v", err)

@@ -15,6 +15,7 @@ import (
 
 // A member answers hash requests of peers like etcd, including refusals.
 func TestHashKVOverHTTP(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	for range 3 {
 		if _, err := c.client().Put(within(t, 10*time.Second), "k", "v"); err != nil {
@@ -60,6 +61,7 @@ func TestHashKVOverHTTP(t *testing.T) {
 
 // In a healthy cluster the corruption checks compare all members and raise no alarm.
 func TestCorruptionChecksOfHealthyCluster(t *testing.T) {
+	t.Parallel()
 	var log syncBuffer
 	c := newCluster(t, 3, func(cfg *Config) {
 		cfg.CorruptCheckTime, cfg.CompactHashCheckTime = 100*time.Millisecond, 100*time.Millisecond
@@ -78,12 +80,7 @@ func TestCorruptionChecksOfHealthyCluster(t *testing.T) {
 			}
 		}
 	}
-	wanted := []string{`"finished peer corruption check","number-of-peers-checked":2`, "successfully checked hash on whole cluster"}
-	for end := time.Now().Add(20 * time.Second); !containsAll(strings.Join(log.lines(), "\n"), wanted); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not all of %q in\n%s", wanted, strings.Join(log.lines(), "\n"))
-		}
-	}
+	awaitLog(t, &log, `"finished peer corruption check","number-of-peers-checked":2`, "successfully checked hash on whole cluster")
 	if alarms, err := cli.AlarmList(within(t, 10*time.Second)); err != nil || len(alarms.Alarms) > 0 {
 		t.Errorf("%v, %v", alarms, err)
 	}

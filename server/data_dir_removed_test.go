@@ -11,12 +11,14 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // awaitRemoved waits until a member has noticed the loss, and checks what its clients see.
 func (c *cluster) awaitRemoved(t *testing.T, i int) {
 	t.Helper()
-	eventually(t, func() bool { return c.members[i].Status().DataDirRemoved != "" })
+	poll.Until(t, "the member to notice the removal", func() bool { return c.members[i].Status().DataDirRemoved != "" })
 	cli, url := c.client(i), c.configs[i].AdvertiseClientURLs
 	if _, err := cli.Put(within(t, 10*time.Second), "late", "v"); err == nil || !strings.Contains(err.Error(), "data directory was removed") {
 		t.Errorf("put: %v", err)
@@ -43,6 +45,7 @@ func snapshotRevision(t *testing.T, cli *clientv3.Client) int64 {
 }
 
 func TestDataDirRemoved(t *testing.T) {
+	t.Parallel()
 	for name, lose := range map[string]func(Config) error{
 		"data directory": func(c Config) error { return os.RemoveAll(c.DataDir) },
 		"WAL directory":  func(c Config) error { return os.Rename(c.WALDir, c.WALDir+".old") },
@@ -107,6 +110,7 @@ func TestDataDirRemovedUnderLoad(t *testing.T) {
 
 // The majority continues without its leader. A follower without files then no longer counts.
 func TestDataDirRemovedInCluster(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	t.Cleanup(c.ignoreStopErrors)
 	lose := func(i int) {
@@ -126,6 +130,7 @@ func TestDataDirRemovedInCluster(t *testing.T) {
 }
 
 func TestDataDirRemovedWithAuth(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, func(c *Config) { c.BcryptCost = 4 })
 	t.Cleanup(c.ignoreStopErrors)
 	admin, ctx := c.client(), within(t, 30*time.Second)
@@ -136,7 +141,7 @@ func TestDataDirRemovedWithAuth(t *testing.T) {
 	ok(admin.UserGrantRole(ctx, "root", "root"))
 	ok(admin.AuthEnable(ctx))
 	noError(t, os.Rename(c.configs[0].DataDir, c.configs[0].DataDir+".old"))
-	eventually(t, func() bool { return c.members[0].Status().DataDirRemoved != "" })
+	poll.Until(t, "the member to notice the removal", func() bool { return c.members[0].Status().DataDirRemoved != "" })
 	save := func(user, password string) error {
 		cli, err := clientv3.New(clientv3.Config{Endpoints: admin.Endpoints(), Username: user, Password: password, Context: ctx, Logger: zap.NewNop()})
 		if err != nil {

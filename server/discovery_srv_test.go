@@ -39,6 +39,7 @@ func record(target string, port uint16) *net.SRV { return &net.SRV{Target: targe
 
 // Two members find each other by DNS. A restart doesn't need DNS.
 func TestClusterFromDNS(t *testing.T) {
+	t.Parallel()
 	z := &fakeDNS{hosts: map[string][]string{"one.test": {"127.0.0.1"}, "localhost": {"127.0.0.1"}}, srv: map[string][]*net.SRV{}}
 	c := &cluster{t: t, configs: make([]Config, 2), members: make([]*Server, 2)}
 	for i := range c.configs {

@@ -51,6 +51,7 @@ func (c *cluster) startAll() (errs []error) {
 // Three members find each other through another cluster, which has their ids. A
 // fourth is refused. A restart needs no discovery.
 func TestMembersDiscoverEachOther(t *testing.T) {
+	t.Parallel()
 	service := newCluster(t, 1)
 	kv := service.client()
 	ctx := within(t, 30*time.Second)
@@ -116,6 +117,7 @@ func checkRegistered(t *testing.T, ctx context.Context, kv *clientv3.Client, c *
 // A start that waits for other members, or for an unreachable service, can be
 // cancelled. The member stays registered.
 func TestDiscoveryIsCancelled(t *testing.T) {
+	t.Parallel()
 	service := newCluster(t, 1)
 	ctx := within(t, 30*time.Second)
 	if _, err := service.client().Put(ctx, "/_etcd/registry/t/_config/size", "2"); err != nil {
@@ -134,13 +136,12 @@ func TestDiscoveryIsCancelled(t *testing.T) {
 			c.Discovery.Token, c.Discovery.Endpoints, c.Discovery.RequestTimeout, c.Starting = "t", tt.endpoints, tt.requestTimeout, starting
 			c.Logger = NewLogger(&log, slog.LevelInfo)
 		})
-		go func() {
-			for ctx.Err() == nil && !strings.Contains(log.String(), tt.waiting) {
-				time.Sleep(5 * time.Millisecond)
-			}
-			cancel()
-		}()
-		if errs := c.startAll(); !errors.Is(errs[0], context.Canceled) {
+		defer cancel()
+		started := make(chan []error, 1)
+		go func() { started <- c.startAll() }()
+		awaitLog(t, &log, tt.waiting)
+		cancel()
+		if errs := <-started; !errors.Is(errs[0], context.Canceled) {
 			t.Errorf("%s: %v\n%s", tt.endpoints, errs[0], log.String())
 		}
 	}
@@ -153,6 +154,7 @@ func TestDiscoveryIsCancelled(t *testing.T) {
 // A discovery service with authentication refuses a member without a user, with
 // a wrong password, or without permission.
 func TestDiscoveryLogin(t *testing.T) {
+	t.Parallel()
 	service := newCluster(t, 1, func(c *Config) { c.BcryptCost = 4 })
 	kv, ctx := service.client(), within(t, 30*time.Second)
 	for _, do := range []func() error{
@@ -189,6 +191,7 @@ func TestDiscoveryLogin(t *testing.T) {
 
 // A start fails if discovery flags contradict each other or the registry.
 func TestDiscoveryRefused(t *testing.T) {
+	t.Parallel()
 	service := newCluster(t, 1)
 	kv, ctx := service.client(), within(t, 30*time.Second)
 	for key, value := range map[string]string{"bad/_config/size": "none", "same/_config/size": "2", "same/members/1": "s1=" + freeURL(t)} {

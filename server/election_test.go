@@ -10,6 +10,7 @@ import (
 // Members elect a leader with and without pre-votes. Without
 // --initial-election-tick-advance, none campaigns before a whole election timeout.
 func TestElectionFlags(t *testing.T) {
+	t.Parallel()
 	for _, preVote := range []bool{true, false} {
 		var log syncBuffer
 		began := time.Now()
@@ -30,6 +31,7 @@ func TestElectionFlags(t *testing.T) {
 // Timeouts below etcd's minimum are raised, and the log says so. The timeout
 // for snapshots is never shorter than the others.
 func TestShortRaftTimeoutsAreRaised(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct{ read, write, wantRead, wantWrite, snapshot time.Duration }{
 		{0, time.Second, 5 * time.Second, 5 * time.Second, 30 * time.Second},
 		{6 * time.Second, 5 * time.Second, 6 * time.Second, 5 * time.Second, 30 * time.Second},

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -16,6 +17,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/raft"
 )
 
@@ -98,7 +100,7 @@ func TestErrorsKeepTheirPromise(t *testing.T) {
 	for range 8 {
 		stalledClient(t, c, follower).calls(10, pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: []byte("big/0")})
 	}
-	eventually(t, func() bool { return c.members[follower].front.ResponseBytes() > 2*mib-100_000 })
+	poll.Until(t, "the response memory to fill", func() bool { return c.members[follower].front.ResponseBytes() > 2*mib-100_000 })
 
 	for _, overQuota := range []bool{false, true} {
 		var writers sync.WaitGroup
@@ -153,6 +155,7 @@ func TestExpiredPutIsNotStored(t *testing.T) {
 
 // A put whose client gives up while the member has no leader is not proposed after the election.
 func TestAbandonedPutIsNotProposedLater(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	cli := c.client(0)
 	if _, err := cli.Get(within(t, 10*time.Second), "late"); err != nil {
@@ -161,14 +164,24 @@ func TestAbandonedPutIsNotProposedLater(t *testing.T) {
 	if err := c.members[1].Stop(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool { // a candidate may still win with the vote of the stopped member
+	poll.Until(t, "the loss of the leader", func() bool { // a candidate may still win with the vote of the stopped member
 		st := c.members[0].Status().Raft
 		return st.Leader == 0 && st.Role != raft.Candidate
 	})
 	if _, err := cli.Put(within(t, 200*time.Millisecond), "late", ""); err != context.DeadlineExceeded {
 		t.Fatal(err)
 	}
-	time.Sleep(300 * time.Millisecond) // several ticks
+	// The read follows the put on one connection. The member must notice the cancellation well before
+	// its own request timeout.
+	_, err := cli.Get(within(t, 10*time.Second), "late", clientv3.WithSerializable())
+	noError(t, err)
+	poll.Within(t, c.members[0].settings.RequestTimeout()/2, func() error {
+		if !strings.Contains(fetch(t, c.configs[0].AdvertiseClientURLs+"/metrics"), "\netcd_server_proposals_pending 0\n") {
+			return errors.New("the abandoned put is still pending")
+		}
+		return nil
+	})
+	time.Sleep(300 * time.Millisecond) // the next tick removes the put from the queue
 	c.start(1)
 	c.ready(1)
 	wantNoKey(t, c, "late")

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/raft"
 )
 
@@ -108,15 +110,12 @@ func (c *cluster) stop() {
 // leader returns the leader's index.
 func (c *cluster) leader() int {
 	c.t.Helper()
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-		for i, s := range c.members {
-			if s.Status().Raft.Role == raft.Leader {
-				return i
-			}
-		}
-	}
-	c.t.Fatal("no leader")
-	return -1
+	leader := -1
+	c.await("a leader", func() bool {
+		leader = slices.IndexFunc(c.members, func(s *Server) bool { return s.Status().Raft.Role == raft.Leader })
+		return leader >= 0
+	})
+	return leader
 }
 
 // client returns a client of the members with these indexes, of all by default.
@@ -178,13 +177,20 @@ func (s *syncBuffer) String() string {
 	return s.b.String()
 }
 
-func eventually(t *testing.T, holds func() bool) {
+func (c *cluster) await(what string, holds func() bool) {
+	c.t.Helper()
+	poll.Until(c.t, what, holds)
+}
+
+// awaitLog waits until the log contains all the texts.
+func awaitLog(t testing.TB, log *syncBuffer, texts ...string) {
 	t.Helper()
-	for end := time.Now().Add(15 * time.Second); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("not within 15 s")
+	poll.Within(t, poll.Limit, func() error {
+		if all := log.String(); !containsAll(all, texts) {
+			return fmt.Errorf("not all of %q in the log:\n%s", texts, all)
 		}
-	}
+		return nil
+	})
 }
 
 // restart stops the only member and starts it again.

@@ -19,6 +19,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/internal/datadir"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
@@ -225,7 +226,7 @@ func TestImportIntoEtcdDirectory(t *testing.T) {
 	cfg.DataDir, cfg.Logger = t.TempDir(), slog.New(slog.NewTextHandler(&log, nil))
 	database := datadir.Dirs{Data: cfg.DataDir}.Database()
 	noError(t, os.MkdirAll(filepath.Dir(database), 0o700), os.WriteFile(database, content, 0o600))
-	time.Sleep(30 * time.Millisecond) // file times advance with the kernel's tick
+	awaitLaterFileTime(t, database)
 	_, err := Import(cfg, database, false)
 	noError(t, err, startError(cfg))
 	if !strings.Contains(log.String(), "etcd's member folder predates") {
@@ -237,6 +238,20 @@ func TestImportIntoEtcdDirectory(t *testing.T) {
 	if err := startError(cfg); !errors.Is(err, ErrForeign) {
 		t.Errorf("start with a replaced database: %v", err)
 	}
+}
+
+// awaitLaterFileTime waits until new files are younger than the named file. File times advance with the kernel's tick.
+func awaitLaterFileTime(t *testing.T, name string) {
+	t.Helper()
+	old, err := os.Stat(name)
+	noError(t, err)
+	probe := filepath.Join(t.TempDir(), "probe")
+	poll.Until(t, "a later file time", func() bool {
+		noError(t, os.WriteFile(probe, []byte("x"), 0o600))
+		written, err := os.Stat(probe)
+		noError(t, err)
+		return written.ModTime().After(old.ModTime())
+	})
 }
 
 func TestInstallWithoutWALDir(t *testing.T) {

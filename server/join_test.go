@@ -19,10 +19,12 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/reason"
 	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/identity"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
 // prepareMember configures a member that isn't in the cluster yet, with the
@@ -45,6 +47,7 @@ func (c *cluster) prepareMember() int {
 // A cluster grows from one member to three and shrinks again, each time by a
 // request to another member. New members have all earlier writes.
 func TestGrowAndShrink(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) { cfg.StrictReconfigCheck = false })
 	ctx := within(t, 60*time.Second)
 	if _, err := c.client(0).Put(ctx, "k", "v"); err != nil {
@@ -73,7 +76,7 @@ func TestGrowAndShrink(t *testing.T) {
 			t.Errorf("the new member reads %v, %v", got, err)
 		}
 	}
-	eventually(t, func() bool { return !c.members[2].Status().Learner && voters(c) == 3 })
+	poll.Until(t, "three voters", func() bool { return !c.members[2].Status().Learner && voters(c) == 3 })
 	// A restart with the same flags finds the same identity.
 	id := c.members[2].MemberID()
 	if err := c.members[2].Stop(); err != nil {
@@ -99,7 +102,7 @@ func TestGrowAndShrink(t *testing.T) {
 		if err := c.members[gone].Err(); err != nil {
 			t.Errorf("member %d: %v", gone, err)
 		}
-		eventually(t, func() bool { return agreeOnLeader(c, c.members[gone].MemberID()) }) // requests to a removed leader are lost
+		poll.Until(t, "a new leader", func() bool { return agreeOnLeader(c, c.members[gone].MemberID()) }) // requests to a removed leader are lost
 	}
 }
 
@@ -145,7 +148,10 @@ func TestRemovedWhileDown(t *testing.T) {
 	if _, err := c.client(0, 1).MemberRemove(ctx, gone); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(2500 * time.Millisecond) // the leader sends it the change for two election timeouts
+	// For two election timeouts, the others stay connected to a removed member and send it the log.
+	c.await("the others to drop the removed member", func() bool {
+		return !tracks(c.members[0], raft.NodeID(gone)) && !tracks(c.members[1], raft.NodeID(gone))
+	})
 	c.start(2)
 	select {
 	case <-c.members[2].Stopped():
@@ -167,9 +173,16 @@ func TestRemovedWhileDown(t *testing.T) {
 	}
 }
 
+// tracks reports whether s has the member as a peer, or replicates its log to the member.
+func tracks(s *Server, id raft.NodeID) bool {
+	return slices.ContainsFunc(s.member.Links(), func(l tcp.PeerStats) bool { return l.ID == id }) ||
+		slices.ContainsFunc(s.Status().Raft.Progress, func(p raft.Progress) bool { return p.ID == id })
+}
+
 // A learner serves the same requests as etcd's learners, and becomes a voter on
 // request.
 func TestLearnerIsPromoted(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	ctx := within(t, 60*time.Second)
 	first := c.client(0)
@@ -210,7 +223,7 @@ func TestLearnerIsPromoted(t *testing.T) {
 		t.Errorf("status: %v, %v", st, err)
 	}
 	var promoted *clientv3.MemberPromoteResponse
-	eventually(t, func() bool { // as soon as the leader has its acknowledgement of the last entry
+	poll.Until(t, "the learner to catch up", func() bool { // as soon as the leader has its acknowledgement of the last entry
 		promoted, err = first.MemberPromote(ctx, added.Member.ID)
 		return rpctypes.Error(err) != rpctypes.ErrMemberLearnerNotReady
 	})
@@ -219,7 +232,7 @@ func TestLearnerIsPromoted(t *testing.T) {
 	}
 	_, err = first.MemberPromote(ctx, added.Member.ID)
 	expectError("promote again", err, rpctypes.ErrGRPCMemberNotLearner)
-	eventually(t, func() bool { return !c.members[i].Status().Learner })
+	poll.Until(t, "the learner to become a voter", func() bool { return !c.members[i].Status().Learner })
 	if _, err := learner.Put(ctx, "k", "w"); err != nil {
 		t.Error(err)
 	}
@@ -227,6 +240,7 @@ func TestLearnerIsPromoted(t *testing.T) {
 
 // A join is refused with a reason if --initial-cluster doesn't fit the cluster.
 func TestJoinRefused(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	i := c.prepareMember()
 	cfg := c.configs[i]
@@ -362,6 +376,7 @@ func TestJoinNeedsQuorum(t *testing.T) {
 
 // With --learner-watch a learner serves watches, but still no linearizable reads.
 func TestLearnerWatch(t *testing.T) {
+	t.Parallel()
 	for _, serves := range []bool{false, true} {
 		c := newCluster(t, 1)
 		first := c.client()

@@ -33,7 +33,7 @@ func TestLeaseCheckpoints(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(5 * time.Second)
+			time.Sleep(5 * time.Second) // uses up a part of the TTL
 			renewal := time.Now()
 			if r, err := cli.KeepAliveOnce(ctx, renewed.ID); err != nil || r.TTL != 100 {
 				t.Fatalf("%v, %v", r, err)

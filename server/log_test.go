@@ -78,19 +78,13 @@ func TestSlowApplyIsLogged(t *testing.T) {
 	if _, err := c.client().Put(within(t, 10*time.Second), "a", "1"); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(5 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		if strings.Contains(strings.Join(log.lines(), "\n"), `"msg":"apply request took too long","took":`) {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%q", log.lines())
-		}
-	}
+	awaitLog(t, &log, `"msg":"apply request took too long","took":`)
 }
 
 // Every line of a start and a stop has the fields of etcd's log lines, none is
 // an error, and each member logs once that it is ready.
 func TestLogLines(t *testing.T) {
+	t.Parallel()
 	var log syncBuffer
 	c := newCluster(t, 3, func(cfg *Config) { cfg.Logger = NewLogger(&log, slog.LevelDebug) })
 	if _, err := c.client().Put(within(t, 5*time.Second), "a", "b"); err != nil {

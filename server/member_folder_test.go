@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/setaside"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/datadir"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
@@ -366,9 +367,10 @@ func TestMemberFolder(t *testing.T) {
 }
 
 func TestMemberFolderRemovedWhileRunning(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	noError(t, os.RemoveAll(filepath.Join(c.configs[0].DataDir, "member")))
-	eventually(t, func() bool { return strings.Contains(c.members[0].Status().DataDirRemoved, "member") })
+	poll.Until(t, "the member to notice the removal", func() bool { return strings.Contains(c.members[0].Status().DataDirRemoved, "member") })
 	if _, err := c.client().Put(within(t, time.Second), "k", "v"); err == nil {
 		t.Error("the member acknowledged a write that its next start sets aside")
 	}

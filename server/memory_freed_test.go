@@ -8,6 +8,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 func liveHeap() int64 {
@@ -54,11 +56,12 @@ func TestCompactionFreesRecoveredData(t *testing.T) {
 				must(cli.Compact(ctx, deleted.Header.Revision))
 				// Raft keeps 8 MiB of recent entries.
 				limit := int64(members) * 12 << 20
-				for end := time.Now().Add(15 * time.Second); liveHeap()-empty > limit; time.Sleep(100 * time.Millisecond) {
-					if time.Now().After(end) {
-						t.Fatalf("empty members hold %d MiB more than before the puts, want at most %d", (liveHeap()-empty)>>20, limit>>20)
+				poll.Within(t, 15*time.Second, func() error {
+					if held := liveHeap() - empty; held > limit {
+						return fmt.Errorf("empty members hold %d MiB more than before the puts, want at most %d", held>>20, limit>>20)
 					}
-				}
+					return nil
+				})
 			})
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/internal/capacity"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // smallMemory allows 4.6 MiB of data.
@@ -63,7 +64,7 @@ func TestMemoryFull(t *testing.T) {
 	if !fillMemory(t, cli) {
 		t.Fatal("no put was refused")
 	}
-	eventually(t, func() bool { return strings.Contains(log.String(), "memory is full") })
+	poll.Until(t, "the warning that memory is full", func() bool { return strings.Contains(log.String(), "memory is full") })
 	c.restart(t)
 	cli = c.client()
 	_, grant := cli.Grant(ctx, 600)
@@ -90,12 +91,12 @@ func TestMemoryPressure(t *testing.T) {
 	c := newCluster(t, 1, withMemory(&used, 1<<30))
 	cli, ctx := c.client(), within(t, time.Minute)
 	used.Store(950 << 20)
-	eventually(t, func() bool { _, err := cli.Put(ctx, "k", "v"); return isMemoryFull(err) })
+	poll.Until(t, "a put to be refused", func() bool { _, err := cli.Put(ctx, "k", "v"); return isMemoryFull(err) })
 	if _, err := cli.Delete(ctx, "k"); err != nil {
 		t.Error(err)
 	}
 	used.Store(500 << 20)
-	eventually(t, func() bool { _, err := cli.Put(ctx, "k", "v"); return err == nil })
+	poll.Until(t, "a put to succeed", func() bool { _, err := cli.Put(ctx, "k", "v"); return err == nil })
 }
 
 // One member with little memory doesn't stop the other two, and applies what they commit. Once the quorum depends on
@@ -104,7 +105,7 @@ func TestMemoryOfAMinority(t *testing.T) {
 	const larger = 4 << 30
 	c := newCluster(t, 3, withMemory(new(atomic.Int64), -1, larger, smallMemory))
 	large, small, ctx := c.client(0), c.client(2), within(t, time.Minute)
-	eventually(t, func() bool { return c.members[0].Status().MemoryCapacity == capacity.DataFor(larger) })
+	poll.Until(t, "the larger capacity", func() bool { return c.members[0].Status().MemoryCapacity == capacity.DataFor(larger) })
 	if fillMemory(t, large) {
 		t.Fatal("one member of three stopped the writes of the others")
 	}
@@ -117,7 +118,7 @@ func TestMemoryOfAMinority(t *testing.T) {
 	if err := c.members[1].Stop(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool {
+	poll.Until(t, "the status to name the full member", func() bool {
 		return strings.HasSuffix(c.members[0].Status().MemoryFull, "full on "+c.members[2].Status().Name)
 	})
 	if _, err := large.Put(ctx, "k", "v"); !isMemoryFull(err) {
@@ -125,5 +126,5 @@ func TestMemoryOfAMinority(t *testing.T) {
 	}
 	c.start(1)
 	c.ready(1)
-	eventually(t, func() bool { _, err := large.Put(ctx, "k", "v"); return err == nil })
+	poll.Until(t, "a put to succeed", func() bool { _, err := large.Put(ctx, "k", "v"); return err == nil })
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"testing"
 	"time"
@@ -142,11 +143,13 @@ func TestOneVoiceEndsNobody(t *testing.T) {
 	for i := range c.members {
 		c.halt(i)
 	}
-	c.configs[0].ForceNewCluster = true
+	var log syncBuffer
+	c.configs[0].ForceNewCluster, c.configs[0].Logger = true, NewLogger(&log, slog.LevelWarn)
 	c.start(0)
 	c.ready(0)
 	c.start(2)
-	time.Sleep(3 * time.Second)
+	awaitLog(t, &log, "refusing a member")
+	time.Sleep(3 * time.Second) // the forced member must not withdraw meanwhile
 	c.put("alone", 0)
 	c.start(1)
 	c.ready(1)

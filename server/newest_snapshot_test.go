@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // A snapshot that was there at the last start and is gone is a warning, once.
@@ -22,7 +24,7 @@ func TestLostSnapshotIsToldOnce(t *testing.T) {
 	for range 2 {
 		c.start(0)
 		c.ready(0)
-		eventually(t, func() bool { text, err := os.ReadFile(note); return err == nil && string(text) == `""` })
+		poll.Until(t, "the note to be cleared", func() bool { text, err := os.ReadFile(note); return err == nil && string(text) == `""` })
 		c.halt(0)
 	}
 	c.start(0)

@@ -7,21 +7,24 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // A member raises NOSPACE over its quota and disarms it when compaction has
 // made room.
 func TestNoSpaceIsDisarmedAfterCompaction(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) { cfg.QuotaBytes, cfg.NoSpaceDisarmPercent = 53248, 50 })
 	cli := c.client()
 	ctx := within(t, 30*time.Second)
 	fillQuota(t, cli, "k", 4096)
 	member := c.members[0].MemberID()
-	eventually(t, func() bool { return c.members[0].Status().NoSpace }) // the refusal doesn't wait for a slow disk
+	poll.Until(t, "the NOSPACE alarm", func() bool { return c.members[0].Status().NoSpace }) // the refusal doesn't wait for a slow disk
 	if alarms, err := cli.AlarmList(ctx); err != nil || len(alarms.Alarms) != 1 || alarms.Alarms[0].MemberID != member {
 		t.Fatalf("%v, %v", alarms, err)
 	}
-	time.Sleep(2500 * time.Millisecond) // still full
+	time.Sleep(2500 * time.Millisecond) // two size checks, which must not disarm the alarm
 	if _, err := cli.Put(ctx, "k", "v"); err != rpctypes.ErrNoSpace {
 		t.Fatalf("while it is full: %v", err)
 	}
@@ -32,9 +35,10 @@ func TestNoSpaceIsDisarmedAfterCompaction(t *testing.T) {
 	if _, err := cli.Compact(ctx, got.Header.Revision); err != nil {
 		t.Fatal(err)
 	}
-	for _, err = cli.Put(ctx, "k", "v"); err == rpctypes.ErrNoSpace; _, err = cli.Put(ctx, "k", "v") {
-		time.Sleep(50 * time.Millisecond)
-	}
+	poll.Until(t, "the alarm to be disarmed", func() bool {
+		_, err = cli.Put(ctx, "k", "v")
+		return err != rpctypes.ErrNoSpace
+	})
 	if err != nil {
 		t.Error(err)
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"io"
 	"runtime"
 	"strings"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 func heapAfterCollection() int64 {
@@ -47,13 +50,10 @@ func TestFinishedReadsKeepNoOldData(t *testing.T) {
 	check(reader.Get(ctx, "a"))
 	before := heapAfterCollection()
 	check(writer.Compact(ctx, revision))
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		freed := before - heapAfterCollection()
-		if freed > values*2/3<<20 {
-			return
+	poll.Within(t, 10*time.Second, func() error {
+		if freed := before - heapAfterCollection(); freed <= values*2/3<<20 {
+			return fmt.Errorf("the compaction of %d MiB has freed %d bytes", values-1, freed)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the compaction of %d MiB has freed %d bytes", values-1, freed)
-		}
-	}
+		return nil
+	})
 }

@@ -153,15 +153,6 @@ func (c *cluster) voters(i int) (n int) {
 	return n
 }
 
-func (c *cluster) await(what string, holds func() bool) {
-	c.t.Helper()
-	for end := time.Now().Add(30 * time.Second); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			c.t.Fatalf("no %s", what)
-		}
-	}
-}
-
 func remove(t *testing.T, dir, pattern string) {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(dir, pattern))

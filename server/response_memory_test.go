@@ -12,6 +12,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/net/http2"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // Forty clients request all data at once, 32 MiB each, and read nothing: 1.3 GB if
@@ -35,7 +37,7 @@ func TestHugeRangesAreBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, func() bool { return s.front.ResponseBytes() >= bound/4 })
+	poll.Until(t, "the response memory to fill", func() bool { return s.front.ResponseBytes() >= bound/4 })
 	most, mostHeap := int64(0), uint64(0)
 	for end := time.Now().Add(2 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		most, mostHeap = max(most, s.front.ResponseBytes()), max(mostHeap, memory())
@@ -145,9 +147,10 @@ func putKeys(t *testing.T, c *cluster, keys, valueBytes int) {
 // waitNoResponseMemory waits until no response holds memory.
 func waitNoResponseMemory(t *testing.T, s *Server) {
 	t.Helper()
-	for end := time.Now().Add(10 * time.Second); s.front.ResponseBytes() != 0; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%d bytes are still held", s.front.ResponseBytes())
+	poll.Within(t, 10*time.Second, func() error {
+		if held := s.front.ResponseBytes(); held != 0 {
+			return fmt.Errorf("%d bytes are still held", held)
 		}
-	}
+		return nil
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )
 
@@ -83,9 +84,9 @@ func TestStalledClientHurtsNoOther(t *testing.T) {
 	}
 	before, stalled := memory(), stalledClient(t, c, 0)
 	stalled.calls(1000, pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: []byte("small")})
-	eventually(t, func() bool { return s.front.ResponseBytes() >= limit/32 })
+	poll.Until(t, "the unread small responses", func() bool { return s.front.ResponseBytes() >= limit/32 })
 	stalled.calls(500, pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: []byte("k0001")})
-	eventually(t, func() bool { return s.front.ResponseBytes() >= limit/32+limit/16-100_000 })
+	poll.Until(t, "the unread large responses", func() bool { return s.front.ResponseBytes() >= limit/32+limit/16-100_000 })
 	stalled.calls(1, pb.KV_Range_FullMethodName, allKeys)
 	stalled.calls(1, pb.KV_RangeStream_FullMethodName, allKeys)
 

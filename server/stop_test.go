@@ -24,6 +24,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
@@ -36,7 +37,7 @@ func slowTimeouts(c *Config) { c.ElectionMS = 10_000 }
 func beginStop(t *testing.T, s *Server) {
 	t.Helper()
 	go s.Stop()
-	eventually(t, func() bool {
+	poll.Until(t, "the client port to close", func() bool {
 		conn, err := net.Dial("tcp", s.ClientAddrs()[0].String())
 		if err == nil {
 			conn.Close()
@@ -125,7 +126,7 @@ func TestStopCompletesCallOnMixedConnection(t *testing.T) {
 			case *http2.PingFrame:
 				if f.IsAck() { // the member has both requests
 					beginStop(t, s)
-					time.Sleep(100 * time.Millisecond)
+					time.Sleep(100 * time.Millisecond)                                 // the stop must not close the connection meanwhile
 					framer.WriteData(3, true, []byte("\x00\x00\x00\x00\x03\x0a\x01k")) // a put of the key k
 					out.Flush()
 				}
@@ -170,7 +171,7 @@ func TestStopEndsStreams(t *testing.T) {
 				locks <- err
 			}()
 		}
-		eventually(t, func() bool {
+		poll.Until(t, "the holder and the waiter of the lock", func() bool {
 			r, err := cli.Get(ctx, "lock/", clientv3.WithPrefix())
 			return err == nil && r.Count == 2
 		})
@@ -218,7 +219,7 @@ func TestStopKeepsCandidates(t *testing.T) {
 		go v3lockpb.NewLockClient(cli.ActiveConnection()).Lock(ctx, &v3lockpb.LockRequest{Name: []byte("lock")}, once)
 		go v3electionpb.NewElectionClient(cli.ActiveConnection()).Campaign(ctx, &v3electionpb.CampaignRequest{Name: []byte("vote")}, once)
 	}
-	eventually(t, func() bool { return keys(cli, "lock/") == 2 && keys(cli, "vote/") == 2 })
+	poll.Until(t, "two keys of the lock and two candidates", func() bool { return keys(cli, "lock/") == 2 && keys(cli, "vote/") == 2 })
 	c.halt(0)
 	c.startAgain(0)
 	cli = c.client()

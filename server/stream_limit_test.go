@@ -4,6 +4,7 @@ import (
 	"io"
 	"math"
 	"net"
+	"os"
 	"testing"
 	"time"
 
@@ -12,9 +13,13 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )
 
-// underBothServers runs a test with each value of --rpc-server.
+// underBothServers runs a test with each value of --rpc-server, or only with the value of ETCD_RPC_SERVER.
 func underBothServers(t *testing.T, test func(t *testing.T, server func(*Config))) {
-	for _, name := range []string{settings.RPCServerOwn, settings.RPCServerGo} {
+	names := []string{settings.RPCServerOwn, settings.RPCServerGo}
+	if name := os.Getenv("ETCD_RPC_SERVER"); name != "" {
+		names = []string{name}
+	}
+	for _, name := range names {
 		t.Run(name, func(t *testing.T) { test(t, func(c *Config) { c.RPCServer = name }) })
 	}
 }

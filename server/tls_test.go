@@ -26,6 +26,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/holdfast-db/holdfast/internal/pki"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // testCerts is a certificate authority and the files of the certificates it signed.
@@ -121,6 +122,7 @@ func get(config *tls.Config, url string) (string, error) {
 // Three members with certificates serve gRPC and HTTP only to clients that have
 // one, too.
 func TestMutualTLS(t *testing.T) {
+	t.Parallel()
 	p := newTestCerts(t)
 	member := p.issue("member", "127.0.0.1", "localhost")
 	p.issue("client")
@@ -167,6 +169,7 @@ func TestMutualTLS(t *testing.T) {
 // A connection to the peer port without a valid certificate is logged and gets
 // no answer.
 func TestPeerWithoutCertificateIsRejected(t *testing.T) {
+	t.Parallel()
 	p := newTestCerts(t)
 	member := p.issue("member", "127.0.0.1")
 	var log syncBuffer
@@ -190,11 +193,12 @@ func TestPeerWithoutCertificateIsRejected(t *testing.T) {
 	if answer, _ := io.ReadAll(plain); bytes.Contains(answer, []byte("HTTP/1")) {
 		t.Errorf("the peer port answered %q", answer)
 	}
-	for end := time.Now().Add(5 * time.Second); strings.Count(log.String(), "rejected connection on peer endpoint") < 2; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not logged:\n%s", log.String())
+	poll.Within(t, poll.Limit, func() error {
+		if n := strings.Count(log.String(), "rejected connection on peer endpoint"); n < 2 {
+			return fmt.Errorf("%d of 2 rejections are logged:\n%s", n, log.String())
 		}
-	}
+		return nil
+	})
 }
 
 // http and https on one port share a listener.
@@ -223,6 +227,7 @@ func TestHTTPAndHTTPSShareListener(t *testing.T) {
 // With auto TLS, members make their certificates once. Only the owner can read
 // the keys.
 func TestAutoTLS(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, overTLS(TLS{Auto: true}, TLS{Auto: true}))
 	cli := clientOverTLS(t, c.configs[0].AdvertiseClientURLs, &tls.Config{InsecureSkipVerify: true})
 	if _, err := cli.Put(within(t, 10*time.Second), "a", "1"); err != nil {
@@ -346,6 +351,7 @@ func TestUnixSocketTLS(t *testing.T) {
 
 // New connections use a new certificate from a new authority without a restart.
 func TestCertificateRotation(t *testing.T) {
+	t.Parallel()
 	p := newTestCerts(t)
 	member := p.issue("member", "127.0.0.1")
 	c := newCluster(t, 3, overTLS(member, member))

@@ -9,6 +9,8 @@ import (
 
 	"github.com/coder/websocket"
 	"go.uber.org/goleak"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // internal/test/e2e tests what WebSocket has in common with etcd. These tests cover the limits.
@@ -139,7 +141,7 @@ func TestWebSocketEnds(t *testing.T) {
 	}
 	gone, stalled, reading := conns[0], conns[1], conns[2]
 	gone.CloseNow()
-	eventually(t, func() bool {
+	poll.Until(t, "the watcher to be freed", func() bool {
 		return strings.Contains(fetch(t, c.configs[0].AdvertiseClientURLs+"/metrics"), "\netcd_debugging_mvcc_watcher_total 2\n")
 	})
 	for range 16 { // more than the sockets buffer

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/platform"
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -70,7 +71,7 @@ func TestFollowerCatchesUpBySnapshot(t *testing.T) {
 	c.kill(follower)
 	var want uint64
 	for range 35 {
-		eventually(t, "an increment", func() bool {
+		poll.Until(t, "an increment", func() bool {
 			var status int
 			want, status = c.request("POST", leader)
 			return status == http.StatusOK
@@ -80,7 +81,7 @@ func TestFollowerCatchesUpBySnapshot(t *testing.T) {
 	if got := c.get(follower); got != want {
 		t.Errorf("the follower has the value %d, want %d", got, want)
 	}
-	eventually(t, "the follower's log line", func() bool { return strings.Contains(c.output[follower].String(), "snapshot installed") })
+	poll.Until(t, "the follower's log line", func() bool { return strings.Contains(c.output[follower].String(), "snapshot installed") })
 
 	// The installed snapshot must also work at the next start.
 	c.kill(follower)
@@ -180,7 +181,7 @@ func (h *history) await(t *testing.T, n int) {
 		return len(h.values)
 	}
 	want := count() + n
-	eventually(t, "more increments", func() bool { return count() >= want || t.Failed() })
+	poll.Until(t, "more increments", func() bool { return count() >= want || t.Failed() })
 }
 
 type cluster struct {
@@ -270,7 +271,7 @@ func (c *cluster) request(method string, i int) (value uint64, status int) {
 
 func (c *cluster) get(i int) (value uint64) {
 	c.t.Helper()
-	eventually(c.t, "a read", func() bool {
+	poll.Until(c.t, "a read", func() bool {
 		var status int
 		value, status = c.request("GET", i)
 		return status == http.StatusOK
@@ -282,7 +283,7 @@ func (c *cluster) get(i int) (value uint64) {
 func (c *cluster) leader() (leader int) {
 	c.t.Helper()
 	highest := 0
-	eventually(c.t, "a leader", func() bool {
+	poll.Until(c.t, "a leader", func() bool {
 		for i := range c.output {
 			for line := range strings.Lines(c.output[i].String()) {
 				_, text, _ := strings.Cut(line, "term=")
@@ -294,13 +295,4 @@ func (c *cluster) leader() (leader int) {
 		return highest > 0
 	})
 	return leader
-}
-
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/authpb"
@@ -325,39 +326,41 @@ func TestUserSeesOnlyOwnRoles(t *testing.T) {
 // TestWatchPermissions: a watch needs READ, and ends when its caller loses
 // that.
 func TestWatchPermissions(t *testing.T) {
-	s := newTester(t)
-	w := openWatch(t, s.svc)
-	w.create(&pb.WatchCreateRequest{Key: []byte("b")})
-	w.expect(s, &pb.WatchResponse{Created: true, Header: header(1)})
-	s.authOn() // ends the watch of a caller without a name
-	w.expect(s, &pb.WatchResponse{Canceled: true, Header: header(1), CancelReason: rpctypes.ErrGRPCUserEmpty.Error()})
-	w.create(&pb.WatchCreateRequest{Key: []byte("b")})
-	w.expect(s, &pb.WatchResponse{WatchId: -1, Created: true, Canceled: true, Header: header(1), CancelReason: rpctypes.ErrGRPCUserEmpty.Error()})
+	synctest.Test(t, func(t *testing.T) {
+		s := newTester(t)
+		w := openWatch(t, s.svc)
+		w.create(&pb.WatchCreateRequest{Key: []byte("b")})
+		w.expect(s, &pb.WatchResponse{Created: true, Header: header(1)})
+		s.authOn() // ends the watch of a caller without a name
+		w.expect(s, &pb.WatchResponse{Canceled: true, Header: header(1), CancelReason: rpctypes.ErrGRPCUserEmpty.Error()})
+		w.create(&pb.WatchCreateRequest{Key: []byte("b")})
+		w.expect(s, &pb.WatchResponse{WatchId: -1, Created: true, Canceled: true, Header: header(1), CancelReason: rpctypes.ErrGRPCUserEmpty.Error()})
 
-	bob := openWatchAs(t, s.svc, "bob")
-	bob.create(&pb.WatchCreateRequest{Key: []byte("b"), RangeEnd: []byte("c")})
-	bob.expect(s, &pb.WatchResponse{WatchId: -1, Created: true, Canceled: true, Header: header(1), CancelReason: "rpc error: code = PermissionDenied desc = etcdserver: permission denied"})
-	bob.create(&pb.WatchCreateRequest{Key: []byte("b"), StartRevision: -1})
-	bob.expect(s, &pb.WatchResponse{WatchId: -1, Created: true, Canceled: true, Header: header(1), CancelReason: rpctypes.ErrCompacted.Error()})
-	bob.create(&pb.WatchCreateRequest{Key: []byte("b")})
-	bob.expect(s, &pb.WatchResponse{Created: true, Header: header(1)})
-	put := func(value string) {
-		t.Helper()
-		resp, err := s.svc.Put(as("root"), &pb.PutRequest{Key: []byte("b"), Value: []byte(value)})
-		ok(s, resp, err)
-	}
-	put("1")
-	if got := bob.next(); len(got.Events) != 1 {
-		t.Errorf("got %v", got)
-	}
-	s.apply(&auth.RoleRevoke{Role: "r", Key: []byte("b")})
-	put("2")
-	bob.expect(s, &pb.WatchResponse{Canceled: true, Header: header(2), CancelReason: rpctypes.ErrGRPCPermissionDenied.Error()})
-	select {
-	case got := <-bob.replies:
-		t.Errorf("after the end: %v", got)
-	case <-time.After(20 * time.Millisecond):
-	}
+		bob := openWatchAs(t, s.svc, "bob")
+		bob.create(&pb.WatchCreateRequest{Key: []byte("b"), RangeEnd: []byte("c")})
+		bob.expect(s, &pb.WatchResponse{WatchId: -1, Created: true, Canceled: true, Header: header(1), CancelReason: "rpc error: code = PermissionDenied desc = etcdserver: permission denied"})
+		bob.create(&pb.WatchCreateRequest{Key: []byte("b"), StartRevision: -1})
+		bob.expect(s, &pb.WatchResponse{WatchId: -1, Created: true, Canceled: true, Header: header(1), CancelReason: rpctypes.ErrCompacted.Error()})
+		bob.create(&pb.WatchCreateRequest{Key: []byte("b")})
+		bob.expect(s, &pb.WatchResponse{Created: true, Header: header(1)})
+		put := func(value string) {
+			t.Helper()
+			resp, err := s.svc.Put(as("root"), &pb.PutRequest{Key: []byte("b"), Value: []byte(value)})
+			ok(s, resp, err)
+		}
+		put("1")
+		if got := bob.next(); len(got.Events) != 1 {
+			t.Errorf("got %v", got)
+		}
+		s.apply(&auth.RoleRevoke{Role: "r", Key: []byte("b")})
+		put("2")
+		bob.expect(s, &pb.WatchResponse{Canceled: true, Header: header(2), CancelReason: rpctypes.ErrGRPCPermissionDenied.Error()})
+		select {
+		case got := <-bob.replies:
+			t.Errorf("after the end: %v", got)
+		case <-time.After(20 * time.Millisecond):
+		}
+	})
 }
 
 func openWatchAs(t *testing.T, svc *Service, user string) *fakeWatch {

@@ -15,27 +15,29 @@ import (
 // TestGuardEndsStreams: a stream that requires a leader ends after three
 // election timeouts without one, others don't.
 func TestGuardEndsStreams(t *testing.T) {
-	s := newTester(t)
-	defer close(s.b.stopped)
-	guard := NewGuard(s.b)
-	go guard.Run()
-	guarded, unguarded := openWatch(t, s.svc), openWatch(t, s.svc)
-	ctx, leave := guard.Enter(guarded.ctx)
-	defer leave()
-	context.AfterFunc(ctx, func() { guarded.end(context.Cause(ctx)) })
-	time.Sleep(5 * guard.election)
-	if ctx.Err() != nil {
-		t.Fatal("ended with a leader")
-	}
-	s.b.mu.Lock()
-	s.b.leaderless = true
-	s.b.mu.Unlock()
-	if err := guarded.ended(); err != rpctypes.ErrGRPCNoLeader {
-		t.Errorf("guarded stream: %v", err)
-	}
-	if unguarded.ctx.Err() != nil {
-		t.Error("a stream that asked for nothing ended")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := newTester(t)
+		defer close(s.b.stopped)
+		guard := NewGuard(s.b)
+		go guard.Run()
+		guarded, unguarded := openWatch(t, s.svc), openWatch(t, s.svc)
+		ctx, leave := guard.Enter(guarded.ctx)
+		defer leave()
+		context.AfterFunc(ctx, func() { guarded.end(context.Cause(ctx)) })
+		time.Sleep(5 * guard.election)
+		if ctx.Err() != nil {
+			t.Fatal("ended with a leader")
+		}
+		s.b.mu.Lock()
+		s.b.leaderless = true
+		s.b.mu.Unlock()
+		if err := guarded.ended(); err != rpctypes.ErrGRPCNoLeader {
+			t.Errorf("guarded stream: %v", err)
+		}
+		if unguarded.ctx.Err() != nil {
+			t.Error("a stream that asked for nothing ended")
+		}
+	})
 }
 
 // TestGuardWaitsForLeader: a request that requires a leader waits during an

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
 )
 
@@ -254,11 +255,7 @@ func TestDroppedBuffersAreReleased(t *testing.T) {
 		return wire
 	}
 	encode()
-	for end := time.Now().Add(10 * time.Second); conn.HasUnsent() || r.Held() != 0; time.Sleep(time.Millisecond) {
-		if runtime.GC(); time.Now().After(end) {
-			t.Fatalf("%d bytes are held after collections", r.Held())
-		}
-	}
+	poll.Until(t, "collections to release the response", func() bool { runtime.GC(); return !conn.HasUnsent() && r.Held() == 0 })
 	before := encode()
 	conn.Close()
 	after := encode()

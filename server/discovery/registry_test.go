@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -102,14 +103,16 @@ func TestConfigCheck(t *testing.T) {
 
 // TestRefusalIsNotRetried: a request that the service refuses isn't repeated.
 func TestRefusalIsNotRetried(t *testing.T) {
-	c := DefaultConfig()
-	c.Token, c.Endpoints, c.CACert = "t", "127.0.0.1:1", "/nowhere/ca"
-	c.InsecureTransport = false
-	began := time.Now()
-	_, err := Join(t.Context(), c, Self{ID: 1, Name: "n", URLs: []string{"http://a:1"}}, discard())
-	if err == nil || !strings.Contains(err.Error(), "/nowhere/ca") || time.Since(began) > 5*time.Second {
-		t.Errorf("a CA that isn't there: %v after %v", err, time.Since(began))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := DefaultConfig()
+		c.Token, c.Endpoints, c.CACert = "t", "127.0.0.1:1", "/nowhere/ca"
+		c.InsecureTransport = false
+		began := time.Now()
+		_, err := Join(t.Context(), c, Self{ID: 1, Name: "n", URLs: []string{"http://a:1"}}, discard())
+		if err == nil || !strings.Contains(err.Error(), "/nowhere/ca") || time.Since(began) > 0 {
+			t.Errorf("a CA that isn't there: %v after %v", err, time.Since(began))
+		}
+	})
 }
 
 func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }

@@ -118,13 +118,3 @@ func memberWatchers(t *testing.T, member string) (n int) {
 	must(c.TimeToLive(testContext(t), 1))(t)
 	return int(scrape(t, "http://"+member+"/metrics", "etcd_debugging_mvcc_watcher_total"))
 }
-
-// eventually waits for a condition, ten seconds at most.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within ten seconds: %s", what)
-		}
-	}
-}

@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
@@ -33,7 +34,7 @@ func TestRenewals(t *testing.T) {
 		left = append(left, must(c.Grant(ctx, 2))(t).ID)
 	}
 	for _, lease := range left {
-		eventually(t, "a lease without renewals ends", func() bool { return must(direct.TimeToLive(ctx, lease))(t).TTL == -1 })
+		poll.Until(t, "a lease without renewals to expire", func() bool { return must(direct.TimeToLive(ctx, lease))(t).TTL == -1 })
 	}
 	// Each kept lease has lost two seconds by now, and a renewal gives them back.
 	for lease, s := range kept {

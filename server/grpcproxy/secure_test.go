@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/pki"
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
@@ -169,7 +170,7 @@ func TestAutoSync(t *testing.T) {
 	startProxy(t, member, func(c *Config) {
 		c.AutoSync, c.Log = 10*time.Millisecond, slog.New(slog.NewTextHandler(log, nil))
 	})
-	eventually(t, "the endpoints were replaced", func() bool {
+	poll.Until(t, "the new endpoints", func() bool {
 		return strings.Contains(log.String(), "set etcd endpoints by autoSync") && strings.Contains(log.String(), "http://"+member)
 	})
 }

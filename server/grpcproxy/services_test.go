@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 	"github.com/holdfast-db/holdfast/server/servertest"
@@ -89,14 +90,14 @@ func TestResolver(t *testing.T) {
 	_, one := start("one:1")
 	second, two := start("two:2")
 	for _, c := range []*clientv3.Client{one, two} {
-		eventually(t, "both are listed", func() bool { return slices.Equal(list(c), []string{"one:1", "two:2"}) })
+		poll.Until(t, "both proxies in the list", func() bool { return slices.Equal(list(c), []string{"one:1", "two:2"}) })
 	}
 	key := must(connect(t, member).Get(testContext(t), "a/proxies/one:1"))(t)
 	if len(key.Kvs) != 1 || !strings.Contains(string(key.Kvs[0].Value), `"Addr":"one:1"`) {
 		t.Errorf("%v", key.Kvs)
 	}
 	second.Stop()
-	eventually(t, "the one that stopped is gone", func() bool { return slices.Equal(list(one), []string{"one:1"}) })
+	poll.Until(t, "the stopped proxy to leave the list", func() bool { return slices.Equal(list(one), []string{"one:1"}) })
 }
 
 // TestLocksAndElectionsInNamespace: clients can use the keys of their locks and elections in transactions.

@@ -16,6 +16,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // history is a member's store for watches: each revision is an event of one of a few keys.
@@ -25,6 +27,7 @@ type history struct {
 	keys    []string // by revision, from 1 on
 	epoch   int      // streams of an older epoch are broken
 	refuse  error    // of new streams
+	refused int      // number of streams
 }
 
 // forbidden is a key whose watches are refused.
@@ -57,6 +60,7 @@ func (h *history) Watch(ctx context.Context, _ ...grpc.CallOption) (grpc.BidiStr
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.refuse != nil {
+		h.refused++
 		return nil, h.refuse
 	}
 	s := &memberStream{history: h, ctx: ctx, epoch: h.epoch, next: map[int64]int64{}, keys: map[int64]string{}}
@@ -207,7 +211,7 @@ func TestEachWatchSeesEachEventOnce(t *testing.T) {
 			clients.Wait()
 			close(stop)
 			world.Wait()
-			eventually(t, "all upstreams are closed", func() bool { hub.mu.Lock(); defer hub.mu.Unlock(); return len(hub.upstreams) == 0 })
+			poll.Until(t, "all upstreams to close", func() bool { hub.mu.Lock(); defer hub.mu.Unlock(); return len(hub.upstreams) == 0 })
 			if n := value(t, hub.metrics.watchersCoalescing); n != 0 {
 				t.Errorf("%v shared watches are still counted", n)
 			}
@@ -334,7 +338,7 @@ func TestErrorsAboutCallerEndStreams(t *testing.T) {
 			cancel()
 			continue
 		}
-		time.Sleep(50 * time.Millisecond)
+		poll.Until(t, "a refused stream", func() bool { h.mu.Lock(); defer h.mu.Unlock(); return h.refused > 0 })
 		h.change(func() { h.refuse = nil })
 		select {
 		case r := <-s.answers:
@@ -366,7 +370,7 @@ func TestRefusedWatchesLeaveNothing(t *testing.T) {
 			}
 		}
 	}
-	eventually(t, "all upstreams are closed", func() bool { hub.mu.Lock(); defer hub.mu.Unlock(); return len(hub.upstreams) == 0 })
+	poll.Until(t, "all upstreams to close", func() bool { hub.mu.Lock(); defer hub.mu.Unlock(); return len(hub.upstreams) == 0 })
 }
 
 // TestProgressWaitsForAllWatches: the answer waits for watches that were created meanwhile, but not for canceled

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
@@ -78,7 +79,7 @@ func TestSameWatchesShareOne(t *testing.T) {
 		t.Errorf("%d watches at the member for three of clients", n)
 	}
 	// A watch that joins is counted after its response is queued.
-	eventually(t, "two watches beyond the first are counted", func() bool { return value(t, p.metrics.watchersCoalescing) == 2 })
+	poll.Until(t, "two coalesced watches", func() bool { return value(t, p.metrics.watchersCoalescing) == 2 })
 	must(writer.Put(ctx, "a", "1"))(t)
 	must(writer.Delete(ctx, "a"))(t)
 	plain.expect("PUT a=1", "DELETE a=")
@@ -86,7 +87,7 @@ func TestSameWatchesShareOne(t *testing.T) {
 	deletes.expect("DELETE a=")
 	one.Close()
 	two.Close()
-	eventually(t, "the member's watcher is gone", func() bool { return memberWatchers(t, member) == before })
+	poll.Until(t, "the member's watcher to be freed", func() bool { return memberWatchers(t, member) == before })
 	if n := value(t, p.metrics.watchersCoalescing); n != 0 {
 		t.Errorf("%v shared watches are still counted", n)
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server"
 )
 
@@ -133,11 +134,7 @@ func TestCleanup(t *testing.T) {
 		if logs := strings.Contains(string(out), "ready to serve client requests"); logs != (outcome == "fail" || outcome == "panic") {
 			t.Errorf("%s: logs printed = %t\n%s", outcome, logs, out)
 		}
-		for began := time.Now(); listens(string(address[1])); time.Sleep(pollInterval) {
-			if time.Since(began) > timeout {
-				t.Fatalf("%s: the member outlived the test", outcome)
-			}
-		}
+		poll.Until(t, "the member to exit after the outcome "+outcome, func() bool { return !listens(string(address[1])) })
 		if left, _ := os.ReadDir(tmp); (len(left) > 0) != (outcome == "exit") {
 			t.Errorf("%s: the temporary directory holds %v", outcome, left)
 		}

@@ -13,6 +13,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
@@ -23,19 +24,10 @@ func within(t *testing.T, d time.Duration) context.Context {
 	return ctx
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for began := time.Now(); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(began) > time.Minute {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 // put retries, because a loaded machine can cause an election at any time.
 func put(t *testing.T, client *clientv3.Client, key string) {
 	t.Helper()
-	eventually(t, "a put", func() bool { _, err := client.Put(within(t, 10*time.Second), key, "v"); return err == nil })
+	poll.Until(t, "a put", func() bool { _, err := client.Put(within(t, 10*time.Second), key, "v"); return err == nil })
 }
 
 func has(t *testing.T, client *clientv3.Client, key string, options ...clientv3.OpOption) bool {
@@ -71,7 +63,7 @@ func TestMinorityMakesNoProgress(t *testing.T) {
 		t.Error("a write crossed the partition")
 	}
 	c.Heal()
-	eventually(t, "the minority to catch up", func() bool { return has(t, minority, "k", clientv3.WithSerializable()) })
+	poll.Until(t, "the minority to catch up", func() bool { return has(t, minority, "k", clientv3.WithSerializable()) })
 }
 
 // tap is a relay in front of a member's peer port. It counts the connections that it accepts and, by protocol, those
@@ -149,22 +141,22 @@ func TestPartitionCutsRaftAndPeerHTTP(t *testing.T) {
 	})
 	victim := (c.Leader() + 1) % 3
 	before := taps[victim].counts.Load()
-	eventually(t, "both protocols at the tap", func() bool { return before.http.Load() > 0 && before.raft.Load() > 0 })
+	poll.Until(t, "both protocols at the tap", func() bool { return before.http.Load() > 0 && before.raft.Load() > 0 })
 
 	c.Partition(victim)
 	during := taps[victim].reset(t)
-	eventually(t, "a corruption check to dial", func() bool { return during.accepted.Load() > 0 })
+	poll.Until(t, "a corruption check to dial", func() bool { return during.accepted.Load() > 0 })
 	dialed := during.accepted.Load()
 	other := 3 - victim - c.Leader()
 	c.Kill(other)
 	c.Restart(other)
-	eventually(t, "the restarted member to dial", func() bool { return during.accepted.Load() > dialed })
-	time.Sleep(200 * time.Millisecond)
+	poll.Until(t, "the restarted member to dial", func() bool { return during.accepted.Load() > dialed })
+	time.Sleep(200 * time.Millisecond) // no byte must follow the dial meanwhile
 	if h, r := during.http.Load(), during.raft.Load(); h+r > 0 {
 		t.Fatalf("%d HTTP and %d Raft connections crossed the partition", h, r)
 	}
 	c.Heal()
-	eventually(t, "both protocols after Heal", func() bool { return during.http.Load() > 0 && during.raft.Load() > 0 })
+	poll.Until(t, "both protocols after Heal", func() bool { return during.http.Load() > 0 && during.raft.Load() > 0 })
 }
 
 // TestUnsyncedData: a member that never syncs its WAL keeps a write through Kill and Stop, but not through PowerLoss.

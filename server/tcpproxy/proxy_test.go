@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -134,13 +135,7 @@ func TestFailedEndpointIsProbed(t *testing.T) {
 		t.Errorf("it was set aside %d times:\n%s", n, p.log)
 	}
 	server(t, "n1", address)
-	deadline := time.Now().Add(5 * time.Second)
-	for !strings.Contains(p.log.String(), "msg=activated") {
-		if time.Now().After(deadline) {
-			t.Fatalf("it was never found:\n%s", p.log)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+	poll.Until(t, "the endpoint to be activated", func() bool { return strings.Contains(p.log.String(), "msg=activated") })
 	if a, b := greeting(t, p.address()), greeting(t, p.address()); a != "n1" || b != "n2" {
 		t.Errorf("%s, then %s", a, b)
 	}

@@ -31,7 +31,7 @@ func TestLinkStaysUntilNewURLAnswers(t *testing.T) {
 	a.peers(seen)
 	a.say(b, "before")
 	a.list(b, nowhere(t))
-	time.Sleep(100 * time.Millisecond)
+	time.Sleep(100 * time.Millisecond) // failed dials of the new URL must not close the link
 	if n := a.counted("unreachable 2"); n != 0 {
 		t.Errorf("the link was lost %d times", n)
 	}
@@ -58,7 +58,7 @@ func TestLinkMovesToListedURL(t *testing.T) {
 	a.await("a link to the new URL", func() bool { s := a.stats(2); return s.Connected && s.URL == moved })
 	a.say(b, "after")
 	links := a.counted("connected 2 boot 1")
-	time.Sleep(200 * time.Millisecond)
+	time.Sleep(200 * time.Millisecond) // the link must not move again
 	if n := a.counted("connected 2 boot 1"); n != links || n > 3 {
 		t.Errorf("connected %d times, then %d", links, n)
 	}

@@ -85,7 +85,7 @@ func TestAnswersAfterConnectionEnded(t *testing.T) {
 func TestUnreadAnswersAreBounded(t *testing.T) {
 	const framesMax = 50
 	a := start(t, 1, loopback)
-	b := start(t, 2, loopback, with(func(c *Config) { c.QueueFramesMax = framesMax }))
+	b := start(t, 2, loopback, noTimeouts, with(func(c *Config) { c.QueueFramesMax = framesMax }))
 	block := make(chan struct{})
 	a.onFrame = func(raftNodeID, transport.Frame) error { <-block; return nil }
 	t.Cleanup(func() { close(block) })
@@ -94,13 +94,11 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 	b.awaitEvent("connected 1 boot 1")
 	b.awaitWayBack(a)
 	frame := transport.AppendFrame(nil, transport.KindForwardReply, make([]byte, 64<<10))
-	began := time.Now()
-	for range 2000 {
-		b.Answer(1, frame)
-	}
-	if took := time.Since(began); took > timeout/2 {
-		t.Errorf("2000 answers took %v", took)
-	}
+	mustNotBlock(t, "Answer", func() {
+		for range 2000 {
+			b.Answer(1, frame)
+		}
+	})
 	if stats := b.stats(1); stats.FramesDropped == 0 || stats.QueuedFrames > framesMax {
 		t.Errorf("%d frames dropped, %d queued", stats.FramesDropped, stats.QueuedFrames)
 	}

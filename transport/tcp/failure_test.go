@@ -277,7 +277,7 @@ func TestSilentPeerIsDialledAgain(t *testing.T) {
 // reported.
 func TestSlowReaderDelaysNoOtherPeer(t *testing.T) {
 	const framesMax, frameBytes = 50, 64 << 10
-	a := start(t, 1, loopback, with(func(c *Config) { c.QueueFramesMax = framesMax }))
+	a := start(t, 1, loopback, noTimeouts, with(func(c *Config) { c.QueueFramesMax = framesMax }))
 	b, c := start(t, 2, loopback), start(t, 3, loopback)
 	block := make(chan struct{})
 	b.onFrame = func(_ raftNodeID, _ transport.Frame) error { <-block; return nil }
@@ -286,13 +286,11 @@ func TestSlowReaderDelaysNoOtherPeer(t *testing.T) {
 	a.awaitEvent("connected 2 boot 1")
 	frame := transport.AppendFrame(nil, transport.KindForward, make([]byte, frameBytes))
 	const sends = 2000
-	began := time.Now()
-	for range sends {
-		a.Send(2, frame)
-	}
-	if took := time.Since(began); took > timeout/2 {
-		t.Errorf("%d sends took %v", sends, took)
-	}
+	mustNotBlock(t, "Send", func() {
+		for range sends {
+			a.Send(2, frame)
+		}
+	})
 	stats := a.stats(2)
 	if stats.QueuedFrames > framesMax || stats.FramesDropped == 0 {
 		t.Errorf("queue holds %d frames, %d dropped", stats.QueuedFrames, stats.FramesDropped)
@@ -337,7 +335,7 @@ func TestResetRedialIsRepeated(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	done := make(chan error, 1)
+	done, connected := make(chan error, 1), make(chan struct{})
 	go func() {
 		defer listener.Close()
 		conn, err := listener.Accept()
@@ -349,7 +347,7 @@ func TestResetRedialIsRepeated(t *testing.T) {
 		_, err = transport.NewReader(conn).Next()
 		conn.Write(transport.AppendFrame(nil, transport.KindHello, transport.AppendHello(nil,
 			transport.Hello{Version: 1, Cluster: 0xc, From: 2, To: 1})))
-		time.Sleep(50 * time.Millisecond)
+		<-connected
 		conn.Close()
 		if conn, err := listener.Accept(); err == nil {
 			conn.Close()
@@ -358,6 +356,8 @@ func TestResetRedialIsRepeated(t *testing.T) {
 	}()
 	a := start(t, 1, loopback, with(func(c *Config) { c.BackoffMin, c.BackoffMax = time.Hour, time.Hour }))
 	a.peers(&member{id: 2, url: "http://" + listener.Addr().String()})
+	a.awaitEvent("connected 2 boot 0")
+	close(connected)
 	a.awaitEvent("closed 2")
 	if err := <-done; err != nil {
 		t.Fatal(err)

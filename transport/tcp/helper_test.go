@@ -7,12 +7,14 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/holdfast-db/holdfast/internal/peering"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
 )
@@ -231,6 +233,19 @@ const loopback = "http://127.0.0.1:0"
 func boot(n uint64) option        { return func(_ *Config, h *transport.Hello) { h.Boot = n } }
 func cluster(id uint64) option    { return func(_ *Config, h *transport.Hello) { h.Cluster = id } }
 func with(f func(*Config)) option { return func(c *Config, _ *transport.Hello) { f(c) } }
+
+// noTimeouts makes a wait for a timeout of the transport outlast every wait of the test.
+var noTimeouts = with(func(c *Config) {
+	c.ReadTimeout, c.WriteTimeout, c.HandshakeTimeout, c.AnswerWithin = time.Hour, time.Hour, time.Hour, time.Hour
+})
+
+// mustNotBlock fails the test if f doesn't return.
+func mustNotBlock(t *testing.T, what string, f func()) {
+	t.Helper()
+	var returned atomic.Bool
+	go func() { f(); returned.Store(true) }()
+	poll.Until(t, what+" to return", returned.Load)
+}
 
 func readTimeout(d time.Duration) option { return with(func(c *Config) { c.ReadTimeout = d }) }
 

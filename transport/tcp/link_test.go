@@ -223,21 +223,14 @@ func TestSilentConnectionIsClosed(t *testing.T) {
 // TestHandshakesAreBounded: silent connections replace each other, and don't
 // keep members out.
 func TestHandshakesAreBounded(t *testing.T) {
-	a := start(t, 1, loopback, with(func(c *Config) { c.HandshakesMax = 2 }))
-	began := time.Now()
+	a := start(t, 1, loopback, noTimeouts, with(func(c *Config) { c.HandshakesMax = 2 }))
 	first := stranger(t, a)
 	stranger(t, a)
 	stranger(t, a)
 	hungUp(t, first)
-	if took := time.Since(began); took > timeout/2 {
-		t.Errorf("one too many was kept for %v", took)
-	}
-	b := start(t, 2, loopback)
+	b := start(t, 2, loopback, noTimeouts)
 	b.peers(a)
 	b.say(a, "let me in")
-	if took := time.Since(began); took > timeout/2 {
-		t.Errorf("a member had to wait for %v", took)
-	}
 }
 
 // TestSetPeers: rows come, change and go while the transport runs.

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/api"
 )
 
@@ -55,15 +56,11 @@ func must(t *testing.T, err error) {
 // eventually retries until try succeeds.
 func eventually(t *testing.T, try func(context.Context) error) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	poll.Within(t, poll.Limit, func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), settle)
-		err := try(ctx)
-		cancel()
-		if err == nil || time.Now().After(deadline) {
-			must(t, err)
-			return
-		}
-	}
+		defer cancel()
+		return try(ctx)
+	})
 }
 
 func restartWith(t *testing.T, member *proc.Member, binary string) {

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"net"
 	"runtime"
@@ -15,18 +16,19 @@ import (
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc"
 	testpb "google.golang.org/grpc/interop/grpc_testing"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // waitAtMost waits until a value is at most a bound.
 func waitAtMost(t *testing.T, what string, bound int, value func() int) {
 	t.Helper()
-	last := 0
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		if last = value(); last <= bound {
-			return
+	poll.Within(t, 20*time.Second, func() error {
+		if got := value(); got > bound {
+			return fmt.Errorf("%s: %d, want at most %d", what, got, bound)
 		}
-	}
-	t.Errorf("%s: %d, want at most %d", what, last, bound)
+		return nil
+	})
 }
 
 func heapBytes() int {
@@ -95,33 +97,36 @@ func TestNothingIsLeft(t *testing.T) {
 
 // A client that resets its requests keeps only so many handlers busy (CVE-2023-44487).
 func TestRapidReset(t *testing.T) {
-	var running, most atomic.Int64
-	finish := make(chan struct{})
-	s := startServer(t, func(s *testServer) {
-		s.Unary = func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-			most.Store(max(most.Load(), running.Add(1)))
-			defer running.Add(-1)
-			<-finish // it doesn't look at its context
-			return handler(ctx, r)
-		}
-	})
-	r := s.raw(t)
-	go func() {
-		for id := uint32(1); id < 100_000; id += 2 {
-			r.call(id, 5)
-			if r.framer.WriteRSTStream(id, http2.ErrCodeCancel) != nil {
-				return
+	synctest.Test(t, func(t *testing.T) {
+		var running, most atomic.Int64
+		finish := make(chan struct{})
+		s := startPipeServer(t, func(s *testServer) {
+			s.Unary = func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+				most.Store(max(most.Load(), running.Add(1)))
+				defer running.Add(-1)
+				<-finish // it doesn't look at its context
+				return handler(ctx, r)
 			}
+		})
+		r := s.raw(t)
+		go r.discardFrames()
+		go func() {
+			for id := uint32(1); id < 100_000; id += 2 {
+				r.call(id, 5)
+				if r.framer.WriteRSTStream(id, http2.ErrCodeCancel) != nil {
+					return
+				}
+			}
+		}()
+		poll.Until(t, "the limit of abandoned handlers", func() bool { return running.Load() >= abandonedMax })
+		time.Sleep(time.Second) // the server has read all that it will
+		if n := running.Load(); n > abandonedMax+10 {
+			t.Errorf("%d handlers run", n)
 		}
-	}()
-	waitFor(t, "too few handlers run", func() bool { return running.Load() >= abandonedMax })
-	time.Sleep(400 * time.Millisecond) // for more to come
-	if n := running.Load(); n > abandonedMax+10 {
-		t.Errorf("%d handlers run", n)
-	}
-	r.conn.SetWriteDeadline(time.Now()) // the client sends no more
-	close(finish)
-	waitAtMost(t, "handlers at the end", 0, func() int { return int(running.Load()) })
+		r.conn.SetWriteDeadline(time.Now()) // the client sends no more
+		close(finish)
+		waitAtMost(t, "handlers at the end", 0, func() int { return int(running.Load()) })
+	})
 }
 
 // A client that reads nothing holds a bounded amount of memory: what it has asked for stays
@@ -148,57 +153,65 @@ func TestSlowReader(t *testing.T) {
 
 // Streams that were reset while their answers waited for the connection's window leave nothing behind.
 func TestResetWhileWaiting(t *testing.T) {
-	s := startServer(t)
-	r := s.raw(t, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1<<31 - 1})
-	id := uint32(1)
-	r.call(id, 100_000) // fills the connection's window
-	before := heapBytes()
-	go func() {
-		for {
-			if _, err := r.framer.ReadFrame(); err != nil {
-				return
+	synctest.Test(t, func(t *testing.T) {
+		s := startPipeServer(t)
+		r := s.raw(t, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1<<31 - 1})
+		id := uint32(1)
+		r.call(id, 100_000) // fills the connection's window
+		before := heapBytes()
+		go r.discardFrames()
+		for range 500 {
+			for i := range uint32(100) {
+				r.call(id+2+2*i, 5)
+			}
+			synctest.Wait() // the responses wait for the window
+			for range 100 {
+				id += 2
+				r.framer.WriteRSTStream(id, http2.ErrCodeCancel)
 			}
 		}
-	}()
-	for range 500 {
-		for i := range uint32(100) {
-			r.call(id+2+2*i, 5)
-		}
-		time.Sleep(5 * time.Millisecond) // the answers are there
-		for range 100 {
-			id += 2
-			r.framer.WriteRSTStream(id, http2.ErrCodeCancel)
-		}
-	}
-	waitAtMost(t, "heap", before+4<<20, heapBytes)
+		waitAtMost(t, "heap", before+4<<20, heapBytes)
+	})
 }
 
 // Stop ends a connection whose reader waits for handlers that don't look at their contexts.
 func TestStopDoesntWaitForHandlers(t *testing.T) {
-	finish := make(chan struct{})
-	defer close(finish)
-	s := startServer(t, func(s *testServer) {
-		s.Unary = func(context.Context, any, *grpc.UnaryServerInfo, grpc.UnaryHandler) (any, error) {
-			<-finish
-			return nil, context.Canceled
+	synctest.Test(t, func(t *testing.T) {
+		finish := make(chan struct{})
+		defer close(finish)
+		s := startPipeServer(t, func(s *testServer) {
+			s.Unary = func(context.Context, any, *grpc.UnaryServerInfo, grpc.UnaryHandler) (any, error) {
+				<-finish
+				return nil, context.Canceled
+			}
+		})
+		r := s.raw(t)
+		go r.discardFrames()
+		go func() {
+			for id := uint32(1); id < 1000; id += 2 {
+				r.call(id, 5)
+				r.framer.WriteRSTStream(id, http2.ErrCodeCancel)
+			}
+		}()
+		synctest.Wait()
+		c := s.all()[0]
+		c.mu.Lock()
+		busy := c.isBusy()
+		c.mu.Unlock()
+		if !busy {
+			t.Fatal("the reader doesn't wait for the handlers")
+		}
+		stopped := make(chan struct{})
+		go func() {
+			s.Stop()
+			close(stopped)
+		}()
+		select {
+		case <-stopped:
+		case <-time.After(5 * time.Second):
+			t.Error("it waits")
 		}
 	})
-	r := s.raw(t)
-	for id := uint32(1); id < 1000; id += 2 {
-		r.call(id, 5)
-		r.framer.WriteRSTStream(id, http2.ErrCodeCancel)
-	}
-	time.Sleep(200 * time.Millisecond)
-	stopped := make(chan struct{})
-	go func() {
-		s.Stop()
-		close(stopped)
-	}()
-	select {
-	case <-stopped:
-	case <-time.After(5 * time.Second):
-		t.Error("it waits")
-	}
 }
 
 // A complete response holds memory until its client takes it. One that goes on taking it, however

@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/net/http2"
 	testpb "google.golang.org/grpc/interop/grpc_testing"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // Clients that stop reading hold all bulk buffers, but no more. Other clients still get intact responses, and the
@@ -23,7 +25,7 @@ func TestBulkBuffersAreBounded(t *testing.T) {
 		r.call(1, 8<<20) // more than the sockets' buffers hold
 		stalled = append(stalled, r)
 	}
-	waitFor(t, "the stalled clients don't hold exactly all bulk buffers", func() bool {
+	poll.Until(t, "the stalled clients to hold exactly all bulk buffers", func() bool {
 		writing, bulk := s.writers()
 		return writing == len(stalled) && bulk == limit
 	})
@@ -32,7 +34,7 @@ func TestBulkBuffersAreBounded(t *testing.T) {
 		r.conn.Close()
 	}
 	readLargeResponses(t, s)
-	waitFor(t, "bulk buffers were not returned", func() bool { return len(s.bulkLent) == 0 })
+	poll.Until(t, "the return of the bulk buffers", func() bool { return len(s.bulkLent) == 0 })
 }
 
 // writers counts the connections that are writing, and those that hold a bulk buffer.

@@ -217,40 +217,42 @@ func TestContextsEnd(t *testing.T) {
 
 // A graceful stop answers the calls that have begun, and no client sees an error.
 func TestGracefulStop(t *testing.T) {
-	begun, finish := make(chan struct{}), make(chan struct{})
-	s := startServer(t, func(s *testServer) {
-		s.Unary = func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-			close(begun)
-			<-finish
-			return handler(ctx, r)
+	synctest.Test(t, func(t *testing.T) {
+		begun, finish := make(chan struct{}), make(chan struct{})
+		s := startPipeServer(t, func(s *testServer) {
+			s.Unary = func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+				close(begun)
+				<-finish
+				return handler(ctx, r)
+			}
+		})
+		client := s.client(t)
+		answered := make(chan error)
+		go func() {
+			_, err := client.UnaryCall(within(t, 10*time.Second), &testpb.SimpleRequest{ResponseSize: 100_000})
+			answered <- err
+		}()
+		<-begun
+		stopped := make(chan struct{})
+		go func() {
+			s.GracefulStop()
+			close(stopped)
+		}()
+		select {
+		case <-stopped:
+			t.Error("it didn't wait for the call")
+		case <-time.After(100 * time.Millisecond):
+		}
+		close(finish)
+		if err := <-answered; err != nil {
+			t.Error(err)
+		}
+		select {
+		case <-stopped:
+		case <-time.After(5 * time.Second):
+			t.Error("the connection stays")
 		}
 	})
-	client := s.client(t)
-	answered := make(chan error)
-	go func() {
-		_, err := client.UnaryCall(within(t, 10*time.Second), &testpb.SimpleRequest{ResponseSize: 100_000})
-		answered <- err
-	}()
-	<-begun
-	stopped := make(chan struct{})
-	go func() {
-		s.GracefulStop()
-		close(stopped)
-	}()
-	select {
-	case <-stopped:
-		t.Error("it didn't wait for the call")
-	case <-time.After(100 * time.Millisecond):
-	}
-	close(finish)
-	if err := <-answered; err != nil {
-		t.Error(err)
-	}
-	select {
-	case <-stopped:
-	case <-time.After(5 * time.Second):
-		t.Error("the connection stays")
-	}
 }
 
 // A client that has filled its window goes on when a handler that only reads has caught up.

@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc/codes"
 	testpb "google.golang.org/grpc/interop/grpc_testing"
 	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // relay is a handler that leaves its work to others. It answers with the sizes that it is asked for.
@@ -140,7 +142,7 @@ func (s *testServer) openStream(t *testing.T) testpb.TestService_FullDuplexCallC
 // waitingCall returns the server's only stream when its RecvMsg waits.
 func (s *testServer) waitingCall(t *testing.T) (k *call) {
 	t.Helper()
-	waitFor(t, "nobody receives", func() bool {
+	poll.Until(t, "a handler that receives", func() bool {
 		for _, c := range s.all() {
 			c.mu.Lock()
 			defer c.mu.Unlock()
@@ -199,7 +201,7 @@ func TestStreamIsServedDirectly(t *testing.T) {
 	if r.direct == 0 || r.received == 0 || r.direct+r.received != messages {
 		t.Errorf("%d messages were taken directly, %d received", r.direct, r.received)
 	}
-	waitFor(t, "a handler is still counted", func() bool { return s.all()[0].handlers.Load() == 0 })
+	poll.Until(t, "the handler count to reach 0", func() bool { return s.all()[0].handlers.Load() == 0 })
 }
 
 // A client's last message may say that it is the last.

@@ -17,6 +17,8 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // worker does the work of direct calls in batches, as an actor does.
@@ -157,8 +159,8 @@ func TestDirectCallsBegin(t *testing.T) {
 	for id := uint32(1); id < 2*calls; id += 2 {
 		r.call(id, 5)
 	}
-	waitFor(t, "nobody is told", func() bool { return w.batches.Load() > 0 })
-	waitFor(t, "some calls haven't begun", func() bool { return w.count.Load() == calls })
+	poll.Until(t, "a call of Begun", func() bool { return w.batches.Load() > 0 })
+	poll.Until(t, "all calls to begin", func() bool { return w.count.Load() == calls })
 	if n := w.batches.Load(); n > calls {
 		t.Errorf("told %d times of %d calls", n, calls)
 	}
@@ -186,28 +188,32 @@ func TestDirectCallBeforeBrokenRule(t *testing.T) {
 // Clients that leave before the answer cost nothing afterwards; while their calls are in work,
 // the server doesn't read on without end.
 func TestDirectCallsWithoutClient(t *testing.T) {
-	s, w := startDirect(t)
-	w.hold.Store(true)
-	r := s.raw(t)
-	go func() {
-		for id := uint32(1); id < 4*abandonedDirectMax; id += 2 {
-			r.call(id, 5)
-			r.framer.WriteRSTStream(id, http2.ErrCodeCancel)
+	synctest.Test(t, func(t *testing.T) {
+		s := startPipeServer(t)
+		w := startWorker(t, s)
+		w.hold.Store(true)
+		r := s.raw(t)
+		go r.discardFrames()
+		go func() {
+			for id := uint32(1); id < 4*abandonedDirectMax; id += 2 {
+				r.call(id, 5)
+				r.framer.WriteRSTStream(id, http2.ErrCodeCancel)
+			}
+		}()
+		poll.Until(t, "the connection", func() bool { return len(s.all()) == 1 })
+		c := s.all()[0]
+		left := func() int { c.mu.Lock(); defer c.mu.Unlock(); return c.abandonedDirect }
+		poll.Until(t, "the limit of abandoned calls", func() bool { return left() > abandonedDirectMax })
+		time.Sleep(50 * time.Millisecond) // the server has read all that it will
+		if n := left(); n > abandonedDirectMax+1 {
+			t.Errorf("%d calls without a client are in work", n)
 		}
-	}()
-	waitFor(t, "no connection", func() bool { return len(s.all()) == 1 })
-	c := s.all()[0]
-	left := func() int { c.mu.Lock(); defer c.mu.Unlock(); return c.abandonedDirect }
-	waitFor(t, "too few calls are served", func() bool { return left() > abandonedDirectMax })
-	time.Sleep(50 * time.Millisecond) // for more to come
-	if n := left(); n > abandonedDirectMax+1 {
-		t.Errorf("%d calls without a client are in work", n)
-	}
-	w.hold.Store(false)
-	waitFor(t, "the rest isn't served", func() bool {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		return c.lastStream == 4*abandonedDirectMax-1 && c.abandonedDirect == 0 && len(c.streams) == 0 && len(c.finishers) == 0
+		w.hold.Store(false)
+		poll.Until(t, "the remaining calls", func() bool {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return c.lastStream == 4*abandonedDirectMax-1 && c.abandonedDirect == 0 && len(c.streams) == 0 && len(c.finishers) == 0
+		})
 	})
 }
 
@@ -241,7 +247,7 @@ func TestEndDirect(t *testing.T) {
 			answers <- err
 		}()
 	}
-	waitFor(t, "the calls haven't begun", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.calls) == cap(answers) })
+	poll.Until(t, "the calls to begin", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.calls) == cap(answers) })
 	s.EndDirect(status.Error(codes.Unavailable, "stopped"))
 	for range cap(answers) {
 		if err := <-answers; status.Convert(err).Message() != "stopped" {

@@ -52,6 +52,9 @@ func (s *testServer) raw(t testing.TB, settings ...http2.Setting) *rawClient {
 	return r
 }
 
+// discardFrames reads until the connection is closed. Unlike a socket, a pipe has no buffer for unread frames.
+func (r *rawClient) discardFrames() { io.Copy(io.Discard, r.conn) }
+
 // fields encodes a header. Names and values alternate; the usual ones come first, unless the
 // first name is a pseudo header.
 func (r *rawClient) fields(more ...string) []byte {
@@ -211,16 +214,18 @@ func TestStreamLimit(t *testing.T) {
 
 // A connection that doesn't begin as HTTP/2 does is closed, and so is one that never begins.
 func TestGreeting(t *testing.T) {
-	s := startServer(t, func(s *testServer) { s.HandshakeTimeout = 200 * time.Millisecond })
-	for _, say := range []string{"", "PRI", http2.ClientPreface, "GET / HTTP/1.1\r\nHost: x\r\n\r\n", http2.ClientPreface + "\x00\x00\x08\x06\x00\x00\x00\x00\x0012345678"} {
-		r := s.rawConnect(t)
-		io.WriteString(r.conn, say)
-		began := time.Now()
-		_, err := io.Copy(io.Discard, r.conn) // a reset is as good as an end
-		if took := time.Since(began); took > 5*time.Second {
-			t.Errorf("%q: %v after %v", say, err, took)
+	synctest.Test(t, func(t *testing.T) {
+		s := startPipeServer(t, func(s *testServer) { s.HandshakeTimeout = 200 * time.Millisecond })
+		for _, say := range []string{"", "PRI", http2.ClientPreface, "GET / HTTP/1.1\r\nHost: x\r\n\r\n", http2.ClientPreface + "\x00\x00\x08\x06\x00\x00\x00\x00\x0012345678"} {
+			r := s.rawConnect(t)
+			io.WriteString(r.conn, say)
+			began := time.Now()
+			_, err := io.Copy(io.Discard, r.conn) // a reset is as good as an end
+			if took := time.Since(began); took > 5*time.Second {
+				t.Errorf("%q: %v after %v", say, err, took)
+			}
 		}
-	}
+	})
 }
 
 // A header longer than the limit is refused by name, and the connection goes on.

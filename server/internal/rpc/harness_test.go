@@ -123,13 +123,3 @@ func within(t testing.TB, limit time.Duration) context.Context {
 	t.Cleanup(cancel)
 	return ctx
 }
-
-// waitFor fails the test with a text if what it waits for doesn't come.
-func waitFor(t testing.TB, otherwise string, come func() bool) {
-	t.Helper()
-	for end := time.Now().Add(hangLimit); !come(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal(otherwise)
-		}
-	}
-}
