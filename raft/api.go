@@ -20,20 +20,25 @@ const (
 type Config struct {
 	ID          NodeID
 	Incarnation Incarnation
-	// Boot counts the member's starts, from 1. Every ReadID and every [Life] includes it.
+	// Boot is the number of times that this member has started, counting the current start. It is part of
+	// every [ReadID] and [Life], which keeps them distinct across restarts.
 	Boot uint64
-	// Nonce is a random number that the driver chooses at each start (see [Life]). If Nonce is 0,
-	// messages carry no Life, and peers cannot detect that this member's disk was rolled back.
+	// Nonce is a random number that the driver chooses at each start. Peers use it to detect that this
+	// member's disk was rolled back, that is, replaced with an older copy (see [Life]). If Nonce is 0, peers
+	// cannot detect a rollback of this member.
 	Nonce uint64
-	// Lineages lets a leader give the cluster's history an ID (see [Lineage]) once every peer has
-	// reported that it can decode the format. The driver must then preserve the Stamps fields of
-	// SnapshotMeta and DiskState.
+	// Lineages allows a leader to assign the cluster a [Lineage], a random ID that distinguishes it from
+	// other clusters bootstrapped with the same settings. The leader first waits until every peer has
+	// reported that it can decode the new entry format. If Lineages is set, the driver must store and restore
+	// the Stamps fields of SnapshotMeta and DiskState.
 	Lineages bool
-	// RevisionFloor is a lower bound for Lineage.RevisionFloor. It is used only if this member
-	// becomes the first leader of a cluster that was restored from a backup.
+	// RevisionFloor is the lowest revision at which this member's state machine may continue after the
+	// cluster was restored from a backup. Raft does not interpret the value. If this member becomes the
+	// restored cluster's first leader, it records at least this value in Lineage.RevisionFloor.
 	RevisionFloor uint64
-	// ReportTicks is the longest time that a starting member waits for the other voters' reports
-	// ([Node.Report]) before it votes or campaigns. If it is 0, the member does not wait.
+	// ReportTicks is the longest time that a starting member waits for the other voters to report their last
+	// committed entries ([Node.Report]) before it votes or campaigns. If ReportTicks is 0, the member does
+	// not wait.
 	ReportTicks int
 
 	// ElectionTicks is the minimum election timeout. Each timeout is chosen at random from
@@ -101,9 +106,11 @@ type DiskState struct {
 	Configs []ConfigAt
 	// Tail holds the newest entries, which must be contiguous and end at Last. It may be empty.
 	Tail []Entry
-	// Peers is the last result of [Node.PeerMarks] that the driver stored.
+	// Peers records how much durable state each peer is known to have had, so that this member can detect a
+	// peer that restarts with less. It is the last result of [Node.PeerMarks] that the driver stored.
 	Peers []PeerMark
-	// Stamps lists the [Stamp] values of the snapshot and of the entries after it.
+	// Stamps lists the stamps stored in the snapshot and in the entries after it. A [Stamp] is a random value
+	// that identifies the leader of a term.
 	Stamps Stamps
 }
 
@@ -139,8 +146,8 @@ type Output struct {
 	// SendSnapshot lists the members to which the driver must stream its newest snapshot. The
 	// driver reports the outcome with [Node.SnapshotSent].
 	SendSnapshot []NodeID
-	// Fenced, if set, means that this member has lost durable state; the driver must shut it down.
-	// Only a Node with a Config.Nonce is ever fenced.
+	// Fenced, if set, means that a peer has found that this member's disk lost votes or entries that it once
+	// held. The driver must shut the member down. Fenced is never set if Config.Nonce is 0.
 	Fenced *FenceNotice
 	// Events describes state changes and their reasons, for logs and metrics. The Node does no
 	// logging of its own.
@@ -193,7 +200,7 @@ type LoadRequest struct {
 	BytesMax int
 }
 
-// Loaded is the driver's response to a LoadRequest.
+// Loaded holds the log entries that the driver has read from disk in response to a [LoadRequest].
 type Loaded struct {
 	// Request is the request, unchanged.
 	Request LoadRequest
@@ -206,9 +213,9 @@ type Loaded struct {
 // ConfigChange describes a membership change. Members that it does not list are unchanged. No
 // member may be listed twice.
 type ConfigChange struct {
-	// Set adds or updates members. The Node ignores OldVoter and Leaving, which it manages itself.
-	// An Incarnation of 0 keeps the member's current incarnation. A voter's incarnation cannot be
-	// changed.
+	// Set lists the members to add or update. The Node ignores their OldVoter and Leaving fields, which it
+	// manages itself. If Member.Incarnation, the ID of the member's disk, is 0, the current value is kept. A
+	// voter's incarnation cannot be changed.
 	Set []Member
 	// Remove removes members.
 	Remove []NodeID
@@ -301,7 +308,8 @@ type Status struct {
 	Committed  ConfigAt
 	CommitTerm Term
 	Stamps     Stamps
-	// Conflict, if not 0, is a leader whose log contradicted this member's committed entries or
-	// stamps. This member has then halted.
+	// Conflict, if not 0, is the ID of a leader whose log contradicted this member's history, which is
+	// possible only after disks have lost data. This member has then halted: it sends and accepts no
+	// messages.
 	Conflict NodeID
 }

@@ -1,7 +1,8 @@
 package raft
 
-// heardLeader records m.From as the leader of this term. It returns false if the term has a
-// different leader; that would violate Election Safety, so m must be ignored.
+// heardLeader records the sender of m as the leader of the current term, and resets the election timer. It
+// does neither if the sender's process is known to have exited. It returns false if this term already has a
+// different leader, which violates Election Safety; the caller must then ignore m.
 func (n *Node) heardLeader(m *Message) bool {
 	switch {
 	case n.leader == m.From:
@@ -106,9 +107,10 @@ func (n *Node) rejectAppend(m *Message) {
 	})
 }
 
-// onHeartbeat resets the election timer, advances the commit index and acknowledges the heartbeat's
-// round. The leader has capped m.Commit at this member's match index, so the logs need no
-// comparison. Reject in the response means that this member's disk is nearly full (disk_space.go).
+// onHeartbeat processes a heartbeat from the leader: it resets the election timer, advances the commit index,
+// and responds with the heartbeat's round number. The leader never sends a commit index beyond the entries
+// that this member has acknowledged, so no log consistency check is needed. The response uses the Reject
+// field to report that this member's disk is nearly full (disk_space.go).
 func (n *Node) onHeartbeat(m *Message) {
 	if m.Commit > n.log.last() {
 		n.drop(m, ReasonMalformed)

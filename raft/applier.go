@@ -17,7 +17,7 @@ type applier struct {
 	loaded      []Entry     // loaded entries that await delivery, starting at delivered+1
 
 	restore *SnapshotMeta // installed snapshot that the state machine has yet to restore
-	durable bool          // whether the log reset for restore is durable
+	durable bool          // whether the write that reset the log to that snapshot is durable
 }
 
 func (a *applier) restoreReady() bool { return a.restore != nil && a.durable }
@@ -28,8 +28,9 @@ func (a *applier) install(meta SnapshotMeta) {
 	a.pendingLoad, a.loaded = LoadRequest{}, nil
 }
 
-// resetDurable records that the write which reset the log to the snapshot meta is durable. It has
-// no effect if a newer snapshot has been installed since.
+// resetDurable records that the on-disk log has been durably reset to continue after the snapshot that meta
+// describes, so the state machine may now be restored. It has no effect if a newer snapshot has been
+// installed since.
 func (a *applier) resetDurable(meta SnapshotMeta) {
 	if a.restore != nil && a.restore.Last == meta.Last {
 		a.durable = true
@@ -46,7 +47,8 @@ func (n *Node) takeRestore() *SnapshotMeta {
 	return meta
 }
 
-// canApply reports whether takeApply would return entries or request a load.
+// canApply reports whether committed entries are waiting for the state machine, and neither a snapshot
+// restore nor a read from disk must finish first.
 func (n *Node) canApply() bool {
 	a := &n.applier
 	return a.restore == nil && a.delivered < n.log.commit && a.pendingLoad == LoadRequest{}
@@ -77,8 +79,8 @@ func (n *Node) takeApply(bytesMax int) []Entry {
 	return es
 }
 
-// loadedForApply accepts entries that the driver loaded for the state machine. It ignores a
-// response to any request but the pending one.
+// loadedForApply stores committed entries that the driver has read from disk, so that the next Output can
+// pass them to the state machine. It ignores l unless l is the response to the outstanding load request.
 func (n *Node) loadedForApply(l Loaded) {
 	a := &n.applier
 	if a.pendingLoad != l.Request || a.pendingLoad == (LoadRequest{}) {
@@ -118,9 +120,9 @@ func (n *Node) Loaded(l Loaded) {
 	}
 }
 
-// Compact reports that the snapshot meta is durable, and that the log on disk now starts at index
-// first. first must be at most meta.Last.Index+1. The snapshot must cover only entries that this
-// member has both applied and made durable in its own log.
+// Compact tells the Node that the driver has saved the snapshot that meta describes, and has discarded the
+// log entries before index first. first must be at most meta.Last.Index+1. The snapshot must cover only
+// entries that this member has both applied and made durable in its own log.
 func (n *Node) Compact(meta SnapshotMeta, first Index) {
 	if n.applier.restore != nil || n.writer.reset != nil || first <= n.log.first() {
 		return // already compacted, or replaced by a snapshot from the leader

@@ -22,13 +22,15 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 //	│  1   │     8     │    8     │         │
 //	└──────┴───────────┴──────────┴─────────┘
 func EntryCRC(e Entry) uint32 {
-	// The header is hashed inline. Passing its 17 bytes to crc32.Update would allocate per entry.
+	// The header is hashed inline: passing the 17 bytes of the type, index and term to crc32.Update as a
+	// slice would cost a heap allocation for every entry.
 	crc := castagnoli[^byte(e.Type)] ^ 0xffffff
 	crc = crcWord(crcWord(crc, uint64(e.Index)), uint64(e.Term))
 	return crc32.Update(^crc, castagnoli, e.Data)
 }
 
-// crcSlices[k][b] is the CRC register after the byte b and k zero bytes (slicing-by-8).
+// crcSlices holds the lookup tables for computing a CRC eight bytes at a time (the slicing-by-8 algorithm).
+// crcSlices[k][b] is the CRC state that results from the byte b followed by k zero bytes.
 var crcSlices = func() (t [8]crc32.Table) {
 	t[0] = *castagnoli
 	for k := 1; k < len(t); k++ {
@@ -39,15 +41,16 @@ var crcSlices = func() (t [8]crc32.Table) {
 	return t
 }()
 
-// crcWord feeds a little-endian word to the CRC register.
+// crcWord returns the CRC state crc updated with the eight bytes of word, in little-endian order.
 func crcWord(crc uint32, word uint64) uint32 {
 	w, t := word^uint64(crc), &crcSlices
 	return t[7][byte(w)] ^ t[6][byte(w>>8)] ^ t[5][byte(w>>16)] ^ t[4][byte(w>>24)] ^
 		t[3][byte(w>>32)] ^ t[2][byte(w>>40)] ^ t[1][byte(w>>48)] ^ t[0][byte(w>>56)]
 }
 
-// Encoding versions. Version 2 adds the lineage to a configuration, and the stamps to snapshot
-// metadata. Values without these fields are encoded as version 1, which every release can read.
+// Versions of the encodings of Configuration and SnapshotMeta. Version 2 adds Configuration.Lineage and
+// SnapshotMeta.Stamps. A value in which that field is empty is encoded as version 1, which every release can
+// read.
 const (
 	versionPlain    = 1
 	versionExtended = 2
@@ -192,7 +195,8 @@ func (m *SnapshotMeta) Check() error {
 	return nil
 }
 
-// decoder consumes values from b. It keeps the first error, after which all reads return zero.
+// decoder reads encoded values from the front of b. It records the first error in err, and all later reads
+// return zero values, so callers need to check for an error only at the end.
 type decoder struct {
 	b   []byte
 	err error

@@ -2,9 +2,9 @@ package raft
 
 import "fmt"
 
-// advanceLeaderCommit applies the commit rule: an entry of the leader's current term is committed
-// once it is durable on a quorum, and so are all entries before it. An entry of an earlier term is
-// never committed by counting replicas (Raft §5.4.2, Figure 8).
+// advanceLeaderCommit raises the leader's commit index as far as the commit rule allows: an entry of the
+// leader's current term is committed once it is durable on a quorum, and so are all entries before it. An
+// entry of an earlier term is never committed by counting replicas (Raft §5.4.2, Figure 8).
 //
 // matchOf returns a member's highest durable index, known from its acknowledgements or, for the
 // leader, from Persisted. quorumIndex returns the highest index that a quorum has reached.
@@ -18,7 +18,7 @@ func (n *Node) advanceLeaderCommit() {
 	}
 	// Raft §5.4.2: only an entry of the current term is committed by counting replicas.
 	if n.log.term(i) != n.term {
-		if !n.omitted.commitRule { // omitted only in the simulator's lessons
+		if !n.omitted.commitRule { // the simulator can disable this rule to show why it is needed
 			return
 		}
 	}

@@ -52,8 +52,8 @@ func (s *configStack) containsMember(id NodeID, commit Index) bool {
 	})
 }
 
-// truncate removes the configurations at or after index from. It returns the index of the oldest
-// removed configuration, and false if it removed none.
+// truncate removes the configurations at or after index from. It returns the index of the oldest removed
+// configuration and true, or 0 and false if it removed none.
 func (s *configStack) truncate(from Index) (Index, bool) {
 	k := len(s.stack)
 	for k > 1 && s.stack[k-1].At.Index >= from {

@@ -112,9 +112,10 @@ func (ch *ConfigChange) distinct() bool {
 	return len(slices.Compact(ids)) == len(ch.Set)+len(ch.Remove)
 }
 
-// set adds or updates a member. If m has no incarnation, the member keeps its current one. A
-// voter's incarnation cannot change, because a new disk lacks the votes and entries on which
-// earlier quorums relied. The voter must be demoted to learner first.
+// set adds the member m to c, or replaces the member with the same ID. If m.Incarnation, the ID of the
+// member's disk, is 0, the existing value is kept. set refuses to change a voter's incarnation, because a new
+// disk lacks the votes and entries on which earlier quorums relied. The voter must be demoted to learner
+// first.
 func (c *Configuration) set(m Member) error {
 	m.OldVoter, m.Leaving = false, false
 	k, found := slices.BinarySearchFunc(c.Members, m.ID, func(m Member, id NodeID) int {

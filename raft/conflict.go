@@ -8,16 +8,17 @@ package raft
 // detects such a leader may have the last copy of acknowledged writes. The follower therefore
 // halts: it leaves its log unchanged, and stops sending and accepting messages.
 
-// contradicts reports whether another log belongs to a different history than this log. The other
-// log contains the entry id, and stamp is its last [Stamp] at or before that entry, or 0 if
-// unknown. Terms that differ only among uncommitted entries are normal in Raft, and are no
-// contradiction.
+// contradicts reports whether another member's log proves that the two members' histories have diverged. Two
+// facts about the other log are given: it contains the entry id, and stamp is the value of its last [Stamp]
+// (a random number that identifies a term's leader) at or before that entry, or 0 if unknown. Terms that
+// differ only among uncommitted entries are normal in Raft, and are no contradiction.
 func (l *entryLog) contradicts(id EntryID, stamp uint64) bool {
 	term, held := l.terms.at(id.Index)
 	switch {
 	case id.Index > l.commit && (!held || term != id.Term):
-		// The logs differ after the commit index. That is normal unless the other log's term is
-		// older than the last committed entry's, because terms never decrease along a log.
+		// The entry id is beyond this log's commit index, and this log does not contain it. That is normal,
+		// unless id has an older term than the last committed entry here. Terms never decrease along a log,
+		// so the other log then lacks that committed entry.
 		return id.Term < l.term(l.commit)
 	case held && term != id.Term, !held && id.Term > l.terms.prev.Term:
 		return true
@@ -26,8 +27,8 @@ func (l *entryLog) contradicts(id EntryID, stamp uint64) bool {
 	return stamp != 0 && known && own != stamp
 }
 
-// contradictsEntries applies contradicts to the preceding entry of an AppendEntries request, and to
-// each of its entries at an index that this log has.
+// contradictsEntries reports whether the AppendEntries request m proves that the leader's history has
+// diverged from this log. It checks m.Prev, and each entry of m whose index this log has reached.
 func (l *entryLog) contradictsEntries(m *Message) bool {
 	if l.contradicts(m.Prev, m.Stamp) {
 		return true
@@ -48,8 +49,9 @@ func (l *entryLog) contradictsSnapshot(meta *SnapshotMeta) bool {
 		l.stamps.Differ(meta.Stamps, min(l.commit, meta.Last.Index))
 }
 
-// haltOnConflict halts the member if a leader's message contradicts its log, and reports
-// whether it did. The member doesn't adopt the leader's term.
+// haltOnConflict reports whether the entries or snapshot in a leader's message m contradict this member's
+// history. If so, it halts this member, without adopting the leader's term, to preserve what may be the last
+// copy of committed entries.
 func (n *Node) haltOnConflict(m *Message) bool {
 	found := m.Type == AppendEntries && n.log.contradictsEntries(m) ||
 		m.Type == InstallSnapshot && n.log.contradictsSnapshot(m.Snapshot)
@@ -61,6 +63,7 @@ func (n *Node) haltOnConflict(m *Message) bool {
 	return found
 }
 
-// halted reports whether the member has stopped participating, because a peer found its disk rolled
-// back or because a leader contradicted its log. A Node never leaves this state.
+// halted reports whether this member has stopped sending and accepting messages. A member halts if a peer
+// finds that its disk was replaced with an older copy, or if a leader's log contradicts its history. A Node
+// never leaves this state.
 func (n *Node) halted() bool { return n.fence != nil || n.conflict != 0 }

@@ -9,8 +9,9 @@ import "math/rand/v2"
 // package wal does. id names the member. incarnation is a random number other than 0,
 // chosen when the member's disk is initialized. boot counts the member's starts from 1.
 //
-// Rand is seeded from the arguments, so members choose different timeouts and a run is
-// reproducible. Nonce and Lineages are unset, since both need support from the driver.
+// Config.Rand is seeded from the arguments, so members choose different timeouts and a run is reproducible.
+// Config.Nonce and Config.Lineages, which enable the detection of lost data, are left unset, because both
+// need support from the driver.
 func DefaultConfig(id NodeID, incarnation Incarnation, boot uint64) Config {
 	return Config{
 		ID: id, Incarnation: incarnation, Boot: boot,

@@ -12,9 +12,9 @@ import "slices"
 // SetNoRoom sets whether this member's disk is nearly full.
 func (n *Node) SetNoRoom(noRoom bool) { n.noRoom = noRoom }
 
-// ShortOfRoom reports whether a disk is nearly full and the reachable members with free space do
-// not form a quorum, so that commits will soon stall. Only a leader knows about its peers' disks,
-// from their heartbeat responses. Any other member considers only its own disk.
+// ShortOfRoom reports whether commits will soon stall for lack of disk space. That is the case if some
+// member's disk is nearly full, and the reachable members with free space do not form a quorum. Only a leader
+// knows about its peers' disks, from their heartbeat responses. Any other member considers only its own disk.
 func (n *Node) ShortOfRoom() bool {
 	full := n.noRoom || n.role == Leader && slices.ContainsFunc(n.leaderState.progress, func(p *progress) bool { return p.noRoom })
 	return full && !n.quorumHasRoom(!n.noRoom, func(*progress) bool { return true })
@@ -24,8 +24,9 @@ func (n *Node) ShortOfRoom() bool {
 // form a quorum without it. Entries can then be committed without the leader's disk.
 func (n *Node) OthersSuffice() bool { return n.quorumHasRoom(false, (*progress).replied) }
 
-// quorumHasRoom reports whether the active peers that have free space and satisfy counts form a
-// quorum. This member is included if own is true.
+// quorumHasRoom reports whether the members with free disk space form a quorum. This member is counted if own
+// is true. A peer is counted if this member is the leader, the peer has responded within the last election
+// timeout, its disk is not nearly full, and the filter counts returns true for it.
 func (n *Node) quorumHasRoom(own bool, counts func(*progress) bool) bool {
 	return n.config().quorum(func(id NodeID) bool {
 		if id == n.cfg.ID {
@@ -42,8 +43,8 @@ func (n *Node) quorumHasRoom(own bool, counts func(*progress) bool) bool {
 // replied reports whether the follower has responded to a heartbeat in this term.
 func (p *progress) replied() bool { return p.ackedRound > 0 }
 
-// MatchMax returns the highest match index among the other voters that are active. It returns 0 if
-// this member is not the leader.
+// MatchMax returns the highest log index acknowledged by any other voter that has responded within the last
+// election timeout. It returns 0 if this member is not the leader.
 func (n *Node) MatchMax() (most Index) {
 	if n.role != Leader {
 		return 0
@@ -56,10 +57,13 @@ func (n *Node) MatchMax() (most Index) {
 	return most
 }
 
-// HeldByOthers returns an index that other members have made durable. The driver compares it with
-// [Node.PersistedIndex] to detect a slow leader disk. Normally the result is the commit index. But
-// while an active voter waits for entries to be loaded from the leader's disk, that disk also
-// delays the commit index, so the result is then at least [Node.MatchMax].
+// HeldByOthers returns a log index up to which at least one other member has made the log durable. The driver
+// compares the result with [Node.PersistedIndex] to detect that the leader's disk is slower than its
+// followers' disks.
+//
+// Normally the result is the commit index. But while a responsive voter waits for old entries to be read from
+// the leader's disk, a slow leader disk holds back the commit index too, which would hide the problem. The
+// result is then raised to [Node.MatchMax].
 func (n *Node) HeldByOthers() Index {
 	loading := func(p *progress) bool { return p.voter && p.loading != LoadRequest{} && p.active(n.cfg.ElectionTicks) }
 	if n.role == Leader && slices.ContainsFunc(n.leaderState.progress, loading) {
@@ -68,9 +72,9 @@ func (n *Node) HeldByOthers() Index {
 	return n.log.commit
 }
 
-// Successor returns the best target for a leadership transfer, or 0 if there is none. That is the
-// voter with the highest match index among those that are active, have free disk space, are in
-// state Replicate, and are not excluded by passOver.
+// Successor returns the best target for a leadership transfer, or 0 if there is none. It chooses the voter
+// with the highest match index among those that have responded recently, have free disk space, and are
+// receiving entries normally (state [Replicate]). Voters for which passOver returns true are skipped.
 func (n *Node) Successor(passOver func(NodeID) bool) NodeID {
 	if n.role != Leader {
 		return 0

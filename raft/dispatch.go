@@ -7,8 +7,8 @@ type handler func(*Node, *Message)
 // handlers maps a role and a message type to the handler. A missing handler means that no correct
 // peer sends that message to that role; the message is dropped and reported as an Event.
 //
-// By this point receive has rejected messages of an earlier term, and enterTerm has processed a
-// later term.
+// The term rules run before a handler is chosen: Node.receive rejects a message of an earlier term, and
+// Node.enterTerm adopts a later term.
 var handlers = [4][messageTypes]handler{
 	Follower: {
 		RequestPreVote: (*Node).onRequestPreVote, RequestPreVoteReply: (*Node).onStale,
@@ -63,9 +63,9 @@ func (n *Node) Receive(m Message) {
 	n.received = Message{}
 }
 
-// receive validates a message, applies the paper's rules for terms (Raft Figure 2, "Rules for
-// Servers"), and dispatches to the role's handler. screenSender and screenLeader are extensions,
-// which matter only after a disk has lost data.
+// receive validates a message, applies the paper's rules for terms (Raft Figure 2, "Rules for Servers"), and
+// calls the handler for this member's role and the message type. The checks in screenSender and screenLeader
+// are not in the paper. They reject messages only after some member's disk has lost data.
 func (n *Node) receive(m *Message) {
 	if why := n.checkMessage(m); why != ReasonNone {
 		n.drop(m, why)
@@ -91,23 +91,24 @@ func (n *Node) receive(m *Message) {
 	n.drop(m, ReasonUnexpected)
 }
 
-// screenSender rejects a message whose sender belongs to another cluster history (lineage.go), or
-// whose sender's disk was wiped (incarnation.go) or rolled back (rollback.go). It also consumes
-// Announce and Disown, the two messages of rollback detection. It returns false if m needs no
-// further processing. These checks are not in the paper.
+// screenSender checks that the sender of m can be trusted, and reports whether the caller should continue to
+// process m. It rejects m if the sender belongs to another cluster history (lineage.go), or if the sender's
+// disk was wiped (incarnation.go) or replaced with an older copy (rollback.go). It also consumes Announce and
+// Disown messages, which exist only to detect such older copies. These checks are not in the paper.
 func (n *Node) screenSender(m *Message) bool {
 	if n.otherLineage(m) {
 		n.drop(m, ReasonOtherLineage)
 		return false
 	}
 	if m.Type == Disown {
-		// Accepted from any sender: the message only reports a rollback that a peer
-		// has already proved.
+		// A Disown message says that this member's own disk was replaced with an older copy. The sender's
+		// disk is not checked, because the message only passes on evidence about this member.
 		n.onDisown(m)
 		return false
 	}
-	// A leader's incarnation is not checked: a quorum elected the leader, possibly under a
-	// configuration that this member has not received yet.
+	// Check that the sender has the disk (incarnation) recorded for its ID. A leader's message is accepted
+	// even if the disk differs: a quorum elected that leader, possibly under a configuration that this member
+	// has not received yet.
 	switch accepted := n.acceptsIncarnation(m.From, m.Incarnation); {
 	case !accepted && !m.Type.fromLeader() && !n.mayBeRebound(m):
 		n.onWrongIncarnation(m)
@@ -116,7 +117,7 @@ func (n *Node) screenSender(m *Message) bool {
 		n.disown(m)
 		return false
 	}
-	return m.Type != Announce // checkLife has recorded all that an Announce carries
+	return m.Type != Announce // an Announce needs nothing beyond checkLife above
 }
 
 // screenLeader rejects a message from a leader whose log contradicts this member's (conflict.go), or
@@ -133,9 +134,9 @@ func (n *Node) screenLeader(m *Message) bool {
 	return true
 }
 
-// enterTerm handles a message with a higher term, normally by becoming a follower in that term
-// (Raft Figure 2, "Rules for Servers"). It returns false if the message needs no further
-// processing.
+// enterTerm is called for a message whose term is higher than this member's, and normally makes this member a
+// follower in that term (Raft Figure 2, "Rules for Servers"). It reports whether the caller should continue
+// to process the message.
 func (n *Node) enterTerm(m *Message) bool {
 	if m.Type == RequestPreVote && n.awaitsDisks() {
 		n.drop(m, ReasonAwaitsDisk)
@@ -149,8 +150,9 @@ func (n *Node) enterTerm(m *Message) bool {
 			return true // a grant echoes the proposed term
 		}
 	case RequestVote:
-		// Checked before the term is raised, so that a rejected candidate cannot
-		// force the leader to step down.
+		// Refuse the request if this member currently ignores elections, typically because it has a live
+		// leader. This check precedes adopting the higher term, so that a refused candidate cannot force the
+		// leader to step down.
 		if why := n.ignoresElections(m); why != ReasonNone {
 			n.refuseVote(m, why)
 			return false
@@ -180,7 +182,7 @@ func (n *Node) onOldTerm(m *Message) {
 		n.sendInTerm(Message{Type: AppendEntriesReply, To: m.From, Reject: true, RejectedPrev: m.Prev})
 	case RequestVoteReply:
 		n.drop(m, ReasonLowerTerm)
-		n.slow.seen = true // a late vote, or a warning from warnOfSlowVote: disks may be slow
+		n.slow.seen = true // a late vote, or a voter's warning, suggests slow disks (slow_disk.go)
 	default:
 		n.drop(m, ReasonLowerTerm)
 	}

@@ -8,8 +8,9 @@ import (
 // ballot records the responses to a vote or pre-vote request. Each member is counted once.
 type ballot struct {
 	granted, refused []NodeID
-	// timedOut is set on a pre-candidate that timed out as a candidate in the current term. It
-	// holds the votes of that election, which late votes can still win (onVoteAfterTimeout).
+	// timedOut holds the votes of this member's last real election, if that election timed out and the member
+	// has started a pre-vote while still in the same term. Late votes can still win that election (see
+	// onVoteAfterTimeout). Otherwise timedOut is nil.
 	timedOut *ballot
 }
 
@@ -25,9 +26,9 @@ func (b *ballot) record(id NodeID, granted bool) {
 	}
 }
 
-// clearRefusal removes a member's refusal, so that its next response counts. A voter that refused a
-// pre-vote because it had a leader grants the pre-vote later if it learns that the leader has
-// exited.
+// clearRefusal forgets that the voter id refused, so that the voter's next response is counted. A voter can
+// change its response: after refusing a pre-vote because it had a live leader, it grants the pre-vote if it
+// learns that the leader has exited.
 func (b *ballot) clearRefusal(id NodeID) {
 	b.refused = slices.DeleteFunc(b.refused, func(other NodeID) bool { return other == id })
 }
@@ -109,8 +110,9 @@ func (n *Node) campaign(why Reason) {
 	n.becomePreCandidate(why)
 }
 
-// becomePreCandidate requests pre-votes for the next term. A candidate that timed out keeps the
-// votes of its current term, because late votes from slow disks still count (slow_disk.go).
+// becomePreCandidate starts the pre-vote phase: it asks the voters whether they would vote for this member in
+// the next term. If this member is a candidate whose election timed out, it keeps the votes received so far,
+// because late votes from voters with slow disks can still win that election (slow_disk.go).
 func (n *Node) becomePreCandidate(why Reason) {
 	timedOut := n.ballot.timedOut
 	if n.role == Candidate {
@@ -131,9 +133,9 @@ func (n *Node) becomePreCandidate(why Reason) {
 	n.tally()
 }
 
-// becomeCandidate increments the term and votes for this member (Raft §5.2). Neither takes effect
-// until it is durable: sendInTerm holds back the vote requests, and Persisted counts the member's
-// own vote (countOwnVote).
+// becomeCandidate increments the term, votes for this member, and requests the other members' votes (Raft
+// §5.2). The new term and vote must be durable first, so sendInTerm delays the requests until the write
+// completes, and countOwnVote counts this member's own vote only then.
 func (n *Node) becomeCandidate(why Reason) {
 	n.leaveRole()
 	n.writer.dropUnsent()
@@ -159,8 +161,9 @@ func (n *Node) countOwnVote() {
 	}
 }
 
-// tally advances the campaign once a quorum has granted its votes, or abandons it once no quorum
-// can.
+// tally acts on the votes or pre-votes received so far. If a quorum has granted them, a pre-candidate becomes
+// a candidate, and a candidate becomes the leader. If too many voters have refused for a quorum to be
+// possible, this member becomes a follower.
 func (n *Node) tally() {
 	switch {
 	case n.ballot.won(n.config()):
@@ -220,13 +223,13 @@ func (n *Node) uncommittedInMemory() int {
 	return payloadBytes(n.log.tail.slice(from, n.log.last()))
 }
 
-// ShortenFirstWait speeds up the first election after startup. It advances the election timer so
-// that at most left ticks remain, plus the random part of the timeout. The driver calls it once the
-// peers are reachable. An existing leader would then send a heartbeat soon, so left should be a few
-// heartbeat intervals.
+// ShortenFirstWait speeds up the first election after startup. It advances the election timer so that at most
+// left ticks remain, plus the random part of the timeout. The driver calls ShortenFirstWait once the peers
+// are reachable. left should be a few heartbeat intervals, long enough for a heartbeat to arrive if the
+// cluster already has a leader.
 //
-// ShortenFirstWait affects only a follower without a leader, because other members rely on a voter
-// remaining loyal to its leader for a full election timeout.
+// ShortenFirstWait has no effect unless this member is a follower that knows no leader. The other members
+// rely on a voter not campaigning for a full election timeout after it has heard from its leader.
 func (n *Node) ShortenFirstWait(left int) {
 	if n.role != Follower || n.leader != 0 || n.fence != nil {
 		return

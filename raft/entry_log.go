@@ -81,9 +81,9 @@ func (l *entryLog) firstConflict(es []Entry) int {
 	return len(es)
 }
 
-// matches reports whether es, which the driver loaded from disk, is a non-empty run of this log's
-// entries that starts at index from. Index and term determine an entry's content, so this check
-// detects entries that were truncated while the load was in progress.
+// matches reports whether es, which the driver read from disk, is non-empty, starts at index from, and is
+// still part of this log. Comparing indexes and terms is enough, because they determine an entry's content.
+// The check detects entries that were truncated while the read was in progress.
 func (l *entryLog) matches(from Index, es []Entry) bool {
 	for k := range es {
 		if es[k].Index != from+Index(k) || !l.terms.contains(es[k].ID()) {

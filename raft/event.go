@@ -31,7 +31,8 @@ const (
 	// EventAppendRejected: this member rejected an AppendEntries, because its log does not match
 	// the leader's at Index.
 	EventAppendRejected
-	// EventMatchLost: the leader restarted probing Peer's log, at Index.
+	// EventMatchLost: the leader no longer knows how much of Peer's log matches its own, and is searching for
+	// the last matching entry again, starting at Index.
 	EventMatchLost
 	// EventTruncated: the entries at and after Index conflicted with the leader's, and were
 	// removed.
@@ -65,8 +66,8 @@ const (
 	EventTimeoutNowSent
 	// EventPeerClosed: the driver reported that the process of the leader, Peer, has exited.
 	EventPeerClosed
-	// EventIncarnationsBound: the leader appended a configuration at Index that records the
-	// members' incarnations.
+	// EventIncarnationsBound: the leader appended a configuration entry at Index that records which disk
+	// ([Incarnation]) each member uses.
 	EventIncarnationsBound
 	// EventWriteSuperseded: a write completed, but its entries at and after Index were replaced in
 	// memory while the write was in flight. Those indexes do not count as durable.
@@ -180,8 +181,8 @@ const (
 	ReasonForgotten
 	// ReasonOtherLineage: the sender belongs to another cluster history (see [Lineage]).
 	ReasonOtherLineage
-	// ReasonAwaitsDisk: this member, or a voter that it asked for a vote, may still be persisting
-	// the current term.
+	// ReasonAwaitsDisk: the current term's election is waiting for a disk write, because this member, or a
+	// voter that it asked for a vote, may still be persisting the term and vote.
 	ReasonAwaitsDisk
 	reasons
 )

@@ -7,17 +7,17 @@ package raft
 // for the term and the vote. It reads them with Promise, writes them there, and calls Promised,
 // which releases the messages that depend only on the term and the vote.
 
-// Promise returns the current term and vote; due is true if they are not durable yet. The driver
-// calls Promise while a log write is blocked by a full disk, in order to persist the term and vote
-// separately.
+// Promise returns the current term and vote in h. due is true if they are not durable yet. The driver calls
+// Promise while a log write is blocked by a full disk. It then writes the term and vote to preallocated space
+// and calls [Node.Promised], so that the member can still vote.
 func (n *Node) Promise() (h HardState, due bool) {
 	d := n.writer.durable
 	return HardState{Term: n.term, Vote: n.vote}, d.Term != n.term || d.Vote != n.vote
 }
 
-// Promised reports that the term and vote in h are durable, although the log write that carries
-// them has not completed. It releases the messages that waited only for the term and vote.
-// Acknowledgements of entries keep waiting for [Node.Persisted].
+// Promised tells the Node that the driver has made the term and vote in h durable outside the log, because a
+// full disk blocks the log write (see [Node.Promise]). The Node then sends the messages that were waiting
+// only for the term and vote. Acknowledgements of entries keep waiting for [Node.Persisted].
 func (n *Node) Promised(h HardState) {
 	w := &n.writer
 	w.durable, w.issuedState = w.durable.withNewerVote(h), w.issuedState.withNewerVote(h)
@@ -43,7 +43,8 @@ func (n *Node) Promised(h HardState) {
 	n.countOwnVote()
 }
 
-// withNewerVote returns h with the term and vote of o, if those are newer than its own.
+// withNewerVote returns a copy of h with the term and vote of o, if o has a higher term, or has the same term
+// and h has no vote. Otherwise it returns h unchanged.
 func (h HardState) withNewerVote(o HardState) HardState {
 	if o.Term > h.Term || o.Term == h.Term && h.Vote == 0 {
 		h.Term, h.Vote = o.Term, o.Vote

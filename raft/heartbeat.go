@@ -47,7 +47,8 @@ func (n *Node) inLatestRound(id NodeID) bool {
 	return p != nil && p.sentRound == n.leaderState.round
 }
 
-// fastestRemaining returns the most responsive voter that has not been sent the latest round.
+// fastestRemaining returns the voter that responded fastest to recent heartbeats, among the voters that have
+// not yet been sent the current round's heartbeat. It returns nil if there is none.
 func (l *leaderState) fastestRemaining() *progress {
 	var best *progress
 	for _, p := range l.progress {
@@ -58,8 +59,8 @@ func (l *leaderState) fastestRemaining() *progress {
 	return best
 }
 
-// fasterThan reports whether follower p has acknowledged a later round than follower o, or
-// acknowledged the same round sooner.
+// fasterThan reports whether follower p is more responsive than follower o: p has acknowledged a later
+// heartbeat round, or acknowledged the same round sooner.
 func (p *progress) fasterThan(o *progress) bool {
 	switch {
 	case p.heard != o.heard: // early in a term, no follower has acknowledged a round yet
@@ -70,8 +71,9 @@ func (p *progress) fasterThan(o *progress) bool {
 	return p.ackOrder < o.ackOrder
 }
 
-// onHeartbeatReply records the acknowledged round, resumes a paused probe of the follower, and
-// completes any reads that a quorum has now confirmed.
+// onHeartbeatReply records which heartbeat round a follower has acknowledged, and completes any reads that a
+// quorum has now confirmed. The response also shows that the follower is reachable, so if the leader is
+// waiting for the response to a probing AppendEntries, it may send another.
 func (n *Node) onHeartbeatReply(m *Message) {
 	l := n.leaderState
 	p := l.find(m.From)

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// seenIncarnation is the first [Incarnation] seen in a message from a member whose incarnation the
-// configuration does not record yet.
+// seenIncarnation records the disk ID ([Incarnation]) in the first message received from a peer. That ID
+// serves as the peer's expected disk until the configuration records one.
 type seenIncarnation struct {
 	id          NodeID
 	incarnation Incarnation
@@ -32,11 +32,11 @@ func (n *Node) acceptsIncarnation(from NodeID, inc Incarnation) bool {
 	return n.firstSeen[k].incarnation == inc
 }
 
-// mayBeRebound reports whether m is a vote or pre-vote request from a candidate that may have
-// legitimately rejoined with a new disk, in a configuration change that this member has missed.
-// That is possible if the candidate's log is more up to date than this member's. A member campaigns
-// only if its own configuration accepts its incarnation, and the more up-to-date log has the
-// authoritative configuration.
+// mayBeRebound reports whether to accept m although the sender's disk ID ([Incarnation]) differs from the one
+// in this member's configuration. The sender may have legitimately rejoined with a new disk, in a
+// configuration change that this member has missed. That is assumed if m is a vote or pre-vote request and
+// the candidate's log is more up to date than this member's: a candidate campaigns only if its own
+// configuration accepts its disk, and the more up-to-date log has the authoritative configuration.
 func (n *Node) mayBeRebound(m *Message) bool {
 	row, _ := n.config().Find(m.From)
 	return (m.Type == RequestVote || m.Type == RequestPreVote) && row.Incarnation != 0 &&
@@ -47,8 +47,8 @@ func (n *Node) findFirstSeen(id NodeID) (int, bool) {
 	return slices.BinarySearchFunc(n.firstSeen, id, func(b seenIncarnation, id NodeID) int { return cmp.Compare(b.id, id) })
 }
 
-// pruneFirstSeen discards the first-seen incarnations of members that were removed, or whose
-// incarnation the configuration now records.
+// pruneFirstSeen removes the records of n.firstSeen that are no longer needed. A record holds a peer's disk
+// ID ([Incarnation]) only until the configuration records that ID or the peer is removed.
 func (n *Node) pruneFirstSeen() {
 	n.firstSeen = slices.DeleteFunc(n.firstSeen, func(b seenIncarnation) bool {
 		m, ok := n.config().Find(b.id)
@@ -64,10 +64,10 @@ func (n *Node) ownIncarnationValid() bool {
 	return !ok || m.Incarnation == 0 || m.Incarnation == n.cfg.Incarnation
 }
 
-// bindIncarnations appends a configuration entry that records ("binds") the incarnations that the
-// leader has seen but the configuration lacks. To bind all members with one entry, a new leader
-// waits up to an election timeout for members that it has not heard from. The same entry introduces
-// the [Lineage], if the cluster needs one.
+// bindIncarnations appends a configuration entry that records ("binds") the disk ID ([Incarnation]) of each
+// member whose ID the leader has seen but the configuration lacks. So that one entry can cover all members, a
+// new leader waits up to an election timeout for members that it has not heard from. The same entry assigns
+// the cluster its [Lineage], if the cluster needs one.
 func (n *Node) bindIncarnations() {
 	if n.mayChangeConfig() != nil {
 		return
@@ -93,7 +93,8 @@ func (n *Node) bindIncarnations() {
 	n.event(EventIncarnationsBound, ReasonNone, 0, id.Index)
 }
 
-// knownIncarnation returns this member's own incarnation or the first one seen from a peer, or 0.
+// knownIncarnation returns the disk ID of the member id: this member's own, or the one in the first message
+// from that peer. It returns 0 if none is recorded.
 func (n *Node) knownIncarnation(id NodeID) Incarnation {
 	if id == n.cfg.ID {
 		return n.cfg.Incarnation

@@ -32,8 +32,8 @@ func (n *Node) Checkpoint() Checkpoint {
 // failure is the description of the first violated invariant, or "" if there is none.
 type failure string
 
-// unless records a violation if ok is false. The call is inlined, which matters because the
-// simulator checks every invariant after every step.
+// unless records invariant as violated if ok is false, except that an earlier violation is kept. The method
+// is small enough to be inlined, which matters because the simulator checks every invariant after every step.
 func (f *failure) unless(ok bool, invariant string) {
 	if !ok && *f == "" {
 		*f = failure(invariant)

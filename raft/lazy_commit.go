@@ -9,21 +9,22 @@ package raft
 //	leader ── entries 7, commit 6 ─▶ member ── match 7, commit 6 ─▶ leader: 7 is committed
 //	leader ── entries 8, commit 7 ─▶ member
 
-// SetLazyCommit sets whether the leader may delay commit index updates to this member. The member
-// signals the setting in each successful AppendEntriesReply, whose Commit field is non-zero only if
-// lazy is true.
+// SetLazyCommit sets whether the leader may delay telling this member about a new commit index until it next
+// sends entries or ticks, which saves messages. This member passes the setting to the leader in each
+// successful AppendEntriesReply, whose Commit field is non-zero only if lazy is true.
 func (n *Node) SetLazyCommit(lazy bool) { n.lazyCommit = lazy }
 
-// sendCommit sends an empty AppendEntries to a follower in state Replicate, if the follower has not
-// been sent the current commit index.
+// sendCommit sends the current commit index to the follower p, in an empty AppendEntries. It does nothing if
+// that index was already sent, or if the leader is not pipelining entries to the follower.
 func (n *Node) sendCommit(p *progress) {
 	if p.state == Replicate && p.commitSent < n.log.commit && p.next >= n.log.first() {
 		n.sendAppend(p, nil)
 	}
 }
 
-// sendCommitUnlessLazy calls sendCommit, unless the follower accepts delayed updates and has no
-// read waiting for the commit index.
+// sendCommitUnlessLazy sends the current commit index to the follower p, if the follower needs it now. A
+// follower that accepts delayed updates (see Node.SetLazyCommit) needs it now only if one of its reads is
+// waiting for that index.
 func (n *Node) sendCommitUnlessLazy(p *progress) {
 	if !p.lazyCommit || p.commitSent < p.readIndex {
 		n.sendCommit(p)

@@ -18,7 +18,7 @@ type Lineage struct {
 	RevisionFloor uint64
 }
 
-// Origin is the way in which a lineage began.
+// Origin says how a cluster's history ([Lineage]) began: by bootstrap, by a restore, or by force.
 type Origin uint8
 
 const (
@@ -32,21 +32,23 @@ const (
 	Forced
 )
 
-// needsLineage reports whether the leader should add a [Lineage] to the configuration c. That
-// requires that c has none yet, and that every member can decode the extended entry format. The
-// members of a restored cluster always can, because their initial configuration uses that format.
+// needsLineage reports whether the leader should add a [Lineage], the random ID of the cluster's history, to
+// the configuration c. It should if c has none yet, Config.Lineages is set, and every member's release can
+// decode a configuration with a lineage. A restored cluster without a lineage always gets one, because its
+// initial configuration already uses that encoding.
 func (n *Node) needsLineage(c *Configuration) bool {
 	unable := func(m Member) bool { return m.ID != n.cfg.ID && !n.readsLineage(m) }
 	return c.Lineage.ID == 0 && (c.Lineage.Origin == Restored || n.cfg.Lineages && !slices.ContainsFunc(c.Members, unable))
 }
 
-// absentTimeouts is the number of election timeouts for which the leader waits for a member that
-// has never started, before it introduces a lineage anyway. Such a member has no data, its version
-// is unknown, and it may never start.
+// absentTimeouts is the number of election timeouts for which the leader waits for a member that has never
+// started, before it assigns the cluster a [Lineage] without knowing whether that member's release can decode
+// one. Such a member has no data, and may never start.
 const absentTimeouts = 60
 
-// readsLineage reports whether m has reported that it can decode lineages, or has been absent for
-// too long to wait for (see absentTimeouts).
+// readsLineage reports whether the leader may assume that the member m can decode a configuration with a
+// [Lineage]. It may if m has reported so, or if m has never started and the leader has waited for
+// absentTimeouts election timeouts.
 func (n *Node) readsLineage(m Member) bool {
 	if r, ok := n.peerReports.find(m.ID); ok {
 		return r.ReadsLineage
@@ -61,7 +63,8 @@ func (l *leaderState) absentTicks(id NodeID) int {
 	return 0
 }
 
-// addLineage gives c a new lineage if the cluster needs one. c must be appended as the next entry.
+// addLineage gives the configuration c a new random [Lineage], the ID of the cluster's history, if the
+// cluster needs one. The caller must append c as the next log entry, because the lineage records that index.
 func (n *Node) addLineage(c *Configuration) {
 	if !n.needsLineage(c) {
 		return
@@ -75,9 +78,9 @@ func (n *Node) addLineage(c *Configuration) {
 	}
 }
 
-// lineageOf returns the lineage ID of c if c lists the member id with the incarnation disk, and 0
-// otherwise. The condition matters to a joining member, which replays configurations from before it
-// joined. Those configurations may belong to an earlier lineage.
+// lineageOf returns the ID of the cluster history ([Lineage]) that c records, provided that c lists the
+// member id with the given disk. Otherwise it returns 0. The condition matters to a joining member, which
+// replays configurations from before it joined. Those configurations may belong to an earlier lineage.
 func (c *Configuration) lineageOf(id NodeID, disk Incarnation) uint64 {
 	if m, ok := c.Find(id); ok && m.Incarnation == disk {
 		return c.Lineage.ID
@@ -85,24 +88,27 @@ func (c *Configuration) lineageOf(id NodeID, disk Incarnation) uint64 {
 	return 0
 }
 
-// updateLineage sets n.lineage from the committed configuration. An uncommitted lineage can still
-// be truncated, so it must not be used to reject messages.
+// updateLineage sets n.lineage, the ID of the cluster history to which this member belongs, from the
+// committed configuration. Messages with another ID are rejected, so the ID must not come from an uncommitted
+// entry, which could still be truncated.
 func (n *Node) updateLineage() {
 	committed := n.configs.at(n.log.commit)
 	n.lineage = committed.Config.lineageOf(n.cfg.ID, n.cfg.Incarnation)
 }
 
-// otherLineage reports whether the sender and this member have committed different lineages.
+// otherLineage reports whether the sender of m belongs to a different cluster history ([Lineage]) than this
+// member. The result is false if either member has not committed a lineage yet.
 func (n *Node) otherLineage(m *Message) bool {
 	return m.Lineage != 0 && n.lineage != 0 && m.Lineage != n.lineage
 }
 
-// Lineage returns the ID of the lineage that the member is known to belong to, or 0.
+// Lineage returns the ID of the cluster history (see the type [Lineage]) to which the member belongs
+// according to its committed configuration, or 0 if that is not known yet.
 func (s Status) Lineage() uint64 { return s.Committed.Config.lineageOf(s.ID, s.Incarnation) }
 
-// Votes reports whether the committed configuration lists this member, with its current disk, as a
-// voter. In a joint configuration, the member must be both an old and a new voter. Until then, the
-// member does not contribute fully to the cluster's fault tolerance.
+// Votes reports whether this member is a full voter: the committed configuration lists it, with its current
+// disk, as a voter. In a joint configuration, the member must be both an old and a new voter. While the
+// result is false, the member does not contribute fully to the cluster's fault tolerance.
 func (s Status) Votes() bool {
 	c := &s.Committed.Config
 	m, ok := c.Find(s.ID)

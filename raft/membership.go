@@ -110,8 +110,9 @@ func (n *Node) rollBackConfigs(from Index) {
 	}
 }
 
-// configsCommitted handles the configuration entries that were committed when the commit index
-// advanced from before to its current value.
+// configsCommitted is called after the commit index has advanced; before is its previous value. It emits an
+// event for each newly committed configuration entry, and updates the state that depends on the committed
+// configuration. On the leader, it also takes the next step of a membership change.
 func (n *Node) configsCommitted(before Index) {
 	for _, c := range n.configs.from(before + 1) {
 		if c.At.Index <= n.log.commit {
@@ -125,10 +126,9 @@ func (n *Node) configsCommitted(before Index) {
 	}
 }
 
-// continueConfig advances a membership change once the active configuration is committed, even if
-// an earlier leader started the change (Raft §6). After a joint configuration, the leader appends
-// the final configuration. After a final configuration in which it is not a voter, the leader steps
-// down.
+// continueConfig takes the next step of a membership change once the latest configuration is committed, even
+// if an earlier leader started the change (Raft §6). If that configuration is joint, the leader appends the
+// final configuration. If it is final and does not list the leader as a voter, the leader steps down.
 func (n *Node) continueConfig() {
 	active := n.configs.active()
 	if active.At.Index > n.log.commit || n.log.commit < n.leaderState.noop {
@@ -145,8 +145,8 @@ func (n *Node) continueConfig() {
 	}
 }
 
-// stepDownRemoved makes a leader step down that is no longer a voter. If a voter has the whole log,
-// the leader first tells that voter to campaign, so that the cluster need not wait for an election
+// stepDownRemoved makes this leader step down because it is no longer a voter. If some voter has the whole
+// log, the leader first tells that voter to campaign, so that the cluster need not wait for an election
 // timeout.
 func (n *Node) stepDownRemoved() {
 	if p := n.transferTarget(0); p != nil && p.match == n.log.last() {
@@ -156,8 +156,8 @@ func (n *Node) stepDownRemoved() {
 	n.becomeFollower(n.term, 0, ReasonRemoved, 0)
 }
 
-// mustDecode decodes the configuration in e. checkMessage has decoded it before, so
-// a failure is a bug.
+// mustDecode decodes the configuration entry e, and panics if it is malformed. checkMessage validated the
+// entry when it arrived, so a failure here is a bug.
 func mustDecode(e Entry) ConfigAt {
 	c, err := DecodeConfiguration(e.Data)
 	if err != nil {

@@ -14,8 +14,9 @@ package raft
 // A member whose state machine stalls can therefore keep acknowledging entries, and still counts
 // toward the quorum.
 
-// tailEntriesFactor times Config.TailEntriesMax bounds the number of entries in memory, applied or
-// not. A byte limit alone is not enough, because each entry has an overhead beyond its payload.
+// tailEntriesFactor determines the limit on the total number of entries in memory, applied or not: the limit
+// is tailEntriesFactor × Config.TailEntriesMax. A byte limit alone is not enough, because each entry has an
+// overhead beyond its payload.
 const tailEntriesFactor = 4
 
 // evictUnapplied evicts the oldest committed and durable entries, even if they are not yet applied,
@@ -25,9 +26,10 @@ func (n *Node) evictUnapplied() {
 		tailEntriesFactor*n.cfg.TailEntriesMax, n.cfg.TailBytesMax+2*n.cfg.UncommittedBytesMax)
 }
 
-// applyLoadBytes returns the size limit of one load for the state machine. Each load waits for the
-// log write in progress, so if loads were much smaller than writes, the state machine would never
-// catch up.
+// applyLoadBytes returns how many payload bytes to request when entries must be read from disk for the state
+// machine. credit is the number of bytes that the state machine can accept now; the result may be larger.
+// Each read queues behind the log write in progress, so if reads were much smaller than writes, the state
+// machine would never catch up.
 func (n *Node) applyLoadBytes(credit int) int { return max(credit, n.cfg.UncommittedBytesMax/2) }
 
 // ProposalRoom returns the number of payload bytes that the leader can append before Propose

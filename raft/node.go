@@ -35,11 +35,11 @@ type Node struct {
 	leaderState *leaderState // Leader only
 	ballot      ballot       // PreCandidate and Candidate only
 	succession  succession
-	firstSeen   []seenIncarnation // of members whose incarnation is not in the configuration yet
+	firstSeen   []seenIncarnation // peers' disk IDs that the configuration does not record yet
 	life        Life
 	peerMarks   peerMarks
 	peerReports peerReports
-	lineage     uint64 // the committed lineage ID, or 0
+	lineage     uint64 // ID of the cluster's history (see Lineage), once committed; or 0
 	conflict    NodeID // see Status.Conflict
 	announced   bool
 	fence       *FenceNotice // set once a peer has found this member's disk rolled back
@@ -50,13 +50,13 @@ type Node struct {
 	electionTimeout int // a non-leader campaigns when electionElapsed reaches this value
 	slow            slowVotes
 
-	// ids generates stamps and lineage IDs. If Config.Nonce is set, ids is separate from
-	// Config.Rand, so that a seed produces the same election timeouts whether or not lineages are
-	// enabled.
+	// ids generates the random IDs of leaders ([Stamp]) and of the cluster's history ([Lineage]). If
+	// Config.Nonce is set, ids is a separate source from Config.Rand, so that generating these IDs does not
+	// change the election timeouts that a given seed produces.
 	ids rand.Source
 
-	// omitted disables Raft rules, to demonstrate why they are needed. Only the simulator's lessons
-	// set it, by reflection (sim/internal/omit). In a server it is always zero.
+	// omitted disables individual Raft rules, so that the simulator can demonstrate what goes wrong without
+	// them. Only sim/internal/omit sets the field, by reflection. In a server it is always zero.
 	omitted struct{ commitRule, checkQuorum bool }
 
 	received Message // the message being processed, stored here to avoid an allocation
@@ -150,10 +150,10 @@ func (n *Node) resetElectionTimer() {
 // becomeFollower makes this member a follower of leader (0 if unknown) in term, which is the current
 // term or a later one.
 //
-// As in the paper's Figure 2, neither a higher term nor a lost election restarts the election timer.
-// All members learn of a split vote at about the same time, so a restart would realign their timers,
-// and a candidate with a short log could keep delaying the members that can win. A deposed leader
-// has no running timer, so it starts one.
+// As in the paper's Figure 2, neither a higher term nor a lost election restarts the election timer. All
+// members learn of a split vote at about the same time, so restarting their timers then would make another
+// split vote more likely. A candidate with a short log could also keep delaying the members that can win. A
+// deposed leader has no running timer, so it starts one.
 func (n *Node) becomeFollower(term Term, leader NodeID, why Reason, from NodeID) {
 	was := n.role
 	n.leaveRole()
@@ -165,8 +165,8 @@ func (n *Node) becomeFollower(term Term, leader NodeID, why Reason, from NodeID)
 	}
 	n.role = Follower
 	n.setLeader(leader)
-	// The reset runs in either case, because released scenario files depend on the sequence of
-	// random numbers.
+	// Reset the election timer, then undo the reset if the timer should keep running. Resetting consumes a
+	// random number, and skipping that would change how existing simulator scenario files replay.
 	elapsed, timeout := n.electionElapsed, n.electionTimeout
 	n.resetElectionTimer()
 	if leader == 0 && was != Leader {
@@ -201,13 +201,13 @@ func (n *Node) setLeader(leader NodeID) {
 		n.event(EventLeaderLost, ReasonNone, n.leader, 0)
 	}
 	n.leader, n.slow = leader, slowVotes{}
-	n.peerReports.waitTicks = 0 // peer reports are awaited only for the first election
+	n.peerReports.waitTicks = 0 // a member waits for its peers' reports only until it first has a leader
 	n.succession = succession{}
 	n.failForwardedReads(ErrLeaderChanged)
 }
 
-// Output returns the work that the driver must do now. Work beyond the given credit is kept for a
-// later call.
+// Output returns the work that the driver must do now. c says how much work the driver can accept; the rest
+// is kept for a later call.
 //
 // Replication messages, read rounds and writes are built here rather than in the input methods, so
 // all inputs since the last call are batched: many small proposals become one message per follower
@@ -230,8 +230,8 @@ func (n *Node) Output(c Credit) Output {
 	return out
 }
 
-// Reuse returns an Output.Send slice to the Node once the driver has finished with it. The Node
-// uses the slice for later messages, which saves an allocation.
+// Reuse gives an Output.Send slice back to the Node once the driver has finished with the slice. The Node
+// stores later messages in it, which saves an allocation.
 func (n *Node) Reuse(sent []Message) {
 	if n.out.Send == nil {
 		clear(sent) // release the messages' entries to the garbage collector

@@ -8,13 +8,17 @@ type PeerReport struct {
 	// Commit is the last entry that the peer knows to be committed. It is zero if the peer did not
 	// report one, or belongs to another cluster history.
 	Commit EntryID
-	// Resumed is true if the cluster has deliberately continued from rolled-back disks, and the
-	// peer has the log entry that records this while this member does not. This member then
-	// discards its [PeerMark] for the peer, which would otherwise reject the peer as rolled back.
+	// Resumed is true if the cluster has deliberately continued from older copies of its disks, and the peer
+	// has the log entry that records this decision while this member does not. This member then discards its
+	// record of the peer's earlier durable state ([PeerMark]). Otherwise it would reject the peer for having
+	// lost data.
 	Resumed bool
-	// ReadsLineage is true if the peer's software version can decode lineages and stamps.
+	// ReadsLineage is true if the peer's release can decode log entries that contain a [Lineage] or a
+	// [Stamp].
 	ReadsLineage bool
-	// RevisionFloor is the Lineage.RevisionFloor of a restored peer that has had no leader yet.
+	// RevisionFloor is the lowest revision at which the peer's state machine may continue (see
+	// Lineage.RevisionFloor). It is set only by a peer that was restored from a backup and has had no leader
+	// since.
 	RevisionFloor uint64
 }
 
@@ -30,16 +34,17 @@ type peerReports struct {
 	highestCommit EntryID // the latest entry that any peer has reported as committed
 	// waitTicks is how much longer a starting member waits for missing reports.
 	waitTicks int
-	// bootstrapHeld is set by Node.HoldFounding.
+	// bootstrapHeld is true while this member must not campaign with an empty log (see Node.HoldFounding).
 	bootstrapHeld bool
 }
 
-// HoldFounding suspends or resumes the bootstrap of a new cluster: while hold is true, a member
-// with an empty log does not campaign. The driver sets the hold while a member with data from
-// another cluster occupies a peer's address.
+// HoldFounding suspends or resumes the bootstrap of a new cluster: while hold is true, this member does not
+// campaign if its log is empty. The driver sets hold while one of the peer addresses is served by a process
+// that has data from another cluster.
 func (n *Node) HoldFounding(hold bool) { n.peerReports.bootstrapHeld = hold }
 
-// Report records a peer's report. The driver calls it before it delivers that peer's first message.
+// Report records the state that a peer reported about itself when it connected, such as its last committed
+// entry. The driver calls Report before it delivers that peer's first message.
 func (n *Node) Report(r PeerReport) {
 	w := &n.peerReports
 	w.list = slices.DeleteFunc(w.list, func(old PeerReport) bool {
@@ -59,9 +64,9 @@ func (n *Node) Report(r PeerReport) {
 	}
 }
 
-// commitAdvanced clears highestCommit once this member's own commit index, i, has reached that
-// index. If the report came from a divergent history with a higher term, it would otherwise block
-// every later vote.
+// commitAdvanced is called when this member's own commit index has advanced to i. Once i has reached the
+// highest committed entry that any peer has reported, that entry is forgotten. If the report came from a
+// divergent history with a higher term, it would otherwise make this member refuse every later vote.
 func (w *peerReports) commitAdvanced(i Index) {
 	if i >= w.highestCommit.Index {
 		w.highestCommit = EntryID{}
@@ -86,8 +91,8 @@ func (w *peerReports) find(id NodeID) (PeerReport, bool) {
 // help the old leader reach a quorum.
 func (w *peerReports) deposed(term Term) bool { return term < w.highestCommit.Term }
 
-// awaitsReports reports whether this member has just started and a voter has yet to report.
-// Until then the member neither votes nor campaigns.
+// awaitsReports reports whether this member has just started and is still waiting for some voter to report
+// its last committed entry (see [PeerReport]). While it waits, the member neither votes nor campaigns.
 func (n *Node) awaitsReports() bool {
 	w := &n.peerReports
 	return w.waitTicks > 0 && slices.ContainsFunc(n.config().Members, func(m Member) bool {

@@ -14,9 +14,10 @@ import (
 // durable" would then be false for the entry in memory. Each write in flight therefore records the
 // last index for which it is still valid, and truncation lowers that index.
 //
-// A message that depends on non-durable state waits in one of two lists. If the state is not part
-// of any write yet, the message waits in after, and is issued with the next write as Persist.After.
-// If the state is part of a write in flight, the message waits in held, and Persisted releases it.
+// A message that depends on non-durable state waits in one of two lists. If no write includes that state yet,
+// the message waits in writer.after, and is given to the driver with the next write, as Persist.After. If a
+// write in flight includes the state, the message waits in writer.held until Persisted reports that write as
+// durable.
 //
 // Invariants:
 //  1. persisted < next ≤ last index + 1.
@@ -30,15 +31,16 @@ type writer struct {
 	truncate Index // if not 0, the next write must truncate the log at this index
 	reset    *SnapshotMeta
 	after    []Message
-	// commitDue is true if the commit index should be written even though nothing else has changed.
-	// idleTicks is the timer for this (see tickCommit).
+	// commitDue is true if the commit index should be written even though nothing else has changed. idleTicks
+	// counts the ticks since the last write or the last update of commitDue (see tickCommit).
 	commitDue bool
 	idleTicks int
 
 	inflight  []writeRecord
 	held      []heldMessage
 	persisted Index
-	// waitingBytes is the payload size of the entries after persisted, which must stay in memory.
+	// waitingBytes is the payload size of the entries that are not durable yet, and that must therefore stay
+	// in memory.
 	waitingBytes int
 }
 
@@ -46,7 +48,7 @@ type writer struct {
 type writeRecord struct {
 	write     Write
 	last      Index // the log's last index when the write was issued
-	validTo   Index // last, lowered by any truncation since the write was issued
+	validTo   Index // the last index that the write makes durable; lowered if the log is truncated
 	hardState HardState
 	reset     *SnapshotMeta
 }
@@ -186,8 +188,9 @@ func (w *writer) truncated(from Index) {
 	w.dropAcks(from)
 }
 
-// replaced records that a snapshot has replaced the in-memory log. The next write resets the log on
-// disk, and no earlier write counts toward persisted.
+// replaced records that the snapshot described by meta has replaced the in-memory log. The next write must
+// reset the log on disk too. Earlier writes contain only discarded entries, so their completion no longer
+// advances the durable index.
 func (w *writer) replaced(meta SnapshotMeta) {
 	w.next, w.truncate, w.reset, w.persisted = meta.Last.Index+1, 0, &meta, 0
 	for k := range w.inflight {
@@ -256,10 +259,10 @@ func coalesce(ms []Message, m Message) []Message {
 	return append(ms, m)
 }
 
-// merge folds later into m, a message that waits for the disk, and reports whether that was
-// possible. Two messages can be merged if they have the same recipient and term, and both are
-// acknowledgements of entries or both are heartbeat responses. Merging keeps the waiting messages
-// from growing with every heartbeat while the disk is stalled.
+// merge tries to update m, a message that is waiting for a disk write, so that it also conveys the newer
+// message later. It reports whether it succeeded. Two messages can be merged if they have the same recipient
+// and term, and both are acknowledgements of entries or both are heartbeat responses. Merging keeps the queue
+// of waiting messages from growing with every heartbeat while the disk is stalled.
 func (m *Message) merge(later *Message) bool {
 	if m.Type != later.Type || m.To != later.To || m.Term != later.Term {
 		return false

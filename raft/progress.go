@@ -50,12 +50,12 @@ func (l *leaderState) search(id NodeID) (int, bool) {
 //     advances as entries are sent, and inflight lists the unacknowledged messages.
 type progress struct {
 	id          NodeID
-	incarnation Incarnation // as recorded in the configuration, or 0
+	incarnation Incarnation // ID of the follower's disk in the configuration, or 0
 	voter       bool
 
 	departing   bool   // the member was removed, but still receives the log (see syncProgress)
 	departAt    Index  // index of the configuration that removed the member
-	departRound uint64 // first heartbeat round that told the member of that commit, or 0
+	departRound uint64 // first heartbeat round that announced the removal as committed, or 0
 	departTicks int
 
 	state         ProgressState
@@ -105,7 +105,9 @@ func (p *progress) active(electionTicks int) bool { return p.silentTicks < elect
 
 func (p *progress) heardFrom() { p.silentTicks, p.heard = 0, true }
 
-// probe switches to state Probe, and sets the next index to next, but at least to match+1.
+// probe switches to state Probe, in which the leader searches for the follower's last matching entry, and
+// forgets the messages in flight. The next AppendEntries starts at index next, or at p.match+1 if that is
+// higher.
 func (p *progress) probe(next Index) {
 	p.state, p.next, p.paused = Probe, max(next, p.match+1), false
 	p.inflight, p.inflightBytes, p.stalledTicks, p.snapshot = nil, 0, 0, 0
@@ -170,9 +172,9 @@ func (n *Node) syncProgress() {
 	n.leaderState.dirty = true
 }
 
-// syncMember creates or updates the progress of one member. The progress is reset if the member has
-// a new incarnation, or was removed and added again, because its disk may then lack entries that
-// were acknowledged earlier.
+// syncMember creates or updates the leader's replication state (progress) for the member m. The state starts
+// afresh if the member has a new disk, or was removed and added again, because the member may then lack
+// entries that it acknowledged earlier.
 func (n *Node) syncMember(m Member) {
 	l := n.leaderState
 	k, ok := l.search(m.ID)
@@ -210,9 +212,9 @@ func (n *Node) acknowledgedBy(id NodeID) Index {
 	return 0
 }
 
-// mostUpToDate returns the voter with the highest match index among those that have responded in
-// this term and satisfy fits, or nil if there is none. Ties go to the lowest ID. In a joint
-// configuration, only the new voters are considered.
+// mostUpToDate returns the voter with the highest match index among those that have responded in this term
+// and for which the filter fits returns true. It returns nil if there is none. Ties go to the lowest ID. In a
+// joint configuration, only the new voters are considered.
 func (l *leaderState) mostUpToDate(c *Configuration, fits func(*progress) bool) *progress {
 	var best *progress
 	for _, p := range l.progress {

@@ -2,8 +2,8 @@ package raft
 
 import "slices"
 
-// noVoters is the result of majority for an empty set of voters. It is the maximum index, so that
-// an empty set never limits the quorum index.
+// noVoters is the value that Configuration.majority returns for an empty set of voters. It is the largest
+// possible index, so that an empty set has no effect when quorumIndex takes the minimum of two results.
 const noVoters = ^Index(0)
 
 // quorumIndex returns the highest index that a quorum has reached, given each member's match index.
@@ -18,8 +18,9 @@ func (c *Configuration) quorumIndex(match func(NodeID) Index) Index {
 	return min(in, out)
 }
 
-// majority returns the highest index that a majority of the members selected by side has reached,
-// or noVoters if side selects none. Among n members, that is the (n/2+1)-th highest match index.
+// majority returns the highest log index that a majority of a set of voters has reached, or noVoters if the
+// set is empty. The set consists of the members for which side returns true, and match returns the index that
+// a member has reached. Among n voters, the result is the (n/2+1)-th highest match index.
 func (c *Configuration) majority(match func(NodeID) Index, side func(*Member) bool) Index {
 	var space [16]Index
 	v := space[:0]

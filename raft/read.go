@@ -20,7 +20,7 @@ package raft
 // reads holds the reads that originate on this member, in any role.
 type reads struct {
 	seq       uint64
-	next      ReadID          // returned by ReadIndex, but not yet forwarded or in a round; or zero
+	next      ReadID          // the read that callers of ReadIndex share until it is submitted; or zero
 	forwarded []forwardedRead // sent to the leader and awaiting a response
 }
 
@@ -54,9 +54,10 @@ type readRound struct {
 	ticks  int // ticks since the round began
 }
 
-// ReadIndex requests a read index for a linearizable read. The result appears in Output.Reads under
-// the returned ID. Calls share an ID until the Node starts to confirm the request. An ID is never
-// reused after that, even if the request fails.
+// ReadIndex requests a read index: the log index that the state machine must have applied before it can serve
+// a linearizable read. The result appears later in Output.Reads, under the returned ID. Successive calls
+// return the same ID until the Node submits the request for confirmation. After that the ID is never reused,
+// even if the request fails.
 //
 // Errors: ErrNoLeader.
 func (n *Node) ReadIndex() (ReadID, error) {
@@ -134,10 +135,10 @@ func (n *Node) respondToRead(r remoteRead, index Index) {
 	}
 }
 
-// tickOverdue advances the round's timer, and returns true on the one tick at which the round
-// becomes overdue. The round was sent only to a quorum, of which a member may be down, so the
-// caller then sends a heartbeat to all members. Acknowledgements of that later round confirm this
-// round too.
+// tickOverdue advances the timer of the heartbeat round that is confirming reads, and returns true on the one
+// tick at which the round becomes overdue. The round was sent only to enough voters for a quorum, and one of
+// them may be down, so the caller then sends a heartbeat to all members. Acknowledgements of that later
+// heartbeat confirm the reads too.
 func (r *readRound) tickOverdue() bool {
 	if r.number == 0 {
 		return false
@@ -156,9 +157,10 @@ func (n *Node) confirmedRound(id NodeID) bool {
 	return p != nil && p.ackedRound >= n.leaderState.reads.current.number
 }
 
-// onReadIndex handles a ReadIndex request from a follower or learner. It responds immediately if
-// the leader has committed an entry in its term and forms a quorum with the sender. Otherwise it
-// queues the read for the next round.
+// onReadIndex serves a ReadIndex request from a follower or learner. The request itself shows that its sender
+// still recognizes this leader. The leader therefore responds immediately if it forms a quorum together with
+// the sender, and has committed an entry in its term. Otherwise the read waits for the next round of
+// heartbeats.
 func (n *Node) onReadIndex(m *Message) {
 	l := n.leaderState
 	asks := func(id NodeID) bool { return id == n.cfg.ID || id == m.From }

@@ -67,8 +67,9 @@ func (n *Node) replicateTo(p *progress) {
 	}
 }
 
-// sendNext sends one message with the entries from p.next on. It returns false if they are not in
-// memory; the driver is then asked to load them or to send a snapshot.
+// sendNext sends the follower p one AppendEntries that starts at index p.next, and reports whether it did. If
+// those entries are not in memory, sendNext instead asks the driver to read them from disk or, if they are
+// compacted, to send a snapshot.
 func (n *Node) sendNext(p *progress) bool {
 	switch tail := &n.log.tail; {
 	case p.loading != LoadRequest{}:
@@ -91,8 +92,8 @@ func (n *Node) sendNext(p *progress) bool {
 	return true
 }
 
-// sendAppend sends es, which start at p.next. They need not be durable on the leader yet (thesis
-// §10.2.1).
+// sendAppend sends the follower p an AppendEntries with the entries es, which start at index p.next. The
+// entries need not be durable on the leader yet (thesis §10.2.1).
 func (n *Node) sendAppend(p *progress, es []Entry) {
 	stamp, _ := n.log.stamps.at(p.next - 1)
 	n.send(Message{
@@ -136,8 +137,9 @@ func (n *Node) tickLeader() {
 		n.sendCommit(p)
 	}
 	if !n.quorumActive() && !n.omitted.checkQuorum {
-		// Step down. Otherwise this leader's heartbeats could keep the members that they still
-		// reach from electing a leader that has a quorum (openraft #2080).
+		// No quorum has responded for an election timeout, so step down (CheckQuorum). Otherwise the
+		// followers that still receive this leader's heartbeats would keep refusing to vote, which could
+		// prevent the election of a working leader (openraft #2080).
 		n.becomeFollower(n.term, 0, ReasonQuorumLost, 0)
 		return
 	}
@@ -187,8 +189,8 @@ func (n *Node) probeStalled() {
 	}
 }
 
-// dropDeparted stops replicating to a removed member once that member has acknowledged a heartbeat
-// that commits its removal, or after two election timeouts.
+// dropDeparted stops replicating to each removed member that has acknowledged a heartbeat announcing that its
+// removal is committed. It also gives up on a removed member after two election timeouts.
 func (n *Node) dropDeparted() {
 	n.leaderState.progress = slices.DeleteFunc(n.leaderState.progress, func(p *progress) bool {
 		if !p.departing {
@@ -247,11 +249,11 @@ func (n *Node) onAcknowledged(p *progress, m *Message) {
 	n.advanceLeaderCommit()
 }
 
-// onRejected moves the follower's next index back to where the logs may still match. The follower's
-// hint is its last entry whose index and term do not exceed those of the rejected preceding entry.
-// The leader in turn finds its own last entry whose index and term do not exceed the hint's. Each
-// round trip thus skips a whole term in either log, rather than one entry. This is a variant of the
-// optimization at the end of Raft §5.3.
+// onRejected processes a follower's rejection of an AppendEntries, by moving the follower's next index back
+// to where the logs may still match. The rejection carries a hint: the follower's last entry whose index and
+// term do not exceed those of the rejected request's Prev. The leader in turn finds its own last entry whose
+// index and term do not exceed the hint's. Each round trip thus skips a whole term in either log, rather than
+// one entry. This is a variant of the optimization at the end of Raft §5.3.
 func (n *Node) onRejected(p *progress, m *Message) {
 	prev := m.RejectedPrev.Index
 	stale := p.state == SnapshotTransfer || prev <= p.match || prev > n.log.last() ||

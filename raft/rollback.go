@@ -29,8 +29,9 @@ type Life struct {
 type PeerMark struct {
 	ID          NodeID
 	Incarnation Incarnation
-	// Boot and Nonce identify the peer's latest known run (see [Life]). A Nonce of 0 means that a
-	// rollback was detected, after which every run of this incarnation is rejected.
+	// Boot and Nonce identify the latest known run of the peer's process (see [Life]). Nonce is set to 0 when
+	// the peer's disk is found to have been replaced with an older copy. From then on, the peer is rejected
+	// for as long as it uses that disk.
 	Boot, Nonce uint64
 	// Term is the highest term known to be durable on the peer. Match is the highest index that the
 	// peer reported as durable in that term.
@@ -38,15 +39,18 @@ type PeerMark struct {
 	Match Index
 }
 
-// provesRollback reports whether l, a run that began after the mark was recorded, started with less
-// durable state than the mark shows. Indexes are compared only if the terms are equal. Within a
-// term, a member never truncates entries that it has acknowledged to that term's leader, but the
-// leader of a later term may legitimately shorten its log.
+// provesRollback reports whether the peer restarted with less durable state than p records for it, which
+// proves that its disk lost data. l describes a run of the peer's process that began after p was recorded.
+//
+// Indexes are compared only if the terms are equal. Within a term, a member never truncates entries that it
+// has acknowledged to that term's leader, but the leader of a later term may legitimately shorten the
+// member's log.
 func (p *PeerMark) provesRollback(l Life) bool {
 	return l.Term < p.Term || l.Term == p.Term && l.Last < p.Match
 }
 
-// peerMarks holds one PeerMark per peer, sorted by ID.
+// peerMarks records, for each peer, the highest term and log index known to be durable on that peer. The list
+// is sorted by ID.
 type peerMarks struct {
 	list []PeerMark
 	// changes counts all modifications of list, and urgentChanges counts those that the driver
@@ -79,8 +83,9 @@ func (s *peerMarks) drop(id NodeID) {
 	}
 }
 
-// load restores the marks that were persisted before this start. It skips a mark for this member
-// itself, which the driver stores to record that a peer has rejected this disk.
+// load restores the records of the peers' durable state that the driver stored before this start. own is this
+// member's ID. A record with that ID is skipped: it describes no peer, and the driver stores it only to
+// remember that a peer has rejected this member's disk.
 func (s *peerMarks) load(stored []PeerMark, own NodeID) {
 	for _, p := range stored {
 		if p.ID == own {
@@ -92,13 +97,14 @@ func (s *peerMarks) load(stored []PeerMark, own NodeID) {
 	}
 }
 
-// checkLife compares the sender's [Life] with the [PeerMark] recorded for the sender, updates the
-// mark, and reports whether to accept the message. The caller has already verified the sender's
-// incarnation.
+// checkLife reports whether to accept m, by checking that the sender's disk has not been rolled back
+// (replaced with an older copy). It compares the state with which the sender's process started (m.Life) with
+// the highest durable state recorded for the sender (its [PeerMark], or mark), and then updates the mark. The
+// caller has already checked that the sender's disk ID is the expected one.
 //
-// Either of two observations proves that the sender's disk was rolled back: two runs with the same
-// boot number, or a later run that started with less durable state than the mark shows. A message
-// from an earlier run is rejected too, but it proves nothing, because it may merely be delayed.
+// Either of two observations proves a rollback: two different runs of the sender's process have the same boot
+// number, or a later run started with less durable state than the mark shows. A message from an earlier run
+// is rejected too, but it proves nothing, because it may merely be delayed.
 func (n *Node) checkLife(m *Message) bool {
 	if m.Life.Nonce == 0 {
 		return true
@@ -131,7 +137,8 @@ func (n *Node) checkLife(m *Message) bool {
 	return true
 }
 
-// observe raises the sender's mark to the term and index that m proves durable on the sender.
+// observe updates p, the record of the sender's durable state, with the term and log index that the message m
+// proves to be durable on the sender.
 //
 // Pre-vote requests and grants prove nothing, because their term is only proposed. A follower's
 // acknowledgement proves its match index. A leader sends no acknowledgements, so it reports its own
@@ -163,9 +170,9 @@ func (s *peerMarks) noteUrgentChange() {
 	s.changes++
 }
 
-// prunePeerMarks discards the marks of removed members, whose IDs may be reused with new disks. It
-// keeps a mark until the removal is committed, because an uncommitted removal can still be
-// truncated.
+// prunePeerMarks discards the records of durable state ([PeerMark]) of removed members, whose IDs may be
+// reused with new disks. A record is kept until the removal is committed, because an uncommitted removal can
+// still be truncated.
 func (n *Node) prunePeerMarks() {
 	before := len(n.peerMarks.list)
 	n.peerMarks.list = slices.DeleteFunc(n.peerMarks.list, func(p PeerMark) bool { return !n.configs.containsMember(p.ID, n.log.commit) })
@@ -174,21 +181,24 @@ func (n *Node) prunePeerMarks() {
 	}
 }
 
-// PeerMarks returns the high-water marks of the peers' durable state, which the driver persists and
-// passes back in DiskState.Peers. The two counters tell the driver when to write. changes increases
-// with every modification. urgentChanges increases with modifications that should be persisted
-// immediately, such as a peer's restart, a new term or a detected rollback.
+// PeerMarks returns, for each peer, the highest term and log index known to be durable on that peer. The
+// driver persists the list, and passes it back in DiskState.Peers after a restart. The two counters tell the
+// driver when to write. changes increases with every modification of the list. urgentChanges increases with
+// modifications that should be persisted immediately, such as a peer's restart, a new term or a peer's loss
+// of data.
 func (n *Node) PeerMarks() (list []PeerMark, urgentChanges, changes uint64) {
 	return slices.Clone(n.peerMarks.list), n.peerMarks.urgentChanges, n.peerMarks.changes
 }
 
-// MarksMoved returns the change counters of [Node.PeerMarks] without copying the list.
+// MarksMoved returns the two counters that increase when the list of [Node.PeerMarks] changes. It lets the
+// driver check for changes without copying the list.
 func (n *Node) MarksMoved() (urgentChanges, changes uint64) {
 	return n.peerMarks.urgentChanges, n.peerMarks.changes
 }
 
-// Announce sends this member's [Life] to the member to, or to all members if to is 0. A peer that
-// has recorded the Life can detect a later start from an older copy of this member's disk.
+// Announce sends this member's boot number and startup state (its [Life]) to the peer whose ID is to, or to
+// all peers if to is 0. A peer that has recorded the Life can detect if this member later starts from an
+// older copy of its disk.
 func (n *Node) Announce(to NodeID) {
 	if n.life.Nonce == 0 || n.halted() {
 		return
@@ -200,18 +210,18 @@ func (n *Node) Announce(to NodeID) {
 	}
 }
 
-// Fence is the payload of a Disown message, which tells a member that the sender rejects one run of
-// that member's process.
+// Fence is the payload of a Disown message, which tells the recipient that its disk appears to have been
+// replaced with an older copy, and that the sender therefore rejects its messages.
 type Fence struct {
-	// Nonce identifies the rejected run (see [Life]).
+	// Nonce identifies the run of the recipient's process that is rejected (see [Life]).
 	Nonce uint64
-	// Mark is the sender's record of the rejected member.
+	// Mark is the sender's record of the durable state that the recipient once had.
 	Mark PeerMark
 }
 
-// disown drops a message that failed checkLife, and responds with Disown. If the message was merely
-// delayed from an earlier run, the peer's current process has a different nonce and ignores the
-// response.
+// disown drops a message whose sender appears to be running on an older copy of its disk (see checkLife), and
+// responds with a Disown message, which tells that peer to halt. If the dropped message was merely delayed
+// from an earlier run of the peer's process, the current run has a different nonce and ignores the response.
 func (n *Node) disown(m *Message) {
 	n.drop(m, ReasonForgotten)
 	n.sendInTerm(Message{Type: Disown, To: m.From, Fence: &Fence{Nonce: m.Life.Nonce, Mark: *n.peerMarks.find(m.From)}})
@@ -236,11 +246,11 @@ func (n *Node) onDisown(m *Message) {
 	n.event(EventDisowned, ReasonForgotten, m.From, mark.Match)
 }
 
-// FenceNotice tells the driver that this member's disk was rolled back. The driver must shut the
-// member down, and must not restart it on this state.
+// FenceNotice tells the driver that a peer has found this member's disk to be rolled back, that is, to lack
+// state that it once held. The driver must shut the member down, and must not restart it from the same data.
 type FenceNotice struct {
-	// By is the peer that detected the rollback, and Mark is that peer's record of this member.
-	// Life holds the state with which this member started.
+	// By is the peer that detected the rollback. Mark is that peer's record of the durable state that this
+	// member once had, and Life holds the state with which this member actually started.
 	By   NodeID
 	Mark PeerMark
 	Life Life

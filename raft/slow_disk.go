@@ -30,15 +30,15 @@ import "slices"
 // known leader changes.
 type slowVotes struct {
 	writeTicks int // ticks for which the current term or vote has been waiting to become durable
-	// waitTicks is how much longer a candidate of term waitTerm waits for its voters' writes (rule
-	// 2).
+	// waitTicks is how much longer this member, as a candidate in term waitTerm, gives the voters to persist
+	// their votes before it campaigns again (rule 2 at the top of this file).
 	waitTicks int
 	waitTerm  Term
-	seen      bool // a slow vote was observed, so campaigns must use PreVote (rule 4)
+	seen      bool // a vote was slow to persist, so campaigns must use PreVote (rule 4)
 }
 
-// voterWaitMax bounds how long a candidate waits for its voters' writes (rule 2), in election
-// timeouts.
+// voterWaitMax is the longest time, in election timeouts, that a candidate with a slow disk gives the voters
+// to persist their votes before it campaigns again.
 const voterWaitMax = 40
 
 // voteDurable reports whether the term and the vote are on this member's disk.
@@ -47,9 +47,9 @@ func (n *Node) voteDurable() bool {
 	return !due
 }
 
-// awaitsDisks reports whether the current term's election is waiting for a write: either this
-// member's term and vote are not durable (rule 1), or it is giving its voters time to persist
-// theirs (rule 2).
+// awaitsDisks reports whether the current term's election is waiting for a disk write. Either this member's
+// own term and vote are not durable yet, or this member is a candidate whose write was slow and is giving the
+// voters time for their writes.
 func (n *Node) awaitsDisks() bool {
 	return !n.voteDurable() || n.slow.waitTicks > 0 && n.slow.waitTerm == n.term
 }
@@ -67,9 +67,10 @@ func (n *Node) tickElection() {
 	}
 }
 
-// noteVoteDurable is called after each completed write. If persisting the term and vote took at
-// least half an election timeout, it records the disk as slow (rule 4), and makes a candidate wait
-// for its voters' writes (rule 2).
+// noteVoteDurable checks, after each completed write, how long the term and vote took to become durable. If
+// that was at least half an election timeout, the disk is slow, and this member uses PreVote until a leader
+// is elected. A candidate also gives the voters twice that time to persist their votes before it campaigns
+// again.
 func (n *Node) noteVoteDurable() {
 	ticks := n.slow.writeTicks
 	if ticks == 0 || !n.voteDurable() {
@@ -85,9 +86,9 @@ func (n *Node) noteVoteDurable() {
 	}
 }
 
-// noteElectionLost stops a defeated candidate's wait for slow voters (rule 2) if every voter has
-// responded. Otherwise the wait continues, because a rival may still win with a vote that is being
-// written.
+// noteElectionLost is called when this member has lost an election. If every voter has responded, no vote is
+// still being written, so the member stops waiting for slow disks. Otherwise it keeps postponing its next
+// campaign, because a rival may still win with a vote that is being written.
 func (n *Node) noteElectionLost() {
 	silent := func(m Member) bool {
 		return m.votes() && !slices.Contains(n.ballot.granted, m.ID) && !slices.Contains(n.ballot.refused, m.ID)
@@ -97,10 +98,10 @@ func (n *Node) noteElectionLost() {
 	}
 }
 
-// warnOfSlowVote warns the candidate of a later term that votes are slow to persist, so that the
-// candidate uses PreVote from now on (rule 4). The warning is a vote refusal that carries this
-// member's last durable term. It can therefore be sent without waiting for the disk, and its stale
-// term keeps it from being counted in the election.
+// warnOfSlowVote warns the sender of m, a vote request for a later term, that votes are slow to persist, so
+// that the sender uses PreVote even though Config.DisablePreVote is set. The warning is a vote refusal that
+// carries this member's last durable term. It can therefore be sent without waiting for the disk, and its
+// stale term keeps it from being counted in the election.
 func (n *Node) warnOfSlowVote(m *Message) {
 	if n.cfg.DisablePreVote && (n.slow.seen || !n.voteDurable()) {
 		warning := n.fillHeader(Message{Type: RequestVoteReply, To: m.From, Reject: true})
@@ -109,9 +110,9 @@ func (n *Node) warnOfSlowVote(m *Message) {
 	}
 }
 
-// onVoteAfterTimeout counts a late vote for a pre-candidate that was a candidate in the current
-// term (rule 3). The vote is still valid: the member has followed no leader since it requested the
-// vote, so its log is unchanged.
+// onVoteAfterTimeout counts a vote that arrives after this member's election timed out and the member started
+// a new pre-vote. The vote is still valid: the term is the same, and this member has followed no leader since
+// it requested the vote, so its log is unchanged.
 func (n *Node) onVoteAfterTimeout(m *Message) {
 	b := n.ballot.timedOut
 	if b == nil {

@@ -51,8 +51,8 @@ func (n *Node) tickSnapshots() {
 	}
 }
 
-// onInstallSnapshot handles a snapshot whose file the driver has already received and made durable.
-// If the log contains the snapshot's last entry, the log is kept and only the commit index advances
+// onInstallSnapshot installs a snapshot from the leader, whose file the driver has already received and made
+// durable. If the log contains the snapshot's last entry, the log is kept and only the commit index advances
 // (Raft §7, "retain log entries following it"). Otherwise the snapshot replaces the log.
 func (n *Node) onInstallSnapshot(m *Message) {
 	if !n.heardLeader(m) {

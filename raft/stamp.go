@@ -16,16 +16,17 @@ type Stamp struct {
 	Value uint64
 }
 
-// Stamps lists the stamps of a log in index order, including those of compacted entries. If the
-// first element has Value 0, the stamps up to its index are unknown. A list is immutable, so it may
-// be shared.
+// Stamps lists every [Stamp] (the random ID of a term's leader) of a log in index order, including those of
+// compacted entries. If the first element has Value 0, older stamps were discarded, and the stamps up to that
+// element's index are unknown. A list is immutable, so it may be shared.
 type Stamps []Stamp
 
 // stampsMax bounds the length of a Stamps list, and thus the number of terms over which two logs
 // can be compared.
 const stampsMax = 256
 
-// stampOf returns the stamp in an entry, or 0.
+// stampOf returns the value of the [Stamp] that the entry e carries, or 0 if it carries none. A stamp is
+// stored in a leader's no-op entry, or in the configuration entry that introduced the cluster's [Lineage].
 func stampOf(e *Entry) uint64 {
 	switch {
 	case e.Type == EntryNoop && len(e.Data) == 8:
@@ -38,8 +39,8 @@ func stampOf(e *Entry) uint64 {
 	return 0
 }
 
-// termStamp returns the payload of a new leader's no-op entry: a random non-zero [Stamp], or nil if
-// the cluster has no lineage yet.
+// termStamp returns the payload of a new leader's no-op entry: a random non-zero value that identifies this
+// leader (see [Stamp]). It returns nil if the cluster has no [Lineage] yet.
 func (n *Node) termStamp() []byte {
 	if n.config().Lineage.ID == 0 {
 		return nil
@@ -47,7 +48,8 @@ func (n *Node) termStamp() []byte {
 	return binary.LittleEndian.AppendUint64(nil, n.ids.Uint64()|1)
 }
 
-// With returns the stamps of the log after e was appended.
+// With returns s extended by the [Stamp] that the newly appended entry e carries, or s itself if e carries
+// none. It does not modify s.
 func (s Stamps) With(e *Entry) Stamps {
 	if value := stampOf(e); value != 0 {
 		return append(slices.Clip(s), Stamp{e.Index, value}).Newest(stampsMax)
@@ -74,15 +76,15 @@ func (s Stamps) UpTo(i Index) Stamps {
 	return s[:s.count(i)]
 }
 
-// Differ reports whether the stamps prove that two logs, which both reach index i, differ at
-// or below i.
+// Differ reports whether s and other, the [Stamp] lists of two logs, prove that different leaders wrote those
+// logs at or below index i. Both logs must reach index i.
 func (s Stamps) Differ(other Stamps, i Index) bool {
 	unknown := max(s.unknownTo(), other.unknownTo())
 	return unknown < i && !slices.Equal(s[s.count(unknown):s.count(i)], other[other.count(unknown):other.count(i)])
 }
 
-// at returns the last stamp at or before index i, or 0 if there is none. known is false if the
-// stamps at that index have been discarded.
+// at returns the value of the last [Stamp] at or before log index i, or 0 if there is none. known is false if
+// the list no longer reaches back to that index.
 func (s Stamps) at(i Index) (value uint64, known bool) {
 	if k := s.count(i); k > 0 {
 		value = s[k-1].Value

@@ -42,8 +42,8 @@ func (n *Node) Leader() NodeID { return n.leader }
 // Commit returns the commit index.
 func (n *Node) Commit() Index { return n.log.commit }
 
-// TermAt returns the term of the entry at index i. It returns false unless i is in the log or
-// immediately precedes the log's first entry.
+// TermAt returns the term of the entry at index i, and whether that term is known. The term is known if
+// i is in the log or immediately precedes the log's first entry.
 func (n *Node) TermAt(i Index) (Term, bool) { return n.log.terms.at(i) }
 
 // ConfigAt returns the index and term of the active configuration's entry.

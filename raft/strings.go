@@ -36,8 +36,8 @@ func name(names []string, i int, what string) string {
 	return fmt.Sprintf("%s(%d)", what, i)
 }
 
-// String prints the origin and the number of the read round, as 1.b2#7 (member
-// 1, second boot, seventh round).
+// String formats the ID as, for example, 1.b2#7: the seventh ReadIndex request of member 1 since its second
+// start.
 func (r ReadID) String() string { return fmt.Sprintf("%s.b%d#%d", r.Node, r.Boot, r.Seq) }
 
 // String prints the message for traces:
@@ -118,9 +118,8 @@ func entryRange(es []Entry) string {
 	return fmt.Sprintf("[%s … %s]", es[0].ID(), es[len(es)-1].ID())
 }
 
-// String lists the members: n1 n2 n3(old) n4(learner) n5(old,leaving). A
-// member that is only in the incoming majority of a joint configuration shows
-// as n3(new).
+// String lists the members, for example as "n1 n2 n3(old) n4(learner) n5(old,leaving)". In a joint
+// configuration, (old) and (new) mark members that vote in only the old or only the new half.
 func (c Configuration) String() string {
 	var b strings.Builder
 	joint := c.Joint()

@@ -53,17 +53,19 @@ func (n *Node) PeerClosed(id NodeID) {
 	n.awaitTurn(turn)
 }
 
-// PeerConnected reports that a member's process is reachable. If PeerClosed wrongly reported the
-// leader as exited, the leader's next message is then accepted normally.
+// PeerConnected tells the Node that the process of the peer id is reachable. This cancels an earlier
+// [Node.PeerClosed] report about that peer, so that if the peer is still the leader, its next message is
+// accepted normally.
 func (n *Node) PeerConnected(id NodeID) {
 	if id == n.succession.closedLeader {
 		n.succession = succession{}
 	}
 }
 
-// rank returns the position, from 0, of the member id in the order in which voters campaign after
-// the leader closed has exited. A member whose removal is not yet committed is no longer listed as
-// a voter; its position is one later than its ID would give it.
+// rank returns how many voters campaign before the member id when the leader's process has exited. closed is
+// the ID of that leader. Voters campaign in the order of their IDs. A member whose removal is not yet
+// committed may still campaign, but is no longer listed as a voter; its rank is one higher than its ID would
+// give it.
 func (n *Node) rank(id, closed NodeID) int {
 	rank := 1
 	for _, m := range n.config().Members {
@@ -78,8 +80,8 @@ func (n *Node) rank(id, closed NodeID) int {
 	return rank
 }
 
-// awaitTurn schedules this member's campaign so that the given number of other voters can campaign
-// first.
+// awaitTurn schedules this member's campaign after the leader's exit. others is the number of voters that
+// should get to campaign first; if there are none, this member campaigns immediately.
 func (n *Node) awaitTurn(others int) {
 	if others <= 0 {
 		n.electionTimedOut(ReasonPeerClosed)
@@ -95,9 +97,10 @@ func (n *Node) campaignWithin(ticks int) {
 	n.electionTimeout = min(n.electionTimeout, n.electionElapsed+wait)
 }
 
-// retryCampaignSoon is called when a pre-vote starts and when a campaign is lost. For the first
-// campaign after the leader's exit, it schedules an early retry, because the other voters may not
-// have noticed the exit yet, or the requests may be lost. Later campaigns use the normal timeout.
+// retryCampaignSoon shortens the election timeout during this member's first campaign after the leader's
+// process has exited. That campaign may fail because the other voters have not noticed the exit yet, or
+// because requests are lost. Later campaigns use the normal timeout. retryCampaignSoon is called when a
+// pre-vote starts and when a campaign is lost.
 func (n *Node) retryCampaignSoon() {
 	s := &n.succession
 	switch {

@@ -4,9 +4,9 @@ import "fmt"
 
 // tail holds the newest entries of the log in memory.
 //
-// Output returns slices of entries, which the driver may use long after the call. An array element
-// is therefore never overwritten: truncation copies the remaining entries to a new array, and
-// eviction only reslices or copies.
+// The driver may use the slices of entries that Node.Output returns long after the call, and those slices
+// share this type's backing array. An array element is therefore never overwritten: truncation copies the
+// remaining entries to a new array, and eviction only reslices or copies.
 //
 // Invariants:
 //  1. entries is contiguous and ends at index next-1.

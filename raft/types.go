@@ -86,8 +86,8 @@ type Member struct {
 	// Leaving is true, in a joint configuration, for a member that the final configuration removes.
 	// It distinguishes removal from demotion to learner.
 	Leaving bool
-	// Joining marks a learner that was added as a voter: the driver promotes it
-	// once it has caught up. Raft treats it like any other learner.
+	// Joining is true for a member that was added as a voter, but remains a learner until it has caught up.
+	// The driver then promotes it. Raft treats the member like any other learner.
 	Joining bool
 	// Address is opaque to raft: the member's peer URLs, comma-separated.
 	Address string
@@ -125,7 +125,7 @@ type ConfigAt struct {
 type SnapshotMeta struct {
 	Last   EntryID
 	Config ConfigAt
-	// Stamps lists the [Stamp] values of the entries up to Last (see Config.Lineages).
+	// Stamps identifies the leaders that wrote the entries up to Last (see [Stamp] and Config.Lineages).
 	Stamps Stamps
 }
 
@@ -197,8 +197,8 @@ type Message struct {
 	From, To    NodeID
 	Incarnation Incarnation // the sender's
 	Term        Term        // the sender's term; in a pre-vote request or grant, the proposed term
-	Life        Life        // the sender's
-	Lineage     uint64      // the sender's committed lineage ID, or 0
+	Life        Life        // the sender's boot number and startup state
+	Lineage     uint64      // ID of the sender's cluster history (see Lineage), or 0
 
 	// LogEnd is the candidate's last log entry, in a vote or pre-vote request.
 	LogEnd EntryID
@@ -209,7 +209,8 @@ type Message struct {
 	// Prev is the entry just before Entries.
 	Prev    EntryID
 	Entries []Entry
-	// Stamp is the value of the leader's last [Stamp] at or before Prev, or 0.
+	// Stamp, in an AppendEntries, is the value of the last [Stamp] (the random ID of a term's leader) at or
+	// before Prev in the sender's log, or 0. The follower uses it to detect a divergent history.
 	Stamp uint64
 	// Commit is the sender's commit index, or a ReadIndexReply's read index.
 	Commit Index
@@ -217,8 +218,9 @@ type Message struct {
 	// Reject is true in a response that refuses the request. In a HeartbeatReply, it means instead
 	// that the sender's disk is nearly full.
 	Reject bool
-	// Match is the index up to which the sender's log is durable and matches the leader's. A leader
-	// sends its own durable index, which peers use to detect a rollback (rollback.go).
+	// Match, in an AppendEntriesReply, is the index up to which the follower's log is durable and matches the
+	// leader's. In a message from the leader, Match is the leader's own last durable index. Followers record
+	// that index, so that they can detect if the leader's disk later loses entries (rollback.go).
 	Match Index
 	// RejectedPrev is the Prev field of the rejected AppendEntries.
 	RejectedPrev EntryID

@@ -28,9 +28,9 @@ func (n *Node) ignoresElections(m *Message) Reason {
 	return ReasonNone
 }
 
-// onRequestPreVote responds with whether this member would grant its vote. The response is not
-// binding. Learners respond too, because the candidate may know of a learner's promotion before the
-// learner does (etcd #10998).
+// onRequestPreVote tells the sender of a pre-vote request whether this member would vote for it. The
+// response is not binding. Learners respond too, because the candidate may know of a learner's promotion
+// before the learner does (etcd #10998).
 func (n *Node) onRequestPreVote(m *Message) {
 	if n.answerPreVote(m) == ReasonLogBehind {
 		n.campaignInsteadOf(m)
@@ -57,9 +57,10 @@ func (n *Node) answerPreVote(m *Message) Reason {
 	return ReasonNone
 }
 
-// onRequestVote grants at most one vote per term, and only to a candidate whose log is at least as
-// up to date as this member's (Raft §5.2, §5.4.1). The message is of the current term.
-// ignoresElections is checked again here, because enterTerm checks it only for a higher term.
+// onRequestVote grants at most one vote per term, and only to a candidate whose log is at least as up to
+// date as this member's (Raft §5.2, §5.4.1). By now, m.Term equals this member's term. Node.enterTerm
+// calls ignoresElections only for a request that arrives with a higher term, so the check is repeated
+// here for the other requests.
 func (n *Node) onRequestVote(m *Message) {
 	why := n.ignoresElections(m)
 	switch {
