@@ -6,8 +6,9 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// applyIntact applies an intact batch that continues the log. If the batch ends at the superblock's durable
-// position, the log's last entry must match the superblock's.
+// applyIntact replays a batch that is undamaged and directly follows the batches replayed so far. The
+// superblock records a synced position and the log's last entry at that position. If the batch ends
+// exactly there, applyIntact also checks that the replayed log ends with that entry.
 func (r *replay) applyIntact(im *segmentImage, sb scannedBatch) error {
 	if err := r.applyBatch(im, sb); err != nil {
 		return err
@@ -20,8 +21,9 @@ func (r *replay) applyIntact(im *segmentImage, sb scannedBatch) error {
 	return nil
 }
 
-// applyBatch applies a batch with a readable header to r.state: first its hard state, then its truncation or
-// reset, and then its entries.
+// applyBatch updates the in-memory log, r.state, with a batch whose header is readable. It applies the
+// batch's term, vote and commit index, then any truncation or snapshot installation, and then the
+// entries.
 func (r *replay) applyBatch(im *segmentImage, sb scannedBatch) error {
 	h, rows := sb.h, sb.rows
 	r.state.hard = mergeHard(r.state.hard, h.hard)
@@ -55,8 +57,9 @@ func (r *replay) truncateAfter(to raft.Index) {
 	}
 }
 
-// resetMeta decodes the snapshot metadata in a reset batch. If the batch's configuration is corrupt, only the
-// snapshot's last entry is returned; the snapshot file also contains the configuration.
+// resetMeta decodes the snapshot metadata in a reset batch, which is the log's record of a snapshot
+// installation. If the cluster configuration in the batch is corrupt, only the snapshot's last index and
+// term are returned. Nothing is lost, because the snapshot file also contains the configuration.
 func resetMeta(h *header, sb scannedBatch) (raft.SnapshotMeta, error) {
 	meta := raft.SnapshotMeta{Last: h.prev}
 	if len(sb.rows) == 0 {
@@ -71,8 +74,9 @@ func resetMeta(h *header, sb scannedBatch) (raft.SnapshotMeta, error) {
 	return meta, err
 }
 
-// addEntries appends a batch's entries to r.state, and records each corrupt entry as a fault. rows is nil if
-// the batch's identity table is unreadable.
+// addEntries appends a batch's entries to the in-memory log, and records each corrupt entry in a
+// [Fault]. rows is the batch's table of entry indexes, terms and CRCs. If that table is unreadable, rows
+// is nil, and all of the batch's entries count as corrupt.
 func (r *replay) addEntries(im *segmentImage, sb scannedBatch, rows []row) error {
 	h := sb.h
 	if h.entries() == 0 {
@@ -104,8 +108,9 @@ func (r *replay) addEntries(im *segmentImage, sb scannedBatch, rows []row) error
 	return nil
 }
 
-// addEntryFault records a corrupt entry whose index, term and CRC are known from the identity table.
-// Consecutive corrupt entries of one batch share a [Fault].
+// addEntryFault records that one entry's data is corrupt. The entry's index, term and CRC are still
+// known from row, because a batch stores them apart from the data. Consecutive corrupt entries of one
+// batch share a [Fault].
 func (r *replay) addEntryFault(im *segmentImage, sb scannedBatch, row row) {
 	faults := r.state.faults
 	if n := len(faults); n > 0 {
@@ -122,9 +127,10 @@ func (r *replay) addEntryFault(im *segmentImage, sb scannedBatch, row row) {
 	})
 }
 
-// addBatchFault records all entries of a batch as corrupt, because its identity table is unreadable. The
-// header still gives their indexes. Terms never decrease, so their terms are also known if the batch has only
-// one entry, or if its last entry has the same term as the entry before the batch.
+// addBatchFault records all entries of a batch as corrupt, because the table that lists their indexes,
+// terms and CRCs is unreadable. The batch's header still gives their indexes. Terms never decrease, so
+// their terms are also known if the batch has only one entry, or if its last entry has the same term as
+// the entry before the batch.
 func (r *replay) addBatchFault(im *segmentImage, sb scannedBatch) {
 	h := sb.h
 	f := Fault{File: im.name, Offset: h.pos.Offset(), First: h.first(), Last: h.last.Index}

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// rowConfig is the reserved entry type of the identity table row that stores a reset batch's configuration.
+// rowConfig is a reserved entry type. A batch that records a snapshot installation (KindReset) stores
+// the snapshot's cluster configuration as a pseudo-entry of this type.
 const rowConfig raft.EntryType = 255
 
 // rowBytes is the size of one row of a batch's identity table, which lists the batch's entries separately
@@ -33,7 +34,8 @@ const rowConfig raft.EntryType = 255
 // is sent to peers.
 const rowBytes = 28
 
-// tableBytes returns the size of an identity table, including its CRC. A batch without rows has no table.
+// tableBytes returns the size of a batch's identity table, which has one row of metadata per entry and a
+// final CRC. A batch without rows has no table.
 func tableBytes(rows uint32) uint64 {
 	if rows == 0 {
 		return 0
@@ -46,7 +48,8 @@ type batch struct {
 	kind Kind
 	prev raft.EntryID
 	hard raft.HardState
-	// config is the snapshot's configuration in a reset batch, and nil otherwise.
+	// config is the snapshot's cluster configuration if the batch records a snapshot installation, and
+	// nil otherwise.
 	config  *raft.ConfigAt
 	entries []raft.Entry
 	// mustSync forces a sync even under SyncNone.
@@ -60,7 +63,8 @@ func (b *batch) last() raft.EntryID {
 	return b.prev
 }
 
-// configEntry wraps a reset batch's configuration in an entry, so that it gets a row in the identity table.
+// configEntry wraps a snapshot's cluster configuration in a pseudo-entry, so that a batch can store and
+// checksum the configuration in the same way as log entries.
 func configEntry(c raft.ConfigAt) raft.Entry {
 	e := raft.Entry{Index: c.At.Index, Term: c.At.Term, Type: rowConfig, Data: raft.AppendConfiguration(nil, c.Config)}
 	e.CRC = raft.EntryCRC(e)
@@ -73,7 +77,8 @@ type encoder struct {
 	rows []raft.Entry
 }
 
-// payloadBytes returns the combined size of the identity table and the entries' data.
+// payloadBytes returns the size of the payload of a batch with the given entries: their data, and the
+// table of their metadata.
 func payloadBytes(rows []raft.Entry) int {
 	n := int(tableBytes(uint32(len(rows))))
 	for i := range rows {
@@ -82,7 +87,8 @@ func payloadBytes(rows []raft.Entry) int {
 	return n
 }
 
-// rowsOf returns the entries for b's identity table. In a reset batch, the configuration comes first.
+// rowsOf returns the entries to encode for b. If b records a snapshot installation, the first of them is
+// a pseudo-entry that holds the snapshot's configuration.
 func (e *encoder) rowsOf(b *batch) []raft.Entry {
 	if b.config == nil {
 		return b.entries
@@ -111,7 +117,8 @@ func (e *encoder) encode(h *header, rows []raft.Entry, salt uint64) []byte {
 	return e.buf
 }
 
-// putTable encodes the identity table after the header in buf, and returns the offset of the table's end.
+// putTable encodes the identity table (each entry's index, term, length, CRC and type) after the batch
+// header in buf, and returns the offset of the table's end.
 func putTable(buf []byte, rows []raft.Entry) int {
 	le := binary.LittleEndian
 	at := headerBytes
@@ -121,7 +128,7 @@ func putTable(buf []byte, rows []raft.Entry) int {
 		le.PutUint64(r[8:], uint64(rows[i].Term))
 		le.PutUint32(r[16:], uint32(len(rows[i].Data)))
 		crc := rows[i].CRC
-		if crc == 0 { // not set by the caller; recovery would reject a wrong CRC
+		if crc == 0 { // the caller left the CRC unset; recovery would reject a wrong value
 			crc = raft.EntryCRC(rows[i])
 		}
 		le.PutUint32(r[20:], crc)
@@ -152,8 +159,8 @@ func (r row) entry(payload []byte) (raft.Entry, bool) {
 	return e, raft.EntryCRC(e) == r.crc
 }
 
-// decodeTable decodes the identity table at the start of payload. It returns an error if the table is corrupt
-// or inconsistent with the header.
+// decodeTable decodes the identity table, the list of entry metadata at the start of a batch's payload.
+// It returns an error if the table is corrupt or inconsistent with the batch's header h.
 func decodeTable(h *header, payload []byte) ([]row, error) {
 	le := binary.LittleEndian
 	end := tableBytes(h.rows)

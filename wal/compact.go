@@ -9,9 +9,9 @@ import (
 // Compact discards the entries with indexes below first. meta describes the oldest snapshot that the
 // caller keeps, which must already be durable; later calls of [Open] return it as Recovered.Snapshot.
 //
-// Read returns [ErrCompacted] for the discarded entries at once. Their disk space is reclaimed by jobs
-// (see [Log.RunJobs]), in whole segments, after the superblock durably records the new start. A later
-// Open may therefore return some of the discarded entries again.
+// Read returns [ErrCompacted] for the discarded entries at once. Their disk space is reclaimed later, in
+// whole segments, by background jobs (see [Log.RunJobs]) that first record the log's new start durably.
+// A later Open may therefore return some of the discarded entries again.
 //
 // Compact panics if:
 //   - meta is older than the snapshot that the log already depends on;

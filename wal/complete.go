@@ -13,7 +13,7 @@ import (
 func (r *replay) checkComplete() error {
 	s := &r.state
 	if newer := r.super.snapshot; newer.Last.Index > s.snapshot.Last.Index && s.contains(newer.Last) {
-		s.snapshot = newer // the log was compacted after its last reset batch
+		s.snapshot = newer // the log was compacted after its last snapshot installation
 	}
 	snap := s.snapshot.Last
 	if n := len(s.faults); n > 0 && s.faults[n-1].Last <= snap.Index && s.snapshotMatchesLog() {
@@ -26,7 +26,8 @@ func (r *replay) checkComplete() error {
 	if len(s.faults) > 0 || r.truncatedReason != "" {
 		return r.corruptError(r.truncatedReason)
 	}
-	// Version 0 means that the superblock is lost, so the snapshot is unknown (see replayWithoutSuper).
+	// The log must continue from its snapshot without a hole. Skip this check if the superblock is lost
+	// (version 0, see replayWithoutSuper), because the snapshot is then unknown.
 	if s.prev.Index > snap.Index && r.super.version > 0 {
 		return r.corruptError(fmt.Sprintf("the log starts after %v, but the snapshot it depends on ends at %v", s.prev, snap))
 	}
@@ -40,15 +41,16 @@ func (r *replay) checkComplete() error {
 	return nil
 }
 
-// snapshotMatchesLog reports whether the snapshot's last entry is in the log. If corruption has destroyed the
-// term at that index, the entry is assumed to match, because the log already depended on the snapshot.
+// snapshotMatchesLog reports whether the snapshot's last entry is in the log. If corruption has
+// destroyed the term at that index, the entry is assumed to match, because the log was already based on
+// this snapshot before the corruption.
 func (s *state) snapshotMatchesLog() bool {
 	last := s.snapshot.Last
 	return s.prev.Index < last.Index && last.Index <= s.last.Index && (s.contains(last) || !s.termKnown(last.Index))
 }
 
-// compactToSnapshot discards all entries and faults up to the snapshot's last entry, which must be in the
-// log.
+// compactToSnapshot discards all entries up to the snapshot's last entry, which must be in the log. Any
+// corrupt entries in that range are no longer recorded as lost.
 func (s *state) compactToSnapshot(meta raft.SnapshotMeta) {
 	last := meta.Last
 	var left []Fault
@@ -65,7 +67,8 @@ func (s *state) compactToSnapshot(meta raft.SnapshotMeta) {
 }
 
 func (r *replay) corruptError(reason string) error {
-	// An empty reason must stay empty: it means that peers can repair the log (see CorruptError.Mendable).
+	// Add the advice to check the disk only to a non-empty reason. An empty reason must stay empty,
+	// because it signals that peers can repair the log (see CorruptError.Mendable).
 	if reason != "" && (r.ioErrors || len(r.maybeNewest) > 0) {
 		reason += "; " + checkDisk
 	}

@@ -7,12 +7,14 @@ import (
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
-// This file contains the package's only sources of nondeterminism. The simulator never uses them, because it
-// passes its own file system and salts; internal/test/lint checks both properties.
+// This file contains the package's only sources of nondeterminism: the real file system and random
+// numbers. The deterministic simulator supplies its own replacements through Options. Tests in
+// internal/test/lint enforce both statements.
 
 // orOS returns fs, or the operating system's file system if fs is nil.
 func orOS(fs vfs.FS) vfs.FS { return cmp.Or(fs, vfs.OS()) }
 
-// randomSalt is the default of Options.Salt. A seeded generator would repeat its salts
-// after a restart, and stale batches in a recycled segment would then have a valid magic.
+// randomSalt is the default of Options.Salt. A segment's salt is mixed into the magic number of its
+// batches, so that old batches in a reused file are not recognized. A seeded generator would repeat its
+// salts after a restart, and those old batches could then appear valid.
 func randomSalt() uint64 { return disk.Entropy() }

@@ -2,12 +2,12 @@ package wal
 
 import "github.com/holdfast-db/holdfast/raft"
 
-// DiskState returns the argument for [raft.New]. meta describes the snapshot from which
-// the caller has restored its state machine: the one that r.Snapshot names, or a newer
-// one whose last entry is in the log. Take meta from the snapshot's file, or pass
-// r.Snapshot if the log was never compacted or reset.
+// DiskState converts the recovered log to the argument for [raft.New]. meta describes the snapshot from
+// which the caller has restored its state machine. That must be the snapshot r.Snapshot, or a newer
+// snapshot whose last entry is in the log. Take meta from the snapshot's file, or pass r.Snapshot if the
+// member has never taken or installed a snapshot.
 //
-// A driver that sets [raft.Config.Lineages] must fill in Stamps itself.
+// If the caller sets [raft.Config.Lineages], it must fill in the result's Stamps field itself.
 func (r *Recovered) DiskState(meta raft.SnapshotMeta) raft.DiskState {
 	d := raft.DiskState{
 		HardState: r.HardState, Snapshot: meta, First: r.First, Last: r.Last, Prev: r.Prev,

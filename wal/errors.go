@@ -22,8 +22,9 @@ var (
 	ErrCompacted = errors.New("wal: entry was compacted")
 	// ErrCorrupt means that durable data is damaged. Use errors.As to get the *CorruptError.
 	ErrCorrupt = errors.New("wal: corrupt")
-	// ErrAmnesiac means that segments exist but the superblock (the file "super") is lost, so the
-	// member's last term and vote are unknown. The member must not vote under its old incarnation.
+	// ErrAmnesiac means that log segments exist but the superblock (the metadata file "super") is lost,
+	// so the member's last term and vote are unknown. To avoid voting twice in a term, the member must
+	// not vote again under its old disk ID ([raft.Incarnation]).
 	ErrAmnesiac = errors.New("wal: the superblock is lost, so this member's durable Raft state is unknown; keep the directory; " +
 		"in a cluster, the member can rejoin with a new WAL; otherwise run `holdfast recover` to continue with the intact data, or restore a backup")
 	// ErrNew means that the directory contains no log. Call Create first.
@@ -49,10 +50,12 @@ type Fault struct {
 	// Terms contains the term of each entry from First to Last. It is empty unless all of these terms are
 	// known.
 	Terms []raft.Term
-	// CRCs contains the entries' checksums if their batch's identity table is intact.
+	// CRCs contains the entries' checksums, if those survived. A batch stores them apart from the
+	// entries' data.
 	CRCs []uint32
-	// Recovery sets end if Terms is empty. It is the index and term of entry Last or of a later entry. By log
-	// matching (Raft §5.3), any log that contains end also contains the lost entries.
+	// end identifies the lost entries if their terms are unknown (Terms is empty). It is the index and
+	// term of entry Last or of a later entry. By log matching (Raft §5.3), any log that contains the
+	// entry end also contains the lost entries.
 	end raft.EntryID
 }
 
@@ -78,11 +81,11 @@ type CorruptError struct {
 	Damage []Damage
 }
 
-// checkDisk is the advice after an I/O error. It comes first because the other remedies discard data that may
-// be intact.
+// checkDisk is the advice that an error message gives after an I/O error. The operator should check the
+// disk before trying the other remedies, because those discard data that may be intact.
 const checkDisk = "the disk returned I/O errors, so the data may be intact: first check the disk and restart the member"
 
-// Error lists the affected files, offsets and indexes, and the next step.
+// Error lists the affected files, offsets and indexes, and says what the operator should do.
 func (e *CorruptError) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "wal: corrupt log in %s", e.Dir)

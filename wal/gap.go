@@ -11,10 +11,13 @@ type gap struct {
 	end    Pos
 }
 
-// applyCorrupt replays a batch that is damaged or does not continue the log, but cannot be a torn write:
-// either the batch is proven durable, or its own header proves that the preceding gap was. applyCorrupt
-// opens or extends the pending gap. If the batch has a readable header, applyCorrupt also resolves the gap,
-// keeps the batch's intact entries and records the others as faults.
+// applyCorrupt replays a batch that is damaged or does not follow from the batches before it. The caller
+// has ruled out a torn write: either a later write proves that this batch was synced, or this batch's
+// own header proves that the unreadable range before it was synced.
+//
+// applyCorrupt adds the batch to r.gap, the current range of unusable blocks. If the batch's header is
+// readable, applyCorrupt also determines which entries were lost in that range, keeps the batch's intact
+// entries, and records its other entries as corrupt.
 func (r *replay) applyCorrupt(im *segmentImage, sb scannedBatch) error {
 	if sb.problem == "" {
 		sb.problem = "batch is not contiguous with the preceding log"
@@ -32,19 +35,20 @@ func (r *replay) applyCorrupt(im *segmentImage, sb scannedBatch) error {
 	}
 	switch sb.h.effect() {
 	case KindReset:
-		r.gap = nil // a reset discards all earlier entries, including the lost ones
+		r.gap = nil // a snapshot installation discards all earlier entries, including the lost ones
 	case KindRepair:
-		// A repair batch's header doesn't record the log's last entry, so the gap stays pending.
+		// A repair batch's header doesn't record the log's last entry, so a later header must show which
+		// entries were lost.
 	default:
 		r.resolveGap(sb.h.prev)
 	}
 	return r.applyBatch(im, sb)
 }
 
-// resolveGap determines which entries were lost in the pending gap, and clears the gap. prev is
-// the log's last entry at the end of the gap, as recorded by the next readable header or by the
-// superblock. The gap may have contained truncations as well as appends, so entries read before
-// the gap may be obsolete.
+// resolveGap determines which entries were lost in r.gap, a range of the log files that was durable but
+// is unreadable, and then clears r.gap. prev is the log's last entry at the end of the gap, as recorded
+// by the next readable batch header or by the superblock. The gap may have contained truncations as well
+// as appends, so entries read before the gap may be obsolete.
 //
 // The numbered cases are the rows of the table in docs/log-format.md, recovery step 5.
 func (r *replay) resolveGap(prev raft.EntryID) {
@@ -64,20 +68,22 @@ func (r *replay) resolveGap(prev raft.EntryID) {
 	}
 	r.fallBackToSnapshot()
 	if r.state.last.Term == prev.Term {
-		// Case 2: the log ends in prev's term. A leader never overwrites its own entries, so
-		// the entries read so far are correct, and only the entries after them are lost.
+		// Case 2: the last entry read so far has the same term as prev. A leader never overwrites its
+		// own entries, so the entries read so far are correct, and only the entries after them are lost.
 		r.addGapFault(g, prev.Index, prev)
 		return
 	}
-	// Case 3: the log ends in another term. A new leader may have overwritten any uncommitted
-	// entry during the gap, so only the committed entries can be trusted.
+	// Case 3: the last entry read so far has a different term than prev. The unreadable range may have
+	// contained a new leader's overwrite of any uncommitted entry, so only the committed entries can be
+	// trusted.
 	committed := max(r.commit, r.super.snapshot.Last.Index, r.state.prev.Index)
 	r.addGapFault(g, min(committed+1, prev.Index), prev)
 }
 
-// fallBackToSnapshot replaces the log read so far with the superblock's snapshot, if the snapshot
-// is past the commit index and the log lacks the snapshot's last entry. The gap may then have
-// overwritten the entries read so far, and the snapshot makes them unnecessary.
+// fallBackToSnapshot is called after an unreadable range of the log. It replaces the entries read so far
+// with the snapshot that the superblock records, if that snapshot is past the commit index read so far
+// and its last entry is not among those entries. The unreadable batches may then have overwritten the
+// entries, and the snapshot makes them unnecessary.
 func (r *replay) fallBackToSnapshot() {
 	if snap := r.super.snapshot; snap.Last.Index > r.commit && !r.state.contains(snap.Last) {
 		r.noteRewrite(snap.Last.Index + 1)
@@ -85,13 +91,15 @@ func (r *replay) fallBackToSnapshot() {
 	}
 }
 
-// addGapFault records that the entries from index first through last were lost in gap g, and makes last the
-// end of the log. If the log read so far ends before first, the entries in between are lost too.
+// addGapFault records that the entries from index first through last were lost in the unreadable range
+// g, and makes last the end of the log. If the log read so far ends before first, the entries in between
+// are lost too.
 func (r *replay) addGapFault(g *gap, first raft.Index, last raft.EntryID) {
 	first = min(first, r.state.last.Index+1)
 	if n := len(r.state.faults); n > 0 {
-		// A fault with unknown terms is identified only by its last entry. If that entry is
-		// about to be truncated, the new fault must absorb the whole earlier fault.
+		// If an earlier range of lost entries has unknown terms, only its last entry identifies the
+		// correct copies on a peer. If that entry is about to be truncated, extend the new range to
+		// include the whole earlier range.
 		if f := r.state.faults[n-1]; !f.Known() && f.First < first && first <= f.Last {
 			first = f.First
 		}

@@ -14,18 +14,20 @@ type Kind uint8
 const (
 	// KindAppend adds entries at the end.
 	KindAppend Kind = iota + 1
-	// KindTruncate removes the entries after the batch's previous entry, and then appends the batch's
-	// entries. It resolves a conflict with a new leader (Raft §5.3).
+	// KindTruncate removes a suffix of the log, and then appends the batch's entries. The batch's header
+	// names the last entry to keep. Such a batch resolves a conflict with a new leader (Raft §5.3).
 	KindTruncate
 	// KindReset discards the whole log, which then continues from an installed snapshot.
 	KindReset
-	// KindRepair contains copies of corrupt entries. It changes no other entries.
+	// KindRepair contains intact copies, fetched from peers, of entries that are corrupt earlier in the
+	// log. It changes no other entries.
 	KindRepair
-	// KindMark has no entries. It records the hard state and the synced position, which proves that the
-	// earlier batches are durable.
+	// KindMark has no entries. Its header records the hard state and the position up to which the log
+	// was synced, which proves to recovery that the earlier batches were durable.
 	KindMark
-	// KindOpen is the first batch of a segment. It links to the position in an older segment that the log
-	// continues from, and otherwise has the effect of a second, "carried" kind.
+	// KindOpen is the first batch of a segment. Its header records the position in an older segment from
+	// which the log continues. The header also has a second, "carried" kind, such as KindAppend, which
+	// gives the batch's effect on the log.
 	KindOpen
 )
 
@@ -44,8 +46,9 @@ func (k Kind) String() string {
 
 const (
 	headerBytes = 128
-	// batchMagic is XORed with the segment's salt, so that stale batches in a recycled file are never
-	// mistaken for part of the log.
+	// batchMagic starts every batch header. It is XORed with the segment's salt, a random number that
+	// changes when the file is reused, so that old batches in a reused file are never mistaken for part
+	// of the log.
 	batchMagic = 0x48464241_54434831 // "HFBATCH1"
 )
 
@@ -90,7 +93,8 @@ type header struct {
 	crc uint32
 }
 
-// effect returns the batch's kind, or the carried kind for a segment's first batch.
+// effect returns the kind that describes how the batch changes the log. That is h.kind, except that a
+// segment's first batch always has KindOpen, and stores its effect in h.carried.
 func (h *header) effect() Kind {
 	if h.kind == KindOpen {
 		return h.carried
@@ -100,8 +104,8 @@ func (h *header) effect() Kind {
 
 func (h *header) first() raft.Index { return h.prev.Index + 1 }
 
-// entries returns the number of entries in the batch. A reset batch has one extra row, for the snapshot's
-// configuration.
+// entries returns the number of log entries in the batch. A batch that records a snapshot installation
+// has one row that is not a log entry: the snapshot's configuration.
 func (h *header) entries() int {
 	if h.effect() == KindReset {
 		return int(h.rows) - 1
@@ -164,8 +168,8 @@ func headerCRC(b []byte) uint32 {
 	return crc32.Update(c, castagnoli, b[12:headerBytes])
 }
 
-// decodeHeader decodes a header or trailer. It returns false unless b starts with a valid header for this
-// salt.
+// decodeHeader decodes a batch's header, or the copy of the header at the batch's end. It returns false
+// unless b starts with a valid header that was written with salt, the segment's random number.
 func decodeHeader(b []byte, salt uint64) (header, bool) {
 	le := binary.LittleEndian
 	if len(b) < headerBytes || le.Uint64(b) != batchMagic^salt || le.Uint32(b[8:]) != headerCRC(b) {

@@ -29,13 +29,14 @@ type FileRow struct {
 	Link Pos
 }
 
-// BatchRow describes one batch, or a gap in which no batch can be read.
+// BatchRow describes one batch, or a range of blocks in which no batch can be read.
 type BatchRow struct {
 	At    Pos
 	Bytes int64
 	// Gap is true if no batch can be read here. Only At, Bytes and Problem are then set.
 	Gap bool
-	// Kind is the batch's kind. If it is KindOpen, Carried is the batch's effect on the log.
+	// Kind is the batch's kind. A segment's first batch always has KindOpen, and Carried then gives the
+	// batch's effect on the log.
 	Kind, Carried Kind
 	Prev, Last    raft.EntryID
 	HardState     raft.HardState
@@ -83,7 +84,7 @@ type Report struct {
 	Segments, Batches int
 	First, Last       raft.EntryID
 	HardState         raft.HardState
-	// Proven is the highest position that is known to have been durable.
+	// Proven is the position up to which the log is known to have been synced.
 	Proven Pos
 	Torn   *Torn
 	Damage []Damage
@@ -164,8 +165,8 @@ func (r *FileRow) add(b BatchRow) {
 	}
 }
 
-// Cat calls f for each batch and each gap in the log, oldest first. It stops at the first error that f
-// returns.
+// Cat calls f for each batch in the log, and for each range of blocks without a readable batch, oldest
+// first. It stops at the first error that f returns.
 func Cat(fs vfs.FS, dir string, f func(BatchRow) error) error {
 	fs = orOS(fs)
 	s, err := readLayout(fs, dir)

@@ -16,9 +16,9 @@ type Wanted struct {
 	End raft.EntryID `json:"end"`
 }
 
-// Intact returns the entries in w that this log can read, in index order, and skips corrupt ones. It stops at
-// about bytesMax bytes of data. With a positive bytesMax, it returns the first such entry regardless of its
-// size.
+// Intact returns the undamaged entries in the range w, in index order, so that a peer can repair its log
+// with them. It skips corrupt entries, and stops at about bytesMax bytes of data. With a positive
+// bytesMax, it returns the first undamaged entry regardless of its size.
 func (l *Log) Intact(w Wanted, bytesMax int) ([]raft.Entry, error) {
 	if l.closed {
 		return nil, ErrClosed
@@ -44,8 +44,8 @@ func (l *Log) intact(w Wanted, bytesMax int) (entries []raft.Entry) {
 	return entries
 }
 
-// termKnown reports whether the term recorded for index i is certain. Within a fault with unknown terms, the
-// recorded terms are guesses (see [state.skipTo]).
+// termKnown reports whether the term recorded for index i is certain. If corruption has destroyed the
+// terms of a range of entries, the terms recorded for that range are guesses (see [state.skipTo]).
 func (s *state) termKnown(i raft.Index) bool {
 	for _, f := range s.faults {
 		if f.First <= i && i <= f.Last && i != f.end.Index && !f.Known() {

@@ -17,7 +17,7 @@ const (
 	JobSuper JobKind = iota + 1
 	// JobPrepare preallocates the next segment.
 	JobPrepare
-	// JobRecycle renames obsolete segments to spares, or removes them.
+	// JobRecycle renames obsolete segment files so that they can be reused, or removes them.
 	JobRecycle
 )
 
@@ -93,16 +93,18 @@ func (l *Log) Checkpoint() {
 	}
 }
 
-// SetPeers records the most advanced state seen from each other member (see [PeerMark]), and schedules a
-// superblock write that stores it.
+// SetPeers records the highest term and log index known to be durable on each other member (see
+// [PeerMark]), and schedules a superblock write that stores them. They are used to detect a peer that
+// restarts with less data.
 func (l *Log) SetPeers(peers []PeerMark) {
 	l.peers = append(l.peers[:0:0], peers...)
 	l.due.super = true
 }
 
-// Promise schedules a superblock write that persists the term and vote in h. Use it when Append returns
-// [ErrNoSpace]: the superblock is overwritten in place, so it needs no free space. Once [Log.Promised]
-// returns true, the term and vote are durable without an Append.
+// Promise schedules a write of the term and vote in h to the superblock, the log's fixed-size metadata
+// file. Use Promise when Append returns [ErrNoSpace]: the superblock is overwritten in place, so it
+// needs no free space. Once [Log.Promised] returns true, the term and vote are durable without an
+// Append.
 func (l *Log) Promise(h raft.HardState) {
 	l.promised = mergeHard(l.promised, raft.HardState{Term: h.Term, Vote: h.Vote})
 	l.due.super = true
@@ -116,13 +118,15 @@ func (l *Log) Promised(h raft.HardState) bool {
 	return mergeHard(held, h) == held
 }
 
-// Remembers reports whether the superblock on disk has a [PeerMark] for member id.
+// Remembers reports whether the superblock on disk has a record of the durable state of member id (a
+// [PeerMark]).
 func (l *Log) Remembers(id raft.NodeID) bool {
 	return slices.ContainsFunc(l.super.peers, func(p PeerMark) bool { return p.ID == id })
 }
 
-// TakeBackStart schedules a superblock write that undoes Open's increment of the boot number. Call it only if
-// no other member has seen the new boot number.
+// TakeBackStart makes the current start of the member not count. Open increments the boot number, the
+// count of starts in the superblock, and TakeBackStart schedules a write that undoes the increment. Call
+// it only if no other member has seen the new boot number.
 func (l *Log) TakeBackStart() { l.undoBoot, l.due.super = true, true }
 
 // StartTakenBack reports whether the write that [Log.TakeBackStart] scheduled has completed.
@@ -154,8 +158,9 @@ func (l *Log) nextSuper() superblock {
 	return s
 }
 
-// superWritten records that superblock s is durable, and retires the segments before its start segment. If
-// the log's start has advanced during the write, it schedules another write.
+// superWritten is called once the superblock s is durable. The segments before the first segment that s
+// names are then no longer needed, and are queued for recycling. If compaction has advanced the log's
+// start during the write, superWritten schedules another write.
 func (l *Log) superWritten(s superblock) {
 	start := l.super.start
 	l.super = s
@@ -220,8 +225,9 @@ func (l *Log) takeSegment(blocks uint32) (segment, error) {
 	}
 }
 
-// retireStaleReady retires the preallocated segment if its number is lower than the current segment's, which
-// happens after a segment was created synchronously. A segment may link only to a lower-numbered segment.
+// retireStaleReady queues the preallocated next segment for recycling if its number is lower than the
+// current segment's. That happens after a segment was created synchronously. The preallocated segment is
+// then unusable, because segment numbers must increase along the log.
 func (l *Log) retireStaleReady() {
 	if r := l.ready; r != nil && r.seq < l.current().seq {
 		r.file.Close()
@@ -229,8 +235,9 @@ func (l *Log) retireStaleReady() {
 	}
 }
 
-// recycler renames up to keep retired segments to spares. It removes the other retired segments and the
-// surplus spares.
+// recycler disposes of segment files that the log no longer needs. It renames up to keep of the retired
+// segments to spares, which are files kept for reuse. It removes the other retired segments, and the
+// spares listed in surplus.
 type recycler struct {
 	dir     *segmentDir
 	retired []uint64

@@ -42,15 +42,17 @@ type segmentInfo struct {
 	// open is the header of the segment's first batch; nil if it is damaged.
 	open *header
 	// link is the position in an older segment that this segment continues from. linkGuessed is set if
-	// neither the first batch nor the superblock provides the link.
+	// recovery had to guess that position, because neither the segment's first batch nor the superblock
+	// provides it.
 	link        Pos
 	linkGuessed bool
-	// end is the block that the next segment links to. All blocks before end were synced. end is 0 for the
-	// newest segment, and if the next segment's link is guessed.
+	// end is the block at which the log leaves this segment, as recorded in the next segment. All blocks
+	// before end were synced. end is 0 for the newest segment, and if the next segment's record is lost.
 	end uint32
 	// openUnreadable is set if reading the first batch failed with an I/O error.
 	openUnreadable bool
-	// saltUnreadable is set if I/O errors prevented finding the segment's salt.
+	// saltUnreadable is set if I/O errors prevented finding the segment's salt, the random number that
+	// is needed to recognize its batches.
 	saltUnreadable bool
 }
 
@@ -77,7 +79,8 @@ func readLayout(fs vfs.FS, dir string) (*layout, error) {
 	return s, s.findSegments(names)
 }
 
-// findSegments sorts the directory's files into the log's segments, unlinked segments and spares.
+// findSegments divides the files in names into three groups: the segments that make up the log, segment
+// files that are not part of the log, and spare files that await reuse.
 func (s *layout) findSegments(names []string) error {
 	s.noteSuperDamage()
 	seqs := s.classifyFiles(names)
@@ -185,8 +188,8 @@ func (s *layout) readInto(buf []byte, seq uint64, bytesMax int64) (*segmentImage
 	return im, errors.Join(err, f.Close())
 }
 
-// probe reads a segment file's salt and first batch, and reports whether the log has started to use the file.
-// A file is in use if:
+// probe reads the header and first batch of the segment file with number seq, and reports whether the
+// log has started to use the file. A file is in use if:
 //   - its first batch is intact;
 //   - the superblock or a later batch proves that its first batch was synced; or
 //   - the file is truncated, since the missing part may have been durable.
@@ -286,9 +289,10 @@ func countIntact(batches []scannedBatch) (n int) {
 	return n
 }
 
-// findNewest returns the newest segment: the highest-numbered file that is in use (see [layout.probe]). If
-// there is none, the segment that contains the superblock's durable position is returned as missing. The
-// result is nil if the log has no segment yet.
+// findNewest returns the log's newest segment: the highest-numbered file to which the log has started to
+// write (see [layout.probe]). If there is no such file although the superblock records synced data, the
+// segment with that data is returned, marked as missing. The result is nil if the log has no segment
+// yet.
 func (s *layout) findNewest(seqs []uint64) (*segmentInfo, error) {
 	floor := s.super.floor.At.Seq
 	for _, seq := range slices.Backward(seqs) {
@@ -309,8 +313,9 @@ func (s *layout) findNewest(seqs []uint64) (*segmentInfo, error) {
 	return &segmentInfo{seq: floor, missing: true}, nil
 }
 
-// followLinks follows the links from the newest segment back to the start of the log, and sets s.segments and
-// s.unlinked.
+// followLinks lists the log's segments in s.segments, and the other segment files in s.unlinked. Each
+// segment has a link to the position in an older segment that it continues from, and followLinks follows
+// these links from the newest segment back to the start of the log.
 func (s *layout) followLinks(newest *segmentInfo, seqs []uint64) error {
 	for seg := newest; ; {
 		s.segments = append(s.segments, seg)
@@ -339,9 +344,10 @@ func (s *layout) followLinks(newest *segmentInfo, seqs []uint64) error {
 	return nil
 }
 
-// inferLink sets seg.link if the header of the segment's first batch is lost. The superblock records the link
-// of the segment that contains its durable position. Any other segment is assumed to follow the next older
-// file, at an unknown block.
+// inferLink sets seg.link, the position in an older segment that seg continues from, if the batch header
+// that stored the link is lost. The superblock has a copy of the link for one segment, the one that
+// contains the superblock's synced position. Any other segment is assumed to follow the next older file,
+// at an unknown block.
 func (s *layout) inferLink(seg *segmentInfo, seqs []uint64) {
 	if seg.open != nil || seg.seq <= s.super.start {
 		return

@@ -26,25 +26,26 @@ type Log struct {
 	segments []segment
 	block    uint32
 	chain    uint32
-	// link is the position that the current segment continues from.
+	// link is the position in an older segment that the current segment continues from.
 	link Pos
 	// floor is the position up to which the log is synced, and the log's state at that position.
 	floor Floor
-	// marked is the end of the last mark batch that Idle wrote. If it equals floor.At, no batch needs a proof
-	// of durability.
+	// marked is the end of the last empty batch that Idle wrote to prove that the earlier batches were
+	// synced. If marked equals floor.At, nothing was synced since, and Idle has nothing to prove.
 	marked Pos
 	enc    encoder
 	// Reusable buffers. readBuf holds the start of the batch being read. scrubBuf is lent to the active
 	// Scrub, and superBuf to the active superblock job.
 	readBuf, scrubBuf, superBuf []byte
 
-	super     superblock // the version last written, except that start may be newer
+	super     superblock // the version last written; only its start field may be ahead of the disk
 	boot      uint64     // the boot number that Open assigned
 	undoBoot  bool       // set by TakeBackStart
 	superFile vfs.File
 	peers     []PeerMark
-	// promised is the term and vote that Promise stores in the superblock. It is never cleared, because an
-	// Append that is retried after a full disk may contain an older term and vote.
+	// promised is the term and vote that Promise stores in the superblock while the disk is full. It is
+	// never cleared, because an Append that is retried once there is space may contain an older term and
+	// vote.
 	promised raft.HardState
 
 	// ready is the preallocated next segment, or nil. spares lists the files that can be reused as segments.
@@ -55,7 +56,7 @@ type Log struct {
 	retired []uint64
 	seqMax  uint64
 
-	// due and running track the background jobs that are waiting to start and in progress.
+	// due records which background jobs are waiting to start, and running records which are in progress.
 	due     struct{ super, prepare bool }
 	running struct{ super, prepare, recycle bool }
 	// full is set if the last preallocation failed because the disk was full. Checkpoint sets retryPrepare to
@@ -129,10 +130,10 @@ func (l *Log) newTermOrVote(p *raft.Persist) bool {
 	return p.HardState.Term != l.state.hard.Term || p.HardState.Vote != l.state.hard.Vote
 }
 
-// writeProofMark writes a mark batch after a batch with a new term or vote. The mark is a second copy of
-// both, and proves that the first copy was synced. The member therefore can't vote twice even if the disk
-// loses one synced write. Entries need no second copy, because other members have them. If the disk is too
-// full for the mark, the member proceeds with one copy.
+// writeProofMark writes an empty batch (a mark) after a batch with a new term or vote. The mark holds a
+// second copy of the term and vote, and proves that the first copy was synced. The member therefore
+// can't vote twice even if the disk loses one synced write. Entries need no second copy, because other
+// members have them. If the disk is too full for the mark, the member proceeds with one copy.
 func (l *Log) writeProofMark() error {
 	err := l.Idle()
 	if errors.Is(err, ErrNoSpace) && !errors.Is(err, ErrFailed) {
@@ -204,9 +205,10 @@ func (l *Log) write(b *batch) error {
 	return l.writeBatch(&h, b, rows)
 }
 
-// startSegment starts the next segment and writes b as its first batch. The segment has space for at least
-// extraBlocks blocks after b. The current segment is synced first, because recovery takes the new segment's
-// link as proof that everything before the link is durable.
+// startSegment starts the next segment and writes b as its first batch. The segment has space for at
+// least extraBlocks blocks after b. The current segment is synced first, because b records the position
+// at which the current segment ends, and recovery takes that record as proof that everything before the
+// position is durable.
 func (l *Log) startSegment(b *batch, extraBlocks uint32) error {
 	rows := l.enc.rowsOf(b)
 	s, err := l.takeSegment(1 + batchBlocks(payloadBytes(rows)) + extraBlocks)
@@ -378,12 +380,13 @@ func (l *Log) Close() error {
 	return errors.Join(err, l.release())
 }
 
-// seal syncs the log, and proves it durable with a mark batch and a new superblock.
+// seal syncs the log at shutdown. It then writes an empty batch and a new superblock, which both record
+// that the log was synced, so that recovery can't mistake later corruption for a torn write.
 func (l *Log) seal() error {
 	if err := l.syncCurrent(); err != nil {
 		return l.fail(err)
 	}
-	if l.block < l.current().blocks { // in a full segment, the superblock is the only proof
+	if l.block < l.current().blocks { // skip the empty batch if the segment is full
 		if err := l.Idle(); err != nil {
 			return err
 		}

@@ -9,9 +9,10 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// Mend repairs a log that [Open] rejects because some entries are corrupt (docs/log-format.md, recovery step
-// 9). The caller fetches the entries that [Mend.Missing] lists from other members, passes them to [Mend.Put],
-// and calls [Mend.Finish]. It must close the Mend in any case.
+// Mend repairs a log that [Open] rejects because some entries are corrupt (docs/log-format.md, recovery
+// step 9). The caller fetches the entries that [Mend.Missing] lists from other members, passes them to
+// [Mend.Put], and calls [Mend.Finish]. The caller must call [Mend.Close] whether or not the repair
+// succeeds.
 //
 // One peer's copy is enough, and no quorum is needed. An index and a term identify an entry across the
 // cluster, and two logs that contain the same entry agree on all earlier entries (log matching, Raft §5.3).
@@ -23,8 +24,9 @@ type Mend struct {
 	oldLast raft.Index // the log's last index before the repair
 }
 
-// OpenMend locks a log for repair. The log may have corrupt entries, or may be intact but lack its snapshot.
-// If peers can't repair the log, OpenMend returns the same error as [Open].
+// OpenMend locks a log for repair with data from peers. The log may have corrupt entries, or may be
+// intact but have lost the snapshot file that it depends on. If peers can't repair the log, OpenMend
+// returns the same error as [Open].
 func OpenMend(o Options) (*Mend, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -135,7 +137,7 @@ func (m *Mend) adoptConfigs() error {
 	return nil
 }
 
-// repairs returns the fetched entries that replace the entries in faults.
+// repairs returns the copies, fetched from peers, of the corrupt entries that faults lists.
 func (m *Mend) repairs(faults []Fault) (entries []raft.Entry) {
 	for _, f := range faults {
 		for i := f.First; i <= f.Last; i++ {
@@ -178,17 +180,18 @@ func (m *Mend) Close() error {
 	return lock.Close()
 }
 
-// Covers reports whether a snapshot whose last entry is last would make corrupt entries unnecessary. The
-// snapshot must be newer than the log's start and include at least one corrupt entry, and last must be in the
-// log or after its end. For a snapshot that conflicts with the log, see [Mend.Install].
+// Covers reports whether a snapshot whose last entry is last would make some corrupt entries
+// unnecessary, so that they need not be repaired. The snapshot must be newer than the log's start and
+// include at least one corrupt entry, and last must be in the log or after its end. For a snapshot that
+// conflicts with the log, see [Mend.Install].
 func (m *Mend) Covers(last raft.EntryID) bool {
 	s := &m.r.state
 	return len(s.faults) > 0 && s.faults[0].First <= last.Index && last.Index > max(s.snapshot.Last.Index, s.prev.Index) &&
 		(last.Index > s.last.Index && last.Term >= s.last.Term || m.contains(last))
 }
 
-// contains reports whether entry id is known to be part of the log, as a fetched entry or as an entry whose
-// term is not a guess.
+// contains reports whether the entry id is known to be part of the log, either as a copy fetched from a
+// peer or as a local entry. A corrupt entry whose term is lost does not count.
 func (m *Mend) contains(id raft.EntryID) bool {
 	if e, ok := m.fetched[id.Index]; ok {
 		return e.ID() == id

@@ -11,14 +11,17 @@ import (
 // file accept a peer's committed entries and snapshots in the way that a follower accepts a leader's (Raft
 // §5.3, §7). The caller must verify that the peer belongs to the same cluster history.
 //
-// Peers record the highest index that this member acknowledged in its current term. If the member restarts
-// with a shorter log in that term, they conclude that its disk was rolled back (raft/rollback.go). The log's
-// tail is therefore replaced, never just truncated: either the log regains its old length, or it ends with
-// the peer's last committed entry and the member adopts that entry's term. The member never adopts a term
-// without an entry of that term, because that would hide a real rollback from the peers.
+// Peers record the highest index that this member acknowledged in its current term. If the member
+// restarts with a shorter log in that term, the peers conclude that its disk was replaced with an older
+// copy (raft/rollback.go). A repair therefore replaces the log's tail, and never just truncates it:
+// either the log regains its old length, or it ends with the peer's last committed entry and the member
+// adopts that entry's term. The member never adopts a term without an entry of that term, because the
+// peers could then miss a real loss of data.
 
-// Disputed returns the range of committed entries to fetch for [Mend.Overrule] from a peer whose last
-// committed entry is commit. It returns false if that peer's entries can't change the log.
+// Disputed returns the range of a peer's committed entries that could replace this log's damaged
+// uncommitted tail. commit is the peer's last committed entry. The caller fetches the range and passes
+// the entries to [Mend.Overrule]. The second result is false if that peer's entries can't change the
+// log.
 func (m *Mend) Disputed(commit raft.EntryID) (Wanted, bool) {
 	s := &m.r.state
 	known := s.committed()
@@ -89,8 +92,8 @@ func validEntry(e raft.Entry) bool {
 	return e.Type != rowConfig && raft.EntryCRC(e) == e.CRC
 }
 
-// Start returns the entry before the log's first entry. Unless its index is 0, the member needs a snapshot
-// that includes this entry.
+// Start returns the entry before the log's first entry. Unless that entry's index is 0, the log is
+// usable only with a snapshot that includes the entry.
 func (m *Mend) Start() raft.EntryID {
 	s := &m.r.state
 	if s.snapshot.Last.Index < s.prev.Index { // the log's first entries are lost
@@ -140,8 +143,8 @@ func (s *state) committed() raft.Index {
 	return max(s.hard.Commit, s.prev.Index, s.snapshot.Last.Index)
 }
 
-// learnCommitted raises the commit index and the term to those of the committed entry id. The vote is cleared
-// only if the term increases.
+// learnCommitted updates the hard state after learning that the entry id is committed: the commit index
+// and the current term are raised to at least id's. The vote is cleared only if the term increases.
 func (s *state) learnCommitted(id raft.EntryID) {
 	s.hard = mergeHard(s.hard, raft.HardState{Term: id.Term, Commit: id.Index})
 }
@@ -159,7 +162,8 @@ func (s *state) contradicts(id raft.EntryID) bool {
 		term, ok := s.term(id.Index)
 		return ok && term != id.Term
 	}
-	// The entry's term is lost. Terms never decrease, so it was at most the term at the end of the fault.
+	// The entry's term is lost. Terms never decrease, so the term was at most that of the known entry at
+	// the end of the corrupt range.
 	at := slices.IndexFunc(s.faults, func(f Fault) bool { return id.Index <= f.Last })
 	return id.Term > s.faults[at].end.Term
 }

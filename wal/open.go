@@ -120,8 +120,8 @@ func Open(o Options) (*Log, *Recovered, error) {
 	return l, rec, nil
 }
 
-// replayLog reads and replays the log in dir without modifying any file. With a *[CorruptError], it also
-// returns the replay, which describes the surviving entries.
+// replayLog reads and replays the log in dir without modifying any file. If the error is a
+// *[CorruptError], the returned replay is still valid, and describes the surviving entries.
 func replayLog(fs vfs.FS, dir string, segmentBytes int64) (*replay, error) {
 	return replayWith(Options{FS: fs, Dir: dir, SegmentBytes: segmentBytes})
 }
@@ -172,7 +172,8 @@ func newLog(o Options, r *replay) *Log {
 	}
 }
 
-// openFiles opens the superblock file, repairs its newest version, and opens the log's segments.
+// openFiles opens the superblock file, rewrites any damaged or outdated copy of the newest superblock,
+// and opens the log's segments.
 func (l *Log) openFiles(r *replay) (err error) {
 	if l.superFile, err = l.o.FS.Open(path.Join(l.o.Dir, superName)); err != nil {
 		return fmt.Errorf("wal: %w", err)
@@ -202,9 +203,10 @@ func (l *Log) openSegments(r *replay) error {
 	return nil
 }
 
-// startAfterRecovery makes the recovered state durable (docs/log-format.md, recovery step 8). It starts a new
-// segment whose first batch rewrites the [unprovenTail], syncs that batch, and then writes the superblock
-// with the next boot number. read returns the log's entries in [from, to].
+// startAfterRecovery makes the recovered state durable (docs/log-format.md, recovery step 8). The newest
+// recovered batches may exist only in the page cache, so it rewrites them as the first batch of a new
+// segment (see [unprovenTail]) and syncs that batch. It then writes the superblock, with the count of
+// starts incremented. read returns the log's entries in [from, to].
 func (l *Log) startAfterRecovery(r *replay, read func(from, to raft.Index) ([]raft.Entry, error)) error {
 	b := r.buildOpenBatch()
 	if b.kind != KindMark {
@@ -232,8 +234,9 @@ func (l *Log) startAfterRecovery(r *replay, read func(from, to raft.Index) ([]ra
 	return nil
 }
 
-// reusePreallocated turns the newest preallocated but unused segment into a spare, unless a spare already
-// exists. Open needs a new segment, and on a full disk this file is the only available space.
+// reusePreallocated makes the newest preallocated but unused segment file available for reuse, by
+// renaming it to a spare. It does nothing if a spare already exists. Open needs a new segment, and on a
+// full disk this file is the only available space.
 //
 // Recovery has ignored the file, so its contents don't matter. The spare's name keeps the segment number, so
 // that the number is not reused. The rename needs no sync, because a later recovery has the same result with
@@ -245,7 +248,7 @@ func (l *Log) reusePreallocated(r *replay) error {
 	last := len(r.unlinked) - 1
 	seq := r.unlinked[last]
 	if seq < r.segments[len(r.segments)-1].seq {
-		return nil // an older segment, which the log on disk may still link to
+		return nil // an older segment, on which the log on disk may still depend
 	}
 	if err := l.o.FS.Rename(r.path(seq), path.Join(l.o.Dir, spareName(seq))); err != nil {
 		return fmt.Errorf("wal: recycle segment %d: %w", seq, err)
@@ -255,8 +258,8 @@ func (l *Log) reusePreallocated(r *replay) error {
 	return nil
 }
 
-// retireUnlinked schedules the recycling of all segment files that are not reachable from the new segment's
-// link.
+// retireUnlinked queues for recycling the segment files that are not part of the log after recovery:
+// those that recovery ignored, and those whose contents it rewrote in the new segment.
 func (l *Log) retireUnlinked(r *replay) {
 	reach := r.base.Seq
 	l.retired = append(l.retired, r.unlinked...)

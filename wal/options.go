@@ -17,8 +17,9 @@ type Options struct {
 	// SegmentBytes is the size of a segment, a multiple of 4096 and at least
 	// SegmentBytesMin; 0 means SegmentBytesDefault.
 	SegmentBytes int64
-	// Salt returns a number for each new segment. The numbers need not be secret,
-	// but must never repeat, even across restarts. nil means random numbers.
+	// Salt returns a number for each new segment. The number is mixed into the segment's batch headers,
+	// so that old batches in a reused file are not mistaken for new ones. The numbers need not be
+	// secret, but must never repeat, even across restarts. nil means random numbers.
 	Salt func() uint64
 	// Policy determines when batches are synced. With the zero value, every Append is synced.
 	Policy Policy
@@ -30,9 +31,10 @@ type Options struct {
 	// Run, if set, lets Open read segments concurrently. Run must start task and return a function
 	// that waits for the task to finish. The result of recovery doesn't depend on Run.
 	Run func(task func()) (wait func())
-	// SkipVerify turns off the checks for which Append returns [ErrInvalid], and saves a checksum pass
-	// over entries that have a CRC. Set it only if every entry was already verified or comes from a
-	// raft.Node that received verified entries: an invalid entry makes the next Open fail with [ErrCorrupt].
+	// SkipVerify makes Append skip its checks of entry CRCs and configurations (see [ErrInvalid]), which
+	// saves a checksum pass over entries that have a CRC. Set it only if every entry was already
+	// verified, or comes from a raft.Node that received verified entries. An invalid entry makes the
+	// next Open fail with [ErrCorrupt].
 	SkipVerify bool
 }
 
@@ -80,9 +82,9 @@ type Recovered struct {
 	// Boot is the number of times that the log was opened, including this time.
 	Boot      uint64
 	HardState raft.HardState
-	// Snapshot is the oldest snapshot that the log depends on; the log continues from it without
-	// a gap. For a new log, it is the value passed to Create. Its configuration may be empty after
-	// damage, and must then be read from the snapshot file.
+	// Snapshot is the oldest snapshot that the log depends on: the log contains every entry after it.
+	// For a new log, it is the value passed to Create. After disk damage, Snapshot.Config may be empty,
+	// and must then be read from the snapshot file.
 	Snapshot raft.SnapshotMeta
 	// First and Last are the indexes of the first and last entries; First is Last+1 if the log is empty.
 	First, Last raft.Index
@@ -95,7 +97,8 @@ type Recovered struct {
 	// Tail holds the newest entries, consecutive and ending at Last: as many as fit in
 	// Options.TailBytes, and at least one unless the log is empty.
 	Tail []raft.Entry
-	// Peers holds the positions of other members that were saved with [Log.SetPeers].
+	// Peers holds the highest term and log index known to be durable on each other member, as saved with
+	// [Log.SetPeers].
 	Peers []PeerMark
 	// Active is the newest configuration recorded in the superblock.
 	Active raft.ConfigAt
@@ -105,8 +108,9 @@ type Recovered struct {
 	Damage []Damage
 }
 
-// NeedsReset reports whether the process stopped after it stored snapshot s but before it reset the
-// log to s. To complete the installation, append a Persist with Reset set to s.
+// NeedsReset reports whether the installation of snapshot s was interrupted: the process stored s, but
+// stopped before it discarded the log that s replaces. To complete the installation, append a Persist
+// with Reset set to s.
 func (r *Recovered) NeedsReset(s raft.SnapshotMeta) bool {
 	st := state{prev: r.Prev, last: raft.EntryID{Index: r.Last}, terms: r.Terms}
 	return s.Last.Index > r.Snapshot.Last.Index && !st.contains(s.Last)

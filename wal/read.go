@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// readHeadBytes is the size of the first read from a batch. It is enough for the identity table of most
+// readHeadBytes is the size of the first read from a batch. It is enough for the entry metadata of most
 // batches, and for all of a small batch.
 const readHeadBytes = 64 << 10
 
@@ -108,7 +108,8 @@ func (l *Log) readSpan(s span, from, to raft.Index, bytesMax int, atLeastOne boo
 	return r.entries(r.rows[first:last])
 }
 
-// open reads the batch's header and identity table. If the header is corrupt, it uses the trailer.
+// open reads the batch's header and its table of entry metadata. If the header is corrupt, open uses the
+// copy at the end of the batch.
 func (r *batchReader) open(payloadBytes uint32) error {
 	total := int64(batchBlocks(int(payloadBytes))) * blockBytes
 	r.grow(int(min(total, readHeadBytes)))

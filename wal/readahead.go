@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
-// loadedSegment is a segment's image and the batches that were found in it.
+// loadedSegment is an in-memory copy of a segment file, with the batches that were found in it.
 type loadedSegment struct {
 	im      *segmentImage
 	batches []scannedBatch
@@ -45,7 +45,7 @@ func (r *replay) replaySegments() error {
 	return nil
 }
 
-// startLoad starts loading seg into loaded, which overwrites the previous segment there.
+// startLoad starts reading the segment seg into loaded, replacing the segment that loaded held before.
 func (r *replay) startLoad(loaded *loadedSegment, seg *segmentInfo) {
 	if r.runTask != nil {
 		loaded.wait = r.runTask(func() { loaded.err = loaded.load(r.layout, seg) })
@@ -69,8 +69,9 @@ func (loaded *loadedSegment) load(s *layout, seg *segmentInfo) (err error) {
 		}
 	}
 	if seg.saltUnreadable {
-		// The I/O errors may have been transient, so look for the salt again. With a wrong salt, the
-		// segment's batches would be mistaken for free space.
+		// An earlier attempt to read the segment's salt, the random number needed to recognize its
+		// batches, failed with I/O errors. They may have been transient, so try again. With a wrong
+		// salt, the batches would be mistaken for free space.
 		if seg.salt, _, err = loaded.im.salt(s.super.id.Cluster, s.super.id.Member); errors.Is(err, ErrVersion) {
 			return fmt.Errorf("wal: %s: %w", segmentName(seg.seq), err)
 		}

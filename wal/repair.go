@@ -14,8 +14,8 @@ import (
 // repairBytesMax bounds the data of one repair batch, unless a single entry is larger.
 const repairBytesMax = 4 << 20
 
-// writeRepairs writes entries as repair batches of consecutive entries, followed by a mark batch that proves
-// them durable.
+// writeRepairs appends the given copies of corrupt entries to the log, in batches of consecutive
+// entries. It then writes an empty batch that proves to recovery that the copies were synced.
 func (l *Log) writeRepairs(entries []raft.Entry) error {
 	for len(entries) > 0 {
 		n, bytes := 1, len(entries[0].Data)
@@ -33,8 +33,9 @@ func (l *Log) writeRepairs(entries []raft.Entry) error {
 
 func (l *Log) writeRepair(entries []raft.Entry) error {
 	first := entries[0]
-	// The previous entry's term may be unknown. Recovery identifies repaired entries by the identity table
-	// alone, so the first entry's term serves as a placeholder.
+	// The header needs the previous entry's term, which may be unknown. Recovery takes the index and
+	// term of each repaired entry from the entry's own metadata, so the first entry's term can serve as
+	// a placeholder.
 	b := &batch{kind: KindRepair, prev: raft.EntryID{Index: first.Index - 1, Term: first.Term}, hard: l.state.hard, entries: entries, mustSync: true}
 	rows := l.enc.rowsOf(b)
 	if n := batchBlocks(payloadBytes(rows)); l.block+n > l.current().blocks {
@@ -47,9 +48,9 @@ func (l *Log) writeRepair(entries []raft.Entry) error {
 	return l.writeBatch(&h, b, rows)
 }
 
-// applyRepair substitutes the entries of a repair batch for corrupt entries. It ignores a batch that is not
-// proven durable, because that batch may exist only in the page cache; the entries then remain corrupt and
-// are repaired again.
+// applyRepair replays a repair batch, which holds intact copies of entries that are corrupt earlier in
+// the log. It ignores the batch unless a later write proves that the batch was synced, because the batch
+// may otherwise exist only in the page cache. The entries then remain corrupt, and are repaired again.
 func (r *replay) applyRepair(sb scannedBatch) {
 	if r.proven.Before(sb.h.end()) {
 		return
@@ -72,13 +73,14 @@ func (r *replay) applyRepair(sb scannedBatch) {
 	}
 }
 
-// restoreEntries removes the consecutive entries in rows from s.faults[i], and records that they are now
-// stored in the repair batch sb.
+// restoreEntries marks the consecutive entries in rows as repaired: it removes them from the corrupt
+// range s.faults[i], and records that they are now stored in the batch sb.
 func (s *state) restoreEntries(i int, sb scannedBatch, rows []row) {
 	first, last := rows[0].id.Index, rows[len(rows)-1].id.Index
 	if snap := s.snapshot.Last; first <= snap.Index+1 && snap.Index < min(last, s.prev.Index) {
-		// The snapshot's reset batch was corrupt, so replay started the log after that batch's entries. Move
-		// the start back to the snapshot.
+		// The batch that recorded the snapshot's installation was corrupt, so replay started the log
+		// after that batch's entries. Now that those entries are repaired, move the log's start back to
+		// the snapshot.
 		s.prev, rows, first = snap, rows[snap.Index+1-first:], snap.Index+1
 	}
 	s.faults = slices.Replace(s.faults, i, i+1, s.faults[i].without(first, last)...)
@@ -109,7 +111,8 @@ func (f Fault) without(first, last raft.Index) (parts []Fault) {
 	return parts
 }
 
-// relocate inserts the span to, which replaces the previous locations of its entries.
+// relocate records that the entries to.first through to.last are now stored in the batch at to.at. It
+// removes their previous locations from s.spans.
 func (s *state) relocate(to span) {
 	spans := make([]span, 0, len(s.spans)+2)
 	for _, p := range s.spans {

@@ -12,20 +12,21 @@ import (
 type replay struct {
 	*layout
 	state state
-	// proven is the position up to which the log is known to have been synced. It is the latest of the
-	// superblock's durable position, the links between segments, and the synced positions in the newest
-	// segment's batch headers.
+	// proven is the position up to which the log is known to have been synced. Three places on disk
+	// record a synced position: the superblock, each segment's link to its predecessor, and the batch
+	// headers in the newest segment. proven is the latest of these positions.
 	proven Pos
-	// chain is the chain checksum that the next batch's header must contain (see [header.nextChain]).
-	// chainKnown is false if the preceding batch's header was unreadable.
+	// chain is the checksum over all earlier batch headers that the next batch's header must contain
+	// (see [header.nextChain]). chainKnown is false if the preceding batch's header was unreadable.
 	chain      uint32
 	chainKnown bool
 	// gap is the corrupt range just before the next batch, if the entries lost in that range have not been
 	// determined yet. Otherwise gap is nil.
 	gap *gap
-	// base is the position that the new segment will link to, and is valid once baseChosen is set. tail
-	// accumulates the effect of the batches after base; it is nil until replay reaches base. These
-	// three fields prepare the new segment (see [unprovenTail]), and don't affect how batches are classified.
+	// Open starts a new segment, and rewrites there the batches that may not be durable (see
+	// [unprovenTail]). base is the position at which those batches begin, and is valid once baseChosen
+	// is set. tail accumulates their effect; it is nil until replay reaches base. These three fields
+	// don't affect whether a batch counts as torn or corrupt.
 	base       Pos
 	baseChosen bool
 	tail       *unprovenTail
@@ -35,8 +36,8 @@ type replay struct {
 	segmentBlocks uint32
 	intactBatches int
 	runTask       func(task func()) (wait func()) // Options.Run
-	// truncatedReason, if not empty, explains that the end of the newest segment is missing or unreadable.
-	// The lost batches may have contained a vote, so peers cannot repair the log.
+	// truncatedReason, if not empty, is an error message saying that the end of the newest segment is
+	// missing or unreadable. The lost batches may have contained a vote, so peers cannot repair the log.
 	truncatedReason string
 	// ioErrors is set if reading any block of the log's segments failed with an I/O error.
 	ioErrors bool
@@ -53,10 +54,12 @@ func (r *replay) run() error {
 		return err
 	}
 	r.baseChosen = true // the log may have no segments
-	// If no batch follows base, the unproven tail is empty and starts at the end of the log.
+	// Make sure that r.tail is set. If no batch needs to be rewritten in the new segment, r.tail is
+	// empty and starts at the end of the log.
 	r.captureBase(Pos{^uint64(0), 0})
-	// The log ends in a gap, so no later header records the last entry. The superblock does, provided that
-	// its durable position is not before the proven position.
+	// If the log ends in an unreadable range, no later batch header can show which entries were lost.
+	// The superblock also records a last entry, but that entry can be used only if nothing is known to
+	// have been synced after the superblock's position.
 	if g := r.gap; g != nil {
 		if s.floor.At.Before(r.proven) {
 			return r.corruptError(fmt.Sprintf("%s at byte %d was durable but is unreadable, and neither the superblock nor a later batch identifies its contents", g.file, g.offset))
@@ -73,8 +76,9 @@ func (r *replay) run() error {
 	return r.checkComplete()
 }
 
-// replaySegment advances r.proven with the proofs of durability that concern the segment, and then replays
-// the segment's batches.
+// replaySegment replays the batches of one segment. It first advances r.proven, the position up to which
+// the log is known to have been synced, because that position decides whether a damaged batch is corrupt
+// or merely torn.
 func (r *replay) replaySegment(seg *segmentInfo, loaded *loadedSegment, oldest, newest bool) error {
 	im, batches := loaded.im, loaded.batches
 	r.ioErrors = r.ioErrors || len(im.unreadable) > 0
@@ -97,8 +101,8 @@ func (r *replay) replaySegment(seg *segmentInfo, loaded *loadedSegment, oldest, 
 	return r.replayBatches(im, seg, batches)
 }
 
-// checkNextBlock sets r.truncatedReason if reading the block after the newest segment's last known batch
-// failed with an I/O error. That block may contain an acknowledged batch.
+// checkNextBlock records a fatal problem in r.truncatedReason if reading the block after the newest
+// segment's last known batch failed with an I/O error. That block may contain an acknowledged batch.
 func (r *replay) checkNextBlock(im *segmentImage, batches []scannedBatch) {
 	next := uint32(1)
 	if r.proven.Seq == im.seq {
@@ -114,8 +118,9 @@ func (r *replay) checkNextBlock(im *segmentImage, batches []scannedBatch) {
 	}
 }
 
-// startAt initializes the log's start and the chain checksum from the oldest segment's first batch, if that
-// batch's header is readable.
+// startAt takes the log's starting point from the oldest segment's first batch, if that batch's header
+// is readable. The header gives the entry before the log's first entry, and the checksum over all
+// earlier headers.
 func (r *replay) startAt(batches []scannedBatch) {
 	if len(batches) > 0 && batches[0].h != nil {
 		h := batches[0].h
@@ -189,9 +194,10 @@ func (r *replay) replayBatches(im *segmentImage, seg *segmentInfo, batches []sca
 	return nil
 }
 
-// continuesLog reports whether the batch with header h directly follows the batches replayed so far: no gap
-// is pending, the chain checksum matches, and the log contains the batch's previous entry. Reset and repair
-// batches don't depend on a previous entry.
+// continuesLog reports whether the batch with header h directly follows the batches replayed so far.
+// That requires that no unreadable range lies in between, that h has the right checksum over the earlier
+// headers, and that the log contains the entry before the batch's first. The last condition does not
+// apply to batches that install a snapshot or repair entries.
 func (r *replay) continuesLog(h *header) bool {
 	if r.gap != nil || r.chainKnown && h.chain != r.chain {
 		return false
@@ -199,16 +205,17 @@ func (r *replay) continuesLog(h *header) bool {
 	return h.effect() == KindReset || h.effect() == KindRepair || r.state.contains(h.prev)
 }
 
-// provesGapDurable reports whether sb is an intact batch that was written after the whole pending gap was
-// synced. Such a batch is the log's true next batch even if nothing proves that sb itself was synced.
-// Recovery must keep sb, because only its header records the log's last entry at the end of the gap.
+// provesGapDurable reports whether sb is an intact batch whose header shows that the unreadable range
+// before it, r.gap, had been synced when sb was written. Such a batch is the log's true next batch even
+// if nothing proves that sb itself was synced. Recovery must keep sb, because only its header records
+// the log's last entry at the end of the unreadable range.
 func (r *replay) provesGapDurable(sb scannedBatch) bool {
 	return r.gap != nil && sb.intact && !sb.h.synced.Before(r.gap.end)
 }
 
-// stopAtTornTail ends the log before sb, an unusable batch that is not proven durable, and records the torn
-// write. batches is the number of intact batches that are discarded. It returns a *[CorruptError] instead if
-// reading sb failed with an I/O error.
+// stopAtTornTail treats sb as a torn write, and ends the log before it. sb is an unusable batch that is
+// not known to have been synced. batches is the number of intact batches that are discarded as a result.
+// If reading sb failed with an I/O error, stopAtTornTail returns a *[CorruptError] instead.
 func (r *replay) stopAtTornTail(im *segmentImage, sb scannedBatch, batches int) error {
 	if block, unreadable := im.unreadableBlock(sb); unreadable {
 		// A crash does not cause read errors. The block may contain an acknowledged batch.

@@ -39,9 +39,9 @@ func OpenSalvage(fs vfs.FS, dir string) (*Salvage, error) {
 
 const superLost = "the superblock is lost, so this member's durable Raft state is unknown"
 
-// replayWithoutSuper replays a log whose superblock is lost. It takes the cluster and member IDs from the
-// oldest readable segment header, and assumes that the log starts in that segment. The log's snapshot and the
-// superblock's durable position are unknown, so the error is never nil.
+// replayWithoutSuper replays a log whose superblock (metadata file) is lost. It takes the cluster and
+// member IDs from the oldest readable segment header, and assumes that the log starts in that segment.
+// It always returns an error, because without the superblock it can't tell whether the log is complete.
 func replayWithoutSuper(fs vfs.FS, dir string) (*replay, error) {
 	names, err := fs.List(dir)
 	if err != nil {
@@ -111,8 +111,9 @@ func (s *Salvage) Close() error {
 	return errors.Join(errs...)
 }
 
-// End returns the last entry of the intact run that follows the entry after. The run extends to the first
-// corrupt entry or to the end of the log. If the log does not contain after, End returns after.
+// End returns the last entry that can be reached by reading forward from the entry given as after,
+// stopping at the first corrupt entry or at the end of the log. If the log does not contain the given
+// entry, End returns that entry.
 func (s *Salvage) End(after raft.EntryID) raft.EntryID {
 	state := &s.log.state
 	if !state.contains(after) {
@@ -128,8 +129,8 @@ func (s *Salvage) End(after raft.EntryID) raft.EntryID {
 	return raft.EntryID{Term: term, Index: end}
 }
 
-// Each calls f for each entry that follows the entry after, up to and including s.End(after). It stops at the
-// first error.
+// Each calls f for each intact entry that follows the given entry, up to and including s.End(after). It
+// stops at the first error.
 func (s *Salvage) Each(after raft.EntryID, f func(raft.Entry) error) error {
 	from, end := after.Index+1, s.End(after).Index
 	for _, span := range slices.Clone(s.log.state.spans) {

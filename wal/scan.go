@@ -67,9 +67,10 @@ func (im *segmentImage) block(i uint32) []byte {
 	return im.data[int64(i)*blockBytes : int64(i+1)*blockBytes]
 }
 
-// salt returns the salt from the segment header. If that header is corrupt, salt derives the value from a
-// batch header or trailer, whose magic number is XORed with the salt. Such a header must have a valid CRC and
-// contain this segment's number, so stale or random data is not mistaken for one.
+// salt returns the segment's salt, the random number that is XORed into the magic number of each of its
+// batches. headerOK is true if the value came from the segment header. If that header is corrupt, the
+// salt is derived from the magic number in a batch's header or trailer. That header or trailer must have
+// a valid CRC and contain this segment's number, so that stale or random data is not mistaken for one.
 func (im *segmentImage) salt(cluster, member uint64) (salt uint64, headerOK bool, err error) {
 	if im.blocks() == 0 {
 		return 0, false, errBadHeader
@@ -112,15 +113,17 @@ type scannedBatch struct {
 	fromTrailer bool
 	// intact is set if the batch is complete and its payload passes all checks.
 	intact bool
-	// rows is the decoded identity table. It is nil if the table is corrupt or the batch has none.
+	// rows lists the metadata of the batch's entries. It is nil if that metadata is corrupt or the batch
+	// has no rows.
 	rows    []row
 	payload []byte
 	// problem describes the damage, if any.
 	problem string
 }
 
-// scan divides the blocks [1, end) into batches and headerless runs, in order. It continues past damage, and leaves the
-// distinction between torn and corrupt batches to [replay.replayBatches].
+// scan divides the blocks [1, end) into batches, and ranges of blocks in which no batch header is
+// readable. It returns both in order, and continues past damage. [replay.replayBatches] later decides
+// whether the damage is a torn write or corruption.
 func (im *segmentImage) scan(salt uint64, end uint32) []scannedBatch {
 	end = min(end, im.blocks())
 	batches := make([]scannedBatch, 0, min(end, 64))
@@ -154,7 +157,7 @@ func (im *segmentImage) nextBatch(salt uint64, at, end uint32) scannedBatch {
 	return scannedBatch{from: end, to: end}
 }
 
-// checkBatch verifies the identity table and payload of the batch with header h.
+// checkBatch verifies the checksums of the entry metadata and data in the batch with header h.
 func (im *segmentImage) checkBatch(h header, fromTrailer bool) scannedBatch {
 	sb := scannedBatch{from: h.pos.Block, to: min(h.end().Block, im.blocks()), h: &h, fromTrailer: fromTrailer}
 	start := h.pos.Offset() + headerBytes
@@ -180,8 +183,9 @@ func (im *segmentImage) checkBatch(h header, fromTrailer bool) scannedBatch {
 
 var zeroBlock [blockBytes]byte
 
-// unreadableBlock returns the first block of sb whose read failed with an I/O error. Without a header, only the
-// first block is considered, because the next batch would start there.
+// unreadableBlock returns the first block of sb whose read failed with an I/O error, and whether there
+// is such a block. If sb has no batch header, only its first block is considered, because the next batch
+// would have started there.
 func (im *segmentImage) unreadableBlock(sb scannedBatch) (block uint32, ok bool) {
 	for block = sb.from; block == sb.from || sb.h != nil && block < sb.to; block++ {
 		if im.unreadable[block] {

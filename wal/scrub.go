@@ -22,7 +22,7 @@ type Scrub struct {
 	fs        vfs.FS
 	seq, salt uint64
 	name      string
-	end       uint32 // the block that the next segment links to
+	end       uint32 // the block at which the log leaves this segment
 
 	file vfs.File
 	buf  []byte
@@ -37,8 +37,8 @@ type Scrub struct {
 	at      uint32 // the block at which the damaged part begins
 }
 
-// Scrub returns a Scrub for the oldest closed segment whose number is greater than above, or nil if there is
-// none. All segments but the newest are closed.
+// Scrub returns a [Scrub] that verifies the checksums of the oldest closed segment with a number greater
+// than the argument, or nil if there is none. All segments but the newest are closed.
 func (l *Log) Scrub(above uint64) *Scrub {
 	for i := range l.segments[:max(len(l.segments), 1)-1] {
 		if s := &l.segments[i]; s.seq > above {
@@ -151,9 +151,9 @@ func (s *Scrub) startBatch(b []byte) error {
 	return nil
 }
 
-// Scrubbed returns the result of a completed Scrub, and reclaims its buffer. The result is nil if the segment
-// is intact or is no longer part of the log. Otherwise it is a *[CorruptError] with one fault, which extends
-// from the damage to the end of the segment, because the scrub stops at the first damage.
+// Scrubbed returns the result of a completed Scrub, and reclaims its buffer. The result is nil if the
+// segment is intact or is no longer part of the log. Otherwise it is a *[CorruptError] that lists all
+// entries from the damage to the end of the segment, because verification stops at the first damage.
 func (l *Log) Scrubbed(s *Scrub) error {
 	l.scrubBuf, s.buf = s.buf, nil
 	if _, err := l.segment(s.seq); err != nil || s.problem == nil {
@@ -171,9 +171,9 @@ func (l *Log) Scrubbed(s *Scrub) error {
 	return &CorruptError{Dir: l.o.Dir, Reason: fmt.Sprint(s.problem), Faults: []Fault{f}}
 }
 
-// CoverTo returns the index that a snapshot must reach for the log to no longer need the segment that
-// contains fault f. The newest segment can't be dropped, so for that segment CoverTo returns the last corrupt
-// index.
+// CoverTo returns the index that a snapshot must reach so that the log no longer needs the segment with
+// the corrupt entries f. The newest segment can't be dropped, so if the corruption is in that segment,
+// CoverTo returns the last corrupt index.
 func (l *Log) CoverTo(f Fault) raft.Index {
 	seq, _ := parseName(f.File, segmentSuffix)
 	if seq == l.current().seq {

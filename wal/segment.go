@@ -29,8 +29,8 @@ const (
 //	│ magic │ version │ CRC  │ cluster │ member │ seq  │ salt │ size │ zeros   │
 //	└───────┴─────────┴──────┴─────────┴────────┴──────┴──────┴──────┴─── … ───┘
 //
-// The CRC is the CRC-32C of the rest of the block. A corrupt header loses no data, because every batch header
-// contains seq, and the salt can be derived from a batch's magic number.
+// The CRC is the CRC-32C of the rest of the block. A corrupt header loses no data, because every batch
+// header contains seq, and the salt can be derived from a batch's magic number, with which it is XORed.
 //
 // size is the file's size in bytes, or 0 in files from before this field existed. A segment is fully
 // allocated before it gets its final name, so a shorter file has been truncated.
@@ -106,14 +106,15 @@ type segment struct {
 	// base is the index of the entry before the segment's first batch, or unknownBase. A reset batch in the
 	// segment may lower it. Entries up to base are stored in older segments.
 	base raft.Index
-	// end is the block that the next segment links to. It is 0 for the newest segment, and if the next
-	// segment's link was lost to corruption.
+	// end is the block at which the log leaves this segment, as recorded in the next segment's first
+	// batch. It is 0 for the newest segment, and if that record was lost to corruption.
 	end  uint32
 	file vfs.File
 }
 
-// unknownBase is the base of a segment whose first batch header is lost. It is the highest possible index, so
-// that compaction never makes this segment the start of the log.
+// unknownBase is the value of segment.base, the index before a segment's first entry, if the header of
+// the segment's first batch is lost. It is the highest possible index, so that compaction never makes
+// this segment the start of the log.
 const unknownBase = ^raft.Index(0)
 
 // segmentDir is the directory in which segments are created, with the IDs for their headers.
@@ -133,7 +134,7 @@ type preparation struct {
 	seq    uint64
 	salt   uint64
 	size   int64
-	spare  string // the name of the spare to reuse, or "" to create a file
+	spare  string // the name of an obsolete segment file to reuse, or "" to create a file
 	zero   bool   // whether to fill a new file with zeros after allocating it
 	name   string // the file's temporary path
 	file   vfs.File
@@ -141,7 +142,7 @@ type preparation struct {
 	result segment
 }
 
-// start opens the spare, or creates and allocates a new file.
+// start opens the obsolete segment file that is to be reused, or creates and allocates a new file.
 func (p *preparation) start() (err error) {
 	if p.spare != "" {
 		p.name = path.Join(p.dir.path, p.spare)
@@ -155,8 +156,8 @@ func (p *preparation) start() (err error) {
 	return p.file.Allocate(p.size)
 }
 
-// openSpare opens the spare and resizes it, since an earlier process may have used a different segment size.
-// The spare's contents don't matter.
+// openSpare opens an obsolete segment file for reuse, and resizes it, since an earlier process may have
+// used a different segment size. The file's contents don't matter.
 func (p *preparation) openSpare() (err error) {
 	if p.file, err = p.dir.fs.Open(p.name); err != nil {
 		return err
@@ -168,8 +169,8 @@ func (p *preparation) openSpare() (err error) {
 	case size < p.size:
 		return p.file.Allocate(p.size)
 	case size > p.size:
-		// Make the rename to a spare durable first. Otherwise a power loss could restore the old name, and
-		// recovery would find a truncated segment.
+		// Before shrinking the file, make its earlier rename from .wal to .spare durable. Otherwise a
+		// power loss could restore the old name, and recovery would find a truncated segment.
 		if err := p.dir.fs.SyncDir(p.dir.path); err != nil {
 			return err
 		}
@@ -215,7 +216,8 @@ func (p *preparation) finish() error {
 	return nil
 }
 
-// abandon closes the file after a failure, and removes it unless it is a spare. It ignores errors.
+// abandon closes the file after a failure, and removes it unless it is an old segment file that was
+// being reused. It ignores errors.
 func (p *preparation) abandon() {
 	if p.file != nil {
 		p.file.Close()

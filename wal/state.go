@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// span locates the consecutive entries [first, last] in the batch at position at.
+// span records that the consecutive entries [first, last] are stored in the batch at position at.
 type span struct {
 	first, last raft.Index
 	at          Pos
@@ -95,7 +95,7 @@ func (s *state) truncate(to raft.Index) {
 	}
 }
 
-// truncatedAt returns the fault without the entries after index to.
+// truncatedAt returns the range of corrupt entries f without the entries after index to.
 func (f Fault) truncatedAt(to raft.Index) Fault {
 	if f.Last > to {
 		keep := int(to + 1 - f.First)
@@ -125,9 +125,9 @@ func (s *state) push(id raft.EntryID) error {
 	return nil
 }
 
-// skipTo makes to the log's last entry, skipping over corrupt entries. The terms recorded for the skipped
-// entries may be guesses (see [state.termKnown]), so the log can't be opened until those entries are repaired
-// or discarded.
+// skipTo extends the log over a range of corrupt entries, so that the given entry becomes the log's
+// last. The terms recorded for the skipped entries may be guesses (see [state.termKnown]), so the log
+// can't be opened until those entries are repaired or discarded.
 func (s *state) skipTo(to raft.EntryID) {
 	if to.Index <= s.prev.Index {
 		faults := s.faults

@@ -8,7 +8,8 @@ type Stats struct {
 	Batches, Entries, Bytes uint64
 	// Syncs counts the syncs of segments, except those by background jobs.
 	Syncs uint64
-	// Marks counts the batches that Idle wrote, and those with only a new term or vote.
+	// Marks counts the batches without entries that Idle wrote, and the batches that hold only a new
+	// term or vote.
 	Marks uint64
 	// BatchEntriesMax is the highest number of entries in one batch.
 	BatchEntriesMax int
@@ -50,10 +51,10 @@ func (s *Stats) count(h *header, bytes int) {
 	s.BatchEntriesMax = max(s.BatchEntriesMax, h.entries())
 }
 
-// CountFrom sets Stats.BytesSinceSnapshot to the size of the batches with entries after last, the newest
-// snapshot's last index. The count then includes batches written before Open. Without those, a member that
-// restarts frequently would never take a snapshot, or would take one only just after a restart, when its
-// state machine has applied few entries.
+// CountFrom sets Stats.BytesSinceSnapshot to the size of the batches with entries after index last,
+// which should be the newest snapshot's last index. The count then includes batches written before Open.
+// Without those batches, a member that restarts frequently would never take a snapshot, or would take
+// one only just after a restart, when its state machine has applied few entries.
 func (l *Log) CountFrom(last raft.Index) {
 	l.stats.BytesSinceSnapshot = 0
 	for _, s := range l.state.spans {

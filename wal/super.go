@@ -12,9 +12,9 @@ import (
 const (
 	superMagic   = 0x48465355_50455231 // "HFSUPER1"
 	superVersion = 1
-	// superVersionLineage has the same layout as superVersion, but its configurations may contain a
-	// [raft.Lineage]. An older release would mistake those for corruption; the new format number makes it
-	// refuse the directory instead.
+	// superVersionLineage has the same layout as superVersion, but its configurations may contain the ID
+	// of the cluster's history ([raft.Lineage]). An older release would mistake such a configuration for
+	// corruption; the new format number makes that release refuse the directory instead.
 	superVersionLineage = 2
 	superBlocks         = 4
 	// superFixedBytes is the size of the fixed fields, which precede the peers and configurations.
@@ -26,7 +26,8 @@ const (
 // Floor is a durable position: a position up to which the log is known to be synced, with the log's last
 // entry and hard state at that position.
 type Floor struct {
-	// At is the end of a batch. Link is the position that At's segment continues from.
+	// At is the synced position, always the end of a batch. Link is the position in an older segment
+	// from which the segment that contains At continues.
 	At, Link Pos
 	Last     raft.EntryID
 	Hard     raft.HardState
@@ -75,18 +76,18 @@ type superblock struct {
 	active   raft.ConfigAt
 	peers    []PeerMark
 
-	// maybeOutdated is set if reading both blocks of the next version failed with I/O errors, so a newer
-	// version may exist. It is not stored on disk.
+	// maybeOutdated is set if a newer version of the superblock may exist, because reading both blocks
+	// that would hold that version failed with I/O errors. The field is not stored on disk.
 	maybeOutdated bool
 }
 
-// contextBytes is the space that ConfigurationFits allows for Configuration.Context, which differs in each
-// configuration.
+// contextBytes is the space that ConfigurationFits reserves for the application's data in
+// Configuration.Context. A fixed allowance is used because that data differs in each configuration.
 const contextBytes = 64
 
-// ConfigurationFits reports whether the superblock has space for configuration c and a [PeerMark] for each of
-// its members. A larger configuration must not be proposed: the log of every member that takes a snapshot
-// with it could fail.
+// ConfigurationFits reports whether the log's superblock, which is limited to one 4 KiB block, has space
+// for the configuration c and a [PeerMark] for each of its members. A larger configuration must not be
+// proposed, because any member that later took a snapshot with it could fail to write its superblock.
 func ConfigurationFits(c raft.Configuration) bool {
 	c.Context = nil
 	peers := min(len(c.Members), peersMax) * peerBytes
@@ -130,8 +131,8 @@ func (s *superblock) format() uint32 {
 	return superVersionLineage
 }
 
-// words returns the 8-byte words from offset 24 onward. Words that consist of 4-byte fields are 0, and the
-// caller fills them in.
+// words returns the superblock's fixed fields from byte offset 24 onward, as 8-byte words. Where the
+// format has two 4-byte fields instead, the word is 0, and the caller fills in those fields.
 func (s *superblock) words() []uint64 {
 	f := s.floor
 	return []uint64{

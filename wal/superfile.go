@@ -15,12 +15,13 @@ const (
 	superTmpName = "super.tmp"
 )
 
-// readSuper returns the newest valid version among the file's four blocks, or nil if there is none. bad lists
-// the blocks that are corrupt or unreadable. stale lists the blocks that should contain a copy of the newest
-// version but contain an older one, because a crash interrupted the write.
+// readSuper returns the newest valid version of the superblock among the file's four blocks, or nil if
+// there is none. bad lists the blocks that are corrupt or unreadable. extraBlocks lists the blocks that
+// should contain a copy of the newest version but contain an older version, because a crash interrupted
+// the write.
 func readSuper(f vfs.File) (newest *superblock, bad, extraBlocks []uint32, err error) {
 	var found [superBlocks]*superblock
-	var unreadable [2]int // blocks with I/O errors, by parity
+	var unreadable [2]int // counts of I/O errors in the even and the odd blocks
 	buf := make([]byte, blockBytes)
 	for block := range uint32(superBlocks) {
 		clear(buf) // the file may be short
@@ -52,8 +53,8 @@ func readSuper(f vfs.File) (newest *superblock, bad, extraBlocks []uint32, err e
 	return newest, bad, extraBlocks, nil
 }
 
-// loadSuper opens the superblock file and calls readSuper. missing is true if the file does not exist. If s
-// is nil without missing or an error, the file has no valid block.
+// loadSuper opens the superblock file and calls readSuper. missing is true if the file does not exist.
+// If the file exists but has no valid block, s and err are both nil.
 func loadSuper(fs vfs.FS, dir string) (s *superblock, bad, extraBlocks []uint32, missing bool, err error) {
 	f, err := fs.Open(path.Join(dir, superName))
 	if errors.Is(err, vfs.ErrNotExist) {
@@ -183,8 +184,8 @@ func LastKnown(fs vfs.FS, dir string) (raft.Configuration, raft.EntryID) {
 	return s.snapshot.Config.Config, s.floor.Last
 }
 
-// Remembered returns the [PeerMark] records in the superblock, even if the log itself can't be opened. It
-// takes no lock and modifies nothing.
+// Remembered returns the superblock's records of the peers' durable state ([PeerMark]), even if the log
+// itself can't be opened. It takes no lock and modifies nothing.
 func Remembered(fs vfs.FS, dir string) []PeerMark {
 	fs = orOS(fs)
 	if s, _, _, _, err := loadSuper(fs, dir); err == nil && s != nil {

@@ -6,14 +6,16 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// unprovenTail summarizes the net effect of the batches after replay.base. Recovery can read these batches,
-// but after a process crash they may exist only in the page cache. Open therefore rewrites their effect as
-// the first batch of a new segment, which links to base.
+// unprovenTail summarizes the net effect of the log's newest batches, those after the position
+// replay.base. Recovery can read these batches, but after a process crash they may exist only in the
+// page cache. Open therefore rewrites their effect as the first batch of a new segment, which continues
+// the log from replay.base.
 type unprovenTail struct {
-	// chain and last are the chain checksum and the log's last entry at base.
+	// chain is the checksum over all batch headers before replay.base, and last is the log's last entry
+	// at that position.
 	chain uint32
 	last  raft.EntryID
-	// reset is the snapshot of the newest reset batch after base, or nil.
+	// reset is the newest snapshot that these batches install, or nil.
 	reset *raft.SnapshotMeta
 	// from is the index of the first entry that must be rewritten.
 	from raft.Index
@@ -24,8 +26,10 @@ type unprovenTail struct {
 // with nearly empty segments.
 const rewriteDivisor = 4
 
-// chooseBase sets the position that the new segment will link to. This is normally the proven position. If
-// the newest segment, seg, is nearly empty, the new segment replaces seg and takes over its link.
+// chooseBase sets r.base, the position from which the segment that Open creates will continue the log.
+// Open rewrites the batches after that position. Normally r.base is the position up to which the log is
+// known to have been synced. But if the newest segment, seg, is nearly empty, r.base is the position
+// that seg continues from, so that the new segment replaces seg.
 func (r *replay) chooseBase(seg *segmentInfo, batches []scannedBatch) {
 	r.base, r.baseChosen = r.proven, true
 	if seg.missing || seg.open == nil || seg.seq <= r.super.start {
@@ -48,8 +52,9 @@ func (r *replay) chooseBase(seg *segmentInfo, batches []scannedBatch) {
 	}
 }
 
-// captureBase must be called with each batch's position before the batch is replayed. The first call at or
-// after r.base records the log's state there in r.tail.
+// captureBase records the log's state in r.tail when replay first reaches r.base, the position after
+// which batches must be rewritten in a new segment. It must be called with each batch's position before
+// the batch is replayed.
 func (r *replay) captureBase(at Pos) {
 	if r.tail != nil || !r.baseChosen || at.Before(r.base) {
 		return
@@ -57,26 +62,31 @@ func (r *replay) captureBase(at Pos) {
 	r.tail = &unprovenTail{chain: r.chain, last: r.state.last, from: r.state.last.Index + 1}
 }
 
-// noteRewrite records that the entries from index i onward have changed, if replay has passed r.base.
+// noteRewrite records that the entries from index i onward have changed, so that Open rewrites them in
+// the new segment. It has no effect before replay reaches r.base, because the earlier batches are kept
+// as they are.
 func (r *replay) noteRewrite(i raft.Index) {
 	if r.tail != nil {
 		r.tail.from = min(r.tail.from, i)
 	}
 }
 
-// noteReset records that a snapshot has replaced the log, if replay has passed r.base.
+// noteReset records that a snapshot has replaced the log, so that Open repeats the installation in the
+// new segment. It has no effect before replay reaches r.base, because the earlier batches are kept as
+// they are.
 func (r *replay) noteReset(meta raft.SnapshotMeta) {
 	if r.tail != nil {
 		r.tail.reset, r.tail.from = &meta, meta.Last.Index+1
 	}
 }
 
-// buildOpenBatch returns a single batch with the same effect as all batches after r.base. The caller must add
-// the entries, from b.prev.Index+1 to the end of the log.
+// buildOpenBatch returns the first batch for the segment that Open creates. That batch has the same
+// effect as all batches after r.base, which may not be durable. The caller must add the entries, from
+// b.prev.Index+1 to the end of the log.
 func (r *replay) buildOpenBatch() *batch {
 	b := &batch{kind: KindMark, hard: r.state.hard, mustSync: true}
 	if s := &r.state; r.tail.reset == nil && s.prev.Index >= r.tail.from && s.prev == s.snapshot.Last {
-		r.noteReset(s.snapshot) // the log at base lacks the entry that now precedes the log
+		r.noteReset(s.snapshot) // the batches that are kept lack the snapshot's last entry
 	}
 	// Corrupt entries covered by the snapshot were compacted away, and are not rewritten.
 	from := max(r.tail.from, r.state.first())
