@@ -13,9 +13,10 @@ import (
 // senders.
 const snapshotFilesMax = 6
 
-// checkBounded checks V4 (bounded resources) for disks at the end of a run: members delete old snapshots, and the
-// WAL segments that precede the older retained snapshot. World.runUntil bounds the number of events, and
-// raft.CheckState bounds the messages in flight.
+// checkBounded checks at the end of a run that disk usage is bounded (property V4): members delete old
+// snapshots, and the WAL segments that precede the older of the two retained snapshots. Other resources
+// are checked elsewhere: World.runUntil bounds the number of events, and raft.CheckState bounds the
+// messages in flight.
 func (w *World) checkBounded() {
 	for _, n := range w.survivors() {
 		if !n.up {
@@ -59,9 +60,9 @@ func (n *Node) list(dir string, suffixes ...string) (names []string) {
 	return names
 }
 
-// checkQueue checks V4 (bounded resources) for an actor's input queue: even while the actor is stalled, the other
-// actors must respect its flow-control limits. checkQueue runs at the start of the actor's turn, when the queue is
-// longest.
+// checkQueue checks that the input queue of an actor, one of a member's event loops, is bounded
+// (property V4). Even while the actor is stalled, the other actors must respect its flow-control limits.
+// checkQueue runs just before the actor takes its next batch of events, when the queue is longest.
 func (n *Node) checkQueue(a *actor) {
 	if a.ticks > 100 {
 		n.w.count.add("queues of an actor that stood still")
@@ -70,9 +71,10 @@ func (n *Node) checkQueue(a *actor) {
 		return
 	}
 	k, q := &n.w.plan.Replica, replica.QueuedIn(a.queue)
-	// The remaining events include link failures, and all links can fail at once, repeatedly. The limit therefore
-	// grows with the time since the queue was last empty. It can't use the actor's ticks: after a stall the actor
-	// may take only part of its queue, and links also fail while the machine's clock is frozen.
+	// Compute the limit for the events that have no flow control. They include link failures, and all
+	// links can fail at once, repeatedly, so the limit grows with the time since the queue was last
+	// empty. That time can't be measured in the actor's ticks: after a stall the actor may take only
+	// part of its queue, and links also fail while the machine's clock is frozen.
 	others := 64 + 4*len(n.w.nodes) + 2*int((n.w.now-a.emptied)/n.tickMicros)
 	bounded := func(what string, got, most int) {
 		if got > most {
@@ -81,7 +83,7 @@ func (n *Node) checkQueue(a *actor) {
 	}
 	bounded("writes", q.Writes, 1)
 	bounded("loads of older entries", q.Loads, 2*(len(n.w.nodes)+1)) // a refused load may be requested again
-	bounded("peer marks", q.Marks, 2)                                // one update, and one if the member is fenced
+	bounded("peer marks", q.Marks, 2)                                // one regular update, and one if the member must halt
 	bounded("bytes of committed entries", q.EntryBytes, k.ApplyBytesMax+q.LargestEntry)
 	bounded("requests in flight", q.Registered, k.PendingMax)
 	bounded("refusals", q.Refused, k.PendingMax+others)
@@ -94,9 +96,9 @@ func (n *Node) queueTooLong(a *actor, what string, got, most int) {
 		got, what, n.id, actorNames[a.id], most, a.ticks)
 }
 
-// checkEntryMemory checks V4 (bounded resources) for the entries that the Raft node holds in memory, whichever
-// actor is stalled. The message or entry that reaches a limit may exceed that limit. The check scans the entries,
-// so it runs only on every 16th tick.
+// checkEntryMemory checks that the log entries that the Raft node holds in memory are bounded (property
+// V4), even while the disk or the state machine is stalled. The one message or entry that reaches a
+// limit may exceed that limit. The check scans the entries, so it runs only on every 16th tick.
 func (n *Node) checkEntryMemory(node *raft.Node) {
 	if n.ticks[replica.ToCore]%16 != 0 {
 		return
@@ -108,9 +110,10 @@ func (n *Node) checkEntryMemory(node *raft.Node) {
 	}
 }
 
-// checkRoom checks V4 (bounded resources) for a watch stream: the member sends events and unrequested progress
-// notifications only while the stream has flow-control credit. The remaining fragments of a revision need no
-// credit. checkRoom is called when the state machine sends the responses.
+// checkRoom checks flow control on a watch stream (property V4, bounded resources): the member sends
+// events and unrequested progress notifications only while the client has room for them. If a revision
+// is split into several responses, only the first needs room. checkRoom is called when the state machine
+// sends the responses.
 func (s *watchStream) checkRoom(responses []mvcc.WatchResponse) {
 	for i := range responses {
 		r := &responses[i]
@@ -131,8 +134,8 @@ func (s *watchStream) checkRoom(responses []mvcc.WatchResponse) {
 	}
 }
 
-// checkIdle checks V5: once all clients have their responses, no member holds a request. A request that remains has
-// leaked, and enough such requests would exhaust the member's memory.
+// checkIdle checks that no member still holds a request once all clients have their responses (property
+// V5). A request that remains has leaked, and enough such requests would exhaust the member's memory.
 func (w *World) checkIdle() {
 	for _, n := range w.nodes {
 		if _, listed := w.oracle.config.Find(n.id); n.waiting() && (!listed || n.outForGood()) || n.predatesForce() {
@@ -144,7 +147,7 @@ func (w *World) checkIdle() {
 	w.runUntil(w.now+ticks*w.plan.Raft.TickMicros*(1_000_000+w.plan.DriftPPM)/1_000_000, nil)
 	for _, n := range w.survivors() {
 		if !n.up {
-			continue // a power loss that was still armed has stopped the member
+			continue // a power loss that was scheduled earlier has stopped the member
 		}
 		got, want := n.rep.Waiting(), replica.Waiting{}
 		for _, s := range w.load.streams {
@@ -152,7 +155,7 @@ func (w *World) checkIdle() {
 				want.Streams, want.Sinks = want.Streams+1, want.Sinks+1
 			}
 		}
-		if w.program != nil { // the program's leases may outlive the run
+		if w.program != nil { // a user-supplied client program's leases may outlive the run
 			want.Deadlines = min(got.Deadlines, len(w.oracle.model.Granted))
 		}
 		if got != want {

@@ -11,8 +11,9 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/model"
 )
 
-// checkReply checks a member's response to a write or a lease request. For a write it checks R10 (an acknowledged
-// write is in the committed log) and C1 (the result equals the model's result for that log).
+// checkReply checks a member's response to a write or a lease request. An acknowledged write must be in
+// the committed log (property R10), and its result must equal the result that the reference model
+// computes from that log (C1).
 func (w *World) checkReply(o *op, rep replica.Reply) {
 	switch {
 	case o.write() && o.serverAnswer == AnswerOK:
@@ -53,9 +54,10 @@ func permissionError(err error) bool {
 	return err == auth.ErrDenied || err == auth.ErrOldRevision || err == auth.ErrUserEmpty
 }
 
-// checkRead executes a read on a member's view and compares the result with the model at the view's revision (C1,
-// C2). It also checks real-time order: a linearizable read must not use a view older than any revision that a
-// client had seen before the read was called. applied is the highest revision that any member has applied.
+// checkRead executes a read on a member's state, and compares the result with the reference model at the
+// same revision (properties C1 and C2). It also checks real-time order: a linearizable read must not
+// return an older revision than any client had seen before the read began. applied is the highest
+// revision that any member has applied.
 func (w *World) checkRead(o *op, view *state.View, applied int64) {
 	rev := view.Revision()
 	if !o.query.Serializable && rev < o.floor {
@@ -85,8 +87,8 @@ func (w *World) checkRead(o *op, view *state.View, applied int64) {
 	o.read = got
 }
 
-// checkSession checks C1 for one connection: the revisions in a process's responses to a client never decrease,
-// even for serializable reads.
+// checkSession checks that the revisions that a client receives from one member process never decrease,
+// even for serializable reads (part of property C1).
 func (c *client) checkSession(o *op) {
 	if o.revision == 0 {
 		return // responses about leases have no revision
@@ -100,8 +102,8 @@ func (c *client) checkSession(o *op) {
 	c.heard = o.revision
 }
 
-// checkRefusals checks the part of R10 that needs the complete log: a refused write has not been applied, and no
-// write was applied twice.
+// checkRefusals checks, against the complete committed log, that no refused write was applied and that
+// no write was applied twice (property R10).
 func (w *World) checkRefusals() {
 	times := w.oracle.model.TimesPut()
 	for _, o := range w.load.ops {
@@ -130,10 +132,11 @@ func (n *Node) expectAnswer(o *op) {
 	n.open = append(n.open, openRequest{op: o, life: n.life, ticks: n.ticks})
 }
 
-// checkAnswered checks R11: a running member responds to every request, at the latest when the request times out.
-// The core actor counts the timeout until it hands the request over, and the apply actor counts from then on, so a
-// stall of either actor delays the response. The limit allows for a keep-alive of a checkpointed lease, which takes
-// two internal requests.
+// checkAnswered checks that a running member responds to every request, at the latest when the request
+// times out (property R11). The timeout is counted first by the event loop that runs Raft, and then by
+// the loop that applies entries, so a stall of either loop delays the response. The limit allows for the
+// slowest request, a keep-alive that takes two internal requests because the lease's remaining TTL was
+// checkpointed.
 func (n *Node) checkAnswered() {
 	limit := int64(3*n.w.plan.Replica.RequestTimeoutTicks + 4*n.w.plan.Raft.ElectionTicks)
 	for len(n.open) > 0 {
@@ -149,9 +152,10 @@ func (n *Node) checkAnswered() {
 	}
 }
 
-// lockBook checks K1 (mutual exclusion) from the responses that the clients of a lock received. A fencing token, or
-// fence, is the revision at which a client acquired the lock. Each token has one holder, and the tokens of the
-// guarded writes never decrease in revision order.
+// lockBook checks that a distributed lock provides mutual exclusion (property K1), using the responses
+// that the lock's clients received. A fencing token, or fence, is the revision at which a client
+// acquired the lock. Each token must have one holder. Writes that are conditional on holding the lock
+// ("guarded") must have non-decreasing tokens in revision order.
 type lockBook struct {
 	w       *World
 	holders map[int64]int // client ID by fencing token
@@ -183,7 +187,8 @@ func (b *lockBook) acquired(c *client, fence int64) {
 	}
 }
 
-// wrote records a guarded write that was acknowledged to the client c, and checks it against the other holders.
+// wrote records a write that the client c made while holding the lock, and checks that no other client
+// held the lock at that revision. fence is the revision at which c acquired the lock.
 func (b *lockBook) wrote(c *client, fence, revision int64) {
 	i := sort.Search(len(b.writes), func(i int) bool { return b.writes[i].revision >= revision })
 	b.writes = append(b.writes, guardedWrite{})
@@ -209,10 +214,11 @@ func (b *lockBook) wrote(c *client, fence, revision int64) {
 	}
 }
 
-// The rest of this file checks A1: clients see only the keys that they may read. Each authorization decision is
-// compared with the model elsewhere (Model.Apply for writes, mayRead for reads, checkCreation for watches). As an
-// independent check that needs no rules for ranges or transactions, the code below also verifies that the user may
-// read each key in a response or watch event.
+// The rest of this file checks that clients see only the keys that they may read (property A1). Each
+// authorization decision is compared with the reference model elsewhere (Model.Apply for writes, mayRead
+// for reads, checkCreation for watches). As an independent check that needs no rules for ranges or
+// transactions, the code below also verifies that the user may read each key in a response or watch
+// event.
 
 // checkSecrets checks that the caller may read every key in the result of a write.
 func (w *World) checkSecrets(c auth.Caller, r *state.Result) {
@@ -266,9 +272,9 @@ func (s secrets) txn(t *mvcc.TxnResult) {
 	}
 }
 
-// checkSent checks A1 for watch responses when the member sends them. A watcher may receive an event if its user
-// may read the key now, or could read it when the change was committed: events that precede the revocation of a
-// permission may still be in flight.
+// checkSent checks that the watch responses that a member sends reveal only permitted keys (property
+// A1). A watcher may receive an event if its user may read the key now, or could read it when the change
+// was committed: events that precede the revocation of a permission may still be in flight.
 func (s *watchStream) checkSent(responses []mvcc.WatchResponse) {
 	if s.user == "" {
 		return

@@ -7,8 +7,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// checkExpiry checks L1 when a lease expires: at least the TTL must have passed since the last acknowledged
-// keep-alive was sent. The check uses true time, and allows for clock drift.
+// checkExpiry checks that a lease has not expired early (property L1): at least the TTL must have passed
+// since the last acknowledged keep-alive was sent. The check uses the simulator's true time, and allows
+// for drift in the members' clocks.
 func (b *leaseBook) checkExpiry(l *leaseRecord) {
 	w := b.w
 	if w.now < l.renewed+b.minLifetime(l) {
@@ -17,9 +18,10 @@ func (b *leaseBook) checkExpiry(l *leaseRecord) {
 	}
 }
 
-// checkGap checks L5 when the leader of term expires a lease. After a stall longer than a heartbeat interval, the
-// leader must wait an election timeout before it expires leases that became due during or just after the stall,
-// because their keep-alives may still be queued.
+// checkGap checks that a stall of the leader does not make leases expire (property L5). It is called
+// when the leader of the given term expires a lease. After a stall longer than a heartbeat interval, the
+// leader must wait an election timeout before it expires leases that became due during or just after the
+// stall, because their keep-alives may still be queued.
 func (b *leaseBook) checkGap(l *leaseRecord, term raft.Term) {
 	w := b.w
 	k := w.plan.Raft
@@ -44,9 +46,10 @@ func (b *leaseBook) minLifetime(l *leaseRecord) int64 {
 	return ttl - ttl/1_000_000*(b.w.plan.DriftPPM+b.w.plan.ClockPPM)
 }
 
-// checkKeepAlive checks a successful keep-alive, and records it for L1. The response guarantees the TTL from the
-// time when the request was sent (L1), and a request that was sent after the lease was gone must not succeed (L4).
-// term is the term in which the responding member leads, or 0 if the member forwarded the leader's response.
+// checkKeepAlive checks and records a successful keep-alive. The response guarantees that the lease
+// lives for its TTL from the time when the request was sent (property L1), and a request that was sent
+// after the lease was gone must not succeed (L4). term is the term in which the responding member is the
+// leader, or 0 if the member only forwarded the leader's response.
 func (b *leaseBook) checkKeepAlive(o *op, term raft.Term) {
 	l := b.byID[o.lease]
 	if o.ttl <= 0 || l == nil {
@@ -66,8 +69,9 @@ func (b *leaseBook) checkKeepAlive(o *op, term raft.Term) {
 	}
 }
 
-// checkDeadline checks L1 when a leader responds to a keep-alive: the leader must really have extended the lease's
-// deadline by the TTL. A check at expiry alone could miss the bug, because a leader change also extends the lease.
+// checkDeadline checks that a leader that acknowledges a keep-alive has really extended the lease's
+// deadline by the TTL (property L1, no early expiry). Checking only when the lease expires could miss a
+// bug here, because a leader change also extends the lease.
 func (b *leaseBook) checkDeadline(o *op, l *leaseRecord) {
 	ticks, ok := o.node.rep.LeaseTicks(l.id)
 	if !ok {
@@ -85,9 +89,9 @@ func (b *leaseBook) checkDeadline(o *op, l *leaseRecord) {
 // after the entries that precede it.
 const expirySlack = 2 * second
 
-// slowCommitLatency is the commit latency above which L2 restarts its time limit, because a slow entry also delays
-// the revocations that follow it. For example, a configuration entry may wait for a distant member to catch up
-// entry by entry.
+// slowCommitLatency is the commit latency above which the time limit for expiring leases (see
+// checkExpiryDue) starts again, because a slow entry also delays the revocations that follow it. For
+// example, a configuration entry may wait for a distant member to catch up entry by entry.
 const slowCommitLatency = second
 
 // touch records that a client has sent a keep-alive, or has stopped waiting for the response. The lease may have
@@ -98,9 +102,9 @@ func (b *leaseBook) touch(id int64) {
 	}
 }
 
-// checkExpiryDue checks L2 when a lease expires: without faults and under a stable leader, a lease expires within
-// its TTL, a grace period of an election timeout, and a bounded delay. A lease that never expires fails V1 instead,
-// because the cluster doesn't converge.
+// checkExpiryDue checks that a lease has not expired too late (property L2). Without faults and under a
+// stable leader, a lease must expire within its TTL, plus a grace period of an election timeout and a
+// bounded delay. A lease that never expires is caught by the final convergence check (V1) instead.
 func (b *leaseBook) checkExpiryDue(l *leaseRecord) {
 	w := b.w
 	if w.phase < PhaseConverge {
@@ -125,8 +129,8 @@ type ending struct {
 	keys     []string
 }
 
-// noteEnding records the keys that the model has just deleted for a lease revocation at the given log index. before
-// is the length of the model's change list before the revocation.
+// noteEnding records the keys that the reference model has just deleted for a lease revocation at the
+// given log index. before is the length of the model's list of changes before the revocation.
 func (o *oracle) noteEnding(index uint64, before int) {
 	e := ending{}
 	for _, c := range o.model.Changes[before:] {
@@ -137,8 +141,8 @@ func (o *oracle) noteEnding(index uint64, before int) {
 	}
 }
 
-// checkEndings checks L3 for the entries from..to that the member has just applied: a revocation deletes exactly
-// the lease's keys, in one revision.
+// checkEndings checks the lease revocations among the entries from..to, which the member has just
+// applied: each must delete exactly the lease's keys, in one revision (property L3).
 func (n *Node) checkEndings(from, to uint64) {
 	for i := from; i <= to; i++ {
 		for _, e := range n.w.oracle.endings[i] {
@@ -171,8 +175,9 @@ func (n *Node) checkEnding(index uint64, e *ending) {
 	n.w.count.add("lease ends compared")
 }
 
-// checkCheckpoint checks L1 when a checkpoint of a lease's remaining TTL is committed. From then on, any new leader
-// may expire the lease after that remaining time, so no acknowledged keep-alive may guarantee a later expiry.
+// checkCheckpoint checks that a committed checkpoint of a lease's remaining TTL can't make the lease
+// expire early (property L1). Any new leader may expire the lease after that remaining time, so no
+// acknowledged keep-alive may have guaranteed a later expiry.
 func (b *leaseBook) checkCheckpoint(asOf uint64, c state.LeaseCheckpoint) {
 	w, l := b.w, b.byID[c.ID]
 	known := w.oracle.model.Granted[c.ID]
@@ -187,9 +192,10 @@ func (b *leaseBook) checkCheckpoint(asOf uint64, c state.LeaseCheckpoint) {
 	}
 }
 
-// checkLeases checks M2 for leases: the member and the model have the same leases, TTLs and checkpointed remaining
-// TTLs. The member must have applied the whole committed log. Comparing state hashes (M1) is not enough, because
-// they also agree if all members make the same mistake.
+// checkLeases checks that the member and the reference model have the same leases, TTLs and checkpointed
+// remaining TTLs (property M2). The member must have applied the whole committed log. Comparing the
+// members' state hashes is not enough, because the hashes also agree if all members make the same
+// mistake.
 func (n *Node) checkLeases(s *state.State) {
 	w := n.w
 	found := 0

@@ -41,7 +41,8 @@ func (w *World) converge(p Phase) {
 	w.trace.line(w.now, eventPhase, 0, "converged %s after the last fault", micros(w.now-began))
 }
 
-// awaitWrites runs the world until a write that was sent at or after began is acknowledged, or fails V1.
+// awaitWrites runs the simulation until a write that was sent at or after the time began is
+// acknowledged. If that takes too long, it reports a liveness violation (property V1).
 func (w *World) awaitWrites(began int64) {
 	done := func() bool {
 		for i := len(w.load.ops) - 1; i >= 0 && w.load.ops[i].call >= began; i-- {
@@ -66,9 +67,10 @@ func (n *Node) outForGood() bool {
 	return n.broken || n.absent || n.removed || n.predatesForce() || n.forgetful() && n.w.plan.neverRejoin()
 }
 
-// beyondBudget reports whether so many disks are damaged that no intact quorum remains, so that the cluster need
-// not recover. It considers the committed configuration and each survivor's active configuration, because a
-// member's promotion to voter may have been in progress when its disk was damaged.
+// beyondBudget reports whether the injected faults have exceeded what Raft tolerates: so many disks are
+// damaged that no intact quorum remains, and the cluster need not recover. It considers the committed
+// configuration and each surviving member's latest configuration, because a member's promotion to voter
+// may have been in progress when its disk was damaged.
 func (w *World) beyondBudget() bool {
 	if !w.plan.BeyondBudget {
 		return false
@@ -209,7 +211,7 @@ type refusal struct {
 	prev raft.Index
 }
 
-// refusals returns the AppendEntries rejections in a batch of events for the core actor.
+// refusals returns the AppendEntries rejections in a batch of input events for a member's Raft node.
 func refusals(batch []replica.Event) (list []refusal) {
 	for _, ev := range batch {
 		if m := replica.MessageOf(ev); m != nil && m.Type == raft.AppendEntriesReply && m.Reject {
@@ -219,8 +221,9 @@ func refusals(batch []replica.Event) (list []refusal) {
 	return list
 }
 
-// checkSearch checks a part of V1: after each rejected AppendEntries, the leader probes a lower index, until the
-// logs match or the follower needs a snapshot. A leader that repeated the same probe would never make progress.
+// checkSearch checks that after each rejected AppendEntries, the leader tries a lower index, until the
+// logs match or the follower needs a snapshot. A leader that repeated the same index would never make
+// progress (property V1, liveness).
 func (n *Node) checkSearch(heard []refusal, trace []raft.Event) {
 	for i := range trace {
 		ev := &trace[i]
@@ -243,9 +246,9 @@ func (n *Node) checkSearch(heard []refusal, trace []raft.Event) {
 // limited to an election timeout, which a slow disk can use up.
 const transferTries = 6
 
-// checkTransfer checks a part of V1: without faults, a leadership transfer succeeds while clients write
-// continuously. If the leader kept accepting writes during the transfer, the target might never catch up (thesis
-// §3.10).
+// checkTransfer checks that, without faults, a leadership transfer succeeds while clients write
+// continuously (property V1, liveness). If the leader kept accepting writes during the transfer, the
+// target might never catch up (thesis §3.10).
 func (w *World) checkTransfer() {
 	for range transferTries {
 		n := w.leader()
@@ -292,9 +295,9 @@ func (w *World) transferTo(n, to *Node) bool {
 	return ok || w.elected.leaders[w.elected.newest] == to.id
 }
 
-// checkLeaderDiskFault checks a part of V1: in an otherwise healthy cluster, the leader's disk fills up, or one of
-// its syncs hangs. Writes through another member must keep succeeding, and another member must become the leader
-// without an operator's help.
+// checkLeaderDiskFault fills up the leader's disk, or makes one of its syncs hang, in an otherwise
+// healthy cluster. Writes through another member must keep succeeding, and another member must become
+// the leader without an operator's help (property V1, liveness).
 func (w *World) checkLeaderDiskFault() {
 	n := w.leader()
 	other := w.successor(n)
@@ -333,8 +336,8 @@ func (w *World) healthy(n *Node) bool {
 	return true
 }
 
-// diskFaultPutsMax is enough puts to fill the preallocated space of the largest WAL segments, and the limit on
-// entries in memory.
+// diskFaultPutsMax is a number of puts that is enough to exhaust both the preallocated space of the
+// largest WAL segments and the limit on entries in memory.
 const diskFaultPutsMax = 400
 
 // keepDiskFull takes away the space that the member has freed on a full disk, as other programs would. Otherwise
@@ -345,9 +348,10 @@ func (n *Node) keepDiskFull() {
 	}
 }
 
-// keepWriting sends puts to the member through until n is no longer the leader, and then sends five more. Each put
-// must be acknowledged within a limit. The limit allows for the time that a newly elected leader waits before it
-// steps down for a slow disk, and for client timeouts.
+// keepWriting sends puts to another member (the argument through) until n is no longer the leader, and
+// then sends five more. Each put must be acknowledged within a time limit. The limit allows for client
+// timeouts, and for the time that a newly elected leader waits before it steps down because of a slow
+// disk.
 func (w *World) keepWriting(n, through *Node, check string) {
 	election := int64(w.plan.Raft.ElectionTicks) * w.plan.Raft.TickMicros
 	limit := 15*election + 2*w.plan.Load.Timeout
@@ -374,18 +378,21 @@ func (w *World) keepWriting(n, through *Node, check string) {
 	w.count.add("leaders replaced for their disk in calm")
 }
 
-// The limits of V2. The cluster has stableSettle timeouts to elect a leader. During the next stableWatch timeouts,
-// at most stableChangesMax terms may begin. The unit is the longest randomized election timeout.
+// The limits for the check that a cluster keeps its leader under a lasting partial partition (property
+// V2). The cluster has stableSettle timeouts to elect a leader. During the next stableWatch timeouts, at
+// most stableChangesMax terms may begin. The unit is the longest randomized election timeout.
 const (
 	stableSettle     = 5
 	stableWatch      = 12
 	stableChangesMax = 1
 )
 
-// stable checks V2. It cuts some links for the whole phase (see drawTopology). If some member can still exchange
-// messages with a quorum, the cluster must elect a leader and keep it. This requires pre-vote (a member that can't
-// win doesn't raise the term), leader stickiness (a member that hears from a leader votes for no other member) and
-// check-quorum (a leader that doesn't hear from a quorum steps down). See Cloudflare 2020 and openraft #2080.
+// stable checks that the cluster keeps a leader under a lasting partial partition (property V2). It cuts
+// some links for the whole phase (see drawTopology). If some member can still exchange messages with a
+// quorum, the cluster must elect a leader and keep it. This requires pre-vote (a member that can't win
+// doesn't raise the term), leader stickiness (a member that hears from a leader votes for no other
+// member) and check-quorum (a leader that doesn't hear from a quorum steps down). See Cloudflare's etcd
+// outage of 2020, and openraft #2080.
 func (w *World) stable() {
 	d := newDraw(w.plan.Seed, "stable")
 	members := w.oracle.config.Members
@@ -420,10 +427,10 @@ func (w *World) watchStable(what string, span micros) {
 	w.fail(Stuck, "V2 stable under permanent faults", 0, "no write was acknowledged within %s under %s; %s", span, what, w.clusterStatus())
 }
 
-// electable reports whether some running voter is connected in both directions to a quorum whose logs are no more
-// up to date than its own. If so, the cluster must elect a leader. Connectivity alone is not enough: if a minority
-// is left broken, the only member that reaches a quorum may lack the last committed entries, and without a leader
-// it never receives them.
+// electable reports whether some running voter is connected in both directions to a quorum whose logs
+// are no more up to date than its own. If so, the cluster must elect a leader. Connectivity alone is not
+// enough: if a minority is permanently down, the only member that reaches a quorum may lack the last
+// committed entries, and without a leader it never receives them.
 func (w *World) electable() bool {
 	c := &w.oracle.config
 	for _, n := range w.live() {
@@ -475,17 +482,18 @@ func drawTopology(d draw, members []raft.Member) (links [][2]raft.NodeID, what s
 	return links, "bridge"
 }
 
-// The time limits of V7, each the sum of a number of syncs and a number of election timeouts. Persisting a term or
-// a vote takes two syncs and may wait for other syncs, so an election and a commit take up to ten. The rest allows
-// for split votes.
+// The time limits for electing and keeping a leader on slow disks (property V7). Each limit is the sum
+// of a number of syncs and a number of election timeouts. Persisting a term or a vote takes two syncs
+// and may wait for other syncs, so an election and a commit take up to ten syncs. The remaining time
+// allows for split votes.
 const (
 	slowElectionSyncs, slowElectionTimeouts = 50, 30
 	slowWatchSyncs, slowWatchTimeouts       = 20, 15
 )
 
-// checkSlowDisks checks V7 in some of the random runs. It makes some or all disks slow, with syncs of up to ten
-// election timeouts, and then kills the leader or restarts all members. The cluster must elect a leader that
-// commits entries and stays the leader.
+// checkSlowDisks checks, in some of the random runs, that the cluster works on slow disks (property V7).
+// It makes some or all disks slow, with syncs of up to ten election timeouts, and then kills the leader
+// or restarts all members. The cluster must elect a leader that commits entries and stays the leader.
 func (w *World) checkSlowDisks() {
 	d := newDraw(w.plan.Seed, "slow disks")
 	members := w.survivors()
@@ -550,9 +558,10 @@ func (w *World) awaitSlowCommit(limit int64) {
 	}
 }
 
-// watchSlowLeader sends a put every pause µs for span µs, and checks that the cluster commits. It examines the
-// committed log instead of the responses, because the clients may time out. Leadership may move once, from a slow
-// disk to a fast disk.
+// watchSlowLeader sends puts at intervals of pause, for the duration span (both in µs), and checks that
+// the cluster commits entries. It examines the committed log instead of the responses, because the
+// clients may time out. Leadership may move once, from a member with a slow disk to a member with a fast
+// disk.
 func (w *World) watchSlowLeader(span, pause int64) {
 	term, committed := w.elected.newest, len(w.oracle.log)
 	var terms []raft.Term
@@ -580,9 +589,10 @@ func (w *World) watchSlowLeader(span, pause int64) {
 	}
 }
 
-// furtherSyncs returns the additional time, in µs, that a quorum needs to persist entry i under the sync policy
-// "always". V7's limits assume one sync per write, but this policy syncs once per entry, and Raft acknowledges only
-// complete writes. The result is 0 under other policies, and unless a quorum has or is writing the entry.
+// furtherSyncs returns the additional time, in µs, that a quorum needs to persist entry i under the sync
+// policy "always". The time limits for slow disks assume one sync per write, but this policy syncs once
+// per entry, and Raft acknowledges only complete writes. The result is 0 under other policies. It is
+// also 0 unless a quorum has the entry or is writing it.
 func (w *World) furtherSyncs(i raft.Index) int64 {
 	if !w.plan.policy().Sync.OneByOne() {
 		return 0

@@ -9,8 +9,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// checkConfigTransition checks R9 for two consecutive committed configurations: the set of voters changes only
-// through a joint configuration that contains both the old and the new set (Raft §6).
+// checkConfigTransition checks that, between two consecutive committed configurations, the set of voters
+// changes only through a joint configuration that contains both the old and the new set (Raft §6;
+// property R9).
 func (o *oracle) checkConfigTransition(n *Node, e *raft.Entry, next raft.Configuration) {
 	before := o.config
 	if err := next.Check(); err != nil {
@@ -35,9 +36,10 @@ func (o *oracle) checkConfigTransition(n *Node, e *raft.Entry, next raft.Configu
 	}
 }
 
-// checkChangeAppliedOnce checks R10 for membership changes: a request takes effect once, even if the network
-// duplicates it or it is retried at another leader. Consecutive configurations may carry the same request, for
-// example when a member that was added as a voter catches up and is promoted.
+// checkChangeAppliedOnce checks that a membership change request takes effect only once, even if the
+// network duplicates it or it is retried at another leader (property R10). Consecutive configurations
+// may carry the same request ID, for example when a member that was added as a voter catches up and is
+// promoted.
 func (o *oracle) checkChangeAppliedOnce(n *Node, e *raft.Entry, next raft.Configuration) {
 	asker, err := state.DecodeRequestID(next.Context)
 	if err != nil || asker.Seq == 0 || bytes.Equal(next.Context, o.config.Context) {
@@ -73,8 +75,9 @@ func oldVoters(c raft.Configuration) voterSet {
 	return s
 }
 
-// checkChanged checks R9 for an acknowledged membership change: a committed configuration must reflect the change.
-// known is the number of configurations that were committed when the change was requested.
+// checkChanged checks that an acknowledged membership change is reflected in a committed configuration
+// (property R9). known is the number of configurations that had been committed when the change was
+// requested.
 func (n *Node) checkChanged(change *raft.ConfigChange, known int) {
 	for i := known; i < len(n.w.oracle.configs); i++ {
 		if c := &n.w.oracle.configs[i].config; !c.Joint() && reflectsChange(c, change) {
@@ -98,9 +101,9 @@ func reflectsChange(c *raft.Configuration, change *raft.ConfigChange) bool {
 	return true
 }
 
-// checkConfigured checks R9 for a member whose commit index has advanced: its active configuration is at least as
-// new as the last configuration at or below that index. This holds whether the member got the configuration from
-// its log, from its own snapshot or from a leader's snapshot.
+// checkConfigured checks that a member whose commit index has advanced uses a configuration at least as
+// new as the last one committed at or below that index (property R9). This must hold whether the member
+// got the configuration from its log, from its own snapshot or from a leader's snapshot.
 func (n *Node) checkConfigured(commit raft.Index) {
 	if commit == n.last.commit {
 		return
@@ -125,7 +128,8 @@ func (n *Node) checkConfigured(commit raft.Index) {
 // peer (replica.Config.RemovalTicks).
 const removalWait = 5 * second
 
-// Counter names for the two ways in which a member learns of its removal. removalReasons has the text for films.
+// Names of the coverage counters for the two ways in which a member learns of its removal.
+// removalReasons has the corresponding text for a visual replay of the run.
 const (
 	removalApplied = "removals applied by the removed"
 	removalTold    = "removals told by others"
@@ -136,8 +140,9 @@ var removalReasons = map[string]string{
 	removalTold:    "it was removed from the cluster: the others refuse it, and say so",
 }
 
-// endRemoved stops a process that considers itself removed, as the server does, and checks R12: the member really
-// was removed. how is removalApplied or removalTold.
+// endRemoved stops a process that considers itself removed from the cluster, as the real server does,
+// and checks that the member really was removed (property R12). how says how the member learned of the
+// removal: removalApplied or removalTold.
 func (n *Node) endRemoved(how string) {
 	if _, listed := n.w.oracle.config.Find(n.id); listed {
 		n.w.unsafe("R12 only removed members end as removed", uint8(n.id), "the member is listed in %v, but exits as removed (%s)", n.w.oracle.config, how)
@@ -171,9 +176,10 @@ func (n *Node) runsRemoved() bool {
 	return !listed && n.staysOn && n.up
 }
 
-// removedThatMayRun returns the removed members that are allowed to keep running. A member exits once the peers
-// that don't refuse it no longer form a quorum, or once a peer refuses it and no reachable peer accepts it
-// (docs/differences.md). Removed members can therefore keep each other running.
+// removedThatMayRun returns the removed members that are allowed to keep running. Peers that know of a
+// member's removal refuse its connections. The member must exit once the peers that don't refuse it no
+// longer form a quorum, or once some peer refuses it and no reachable peer accepts it
+// (docs/differences.md). Removed members that accept each other can therefore keep each other running.
 func (w *World) removedThatMayRun() []*Node {
 	list := slices.DeleteFunc(w.live(), func(n *Node) bool { return !n.runsRemoved() })
 	exits := func(n *Node) bool {
@@ -210,12 +216,14 @@ func (n *Node) knowsAddressOf(o *Node) bool {
 	return route.Settled(o.at.own) || slices.Contains(route.Proven(), o.at.own) || slices.Contains(route.Addresses(), o.at.own)
 }
 
-// joinerTicks is how long a leader may take to promote a joiner that has caught up.
+// joinerTicks is how long a leader may take to promote a member that was added as a voter, once that
+// member has caught up as a learner.
 const joinerTicks = 10
 
-// checkJoiners checks a part of V1. A joiner is a member that was added as a voter, and is a learner until it
-// catches up. Once a joiner has caught up, the leader must promote it soon, regardless of other joiners.
-// checkJoiners is called after each turn of the core actor, but checks only once per tick.
+// checkJoiners checks that the leader promotes joiners (property V1, liveness). A joiner is a member
+// that was added as a voter, and is a learner until it catches up. Once a joiner has caught up, the
+// leader must promote it soon, regardless of other joiners. checkJoiners is called after each batch of
+// Raft events, but checks only once per tick.
 func (n *Node) checkJoiners(node *raft.Node, role raft.Role) {
 	if role == raft.Leader && n.joiners && n.joinersSeen != n.ticks[replica.ToCore] {
 		s := node.Status()
@@ -224,11 +232,12 @@ func (n *Node) checkJoiners(node *raft.Node, role raft.Role) {
 	}
 }
 
-// checkReadyJoiners fails V1 if a joiner has been ready for promotion for more than joinerTicks. opened reports
-// whether the leader has committed an entry of its own term, which it must do before it changes the configuration.
+// checkReadyJoiners reports a liveness violation if a learner that was added as a voter has been ready
+// for promotion for more than joinerTicks. opened is true if the leader has committed an entry of its
+// own term, which it must do before it changes the configuration.
 func (n *Node) checkReadyJoiners(s *raft.Status, opened bool) {
 	now := n.ticks[replica.ToCore]
-	led := now == n.joinersSeen+1 // the member was also a leader with joiners one tick ago
+	led := now == n.joinersSeen+1 // this check also ran on this leader in the previous tick
 	n.joinersSeen = now
 	free := led && opened && s.Config.At.Index <= s.Commit && !s.Config.Config.Joint() && s.Transferee == 0
 	for _, p := range s.Progress {
@@ -244,8 +253,9 @@ func (n *Node) checkReadyJoiners(s *raft.Status, opened bool) {
 	}
 }
 
-// noteJoiners updates the coverage counters for the joiners that are promoted or removed between two consecutive
-// committed configurations.
+// noteJoiners compares two consecutive committed configurations, and updates the coverage counters for
+// joiners that were promoted or removed. A joiner is a member that was added as a voter, and is a
+// learner until it catches up.
 func (w *World) noteJoiners(before, next *raft.Configuration) {
 	waiting := false // whether a joiner that was added earlier is still a learner
 	for _, m := range before.Members {
@@ -269,9 +279,10 @@ func (w *World) noteJoiners(before, next *raft.Configuration) {
 	}
 }
 
-// checkRelied checks V6: after an operator has added, moved or restarted a voter, that voter really votes and
-// acknowledges entries. The check isolates as many other voters as possible, starting with the leader. The
-// remaining minimal quorum, which needs this voter, must elect a leader and accept writes.
+// checkRelied checks that a voter that an operator has added, moved or restarted really votes and
+// acknowledges entries (property V6). The check isolates as many other voters as possible, starting with
+// the leader. The remaining minimal quorum, which needs this voter, must elect a leader and accept
+// writes.
 func (w *World) checkRelied() {
 	n := w.node(w.reliedOn)
 	if n == nil || w.plan.LeaveBroken {

@@ -15,7 +15,7 @@ type elections struct {
 	w           *World
 	leaders     map[raft.Term]raft.NodeID
 	votes       map[ballot]raft.NodeID
-	knownCommit map[ballot]raft.Index // the voter's Node.hearsay when it voted
+	knownCommit map[ballot]raft.Index // the highest commit index among the peers that the voter had reached
 	newest      raft.Term             // the highest term that has had a leader
 	since       int64                 // when the leader of that term was elected, µs
 	opened      raft.Term             // the highest term that has had a candidate
@@ -31,7 +31,8 @@ func (n *Node) ballot(term raft.Term) ballot {
 	return ballot{voter: n.id, disk: len(n.disks.lost), term: term}
 }
 
-// ballotFor finds the voter's durable vote for the candidate in term. It searches the voter's disks that the
+// ballotFor finds the voter's durable vote for the candidate in the given term, and reports whether
+// there is one. A voter whose disk was replaced has had several disks. ballotFor searches those that the
 // configuration c accepts, newest first.
 func (e *elections) ballotFor(candidate *Node, term raft.Term, voter *Node, c *raft.Configuration) (ballot, bool) {
 	for b := voter.ballot(term); b.disk >= 0; b.disk-- {
@@ -64,9 +65,9 @@ func (e *elections) leads(n *Node, term raft.Term) {
 	e.checkLeaderCompleteness(n, term)
 }
 
-// checkLeaderCompleteness checks R5, Leader Completeness (Raft §5.4). The new leader needs only the entries that
-// were known to be committed in an earlier term. If its votes were delayed, a leader of a later term may already
-// have committed entries that it lacks.
+// checkLeaderCompleteness checks the Leader Completeness property (Raft §5.4; R5) for a new leader. The
+// leader needs only the entries that were known to be committed in an earlier term. If the votes for it
+// were delayed, a leader of a later term may already have committed entries that it lacks.
 func (e *elections) checkLeaderCompleteness(n *Node, term raft.Term) {
 	log := e.w.oracle.log
 	for i := len(log); i > 0; i-- {
@@ -93,9 +94,10 @@ func (e *elections) voted(n *Node, hard raft.HardState) {
 	e.votes[b] = hard.Vote
 }
 
-// checkVotes checks the condition on which R1 depends: a quorum of the new leader's configuration (both halves, if
-// it is joint) has durably voted for it. A member can win an election and append a configuration in the same turn,
-// so the configurations before and after the turn are both accepted.
+// checkVotes checks the condition on which Election Safety (property R1) depends: a quorum of the new
+// leader's configuration (both halves, if it is joint) has durably voted for it. A member can win an
+// election and append a configuration while processing one batch of events, so the configurations before
+// and after that batch are both accepted.
 func (e *elections) checkVotes(n *Node, term raft.Term) {
 	before, now := n.config0, raftOf(n.rep).Status().Config.Config
 	elected := func(c *raft.Configuration) bool {
@@ -106,9 +108,10 @@ func (e *elections) checkVotes(n *Node, term raft.Term) {
 	}
 }
 
-// began checks V3, which bounds the growth of terms: no member's term is higher than the highest term that has had
-// a candidate. A member becomes a candidate after it has won a pre-vote or has received TimeoutNow. Pre-vote
-// requests never raise a term, however often a partitioned member sends them.
+// began checks that terms don't grow needlessly (property V3): no member's term is higher than the
+// highest term that has had a candidate. A member becomes a candidate after it has won a pre-vote or has
+// received TimeoutNow. Pre-vote requests never raise a term, however often a partitioned member sends
+// them.
 func (e *elections) began(n *Node, events []raft.Event, term raft.Term) {
 	for i := range events {
 		if events[i].Kind == raft.EventBecameCandidate {
@@ -124,9 +127,9 @@ func (e *elections) began(n *Node, events []raft.Event, term raft.Term) {
 // frames.
 const promiseBytesMax = 256
 
-// checkPromise checks an outgoing frame against the sender's durable state (R2, R7). A term, vote or
-// acknowledgement must be durable before it is sent. Comparing with the shadow detects a violation even if no crash
-// follows.
+// checkPromise checks that a term, vote or acknowledgement of entries is durable before the member sends
+// it (properties R2 and R7). It compares the outgoing frame with n.shadow, the simulator's own record of
+// the member's durable state, and so detects a violation even if no crash follows.
 func (n *Node) checkPromise(to raft.NodeID, frame []byte) {
 	if len(frame) > promiseBytesMax || transport.Kind(frame[4]) != transport.KindRaft {
 		return
@@ -157,10 +160,11 @@ func (n *Node) checkPromise(to raft.NodeID, frame []byte) {
 	}
 }
 
-// checkTimeoutNow checks a part of V1: the target of TimeoutNow has the leader's whole log. Otherwise the target
-// would depose the leader and then lose the election (thesis §3.10). There are two exceptions. A leader that aborts
-// the transfer accepts proposals again in the same turn, while an earlier TimeoutNow may still be in its output.
-// And a target in a later term ignores the message.
+// checkTimeoutNow checks that the target of a leadership transfer's TimeoutNow message has the leader's
+// whole log. Otherwise the target would depose the leader and then lose the election (thesis §3.10;
+// property V1, liveness). There are two exceptions. A leader that aborts the transfer accepts proposals
+// again at once, while an earlier TimeoutNow may still be waiting to be sent. And a target in a later
+// term ignores the message.
 func (n *Node) checkTimeoutNow(m *raft.Message, to raft.NodeID) {
 	node, other := raftOf(n.rep), n.w.node(to)
 	if node.Role() != raft.Leader || node.Term() != m.Term || other == nil || other.outForGood() || other.damaged || n.aborted || other.shadow.hard.Term > m.Term {
@@ -219,8 +223,8 @@ func (n *Node) checkWrites(writes []*raft.Persist) {
 	}
 }
 
-// termBefore returns the term of the entry that precedes p.Entries[i]. It returns false if that entry is in another
-// write that is not durable yet.
+// termBefore returns the term of the entry that precedes p.Entries[i], and whether that term is known.
+// The term is unknown if the entry is in another write that is not durable yet.
 func (n *Node) termBefore(p *raft.Persist, i int) (raft.Term, bool) {
 	if i > 0 {
 		return p.Entries[i-1].Term, true
@@ -254,9 +258,10 @@ func (n *Node) checkMatching(e *raft.Entry, prev raft.Term, known bool) {
 	}
 }
 
-// checkCommitted checks R7 when a leader advances its commit index: at that moment, the entry is durable on a
-// majority (of each half, in a joint configuration). A member doesn't count if the leader knew that it had lost
-// durable state, whatever the member had acknowledged before.
+// checkCommitted checks that when a leader advances its commit index, the entry is durable on a
+// majority, or on a majority of each half of a joint configuration (property R7). A member doesn't count
+// if the leader knew that the member had lost durable state, whatever the member had acknowledged
+// before.
 func (n *Node) checkCommitted(commit raft.Index) {
 	node := raftOf(n.rep)
 	term, ok := termAt(node, commit)
@@ -276,7 +281,8 @@ func (n *Node) checkCommitted(commit raft.Index) {
 	if durable(&n.config0) {
 		return
 	}
-	// The leader may have changed its configuration during this turn, so try the new configuration too.
+	// The leader may have changed its configuration in the same batch of events, so try the new
+	// configuration too.
 	now := node.Status().Config.Config
 	if !durable(&now) {
 		n.w.unsafe("R7 committed is durable", uint8(n.id), "leader of term %d commits %v in %v (%v before); durable: %s",
@@ -284,8 +290,9 @@ func (n *Node) checkCommitted(commit raft.Index) {
 	}
 }
 
-// noteDisowned records the peers that the member knows to have lost durable state, for checkCommitted in the next
-// turn. The current turn can't use the list, because the member may have committed before it learned of the loss.
+// noteDisowned records the peers that this member knows to have lost durable state, so that
+// checkCommitted doesn't count them toward a quorum. The list applies only from the member's next batch
+// of events, because in the current batch the member may have committed before it learned of the loss.
 func (n *Node) noteDisowned(node *raft.Node) {
 	n.disowns = n.disowns[:0]
 	if !n.w.restored {
@@ -332,8 +339,9 @@ func (w *World) durableText(c *raft.Configuration) string {
 	return text
 }
 
-// checkSynced checks the basis of R7: when the WAL reports a write as durable, the disk has no unsynced part of it.
-// The shadow trusts that report, so the report is verified at once, and not only after a power loss.
+// checkSynced checks that when the WAL reports a write as durable, the simulated disk has no unsynced
+// part of that write (a basis of property R7). The other checks trust the WAL's report, so it is
+// verified at once, and not only after a power loss.
 func (n *Node) checkSynced(write raft.Write) {
 	if n.w.plan.unsynced() {
 		return
@@ -395,10 +403,10 @@ func (n *Node) countMisdelivered(node *raft.Node, m *raft.Message) {
 	}
 }
 
-// checkAnswers checks a basis of R7 and C1: the match index (for commits) and the heartbeat round (for reads) that
-// a leader records for a follower were acknowledged by that follower in the leader's current term. A response from
-// an earlier term proves nothing: either log may have been truncated since, and the follower may have followed
-// other leaders.
+// checkAnswers checks that the match index (for commits) and the heartbeat round (for reads) that a
+// leader records for a follower were acknowledged by that follower in the leader's current term.
+// Properties R7 and C1 depend on this. A response from an earlier term proves nothing: either log may
+// have been truncated since, and the follower may have followed other leaders.
 func (n *Node) checkAnswers(term raft.Term) {
 	for _, p := range raftOf(n.rep).Status().Progress {
 		a := n.w.node(p.ID).answered[n.id]
@@ -416,7 +424,8 @@ func (n *Node) checkAnswers(term raft.Term) {
 	}
 }
 
-// checkPreVotes checks a part of V3: a member that wins a pre-vote has really been granted pre-votes by a quorum.
+// checkPreVotes checks that a member that claims to have won a pre-vote was really granted pre-votes by
+// a quorum (part of property V3).
 func (n *Node) checkPreVotes(trace []raft.Event) {
 	for i := range trace {
 		ev := &trace[i]
@@ -432,8 +441,8 @@ func (n *Node) checkPreVotes(trace []raft.Event) {
 	}
 }
 
-// countSuccession updates the coverage counters for the fast election that starts when the leader's connections
-// close.
+// countSuccession updates the coverage counters for the early election that followers start when the
+// leader's connections close, which indicates that its process has exited.
 func (n *Node) countSuccession(trace []raft.Event) {
 	for i := range trace {
 		switch ev := &trace[i]; {
@@ -450,8 +459,9 @@ func (n *Node) countSuccession(trace []raft.Event) {
 	}
 }
 
-// checkMonotonic checks R8 for one process: the term and commit index never decrease, and applied ≤ commit. If a
-// leader has advanced its commit index, it also checks R7. It is called after each turn of the core actor.
+// checkMonotonic checks that, within one run of a member's process, the term and commit index never
+// decrease, and applied ≤ commit (property R8). If a leader has advanced its commit index, it also calls
+// checkCommitted. It is called after each batch of events that the Raft node processes.
 func (n *Node) checkMonotonic(term raft.Term, commit raft.Index) {
 	w := n.w
 	if term < n.last.term || commit < n.last.commit {
@@ -502,17 +512,19 @@ func senderRestarted(m *raft.Message, node *raft.Node, batch []replica.Event) bo
 	})
 }
 
-// checkFollowsLeader checks a part of V1: a candidate that receives a message from the leader of its term becomes a
-// follower (Raft §5.2). heard is the result of termOfLeaderHeard before the turn.
+// checkFollowsLeader checks that a candidate that receives a message from the leader of its term becomes
+// a follower (Raft §5.2; property V1, liveness). heard is the term in which the candidate received such
+// a message in the last batch of events, or 0 (see termOfLeaderHeard).
 func (n *Node) checkFollowsLeader(heard raft.Term, role raft.Role, term raft.Term) {
 	if heard != 0 && role == raft.Candidate && term == heard {
 		n.w.fail(Stuck, "V1 a candidate that hears the leader follows it", uint8(n.id), "n%d is still a candidate in term %d, although it received a message from that term's leader", n.id, term)
 	}
 }
 
-// checkLeads checks R9 for a leader. A leader that was removed or demoted steps down once that configuration is
-// committed (thesis §4.2.2). A leader promotes only a learner that has nearly caught up, because commits would
-// otherwise wait for the new voter (thesis §4.2.1).
+// checkLeads checks two rules of membership changes on a leader (property R9). A leader that was removed
+// or demoted steps down once that configuration is committed (thesis §4.2.2). A leader promotes only a
+// learner that has nearly caught up, because commits would otherwise wait for the new voter (thesis
+// §4.2.1).
 func (n *Node) checkLeads(role raft.Role, commit raft.Index) {
 	if role != raft.Leader {
 		return
@@ -537,7 +549,7 @@ func (n *Node) checkLeads(role raft.Role, commit raft.Index) {
 const promotionLag = 10
 
 func (n *Node) checkPromoted(next *raft.Configuration) {
-	mine := n.last.persisted // from before this turn, since the leader may have decided before its latest write
+	mine := n.last.persisted // the earlier value, since the leader may have decided before its latest write
 	for _, m := range next.Members {
 		before, known := n.config0.Find(m.ID)
 		if !m.Voter || !known || !before.Learner() {

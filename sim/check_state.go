@@ -11,8 +11,9 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/model"
 )
 
-// checkApplied checks M1: a member at applied index i has the model's revision at i, and the same state hash as
-// every other member at i. At random, it also compares the member's keys with the model (M2).
+// checkApplied checks that a member that has applied index i has the reference model's revision at i,
+// and the same state hash as every other member at i (property M1). At random, it also compares the
+// member's keys with the model (M2).
 func (n *Node) checkApplied(s *state.State) {
 	w, index := n.w, s.AppliedIndex()
 	if index < n.last.applied {
@@ -46,8 +47,9 @@ func (n *Node) checkApplied(s *state.State) {
 	}
 }
 
-// checkModel checks M2 by reading all keys from the member and the model at up to four revisions: the current
-// revision, a random readable revision, a compacted revision and a future revision.
+// checkModel checks that the member's keys equal the reference model's (property M2). It reads all keys
+// from both at up to four revisions: the current revision, a random readable revision, a compacted
+// revision and a future revision.
 func (n *Node) checkModel(v *state.View) {
 	w, m := n.w, n.w.oracle.model
 	compact, now := max(v.CompactRevision(), 0), v.Revision()
@@ -74,8 +76,9 @@ func (n *Node) checkModel(v *state.View) {
 	w.count.add("model comparisons")
 }
 
-// checkHashKV checks M2 for etcd's HashKV at the current revision. The hash covers every retained version of each
-// key, including versions that the ranges of checkModel don't return.
+// checkHashKV checks that etcd's HashKV call returns the same hash for the member as for the reference
+// model, at the current revision (property M2). The hash covers every retained version of each key,
+// including versions that checkModel doesn't read.
 func (n *Node) checkHashKV(v *state.View) {
 	m, now, compact := n.w.oracle.model, v.Revision(), v.CompactRevision()
 	if slices.ContainsFunc(m.Compactions, func(c mvccmodel.Compaction) bool { return c.Revision == now }) {
@@ -87,9 +90,10 @@ func (n *Node) checkHashKV(v *state.View) {
 	}
 }
 
-// checkNotOutvoted checks M1 for a member with corrupted memory that keeps running after a comparison of state
-// hashes. The member may continue only if no quorum of intact members has reported a different hash at the member's
-// newest hashed entry.
+// checkNotOutvoted checks that a member whose memory the simulator has corrupted stops once it can know
+// that its state is wrong (property M1). It is called if the member keeps running after comparing state
+// hashes with its peers. That is allowed only if no quorum of intact members has reported a different
+// hash at the member's newest hashed entry.
 func (n *Node) checkNotOutvoted(config *raft.Configuration, others []replica.MemberHashes) {
 	own := n.rep.Apply.StateHashes()
 	if n.memory != memorySpoilt || len(own) == 0 {

@@ -53,14 +53,16 @@ func (n *Node) rejoined() {
 	n.w.count.add("members taken in again")
 }
 
-// markRepaired stops counting the member's disk as damaged, unless the disk has lost writes or an active fault will
-// lose some. The fault planner may then damage another disk.
+// markRepaired stops counting the member's disk as damaged, unless the disk has lost writes or an active
+// fault will lose some. The simulator limits the number of disks that are damaged at a time, so it may
+// then damage another disk.
 func (n *Node) markRepaired() {
 	n.scattered, n.rotten = false, nil
 	n.damaged = n.forgetful() || slices.ContainsFunc(n.disk.troubles, func(t *trouble) bool { return t.lost && (t.left > 0 || n.disk.errors > 0) })
 }
 
-// adoptShadow replaces the shadow with the term, vote and log that the member has recovered.
+// adoptShadow resets n.shadow, the simulator's record of the member's durable state, to the term, vote
+// and log that the member has recovered.
 func (n *Node) adoptShadow(found raft.Status) {
 	term := func(i raft.Index) raft.Term { t, _ := termAt(raftOf(n.rep), i); return t }
 	n.shadow = shadow{hard: raft.HardState{Term: found.Term, Vote: found.Vote}, base: raft.EntryID{Index: found.First - 1, Term: term(found.First - 1)}}
@@ -69,8 +71,9 @@ func (n *Node) adoptShadow(found raft.Status) {
 	}
 }
 
-// checkRecovered checks S1, and R2 and R8 across restarts: a restarted member recovers everything that it had
-// synced, and recovers each interrupted write either completely or not at all.
+// checkRecovered checks that a restarted member recovers everything that it had synced, and recovers
+// each interrupted write either completely or not at all (property S1). This also extends the checks of
+// votes and terms (R2, R8) across restarts.
 func (n *Node) checkRecovered(repaired bool) {
 	w, node := n.w, raftOf(n.rep)
 	found := node.Status()
@@ -99,9 +102,9 @@ func (n *Node) checkRecovered(repaired bool) {
 	switch {
 	case n.installed(found):
 	case n.disk.unproven != proofThere && n.shadow.keeps(found):
-		// The disk lost the newest batch before a mark batch proved it durable, which recovery can't tell from a
-		// torn write (docs/log-format.md, recovery step 6). Only entries can be lost this way, because terms and
-		// votes are written twice.
+		// The disk lost the newest write before any later write recorded that it had been synced.
+		// Recovery can't tell that from a torn write (docs/log-format.md, recovery step 6). Only entries
+		// can be lost this way, because terms and votes are written twice.
 		w.count.add("losses that nothing can tell")
 		n.loseDisk()
 		n.adoptShadow(found)
@@ -132,9 +135,10 @@ func (n *Node) matches(o *shadow, found raft.Status) bool {
 	return true
 }
 
-// installed reports whether recovery has completed the installation of a snapshot: the log was reset to the
-// member's snapshot, although the shadow has no such completed write (docs/log-format.md, recovery steps 9 and 10).
-// If so, installed updates the shadow. A snapshot from a later term advances the term and clears the vote.
+// installed reports whether recovery has completed the installation of a snapshot: the log was reset to
+// the member's snapshot, although the simulator saw no such write complete (docs/log-format.md, recovery
+// steps 9 and 10). If so, installed updates n.shadow, the simulator's record of the member's durable
+// state. A snapshot from a later term advances the term and clears the vote.
 func (n *Node) installed(found raft.Status) bool {
 	applied := raft.Index(stateOf(n.rep).AppliedIndex())
 	log := n.w.oracle.log
@@ -153,8 +157,10 @@ func (n *Node) installed(found raft.Status) bool {
 	return true
 }
 
-// superHeld returns the newest durable version of the WAL's superblock. Finding the version takes a scan of the
-// WAL, so superHeld returns 0 unless the coming power loss will tear all unsynced writes on an undamaged disk.
+// superHeld returns the version number of the newest durable superblock (the WAL's metadata file), for
+// checkSuper to compare after a power loss. Finding the version takes a scan of the WAL, so superHeld
+// returns 0, which skips the check, unless the disk is undamaged and the coming power loss will tear all
+// unsynced writes.
 func (n *Node) superHeld() uint64 {
 	if !n.tears || n.damaged {
 		return 0
@@ -162,9 +168,9 @@ func (n *Node) superHeld() uint64 {
 	return superVersion(n.fs.Crash(n.w.diskDraw.Rand, disk.CrashOptions{DropAll: true}))
 }
 
-// checkSuper checks S1 for the superblock after a power loss: the version on disk is at least held, the version
-// that was durable before. The WAL writes and syncs the superblock's two copies one after the other, so one copy is
-// always intact.
+// checkSuper checks that the WAL's superblock (its metadata file) has survived a power loss: the version
+// on disk must be at least held, the version that was durable before (property S1). The WAL writes and
+// syncs the superblock's two copies one after the other, so one copy is always intact.
 func (n *Node) checkSuper(held uint64) {
 	if held == 0 {
 		return
@@ -203,8 +209,9 @@ func (d *diskState) noteSnapshotName(old, name string) {
 	d.unreported[origin] = name
 }
 
-// checkSnapshots checks a part of S1: when a member reports a snapshot as written or received, the file and its
-// name are durable. The WAL may then discard the entries that the snapshot covers.
+// checkSnapshots checks that when a member reports a snapshot as written or received, the file and its
+// name are durable (part of property S1). This matters because the WAL may then discard the entries that
+// the snapshot covers.
 func (n *Node) checkSnapshots(origin snapshotOrigin) {
 	n.disk.unreported[origin] = ""
 	if n.damaged || n.disk.errors > 0 {
@@ -218,9 +225,9 @@ func (n *Node) checkSnapshots(origin snapshotOrigin) {
 	n.w.count.add("snapshots compared with the disk")
 }
 
-// checkCut checks a part of S1: the log is compacted up to a snapshot only when the member's own log is durable up
-// to the snapshot's last entry. A member applies entries once they are durable on a quorum, so its snapshot can be
-// ahead of its own WAL.
+// checkCut checks that the log is compacted up to a snapshot only when the member's own log is durable
+// up to the snapshot's last entry (part of property S1). A member applies entries once they are durable
+// on a quorum, so its snapshot can be ahead of its own WAL.
 func (n *Node) checkCut(events []replica.Event) {
 	for _, ev := range events {
 		meta := replica.CompactOf(ev)
@@ -233,8 +240,9 @@ func (n *Node) checkCut(events []replica.Event) {
 	}
 }
 
-// noteUnread tracks, from the core actor's input, the snapshot that the member knows to be unreadable. Writing a
-// new snapshot clears the record, because the new file may replace the unreadable file.
+// noteUnread records in n.unread which snapshot the member has found to be unreadable, according to a
+// batch of its input events. Writing a new snapshot clears the record, because the new file may replace
+// the unreadable file.
 func (n *Node) noteUnread(batch []replica.Event) {
 	for _, ev := range batch {
 		switch ev := ev.(type) {
@@ -250,8 +258,9 @@ func (n *Node) noteUnread(batch []replica.Event) {
 	}
 }
 
-// checkOffers checks a part of V1: a leader never offers a snapshot that it knows to be unreadable, since the
-// follower would never catch up. The leader must write a new snapshot instead.
+// checkOffers checks that a leader never tries to send a snapshot that it knows to be unreadable, since
+// the follower would never catch up (property V1, liveness). The leader must write a new snapshot
+// instead.
 func (n *Node) checkOffers(orders []replica.SnapshotOrder) {
 	for _, o := range orders {
 		if o.Last == n.unread {
@@ -260,15 +269,17 @@ func (n *Node) checkOffers(orders []replica.SnapshotOrder) {
 	}
 }
 
-// rotten tracks bit rot in a cold file, which only the scrubber of a running member reads: a snapshot, or a WAL
-// segment that is no longer written.
+// rotten tracks injected corruption in a cold file: a snapshot, or a WAL segment that is no longer
+// written. A running member reads such a file only during its periodic checksum verification
+// (scrubbing).
 type rotten struct {
 	passes   int64 // the number of completed scrub passes after which the disk is checked
 	failures int   // the number of checks that have found the disk still damaged
 }
 
-// markRotten records that a file was damaged. If the file is cold and the disk has no other damage, the member's
-// scrubber must find and repair the damage (see checkScrubbed).
+// markRotten records that the simulator has corrupted a file. If the file is a snapshot or an old WAL
+// segment, and the disk has no other damage, the member's background verification must find and repair
+// the damage (see checkScrubbed).
 func (n *Node) markRotten(file string) {
 	alone := !n.damaged
 	n.markDamaged()
@@ -278,7 +289,9 @@ func (n *Node) markRotten(file string) {
 	}
 }
 
-// awaitPass defers the check of the disk until a scrub pass that starts after now has completed.
+// awaitPass postpones checkScrubbed until the member has completed a full verification pass over its
+// files that started after now. The pass in progress doesn't count, because it may already have read the
+// damaged file.
 func (n *Node) awaitPass() { n.rotten.passes = n.rep.Log.Scrubbed().Passes + 2 }
 
 // cold returns a function that reports whether a file is a snapshot, or a WAL segment other than the newest.
@@ -290,8 +303,8 @@ func (n *Node) cold() func(file string) bool {
 	}
 }
 
-// noteDamage records the disk damage and the repairs that the member reports. Reporting damage that was never
-// injected fails S1.
+// noteDamage records the disk damage and the repairs that the member reports. It is a violation
+// (property S1) to report damage that the simulator never injected.
 func (n *Node) noteDamage(out *replica.Output) {
 	for _, d := range out.Damage {
 		n.unhealed++
@@ -307,9 +320,10 @@ func (n *Node) noteDamage(out *replica.Output) {
 	}
 }
 
-// checkScrubbed checks a part of S1: once a full scrub pass has run since the damage, and the member reports all
-// damage as repaired, a replica can be opened on a copy of the disk. The disk then counts as intact, so any later
-// failure to restart is a bug.
+// checkScrubbed checks that a running member repairs corruption on its own disk (part of property S1).
+// Once the member has verified all its files since the damage, and reports all damage as repaired, it
+// must be able to start from a copy of the disk. The disk then counts as intact, so any later failure to
+// restart is a bug.
 func (n *Node) checkScrubbed() {
 	r := n.rotten
 	if r == nil || n.unhealed > 0 || n.rep.Log.Scrubbed().Passes < r.passes {
@@ -328,8 +342,9 @@ func (n *Node) checkScrubbed() {
 	n.awaitPass()
 }
 
-// scrubFailuresMax is how often checkScrubbed tolerates a disk that is still damaged, because the superblock with
-// the log's new start may not be written yet.
+// scrubFailuresMax is how many times checkScrubbed tolerates that a member reports its disk as repaired
+// but could not start from it. The WAL may not yet have recorded durably that the damaged segment is no
+// longer part of the log.
 const scrubFailuresMax = 3
 
 const (
@@ -339,8 +354,9 @@ const (
 
 const setAsideDir = dataDir + "/set-aside"
 
-// checkKept checks H1 for each disk operation of a member: a file in the set-aside directory is never changed,
-// replaced or removed.
+// checkKept checks that a disk operation does not change, replace or remove a file in the set-aside
+// directory, where a member that rejoins the cluster keeps its old data. Such a file may hold the last
+// copy of a write (property H1).
 func (n *Node) checkKept(op disk.Op) {
 	if op.Kind == disk.OpRename && strings.HasPrefix(op.NewName, setAsideDir) {
 		op.Name = op.NewName
@@ -363,7 +379,8 @@ func dataFiles(fs *disk.Mem, dir string) (files []string) {
 	return files
 }
 
-// noteFiles records the durable data files of a waiting member.
+// noteFiles records the durable data files of a member that can't start and is waiting for a repair or
+// for readmission to the cluster (see checkSetAside).
 func (n *Node) noteFiles() {
 	n.fs.SetInjector(nil) // don't inject faults into the check's own operations
 	defer n.attachInjector()
@@ -371,8 +388,9 @@ func (n *Node) noteFiles() {
 	n.waitedWith = slices.DeleteFunc(dataFiles(n.fs, dataDir), func(file string) bool { return slices.Contains(volatile, path.Join(dataDir, file)) })
 }
 
-// checkSetAside checks H1 for a member that has rejoined: every data file that it held while it waited to rejoin
-// has been moved to the set-aside directory. The member can't know which file has the last copy of a write.
+// checkSetAside checks that a member that has rejoined with an empty log has destroyed no data (property
+// H1): every data file that it held while it waited to rejoin must have been moved to the set-aside
+// directory. The member can't know which file has the last copy of a write.
 func (n *Node) checkSetAside(held []string) {
 	fs := n.fs.Clone()
 	dirs, _ := fs.List(setAsideDir) // missing if the disk was empty
@@ -390,8 +408,8 @@ func (n *Node) checkSetAside(held []string) {
 	}
 }
 
-// checkRewritten checks S1 and H1 for a log that a repair or --force-new-cluster has rewritten: the term, the vote
-// and all committed entries are preserved.
+// checkRewritten checks that a log that a repair or --force-new-cluster has rewritten still has its
+// term, its vote and all its committed entries (properties S1 and H1).
 func (n *Node) checkRewritten(found raft.Status) {
 	if !n.shadow.keeps(found) {
 		n.w.unsafe("S1 recovery finds what was synced", uint8(n.id), "recovered term %d vote %v, but the durable state was %s", found.Term, found.Vote, n.shadow.text())
@@ -404,9 +422,10 @@ func (n *Node) checkRewritten(found raft.Status) {
 	}
 }
 
-// checkRefusal checks H2 when n refuses a peer's connection. All members of a run share one history, because an
-// unavoidable fork ends the run. A member may therefore refuse only a removed peer or a replaced disk, unless
-// either disk predates a forced new cluster.
+// checkRefusal checks that n is right to refuse a peer's connection (property H2). All members of a run
+// share one history, because the simulator ends a run in which histories unavoidably diverge. A member
+// may therefore refuse only a removed peer or a replaced disk, unless either member's disk is from
+// before an operator forced a new cluster.
 func (n *Node) checkRefusal(peer *Node, refusal *transport.Refusal) {
 	switch {
 	case refusal.Code == transport.RefusedRemoved:
@@ -426,15 +445,16 @@ func (n *Node) readmittedMeanwhile() bool {
 	return n.waitedUnreadable && bound.Learner() && bound.Incarnation != 0 && bound.Incarnation != n.incarnation
 }
 
-// checkConflict checks H2 for Raft messages: no leader contradicts a member's committed entries.
+// checkConflict checks that no member halts because a leader's log contradicts its committed entries
+// (property H2, one history per cluster).
 func (n *Node) checkConflict(ev *raft.Event) {
 	if ev.Kind == raft.EventConflict {
 		n.w.unsafe(checkOneHistory, uint8(n.id), "n%d halts: %v", n.id, ev)
 	}
 }
 
-// checkLineage checks H2 for a committed configuration: once the cluster has a lineage (the ID of its history),
-// only an operator's forced restart changes it.
+// checkLineage checks that a committed configuration keeps the cluster's lineage, the ID of its history
+// (property H2). Once assigned, the lineage changes only if an operator forces a new cluster.
 func (o *oracle) checkLineage(n *Node, e *raft.Entry, next raft.Configuration) {
 	switch before := o.config.Lineage; {
 	case before == next.Lineage:

@@ -195,9 +195,9 @@ func (s *watchStream) caughtUp() bool {
 // watcher is reading.
 const deliveryTicks = 100
 
-// checkDelivery checks W9's time limit: an event that the member has applied reaches a reading watcher within
-// deliveryTicks. This includes watchers that were created, or fell behind a compaction, during the faults. It is
-// called periodically after the faults have stopped.
+// checkDelivery checks that an event that the member has applied reaches a reading watcher within
+// deliveryTicks (part of property W9). This includes watchers that were created, or fell behind a
+// compaction, during the faults. It is called periodically after the faults have stopped.
 func (s *watchStream) checkDelivery() {
 	w := s.w
 	// Give a slow reader time to work off its backlog first.

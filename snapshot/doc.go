@@ -59,8 +59,8 @@
 // the digest. After a restart, the receiver verifies its partial file and truncates
 // it at the first invalid part.
 //
-// A [Sender] verifies the chain as it reads, so corruption is detected on the member
-// that has it. Package server/replica then writes a new snapshot.
+// A [Sender] verifies the hashes as it reads, so corruption is detected on the member that has the
+// damaged file. Package server/replica then writes a new snapshot.
 //
 // # Design decisions
 //

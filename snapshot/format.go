@@ -145,8 +145,8 @@ func nameOf(section string) (n sectionName) {
 
 func (n sectionName) String() string { return string(bytes.TrimRight(n[:], "\x00")) }
 
-// appendBlockHeader appends the encoding of h to dst. It sets h.hash from the previous part's hash, the
-// header's fields and the block's zstd frame.
+// appendBlockHeader appends the encoding of h to dst. It computes h.hash from the header's fields, the
+// block's compressed data (frame), and previous, the hash of the preceding block or file header.
 func appendBlockHeader(dst []byte, h *blockHeader, previous uint64, frame []byte) []byte {
 	start := len(dst)
 	dst = append(dst, blockMagic...)
@@ -273,8 +273,8 @@ func footerSizeValid(n uint32) bool {
 		(n-uint32(footerSize(0)))%sectionEntryBytes == 0
 }
 
-// decodeFooter decodes a footer without verifying its hash. That hash depends on the last block's, so callers
-// use verifyFooter after they have read the blocks.
+// decodeFooter decodes a footer without verifying its hash. The footer's hash depends on the last
+// block's hash, so callers use verifyFooter after they have read the blocks.
 func decodeFooter(b []byte) (f footer, err error) {
 	n, err := footerSizeAt(b)
 	if err != nil || n != len(b) {
@@ -301,7 +301,8 @@ func decodeFooter(b []byte) (f footer, err error) {
 	return f, nil
 }
 
-// verifyFooter verifies the hash of the encoded footer b, given the previous part's hash.
+// verifyFooter verifies the hash of the encoded footer b. previous is the hash of the last block, or of
+// the header if the file has no blocks.
 func verifyFooter(b []byte, f *footer, previous uint64) error {
 	if blockHash(previous, b[:len(b)-footerTailBytes], nil) != f.digest {
 		return fmt.Errorf("footer: checksum mismatch")

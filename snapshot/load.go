@@ -22,7 +22,7 @@ func runInline(task func()) (wait func()) {
 const lookahead = 8
 
 // Load calls add for each record, in the order in which the records were written. A record is valid only
-// during the call. Later blocks are read and decompressed meanwhile by run, which may be nil.
+// during the call. If run is not nil, Load uses it to read and decompress later blocks concurrently.
 //
 // Load returns nil only after it has verified the whole file. After an error, the caller must discard
 // all records that add has received.
@@ -43,14 +43,14 @@ func (r *Reader) Load(run Runner, add func(section string, record []byte) error)
 	})
 }
 
-// Taker receives consecutive records of one section, each prefixed with its length as a uvarint, and
-// returns two optional functions that process them. work runs first, at any time and on any goroutine,
-// and then finish. Calls of the Taker and of finish are in file order. The records are valid until
-// finish has run.
+// Taker is a callback that processes a snapshot's records in parallel. It receives consecutive records
+// of one section, each prefixed with its length as a uvarint, and returns two optional functions. work
+// may run at any time and on any goroutine, and finish runs after work. The calls of the Taker, and the
+// calls of finish, are in file order. The records are valid until finish has run.
 type Taker func(section string, records []byte) (work func(), finish func() error, err error)
 
-// LoadParts is like Load, for a state that several goroutines can build: run also executes the work
-// functions that take returns.
+// LoadParts is like Load, but lets several goroutines build the state. It passes groups of records to
+// take, and uses run to execute the work functions that take returns (see [Taker]).
 func (r *Reader) LoadParts(run Runner, take Taker) error {
 	l := &loader{r: r, run: run, take: take, offset: r.firstBlock, hash: r.header.hash}
 	if run == nil {
@@ -75,7 +75,7 @@ type loader struct {
 	run         Runner
 	offset      int64       // file offset of the next block's header
 	number      uint32      // number of the next block
-	hash        uint64      // hash of the previous part
+	hash        uint64      // hash of the previous block, or of the file's header
 	lastSection sectionName // section of the previous block
 
 	slots     [lookahead]slot
@@ -88,24 +88,25 @@ type loader struct {
 	sections []Section
 }
 
-// slot holds a block in progress. The slot's task writes buffer, decoded and err, so call wait before reading
-// them.
+// slot holds a block that is being loaded. A concurrent task writes buffer, decoded and err, so call
+// wait before reading those fields.
 type slot struct {
 	block        blockHeader
 	at           int64
 	previousHash uint64
 	buffer       []byte // header and frame
-	headroom     int    // headroomBytes, or 0 for a section's first block, which continues no record
-	decoded      []byte // the headroom, followed by the uncompressed block
-	joined       []byte // used instead of decoded if the partial record exceeds the headroom
+	headroom     int    // bytes reserved before the block (headroomBytes), or 0 for a section's first block
+	decoded      []byte // the reserved bytes, followed by the uncompressed block
+	joined       []byte // replaces decoded if the record carried over exceeds the reserved bytes
 	err          error
 	decoder      *zstd.Decoder
 	wait         func()
 	finish       func() error // the Taker's finish function, or nil
 }
 
-// headroomBytes is the space reserved before an uncompressed block. The partial record from the previous
-// block is copied there, which avoids copying the block itself.
+// headroomBytes is the space reserved in front of an uncompressed block. If a record starts in the
+// previous block, its first bytes are copied into this space. That makes the record contiguous without
+// copying the block itself.
 const headroomBytes = 16 << 10
 
 func (l *loader) load() error {
@@ -179,7 +180,8 @@ func (r *Reader) decode(s *slot) error {
 	return nil
 }
 
-// deliver waits until the oldest undelivered block is decompressed, and passes its records to the Taker.
+// deliver waits until the next block in file order is decompressed, and passes its records to the
+// caller's callback, l.take.
 func (l *loader) deliver() error {
 	s := &l.slots[(l.head+l.delivered)%lookahead]
 	s.wait()
@@ -226,7 +228,7 @@ func (l *loader) finish() error {
 	return nil
 }
 
-// takerError adds the file name and block number to an error from the Taker.
+// takerError adds the file name and block number to an error from the caller's callback.
 func (l *loader) takerError(s *slot, err error) error {
 	return fmt.Errorf("snapshot: load %s, block %d: %w", l.r.name, s.block.number, err)
 }
@@ -298,9 +300,9 @@ var errRecord = errors.New("bad record length")
 // enough that 64-bit arithmetic on lengths can't overflow.
 const recordBytesMax = 1 << 40
 
-// completeRecords returns the records that end in the block in slot s, and their number. It saves the rest of
-// the block in l.partial. That buffer grows only with the data actually read, so a corrupt length can't cause
-// a large allocation.
+// completeRecords returns the records that end in the block in slot s, and their number. If the block's
+// last record continues in the next block, its start is saved in l.partial. That buffer grows only with
+// the data actually read, so a corrupt length can't cause a large allocation.
 func (l *loader) completeRecords(s *slot) (records []byte, count uint64, err error) {
 	from := s.headroom - len(l.partial)
 	if from < 0 {

@@ -128,7 +128,8 @@ func (r *Reader) StateHash() uint64 { return r.footer.stateHash }
 // Size returns the file's size in bytes.
 func (r *Reader) Size() int64 { return r.size }
 
-// Digest returns a hash that identifies the whole file: the last hash of its chain.
+// Digest returns a hash that identifies the whole file. It is the footer's hash, which depends on the
+// hashes of the header and of all blocks.
 func (r *Reader) Digest() uint64 { return r.footer.digest }
 
 // Incoming returns the description of this file that a sender passes to the receiver's [Dir.Receive].
@@ -166,8 +167,8 @@ func (r *Reader) readInto(b []byte, offset int64) error {
 	return nil
 }
 
-// corrupt returns err as a *[CorruptError] at offset. [ErrUnknownFormat] is not corruption, and only gets the
-// file name added.
+// corrupt wraps err in a *[CorruptError] for the given offset. The exception is [ErrUnknownFormat],
+// which is not corruption; corrupt only adds the file name to that error.
 func (r *Reader) corrupt(offset int64, err error) error {
 	return corruptAt(r.name, offset, err)
 }

@@ -62,7 +62,8 @@ func (d *Dir) Receive(in Incoming) (*Receiver, error) {
 // resumeBytes is the size of each read when the start of a resumed transfer is verified.
 const resumeBytes = 256 << 10
 
-// resume verifies the existing partial file, and truncates it after the last valid part.
+// resume verifies the file left by an interrupted transfer, and truncates it after the last valid
+// header, block or footer.
 func (r *Receiver) resume() error {
 	size, err := r.file.Size()
 	if err != nil {
@@ -83,7 +84,8 @@ func (r *Receiver) resume() error {
 	return r.rewind()
 }
 
-// rewind truncates the partial file after the last verified part. The sender must resend the rest.
+// rewind truncates the partially received file after the last verified header, block or footer. The
+// sender must resend the rest.
 func (r *Receiver) rewind() error {
 	r.offset = r.verifier.rewind()
 	if err := r.file.Truncate(r.offset); err != nil {
@@ -128,7 +130,8 @@ func (r *Receiver) Write(offset int64, chunk []byte) error {
 	return r.maybeSync(len(chunk))
 }
 
-// maybeSync syncs the file after every syncBytes, so that a large final sync doesn't delay the WAL's syncs.
+// maybeSync syncs the file each time another syncBytes bytes have been written. One large sync at the
+// end would delay the syncs of the write-ahead log on the same disk.
 func (r *Receiver) maybeSync(written int) error {
 	if r.unsynced += int64(written); r.unsynced < syncBytes {
 		return nil
@@ -228,8 +231,8 @@ type verifier struct {
 	done   bool
 }
 
-// feed consumes the file's next bytes. It returns a *[CorruptError] for the first invalid part, or
-// [ErrUnknownFormat]. After an error, call rewind before feeding more bytes.
+// feed verifies the file's next bytes. It returns a *[CorruptError] for the first invalid header, block
+// or footer, or [ErrUnknownFormat]. After an error, call rewind before feeding more bytes.
 func (c *verifier) feed(b []byte) error {
 	if len(c.pending) > 0 {
 		c.pending = append(c.pending, b...)
@@ -253,7 +256,8 @@ func (c *verifier) rewind() int64 {
 	return c.verified
 }
 
-// verifyPart verifies the part at the start of b and returns its size, or 0 if the part is incomplete.
+// verifyPart verifies the header, block or footer at the start of b, and returns its size. It returns 0
+// if b does not contain all of that part yet.
 func (c *verifier) verifyPart(b []byte) (int, error) {
 	switch {
 	case c.done && len(b) > 0:

@@ -11,8 +11,8 @@ import (
 // scrubBytes is the number of bytes that one step of a Scrub reads.
 const scrubBytes = 256 << 10
 
-// Scrub verifies a snapshot's hash chain in steps, to detect latent corruption early. Otherwise the file
-// would not be read until the next restart, or until a peer needs it.
+// Scrub verifies a snapshot file's checksums in small steps, to detect latent corruption early.
+// Otherwise the file would not be read until the next restart, or until a peer needs it.
 type Scrub struct {
 	dir    *Dir
 	last   raft.EntryID

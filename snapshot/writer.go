@@ -49,11 +49,11 @@ type Writer struct {
 	next       func() error // the next step, or nil if there is none
 	err        error        // the first error, which every later Step returns
 	file       vfs.File
-	*workspace // borrowed from Options.Benches until the Writer is done
+	*workspace // compressor and buffers, borrowed from a pool until the Writer is done
 
 	offset   int64
 	unsynced int64
-	hash     uint64 // hash of the last part written
+	hash     uint64 // hash of the header or block written last
 	footer   footer
 
 	consumed   int    // number of bytes of raw that were already written

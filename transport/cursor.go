@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// cursor consumes values from a payload. It keeps the first error, after which all reads return
-// zero. A decoder can therefore read its fields in order and check err once, at the end. It must
-// not use a value to size an allocation before it has checked err.
+// cursor reads encoded values from the front of a payload. It records the first error in err, and all
+// later reads return zero values. A decoder can therefore read its fields in order and check err once,
+// at the end. But the decoder must check err before it uses a value to size an allocation.
 type cursor struct {
 	rest []byte
 	err  error
@@ -23,8 +23,8 @@ func (c *cursor) fail(format string, args ...any) {
 	c.rest = nil
 }
 
-// bytes consumes the next n bytes, and returns nil if n is 0. The result aliases the payload. what
-// names the field in error messages.
+// bytes consumes the next n bytes, and returns nil if n is 0. The result aliases the payload. The
+// argument what is the field's name for error messages.
 func (c *cursor) bytes(n int, what string) []byte {
 	if c.err != nil || n == 0 {
 		return nil

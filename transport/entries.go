@@ -44,7 +44,7 @@ func appendEntries(dst []byte, prev raft.EntryID, entries []raft.Entry) []byte {
 }
 
 func decodeEntries(c *cursor, prev raft.EntryID) []raft.Entry {
-	count := int64(c.u32("entry count")) // as a 32-bit int, the count could be negative
+	count := int64(c.u32("entry count")) // int64, because the count could be negative as a 32-bit int
 	// Also bound count by the number of entries that the remaining bytes could hold, so that a
 	// false count cannot cause a large allocation.
 	if count == 0 || count > EntriesMax || count > int64(len(c.rest)/entryHeaderBytes) {

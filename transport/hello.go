@@ -25,11 +25,11 @@ import (
 //	│ u16    │         │                                            │
 //	80       82        82+length
 //
-// From the lowest bit, the flags are Snapshot, EndOnly, EndsEarly, TakesAnswers, the presence of
-// History, Duplex and Unlisted. History follows config, with a u16 length. The first release knows
-// only the Snapshot flag, and its Hello ends after the URLs. Unknown flags and trailing bytes are
-// reserved for later versions and are ignored, so that an old member can still respond to a newer
-// member.
+// Starting at the lowest bit, the flags encode these fields of [Hello]: Snapshot, EndOnly, EndsEarly,
+// TakesAnswers, whether History is present, Duplex and Unlisted. History follows config, with a u16
+// length. Release 0.1 knows only the Snapshot flag, and its Hello ends after the URLs. Unknown flags and
+// trailing bytes are reserved for later versions and are ignored, so that an old member can still
+// respond to a newer member.
 const helloBytesMin = 82
 
 // helloProcessBytes is the combined size of the nonce and config fields.
@@ -148,13 +148,13 @@ const (
 	RefusedMember                             // the acceptor is not the member that the dialer meant to reach
 	RefusedUnknownPeer                        // the dialer is not in the acceptor's address book
 	RefusedSelf                               // a member dialed itself
-	RefusedIncarnation                        // the dialer's disk or boot is not the one that the acceptor expects
+	RefusedIncarnation                        // the dialer's disk ID or boot number is not what the acceptor expects
 	RefusedBusy                               // a temporary refusal; the dialer may retry
 	RefusedSnapshot                           // the snapshot is not needed, or could not be stored
 	RefusedRemoved                            // the dialer was permanently removed from the cluster
-	RefusedCopy                               // another process runs as the dialer's member; sent only if the Hello has a Nonce
-	RefusedLineage                            // the dialer has another raft.Lineage; sent only if the Hello has a History
-	RefusedConflict                           // the dialer has committed different entries; sent only if the Hello has a History
+	RefusedCopy                               // another process has the dialer's member ID; sent only if Hello.Nonce is set
+	RefusedLineage                            // the dialer belongs to another cluster history; sent only if Hello.History is set
+	RefusedConflict                           // the dialer has committed different entries; sent only if Hello.History is set
 	refusalEnd
 )
 
@@ -195,9 +195,10 @@ func DecodeRefusal(b []byte) (Refusal, error) {
 	return Refusal{Code: RefusalCode(b[0]), Reason: reason}, nil
 }
 
-// CheckHello checks a peer's Hello against this member's own Hello, self. It returns nil if the
-// version, the cluster and the member IDs are acceptable. The caller must still check that
-// peer.From is a known member with the expected incarnation.
+// CheckHello checks a peer's handshake message against this member's own, self. It returns nil if the
+// protocol version, the cluster ID and the member IDs are acceptable, and otherwise the reason to refuse
+// the peer. The caller must still check that peer.From is a known member and has the expected disk ID
+// (incarnation).
 func CheckHello(self, peer Hello) *Refusal {
 	refuse := func(code RefusalCode, format string, args ...any) *Refusal {
 		return &Refusal{Code: code, Reason: fmt.Sprintf(format, args...)}

@@ -93,7 +93,7 @@ func AppendMessageFrame(dst []byte, m *raft.Message) []byte {
 func MessageBytesHint(m *raft.Message) int {
 	f := fieldsOf(m)
 	size := FrameHeaderBytes + envelopeBytes + 16*bits.OnesCount16(uint16(f))
-	size += 16*bits.OnesCount16(uint16(f&(hasRead|hasLife))) + 40*bits.OnesCount16(uint16(f&hasFence)) // the fields that exceed 16 bytes
+	size += 16*bits.OnesCount16(uint16(f&(hasRead|hasLife))) + 40*bits.OnesCount16(uint16(f&hasFence)) // extra for fields over 16 bytes
 	for i := range m.Entries {
 		size += entryHeaderBytes + len(m.Entries[i].Data)
 	}

@@ -15,22 +15,23 @@ type Route struct {
 	Listed []string
 	// Answered is the address of the last successful dial, or "" if there was none.
 	Answered string
-	// Told holds the addresses advertised in the peer's last Hello, if [Route.Tell] accepted them.
+	// Told holds the addresses that the peer advertised in its last handshake, if [Route.Tell] trusted
+	// them.
 	Told []string
 }
 
-// Tell records the addresses that the peer advertised in its Hello, if they can be trusted. newest
-// is the index of this member's newest configuration, and last is the process most recently
-// accepted as the peer.
+// Tell records the addresses that the peer advertised in its handshake, if they can be trusted. newest
+// is the log index of this member's newest configuration. last identifies the process that this member
+// most recently accepted as that peer.
 //
-// The addresses are trusted if the peer has a newer configuration that lists them, because the peer
-// may have moved in a change that this member missed. They are also trusted if the sender is the
-// process last, which has not yet restarted at its new address. Any other process is a copy of the
-// member, or was moved before the configuration was updated.
+// The addresses are trusted in two cases. First, the peer has a newer configuration that lists them, so
+// the peer may have moved in a change that this member missed. Second, the sender is the same process as
+// before, which has not yet restarted at its new address. Any other sender is a duplicate of the member,
+// or was moved before the configuration was updated.
 func (r *Route) Tell(addresses []string, peer *Hello, newest raft.Index, last Process) {
 	r.Told = nil
 	same := peer.Process() == last
-	if peer.Nonce == 0 { // the first release sends neither a nonce nor a configuration index
+	if peer.Nonce == 0 { // release 0.1 sends neither a nonce nor a configuration index
 		same = peer.Incarnation == last.Incarnation && peer.Boot == last.Boot
 	}
 	if same || peer.Config > newest && !peer.Unlisted {

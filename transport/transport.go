@@ -33,8 +33,9 @@ const (
 	KindHello
 	// KindRefusal is the response to a rejected Hello (AppendRefusal).
 	KindRefusal
-	// KindStanding reports, on a duplex connection, whether each of the two processes is confirmed
-	// as the only one that runs as its member (package internal/peering).
+	// KindStanding reports whether each of the connection's two processes is confirmed as the only
+	// process with its member ID. A duplicate could be running on a copy of the member's disk (see
+	// package internal/peering).
 	KindStanding
 	// KindTunnel requests or opens a connection to a member that can't be dialed.
 	KindTunnel
@@ -102,17 +103,17 @@ type Hello struct {
 	Boot        uint64
 	Snapshot    bool // the connection carries one snapshot stream
 	// Term and Durable are the sender's term and last durable entry. They appear in logs, and let
-	// internal/peering recognize a process that runs on an outdated copy of a disk. Raft detects
-	// lost state independently, from each message's raft.Life.
+	// package internal/peering recognize a process that runs on an outdated copy of a disk. Package raft
+	// does not rely on them: it detects lost state from a field of its own messages (see raft.Life).
 	Term    raft.Term
 	Durable raft.EntryID
 	// URLs lists the sender's peer URLs, comma-separated, in at most HelloURLsBytesMax bytes. A
 	// member that has missed configuration changes uses them to reach a leader that it does not
 	// know yet.
 	URLs string
-	// Nonce is chosen at random at each start. Together with Incarnation and Boot, it distinguishes
-	// the member's process from another process that runs on a copy of the member's disk. It is 0
-	// if the sender runs the first release, which has no nonce.
+	// Nonce is chosen at random at each start. Together with the disk ID (Incarnation) and the count of
+	// starts (Boot), it distinguishes the member's process from another process that runs on a copy of
+	// the member's disk. It is 0 if the sender runs release 0.1.
 	Nonce uint64
 	// Config is the index of the newest configuration that the sender knows.
 	Config raft.Index
@@ -125,14 +126,15 @@ type Hello struct {
 	// without this flag, such as the first release, receives responses only on a connection that
 	// the responder has dialed.
 	TakesAnswers bool
-	// Duplex: the sender reads every kind of frame on this connection, whichever side has dialed,
-	// and knows KindStanding and KindTunnel. Releases up to 916dbc68 don't.
+	// Duplex means that the sender reads every kind of frame on this connection, whichever side has
+	// dialed, and understands KindStanding and KindTunnel. Releases up to 0.3 don't set it.
 	Duplex bool
 	// Unlisted means that the sender's own configuration lists none of URLs as the sender's
 	// address.
 	Unlisted bool
-	// History summarizes the sender's log, in at most HelloHistoryBytesMax bytes that are
-	// opaque here. It is empty if the sender's version doesn't read lineages.
+	// History summarizes the sender's log, so that the receiver can detect whether the two members'
+	// histories have diverged. It has at most HelloHistoryBytesMax bytes, and is opaque to this package.
+	// It is empty if the sender's release predates raft.Lineage.
 	History string
 }
 

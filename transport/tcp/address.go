@@ -106,7 +106,7 @@ func (t *Transport) Listen(raw string) (net.Addr, error) {
 func (t *Transport) serverTLS() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		config, err := t.config.ListenTLS()
-		if err == nil && config.GetConfigForClient != nil { // crypto/tls would ignore it
+		if err == nil && config.GetConfigForClient != nil { // crypto/tls would not call a nested GetConfigForClient
 			if own, err := config.GetConfigForClient(hello); own != nil || err != nil {
 				return own, err
 			}

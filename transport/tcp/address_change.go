@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// dialListed dials the member's URLs in the configuration for as long as c is connected to a different URL, and
-// returns the first connection that succeeds. c stays in use meanwhile, because the member may restart at its
-// new URL much later, or never.
+// dialListed moves a peer's connection to the peer's new address. While the connection c uses a URL that
+// the configuration does not list for the peer, dialListed keeps dialing the listed URLs. It returns the
+// first connection that succeeds, or nil if ctx is canceled. c stays in use meanwhile, because the peer
+// may restart at its new URL much later, or never.
 func (l *link) dialListed(ctx context.Context, c *connection) *connection {
 	pause := newBackoff(&l.t.config)
 	for {
@@ -31,12 +32,13 @@ func (l *link) dialListed(ctx context.Context, c *connection) *connection {
 	}
 }
 
-// switchTimeout is how long a link waits for dialListed after its old connection has closed. The peer closes
-// the old connection as soon as it accepts the new one, which may be before dialListed has returned.
+// switchTimeout is how long to wait for a connection to a peer's new address (see dialListed) after the
+// old connection has closed. The peer closes the old connection as soon as it accepts the new one, which
+// may be before the dial has returned.
 const switchTimeout = 100 * time.Millisecond
 
-// successor is called after c has closed. It stops dialListed, and returns the connection that dialListed
-// found, or nil.
+// successor returns the connection to the peer's new address that replaces the closed connection c, or
+// nil if there is none. found delivers the result of dialListed, and cancel stops dialListed.
 func (l *link) successor(c *connection, found <-chan *connection, cancel func()) *connection {
 	if !l.t.route(l.id).Settled(c.URL) {
 		timer := time.NewTimer(switchTimeout)

@@ -14,10 +14,12 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// Snapshots, HTTP requests and relays need a connection of their own. If only the peer can dial, this
-// member asks the peer to call back (peering.Tunnel).
+// Snapshots, HTTP requests and relayed traffic each need a separate connection. If this member can't
+// dial a peer but the peer can dial this member, this member sends a request over the existing
+// connection that asks the peer to open another one, that is, to call back (see peering.Tunnel).
 
-// openSideStream opens an additional byte stream to the peer of c, along the same path as c.
+// openSideStream opens an additional byte stream to the peer of c. It reaches the peer in the same way
+// as c does: through a relaying member, by dialing, or by asking the peer to dial this member.
 func (t *Transport) openSideStream(ctx context.Context, c *connection) (net.Conn, error) {
 	switch {
 	case c.Via != 0:
@@ -28,8 +30,9 @@ func (t *Transport) openSideStream(ctx context.Context, c *connection) (net.Conn
 	return t.requestCall(ctx, c)
 }
 
-// indirect returns the connection that carries frames to a peer, if that connection is relayed or was dialed by
-// the peer. Otherwise it returns nil.
+// indirect returns the connection that carries frames to a peer, if this member did not dial the peer
+// directly: either a third member relays the connection, or the peer dialed it. Otherwise indirect
+// returns nil.
 func (t *Transport) indirect(id raft.NodeID) *connection {
 	if l := t.link(id); l != nil {
 		if c := l.send.Load(); c != nil && (!c.Dialed || c.Via != 0) {
@@ -39,9 +42,9 @@ func (t *Transport) indirect(id raft.NodeID) *connection {
 	return nil
 }
 
-// DialIndirect opens a connection to the member that has the given peer URL, if that member is connected but
-// can't be dialed. The connection includes TLS where needed, and reaches the member's Config.HTTP. Both results
-// are nil if the caller should dial the URL itself.
+// DialIndirect opens a connection to the member that has the given peer URL, if that member is connected
+// but can't be dialed directly. The connection includes TLS where needed, and is served by that member's
+// HTTP handler (Config.HTTP). Both results are nil if the caller should dial the URL itself.
 func (t *Transport) DialIndirect(ctx context.Context, peerURL *url.URL) (net.Conn, error) {
 	for _, row := range t.Stats() {
 		if c := t.indirect(row.ID); c != nil && slices.Contains(t.route(row.ID).Listed, peerURL.String()) {
@@ -70,7 +73,8 @@ func (t *Transport) requestCall(ctx context.Context, c *connection) (net.Conn, e
 	return nil, fmt.Errorf("tcp: member %v can't be dialed, and has not called back", c.Peer.From)
 }
 
-// takeCall passes a peer's callback connection to the call of requestCall that is waiting with the same token.
+// takeCall hands over a connection that a peer has opened at this member's request. token identifies the
+// request, for which requestCall is waiting.
 func (t *Transport) takeCall(conn net.Conn, token uint64) error {
 	called, waiting := t.calls.LoadAndDelete(token)
 	if !waiting {
@@ -89,7 +93,7 @@ func (t *Transport) callBack(c *connection, f transport.Frame) error {
 		return fmt.Errorf("%w: unexpected tunnel frame", transport.ErrMalformed)
 	}
 	if !t.calling.acquire() {
-		return nil // the request times out
+		return nil // too many dials are in progress; the peer's request will time out
 	}
 	t.work.Go(func() {
 		conn, err := t.dialURL(t.ctx, c.URL)

@@ -38,12 +38,13 @@ func purposeOf(h *transport.Hello) purpose {
 	return forFrames
 }
 
-// companionLifetime is the age at which a companion connection is replaced. Proxies and firewalls close idle
-// connections, but few of them do so this early.
+// companionLifetime is the age at which a companion, the idle connection that detects a peer's exit, is
+// replaced. Proxies and firewalls close idle connections, but few of them do so this early.
 const companionLifetime = 20 * time.Second
 
-// watchCompanion maintains a companion connection for c until ctx is canceled, and probes the peer if the
-// companion closes.
+// watchCompanion detects the exit of c's peer early. Until ctx is canceled, it keeps a second, idle
+// connection (the companion) open to that peer, which closes as soon as the peer's process is killed. If
+// the companion closes, watchCompanion checks whether the peer is still alive.
 func (l *link) watchCompanion(ctx context.Context, c *connection) {
 	for pause := newBackoff(&l.t.config); ; {
 		companion, err := l.t.open(ctx, l.id, c.URL, forCompanion)
@@ -72,9 +73,10 @@ func (c *connection) closesWithin(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// companionClosed pings the peer on c after c's companion has closed. If c is still open but no echo arrives in
-// time, it calls OnPeerClosed. If the peer responds later, it was only slow, and companionClosed calls
-// OnConnected.
+// companionClosed is called when the idle connection that detects the exit of c's peer has closed. It
+// pings the peer on c. If c is still open but no response arrives in time, it reports the peer as exited
+// (Handler.OnPeerClosed). If the peer responds later, it was only slow, and companionClosed reports it
+// as connected again.
 func (l *link) companionClosed(c *connection) {
 	if c.responds(max(l.t.config.AnswerWithin, 4*l.stats.shortestRoundTrip())) || c.ended() {
 		return
@@ -85,8 +87,9 @@ func (l *link) companionClosed(c *connection) {
 	}
 }
 
-// holdCompanion passes an accepted companion connection to the holder, which keeps it open until this process
-// exits.
+// holdCompanion accepts an idle connection that a peer has opened to detect this process's exit. It
+// passes the socket to t.holder, which keeps the socket open and makes it close promptly if this process
+// is killed.
 func (t *Transport) holdCompanion(conn net.Conn) error {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -97,8 +100,9 @@ func (t *Transport) holdCompanion(conn net.Conn) error {
 	return t.holder.Hold(raw)
 }
 
-// startHolder starts the holder of companion connections, if it is not running yet. If the platform doesn't
-// support a holder, peers detect this process's exit from their ordinary connections. t.mu must be held.
+// startHolder starts t.holder, if it is not running yet. The holder keeps idle connections from peers
+// open in such a way that they close promptly if this process is killed. If the platform doesn't support
+// that, peers detect the exit later, from their ordinary connections. t.mu must be held.
 func (t *Transport) startHolder() {
 	if t.holder != nil {
 		return

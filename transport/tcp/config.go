@@ -19,9 +19,9 @@ import (
 // Config configures a Transport, and can't be changed afterward. Only Self and Handler are required. For the
 // other fields, the zero value selects the documented default.
 type Config struct {
-	// Self returns this member's current Hello, with Cluster, From, Incarnation, Boot, Term and Durable set.
-	// The transport fills in the fields that describe the connection. Self is called for every handshake, and
-	// must not block.
+	// Self returns this member's current handshake message, with Cluster, From, Incarnation, Boot, Term
+	// and Durable set. The transport fills in the fields that describe the connection. Self is called
+	// for every handshake, and must not block.
 	Self func() transport.Hello
 	// Advertise lists the URLs where others can dial this member.
 	Advertise []string
@@ -32,15 +32,16 @@ type Config struct {
 	// differs from the one in the configuration.
 	Vet func(peer transport.Hello) *transport.Refusal
 
-	// NoRelay keeps this member from requesting, forwarding and accepting relayed connections.
+	// NoRelay disables relaying, in which a third member forwards the traffic of two members that can't
+	// connect directly. This member then neither requests, forwards nor accepts relayed connections.
 	NoRelay bool
-	// Vouched makes peers accept this process as the member even if they can't dial it, and without waiting for
-	// every voter to report that it knows of no other such process. The caller asserts that no other process
-	// runs as this member.
+	// Vouched asserts that no other process runs with this member's ID. Normally, peers that can't dial
+	// a process accept it only after every voter has reported that it knows of no duplicate. If Vouched
+	// is set, they accept this process without waiting for those reports.
 	Vouched bool
-	// Mark, if set, returns the high-water mark of a member's durable state, from raft.Node.PeerMarks. The
-	// transport ignores a process that can't be dialed and whose disk is older than that mark. Mark must not
-	// block or call the Transport.
+	// Mark, if set, returns the highest durable state that a member is known to have had (see
+	// raft.Node.PeerMarks). The transport ignores a process that claims to be that member if the process
+	// can't be dialed and its disk has an older state. Mark must not block or call the Transport.
 	Mark func(raft.NodeID) raft.PeerMark
 
 	// DialTLS and ListenTLS are called for every TLS connection, so that certificates can change while the

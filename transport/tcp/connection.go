@@ -21,7 +21,7 @@ type connection struct {
 	queue  *queue
 
 	link    *link         // set by Transport.register
-	gate    atomic.Uint32 // a peering.Gate: which of the peer's frames are delivered
+	gate    atomic.Uint32 // a peering.Gate, which filters the frames received from the peer
 	refusal atomic.Pointer[transport.Refusal]
 	// decided is signaled when gate or refusal changes.
 	decided chan struct{}
@@ -52,8 +52,9 @@ func connectionOf(c *peering.Conn) *connection {
 	return c.Socket.(*connection)
 }
 
-// run registers the connection with the table, and sends and receives frames until the connection closes or ctx
-// is canceled. It returns the reason.
+// run registers the connection with the table of connections (peering.Table), and sends and receives
+// frames until the connection closes or ctx is canceled. It returns the error that closed the
+// connection.
 func (c *connection) run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, c.stream.hangUp)()
 	defer c.stream.hangUp()
@@ -61,7 +62,8 @@ func (c *connection) run(ctx context.Context) error {
 	if !c.t.register(c) {
 		return net.ErrClosed
 	}
-	// Check the peer again: Transport.Review misses a connection between its handshake and its registration.
+	// Check again that the peer is still accepted. If the peer was removed between its handshake and its
+	// registration, Transport.Review did not see this connection.
 	if !c.Dialed && c.t.noLongerAccepted(c.Peer) {
 		c.stream.hangUp()
 	}
@@ -138,9 +140,10 @@ func (c *connection) read() error {
 	}
 }
 
-// awaitGate delays reading until the table has accepted or refused the peer's process. It is used for older
-// releases, which don't exchange peering.Standing frames. Such a peer can't learn when it is accepted, so it
-// would not resend frames that were dropped before then.
+// awaitGate delays reading from the connection until this member has decided whether the connected
+// process really is the peer, and not a duplicate. It is used only for peers with an older release. Such
+// a peer is not told when it has been accepted, so it would not resend frames that were dropped before
+// then.
 func (c *connection) awaitGate() {
 	deadline := time.NewTimer(c.t.config.HandshakeTimeout)
 	defer deadline.Stop()
@@ -175,8 +178,9 @@ func (c *connection) handle(f transport.Frame) error {
 	return c.deliver(f)
 }
 
-// deliver passes a frame to the handler, if c.gate allows it. The gate drops frames from a process that is not
-// yet confirmed as the peer.
+// deliver passes a received frame to the handler, unless c.gate filters it out. The gate drops frames
+// until the connected process is confirmed to be the peer, and not a duplicate that runs on a copy of
+// the peer's disk.
 func (c *connection) deliver(f transport.Frame) error {
 	gate := peering.Gate(c.gate.Load())
 	if !gate.Admits(f) {
@@ -193,10 +197,10 @@ func (c *connection) deliver(f transport.Frame) error {
 	return err
 }
 
-// refuse stops delivering the peer's frames, sends it the reason, and closes the connection after a delay that
-// lets the peer close first. The first release, whose Hello has no Nonce, expects no refusal after the
-// handshake, and redials immediately when a connection closes. Such a peer is sent no refusal; its pings are
-// ignored until it times out.
+// refuse stops delivering the peer's frames, sends the peer the reason, and closes the connection after
+// a delay that lets the peer close first. Release 0.1, recognizable by a zero Hello.Nonce, expects no
+// refusal after the handshake, and redials immediately when a connection closes. Such a peer is sent no
+// refusal; its pings are ignored until it times out.
 func (c *connection) refuse(why *transport.Refusal) {
 	c.refusal.Store(why)
 	signal(c.decided)
@@ -235,8 +239,9 @@ func (c *connection) pingCounts() (pings, pongs int, ponged <-chan struct{}) {
 	return c.pings, c.pongs, c.ponged
 }
 
-// responds sends a ping on a dialed connection, and reports whether the echo arrives within the timeout. The
-// timeout restarts while the reader is handling frames that precede the echo.
+// responds sends a ping on a dialed connection, and reports whether the echo arrives within the timeout.
+// The timeout starts again if the reader was busy with other frames meanwhile, because the echo may be
+// queued after them.
 func (c *connection) responds(within time.Duration) bool {
 	earlier, _, _ := c.pingCounts()
 	handled := c.handled.Load()

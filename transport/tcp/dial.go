@@ -14,19 +14,21 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// The listener of a killed process may briefly outlive its connections. It then accepts a redial,
-// only to reset the connection.
+// These constants bound the immediate retries of a dial that the peer accepts and then drops. The
+// listener of a killed process may briefly outlive its connections, and then accepts a dial only to
+// reset the connection.
 const (
 	redialsMax  = 4
 	redialPause = 2 * time.Millisecond
 )
 
-// keepDialing maintains a direct connection to the peer, redialing as needed, until the link is canceled.
+// keepDialing maintains a direct connection to the peer, redialing as needed, until the peer is removed
+// or the Transport is closed.
 func (l *link) keepDialing() {
 	for pause := newBackoff(&l.t.config); l.ctx.Err() == nil; pause.wait(l.ctx, l.wake) {
 		addresses := l.t.route(l.id).Addresses()
 		if len(addresses) == 0 && !readTable(l.t, func(table *peering.Table) bool { return table.Listed(l.id) }) {
-			continue // an unlisted peer is served on the connection that it dialed
+			continue // a peer with no known address is served on the connection that it dialed
 		}
 		c, err := l.connect(addresses)
 		for err == nil {
@@ -38,8 +40,8 @@ func (l *link) keepDialing() {
 	}
 }
 
-// dialFailed reports a failed dial to the table. It notifies the handler only if no other connection carries
-// frames to the peer.
+// dialFailed records a failed dial in the table of connections (peering.Table). It reports the peer as
+// unreachable only if no other connection carries frames to the peer.
 func (l *link) dialFailed(err error) {
 	l.t.updateTable(nil, func(table *peering.Table) {
 		if l.ctx.Err() != nil {
@@ -62,8 +64,9 @@ func vacant(err error) bool { return refused(err) || peering.Vacant(refusalOf(er
 // runAndRedial runs a dialed connection until it closes, and returns the connection that replaces it.
 func (l *link) runAndRedial(c *connection) (*connection, error) {
 	if l.stats.dialed() {
-		// Clear the handler's record of the refusal now, because OnConnected may not be called for this
-		// connection.
+		// The peer refused the previous dial but accepted this one. The handler remembers the last
+		// error, so replace the refusal with another error now. OnConnected would clear it too, but may
+		// not be called for this connection.
 		l.unreachable(errors.New("tcp: the peer no longer refuses this member"))
 	}
 	next, err := l.run(c)
@@ -103,9 +106,10 @@ func (l *link) run(c *connection) (next *connection, err error) {
 	return l.successor(c, found, cancel), err
 }
 
-// connect dials each URL once, and returns the first connection that succeeds. If all dials fail, the returned
-// error satisfies [vacant] only if every dial's error does. If a peer responds that this member was removed,
-// connect returns that refusal immediately.
+// connect dials each URL once, and returns the first connection that succeeds. If all dials fail, the
+// returned error indicates that the peer is not running (see [vacant]) only if every dial's error does.
+// If the peer responds that this member was removed from the cluster, connect returns that refusal
+// immediately.
 func (l *link) connect(urls []string) (*connection, error) {
 	failure := fmt.Errorf("tcp: member %v has no address", l.id)
 	for i, u := range urls {
@@ -137,8 +141,8 @@ func (t *Transport) open(ctx context.Context, id raft.NodeID, u string, use purp
 	return c, nil
 }
 
-// redial dials immediately after a connection has closed. It reports that the peer's process has exited if no
-// process listens at the address, or if the peer has restarted.
+// redial dials the peer immediately after the connection last has closed. If no process listens at the
+// address, or if the peer has restarted, redial tells the handler that the peer's process has exited.
 func (l *link) redial(last *connection) (*connection, error) {
 	for try := 1; ; try++ {
 		c, err := l.connect(l.t.route(l.id).Proven())

@@ -20,11 +20,12 @@ type Handler interface {
 	// dial has failed and no other connection remains, or the send queue is full. A full queue is reported only
 	// once until it drains.
 	OnUnreachable(id raft.NodeID, err error)
-	// OnPeerClosed is called when the process of member id appears to have exited. That is certain if the
-	// dialed connection closed, and an immediate redial found no listener or a restarted process. It is only
-	// suspected if the idle companion connection closed and a ping timed out (see "Crash detection" in the
-	// package comment). After a suspicion, OnPeerClosed is called again when the killed process's connection
-	// closes, or OnConnected is called if the process was only slow.
+	// OnPeerClosed is called when the process of member id appears to have exited. The exit is certain
+	// if the dialed connection closed, and an immediate redial found no listener or a restarted process.
+	// The exit is only suspected if a second, idle connection that serves to detect crashes closed, and
+	// a ping then timed out (see "Crash detection" in the package comment). After a suspected exit,
+	// OnPeerClosed is called again when the killed process's main connection closes, or OnConnected is
+	// called if the process was only slow.
 	OnPeerClosed(id raft.NodeID)
 	// OnSnapshot is called when a member offers a snapshot, and returns the sink that receives the bytes. If it
 	// returns an error, the error is sent to the sender, which retries a few times after ErrBusy and otherwise

@@ -18,7 +18,8 @@ import (
 // an HTTP request to this member.
 var errWaiting = errors.New("tcp: the member doesn't take part yet, and asks for help over HTTP")
 
-// hello returns this member's Hello to a peer, without the fields that peering.Table fills in.
+// hello returns this member's handshake message for the peer to, without the fields that peering.Table
+// fills in.
 func (t *Transport) hello(to raft.NodeID, use purpose) transport.Hello {
 	h := t.config.Self()
 	h.Version = transport.ProtocolVersion
@@ -90,8 +91,9 @@ func readHello(s *stream) (transport.Hello, error) {
 	return transport.DecodeHello(f.Payload)
 }
 
-// checkHello validates a peer's Hello with transport.CheckHello and Config.Vet. Both the dialer and the
-// acceptor call it.
+// checkHello validates a peer's handshake message with transport.CheckHello and the caller's check,
+// Config.Vet. It returns the reason to refuse the peer, or nil. Both the dialer and the acceptor call
+// it.
 func (t *Transport) checkHello(ours, peer transport.Hello) *transport.Refusal {
 	if refusal := transport.CheckHello(ours, peer); refusal != nil {
 		return refusal

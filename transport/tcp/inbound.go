@@ -17,8 +17,9 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// inbounds tracks the accepted connections: a bounded number that are still in their handshake, and
-// at most one snapshot stream for each peer. The table tracks the connections that carry frames.
+// inbounds tracks two kinds of accepted connections: a bounded number that are still in their handshake,
+// and at most one snapshot stream for each peer. The connections that carry Raft messages are tracked by
+// peering.Table instead.
 type inbounds struct {
 	handshakesMax int
 
@@ -124,7 +125,9 @@ func (t *Transport) receive(conn net.Conn, from origin) {
 	}()
 }
 
-// serve determines whether an inbound connection carries HTTP, a tunnel or frames, and handles it accordingly.
+// serve handles an inbound connection according to its first bytes. The connection may carry HTTP, a
+// tunnel (a relayed connection, or a peer's response to a request to dial this member), or ordinary peer
+// traffic.
 func (t *Transport) serve(conn net.Conn, from origin) {
 	stop := context.AfterFunc(t.ctx, func() { hangUp(conn) })
 	defer stop()
@@ -153,9 +156,10 @@ func (t *Transport) serve(conn net.Conn, from origin) {
 	}
 }
 
-// identify performs the TLS handshake, and determines the protocol from the first bytes. For a tunnel, it
-// consumes and returns the tunnel frame. Otherwise the returned connection, first, replays the bytes that were
-// read.
+// identify performs the TLS handshake, and determines the connection's protocol from the first bytes. If
+// the connection starts with a tunnel frame, which sets up a relay or a callback, identify consumes and
+// returns that frame. Otherwise the caller must continue with the connection first, which replays the
+// bytes that were read.
 func (t *Transport) identify(conn net.Conn) (first net.Conn, p protocol, tunnel peering.Tunnel, err error) {
 	if !t.completeTLS(conn) {
 		return nil, p, tunnel, net.ErrClosed

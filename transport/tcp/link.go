@@ -28,9 +28,9 @@ type link struct {
 	// send is the connection for frames to the peer, and reply is the preferred connection for responses to the
 	// peer. Either may be nil.
 	send, reply atomic.Pointer[connection]
-	// suspect is true if the handler was last told that the peer is unreachable or has exited, although a
-	// connection remains. That connection may lead to a dead process too, so OnConnected is delayed until a
-	// ping arrives on it.
+	// suspect is true if the handler was last told that the peer is unreachable or has exited, although
+	// a connection remains. That connection may also lead to a dead process, so the peer is not reported
+	// as connected again until a ping arrives on the connection.
 	suspect atomic.Bool
 
 	mu            sync.Mutex
@@ -75,7 +75,9 @@ func (l *link) putReply(frame []byte, immediate bool) {
 	l.put(frame, immediate)
 }
 
-// reroute applies a peering.Reroute effect: it switches the link's connections, and notifies the handler.
+// reroute switches the connections that carry frames and responses to the peer, as peering.Table has
+// decided in e. It tells the handler if frames were lost, with the error cause, or if the peer has
+// become reachable.
 func (l *link) reroute(e peering.Effect, cause error) {
 	send := connectionOf(e.Conn)
 	previous := l.send.Swap(send)
@@ -106,7 +108,9 @@ func describe(c *connection) string {
 	return "dialed by the peer"
 }
 
-// clearSuspicion is called when a ping arrives on c. If the peer was suspect, it reports the peer as connected.
+// clearSuspicion is called when a ping arrives on c, which shows that the peer is alive. If the peer was
+// last reported as unreachable or exited, and c is the connection for sending to it, the peer is
+// reported as connected again.
 func (l *link) clearSuspicion(c *connection) {
 	if l.send.Load() == c && l.suspect.Swap(false) {
 		l.notify(func(h Handler) { h.OnConnected(l.id, c.Peer) })
@@ -115,8 +119,8 @@ func (l *link) clearSuspicion(c *connection) {
 
 func (l *link) connected(c *connection) {
 	l.notify(func(h Handler) {
-		// This message matches etcd's, because the entry point of Bitnami's image looks for it to confirm that
-		// a peer accepts this member.
+		// Keep this log message identical to etcd's. The startup script of Bitnami's etcd container
+		// image searches the log for it, to confirm that a peer accepts this member.
 		l.t.config.Logger.Info("established TCP streaming connection with remote peer", "peer", l.id.String(), "url", describe(c), "boot", c.Peer.Boot)
 		h.OnConnected(l.id, c.Peer)
 	})

@@ -81,8 +81,9 @@ func (q *queue) putControl(frame []byte) {
 	}
 }
 
-// take removes and returns the queued frames, and reuses the backing array of empty for new frames. Until the
-// caller calls release, no other goroutine writes to the socket.
+// take removes and returns the queued frames. The argument is a slice that the caller no longer needs;
+// the queue reuses its backing array for new frames. Until the caller calls release, no other goroutine
+// writes to the socket.
 func (q *queue) take(empty [][]byte) [][]byte {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -91,7 +92,8 @@ func (q *queue) take(empty [][]byte) [][]byte {
 	return taken
 }
 
-// release frees the capacity of frames that were taken and have been written.
+// release is called once the frames that take returned have been written. They then no longer count
+// toward the queue's limits.
 func (q *queue) release(frames [][]byte) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

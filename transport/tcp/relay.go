@@ -21,11 +21,11 @@ import (
 // and its own frames never queue behind relayed data.
 
 const (
-	// relayDelay is the minimum wait before a relay is requested. It gives direct dials time to succeed, so
-	// that a healthy cluster opens no relay.
+	// relayDelay is the minimum wait before this member asks a third member to relay its traffic to a
+	// peer. The delay gives direct dials time to succeed, so that a healthy cluster uses no relays.
 	relayDelay = 250 * time.Millisecond
-	// tunnelsMax bounds the connections that a member relays at a time and, separately, its callbacks in
-	// progress.
+	// tunnelsMax bounds the connections that a member relays at a time. It separately bounds the dials
+	// in progress that the member makes at the request of peers that can't dial it.
 	tunnelsMax = 128
 	// relayBufferBytes is the memory for each direction of a relayed connection.
 	relayBufferBytes = 32 << 10
@@ -45,7 +45,8 @@ func (s slots) acquire() bool {
 	}
 }
 
-// keepRelayed maintains a relayed connection to the peer whenever peering.Table asks for one.
+// keepRelayed maintains a connection to the peer through a third member, whenever peering.Table finds
+// that no direct connection works.
 func (l *link) keepRelayed() {
 	for {
 		select {
@@ -60,8 +61,9 @@ func (l *link) keepRelayed() {
 	}
 }
 
-// tryRelays asks each possible relay in turn, and runs the first connection that succeeds until that connection
-// closes. It returns false if a relay is no longer needed.
+// tryRelays asks each suitable member in turn to relay a connection to the peer. It uses the first
+// connection that succeeds, and returns when that connection closes. The result is false if a relay is
+// no longer needed.
 func (l *link) tryRelays() (needed bool) {
 	relays := func() []raft.NodeID {
 		return readTable(l.t, func(table *peering.Table) []raft.NodeID { return table.Relays(l.id) })
@@ -77,7 +79,7 @@ func (l *link) tryRelays() (needed bool) {
 		}
 		if err == nil && c.Duplex {
 			c.Via = via
-			_ = c.run(l.ctx) // the table reports the loss, if the connection was in use
+			_ = c.run(l.ctx) // run itself reports any lost frames to the handler
 			return true
 		}
 		if err == nil {
@@ -111,8 +113,9 @@ func (t *Transport) dialRelayed(ctx context.Context, to, via raft.NodeID) (net.C
 	return secured, err
 }
 
-// openLeg opens one of the two connections of a relay, to a directly connected member, and sends the tunnel
-// frame.
+// openLeg opens one of the two connections that make up a relayed path: from the requester to the
+// relaying member, or from that member to the target. id must be a directly connected member. openLeg
+// sends the given tunnel frame, which tells that member what the connection is for.
 func (t *Transport) openLeg(ctx context.Context, id raft.NodeID, tunnel peering.Tunnel) (net.Conn, error) {
 	neighbor := connectionOf(readTable(t, func(table *peering.Table) *peering.Conn { return table.Neighbor(id) }))
 	if neighbor == nil {
@@ -127,7 +130,8 @@ func (t *Transport) openLeg(ctx context.Context, id raft.NodeID, tunnel peering.
 	return conn, t.sendTunnel(conn, tunnel)
 }
 
-// sendTunnel writes the tunnel frame with which a connection begins. It closes conn after an error.
+// sendTunnel writes the first frame of a relay or callback connection, which states the connection's
+// purpose. It closes conn after an error.
 func (t *Transport) sendTunnel(conn net.Conn, tunnel peering.Tunnel) error {
 	defer context.AfterFunc(t.ctx, func() { hangUp(conn) })()
 	err := conn.SetDeadline(time.Now().Add(t.config.HandshakeTimeout))
@@ -140,7 +144,7 @@ func (t *Transport) sendTunnel(conn net.Conn, tunnel peering.Tunnel) error {
 	return err
 }
 
-// readTunnel reads the tunnel frame with which a connection begins, without consuming any later bytes.
+// readTunnel reads the first frame of a relay or callback connection, without consuming any later bytes.
 func readTunnel(conn net.Conn) (peering.Tunnel, error) {
 	encoded := make([]byte, transport.FrameHeaderBytes+peering.TunnelBytes)
 	if _, err := io.ReadFull(conn, encoded); err != nil {
@@ -153,7 +157,9 @@ func readTunnel(conn net.Conn) (peering.Tunnel, error) {
 	return peering.DecodeTunnel(f.Payload)
 }
 
-// serveTunnel takes ownership of an accepted connection that began with a tunnel frame.
+// serveTunnel takes ownership of an accepted connection that began with a tunnel frame. The connection
+// is a peer's response to a request to call back, a request to relay traffic, or traffic that another
+// member is relaying to this member.
 func (t *Transport) serveTunnel(conn net.Conn, tunnel peering.Tunnel, from origin) error {
 	trusted := from.via == 0 && readTable(t, func(table *peering.Table) bool { return table.Trusts(tunnel) })
 	switch {
@@ -183,8 +189,9 @@ type relayAddr struct{ net.Addr }
 
 func (relayAddr) Network() string { return "relay" }
 
-// relay connects the requester on near with the member request.To, and copies bytes in both directions until
-// either side closes or the connection is idle for too long.
+// relay forwards traffic between two members that can't connect directly. near is the connection from
+// the requesting member. relay connects to the member request.To, and copies bytes in both directions
+// until either side closes or the connection is idle for too long.
 func (t *Transport) relay(near net.Conn, request peering.Tunnel) error {
 	defer hangUp(near)
 	if !t.relaying.acquire() {

@@ -16,8 +16,8 @@ const lingerTime = 2 * time.Second
 // ErrBusy may be returned by Handler.OnSnapshot to make the sender retry later.
 var ErrBusy = errors.New("tcp: another snapshot is being received")
 
-// serveSnapshot handles an accepted snapshot stream, provided that the sender is its member's confirmed
-// process.
+// serveSnapshot receives a snapshot on an accepted connection. It first waits until the sending process
+// is confirmed to be the member that it claims to be, and not a duplicate.
 func (t *Transport) serveSnapshot(s *stream, peer transport.Hello) error {
 	s.timed.read, s.timed.write = t.config.SnapshotTimeout, t.config.SnapshotTimeout
 	if err := t.awaitConfirmed(&peer); err != nil {
@@ -104,8 +104,9 @@ func (in *inbounds) endReceiving(from raft.NodeID, done chan struct{}) {
 	close(done)
 }
 
-// receiveChunks writes all chunks to the sink, and commits the sink. If local is true, any error comes from the
-// sink and must be sent to the sender. Otherwise the error comes from the connection.
+// receiveChunks writes all chunks of a snapshot to the sink, and commits the sink. local says where a
+// non-nil err came from: true for the sink, in which case the caller must send the error to the sender,
+// and false for the connection.
 func (t *Transport) receiveChunks(s *stream, sink SnapshotSink, offer SnapshotOffer, offset int64) (local bool, err error) {
 	defer func() {
 		if err != nil {

@@ -17,9 +17,10 @@ const (
 	speaksTunnel
 )
 
-// sniff detects the protocol from the first four bytes of a connection, and returns a connection that replays
-// those bytes. The bytes are unambiguous when read as a frame length: an HTTP method exceeds every frame limit,
-// and a tunnel frame is shorter than any Hello.
+// sniff detects the protocol from the first four bytes of a connection, and returns a connection that
+// replays those bytes. Every frame starts with a four-byte length, so the bytes are unambiguous: an HTTP
+// method, read as a length, exceeds every frame limit, and the frame that opens a relay or callback is
+// shorter than any handshake frame.
 func sniff(conn net.Conn) (same net.Conn, _ protocol, _ error) {
 	head := make([]byte, 4)
 	if _, err := io.ReadFull(conn, head); err != nil {

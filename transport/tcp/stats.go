@@ -83,7 +83,8 @@ type linkStats struct {
 	minRoundTrip time.Duration
 }
 
-// rerouted records the connection that carries frames from now on, which may be nil.
+// rerouted records that frames to the peer now use the connection c, which is nil if there is none.
+// reached is true if the peer has just become reachable.
 func (s *linkStats) rerouted(c *connection, reached bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

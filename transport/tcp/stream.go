@@ -114,8 +114,8 @@ func (s *stream) nonblockingWrite() func([]byte) int {
 // hangUp closes the connection immediately, which unblocks its reader and writer.
 func (s *stream) hangUp() { hangUp(s.conn) }
 
-// hangUp closes the socket below TLS: tls.Conn.Close may wait seconds to send
-// an alert to a peer that doesn't read.
+// hangUp closes the underlying socket directly, bypassing any TLS layer, because tls.Conn.Close may wait
+// for seconds to send an alert to a peer that doesn't read.
 func hangUp(conn net.Conn) { belowTLS(conn).Close() }
 
 // unwrapSniffed returns the connection beneath the wrapper that sniff added, or conn if it has no such wrapper.

@@ -16,11 +16,12 @@ import (
 // connected with the same member ID.
 const probeTimeout = time.Second
 
-// errRerouted is OnUnreachable's error when the table replaces a connection that has not failed.
+// errRerouted is the error passed to Handler.OnUnreachable when a working connection is replaced by
+// another, which loses the frames queued on the old connection.
 var errRerouted = errors.New("tcp: switching to another connection; queued frames are lost")
 
-// updateTable reports an event to the table, and performs the resulting effects. cause is the error that led to
-// the event, or nil.
+// updateTable reports an event to t.table, the state machine that makes all decisions about connections,
+// and carries out the resulting decisions. cause is the error that led to the event, or nil.
 func (t *Transport) updateTable(cause error, event func(*peering.Table)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -30,7 +31,8 @@ func (t *Transport) updateTable(cause error, event func(*peering.Table)) {
 	}
 }
 
-// readTable calls read with the table locked for reading, and returns its result.
+// readTable calls read while it holds the read lock on t.table, the state of all connections, and
+// returns read's result.
 func readTable[T any](t *Transport, read func(*peering.Table) T) T {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -42,7 +44,8 @@ func (t *Transport) route(id raft.NodeID) *transport.Route {
 	return &route
 }
 
-// register adds a new connection to the table, and reports whether the connection may be used.
+// register adds a new connection to t.table, which tracks all connections, and reports whether the
+// connection may be used.
 func (t *Transport) register(c *connection) bool {
 	newest := t.config.Self().Config
 	t.mu.Lock()
@@ -59,7 +62,8 @@ func (t *Transport) register(c *connection) bool {
 	return true
 }
 
-// perform carries out the table's effects. t.mu must be held, so no effect blocks or calls the handler.
+// perform carries out the actions that t.table has decided on, such as dialing or closing a connection.
+// t.mu must be held, so no action may block or call the handler directly.
 func (t *Transport) perform(effects []peering.Effect, cause error) {
 	for _, e := range effects {
 		switch l, c := t.links[e.Peer], connectionOf(e.Conn); e.Kind {
@@ -97,8 +101,8 @@ func (t *Transport) perform(effects []peering.Effect, cause error) {
 	t.decided = make(chan struct{})
 }
 
-// probe pings the peer on c. It reports a response to the table, and otherwise closes c, so that the link
-// redials.
+// probe checks whether the peer's process on c is still alive, by sending a ping. It reports a response
+// to t.table. Without a response it closes c, so that the peer is dialed again.
 func (t *Transport) probe(c *connection) {
 	if c.responds(probeTimeout) {
 		t.updateTable(nil, func(table *peering.Table) { table.Alive(&c.Conn) })
@@ -107,8 +111,9 @@ func (t *Transport) probe(c *connection) {
 	}
 }
 
-// awaitConfirmed waits until the table accepts the sender of a snapshot as its member. After HandshakeTimeout,
-// it returns an error that wraps ErrBusy.
+// awaitConfirmed waits until the process that is sending a snapshot is confirmed to be the member that
+// it claims to be, and not a duplicate that runs on a copy of that member's disk. After
+// HandshakeTimeout, it returns an error that wraps ErrBusy.
 func (t *Transport) awaitConfirmed(peer *transport.Hello) error {
 	deadline := time.NewTimer(t.config.HandshakeTimeout)
 	defer deadline.Stop()
@@ -129,6 +134,7 @@ func (t *Transport) awaitConfirmed(peer *transport.Hello) error {
 	}
 }
 
-// Unconfirmed returns the reason why the connected peers don't accept this process as its member, or "" if they
-// do.
+// Unconfirmed returns the reason why the connected peers don't accept this process under its member ID,
+// or "" if they do. Peers withhold acceptance while they can't rule out that another process runs with
+// the same ID.
 func (t *Transport) Unconfirmed() string { return readTable(t, (*peering.Table).Unconfirmed) }

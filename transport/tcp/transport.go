@@ -33,7 +33,7 @@ type Transport struct {
 	decided   chan struct{} // closed and replaced after each update of the table
 	links     map[raft.NodeID]*link
 	listeners []net.Listener
-	holder    *earlyclose.Holder // set by Serve; nil if the platform doesn't support early close
+	holder    *earlyclose.Holder // lets peers detect a crash early (companion.go); nil before Serve, or if unsupported
 }
 
 var _ transport.Network = (*Transport)(nil)
@@ -51,8 +51,9 @@ func New(config Config) (*Transport, error) {
 	return t, nil
 }
 
-// Send implements transport.Network: it queues the frame on the best connection with the
-// member. Without a connection, or with a full queue, the frame is lost and counted.
+// Send implements transport.Network: it queues the frame on the preferred connection to the given
+// member. If there is no connection, or the queue is full, the frame is dropped and counted in
+// [Transport.Stats].
 func (t *Transport) Send(to raft.NodeID, frame []byte) { t.send(to, frame, false) }
 
 // SendNow is like Send, but if the queue is empty it writes a small frame directly to the socket, without
@@ -86,9 +87,10 @@ func (t *Transport) link(to raft.NodeID) *link {
 	return t.links[to]
 }
 
-// SetPeers replaces the address book, which may include this member. A new member is dialed at once.
-// A connection to a URL that is no longer listed stays until the member responds at a new URL. The
-// connections with members that are no longer listed close. If a URL is invalid, nothing changes.
+// SetPeers replaces the list of members to connect to, which may include this member. A new member is
+// dialed at once. If a member's URL has changed, the old connection stays in use until the member
+// responds at a new URL. The connections with members that are no longer listed are closed. If a URL is
+// invalid, SetPeers returns an error and changes nothing.
 func (t *Transport) SetPeers(peers []Peer) error {
 	members := make([]peering.Member, len(peers))
 	for i, p := range peers {
@@ -107,8 +109,9 @@ func (t *Transport) SetPeers(peers []Peer) error {
 	return err
 }
 
-// Review closes the connections of peers that are not in the address book and that Config.Vet no
-// longer accepts. Such a peer dials again, and learns the reason.
+// Review disconnects removed members: it closes the connections of each peer that is not in the list
+// given to [Transport.SetPeers] and that Config.Vet no longer accepts. When such a peer dials again, the
+// refusal tells it the reason.
 func (t *Transport) Review() {
 	for _, c := range readTable(t, (*peering.Table).Conns) {
 		if t.noLongerAccepted(c.Peer) {
@@ -118,8 +121,8 @@ func (t *Transport) Review() {
 	}
 }
 
-// noLongerAccepted reports whether a connected peer is absent from the address book, and Config.Vet now refuses
-// it.
+// noLongerAccepted reports whether a connected peer must be disconnected: it is not in the current list
+// of members, and the caller's check, Config.Vet, now refuses it.
 func (t *Transport) noLongerAccepted(peer transport.Hello) bool {
 	listed := readTable(t, func(table *peering.Table) bool { return table.Listed(peer.From) })
 	return !listed && t.config.Vet != nil && t.config.Vet(peer) != nil
