@@ -176,14 +176,14 @@ func (m *meter) read(o *openWindow) *Window {
 func (m *meter) traffic(ended []endedRequest, only *load) Traffic {
 	t := trafficOf(ended, only)
 	for _, r := range m.sent {
-		if (only == nil || r.load == only) && duration(m.w.now-r.call) > 2*t.P99 {
-			t.Overdue++
+		if only == nil || r.load == only {
+			t.Unanswered++
 		}
 	}
 	return t
 }
 
-// trafficOf is traffic without the overdue requests.
+// trafficOf is traffic without the unanswered requests.
 func trafficOf(ended []endedRequest, only *load) (t Traffic) {
 	var latencies []int64
 	var sum int64

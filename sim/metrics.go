@@ -48,7 +48,7 @@ type Window struct {
 	Name     string
 	From, To time.Duration
 	// Traffic covers all client requests except probes. Loads has one part for each "load" line
-	// with a request that ended in the window.
+	// with a request that ended in the window or was unanswered at its end.
 	Traffic
 	Loads []LoadTraffic
 	// Leaderless is the time in which no running member considered itself the leader.
@@ -75,9 +75,9 @@ type Window struct {
 type Traffic struct {
 	Acknowledged, Failed     int64
 	Mean, P50, P90, P99, Max time.Duration
-	// Overdue counts the requests that were still waiting at the window's end, and had already
-	// waited more than twice P99. They are in no other figure of the window.
-	Overdue int64
+	// Unanswered counts the requests that were still waiting at the window's end, for however
+	// long. They are in no other figure of the window.
+	Unanswered int64
 }
 
 // LoadTraffic is the traffic of one "load" line.
@@ -179,7 +179,7 @@ var figures = []Figure{
 	countFigure("messages", "messages", func(w *Window) int64 { return w.Messages }),
 	countFigure("message-bytes", "bytes of messages", func(w *Window) int64 { return w.MessageBytes }),
 	countFigure("fsyncs", "syncs", func(w *Window) int64 { return w.Syncs }),
-	countFigure("overdue", "overdue requests", func(w *Window) int64 { return w.Overdue }),
+	countFigure("unanswered", "unanswered requests", func(w *Window) int64 { return w.Unanswered }),
 	countFigure("time-limits", "waits that reached their time limit", func(w *Window) int64 { return w.TimeLimits }),
 }
 

@@ -104,7 +104,7 @@ func TestLittlesLaw(t *testing.T) {
 	}
 	slices.Sort(latencies)
 	at := func(share float64) time.Duration { return latencies[int(math.Ceil(share*float64(len(latencies))))-1] }
-	if want := (Traffic{int64(len(latencies)), 0, w.Mean, at(0.5), at(0.9), at(0.99), at(1), 0}); w.Traffic != want {
+	if want := (Traffic{int64(len(latencies)), 0, w.Mean, at(0.5), at(0.9), at(0.99), at(1), 16}); w.Traffic != want {
 		t.Errorf("%+v, the history has %+v", w.Traffic, want)
 	}
 }

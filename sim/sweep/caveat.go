@@ -9,35 +9,59 @@ import (
 	"github.com/holdfast-db/holdfast/sim"
 )
 
-// A figure can look good because a run went badly: failed requests have no latency, and a run that
-// fails or reaches a time limit ends its windows early. Tables and plots report both beside the figure.
+// A figure can look good because a run went badly: failed and unanswered requests have no latency, and a
+// run that fails or reaches a time limit ends its windows early. Tables and plots report both beside the figure.
 
 // outcomes are the totals of one window over a point's runs.
 type outcomes struct {
-	acknowledged, failed int64 // requests; failed includes the overdue requests
-	limited              int   // runs in which a "wait until" reached its time limit
+	acknowledged, failed, unanswered int64 // requests
+	limited                          int   // runs in which a "wait until" reached its time limit
 }
 
 func (o outcomes) with(w *sim.Window) outcomes {
-	return outcomes{o.acknowledged + w.Acknowledged, o.failed + w.Failed + w.Overdue, o.limited + int(min(w.TimeLimits, 1))}
+	return outcomes{o.acknowledged + w.Acknowledged, o.failed + w.Failed, o.unanswered + w.Unanswered, o.limited + int(min(w.TimeLimits, 1))}
 }
 
-func (o outcomes) failedShare() float64 {
-	return float64(o.failed) / float64(max(o.acknowledged+o.failed, 1))
+func (o outcomes) total() int64 { return o.acknowledged + o.failed + o.unanswered }
+
+func (o outcomes) share(requests int64) float64 {
+	return float64(requests) / float64(max(o.total(), 1))
 }
 
-// failedHead is the head of the column with failedCell.
-const failedHead = "failed requests"
+// omittedShare is the share of the requests that have no latency.
+func (o outcomes) omittedShare() float64 { return o.share(o.failed + o.unanswered) }
 
-func (o outcomes) failedCell() string {
-	if o.failed == 0 {
+// The heads of the columns that count requests without a latency.
+const (
+	failedHead     = "failed requests"
+	unansweredHead = "unanswered"
+)
+
+func (o outcomes) cell(requests int64) string {
+	if requests == 0 {
 		return "0"
 	}
-	return fmt.Sprintf("%d of %d (%s)", o.failed, o.acknowledged+o.failed, page.Share(o.failedShare()))
+	return fmt.Sprintf("%d of %d (%s)", requests, o.total(), page.Share(o.share(requests)))
 }
 
-// failedText explains the failed requests of tables and plots.
-const failedText = "Failed requests, over all seeds, were refused, timed out or are overdue. Latencies omit them, and a median is omitted if most requests failed."
+// unansweredLabeled is the smallest share of unanswered requests that gets a label. A healthy run also
+// ends with requests in flight, so without this bound every point of a plot would have a label.
+const unansweredLabeled = 0.01
+
+// labels qualify a latency in a place that has no room for the counts.
+func (o outcomes) labels() (list []string) {
+	if o.failed > 0 {
+		list = append(list, page.Failed(o.share(o.failed)))
+	}
+	if share := o.share(o.unanswered); share >= unansweredLabeled {
+		list = append(list, page.Share(share)+" unanswered")
+	}
+	return list
+}
+
+// omittedText explains the requests without a latency in tables and plots.
+const omittedText = "Latencies omit failed requests (refused or timed out) and unanswered requests (in flight at the window's end; " +
+	"plots label 1% or more). Both are totals over the seeds. A median needs half of the requests."
 
 var latencyFigures = []string{"mean", "p50", "p90", "p99", "max"}
 
@@ -47,8 +71,8 @@ func isLatency(figure string) bool { return slices.Contains(latencyFigures, figu
 func (p *pointSummary) caveat(plot sim.Plot) string {
 	var parts []string
 	o := p.outcomes[plot.Window]
-	if o.failed > 0 && showsLatency(plot) {
-		parts = append(parts, page.Failed(o.failedShare()))
+	if showsLatency(plot) {
+		parts = o.labels()
 	}
 	if o.limited > 0 {
 		parts = append(parts, fmt.Sprintf("%d of %d runs hit a time limit", o.limited, p.runs))
@@ -71,8 +95,8 @@ func (s *Summary) anyOutcome(window string, f func(outcomes) bool) bool {
 	return slices.ContainsFunc(s.points, func(p pointSummary) bool { return f(p.outcomes[window]) })
 }
 
-func (s *Summary) requestsFailed(window string) bool {
-	return s.anyOutcome(window, func(o outcomes) bool { return o.failed > 0 })
+func (s *Summary) requestsOmitted(window string) bool {
+	return s.anyOutcome(window, func(o outcomes) bool { return o.omittedShare() > 0 })
 }
 
 // addCaveats appends the columns that qualify the figures of a window's table.
@@ -84,7 +108,8 @@ func (s *Summary) addCaveats(t *page.Table, window string, latency bool) *page.T
 		}
 	}
 	if latency {
-		add(failedHead, outcomes.failedCell)
+		add(failedHead, func(o outcomes) string { return o.cell(o.failed) })
+		add(unansweredHead, func(o outcomes) string { return o.cell(o.unanswered) })
 	}
 	if s.anyOutcome(window, func(o outcomes) bool { return o.limited > 0 }) {
 		add("runs at a time limit", func(o outcomes) string { return fmt.Sprint(o.limited) })

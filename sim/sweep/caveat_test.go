@@ -45,33 +45,59 @@ func svgOf(t *testing.T, part page.Part) string {
 func TestFailedRequestsAreShown(t *testing.T) {
 	s := summarize(t, grid(t, outage, nil), Options{First: 1, Last: 2})
 	short, long := s.points[0].outcomes["w"], s.points[1].outcomes["w"]
-	if s.Failed > 0 || short.acknowledged == 0 || short.failedShare() < 0.7 || long.failedShare() < 0.9 || s.highest("w", "failed") == 0 {
+	if s.Failed > 0 || short.acknowledged == 0 || short.omittedShare() < 0.7 || long.omittedShare() < 0.9 || s.highest("w", "failed") == 0 {
 		t.Fatalf("%d runs failed; requests: %+v and %+v", s.Failed, short, long)
 	}
 	for _, table := range s.tables() {
-		if i := slices.Index(table.Head, failedHead); i < 0 || table.Rows[0][i] != short.failedCell() {
+		if i := slices.Index(table.Head, failedHead); i < 0 || table.Rows[1][i] != long.cell(long.failed) || table.Rows[0][i+1] != short.cell(short.unanswered) {
 			t.Errorf("%s:\n%s", table.Title, table.Text())
 		}
 	}
 	for _, plot := range s.grid.scenario.Plots {
 		svg := svgOf(t, s.draw(plot)[0])
-		for _, o := range []outcomes{short, long} {
-			if want := page.Failed(o.failedShare()); !strings.Contains(svg, want) {
+		for _, want := range []string{page.Share(short.share(short.unanswered)) + " unanswered", page.Failed(long.share(long.failed))} {
+			if !strings.Contains(svg, want) {
 				t.Errorf("plot %s by %q lacks %q", plot.Kind, plot.By, want)
 			}
 		}
 	}
 	if p99 := s.points[0].median("w", "p99"); !math.IsNaN(p99) {
-		t.Errorf("p99 is %v, although most requests failed", p99)
+		t.Errorf("p99 is %v, although few requests were acknowledged", p99)
 	}
 	if curve := s.points[0].latencyCurve("w"); curve[len(curve)-1].Y > 30 {
 		t.Errorf("the latency curve ends at %v", curve[len(curve)-1])
 	}
 }
 
+// TestUnansweredRequestsAreShown: the slow requests of an earlier failover don't hide the requests that
+// hang at the end, and a healthy run's requests in flight are not failures.
+func TestUnansweredRequestsAreShown(t *testing.T) {
+	const start = "probe off\nclosing off\nplot latency\nplot median p99\nexpect leader\n"
+	for text, hangs := range map[string]bool{
+		"load put rate 50/s\nwait 500ms\nisolate leader for 1500ms\nwait 2s\nhide 1\nhide 2\nhide 3\nwait 1500ms": true,
+		"load put clients 2\nwait 1s": false,
+	} {
+		s := summarize(t, grid(t, start+text, nil), Options{First: 1, Last: 1})
+		for _, table := range s.tables() {
+			failed, unanswered := slices.Index(table.Head, failedHead), slices.Index(table.Head, unansweredHead)
+			if row := table.Rows[0]; unanswered < 0 || row[unanswered] == "0" || !hangs && row[failed] != "0" {
+				t.Errorf("%s:\n%s", table.Title, table.Text())
+			}
+		}
+		for _, plot := range s.grid.scenario.Plots {
+			if label := s.labelOf(0, plot); strings.Contains(label, "% unanswered") != hangs {
+				t.Errorf("plot %s has the label %q", plot.Kind, label)
+			}
+		}
+		if curve := s.points[0].latencyCurve(sim.WholeRun); hangs != (curve[len(curve)-1].Y < 80) {
+			t.Errorf("the latency curve ends at %v", curve[len(curve)-1])
+		}
+	}
+}
+
 func TestSingleRunShowsFailedRequests(t *testing.T) {
-	w := sim.Window{Name: sim.WholeRun, To: 1e9, Traffic: sim.Traffic{Acknowledged: 1, Failed: 400, Overdue: 100, P99: 1e6}}
-	if text := MetricsText(&sim.Metrics{Windows: []sim.Window{w}}); !strings.Contains(text, "1 ms (99.8% failed)") {
+	w := sim.Window{Name: sim.WholeRun, To: 1e9, Traffic: sim.Traffic{Acknowledged: 1, Failed: 400, Unanswered: 100, P99: 1e6}}
+	if text := MetricsText(&sim.Metrics{Windows: []sim.Window{w}}); !strings.Contains(text, "1 ms (79.8% failed, 20% unanswered)") {
 		t.Error(text)
 	}
 }

@@ -49,7 +49,7 @@ func MetricsJSON(m *sim.Metrics) any {
 }
 
 // trafficFigures are those that each load has.
-var trafficFigures = []string{"acknowledged", "failed", "overdue", "throughput", "mean", "p50", "p90", "p99", "max"}
+var trafficFigures = []string{"acknowledged", "failed", "unanswered", "throughput", "mean", "p50", "p90", "p99", "max"}
 
 // named returns the figures with these names, in the order of sim.Figures.
 func named(names ...string) []sim.Figure {

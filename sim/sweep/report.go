@@ -77,8 +77,8 @@ func (s *Summary) defaultPlots() (list []sim.Plot) {
 func (s *Summary) draw(p sim.Plot) []page.Part {
 	seeds := fmt.Sprintf("Simulated; seeds per combination: %d.", s.points[len(s.points)-1].runs)
 	more := ""
-	if showsLatency(p) && s.requestsFailed(p.Window) {
-		more = " " + failedText
+	if showsLatency(p) && s.requestsOmitted(p.Window) {
+		more = " " + omittedText
 	}
 	title := capital(p.Figure.Label) + " (window " + p.Window + ")"
 	axis := axisOf(p.Figure.Unit, p.Figure.Label, p.Log)
@@ -185,8 +185,8 @@ func cumulative(sorted []float64) (points []page.Point) {
 	return points
 }
 
-// latencyCurve counts failed requests as infinitely slow, so the curve rises only to the share of the
-// acknowledged requests.
+// latencyCurve counts failed and unanswered requests as infinitely slow, so the curve rises only to
+// the share of the acknowledged requests.
 func (p *pointSummary) latencyCurve(window string) (points []page.Point) {
 	h := p.latencies[window]
 	if h == nil {
@@ -195,7 +195,7 @@ func (p *pointSummary) latencyCurve(window string) (points []page.Point) {
 	points = append(points, page.Point{X: float64(h.Min()) / 1e6})
 	for percent := 1.0; percent <= 100; percent++ {
 		y := min(percent, 99.9)
-		points = append(points, page.Point{X: float64(max(h.Min(), h.ValueAtPercentile(y))) / 1e6, Y: y * (1 - p.outcomes[window].failedShare())})
+		points = append(points, page.Point{X: float64(max(h.Min(), h.ValueAtPercentile(y))) / 1e6, Y: y * (1 - p.outcomes[window].omittedShare())})
 	}
 	return points
 }

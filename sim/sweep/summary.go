@@ -108,10 +108,10 @@ func (p *pointSummary) sorted(window, figure string) []float64 {
 }
 
 // median is NaN if most runs with the window have no value, and for a latency if most requests
-// failed: the few acknowledged requests would misrepresent the others.
+// were not acknowledged: the few acknowledged requests would misrepresent the others.
 func (p *pointSummary) median(window, figure string) float64 {
 	values := p.sorted(window, figure)
-	if 2*len(values) < len(p.samples[[2]string{window, "duration"}]) || isLatency(figure) && p.outcomes[window].failedShare() > 0.5 {
+	if 2*len(values) < len(p.samples[[2]string{window, "duration"}]) || isLatency(figure) && p.outcomes[window].omittedShare() > 0.5 {
 		return math.NaN()
 	}
 	return percentile(values, 50)
@@ -167,7 +167,7 @@ func (s *Summary) highest(window, figure string) float64 {
 // medians is the table of a window's main figures.
 func (s *Summary) medians(window string) *page.Table {
 	figures := named("throughput", "p50", "p99", "unavailable", "leaderless", "elections", "messages", "fsyncs")
-	idle := s.highest(window, "acknowledged")+s.highest(window, "failed")+s.highest(window, "overdue") == 0
+	idle := s.highest(window, "acknowledged")+s.highest(window, "failed")+s.highest(window, "unanswered") == 0
 	figures = slices.DeleteFunc(figures, func(f sim.Figure) bool {
 		return math.IsNaN(s.highest(window, f.Name)) || idle && f.Name == "throughput"
 	})
@@ -255,8 +255,8 @@ func (s *Summary) Text() string {
 
 // remarks are the sentences that accompany the tables.
 func (s *Summary) remarks() []string {
-	if slices.ContainsFunc(s.windows, s.requestsFailed) {
-		return append([]string{failedText}, s.probes...)
+	if slices.ContainsFunc(s.windows, s.requestsOmitted) {
+		return append([]string{omittedText}, s.probes...)
 	}
 	return s.probes
 }

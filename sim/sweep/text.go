@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/page"
 	"github.com/holdfast-db/holdfast/sim"
@@ -49,7 +50,7 @@ func MetricsText(m *sim.Metrics) string {
 				cell = format(f.Unit, v)
 			}
 			if isLatency(f.Name) {
-				cell = page.WithFailed(cell, outcomes{}.with(&w).failedShare())
+				cell = page.WithNote(cell, strings.Join(outcomes{}.with(&w).labels(), ", "))
 			}
 			cells = append(cells, cell)
 		}
