@@ -29,6 +29,9 @@ type File struct {
 	Format  Format
 	// Notes qualify the verdict, for example by naming the parts of the file that were ignored.
 	Notes []string
+	// CutLine is the number of a log's last line if its event was left out because the line may be incomplete, or else 0.
+	// A violation stands without that event, but a linearizable history is not proven.
+	CutLine int
 
 	failedCAS []int // the operations that are a :cas and failed without an error
 }

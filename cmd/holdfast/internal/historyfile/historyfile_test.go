@@ -69,7 +69,8 @@ var meanings = map[string]struct {
 	"a log as JSON": {`{"logger_name":"jepsen.core","message":"Running test"}|{"message":"2\t:invoke\t:read\tnil","logger_name":"jepsen.print"}|` +
 		`{"message":"2\t:ok\t:read\t0","logger_name":"jepsen.print"}`, lin.Violated},
 	"other lines of a log": {"INFO  jepsen.core - Worker 0 starting||INFO  jepsen.util - :nemesis\t:info\t:start\tnil|" +
-		"2020-01-01 10:00:00,000 INFO [worker 0] jepsen.util: 0\t:invoke\t:read\tnil|INFO  jepsen.util - 0\t:ok\t:read\t3", lin.Violated},
+		"2020-01-01 10:00:00,000 INFO [worker 0] jepsen.util: 0\t:invoke\t:read\tnil|INFO  jepsen.util - 0\t:ok\t:read\t3|", lin.Violated},
+	"messages that start with a number": {wrote1 + "INFO  jepsen.util - 5 nodes are ready|12 bytes read from n1|3 ok results|7|", lin.Holds},
 }
 
 func TestJepsenOperations(t *testing.T) {
@@ -127,6 +128,15 @@ var malformed = map[string]string{
 	"0 :invoke :cas [1 2 3]":                                           "line 1: :cas takes [FROM TO]",
 	"INFO jepsen.core - x|INFO jepsen.other - 0 :invoke :add 1":        "line 2: the process must be",
 	wrote1 + "INFO jepsen.core - Relative time begins now":             "line 3: a second test begins",
+
+	wrote1 + "INFO jepsen.util 1\tok\t:read\t2":     "line 3: the type must be",
+	wrote1 + "INFO jepsen.util 1 invoke read nil":   "line 3: the function must be",
+	wrote1 + "INFO jepsen.util 1 okay :read 2":      "line 3: the type must be",
+	wrote1 + "INFO jepsen.util 1 ok":                "line 3: expected a process",
+	wrote1 + "INFO jepsen.print 1\tdone\tget\t2":    "line 3: the function must be",
+	wrote1 + "INFO jepsen.print 1:ok :read 2|":      "line 3: expected a process",
+	wrote1 + "INFO jepsen.other - 1 OK read 2":      "line 3: the process must be",
+	wrote1 + "INFO jepsen.core - x|1 :okay :read 2": "line 4: the type must be",
 
 	"[]":                        "no operations",
 	"[" + invokeEDN:             "line 1, record 2: the text ends inside",

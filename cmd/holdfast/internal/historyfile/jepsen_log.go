@@ -14,15 +14,25 @@ import (
 //
 // In history.txt, a line has only those fields.
 
+const (
+	eventTypes     = `(invoke|ok|fail|info)`
+	eventFunctions = `(read|write|cas)`
+)
+
 var (
 	// eventLogger ends the prefix of an event.
 	eventLogger = regexp.MustCompile(`\bjepsen\.(util|print)[:\s]+(- )?`)
 	// bareEvent matches an event without a prefix.
-	bareEvent = regexp.MustCompile(`^(\d+|:nemesis)\s+:(invoke|ok|fail|info)\s`)
+	bareEvent = regexp.MustCompile(`^(\d+|:nemesis)\s+:` + eventTypes + `\s`)
 	// eventStart tells an event, even a damaged one, from the other messages of eventLogger.
-	eventStart = regexp.MustCompile(`^(-?\d+|:nemesis)(\s+:|$)`)
+	eventStart = regexp.MustCompile(`(?i)^(-?\d+|:nemesis)(\s+:|\t|$|[\s,]*:?` + eventTypes + `\b)`)
+	// damagedEvent matches a line with a process and a value, in which the type or the function is recognizable.
+	damagedEvent = regexp.MustCompile(`(?i)^-?\d+[\s,]+(:?` + eventTypes + `[\s,]+\S+|\S+[\s,]+:?` + eventFunctions + `)[\s,]+(nil|[-\d\[":])`)
 	// embeddedEvent finds an event inside other text, where a lost line break or an unknown logger leaves it.
-	embeddedEvent = regexp.MustCompile(`(^|\s)\d+\s+:(invoke|ok|fail|info)(\s|$)|:(invoke|ok|fail|info)\s+:(read|write|cas)\b`)
+	embeddedEvent = regexp.MustCompile(`(^|\s)\d+\s+:` + eventTypes + `(\s|$)|(?i:(:|\s\d+\s+)` + eventTypes + `\s+:?` + eventFunctions + `\b)`)
+	// openEnded matches the events that are valid, but claim something else, if their end is cut off: a read can lose
+	// digits, and a failed :cas its error.
+	openEnded = regexp.MustCompile(`:ok\s+:read\s+[-+]?\d+$|:fail\s+:cas\s+(\[.*\]|nil)\s*$`)
 	// messageStart matches the first line of any logger's message.
 	messageStart = regexp.MustCompile(`^(\S+\s+){0,3}(TRACE|DEBUG|INFO|WARN|ERROR)\s`)
 )
@@ -38,12 +48,31 @@ func (j *jepsenHistory) readLog(text string) error {
 	inMessage := false
 	for line := range strings.Lines(text) {
 		j.line++
+		if !strings.HasSuffix(line, "\n") && j.mayBeCut(line) {
+			break
+		}
 		var err error
 		if inMessage, err = j.addLine(strings.TrimSpace(line), inMessage); err != nil {
 			return fmt.Errorf("line %d: %w", j.line, err)
 		}
 	}
 	return nil
+}
+
+// mayBeCut takes a last line without a line break, and reports whether to leave the line out. Jepsen ends every line,
+// but a person may not, so a line with neither a logger's prefix nor the tabs of history.txt is always read.
+func (j *jepsenHistory) mayBeCut(line string) bool {
+	byJepsen := messageStart.MatchString(line) || eventLogger.MatchString(line) || strings.Contains(line, "\t")
+	switch open := openEnded.MatchString(line); {
+	case open && byJepsen:
+		j.CutLine = j.line
+		j.note("line %d has no line break and may be cut off, so it was left out; if the line is complete, add a line break", j.line)
+	case open:
+		j.note("line %d has no line break and was read as complete; if the file was cut off, remove the line, because it can change the verdict", j.line)
+	case byJepsen:
+		j.note("line %d has no line break, so the log may be cut off; the verdict covers only the operations in the file", j.line)
+	}
+	return j.CutLine > 0
 }
 
 // addLine adds the event on a line, if there is one. It skips other log messages, which may span lines, unless they
@@ -54,7 +83,7 @@ func (j *jepsenHistory) addLine(line string, continues bool) (inMessage bool, er
 		return false, j.addFields(line)
 	}
 	if prefix := eventLogger.FindStringIndex(line); prefix != nil {
-		if fields := line[prefix[1]:]; eventStart.MatchString(fields) || embeddedEvent.MatchString(fields) {
+		if fields := line[prefix[1]:]; eventStart.MatchString(fields) || damagedEvent.MatchString(fields) || embeddedEvent.MatchString(fields) {
 			return true, j.addFields(fields)
 		}
 	}
@@ -62,7 +91,7 @@ func (j *jepsenHistory) addLine(line string, continues bool) (inMessage bool, er
 	switch {
 	case line == "":
 		return inMessage, nil
-	case !inMessage || embeddedEvent.MatchString(line):
+	case !inMessage || damagedEvent.MatchString(line) || embeddedEvent.MatchString(line):
 		return false, j.addFields(line)
 	case strings.HasSuffix(line, testStart) && len(j.History.Operations) > 0:
 		return false, errors.New("a second test begins here; check each test's history separately")

@@ -68,7 +68,7 @@ func TestNotes(t *testing.T) {
 			"{:process 1 :type :invoke :f :read :time 2}": "the invocation on line 3 has an earlier time",
 		"0 :invoke :cas [0 1]|0 :ok :cas [0 1]|0 :invoke :write 0": "operation 0 observes 0 before any write",
 		"0 :invoke :write 1|0 :fail :write 1":                      "no operation succeeded",
-		"0 :invoke :read nil|1 :invoke :write 0|0 :ok :read 0":     "",
+		"0 :invoke :read nil|1 :invoke :write 0|0 :ok :read 0|":    "",
 	} {
 		file := parse(t, lines(text))
 		file.StartWith(absent)

@@ -3,6 +3,7 @@ package simulate
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 
@@ -34,6 +35,16 @@ func (f *historyFlags) check(ctx context.Context, content []byte, initial histor
 	case f.failedCAS != "" || f.initialValue != "nil":
 		return checkedHistory{err: errors.New("the history is NDJSON, but --failed-cas and --initial-value apply only to Jepsen's formats; remove them")}
 	}
+	r := f.searchReadings(ctx, file)
+	if file.CutLine > 0 && historyVerdict(r.report) != verdictViolated {
+		reason := fmt.Sprintf("the verdict depends on line %d, which may be cut off; end the line with a line break if it is complete, or else remove it", file.CutLine)
+		r.report.Verdicts = append(r.report.Verdicts, lin.Verdict{Check: "last-line", Result: lin.Unknown, Reason: reason})
+	}
+	return r
+}
+
+// searchReadings checks the file under the meanings of a failed :cas that the flags allow.
+func (f *historyFlags) searchReadings(ctx context.Context, file *historyfile.File) checkedHistory {
 	mismatches := file.WithMismatches()
 	if mismatches != nil && f.failedCAS == casMismatch {
 		return f.search(ctx, file, mismatches)

@@ -35,6 +35,7 @@ const (
 	ndjsonHeader = `{"history":{"version":1}}` + "\n"
 	correctLog   = "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil\n1 :ok :read 1\n"
 	staleLog     = correctLog + "1 :invoke :read nil\n1 :ok :read nil\n"
+	logger       = "INFO  jepsen.util - "
 	refusedCAS   = "2 :invoke :cas [1 2]\n2 :fail :cas [1 2]\n"
 	readsZero    = "{:process 0 :type :invoke :f :read :value [5 nil]}\n{:process 0 :type :ok :f :read :value [5 0]}"
 	// No response shows revision 2.
@@ -81,6 +82,16 @@ func TestHistoryCheckExitCodes(t *testing.T) {
 		{readsZero, "check - --initial-value 0", 0, "jepsen-edn format"},
 		{readsZero, `check - --initial-value "0"`, 11, "verdict: violated"},
 		{readsZero, "check - --initial-value zero", 64, "a string in double quotes"},
+		{correctLog + "1 :invoke :read nil\n1 :ok :read 1", "check -", 0, "note: line 6 has no line break"},
+		{correctLog + "1 :invoke :read nil\n1 :ok :read 2", "check -", 11, "note: line 6 has no line break"},
+		{correctLog + "1 :invoke :read nil\n" + logger + "1 :ok :read 1", "check -", 12, "line 6 has no line break"},
+		{correctLog + "1 :invoke :read nil\n" + logger + "1 :ok :read 2", "check -", 12, "line 6 has no line break"},
+		{correctLog + "1\t:invoke\t:read\tnil\n1\t:ok\t:read\t2", "check -", 12, "line 6 has no line break"},
+		{correctLog + "2 :invoke :cas [1 2]\n" + logger + "2 :fail :cas [1 2]", "check - --failed-cas mismatch", 12, "line 6 has no line break"},
+		{staleLog + "1 :invoke :read nil\n" + logger + "1 :ok :read 1", "check -", 11, "note: line 8 has no line break"},
+		{correctLog + "1 :invoke :read nil\n" + logger + "1 :ok :read nil", "check -", 11, "note: line 6 has no line break"},
+		{correctLog + "INFO  jeps", "check -", 0, "note: line 5 has no line break"},
+		{strings.TrimSpace(staleLog), "check - --report=", 11, "\nverdict: violated"},
 		{hardLog(), "check - --timeout 1ms", 12, "time limit of 1ms reached"},
 		{hardLog(), "check - --max-memory 1", 12, "memory limit of 1 MiB reached"},
 		{"", "check -", 65, "stdin: the input is empty"},
