@@ -17,7 +17,7 @@ var (
 )
 
 // parseEnv returns the file's one document, which can have duplicate names.
-func parseEnv(text string) ([]*yaml.Node, error) {
+func (r *reader) parseEnv(text string) ([]*yaml.Node, error) {
 	root := &yaml.Node{Kind: yaml.MappingNode, Line: 1}
 	lines := locator{text: text}
 	for rest := text; ; {
@@ -42,7 +42,30 @@ func parseEnv(text string) ([]*yaml.Node, error) {
 		if fault != "" {
 			return nil, errorAt(at, "the value of %s %s", shown(m[1]), fault)
 		}
+		r.checkShellSyntax(at, m[1], value, rest[len(m[0]):len(rest)-len(after)])
 		root.Content, rest = append(root.Content, textNode(m[1], number, 0), textNode(value, number, 0)), after
+	}
+}
+
+// envAssignment finds a second assignment in an unquoted value. Text such as Server=x;UID=y is a single value.
+var envAssignment = regexp.MustCompile(`(?:^[^=]*[ \t]|[ \t;&]export[ \t]+)([A-Za-z_]\w*)=|^[^=]*;([A-Z_][A-Z\d_]*)=`)
+
+// checkShellSyntax warns of a value that a shell reads differently. source is the value as the file spells it.
+func (r *reader) checkShellSyntax(at *yaml.Node, name, value, source string) {
+	source = strings.TrimLeft(source, " \t")
+	if value == "" || source[0] == '\'' {
+		return
+	}
+	if strings.Contains(strings.ReplaceAll(source, `\\`, ""), "\\\n") {
+		r.warn(at, false, "the value of %s has a backslash at the end of a line, which is kept, although a shell would join the lines: "+
+			"join them, or put the value in single quotes", shown(name))
+	}
+	switch m := envAssignment.FindStringSubmatch(value); {
+	case source[0] == '"':
+	case m != nil:
+		r.warn(at, true, "the value of %s includes the assignment to %s, unlike in a shell: put each assignment on its own line, or quote the value", shown(name), shown(m[1]+m[2]))
+	case strings.IndexAny(value, ";=") == len(value)-1 && strings.HasSuffix(value, ";"):
+		r.warn(at, false, "the value of %s ends with a semicolon, which a shell would drop: remove it, or quote the value", shown(name))
 	}
 }
 

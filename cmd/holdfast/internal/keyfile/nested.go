@@ -184,9 +184,13 @@ func (r *reader) flatten(path []string, f field, depth int) error {
 	return r.add(f.at, keyspace.Entry{Key: strings.Join(path, r.separator), Value: value})
 }
 
-// checkEmpty warns of an empty value whose text YAML has taken for an anchor.
+// checkEmpty warns of an empty value whose text YAML has taken for an anchor or a comment.
 func (r *reader) checkEmpty(f field, n *yaml.Node) {
-	if n.Value == "" && n.Style == 0 && n.Anchor != "" && n == f.value {
+	switch {
+	case n.Value != "" || n.Style != 0 || n != f.value:
+	case r.hashLines[f.at.Line]:
+		r.warn(f.at, false, "the value of %s is empty, because # starts a comment: quote the value to store it as text", shown(f.name))
+	case n.Anchor != "":
 		r.warn(n, false, "the value of %s is empty, because & starts an anchor: quote the value to store it as text", shown(f.name))
 	}
 }

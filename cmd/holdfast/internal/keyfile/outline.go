@@ -23,6 +23,8 @@ type outline struct {
 
 	cuts     [][2]int // ranges whose removal makes valid YAML acceptable to the parser, in order
 	unspaced []int    // offsets of text like "name:value" in a place where a name is likely
+	folded   []int    // offsets of other text that is probably meant as a name or a list item
+	hashes   []int    // offsets of text like #fff in the place of a value
 }
 
 // extent is a lower bound for the size of a tree.
@@ -66,7 +68,7 @@ func (o *outline) token(name int) int {
 		o.nextLine(len(o.text))
 		return -1
 	case c == '#':
-		o.pos = o.lineEnd(o.pos)
+		o.comment()
 		return -1
 	case o.pos == o.lineStart && o.atMarker(o.pos):
 		o.pos, o.flow, o.parent, o.afterName = o.pos+3, 0, -1, false
@@ -99,6 +101,14 @@ func (o *outline) token(name int) int {
 		o.plain(wantName || o.flow == 0 && o.startsLine(start))
 	}
 	return name
+}
+
+func (o *outline) comment() {
+	before := strings.TrimRight(o.text[o.lineStart:o.pos], " \t")
+	if !o.blankAt(o.pos+1) && (strings.HasSuffix(before, ":") || strings.HasSuffix(before, "-")) {
+		o.hashes = append(o.hashes, o.pos)
+	}
+	o.pos = o.lineEnd(o.pos)
 }
 
 func (o *outline) punctuation(c byte) {
@@ -220,10 +230,15 @@ func (o *outline) words() string {
 func (o *outline) plain(wantName bool) {
 	o.nodes++
 	start := o.pos
-	first := lacksSpace(o.words())
-	if first && !strings.HasPrefix(o.text[o.pos:], ":") && wantName {
+	first := o.words()
+	switch {
+	case !wantName || strings.HasPrefix(o.text[o.pos:], ":"):
+	case lacksSpace(first):
 		o.unspaced = append(o.unspaced, start)
+	case resemblesEntry(first):
+		o.folded = append(o.folded, start)
 	}
+	unspaced, listed := lacksSpace(first), wantName && isShort(first)
 	for o.pos < len(o.text) && o.text[o.pos] == '\n' {
 		rest, ok := o.continues()
 		if !ok || strings.HasPrefix(o.text[rest:], "#") {
@@ -236,9 +251,12 @@ func (o *outline) plain(wantName bool) {
 		if o.text[rest] == ':' && o.blankAt(rest+1) || o.flow > 0 && strings.IndexByte(",?[]{}", o.text[rest]) >= 0 {
 			return
 		}
-		// Wrapped prose can start a line with such a word too.
-		if line := o.words(); lacksSpace(line) && (first || !strings.Contains(line, " ")) {
+		// Wrapped prose can start a line with such a word too, but has more words.
+		switch line := o.words(); {
+		case lacksSpace(line) && (unspaced || !strings.Contains(line, " ")):
 			o.unspaced = append(o.unspaced, rest)
+		case isShort(line) && (listed || resemblesEntry(line)), strings.HasPrefix(line, "- "):
+			o.folded = append(o.folded, rest)
 		}
 	}
 }
@@ -256,6 +274,17 @@ var (
 // lacksSpace reports whether unquoted text looks like "name: value" without the space, or with a full-width colon.
 func lacksSpace(text string) bool {
 	return strings.ContainsAny(text, ":：") && unspacedName.MatchString(text) && !address.MatchString(text)
+}
+
+var mistypedEntry = regexp.MustCompile(`^([\pL_][\pL\pN_./-]* *= *[^= ]|-[^-\d.]|[–—•])`)
+
+// resemblesEntry reports whether unquoted text looks like name=value, or like a list item without its "- ".
+func resemblesEntry(text string) bool { return mistypedEntry.MatchString(text) }
+
+// isShort reports whether a line is at most a name and a value, and so not a full line of wrapped prose or base64.
+func isShort(line string) bool {
+	const bytesMax = 48
+	return len(line) <= bytesMax && strings.Count(strings.Replace(line, " = ", "=", 1), " ") <= 1
 }
 
 // RepairYAML removes the valid constructs that the YAML parser refuses: the backslash of \/, and tabs on blank lines.

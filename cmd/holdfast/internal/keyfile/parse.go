@@ -100,6 +100,7 @@ type reader struct {
 	separator string
 	guessed   bool                  // neither the name nor the options state the syntax
 	defined   map[string]*yaml.Node // where each key is defined
+	hashLines map[int]bool          // the lines of YAML with text like #fff in the place of a value
 	bytes     int                   // of the keys and values
 	work      int                   // fields and list items visited
 }

@@ -39,7 +39,7 @@ func (r *reader) parseProperties(text string) ([]*yaml.Node, error) {
 		}
 		at := &yaml.Node{Line: number}
 		indent := len(line) - len(entry)
-		entry, text = joinContinued(entry, text, &number)
+		entry, text = p.joinContinued(entry, text, indent, &number)
 		if comment = 0; entry == "" {
 			continue
 		}
@@ -51,6 +51,9 @@ func (r *reader) parseProperties(text string) ([]*yaml.Node, error) {
 			return nil, err
 		}
 		p.checkIndentation(at, indent, entry)
+		if windowsPath.MatchString(entry) {
+			r.warn(at, false, `the value looks like a Windows path, but a backslash starts an escape, as in Java: write each backslash as \\`)
+		}
 	}
 	if p.latin1 > 0 {
 		r.warn(&yaml.Node{Line: p.latin1}, false, "the text is not UTF-8, so it is read as ISO 8859-1, as in Java: if the file has another encoding, save it as UTF-8")
@@ -60,13 +63,27 @@ func (r *reader) parseProperties(text string) ([]*yaml.Node, error) {
 
 const propertiesSpace = " \t\f"
 
-// joinContinued appends the lines that follow an odd number of backslashes, and counts them in number.
-func joinContinued(line, rest string, number *int) (entry, after string) {
+var (
+	windowsPath   = regexp.MustCompile(`^[^=:\s]+\s*[=:\s]\s*[A-Za-z]:\\[^\\]`)
+	propertyStart = regexp.MustCompile(`^[\pL_][\pL\pN_./\[\]-]* *(=|: )`)
+	// listBreak matches the end of a line that is continued on purpose.
+	listBreak = regexp.MustCompile(`([\s,;&?=]|\\n)\\$`)
+)
+
+// joinContinued appends the lines that follow an odd number of backslashes, and counts them in number. It warns of an
+// appended line that looks like an entry, and is indented no further than the first line.
+func (p *propertiesParser) joinContinued(line, rest string, indent int, number *int) (entry, after string) {
 	var b strings.Builder
 	for (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1 {
 		b.WriteString(line[:len(line)-1])
-		line, rest, _ = strings.Cut(rest, "\n")
-		line = strings.TrimLeft(line, propertiesSpace)
+		var next string
+		next, rest, _ = strings.Cut(rest, "\n")
+		continued := line
+		line = strings.TrimLeft(next, propertiesSpace)
+		if len(next)-len(line) <= indent && len(p.Warnings) < KeysMax && propertyStart.MatchString(line) && !listBreak.MatchString(continued) {
+			p.warn(&yaml.Node{Line: *number}, true,
+				`the backslash at the end joins line %d to this value, as in Java: write a backslash as \\, or indent a line that continues the value`, *number+1)
+		}
 		*number++
 	}
 	return b.String() + line, rest

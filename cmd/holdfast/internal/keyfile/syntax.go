@@ -35,7 +35,7 @@ func (r *reader) parseDocuments(content []byte, name string) ([]*yaml.Node, erro
 	case r.Format == Properties:
 		return r.parseProperties(text)
 	case r.Format == Env:
-		return parseEnv(text)
+		return r.parseEnv(text)
 	case r.Format == TOML:
 		return parseTOML(text)
 	}

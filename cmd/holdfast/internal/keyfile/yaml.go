@@ -30,14 +30,34 @@ func (r *reader) parseYAML(text string) ([]*yaml.Node, error) {
 	if err != nil {
 		return nil, locateYAML(text, err)
 	}
+	r.warnOfOutline(o)
+	return documents, nil
+}
+
+// warnOfOutline warns of the text that YAML reads unlike its author.
+func (r *reader) warnOfOutline(o *outline) {
 	lines := locator{text: o.text}
 	for _, offset := range o.unspaced[:min(len(o.unspaced), KeysMax)] {
 		line, column := lines.at(offset)
 		name := strings.TrimSpace(o.text[offset : offset+strings.IndexAny(o.text[offset:], ":：")])
 		r.warn(&yaml.Node{Line: line, Column: column}, true, "%s is read as a part of other text, not as a name: %s, or quote the text", shown(name), addSpace)
 	}
-	return documents, nil
+	lines = locator{text: o.text}
+	for _, offset := range o.folded[:min(len(o.folded), KeysMax)] {
+		line, column := lines.at(offset)
+		rest := outline{text: o.text[offset:min(offset+excerptMax, len(o.text))], flow: 1}
+		r.warn(&yaml.Node{Line: line, Column: column}, true,
+			`%s is read as text, not as a name or a list item: write "name: value" or "- item", aligned with the other entries, or quote the text`, shown(rest.words()))
+	}
+	lines, r.hashLines = locator{text: o.text}, map[int]bool{}
+	for _, offset := range o.hashes[:min(len(o.hashes), KeysMax)] {
+		line, _ := lines.at(offset)
+		r.hashLines[line] = true
+	}
 }
+
+// excerptMax bounds the bytes of a line that a warning repeats.
+const excerptMax = 200
 
 const addSpace = `write a plain colon and a space (": ") after each name`
 

@@ -117,3 +117,28 @@ func TestUndoCommandHasNoPassword(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestImportWarnsOfMangledKeys(t *testing.T) {
+	f := start(t)
+	for _, key := range []string{"/prod/a", "/production/a"} {
+		f.check(f.Put(t.Context(), key, "1"))
+	}
+	f.write("both", holdfast.Expect(t, "kv export /prod", 0))
+	f.write("one", holdfast.Expect(t, "kv export /prod/", 0))
+	for args, want := range map[string][]string{
+		"both --prefix /stage/": {"doubles the separator in 1 key: /stage//a\n", "/prod ends inside a name, so the rest of that name remains in 1 key: /stage/uction/a\n"},
+		"both --prefix /stage":  {"remains in 1 key: /stageuction/a\n"},
+		"both":                  nil,
+		"one --prefix /stage/":  nil,
+	} {
+		out, err := typed(t, "", strings.Fields("import --dry-run "+args)...)
+		if err != nil || strings.Count(out, "Warning: ") != len(want) {
+			t.Errorf("%s: %v\n%s", args, err, out)
+		}
+		for _, warning := range want {
+			if !strings.Contains(out, warning) {
+				t.Errorf("%s: the output lacks %q:\n%s", args, warning, out)
+			}
+		}
+	}
+}

@@ -189,7 +189,34 @@ func (f *importFlags) move(cmd *cobra.Command, file *keyfile.File) error {
 	if err := file.Move(f.strip, f.prefix); err != nil {
 		return fmt.Errorf("%w: check --strip-prefix and --prefix", err)
 	}
+	if f.prefix != f.strip {
+		f.warnOfMangledKeys(cmd.ErrOrStderr(), file.Entries)
+	}
 	return nil
+}
+
+// warnOfMangledKeys names the moved keys in which the new prefix doesn't fit the rest of the key.
+func (f *importFlags) warnOfMangledKeys(w io.Writer, moved []keyspace.Entry) {
+	source := target{scope: &keyspace.Scope{Key: f.strip}, separator: f.separator}
+	var doubled, split []string
+	for _, e := range moved {
+		rest := e.Key[len(f.prefix):]
+		doubles := func(separator string) bool {
+			return separator != "" && strings.HasSuffix(f.prefix, separator) && strings.HasPrefix(rest, separator) && !strings.HasSuffix(f.strip, separator)
+		}
+		if doubles("/") || doubles(f.separator) {
+			doubled = append(doubled, e.Key)
+		} else if source.splitsName(f.strip + rest) {
+			split = append(split, e.Key)
+		}
+	}
+	if len(doubled) > 0 {
+		fmt.Fprintf(w, "Warning: --prefix %s doubles the separator in %s: %s\n", keyspace.Text(f.prefix), count(len(doubled), "key"), nameKeys(doubled))
+	}
+	if len(split) > 0 {
+		fmt.Fprintf(w, "Warning: the replaced prefix %s ends inside a name, so the rest of that name remains in %s: %s\n",
+			keyspace.Text(f.strip), count(len(split), "key"), nameKeys(split))
+	}
 }
 
 func inWord(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
