@@ -26,7 +26,8 @@ var streams = map[string]bool{"/v3/watch": true, "/v3/lease/keepalive": true}
 // are those registered with the connection.
 func New(conn *Conn) http.Handler {
 	bodyMax := 4 * int64(conn.RequestBytesMax)
-	mux := runtime.NewServeMux(runtime.WithMarshalerOption(runtime.MIMEWildcard, &boundedMarshaler{
+	// As with etcd, a header Grpc-Metadata-NAME sets the metadata NAME, such as token, hasleader or traceparent.
+	mux := runtime.NewServeMux(runtime.WithLegacyHeaderMatching(), runtime.WithMarshalerOption(runtime.MIMEWildcard, &boundedMarshaler{
 		Marshaler: &runtime.HTTPBodyMarshaler{Marshaler: &runtime.JSONPb{
 			MarshalOptions:   protojson.MarshalOptions{UseProtoNames: true},
 			UnmarshalOptions: protojson.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: nestingMax},
