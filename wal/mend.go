@@ -199,8 +199,8 @@ func (m *Mend) contains(id raft.EntryID) bool {
 	return m.r.state.contains(id) && m.r.state.termKnown(id.Index)
 }
 
-// Cover compacts the log up to a newer snapshot, which must be durable, so that the corrupt entries in the
-// snapshot need not be fetched. It returns false and changes nothing unless [Mend.Covers] is true.
+// Cover compacts the log up to a newer snapshot, which must be durable, so that corrupt log entries which
+// the snapshot covers need not be fetched. It returns false and changes nothing unless [Mend.Covers] is true.
 // [Mend.Finish] makes the change durable.
 func (m *Mend) Cover(meta raft.SnapshotMeta) bool {
 	if !m.Covers(meta.Last) {

@@ -147,9 +147,9 @@ func (r *rejoin) recordCallers() {
 	}
 }
 
-// publishCommitted tells the other waiting members of the latest entry that a running peer has reported as committed,
-// so that the cluster doesn't resume from a disk that lacks that entry. It raises this member's Standing.Acknowledged
-// to the entry, and reports whether that value changed.
+// publishCommitted advertises the latest entry that a running peer has reported as committed, and reports whether the
+// advertised entry changed. If all disks were reverted, the members wait and then continue from the most advanced log.
+// The advertisement stops them from choosing a log that lacks a committed entry.
 func (r *rejoin) publishCommitted() (changed bool, err error) {
 	if compareLastEntries(r.peersCommitted, r.log.standing.Acknowledged) <= 0 {
 		return false, nil

@@ -29,11 +29,11 @@ type addressBook struct {
 	removed func(raft.NodeID) bool
 }
 
-// leavingMember is a peer that the Raft configuration stopped listing at the time since, but that is still
-// connected so that it can learn of its removal.
+// leavingMember is a peer that the Raft configuration no longer lists. The peer stays connected so that it can learn
+// of its removal.
 type leavingMember struct {
 	raft.Member
-	since time.Time
+	since time.Time // when the configuration dropped the peer
 }
 
 // change switches the address book to a new Raft configuration. Peers that the new configuration no longer lists
