@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/platform"
 	"github.com/holdfast-db/holdfast/internal/test/echo"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // The connections of these tests are from member 1 to member 0.
@@ -60,15 +61,11 @@ func TestProxyDelaysBothDirections(t *testing.T) {
 		t.Errorf("there and back in %v", took)
 	}
 	n.Heal()
-	fastest := time.Hour // of several, because a busy machine can delay any single round trip
-	for range 10 {
+	poll.Until(t, "a round trip without either delay", func() bool {
 		begin = time.Now()
 		c.Want("soon")
-		fastest = min(fastest, time.Since(begin))
-	}
-	if fastest > 100*time.Millisecond {
-		t.Errorf("still slow: %v", fastest)
-	}
+		return time.Since(begin) < 60*time.Millisecond
+	})
 }
 
 func TestProxyWaitsForItsPort(t *testing.T) {

@@ -13,7 +13,9 @@ import (
 
 // TestPipeWithoutReader: writers never wait for a pipe that is not read; when it is
 // read again, all that fitted comes in order, and then the number of the rest.
-func TestPipeWithoutReader(t *testing.T) {
+func TestPipeWithoutReader(t *testing.T) { synctest.Test(t, testPipeWithoutReader) }
+
+func testPipeWithoutReader(t *testing.T) {
 	r, out := io.Pipe() // without a buffer, which could take lines late and make room after the first drop
 	defer r.Close()
 	var w *Writer
@@ -23,14 +25,12 @@ func TestPipeWithoutReader(t *testing.T) {
 	began := time.Now()
 	for i := range lines {
 		fmt.Fprintf(w, "%d %s\n", i, filler)
-		for taken := i > 0; !taken; { // the output blocks on the first line, so that all drops share one report
-			w.mu.Lock()
-			taken = len(w.lines) == 0
-			w.mu.Unlock()
+		if i == 0 {
+			synctest.Wait() // the output blocks on the first line, so that all drops share one report
 		}
 	}
 	w.Flush()
-	if took := time.Since(began); took > 5*time.Second {
+	if took := time.Since(began); took > flushTimeout {
 		t.Errorf("%d lines took %v", lines, took)
 	}
 	text := make(chan string)
@@ -39,17 +39,7 @@ func TestPipeWithoutReader(t *testing.T) {
 		_, _ = got.ReadFrom(r)
 		text <- got.String()
 	}()
-	for end := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		w.mu.Lock()
-		done := w.idle == nil
-		w.mu.Unlock()
-		if done {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatal("the output is read again, and lines still wait")
-		}
-	}
+	synctest.Wait() // until the reader has taken every line
 	out.Close()
 	got := strings.Split(strings.TrimSuffix(<-text, "\n"), "\n")
 	written := len(got) - 1

@@ -5,6 +5,8 @@ import (
 	"runtime/metrics"
 	"testing"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 func heap() uint64 {
@@ -40,7 +42,7 @@ func TestForgotten(t *testing.T) {
 	runtime.GC()
 	select {
 	case <-forgotten:
-	case <-time.After(10 * time.Second):
+	case <-time.After(poll.Limit):
 		t.Error("it is kept")
 	}
 }

@@ -20,8 +20,8 @@ type T interface {
 	Fatal(...any)
 }
 
-// startTimeout is more than a cluster takes to elect a leader and serve on a busy machine.
-const startTimeout = 30 * time.Second
+// startTimeout only turns a hang into a failure, so it is long enough for a busy machine.
+const startTimeout = 2 * time.Minute
 
 // NewForTest prepares a cluster as New does, in a temporary folder. When the test ends it kills the members
 // and, if the test failed, prints the ends of their logs.

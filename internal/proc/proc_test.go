@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // With this variable the test binary acts as a server, which behaves as the value says.
@@ -139,7 +141,7 @@ func TestPausedProcessHandlesNoSignal(t *testing.T) {
 	}
 	select {
 	case <-m.Exited():
-	case <-time.After(10 * time.Second):
+	case <-time.After(poll.Limit):
 		t.Fatal("resumed, and never ended")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +17,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // server is the other end of a connection, as bad as a test wants it.
@@ -111,7 +114,7 @@ func (r *reply) wait(t *testing.T) error {
 	select {
 	case err := <-r.ended:
 		return err
-	case <-time.After(10 * time.Second):
+	case <-time.After(poll.Limit):
 		t.Fatal("the call doesn't end")
 		return nil
 	}
@@ -218,11 +221,15 @@ func TestStatus(t *testing.T) {
 
 // TestGoAway: calls that the server still answers end well; later ones are refused at once.
 func TestGoAway(t *testing.T) {
+	refused := make(chan struct{})
 	c := serve(t, func(s *server) {
 		first := s.next(http2.FrameData).Header().StreamID
 		s.next(http2.FrameData)
 		s.WriteGoAway(first, http2.ErrCodeNo, nil)
-		time.Sleep(20 * time.Millisecond) // the client refuses the second call meanwhile
+		select {
+		case <-refused:
+		case <-t.Context().Done():
+		}
 		s.answer(first, "")
 		s.next(http2.FrameType(99))
 	})
@@ -233,12 +240,13 @@ func TestGoAway(t *testing.T) {
 	if err := c.Call("/a/B", nil, newReply()); err == nil {
 		t.Error("a call was started after the server had ended the connection")
 	}
+	close(refused)
 	if err := first.wait(t); err != nil {
 		t.Errorf("answered: %v", err)
 	}
 	select {
 	case <-c.Done():
-	case <-time.After(10 * time.Second):
+	case <-time.After(poll.Limit):
 		t.Error("the connection stays without calls")
 	}
 }
@@ -323,11 +331,13 @@ func TestStreamLimit(t *testing.T) {
 
 // TestStream: messages go both ways on an open call, also in pieces.
 func TestStream(t *testing.T) {
+	var frames atomic.Int32
 	c := serve(t, func(s *server) {
 		id := s.next(http2.FrameHeaders).Header().StreamID
 		s.headers(id, false, ":status", "200")
 		for range 3 {
 			data := bytes.Clone(s.next(http2.FrameData).(*http2.DataFrame).Data())
+			frames.Add(1)
 			s.WriteData(id, false, data[:3])
 			s.WriteData(id, false, data[3:7])
 			s.WriteData(id, false, append(data[7:], data...)) // its end, and once more
@@ -340,12 +350,12 @@ func TestStream(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{"one", "two", "three"} {
+	for i, text := range []string{"one", "two", "three"} {
 		if err := stream.Send([]byte(text)); err != nil {
 			t.Fatal(err)
 		}
 		c.Flush()
-		time.Sleep(5 * time.Millisecond) // so that each arrives in a frame of its own
+		poll.Until(t, "a frame with only this message", func() bool { return int(frames.Load()) > i })
 	}
 	if err := r.wait(t); err != nil || fmt.Sprint(r.messages) != "[one one two two three three]" {
 		t.Errorf("%v, %q", err, r.messages)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -17,7 +18,9 @@ func setCondition(t *testing.T, control, condition string) {
 	time.Sleep(2 * checkEvery)
 }
 
-func TestControlFileSetsCondition(t *testing.T) {
+func TestControlFileSetsCondition(t *testing.T) { synctest.Test(t, testControlFileSetsCondition) }
+
+func testControlFileSetsCondition(t *testing.T) {
 	dir := t.TempDir()
 	control := filepath.Join(dir, "control")
 	fs, err := Parse("control="+control, disk.OS{})
@@ -52,7 +55,9 @@ func TestControlFileSetsCondition(t *testing.T) {
 	must(t, f.Close())
 }
 
-func TestSlowAndStalledSyncs(t *testing.T) {
+func TestSlowAndStalledSyncs(t *testing.T) { synctest.Test(t, testSlowAndStalledSyncs) }
+
+func testSlowAndStalledSyncs(t *testing.T) {
 	dir := t.TempDir()
 	control := filepath.Join(dir, "control")
 	fs, err := Parse("slow=30ms,control="+control, disk.OS{})
@@ -61,7 +66,7 @@ func TestSlowAndStalledSyncs(t *testing.T) {
 	must(t, err)
 	begin := time.Now()
 	must(t, f.SyncData())
-	if took := time.Since(begin); took < 30*time.Millisecond {
+	if took := time.Since(begin); took != 30*time.Millisecond {
 		t.Errorf("a slow sync took %v", took)
 	}
 	setCondition(t, control, "stall")
@@ -70,7 +75,7 @@ func TestSlowAndStalledSyncs(t *testing.T) {
 	select {
 	case err := <-done:
 		t.Fatalf("a stalled sync returned: %v", err)
-	case <-time.After(50 * time.Millisecond):
+	case <-time.After(time.Second):
 	}
 	setCondition(t, control, "healthy")
 	must(t, <-done)

@@ -46,6 +46,7 @@ func section(help, heading, end string) string {
 
 // TestCommandsAndFlagsStay compares all help texts: "holdfast wal ls", "holdfast put --endpoints string".
 func TestCommandsAndFlagsStay(t *testing.T) {
+	t.Parallel()
 	var offered []string
 	var visit func(command ...string)
 	visit = func(command ...string) {
@@ -70,6 +71,7 @@ func TestCommandsAndFlagsStay(t *testing.T) {
 
 // TestHiddenCommandsStay runs what works and is in no list of flags or commands.
 func TestHiddenCommandsStay(t *testing.T) {
+	t.Parallel()
 	run(t, nil, "config", "show", "--origin", "--name", "n1") // it takes the flags of serve, too
 	run(t, nil, "completion", "bash")
 	run(t, []string{"HOLDFAST_ALLOW_TEST_DISK=yes"}, "config", "show", "--test-disk", "anything")
@@ -79,6 +81,7 @@ var clientVariable = regexp.MustCompile(`--[a-z]+ string .*\(\$HOLDFAST_(\w+)\)`
 
 // TestClientVariablesStay sets each and looks at what it changes. Those of a member are seen to in TestMember.
 func TestClientVariablesStay(t *testing.T) {
+	t.Parallel()
 	var offered []string
 	for _, m := range clientVariable.FindAllStringSubmatch(run(t, nil, "get", "--help"), -1) {
 		for _, name := range []string{"HOLDFAST_" + m[1], "ETCDCTL_" + m[1]} {
@@ -93,6 +96,7 @@ func TestClientVariablesStay(t *testing.T) {
 // TestConfigurationFileStays wants the defaults of the release, and reads a file that spells them out: a member must
 // know all keys.
 func TestConfigurationFileStays(t *testing.T) {
+	t.Parallel()
 	file, err := filepath.Abs("testdata/configuration.yaml")
 	if err != nil {
 		t.Fatal(err)

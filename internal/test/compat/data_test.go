@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 var release = flag.String("release", "", "write a data directory under this name, for later releases to read (see doc.go)")
@@ -91,7 +91,7 @@ func newMember(t *testing.T) *proc.Member {
 
 func start(t *testing.T, member *proc.Member) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
 	defer cancel()
 	if err := member.Restart(ctx); err != nil {
 		t.Fatal(err)
@@ -100,7 +100,7 @@ func start(t *testing.T, member *proc.Member) {
 
 func stop(t *testing.T, member *proc.Member) {
 	t.Helper()
-	if err := member.Stop(20 * time.Second); err != nil {
+	if err := member.Stop(poll.Limit); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -108,7 +108,7 @@ func stop(t *testing.T, member *proc.Member) {
 // connect returns a client for a user, "" for none.
 func connect(t *testing.T, endpoint, user, password string) *clientv3.Client {
 	t.Helper()
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, Username: user, Password: password, DialTimeout: 10 * time.Second, Logger: zap.NewNop()})
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, Username: user, Password: password, DialTimeout: poll.Limit, Logger: zap.NewNop()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,10 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // description writes down what a member holds.
@@ -83,7 +84,7 @@ func pair(kv *mvccpb.KeyValue) string {
 // history lists every event above the compaction, with the value before it.
 func (d *description) history(oldest, newest int64) {
 	d.t.Helper()
-	ctx, cancel := context.WithTimeout(d.t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(d.t.Context(), poll.Limit)
 	defer cancel()
 	watch := d.client.Watch(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(oldest+1), clientv3.WithPrevKV())
 	for seen := oldest; seen < newest; {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestMember asks a cluster and a proxy of it for everything that releases offered over HTTP.
@@ -116,7 +117,7 @@ func compareVariables(t *testing.T, member *proc.Member, set []string) {
 
 // ask sends a request and returns at most a megabyte of the answer.
 func ask(ctx context.Context, method, url, body string) (status int, answer string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, poll.Limit)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
@@ -153,7 +154,7 @@ func compareRoutes(t *testing.T, servers map[string]string) {
 			}
 			status, _, err := ask(t.Context(), method, servers[server]+path, body)
 			// A health check fails if its read is slow: the proxy allows only a second.
-			for end := time.Now().Add(30 * time.Second); status == http.StatusServiceUnavailable && time.Now().Before(end); {
+			for end := time.Now().Add(poll.Limit); status == http.StatusServiceUnavailable && time.Now().Before(end); {
 				time.Sleep(100 * time.Millisecond)
 				status, _, err = ask(t.Context(), method, servers[server]+path, body)
 			}

@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
 	"github.com/holdfast-db/holdfast/internal/reason"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 const twinKeys = 20
@@ -37,7 +37,7 @@ func fillAndUnmount(t *testing.T, cluster *proc.Cluster, history string) {
 			return err
 		})
 	}
-	must(t, cluster.Stop(20*time.Second))
+	must(t, cluster.Stop(poll.Limit))
 	for _, m := range cluster.Members {
 		must(t, os.Rename(m.DataDir, filepath.Join(m.Dir, history)))
 	}
@@ -75,7 +75,7 @@ func wantApart(t *testing.T, cluster *proc.Cluster, majority, minority string, o
 		}
 		return err
 	})
-	must(t, cluster.Stop(20*time.Second))
+	must(t, cluster.Stop(poll.Limit))
 	for _, m := range cluster.Members {
 		wantNothingSetAside(t, m)
 		must(t, os.Rename(m.DataDir, volume(m)))

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestRollingUpgrade upgrades a cluster under load, then tries to bring the release back.
@@ -84,7 +85,7 @@ func wantDataRefused(t *testing.T, m *proc.Member) {
 	awaitLog(t, m, "unknown format version")
 	select {
 	case <-m.Exited():
-	case <-time.After(time.Minute):
+	case <-time.After(poll.Limit):
 	}
 	if code := m.ExitCode(); code <= 0 {
 		t.Fatalf("the released binary's exit code is %d", code)

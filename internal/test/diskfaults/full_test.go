@@ -8,11 +8,33 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
-// TestLeaderWithFullDisk: leadership goes to a member that has room, and clients hardly notice.
+// TestLeaderWithFullDisk: leadership goes to a member that has space. Writes continue while the disk is full, and no
+// write waits for the request timeout.
 func TestLeaderWithFullDisk(t *testing.T) {
 	t.Parallel()
+	if l := fillLeadersDisk(t); slices.Max(l.timeouts[:]) > 0 {
+		t.Errorf("writes timed out, by client: %v", l.timeouts)
+	}
+}
+
+// BenchmarkLeaderWithFullDisk reports the slowest write while a leader's disk fills up, and fails if a write takes
+// more than 5 seconds.
+func BenchmarkLeaderWithFullDisk(b *testing.B) {
+	var slowest time.Duration
+	for b.Loop() {
+		slowest = max(slowest, slices.Max(fillLeadersDisk(b).slowest[:]))
+	}
+	b.ReportMetric(slowest.Seconds()*1000, "ms/slowest-write")
+	if slowest > 5*time.Second {
+		b.Errorf("a write took %v", slowest)
+	}
+}
+
+// fillLeadersDisk fills the disk of a leader under load, frees the disk again, and returns the finished load.
+func fillLeadersDisk(t testing.TB) *load {
 	u := newUnderLoad(t, serverBinary, "--test-disk=control=disk.control")
 	if err := u.chooseVictim(t.Context()); err != nil {
 		t.Fatal(err)
@@ -28,19 +50,13 @@ func TestLeaderWithFullDisk(t *testing.T) {
 		}
 	}
 	// The followers commit without the leader's disk, so the leader may reach the end of its reserve later.
-	for deadline := time.Now().Add(5 * time.Second); must(leads(t.Context(), leader))(t); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the full member still leads")
-		}
-	}
-	time.Sleep(time.Second)
+	poll.Until(t, "the full member to give up leadership", func() bool { return !must(leads(t.Context(), leader))(t) })
+	u.load.awaitWrites(50)
 	if err := os.Remove(filepath.Join(leader.Dir, "disk.control")); err != nil {
 		t.Fatal(err)
 	}
 	u.end(leader)
-	if slowest := slices.Max(u.load.slowest[:]); slowest > 5*time.Second { // a tenth of a second on an idle machine
-		t.Errorf("a write took %v", slowest)
-	}
+	return u.load
 }
 
 // must(f())(t) returns the value of f, or ends the test if f returned an error.

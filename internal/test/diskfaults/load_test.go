@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,16 +17,17 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // underLoad is a cluster of three while clients write.
 type underLoad struct {
 	series
-	t    *testing.T
+	t    testing.TB
 	load *load
 }
 
-func newUnderLoad(t *testing.T, binary string, args ...string) *underLoad {
+func newUnderLoad(t testing.TB, binary string, args ...string) *underLoad {
 	u := &underLoad{t: t, series: series{server: holdfast(binary)}}
 	u.cluster = proc.StartForTest(t, proc.Options{Binary: binary, Members: 3, Args: args, Env: []string{"HOLDFAST_ALLOW_TEST_DISK=yes"}})
 	if err := u.keys.write(t.Context(), u.cluster.Members, groupKeys); err != nil {
@@ -73,15 +76,16 @@ func (u *underLoad) end(faulty *proc.Member) {
 
 // load is a few clients that write while members come and go.
 type load struct {
-	t       *testing.T
-	cancel  context.CancelFunc
-	clients sync.WaitGroup
-	written [4]int // acknowledged keys of each client
-	retries [4]int
-	slowest [4]time.Duration
+	t        testing.TB
+	cancel   context.CancelFunc
+	clients  sync.WaitGroup
+	written  [4]atomic.Int64 // acknowledged keys of each client
+	retries  [4]int
+	timeouts [4]int // retries after the server's request timeout
+	slowest  [4]time.Duration
 }
 
-func startLoad(t *testing.T, members []*proc.Member) *load {
+func startLoad(t testing.TB, members []*proc.Member) *load {
 	ctx, cancel := context.WithCancel(t.Context())
 	l := &load{t: t, cancel: cancel}
 	for i := range l.written {
@@ -104,7 +108,7 @@ func startLoad(t *testing.T, members []*proc.Member) *load {
 	return l
 }
 
-func loadKey(client, n int) string { return fmt.Sprintf("load/%d/%06d", client, n) }
+func loadKey(client int, n int64) string { return fmt.Sprintf("load/%d/%06d", client, n) }
 
 // put writes a client's next key. "Unavailable" is what clients are told when the leader changes or their member ends;
 // they try again, and nothing else may go wrong.
@@ -113,9 +117,9 @@ func (l *load) put(c *clientv3.Client, client int) error {
 	ctx, cancel := context.WithTimeout(l.t.Context(), patience)
 	defer cancel()
 	for {
-		_, err := c.Put(ctx, loadKey(client, l.written[client]), "v")
+		_, err := c.Put(ctx, loadKey(client, l.written[client].Load()), "v")
 		if err == nil {
-			l.written[client]++
+			l.written[client].Add(1)
 			l.slowest[client] = max(l.slowest[client], time.Since(begin))
 			return nil
 		}
@@ -124,14 +128,36 @@ func (l *load) put(c *clientv3.Client, client int) error {
 			return err
 		}
 		l.retries[client]++
+		if strings.Contains(err.Error(), "request timed out") {
+			l.timeouts[client]++
+		}
 		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+// acknowledged returns the number of acknowledged keys of each client.
+func (l *load) acknowledged() (keys [4]int64) {
+	for client := range keys {
+		keys[client] = l.written[client].Load()
+	}
+	return keys
+}
+
+// awaitWrites waits until each client has n more acknowledged keys. The time limit applies to each key, so a slow disk
+// doesn't fail the test.
+func (l *load) awaitWrites(n int64) {
+	l.t.Helper()
+	for client, before := range l.acknowledged() {
+		for key := before; key < before+n; key++ {
+			poll.Until(l.t, loadKey(client, key), func() bool { return l.written[client].Load() > key })
+		}
 	}
 }
 
 func (l *load) end() {
 	l.cancel()
 	l.clients.Wait()
-	l.t.Logf("acknowledged %v, tried again %v, the slowest took %v", l.written, l.retries, l.slowest)
+	l.t.Logf("acknowledged %v, tried again %v, the slowest took %v", l.acknowledged(), l.retries, l.slowest)
 }
 
 // mustBeOn checks that a member has every acknowledged key. It may ask the leader how far it must be, and answers from
@@ -143,12 +169,12 @@ func (l *load) mustBeOn(m *proc.Member) {
 		l.t.Fatal(err)
 	}
 	defer c.Close()
-	for client, n := range l.written {
+	for client, n := range l.acknowledged() {
 		got, err := c.Get(l.t.Context(), fmt.Sprintf("load/%d/", client), clientv3.WithPrefix(), clientv3.WithCountOnly())
 		if err != nil {
 			l.t.Fatal(err)
 		}
-		if got.Count < int64(n) || n == 0 {
+		if got.Count < n || n == 0 {
 			l.t.Errorf("%s has %d of %d keys of client %d", m.Name, got.Count, n, client)
 		}
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"testing"
-	"time"
 )
 
 // TestPowerCutWithDamagedDisk: all members lose power while clients write, and with it what they hadn't synced. One disk
@@ -10,7 +9,7 @@ import (
 func TestPowerCutWithDamagedDisk(t *testing.T) {
 	t.Parallel()
 	u := newUnderLoad(t, serverBinary, "--test-disk=powerloss")
-	time.Sleep(time.Second)
+	u.load.awaitWrites(50)
 	if err := u.cluster.KillAll(); err != nil {
 		t.Fatal(err)
 	}
@@ -18,6 +17,6 @@ func TestPowerCutWithDamagedDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	u.cluster.StartAllForTest(t)
-	time.Sleep(time.Second)
+	u.load.awaitWrites(50)
 	u.end(u.cluster.Members[1])
 }

@@ -4,7 +4,8 @@ import (
 	"errors"
 	"os"
 	"testing"
-	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestDirectoryRemovedUnderLoad removes the data directory of a running member. The member fails /readyz and stays up,
@@ -23,11 +24,7 @@ func TestDirectoryRemovedUnderLoad(t *testing.T) {
 	if err := fill(t.Context(), u.others, 3*u.server.segmentBytes); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(recoveryTime); ready(t.Context(), victim) == nil; time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the member is ready without its data directory")
-		}
-	}
+	poll.Until(t, "the member to fail /readyz", func() bool { return ready(t.Context(), victim) != nil })
 	if !victim.Running() {
 		t.Fatal("the member has exited, so no backup can be taken from its memory")
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestUpgradeWithFaultyDisk upgrades a cluster under load, member by member, as an operator does: stop, exchange the
@@ -49,7 +50,7 @@ func TestUpgradeWithFaultyDisk(t *testing.T) {
 func (u *underLoad) upgrade(i int, harm func(*underLoad, *proc.Member) error) {
 	u.t.Helper()
 	m := u.cluster.Members[i]
-	if err := m.Stop(20 * time.Second); err != nil {
+	if err := m.Stop(poll.Limit); err != nil {
 		u.t.Fatal(err)
 	}
 	if harm != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/checkout"
 	"github.com/holdfast-db/holdfast/internal/platform"
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 var languages = flag.String("languages", "go", "which commands to run: some of go, curl, python, node, java")
@@ -47,7 +48,7 @@ func prepare() (err error) {
 			return err
 		}
 	}
-	return nil
+	return proc.WaitInParallel()
 }
 
 // TestCommandsOfAllPages runs the commands of all pages.
@@ -121,11 +122,12 @@ func (r *reader) checkStaying(t *testing.T) {
 	t.Helper()
 	for _, c := range r.staying {
 		c.prints = c.later
-		for end := time.Now().Add(commandTimeout); r.missing(t, c.command, c.out) != ""; time.Sleep(20 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("%s\nhas not printed %q in %v, but:\n%s", c, r.missing(t, c.command, c.out), commandTimeout, c.out)
+		poll.Within(t, commandTimeout, func() error {
+			if missing := r.missing(t, c.command, c.out); missing != "" {
+				return fmt.Errorf("%s\nhas not printed %q, but:\n%s", c, missing, c.out)
 			}
-		}
+			return nil
+		})
 		select {
 		case <-c.ended:
 			t.Errorf("%s\nhas ended by itself:\n%s", c, c.out)

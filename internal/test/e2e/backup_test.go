@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestBackupAndRestore backs a cluster up as cron does, and brings all of it back from the newest file.
@@ -15,19 +16,21 @@ func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	initial, dir := []string{}, filepath.Join(t.TempDir(), "backups")
 	c := startCluster(t, 3)
-	put := func(key string) { must(connect(t, c.Endpoints()...).Put(timeout(t, 20*time.Second), key, "v"))(t) }
+	put := func(key string) { must(connect(t, c.Endpoints()...).Put(patient(t), key, "v"))(t) }
 	backup := func(endpoints string) (string, error) {
 		return holdfast(t, "backup", "--keep", "2", "--endpoints", endpoints, dir)
 	}
 	if out, err := backup(proc.UnusedAddress(t)); exitCodeOf(err) != 69 {
 		t.Fatalf("without a cluster: %v\n%s", err, out)
 	}
+	var previous int64 // a backup's name has its time in seconds
 	for _, key := range []string{"k1", "k2", "k3"} {
 		put(key)
+		poll.Until(t, "the next second", func() bool { return time.Now().Unix() > previous })
 		if out, err := backup(proc.UnusedAddress(t) + "," + strings.Join(c.Endpoints(), ",")); err != nil || !strings.HasPrefix(out, "saved revision ") {
 			t.Fatalf("%v\n%s", err, out)
 		}
-		time.Sleep(time.Second) // names differ by the second
+		previous = time.Now().Unix()
 	}
 	files := must(filepath.Glob(dir + "/holdfast-*.db"))(t)
 	if len(files) != 2 {
@@ -57,7 +60,7 @@ func TestBackupAndRestore(t *testing.T) {
 	if got := countKeys(t, c); got != 3 {
 		t.Errorf("%d keys, the backup has 3", got)
 	}
-	if revision := must(connect(t, c.Endpoints()...).Put(timeout(t, 20*time.Second), "k5", "v"))(t).Header.Revision; revision < 1_000_000_000 {
+	if revision := must(connect(t, c.Endpoints()...).Put(patient(t), "k5", "v"))(t).Header.Revision; revision < 1_000_000_000 {
 		t.Errorf("revisions go on at %d", revision)
 	}
 	m := c.Members[2]
@@ -71,7 +74,7 @@ func TestBackupAndRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitVoters(t, c, c.Members[0])
-	if got := must(connect(t, m.ClientURL).Get(timeout(t, 20*time.Second), "k5"))(t); got.Count != 1 {
+	if got := must(connect(t, m.ClientURL).Get(patient(t), "k5"))(t); got.Count != 1 {
 		t.Error("the emptied member lacks a key")
 	}
 }

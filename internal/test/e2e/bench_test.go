@@ -8,7 +8,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -19,7 +18,7 @@ import (
 func benchmark(t *testing.T, command string, args ...string) (results []benchResult) {
 	t.Helper()
 	args = append([]string{"bench", command, "--rounds", "1", "--for", "200ms", "--keys", "500", "-o", "json"}, args...)
-	cmd := exec.CommandContext(timeout(t, time.Minute), serverBinary, args...)
+	cmd := exec.CommandContext(patient(t), serverBinary, args...)
 	var errors strings.Builder
 	cmd.Stderr = &errors
 	out, err := cmd.Output()
@@ -95,7 +94,7 @@ func TestBenchKVInterrupted(t *testing.T) {
 	bench := typeCommand(t, "", serverBinary, "bench", "kv", "--endpoints", c.Members[0].ClientURL, "--for=300ms")
 	client := connect(t, c.Members[0].ClientURL)
 	for count := int64(0); count == 0; {
-		count = must(client.Get(timeout(t, 20*time.Second), "holdfast-bench/", clientv3.WithPrefix(), clientv3.WithCountOnly()))(t).Count
+		count = must(client.Get(patient(t), "holdfast-bench/", clientv3.WithPrefix(), clientv3.WithCountOnly()))(t).Count
 	}
 	if err := bench.Process.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
@@ -103,7 +102,7 @@ func TestBenchKVInterrupted(t *testing.T) {
 	if code := bench.exitCode(t); code != 1 || !strings.Contains(bench.out.String(), "interrupted") {
 		t.Errorf("exit code %d:\n%s", code, bench.out)
 	}
-	if left := must(client.Get(timeout(t, 20*time.Second), "", clientv3.WithPrefix(), clientv3.WithCountOnly()))(t).Count; left > 0 {
+	if left := must(client.Get(patient(t), "", clientv3.WithPrefix(), clientv3.WithCountOnly()))(t).Count; left > 0 {
 		t.Errorf("%d keys are left", left)
 	}
 }
@@ -130,7 +129,7 @@ func TestBenchLocal(t *testing.T) {
 	for args, want := range map[string]int{
 		"failover --rounds 1": 1, "stall --rounds 1 --keys 1000 --rate 100": 6, "load 1000 --settle 100ms": 1,
 	} {
-		cmd := exec.CommandContext(timeout(t, 2*time.Minute), serverBinary, append([]string{"bench"}, append(strings.Fields(args), "--dir", dir, "-o", "json")...)...)
+		cmd := exec.CommandContext(patient(t), serverBinary, append([]string{"bench"}, append(strings.Fields(args), "--dir", dir, "-o", "json")...)...)
 		var report struct{ Results []benchResult }
 		out, err := cmd.Output()
 		if problem := json.Unmarshal(out, &report); err != nil || problem != nil || len(report.Results) != want || report.Results[0].Steps == 0 {

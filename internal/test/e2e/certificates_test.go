@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/pki/testca"
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	lin "github.com/holdfast-db/holdfast/linearizability"
 )
 
@@ -41,7 +42,7 @@ func writeCertificates(t *testing.T, ca *testca.CA, members []*proc.Member, newP
 
 func dialSecure(t *testing.T, config *tls.Config, endpoints []string) *clientv3.Client {
 	t.Helper()
-	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, TLS: config})
+	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: poll.Limit, TLS: config})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +103,7 @@ func outcome(err error) lin.Response {
 
 // allChanges returns all changes since the cluster began, among them those of ambiguous puts.
 func allChanges(t *testing.T, c *clientv3.Client) (log []lin.Change) {
-	ctx := timeout(t, 10*time.Second)
+	ctx := patient(t)
 	now := must(c.Get(ctx, "k", clientv3.WithPrefix()))(t)
 	for response := range c.Watch(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(2)) {
 		if err := response.Err(); err != nil {
@@ -145,10 +146,10 @@ func TestCertificateRotationUnderLoad(t *testing.T) {
 	}
 	restartAll := func() {
 		for _, m := range c.Members {
-			if err := m.Stop(10 * time.Second); err != nil && !errors.Is(err, proc.ErrNotRunning) {
+			if err := m.Stop(poll.Limit); err != nil && !errors.Is(err, proc.ErrNotRunning) {
 				t.Log(err) // its exit code
 			}
-			if err := m.Restart(timeout(t, 30*time.Second)); err != nil {
+			if err := m.Restart(patient(t)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -162,10 +163,10 @@ func TestCertificateRotationUnderLoad(t *testing.T) {
 	writeCertificates(t, ca, c.Members, true)
 	old := ca.ClientWith(must(ca.IssueClient(clientName))(t))
 	fresh := dialSecure(t, ca.Client(clientName), endpoints)
-	if _, err := fresh.Get(timeout(t, 10*time.Second), "k0"); err != nil {
+	if _, err := fresh.Get(patient(t), "k0"); err != nil {
 		t.Errorf("with the second authority's certificate, before any restart: %v", err)
 	}
-	if _, err := dialSecure(t, old, endpoints).Get(timeout(t, 10*time.Second), "k0"); err != nil {
+	if _, err := dialSecure(t, old, endpoints).Get(patient(t), "k0"); err != nil {
 		t.Errorf("with the first one's, while both are trusted: %v", err)
 	}
 	restartAll() // peers dial again, with their new certificates

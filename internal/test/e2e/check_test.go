@@ -9,11 +9,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestCheckExplains damages the log of a single member and of one of three. holdfast check says what the start then
@@ -26,16 +26,16 @@ func TestCheckExplains(t *testing.T) {
 			c := startCluster(t, members)
 			m := c.Members[0]
 			if members > 1 { // every put then waits for the disk of m, and gets a block of its own there
-				check(t, c.Members[2].Stop(time.Minute))
+				check(t, c.Members[2].Stop(poll.Limit))
 			}
 			for i := range 60 {
-				must(connect(t, m.ClientURL).Put(timeout(t, 20*time.Second), fmt.Sprint("k", i), "v"))(t)
+				must(connect(t, m.ClientURL).Put(patient(t), fmt.Sprint("k", i), "v"))(t)
 			}
 			c.StartAllForTest(t)
 			if out, err := holdfast(t, "check", m.DataDir); err == nil || !strings.Contains(out, "stop the member first") {
 				t.Fatalf("while it runs: %v\n%s", err, out)
 			}
-			if err := m.Stop(10 * time.Second); err != nil {
+			if err := m.Stop(poll.Limit); err != nil {
 				t.Fatal(err)
 			}
 			if out, err := holdfast(t, "check", m.DataDir); err != nil || !strings.Contains(out, "60 keys") || !strings.Contains(out, "nothing is damaged") {
@@ -43,7 +43,7 @@ func TestCheckExplains(t *testing.T) {
 			}
 			spoil(t, m.DataDir+"/0000000000000001.wal", 100<<10, 16<<10)
 			before := listing(t, m.DataDir)
-			out, err := exec.CommandContext(timeout(t, 30*time.Second), serverBinary, "check", "-o", "json", m.DataDir).Output()
+			out, err := exec.CommandContext(patient(t), serverBinary, "check", "-o", "json", m.DataDir).Output()
 			var found struct {
 				Verdict string
 				Log     struct {
@@ -83,7 +83,7 @@ func followAdvice(t *testing.T, m *proc.Member, text string) {
 	} else if !strings.Contains(next, "start the member as before") {
 		t.Fatalf("no next step:\n%s", text)
 	}
-	if err := m.Restart(timeout(t, 40*time.Second)); err != nil {
+	if err := m.Restart(patient(t)); err != nil {
 		t.Fatalf("%v after:\n%s", err, text)
 	}
 }
@@ -100,7 +100,7 @@ func spoil(t *testing.T, file string, at, bytes int64) {
 // listing names all files with sizes and times.
 func listing(t *testing.T, dir string) string {
 	t.Helper()
-	out, err := exec.CommandContext(timeout(t, 10*time.Second), "ls", "-lR", "--time-style=full-iso", dir).CombinedOutput()
+	out, err := exec.CommandContext(patient(t), "ls", "-lR", "--time-style=full-iso", dir).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -121,7 +121,7 @@ func TestSalvage(t *testing.T) {
 	c := startCluster(t, 1)
 	m := c.Members[0]
 	for i := range 200 {
-		must(connect(t, m.ClientURL).Put(timeout(t, 20*time.Second), fmt.Sprint("k", i), "v"))(t)
+		must(connect(t, m.ClientURL).Put(patient(t), fmt.Sprint("k", i), "v"))(t)
 	}
 	stopAll(t, c)
 	spoil(t, m.DataDir+"/0000000000000001.wal", 500<<10, 16<<10) // some 200 blocks of 4 KiB were written
@@ -155,5 +155,5 @@ func TestSalvage(t *testing.T) {
 
 func countKeys(t *testing.T, c *proc.Cluster) int {
 	t.Helper()
-	return len(must(connect(t, c.Endpoints()...).Get(timeout(t, 20*time.Second), "k", clientv3.WithPrefix()))(t).Kvs)
+	return len(must(connect(t, c.Endpoints()...).Get(patient(t), "k", clientv3.WithPrefix()))(t).Kvs)
 }

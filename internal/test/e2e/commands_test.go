@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 func needsHoldfast(t *testing.T) {
@@ -48,18 +50,25 @@ func typeCommand(t *testing.T, dir string, args ...string) *typed {
 
 func (c *typed) awaitText(t *testing.T, text string) {
 	t.Helper()
-	for end := time.Now().Add(40 * time.Second); !strings.Contains(c.out.String(), text); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("no %q in:\n%s", text, c.out)
+	c.awaitTextAfter(t, 0, text)
+}
+
+// awaitTextAfter ignores the first offset bytes of the output.
+func (c *typed) awaitTextAfter(t *testing.T, offset int, text string) {
+	t.Helper()
+	poll.Within(t, poll.Limit, func() error {
+		if out := c.out.String(); !strings.Contains(out[offset:], text) {
+			return fmt.Errorf("no %q after byte %d of:\n%s", text, offset, out)
 		}
-	}
+		return nil
+	})
 }
 
 func (c *typed) exitCode(t *testing.T) int {
 	t.Helper()
 	select {
 	case <-c.ended:
-	case <-time.After(40 * time.Second):
+	case <-time.After(poll.Limit):
 		t.Fatalf("%v still runs:\n%s", c.Args, c.out)
 	}
 	return c.ProcessState.ExitCode()
@@ -73,7 +82,7 @@ func TestReplaceMember(t *testing.T) {
 	t.Parallel()
 	needsHoldfast(t)
 	c := startCluster(t, 3)
-	must(connect(t, c.Members[0].ClientURL).Put(timeout(t, 20*time.Second), "k", "before"))(t)
+	must(connect(t, c.Members[0].ClientURL).Put(patient(t), "k", "before"))(t)
 	endpoints := strings.Join(c.Endpoints(), ",")
 	dead, newURL := c.Members[2], freeURL(t)
 	if err := dead.Kill(); err != nil {
@@ -105,7 +114,7 @@ func TestReplaceMember(t *testing.T) {
 	if err := c.Members[0].Kill(); err != nil { // now the new one has to vote
 		t.Fatal(err)
 	}
-	got := must(connect(t, dead.ClientURL).Get(timeout(t, 20*time.Second), "k"))(t)
+	got := must(connect(t, dead.ClientURL).Get(patient(t), "k"))(t)
 	if len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "before" {
 		t.Errorf("the new member has %v", got.Kvs)
 	}
@@ -128,7 +137,7 @@ func freeURL(t *testing.T) string {
 // memberStates are the states of all members by name, as one of them sees it.
 func memberStates(t *testing.T, m *proc.Member) map[string]string {
 	t.Helper()
-	cmd := exec.CommandContext(timeout(t, 30*time.Second), serverBinary, "status", "-o", "json", "--endpoints", m.ClientURL)
+	cmd := exec.CommandContext(patient(t), serverBinary, "status", "-o", "json", "--endpoints", m.ClientURL)
 	out, _ := cmd.Output() // it fails if a member is away
 	var rows []struct{ Name, State, Next string }
 	if err := json.Unmarshal(out, &rows); err != nil {
@@ -146,15 +155,12 @@ func memberStates(t *testing.T, m *proc.Member) map[string]string {
 
 func awaitState(t *testing.T, through *proc.Member, name, want string) {
 	t.Helper()
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(100 * time.Millisecond) {
-		states := memberStates(t, through)
-		if states[name] == want {
-			return
+	poll.Within(t, poll.Limit, func() error {
+		if states := memberStates(t, through); states[name] != want {
+			return fmt.Errorf("%s is %q, not %q: %v", name, states[name], want, states)
 		}
-		if time.Now().After(end) {
-			t.Fatalf("%s is %q, not %q: %v", name, states[name], want, states)
-		}
-	}
+		return nil
+	})
 }
 
 // TestStatusNamesProblems: a full, an absent and an emptied member, and one without a majority.
@@ -204,7 +210,7 @@ func TestUserCertificateOpensNoPeerPort(t *testing.T) {
 	get := func(url, certificate string) error {
 		pair := must(tls.LoadX509KeyPair(in(certificate+".crt"), in(certificate+".key")))(t)
 		web := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}}}}
-		request := must(http.NewRequestWithContext(timeout(t, 10*time.Second), http.MethodGet, url+"/version", nil))(t)
+		request := must(http.NewRequestWithContext(patient(t), http.MethodGet, url+"/version", nil))(t)
 		answer, err := web.Do(request)
 		if err == nil {
 			answer.Body.Close()
@@ -231,22 +237,20 @@ func TestStatusWithoutMajority(t *testing.T) {
 	needsHoldfast(t)
 	c := startCluster(t, 2, "--bcrypt-cost=4")
 	client := connect(t, c.Endpoints()...)
-	ctx := timeout(t, 30*time.Second)
+	ctx := patient(t)
 	must(client.UserAdd(ctx, "root", "secret"))(t)
 	must(client.UserGrantRole(ctx, "root", "root"))(t)
 	must(client.AuthEnable(ctx))(t)
 	if err := c.Members[1].Kill(); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(30 * time.Second); ; {
+	poll.Within(t, poll.Limit, func() error {
 		out, err := holdfast(t, "status", "--user", "root:secret", "--timeout", "2s", "--endpoints", strings.Join(c.Endpoints(), ","))
 		if err != nil && strings.Contains(out, "is leaderless: no leader") && strings.Contains(out, "is away") {
-			return
+			return nil
 		}
-		if time.Now().After(end) {
-			t.Fatalf("%s, %v", out, err)
-		}
-	}
+		return fmt.Errorf("%s, %v", out, err)
+	})
 }
 
 // TestWatchedStatus: in a pipe the states follow each other as text, also while a member is away, until Ctrl-C.
@@ -262,14 +266,10 @@ func TestWatchedStatus(t *testing.T) {
 	}
 	status.awaitText(t, "is away")
 	seen := len(status.out.String())
-	if err := m.Restart(timeout(t, 30*time.Second)); err != nil {
+	if err := m.Restart(patient(t)); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(30 * time.Second); !strings.Contains(status.out.String()[seen:], "leader"); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("the member is back, and not seen:\n%s", status.out)
-		}
-	}
+	status.awaitTextAfter(t, seen, "leader")
 	if err := status.Process.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ func (u *user) session(i int) *concurrency.Session {
 }
 
 func sessionKeepsLease(u *user) {
-	ctx := timeout(u.T, 30*time.Second)
+	ctx := patient(u.T)
 	s := u.session(0)
 	if live := must(u.client.TimeToLive(ctx, s.Lease()))(u); live.GrantedTTL != 10 {
 		u.Errorf("the session's lease: %+v", live)
@@ -41,7 +41,7 @@ func sessionKeepsLease(u *user) {
 
 // mutexExcludes: of five clients of all members, one holds the lock at a time.
 func mutexExcludes(u *user) {
-	ctx := timeout(u.T, 60*time.Second)
+	ctx := patient(u.T)
 	var inside, entered atomic.Int32
 	var wg sync.WaitGroup
 	for i := range 5 {
@@ -79,7 +79,7 @@ func mutexExcludes(u *user) {
 
 // electionHandsOver: when the leader's session ends, the next candidate leads, and observers are told of both.
 func electionHandsOver(u *user) {
-	ctx := timeout(u.T, 60*time.Second)
+	ctx := patient(u.T)
 	first, second := u.session(0), u.session(1)
 	a, b := concurrency.NewElection(first, u.key("office")), concurrency.NewElection(second, u.key("office"))
 	if err := a.Campaign(ctx, "ann"); err != nil {
@@ -127,7 +127,7 @@ func electionHandsOver(u *user) {
 // stmTransfers: six clients move money between five accounts at the same time, and the sum stays the same.
 func stmTransfers(u *user) {
 	const accounts, clients, transfers = 5, 6, 15
-	ctx := timeout(u.T, 60*time.Second)
+	ctx := patient(u.T)
 	name := func(i int) string { return u.key(fmt.Sprintf("account%d", i)) }
 	for i := range accounts {
 		must(u.client.Put(ctx, name(i), "100"))(u)

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -25,6 +26,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/interchange"
@@ -38,7 +40,7 @@ func importDivergent(t *testing.T, args ...string) *proc.Cluster {
 	source := startCluster(t, 1)
 	c := connect(t, source.Endpoints()...)
 	for i := range 10 {
-		must(c.Put(timeout(t, 20*time.Second), fmt.Sprintf("k%d", i), "right"))(t)
+		must(c.Put(patient(t), fmt.Sprintf("k%d", i), "right"))(t)
 	}
 	file := save(t, source.Endpoints()[0])
 	good, bad := withoutDigest(t, file), withoutDigest(t, file)
@@ -103,7 +105,7 @@ func startFirstTwo(t *testing.T, c *proc.Cluster, third ...string) {
 			t.Fatal(err)
 		}
 	}
-	if err := c.WaitReady(timeout(t, 30*time.Second)); err != nil {
+	if err := c.WaitReady(patient(t)); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.Members[2].Start(third...); err != nil {
@@ -112,30 +114,28 @@ func startFirstTwo(t *testing.T, c *proc.Cluster, third ...string) {
 }
 
 // awaitAlarm waits until a member reports CORRUPT, and returns the ids of the members that it is raised for.
-func awaitAlarm(t *testing.T, m *proc.Member) []uint64 {
+func awaitAlarm(t *testing.T, m *proc.Member) (members []uint64) {
 	t.Helper()
 	c := connect(t, m.ClientURL)
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	poll.Until(t, "an alarm on "+m.Name, func() bool {
 		list, err := c.AlarmList(timeout(t, 5*time.Second))
-		if err != nil || len(list.Alarms) == 0 {
-			continue
+		if err != nil {
+			return false
 		}
-		var members []uint64
 		for _, a := range list.Alarms {
 			if a.Alarm != pb.AlarmType_CORRUPT {
 				t.Errorf("alarm %v", a)
 			}
 			members = append(members, a.MemberID)
 		}
-		return members
-	}
-	t.Fatalf("%s: no alarm", m.Name)
-	return nil
+		return len(members) > 0
+	})
+	return members
 }
 
 func memberID(t *testing.T, m *proc.Member) uint64 {
 	t.Helper()
-	return must(connect(t, m.ClientURL).Status(timeout(t, 10*time.Second), m.ClientURL))(t).Header.MemberId
+	return must(connect(t, m.ClientURL).Status(patient(t), m.ClientURL))(t).Header.MemberId
 }
 
 // mustBeReadOnly checks that under the alarm CORRUPT each member refuses writes as data loss and answers reads.
@@ -143,7 +143,7 @@ func mustBeReadOnly(t *testing.T, c *proc.Cluster) {
 	t.Helper()
 	for _, m := range c.Members {
 		cli := connect(t, m.ClientURL)
-		ctx := timeout(t, 20*time.Second)
+		ctx := patient(t)
 		for name, write := range map[string]func() error{
 			"put":    func() error { _, err := cli.Put(ctx, "k", "v"); return err },
 			"delete": func() error { _, err := cli.Delete(ctx, "k"); return err },
@@ -186,7 +186,7 @@ func TestPeriodicCheckFindsCorruption(t *testing.T) {
 	t.Parallel()
 	c := importDivergent(t, "--corrupt-check-time=500ms")
 	startFirstTwo(t, c)
-	if err := c.WaitReady(timeout(t, 30*time.Second)); err != nil {
+	if err := c.WaitReady(patient(t)); err != nil {
 		t.Fatal(err)
 	}
 	bad := c.Members[2]
@@ -198,15 +198,33 @@ func TestPeriodicCheckFindsCorruption(t *testing.T) {
 	mustBeReadOnly(t, c)
 	replace(t, c, bad)
 	cli := connect(t, c.Members[0].ClientURL)
-	must(cli.AlarmDisarm(timeout(t, 20*time.Second), &clientv3.AlarmMember{}))(t)
-	must(cli.Put(timeout(t, 20*time.Second), "k", "v"))(t)
-	time.Sleep(1500 * time.Millisecond) // three checks
-	if list := must(cli.AlarmList(timeout(t, 20*time.Second)))(t); len(list.Alarms) > 0 {
+	must(cli.AlarmDisarm(patient(t), &clientv3.AlarmMember{}))(t)
+	must(cli.Put(patient(t), "k", "v"))(t)
+	before := completeChecks(t, c)
+	poll.Until(t, "three more corruption checks", func() bool { return completeChecks(t, c) >= before+3 })
+	if list := must(cli.AlarmList(patient(t)))(t); len(list.Alarms) > 0 {
 		t.Errorf("after the repair: %v", list)
 	}
-	if got := must(connect(t, bad.ClientURL).Get(timeout(t, 20*time.Second), "k7"))(t); string(got.Kvs[0].Value) != "right" {
+	if got := must(connect(t, bad.ClientURL).Get(patient(t), "k7"))(t); string(got.Kvs[0].Value) != "right" {
 		t.Errorf("after the repair k7 is %q", got.Kvs[0].Value)
 	}
+}
+
+// completeCheck matches the log line of a periodic corruption check to which both peers responded.
+var completeCheck = regexp.MustCompile(`finished peer corruption check.*"number-of-peers-checked":2`)
+
+// completeChecks counts these lines on all members, since any member may be the leader.
+func completeChecks(t *testing.T, c *proc.Cluster) (n int) {
+	for _, m := range c.Members {
+		n += len(completeCheck.FindAll(must(m.Log())(t), -1))
+	}
+	return n
+}
+
+// addMember adds a voter. A cluster refuses the change until its members have been connected for a while.
+func addMember(t *testing.T, client *clientv3.Client, m *proc.Member) {
+	t.Helper()
+	poll.Within(t, poll.Limit, func() error { return errorOf(client.MemberAdd(patient(t), []string{m.PeerURL})) })
 }
 
 // replace removes a member, and adds one without data at the same address.
@@ -217,20 +235,12 @@ func replace(t *testing.T, c *proc.Cluster, m *proc.Member) {
 	if err := m.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	must(cli.MemberRemove(timeout(t, 20*time.Second), id))(t)
-	for end := time.Now().Add(20 * time.Second); ; time.Sleep(200 * time.Millisecond) { // the others must be known as healthy
-		_, err := cli.MemberAdd(timeout(t, 10*time.Second), []string{m.PeerURL})
-		if err == nil {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatal(err)
-		}
-	}
+	must(cli.MemberRemove(patient(t), id))(t)
+	addMember(t, cli, m)
 	if err := m.Wipe(); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.Restart(timeout(t, 30*time.Second), "--initial-cluster-state=existing"); err != nil {
+	if err := m.Restart(patient(t), "--initial-cluster-state=existing"); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -243,7 +253,7 @@ func TestInitialCheckRefusesCorruptMember(t *testing.T) {
 	bad := c.Members[2]
 	select {
 	case <-bad.Exited():
-	case <-time.After(30 * time.Second):
+	case <-time.After(poll.Limit):
 		t.Fatal("the member with other data still runs")
 	}
 	log := string(must(bad.Log())(t))
@@ -255,7 +265,7 @@ func TestInitialCheckRefusesCorruptMember(t *testing.T) {
 	if strings.Contains(log, "ready to serve client requests") || bad.ExitCode() != 65 {
 		t.Errorf("exit code %d, log\n%s", bad.ExitCode(), log)
 	}
-	must(connect(t, c.Members[0].ClientURL).Put(timeout(t, 20*time.Second), "k", "v"))(t)
+	must(connect(t, c.Members[0].ClientURL).Put(patient(t), "k", "v"))(t)
 	awaitLog(t, c.Members[0], "initial corruption checking passed")
 }
 
@@ -264,10 +274,10 @@ func TestCompactHashCheckFindsCorruption(t *testing.T) {
 	t.Parallel()
 	c := importDivergent(t, "--feature-gates=CompactHashCheck=true", "--compact-hash-check-time=500ms")
 	startFirstTwo(t, c)
-	if err := c.WaitReady(timeout(t, 30*time.Second)); err != nil {
+	if err := c.WaitReady(patient(t)); err != nil {
 		t.Fatal(err)
 	}
-	must(connect(t, c.Members[1].ClientURL).Compact(timeout(t, 20*time.Second), 9))(t)
+	must(connect(t, c.Members[1].ClientURL).Compact(patient(t), 9))(t)
 	if got, want := awaitAlarm(t, c.Members[0]), []uint64{memberID(t, c.Members[2])}; !slices.Equal(got, want) {
 		t.Errorf("alarms for %x, want %x", got, want)
 	}
@@ -282,9 +292,9 @@ func TestCompactHashCheckAfterRestart(t *testing.T) {
 	var value [8]byte
 	for i := range 500 {
 		binary.BigEndian.PutUint64(value[:], uint64(i))
-		must(cli.Put(timeout(t, 20*time.Second), fmt.Sprintf("k%d", i%50), string(value[:])))(t)
+		must(cli.Put(patient(t), fmt.Sprintf("k%d", i%50), string(value[:])))(t)
 	}
-	must(cli.Compact(timeout(t, 20*time.Second), 400))(t)
+	must(cli.Compact(patient(t), 400))(t)
 	leader := (&operator{T: t, cluster: c}).leader()
 	for _, m := range c.Members {
 		if m == leader {
@@ -293,27 +303,20 @@ func TestCompactHashCheckAfterRestart(t *testing.T) {
 		if err := m.Kill(); err != nil {
 			t.Fatal(err)
 		}
-		if err := m.Restart(timeout(t, 30*time.Second)); err != nil {
+		if err := m.Restart(patient(t)); err != nil {
 			t.Fatal(err)
 		}
 		awaitLog(t, m, "finished scheduled compaction")
 	}
 	awaitLog(t, leader, "successfully checked hash on whole cluster")
-	if list := must(cli.AlarmList(timeout(t, 20*time.Second)))(t); len(list.Alarms) > 0 {
+	if list := must(cli.AlarmList(patient(t)))(t); len(list.Alarms) > 0 {
 		t.Errorf("%v", list)
 	}
 }
 
 func awaitLog(t *testing.T, m *proc.Member, words string) {
 	t.Helper()
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		b, err := os.ReadFile(m.LogPath)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if bytes.Contains(b, []byte(words)) {
-			return
-		}
-	}
-	t.Fatalf("%s: no %q in the log", m.Name, words)
+	poll.Until(t, fmt.Sprintf("%q in the log of %s", words, m.Name), func() bool {
+		return bytes.Contains(must(os.ReadFile(m.LogPath))(t), []byte(words))
+	})
 }

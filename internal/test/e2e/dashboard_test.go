@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,11 +11,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // query is the series that a panel of etcd's published dashboard, or one of its alert rules (contrib/mixin), selects.
@@ -114,7 +115,7 @@ func TestDashboardQueriesHaveValues(t *testing.T) {
 	c := startCluster(t, 3)
 	for i, url := range c.Endpoints() {
 		cli := connect(t, url)
-		ctx := timeout(t, 20*time.Second)
+		ctx := patient(t)
 		lease := must(cli.Grant(ctx, 60))(t)
 		must(cli.KeepAliveOnce(ctx, lease.ID))(t)
 		watch := cli.Watch(ctx, fmt.Sprint(i))
@@ -131,17 +132,12 @@ func TestDashboardQueriesHaveValues(t *testing.T) {
 	} else {
 		wanted = append(wanted, ownQueries(t)...)
 	}
-	deadline := time.Now().Add(15 * time.Second) // round trips are sampled now and then
-	for {
-		wrong := unanswered(t, c, wanted)
-		if len(wrong) == 0 {
-			return
+	poll.Within(t, poll.Limit, func() error { // round trips are sampled periodically
+		if wrong := unanswered(t, c, wanted); len(wrong) > 0 {
+			return errors.New(strings.Join(wrong, "\n"))
 		}
-		if time.Now().After(deadline) {
-			t.Fatal(strings.Join(wrong, "\n"))
-		}
-		time.Sleep(500 * time.Millisecond)
-	}
+		return nil
+	})
 }
 
 // unanswered returns the queries without a value.

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/pki/testca"
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestDiscovery lets three members find each other through another cluster, of etcd or of the server under test,
@@ -43,12 +43,13 @@ func TestMemberWaitingForDiscoveryStops(t *testing.T) {
 	if err := m.Start(); err != nil {
 		t.Fatal(err)
 	}
-	for ctx := timeout(t, 20*time.Second); !strings.Contains(m.LogTail(20), "Bootstrapping cluster using v3 discovery."); time.Sleep(10 * time.Millisecond) {
-		if ctx.Err() != nil || !m.Running() {
-			t.Fatalf("it doesn't call the service:\n%s", m.LogTail(20))
+	poll.Until(t, "the member to call the discovery service", func() bool {
+		if !m.Running() {
+			t.Fatal("the member has exited")
 		}
-	}
-	if err := m.Stop(10 * time.Second); err != nil {
+		return strings.Contains(m.LogTail(20), "Bootstrapping cluster using v3 discovery.")
+	})
+	if err := m.Stop(poll.Limit); err != nil {
 		t.Error(err)
 	}
 	if code := m.ExitCode(); code != 0 && code != -1 { // -1: the signal has ended it, as it ends etcd
@@ -61,8 +62,8 @@ func TestMemberWaitingForDiscoveryStops(t *testing.T) {
 func secureService(t *testing.T, binary string) (*proc.Cluster, []string, *clientv3.Client) {
 	ca, options := secureOptions(t, binary, 1)
 	c := proc.StartForTest(t, options)
-	logIn(t, timeout(t, 30*time.Second), dialSecure(t, ca.Client(clientName), c.Endpoints()))
-	kv := must(clientv3.New(clientv3.Config{Endpoints: c.Endpoints(), DialTimeout: 5 * time.Second, TLS: ca.Client(clientName), Username: "root", Password: "secret"}))(t)
+	logIn(t, patient(t), dialSecure(t, ca.Client(clientName), c.Endpoints()))
+	kv := must(clientv3.New(clientv3.Config{Endpoints: c.Endpoints(), DialTimeout: poll.Limit, TLS: ca.Client(clientName), Username: "root", Password: "secret"}))(t)
 	t.Cleanup(func() { kv.Close() })
 	file := func(name string) string { return filepath.Join(c.Members[0].Dir, name) }
 	return c, []string{"--discovery-insecure-transport=false", "--discovery-cacert", file(testca.TrustedCAs),
@@ -86,7 +87,7 @@ func logIn(t *testing.T, ctx context.Context, c *clientv3.Client) {
 
 func discover(t *testing.T, kv *clientv3.Client, flags ...string) {
 	t.Helper()
-	ctx := timeout(t, 60*time.Second)
+	ctx := patient(t)
 	must(kv.Put(ctx, "/_etcd/registry/t/_config/size", "3"))(t)
 	c := startBinary(t, serverBinary, 3, append([]string{"--initial-cluster=", "--discovery-token", "t"}, flags...)...)
 	cli := connect(t, c.Endpoints()...)

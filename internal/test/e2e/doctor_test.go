@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestDoctorAndSupport: the doctor finds nothing in a cluster that is well, and names the member that is down. What
@@ -17,7 +16,7 @@ func TestDoctorAndSupport(t *testing.T) {
 	for _, m := range c.Members {
 		initial = append(initial, m.Name+"="+m.PeerURL)
 	}
-	must(connect(t, c.Endpoints()...).Put(timeout(t, 20*time.Second), "topsecretkey", "topsecretvalue"))(t)
+	must(connect(t, c.Endpoints()...).Put(patient(t), "topsecretkey", "topsecretvalue"))(t)
 	settings := []string{"--", "--name=" + m.Name, "--data-dir=" + m.DataDir, "--initial-advertise-peer-urls=" + m.PeerURL, "--listen-peer-urls=" + m.PeerURL,
 		"--advertise-client-urls=" + m.ClientURL, "--listen-client-urls=" + m.ClientURL, "--initial-cluster=" + strings.Join(initial, ","), "--discovery-password=topsecretpassword"}
 	out, err := holdfast(t, append([]string{"doctor"}, settings...)...)
@@ -38,7 +37,7 @@ func TestDoctorAndSupport(t *testing.T) {
 	if out, err := holdfast(t, append([]string{"support", "--file", file, "--log", m.LogPath}, settings...)...); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	text := string(must(exec.CommandContext(timeout(t, 20*time.Second), "tar", "xzOf", file).Output())(t))
+	text := string(must(exec.CommandContext(patient(t), "tar", "xzOf", file).Output())(t))
 	for _, want := range []string{"problem  member", "request content left out", "holdfast_build_info", "initial-cluster:", "0000000000000001.wal"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the file lacks %q", want)

@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestEtcdctlScripts runs the scripts in testdata/etcdctl. Directives:
@@ -122,7 +123,7 @@ func (s *script) commands(endpoints []string, input string) string {
 }
 
 func (s *script) output(endpoints []string, command, input string) string {
-	ctx, cancel := context.WithTimeout(s.t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(s.t.Context(), poll.Limit)
 	defer cancel()
 	cmd := s.command(ctx, endpoints, command)
 	cmd.Stdin = strings.NewReader(input)
@@ -205,7 +206,7 @@ func (s *script) startWatch(command string) *watchProcess {
 
 func (w *watchProcess) read(t *testing.T, n int) string {
 	var b strings.Builder
-	deadline := time.After(20 * time.Second)
+	deadline := time.After(poll.Limit)
 	for i := range n {
 		select {
 		case line := <-w.lines:

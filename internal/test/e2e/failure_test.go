@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,71 +15,66 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // leaderOf returns the leader, as soon as a running member reports one that runs.
-func leaderOf(t *testing.T, c *proc.Cluster) *proc.Member {
+func leaderOf(t testing.TB, c *proc.Cluster) (leader *proc.Member) {
 	t.Helper()
-	ctx := timeout(t, 20*time.Second)
 	ids := map[uint64]*proc.Member{}
-	for ctx.Err() == nil {
+	poll.Until(t, "a leader", func() bool {
 		for _, m := range c.Members {
 			if !m.Running() {
 				continue
 			}
-			status, err := statusOf(ctx, t, m)
+			status, err := statusOf(t.Context(), t, m)
 			if err != nil {
 				continue
 			}
 			ids[status.Header.MemberId] = m
-			if leader := ids[status.Leader]; leader != nil && leader.Running() {
-				return leader
+			if leader = ids[status.Leader]; leader != nil && leader.Running() {
+				return true
 			}
 		}
-		time.Sleep(20 * time.Millisecond)
-	}
-	t.Fatal("no leader")
-	return nil
+		return false
+	})
+	return leader
 }
 
-func statusOf(ctx context.Context, t *testing.T, m *proc.Member) (*clientv3.StatusResponse, error) {
+func statusOf(ctx context.Context, t testing.TB, m *proc.Member) (*clientv3.StatusResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	return connect(t, m.ClientURL).Status(ctx, m.ClientURL)
 }
 
-// write puts keys from several goroutines until stop is closed, and returns after the first acknowledgement. The function
-// that it returns waits for the goroutines and returns the acknowledged keys.
-func write(t *testing.T, endpoints []string, prefix string, stop <-chan struct{}) func() map[string]string {
+// write puts keys from several goroutines, and returns once 200 puts are acknowledged. The goroutines continue until
+// stop is called, which returns the acknowledged keys.
+func write(t *testing.T, endpoints []string, prefix string) (stop func() map[string]string) {
+	ctx, cancel := context.WithCancel(t.Context())
 	acknowledged := map[string]string{}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	began, begin := context.WithTimeout(t.Context(), 30*time.Second)
-	defer begin()
 	for w := range 8 {
 		client := connect(t, endpoints[w%len(endpoints)])
 		wg.Go(func() {
-			for i := 0; ; i++ {
-				select {
-				case <-stop:
-					return
-				default:
-				}
+			for i := 0; ctx.Err() == nil; i++ {
 				k, v := fmt.Sprintf("%s%d/%05d", prefix, w, i), fmt.Sprint(i)
-				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-				_, err := client.Put(ctx, k, v)
-				cancel()
-				if err == nil {
+				if _, err := client.Put(ctx, k, v); err == nil {
 					mu.Lock()
 					acknowledged[k] = v
 					mu.Unlock()
-					begin()
 				}
 			}
 		})
 	}
-	<-began.Done()
-	return func() map[string]string { wg.Wait(); return acknowledged }
+	for n := range 200 { // the time limit applies to each put, so a slow disk doesn't fail the test
+		poll.Until(t, "another acknowledged put", func() bool {
+			mu.Lock()
+			defer mu.Unlock()
+			return len(acknowledged) > n
+		})
+	}
+	return func() map[string]string { cancel(); wg.Wait(); return acknowledged }
 }
 
 // mustHave reads the keys through one member and compares them. A serializable read returns what that member itself
@@ -86,7 +82,7 @@ func write(t *testing.T, endpoints []string, prefix string, stop <-chan struct{}
 func mustHave(t *testing.T, m *proc.Member, prefix string, want map[string]string, opts ...clientv3.OpOption) {
 	t.Helper()
 	opts = append(opts, clientv3.WithPrefix())
-	got := must(connect(t, m.ClientURL).Get(timeout(t, 20*time.Second), prefix, opts...))(t)
+	got := must(connect(t, m.ClientURL).Get(patient(t), prefix, opts...))(t)
 	have := map[string]string{}
 	for _, kv := range got.Kvs {
 		have[string(kv.Key)] = string(kv.Value)
@@ -106,18 +102,13 @@ func TestKillKeepsAcknowledged(t *testing.T) {
 			t.Parallel()
 			c := startCluster(t, members)
 			for round := range 3 {
-				prefix, stop := fmt.Sprintf("r%d/", round), make(chan struct{})
-				wait := write(t, c.Endpoints(), prefix, stop)
-				time.Sleep(300 * time.Millisecond)
+				prefix := fmt.Sprintf("r%d/", round)
+				stop := write(t, c.Endpoints(), prefix)
 				if err := c.KillAll(); err != nil {
 					t.Fatal(err)
 				}
-				close(stop)
-				acknowledged := wait()
+				acknowledged := stop()
 				c.StartAllForTest(t)
-				if len(acknowledged) == 0 {
-					t.Fatal("nothing was acknowledged before the kill: the test tested nothing")
-				}
 				for _, m := range c.Members {
 					mustHave(t, m, prefix, acknowledged)
 				}
@@ -135,7 +126,7 @@ func TestWatchAndLeaseSurviveLeaderKill(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	client := connect(t, c.Endpoints()...)
-	ctx := timeout(t, 60*time.Second)
+	ctx := patient(t)
 	lease := must(client.Grant(ctx, 60))(t).ID
 	first := must(client.Put(ctx, "w/0", "v", clientv3.WithLease(lease)))(t).Header.Revision
 	w := client.Watch(ctx, "w/", clientv3.WithPrefix(), clientv3.WithRev(first))
@@ -149,7 +140,7 @@ func TestWatchAndLeaseSurviveLeaderKill(t *testing.T) {
 		if next := leaderOf(t, c); next == leader {
 			t.Fatal("the killed member still counts as the leader")
 		}
-		if err := leader.Restart(timeout(t, 20*time.Second)); err != nil {
+		if err := leader.Restart(patient(t)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -167,7 +158,7 @@ func TestWatchAndLeaseSurviveLeaderKill(t *testing.T) {
 func TestWatchesThatRequireLeaderSurviveItsKill(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	ctx := timeout(t, 90*time.Second)
+	ctx := patient(t)
 	watches := make([]clientv3.WatchChan, 30)
 	for i := range watches {
 		watches[i] = connect(t, c.Endpoints()...).Watch(clientv3.WithRequireLeader(ctx), "k", clientv3.WithPrefix(), clientv3.WithCreatedNotify())
@@ -188,7 +179,7 @@ func TestWatchesThatRequireLeaderSurviveItsKill(t *testing.T) {
 				t.Fatalf("round %d: watch %d got %+v, error %v; want the put of %s", round, i, r, r.Err(), key)
 			}
 		}
-		if err := leader.Restart(timeout(t, 20*time.Second)); err != nil {
+		if err := leader.Restart(patient(t)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -197,19 +188,10 @@ func TestWatchesThatRequireLeaderSurviveItsKill(t *testing.T) {
 // putUntilDone repeats a put until it is acknowledged.
 func putUntilDone(ctx context.Context, t *testing.T, client *clientv3.Client, k, v string) {
 	t.Helper()
-	for {
-		short, cancel := context.WithTimeout(ctx, time.Second)
-		// Put only if absent, so that an attempt whose answer was lost is not followed by a second version.
-		_, err := client.Txn(short).If(clientv3.Compare(clientv3.Version(k), "=", 0)).Then(clientv3.OpPut(k, v)).Commit()
-		cancel()
-		if err == nil {
-			return
-		}
-		if ctx.Err() != nil {
-			t.Fatalf("put %s: %v", k, err)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+	retry(ctx, t, func(ctx context.Context) error {
+		// Put only if absent, so that an attempt whose response was lost is not followed by a second version.
+		return errorOf(client.Txn(ctx).If(clientv3.Compare(clientv3.Version(k), "=", 0)).Then(clientv3.OpPut(k, v)).Commit())
+	})
 }
 
 // TestDeposedLeaderServesNoStaleRead pauses the leader until another leader has overwritten a key. When the old leader
@@ -218,7 +200,7 @@ func putUntilDone(ctx context.Context, t *testing.T, client *clientv3.Client, k,
 func TestDeposedLeaderServesNoStaleRead(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	ctx := timeout(t, 90*time.Second)
+	ctx := patient(t)
 	old, others := c.Members[0], c.Members[1:]
 	check := func(errs ...error) {
 		t.Helper()
@@ -301,7 +283,7 @@ func TestLaggingMemberGetsSnapshot(t *testing.T) {
 	}
 	awaitSnapshots(t, 2, c.Members[:2])
 	must(client.Delete(ctx, "k1", clientv3.WithPrefix()))(t)
-	if err := laggingMember.Restart(timeout(t, 60*time.Second)); err != nil {
+	if err := laggingMember.Restart(patient(t)); err != nil {
 		t.Fatal(err)
 	}
 	sameHashes(&user{T: t, cluster: c, client: client}, 0)
@@ -312,25 +294,17 @@ func TestLaggingMemberGetsSnapshot(t *testing.T) {
 	if live := must(own.TimeToLive(ctx, lease, clientv3.WithAttachedKeys()))(t); len(live.Keys) != keys-10 {
 		t.Errorf("the lease has %d keys, want %d", len(live.Keys), keys-10)
 	}
-	for ctx := timeout(t, 30*time.Second); !tookSnapshot.Match(must(laggingMember.Log())(t)); time.Sleep(10 * time.Millisecond) {
-		if ctx.Err() != nil {
-			t.Fatal("it caught up without a snapshot: the test tested nothing")
-		}
-	}
+	poll.Until(t, "the lagging member to install a snapshot", func() bool { return tookSnapshot.Match(must(laggingMember.Log())(t)) })
 }
 
 // awaitSnapshots waits until each of the members has so many snapshots. etcd keeps them one folder deeper.
 func awaitSnapshots(t *testing.T, number int, members []*proc.Member) {
 	t.Helper()
-	ctx := timeout(t, 40*time.Second)
 	for _, m := range members {
 		count := func(pattern string) int { return len(must(filepath.Glob(filepath.Join(m.DataDir, pattern)))(t)) }
-		for count("snap/*.snap")+count("member/snap/*.snap") < number {
-			if ctx.Err() != nil {
-				t.Fatalf("%s has less than %d snapshots", m.Name, number)
-			}
-			time.Sleep(100 * time.Millisecond)
-		}
+		poll.Until(t, fmt.Sprintf("%d snapshots on %s", number, m.Name), func() bool {
+			return count("snap/*.snap")+count("member/snap/*.snap") >= number
+		})
 	}
 }
 
@@ -341,13 +315,14 @@ var tookSnapshot = regexp.MustCompile(`snapshot installed|applied snapshot`)
 // take long to sync, Holdfast stops without waiting for the result.
 var transferred = regexp.MustCompile(`transferred leadership|leadership transfer (finished|failed.*deadline exceeded)`)
 
-// TestStopTransfersLeadership: on SIGTERM the leader transfers leadership before it ends, so that there is no election
-// timeout without a leader. Then its ports are free.
+// TestStopTransfersLeadership: on SIGTERM the leader transfers leadership before it exits, so that the cluster needn't
+// wait for an election timeout, and idle clients don't delay the exit. Then its ports are free. BenchmarkLeaderStop
+// measures the duration.
 func TestStopTransfersLeadership(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	leader := leaderOf(t, c)
-	ctx := timeout(t, 30*time.Second)
+	ctx := patient(t)
 	var follower *proc.Member
 	for _, m := range c.Members {
 		if m != leader {
@@ -355,15 +330,15 @@ func TestStopTransfersLeadership(t *testing.T) {
 		}
 	}
 	before := must(statusOf(ctx, t, follower))(t)
-	start := time.Now()
-	if err := leader.Stop(5 * time.Second); err != nil {
+	if err := leader.Stop(poll.Limit); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(start); took > 3*time.Second {
-		t.Errorf("the stop took %v", took)
+	log := must(leader.Log())(t)
+	if !transferred.Match(log) {
+		t.Errorf("the leader exited without a transfer:\n%s", log)
 	}
-	if log := must(leader.Log())(t); !transferred.Match(log) {
-		t.Errorf("the leader ended without a transfer:\n%s", log)
+	if bytes.Contains(log, []byte("closing client connections that are still in use")) {
+		t.Errorf("the leader drained its clients until a timeout:\n%s", log)
 	}
 	catchUp(t, follower) // the old leader may hear of its successor before this member does
 	after := must(statusOf(ctx, t, follower))(t)
@@ -380,12 +355,27 @@ func TestStopTransfersLeadership(t *testing.T) {
 	}
 }
 
+// BenchmarkLeaderStop measures the time from SIGTERM to the exit of a leader that has idle clients, and fails if a stop
+// takes more than 3 seconds.
+func BenchmarkLeaderStop(b *testing.B) {
+	c := proc.StartForTest(b, proc.Options{Binary: serverBinary, Members: 3})
+	for b.Loop() {
+		b.StopTimer()
+		c.StartAllForTest(b)
+		leader := leaderOf(b, c)
+		b.StartTimer()
+		if err := leader.Stop(3 * time.Second); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
 // TestNothingAcknowledgedWithoutQuorum: with two of three members down, the third acknowledges no write and answers no
 // linearizable read, but serializable ones. When another member returns, the cluster serves again.
 func TestNothingAcknowledgedWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	ctx := timeout(t, 60*time.Second)
+	ctx := patient(t)
 	last := connect(t, c.Members[0].ClientURL)
 	must(last.Put(ctx, "k", "v"))(t)
 	must(last.Get(ctx, "k"))(t)
@@ -407,7 +397,7 @@ func TestNothingAcknowledgedWithoutQuorum(t *testing.T) {
 	if got := must(last.Get(ctx, "k", clientv3.WithSerializable()))(t); len(got.Kvs) != 1 {
 		t.Errorf("serializable: %v", got.Kvs)
 	}
-	if err := c.Members[1].Restart(timeout(t, 30*time.Second)); err != nil {
+	if err := c.Members[1].Restart(patient(t)); err != nil {
 		t.Fatal(err)
 	}
 	must(last.Put(ctx, "k", "together"))(t)

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestForceNewCluster kills three members and gives up two of them. The third becomes a cluster of its own with all
@@ -20,37 +20,37 @@ func TestForceNewCluster(t *testing.T) {
 			t.Parallel()
 			c := startBinary(t, binary, 3)
 			cli := connect(t, c.Endpoints()...)
-			lease := must(cli.Grant(timeout(t, 20*time.Second), 3600))(t).ID
+			lease := must(cli.Grant(patient(t), 3600))(t).ID
 			for i := range 200 {
-				must(cli.Put(timeout(t, 20*time.Second), fmt.Sprintf("k%03d", i), fmt.Sprint(i), clientv3.WithLease(lease)))(t)
+				must(cli.Put(patient(t), fmt.Sprintf("k%03d", i), fmt.Sprint(i), clientv3.WithLease(lease)))(t)
 			}
 			survivor := c.Members[2]
-			want := must(connect(t, survivor.ClientURL).Get(timeout(t, 20*time.Second), "k", clientv3.WithPrefix()))(t)
+			want := must(connect(t, survivor.ClientURL).Get(patient(t), "k", clientv3.WithPrefix()))(t)
 			// An entry behind those keys brings the commit index, which covers them, to the survivor's disk.
-			must(cli.Put(timeout(t, 20*time.Second), "behind", "1"))(t)
-			must(connect(t, survivor.ClientURL).Get(timeout(t, 20*time.Second), "behind"))(t)
+			must(cli.Put(patient(t), "behind", "1"))(t)
+			must(connect(t, survivor.ClientURL).Get(patient(t), "behind"))(t)
 			// With one of the others down, the survivor is one of the two members that acknowledge the last put.
 			if err := c.Members[0].Kill(); err != nil {
 				t.Fatal(err)
 			}
-			must(connect(t, survivor.ClientURL).Get(timeout(t, 20*time.Second), "behind"))(t) // the client retries while there is no leader
-			must(connect(t, survivor.ClientURL).Put(timeout(t, 20*time.Second), "last", "1"))(t)
+			must(connect(t, survivor.ClientURL).Get(patient(t), "behind"))(t) // the client retries while there is no leader
+			must(connect(t, survivor.ClientURL).Put(patient(t), "last", "1"))(t)
 			if err := c.KillAll(); err != nil {
 				t.Fatal(err)
 			}
-			if err := survivor.Restart(timeout(t, 30*time.Second), "--force-new-cluster"); err != nil {
+			if err := survivor.Restart(patient(t), "--force-new-cluster"); err != nil {
 				t.Fatal(err)
 			}
 			mustBeAlone(t, survivor, want, lease)
 			// The survivor may not know that the last put was committed. etcd drops entries that it doesn't know to be
 			// committed.
-			if got := must(connect(t, survivor.ClientURL).Get(timeout(t, 20*time.Second), "last"))(t); len(got.Kvs) != 1 && name == "holdfast" {
+			if got := must(connect(t, survivor.ClientURL).Get(patient(t), "last"))(t); len(got.Kvs) != 1 && name == "holdfast" {
 				t.Error("the last acknowledged put is lost")
 			}
 			if err := survivor.Kill(); err != nil { // the flag is needed once only
 				t.Fatal(err)
 			}
-			if err := survivor.Restart(timeout(t, 30*time.Second)); err != nil {
+			if err := survivor.Restart(patient(t)); err != nil {
 				t.Fatal(err)
 			}
 			mustBeAlone(t, survivor, want, lease)
@@ -62,7 +62,7 @@ func TestForceNewCluster(t *testing.T) {
 func mustBeAlone(t *testing.T, m *proc.Member, want *clientv3.GetResponse, lease clientv3.LeaseID) {
 	t.Helper()
 	cli := connect(t, m.ClientURL)
-	ctx := timeout(t, 20*time.Second)
+	ctx := patient(t)
 	list := must(cli.MemberList(ctx))(t)
 	if len(list.Members) != 1 || list.Members[0].ID != list.Header.MemberId || list.Members[0].IsLearner {
 		t.Errorf("members: %v", list.Members)
@@ -88,17 +88,9 @@ func addOthersAgain(t *testing.T, c *proc.Cluster, survivor *proc.Member) {
 		if err := m.Wipe(); err != nil {
 			t.Fatal(err)
 		}
-		for end := time.Now().Add(20 * time.Second); ; time.Sleep(200 * time.Millisecond) { // refused until the present members are known to be healthy
-			_, err := connect(t, survivor.ClientURL).MemberAdd(timeout(t, 10*time.Second), []string{m.PeerURL})
-			if err == nil {
-				break
-			}
-			if time.Now().After(end) {
-				t.Fatal(err)
-			}
-		}
+		addMember(t, connect(t, survivor.ClientURL), m)
 		initial = append(initial, m.Name+"="+m.PeerURL)
-		if err := m.Restart(timeout(t, 30*time.Second), "--initial-cluster-state=existing", "--initial-cluster="+strings.Join(initial, ",")); err != nil {
+		if err := m.Restart(patient(t), "--initial-cluster-state=existing", "--initial-cluster="+strings.Join(initial, ",")); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -109,9 +101,9 @@ func addOthersAgain(t *testing.T, c *proc.Cluster, survivor *proc.Member) {
 		t.Fatal(err)
 	}
 	cli := connect(t, c.Members[0].ClientURL, c.Members[1].ClientURL)
-	must(cli.Get(timeout(t, 20*time.Second), "k"))(t) // the client retries while there is no leader
-	must(cli.Put(timeout(t, 20*time.Second), "later", "1"))(t)
-	if got := must(cli.Get(timeout(t, 20*time.Second), "alone"))(t); len(got.Kvs) != 1 {
+	must(cli.Get(patient(t), "k"))(t) // the client retries while there is no leader
+	must(cli.Put(patient(t), "later", "1"))(t)
+	if got := must(cli.Get(patient(t), "alone"))(t); len(got.Kvs) != 1 {
 		t.Errorf("%v", got)
 	}
 }
@@ -121,12 +113,12 @@ func addOthersAgain(t *testing.T, c *proc.Cluster, survivor *proc.Member) {
 func TestForceNewClusterRefusesOldMembers(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	must(connect(t, c.Endpoints()...).Put(timeout(t, 20*time.Second), "k", "v"))(t)
+	must(connect(t, c.Endpoints()...).Put(patient(t), "k", "v"))(t)
 	if err := c.KillAll(); err != nil {
 		t.Fatal(err)
 	}
 	survivor, old := c.Members[0], c.Members[1]
-	if err := survivor.Restart(timeout(t, 30*time.Second), "--force-new-cluster"); err != nil {
+	if err := survivor.Restart(patient(t), "--force-new-cluster"); err != nil {
 		t.Fatal(err)
 	}
 	if err := old.Start(); err != nil {
@@ -136,7 +128,7 @@ func TestForceNewClusterRefusesOldMembers(t *testing.T) {
 	if !strings.Contains(string(must(survivor.Log())(t)), "--force-new-cluster: this member is now the only member of its cluster") {
 		t.Error("the log doesn't mention the flag")
 	}
-	must(connect(t, survivor.ClientURL).Put(timeout(t, 20*time.Second), "k", "v"))(t)
+	must(connect(t, survivor.ClientURL).Put(patient(t), "k", "v"))(t)
 }
 
 // TestForceNewClusterBesideMajority starts one member with --force-new-cluster while the other two go on: with the disk
@@ -150,7 +142,7 @@ func TestForceNewClusterBesideMajority(t *testing.T) {
 			m, others := c.Members[0], connect(t, c.Endpoints()[1:]...)
 			put := func() {
 				t.Helper()
-				must(others.Put(timeout(t, 20*time.Second), "k", "v"))(t)
+				must(others.Put(patient(t), "k", "v"))(t)
 			}
 			put()
 			if err := m.Kill(); err != nil {
@@ -159,7 +151,7 @@ func TestForceNewClusterBesideMajority(t *testing.T) {
 			if old {
 				copied := t.TempDir() + "/copy"
 				copyDir(t, m.DataDir, copied)
-				if err := m.Restart(timeout(t, 30*time.Second)); err != nil {
+				if err := m.Restart(patient(t)); err != nil {
 					t.Fatal(err)
 				}
 				put()
@@ -175,20 +167,17 @@ func TestForceNewClusterBesideMajority(t *testing.T) {
 			if err := m.Start("--force-new-cluster"); err != nil {
 				t.Fatal(err)
 			}
-			for range 30 {
-				put()
-				time.Sleep(100 * time.Millisecond)
-			}
+			poll.Until(t, "the start to be refused", func() bool {
+				exited := !m.Running()
+				put() // during the start, and once after the exit
+				return exited
+			})
 			for _, other := range c.Members[1:] {
 				if !other.Running() {
 					t.Errorf("%s has ended:\n%s", other.Name, other.LogTail(5))
 				}
 			}
-			select {
-			case <-m.Exited():
-			case <-time.After(30 * time.Second):
-			}
-			if tail := m.LogTail(5); m.Running() || !strings.Contains(tail, "the other members have a quorum") {
+			if tail := m.LogTail(5); !strings.Contains(tail, "the other members have a quorum") {
 				t.Errorf("the start wasn't refused:\n%s", tail)
 			}
 		})

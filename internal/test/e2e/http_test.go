@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/datadriven"
 
@@ -119,7 +118,7 @@ func (s *httpScript) do(line string, headers []string) *http.Response {
 		fmt.Sscan(parts[2], &n)
 		return strings.Repeat(parts[1], n)
 	})
-	ctx := timeout(s.t, 30*time.Second)
+	ctx := patient(s.t)
 	request := must(http.NewRequestWithContext(ctx, method, s.cluster.Endpoints()[0]+path, strings.NewReader(body)))(s.t)
 	for _, h := range headers {
 		name, value, _ := strings.Cut(h, ": ")

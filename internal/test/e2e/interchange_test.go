@@ -20,7 +20,7 @@ import (
 // above the compacted one, whose own hash changes with a restart.
 func richHistory(t *testing.T, c *clientv3.Client) int64 {
 	t.Helper()
-	ctx := timeout(t, 60*time.Second)
+	ctx := patient(t)
 	lease := must(c.Grant(ctx, 3600))(t).ID
 	for i := range 40 {
 		must(c.Put(ctx, fmt.Sprintf("k%02d", i%15), strings.Repeat("v", i*50)))(t)
@@ -44,7 +44,7 @@ func richHistory(t *testing.T, c *clientv3.Client) int64 {
 func fingerprint(t *testing.T, endpoint string, from int64) string {
 	t.Helper()
 	c := connect(t, endpoint)
-	ctx := timeout(t, 30*time.Second)
+	ctx := patient(t)
 	all := must(c.Get(ctx, "\x00", clientv3.WithFromKey()))(t)
 	var b strings.Builder
 	for rev := from; rev <= all.Header.Revision; rev++ {
@@ -70,7 +70,7 @@ func save(t *testing.T, endpoint string) string {
 
 func tool(t *testing.T, binary string, args ...string) string {
 	t.Helper()
-	cmd := exec.CommandContext(timeout(t, 60*time.Second), binary, args...)
+	cmd := exec.CommandContext(patient(t), binary, args...)
 	cmd.Env = []string{"PATH=/usr/bin:/bin"}
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -119,7 +119,7 @@ func TestImportFromEtcd(t *testing.T) {
 	t.Cleanup(func() { root.Close() })
 	file := filepath.Join(t.TempDir(), "backup.db")
 	tool(t, etcdctlBinary, "--user=root:secret", "--endpoints="+source.Endpoints()[0], "snapshot", "save", file)
-	must(root.AuthDisable(timeout(t, 20*time.Second)))(t)
+	must(root.AuthDisable(patient(t)))(t)
 	want := fingerprint(t, source.Endpoints()[0], from)
 	got := restored(t, serverBinary, 3, func(m *proc.Member, flags []string) {
 		t.Log(tool(t, serverBinary, append([]string{"import", file}, flags...)...))
@@ -135,20 +135,20 @@ func TestImportFromEtcd(t *testing.T) {
 	}
 	got.StartAllForTest(t)
 	for _, m := range got.Members {
-		must(connect(t, m.ClientURL).Get(timeout(t, 20*time.Second), "k03"))(t)
+		must(connect(t, m.ClientURL).Get(patient(t), "k03"))(t)
 		if text := fingerprint(t, m.ClientURL, from); text != want {
 			t.Errorf("%s, restarted:\n%s\netcd:\n%s", m.Name, text, want)
 		}
 	}
-	before := must(c.Get(timeout(t, 20*time.Second), "k03"))(t).Header.Revision
-	if rev := must(connect(t, got.Endpoints()...).Put(timeout(t, 20*time.Second), "next", "1"))(t).Header.Revision; rev != before+1 {
+	before := must(c.Get(patient(t), "k03"))(t).Header.Revision
+	if rev := must(connect(t, got.Endpoints()...).Put(patient(t), "next", "1"))(t).Header.Revision; rev != before+1 {
 		t.Errorf("the first put got revision %d, after %d", rev, before)
 	}
 }
 
 func enableAuth(t *testing.T, c *clientv3.Client) {
 	t.Helper()
-	ctx := timeout(t, 30*time.Second)
+	ctx := patient(t)
 	must(c.RoleAdd(ctx, "reader"))(t)
 	must(c.RoleGrantPermission(ctx, "reader", "k", "l", clientv3.PermissionType(clientv3.PermRead)))(t)
 	must(c.UserAdd(ctx, "root", "secret"))(t)
@@ -161,7 +161,7 @@ func enableAuth(t *testing.T, c *clientv3.Client) {
 // checkAuth logs in as the users of enableAuth, then turns auth off.
 func checkAuth(t *testing.T, endpoints []string) {
 	t.Helper()
-	ctx := timeout(t, 30*time.Second)
+	ctx := patient(t)
 	alice := must(clientv3.New(clientv3.Config{Endpoints: endpoints, Username: "alice", Password: "word"}))(t)
 	defer alice.Close()
 	must(alice.Get(ctx, "k03"))(t)
@@ -187,7 +187,7 @@ func TestExportToEtcd(t *testing.T) {
 	tool(t, serverBinary, "export", exported, "--endpoints="+endpoint)
 	for name, file := range map[string]string{"snapshot save": save(t, endpoint), "export": exported} {
 		status := tool(t, etcdutl(t), "snapshot", "status", file, "-w", "json")
-		head := must(c.Get(timeout(t, 20*time.Second), "k03"))(t).Header.Revision
+		head := must(c.Get(patient(t), "k03"))(t).Header.Revision
 		if !strings.Contains(status, fmt.Sprintf(`"revision":%d,`, head)) || !strings.Contains(status, `"version":"3.7.0"`) {
 			t.Errorf("%s: status %s", name, status)
 		}
@@ -224,7 +224,7 @@ func TestRaisedRevision(t *testing.T) {
 		tool(t, serverBinary, append(append([]string{"import", first}, raise...), flags...)...)
 	}).Endpoints()[0]
 	change := func(endpoint string, rounds int) (from int64) {
-		c, ctx := connect(t, endpoint), timeout(t, 30*time.Second)
+		c, ctx := connect(t, endpoint), patient(t)
 		for i := range rounds {
 			must(c.Put(ctx, "k03", fmt.Sprint(i)))(t)
 			from = must(c.Delete(ctx, "t1"))(t).Header.Revision
@@ -253,7 +253,7 @@ func TestRaisedRevision(t *testing.T) {
 	}
 	for _, endpoint := range []string{etcd, ours} { // a later compaction keeps the row, too
 		at := change(endpoint, 2)
-		must(connect(t, endpoint).Compact(timeout(t, 20*time.Second), at, clientv3.WithCompactPhysical()))(t)
+		must(connect(t, endpoint).Compact(patient(t), at, clientv3.WithCompactPhysical()))(t)
 		change(endpoint, 1)
 	}
 	if got, want := fingerprint(t, ours, from+4), fingerprint(t, etcd, from+4); got != want {
@@ -265,7 +265,7 @@ func TestRaisedRevision(t *testing.T) {
 func TestImportOfOneMemberOnly(t *testing.T) {
 	t.Parallel()
 	source := startCluster(t, 1)
-	must(connect(t, source.Endpoints()...).Put(timeout(t, 20*time.Second), "a", "b"))(t)
+	must(connect(t, source.Endpoints()...).Put(patient(t), "a", "b"))(t)
 	file, clusters := save(t, source.Endpoints()[0]), map[string]int{}
 	c := prepared(t, serverBinary, 3, func(m *proc.Member, flags []string) {
 		said := strings.Fields(tool(t, serverBinary, append([]string{"import", file}, flags...)...))
@@ -308,7 +308,7 @@ func withoutDigest(t *testing.T, file string) string {
 func TestImportRefusesBadFile(t *testing.T) {
 	t.Parallel()
 	source := startCluster(t, 1)
-	must(connect(t, source.Endpoints()...).Put(timeout(t, 20*time.Second), "a", "b"))(t)
+	must(connect(t, source.Endpoints()...).Put(patient(t), "a", "b"))(t)
 	b := must(os.ReadFile(save(t, source.Endpoints()[0])))(t)
 	flipped := append([]byte(nil), b...)
 	flipped[len(b)/2] ^= 1

@@ -1,12 +1,14 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestMemberThatCannotJoinEnds starts members that the cluster can't take, beside a healthy cluster: of Holdfast, and
@@ -37,7 +39,7 @@ func TestMemberThatCannotJoinEnds(t *testing.T) {
 			}
 			j.expectLine(m, tt.reason)
 			j.expectLine(j.cluster.Members[0], tt.reason)
-			if _, err := connect(t, j.cluster.Members[0].ClientURL).Put(timeout(t, 10*time.Second), "k", "v"); err != nil {
+			if _, err := connect(t, j.cluster.Members[0].ClientURL).Put(patient(t), "k", "v"); err != nil {
 				t.Errorf("the others: %v", err)
 			}
 		})
@@ -82,7 +84,7 @@ func TestMemberRejoinsByItself(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			j := &joiner{t, startCluster(t, 3), nil}
-			if _, err := connect(t, j.cluster.Members[0].ClientURL).Put(timeout(t, 10*time.Second), "k", "before"); err != nil {
+			if _, err := connect(t, j.cluster.Members[0].ClientURL).Put(patient(t), "k", "before"); err != nil {
 				t.Fatal(err)
 			}
 			m := start(j)
@@ -90,7 +92,7 @@ func TestMemberRejoinsByItself(t *testing.T) {
 			if err := j.cluster.Members[0].Kill(); err != nil {
 				t.Fatal(err)
 			}
-			got, err := connect(t, m.ClientURL).Get(timeout(t, 20*time.Second), "k")
+			got, err := connect(t, m.ClientURL).Get(patient(t), "k")
 			if err != nil || len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "before" {
 				t.Errorf("with one other member: %v, %v", got, err)
 			}
@@ -148,7 +150,7 @@ func (j *joiner) exitCode(m *proc.Member) int {
 	j.Helper()
 	select {
 	case <-m.Exited():
-	case <-time.After(30 * time.Second):
+	case <-time.After(poll.Limit):
 		j.Fatalf("%s still runs", m.Name)
 	}
 	return m.ExitCode()
@@ -157,12 +159,7 @@ func (j *joiner) exitCode(m *proc.Member) int {
 // expectLine waits until a member has logged these words since its last start.
 func (j *joiner) expectLine(m *proc.Member, words string) {
 	j.Helper()
-	for end := time.Now().Add(20 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		if log := must(m.Log())(j); strings.Contains(string(log), words) {
-			return
-		}
-		if time.Now().After(end) {
-			j.Fatalf("%s: no line %q", m.Name, words)
-		}
-	}
+	poll.Until(j, fmt.Sprintf("%q in the log of %s", words, m.Name), func() bool {
+		return strings.Contains(string(must(m.Log())(j)), words)
+	})
 }

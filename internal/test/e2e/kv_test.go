@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -13,7 +12,7 @@ import (
 )
 
 func putGetDelete(u *user) {
-	ctx, k := timeout(u.T, 20*time.Second), u.key("k")
+	ctx, k := patient(u.T), u.key("k")
 	first := must(u.client.Put(ctx, k, "one"))(u).Header.Revision
 	second := must(u.client.Put(ctx, k, "two"))(u).Header.Revision
 	if second <= first {
@@ -43,7 +42,7 @@ func putGetDelete(u *user) {
 
 // rangeOptions puts a, b, c, d with values in reverse order, then reads them with every option.
 func rangeOptions(u *user) {
-	ctx := timeout(u.T, 20*time.Second)
+	ctx := patient(u.T)
 	mods := map[string]int64{}
 	for i, k := range []string{"a", "b", "c", "d"} {
 		mods[k] = must(u.client.Put(ctx, u.key(k), fmt.Sprint(9-i)))(u).Header.Revision
@@ -101,7 +100,7 @@ func (u *user) names(kvs []*mvccpb.KeyValue) string {
 }
 
 func oldRevisions(u *user) {
-	ctx, k := timeout(u.T, 20*time.Second), u.key("k")
+	ctx, k := patient(u.T), u.key("k")
 	var revisions []int64
 	for i := range 10 {
 		revisions = append(revisions, must(u.client.Put(ctx, k, fmt.Sprint(i)))(u).Header.Revision)
@@ -125,7 +124,7 @@ func oldRevisions(u *user) {
 }
 
 func putOptions(u *user) {
-	ctx, k := timeout(u.T, 20*time.Second), u.key("k")
+	ctx, k := patient(u.T), u.key("k")
 	lease := must(u.client.Grant(ctx, 300))(u).ID
 	must(u.client.Put(ctx, k, "one", clientv3.WithLease(lease)))(u)
 	prev := must(u.client.Put(ctx, k, "two", clientv3.WithIgnoreLease(), clientv3.WithPrevKV()))(u).PrevKv
@@ -144,7 +143,7 @@ func putOptions(u *user) {
 }
 
 func clientErrors(u *user) {
-	ctx := timeout(u.T, 20*time.Second)
+	ctx := patient(u.T)
 	duplicate := []clientv3.Op{clientv3.OpPut(u.key("x"), "1"), clientv3.OpPut(u.key("x"), "2")}
 	overlap := []clientv3.Op{clientv3.OpDelete(u.prefix, clientv3.WithPrefix()), clientv3.OpPut(u.key("x"), "2")}
 	many := slices.Repeat([]clientv3.Op{clientv3.OpGet("k")}, 129)
@@ -177,7 +176,7 @@ func clientErrors(u *user) {
 
 // everyMemberServes writes through one member and reads at once through each of the others, which must see the write.
 func everyMemberServes(u *user) {
-	ctx := timeout(u.T, 30*time.Second)
+	ctx := patient(u.T)
 	var clients []*clientv3.Client
 	for _, url := range u.cluster.Endpoints() {
 		clients = append(clients, connect(u.T, url))
@@ -196,7 +195,7 @@ func everyMemberServes(u *user) {
 
 // compaction runs alone, since it removes the history that other scenarios read.
 func compaction(u *user) {
-	ctx, k := timeout(u.T, 30*time.Second), u.key("k")
+	ctx, k := patient(u.T), u.key("k")
 	first := must(u.client.Put(ctx, k, "one"))(u).Header.Revision
 	second := must(u.client.Put(ctx, k, "two"))(u).Header.Revision
 	gone := must(u.client.Delete(ctx, k))(u).Header.Revision

@@ -4,16 +4,21 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"testing"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // leaseRevokeDeletesKeys grants a lease, attaches keys, reads and revokes it. The revoke deletes the keys in one
 // revision.
 func leaseRevokeDeletesKeys(u *user) {
-	ctx := timeout(u.T, 30*time.Second)
+	ctx := patient(u.T)
+	began := time.Now()
 	granted := must(u.client.Grant(ctx, 100))(u)
 	if granted.TTL != 100 || granted.ID <= 0 {
 		u.Fatalf("grant: %+v", granted)
@@ -22,7 +27,7 @@ func leaseRevokeDeletesKeys(u *user) {
 		must(u.client.Put(ctx, u.key(k), k, clientv3.WithLease(granted.ID)))(u)
 	}
 	live := must(u.client.TimeToLive(ctx, granted.ID, clientv3.WithAttachedKeys()))(u)
-	if live.GrantedTTL != 100 || live.TTL < 90 || live.TTL > 100 {
+	if live.GrantedTTL != 100 || live.TTL < 99-int64(time.Since(began).Seconds()) || live.TTL > 100 {
 		u.Errorf("time to live: %+v", live)
 	}
 	slices.SortFunc(live.Keys, func(a, b []byte) int { return slices.Compare(a, b) })
@@ -45,35 +50,50 @@ func leaseRevokeDeletesKeys(u *user) {
 	}
 }
 
-// leaseExpiry: a lease expires after its TTL, and not much later. The shortest TTL is 1.5 election timeouts, rounded
-// up.
+// leaseExpiry: a lease expires after its TTL. The shortest TTL is 1.5 election timeouts, rounded up.
+// BenchmarkLeaseExpiry and the simulator's check L2 limit the delay.
 func leaseExpiry(u *user) {
-	ctx := timeout(u.T, 60*time.Second)
-	start := time.Now()
-	granted := must(u.client.Grant(ctx, 1))(u)
+	ctx := patient(u.T)
+	var start time.Time
+	var granted *clientv3.LeaseGrantResponse
+	var put *clientv3.PutResponse
+	poll.Within(u, poll.Limit, func() (err error) { // on a busy machine, the lease can expire before the put
+		start = time.Now()
+		granted = must(u.client.Grant(ctx, 1))(u)
+		put, err = u.client.Put(ctx, u.key("k"), "v", clientv3.WithLease(granted.ID))
+		return err
+	})
 	if granted.TTL != 2 {
 		u.Fatalf("a TTL of 1 s was raised to %d, want 2", granted.TTL)
 	}
-	rev := must(u.client.Put(ctx, u.key("k"), "v", clientv3.WithLease(granted.ID)))(u).Header.Revision
-	granted2 := time.Now()
-	w := u.client.Watch(ctx, u.key("k"), clientv3.WithRev(rev+1))
+	w := u.client.Watch(ctx, u.key("k"), clientv3.WithRev(put.Header.Revision+1))
 	if got := u.describe(u.collect(w, 1)); got != "DELETE k" {
 		u.Fatal(got)
 	}
 	if lived := time.Since(start); lived < 2*time.Second {
 		u.Errorf("it expired after %v", lived)
 	}
-	if late := time.Since(granted2); late > 8*time.Second {
-		u.Errorf("it expired only after %v", late)
-	}
 	if _, err := u.client.KeepAliveOnce(ctx, granted.ID); !errors.Is(err, rpctypes.ErrLeaseNotFound) {
 		u.Errorf("keep-alive of an expired lease: %v", err)
 	}
 }
 
+// BenchmarkLeaseExpiry measures the life of a lease with a TTL of 2 seconds, and fails if a lease lasts more than 8.
+func BenchmarkLeaseExpiry(b *testing.B) {
+	client := connect(b, proc.StartForTest(b, proc.Options{Binary: serverBinary, Members: 3}).Endpoints()...)
+	for b.Loop() {
+		ctx := timeout(b, 8*time.Second)
+		granted := must(client.Grant(ctx, 2))(b)
+		put := must(client.Put(ctx, "k", "v", clientv3.WithLease(granted.ID)))(b)
+		if r := <-client.Watch(ctx, "k", clientv3.WithRev(put.Header.Revision+1)); len(r.Events) == 0 {
+			b.Fatal("the lease didn't expire in time")
+		}
+	}
+}
+
 // leaseKeepAlive: a lease outlives its TTL while it is renewed, through any member, and expires afterwards.
 func leaseKeepAlive(u *user) {
-	ctx := timeout(u.T, 60*time.Second)
+	ctx := patient(u.T)
 	endpoints := u.cluster.Endpoints()
 	const ttl = 4 // seconds; a renewal may be two seconds late
 	granted := must(u.client.Grant(ctx, ttl))(u)
@@ -91,13 +111,11 @@ func leaseKeepAlive(u *user) {
 		u.Fatal("the key is gone although its lease was kept alive")
 	}
 	stop()
-	for must(u.client.Get(ctx, u.key("k")))(u).Count != 0 {
-		time.Sleep(50 * time.Millisecond) // ctx bounds it
-	}
+	poll.Until(u, "the lease to expire", func() bool { return must(u.client.Get(ctx, u.key("k")))(u).Count == 0 })
 }
 
 func leaseErrors(u *user) {
-	ctx := timeout(u.T, 30*time.Second)
+	ctx := patient(u.T)
 	if _, err := u.client.Grant(ctx, 9_000_000_001); !errors.Is(err, rpctypes.ErrLeaseTTLTooLarge) {
 		u.Errorf("a TTL of nine billion and one: %v", err)
 	}

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // drill runs the steps of a recovery scenario, and fails the test on any error.
@@ -28,12 +30,12 @@ func (o drill) do(errs ...error) {
 func (o drill) put(m *proc.Member, value string) int64 {
 	o.t.Helper()
 	o.get(m) // the client repeats a read while there is no leader
-	return must(connect(o.t, m.ClientURL).Put(timeout(o.t, 30*time.Second), "k", value))(o.t).Header.Revision
+	return must(connect(o.t, m.ClientURL).Put(patient(o.t), "k", value))(o.t).Header.Revision
 }
 
 func (o drill) get(m *proc.Member) string {
 	o.t.Helper()
-	for _, kv := range must(connect(o.t, m.ClientURL).Get(timeout(o.t, time.Minute), "k"))(o.t).Kvs {
+	for _, kv := range must(connect(o.t, m.ClientURL).Get(patient(o.t), "k"))(o.t).Kvs {
 		return string(kv.Value)
 	}
 	return ""
@@ -48,11 +50,9 @@ func (o drill) expect(m *proc.Member, want string) {
 
 func (o drill) expectLogged(m *proc.Member, text string) {
 	o.t.Helper()
-	for end := time.Now().Add(time.Minute); !bytes.Contains(must(m.Log())(o.t), []byte(text)); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(end) {
-			o.t.Fatalf("%s doesn't log %q:\n%s", m.Name, text, m.LogTail(10))
-		}
-	}
+	poll.Until(o.t, fmt.Sprintf("%q in the log of %s", text, m.Name), func() bool {
+		return bytes.Contains(must(m.Log())(o.t), []byte(text))
+	})
 }
 
 // expectWaiting waits for a reason code in the log, and checks that not even a serializable read succeeds.
@@ -118,7 +118,7 @@ func TestConflictKeepsDataAndRaisesAlarm(t *testing.T) {
 	o.do(witness.Kill())
 	o.put(reverted[0], "the alarm refuses no write")
 	cli := connect(t, reverted[0].ClientURL)
-	if list := must(cli.AlarmList(timeout(t, 20*time.Second)))(t).Alarms; len(list) != 1 || list[0].Alarm != pb.AlarmType_CORRUPT {
+	if list := must(cli.AlarmList(patient(t)))(t).Alarms; len(list) != 1 || list[0].Alarm != pb.AlarmType_CORRUPT {
 		t.Fatalf("alarms: %v", list)
 	}
 	o.do(reverted[0].Kill(), reverted[1].Kill())
@@ -141,7 +141,7 @@ func TestClusterResumesFromRevertedDisks(t *testing.T) {
 	for _, m := range c.Members {
 		o.put(m, "kept")
 	}
-	o.do(newest.Stop(time.Minute), os.RemoveAll(newest.DataDir+".volume"))
+	o.do(newest.Stop(poll.Limit), os.RemoveAll(newest.DataDir+".volume"))
 	copyDir(t, newest.DataDir, newest.DataDir+".volume")
 	lost := o.put(c.Members[1], "lost")
 	o.do(c.KillAll())
@@ -152,7 +152,7 @@ func TestClusterResumesFromRevertedDisks(t *testing.T) {
 	for _, m := range c.Members {
 		o.expect(m, "kept")
 	}
-	if r := <-connect(t, newest.ClientURL).Watch(timeout(t, 20*time.Second), "k", clientv3.WithRev(lost+1)); r.CompactRevision <= lost {
+	if r := <-connect(t, newest.ClientURL).Watch(patient(t), "k", clientv3.WithRev(lost+1)); r.CompactRevision <= lost {
 		t.Errorf("a watch that has seen revision %d continues: %+v", lost, r)
 	}
 	if out, _ := holdfast(t, "status", "--endpoints", newest.ClientURL); !strings.Contains(out, "disks were reverted") {
@@ -190,7 +190,7 @@ func TestRepeatedRestoreNeverRepeatsRevisions(t *testing.T) {
 			o.run("restore", backup, "--name", m.Name, "--data-dir", m.DataDir, "--initial-advertise-peer-urls", m.PeerURL)
 			o.do(m.Start())
 			now := o.put(m, "v")
-			if r := <-connect(t, m.ClientURL).Watch(timeout(t, 20*time.Second), "k", clientv3.WithRev(seen+1)); r.CompactRevision <= seen {
+			if r := <-connect(t, m.ClientURL).Watch(patient(t), "k", clientv3.WithRev(seen+1)); r.CompactRevision <= seen {
 				t.Fatalf("a watch that has seen revision %d isn't told of the restore, at revision %d", seen, now)
 			}
 			seen = now

@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // The binaries that the tests use, built once.
@@ -66,9 +67,9 @@ func startBinary(t *testing.T, binary string, members int, args ...string) *proc
 }
 
 // connect returns a client that is closed when the test ends.
-func connect(t *testing.T, endpoints ...string) *clientv3.Client {
+func connect(t testing.TB, endpoints ...string) *clientv3.Client {
 	t.Helper()
-	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second})
+	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: poll.Limit})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,12 +82,15 @@ func connect(t *testing.T, endpoints ...string) *clientv3.Client {
 func catchUp(t *testing.T, members ...*proc.Member) {
 	t.Helper()
 	for _, m := range members {
-		must(connect(t, m.ClientURL).Get(timeout(t, 30*time.Second), "any"))(t)
+		must(connect(t, m.ClientURL).Get(patient(t), "any"))(t)
 	}
 }
 
-// timeout returns a context that ends after d, or with the test.
-func timeout(t *testing.T, d time.Duration) context.Context {
+// patient returns a context for requests that must succeed. Its deadline only turns a hang into a failure.
+func patient(t testing.TB) context.Context { return timeout(t, 5*poll.Limit) }
+
+// timeout returns a context that expires after d, or with the test.
+func timeout(t testing.TB, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	t.Cleanup(cancel)
 	return ctx

@@ -3,7 +3,6 @@ package e2e
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -13,7 +12,7 @@ import (
 )
 
 func membersAndStatus(u *user) {
-	ctx := timeout(u.T, 30*time.Second)
+	ctx := patient(u.T)
 	members := must(u.client.MemberList(ctx))(u)
 	ids := map[uint64]bool{}
 	var names []string
@@ -53,7 +52,7 @@ func checkHealth(u *user, p *proc.Member) error {
 		return err
 	}
 	defer conn.Close()
-	r, err := grpc_health_v1.NewHealthClient(conn).Check(timeout(u.T, 10*time.Second), &grpc_health_v1.HealthCheckRequest{})
+	r, err := grpc_health_v1.NewHealthClient(conn).Check(patient(u.T), &grpc_health_v1.HealthCheckRequest{})
 	if err != nil {
 		return err
 	}
@@ -65,7 +64,7 @@ func checkHealth(u *user, p *proc.Member) error {
 
 // hashIsEqual writes keys of several kinds and compares the members.
 func hashIsEqual(u *user) {
-	ctx := timeout(u.T, 30*time.Second)
+	ctx := patient(u.T)
 	first := u.makeChanges(ctx)
 	sameHashes(u, first)
 	sameHashes(u, first+3)
@@ -75,7 +74,7 @@ func hashIsEqual(u *user) {
 // read through each member first makes sure that all have reached it.
 func sameHashes(u *user, rev int64) {
 	u.Helper()
-	ctx := timeout(u.T, 30*time.Second)
+	ctx := patient(u.T)
 	if rev == 0 {
 		rev = must(u.client.Get(ctx, "any"))(u).Header.Revision
 	}

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
 )
@@ -40,7 +39,7 @@ var (
 // nameMembers makes placeholders for the ids and addresses of a new cluster.
 func nameMembers(t *testing.T, c *proc.Cluster) *names {
 	client := connect(t, c.Endpoints()...)
-	members, err := client.MemberList(timeout(t, 20*time.Second))
+	members, err := client.MemberList(patient(t))
 	if err != nil {
 		t.Fatal(err)
 	}

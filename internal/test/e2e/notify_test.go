@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestServiceManagerIsNotifiedWhenReady: systemd takes a unit with Type=notify, as distributions' packages of etcd have
@@ -38,11 +39,11 @@ func TestServiceManagerIsNotifiedWhenReady(t *testing.T) {
 		}
 	}
 	for range c.Members {
-		if said := receive(t, socket, 30*time.Second); said != "READY=1" {
+		if said := receive(t, socket, poll.Limit); said != "READY=1" {
 			t.Fatalf("it notifies %q", said)
 		}
 	}
-	if err := c.WaitReady(timeout(t, 10*time.Second)); err != nil {
+	if err := c.WaitReady(patient(t)); err != nil {
 		t.Error(err)
 	}
 }

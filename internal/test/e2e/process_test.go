@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestVersionFlag: harnesses run `--version` before each start and parse the first line.
@@ -36,7 +37,7 @@ func TestBadFlagsAreRefused(t *testing.T) {
 		{"--name=a", "--initial-cluster=b=http://127.0.0.1:1"},
 		{"--heartbeat-interval=100", "--election-timeout=200"},
 	} {
-		cmd := exec.CommandContext(timeout(t, 10*time.Second), serverBinary, args...)
+		cmd := exec.CommandContext(patient(t), serverBinary, args...)
 		cmd.Dir = t.TempDir()
 		out, err := cmd.CombinedOutput()
 		if _, failed := err.(*exec.ExitError); !failed || cmd.ProcessState.ExitCode() <= 0 {
@@ -57,7 +58,7 @@ func TestLogLines(t *testing.T) {
 			t.Parallel()
 			c := startCluster(t, members)
 			time.Sleep(time.Second) // idle: elections and heartbeats would show
-			if err := c.Stop(10 * time.Second); err != nil {
+			if err := c.Stop(poll.Limit); err != nil {
 				t.Fatal(err)
 			}
 			for _, m := range c.Members {
@@ -105,20 +106,20 @@ func TestReadyNeedsQuorum(t *testing.T) {
 	} else if !first.Running() {
 		t.Fatal(err)
 	}
-	if err := second.Restart(timeout(t, 20*time.Second)); err != nil {
+	if err := second.Restart(patient(t)); err != nil {
 		t.Fatal(err)
 	}
-	if err := first.WaitReady(timeout(t, 20*time.Second)); err != nil {
+	if err := first.WaitReady(patient(t)); err != nil {
 		t.Fatal(err)
 	}
-	must(connect(t, first.ClientURL).Put(timeout(t, 10*time.Second), "k", "v"))(t)
+	must(connect(t, first.ClientURL).Put(patient(t), "k", "v"))(t)
 }
 
 // TestProbesBesideGRPC: the client port answers the requests of probes and dashboards, too.
 func TestProbesBesideGRPC(t *testing.T) {
 	t.Parallel()
 	m := startCluster(t, 1).Members[0]
-	must(connect(t, m.ClientURL).Put(timeout(t, 10*time.Second), "k", "v"))(t)
+	must(connect(t, m.ClientURL).Put(patient(t), "k", "v"))(t)
 	for path, want := range map[string][]string{
 		"/health":  {`{"health":"true","reason":""}`},
 		"/livez":   {"ok"},
@@ -143,13 +144,13 @@ func TestMemoryLock(t *testing.T) {
 	t.Parallel()
 	c := proc.NewForTest(t, proc.Options{Binary: serverBinary, Members: 1, Args: []string{"--memory-mlock"}})
 	m := c.Members[0]
-	if err := m.Restart(timeout(t, 20*time.Second)); err != nil {
+	if err := m.Restart(patient(t)); err != nil {
 		if log := m.LogTail(5); !strings.Contains(log, "--memory-mlock") {
 			t.Errorf("%v\n%s", err, log)
 		}
 		return
 	}
-	must(connect(t, m.ClientURL).Put(timeout(t, 10*time.Second), "k", strings.Repeat("v", 1<<20)))(t)
+	must(connect(t, m.ClientURL).Put(patient(t), "k", strings.Repeat("v", 1<<20)))(t)
 	status := string(must(os.ReadFile(fmt.Sprintf("/proc/%d/status", m.Pid())))(t))
 	locked := regexp.MustCompile(`VmLck:\s+([0-9]+) kB`).FindStringSubmatch(status)
 	if len(locked) != 2 || must(strconv.Atoi(locked[1]))(t) < 1024 {

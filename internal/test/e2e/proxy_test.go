@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // proxyProcess is a process of the gateway or the gRPC proxy.
@@ -47,11 +48,7 @@ func startMode(t *testing.T, c *proc.Cluster, mode, ready string, args ...string
 		}
 		_ = p.cmd.Process.Kill() // fails if it has ended
 	})
-	for deadline := time.Now().Add(20 * time.Second); !strings.Contains(p.log.String(), ready); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("the %s is not ready:\n%s", mode, p.log)
-		}
-	}
+	poll.Until(t, "the "+mode+" to be ready", func() bool { return strings.Contains(p.log.String(), ready) })
 	return p
 }
 
@@ -68,7 +65,7 @@ func (p *proxyProcess) stop(t *testing.T) {
 	}
 	select {
 	case <-p.ended: // with whatever code: etcd's is a signal's
-	case <-time.After(10 * time.Second):
+	case <-time.After(poll.Limit):
 		t.Fatal("it did not end")
 	}
 	for line := range strings.Lines(p.log.String()) {
@@ -86,7 +83,7 @@ func TestGatewaySurvivesMemberKill(t *testing.T) {
 	c := startCluster(t, 3)
 	g := startMode(t, c, "gateway", "ready to proxy client requests")
 	client := connect(t, g.address)
-	ctx := timeout(t, 60*time.Second)
+	ctx := patient(t)
 	for i, m := range c.Members {
 		if err := m.Kill(); err != nil {
 			t.Fatal(err)
@@ -108,18 +105,11 @@ func TestGatewaySurvivesMemberKill(t *testing.T) {
 // retry repeats a request, which may fail while a member is down, until it succeeds.
 func retry(ctx context.Context, t *testing.T, f func(context.Context) error) {
 	t.Helper()
-	for {
-		once, cancel := context.WithTimeout(ctx, 3*time.Second)
-		err := f(once)
-		cancel()
-		if err == nil {
-			return
-		}
-		if ctx.Err() != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+	poll.Within(t, poll.Limit, func() error {
+		attempt, cancel := context.WithTimeout(ctx, 3*time.Second)
+		defer cancel()
+		return f(attempt)
+	})
 }
 
 // TestGRPCProxyServesClients: requests, watches, leases, locks and etcdctl work through the proxy.
@@ -128,7 +118,7 @@ func TestGRPCProxyServesClients(t *testing.T) {
 	c := startCluster(t, 3)
 	p := startGRPCProxy(t, c)
 	client := connect(t, p.address)
-	ctx := timeout(t, 60*time.Second)
+	ctx := patient(t)
 	watch := client.Watch(ctx, "a", clientv3.WithPrefix(), clientv3.WithCreatedNotify())
 	if r := <-watch; !r.Created {
 		t.Fatalf("%+v", r)
@@ -179,7 +169,7 @@ func TestGRPCProxyWatchSurvivesKills(t *testing.T) {
 	c := startCluster(t, 3)
 	p := startGRPCProxy(t, c)
 	writer := connect(t, p.address)
-	ctx := timeout(t, 90*time.Second)
+	ctx := patient(t)
 	watching, stopWatching := context.WithCancel(ctx)
 	defer stopWatching()
 	var seen []chan []string
@@ -260,7 +250,7 @@ func TestGRPCProxyKeepsPermissions(t *testing.T) {
 	c := startCluster(t, 3, "--bcrypt-cost=4")
 	p := startGRPCProxy(t, c, "--namespace", "app/")
 	admin := connect(t, c.Members[0].ClientURL)
-	ctx := timeout(t, 60*time.Second)
+	ctx := patient(t)
 	for _, user := range []string{"root", "alice"} {
 		must(admin.RoleAdd(ctx, user))(t)
 		must(admin.UserAdd(ctx, user, user))(t)
@@ -268,7 +258,7 @@ func TestGRPCProxyKeepsPermissions(t *testing.T) {
 	}
 	must(admin.RoleGrantPermission(ctx, "alice", "app/a", "app/b", clientv3.PermissionType(clientv3.PermReadWrite)))(t)
 	must(admin.AuthEnable(ctx))(t)
-	alice := must(clientv3.New(clientv3.Config{Endpoints: []string{p.address}, Username: "alice", Password: "alice", DialTimeout: 5 * time.Second}))(t)
+	alice := must(clientv3.New(clientv3.Config{Endpoints: []string{p.address}, Username: "alice", Password: "alice", DialTimeout: poll.Limit}))(t)
 	defer alice.Close()
 	must(alice.Put(ctx, "a1", "1"))(t)
 	watch := alice.Watch(ctx, "a", clientv3.WithPrefix(), clientv3.WithRev(1))

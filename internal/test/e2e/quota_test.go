@@ -7,13 +7,13 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestQuotaRefusesWritesUntilSpaceIsFreed does what harnesses do with a small quota, on Holdfast and on etcd. An empty
@@ -26,7 +26,7 @@ func TestQuotaRefusesWritesUntilSpaceIsFreed(t *testing.T) {
 			t.Parallel()
 			c := startBinary(t, binary, 3, "--quota-backend-bytes=53248")
 			cli := connect(t, c.Endpoints()...)
-			lease := must(cli.Grant(timeout(t, 20*time.Second), 3600))(t)
+			lease := must(cli.Grant(patient(t), 3600))(t)
 			fillQuota(t, cli, 4096, func(int) string { return "k" })
 			for _, m := range c.Members {
 				mustBeFull(t, m)
@@ -50,7 +50,7 @@ func TestLeasesCountAgainstQuota(t *testing.T) {
 	cli := connect(t, c.Endpoints()...)
 	granted := 0
 	for ; ; granted++ {
-		_, err := cli.Grant(timeout(t, 20*time.Second), 3600)
+		_, err := cli.Grant(patient(t), 3600)
 		if err == nil && granted < 2000 {
 			continue
 		}
@@ -67,8 +67,8 @@ func TestLeasesCountAgainstQuota(t *testing.T) {
 func fillQuota(t *testing.T, cli *clientv3.Client, bytes int, key func(i int) string) {
 	t.Helper()
 	value := strings.Repeat("x", bytes)
-	for i, end := 0, time.Now().Add(20*time.Second); time.Now().Before(end); i++ {
-		_, err := cli.Put(timeout(t, 10*time.Second), key(i), value)
+	for i, ctx := 0, patient(t); ; i++ {
+		_, err := cli.Put(ctx, key(i), value)
 		if err == nil {
 			continue
 		}
@@ -80,21 +80,19 @@ func fillQuota(t *testing.T, cli *clientv3.Client, bytes int, key func(i int) st
 		}
 		return
 	}
-	t.Fatal("never full")
 }
 
 // mustBeFull checks a member under the alarm NOSPACE.
 func mustBeFull(t *testing.T, m *proc.Member) {
 	t.Helper()
 	cli := connect(t, m.ClientURL)
-	ctx := timeout(t, 20*time.Second)
-	for end := time.Now().Add(5 * time.Second); ; time.Sleep(20 * time.Millisecond) { // the alarm reaches a follower a little later
-		if list := must(cli.AlarmList(ctx))(t); len(list.Alarms) > 0 && list.Alarms[0].Alarm == pb.AlarmType_NOSPACE {
-			break
-		} else if time.Now().After(end) {
-			t.Fatalf("%s: alarms %v", m.Name, list)
+	ctx := patient(t)
+	poll.Within(t, poll.Limit, func() error { // the alarm reaches a follower a little later
+		if list := must(cli.AlarmList(ctx))(t); len(list.Alarms) == 0 || list.Alarms[0].Alarm != pb.AlarmType_NOSPACE {
+			return fmt.Errorf("%s: alarms %v", m.Name, list)
 		}
-	}
+		return nil
+	})
 	status := must(cli.Status(ctx, m.ClientURL))(t)
 	if status.DbSizeQuota != 53248 || status.DbSizeInUse <= 0 || status.DbSizeInUse > status.DbSize || !strings.Contains(fmt.Sprint(status.Errors), "NOSPACE") {
 		t.Errorf("%s: %+v", m.Name, status)
@@ -138,7 +136,7 @@ func mustBeFull(t *testing.T, m *proc.Member) {
 func freeSpace(t *testing.T, c *proc.Cluster, lease clientv3.LeaseID) {
 	t.Helper()
 	cli := connect(t, c.Endpoints()...)
-	ctx := timeout(t, 30*time.Second)
+	ctx := patient(t)
 	must(cli.Revoke(ctx, lease))(t)
 	rev := must(cli.Get(ctx, "k"))(t).Header.Revision
 	must(cli.Compact(ctx, rev, clientv3.WithCompactPhysical()))(t)

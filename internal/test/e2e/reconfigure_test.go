@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestReconfigurationPrintsWhatEtcdDoes changes the members of a cluster with etcdctl, once of Holdfast and once of
@@ -24,7 +25,9 @@ func TestReconfigurationPrintsWhatEtcdDoes(t *testing.T) {
 		for name, binary := range map[string]string{"holdfast": serverBinary, "etcd": etcdBinary} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
+				began := time.Now()
 				d := &operator{T: t, cluster: startBinary(t, binary, 3), unused: proc.UnusedAddress(t)}
+				d.addEarly(began)
 				d.run()
 				mu.Lock()
 				defer mu.Unlock()
@@ -46,22 +49,40 @@ type operator struct {
 	unused     string // an address without a member
 }
 
+// A cluster refuses a new member as unhealthy until its members have been connected for etcd's HealthInterval.
+const (
+	unhealthy      = "Error: etcdserver: unhealthy cluster\n"
+	healthInterval = 5 * time.Second
+)
+
+// addEarly adds a member to a cluster that started after began. The change must be refused, unless the machine is so
+// busy that healthInterval has passed. The output therefore stays out of the transcript.
+func (o *operator) addEarly(began time.Time) {
+	defer o.transcript.Reset()
+	out := o.ctl("member add early --peer-urls=http://" + o.unused)
+	if out == unhealthy+"exit status 1\n" {
+		return
+	}
+	if took := time.Since(began); took < healthInterval || !strings.Contains(out, "added to cluster") {
+		o.Fatalf("member add after %v:\n%s", took, out)
+	}
+	o.repeatWhile(unhealthy, o.leader, "member remove "+hexID(o.id("")))
+}
+
 // run adds a learner to a cluster, promotes it, moves leadership to it, and removes it.
 func (o *operator) run() {
-	o.ctl("member add early --peer-urls=http://" + o.unused)
-	time.Sleep(5500 * time.Millisecond) // etcd's HealthInterval
 	o.ctl("member add bad --peer-urls=nonsense")
-	o.ctl("member add twice --peer-urls=" + o.cluster.Members[0].PeerURL)
+	o.repeatWhile(unhealthy, o.leader, "member add twice --peer-urls="+o.cluster.Members[0].PeerURL)
 	o.ctl("member remove 123")
 	o.ctl("member update 123 --peer-urls=http://" + o.unused)
 	o.ctl("member promote 123")
 	o.ctl("member promote " + hexID(o.id("n1")))
 	learner := o.join()
-	o.ctl("member add learner --learner --peer-urls=" + learner.PeerURL)
+	o.repeatWhile(unhealthy, o.leader, "member add learner --learner --peer-urls="+learner.PeerURL)
 	o.added = o.id("")
 	o.ctl("member add another --learner --peer-urls=http://" + o.unused)
 	o.ctl("member promote " + hexID(o.added))
-	if err := learner.Restart(timeout(o.T, 30*time.Second)); err != nil {
+	if err := learner.Restart(patient(o.T)); err != nil {
 		o.Fatal(err)
 	}
 	o.noteMembers()
@@ -69,17 +90,19 @@ func (o *operator) run() {
 	o.ctlAt(learner, "get k --consistency=s")
 	o.ctlAt(learner, "member list")
 	o.ctlAt(learner, "put k v")
-	o.untilInSync("member promote " + hexID(o.added))
+	o.repeatWhile("in sync with leader", o.leader, "member promote "+hexID(o.added))
 	o.noteMembers()
-	time.Sleep(5500 * time.Millisecond)
+	promoted := connect(o.T, learner.ClientURL)
+	poll.Within(o, poll.Limit, func() error { return errorOf(promoted.Get(patient(o), "k")) }) // a learner refuses the read
 	o.ctl("move-leader " + hexID(o.added))
 	o.ctl("move-leader 123")
 	o.ctl("endpoint health --cluster")
 	o.ctl("member update " + hexID(o.added) + " --peer-urls=" + learner.PeerURL)
-	o.ctlAt(o.cluster.Members[0], "member remove "+hexID(o.added)) // of itself etcd says "server stopped"
+	first := func() *proc.Member { return o.cluster.Members[0] } // a member that removes itself says "server stopped"
+	o.repeatWhile(unhealthy, first, "member remove "+hexID(o.added))
 	select {
 	case <-learner.Exited():
-	case <-time.After(20 * time.Second):
+	case <-time.After(poll.Limit):
 		o.Error("a removed member still runs")
 	}
 	o.note("the removed member ended")
@@ -95,26 +118,25 @@ func (o *operator) join() *proc.Member {
 }
 
 // leader returns the leader. Commands go to it, since other members may answer differently.
-func (o *operator) leader() *proc.Member {
+func (o *operator) leader() (leader *proc.Member) {
 	client := connect(o.T, o.cluster.Endpoints()...)
-	for range 100 {
-		for _, m := range o.cluster.Members {
-			if !m.Running() {
+	poll.Until(o, "a leader", func() bool {
+		for _, leader = range o.cluster.Members {
+			if !leader.Running() {
 				continue
 			}
-			if st, err := client.Status(timeout(o.T, 5*time.Second), m.ClientURL); err == nil && st.Leader == st.Header.MemberId {
-				return m
+			if st, err := client.Status(timeout(o.T, 5*time.Second), leader.ClientURL); err == nil && st.Leader == st.Header.MemberId {
+				return true
 			}
 		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	o.Fatal("no leader")
-	return nil
+		return false
+	})
+	return leader
 }
 
 // id returns the id of a member by its name, which is "" for one that hasn't started.
 func (o *operator) id(name string) uint64 {
-	list := must(connect(o.T, o.leader().ClientURL).MemberList(timeout(o.T, 20*time.Second)))(o)
+	list := must(connect(o.T, o.leader().ClientURL).MemberList(patient(o.T)))(o)
 	for _, m := range list.Members {
 		if m.Name == name {
 			return m.ID
@@ -130,7 +152,7 @@ func (o *operator) ctl(command string) string { return o.ctlAt(o.leader(), comma
 
 func (o *operator) ctlAt(m *proc.Member, command string) string {
 	s := &script{t: o.T, cluster: o.cluster, names: &names{known: strings.NewReplacer()}}
-	cmd := s.command(timeout(o.T, 30*time.Second), []string{m.ClientURL}, command)
+	cmd := s.command(patient(o.T), []string{m.ClientURL}, command)
 	text, err := cmd.CombinedOutput()
 	out := withoutClientLog(string(text))
 	if err != nil {
@@ -149,23 +171,19 @@ func (o *operator) ctlAt(m *proc.Member, command string) string {
 	return out
 }
 
-// untilInSync repeats a command until the learner is in sync, and records the last output only.
-func (o *operator) untilInSync(command string) {
-	for range 100 {
-		before := o.transcript.String()
-		if !strings.Contains(o.ctl(command), "in sync with leader") {
-			return
-		}
+// repeatWhile repeats a command while its output has the refusal, and records only the last output.
+func (o *operator) repeatWhile(refusal string, at func() *proc.Member, command string) {
+	before := o.transcript.String()
+	poll.Until(o, command+" to be accepted", func() bool {
 		o.transcript.Reset()
 		o.transcript.WriteString(before)
-		time.Sleep(100 * time.Millisecond)
-	}
-	o.Errorf("%s: never", command)
+		return !strings.Contains(o.ctlAt(at(), command), refusal)
+	})
 }
 
 // noteMembers records the members by name and role.
 func (o *operator) noteMembers() {
-	list := must(connect(o.T, o.leader().ClientURL).MemberList(timeout(o.T, 20*time.Second)))(o)
+	list := must(connect(o.T, o.leader().ClientURL).MemberList(patient(o.T)))(o)
 	var lines []string
 	for _, m := range list.Members {
 		lines = append(lines, fmt.Sprintf("%s learner=%t\n", m.Name, m.IsLearner))

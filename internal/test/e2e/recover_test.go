@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestRecoverFromRollingBackup copies each member's directory in turn while the others write, and puts all three copies
@@ -21,18 +22,18 @@ func TestRecoverFromRollingBackup(t *testing.T) {
 	j := &joiner{t, startCluster(t, 3), nil}
 	put := func(key string, through ...*proc.Member) {
 		t.Helper()
-		must(connect(t, through[0].ClientURL, through[1].ClientURL).Put(timeout(t, 20*time.Second), key, "v"))(t)
+		must(connect(t, through[0].ClientURL, through[1].ClientURL).Put(patient(t), key, "v"))(t)
 	}
 	m, backup := j.cluster.Members, t.TempDir()
 	put("before", m...)
 	for i := range m {
 		catchUp(t, m[i])
-		if err := m[i].Stop(10 * time.Second); err != nil {
+		if err := m[i].Stop(poll.Limit); err != nil {
 			t.Fatal(err)
 		}
 		copyDir(t, m[i].DataDir, fmt.Sprint(backup, "/", i))
 		put(fmt.Sprint("while ", i, " was copied"), m[(i+1)%3], m[(i+2)%3])
-		if err := m[i].Restart(timeout(t, 30*time.Second)); err != nil {
+		if err := m[i].Restart(patient(t)); err != nil {
 			t.Fatal(err)
 		}
 		put(fmt.Sprint("after ", i), m...)
@@ -44,28 +45,25 @@ func TestRecoverFromRollingBackup(t *testing.T) {
 		}
 		copyDir(t, fmt.Sprint(backup, "/", i), m[i].DataDir)
 	}
-	startAndWait := func() (waiting int) {
+	for _, m := range m {
+		j.start(m)
+	}
+	advised := map[*proc.Member]bool{}
+	poll.Until(t, "two members to name the recover command", func() bool {
 		for _, m := range m {
-			if !m.Running() {
+			exited := !m.Running()
+			if strings.Contains(string(must(m.Log())(t)), "holdfast recover --help") {
+				advised[m] = true
+			}
+			if exited {
 				j.start(m)
 			}
 		}
-		time.Sleep(2 * time.Second)
-		for _, m := range m {
-			if strings.Contains(string(must(m.Log())(t)), "holdfast recover --help") {
-				waiting++
-			}
-		}
-		return waiting
-	}
-	for end := time.Now().Add(30 * time.Second); startAndWait() < 2; {
-		if time.Now().After(end) {
-			t.Fatal("the members of old disks don't say what to do")
-		}
-	}
+		return len(advised) >= 2
+	})
 	stopAll(t, j.cluster)
 	recoverCluster(t, j, furthest(t, m))
-	got := must(connect(t, m[0].ClientURL).Get(timeout(t, 20*time.Second), "", clientv3.WithPrefix(), clientv3.WithKeysOnly()))(t)
+	got := must(connect(t, m[0].ClientURL).Get(patient(t), "", clientv3.WithPrefix(), clientv3.WithKeysOnly()))(t)
 	if len(got.Kvs) < 5 || got.Header.Revision < 1_000_000_000 { // the last copy has all but the last two of seven keys
 		t.Errorf("%d keys at revision %d", len(got.Kvs), got.Header.Revision)
 	}
@@ -78,9 +76,9 @@ func TestRecoverFromOneDisk(t *testing.T) {
 	j := &joiner{t, startCluster(t, 3), nil}
 	m := j.cluster.Members
 	for i := range 20 {
-		must(connect(t, m[0].ClientURL).Put(timeout(t, 20*time.Second), fmt.Sprint("k", i), "v"))(t)
+		must(connect(t, m[0].ClientURL).Put(patient(t), fmt.Sprint("k", i), "v"))(t)
 	}
-	must(connect(t, m[0].ClientURL).Get(timeout(t, 20*time.Second), "k"))(t)
+	must(connect(t, m[0].ClientURL).Get(patient(t), "k"))(t)
 	for _, m := range m[1:] {
 		if err := m.Kill(); err != nil {
 			t.Fatal(err)
@@ -99,7 +97,9 @@ func TestRecoverFromOneDisk(t *testing.T) {
 	for _, m := range m[1:] {
 		j.start(m)
 	}
-	time.Sleep(3 * time.Second) // more than two members need to begin a cluster
+	for _, m := range m[1:] {
+		j.expectLine(m, "holdfast recover --help") // the member waits for a quorum instead of bootstrapping
+	}
 	for _, m := range m[1:] {
 		if _, err := connect(t, m.ClientURL).Get(timeout(t, time.Second), "k0"); err == nil {
 			t.Errorf("%s serves without the data", m.Name)
@@ -108,11 +108,11 @@ func TestRecoverFromOneDisk(t *testing.T) {
 	if out, err := holdfast(t, "recover", m[0].DataDir); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	if err := m[0].Restart(timeout(t, 30*time.Second)); err != nil {
+	if err := m[0].Restart(patient(t)); err != nil {
 		t.Fatal(err)
 	}
 	awaitVoters(t, j.cluster, m[0])
-	if got := must(connect(t, m[2].ClientURL).Get(timeout(t, 20*time.Second), "k", clientv3.WithPrefix()))(t); len(got.Kvs) != 20 {
+	if got := must(connect(t, m[2].ClientURL).Get(patient(t), "k", clientv3.WithPrefix()))(t); len(got.Kvs) != 20 {
 		t.Errorf("%d keys of 20", len(got.Kvs))
 	}
 }
@@ -123,8 +123,8 @@ func TestEmptiedMajorityStartsWithSurvivor(t *testing.T) {
 	t.Parallel()
 	j := &joiner{t, startCluster(t, 3), nil}
 	m := j.cluster.Members
-	must(connect(t, m[0].ClientURL).Put(timeout(t, 20*time.Second), "k", "v"))(t)
-	must(connect(t, m[2].ClientURL).Get(timeout(t, 20*time.Second), "k"))(t)
+	must(connect(t, m[0].ClientURL).Put(patient(t), "k", "v"))(t)
+	must(connect(t, m[2].ClientURL).Get(patient(t), "k"))(t)
 	stopAll(t, j.cluster)
 	for _, m := range m[1:] {
 		if err := m.Wipe(); err != nil {
@@ -149,7 +149,7 @@ func TestRecoverDamagedMember(t *testing.T) {
 	j := &joiner{t, startCluster(t, 1), nil}
 	m := j.cluster.Members[0]
 	for i := range 60 {
-		must(connect(t, m.ClientURL).Put(timeout(t, 20*time.Second), fmt.Sprint("k", i), "v"))(t)
+		must(connect(t, m.ClientURL).Put(patient(t), fmt.Sprint("k", i), "v"))(t)
 	}
 	stopAll(t, j.cluster)
 	f := must(os.OpenFile(m.DataDir+"/0000000000000001.wal", os.O_RDWR, 0))(t)
@@ -172,16 +172,16 @@ func TestRecoverDamagedMember(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	if err := m.Restart(timeout(t, 30*time.Second)); err != nil {
+	if err := m.Restart(patient(t)); err != nil {
 		t.Fatal(err)
 	}
-	if got := must(connect(t, m.ClientURL).Get(timeout(t, 20*time.Second), "k", clientv3.WithPrefix()))(t); len(got.Kvs) == 0 || len(got.Kvs) == 60 {
+	if got := must(connect(t, m.ClientURL).Get(patient(t), "k", clientv3.WithPrefix()))(t); len(got.Kvs) == 0 || len(got.Kvs) == 60 {
 		t.Errorf("%d keys of 60", len(got.Kvs))
 	}
 	stopAll(t, j.cluster)
 	_, back, _ := strings.Cut(out, "to undo the recovery, stop all members and run\n")
 	back = strings.Replace(back, "holdfast", serverBinary, 1)
-	if out, err := exec.CommandContext(timeout(t, 20*time.Second), "sh", "-ec", back).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(patient(t), "sh", "-ec", back).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", back, err, out)
 	}
 	refused()
@@ -198,7 +198,7 @@ func recoverCluster(t *testing.T, j *joiner, best *proc.Member) {
 		}
 	}
 	t.Logf("%s\n%s", best.Name, out)
-	if err := best.Restart(timeout(t, 30*time.Second)); err != nil {
+	if err := best.Restart(patient(t)); err != nil {
 		t.Fatal(err)
 	}
 	tried := false
@@ -251,29 +251,22 @@ func awaitVoters(t *testing.T, c *proc.Cluster, first *proc.Member) {
 	t.Helper()
 	var others []string
 	for _, m := range c.Members {
-		if err := m.WaitReady(timeout(t, 30*time.Second)); err != nil {
+		if err := m.WaitReady(patient(t)); err != nil {
 			t.Fatal(err)
 		}
 		if m != first {
 			others = append(others, m.ClientURL)
 		}
 	}
-	for end := time.Now().Add(40 * time.Second); ; {
-		time.Sleep(time.Second) // they become voters once they have caught up
-		if err := first.Kill(); err != nil {
-			t.Fatal(err)
+	poll.Within(t, poll.Limit, func() error {
+		for _, m := range c.Members {
+			awaitPage(t, m.ClientURL+"/readyz", 200, "ok") // a member becomes a voter once it has caught up
 		}
+		check(t, first.Kill())
 		_, err := connect(t, others...).Put(timeout(t, 5*time.Second), "without the first", "v")
-		if err := first.Restart(timeout(t, 30*time.Second)); err != nil {
-			t.Fatal(err)
-		}
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("the others don't vote: %v", err)
-		}
-	}
+		check(t, first.Restart(patient(t)))
+		return err
+	})
 }
 
 func stopAll(t *testing.T, c *proc.Cluster) {
@@ -292,6 +285,6 @@ func copyDir(t *testing.T, from, to string) {
 
 func holdfast(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	out, err := exec.CommandContext(timeout(t, 30*time.Second), serverBinary, args...).CombinedOutput()
+	out, err := exec.CommandContext(patient(t), serverBinary, args...).CombinedOutput()
 	return string(out), err
 }

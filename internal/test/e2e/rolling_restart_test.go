@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // rollingCalls are the calls of TestRollingRestart. Each gets a key of its own, and the number of
@@ -71,19 +72,18 @@ func TestRollingRestart(t *testing.T) {
 				grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: 5 * time.Millisecond, MaxDelay: 5 * time.Millisecond}, MinConnectTimeout: 20 * time.Second}),
 			}}))(t)
 			defer client.Close()
-			ctx := timeout(t, 2*time.Minute)
+			ctx := patient(t)
 			events := client.Watch(ctx, "put/0", clientv3.WithRev(1))
 			calls, stopLoad := startRollingLoad(ctx, t, client)
 			defer stopLoad()
 			for round := range 6 {
-				for next := calls.Load() + 300; calls.Load() < next && !t.Failed(); {
-					time.Sleep(5 * time.Millisecond)
-				}
+				next := calls.Load() + 300
+				poll.Until(t, "300 more calls", func() bool { return calls.Load() >= next || t.Failed() })
 				m := c.Members[round/2]
 				if round%2 == 1 {
 					m = leaderOf(t, c)
 				}
-				if err := m.Stop(30 * time.Second); err != nil {
+				if err := m.Stop(poll.Limit); err != nil {
 					t.Fatal(err)
 				}
 				if err := m.Restart(ctx); err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // These tests follow procedures that operators and scripts have for etcd.
@@ -26,7 +27,7 @@ func awaitExit(t *testing.T, m *proc.Member) {
 	t.Helper()
 	select {
 	case <-m.Exited():
-	case <-time.After(time.Minute):
+	case <-time.After(poll.Limit):
 		t.Fatalf("%s still runs:\n%s", m.Name, m.LogTail(10))
 	}
 }
@@ -60,7 +61,7 @@ func TestStartAfterEtcdutlRestore(t *testing.T) {
 			source := startBinary(t, c.source, 1).Endpoints()[0]
 			from := richHistory(t, connect(t, source))
 			file, want := save(t, source), fingerprint(t, source, from)
-			revision := must(connect(t, source).Get(timeout(t, 20*time.Second), "k03"))(t).Header.Revision
+			revision := must(connect(t, source).Get(patient(t), "k03"))(t).Header.Revision
 			cluster := prepared(t, serverBinary, c.members, func(_ *proc.Member, flags []string) {
 				tool(t, utl, append(append(append([]string{"snapshot", "restore", file}, flags...), c.restore...), c.both...)...)
 			}, c.both...)
@@ -71,10 +72,10 @@ func TestStartAfterEtcdutlRestore(t *testing.T) {
 			} else if got := fingerprint(t, cluster.Endpoints()[2], from); got != want {
 				t.Errorf("restored:\n%s\nsource:\n%s", got, want)
 			}
-			put := must(connect(t, cluster.Endpoints()...).Put(timeout(t, 20*time.Second), "k03", "later"))(t)
+			put := must(connect(t, cluster.Endpoints()...).Put(patient(t), "k03", "later"))(t)
 			check(t, cluster.KillAll())
 			cluster.StartAllForTest(t)
-			got := must(connect(t, cluster.Endpoints()...).Get(timeout(t, 20*time.Second), "k03"))(t).Kvs[0]
+			got := must(connect(t, cluster.Endpoints()...).Get(patient(t), "k03"))(t).Kvs[0]
 			if put.Header.Revision != revision+1 || got.ModRevision != revision+1 || got.Version != 2 {
 				t.Errorf("after a put at revision %d and a restart: %v; want revision %d", put.Header.Revision, got, revision+1)
 			}
@@ -97,7 +98,7 @@ func TestPrintedCommandMigratesEtcd(t *testing.T) {
 	m := cluster.Members[0]
 	from := richHistory(t, connect(t, m.ClientURL))
 	want := fingerprint(t, m.ClientURL, from)
-	check(t, m.Stop(time.Minute))
+	check(t, m.Stop(poll.Limit))
 	m.SetBinary(serverBinary)
 	check(t, m.Start())
 	awaitExit(t, m)
@@ -123,17 +124,17 @@ func TestEntryPointScripts(t *testing.T) {
 	cluster := startCluster(t, 3, "--strict-reconfig-check=false")
 	m, c := cluster.Members[2], connect(t, cluster.Endpoints()[:2]...)
 	logged := func(phrase string) bool { return strings.Contains(string(must(m.Log())(t)), phrase) }
-	must(c.Put(timeout(t, 20*time.Second), "k", "v"))(t)
-	id := must(c.Status(timeout(t, 20*time.Second), m.ClientURL))(t).Header.MemberId
-	check(t, m.Stop(time.Minute))
-	check(t, m.Restart(timeout(t, time.Minute)))
+	must(c.Put(patient(t), "k", "v"))(t)
+	id := must(c.Status(patient(t), m.ClientURL))(t).Header.MemberId
+	check(t, m.Stop(poll.Limit))
+	check(t, m.Restart(patient(t)))
 	if !logged(accepted) {
 		t.Errorf("a healthy member has not logged %q", accepted)
 	}
 
-	check(t, m.Stop(time.Minute))
-	must(c.Get(timeout(t, 20*time.Second), "k"))(t)
-	must(c.MemberRemove(timeout(t, 20*time.Second), id))(t)
+	check(t, m.Stop(poll.Limit))
+	must(c.Get(patient(t), "k"))(t)
+	must(c.MemberRemove(patient(t), id))(t)
 	catchUp(t, cluster.Members[:2]...) // a member accepts the removed one until it has applied the removal
 	check(t, m.Start())
 	awaitExit(t, m)
@@ -148,7 +149,7 @@ func TestEntryPointScripts(t *testing.T) {
 		check(t, os.RemoveAll(folder))
 	}
 	cluster.StartAllForTest(t)
-	if got := must(connect(t, m.ClientURL).Get(timeout(t, 20*time.Second), "k"))(t); got.Header.Revision != 1 {
+	if got := must(connect(t, m.ClientURL).Get(patient(t), "k"))(t); got.Header.Revision != 1 {
 		t.Errorf("after a reset of all members: %v", got)
 	}
 }

@@ -3,11 +3,11 @@ package e2e
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // user is what a scenario gets: a cluster that it shares with other scenarios, a client of all members, and a key
@@ -70,7 +70,7 @@ func runScenarios(t *testing.T, members int) {
 		}
 	})
 	t.Run("compaction", func(t *testing.T) { compaction(newUser(t, cluster, len(scenarios))) })
-	if err := cluster.Stop(10 * time.Second); err != nil {
+	if err := cluster.Stop(poll.Limit); err != nil {
 		t.Error(err)
 	}
 }

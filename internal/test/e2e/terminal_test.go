@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // startAlone starts the server as a shell would, with the shell's signals and the given stderr, and returns the process
@@ -28,16 +29,12 @@ func startAlone(t *testing.T, shell string, stderr *os.File, args ...string) (*e
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cmd.Process.Kill() })
-	for end := time.Now().Add(20 * time.Second); !answers(client + "/health"); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the member doesn't get ready")
-		}
-	}
+	poll.Until(t, "the member to be healthy", func() bool { return answers(client + "/health") })
 	return cmd, client
 }
 
 func answers(url string) bool {
-	client := http.Client{Timeout: 3 * time.Second}
+	client := http.Client{Timeout: poll.Limit}
 	r, err := client.Get(url)
 	if err != nil {
 		return false
@@ -46,8 +43,8 @@ func answers(url string) bool {
 	return r.StatusCode == http.StatusOK
 }
 
-// endsOn sends a signal and reports the exit code, -1 if the process is still there after so long.
-func endsOn(cmd *exec.Cmd, s os.Signal, within time.Duration) int {
+// endsOn sends a signal and reports the exit code, -1 if the process doesn't exit.
+func endsOn(cmd *exec.Cmd, s os.Signal) int {
 	_ = cmd.Process.Signal(s)
 	ended := make(chan struct{})
 	go func() {
@@ -57,7 +54,7 @@ func endsOn(cmd *exec.Cmd, s os.Signal, within time.Duration) int {
 	select {
 	case <-ended:
 		return cmd.ProcessState.ExitCode()
-	case <-time.After(within):
+	case <-time.After(poll.Limit):
 		return -1
 	}
 }
@@ -68,19 +65,23 @@ func TestNohup(t *testing.T) {
 	if signal.Ignored(syscall.SIGHUP) { // the tests run under nohup; a child inherits an ignored signal, but not a handler
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
 	}
-	cmd, client := startAlone(t, `trap "" HUP; `, nil)
+	log := must(os.Create(filepath.Join(t.TempDir(), "log")))(t)
+	defer log.Close()
+	cmd, client := startAlone(t, `trap "" HUP; `, log)
 	if err := cmd.Process.Signal(syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(time.Second)
 	if !answers(client + "/health") {
 		t.Error("a member under nohup ended with SIGHUP")
 	}
-	if code := endsOn(cmd, syscall.SIGTERM, 10*time.Second); code != 0 {
+	if code := endsOn(cmd, syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code %d after SIGTERM", code)
 	}
+	if text := string(must(os.ReadFile(log.Name()))(t)); !strings.Contains(text, `"signal":"terminated"`) {
+		t.Errorf("the member didn't stop for SIGTERM, which came after SIGHUP:\n%s", text)
+	}
 	cmd, _ = startAlone(t, "", nil)
-	if code := endsOn(cmd, syscall.SIGHUP, 10*time.Second); code != 0 {
+	if code := endsOn(cmd, syscall.SIGHUP); code != 0 {
 		t.Errorf("exit code %d after SIGHUP", code)
 	}
 }
@@ -105,7 +106,7 @@ func TestStderrIsNotRead(t *testing.T) {
 	if !answers(client + "/health") {
 		t.Error("/health doesn't answer")
 	}
-	if code := endsOn(cmd, syscall.SIGTERM, 10*time.Second); code != 0 {
+	if code := endsOn(cmd, syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code %d after SIGTERM", code)
 	}
 }

@@ -4,14 +4,13 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // txnCompare runs one compare each on a key {value "v", version 2} and on a missing one.
 func txnCompare(u *user) {
-	ctx, k, missing := timeout(u.T, 30*time.Second), u.key("k"), u.key("missing")
+	ctx, k, missing := patient(u.T), u.key("k"), u.key("missing")
 	create := must(u.client.Put(ctx, k, "u"))(u).Header.Revision
 	mod := must(u.client.Put(ctx, k, "v"))(u).Header.Revision
 	cases := []struct {
@@ -54,7 +53,7 @@ func txnCompare(u *user) {
 
 // txnAtomic: all writes of a transaction have one revision, and its reads see the writes before them.
 func txnAtomic(u *user) {
-	ctx := timeout(u.T, 30*time.Second)
+	ctx := patient(u.T)
 	must(u.client.Put(ctx, u.key("old"), "o"))(u)
 	got := must(u.client.Txn(ctx).Then(
 		clientv3.OpPut(u.key("a"), "1"),
@@ -93,7 +92,7 @@ func txnAtomic(u *user) {
 
 // txnNested: every compare, also a nested one, sees the state before the transaction.
 func txnNested(u *user) {
-	ctx, k := timeout(u.T, 30*time.Second), u.key("k")
+	ctx, k := patient(u.T), u.key("k")
 	must(u.client.Put(ctx, k, "before"))(u)
 	inner := clientv3.OpTxn(
 		[]clientv3.Cmp{clientv3.Compare(clientv3.Value(k), "=", "before")},
@@ -117,7 +116,7 @@ func txnNested(u *user) {
 // casCounter: eight clients add 1 to a counter 25 times each, by compare-and-swap, and no addition is lost.
 func casCounter(u *user) {
 	const clients, additions = 8, 25
-	ctx, k := timeout(u.T, 60*time.Second), u.key("n")
+	ctx, k := patient(u.T), u.key("n")
 	must(u.client.Put(ctx, k, "0"))(u)
 	var wg sync.WaitGroup
 	for i := range clients {
@@ -140,7 +139,7 @@ func casCounter(u *user) {
 // addOne reads, compares and swaps once, and reports whether it succeeded. After an error it returns true, to end the
 // loop.
 func addOne(u *user, client *clientv3.Client, k string) bool {
-	ctx := timeout(u.T, 30*time.Second)
+	ctx := patient(u.T)
 	got, err := client.Get(ctx, k)
 	if err != nil {
 		u.Error(err)

@@ -1,11 +1,19 @@
 package e2e
 
 import (
+	"context"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
-	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestWaitingMemberSaysWhy starts a member with an emptied disk beside one of the two others. It waits to be taken in
@@ -13,7 +21,7 @@ import (
 func TestWaitingMemberSaysWhy(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	must(connect(t, c.Endpoints()...).Put(timeout(t, 20*time.Second), "k", "v"))(t)
+	must(connect(t, c.Endpoints()...).Put(patient(t), "k", "v"))(t)
 	stopAll(t, c)
 	m, monitor := c.Members[0], freeURL(t)
 	if err := m.Wipe(); err != nil {
@@ -34,7 +42,7 @@ func TestWaitingMemberSaysWhy(t *testing.T) {
 func TestHealthOfRestartedMember(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	must(connect(t, c.Endpoints()...).Put(timeout(t, 20*time.Second), "k", "v"))(t)
+	must(connect(t, c.Endpoints()...).Put(patient(t), "k", "v"))(t)
 	stopAll(t, c)
 	m := c.Members[0]
 	j := &joiner{t, c, nil}
@@ -50,12 +58,17 @@ func TestHealthOfRestartedMember(t *testing.T) {
 			t.Errorf("%s: %v\n%s", ask, err, out)
 		}
 	}
-	waiting := make(chan error, 1)
-	go func() {
-		_, err := connect(t, m.ClientURL).Get(timeout(t, 20*time.Second), "k")
-		waiting <- err
-	}()
-	time.Sleep(time.Second) // the client connects
+	var connected atomic.Bool
+	dial := func(ctx context.Context, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		connected.CompareAndSwap(false, err == nil)
+		return conn, err
+	}
+	early := must(clientv3.New(clientv3.Config{Endpoints: []string{m.ClientURL}, DialOptions: []grpc.DialOption{grpc.WithContextDialer(dial)}}))(t)
+	defer early.Close()
+	ctx, waiting := patient(t), make(chan error, 1)
+	go func() { waiting <- errorOf(early.Get(ctx, "k")) }()
+	poll.Until(t, "the client to connect", connected.Load)
 	j.start(c.Members[1])
 	if err := <-waiting; err != nil {
 		t.Errorf("a client that came before the member served: %v", err)
@@ -65,18 +78,16 @@ func TestHealthOfRestartedMember(t *testing.T) {
 // awaitPage waits for a page with these words.
 func awaitPage(t *testing.T, url string, code int, words string) {
 	t.Helper()
-	got := ""
-	for end := time.Now().Add(40 * time.Second); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-		answer, err := http.Get(url)
+	poll.Within(t, poll.Limit, func() error {
+		response, err := http.Get(url)
 		if err != nil {
-			got = err.Error()
-			continue
+			return err
 		}
-		text := must(io.ReadAll(answer.Body))(t)
-		answer.Body.Close()
-		if got = answer.Status + " " + string(text); answer.StatusCode == code && strings.Contains(got, words) {
-			return
+		defer response.Body.Close()
+		got := response.Status + " " + string(must(io.ReadAll(response.Body))(t))
+		if response.StatusCode != code || !strings.Contains(got, words) {
+			return fmt.Errorf("%s: want %d with %q, got %s", url, code, words, got)
 		}
-	}
-	t.Fatalf("%s: want %d with %q, last: %s", url, code, words, got)
+		return nil
+	})
 }

@@ -8,13 +8,15 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // collect reads n events from a watch. The test fails if the watch ends before that.
 func (u *user) collect(w clientv3.WatchChan, n int) []*clientv3.Event {
 	u.Helper()
 	var events []*clientv3.Event
-	deadline := time.After(30 * time.Second)
+	deadline := time.After(poll.Limit)
 	for len(events) < n {
 		select {
 		case r, open := <-w:
@@ -59,7 +61,7 @@ func (u *user) makeChanges(ctx context.Context) (first int64) {
 const changesDescribed = "PUT a=1 v1 | PUT b=2 v1 | PUT a=3 v2 | DELETE a"
 
 func watchNow(u *user) {
-	ctx := timeout(u.T, 60*time.Second)
+	ctx := patient(u.T)
 	for i, url := range u.cluster.Endpoints() {
 		client := connect(u.T, url)
 		must(client.Get(ctx, u.key("a")))(u) // linearizable: the member has applied the changes before the watch begins
@@ -79,7 +81,7 @@ func watchNow(u *user) {
 }
 
 func watchPast(u *user) {
-	ctx := timeout(u.T, 60*time.Second)
+	ctx := patient(u.T)
 	first := u.makeChanges(ctx)
 	for i, url := range u.cluster.Endpoints() {
 		client := connect(u.T, url)
@@ -100,7 +102,7 @@ func watchPast(u *user) {
 }
 
 func watchFilters(u *user) {
-	ctx := timeout(u.T, 60*time.Second)
+	ctx := patient(u.T)
 	first := u.makeChanges(ctx)
 	from := []clientv3.OpOption{clientv3.WithPrefix(), clientv3.WithRev(first)}
 	deletes := u.collect(u.client.Watch(ctx, u.prefix, append(from, clientv3.WithFilterPut(), clientv3.WithPrevKV())...), 1)
@@ -118,7 +120,7 @@ func watchFilters(u *user) {
 
 // watchFuture: a watch from a later revision receives no event before that.
 func watchFuture(u *user) {
-	ctx := timeout(u.T, 60*time.Second)
+	ctx := patient(u.T)
 	now := must(u.client.Put(ctx, u.key("a"), "0"))(u).Header.Revision
 	w := u.client.Watch(ctx, u.prefix, clientv3.WithPrefix(), clientv3.WithRev(now+200))
 	for i := 1; ; i++ {
@@ -135,7 +137,7 @@ func watchFuture(u *user) {
 
 // watchProgress: an answer to a progress request promises that everything up to its revision was delivered.
 func watchProgress(u *user) {
-	ctx := timeout(u.T, 60*time.Second)
+	ctx := patient(u.T)
 	w := u.client.Watch(ctx, u.key("a"), clientv3.WithCreatedNotify())
 	<-w
 	rev := must(u.client.Put(ctx, u.key("a"), "1"))(u).Header.Revision
@@ -168,7 +170,7 @@ func watchProgress(u *user) {
 
 // manyWatchers: each of 61 watchers of several ranges receives exactly the events of its keys.
 func manyWatchers(u *user) {
-	ctx := timeout(u.T, 60*time.Second)
+	ctx := patient(u.T)
 	const keys, rounds = 30, 4
 	first := must(u.client.Put(ctx, u.key("start"), ""))(u).Header.Revision + 1
 	type watcher struct {

@@ -71,7 +71,7 @@ func (w *webSocket) expect(want string) {
 func TestWebSocketStreams(t *testing.T) {
 	t.Parallel()
 	endpoint := startCluster(t, 1).Endpoints()[0]
-	client, ctx := connect(t, endpoint), timeout(t, time.Minute)
+	client, ctx := connect(t, endpoint), patient(t)
 	for _, path := range []string{"/v3/watch", "/v3beta/watch", "/v3/watch?method=GET"} {
 		watch := dialWebSocket(t, endpoint, path)
 		watch.send(`{"create_request":{"key":"aw==","watch_id":7}}`)
@@ -101,7 +101,7 @@ func TestWebSocketStreams(t *testing.T) {
 func TestWebSocketPermissions(t *testing.T) {
 	t.Parallel()
 	endpoint := startCluster(t, 1, "--bcrypt-cost=4").Endpoints()[0]
-	client, ctx := connect(t, endpoint), timeout(t, time.Minute)
+	client, ctx := connect(t, endpoint), patient(t)
 	for _, name := range []string{"root", "reader"} {
 		must(client.RoleAdd(ctx, name))(t)
 		must(client.UserAdd(ctx, name, "secret"))(t)

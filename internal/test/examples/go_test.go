@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/platform"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestGoConfigKeepsEveryVersion: two writers write at the same time while the leader is killed. Every version is in the
@@ -24,7 +25,7 @@ func TestGoConfigKeepsEveryVersion(t *testing.T) {
 	c := start(t)
 	c.goProgram(t, "config", "set", "db", "start").succeed()
 	reader := c.goProgram(t, "config", "watch", "db")
-	reader.awaitOutput(10*time.Second, "db = start")
+	reader.awaitOutput("db = start")
 
 	const each = 12
 	done := make(chan bool)
@@ -36,7 +37,7 @@ func TestGoConfigKeepsEveryVersion(t *testing.T) {
 			}
 		}()
 	}
-	time.Sleep(200 * time.Millisecond)
+	reader.awaitOutput("db = writer")
 	c.killLeader(t)
 	<-done
 	<-done
@@ -54,7 +55,7 @@ func TestGoConfigKeepsEveryVersion(t *testing.T) {
 		}
 		want = append(want, fields[1])
 	}
-	eventually(t, 10*time.Second, "the reader sees the last version", func() bool { return len(reader.matching("db = ")) >= len(want) })
+	poll.Until(t, "the reader to print the last version", func() bool { return len(reader.matching("db = ")) >= len(want) })
 	if got := reader.matching("db = "); !slices.Equal(got, want) {
 		t.Errorf("the reader saw\n%q, the history is\n%q", got, want)
 	}
@@ -68,7 +69,7 @@ func TestGoConfigKeepsEveryVersion(t *testing.T) {
 	}
 	for _, bad := range [][]string{{"rollback", "db", "99"}, {"rollback", "db", "x"}, {"get", "none"}, {"history", "none"}} {
 		p := c.goProgram(t, "config", bad...)
-		if code := p.wait(20 * time.Second); code != 1 || !strings.HasPrefix(p.out.String(), "config: ") {
+		if code := p.wait(); code != 1 || !strings.HasPrefix(p.out.String(), "config: ") {
 			t.Errorf("%v: exit code %d, %s", bad, code, p.out)
 		}
 	}
@@ -84,12 +85,12 @@ func TestGoDiscoveryDropsDeadServers(t *testing.T) {
 	var addresses []string
 	for range 3 {
 		p := c.goProgram(t, "discovery", "serve", "--ttl", "3")
-		p.awaitOutput(10*time.Second, "registered services/greeter/")
+		p.awaitOutput("registered services/greeter/")
 		servers, addresses = append(servers, p), append(addresses, p.matching("serving on ")[0])
 	}
 	caller := c.goProgram(t, "discovery", "call", "--every", "20ms")
 	for _, a := range addresses {
-		caller.awaitOutput(10*time.Second, "answered by "+a)
+		caller.awaitOutput("answered by " + a)
 	}
 
 	c.killLeader(t)
@@ -102,11 +103,11 @@ func TestGoDiscoveryDropsDeadServers(t *testing.T) {
 		t.Errorf("%s has stopped and is still listed:\n%s", addresses[0], got)
 	}
 	servers[1].kill() // its key stays until the lease ends
-	eventually(t, 10*time.Second, "the dead server's lease runs out", func() bool { return len(c.get(t, "services/greeter/").Kvs) == 1 })
+	poll.Until(t, "the dead server's lease to expire", func() bool { return len(c.get(t, "services/greeter/").Kvs) == 1 })
 
 	// Calls go to the servers in turn, so a dead server that stayed in use would interrupt every series.
 	before, series := len(caller.out.lines()), strings.Repeat("answered by "+addresses[2]+"\n", 21)
-	eventually(t, 20*time.Second, "the last server answers all calls", func() bool {
+	poll.Until(t, "the last server to handle all calls", func() bool {
 		return strings.Contains(strings.Join(caller.out.lines()[before:], "\n"), series)
 	})
 }
@@ -118,23 +119,23 @@ func TestGoLockTokensNeverFall(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	resource := c.goProgram(t, "lock", "resource", "--listen", "127.0.0.1:0")
-	resource.awaitOutput(10*time.Second, "resource on http")
+	resource.awaitOutput("resource on http")
 	url := resource.matching("resource on ")[0]
 	work := func(name string, more ...string) *program {
 		return c.goProgram(t, "lock", append([]string{"work", "--resource", url, "--name", name, "--ttl", "2", "--hold", "30ms"}, more...)...)
 	}
 	sleeper := work("sleeper", "--stall", "5s", "--rounds", "1")
-	sleeper.awaitOutput(10*time.Second, "falls asleep")
+	sleeper.awaitOutput("falls asleep")
 	signal(t, sleeper, platform.SIGSTOP) // it must not wake up before a later holder has written
 	a, b := work("a", "--rounds", "15"), work("b", "--rounds", "15")
 	killed := work("killed", "--rounds", "0")
-	a.awaitOutput(20*time.Second, "a/2 written")
+	a.awaitOutput("a/2 written")
 	signal(t, sleeper, platform.SIGCONT)
 	killed.kill()
 	c.killLeader(t)
 	a.succeed()
 	b.succeed()
-	sleeper.awaitOutput(20*time.Second, "refused by the resource")
+	sleeper.awaitOutput("refused by the resource")
 
 	last, holder := 0, ""
 	for _, line := range resource.matching("written: ") {
@@ -147,7 +148,7 @@ func TestGoLockTokensNeverFall(t *testing.T) {
 	}
 	for _, who := range []string{"a", "b"} {
 		for i := 1; i <= 15; i++ {
-			resource.awaitOutput(10*time.Second, fmt.Sprintf("written: %s/%d ", who, i))
+			resource.awaitOutput(fmt.Sprintf("written: %s/%d ", who, i))
 		}
 	}
 	sleeper.kill() // it would repeat its round until it succeeds
@@ -165,7 +166,7 @@ func TestGoElectionHasOneLeaderAtATime(t *testing.T) {
 	}
 	watcher := c.goProgram(t, "election", "watch")
 	run("sleeper", "--stall", "6s")
-	candidates["sleeper"].awaitOutput(20*time.Second, "sleeper falls asleep")
+	candidates["sleeper"].awaitOutput("sleeper falls asleep")
 	signal(t, candidates["sleeper"], platform.SIGSTOP) // it must not wake up before another leads
 	for _, name := range []string{"a", "b", "c"} {
 		run(name)
@@ -181,7 +182,7 @@ func TestGoElectionHasOneLeaderAtATime(t *testing.T) {
 	// The watcher prints only the leaders that it meets, so each one stays until it has been printed.
 	announced := func() (name string) {
 		t.Helper()
-		eventually(t, 20*time.Second, "the watcher prints the leader", func() bool {
+		poll.Until(t, "the watcher to print the leader", func() bool {
 			name = leader()
 			return name != "" && len(watcher.matching("leader: "+name+" ")) > 0
 		})
@@ -190,11 +191,11 @@ func TestGoElectionHasOneLeaderAtATime(t *testing.T) {
 	counts := func(n int) {
 		t.Helper()
 		before := len(c.everyChange(t, "jobs/counter"))
-		eventually(t, 15*time.Second, "counting goes on", func() bool { return len(c.everyChange(t, "jobs/counter")) >= before+n })
+		poll.Until(t, "the counter to advance", func() bool { return len(c.everyChange(t, "jobs/counter")) >= before+n })
 	}
 	counts(10)
 	signal(t, candidates["sleeper"], platform.SIGCONT)
-	candidates["sleeper"].awaitOutput(20*time.Second, "sleeper leads no more: another leads")
+	candidates["sleeper"].awaitOutput("sleeper leads no more: another leads")
 	candidates["sleeper"].kill()
 	c.killLeader(t)
 	counts(10)
@@ -202,13 +203,13 @@ func TestGoElectionHasOneLeaderAtATime(t *testing.T) {
 	first := announced()
 	began := time.Now()
 	candidates[first].stop()
-	eventually(t, 20*time.Second, "another leads", func() bool { l := leader(); return l != "" && l != first })
+	poll.Until(t, "another leader", func() bool { l := leader(); return l != "" && l != first })
 	t.Logf("handed over in %v", time.Since(began).Round(time.Millisecond))
 	counts(10)
 
 	second := announced()
 	candidates[second].kill()
-	eventually(t, 20*time.Second, "the third leads", func() bool { l := leader(); return l != "" && l != second })
+	poll.Until(t, "the third leader", func() bool { l := leader(); return l != "" && l != second })
 	counts(10)
 	announced()
 
@@ -220,7 +221,7 @@ func checkLed(t *testing.T, c *cluster) {
 	t.Helper()
 	now := c.get(t, "jobs/counter").Kvs[0]
 	there := map[string]*kv{}
-	changes := c.Watch(timeout(t, 20*time.Second), "", clientv3.WithPrefix(), clientv3.WithRev(1))
+	changes := c.Watch(patient(t), "", clientv3.WithPrefix(), clientv3.WithRev(1))
 	for n := 0; n < int(now.Version); {
 		r, ok := <-changes
 		if !ok || r.Err() != nil {
@@ -255,7 +256,7 @@ func TestGoReloadWithoutRestart(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	server := c.goProgram(t, "reload", "--listen", "127.0.0.1:0")
-	server.awaitOutput(10*time.Second, "serving on http")
+	server.awaitOutput("serving on http")
 	url := server.matching("serving on ")[0]
 	is := func() (s reloadStatus) { fetchJSON(t, url+"/config", &s); return s }
 
@@ -267,13 +268,13 @@ func TestGoReloadWithoutRestart(t *testing.T) {
 		}
 		c.goProgram(t, "config", "set", "web", value).succeed()
 		if i == 1 { // the server sees only the newest of the changes before its first read
-			eventually(t, 20*time.Second, "the first change arrives", func() bool { return is().Seen > 0 })
+			poll.Until(t, "the first change", func() bool { return is().Seen > 0 })
 		}
 		if i == 10 {
 			c.killLeader(t)
 		}
 	}
-	eventually(t, 10*time.Second, "all changes arrive", func() bool { return is().Seen >= changes })
+	poll.Until(t, "all changes", func() bool { return is().Seen >= changes })
 	if s := is(); s.Seen != changes || s.Refused != 1 || s.Problem != "" || s.Settings.Greeting != "number 20" {
 		t.Errorf("%+v", s)
 	}
@@ -281,9 +282,9 @@ func TestGoReloadWithoutRestart(t *testing.T) {
 		t.Errorf("greeted with %q", got)
 	}
 	c.goProgram(t, "config", "set", "web", `{"greting": "typo"}`).succeed()
-	eventually(t, 10*time.Second, "a misspelt name is refused", func() bool { return strings.Contains(is().Problem, "greting") })
+	poll.Until(t, "the refusal of a misspelled name", func() bool { return strings.Contains(is().Problem, "greting") })
 	c.goProgram(t, "config", "rollback", "web", "3").succeed()
-	eventually(t, 10*time.Second, "a rollback is in use", func() bool { s := is(); return s.Settings.Greeting == "number 3" && s.Problem == "" })
+	poll.Until(t, "the rollback to take effect", func() bool { s := is(); return s.Settings.Greeting == "number 3" && s.Problem == "" })
 }
 
 // TestGoSchedulerRunsEachTaskOnce: of three workers one is killed, and the leader, too. Every task has a result, and no
@@ -304,18 +305,18 @@ func TestGoSchedulerRunsEachTaskOnce(t *testing.T) {
 		c.goProgram(t, "scheduler", "add", fmt.Sprintf("task%02d", i), "--in", fmt.Sprintf("%dms", 150*i), "--", "sh", "-c", script).succeed()
 	}
 	c.goProgram(t, "scheduler", "add", "beat", "--every", "500ms", "--", "sh", "-c", script).succeed()
-	if p := c.goProgram(t, "scheduler", "add", "beat", "--", "true"); p.wait(10*time.Second) != 1 {
+	if p := c.goProgram(t, "scheduler", "add", "beat", "--", "true"); p.wait() != 1 {
 		t.Errorf("a task was added twice: %s", p.out)
 	}
 
-	eventually(t, 20*time.Second, "worker b runs a task", func() bool { return len(c.held(t, "b")) > 0 })
+	poll.Until(t, "worker b to run a task", func() bool { return len(c.held(t, "b")) > 0 })
 	killed := time.Now()
 	workers["b"].killAlone()
 	c.killLeader(t)
 	results := func(prefix string) int { return len(c.get(t, "results/"+prefix).Kvs) }
-	eventually(t, 40*time.Second, "every task is done", func() bool { return results("task") == once })
+	poll.Until(t, "the results of all tasks", func() bool { return results("task") == once })
 	beats := results("beat/")
-	eventually(t, 20*time.Second, "the periodic task goes on", func() bool { return results("beat/") >= beats+3 })
+	poll.Until(t, "more runs of the periodic task", func() bool { return results("beat/") >= beats+3 })
 	c.goProgram(t, "scheduler", "remove", "beat").succeed()
 	checkOddTasks(t, c)
 	if left := c.get(t, "tasks/"); len(left.Kvs) != 0 {
@@ -336,23 +337,23 @@ func checkOddTasks(t *testing.T, c *cluster) {
 	add := func(id, script string) *program {
 		return c.goProgram(t, "scheduler", "add", id, "--", "sh", "-c", script)
 	}
-	if p := add("task01", "true"); p.wait(10*time.Second) != 1 {
+	if p := add("task01", "true"); p.wait() != 1 {
 		t.Errorf("a task whose results are there was added again: %s", p.out)
 	}
 	add("long", "head -c 3000000 /dev/zero | tr '\\0' x; echo the end").succeed()
-	eventually(t, 20*time.Second, "a long output is handed in", func() bool { return len(c.get(t, "results/long/").Kvs) == 1 })
+	poll.Until(t, "a result with a long output", func() bool { return len(c.get(t, "results/long/").Kvs) == 1 })
 	if out := c.goProgram(t, "scheduler", "results", "long").succeed(); len(out) > 100_000 || !strings.Contains(out, "the end") {
 		t.Errorf("a long output was kept as %d bytes", len(out))
 	}
 	gate := filepath.Join(t.TempDir(), "gate")
 	add("twice", fmt.Sprintf("until [ -e %q ]; do sleep 0.05; done", gate)).succeed()
-	eventually(t, 20*time.Second, "it runs", func() bool { return len(c.get(t, "claims/twice").Kvs) == 1 })
+	poll.Until(t, "the task to run", func() bool { return len(c.get(t, "claims/twice").Kvs) == 1 })
 	c.goProgram(t, "scheduler", "remove", "twice").succeed()
 	add("twice", "echo again").succeed()
 	if err := os.WriteFile(gate, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, 20*time.Second, "the second one runs", func() bool { return len(c.get(t, "results/twice/").Kvs) == 1 })
+	poll.Until(t, "the second task to run", func() bool { return len(c.get(t, "results/twice/").Kvs) == 1 })
 	if out := c.goProgram(t, "scheduler", "results", "twice").succeed(); !strings.Contains(out, "again") {
 		t.Errorf("the second one: %q", out)
 	}
@@ -413,7 +414,7 @@ func TestGoTransferKeepsTheSum(t *testing.T) {
 	c := start(t)
 	c.goProgram(t, "transfer", "open", "--accounts", "6", "--each", "100").succeed()
 	p := c.goProgram(t, "transfer", "run", "--accounts", "6", "--transfers", "1500", "--clients", "12")
-	eventually(t, 20*time.Second, "transfers happen", func() bool { return c.get(t, "transfers/").Count > 50 })
+	poll.Until(t, "transfers", func() bool { return c.get(t, "transfers/").Count > 50 })
 	c.killLeader(t)
 	var done, poor, again int
 	if _, err := fmt.Sscanf(p.succeed(), "done %d, refused for lack of money %d, repeated attempts %d", &done, &poor, &again); err != nil {
@@ -433,6 +434,7 @@ func TestGoTransferKeepsTheSum(t *testing.T) {
 // TestGoExamplesOwnTests runs the Go examples' own tests, which need no cluster.
 func TestGoExamplesOwnTests(t *testing.T) {
 	need(t, "go")
+	t.Parallel()
 	test := exec.Command("go", "test", "./...")
 	test.Dir = filepath.Join(root, "examples", "go")
 	if out, err := test.CombinedOutput(); err != nil {

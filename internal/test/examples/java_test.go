@@ -10,7 +10,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 func javaFolder() string { return filepath.Join(root, "examples", "java") }
@@ -57,7 +58,7 @@ func TestJavaPrintsWhatTheReadmeShows(t *testing.T) {
 			t.Errorf("%s printed %q, not %q", class, out, want)
 		}
 	}
-	eventually(t, 15*time.Second, "the registration ends with its lease", func() bool { return len(c.get(t, "services/service1").Kvs) == 0 })
+	poll.Until(t, "the registration to expire", func() bool { return len(c.get(t, "services/service1").Kvs) == 0 })
 }
 
 // TestJavaServicesDropDeadInstances: a watcher prints instances that start, stop and are killed, and none goes because
@@ -67,21 +68,24 @@ func TestJavaServicesDropDeadInstances(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	watcher := c.javaProgram(t, "ServiceWatcher")
-	watcher.awaitOutput(60*time.Second, "Services: {")
+	watcher.awaitOutput("Services: {")
 	stays := c.javaProgram(t, "ServiceInstance", "web", "10.0.0.1:80")
 	stops := c.javaProgram(t, "ServiceInstance", "web", "10.0.0.2:80")
 	dies := c.javaProgram(t, "ServiceInstance", "web", "10.0.0.3:80")
 	for _, a := range []string{"10.0.0.1:80", "10.0.0.2:80", "10.0.0.3:80"} {
-		watcher.awaitOutput(60*time.Second, "There: services/web/"+a)
+		watcher.awaitOutput("There: services/web/" + a)
 	}
 	c.killLeader(t)
 	if text := watcher.out.String(); strings.Contains(text, "Gone:") {
 		t.Errorf("the leader's death took an instance away:\n%s", text)
 	}
 	stops.terminate()
-	watcher.awaitOutput(3*time.Second, "Gone: services/web/10.0.0.2:80") // at once, before the lease ends
+	if c.get(t, "services/web/10.0.0.2:80").Count > 0 {
+		t.Error("an instance exited and left its key until the lease expires")
+	}
+	watcher.awaitOutput("Gone: services/web/10.0.0.2:80")
 	dies.kill()
-	watcher.awaitOutput(30*time.Second, "Gone: services/web/10.0.0.3:80")
+	watcher.awaitOutput("Gone: services/web/10.0.0.3:80")
 	if kvs := c.get(t, "services/web/").Kvs; len(kvs) != 1 || string(kvs[0].Value) != "10.0.0.1:80" {
 		t.Errorf("left: %v", kvs)
 	}
@@ -102,7 +106,7 @@ func TestJavaLockCountsEachNumberOnce(t *testing.T) {
 	for _, name := range []string{"a", "b", "c"} {
 		workers = append(workers, c.javaProgram(t, "LockedCounter", name, strconv.Itoa(turns)))
 	}
-	workers[0].awaitOutput(60*time.Second, "a counted")
+	workers[0].awaitOutput("a counted")
 	c.killLeader(t)
 	for _, w := range workers {
 		w.succeed()
@@ -130,7 +134,7 @@ func TestJavaElectionHasOneLeaderAtATime(t *testing.T) {
 	}
 	leads := func(not ...string) (leader string) {
 		t.Helper()
-		eventually(t, 60*time.Second, "a candidate leads", func() bool {
+		poll.Until(t, "a candidate to lead", func() bool {
 			for name, p := range candidates {
 				if n := strings.Count(p.out.String(), " leads since"); n > strings.Count(p.out.String(), " leads no more") && !slices.Contains(not, name) {
 					leader = name
@@ -155,7 +159,7 @@ func TestJavaElectionHasOneLeaderAtATime(t *testing.T) {
 		t.Errorf("%s leads again", third)
 	}
 	before := len(c.everyChange(t, "jobs/java-elected"))
-	eventually(t, 20*time.Second, "the third counts", func() bool { return len(c.everyChange(t, "jobs/java-elected")) > before+5 })
+	poll.Until(t, "the third process to count", func() bool { return len(c.everyChange(t, "jobs/java-elected")) > before+5 })
 	for i, value := range c.everyChange(t, "jobs/java-elected") {
 		if value != strconv.Itoa(i+1) {
 			t.Fatalf("change %d of the counter is %s", i+1, value)
@@ -172,7 +176,7 @@ func TestJavaTransferKeepsTheSum(t *testing.T) {
 	for range 3 {
 		runs = append(runs, c.javaProgram(t, "Transfer", "60"))
 	}
-	eventually(t, 60*time.Second, "transfers happen", func() bool { return c.get(t, "java-transfers/").Count > 10 })
+	poll.Until(t, "transfers", func() bool { return c.get(t, "java-transfers/").Count > 10 })
 	c.killLeader(t)
 	done := 0
 	for _, r := range runs {

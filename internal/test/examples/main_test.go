@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/checkout"
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 var languages = flag.String("languages", "go", "which examples to run: some of go, curl, python, node, java")
@@ -60,6 +61,9 @@ func runMain(m *testing.M) (int, error) {
 			return 1, fmt.Errorf("go build: %w\n%s", err, out)
 		}
 	}
+	if err := proc.WaitInParallel(); err != nil {
+		return 1, err
+	}
 	return m.Run(), nil
 }
 
@@ -96,7 +100,7 @@ func (c *cluster) endpoints() string {
 	return "--endpoints=" + strings.Join(c.Cluster.Endpoints(), ",")
 }
 
-// killLeader kills the leader, and starts it again a moment later.
+// killLeader kills the leader, and restarts it once another member leads.
 func (c *cluster) killLeader(t *testing.T) {
 	t.Helper()
 	leader := c.leader(t)
@@ -104,34 +108,35 @@ func (c *cluster) killLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Log("killed the leader,", leader.Name)
-	time.Sleep(2 * time.Second)
-	if err := leader.Restart(timeout(t, 30*time.Second)); err != nil {
+	t.Log("the new leader is", c.leader(t).Name)
+	if err := leader.Restart(patient(t)); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func (c *cluster) leader(t *testing.T) *proc.Member {
+// leader waits until a running member reports that it leads.
+func (c *cluster) leader(t *testing.T) (leader *proc.Member) {
 	t.Helper()
-	ctx := timeout(t, 20*time.Second)
-	for ctx.Err() == nil {
+	poll.Until(t, "a leader", func() bool {
 		for _, m := range c.Members {
-			attempt, cancel := context.WithTimeout(ctx, time.Second)
-			status, err := c.Status(attempt, m.ClientURL)
-			cancel()
+			if !m.Running() {
+				continue
+			}
+			status, err := c.Status(timeout(t, time.Second), m.ClientURL)
 			if err == nil && status.Leader == status.Header.MemberId {
-				return m
+				leader = m
+				return true
 			}
 		}
-		time.Sleep(20 * time.Millisecond)
-	}
-	t.Fatal("no leader")
-	return nil
+		return false
+	})
+	return leader
 }
 
 // get returns the keys with a prefix.
 func (c *cluster) get(t *testing.T, prefix string, opts ...clientv3.OpOption) *clientv3.GetResponse {
 	t.Helper()
-	r, err := c.Get(timeout(t, 10*time.Second), prefix, append(opts, clientv3.WithPrefix())...)
+	r, err := c.Get(patient(t), prefix, append(opts, clientv3.WithPrefix())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +151,7 @@ func (c *cluster) everyChange(t *testing.T, key string) (values []string) {
 		return nil
 	}
 	last := now.Kvs[0].ModRevision
-	for r := range c.Watch(timeout(t, 10*time.Second), key, clientv3.WithRev(now.Kvs[0].CreateRevision)) {
+	for r := range c.Watch(patient(t), key, clientv3.WithRev(now.Kvs[0].CreateRevision)) {
 		if err := r.Err(); err != nil {
 			t.Fatal(err)
 		}
@@ -160,18 +165,11 @@ func (c *cluster) everyChange(t *testing.T, key string) (values []string) {
 	return nil
 }
 
+// patient returns a context for requests that must succeed. Its deadline only turns a hang into a failure.
+func patient(t *testing.T) context.Context { return timeout(t, 5*poll.Limit) }
+
 func timeout(t *testing.T, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// eventually waits until a condition holds.
-func eventually(t *testing.T, within time.Duration, what string, is func() bool) {
-	t.Helper()
-	for end := time.Now().Add(within); !is(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within %v: %s", within, what)
-		}
-	}
 }

@@ -2,6 +2,7 @@ package examples
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/platform"
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // program is one run of an example.
@@ -84,7 +86,7 @@ func (p *program) stop() {
 	if err := p.cmd.Process.Signal(os.Interrupt); err != nil {
 		p.t.Fatal(err)
 	}
-	p.wait(15 * time.Second)
+	p.wait()
 }
 
 // terminate sends SIGTERM to the program, and waits until it ends.
@@ -93,12 +95,13 @@ func (p *program) terminate() {
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		p.t.Fatal(err)
 	}
-	p.wait(15 * time.Second)
+	p.wait()
 }
 
 // wait returns the program's exit code when it has ended by itself.
-func (p *program) wait(within time.Duration) int {
+func (p *program) wait() int {
 	p.t.Helper()
+	const within = 3 * time.Minute // Maven may need two on an overloaded machine
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
 	select {
@@ -113,17 +116,20 @@ func (p *program) wait(within time.Duration) int {
 // succeed waits until the program ends, which it must do with exit code 0, and returns its output.
 func (p *program) succeed() string {
 	p.t.Helper()
-	if code := p.wait(3 * time.Minute); code != 0 { // Maven may need two on an overloaded machine
+	if code := p.wait(); code != 0 {
 		p.t.Fatalf("%s ended with %d:\n%s", strings.Join(p.cmd.Args, " "), code, p.out)
 	}
 	return p.out.String()
 }
 
 // awaitOutput waits for words in the program's output.
-func (p *program) awaitOutput(within time.Duration, words string) {
+func (p *program) awaitOutput(words string) {
 	p.t.Helper()
-	eventually(p.t, within, p.cmd.Args[0]+" says "+words+"; it has said:\n"+p.out.String(), func() bool {
-		return strings.Contains(p.out.String(), words)
+	poll.Within(p.t, poll.Limit, func() error {
+		if out := p.out.String(); !strings.Contains(out, words) {
+			return fmt.Errorf("%s has not printed %q, but:\n%s", p.cmd.Args[0], words, out)
+		}
+		return nil
 	})
 }
 

@@ -9,7 +9,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // script is an example that is not compiled.
@@ -78,24 +79,24 @@ func TestDiscoveryDropsDeadServices(t *testing.T) {
 			services := map[string]*program{}
 			add := func(address string) {
 				services[address] = run(t, c, "discovery", "register", "web", address)
-				services[address].awaitOutput(60*time.Second, "registered services/web/"+address)
+				services[address].awaitOutput("registered services/web/" + address)
 			}
 			add("10.0.0.1:80")
 			watcher := run(t, c, "discovery", "watch", "web")
-			watcher.awaitOutput(60*time.Second, "there: ")
+			watcher.awaitOutput("there: ")
 			add("10.0.0.2:80")
 			add("10.0.0.3:80")
-			watcher.awaitOutput(60*time.Second, "there: services/web/10.0.0.3:80")
+			watcher.awaitOutput("there: services/web/10.0.0.3:80")
 			c.killLeader(t)
 			if text := watcher.out.String(); strings.Contains(text, "gone: ") {
 				t.Errorf("the leader's death took a service away:\n%s", text)
 			}
 			stops, dies := services["10.0.0.2:80"], services["10.0.0.3:80"]
 			stops.terminate()
-			stops.awaitOutput(time.Second, "signed off")
-			watcher.awaitOutput(20*time.Second, "gone: services/web/10.0.0.2:80")
+			stops.awaitOutput("signed off")
+			watcher.awaitOutput("gone: services/web/10.0.0.2:80")
 			dies.kill()
-			watcher.awaitOutput(30*time.Second, "gone: services/web/10.0.0.3:80")
+			watcher.awaitOutput("gone: services/web/10.0.0.3:80")
 			if out := run(t, c, "discovery", "list", "web").succeed(); strings.TrimSpace(out) != "10.0.0.1:80" {
 				t.Errorf("listed: %q", out)
 			}
@@ -120,7 +121,7 @@ func TestLockCountsEachNumberOnce(t *testing.T) {
 				}
 				workers = append(workers, scripts[language](t, c, "lock", args...))
 			}
-			eventually(t, 60*time.Second, "a process has counted", func() bool { return len(c.everyChange(t, "jobs/"+language+"-counter")) > 1 })
+			poll.Until(t, "a process to count", func() bool { return len(c.everyChange(t, "jobs/"+language+"-counter")) > 1 })
 			c.killLeader(t)
 			tokens := map[int]int{} // by counted number
 			for _, w := range workers {
@@ -174,7 +175,7 @@ func TestPausedLockHolderCannotWrite(t *testing.T) {
 			t.Parallel()
 			c := start(t)
 			sleeper := run(t, c, "sleeper", "1", 8)
-			eventually(t, 60*time.Second, "the sleeper has the lock", func() bool { return len(c.get(t, "locks/"+language).Kvs) == 1 })
+			poll.Until(t, "the sleeper to acquire the lock", func() bool { return len(c.get(t, "locks/"+language).Kvs) == 1 })
 			run(t, c, "other", "1", 0).succeed()
 			out := sleeper.succeed()
 			if !strings.Contains(out, "sleeper lost its turn") || !strings.Contains(out, "sleeper counted 2") {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/platform"
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // whileSuspended makes changes while a program is suspended, as on a laptop that sleeps. It stops the program with
@@ -71,7 +72,7 @@ func (c *cluster) awaitCommitted(t *testing.T, m *proc.Member) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	if _, err := client.Get(timeout(t, 10*time.Second), "none"); err != nil {
+	if _, err := client.Get(patient(t), "none"); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -79,16 +80,7 @@ func (c *cluster) awaitCommitted(t *testing.T, m *proc.Member) {
 // retry repeats a request until it is answered, since the servers have just been started.
 func (c *cluster) retry(t *testing.T, request func(context.Context) error) {
 	t.Helper()
-	var err error
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
-		err = request(ctx)
-		cancel()
-		if err == nil {
-			return
-		}
-	}
-	t.Fatal(err)
+	poll.Within(t, poll.Limit, func() error { return request(timeout(t, 3*time.Second)) })
 }
 
 // TestGoConfigReaderAfterSuspension: a suspended reader prints every version afterwards, once and in order. If they
@@ -104,13 +96,13 @@ func TestGoConfigReaderAfterSuspension(t *testing.T) {
 	}
 	set("1")
 	reader := c.goProgram(t, "config", "watch", "db")
-	reader.awaitOutput(10*time.Second, "db = 1\n")
+	reader.awaitOutput("db = 1\n")
 	c.whileSuspended(t, reader, func() { set("2", "3", "4") })
-	reader.awaitOutput(20*time.Second, "db = 4\n")
+	reader.awaitOutput("db = 4\n")
 	c.whileSuspended(t, reader, func() { set("5", "6"); c.compactAll(t) })
-	reader.awaitOutput(20*time.Second, "db = 6\n")
+	reader.awaitOutput("db = 6\n")
 	set("7")
-	reader.awaitOutput(10*time.Second, "db = 7\n")
+	reader.awaitOutput("db = 7\n")
 	want := "db = 1\ndb = 2\ndb = 3\ndb = 4\n(changes were missed: they have been compacted)\ndb = 6\ndb = 7\n"
 	if got := reader.out.String(); got != want {
 		t.Errorf("the reader printed\n%s, not\n%s", got, want)
@@ -124,11 +116,11 @@ func TestGoReloadAfterSuspension(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	server := c.goProgram(t, "reload", "--listen", "127.0.0.1:0")
-	server.awaitOutput(10*time.Second, "serving on http")
+	server.awaitOutput("serving on http")
 	url := server.matching("serving on ")[0]
 	greets := func(what string) {
 		t.Helper()
-		eventually(t, 20*time.Second, "it greets with "+what, func() bool { return fetch(t, url) == what+"\n" })
+		poll.Until(t, "the greeting "+what, func() bool { return fetch(t, url) == what+"\n" })
 	}
 	set := func(what string) {
 		c.goProgram(t, "config", "set", "web", `{"greeting": "`+what+`", "maxPerSecond": 1000}`).succeed()
@@ -152,21 +144,21 @@ func TestGoDiscoveryAfterSuspension(t *testing.T) {
 	c := start(t)
 	server := func() (*program, string) {
 		p := c.goProgram(t, "discovery", "serve", "--ttl", "3")
-		p.awaitOutput(10*time.Second, "registered services/greeter/")
+		p.awaitOutput("registered services/greeter/")
 		return p, "answered by " + p.matching("serving on ")[0]
 	}
 	first, byFirst := server()
 	caller := c.goProgram(t, "discovery", "call", "--every", "20ms")
-	caller.awaitOutput(10*time.Second, byFirst)
+	caller.awaitOutput(byFirst)
 	var bySecond string
 	c.whileSuspended(t, caller, func() {
 		first.stop()
 		_, bySecond = server()
 		c.compactAll(t)
 	})
-	caller.awaitOutput(20*time.Second, bySecond)
+	caller.awaitOutput(bySecond)
 	_, byThird := server()
-	caller.awaitOutput(20*time.Second, byThird)
+	caller.awaitOutput(byThird)
 }
 
 // TestDiscoveryWatcherAfterSuspension, in every scripting language: a suspended watcher prints every service that came
@@ -180,13 +172,13 @@ func TestDiscoveryWatcherAfterSuspension(t *testing.T) {
 			service := func(n string) string { return "services/web/10.0.0." + n + ":80" }
 			c.put(t, service("1"), "10.0.0.1:80")
 			watcher := scripts[language](t, c, "discovery", "watch", "web")
-			watcher.awaitOutput(60*time.Second, "watching from")
+			watcher.awaitOutput("watching from")
 			c.whileSuspended(t, watcher, func() {
 				c.put(t, service("2"), "10.0.0.2:80")
 				c.put(t, service("3"), "10.0.0.3:80")
 				c.remove(t, service("2"))
 			})
-			watcher.awaitOutput(30*time.Second, "gone: "+service("2"))
+			watcher.awaitOutput("gone: " + service("2"))
 			c.whileSuspended(t, watcher, func() {
 				c.remove(t, service("1"))
 				c.put(t, service("4"), "10.0.0.4:80")
@@ -194,10 +186,10 @@ func TestDiscoveryWatcherAfterSuspension(t *testing.T) {
 				c.remove(t, service("4"))
 				c.compactAll(t)
 			})
-			watcher.awaitOutput(30*time.Second, "there: "+service("5"))
+			watcher.awaitOutput("there: " + service("5"))
 			c.remove(t, service("3"))
 			c.remove(t, service("5"))
-			watcher.awaitOutput(30*time.Second, "gone: "+service("5"))
+			watcher.awaitOutput("gone: " + service("5"))
 			var news []string
 			for _, line := range watcher.out.lines() {
 				if !strings.HasPrefix(line, "watching from") {
@@ -223,12 +215,12 @@ func TestJavaServicesAfterSuspension(t *testing.T) {
 	c := start(t)
 	c.put(t, "services/web/1", "one")
 	watcher := c.javaProgram(t, "ServiceWatcher")
-	watcher.awaitOutput(60*time.Second, "Services: {services/web/1=one}\nWatching from")
+	watcher.awaitOutput("Services: {services/web/1=one}\nWatching from")
 	c.whileSuspended(t, watcher, func() { c.put(t, "services/web/2", "two"); c.remove(t, "services/web/1") })
-	watcher.awaitOutput(30*time.Second, "Services: {services/web/2=two}")
-	eventually(t, 30*time.Second, "it watches again", func() bool { return strings.Count(watcher.out.String(), "Watching from") == 2 })
+	watcher.awaitOutput("Services: {services/web/2=two}")
+	poll.Until(t, "the watch to resume", func() bool { return strings.Count(watcher.out.String(), "Watching from") == 2 })
 	c.whileSuspended(t, watcher, func() { c.put(t, "services/web/3", "three"); c.remove(t, "services/web/2"); c.compactAll(t) })
-	watcher.awaitOutput(30*time.Second, "Services: {services/web/3=three}")
+	watcher.awaitOutput("Services: {services/web/3=three}")
 	c.put(t, "services/web/4", "four")
-	watcher.awaitOutput(30*time.Second, "There: services/web/4 = four")
+	watcher.awaitOutput("There: services/web/4 = four")
 }

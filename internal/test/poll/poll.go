@@ -10,10 +10,12 @@ import (
 // Limit is how long Until waits. It only turns a hang into a failure, so it is long enough for a busy machine.
 const Limit = time.Minute
 
-// The pause between two checks doubles from pauseMin to pauseMax.
+// The pause between two checks doubles from pauseMin to pauseMax. After a slow check, such as one that runs a process,
+// the pause is longer, up to pauseSlow, so that polling leaves the CPU to the servers.
 const (
-	pauseMin = time.Millisecond
-	pauseMax = 20 * time.Millisecond
+	pauseMin  = time.Millisecond
+	pauseMax  = 20 * time.Millisecond
+	pauseSlow = 200 * time.Millisecond
 )
 
 // Until calls holds until it returns true, and fails the test after Limit. what names the condition in the failure.
@@ -34,14 +36,14 @@ func Within(t testing.TB, limit time.Duration, check func() error) {
 	t.Helper()
 	deadline := time.Now().Add(limit)
 	for pause := pauseMin; ; pause = min(2*pause, pauseMax) {
-		last := time.Now().After(deadline)
+		began := time.Now()
 		err := check()
 		if err == nil {
 			return
 		}
-		if last {
+		if began.After(deadline) {
 			t.Fatalf("after %v: %v", limit, err)
 		}
-		time.Sleep(pause)
+		time.Sleep(max(pause, min(4*time.Since(began), pauseSlow)))
 	}
 }

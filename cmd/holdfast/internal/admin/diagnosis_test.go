@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/pki"
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
@@ -68,11 +70,8 @@ func TestFaultsAreNamed(t *testing.T) {
 			if c.says == "" && command == "watch a" || command == "health" && !strings.Contains(c.says, "TLS") {
 				continue
 			}
-			began := time.Now()
-			_, err := holdfast(t, strings.Fields(command+" --timeout 60s --endpoints "+c.flags)...)
-			if took := time.Since(began); took > 20*time.Second {
-				t.Errorf("%s %s: it took %v", command, c.flags, took)
-			}
+			// The timeout is longer than the test, so the diagnosis can't have waited for it.
+			_, err := holdfast(t, strings.Fields(command+" --timeout 1h --endpoints "+c.flags)...)
 			if c.says == "" && err != nil || c.says != "" && (err == nil || cli.ExitCode(err) != cli.ExitUnavailable || !strings.Contains(err.Error(), c.says)) {
 				t.Errorf("%s %s: %v; want %q", command, c.flags, err, c.says)
 			}
@@ -105,13 +104,12 @@ func TestRevokedWhileItRuns(t *testing.T) {
 	if out, err := holdfast(t, "cert", in("tls"), "--revoke", in("tls/client.crt")); err != nil || !strings.Contains(out, "1 revoked") {
 		t.Fatalf("%s%v", out, err)
 	}
-	for end := time.Now().Add(20 * time.Second); ; time.Sleep(100 * time.Millisecond) {
-		if err := put(); err != nil && strings.Contains(err.Error(), "refuses the certificate") {
-			return
-		} else if time.Now().After(end) {
-			t.Fatalf("after the revocation: %v", err)
+	poll.Within(t, poll.Limit, func() error {
+		if err := put(); err == nil || !strings.Contains(err.Error(), "refuses the certificate") {
+			return fmt.Errorf("a put after the revocation: %v", err)
 		}
-	}
+		return nil
+	})
 }
 
 // TestEndedCertificate: it is the member that needs a new one, whatever a command's flags are.

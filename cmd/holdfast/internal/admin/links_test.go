@@ -4,12 +4,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/holdfast-db/holdfast/internal/reason"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
@@ -59,15 +60,13 @@ func TestLinksAreWarnings(t *testing.T) {
 
 func TestMembersReportLinks(t *testing.T) {
 	cluster := servertest.Start(t, 2)
-	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+	poll.Within(t, poll.Limit, func() error {
 		out, err := holdfast(t, "status", "-o", "json", "--endpoints", cluster.Addr(0))
 		var rows []memberStatus
 		if err == nil && json.Unmarshal([]byte(out), &rows) == nil && len(rows) == 2 &&
 			slices.Equal(rows[0].Links, []reason.Link{{Peer: rows[1].ID, Path: "direct"}}) {
-			return
+			return nil
 		}
-		if time.Now().After(end) {
-			t.Fatalf("%v\n%s", err, out)
-		}
-	}
+		return fmt.Errorf("no direct link: %v\n%s", err, out)
+	})
 }

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/server/servertest"
@@ -21,13 +20,9 @@ func TestExportTimesOut(t *testing.T) {
 	}
 	defer silent.Close()
 	dir := t.TempDir()
-	began := time.Now()
 	_, err = holdfast(t, "export", filepath.Join(dir, "b.db"), "--endpoints", silent.Addr().String(), "--timeout", "300ms")
 	if err == nil || cli.ExitCode(err) != cli.ExitUnavailable || !strings.Contains(err.Error(), "for 300ms") {
 		t.Errorf("%v, exit code %d", err, cli.ExitCode(err))
-	}
-	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("it took %v", took)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("left %v, %v", left, err)

@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/test/clitest"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
@@ -47,17 +47,7 @@ func TestSetAsideData(t *testing.T) {
 		return strings.Contains(string(page), "\nholdfast_set_aside_bytes 0\n")
 	}
 	// The member reports its previous measurement while a scan of the directory is slow.
-	awaitMetric := func(zero bool) bool {
-		for end := time.Now().Add(10 * time.Second); metricIsZero() != zero; time.Sleep(10 * time.Millisecond) {
-			if time.Now().After(end) {
-				return false
-			}
-		}
-		return true
-	}
-	if !awaitMetric(false) {
-		t.Error("the metric doesn't show the data")
-	}
+	poll.Until(t, "the metric to show the data", func() bool { return !metricIsZero() })
 	expectRun(t, "status", 0, "notice for n1", "holdfast set-aside delete")
 	expectRun(t, "doctor -- --data-dir "+dirs, clitest.AnyExit, "notice   set-aside", "holdfast check "+old)
 	expectRun(t, "set-aside list "+dirs, 0, log+"/before-recovery/1")
@@ -81,9 +71,10 @@ func TestSetAsideData(t *testing.T) {
 		t.Error("an empty reply confirmed the deletion")
 	}
 	expectRun(t, "salvage "+old+" "+root+"/saved.db", 0, " 1 key")
-	if err := confirm("delete\n"); err != nil || !awaitMetric(true) {
-		t.Errorf("the data is still there: %v", err)
+	if err := confirm("delete\n"); err != nil {
+		t.Fatal(err)
 	}
+	poll.Until(t, "the metric to return to zero", metricIsZero)
 	expectRun(t, "set-aside list -o json "+dirs, 0, "[]")
 	expectRun(t, "put c 3", 0)
 }

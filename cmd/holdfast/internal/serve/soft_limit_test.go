@@ -5,9 +5,9 @@ import (
 	"runtime/debug"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/holdfast-db/holdfast/internal/capacity"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 func TestSoftLimitOfTheUserStays(t *testing.T) {
@@ -30,11 +30,7 @@ func TestSoftLimitBelowLiveHeap(t *testing.T) {
 	keeper.Go(func() { keepSoftLimit(func() int64 { return 64 << 20 }, stop) })
 	defer keeper.Wait()
 	defer close(stop)
-	for deadline := time.Now().Add(time.Minute); debug.SetMemoryLimit(-1) == before; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("no soft limit was set")
-		}
-	}
+	poll.Until(t, "a soft limit", func() bool { return debug.SetMemoryLimit(-1) != before })
 	if limit := debug.SetMemoryLimit(-1); limit < int64(len(live))+16<<20 {
 		t.Errorf("a soft limit of %d MiB leaves no room above %d MiB of live data", limit>>20, len(live)>>20)
 	}

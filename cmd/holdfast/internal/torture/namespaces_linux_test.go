@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdfast-db/holdfast/internal/test/echo"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // silence is how long a test waits for bytes that must not arrive.
@@ -197,15 +198,11 @@ func TestDelayInNamespaces(t *testing.T) {
 		t.Errorf("there and back in %v", took)
 	}
 	n.Heal()
-	least := time.Hour
-	for range 10 { // a busy machine may be late, but not each time
+	poll.Until(t, "a round trip without the delay", func() bool {
 		begin = time.Now()
 		c.Want("soon")
-		least = min(least, time.Since(begin))
-	}
-	if least >= 120*time.Millisecond {
-		t.Errorf("still slow: %v", least)
-	}
+		return time.Since(begin) < 120*time.Millisecond
+	})
 }
 
 // TestLargePacketsArriveWhole: large packets pass unchanged, in both directions at once.
@@ -342,12 +339,8 @@ func TestKilledRunLeavesNothing(t *testing.T) {
 	}
 	_ = run.Process.Kill()
 	_ = run.Wait()
-	for end := time.Now().Add(10 * time.Second); device(t, own) != "" || namespaceInUse(t, namespace); {
-		if time.Now().After(end) {
-			t.Fatalf("left: device %q, a namespace in use: %v", device(t, own), namespaceInUse(t, namespace))
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	poll.Until(t, "the device to disappear", func() bool { return device(t, own) == "" })
+	poll.Until(t, "the namespace to be unused", func() bool { return !namespaceInUse(t, namespace) })
 }
 
 // waitToBeKilled prints the address and the namespace that it has made, and waits.
