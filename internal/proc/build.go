@@ -40,8 +40,21 @@ func ServerUnderTest(ctx context.Context, dir string) (string, error) {
 		_, err := os.Stat(path)
 		return path, err
 	}
+	// Test packages share one build, because linking takes seconds. The hard link keeps the caller's binary unchanged
+	// when a later build replaces the shared file.
+	shared, unlock, err := lockBin(root, "server", "holdfast-under-test")
+	if err != nil {
+		return "", err
+	}
+	defer unlock()
+	if err := goBuild(ctx, root, shared, "./cmd/holdfast"); err != nil {
+		return "", err
+	}
 	path := filepath.Join(dir, platform.Program("holdfast"))
-	return path, goBuild(ctx, root, path, "./cmd/holdfast")
+	if os.Link(shared, path) == nil {
+		return path, nil
+	}
+	return path, goBuild(ctx, root, path, "./cmd/holdfast") // dir may be on another file system
 }
 
 // Peer builds etcd, etcdctl, etcdutl or etcd's benchmark tool at the version pinned in bench/peers and returns the
@@ -56,7 +69,7 @@ func Peer(ctx context.Context, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	path, unlock, err := lockBin(root, name)
+	path, unlock, err := lockBin(root, "peers", name)
 	if err != nil {
 		return "", err
 	}
@@ -77,7 +90,7 @@ func Released(ctx context.Context, commit string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	path, unlock, err := lockBin(root, "holdfast-"+commit)
+	path, unlock, err := lockBin(root, "releases", "holdfast-"+commit)
 	if err != nil {
 		return "", err
 	}
@@ -103,13 +116,14 @@ func Released(ctx context.Context, commit string) (string, error) {
 	return path, goBuild(ctx, dir, path, "./cmd/holdfast")
 }
 
-// lockBin returns the path of a program in bin, where no other process builds until unlock is called.
-func lockBin(root, name string) (path string, unlock func(), err error) {
+// lockBin returns the path of a program in bin. No other process builds a program of the group until unlock is called.
+// The programs of a group share dependencies, which concurrent builds would each compile.
+func lockBin(root, group, name string) (path string, unlock func(), err error) {
 	bin := filepath.Join(root, "bin")
 	if err := os.MkdirAll(bin, 0o755); err != nil {
 		return "", nil, err
 	}
-	unlock, err = lockFile(filepath.Join(bin, ".lock"))
+	unlock, err = lockFile(filepath.Join(bin, ".lock-"+group))
 	return filepath.Join(bin, platform.Program(name)), unlock, err
 }
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/proc"
 )
 
 var (
@@ -41,11 +43,10 @@ func commands(text string) []string {
 // TestDocumentsNameWhatExists: make targets, subcommands with their flags, and links in the documents are there.
 func TestDocumentsNameWhatExists(t *testing.T) {
 	makefile := readProject(t, "Makefile")
-	binary := filepath.Join(t.TempDir(), "holdfast")
-	build := exec.Command("go", "build", "-ldflags=-w", "-o", binary, "./cmd/holdfast")
-	build.Dir = "../../.."
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	t.Setenv(proc.BinaryVariable, "") // the documents describe Holdfast
+	binary, err := proc.ServerUnderTest(t.Context(), t.TempDir())
+	if err != nil {
+		t.Fatal(err)
 	}
 	help := func(sub string) string {
 		out, err := exec.Command(binary, sub, "--help").CombinedOutput()
