@@ -33,6 +33,7 @@ CLIENTS    ?= required
 BENCH_ARGS ?=
 CONFORMANCE ?=
 ROWS       ?= quick
+FIGURES    ?=
 # bench/peers only pins tools, and vet fails in a module without packages.
 MODULES    ?= $(filter-out ./bench/peers,$(patsubst %/go.mod,%,$(shell find . -name go.mod -not -path '*/testdata/*' -not -path '*/node_modules/*' -not -path './bin/*' | sort)))
 PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 windows/amd64
@@ -42,7 +43,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential clients grpc-check
 .PHONY: kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
-.PHONY: build-optimized sim-profile calibration console-etcd labs peers pages secure
+.PHONY: build-optimized sim-profile calibration console-etcd figures figures-list labs peers pages secure
 
 help:
 	@awk -F ':.*## ' '/^##@/ {print "\n" substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -176,16 +177,8 @@ sim-networks: build-optimized ## simulate every graph of who can dial whom among
 	$(BIN)/holdfast sim operators --networks --members 5
 	$(BIN)/holdfast sim operators --networks --seeds $(SEEDS)
 
-# Each experiment with its number of seeds, as docs/experiments.md states them.
-EXPERIMENTS = figure-16-top:100 figure-16-bottom:100 quorum-loss:20 constrained-election:20 chained:20 \
-	prevote-checkquorum:20 group-commit-rate:5 three-regions:5
-
-experiments: build ## regenerate the plots of docs/experiments.md, and print its figures
-	rm -rf $(BIN)/experiments
-	set -e; for e in $(EXPERIMENTS); do name=$${e%:*}; \
-		$(BIN)/holdfast sim sweep $$name --seeds 1..$${e#*:} --report $(BIN)/experiments; \
-		cp $(BIN)/experiments/$$name-1.svg docs/plots/$$name.svg; \
-	done
+experiments: ## regenerate the plots and tables of docs/experiments.md
+	$(GO) run ./bench/figures -again -only experiments
 
 mutants: ## mutation testing: check that the simulator detects each injected bug (needs a clean commit; resumes)
 	$(GO) run ./sim/mutants; code=$$?; $(GO) run ./sim/mutants -readme && exit $$code
@@ -229,6 +222,12 @@ kubernetes: ## Kubernetes' control plane on three members that fail in turn (nee
 
 ##@ Benchmarks
 
+figures: ## measure the manual's figures that are older than the Go code (hours; resumes); FIGURES=wal,fsync selects; AGAIN=1 repeats current ones
+	$(GO) run ./bench/figures -only '$(FIGURES)' $(if $(AGAIN),-again)
+
+figures-list: ## list the manual's figures with their commits, durations and requirements
+	@$(GO) run ./bench/figures -only '$(FIGURES)' -list
+
 results: ## measure Holdfast against etcd and update docs/benchmarks.md (needs an idle machine; resumes); ROWS=1,14 measures those rows again
 	$(GO) run ./bench/compare -results $(if $(filter-out quick,$(ROWS)),-rows $(ROWS)) $(BENCH_ARGS)
 
@@ -261,10 +260,7 @@ reference: ## generate docs/commands.md and docs/configuration.md from the help 
 	$(GO) test -vet=off -count=1 -run '^TestReference$$' ./cmd/holdfast ./server/options -rewrite
 
 calibration: ## compare the simulator with real servers for each batching policy, and update docs/batching.md (needs an idle machine; three minutes)
-	$(GO) build -o bin/policy ./examples/policy
-	bin/policy bench calibrate --seed 1 --conditions 5 -o markdown $(firstword $(wildcard /dev/shm) bin) > bin/calibration.md || [ -s bin/calibration.md ]
-	awk '/^<!-- end of calibration/ { old = 0 } !old; /^<!-- calibration/ { old = 1; system("cat bin/calibration.md") }' docs/batching.md > bin/batching.md
-	mv bin/batching.md docs/batching.md
+	$(GO) run ./bench/figures -again -only calibration
 
 results-page: ## generate the results in docs/benchmarks.md and README.md from bench/results.json, without measuring
 	$(GO) run ./bench/compare -render

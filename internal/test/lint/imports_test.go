@@ -204,6 +204,7 @@ var rules = map[string]rule{
 	"bench":                     {[]string{"internal/checkout", "internal/page", "bench/internal/...", "internal/cli/...", "internal/platform", "internal/proc", "internal/batching", "server/batch", etcdClient, cobra}, "flags and output of the bench command"},
 	"bench/compare":             {[]string{"bench/internal/compare"}, "only flags"},
 	"bench/compare/rows":        {[]string{"bench/internal/compare"}, "only flags"},
+	"bench/figures":             {[]string{"internal/checkout", "internal/page", "internal/proc", "bench/internal/harness", "bench/internal/versus"}, "runs the commands that the manual states, and reads only their output"},
 	"bench/leases":              {[]string{"bench/internal/compare"}, "only flags"},
 	"bench/memory":              {[]string{"bench/internal/compare", "bench/internal/bound"}, "only flags"},
 	"bench/zookeeper":           {[]string{"internal/checkout", "internal/page", "bench/internal/...", "internal/proc"}, "sees the servers from outside only"},

@@ -1,0 +1,136 @@
+package main
+
+import "os"
+
+// figure is a measurement that a page of the manual publishes.
+type figure struct {
+	name, page string
+	takes      string // the approximate duration on two cores
+	needs      string
+	// command is a Bash script. It runs in the root of the checkout, with an empty directory in $OUT.
+	command string
+	// blocks has a renderer for each of the figure's blocks, in the order of the page. If it is empty, the command
+	// writes the page itself, and decides itself what to measure again.
+	blocks []renderer
+	plots  map[string]string // maps a file in docs/plots to its source in $OUT
+	disk   string            // a directory on the file system that the figure depends on, if any
+}
+
+const (
+	idle = "an idle machine"
+
+	// Parts of commands.
+	build     = "make -s build >&2\n"
+	holdfast  = build + "bin/holdfast "
+	goBench   = "go test -vet=off -run '^$' -bench "
+	withPlots = ` --svg --report "$OUT"`
+)
+
+// figures has the short measurements first.
+var figures = []figure{
+	{
+		name: "wal", page: "docs/fsync.md", takes: "30 s", needs: idle, disk: workDir,
+		command: holdfast + `bench wal -o json "$OUT"` + withPlots,
+		blocks:  []renderer{walLatency},
+		plots:   map[string]string{"wal-1.svg": "wal-1.svg"},
+	}, {
+		name: "fsync", page: "docs/fsync.md", takes: "30 s", needs: idle, disk: workDir,
+		command: holdfast + `bench fsync -o json "$OUT"` + withPlots,
+		blocks:  []renderer{image("Records stored per second, by the number of records in one sync", "fsync-2.svg"), fsyncLatency},
+		plots:   map[string]string{"fsync-1.svg": "fsync-1.svg", "fsync-2.svg": "fsync-2.svg"},
+	}, {
+		name: "replication", page: "docs/fsync.md", takes: "1 min", needs: idle, disk: workDir,
+		command: holdfast + `bench replication -o json "$OUT"`,
+		blocks:  []renderer{replicationTable},
+	}, {
+		name: "batching", page: "docs/batching.md", takes: "1 min", needs: idle, disk: workDir,
+		command: holdfast + `bench replication --batch-policy group,always,adaptive --proposers 1,8,64 --rtt 10ms --sync-delay 5ms "$OUT"` + withPlots,
+		blocks:  []renderer{image("p50 latency against throughput for three policies", "batching-1.svg")},
+		plots:   map[string]string{"batching-1.svg": "replication-1.svg"},
+	}, {
+		name: "index", page: "DESIGN.md", takes: "30 s", needs: idle,
+		command: goBench + "'^BenchmarkIndex$/keys=random' -benchtime 300ms ./mvcc",
+		blocks:  []renderer{indexTable},
+	}, {
+		name: "grpc", page: "DESIGN.md", takes: "15 s", needs: idle,
+		command: goBench + "'^BenchmarkUnary$//calls=100' -count 3 ./server/internal/rpc",
+		blocks:  []renderer{grpcCost},
+	}, {
+		name: "console", page: "docs/console.md", takes: "1 min", needs: idle,
+		command: goBench + "'^BenchmarkFirstScreen$/(flat|wide)' -benchtime 5x ./cmd/holdfast/internal/console",
+		blocks:  []renderer{consoleTable},
+	}, {
+		// Exit code 1 means that the simulator missed some rows. The table publishes those misses.
+		name: "calibration", page: "docs/batching.md", takes: "3 min", needs: idle, disk: memoryDir(),
+		command: `go build -o "$OUT/policy" ./examples/policy
+			"$OUT/policy" bench calibrate --seed 1 --conditions 5 -o markdown ` + memoryDir() + ` || [ $? = 1 ]`,
+		blocks: []renderer{calibrationTable},
+	}, {
+		name: "experiments", page: "docs/experiments.md", takes: "2 min",
+		command: experimentsCommand(),
+		blocks:  []renderer{figure16Table, partitionsTable, extensionsTable},
+		plots:   experimentsPlots(),
+	}, {
+		name: "zookeeper", page: "docs/zookeeper.md", takes: "7 min", needs: idle + ", Java, Maven", disk: os.TempDir(),
+		command: "go run ./bench/zookeeper; grep -A 1 '<artifactId>zookeeper<' bench/zookeeper/pom.xml",
+		blocks:  []renderer{zookeeperTable},
+	}, {
+		name: "sim-speed", page: "sim/README.md", takes: "10 min", needs: idle,
+		command: `make -s build-optimized BIN="$OUT/optimized"; make -s build BIN="$OUT/plain"
+			for round in 1 2 3; do for build in optimized plain; do
+				echo "$build: $("$OUT/$build/holdfast" sim --seeds 1..300 | tail -n 1)"
+			done; done`,
+		blocks: []renderer{simSpeedTable},
+	}, {
+		name: "networks", page: "sim/operator/README.md", takes: "10 min",
+		command: holdfast + "sim operators --networks -o json; bin/holdfast sim operators --networks --members 5 -o json",
+		blocks:  []renderer{networksResult},
+	}, {
+		name: "bounds", page: "docs/benchmarks.md", takes: "15 min", needs: "3 GiB of memory", disk: os.TempDir(),
+		command: `go run ./bench/memory -bound -quota 512 -members 3 -shapes large
+			go run ./bench/memory -bound -quota 128 -members 3 -shapes medium
+			go run ./bench/memory -bound -quota 128 -members 1 -shapes tiny
+			go run ./bench/memory -bound -quota 16 -members 1 -shapes leased
+			go run ./bench/memory -bound -quota 64 -members 1 -shapes leases`,
+		blocks: []renderer{boundsTable},
+	}, {
+		name: "bounds-default", page: "docs/benchmarks.md", takes: "15 min", needs: "8 GiB of memory, 25 GiB of disk", disk: os.TempDir(),
+		command: "go run ./bench/memory -bound -quota 2048 -members 3 -shapes large",
+		blocks:  []renderer{boundsTable},
+	}, {
+		name: "differential", page: "docs/benchmarks.md", takes: "15 min",
+		command: "make -s differential",
+		blocks:  []renderer{differentialResult},
+	}, {
+		name: "conformance", page: "docs/benchmarks.md", takes: "15 min",
+		command: "make -s conformance CONFORMANCE=",
+		blocks:  []renderer{conformanceResult},
+	}, {
+		name: "conformance-proxy", page: "docs/benchmarks.md", takes: "15 min",
+		command: "make -s conformance CONFORMANCE='-proxy -minimal'",
+		blocks:  []renderer{conformanceResult},
+	}, {
+		name: "sim", page: "sim/README.md", takes: "20 min",
+		command: holdfast + `sim --seeds 1..5000 -o json --report "$OUT"`,
+		blocks:  []renderer{simResult},
+	}, {
+		name: "operators", page: "sim/operator/README.md", takes: "15 min",
+		command: holdfast + "sim operators --depth 3 -o json",
+		blocks:  []renderer{operatorsResult},
+	}, {
+		name: "torture", page: "docs/benchmarks.md", takes: "30 min", disk: os.TempDir(),
+		command: holdfast + `torture --network proxy --for 30m --seed 20261201 -o json --report "$OUT"`,
+		blocks:  []renderer{tortureResult},
+	}, {
+		name: "results", page: "docs/benchmarks.md", takes: "1 h", needs: idle,
+		command: "make -s results",
+	},
+}
+
+// memoryDir returns a directory whose syncs take no time, if the system has one.
+func memoryDir() string {
+	if _, err := os.Stat("/dev/shm"); err != nil {
+		return workDir
+	}
+	return "/dev/shm"
+}

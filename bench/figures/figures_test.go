@@ -1,0 +1,135 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/checkout"
+)
+
+// samples has, for each figure, text that its blocks must contain when they are rendered from its file in testdata. Those
+// files are the output of short runs on a busy machine, so their values say nothing about Holdfast.
+var samples = map[string][]string{
+	"wal":   {"(plots/wal-1.svg)", "`always` is 97 times"},
+	"fsync": {"(plots/fsync-1.svg)", "(plots/fsync-2.svg)", "is 8.21 ms, and 13.3 ms when"},
+	"replication": {"always` | 0.21×", "2ms` | 0.42×", "none` | 4.36×", "gathering | 0.77×", "per command | 0.55×",
+		"per follower | 0.54×", "replicates | 0.41×"},
+	"batching": {"(plots/batching-1.svg)"},
+	"index": {"insert | 4.77 µs | 5.03 µs", "look up a key | 0.61 µs | 3.83 µs", "100 keys | 46.7 µs | 174 µs", "of the keys | 7.23 µs | 839 µs",
+		"write a key | 49.9 µs, 6.9 KB allocated | 39.9 µs, 4.9 KB allocated", "per key | 47 bytes | 51 bytes"},
+	"grpc":        {"30 µs of CPU time and 25 allocations, against 43 µs and 62"},
+	"console":     {"| 10,000 | 24.1 ms | 165 ms | 1.7 MB |"},
+	"calibration": {"| disk | always | 43 | 46 | +7% |", "in 2 of 2 rows.", "The machine was busy"},
+	"experiments": {"| 150–155 ms | median 287 ms | 620 ms | 686 ms | 752 ms |", "152 ms | 73.4 ms | 73.8 ms | 74.3 ms |",
+		"| quorum loss | off | 1.06 s | 4 | 1.38 s | 5 |", "| constrained election | on | 10 s | 0 | 5.23 s | 1 |",
+		"| chained | off | 1.33 s | 5 | 630 ms | 2 |", "| off | on | 806 ms | 1.08 s |", "| on | off | 0 | 5 s |"},
+	"zookeeper": {"| create | 0.73× | 2.23× | 6.13× |", "stale | 4.92× | 2.91× | 4.18× |", "ZooKeeper 3.10.0; medians of 1 rounds"},
+	"sim-speed": {"optimized` | 21 (18 to 23) |", "`go build` | 23 (18 to 27) |"},
+	"networks":  {"All 2 sequences of three members and all 3 of five"},
+	"bounds": {"| values of 2,000 bytes | 16 | 1 | 137 | 137 | 160 | – | 119 | 284 | 80 | 1088 |\n" +
+		"| values of 1 MB | 16 | 3 | 118 | 121 | 144 | 172 | 150 | 284 | 606 | 1088 |"},
+	"differential": {"No response differed in 422 requests."},
+	"conformance":  {"Of 119 cases, 119 passed, 0 failed and 0 were skipped."},
+	"sim":          {"All 2 seeds passed, in 0.1 simulated hours. 0 of them"},
+	"operators":    {"All 87 sequences passed: 8 `refounded`, 3 `forked`, 0 `truncated` and 0 `undetected`."},
+	"torture":      {"211 operations were acknowledged across 2 elections"},
+}
+
+// sameOutput names the sample of a figure that runs another figure's command with other arguments.
+var sameOutput = map[string]string{"bounds-default": "bounds", "conformance-proxy": "conformance"}
+
+func readSample(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile("testdata/" + name + ".txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.ReplaceAll(string(text), "\r\n", "\n")
+}
+
+func TestRenderers(t *testing.T) {
+	for _, f := range figures {
+		if len(f.blocks) == 0 {
+			continue
+		}
+		t.Run(f.name, func(t *testing.T) {
+			sample := f.name
+			if other, ok := sameOutput[sample]; ok {
+				sample = other
+			}
+			bodies, err := f.render(readSample(t, sample))
+			if err != nil || len(samples[sample]) == 0 {
+				t.Fatalf("error: %v; expected text: %q", err, samples[sample])
+			}
+			got := strings.Join(bodies, "\n")
+			for _, want := range samples[sample] {
+				if !strings.Contains(got, want) {
+					t.Errorf("%q is missing in\n%s", want, got)
+				}
+			}
+			for plot := range f.plots {
+				if _, err := os.Stat("../../docs/plots/" + plot); err != nil {
+					t.Error(err)
+				}
+			}
+			if _, err := f.render(""); err == nil && f.name != "batching" { // that figure is only a plot
+				t.Error("empty output was accepted")
+			}
+		})
+	}
+}
+
+func TestRenderersRejectFailuresAndChangedFormats(t *testing.T) {
+	for _, c := range []struct{ figure, old, new string }{
+		{"sim", `"verdict":"passed"`, `"verdict":"unsafe"`},
+		{"torture", `"verdict":"passed"`, `"verdict":"did not come back"`},
+		{"operators", `"failures":[]`, `"failures":[{}]`},
+		{"networks", `{"sequences":3`, `{"runs":3`},
+		{"differential", "--- PASS: TestRandomStepsAgree ", "--- SKIP: TestRandomStepsAgree "},
+		{"conformance", " 0 failed", " 1 failed"},
+		{"replication", `"later"`, `"afterwards"`},
+		{"wal", `"p50"`, `"median"`},
+		{"index", "B/key", "bytes/key"},
+		{"console", "wide/10000", "wide/100000"},
+		{"bounds", "| fill |", "| load |"},
+		{"zookeeper", "| ZooKeeper | etcd | Holdfast |", "| Holdfast | etcd | ZooKeeper |"},
+		{"experiments", "experiment chained", "experiment other"},
+	} {
+		chosen, err := choose(c.figure)
+		text := readSample(t, c.figure)
+		if err != nil || !strings.Contains(text, c.old) {
+			t.Fatalf("%s has no %q (%v)", c.figure, c.old, err)
+		}
+		if bodies, err := chosen[0].render(strings.ReplaceAll(text, c.old, c.new)); err == nil {
+			t.Errorf("%s with %q was rendered as %q", c.figure, c.new, bodies)
+		}
+	}
+}
+
+// Forks are too rare for a short run to have one.
+func TestSimCountsForks(t *testing.T) {
+	o := &output{text: strings.Replace(readSample(t, "sim"), `"verdict"`, `"unavoidable_fork":"reason","verdict"`, 1)}
+	if got := simResult(o); o.err != nil || !strings.Contains(got, "1 of them stopped") {
+		t.Errorf("%q (%v)", got, o.err)
+	}
+}
+
+func TestPagesHaveTheBlocks(t *testing.T) {
+	root, err := checkout.Root()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(root)
+	for _, f := range figures {
+		parts, err := f.split()
+		if err != nil {
+			t.Error(err)
+		}
+		for i := 1; i < len(parts); i += 2 {
+			if !stampedCommit.MatchString(parts[i]) && !strings.Contains(parts[i], "was not recorded") {
+				t.Errorf("%s: a block of %s names no commit", f.page, f.name)
+			}
+		}
+	}
+}

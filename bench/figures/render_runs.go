@@ -1,0 +1,89 @@
+package main
+
+import (
+	"fmt"
+	"strconv"
+)
+
+// The renderers of this file state that a run passed, so each checks the verdict in the output as well as the exit code.
+
+// grouped formats a count with thousands separators.
+func grouped(n int) string {
+	if n < 1000 {
+		return strconv.Itoa(n)
+	}
+	return fmt.Sprintf("%s,%03d", grouped(n/1000), n%1000)
+}
+
+func differentialResult(o *output) string {
+	o.match(`^--- PASS: TestRandomStepsAgree `)
+	return fmt.Sprintf("No response differed in %s requests.", grouped(int(o.number(o.match(`^(\d+) requests$`)[0]))))
+}
+
+func conformanceResult(o *output) string {
+	m := o.match(`(\d+) cases: (\d+) passed, (\d+) failed \((\d+) of them known\), (\d+) skipped`)
+	cases, passed, failed, known, skipped := m[0], m[1], m[2], m[3], m[4]
+	o.require(failed == known, "%s cases failed, but only %s are known differences", failed, known)
+	return fmt.Sprintf("Of %s cases, %s passed, %s failed and %s were skipped.", cases, passed, failed, skipped)
+}
+
+func tortureResult(o *output) string {
+	r := decode[struct {
+		Verdict string
+		Sum     struct {
+			Operations struct{ Acknowledged int }
+			Elections  int
+		}
+	}](o)[0]
+	o.require(r.Verdict == "passed" && r.Sum.Operations.Acknowledged > 0, "the verdict is %q after %d operations", r.Verdict, r.Sum.Operations.Acknowledged)
+	return fmt.Sprintf("%s operations were acknowledged across %s elections. No acknowledged write was lost, and all histories were\nlinearizable.",
+		grouped(r.Sum.Operations.Acknowledged), grouped(r.Sum.Elections))
+}
+
+func simResult(o *output) string {
+	runs := decode[struct {
+		Seed    uint64
+		Verdict string
+		Fork    string  `json:"unavoidable_fork"`
+		Seconds float64 `json:"simulated_seconds"`
+	}](o)
+	seconds, forks := 0.0, 0
+	for _, r := range runs {
+		o.require(r.Verdict == "passed", "the verdict of seed %d is %q", r.Seed, r.Verdict)
+		seconds += r.Seconds
+		if r.Fork != "" {
+			forks++
+		}
+	}
+	return fmt.Sprintf("All %s seeds passed, in %.1f simulated hours. %d of them stopped at an unavoidable fork.", grouped(len(runs)), seconds/3600, forks)
+}
+
+// operatorCampaign is the output of `holdfast sim operators -o json`.
+type operatorCampaign struct {
+	Sequences int
+	Limits    struct{ Refounded, Forked, Truncated, Undetected int }
+	Failures  []any
+}
+
+// passedCampaigns returns exactly n campaigns.
+func passedCampaigns(o *output, n int) []operatorCampaign {
+	list := decode[operatorCampaign](o)
+	for _, c := range list {
+		o.require(c.Sequences > 0 && len(c.Failures) == 0, "%d of %d sequences failed", len(c.Failures), c.Sequences)
+	}
+	if !o.require(len(list) == n, "%d campaigns instead of %d", len(list), n) {
+		return make([]operatorCampaign, n)
+	}
+	return list
+}
+
+func networksResult(o *output) string {
+	c := passedCampaigns(o, 2)
+	return fmt.Sprintf("All %s sequences of three members and all %s of five passed.", grouped(c[0].Sequences), grouped(c[1].Sequences))
+}
+
+func operatorsResult(o *output) string {
+	c := passedCampaigns(o, 1)[0]
+	return fmt.Sprintf("All %s sequences passed: %s `refounded`, %s `forked`, %s `truncated` and %s `undetected`.", grouped(c.Sequences),
+		grouped(c.Limits.Refounded), grouped(c.Limits.Forked), grouped(c.Limits.Truncated), grouped(c.Limits.Undetected))
+}
