@@ -58,8 +58,8 @@ func TestCommandsOfAllPages(t *testing.T) {
 		commands := read(t, page)
 		total += len(commands)
 		t.Run(page, func(t *testing.T) {
+			r := newReader(t) // before Parallel, so that no other page takes a port from the row
 			t.Parallel()
-			r := newReader(t)
 			if !slices.ContainsFunc(commands, func(c command) bool { return c.text == "make run" || strings.HasSuffix(c.text, " etcd") }) {
 				r.run(t, command{page: page, text: "make run", stays: true})
 			}

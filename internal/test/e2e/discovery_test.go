@@ -68,6 +68,7 @@ func secureService(t *testing.T, binary string) (*proc.Cluster, []string, *clien
 	file := func(name string) string { return filepath.Join(c.Members[0].Dir, name) }
 	return c, []string{"--discovery-insecure-transport=false", "--discovery-cacert", file(testca.TrustedCAs),
 		"--discovery-cert", file(testca.PeerCert), "--discovery-key", file(testca.PeerKey),
+		"--discovery-dial-timeout=1m", "--discovery-request-timeout=1m", // a login hashes a password, which is slow on a busy machine
 		"--discovery-user", "finder", "--discovery-password", "keeper"}, kv
 }
 
