@@ -259,6 +259,7 @@ import "embed"
 //go:embed raft/progress.go
 //go:embed raft/quorum.go
 //go:embed raft/read.go
+//go:embed raft/read_pipeline.go
 //go:embed raft/replicate.go
 //go:embed raft/rollback.go
 //go:embed raft/slow_disk.go

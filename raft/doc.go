@@ -143,14 +143,16 @@
 // them from the driver, which responds with [Node.Loaded]. A follower that needs
 // compacted entries gets a snapshot.
 //
-// # Linearizable reads (read.go, heartbeat.go)
+// # Linearizable reads (read.go, read_pipeline.go, heartbeat.go)
 //
 // Reads use ReadIndex (thesis §6.4) and append no entry. The leader records its
 // commit index, confirms its leadership with a round of heartbeats, and returns
 // the index. Pending reads share a round. Rounds are numbered within a term, and a
 // heartbeat response confirms only its own round and earlier ones. The leader asks
 // only a quorum of responsive members, and asks all members if those are late. It
-// serves no read until it has committed an entry in its term.
+// serves no read until it has committed an entry in its term. While rounds take
+// two ticks or more, the leader starts up to one per tick, without waiting for the
+// rounds in flight.
 //
 // Followers and learners forward reads to the leader; a voter's request counts as
 // that voter's confirmation. A leader change fails all pending reads, and each

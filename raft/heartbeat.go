@@ -94,7 +94,7 @@ func (n *Node) onHeartbeatReply(m *Message) {
 		p.paused = false
 		l.dirty = true
 	}
-	n.confirmReads()
+	n.confirmReadRounds()
 }
 
 // countAcks returns the number of followers that have acknowledged the given round or a later one.

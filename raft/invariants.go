@@ -111,6 +111,12 @@ func (n *Node) checkLeader() error {
 		"a quorum holds what the leader committed")
 	failed.unless(l.uncommittedBytes >= 0, "the count of uncommitted bytes is not negative")
 	failed.unless(l.reads.current.number <= l.round, "the read round has begun")
+	failed.unless(len(l.reads.pipelined) < readRoundsMax, "read rounds in flight are bounded")
+	previous := l.reads.current.number
+	for _, r := range l.reads.pipelined {
+		failed.unless(0 < previous && previous < r.number && r.number <= l.round, "a pipelined read round follows the round before it")
+		previous = r.number
+	}
 	if failed != "" {
 		return violated(n.cfg.ID, string(failed), n.Checkpoint())
 	}

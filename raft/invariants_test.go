@@ -51,6 +51,8 @@ func TestCheckStateFindsBrokenInvariants(t *testing.T) {
 		"a quorum holds":                     func(n *Node) { n.writer.persisted = 0 },
 		"uncommitted bytes":                  func(n *Node) { n.leaderState.uncommittedBytes = -1 },
 		"the read round has begun":           func(n *Node) { n.leaderState.reads.current.number = 9 },
+		"a pipelined read round follows":     func(n *Node) { n.leaderState.reads.pipelined = make([]readRound, 1) },
+		"read rounds in flight are bounded":  func(n *Node) { n.leaderState.reads.pipelined = make([]readRound, readRoundsMax) },
 		"no progress for n2":                 func(n *Node) { n.leaderState.progress = nil },
 		"match < next ≤ last+1":              func(n *Node) { n.leaderState.progress[0].next = 0 },
 		"only a pipeline has messages":       func(n *Node) { n.leaderState.progress[0].inflight = []inflightAppend{{1, 0}} },

@@ -216,6 +216,7 @@ func (n *Node) Output(c Credit) Output {
 	n.forwardReads()
 	if n.role == Leader {
 		n.startReadRound()
+		n.pipelineReadRound()
 		n.replicate()
 	}
 	if c.Persist {
@@ -243,7 +244,7 @@ func (n *Node) Reuse(sent []Message) {
 func (n *Node) HasReady(c Credit) bool {
 	o := &n.out
 	return len(o.Send) > 0 || o.Fenced != nil || len(o.Reads) > 0 || len(o.Load) > 0 || len(o.SendSnapshot) > 0 || len(o.Events) > 0 ||
-		n.readsWaiting() || n.role == Leader && n.leaderState.dirty ||
+		n.readsWaiting() || n.role == Leader && (n.leaderState.dirty || n.canPipelineReads()) ||
 		c.Persist && n.needsPersist() ||
 		n.applier.restoreReady() ||
 		c.ApplyBytes > 0 && n.canApply()

@@ -11,7 +11,8 @@ package raft
 // An acknowledgement of round r proves that the follower still recognized this leader after round r
 // began. It therefore confirms round r and earlier rounds, but no later round. A read that arrives
 // during a round must wait for the next round, because the current round's acknowledgements may
-// have been sent before the read began.
+// have been sent before the read began. Over slow links, the next round may start before the
+// current round completes (read_pipeline.go).
 //
 // A ReadIndex request from a follower also counts as that follower's confirmation, because the
 // follower sent it in the leader's term after the read began. If the follower and the leader form a
@@ -31,8 +32,10 @@ type forwardedRead struct {
 
 // leaderReads holds the reads that the leader has yet to confirm.
 type leaderReads struct {
-	waiting []remoteRead // peers' reads for the next round; the leader's own read is reads.next
-	current readRound
+	waiting   []remoteRead // peers' reads for the next round; the leader's own read is reads.next
+	current   readRound    // the oldest round in flight
+	pipelined []readRound  // the later rounds in flight, oldest first
+	slow      bool         // the last completed round took overdueTicks or more
 }
 
 // remoteReadsMax bounds the number of peers' reads that wait for the next round. The leader rejects
@@ -44,8 +47,8 @@ type remoteRead struct {
 	id   ReadID
 }
 
-// readRound is the heartbeat round in progress and the reads that it will confirm. number is 0 if
-// no such round is in progress.
+// readRound is a heartbeat round in progress and the reads that it will confirm. The zero value
+// stands for no round.
 type readRound struct {
 	number uint64
 	index  Index
@@ -135,16 +138,23 @@ func (n *Node) respondToRead(r remoteRead, index Index) {
 	}
 }
 
-// tickOverdue advances the timer of the heartbeat round that is confirming reads, and returns true on the one
-// tick at which the round becomes overdue. The round was sent only to enough voters for a quorum, and one of
-// them may be down, so the caller then sends a heartbeat to all members. Acknowledgements of that later
+// overdueTicks is the age at which a read round is overdue. It is 2 because the first tick may come
+// immediately after the round began.
+const overdueTicks = 2
+
+// tickOverdue advances the timers of the heartbeat rounds that are confirming reads, and returns true on the one
+// tick at which the current round becomes overdue. The round may have been sent only to enough voters for a quorum,
+// and one of them may be down, so the caller then sends a heartbeat to all members. Acknowledgements of that later
 // heartbeat confirm the reads too.
-func (r *readRound) tickOverdue() bool {
-	if r.number == 0 {
+func (r *leaderReads) tickOverdue() bool {
+	if r.current.number == 0 {
 		return false
 	}
-	r.ticks++
-	return r.ticks == 2 // the first tick may come immediately after the round began
+	for k := range r.pipelined {
+		r.pipelined[k].ticks++
+	}
+	r.current.ticks++
+	return r.current.ticks == overdueTicks
 }
 
 // confirmedRound reports whether a member has acknowledged the current read round or a later round.
@@ -224,17 +234,24 @@ func (n *Node) failForwardedReads(err error) {
 	r.forwarded, r.next = nil, ReadID{}
 }
 
-// failLeaderReads fails the reads of the current round and the peers' waiting reads when the leader
+// failLeaderReads fails the reads of all rounds in flight and the peers' waiting reads when the leader
 // steps down, because it can no longer confirm them.
 func (n *Node) failLeaderReads() {
-	f := &n.leaderState.reads.current
-	if (f.local != ReadID{}) {
-		n.failRead(f.local, ReasonLeaderChanged, ErrLeaderChanged)
+	r := &n.leaderState.reads
+	for ; r.current.number != 0; r.advance() {
+		if (r.current.local != ReadID{}) {
+			n.failRead(r.current.local, ReasonLeaderChanged, ErrLeaderChanged)
+		}
+		n.rejectReads(r.current.remote)
 	}
-	for _, r := range append(f.remote, n.leaderState.reads.waiting...) {
+	n.rejectReads(r.waiting)
+	r.waiting = nil
+}
+
+func (n *Node) rejectReads(reads []remoteRead) {
+	for _, r := range reads {
 		n.send(Message{Type: ReadIndexReply, To: r.from, Read: r.id, Reject: true})
 	}
-	*f, n.leaderState.reads.waiting = readRound{}, nil
 }
 
 func (n *Node) failRead(id ReadID, why Reason, err error) {

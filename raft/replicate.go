@@ -146,8 +146,8 @@ func (n *Node) tickLeader() {
 	n.tickTransfer()
 	n.tickSnapshots()
 	n.dropDeparted()
-	n.confirmReads() // a configuration change may have made the quorum smaller
-	late := l.reads.current.tickOverdue()
+	n.confirmReadRounds() // a configuration change may have made the quorum smaller
+	late := l.reads.tickOverdue()
 	if l.heartbeatElapsed++; l.heartbeatElapsed >= n.cfg.HeartbeatTicks {
 		l.heartbeatElapsed = 0
 		n.broadcastHeartbeat()

@@ -439,10 +439,6 @@ type Request struct {
 	forwarded   bool   // this member has forwarded the request to the leader
 	resentAt    uint64 // 1 + the tick of the last resend; 0 if never resent
 	term        raft.Term
-	// firstRound is set for reads and lease requests, which wait until a quorum round (ReadIndex) confirms the
-	// leader. It is the raft.ReadID.Seq of the first round that began after the request arrived, or 0 if none has
-	// begun. That round and every later round can confirm the request.
-	firstRound uint64
 	// checkedAt records that a ChangeMember request was found not to be a duplicate (see duplicate_change.go). It is
 	// 1 + the log index of the configuration that was active at that check, or 0 before the first check.
 	checkedAt raft.Index

@@ -99,7 +99,7 @@ func (r *Replica) Waiting() Waiting {
 	w := Waiting{
 		Writes: len(c.writes.own) + len(c.writes.later) + len(c.writes.laterSeq) + len(c.writes.foreign) + len(c.writes.internal) +
 			len(c.writes.reconfigure) + len(c.writes.refused) + len(c.writes.refusedSeq),
-		Reads: len(c.reads.waiting) + len(c.reads.round), Asked: len(c.leaseRequests.bySeq) + len(c.leaseRequests.order), Moves: len(c.transfers),
+		Reads: len(c.reads.waiting) + c.reads.inFlight, Asked: len(c.leaseRequests.bySeq) + len(c.leaseRequests.order), Moves: len(c.transfers),
 		Streams: a.hub.Streams(), Sinks: len(a.sinks), Deadlines: a.lessor.count(),
 	}
 	for seq := a.pending.low; seq < a.pending.high; seq++ {

@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"cmp"
+	"slices"
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/state"
@@ -10,27 +10,54 @@ import (
 // readQueue batches linearizable reads into ReadIndex quorum rounds (thesis §6.4). Lease requests need
 // the same proof of leadership and are included. All waiting requests share one round, and requests
 // that arrive during a round wait for the next.
+//
+// On a fast network, the next round starts when the round in flight has completed, so rounds grow with the load.
+// Over slow links that wait would add half a round trip on average, so up to one round starts per tick. The leader's
+// heartbeat rounds follow the same rule (raft/read_pipeline.go).
 type readQueue struct {
-	waiting []*Request
-	round   []*Request // the requests of the round in flight, which id identifies
-	id      raft.ReadID
-	start   uint64 // tick at which the round began
-	active  bool
+	waiting  []*Request
+	rounds   []readRound // the rounds in flight that have requests, oldest first
+	inFlight int         // the number of requests in rounds
+	start    uint64      // tick at which the newest round began
+	slow     bool        // the last confirmed round took slowRoundTicks or more
 	// passedOn counts the requests sent to the apply actor, and answered counts those that the apply actor
 	// has reported as complete (see Apply.report).
 	passedOn, answered uint64
 }
 
-// readRetryTicks returns how long a ReadIndex round may go without a response (half a second by default). The round's
-// requests are then retried in a new round, together with the requests that have arrived since. A late response to
-// the old round is still used (see lateReadReady).
+// readRound is a ReadIndex round in flight, with the requests that were waiting when the round began.
+type readRound struct {
+	seq      uint64 // raft.ReadID.Seq, which never decreases
+	start    uint64 // tick at which the round began
+	requests []*Request
+}
+
+const (
+	// slowRoundTicks is the duration from which a round counts as slow. It is 2 because the first tick may come
+	// immediately after the round began.
+	slowRoundTicks = 2
+	// readRoundsMax is the number of rounds in flight at which only a retry may start another round.
+	readRoundsMax = 64
+)
+
+// readRetryTicks returns how long the newest ReadIndex round may go without a response (half a second by default).
+// Another round then starts, even if no request waits, in case a message was lost.
 func (c *Core) readRetryTicks() uint64 { return uint64(max(c.cfg.ElectionTicks/2, 1)) }
 
-// flushReads starts a ReadIndex round for the waiting reads and lease requests, unless a round is in flight or there
-// is no leader. A follower forwards its lease requests to the leader instead.
+// mayStartRound reports whether a round may start at the tick now, other than as a retry.
+func (q *readQueue) mayStartRound(now uint64) bool {
+	return len(q.rounds) == 0 || q.slow && now > q.start && len(q.rounds) < readRoundsMax
+}
+
+// flushReads starts a ReadIndex round for the waiting reads and lease requests, if a round may start and there is a
+// leader. A follower forwards its lease requests to the leader instead.
 func (c *Core) flushReads(out *Output) {
 	q := &c.reads
-	if q.active || len(q.waiting) == 0 || c.leader == 0 {
+	retry := len(q.rounds) > 0 && c.now-q.start >= c.readRetryTicks()
+	if retry && c.leader == 0 {
+		q.requeue() // the retry must wait for a leader
+	}
+	if c.leader == 0 || !retry && !q.mayStartRound(c.now) {
 		return
 	}
 	round := q.waiting
@@ -38,7 +65,7 @@ func (c *Core) flushReads(out *Output) {
 		round = c.forwardLeases(round, out)
 	}
 	q.waiting = nil
-	if len(round) == 0 {
+	if len(round) == 0 && !retry {
 		return
 	}
 	id, err := c.node.ReadIndex()
@@ -46,52 +73,41 @@ func (c *Core) flushReads(out *Output) {
 		q.waiting = round // no leader: wait for one, or for the deadline
 		return
 	}
-	for _, r := range round {
-		r.firstRound = cmp.Or(r.firstRound, id.Seq)
+	q.start = c.now
+	if len(round) > 0 {
+		q.rounds = append(q.rounds, readRound{seq: id.Seq, start: c.now, requests: round})
+		q.inFlight += len(round)
 	}
-	q.round, q.id, q.start, q.active = round, id, c.now, true
+}
+
+// requeue abandons the rounds in flight, and makes their requests wait for the next round.
+func (q *readQueue) requeue() {
+	for _, round := range slices.Backward(q.rounds) {
+		q.waiting = append(round.requests, q.waiting...)
+	}
+	q.rounds, q.inFlight = nil, 0
 }
 
 // readReady receives the result of a ReadIndex round. If a quorum confirmed the leader, the round's requests go to
 // the apply actor, which serves them once the read index is applied.
+//
+// The result also applies to all earlier rounds, whose requests had arrived when this round began. That is how a
+// retry completes them. It never applies to a later round: for those requests, the read index could miss a write that
+// was acknowledged before they arrived (etcd #20418).
 func (c *Core) readReady(ready raft.ReadReady, out *Output) {
 	q := &c.reads
-	if !q.active || ready.ID != q.id {
-		c.lateReadReady(ready, out)
-		return
-	}
-	round := q.round
-	q.round, q.active = nil, false
-	if ready.Err != nil {
-		for _, r := range round {
-			c.readFailed(r, ready.Err)
+	for len(q.rounds) > 0 && q.rounds[0].seq <= ready.ID.Seq {
+		round := q.rounds[0]
+		q.rounds = slices.Delete(q.rounds, 0, 1)
+		q.inFlight -= len(round.requests)
+		if ready.Err != nil {
+			for _, r := range round.requests {
+				c.readFailed(r, ready.Err)
+			}
+			continue
 		}
-		return
-	}
-	c.passOnReads(round, ready, out)
-}
-
-// lateReadReady receives the response to a ReadIndex round that timed out and has been retried. Discarding the
-// response would starve reads whenever rounds take longer than readRetryTicks.
-//
-// The response confirms only the requests that had arrived before the old round began. For a later request, the old
-// read index could miss a write that was acknowledged before the request arrived (etcd #20418).
-func (c *Core) lateReadReady(ready raft.ReadReady, out *Output) {
-	q := &c.reads
-	if ready.Err != nil {
-		return // ignore the failure: the requests now depend on the newer round
-	}
-	var confirmed, later []*Request
-	for _, r := range q.round {
-		if r.firstRound <= ready.ID.Seq {
-			confirmed = append(confirmed, r)
-		} else {
-			later = append(later, r)
-		}
-	}
-	if len(confirmed) > 0 {
-		q.round, q.active = later, len(later) > 0
-		c.passOnReads(confirmed, ready, out)
+		q.slow = c.now-round.start >= slowRoundTicks
+		c.passOnReads(round.requests, ready, out)
 	}
 }
 
@@ -114,15 +130,22 @@ func (c *Core) readFailed(r *Request, err error) {
 	}
 }
 
-// expire requeues the requests of a ReadIndex round that has had no response for readRetryTicks, and fails the
-// waiting requests whose deadline has passed.
+// expire fails the requests whose deadline has passed, and forgets the rounds that have no requests left.
 func (q *readQueue) expire(c *Core) {
-	if q.active && c.now-q.start >= c.readRetryTicks() {
-		q.waiting = append(q.round, q.waiting...)
-		q.round, q.active = nil, false
+	q.inFlight = 0
+	for i := range q.rounds {
+		round := &q.rounds[i]
+		round.requests = c.expireReads(round.requests)
+		q.inFlight += len(round.requests)
 	}
-	keep := q.waiting[:0]
-	for _, r := range q.waiting {
+	q.rounds = slices.DeleteFunc(q.rounds, func(r readRound) bool { return len(r.requests) == 0 })
+	q.waiting = c.expireReads(q.waiting)
+}
+
+// expireReads fails the requests in rs whose deadline has passed, and returns the others.
+func (c *Core) expireReads(rs []*Request) []*Request {
+	keep := rs[:0]
+	for _, r := range rs {
 		switch {
 		case r.deadline > c.now:
 			keep = append(keep, r)
@@ -132,7 +155,7 @@ func (q *readQueue) expire(c *Core) {
 			r.Done(Reply{Err: c.readTimeoutError(r)})
 		}
 	}
-	q.waiting = keep
+	return keep
 }
 
 // readTimeoutError returns the timeout error that etcd would return. A lease request fails with

@@ -88,7 +88,8 @@ func TestLateReadIndexServesOnlyEarlierReads(t *testing.T) {
 		for arrived, reply := range replies {
 			sent := 0
 			if arrived > 0 {
-				sent = (arrived/5 + 1) * 5 // with the next retry
+				// with the next retry, or at once after the first response has shown that the link is slow
+				sent = min((arrived/5+1)*5, max(arrived, delay))
 			}
 			if got, want := *reply != nil, now >= sent+delay; got != want || got && (*reply).Err != nil {
 				t.Fatalf("tick %d: the read of tick %d has the reply %+v", now, arrived, *reply)
@@ -98,5 +99,73 @@ func TestLateReadIndexServesOnlyEarlierReads(t *testing.T) {
 	}
 	if w := f.r.Waiting(); w != (Waiting{}) {
 		t.Errorf("the follower still holds %+v", w)
+	}
+}
+
+// Once a member has seen a slow round, no request waits for a round that was in flight when the request arrived.
+func TestRequestsOverSlowLinksWaitOnlyForTheirOwnRound(t *testing.T) {
+	const oneWay = 2
+	for name, request := range map[string]Request{"read": {Kind: Read}, "keep-alive": {Kind: KeepAlive, Lease: 7}} {
+		for _, tt := range []struct {
+			role       string
+			pick       func(*cluster) *member
+			roundTrips int
+		}{{"leader", (*cluster).leader, 1}, {"follower", (*cluster).follower, 2}} {
+			t.Run(name+" on a "+tt.role, func(t *testing.T) {
+				c := newCluster(t, 5, func(cfg *Config) { cfg.ElectionTicks = 20 })
+				grant(c, c.leader(), 7, 600)
+				m := tt.pick(c)
+				tick := c.delayFrames(oneWay, func(transport.Frame) bool { return true })
+				begin := func() **Reply { r := request; return m.begin(&r) }
+				for first := begin(); *first == nil; {
+					tick()
+				}
+				var replies []**Reply
+				for now := range 20 {
+					replies = append(replies, begin())
+					for arrived, reply := range replies {
+						if got, want := *reply != nil, now >= arrived+2*oneWay*tt.roundTrips; got != want || got && (*reply).Err != nil {
+							t.Fatalf("tick %d: the request of tick %d has the reply %+v", now, arrived, *reply)
+						}
+					}
+					tick()
+				}
+			})
+		}
+	}
+}
+
+// A follower whose requests get no response sends at most one per tick, and stops at the limit. The retry then
+// completes all reads.
+func TestReadRoundsAreBounded(t *testing.T) {
+	c := newCluster(t, 3, func(cfg *Config) { cfg.ElectionTicks, cfg.RequestTimeoutTicks = 100, 500 })
+	c.tick(200)
+	f := c.follower()
+	tick := c.delayFrames(slowRoundTicks, messageOfType(raft.ReadIndexReply))
+	for first := f.begin(&Request{Kind: Read}); *first == nil; {
+		tick()
+	}
+	lost := 0
+	c.deliver = func(_, _ raft.NodeID, frame transport.Frame) int {
+		if messageOfType(raft.ReadIndex)(frame) {
+			lost++
+			return 0
+		}
+		return 1
+	}
+	var replies []**Reply
+	for now := range 100 {
+		replies = append(replies, f.begin(&Request{Kind: Read}), f.begin(&Request{Kind: Read}))
+		if want := min(now+1, readRoundsMax); lost != want {
+			t.Fatalf("tick %d: %d requests are in flight, want %d", now, lost, want)
+		}
+		c.tick(1)
+	}
+	c.deliver = nil
+	c.tick(50)
+	for i, reply := range replies {
+		if *reply == nil || (*reply).Err != nil {
+			t.Fatalf("read %d has the reply %+v", i, *reply)
+		}
 	}
 }

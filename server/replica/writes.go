@@ -49,7 +49,6 @@ func (c *Core) submit(r *Request) {
 		r.term = c.term
 		c.writes.own = append(c.writes.own, r)
 	case Read, KeepAlive, TimeToLive:
-		r.firstRound = 0
 		c.reads.waiting = append(c.reads.waiting, r)
 	case Reconfigure, ChangeMember:
 		r.term = c.term
@@ -91,7 +90,7 @@ func (c *Core) checkOverload(r *Request) error {
 		return ErrTooManyRequests
 	}
 	unanswered := int(c.origin.Seq+1-c.pendingFrom) + len(c.writes.own) + len(c.writes.reconfigure)
-	asking := len(c.reads.waiting) + len(c.reads.round) + len(c.leaseRequests.bySeq) + int(c.reads.passedOn-c.reads.answered)
+	asking := len(c.reads.waiting) + c.reads.inFlight + len(c.leaseRequests.bySeq) + int(c.reads.passedOn-c.reads.answered)
 	if max(unanswered, asking) >= c.cfg.PendingMax {
 		return ErrTooManyRequests
 	}

@@ -133,13 +133,31 @@ var readMutants = []mutant{
 		{"raft/read.go", "return p != nil && p.ackedRound >= n.leaderState.reads.current.number", "return p != nil && p.ackedRound > 0"},
 	}},
 	{id: "24b", name: "the response to an older ReadIndex request counts for a newer request", edits: []edit{
-		{"server/replica/reads.go", "	if !q.active || ready.ID != q.id {", "	if !q.active {"},
+		{"server/replica/reads.go", "len(q.rounds) > 0 && q.rounds[0].seq <= ready.ID.Seq {", "len(q.rounds) > 0 {"},
 	}},
 	{id: "24c", name: "reads join a quorum round that is already in flight", edits: []edit{
-		{"server/replica/reads.go", "	if q.active || len(q.waiting) == 0 || c.leader == 0 {\n		return\n	}", "	if q.active && c.role == raft.Leader {\n		q.round, q.waiting = append(q.round, q.waiting...), nil\n	}\n	if q.active || len(q.waiting) == 0 || c.leader == 0 {\n		return\n	}"},
+		{"server/replica/reads.go", "	retry := len(q.rounds) > 0 &&", "	if len(q.rounds) > 0 && c.role == raft.Leader {\n		newest := &q.rounds[len(q.rounds)-1]\n		q.inFlight += len(q.waiting)\n		newest.requests, q.waiting = append(newest.requests, q.waiting...), nil\n	}\n	retry := len(q.rounds) > 0 &&"},
 	}, faults: "paused-leader"},
 	{id: "24d", name: "a read is served before its index is applied", edits: []edit{
 		{"server/replica/apply_actor.go", "uint64(a.ready[n].Index) <= a.state.AppliedIndex() {", "uint64(a.ready[n].Index) <= a.state.AppliedIndex()+1 {"},
+	}},
+	{id: "24e", name: "the acknowledgements of a read round also confirm the rounds pipelined after it", tests: "./sim", run: "TestScenarios/pipelined-read-rounds", edits: []edit{
+		{"raft/read_pipeline.go", "		r.advance()\n", "		confirmed := r.slow\n		if r.advance(); confirmed && r.current.number != 0 {\n			r.current.number = 1\n		}\n"},
+	}},
+	{id: "24f", name: "over slow links, reads join the heartbeat round in flight", tests: "./sim", run: "TestScenarios/pipelined-read-rounds", edits: []edit{
+		{"raft/read_pipeline.go", "	n.broadcastHeartbeat()\n", "	if len(l.reads.waiting) > 0 {\n		l.reads.current.remote, l.reads.waiting = append(l.reads.current.remote, l.reads.waiting...), nil\n		return\n	}\n	n.broadcastHeartbeat()\n"},
+	}},
+	{id: "24g", name: "a pipelined read round has the read index of the oldest round in flight", tests: "./sim", run: "TestScenarios/pipelined-read-index", edits: []edit{
+		{"raft/read_pipeline.go", "index: n.log.commit", "index: l.reads.current.index"},
+	}},
+	{id: "24h", name: "over slow links, a member's pipelined ReadIndex requests share the first response", tests: "./sim", run: "TestScenarios/pipelined-read-index", edits: []edit{
+		{"server/replica/reads.go", "	q.start = c.now\n", "	q.start = c.now\n	if len(q.rounds) > 0 && !retry {\n		id.Seq = q.rounds[0].seq\n	}\n"},
+	}},
+	{id: "24i", name: "the leader's read rounds in flight are not bounded", tests: "./raft", run: "TestReadRoundsAreBounded", edits: []edit{
+		{"raft/read_pipeline.go", " || 1+len(r.pipelined) >= readRoundsMax", ""},
+	}},
+	{id: "24j", name: "a member's ReadIndex requests in flight are not bounded", tests: "./server/replica", run: "TestReadRoundsAreBounded", edits: []edit{
+		{"server/replica/reads.go", " && len(q.rounds) < readRoundsMax", ""},
 	}},
 }
 

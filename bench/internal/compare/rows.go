@@ -9,12 +9,13 @@ import (
 // stage is the setup that several rows share. Its clusters run until its last row is done; the cluster that is not
 // being measured is idle. In a stage without members, each measurement starts its own process.
 type stage struct {
-	name     string
-	programs []string // Holdfast is the last
-	members  int
-	keys     int           // written before the first row
-	within   time.Duration // since the start of a quick run; after that, rows get one round only
-	tls      bool          // mutual TLS on client and peer ports
+	name      string
+	programs  []string // Holdfast is the last
+	members   int
+	keys      int           // written before the first row
+	within    time.Duration // since the start of a quick run; after that, rows get one round only
+	tls       bool          // mutual TLS on client and peer ports
+	roundTrip time.Duration // added to every link between members
 }
 
 const ours = "holdfast"
@@ -48,7 +49,7 @@ const (
 	libraries   topic = "WAL and Raft without a server"
 )
 
-var topics = []topic{writes, reads, watches, leases, largeValues, bigStore, stalls, recovery, libraries}
+var topics = []topic{writes, reads, watches, leases, largeValues, bigStore, stalls, recovery, distantLinks, libraries}
 
 // row is one workload. Number and name together identify it in the results file.
 type row struct {
@@ -131,7 +132,7 @@ var rows = slices.Concat([]row{
 	{17, libraries, "three replicas in one process, 64 proposers", replicas, 3, []figure{{commands, atLeast(2)}}, proposed(64)},
 	{17, libraries, "three replicas in one process, 1 proposer", replicas, 3, []figure{{commands, atLeast(1)}}, proposed(1)},
 	{19, "", "snapshot of a million JSON values", files, 1, []figure{{sizeRatio, below(0.15)}}, snapshotSize},
-}, toolRows(toolStage, 1), []row{
+}, distantRows, toolRows(toolStage, 1), []row{
 	{13, "", "restart after SIGKILL with ten million keys", tenMillion, 1, []figure{{elapsed, below(6000 * ms)}}, restart(true)},
 	{20, "", "snapshot save with ten million keys", tenMillion, 1, []figure{{elapsed, atMost(0.55)}}, save},
 })

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/load"
 	"github.com/holdfast-db/holdfast/bench/internal/local"
+	"github.com/holdfast-db/holdfast/internal/faultnet"
 	"github.com/holdfast-db/holdfast/internal/proc"
 )
 
@@ -32,7 +33,8 @@ type subject struct {
 	*local.Cluster // nil in a stage without members
 	program        string
 	runner         *runner
-	loadTook       time.Duration // to write the stage's keys
+	loadTook       time.Duration     // to write the stage's keys
+	proxies        *faultnet.Proxies // nil unless the stage delays its links
 }
 
 // Run measures the plan's rows and prints their table. A row that fails does not stop the others; the error names it.
@@ -99,7 +101,11 @@ func (r *runner) stage(ctx context.Context, list []row) (done int, failed error)
 		if at.members == 0 {
 			continue
 		}
-		if err := s.start(ctx, at, filepath.Join(dir, program)); err != nil {
+		err := s.start(ctx, at, filepath.Join(dir, program))
+		if s.proxies != nil {
+			defer s.proxies.Close()
+		}
+		if err != nil {
 			say("%s: %s did not start; skipping %d rows", at.name, program, len(list))
 			return len(list), fmt.Errorf("%s, %s: %w", at.name, program, err)
 		}
@@ -136,7 +142,11 @@ func (s *subject) start(ctx context.Context, at *stage, dir string) (err error) 
 	if at.tls {
 		start = startMutualTLS
 	}
-	if s.Cluster, err = start(ctx, proc.Options{Binary: s.runner.servers[s.program], Members: at.members, Dir: dir, Args: args}, keys, 10); err != nil {
+	o := proc.Options{Binary: s.runner.servers[s.program], Members: at.members, Dir: dir, Args: args}
+	if at.roundTrip > 0 {
+		s.proxies = delayLinks(&o, at.roundTrip)
+	}
+	if s.Cluster, err = start(ctx, o, keys, 10); err != nil {
 		return err
 	}
 	began, reported := time.Now(), time.Now()

@@ -199,7 +199,7 @@ var rules = map[string]rule{
 	"bench/internal/local":      {[]string{"bench/internal/grpcclient", "bench/internal/load", "internal/proc", etcdAPI, etcdClient, protobuf, zap}, "as above, and owns the processes"},
 	"bench/internal/versus":     {[]string{"golang.org/x/perf/benchmath"}, "compares numbers"},
 	"bench/internal/rivals":     {[]string{"internal/platform", "bench/internal/harness"}, "runs a program of another module"},
-	"bench/internal/compare":    {[]string{"internal/checkout", "internal/page", "bench/internal/...", "internal/proc", "internal/pki/testca", etcdAPI, etcdClient}, "sees the servers from outside only, so that it can measure any"},
+	"bench/internal/compare":    {[]string{"internal/checkout", "internal/page", "bench/internal/...", "internal/faultnet", "internal/proc", "internal/pki/testca", etcdAPI, etcdClient}, "sees the servers from outside only, so that it can measure any"},
 	"bench/internal/bound":      {[]string{"bench/internal/...", "internal/page", "internal/proc", "internal/capacity", etcdAPI, etcdClient, grpc}, "sees the server from outside only"},
 	"bench":                     {[]string{"internal/checkout", "internal/page", "bench/internal/...", "internal/cli/...", "internal/platform", "internal/proc", "internal/batching", "server/batch", etcdClient, cobra}, "flags and output of the bench command"},
 	"bench/compare":             {[]string{"bench/internal/compare"}, "only flags"},

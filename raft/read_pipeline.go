@@ -1,0 +1,68 @@
+package raft
+
+import "slices"
+
+// This file pipelines read rounds (read.go) over slow links.
+//
+// With one round in flight, a read waits for the rest of that round and then for its own round, or
+// 1.5 round trips on average. On a fast network the wait is short, and it collects many reads into
+// one round. If the previous round was slow, the leader therefore starts further rounds while the
+// current round is in flight, at most one per tick. A read then takes one round trip plus at most
+// one tick, and the number of messages does not grow with the number of reads.
+//
+// A pipelined round is an ordinary round: it has a new number and its own read index, both chosen
+// after its reads arrived. Rounds are confirmed in order, each as leaderReads.current.
+
+// readRoundsMax bounds the read rounds in flight. If a round trip takes more ticks than this, some
+// reads wait for the oldest round to complete.
+const readRoundsMax = 64
+
+// canPipelineReads reports whether the leader should start a read round although another round is
+// in flight. The round in flight implies that the leader has committed an entry in its term.
+func (n *Node) canPipelineReads() bool {
+	r := &n.leaderState.reads
+	if !r.slow || r.current.number == 0 || 1+len(r.pipelined) >= readRoundsMax {
+		return false
+	}
+	newest := &r.current
+	if len(r.pipelined) > 0 {
+		newest = &r.pipelined[len(r.pipelined)-1]
+	}
+	return newest.ticks > 0 && (n.reads.next != ReadID{} || len(r.waiting) > 0)
+}
+
+// pipelineReadRound starts a round for all waiting reads, if canPipelineReads allows it. The round
+// goes to all members, because a round to a quorum would become overdue and be repeated.
+func (n *Node) pipelineReadRound() {
+	if !n.canPipelineReads() {
+		return
+	}
+	l := n.leaderState
+	n.broadcastHeartbeat()
+	l.reads.pipelined = append(l.reads.pipelined, readRound{
+		number: l.round, index: n.log.commit, local: n.reads.next, remote: l.reads.waiting,
+	})
+	n.reads.next, l.reads.waiting = ReadID{}, nil
+}
+
+// confirmReadRounds completes the rounds that a quorum has acknowledged, oldest first.
+func (n *Node) confirmReadRounds() {
+	r := &n.leaderState.reads
+	for r.current.number != 0 {
+		ticks := r.current.ticks
+		if n.confirmReads(); r.current.number != 0 {
+			return
+		}
+		r.slow = ticks >= overdueTicks
+		r.advance()
+	}
+}
+
+// advance replaces the current round with the oldest pipelined round, or with no round.
+func (r *leaderReads) advance() {
+	r.current = readRound{}
+	if len(r.pipelined) > 0 {
+		r.current = r.pipelined[0]
+		r.pipelined = slices.Delete(r.pipelined, 0, 1)
+	}
+}
