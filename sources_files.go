@@ -247,6 +247,7 @@ import "embed"
 //go:embed raft/event.go
 //go:embed raft/full_disk_vote.go
 //go:embed raft/heartbeat.go
+//go:embed raft/idle.go
 //go:embed raft/incarnation.go
 //go:embed raft/invariants.go
 //go:embed raft/lazy_commit.go
@@ -313,6 +314,7 @@ import "embed"
 //go:embed server/replica/frame.go
 //go:embed server/replica/full_disk_vote.go
 //go:embed server/replica/hand_over.go
+//go:embed server/replica/idle.go
 //go:embed server/replica/inline_events.go
 //go:embed server/replica/inspect.go
 //go:embed server/replica/leader_transfer.go
@@ -383,6 +385,7 @@ import "embed"
 //go:embed sim/actor.go
 //go:embed sim/check_bounds.go
 //go:embed sim/check_client.go
+//go:embed sim/check_idle.go
 //go:embed sim/check_lease.go
 //go:embed sim/check_liveness.go
 //go:embed sim/check_members.go
@@ -505,6 +508,7 @@ import "embed"
 //go:embed sim/mutants/shared.go
 //go:embed sim/mutants/table_disk.go
 //go:embed sim/mutants/table_history.go
+//go:embed sim/mutants/table_idle.go
 //go:embed sim/mutants/table_late.go
 //go:embed sim/mutants/table_late_snapshot.go
 //go:embed sim/mutants/table_life.go

@@ -30,7 +30,7 @@
 //
 // Linearizable reads add [Node.ReadIndex]. Snapshots add [Node.ConfigurationAt],
 // [Node.Compact] and [Node.SnapshotSent]. Membership changes add [Node.ProposeConfig].
-// example_test.go has such a driver.
+// example_test.go has such a driver. [Node.IdleTicks] lets an idle driver sleep.
 //
 // # Guarantees
 //

@@ -25,6 +25,9 @@ type actor struct {
 	told    int64           // when ticks were last delivered
 	emptied int64           // when a turn last emptied the queue
 	gap     standstill      // the actor's last stall
+	// turnTicks is the number of ticks in the current turn, and idleTicks is the number of further ticks that the actor
+	// has declared idle (see checkIdle).
+	turnTicks, idleTicks int
 	// take starts a turn, and give releases its output. The closures are allocated once, because a run has hundreds
 	// of thousands of turns.
 	take, give func()
@@ -146,6 +149,7 @@ func (n *Node) turn(a *actor) {
 
 // stepActor feeds the pending ticks and the turn's events to the actor's state machine.
 func (n *Node) stepActor(a *actor) {
+	a.turnTicks = a.ticks
 	n.tellTime(a)
 	for _, ev := range a.events {
 		a.machine.Step(ev, &a.out)
@@ -161,6 +165,7 @@ func (n *Node) endTurn(a *actor) {
 	if !n.after(a, &a.info, &a.out) {
 		return // the process stopped or hung during this turn
 	}
+	n.checkIdle(a)
 	clear(a.events)
 	n.later(a.info.work, eventOutput, a.give)
 }

@@ -121,16 +121,33 @@ func (g *Guard) Enter(ctx context.Context) (guarded context.Context, leave func(
 	}
 }
 
+// leaderLossSignaler is a Backend that signals when it loses its leader, so that the guard need not poll while there is
+// a leader.
+type leaderLossSignaler interface {
+	// LeaderLost returns a channel that receives a value, or already holds one, after Head().HasLeader has become false.
+	LeaderLost() <-chan struct{}
+}
+
 // Run looks for a leader, until the member stops.
 func (g *Guard) Run() {
-	ticker := time.NewTicker(max(g.election/leaderLooks, time.Millisecond))
+	signaler, signals := g.backend.(leaderLossSignaler)
+	period := max(g.election/leaderLooks, time.Millisecond)
+	ticker := time.NewTicker(period)
 	defer ticker.Stop()
+	var lost <-chan struct{} // nil while the ticker runs
 	for {
 		select {
 		case <-g.backend.Stopped():
 			return
+		case <-lost:
+			lost = nil
+			ticker.Reset(period)
 		case <-ticker.C:
-			g.look(g.backend.Head().HasLeader)
+			hasLeader := g.backend.Head().HasLeader
+			if g.look(hasLeader); hasLeader && signals {
+				lost = signaler.LeaderLost()
+				ticker.Stop()
+			}
 		}
 	}
 }

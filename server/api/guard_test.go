@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -82,6 +83,46 @@ func TestGuardWaitsForLeader(t *testing.T) {
 		defer cancel()
 		if took, err := check(short); status.Code(err) != codes.DeadlineExceeded || took != guard.election {
 			t.Errorf("with a deadline: %v after %v", err, took)
+		}
+	})
+}
+
+// signalingBackend signals the loss of its leader, and counts how often it is asked for a leader.
+type signalingBackend struct {
+	*fakeBackend
+	lost  chan struct{}
+	looks atomic.Int64
+}
+
+func (b *signalingBackend) LeaderLost() <-chan struct{} { return b.lost }
+
+func (b *signalingBackend) Head() Head {
+	b.looks.Add(1)
+	return b.fakeBackend.Head()
+}
+
+// TestGuardSleepsWhileThereIsALeader: the guard doesn't poll a backend that signals the loss of its leader, and
+// still ends streams after three election timeouts without a leader.
+func TestGuardSleepsWhileThereIsALeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &signalingBackend{fakeBackend: newTester(t).b, lost: make(chan struct{}, 1)}
+		defer close(b.stopped)
+		guard := NewGuard(b)
+		go guard.Run()
+		ctx, leave := guard.Enter(t.Context())
+		defer leave()
+		time.Sleep(10 * guard.election)
+		if looks := b.looks.Load(); looks != 1 {
+			t.Errorf("%d looks while there was a leader, want 1", looks)
+		}
+		b.mu.Lock()
+		b.leaderless = true
+		b.mu.Unlock()
+		b.lost <- struct{}{}
+		began := time.Now()
+		<-ctx.Done()
+		if took := time.Since(began); took != leaderlessMax*guard.election {
+			t.Errorf("the stream ended after %v", took)
 		}
 	})
 }

@@ -24,13 +24,11 @@ func (a *Apply) checkLead() {
 // leaseTicks converts a TTL in seconds to ticks. It adds Config.LateTicks, the most by which this actor's clock can
 // lag real time, so that the lease doesn't expire early.
 func (a *Apply) leaseTicks(seconds int64) uint64 {
-	perSecond := uint64(max(1_000_000/a.cfg.TickMicros, 1))
-	return uint64(max(seconds, 0))*perSecond + uint64(a.cfg.LateTicks)
+	return uint64(max(seconds, 0))*a.cfg.ticksPerSecond() + uint64(a.cfg.LateTicks)
 }
 
 func (a *Apply) seconds(ticks uint64) int64 {
-	perSecond := uint64(max(1_000_000/a.cfg.TickMicros, 1))
-	return int64(ticks / perSecond)
+	return int64(ticks / a.cfg.ticksPerSecond())
 }
 
 // leaseChanged updates the leader's deadline for a lease that the state machine has just created, changed or deleted.

@@ -66,6 +66,7 @@
 // and lease expiry follow this clock, with two exceptions after a long stall: the
 // election timer does not catch up (Core.tick), and leases that clients could not
 // renew during the stall expire only after a further election timeout (stalls.go).
+// A driver may sleep through ticks that have no work, which is not a stall (idle.go).
 //
 // The actors' clocks can differ. An event with a deadline therefore also carries the
 // sender's current tick, and the receiver converts the deadline to its own clock

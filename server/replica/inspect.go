@@ -60,6 +60,12 @@ func CompactOf(ev Event) *raft.SnapshotMeta {
 	return nil
 }
 
+// BeginsSnapshot reports whether ev asks the apply actor to start a snapshot.
+func BeginsSnapshot(ev Event) bool {
+	_, ok := ev.(snapshotEvent)
+	return ok
+}
+
 // RequestIDOf returns the ID assigned to r, or the zero ID if r was refused before it got an ID.
 func RequestIDOf(r *Request) state.RequestID { return r.id }
 

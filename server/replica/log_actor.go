@@ -21,8 +21,10 @@ type Log struct {
 	// promising is the term and vote being written to the superblock while the disk is full.
 	promising raft.HardState
 	// idle is true if there has been no write since the last tick.
-	idle  bool
-	scrub scrubber
+	idle bool
+	// marked is true if the WAL needed no further mark at the last tick, and no other event has arrived since.
+	marked bool
+	scrub  scrubber
 	// retire removes snapshots that the log no longer depends on.
 	retire func(oldest, newest raft.EntryID) error
 	ticks  int64
@@ -37,6 +39,7 @@ type Log struct {
 // Step handles one event.
 func (l *Log) Step(ev Event, out *Output) {
 	var err error
+	l.marked = false
 	switch ev := ev.(type) {
 	case writeEvent:
 		err = l.write(ev.Persist, ev.EntriesMax, out)
@@ -213,7 +216,7 @@ func (l *Log) compact(ev compactEvent, out *Output) error {
 // batch without entries, which proves to recovery that the preceding batch was durable (docs/log-format.md, "Marks").
 // Once per second it may also update the superblock.
 func (l *Log) tick(passed int64, out *Output) error {
-	second := max(1_000_000/l.cfg.TickMicros, 1)
+	second := int64(l.cfg.ticksPerSecond())
 	l.ticks += passed
 	if l.ticks/second != (l.ticks-passed)/second {
 		if err := l.everySecond(out); err != nil {
@@ -228,7 +231,9 @@ func (l *Log) tick(passed int64, out *Output) error {
 	if len(l.waiting) > 0 {
 		return nil
 	}
-	return unlessFull(l.wal.Idle())
+	err := l.wal.Idle()
+	l.marked = err == nil
+	return unlessFull(err)
 }
 
 // everySecond retries a write that failed for lack of space. It also reports to the core when the WAL's

@@ -22,6 +22,7 @@ const (
 	addedLatency  metric = "max latency minus that of a control run"
 	cpuPerRequest metric = "server CPU per request"
 	cpuPerCommand metric = "CPU per command"
+	cpuPerSecond  metric = "server CPU per second"
 	elapsed       metric = "time"
 	lag           metric = "delay after the TTL"
 	survivors     metric = "leases still alive"

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/periodic"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/datadir"
@@ -39,17 +40,16 @@ func (m *Member) guardFiles(fs disk.FS) (disk.FS, *fileGuard) {
 func (m *Member) watchDataDir() {
 	d := m.driver
 	d.guard.watchMarker(datadir.Dirs{Data: m.set.DataDir})
-	ticker := time.NewTicker(dataDirCheckInterval)
-	defer ticker.Stop()
 	for d.guard.check() == nil {
 		select {
 		case <-d.stop:
 			return
-		case <-ticker.C:
+		case <-periodic.Next(dataDirCheckInterval):
 		}
 	}
 	loss := d.guard.check().Error()
 	m.published.dataDirRemoved.Store(&dataDirLoss{loss, time.Now()})
+	m.published.signalLeaderLost()
 	m.log.Error("the data directory was removed or replaced; this member accepts no writes and its data may exist only in memory; run holdfast backup before stopping it",
 		"reason", loss)
 	m.Disconnect()

@@ -8,7 +8,7 @@
 //	                                         │ mailbox → core       │
 //	other members ──▶ peerHandler.OnFrame ─▶ │ mailbox → log ─▶ disk│
 //	                                         │ mailbox → apply      │
-//	ticker ────────────────────────────────▶ └──────────┬───────────┘
+//	timers ────────────────────────────────▶ └──────────┬───────────┘
 //	client's handler ◀── call.finish ◀──────────────────┘
 //
 // Start reading at driver.go, whose loop handles every event. Each actor has one goroutine and one event queue,
@@ -31,7 +31,7 @@
 //
 // The mailboxes apply backpressure in two places: a peer connection blocks while the core's mailbox is full,
 // and a watch stream blocks while the apply actor's mailbox is full. Ticks are not queued: each turn begins
-// with one event that reports the number of ticks since the previous turn.
+// with the ticks since the previous turn, and an idle actor sleeps until the next tick that has work (clock.go).
 //
 // Background jobs (jobs.go) write snapshots, and yield CPU and disk to other work.
 //

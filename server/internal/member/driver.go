@@ -12,13 +12,12 @@ import (
 	"github.com/holdfast-db/holdfast/internal/lowload"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
-	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
 // driver runs a Replica, which consists of three actors: the core (Raft), the log actor (the WAL) and the apply
-// actor (the state machine). The driver has a goroutine and an event queue (mailbox) for each actor, a ticker, and
+// actor (the state machine). The driver has a goroutine, an event queue (mailbox) and a timer for each actor, and
 // workers for background jobs. It connects the actors to the disk, the network and the clock.
 type driver struct {
 	replica   *replica.Replica
@@ -74,8 +73,8 @@ func (d *driver) start() {
 	}
 	for _, id := range []replica.ActorID{replica.ToCore, replica.ToLog, replica.ToApply} {
 		d.actors.Go(func() { d.run(id) })
+		d.startClock(id)
 	}
-	d.actors.Go(d.tick)
 }
 
 // halt stops the actors, and waits for their goroutines and background jobs. Queued events are lost, as in a
@@ -89,11 +88,14 @@ func (d *driver) halt() {
 		m.close()
 	}
 	d.actors.Wait()
-	// The actors' goroutines have exited, but a goroutine that reads from a peer could still run an actor inline.
-	// Mark each actor as stopped to prevent that.
+	// The actors' goroutines have exited, but a timer or a goroutine that reads from a peer could still run an actor
+	// inline. Mark each actor as stopped to prevent that.
 	for i := range d.turns {
 		d.turns[i].mu.Lock()
 		d.turns[i].stopped = true
+		if timer := d.turns[i].clock.timer; timer != nil {
+			timer.Stop()
+		}
 		d.turns[i].mu.Unlock()
 	}
 	d.workers.Wait()
@@ -145,18 +147,13 @@ func (d *driver) step(id replica.ActorID, owner bool) (next actorSet) {
 	if id == replica.ToCore {
 		d.lowLoad.Events(len(events) + len(requests))
 	}
-	passed := int(began.Sub(d.began)/(settings.TickMS*time.Millisecond)) - t.ticksReported
+	passed := int(began.Sub(d.began)/tickInterval) - t.clock.reported
 	if passed <= 0 && len(events) == 0 && len(requests) == 0 {
 		return 0 // another goroutine has already drained the mailbox
 	}
 	out := &t.out
 	if passed > 0 {
-		t.ticksReported += passed
-		if tick := (replica.TickEvent{To: id, Ticks: passed}); id == replica.ToLog {
-			d.stepWAL(tick, out) // a tick can cause a WAL write, which the metrics must count
-		} else {
-			actor.Step(tick, out)
-		}
+		d.deliverTicks(id, passed, out)
 	}
 	for _, ev := range events {
 		if replica.PersistOf(ev) == nil {
@@ -181,6 +178,7 @@ func (d *driver) step(id replica.ActorID, owner bool) (next actorSet) {
 		return 0
 	}
 	next = d.carryOut(id, out)
+	d.scheduleTick(id, passed > 0, len(requests) > 0 || !onlyHeartbeats(events))
 	if id == replica.ToCore && passed > 0 {
 		d.expirePeers()
 	}
@@ -253,23 +251,6 @@ func (d *driver) carryOut(id replica.ActorID, out *replica.Output) (next actorSe
 
 // post queues an event for the actor to which it is addressed, and wakes that actor's goroutine.
 func (d *driver) post(ev replica.Event) { d.mailboxes[replica.ActorOf(ev)].put(ev) }
-
-// tick wakes every actor once per tick interval, until the driver stops. It queues no event: step reads the clock
-// and tells the actor how many ticks have passed.
-func (d *driver) tick() {
-	ticker := time.NewTicker(settings.TickMS * time.Millisecond)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-d.stop:
-			return
-		case <-ticker.C:
-			d.runOrWake(1 << replica.ToCore)
-			d.mailboxes[replica.ToLog].signal()
-			d.mailboxes[replica.ToApply].signal()
-		}
-	}
-}
 
 // fail records the first fatal error, and closes d.failed.
 func (d *driver) fail(err error) {

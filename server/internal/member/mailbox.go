@@ -27,6 +27,7 @@ type mailbox struct {
 	requests  []*replica.Request
 	scheduled bool // some goroutine is responsible for draining the mailbox
 	ownerOnly bool // a queued event may be slow, so only the actor's own goroutine may take it
+	sleeping  bool // the actor may not run at the next tick, so addLazy must wake it
 	closed    bool
 	wake      chan struct{}
 
@@ -72,11 +73,24 @@ func (m *mailbox) schedule() bool {
 }
 
 // addLazy adds an event that isn't urgent, without waking the actor. The actor processes the event the next time
-// it runs, at the next clock tick at the latest.
+// it runs, at the next clock tick at the latest. Only an actor that sleeps through ticks is woken.
 func (m *mailbox) addLazy(ev replica.Event) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
 	m.events = append(m.events, ev)
+	sleeping := m.sleeping
+	m.mu.Unlock()
+	if sleeping {
+		m.signal()
+	}
+}
+
+// sleep reports whether the actor may sleep through ticks, which requires that no event is queued. The sleep lasts
+// until take next returns an event or a request.
+func (m *mailbox) sleep() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.sleeping = len(m.events) == 0
+	return m.sleeping
 }
 
 // addWait is like add, but blocks while mailboxBacklog or more events are queued. If the mailbox is closed, it
@@ -130,6 +144,7 @@ func (m *mailbox) take(owner bool) (events []replica.Event, requests []*replica.
 		return nil, nil, false
 	}
 	events, requests = m.events, m.requests
+	m.sleeping = m.sleeping && len(events)+len(requests) == 0
 	m.events, m.requests, m.scheduled, m.ownerOnly = m.spareEvents[:0], m.spareRequests[:0], false, false
 	m.mu.Unlock()
 	m.spareEvents, m.spareRequests = events, requests

@@ -55,6 +55,7 @@ func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, trac
 	return &Member{
 		set: set, log: log, metrics: counts, tracer: tracer, removed: removed, auth: auth,
 		backups: make(chan struct{}, 1), stopped: make(chan struct{}), draining: make(chan struct{}),
+		published: published{leaderLost: make(chan struct{}, 1)},
 	}, nil
 }
 
@@ -116,6 +117,10 @@ func (m *Member) EndStreams() { m.endStreams.Do(func() { close(m.draining) }) }
 // Draining returns a channel that is closed when EndStreams is called, to tell long-running requests to end.
 // Package api finds this method through a type assertion.
 func (m *Member) Draining() <-chan struct{} { return m.draining }
+
+// LeaderLost returns a channel, for a single receiver, that is signaled when this member no longer has a leader.
+// Package api finds this method through a type assertion.
+func (m *Member) LeaderLost() <-chan struct{} { return m.published.leaderLost }
 
 // EndRequests cancels all streams, and all requests that are waiting for a response. The caller then calls Halt
 // and Close.

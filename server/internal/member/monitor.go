@@ -66,11 +66,11 @@ func (m *Member) dialled(peer raft.NodeID, refusal *transport.Refusal) {
 	}
 }
 
-// tickMonitor calls the recovery monitor's Tick method, at most once per recovery.TickEvery, and performs the
+// tickMonitor calls the recovery monitor's Tick method, about once per recovery.TickEvery, and performs the
 // actions that Tick returns: posting events, reconnecting peers, querying peers or failing this member. The caller
 // must be running the core actor, which owns the Raft state.
 func (m *Member) tickMonitor(now time.Time) {
-	if now.Sub(m.monitor.ticked) < recovery.TickEvery {
+	if now.Sub(m.monitor.ticked) < recovery.TickEvery-tickInterval/2 { // an idle core wakes up just once in that time
 		return
 	}
 	m.monitor.ticked = now

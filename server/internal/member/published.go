@@ -46,6 +46,7 @@ type published struct {
 	stateAgreed     atomic.Uint64
 	stateDiffers    atomic.Bool               // the members' state hashes differ, and none has a majority
 	leaderlessSince atomic.Pointer[time.Time] // nil while there is a leader
+	leaderLost      chan struct{}             // see Member.LeaderLost
 }
 
 // setRaft stores Raft's status for other goroutines to read, and notes since when there has been no leader. The
@@ -65,6 +66,15 @@ func (p *published) setRaft(st raft.Status) {
 		// includes the monotonic clock, so a change of the system time doesn't look like an outage
 		now := time.Now()
 		p.leaderlessSince.Store(&now)
+		p.signalLeaderLost()
+	}
+}
+
+// signalLeaderLost wakes the receiver of Member.LeaderLost. It never blocks.
+func (p *published) signalLeaderLost() {
+	select {
+	case p.leaderLost <- struct{}{}:
+	default:
 	}
 }
 

@@ -16,10 +16,10 @@ import (
 //
 // The log actor, which writes the WAL, blocks on the disk, so only its own goroutine runs its turns.
 type turn struct {
-	mu            sync.Mutex
-	out           replica.Output
-	ticksReported int // ticks reported to the actor so far
-	stopped       bool
+	mu      sync.Mutex
+	out     replica.Output
+	clock   actorClock
+	stopped bool
 }
 
 // actorSet is a set of actors, with one bit for each replica.ActorID.

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/capacity"
+	"github.com/holdfast-db/holdfast/internal/periodic"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/state"
@@ -83,13 +84,11 @@ func (g *Guard) Run(stopping <-chan struct{}) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer g.asking.Wait()
 	defer cancel()
-	ticker := time.NewTicker(checkPeriod)
-	defer ticker.Stop()
 	for {
 		select {
 		case <-stopping:
 			return
-		case now := <-ticker.C:
+		case now := <-periodic.Next(checkPeriod):
 			g.check(ctx, now)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/holdfast-db/holdfast/internal/periodic"
 	"github.com/holdfast-db/holdfast/transport/tcp"
 )
 
@@ -64,13 +65,11 @@ const roundTripEvery = time.Second
 
 // SampleRoundTrips samples the links' round trips until the member stops.
 func (m *Metrics) SampleRoundTrips(member Member, stopped <-chan struct{}) {
-	ticker := time.NewTicker(roundTripEvery)
-	defer ticker.Stop()
 	for {
 		select {
 		case <-stopped:
 			return
-		case <-ticker.C:
+		case <-periodic.Next(roundTripEvery):
 			for _, p := range member.Links() {
 				if p.Connected && p.RoundTrip > 0 {
 					m.times.roundTrips.WithLabelValues(p.ID.String()).Observe(p.RoundTrip.Seconds())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/periodic"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/state"
 )
@@ -50,13 +51,11 @@ func (d *disarmer) shouldDisarm(raised bool, bytes int64) (disarm bool) {
 // autoDisarm disarms this member's NOSPACE when there is room again, until the
 // member stops. An alarm for another member, or for none in particular (0), stays.
 func (u *Upkeep) autoDisarm(d *disarmer) {
-	ticker := time.NewTicker(spaceCheckInterval)
-	defer ticker.Stop()
 	for {
 		select {
 		case <-u.stopping:
 			return
-		case <-ticker.C:
+		case <-periodic.Next(spaceCheckInterval):
 			if bytes := u.member.Status().Bytes; d.shouldDisarm(u.hasNoSpace(), bytes) && u.disarm() {
 				u.log.Info("alarm disarmed", "alarm", state.AlarmNoSpace.String(), "from", settings.Hex(u.set.Member), "bytes", bytes, "below", d.below)
 				d.checksBelow = 0

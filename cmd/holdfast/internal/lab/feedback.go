@@ -69,6 +69,7 @@ var invariantHarms = []harm{
 	{"V5 ", "a member kept a request after its response, so its memory grows without bound"},
 	{"V6 ", "a member that was added or restarted does not count toward a quorum, so the cluster tolerates fewer failures"},
 	{"V7 ", "with slow disks, the cluster elected no stable leader, so it accepts no writes"},
+	{"V8 ", "a member had work at a tick through which a server would sleep, so that work would be late"},
 }
 
 // stepHarms is keyed by the lines of the labs' scenarios.

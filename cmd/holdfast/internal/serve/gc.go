@@ -6,6 +6,8 @@ import (
 	"runtime/metrics"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/periodic"
 )
 
 // Go lets the heap grow in proportion to what is live. A member's live heap is
@@ -43,13 +45,11 @@ func tuneGC(stop <-chan struct{}) {
 	}
 	var gc collector
 	gc.tune()
-	ticker := time.NewTicker(gcPeriod)
-	defer ticker.Stop()
 	for {
 		select {
 		case <-stop:
 			return
-		case <-ticker.C:
+		case <-periodic.Next(gcPeriod):
 			gc.tune()
 		}
 	}

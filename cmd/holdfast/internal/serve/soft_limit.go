@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/capacity"
+	"github.com/holdfast-db/holdfast/internal/periodic"
 	"github.com/holdfast-db/holdfast/server"
 )
 
 // softLimitPeriod is how soon the soft limit follows memory that is allocated off the heap.
-const softLimitPeriod = 250 * time.Millisecond
+const softLimitPeriod = 200 * time.Millisecond
 
 // limitPeriod is how often the container's limit is read; a container can be resized.
 const limitPeriod = 5 * time.Second
@@ -41,8 +42,6 @@ func keepSoftLimit(bound func() int64, stop <-chan struct{}) {
 	}
 	current := debug.SetMemoryLimit(-1)
 	defer debug.SetMemoryLimit(current)
-	ticker := time.NewTicker(softLimitPeriod)
-	defer ticker.Stop()
 	collected := nextCollection()
 	for {
 		// Setting the limit stops the world for a moment, so small changes are skipped.
@@ -55,7 +54,7 @@ func keepSoftLimit(bound func() int64, stop <-chan struct{}) {
 		select {
 		case <-stop:
 			return
-		case <-ticker.C:
+		case <-periodic.Next(softLimitPeriod):
 		case <-collected:
 			collected = nextCollection()
 		}

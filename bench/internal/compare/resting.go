@@ -1,0 +1,40 @@
+package compare
+
+import (
+	"context"
+	"time"
+)
+
+// The row in this file measures what a cluster costs while no client sends requests.
+
+const restTime = 15 * time.Second
+
+const atRest topic = "No load (three members)"
+
+var resting = &stage{name: "three idle members", programs: servers, members: 3}
+
+var restingRows = []row{
+	{42, atRest, "idle member", resting, 3, []figure{{cpuPerSecond, atMost(0.75)}, {resident, atMost(1)}}, idleCost},
+}
+
+// idleCost measures the CPU time per second and the resident memory of a member, as means over all members.
+func idleCost(ctx context.Context, s *subject) (sample, error) {
+	before, err := s.CPU()
+	if err != nil {
+		return nil, err
+	}
+	began := time.Now()
+	if err := sleep(ctx, s.shortened(restTime)); err != nil {
+		return nil, err
+	}
+	cpu, bytes := -before, int64(0)
+	for _, m := range s.Members {
+		u, err := m.Usage()
+		if err != nil {
+			return nil, err
+		}
+		cpu, bytes = cpu+u.CPU, bytes+u.RSSBytes
+	}
+	members := float64(len(s.Members))
+	return sample{cpuPerSecond: float64(cpu) / time.Since(began).Seconds() / members, resident: float64(bytes) / members}, nil
+}

@@ -1,0 +1,38 @@
+package raft
+
+// IdleTicks returns how many of the next ticks are certain to cause no output, unless other input
+// arrives first. A driver that has collected all output may sleep through that many ticks, and call
+// [Node.Tick] for each of them when it wakes up, before it passes any other input.
+//
+// The result is 0 while the member has no leader. A follower is idle for at most half an election
+// timeout after the leader's last message, so that a driver that wakes up late still processes the
+// queued heartbeats before the election timeout expires.
+func (n *Node) IdleTicks() int {
+	switch {
+	case n.leader == 0 || !n.announced || n.halted():
+		return 0
+	case len(n.reads.forwarded) > 0 || n.log.commit > n.writer.issuedState.Commit:
+		return 0
+	case n.role == Leader:
+		return max(n.leaderIdleTicks(), 0)
+	}
+	return max(min(n.cfg.ElectionTicks/2, n.electionTimeout)-n.electionElapsed-1, 0)
+}
+
+// leaderIdleTicks returns the number of ticks before the first one at which tickLeader has work.
+func (n *Node) leaderIdleTicks() int {
+	l := n.leaderState
+	if l.transferee != 0 || l.reads.current.number != 0 || !n.quorumActive() {
+		return 0
+	}
+	next := n.cfg.HeartbeatTicks - l.heartbeatElapsed
+	for _, p := range l.progress {
+		if p.departing || p.state == SnapshotTransfer || p.state == Replicate && p.commitSent < n.log.commit {
+			return 0
+		}
+		if p.active(n.cfg.ElectionTicks) { // CheckQuorum may fail once this follower counts as silent
+			next = min(next, n.cfg.ElectionTicks-p.silentTicks)
+		}
+	}
+	return next - 1
+}

@@ -1,0 +1,89 @@
+package replica
+
+import "github.com/holdfast-db/holdfast/raft"
+
+// This file lets a driver sleep through the ticks at which an actor has nothing to do. Work that a tick starts must be
+// accounted for here, or it starts late in the server. The simulator delivers every tick, and checks that no idle tick
+// has output.
+
+// IdleTicks returns how many of the next ticks are certain to have no work for the actor id, unless another event
+// arrives first. The driver may sleep through those ticks. When it wakes up, it must deliver each of them as a separate
+// [TickEvent] before any other event, because a TickEvent for many ticks reports a stall.
+//
+// The start of a snapshot is not accounted for: a snapshot that becomes due at an idle tick begins when the core next
+// runs. IdleTicks may be called only by the goroutine that runs the actor, after Flush.
+func (r *Replica) IdleTicks(id ActorID) int {
+	switch id {
+	case ToCore:
+		return r.Core.idleTicks()
+	case ToLog:
+		return r.Log.idleTicks()
+	}
+	return r.Apply.idleTicks()
+}
+
+// ticksBefore returns the number of ticks after now and before due.
+func ticksBefore(due, now uint64) int {
+	const most = 1 << 30 // fits an int on every platform
+	return int(min(max(due, now+1)-now-1, most))
+}
+
+// nextMultiple returns the first multiple of period after now.
+func nextMultiple(period, now uint64) uint64 { return now - now%period + period }
+
+func (c *Config) ticksPerSecond() uint64 { return uint64(max(1_000_000/c.TickMicros, 1)) }
+
+func (c *Core) idleTicks() int {
+	w := &c.writes
+	requests := len(w.own) + len(w.later) + len(w.foreign) + len(w.internal) + len(w.reconfigure) +
+		len(c.reads.waiting) + c.reads.inFlight + len(c.leaseRequests.order) + len(c.transfers)
+	if requests > 0 || c.log.writing || c.log.low || len(c.joining) > 0 || c.outvoted.at != 0 {
+		return 0
+	}
+	if c.role == raft.Leader && c.handOver.shortOfRoom != c.node.ShortOfRoom() {
+		return 0
+	}
+	idle := c.node.IdleTicks()
+	if _, changes := c.node.MarksMoved(); changes != c.marks.changes {
+		idle = min(idle, ticksBefore(c.marks.due, c.now))
+	}
+	return idle
+}
+
+func (l *Log) idleTicks() int {
+	if !l.marked {
+		return 0
+	}
+	now := uint64(l.ticks)
+	due := nextMultiple(l.cfg.ticksPerSecond(), now)
+	if l.cfg.ScrubTicks != 0 && !l.scrub.pass.jobRunning {
+		due = min(due, uint64(l.scrub.due))
+	}
+	return ticksBefore(due, now)
+}
+
+func (a *Apply) idleTicks() int {
+	if a.discarded || a.pending.low < a.pending.high || len(a.ready) > 0 {
+		return 0
+	}
+	// Wake up every second, together with the log actor, so that few ticks delay the next event.
+	due := nextMultiple(a.cfg.ticksPerSecond(), a.now)
+	if a.readUntil > a.now {
+		due = min(due, a.readUntil)
+	}
+	if every := uint64(a.cfg.WatchProgressTicks); every > 0 {
+		due = min(due, nextMultiple(every, a.now))
+	}
+	if a.lessor.term == 0 {
+		return ticksBefore(due, a.now)
+	}
+	if a.cfg.CheckpointTicks != 0 {
+		due = min(due, a.checkpoints.next)
+	}
+	if first, ok := a.lessor.queue.Min(); ok {
+		// A sleeping actor doesn't notice a stall. It must be awake for an election timeout before a lease's deadline,
+		// because a stall in that time delays the expiry (see stalls).
+		due = min(due, first.tick()-min(first.tick(), uint64(a.cfg.ElectionTicks)))
+	}
+	return ticksBefore(due, a.now)
+}

@@ -1,0 +1,28 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/holdfast-db/holdfast/server/replica"
+)
+
+// checkIdle checks V8: a tick that an actor has declared idle (replica.Replica.IdleTicks) has no output. The server
+// sleeps through such ticks, so their output would be late. checkIdle runs after each turn, in which the actor
+// received a.turnTicks ticks and the events in a.events.
+func (n *Node) checkIdle(a *actor) {
+	if len(a.events) > 0 {
+		a.idleTicks = 0
+	} else if a.idleTicks -= a.turnTicks; a.idleTicks >= 0 && a.turnTicks > 0 && hasTimelyOutput(&a.out) {
+		n.w.fail(Stuck, "V8 idle ticks have no work", uint8(n.id), "n%d's %s actor had output at a tick that it had declared idle: %d frames, %d events, %d jobs",
+			n.id, actorNames[a.id], len(a.out.Frames), len(a.out.Events), len(a.out.Jobs))
+	}
+	if a.idleTicks <= 0 && a.out.Fatal == nil {
+		a.idleTicks = n.rep.IdleTicks(a.id)
+	}
+}
+
+// hasTimelyOutput reports whether out has any action except the start of a snapshot, which may be late.
+func hasTimelyOutput(out *replica.Output) bool {
+	return len(out.Frames)+len(out.Jobs)+len(out.Timers)+len(out.Snapshots)+len(out.Trace) > 0 || out.Removed || out.Fatal != nil ||
+		slices.ContainsFunc(out.Events, func(ev replica.Event) bool { return !replica.BeginsSnapshot(ev) })
+}
