@@ -338,6 +338,7 @@ import "embed"
 //go:embed server/replica/salvage.go
 //go:embed server/replica/scrub.go
 //go:embed server/replica/snapshot_files.go
+//go:embed server/replica/snapshot_schedule.go
 //go:embed server/replica/snapshots.go
 //go:embed server/replica/stalls.go
 //go:embed server/replica/state_hash.go

@@ -1,11 +1,13 @@
 package sim
 
 import (
+	"math"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
 // snapshotFilesMax is the most snapshot files that a member can have: two retained snapshots, a new snapshot whose
@@ -30,6 +32,9 @@ func (w *World) checkBounded() {
 			w.fail(Stuck, "V4 bounded log", uint8(n.id), "n%d keeps %d segments of %d bytes, at most %d are allowed: %s",
 				n.id, len(segments), w.plan.Replica.SegmentBytes, most, strings.Join(segments, " "))
 		}
+		if spares, most := n.list("", ".spare"), n.sparesMax(); len(spares) > most {
+			w.fail(Stuck, "V4 bounded log", uint8(n.id), "n%d keeps %d spare segments, at most %d are allowed", n.id, len(spares), most)
+		}
 	}
 }
 
@@ -40,8 +45,24 @@ func (w *World) checkBounded() {
 // take up half of a small segment.
 func (n *Node) segmentsMax() int {
 	k := n.w.plan.Replica
-	log := 4*max(k.SnapshotLogBytesMin, 256<<10) + (int64(k.CatchUpEntries)+int64(n.tailMax))*int64(8<<10)
+	log := 4*max(k.SnapshotLogBytesMin, n.deferralMax(), 256<<10) + (int64(k.CatchUpEntries)+int64(n.tailMax))*int64(8<<10)
 	return int(2*log/k.SegmentBytes) + 12
+}
+
+// deferralMax returns the most log until which the member may defer a snapshot of a small state.
+func (n *Node) deferralMax() int64 {
+	k := n.w.plan.Replica
+	return min(k.SnapshotLogBytes, k.DiskBudgetBytes/2)
+}
+
+// sparesMax returns a bound on the member's spare segments: they take at most half of the disk budget. Recovery may
+// add a spare, and a failed removal leaves a file behind until the next start.
+func (n *Node) sparesMax() int {
+	if n.disk.errors > 0 {
+		return math.MaxInt
+	}
+	k := n.w.plan.Replica
+	return max(int(k.DiskBudgetBytes/2/k.SegmentBytes), wal.SparesDefault) + 1
 }
 
 // list returns the names with one of the suffixes in a subdirectory of the member's data directory.

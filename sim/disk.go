@@ -70,6 +70,8 @@ type diskState struct {
 	troubles []*trouble
 	// full: the machine's disk has no room to spare now.
 	full bool
+	// measureAt is the time at which the member next measures its disk space.
+	measureAt int64
 	// slow is added to every sync, µs.
 	slow int64
 	// blocked are the threads of the process that wait for a sync.
@@ -250,6 +252,19 @@ func (n *Node) removeTrouble(t *trouble) {
 // operator would end it.
 func (n *Node) stuck() bool {
 	return n.up && (n.disk.hung || slices.ContainsFunc(n.disk.blocked, func(t *thread) bool { return t.until > n.w.now+second }))
+}
+
+// reportDiskSpace tells the member twice per second how much space its disk has, if the plan has a disk budget.
+func (n *Node) reportDiskSpace() {
+	if n.w.plan.Replica.DiskBudgetBytes <= 0 || n.w.now < n.disk.measureAt || n.rep == nil {
+		return
+	}
+	n.disk.measureAt = n.w.now + 500*millisecond
+	space := n.fs.Space()
+	if space < 0 {
+		space = 1 << 40
+	}
+	n.enqueue(replica.DiskSpaceEvent{Bytes: space})
 }
 
 // repairDisk ends all faults of the disk, and all planned stops.

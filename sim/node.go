@@ -158,6 +158,7 @@ func (n *Node) config() replica.Config {
 	c.BatchCommandsMax, c.BatchBytesMax = k.BatchCommandsMax, k.BatchBytesMax
 	c.ApplyGapMax, c.ApplyBytesMax, c.PendingMax = k.ApplyGapMax, k.ApplyBytesMax, k.PendingMax
 	c.SnapshotLogBytesMin, c.CatchUpEntries = k.SnapshotLogBytesMin, k.CatchUpEntries
+	c.SnapshotLogBytes, c.DiskBudgetBytes = k.SnapshotLogBytes, k.DiskBudgetBytes
 	c.HashEntries = k.HashEntries
 	c.ScrubTicks, c.ScrubPauseTicks = k.ScrubTicks, k.ScrubPauseTicks
 	c.MessageEntriesMax, c.MessageBytesMax = r.MessageEntriesMax, r.MessageBytesMax
@@ -183,6 +184,7 @@ func (n *Node) ticked() {
 	if n.frozenUntil <= n.w.now {
 		n.tick()
 		n.compareStates()
+		n.reportDiskSpace()
 	}
 	n.scheduleTick()
 }

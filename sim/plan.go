@@ -88,6 +88,9 @@ type ReplicaKnobs struct {
 	CheckpointTicks     int
 	PriorityRevoke      bool
 	LongFirstWait       bool // Config.ShortFirstWait is off
+	// DiskBudgetBytes, if positive, also makes members measure their disks' space, so that they can defer snapshots.
+	DiskBudgetBytes  int64
+	SnapshotLogBytes int64
 }
 
 // NetKnobs describe every link. Rates are parts per million of frames.
@@ -156,6 +159,7 @@ func newPlan(o Options) Plan {
 	p.Raft = drawRaft(d)
 	p.Replica = drawReplica(d)
 	drawScrub(newDraw(o.Seed, "scrub"), &p.Replica)
+	drawDeferral(newDraw(o.Seed, "deferral"), &p.Replica)
 	p.Net = drawNet(d)
 	p.Disk = drawDisk(d)
 	p.Load = drawLoad(d)
@@ -233,6 +237,15 @@ func drawReplica(d draw) ReplicaKnobs {
 func drawScrub(d draw, k *ReplicaKnobs) {
 	k.HashEntries = pick(d, 0, 8, 64, 64)
 	k.ScrubTicks, k.ScrubPauseTicks = pick(d, 0, 100, 100, 500), pick(d, 0, 1, 5)
+}
+
+// drawDeferral lets members defer their snapshots in some runs. A simulated state is too small to defer a snapshot by
+// its own size, so most of these runs set the interval. The smallest budget has room for only a part of that interval.
+func drawDeferral(d draw, k *ReplicaKnobs) {
+	if d.percent(30) {
+		k.SnapshotLogBytes = pick[int64](d, 0, 2, 4, 8) * min(k.SnapshotLogBytesMin, 128<<10)
+		k.DiskBudgetBytes = 8*k.SegmentBytes + pick[int64](d, 256<<10, 1<<20, 64<<20)
+	}
 }
 
 // drawSnapshotBytes draws by how much the log may grow before the next

@@ -433,6 +433,8 @@ func (p *Plan) problem() string {
 		return fmt.Sprintf("Net.DelayShape must be one of %s, not %q", strings.Join(delayShapes, ", "), p.Net.DelayShape)
 	case p.Raft.HeartbeatTicks >= p.Raft.ElectionTicks:
 		return "Raft.HeartbeatTicks must be below Raft.ElectionTicks"
+	case p.Replica.SnapshotLogBytes < 0 || p.Replica.DiskBudgetBytes < 0:
+		return "Replica.SnapshotLogBytes and Replica.DiskBudgetBytes must not be negative"
 	case p.Replica.SegmentBytes < 16<<10:
 		return "Replica.SegmentBytes must be at least 16384"
 	}

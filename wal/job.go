@@ -93,6 +93,9 @@ func (l *Log) Checkpoint() {
 	}
 }
 
+// SetSparesMax changes Options.SparesMax to n, which must be positive. A job removes the surplus spares.
+func (l *Log) SetSparesMax(n int) { l.o.SparesMax = n }
+
 // SetPeers records the highest term and log index known to be durable on each other member (see
 // [PeerMark]), and schedules a superblock write that stores them. They are used to detect a peer that
 // restarts with less data.

@@ -41,7 +41,8 @@ type Options struct {
 const (
 	// TailBytesDefault is roughly the size of the entries that package raft keeps in memory.
 	TailBytesDefault = 8 << 20
-	// SparesDefault is large enough that a log under steady load never creates a new file.
+	// SparesDefault suits a log that is compacted every few segments. If a compaction releases more segments than
+	// Options.SparesMax, the log later creates new files and fills them with zeros.
 	SparesDefault = 4
 )
 

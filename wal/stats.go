@@ -55,13 +55,16 @@ func (s *Stats) count(h *header, bytes int) {
 // which should be the newest snapshot's last index. The count then includes batches written before Open.
 // Without those batches, a member that restarts frequently would never take a snapshot, or would take
 // one only just after a restart, when its state machine has applied few entries.
-func (l *Log) CountFrom(last raft.Index) {
-	l.stats.BytesSinceSnapshot = 0
+func (l *Log) CountFrom(last raft.Index) { l.stats.BytesSinceSnapshot = uint64(l.BytesAfter(last)) }
+
+// BytesAfter returns the size on disk of the batches that contain entries with indexes above i.
+func (l *Log) BytesAfter(i raft.Index) (bytes int64) {
 	for _, s := range l.state.spans {
-		if s.last > last {
-			l.stats.BytesSinceSnapshot += uint64(batchBlocks(int(s.bytes))) * blockBytes
+		if s.last > i {
+			bytes += int64(batchBlocks(int(s.bytes))) * blockBytes
 		}
 	}
+	return bytes
 }
 
 // NewestFrom returns the first index of the shortest suffix of the log that occupies at least the given

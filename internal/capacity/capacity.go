@@ -21,6 +21,10 @@ func Memory(quota int64) int64 { return linear(quota, MemoryPerQuota, MemoryBase
 // A quota of 0 or less means no quota, and the result is 0: no bound.
 func Disk(quota int64) int64 { return linear(quota, DiskPerQuota, DiskBase) }
 
+// SegmentDescriptors returns how many of a process's file descriptors are set aside for the WAL segments that a member
+// keeps open because it defers snapshots. limit is the process's limit. If limit is 0, so is the result: no bound.
+func SegmentDescriptors(limit uint64) uint64 { return min(limit/8, 1024) }
+
 // DataFor is the inverse of Memory: the size of the store, as the quota counts it, that so much memory allows.
 // MemoryBase covers a member under heavy load. So that a small container can hold data at all, at most half of the
 // memory is reserved for that. A memory of 0 means no limit, and the result is 0: no bound.

@@ -123,6 +123,13 @@ func (m *Mem) SetSpace(bytes int64) {
 	m.space = bytes
 }
 
+// Space returns the bound that SetSpace has set, which is negative if there is none.
+func (m *Mem) Space() int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.space
+}
+
 // Used is the space that all files occupy, in bytes.
 func (m *Mem) Used() int64 {
 	m.mu.Lock()

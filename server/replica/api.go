@@ -98,8 +98,18 @@ type Config struct {
 	//   - the changes since the last snapshot, as the quota counts them, exceed both SnapshotLogBytesMin and
 	//     a quarter of the state's size.
 	//
-	// Under light load, a member occasionally takes a snapshot much earlier (see snapshots.due).
+	// If a [DiskSpaceEvent] has shown that there is room, the snapshot is deferred until the log or the changes are as
+	// large as the last snapshot, and the WAL keeps enough spare segments for that much log. Under light load, a
+	// member occasionally takes a snapshot much earlier (see snapshot_schedule.go).
 	SnapshotLogBytesMin int64
+	// SnapshotLogBytes, if positive, is the log or changes after which a snapshot is due, whatever the snapshot's size.
+	// A value above the thresholds of SnapshotLogBytesMin applies only as far as there is room.
+	SnapshotLogBytes int64
+	// DiskBudgetBytes and SegmentFilesMax limit how far snapshots are deferred. DiskBudgetBytes is the disk space for
+	// the WAL and the snapshots together. SegmentFilesMax is the number of file descriptors for the WAL's segments,
+	// each of which stays open. 0 means no limit.
+	DiskBudgetBytes int64
+	SegmentFilesMax int
 	// SnapshotBenches holds reusable buffers for writing snapshots. Replicas that run on the same goroutine
 	// may share it. If it is nil, the replica allocates its own.
 	SnapshotBenches *snapshot.Benches
@@ -146,7 +156,8 @@ type Config struct {
 	// checks its queue again: the events read for lagging watchers, and the keys visited by compaction.
 	WatchStepEvents, CompactStepKeys int
 	// QuotaBytes is the storage quota, or 0 for no limit. This package doesn't use the value to reject commands. It
-	// only speeds up compactions and snapshots when the memory that they will free is a large part of the quota.
+	// speeds up compactions and snapshots when the memory that they will free is a large part of the quota, and
+	// leaves disk space for a snapshot of this size.
 	QuotaBytes int64
 }
 
@@ -298,7 +309,13 @@ type (
 		// ManyChanges is true if replaying the changes since the last snapshot would make a restart slow, even
 		// if their log entries are small.
 		ManyChanges bool
+		// changes is the size of those changes, and stateBytes the size of the state, both as the quota counts them.
+		changes, stateBytes int64
 	}
+	// DiskSpaceEvent reports how much disk space this member can use: the free space of the WAL's file system, plus
+	// the size of the member's WAL and snapshots. Bytes is 0 if that is unknown. A driver may send the event every few
+	// seconds. The member then uses spare space to write less (see Config.SnapshotLogBytesMin).
+	DiskSpaceEvent struct{ Bytes int64 }
 	// SnapshotArrivedEvent reports that a snapshot from a peer is complete, verified and durable in this
 	// member's directory. Bytes is the size of the file.
 	SnapshotArrivedEvent struct {

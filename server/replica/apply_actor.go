@@ -154,7 +154,8 @@ func (a *Apply) workSlice(out *Output) {
 // many have accumulated.
 func (a *Apply) report(out *Output) {
 	ev := AppliedEvent{Index: raft.Index(a.state.AppliedIndex()), Bytes: a.unreported, PendingFrom: a.pendingFrom(),
-		Answered: a.reported.Answered, Watched: len(a.sinks) > 0 || a.now < a.readUntil, ManyChanges: a.manyChanges()}
+		Answered: a.reported.Answered, Watched: len(a.sinks) > 0 || a.now < a.readUntil, ManyChanges: a.manyChanges(),
+		changes: a.changes(), stateBytes: a.state.Bytes()}
 	if ev.Bytes == 0 && ev == a.reported && a.answered-ev.Answered <= uint64(a.cfg.PendingMax/4) {
 		return
 	}
@@ -165,11 +166,13 @@ func (a *Apply) report(out *Output) {
 	out.Events = append(out.Events, ev)
 }
 
-// manyChanges reports whether enough has been written since the last snapshot to justify another. Bytes are counted
-// as for the storage quota, so a transaction that changes many keys counts in full even if its log entry is small.
+// changes returns the bytes written to the store since the last snapshot began. Bytes are counted as for the storage
+// quota, so a transaction that changes many keys counts in full even if its log entry is small.
+func (a *Apply) changes() int64 { return a.state.Store().Written() - a.snapshotAt }
+
+// manyChanges reports whether there have been enough changes since the last snapshot to justify another.
 func (a *Apply) manyChanges() bool {
-	s := a.state.Store()
-	return s.Written()-a.snapshotAt >= max(a.cfg.SnapshotLogBytesMin, s.Bytes()/4)
+	return a.changes() >= a.cfg.snapshotIntervalMin(a.state.Store().Bytes())
 }
 
 func (a *Apply) pendingFrom() uint64 { return a.pending.low }

@@ -60,6 +60,22 @@ func (c *Config) logDir() string {
 // snapshot is large (see snapshots.quietLog).
 func (c *Config) quietLogBytes() int64 { return min(8<<20, c.SnapshotLogBytesMin/8) }
 
+// lightLoad returns the definition of light load: the WAL grows by at most bytes in ticks. The default is 1 MiB in
+// 10 s.
+func (c *Config) lightLoad() (bytes, ticks uint64) {
+	return uint64(c.quietLogBytes() / 8), uint64(10 * c.ElectionTicks)
+}
+
+// snapshotIntervalMin returns the bytes of log or changes after which a snapshot of the given size is due, unless the
+// snapshot is deferred.
+func (c *Config) snapshotIntervalMin(size int64) int64 {
+	interval := max(c.SnapshotLogBytesMin, size/4)
+	if c.SnapshotLogBytes > 0 {
+		return min(interval, c.SnapshotLogBytes)
+	}
+	return interval
+}
+
 // validate returns an error that names the first invalid setting.
 func (c *Config) validate() error {
 	if c.Rand == nil || c.Dir == "" {
@@ -84,6 +100,9 @@ func (c *Config) validate() error {
 		if p.value <= 0 {
 			return fmt.Errorf("replica: %s must be positive, got %d", p.name, p.value)
 		}
+	}
+	if c.SnapshotLogBytes < 0 {
+		return fmt.Errorf("replica: SnapshotLogBytes must not be negative, got %d", c.SnapshotLogBytes)
 	}
 	if _, err := batch.New(c.BatchPolicy); err != nil {
 		return fmt.Errorf("replica: BatchPolicy: %w", err)

@@ -104,6 +104,9 @@ func (c *Core) Step(ev Event, out *Output) {
 		c.snaps.damaged(ev)
 	case marksTakenEvent:
 		c.marks.inFlight = false
+	case DiskSpaceEvent:
+		c.snaps.diskBytes = ev.Bytes
+		c.snaps.adjustSpares(c, out)
 	case diskLowEvent:
 		c.setLow(ev.Low)
 	case stuckEvent:
@@ -182,6 +185,7 @@ func (c *Core) noteApplied(ev AppliedEvent, out *Output) {
 	c.pendingFrom = ev.PendingFrom
 	c.revoking.applied(ev.Index)
 	c.reads.answered, c.watched, c.snaps.manyChanges = ev.Answered, ev.Watched, ev.ManyChanges
+	c.snaps.changes, c.snaps.stateBytes = ev.changes, ev.stateBytes
 	c.node.Applied(ev.Index)
 	c.snaps.retireAfterRestore(ev.Index, out)
 }

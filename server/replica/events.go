@@ -32,10 +32,13 @@ type (
 	// compactedEvent (log → core) reports that the WAL has been compacted for the snapshot Meta and now starts at the
 	// index First. Stats.BytesSinceSnapshot, which triggers the next snapshot, now counts from Meta.
 	compactedEvent struct {
-		Meta  raft.SnapshotMeta
-		First raft.Index
-		Stats wal.Stats
+		Meta     raft.SnapshotMeta
+		First    raft.Index
+		Stats    wal.Stats
+		Retained retainedLog
 	}
+	// sparesEvent (core → log) sets the maximum number of spare segments.
+	sparesEvent struct{ Max int }
 	// damagedEvent (log → core) reports that the file of Snapshot is corrupt or missing or, if Snapshot is
 	// zero, that the log up to To is unreliable. A new snapshot must replace the corrupt data.
 	damagedEvent struct {
@@ -154,6 +157,8 @@ func (PeerRefusedEvent) actor() ActorID     { return ToCore }
 func (OtherDiskEvent) actor() ActorID       { return ToCore }
 func (OutvotedEvent) actor() ActorID        { return ToCore }
 func (e JobDoneEvent) actor() ActorID       { return e.Job.Owner }
+func (DiskSpaceEvent) actor() ActorID       { return ToCore }
+func (sparesEvent) actor() ActorID          { return ToLog }
 func (retireEvent) actor() ActorID          { return ToLog }
 func (CopiesEvent) actor() ActorID          { return ToLog }
 func (compactedEvent) actor() ActorID       { return ToCore }

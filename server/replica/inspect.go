@@ -163,7 +163,7 @@ func QueuedIn(events []Event) (q Queued) {
 					q.Reads++
 				}
 			}
-		case FrameEvent, SubmitEvent, CopiesEvent, ReadLocalEvent, WatchOpenEvent, WatchCreateEvent, WatchCancelEvent, WatchProgressEvent, WatchGrantEvent, WatchCloseEvent:
+		case FrameEvent, SubmitEvent, DiskSpaceEvent, CopiesEvent, ReadLocalEvent, WatchOpenEvent, WatchCreateEvent, WatchCancelEvent, WatchProgressEvent, WatchGrantEvent, WatchCloseEvent:
 			q.Outside++
 		default:
 			q.Others++

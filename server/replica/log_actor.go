@@ -47,6 +47,8 @@ func (l *Log) Step(ev Event, out *Output) {
 		err = l.load(ev.Request, out)
 	case compactEvent:
 		err = l.compact(ev, out)
+	case sparesEvent:
+		l.wal.SetSparesMax(ev.Max)
 	case promiseEvent:
 		l.promise(ev.Hard)
 	case peerMarksEvent:
@@ -208,7 +210,8 @@ func (l *Log) compact(ev compactEvent, out *Output) error {
 	if err := l.retire(ev.Oldest.Last, ev.Meta.Last); err != nil {
 		return err
 	}
-	out.Events = append(out.Events, compactedEvent{Meta: ev.Meta, First: first, Stats: l.wal.Stats()})
+	retained := measureRetained(l.wal, ev.Oldest.Last.Index, ev.Meta.Last.Index)
+	out.Events = append(out.Events, compactedEvent{Meta: ev.Meta, First: first, Stats: l.wal.Stats(), Retained: retained})
 	return nil
 }
 

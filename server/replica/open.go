@@ -144,6 +144,8 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 		snaps:       snapshots{newest: meta, bytes: bytes, recoveredFrom: rec.Snapshot.Last.Index, replayTo: node.Commit()},
 	}
 	r.Core.log.stats = log.Stats()
+	r.Core.snaps.retained = measureRetained(log, rec.Snapshot.Last.Index, meta.Last.Index)
+	r.Core.snaps.stateBytes = r.Apply.state.Bytes()
 	return r, r.Core.openGate()
 }
 

@@ -43,12 +43,7 @@ type snapshots struct {
 	compacting bool
 	// notBefore is the tick of the next attempt after a snapshot failed for lack of space.
 	notBefore uint64
-	// calm marks the start of the current period of light load, in which the log has grown only slowly. It holds the
-	// tick and the log size at that time.
-	calm struct{ since, bytes uint64 }
-	// early is the tick of the last snapshot that was taken early because the load was light (see due), or 0.
-	early       uint64
-	manyChanges bool // see AppliedEvent
+	schedule
 	// outgoing lists the snapshots that are being sent, or were recently sent, to followers.
 	outgoing []outgoingSnapshot
 }
@@ -65,6 +60,9 @@ type outgoingSnapshot struct {
 	// outgoingCompactionsMax compactions the entries are no longer kept, so that a hung follower can't fill the
 	// leader's disk.
 	compactions int
+	// deferred is true if one of those compactions followed a deferred snapshot (see snapshot_schedule.go). The entries
+	// are then also discarded once the WAL has outgrown its room.
+	deferred bool
 }
 
 const outgoingCompactionsMax = 4
@@ -77,11 +75,13 @@ type writtenSnapshot struct {
 // maybeBegin compacts the WAL if a new snapshot is ready, and starts a snapshot if the log has grown
 // enough or corruption has been found.
 func (s *snapshots) maybeBegin(c *Core, out *Output) {
+	s.measureLoad(c)
 	if s.ready != nil && s.ready.meta.Last.Index+1 < c.node.FirstIndex() {
 		s.ready = nil // a newer snapshot from a peer has replaced the log
 	}
 	if s.ready != nil && !s.compacting && c.node.PersistedIndex() >= s.ready.meta.Last.Index {
 		s.compacting = true
+		s.adjustSpares(c, out)
 		ev := compactEvent{Meta: s.ready.meta, Oldest: s.newest, First: s.keepFrom(c), Keep: 8 * s.quietLog(c)}
 		ev.CatchUp, ev.CatchUpBytes = s.catchUp(c)
 		if s.newest.Last.Index < s.recoveredFrom || s.needsRepair() {
@@ -106,37 +106,12 @@ func (s *snapshots) maybeBegin(c *Core, out *Output) {
 	if !s.worthwhile(c) || !s.due(c) {
 		return
 	}
+	if s.calm {
+		s.calmSnapshot = c.moment()
+	}
 	s.writing = true
 	out.Events = append(out.Events, snapshotEvent{})
 }
-
-// due reports whether enough log has accumulated for another snapshot. A long log slows a restart, but frequent
-// snapshots take time from clients. The threshold is therefore high under load. Under light load, a snapshot is taken
-// early, after much less log, so that a restart in a quiet period has little to replay.
-func (s *snapshots) due(c *Core) bool {
-	slow, quiet := uint64(c.cfg.quietLogBytes()/8), uint64(10*c.cfg.ElectionTicks)
-	bytes := c.log.stats.BytesSinceSnapshot
-	if bytes < s.calm.bytes || bytes-s.calm.bytes > slow {
-		s.calm.since, s.calm.bytes = c.now, bytes
-	}
-	if s.manyChanges || bytes >= uint64(max(c.cfg.SnapshotLogBytesMin, s.bytes/4)) {
-		return true
-	}
-	if bytes < uint64(s.quietLog(c)) || c.now-s.calm.since < quiet {
-		return false
-	}
-	// A light but steady load would trigger one early snapshot after another. Space them out, so that on average they
-	// write no more bytes than light load may add to the log (slow bytes per quiet ticks).
-	if s.early > 0 && (c.now-s.early)/quiet*slow < uint64(s.bytes) {
-		return false
-	}
-	s.early = c.now
-	return true
-}
-
-// quietLog returns the number of bytes of log that trigger a snapshot under light load. WAL compaction keeps eight
-// times as many bytes for lagging followers.
-func (s *snapshots) quietLog(c *Core) int64 { return max(c.cfg.quietLogBytes(), s.bytes/32) }
 
 // worthwhile reports whether startup replay has finished, and a snapshot would cover at least half of
 // the entries since the last snapshot. During replay the state machine lags far behind the log, so a
@@ -152,9 +127,11 @@ func (s *snapshots) keepFrom(c *Core) raft.Index {
 	first := s.newest.Last.Index + 1 // s.newest is about to become the older snapshot
 	last := s.ready.meta.Last.Index
 	s.outgoing = slices.DeleteFunc(s.outgoing, func(h outgoingSnapshot) bool { return h.until != 0 && h.until <= c.now })
+	outgrown := s.retained.total+int64(c.log.stats.BytesSinceSnapshot) > max(s.walRoom(c), outgoingCompactionsMax*s.intervalMin(c))
 	for i := range s.outgoing {
 		h := &s.outgoing[i]
-		if h.compactions++; h.compactions <= outgoingCompactionsMax {
+		h.deferred = h.deferred || s.deferral(c) > s.intervalMin(c)
+		if h.compactions++; h.compactions <= outgoingCompactionsMax && !(h.deferred && outgrown) {
 			first = min(first, h.last.Index+1)
 		}
 	}
@@ -188,10 +165,11 @@ func (c *Core) snapshotRetryTicks() uint64 { return uint64(5 * c.cfg.ElectionTic
 // later.
 func (c *Core) snapshotWritten(meta raft.SnapshotMeta, bytes int64, err error, out *Output) {
 	s := &c.snaps
-	s.writing = false
+	s.writing, s.noSpace = false, errors.Is(err, vfs.ErrNoSpace)
 	switch {
-	case errors.Is(err, vfs.ErrNoSpace):
+	case s.noSpace:
 		s.notBefore = c.now + c.snapshotRetryTicks()
+		s.adjustSpares(c, out)
 	case err != nil:
 		out.Fatal = fmt.Errorf("%w: write a snapshot: %w", wal.ErrFailed, err)
 	case meta.Last.Index > s.newest.Last.Index: // false if a peer's newer snapshot was installed meanwhile
@@ -210,7 +188,7 @@ func (c *Core) compacted(ev compactedEvent, out *Output) {
 	s.compacting, c.log.stats = false, ev.Stats
 	if s.ready != nil && s.ready.meta.Last == ev.Meta.Last {
 		s.newest, s.bytes, s.damage.unreadable = ev.Meta, s.ready.bytes, false
-		s.ready = nil
+		s.ready, s.retained = nil, ev.Retained
 	}
 	c.node.Compact(ev.Meta, ev.First)
 	s.heal(ev.First, out)
@@ -219,6 +197,7 @@ func (c *Core) compacted(ev compactedEvent, out *Output) {
 // restored records that a peer's snapshot has replaced the log and the state.
 func (s *snapshots) restored(meta raft.SnapshotMeta, out *Output) {
 	s.newest, s.bytes, s.ready, s.installed = meta, s.arrived, nil, meta.Last
+	s.retained = retainedLog{}
 	// Forget all known corruption: installing the snapshot discards the whole log, including later entries.
 	s.damage = snapshotDamage{places: s.damage.places}
 	s.heal(meta.Last.Index+1, out)

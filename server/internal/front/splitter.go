@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/capacity"
 	"github.com/holdfast-db/holdfast/internal/portmux"
 	"github.com/holdfast-db/holdfast/internal/socket"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
@@ -47,7 +48,7 @@ func newSplitter(m *metrics.Metrics, source *tlsconf.Source, log *slog.Logger, s
 	s := &splitter{metrics: m, log: log, firstByteTimeout: set.Limits.FirstByte, handshakeTimeout: set.HandshakeTimeout(), grpc: portmux.NewHandoff(), http: portmux.NewHandoff(),
 		serving: make(chan struct{}), closed: make(chan struct{})}
 	_, descriptors := machine.Descriptors()
-	s.limit = newConnectionLimit(descriptors, set.Limits.WriteStall)
+	s.limit = newConnectionLimit(descriptors-capacity.SegmentDescriptors(descriptors), set.Limits.WriteStall)
 	if source != nil {
 		s.tls = source.Server()
 		noteOffers(s.tls)

@@ -95,7 +95,9 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 // Start starts the goroutines that run the replica and that watch the data directory. Open and Connect must have
 // been called.
 func (m *Member) Start() {
+	m.reportDiskSpace() // before the replica considers its first snapshot
 	m.driver.start()
+	m.driver.actors.Go(m.watchDiskSpace)
 	m.driver.actors.Go(m.watchDataDir)
 }
 

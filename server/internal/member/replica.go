@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/capacity"
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/machine"
@@ -30,6 +31,8 @@ func (m *Member) replicaConfig(fs disk.FS) replica.Config {
 	c.InflightMessagesMax = cmp.Or(int(set.MaxInflightAppends), c.InflightMessagesMax)
 	c.HashEntries = cmp.Or(set.Seams.HashEntries, c.HashEntries)
 	c.SnapshotLogBytesMin = cmp.Or(set.Seams.SnapshotLogBytes, c.SnapshotLogBytesMin)
+	_, descriptors := machine.Descriptors()
+	c.DiskBudgetBytes, c.SegmentFilesMax = capacity.Disk(set.Quota()), int(capacity.SegmentDescriptors(descriptors))
 	c.ScrubTicks = ticksIn(set.ScrubInterval)
 	c.CatchUpEntries = int(min(set.CatchUpEntries, math.MaxInt))
 	if set.Gates["LeaseCheckpoint"] {

@@ -1,0 +1,65 @@
+package member
+
+import (
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/platform"
+	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/wal"
+)
+
+// diskSpaceInterval is how often a member measures the space that its disk has for it.
+const diskSpaceInterval = 5 * time.Second
+
+// watchDiskSpace calls reportDiskSpace periodically, until the member halts.
+func (m *Member) watchDiskSpace() {
+	ticker := time.NewTicker(diskSpaceInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-m.driver.stop:
+			return
+		case <-ticker.C:
+			m.reportDiskSpace()
+		}
+	}
+}
+
+// reportDiskSpace tells the replica how much disk space it can use. The replica defers snapshots only while there is
+// room for the longer WAL.
+func (m *Member) reportDiskSpace() {
+	if m.set.Seams.FS == nil {
+		m.driver.post(replica.DiskSpaceEvent{Bytes: diskSpace(m.set.DataDir, m.logDir(), platform.FreeBytes)})
+	}
+}
+
+// diskSpace returns the free space of the WAL's file system plus the size of the member's WAL and snapshots, or 0 if
+// the free space is unknown. Other files, such as set-aside data, count as another program's.
+//
+// If the snapshots are on another file system, the sum still serves its purpose: the replica subtracts the space for
+// snapshots, and only the WAL's size depends on the remainder.
+func diskSpace(dataDir, logDir string, freeBytes func(string) (int64, bool)) int64 {
+	free, known := freeBytes(logDir)
+	if !known {
+		return 0
+	}
+	anyName := func(string) bool { return true }
+	return free + fileBytes(logDir, wal.IsName) + fileBytes(filepath.Join(dataDir, replica.SnapshotDir), anyName)
+}
+
+// fileBytes returns the total size of the files in dir whose names match. It skips files that it can't examine, which
+// errs on the side of less space.
+func fileBytes(dir string, match func(name string) bool) (bytes int64) {
+	entries, _ := os.ReadDir(dir)
+	for _, entry := range entries {
+		if !match(entry.Name()) {
+			continue
+		}
+		if info, err := entry.Info(); err == nil && info.Mode().IsRegular() {
+			bytes += info.Size()
+		}
+	}
+	return bytes
+}

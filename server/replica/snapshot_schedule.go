@@ -1,0 +1,166 @@
+package replica
+
+import (
+	"cmp"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/wal"
+)
+
+// This file decides when a snapshot is due, and how many spare segments the WAL keeps.
+//
+// A member that writes a snapshot of S bytes after every T bytes of WAL writes 1 + S/T bytes for each byte of WAL. A
+// longer interval T therefore saves writes, but a restart replays up to T bytes, and the disk holds up to 2T of WAL:
+//
+//	older snapshot          newest snapshot         next snapshot begins    ... and is durable
+//	      ├──────── T ────────────┼────────── T ────────────┼──── up to half the quota ────┤
+//
+// The interval is at least intervalMin, on any disk. A snapshot is deferred until T = S only while the disk budget
+// and the disk itself have room for that much WAL (see walRoom).
+
+// schedule is the core's state for these decisions.
+type schedule struct {
+	// diskBytes is the value of the last DiskSpaceEvent, or 0 if there was none.
+	diskBytes int64
+	// noSpace is true if the last snapshot failed for lack of space. diskBytes is then not trusted, because a file
+	// system doesn't report every limit, such as a user's quota.
+	noSpace bool
+	// retained describes the WAL before the newest snapshot.
+	retained retainedLog
+	// changes and stateBytes are those of the last AppliedEvent, and manyChanges is its ManyChanges.
+	changes, stateBytes int64
+	manyChanges         bool
+	// calm is true under light load. window is the start of the period in which the load is being measured.
+	calm   bool
+	window moment
+	// calmSnapshot is the moment at which the last snapshot under light load began, or zero.
+	calmSnapshot moment
+	// spares is the limit on spare segments that was last sent to the log actor.
+	spares int
+}
+
+// moment is a tick, with the number of bytes that the WAL had written by then.
+type moment struct{ tick, bytes uint64 }
+
+func (c *Core) moment() moment { return moment{c.now, c.log.stats.Bytes} }
+
+// retainedLog is the size of the WAL's entries that the newest snapshot covers.
+type retainedLog struct {
+	// total includes the entries that are kept only for followers.
+	total int64
+	// afterOlder counts only the entries after the older snapshot. The next snapshot makes them obsolete.
+	afterOlder int64
+}
+
+// measureRetained returns the retainedLog of a WAL, given the last indexes of the older and the newest snapshot.
+func measureRetained(log *wal.Log, older, newest raft.Index) retainedLog {
+	uncovered := log.BytesAfter(newest)
+	return retainedLog{total: log.BytesAfter(0) - uncovered, afterOlder: log.BytesAfter(older) - uncovered}
+}
+
+// due reports whether a snapshot should begin now.
+func (s *snapshots) due(c *Core) bool {
+	bytes := int64(c.log.stats.BytesSinceSnapshot)
+	if (s.manyChanges || bytes >= s.intervalMin(c)) && max(bytes, s.changes) >= s.deferral(c) {
+		return true
+	}
+	// The last snapshot was deferred, and another program has since taken the room for the WAL that this left
+	// behind. Release that WAL while a snapshot still fits.
+	if s.diskBytes > 0 && s.retained.afterOlder > max(s.walRoom(c), s.intervalMin(c)*3/2) {
+		return true
+	}
+	return s.dueEarly(c)
+}
+
+// dueEarly reports whether to take a snapshot because the load is light, so that a restart in a quiet period has
+// little to replay.
+func (s *snapshots) dueEarly(c *Core) bool {
+	if !s.calm || int64(c.log.stats.BytesSinceSnapshot) < s.quietLog(c) {
+		return false
+	}
+	if s.calmSnapshot.tick == 0 {
+		return true
+	}
+	// A light but steady load would trigger one early snapshot after another. Space them out in time, so that they
+	// write no more than a light load may add to the WAL, and by calmInterval.
+	bytes, ticks := c.cfg.lightLoad()
+	return (c.now-s.calmSnapshot.tick)/ticks*bytes >= uint64(s.bytes) &&
+		int64(c.log.stats.Bytes-s.calmSnapshot.bytes) >= s.calmInterval(c)
+}
+
+// intervalMin returns the bytes of WAL after which a snapshot is due if the disk has no room for more.
+func (s *snapshots) intervalMin(c *Core) int64 { return c.cfg.snapshotIntervalMin(s.bytes) }
+
+// deferral returns the bytes of WAL, or of changes, until which a snapshot is deferred. It has no effect if it is
+// below intervalMin.
+func (s *snapshots) deferral(c *Core) int64 {
+	// If the state has shrunk, the next snapshot is smaller than the last.
+	return min(cmp.Or(c.cfg.SnapshotLogBytes, min(s.bytes, s.stateBytes)), s.intervalMax(c))
+}
+
+// intervalMax returns the longest interval between snapshots for which there is room. The WAL must hold this
+// interval together with the entries that it already retains, and later together with the next interval.
+func (s *snapshots) intervalMax(c *Core) int64 {
+	room := s.walRoom(c)
+	return min(room/2, room-s.retained.total)
+}
+
+// segmentsOverhead is the number of segment files that two intervals of WAL may need in addition to their size:
+// partly used segments, the preallocated segment, and the spares that are always kept.
+const segmentsOverhead = 4 + wal.SparesDefault
+
+// walRoom returns the bytes that two intervals of WAL may occupy. The result is 0 if the disk's size is unknown.
+func (s *snapshots) walRoom(c *Core) int64 {
+	if s.noSpace {
+		return 0
+	}
+	// Set aside the two retained snapshots, a third, and the WAL that is written meanwhile (see signalLate). The
+	// state's size, as the quota counts it, is an upper estimate of the next snapshot's size. The third snapshot may
+	// come from a leader whose state has grown as far as the quota and a disk of this size allow.
+	size := max(s.bytes, s.stateBytes)
+	largest := max(size, min(c.cfg.QuotaBytes, s.diskBytes/3))
+	reserved := 2*size + largest + largest/2 + segmentsOverhead*c.cfg.SegmentBytes
+
+	room := (s.diskBytes - reserved) / 2 // leave the other half to other programs and members on the disk
+	if c.cfg.DiskBudgetBytes > 0 {
+		room = min(room, c.cfg.DiskBudgetBytes-reserved)
+	}
+	if c.cfg.SegmentFilesMax > 0 {
+		room = min(room, int64(c.cfg.SegmentFilesMax)*c.cfg.SegmentBytes)
+	}
+	return max(room-room/8, 0) // a batch never spans segments, so the end of each segment is unused
+}
+
+// quietLog returns the number of bytes of log that trigger a snapshot under light load. WAL compaction keeps eight
+// times as many bytes for lagging followers.
+func (s *snapshots) quietLog(c *Core) int64 { return max(c.cfg.quietLogBytes(), s.bytes/32) }
+
+// calmInterval returns the minimum bytes of WAL between two early snapshots. If there is room, early snapshots write
+// at most half as much as the WAL does.
+func (s *snapshots) calmInterval(c *Core) int64 {
+	return min(max(2*s.bytes, c.cfg.SnapshotLogBytes), s.intervalMax(c))
+}
+
+// measureLoad updates s.calm.
+func (s *snapshots) measureLoad(c *Core) {
+	bytes, ticks := c.cfg.lightLoad()
+	if busy := c.log.stats.Bytes-s.window.bytes > bytes; busy || c.now-s.window.tick >= ticks {
+		s.calm, s.window = !busy, c.moment()
+	}
+}
+
+// adjustSpares tells the log actor how many spare segments to keep, if that number has changed. A WAL compaction
+// releases one interval's segments at once, and the next interval needs as many. A segment that is not recycled must
+// be filled with zeros first, which doubles the bytes written to it.
+func (s *snapshots) adjustSpares(c *Core, out *Output) {
+	interval := max(s.intervalMin(c), s.deferral(c))
+	if s.calm {
+		interval = min(interval, s.calmInterval(c))
+	}
+	interval = min(interval, s.intervalMax(c))
+	spares := max(int((interval+interval/8)/c.cfg.SegmentBytes)+2, wal.SparesDefault)
+	if spares != cmp.Or(s.spares, wal.SparesDefault) {
+		s.spares = spares
+		out.Events = append(out.Events, sparesEvent{Max: spares})
+	}
+}
