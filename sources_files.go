@@ -344,6 +344,7 @@ import "embed"
 //go:embed server/replica/state_hash.go
 //go:embed server/replica/state_origin.go
 //go:embed server/replica/stats.go
+//go:embed server/replica/superblock_pace.go
 //go:embed server/replica/volumes.go
 //go:embed server/replica/writes.go
 //go:embed server/state/alarm.go

@@ -228,7 +228,7 @@ func (f *faultPlanner) replacing(n, fresh *Node) {
 	f.w.at(500*millisecond, eventRequest, 0, func() { f.replacing(n, fresh) })
 }
 
-// Damage that is found at once. The superblock follows the log within a second
+// Damage that is found at once. The superblock follows the log within seconds
 // (docs/log-format.md, "The superblock") and from then on proves what was lost, so
 // that a later start sees every loss in the same way. What the log itself proves,
 // by marks and by the batches behind, matters only at a start before that.

@@ -67,8 +67,8 @@
 // There are three proofs of durability:
 //
 //   - the synced position in a later batch;
-//   - the durable position in the superblock ([Floor]), which is updated about once
-//     per second and at a clean shutdown;
+//   - the durable position in the superblock ([Floor]), which is updated after
+//     [Log.Checkpoint] and at a clean shutdown;
 //   - the link in a later segment, since everything before a link was synced.
 //
 // To prove the newest batch, the owner calls [Log.Idle] after at most 20 ms without

@@ -18,7 +18,7 @@ import (
 // order. Random schedules are the simulator's business; here tests fix exactly
 // what happens.
 type cluster struct {
-	t     *testing.T
+	t     testing.TB
 	nodes []*member
 	// deliver, if set, returns how many copies of a frame arrive.
 	deliver func(from, to raft.NodeID, f transport.Frame) int
@@ -49,7 +49,7 @@ type member struct {
 	snapshotsBegun int
 }
 
-func newCluster(t *testing.T, n int, tweak func(*Config)) *cluster {
+func newCluster(t testing.TB, n int, tweak func(*Config)) *cluster {
 	c := &cluster{t: t, tweak: tweak}
 	for i := range n {
 		m := &member{c: c, id: raft.NodeID(i + 1), fs: disk.NewMem(), rng: rand.New(rand.NewPCG(uint64(i), 7))}

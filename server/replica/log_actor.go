@@ -25,6 +25,7 @@ type Log struct {
 	// marked is true if the WAL needed no further mark at the last tick, and no other event has arrived since.
 	marked bool
 	scrub  scrubber
+	pacer  superblockPacer
 	// retire removes snapshots that the log no longer depends on.
 	retire func(oldest, newest raft.EntryID) error
 	ticks  int64
@@ -246,7 +247,9 @@ func (l *Log) everySecond(out *Output) error {
 		l.low = low
 		out.Events = append(out.Events, diskLowEvent{Low: low})
 	}
-	l.wal.Checkpoint()
+	if l.pacer.allows(l.wal.Stats()) {
+		l.wal.Checkpoint()
+	}
 	if len(l.waiting) == 0 {
 		return nil
 	}

@@ -34,7 +34,7 @@ type meteredMember struct {
 	lag, lagged int
 }
 
-func newMetered(t *testing.T, members int, space int64, tweak func(*Config)) *meteredMember {
+func newMetered(t testing.TB, members int, space int64, tweak func(*Config)) *meteredMember {
 	c := newCluster(t, members, func(cfg *Config) {
 		cfg.QuotaBytes, cfg.DiskBudgetBytes, cfg.SnapshotLogBytesMin, cfg.CatchUpEntries = scaledQuota, scaledBudget, scaledLogMin, 20
 		if tweak != nil {
@@ -309,4 +309,34 @@ func TestHungTransferStaysWithinBudget(t *testing.T) {
 	if m.peak > scaledBudget-scaledQuota*3/2 {
 		t.Errorf("peak of %d bytes leaves no room for a large snapshot in a budget of %d", m.peak, scaledBudget)
 	}
+}
+
+// BenchmarkLightLoad runs the server's default sizes in virtual time: 64 MiB of data, and one put of 100 bytes per
+// second. It counts the bytes written in the first day, and in the second.
+func BenchmarkLightLoad(b *testing.B) {
+	const day = 24 * 3600
+	m := newMetered(b, 1, 1<<40, func(cfg *Config) {
+		d := DefaultConfig()
+		cfg.SegmentBytes, cfg.SnapshotLogBytesMin, cfg.CatchUpEntries = d.SegmentBytes, d.SnapshotLogBytesMin, d.CatchUpEntries
+		cfg.QuotaBytes, cfg.DiskBudgetBytes, cfg.ScrubTicks = 2<<30, 9<<30, 0
+	})
+	m.grow(64 << 20)
+	m.c.tick(300)
+	for _, name := range []string{"first", "second"} {
+		clear(m.written)
+		for second := range day {
+			m.mustPut("k", strings.Repeat("v", 100))
+			if m.c.tick(10); second%3600 == 0 {
+				m.ask(write(&state.CompactRequest{Revision: m.r.Apply.state.Revision()}))
+				m.reportSpace()
+			}
+		}
+		total := int64(0)
+		for _, bytes := range m.written {
+			total += bytes
+		}
+		b.ReportMetric(float64(total)/24/(1<<20), name+"-day-MiB/h")
+		b.ReportMetric(float64(m.written[".tmp"])/24/(1<<20), name+"-day-snapshot-MiB/h")
+	}
+	b.ReportMetric(float64(m.peak)/(1<<20), "peak-MiB")
 }
