@@ -170,6 +170,10 @@ type Config struct {
 	// a second is raised to that.
 	ScrubInterval time.Duration
 
+	// SnapshotWALBytes is the growth of the WAL after which the member takes a snapshot, if the disk has room. 0
+	// chooses the interval from the size of the last snapshot (docs/storage.md).
+	SnapshotWALBytes int64
+
 	// CorruptCheckTime is the time between two comparisons of all data with the
 	// other members; 0 means none.
 	CorruptCheckTime time.Duration

@@ -31,6 +31,7 @@ func (m *Member) replicaConfig(fs disk.FS) replica.Config {
 	c.InflightMessagesMax = cmp.Or(int(set.MaxInflightAppends), c.InflightMessagesMax)
 	c.HashEntries = cmp.Or(set.Seams.HashEntries, c.HashEntries)
 	c.SnapshotLogBytesMin = cmp.Or(set.Seams.SnapshotLogBytes, c.SnapshotLogBytesMin)
+	c.SnapshotLogBytes = set.SnapshotWALBytes
 	_, descriptors := machine.Descriptors()
 	c.DiskBudgetBytes, c.SegmentFilesMax = capacity.Disk(set.Quota()), int(capacity.SegmentDescriptors(descriptors))
 	c.ScrubTicks = ticksIn(set.ScrubInterval)

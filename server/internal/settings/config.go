@@ -92,6 +92,7 @@ type Config struct {
 	PeerRelay           bool
 	VouchPeerURL        string
 
+	SnapshotWALBytes     int64
 	ScrubInterval        time.Duration
 	CorruptCheckTime     time.Duration
 	CompactHashCheckTime time.Duration

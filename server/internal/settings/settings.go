@@ -113,6 +113,8 @@ func (s *Settings) checkTimes() error {
 		return fmt.Errorf("--corrupt-check-time must be >=0 (set to %v)", s.CorruptCheckTime)
 	case s.ScrubInterval < 0:
 		return fmt.Errorf("--scrub-interval must be >=0 (set to %v)", s.ScrubInterval)
+	case s.SnapshotWALBytes != 0 && s.SnapshotWALBytes < snapshotWALBytesMin:
+		return fmt.Errorf("--snapshot-wal-bytes must be 0 or at least %d (set to %d)", snapshotWALBytesMin, s.SnapshotWALBytes)
 	case s.CompactHashCheckTime <= 0:
 		return fmt.Errorf("--compact-hash-check-time must be >0 (set to %v)", s.CompactHashCheckTime)
 	}
@@ -362,3 +364,7 @@ func (s *Settings) parseLog() (err error) {
 	})
 	return err
 }
+
+// snapshotWALBytesMin is the lowest --snapshot-wal-bytes. A lower value is probably meant as a number of entries or
+// of MiB, and would make the member write snapshots without pause.
+const snapshotWALBytesMin = 1 << 20
