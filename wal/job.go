@@ -219,7 +219,9 @@ func (l *Log) takeSegment(blocks uint32) (segment, error) {
 	size := max(l.o.SegmentBytes, least)
 	for {
 		l.stats.MadeInline++
-		s, err := l.preparation(size).run()
+		p := l.preparation(size)
+		s, err := p.run()
+		l.stats.PreallocationBytes += p.written
 		starting := l.block == 0
 		if !starting || !errors.Is(err, ErrNoSpace) || size/2 < max(least, SegmentBytesMin) {
 			return s, err
@@ -292,8 +294,10 @@ func (l *Log) Finish(j *Job) error {
 			return l.fail(fmt.Errorf("write superblock: %w", j.err))
 		}
 		l.superWritten(j.super)
+		l.stats.SuperblockBytes += 2 * blockBytes
 	case JobPrepare:
 		l.running.prepare = false
+		l.stats.PreallocationBytes += j.prepared.written
 		return l.finishPrepare(j)
 	case JobRecycle:
 		l.running.recycle = false

@@ -278,6 +278,9 @@ func (l *Log) writeBatch(h *header, b *batch, rows []raft.Entry) error {
 	}
 	l.recordBatch(h, b)
 	l.stats.count(h, len(blocks))
+	for i := range b.entries {
+		l.stats.EntryBytes += uint64(len(b.entries[i].Data))
+	}
 	if sync {
 		l.advanceFloor(h.end())
 	}

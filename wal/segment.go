@@ -140,6 +140,8 @@ type preparation struct {
 	file   vfs.File
 	next   int64 // the offset at which zero-filling continues
 	result segment
+
+	written uint64 // the number of bytes written to the file
 }
 
 // start opens the obsolete segment file that is to be reused, or creates and allocates a new file.
@@ -190,8 +192,8 @@ func (p *preparation) step() (done bool, err error) {
 		return false, p.start()
 	case p.zero && p.next < p.size:
 		n := min(zeroStepBytes, p.size-p.next)
-		_, err := p.file.WriteAt(zeros[:n], p.next)
-		p.next += n
+		written, err := p.file.WriteAt(zeros[:n], p.next)
+		p.next, p.written = p.next+n, p.written+uint64(written)
 		return false, err
 	}
 	return true, p.finish()
@@ -203,6 +205,7 @@ func (p *preparation) finish() error {
 	if _, err := p.file.WriteAt(h.encode(), 0); err != nil {
 		return err
 	}
+	p.written += blockBytes
 	if err := p.file.SyncData(); err != nil {
 		return err
 	}

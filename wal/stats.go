@@ -6,6 +6,11 @@ import "github.com/holdfast-db/holdfast/raft"
 type Stats struct {
 	// Batches, Entries and Bytes count the data written. Bytes includes the padding to whole blocks.
 	Batches, Entries, Bytes uint64
+	// EntryBytes is the part of Bytes that is the entries' data, and MarkBytes the part that is marks.
+	EntryBytes, MarkBytes uint64
+	// PreallocationBytes counts the zeros and headers written to prepare segments, and SuperblockBytes the updates of
+	// the superblock after Open. Neither is part of Bytes.
+	PreallocationBytes, SuperblockBytes uint64
 	// Syncs counts the syncs of segments, except those by background jobs.
 	Syncs uint64
 	// Marks counts the batches without entries that Idle wrote, and the batches that hold only a new
@@ -44,6 +49,7 @@ func (s *Stats) count(h *header, bytes int) {
 	s.Batches++
 	if h.effect() == KindMark {
 		s.Marks++
+		s.MarkBytes += uint64(bytes)
 	}
 	s.Entries += uint64(h.entries())
 	s.Bytes += uint64(bytes)

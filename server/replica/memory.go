@@ -70,6 +70,7 @@ type snapshotRun struct {
 	source    *state.Exporter
 	writer    *snapshot.Writer
 	signals   *snapshotSignals
+	written   *atomic.Uint64 // bytes, by all of the replica's snapshot jobs
 	quota     int64
 	abandoned bool
 }
@@ -81,7 +82,9 @@ func (r *snapshotRun) step() (done bool, err error) {
 		r.writer.Abort()
 		done = true
 	} else {
+		before := r.writer.Info().Size
 		done, err = r.writer.Step()
+		r.written.Add(uint64(r.writer.Info().Size - before))
 	}
 	if done || err != nil {
 		r.source.Close()

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"path"
 	"slices"
+	"sync/atomic"
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
@@ -22,10 +23,11 @@ type Replica struct {
 	Log   *Log
 	Apply *Apply
 
-	dir        *snapshot.Dir
-	recovered  *wal.Recovered
-	damaged    []error // see DamagedSnapshots
-	loadRunner snapshot.Runner
+	dir           *snapshot.Dir
+	recovered     *wal.Recovered
+	damaged       []error // see DamagedSnapshots
+	loadRunner    snapshot.Runner
+	snapshotBytes atomic.Uint64 // see SnapshotBytesWritten
 }
 
 // SnapshotDir is the subdirectory of Config.Dir that holds the snapshots.

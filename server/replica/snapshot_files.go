@@ -17,7 +17,7 @@ func (r *Replica) snapshotJob(s *state.State, meta raft.SnapshotMeta) Job {
 	source.Stream()
 	w := r.dir.Create(snapshot.Content{Meta: meta, StateHash: source.Hash(), Source: source})
 	r.Apply.signals = new(snapshotSignals)
-	run := &snapshotRun{source: source, writer: w, signals: r.Apply.signals, quota: r.Apply.cfg.QuotaBytes}
+	run := &snapshotRun{source: source, writer: w, signals: r.Apply.signals, written: &r.snapshotBytes, quota: r.Apply.cfg.QuotaBytes}
 	finish := func(err error, out *Output) {
 		if run.abandoned {
 			r.Core.snaps.writing = false

@@ -31,3 +31,7 @@ func (a *Apply) ExpiredLeases() uint64 { return a.expiries }
 
 // Snapshot returns the last entry of the newest snapshot that the log continues, or zero if there is none.
 func (c *Core) Snapshot() raft.EntryID { return c.snaps.newest.Last }
+
+// SnapshotBytesWritten returns the bytes that this member has written for its own snapshots since Open, including
+// unfinished snapshots. Any goroutine may call it.
+func (r *Replica) SnapshotBytesWritten() uint64 { return r.snapshotBytes.Load() }

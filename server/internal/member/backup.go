@@ -36,7 +36,7 @@ func (m *Member) Backup(ctx context.Context) (api.Backup, error) {
 	}
 	return newSpillingBackup(database, spillOptions{
 		dir: m.set.DataDir, retainedMax: cmp.Or(m.set.Quota(), settings.DefaultQuotaBytes) / 8,
-		inUse: &m.published.backupSpilled, spilled: m.logSpill,
+		inUse: &m.published.backupSpilled, spilled: m.reportSpill,
 		freeBytes: platform.FreeBytes, reserve: spillWALReserve + view.Bytes(),
 	}), nil
 }
@@ -45,7 +45,8 @@ func (m *Member) Backup(ctx context.Context) (api.Backup, error) {
 // file. Backup reserves space for one snapshot in addition, because the WAL can't be truncated without a snapshot.
 const spillWALReserve = 256 << 20
 
-func (m *Member) logSpill(err error) {
+func (m *Member) reportSpill(bytes int64, err error) {
+	m.published.backupBytes.Add(uint64(bytes))
 	if err != nil {
 		m.log.Warn("cannot create a backup", "error", err.Error())
 		return

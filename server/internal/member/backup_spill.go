@@ -29,18 +29,19 @@ type spillingBackup struct {
 	closing chan struct{}
 	watcher sync.WaitGroup
 
-	mu   sync.Mutex
-	sent int64    // bytes that the client has read from db so far
-	db   database // nil once a move to a temporary file was attempted, even if it failed
-	file *os.File // the temporary file with the rest of the backup, or nil
-	err  error    // why the temporary file could not be written
+	mu        sync.Mutex
+	sent      int64    // bytes that the client has read from db so far
+	db        database // nil once a move to a temporary file was attempted, even if it failed
+	file      *os.File // the temporary file with the rest of the backup, or nil
+	fileBytes int64    // written to file
+	err       error    // why the temporary file could not be written
 }
 
 type spillOptions struct {
 	dir         string
 	retainedMax int64
-	inUse       *atomic.Bool // allows one temporary file per member, to bound disk usage
-	spilled     func(err error)
+	inUse       *atomic.Bool                 // allows one temporary file per member, to bound disk usage
+	spilled     func(bytes int64, err error) // bytes were written to the file
 	freeBytes   func(dir string) (free int64, known bool)
 	reserve     int64 // the disk space that the file leaves for the WAL and snapshots
 }
@@ -112,7 +113,7 @@ func (b *spillingBackup) spillIfDue() bool {
 		b.dropFile()
 		b.err = fmt.Errorf("%w: %w; take the backup again, with a faster client or while no compaction runs", api.ErrBackupBehind, err)
 	}
-	b.spilled(b.err)
+	b.spilled(b.fileBytes, b.err)
 	return true
 }
 
@@ -143,6 +144,7 @@ func (b *spillingBackup) spill() error {
 		if _, err := file.Write(buffer[:n]); err != nil {
 			return err
 		}
+		b.fileBytes += int64(n)
 		if err == io.EOF || err == io.ErrUnexpectedEOF {
 			_, err = file.Seek(0, io.SeekStart)
 			return err

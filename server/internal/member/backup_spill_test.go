@@ -34,7 +34,7 @@ func fallBehind(t *testing.T, content []byte, dir string, inUse *atomic.Bool) (*
 func fallBehindWith(t *testing.T, content []byte, o spillOptions) (*spillingBackup, error) {
 	t.Helper()
 	db, outcome := &heldDatabase{Reader: bytes.NewReader(content)}, make(chan error, 1)
-	o.retainedMax, o.spilled = 10, func(err error) { outcome <- err }
+	o.retainedMax, o.spilled = 10, func(_ int64, err error) { outcome <- err }
 	b := newSpillingBackup(db, o)
 	start := make([]byte, 1000)
 	if _, err := io.ReadFull(b, start); err != nil || !bytes.Equal(start, content[:1000]) {

@@ -34,6 +34,8 @@ type driver struct {
 
 	// noRoomForSnapshot is the index of the last incoming snapshot that didn't fit on the disk.
 	noRoomForSnapshot atomic.Uint64
+	// receivedBytes counts the bytes written for snapshots from the leader.
+	receivedBytes atomic.Uint64
 
 	// afterFlush is called after actor id has processed a batch of events, while the actor is still locked. It
 	// copies the state that other goroutines need. ticked is true if the batch included a clock tick.

@@ -105,7 +105,10 @@ type incomingSnapshot struct {
 
 func (s *incomingSnapshot) Offset() int64 { return s.receiver.Offset() }
 
-func (s *incomingSnapshot) Write(p []byte) error { return s.receiver.Write(s.receiver.Offset(), p) }
+func (s *incomingSnapshot) Write(p []byte) error {
+	s.handler.driver.receivedBytes.Add(uint64(len(p)))
+	return s.receiver.Write(s.receiver.Offset(), p)
+}
 
 // Commit is called after the last byte of the snapshot has arrived. It verifies the file and makes it durable, and
 // only then tells Raft that the snapshot can be installed.

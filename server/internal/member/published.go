@@ -19,6 +19,8 @@ type published struct {
 	compactRevision  atomic.Int64
 	keys             atomic.Int64
 	logBytes         atomic.Uint64
+	walWritten       walWritten
+	backupBytes      atomic.Uint64 // written to the temporary files of backups
 	watchers         atomic.Int64
 	watchersBehind   atomic.Int64
 	compactedAt      atomic.Int64 // Unix time of the last compaction, or 0 if none since the start

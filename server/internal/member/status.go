@@ -36,6 +36,7 @@ func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 		m.publishDamage(out)
 	case replica.ToLog:
 		m.publishDiskFull()
+		m.published.walWritten.store(m.replica.Log.Stats())
 		m.publishDamage(out)
 		if ticked {
 			m.published.logMarks.Store(m.replica.Log.Stats().Marks)
@@ -133,6 +134,7 @@ func (m *Member) Figures() metrics.Figures {
 		ScrubbedBytes: p.scrubbedBytes.Load(), ScrubPasses: p.scrubPasses.Load(), LogMarks: p.logMarks.Load(),
 		StateAgreed: p.stateAgreed.Load(), StateDiffers: p.stateDiffers.Load(),
 		MemoryLimit: m.memory().Limit.Bytes, MemoryCapacity: capacity.DataFor(m.memory().Limit.Bytes),
+		Written: m.written(),
 	}
 }
 

@@ -40,6 +40,7 @@ type Figures struct {
 	StateDiffers bool
 	// MemoryLimit is the memory of the process, MemoryCapacity the data that it allows; 0: no bound.
 	MemoryLimit, MemoryCapacity int64
+	Written                     Written
 }
 
 // Observe registers the metrics that are read from the member. responseBytes
@@ -55,6 +56,7 @@ func (m *Metrics) Observe(set *settings.Settings, member Member, responseBytes f
 	m.gaugeFunc("os_fd_limit", "The file descriptor limit.", func() float64 { _, limit := machine.Descriptors(); return float64(limit) })
 	m.observeStatus(member.Status)
 	m.observeFigures(member.Figures)
+	m.observeWritten(func() Written { return member.Figures().Written })
 	m.observeGates(set.Gates)
 	m.registry.MustRegister(linkCollector{local: settings.Hex(set.Member), links: member.Links})
 }

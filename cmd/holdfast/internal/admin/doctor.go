@@ -24,7 +24,8 @@ const doctorHelp = `Diagnose this machine, a member's settings and the member's 
 settings; a slow, nearly full or unprotected disk; expiring certificates; insufficient memory;
 unreachable peer ports; clock skew; mixed versions; a nearly exhausted quota; settings that
 are dangerous after a disk is lost; set-aside data; and everything that "holdfast status"
-reports. Each finding comes with the next step.
+reports. Each finding comes with the next step. The command also shows how much each member
+writes to its disk per day.
 
 Run the command on the member's machine as the member's user, whether or not the member is
 running. It reads the settings from --config-file, ETCD_* variables and the flags after "--",
@@ -121,6 +122,7 @@ func (d *doctor) examine(ctx context.Context) {
 	d.checkMemory()
 	d.checkCertificates()
 	d.checkCluster(ctx)
+	d.checkWriteVolume()
 	d.checkRecovery()
 }
 
