@@ -25,6 +25,6 @@ prints a table. -o json, csv and gobench print the same results for other progra
 		Args: cobra.NoArgs,
 	}
 	cmd.AddCommand(newBenchFsync(), newBenchWAL(), newBenchReplication(), newBenchCalibrate())
-	cmd.AddCommand(newBenchKV(), newBenchCompare(), newBenchFailover(), newBenchStall(), newBenchLoad(), newBenchDrop())
+	cmd.AddCommand(newBenchKV(), newBenchCompare(), newBenchFailover(), newBenchStall(), newBenchLoad(), newBenchStorage(), newBenchDrop())
 	return cmd
 }

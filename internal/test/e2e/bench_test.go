@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -138,5 +139,25 @@ func TestBenchLocal(t *testing.T) {
 	}
 	if left, _ := os.ReadDir(dir); len(left) > 0 {
 		t.Errorf("left: %v", left)
+	}
+}
+
+// TestBenchStorage: a longer snapshot interval writes less, and by the amount that the data's size predicts.
+func TestBenchStorage(t *testing.T) {
+	t.Parallel()
+	needsHoldfast(t)
+	out, err := exec.CommandContext(timeout(t, 3*time.Minute), serverBinary, "bench", "storage", "--dir", t.TempDir(),
+		"--data-mib=2", "--wal-mib=4,32", "--rate=4000", "-o", "json").Output()
+	var report struct{ Results []benchResult }
+	if err != nil || json.Unmarshal(out, &report) != nil || len(report.Results) != 2 {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	short, long := report.Results[0].Metrics, report.Results[1].Metrics
+	if short["restart-ms"] <= 0 || long["disk-MiB"] < 2*32 {
+		t.Errorf("4 MiB: %v; 32 MiB: %v", short, long)
+	}
+	// A snapshot has 2 MiB of keys and at most about 12 MiB of history, and the WAL adds a tenth.
+	if got := long["written/put"]; runtime.GOOS == "linux" && (got < 1.1 || got > 2.2 || short["written/put"] <= got) {
+		t.Errorf("4 MiB: %v; 32 MiB: %v", short, long)
 	}
 }

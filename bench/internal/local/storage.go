@@ -1,0 +1,200 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-db/holdfast/bench/internal/load"
+)
+
+// Churn is a load that overwrites some keys at a constant rate and compacts their history, so that the data keeps its
+// size.
+type Churn struct {
+	Rate    float64 // puts per second
+	Batch   int     // puts per request
+	HotKeys int
+	Cycles  int // snapshot intervals to measure
+	// CycleBytes of keys and values count as one interval for a server that has no snapshot files like Holdfast's.
+	CycleBytes int64
+	// Progress is called with the bytes put so far, and the number of intervals that have ended and that are needed.
+	Progress func(put int64, done, needed int)
+}
+
+// StorageCost is the cost of a Churn to one member.
+type StorageCost struct {
+	// Amplification is the bytes written per byte of keys and values put. It is NaN if the system doesn't count them.
+	Amplification float64
+	PeakDisk      int64 // the largest size of the data directory
+	// Restart is the time to the first linearizable read after a SIGKILL shortly before an interval ends.
+	Restart time.Duration
+	Load    *load.Outcome
+}
+
+const (
+	// warmUpCycles is the number of snapshots after which the WAL has its steady size, and recycles its segments.
+	warmUpCycles = 2
+	// compactEvery is the number of bytes put between compactions. Each compaction keeps as much history.
+	compactEvery = 4 << 20
+	samplePause  = 10 * time.Millisecond
+)
+
+// churning is a Churn in progress.
+type churning struct {
+	Churn
+	*Cluster
+	put  atomic.Int64 // bytes
+	cost StorageCost
+}
+
+// Storage measures a Churn on a single member that already has its keys. Bytes are counted over whole intervals
+// between snapshots, because any other period would overstate or understate the snapshots' share.
+func (c *Cluster) Storage(ctx context.Context, churn Churn) (StorageCost, error) {
+	r := &churning{Churn: churn, Cluster: c}
+	loading, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	ended := make(chan struct{}, 2)
+	for _, task := range []func(context.Context) error{r.send, r.compact} {
+		go func() {
+			stop(task(loading))
+			ended <- struct{}{}
+		}()
+	}
+	err := r.observe(loading)
+	stop(nil)
+	<-ended
+	<-ended
+	if err == nil {
+		r.cost.Restart, err = c.Restart(ctx, true)
+	}
+	return r.cost, err
+}
+
+// send puts until ctx ends. If the server can't keep up, send lets the backlog drain and continues, which lowers the
+// rate.
+func (r *churning) send(ctx context.Context) error {
+	op := r.Keys.Incompressible(r.HotKeys, r.Batch)
+	bytes := int64(r.Batch) * r.Keys.PutBytes()
+	counted := func(buf []byte) (string, []byte) {
+		r.put.Add(bytes)
+		return op(buf)
+	}
+	rate := r.Rate / float64(r.Batch)
+	run := load.Run{Sender: r.Calls(counted), Rate: rate, For: 365 * 24 * time.Hour, Patience: time.Minute, Backlog: max(16, min(int(rate), int(compactEvery/bytes)))}
+	for ctx.Err() == nil {
+		o, err := run.Do(ctx)
+		if err != nil {
+			return err
+		}
+		if o.Failed > 0 && ctx.Err() == nil {
+			return fmt.Errorf("%d of %d requests failed: %v", o.Failed, o.Sent, o.Errors)
+		}
+		if all := r.cost.Load; all == nil {
+			r.cost.Load = o
+		} else {
+			all.Latency.Merge(o.Latency)
+			all.Sent, all.Took = all.Sent+o.Sent, all.Took+o.Took
+		}
+	}
+	return nil
+}
+
+// compact compacts the history until ctx ends.
+func (r *churning) compact(ctx context.Context) error {
+	for revision, next := int64(0), int64(0); pause(ctx, samplePause) == nil; {
+		if r.put.Load() < next {
+			continue
+		}
+		next = r.put.Load() + compactEvery
+		now, err := r.Client.Get(ctx, "any")
+		if err == nil && revision > 0 && now.Header.Revision > revision {
+			_, err = r.Client.Compact(ctx, revision)
+		}
+		if err != nil {
+			return fmt.Errorf("compact: %w", err)
+		}
+		revision = now.Header.Revision
+	}
+	return nil
+}
+
+// observe measures the bytes written and the disk space. It returns shortly before a further interval would end, when
+// a restart has the most WAL to replay.
+func (r *churning) observe(ctx context.Context) error {
+	var put, written [2]int64 // at the start and the end of the measured intervals
+	counted, done := true, 0
+	for i, cycles := range []int{warmUpCycles, r.Cycles} {
+		for range cycles {
+			if _, err := r.awaitCycle(ctx, math.MaxInt64, done); err != nil {
+				return err
+			}
+			done++
+		}
+		bytes, err := r.Members[0].BytesWritten()
+		if counted = err == nil; !counted && !errors.Is(err, errors.ErrUnsupported) {
+			return err
+		}
+		put[i], written[i] = r.put.Load(), bytes
+	}
+	if r.cost.Amplification = math.NaN(); counted {
+		r.cost.Amplification = float64(written[1]-written[0]) / float64(put[1]-put[0])
+	}
+	// Intervals vary. If one ends before the chosen moment, aim earlier in the next.
+	for most := (put[1] - put[0]) / int64(r.Cycles) * 95 / 100; ; most = most * 9 / 10 {
+		if ended, err := r.awaitCycle(ctx, most, done); err != nil || !ended {
+			return err
+		}
+	}
+}
+
+// awaitCycle waits until the current interval ends, or until most bytes have been put. It reports whether the interval
+// has ended.
+func (r *churning) awaitCycle(ctx context.Context, most int64, done int) (ended bool, err error) {
+	began := r.put.Load()
+	first, _ := r.newestSnapshot()
+	for {
+		if err := pause(ctx, samplePause); err != nil {
+			return false, err
+		}
+		size, err := r.Disk()
+		if err != nil {
+			return false, err
+		}
+		r.cost.PeakDisk = max(r.cost.PeakDisk, size)
+		put := r.put.Load()
+		if r.Progress != nil {
+			r.Progress(put, done, warmUpCycles+r.Cycles+1)
+		}
+		newest, snapshots := r.newestSnapshot()
+		if ended := newest != first || !snapshots && put-began >= r.CycleBytes; ended || put-began >= most {
+			return ended, nil
+		}
+	}
+}
+
+// newestSnapshot returns the name of the member's newest complete snapshot, if it has one. snapshots is false for a
+// server without Holdfast's snapshot directory.
+func (c *Cluster) newestSnapshot() (name string, snapshots bool) {
+	entries, err := os.ReadDir(filepath.Join(c.Members[0].DataDir, "snap"))
+	for _, entry := range entries {
+		if strings.HasSuffix(entry.Name(), ".snap") {
+			name = entry.Name()
+		}
+	}
+	return name, err == nil
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
