@@ -30,6 +30,11 @@ const (
 	peakResident  metric = "peak resident memory"
 	dataDir       metric = "data directory"
 	sizeRatio     metric = "file size ÷ data size"
+
+	amplification  metric = "bytes written per byte put"
+	writtenPerHour metric = "written per hour"
+	peakDataDir    metric = "peak data directory"
+	worstRestart   metric = "restart after SIGKILL at the worst moment"
 )
 
 func (m metric) higherIsBetter() bool {
@@ -48,8 +53,10 @@ func (m metric) format(v float64) string {
 	switch {
 	case m.higherIsBetter():
 		return grouped(int(v + 0.5))
-	case m == resident || m == peakResident || m == dataDir:
+	case m == resident || m == peakResident || m == dataDir || m == peakDataDir || m == writtenPerHour:
 		return harness.MiB(int64(v))
+	case m == amplification:
+		return fmt.Sprintf("%.2f", v)
 	case m == sizeRatio:
 		return fmt.Sprintf("%.3f", v)
 	}
