@@ -103,12 +103,12 @@ var leaseMutants = []mutant{
 		{"server/replica/apply_leases.go", "	a.lessor.extend(id, a.now+a.leaseTicks(lease.TTL))\n", ""},
 	}},
 	{id: "67b", name: "lease deadlines make no allowance for a lagging clock", edits: []edit{
-		{"server/replica/apply_leases.go", "*perSecond + uint64(a.cfg.LateTicks)\n", "*perSecond\n"},
+		{"server/replica/apply_leases.go", "ticksPerSecond() + uint64(a.cfg.LateTicks)\n", "ticksPerSecond()\n"},
 	}},
 	{id: "67d", name: "leases that came due during a leader's stall expire at once", edits: []edit{
 		{"server/replica/stalls.go", "	if len(g.open) > 0 {\n", "	if false {\n"},
 	}},
 	{id: "67a", name: "leases expire after half their TTL", edits: []edit{
-		{"server/replica/apply_leases.go", "	return uint64(max(seconds, 0))*perSecond + uint64(a.cfg.LateTicks)\n", "	return uint64(max(seconds, 0))*perSecond/2 + uint64(a.cfg.LateTicks)\n"},
+		{"server/replica/apply_leases.go", "	return uint64(max(seconds, 0))*a.cfg.ticksPerSecond() + uint64(a.cfg.LateTicks)\n", "	return uint64(max(seconds, 0))*a.cfg.ticksPerSecond()/2 + uint64(a.cfg.LateTicks)\n"},
 	}},
 }

@@ -25,9 +25,9 @@ const distantLinks topic = "Distant members (five members 100 ms apart, each wit
 var distant = &stage{name: "five distant members", programs: servers, members: 5, keys: 1000, roundTrip: distantRoundTrip}
 
 var distantRows = []row{
-	{40, distantLinks, "linearizable get at the leader", distant, 3, roundTrips(1.15), distantLatency("get", true)},
-	{40, distantLinks, "linearizable get at a follower", distant, 3, roundTrips(2.3), distantLatency("get", false)},
-	{41, distantLinks, "keep-alive at the leader", distant, 3, roundTrips(1.15), distantLatency("renew", true)},
+	{35, distantLinks, "linearizable get at the leader", distant, 3, roundTrips(1.15), distantLatency("get", true)},
+	{35, distantLinks, "linearizable get at a follower", distant, 3, roundTrips(2.3), distantLatency("get", false)},
+	{36, distantLinks, "keep-alive at the leader", distant, 3, roundTrips(1.15), distantLatency("renew", true)},
 }
 
 // roundTrips returns the figures of a row whose median latency should not exceed the given number of round trips.

@@ -18,10 +18,10 @@ const bytesWritten topic = "Bytes written (one member)"
 var writing = &stage{name: "one member for bytes written", programs: servers}
 
 var writtenRows = []row{
-	churnRow(40, bytesWritten, 64),
-	churnRow(40, bytesWritten, 512),
-	{41, bytesWritten, "one put per second over 64 MiB, between snapshots", writing, 1, []figure{{writtenPerHour, atMost(0.75)}}, withData(64, trickle)},
-	churnRow(42, "", 1536),
+	churnRow(38, bytesWritten, 64),
+	churnRow(38, bytesWritten, 512),
+	{39, bytesWritten, "one put per second over 64 MiB, between snapshots", writing, 1, []figure{{writtenPerHour, atMost(0.75)}}, withData(64, trickle)},
+	churnRow(40, "", 1536),
 }
 
 func churnRow(number int, t topic, dataMiB int) row {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/periodic"
 	"github.com/holdfast-db/holdfast/internal/platform"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"
@@ -15,13 +16,11 @@ const diskSpaceInterval = 5 * time.Second
 
 // watchDiskSpace calls reportDiskSpace periodically, until the member halts.
 func (m *Member) watchDiskSpace() {
-	ticker := time.NewTicker(diskSpaceInterval)
-	defer ticker.Stop()
 	for {
 		select {
 		case <-m.driver.stop:
 			return
-		case <-ticker.C:
+		case <-periodic.Next(diskSpaceInterval):
 			m.reportDiskSpace()
 		}
 	}
