@@ -28,6 +28,7 @@ import "embed"
 //go:embed cmd/holdfast/internal/lab/unit/logfiles.go
 //go:embed cmd/holdfast/internal/lab/unit/member.go
 //go:embed cmd/holdfast/internal/lab/unit/quorum.go
+//go:embed cmd/holdfast/internal/lab/unit/read_quorums.go
 //go:embed cmd/holdfast/internal/lab/unit/reads.go
 //go:embed cmd/holdfast/internal/lab/unit/recovery.go
 //go:embed cmd/holdfast/internal/lab/unit/revisions.go

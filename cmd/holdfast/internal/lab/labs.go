@@ -61,7 +61,7 @@ var Labs = []*Lab{
 		Name: "campaign", Topic: "elections", Level: 2, Title: "Running an election", Package: "raft",
 		Functions: []string{"Node.resetElectionTimer", "Node.becomeCandidate", "Node.countOwnVote", "Node.tally"},
 		scenarios: []string{"single-member", "three-members", "failover", "rival-candidates", "split-votes", "isolated-follower", "transfers", "overlapping-campaigns"},
-		units:     []string{"lost-election", "timeout-range", "vote-requests", "own-vote"},
+		units:     []string{"lost-election", "timeout-range", "vote-requests", "vote-quorums", "own-vote"},
 		seeds:     clusterSeeds, faults: "crash,network",
 	},
 	{
@@ -96,14 +96,14 @@ var Labs = []*Lab{
 		Name: "reads", Topic: "reads", Level: 4, Title: "Linearizable reads with ReadIndex", Package: "raft",
 		Functions: []string{"Node.readsWaiting", "Node.startReadRound", "Node.confirmedRound", "Node.confirmReads", "Node.onReadIndex"},
 		scenarios: []string{"single-member", "three-members", "deposed-leader", "deposed-pair", "first-read", "late-leader-read", "late-follower-read", "queued-follower-read", "unreliable-network"},
-		units:     []string{"read-rounds", "read-shortcuts"},
+		units:     []string{"read-rounds", "read-quorums", "read-shortcuts"},
 		seeds:     clusterSeeds, faults: "paused-leader,network",
 	},
 	{
 		Name: "recovery", Topic: "WAL recovery", Level: 5, Title: "Torn write or corruption", Package: "wal",
 		Functions: []string{"segmentImage.checkBatch", "maxSynced", "replay.replayBatches"},
 		scenarios: []string{"clean-restart", "power-cuts", "torn-batches", "corrupt-payload", "recent-corruption", "corrupt-batches", "truncated-segment", "lost-segment"},
-		units:     []string{"torn-tail", "proven-damage", "short-files", "invalid-writes"},
+		units:     []string{"torn-tail", "proven-damage", "proof-limits", "short-files", "invalid-writes"},
 		seeds:     clusterSeeds, faults: "crash,bit-rot,lost-write",
 	},
 }

@@ -68,14 +68,18 @@ var right = map[string]variant{
 		"k := n.log.firstConflict(es)", "k := sort.Search(len(es), func(k int) bool { return n.log.firstConflict(es[k:k+1]) == 0 })"),
 	"backtrack": edit("fewer conditions, and early flags", " || prev > n.log.last()", "", "p.snapshot == 0 || ", "",
 		"p.acknowledge(m.Match)", "n.leaderState.dirty = true\np.acknowledge(m.Match)"),
+	// A leader has a record of every other member of its configuration, so quorum never asks about a member without one.
 	"reads": edit("the queue is copied and reused", "remote: l.reads.waiting", "remote: slices.Clone(l.reads.waiting)", "= ReadID{}, nil", "= ReadID{}, l.reads.waiting[:0]",
-		"range f.remote", "range slices.Backward(f.remote)"),
+		"range f.remote", "range slices.Backward(f.remote)", "p != nil && p.ackedRound", "p == nil || p.ackedRound"),
 	"revisions": edit("a linear search", "if it.main <= rev {",
 		"for i := it.count() - 1; i >= 0; i-- { if v := it.nth(i); v.main <= rev { return v, true } }\nif false {"),
 	"compaction": edit("a linear search, and the other error first", "if rev <= s.compacted {", "if rev > s.rev { return ErrFutureRevision }\nif rev <= s.compacted {",
 		"if i == 0 {", "for i = 0; i < it.count() && it.nth(i).main <= rev; i++ {}\nif i == 0 {"),
+	// The synced position never falls within a segment, so the last header has the latest. A damaged batch at or after
+	// the base ends the log, and the caller then captures the same base.
 	"recovery": edit("other words, and a copy of the payload", "im.data[start:stop:stop]", "slices.Clone(im.data[start:stop])", "r.captureBase(Pos{seg.seq, at})", "",
-		`"payload CRC mismatch"`, `"bad"`, "err.Error()", `"bad"`, `"the file is truncated before a durable position"`, `"short"`),
+		`"payload CRC mismatch"`, `"bad"`, "err.Error()", `"bad"`, `"the file is truncated before a durable position"`, `"short"`,
+		"later(p, sb.h.synced)", "sb.h.synced", "r.captureBase(here)", "if sb.intact { r.captureBase(here) }"),
 }
 
 // variantVariable selects a variant at run time, so that all variants share one build. Without it the production code runs.

@@ -2,6 +2,30 @@ package lab
 
 // The requirements of the Raft labs, with their wrong solutions.
 
+// The mistakes of a quorum that is counted by hand. Each replaces the function n.config().quorum, and differs from it in
+// only one kind of configuration.
+var (
+	learnersCount = countedQuorum("in(m.ID)", "!c.Joint() && 2*count > len(c.voters())")
+	halfSuffices  = countedQuorum("m.Voter && in(m.ID)", "!c.Joint() && 2*count == len(c.voters())")
+	incomingAlone = countedQuorum("m.Voter && in(m.ID)", "2*count > len(c.voters())")
+	leavingCounts = countedQuorum("(m.Voter || m.ID == n.cfg.ID) && in(m.ID)", "!c.Members[0].Voter && 2*count > len(c.voters()) &&\n"+
+		"c.majority(func(id NodeID) Index { if in(id) { return 1 }; return 0 }, func(m *Member) bool { return m.OldVoter }) > 0")
+)
+
+// countedQuorum returns a function that counts the members m that meet a condition, and also accepts a count that is enough.
+func countedQuorum(condition, enough string) string {
+	return "func(in func(NodeID) bool) bool {\nc, count := n.config(), 0\nfor _, m := range c.Members { if " + condition +
+		" { count++ } }\nreturn c.quorum(in) || " + enough + "\n}"
+}
+
+// grantedVotes applies a function from countedQuorum to a candidate's votes.
+const grantedVotes = "(func(id NodeID) bool { return slices.Contains(n.ballot.granted, id) })"
+
+// countedIndex returns the highest index that a function from countedQuorum accepts.
+func countedIndex(quorum string) string {
+	return "func() Index {\nk := n.log.last()\nfor k > 0 && !" + quorum + "(func(id NodeID) bool { return n.matchOf(id) >= k }) { k-- }\nreturn k\n}()"
+}
+
 var quorumRequirements = []requirement{
 	need("for which `side` returns true",
 		unsafe("side is ignored", "side(m)", "side(m) || true")),
@@ -112,10 +136,15 @@ var campaignRequirements = []requirement{
 	given("is called after each counted response"),
 	need("If a quorum has granted its votes",
 		unsafe("one vote wins", "n.ballot.won(n.config())", "len(n.ballot.granted) > 0"),
+		unsafe("half of the voters elect", "n.ballot.won(n.config())", halfSuffices+grantedVotes),
+		unsafe("learners elect", "n.ballot.won(n.config())", learnersCount+grantedVotes, "m.votes() && ", ""),
+		unsafe("the incoming voters elect alone", "n.ballot.won(n.config())", incomingAlone+grantedVotes),
+		unsafe("a leaving candidate is an incoming voter", "n.ballot.won(n.config())", leavingCounts+grantedVotes),
 		unsafe("pre-votes elect a leader", "n.role == PreCandidate", "false"),
 		edit("a winner doesn't lead", "n.becomeLeader()", "")),
 	need("no quorum can grant, give up",
 		edit("a lost election is not abandoned", "n.ballot.lost(n.config())", "false"),
+		edit("only a majority of refusals loses", "n.ballot.lost(n.config())", "2*len(n.ballot.refused) > len(n.config().voters())"),
 		edit("a lost election is not noted", "n.noteElectionLost()", "")),
 	need("Don't reset the election timer",
 		edit("a lost election resets the timer", "n.retryCampaignSoon()", "n.resetElectionTimer()")),
@@ -134,6 +163,10 @@ var commitRequirements = []requirement{
 	need("the highest index that the commit rule allows",
 		unsafe("6 entries of earlier terms are counted", "n.log.term(i) != n.term", "false"),
 		unsafe("the leader commits alone", "n.config().quorumIndex(n.matchOf)", "n.matchOf(n.cfg.ID)"),
+		unsafe("half of the voters commit", "n.config().quorumIndex(n.matchOf)", countedIndex(halfSuffices)),
+		unsafe("learners commit", "n.config().quorumIndex(n.matchOf)", countedIndex(learnersCount)),
+		unsafe("the incoming voters commit alone", "n.config().quorumIndex(n.matchOf)", countedIndex(incomingAlone)),
+		unsafe("a leaving leader is an incoming voter", "n.config().quorumIndex(n.matchOf)", countedIndex(leavingCounts)),
 		edit("one entry per call", "from := max(", "if j := n.log.commit + 1; n.log.term(j) == n.term { i = j }\nfrom := max(")),
 	need("known to have lost its disk doesn't count",
 		unsafe("a lost disk counts", "n.matchOf", "n.acknowledgedBy")),
@@ -307,6 +340,10 @@ var readsRequirements = []requirement{
 		edit("the leader doesn't count", "if id == n.cfg.ID {", "if false {")),
 	need("a quorum has confirmed it",
 		unsafe("21 no quorum round", " || !n.config().quorum(n.confirmedRound)", ""),
+		edit("half of the voters confirm a round", "n.config().quorum(n.confirmedRound)", halfSuffices+"(n.confirmedRound)"),
+		unsafe("learners confirm a round", "n.config().quorum(n.confirmedRound)", learnersCount+"(n.confirmedRound)"),
+		unsafe("the incoming voters confirm a round alone", "n.config().quorum(n.confirmedRound)", incomingAlone+"(n.confirmedRound)"),
+		unsafe("a leaving leader confirms a round as an incoming voter", "n.config().quorum(n.confirmedRound)", leavingCounts+"(n.confirmedRound)"),
 		unsafe("a round also serves the leader's later read", "*f = readRound{}",
 			"if (n.reads.next != ReadID{}) { n.out.Reads = append(n.out.Reads, ReadReady{ID: n.reads.next, Index: f.index, Term: n.term}) }\n*f, n.reads.next = readRound{}, ReadID{}"),
 		edit("the leader's own read gets no response", "if (f.local != ReadID{}) {", "if false {"),
@@ -318,6 +355,11 @@ var readsRequirements = []requirement{
 	need("respond at once with the commit index",
 		unsafe("21b every request is confirmed at once", "n.config().quorum(asks)", "asks(m.From)"),
 		unsafe("a learner is taken for a voter", "n.config().quorum(asks)", "(n.config().quorum(asks) || n.config().quorum(func(id NodeID) bool { return id <= 2 }))"),
+		edit("half of the voters confirm a request", "n.config().quorum(asks)", halfSuffices+"(asks)"),
+		unsafe("the incoming voters confirm a request alone", "n.config().quorum(asks)", incomingAlone+"(asks)"),
+		unsafe("a removed member is taken for a voter", "n.config().quorum(asks)", "(n.config().quorum(asks) || l.find(m.From) == nil && len(n.config().voters()) <= 3)"),
+		unsafe("responses to the round in progress confirm a request", "id == m.From", "id == m.From || l.reads.current.number != 0 && n.confirmedRound(id)"),
+		unsafe("a request confirms the round in progress", "asks := ", "if p := l.find(m.From); p != nil && l.reads.current.number != 0 { p.ackedRound = l.round; n.confirmReads() }\nasks := "),
 		unsafe("22b a request is confirmed before the first commit", "if n.log.commit >= l.noop && ", "if "),
 		edit("no shortcut", "if n.log.commit >= l.noop && ", "if false && ")),
 	need("Otherwise the read waits for a round",

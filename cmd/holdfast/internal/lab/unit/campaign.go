@@ -45,6 +45,41 @@ func lostPreVote() {
 	require(m.Role() == raft.Follower, "a pre-candidate that two of three voters have refused did not give up, so a late response can still start an election")
 }
 
+// responses returns a candidate after some peers have granted or refused their votes. A peer responds only if it was asked.
+func responses(members []raft.Member, peers []raft.NodeID, refuse bool) *member {
+	m := setup{members: members, configure: withoutPreVote}.follower()
+	m.Campaign()
+	for _, request := range m.drain().sent(raft.RequestVote) {
+		if slices.Contains(peers, request.To) {
+			m.receive(raft.Message{Type: raft.RequestVoteReply, From: request.To, Reject: refuse})
+		}
+	}
+	return m
+}
+
+func voteQuorums() {
+	var harm string
+	for _, members := range awkwardClusters {
+		for _, peers := range peerSets(len(members)) {
+			votes, won := describeSet(members, selfAnd(peers...)), isQuorum(members, selfAnd(peers...))
+			leads := responses(members, peers, false).Role() == raft.Leader
+			forbid(leads && !won, "a candidate became the leader with the votes of %s, so a term can have two leaders", votes)
+			if won && !leads {
+				harm = "a candidate did not become the leader with the votes of " + votes + ", so no leader is elected although enough members are running"
+			}
+			refused := func(id raft.NodeID) bool { return slices.Contains(peers, id) }
+			lost := !isQuorum(members, func(id raft.NodeID) bool { return !refused(id) })
+			switch gaveUp := responses(members, peers, true).Role() == raft.Follower; {
+			case gaveUp && !lost:
+				harm = "a candidate gave up after the refusals of " + describeSet(members, refused) + ", and so abandons an election that it can win"
+			case lost && !gaveUp:
+				harm = "a candidate did not give up after the refusals of " + describeSet(members, refused) + ", so it keeps waiting for an election that it can't win"
+			}
+		}
+	}
+	require(harm == "", "%s", harm)
+}
+
 // lostOnSlowDisk follows the rules for slow disks: after a slow write of its own, a candidate's timer pauses until
 // every voter has responded.
 func lostOnSlowDisk() {

@@ -26,7 +26,7 @@ const (
 	rowTypeOffset    = 24
 )
 
-// logFiles is a WAL on a disk in memory. All its entries have term 1.
+// logFiles is a WAL on a disk in memory.
 type logFiles struct {
 	disk    *vfs.Mem
 	options wal.Options
@@ -49,13 +49,25 @@ func entryData(index raft.Index, size int) []byte {
 	return fmt.Appendf(nil, "%-*s", size, fmt.Sprintf("entry %d.", index))
 }
 
-// appendBatch writes one batch with entries of these sizes, and returns its place.
+// logEntry returns an entry whose data identifies its index and term.
+func logEntry(index raft.Index, term raft.Term) raft.Entry {
+	e := raft.Entry{Index: index, Term: term, Type: raft.EntryCommand, Data: fmt.Appendf(nil, "entry %d of term %d.", index, term)}
+	e.CRC = raft.EntryCRC(e)
+	return e
+}
+
+// appendBatch writes one batch with entries of term 1 and of these sizes, and returns its place.
 func (f *logFiles) appendBatch(sizes ...int) batch {
 	p := &raft.Persist{HardState: raft.HardState{Term: 1}, MustSync: true}
 	for _, size := range sizes {
 		f.last++
 		p.Entries = append(p.Entries, raft.Entry{Index: f.last, Term: 1, Type: raft.EntryCommand, Data: entryData(f.last, size)})
 	}
+	return f.write(p)
+}
+
+// write appends a batch with entries, and returns its place. The data of the first entry must be unique in the segment.
+func (f *logFiles) write(p *raft.Persist) batch {
 	must(f.log.Append(p))
 	name := f.newestSegment()
 	data := bytes.Index(f.read(name), p.Entries[0].Data)
@@ -68,6 +80,11 @@ func (f *logFiles) appendBatches(count int) (batches []batch) {
 		batches = append(batches, f.appendBatch(entryBytes))
 	}
 	return batches
+}
+
+// vote writes a vote in a new term. Except under SyncNone, a mark follows the vote.
+func (f *logFiles) vote(term raft.Term) {
+	must(f.log.Append(&raft.Persist{HardState: raft.HardState{Term: term, Vote: 3}, MustSync: true}))
 }
 
 // checkpoint records in the superblock that all batches so far are durable.
@@ -138,6 +155,11 @@ type batch struct {
 	file   string
 	offset int
 	data   int // the offset of the first entry's data
+}
+
+// next returns the place after a batch of one block.
+func (b batch) next() batch {
+	return batch{files: b.files, file: b.file, offset: b.offset + blockBytes}
 }
 
 // change edits the file from the start of the batch.

@@ -65,6 +65,42 @@ func describeSet(members []raft.Member, in func(raft.NodeID) bool) string {
 	return text
 }
 
+// joint returns the members 1 to n, of which these are the outgoing and the incoming voters.
+func joint(n raft.NodeID, old, next []raft.NodeID) []raft.Member {
+	members := voters(n)
+	for i, m := range members {
+		members[i].OldVoter, members[i].Voter = slices.Contains(old, m.ID), slices.Contains(next, m.ID)
+	}
+	return members
+}
+
+// awkwardClusters are the configurations in which a quorum that is counted by hand is most often wrong.
+var awkwardClusters = [][]raft.Member{
+	voters(2),
+	voters(4),
+	voters(3, raft.Member{ID: 4}, raft.Member{ID: 5}),
+	joint(5, []raft.NodeID{1, 2, 3}, []raft.NodeID{1, 2, 3, 4, 5}),
+	joint(5, []raft.NodeID{1, 2, 3, 4, 5}, []raft.NodeID{1, 2, 3}),
+	joint(5, []raft.NodeID{1, 2, 3}, []raft.NodeID{1, 4, 5}),
+	joint(4, []raft.NodeID{1, 2, 3}, []raft.NodeID{2, 3, 4}),
+}
+
+// peerSets returns every set of the members 2 to n.
+func peerSets(n int) [][]raft.NodeID {
+	sets := [][]raft.NodeID{nil}
+	for id := raft.NodeID(2); int(id) <= n; id++ {
+		for _, set := range sets {
+			sets = append(sets, append(slices.Clone(set), id))
+		}
+	}
+	return sets
+}
+
+// selfAnd selects member 1 and these peers.
+func selfAnd(peers ...raft.NodeID) func(raft.NodeID) bool {
+	return func(id raft.NodeID) bool { return id == 1 || slices.Contains(peers, id) }
+}
+
 func quorumIndex() {
 	for _, members := range [][]raft.Member{voters(3), voters(4), voters(5), voters(9), voters(2, raft.Member{ID: 3})} {
 		acknowledgeInTurn(members, 9, 4, 7, 8, 1, 6, 9, 2, 5)
@@ -74,9 +110,13 @@ func quorumIndex() {
 
 // jointIndex stops at the first commit, which ends the joint configuration.
 func jointIndex() {
-	members := []raft.Member{{ID: 1, Voter: true, OldVoter: true}, {ID: 2, Voter: true}, {ID: 3, OldVoter: true}}
-	acknowledgeInTurn(members, 9, 4, 7)
-	acknowledgeInTurn(members, 9, 7, 4)
+	for _, members := range [][]raft.Member{
+		{{ID: 1, Voter: true, OldVoter: true}, {ID: 2, Voter: true}, {ID: 3, OldVoter: true}},
+		{{ID: 1, OldVoter: true}, {ID: 2, Voter: true, OldVoter: true}, {ID: 3, Voter: true, OldVoter: true}},
+	} {
+		acknowledgeInTurn(members, 9, 4, 7)
+		acknowledgeInTurn(members, 9, 7, 4)
+	}
 }
 
 // acknowledgeInTurn gives a leader 9 entries of its own term. Each follower then acknowledges its element of matches.

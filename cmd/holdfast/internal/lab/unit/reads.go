@@ -110,6 +110,17 @@ func earlierResponses() {
 	forbid(len(m.drain().confirmed()) > 0, "a leader confirmed a read with responses that it had received before the read began"+staleRead)
 }
 
+// requestDuringRound completes a quorum of five with a response to a round and a request, which confirm different reads.
+func requestDuringRound() {
+	m := fiveVoters.establishedLeader()
+	early := m.ownRead()
+	m.respond(m.drain().round(), 2)
+	late := m.read(3, 1)
+	confirmed := m.drain().confirmed()
+	forbid(len(confirmed[late]) > 0, "a leader confirmed a read with a response that it had received before the read arrived"+staleRead)
+	forbid(len(confirmed[early]) > 0, "a leader counted a member's request as its response to a round, although the request may be older than the round"+staleRead)
+}
+
 func roundIndex() {
 	m := fiveVoters.establishedLeader()
 	m.propose(1)

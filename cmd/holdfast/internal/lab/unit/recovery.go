@@ -137,6 +137,57 @@ func damagedHeader() {
 	require(len(recovered.Damage) == 1, situation+", and recovery did not report the damage once, so the operator doesn't learn of a failing disk")
 }
 
+// gapAcrossProof erases a range that begins before the proven position and ends after it. The range ends with free
+// space, or with an unsynced batch.
+func gapAcrossProof() {
+	f := newLogFiles(wal.SyncGroup)
+	newest := f.appendBatches(2)[1]
+	f.checkpoint()
+	newest.zero()
+	f.corruption("the newest batch was erased after the superblock had proved it durable")
+
+	f = newLogFiles(wal.SyncNone)
+	vote := f.appendBatch(entryBytes).next()
+	f.vote(2)
+	for _, e := range []raft.Entry{logEntry(2, 2), logEntry(3, 2)} {
+		f.write(&raft.Persist{HardState: raft.HardState{Term: 2, Vote: 3}, Entries: []raft.Entry{e}})
+	}
+	vote.zero()
+	vote.next().zero()
+	_, corrupt := f.reopen()
+	forbid(corrupt == nil, "a vote that a later header proves durable was erased with the unsynced batch after it, and recovery reported no corruption, so the member can vote twice in one term")
+}
+
+// batchAfterProvenGap erases a mark. No entry is lost, so the log opens, and nothing else reveals a discarded batch.
+func batchAfterProvenGap() {
+	f := newLogFiles(wal.SyncGroup)
+	mark := f.appendBatch(entryBytes).next()
+	must(f.log.Idle())
+	f.checkpoint()
+	f.appendBatch(entryBytes)
+	mark.zero()
+	const situation = "a batch without entries was erased before the newest batch, which is intact and proves it durable"
+	recovered, _ := f.reopen()
+	require(recovered != nil, situation+", and recovery reported corruption, so the member needs a repair although it has lost nothing")
+	forbid(recovered.Last < 2, situation+", and recovery discarded the newest batch, so an acknowledged write is lost")
+}
+
+// overwrittenGap erases entries 2 and 3, of different terms. Only the batch that later overwrote entry 3 records the
+// term of entry 2. That batch is intact and follows an intact mark, but does not continue the log as recovery knows it.
+func overwrittenGap() {
+	f := newLogFiles(wal.SyncGroup)
+	f.write(&raft.Persist{HardState: raft.HardState{Term: 1, Commit: 1}, Entries: []raft.Entry{logEntry(1, 1)}})
+	lost := f.write(&raft.Persist{HardState: raft.HardState{Term: 3, Commit: 1}, Entries: []raft.Entry{logEntry(2, 2), logEntry(3, 3)}})
+	f.write(&raft.Persist{HardState: raft.HardState{Term: 4, Commit: 1}, Truncate: 3, Entries: []raft.Entry{logEntry(3, 4)}})
+	lost.zero()
+	const situation = "entry 2 of term 2 was erased, and only a later batch that does not continue the log records its term"
+	f.repairable(situation, 2)
+	mend, err := wal.OpenMend(f.options)
+	must(err)
+	defer func() { must(mend.Close()) }()
+	forbid(mend.Put([]raft.Entry{logEntry(2, 1)}) > 0, situation+", and the repair accepted a peer's entry of term 1 in its place, so an acknowledged write is replaced")
+}
+
 // twoSegments returns a log with entries 1 to 4 in its first segment. The second segment has entry 5, and repeats entry 4.
 func twoSegments() (*logFiles, []batch) {
 	f := newLogFiles(wal.SyncGroup)
@@ -193,9 +244,22 @@ func deletedVote() {
 	f.appendBatches(1)
 	f.checkpoint()
 	f.restart()
-	must(f.log.Append(&raft.Persist{HardState: raft.HardState{Term: 2, Vote: 3}, MustSync: true}))
+	f.vote(2)
 	f.remove(f.newestSegment())
 	f.corruption("the newest segment, with a vote and no entry, was deleted")
+}
+
+// truncatedVote also damages the segment's header, which records the file's size and would reveal the truncation.
+func truncatedVote() {
+	f := newLogFiles(wal.SyncGroup)
+	b := f.appendBatch(entryBytes)
+	f.vote(2)
+	f.checkpoint()
+	f.vote(3)
+	b.truncate(1)
+	batch{files: f, file: b.file}.zero()
+	_, corrupt := f.reopen()
+	forbid(corrupt == nil, "the newest segment lost its header and its end, with a vote and no entry, and recovery reported no corruption, so the member can vote twice in one term")
 }
 
 func invalidTable() {

@@ -27,9 +27,10 @@ var Checks = map[string]Check{
 	"lost-election": check("One candidate is refused by both other voters.", lostElection, lostPreVote, lostOnSlowDisk),
 	"timeout-range": check("One member resets its election timer many times.", timeoutRange, repeatableTimeouts, savedRequest),
 	"vote-requests": check("One member becomes a candidate, after a pre-vote or at the leader's request.", voteRequests, requestedElection, returningLeader),
+	"vote-quorums":  check("One candidate gets each set of votes, in clusters of even size, with learners and in joint configurations.", voteQuorums),
 	"own-vote":      check("One candidate has a slow disk.", ownVote, unsentRequests),
 
-	"commit-rule":   check("One leader receives acknowledgements that permit a commit, and others that don't.", earlierTerm, leaderDisk, lostDisk, quorumIndex),
+	"commit-rule":   check("One leader receives acknowledgements that permit a commit, and others that don't.", earlierTerm, leaderDisk, lostDisk, quorumIndex, jointIndex),
 	"commit-steps":  check("One leader commits entries in memory, entries on disk, and its own removal.", releasedBudget, removedLeader),
 	"stale-suffix":  check("One follower gets requests that conflict with its log, or end before its stale entries.", staleSuffix, staleRequest, missingPrev, conflictingEntry),
 	"late-requests": check("One follower gets requests for entries that it already has.", lateRequests, compactedEntries),
@@ -39,7 +40,8 @@ var Checks = map[string]Check{
 	"rejections":       check("One leader with the log of Figure 7 receives current and stale rejections.", rejections, staleRejections, rejectionDuringLoad),
 	"acknowledgements": check("One leader receives acknowledgements in each state.", pipeline, acknowledgedSnapshot, lazyCommit, transferTarget, removedLeader),
 
-	"read-rounds":    check("One leader of five receives reads before, during and after a round.", readDuringRound, earlierResponses, roundIndex, laterRound, readBeforeFirstCommit),
+	"read-rounds":    check("One leader of five receives reads before, during and after a round.", readDuringRound, earlierResponses, requestDuringRound, roundIndex, laterRound, readBeforeFirstCommit),
+	"read-quorums":   check("One leader hears from each set of members, in clusters of even size, with learners and in joint configurations.", roundQuorums, shortcutQuorums),
 	"read-shortcuts": check("One member serves reads alone, with one other member, and under overload.", readAlone, readShortcut, readOfFollower, tooManyReads),
 
 	"versions":     check("One store runs the handout's example, and transactions with and without writes.", versions, transactions),
@@ -53,7 +55,8 @@ var Checks = map[string]Check{
 
 	"torn-tail":      check("One WAL is opened with damage that nothing proves durable, and with none.", intactLog, unprovenBatch, tornBatch, reorderedWrites, unreadableTail),
 	"proven-damage":  check("One WAL is opened with damage in batches that later headers prove durable.", damagedEntries, damagedProof, lostBatch, damagedHeader),
-	"short-files":    check("One WAL is opened after a segment was truncated or deleted.", truncatedSegment, truncatedBatch, damagedSegmentEnd, deletedSegment, deletedVote),
+	"proof-limits":   check("One WAL is opened with damage at the end of its proven part, and with a batch that depends on lost entries.", gapAcrossProof, batchAfterProvenGap, overwrittenGap),
+	"short-files":    check("One WAL is opened after a segment was truncated or deleted.", truncatedSegment, truncatedBatch, damagedSegmentEnd, deletedSegment, deletedVote, truncatedVote),
 	"invalid-writes": check("One WAL has a batch with correct checksums and invalid content.", invalidTable, invalidEntry),
 }
 
