@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -478,6 +479,43 @@ func TestLostBatchAcrossSnapshot(t *testing.T) {
 		got, err := l.Read(4, 8, 1<<20)
 		must(t, err)
 		must(t, sameEntries(got, all[3:]))
+		fs.Kill()
+	}
+}
+
+// TestLostBatchBeforeUnprovenTruncation loses a batch with two terms, so recovery cannot verify the previous entry of
+// the newest batch, which overwrites one of the lost entries. Nothing proves the newest batch durable, but it is intact
+// and was acknowledged, so it must survive the repair.
+func TestLostBatchBeforeUnprovenTruncation(t *testing.T) {
+	fs := disk.NewMem()
+	o := testOptions(fs)
+	o.SegmentBytes = 64 << 10
+	mustCreate(t, o)
+	l, _ := mustOpen(t, o)
+	write := func(term raft.Term, truncate raft.Index, es []raft.Entry) {
+		must(t, l.Append(&raft.Persist{HardState: raft.HardState{Term: term, Commit: 1}, Truncate: truncate, Entries: es, MustSync: true}))
+	}
+	old := slices.Concat(entries(1, 1, 1, 50), entries(2, 2, 2, 50), entries(3, 3, 3, 50))
+	want := slices.Concat(old[:2], entries(3, 3, 4, 50))
+	write(3, 0, old[:1])
+	lost := Pos{l.current().seq, l.block}
+	write(3, 0, old[1:])
+	write(4, 0, nil)
+	write(4, 3, want[2:])
+	fs.Kill()
+	must(t, fs.Zero(path.Join(testDir, segmentName(lost.Seq)), lost.Offset(), blockBytes))
+
+	m, err := OpenMend(o)
+	must(t, err)
+	m.Put(old[1:])
+	must(t, m.Finish())
+	for start := range 3 {
+		l, rec := mustOpen(t, o)
+		got, err := l.Read(1, rec.Last, 1<<20)
+		must(t, err)
+		if err := sameEntries(got, want); err != nil {
+			t.Fatalf("start %d: %s: %v", start, brief(rec), err)
+		}
 		fs.Kill()
 	}
 }

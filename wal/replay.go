@@ -151,8 +151,7 @@ func (r *replay) startAt(batches []scannedBatch) {
 //	no      any        no       yes    corrupt: the batch may have been acknowledged, so Open fails
 //	yes     no         no       yes    corrupt: as in the previous row
 //
-// (*) Also if the batch's own header proves that the gap before it was synced (see
-// [replay.provesGapDurable]).
+// (*) Also if the batch's own header shows that it follows a durable gap (see [replay.provesGapDurable]).
 //
 // Corruption of the newest batch is mistaken for a torn write until a later write proves that batch durable.
 // [Log.Idle] limits this window by writing an empty batch as proof.
@@ -205,12 +204,19 @@ func (r *replay) continuesLog(h *header) bool {
 	return h.effect() == KindReset || h.effect() == KindRepair || r.state.contains(h.prev)
 }
 
-// provesGapDurable reports whether sb is an intact batch whose header shows that the unreadable range
-// before it, r.gap, had been synced when sb was written. Such a batch is the log's true next batch even
-// if nothing proves that sb itself was synced. Recovery must keep sb, because only its header records
-// the log's last entry at the end of the unreadable range.
+// provesGapDurable reports whether sb is an intact batch that follows a durable but unreadable range. Such
+// a batch is the log's true next batch even if nothing proves that sb itself was synced. Recovery must keep
+// sb: it may have been acknowledged, and its header identifies the entry before it.
 func (r *replay) provesGapDurable(sb scannedBatch) bool {
-	return r.gap != nil && sb.intact && !sb.h.synced.Before(r.gap.end)
+	if !sb.intact {
+		return false
+	}
+	if r.gap != nil {
+		return !sb.h.synced.Before(r.gap.end) // the range directly before sb had been synced when sb was written
+	}
+	// The checksum over the earlier headers shows that sb is the next batch. If sb doesn't continue the log,
+	// its previous entry was lost in an earlier range, whose terms are unknown.
+	return r.chainKnown && sb.h.chain == r.chain
 }
 
 // stopAtTornTail treats sb as a torn write, and ends the log before it. sb is an unusable batch that is
