@@ -113,7 +113,8 @@ func Released(ctx context.Context, commit string) (string, error) {
 	if err := run(ctx, dir, "tar", "-xf", archive); err != nil {
 		return "", err
 	}
-	return path, goBuild(ctx, dir, path, "./cmd/holdfast")
+	// Without inlining, the release's own packages compile in about half the time. Its dependencies are cached.
+	return path, goBuild(ctx, dir, path, "-gcflags=./...=-l -dwarf=false", "./cmd/holdfast")
 }
 
 // lockBin returns the path of a program in bin. No other process builds a program of the group until unlock is called.
@@ -127,8 +128,9 @@ func lockBin(root, group, name string) (path string, unlock func(), err error) {
 	return filepath.Join(bin, platform.Program(name)), unlock, err
 }
 
-func goBuild(ctx context.Context, dir, out, pkg string) error {
-	return run(ctx, dir, "go", "build", "-ldflags=-w", "-o", out, pkg) // linking DWARF is slow
+// goBuild builds the program out. args are any further flags, followed by the package.
+func goBuild(ctx context.Context, dir, out string, args ...string) error {
+	return run(ctx, dir, "go", append([]string{"build", "-ldflags=-w", "-o", out}, args...)...) // linking DWARF is slow
 }
 
 func run(ctx context.Context, dir, program string, args ...string) error {
