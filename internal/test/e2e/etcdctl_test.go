@@ -142,7 +142,7 @@ func (s *script) output(endpoints []string, command, input string) string {
 func (s *script) command(ctx context.Context, endpoints []string, command string) *exec.Cmd {
 	args := append([]string{"--endpoints=" + strings.Join(endpoints, ",")}, words(s.names.expand(command))...)
 	cmd := exec.CommandContext(ctx, etcdctlBinary, args...)
-	cmd.Env = []string{"PATH=/usr/bin:/bin"} // none of the tester's ETCDCTL_ variables
+	cmd.Env = toolEnv
 	cmd.WaitDelay = time.Second
 	return cmd
 }

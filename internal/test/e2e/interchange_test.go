@@ -71,7 +71,7 @@ func save(t *testing.T, endpoint string) string {
 func tool(t *testing.T, binary string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(patient(t), binary, args...)
-	cmd.Env = []string{"PATH=/usr/bin:/bin"}
+	cmd.Env = toolEnv
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%s %v: %v\n%s", filepath.Base(binary), args, err, out)

@@ -89,6 +89,10 @@ func catchUp(t *testing.T, members ...*proc.Member) {
 // patient returns a context for requests that must succeed. Its deadline only turns a hang into a failure.
 func patient(t testing.TB) context.Context { return timeout(t, 5*poll.Limit) }
 
+// toolEnv is the environment of a program that a test runs. It has none of the tester's ETCDCTL_ variables. etcdctl's own
+// timeouts are raised, because a login hashes a password, which is slow on a busy machine.
+var toolEnv = []string{"PATH=/usr/bin:/bin", "ETCDCTL_DIAL_TIMEOUT=1m", "ETCDCTL_COMMAND_TIMEOUT=1m"}
+
 // timeout returns a context that expires after d, or with the test.
 func timeout(t testing.TB, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), d)

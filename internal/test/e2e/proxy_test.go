@@ -150,8 +150,7 @@ func TestGRPCProxyServesClients(t *testing.T) {
 	if err := m.Unlock(ctx); err != nil {
 		t.Error(err)
 	}
-	out := must(exec.CommandContext(ctx, etcdctlBinary, "--endpoints", p.address, "get", "--prefix", "a").CombinedOutput())(t)
-	if string(out) != "a2\n2\n" {
+	if out := tool(t, etcdctlBinary, "--endpoints", p.address, "get", "--prefix", "a"); out != "a2\n2\n" {
 		t.Errorf("etcdctl: %q", out)
 	}
 	resp := must(http.Get("http://" + p.address + "/proxy/metrics"))(t)
