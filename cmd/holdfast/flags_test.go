@@ -84,3 +84,29 @@ func TestCommandsHaveHelp(t *testing.T) {
 		}
 	}
 }
+
+func TestLeadingZeros(t *testing.T) {
+	for _, c := range []struct{ command, flag, text, want string }{
+		{"kv rollback", "to", "050", "50"},
+		{"kv rollback", "to", "0x50", "80"},
+		{"kv export", "revision", "0089", "89"},
+		{"kv diff", "from", "-010", "-10"},
+		{"kv diff", "to", "00", "0"},
+		{"kv import", "max-deletes", "012", "12"},
+		{"get", "limit", "100", "100"},
+		{"recover", "bump-revision", "0100", "100"},
+		{"bench storage", "wal-mib", "0,010,100", "[0,10,100]"},
+		{"sim", "seed", "010", "10"},
+		{"grpc-proxy start", "resolver-ttl", "010", "8"}, // as in etcd
+	} {
+		cmd, _, err := newRoot().Find(strings.Fields(c.command))
+		if err == nil {
+			err = cmd.ParseFlags([]string{"--" + c.flag, c.text})
+		}
+		if err != nil {
+			t.Errorf("%+v: %v", c, err)
+		} else if got := cmd.Flag(c.flag).Value.String(); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}

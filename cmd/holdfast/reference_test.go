@@ -30,6 +30,9 @@ const commandsIntroduction = `# Command reference
 Without a command, ~holdfast~ runs [~holdfast serve~](#holdfast-serve); [configuration.md](configuration.md) lists the
 server's settings. ~holdfast COMMAND --help~ prints the same text as this page, and ~holdfast completion SHELL~ prints a
 completion script for bash, zsh, fish or powershell.
+
+Integer flags are decimal, also with leading zeros. Only ~serve~, ~config~, ~gateway~, ~grpc-proxy~, ~import~ and ~restore~ read
+~010~ as octal, as etcd and etcdutl do.
 `
 
 const connectionIntroduction = `

@@ -69,6 +69,7 @@ func New() *cobra.Command {
 	root.AddCommand(serve.NewVersion())
 	root.CompletionOptions.HiddenDefaultCmd = true
 	shortenBooleans(root)
+	readDecimal(root)
 	return root
 }
 
