@@ -85,7 +85,10 @@ func newServer(c *cluster, token string, readOnly bool) *server {
 	s.handle("cluster", func(context.Context, *request) (any, error) { return c.survey(), nil })
 	s.handle("check", func(_ context.Context, q *request) (any, error) {
 		data, err := q.Value.bytes()
-		return map[string]any{"error": checkSyntax(q.Syntax, data)}, err
+		if bad := checkSyntax(q.Syntax, data); bad != nil {
+			return map[string]any{"error": bad}, err
+		}
+		return map[string]any{"error": nil, "warning": syntaxWarning(q.Syntax, data)}, err
 	})
 	for name, do := range reads {
 		s.handle(name, func(ctx context.Context, q *request) (any, error) { return c.run(ctx, do, q) })

@@ -45,6 +45,17 @@ func checkSyntax(syntax string, data []byte) *syntaxError {
 	return nil
 }
 
+// syntaxWarning returns the first mistake that is valid YAML, as "holdfast kv import" reports it, or nil.
+func syntaxWarning(syntax string, data []byte) *syntaxError {
+	if syntax != "yaml" {
+		return nil
+	}
+	if w := keyfile.YAMLWarning(data); w != nil {
+		return &syntaxError{w.Line, w.Cause}
+	}
+	return nil
+}
+
 // parseYAML returns the first duplicate key, or the parser's error.
 func parseYAML(data []byte) (*syntaxError, error) {
 	for documents := yaml.NewDecoder(bytes.NewReader(data)); ; {

@@ -90,3 +90,15 @@ func TestSyntax(t *testing.T) {
 		}
 	}
 }
+
+func TestSyntaxWarning(t *testing.T) {
+	const unspaced = "a: 1\n---\ndb:\n  user:u\n  pool:5"
+	if w := syntaxWarning("yaml", []byte(unspaced)); w == nil || w.Line != 4 || !strings.HasPrefix(w.Text, "user is read as a part of other text") {
+		t.Errorf("got %+v", w)
+	}
+	for text, syntax := range map[string]string{unspaced: "", "db:\r\n  user: u\r\n": "yaml", "on": "yaml", "": "yaml"} {
+		if w := syntaxWarning(syntax, []byte(text)); w != nil {
+			t.Errorf("%q: got %+v", text, w)
+		}
+	}
+}

@@ -42,7 +42,10 @@ func (r *reader) parseEnv(text string) ([]*yaml.Node, error) {
 		if fault != "" {
 			return nil, errorAt(at, "the value of %s %s", shown(m[1]), fault)
 		}
-		r.checkShellSyntax(at, m[1], value, rest[len(m[0]):len(rest)-len(after)])
+		source := strings.TrimLeft(rest[len(m[0]):len(rest)-len(after)], " \t")
+		before := text[:len(text)-len(rest)]
+		r.checkShellSyntax(at, m[1], value, source)
+		r.checkQuotes(at, m[1], value, source, len(before)-len(strings.TrimRight(before, " \t")))
 		root.Content, rest = append(root.Content, textNode(m[1], number, 0), textNode(value, number, 0)), after
 	}
 }
@@ -52,7 +55,6 @@ var envAssignment = regexp.MustCompile(`(?:^[^=]*[ \t]|[ \t;&]export[ \t]+)([A-Z
 
 // checkShellSyntax warns of a value that a shell reads differently. source is the value as the file spells it.
 func (r *reader) checkShellSyntax(at *yaml.Node, name, value, source string) {
-	source = strings.TrimLeft(source, " \t")
 	if value == "" || source[0] == '\'' {
 		return
 	}
@@ -67,6 +69,56 @@ func (r *reader) checkShellSyntax(at *yaml.Node, name, value, source string) {
 	case strings.IndexAny(value, ";=") == len(value)-1 && strings.HasSuffix(value, ";"):
 		r.warn(at, false, "the value of %s ends with a semicolon, which a shell would drop: remove it, or quote the value", shown(name))
 	}
+}
+
+// envEntry matches a line that looks like an assignment, but not the padding at the end of base64.
+var envEntry = regexp.MustCompile(`^(?:export[ \t]+)?([\pL_][\pL\pN_.-]*)[ \t]*=[ \t]*[^=\s\\]`)
+
+// checkQuotes warns of a value that ends earlier or later than its author probably intended, or that has unintended
+// escapes. source is the value as the file spells it, with any comment, and indent is the indentation of the name.
+func (r *reader) checkQuotes(at *yaml.Node, name, value, source string, indent int) {
+	switch {
+	case value == "":
+		return
+	case source[0] == '"':
+		r.checkPath(at, name, value)
+	case source[0] != '\'':
+		if closesInComment(value, source[len(value):]) {
+			r.warn(at, false, "the value of %s is cut inside quotes or brackets, because # after a space starts a comment: quote the whole value", shown(name))
+		}
+		return
+	}
+	_, continuation, _ := strings.Cut(source[:closingQuote(source)], "\n")
+	for line := range strings.Lines(continuation) {
+		entry := strings.TrimLeft(line, " \t")
+		if m := envEntry.FindStringSubmatch(entry); m != nil && len(line)-len(entry) <= indent {
+			r.warn(at, true, `the quoted value of %s includes the line that assigns %s: add the closing quote, or write each line break as \n inside double quotes`,
+				shown(name), shown(m[1]))
+			return
+		}
+	}
+}
+
+var apostrophe = regexp.MustCompile(`\pL'\pL`)
+
+// closesInComment reports whether a quote or bracket is open at the end of value, and closes in the comment.
+func closesInComment(value, comment string) bool {
+	if !strings.ContainsAny(comment, `"')]}`) {
+		return false
+	}
+	value, comment = apostrophe.ReplaceAllString(value, ""), apostrophe.ReplaceAllString(comment, "")
+	for _, quote := range []string{`"`, `'`} {
+		if strings.Count(value, quote)%2 == 1 && strings.Count(comment, quote)%2 == 1 {
+			return true
+		}
+	}
+	for _, pair := range []string{"()", "[]", "{}"} {
+		open := func(s string) int { return strings.Count(s, pair[:1]) - strings.Count(s, pair[1:]) }
+		if open(value) > 0 && open(comment) < 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // envValue reads the value at the start of text, and returns the text after its last line.

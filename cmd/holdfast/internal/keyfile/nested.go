@@ -3,6 +3,7 @@ package keyfile
 import (
 	"encoding/base64"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -174,6 +175,9 @@ func (r *reader) flatten(path []string, f field, depth int) error {
 	default:
 		value, err = scalar(n)
 		r.checkEmpty(f, n)
+		if n == f.value && n.Style == yaml.DoubleQuotedStyle {
+			r.checkPath(f.at, f.name, value)
+		}
 	}
 	if err != nil {
 		return err
@@ -192,5 +196,15 @@ func (r *reader) checkEmpty(f field, n *yaml.Node) {
 		r.warn(f.at, false, "the value of %s is empty, because # starts a comment: quote the value to store it as text", shown(f.name))
 	case n.Anchor != "":
 		r.warn(n, false, "the value of %s is empty, because & starts an anchor: quote the value to store it as text", shown(f.name))
+	}
+}
+
+// decodedPath matches a Windows path in which a backslash and the first letter of a name became a control character.
+var decodedPath = regexp.MustCompile(`^([A-Za-z]:|\.\.?)(\\.*)?[\x00-\x1f\x{85}\x{a0}\x{2028}\x{2029}][\p{Ll}\d][^:]*$`)
+
+// checkPath warns of a value like "C:\new". value is the decoded text of a string in double quotes.
+func (r *reader) checkPath(at *yaml.Node, name, value string) {
+	if decodedPath.MatchString(value) {
+		r.warn(at, false, `the value of %s looks like a Windows path, but a backslash in double quotes starts an escape: write each backslash as \\`, shown(name))
 	}
 }

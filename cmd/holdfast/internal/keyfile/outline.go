@@ -25,6 +25,7 @@ type outline struct {
 	unspaced []int    // offsets of text like "name:value" in a place where a name is likely
 	folded   []int    // offsets of other text that is probably meant as a name or a list item
 	hashes   []int    // offsets of text like #fff in the place of a value
+	unclosed []int    // offsets of quotes whose text includes a line that looks like another entry
 }
 
 // extent is a lower bound for the size of a tree.
@@ -41,7 +42,8 @@ var tooManyValues = fmt.Sprintf("the file has more than %d keys or %d names and 
 // recordFieldsMax is the most values that an export, etcdctl or Consul lists for one key.
 const recordFieldsMax = 6
 
-// scanOutline returns an error as soon as the text is certain to exceed the limits.
+// scanOutline returns an error as soon as the text is certain to exceed the limits, and for a byte-order mark that
+// would become part of a name.
 func scanOutline(text string) (*outline, error) {
 	leavesMax := KeysMax
 	if strings.Contains(text, exportMark) || strings.Contains(text, "kvs") || strings.Contains(text, "flags") {
@@ -50,6 +52,9 @@ func scanOutline(text string) (*outline, error) {
 	o := &outline{text: text, parent: -1, extent: extent{leaves: 1}}
 	o.blankLine(len(text))
 	for name := -1; o.pos < len(text); {
+		if strings.HasPrefix(text[o.pos:], byteOrderMark) && o.startsLine(o.pos) {
+			return nil, errorAtOffset(text, o.pos, "%s", innerByteOrderMark)
+		}
 		if name = o.token(name); o.exceeds(leavesMax) {
 			return nil, errTooManyValues(text, o.pos)
 		}
@@ -183,15 +188,26 @@ func (o *outline) continues() (rest int, ok bool) {
 // quoted scans a string. In double quotes, it cuts the backslash of \/, which the parser doesn't know.
 func (o *outline) quoted(quote byte) {
 	o.nodes++
+	start, swallows := o.pos, false
 	for o.pos++; o.pos < len(o.text) && o.text[o.pos] != quote; o.pos++ {
 		if quote == '"' && o.text[o.pos] == '\\' && o.pos+1 < len(o.text) {
 			if o.pos++; o.text[o.pos] == '/' {
 				o.cuts = append(o.cuts, [2]int{o.pos - 1, o.pos})
 			}
 		}
+		if o.text[o.pos] == '\n' && !swallows {
+			indent, rest := o.indentation(o.pos + 1)
+			swallows = indent <= o.parent && entryStart.MatchString(o.text[rest:min(rest+excerptMax, o.lineEnd(rest))])
+		}
+	}
+	if swallows {
+		o.unclosed = append(o.unclosed, start)
 	}
 	o.pos = min(o.pos+1, len(o.text))
 }
+
+// entryStart matches a line that starts with a name or a list item.
+var entryStart = regexp.MustCompile(`^([\pL\pN_][\pL\pN_./\[\]-]* *:|-)(\s|$)`)
 
 // property scans an anchor, an alias or a tag.
 func (o *outline) property(c byte) {
@@ -288,7 +304,7 @@ func isShort(line string) bool {
 }
 
 // RepairYAML removes the valid constructs that the YAML parser refuses: the backslash of \/, and tabs on blank lines.
-// Lines keep their numbers. A text that exceeds the limits of a file is returned unchanged.
+// Lines keep their numbers. A text that scanOutline refuses is returned unchanged.
 func RepairYAML(text string) string {
 	o, err := scanOutline(text)
 	if err != nil {

@@ -120,7 +120,9 @@ func Parse(content []byte, o Options) (*File, error) {
 		return nil, err
 	}
 	if r.Format == Auto {
-		r.Format = recognize(root)
+		if r.Format = recognize(root); r.Format == Nested && isHeadlessExport(root) {
+			return nil, errHeadlessExport
+		}
 	}
 	switch r.Format {
 	case Export:

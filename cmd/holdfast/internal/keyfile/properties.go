@@ -51,9 +51,8 @@ func (r *reader) parseProperties(text string) ([]*yaml.Node, error) {
 			return nil, err
 		}
 		p.checkIndentation(at, indent, entry)
-		if windowsPath.MatchString(entry) {
-			r.warn(at, false, `the value looks like a Windows path, but a backslash starts an escape, as in Java: write each backslash as \\`)
-		}
+		p.checkStructure(at, entry)
+		p.checkBackslashes(at, entry)
 	}
 	if p.latin1 > 0 {
 		r.warn(&yaml.Node{Line: p.latin1}, false, "the text is not UTF-8, so it is read as ISO 8859-1, as in Java: if the file has another encoding, save it as UTF-8")
@@ -65,7 +64,11 @@ const propertiesSpace = " \t\f"
 
 var (
 	windowsPath   = regexp.MustCompile(`^[^=:\s]+\s*[=:\s]\s*[A-Za-z]:\\[^\\]`)
-	propertyStart = regexp.MustCompile(`^[\pL_][\pL\pN_./\[\]-]* *(=|: )`)
+	windowsUser   = regexp.MustCompile(`^[^=:\s]+\s*[=:\s]\s*[A-Z][A-Z\d-]+\\[tnrf][a-z][\w.-]*$`)
+	sectionHeader = regexp.MustCompile(`^\[[^=]+\]\s*([;#].*)?$`)
+	// needlessEscape finds a backslash that Java drops. Before a quote or a slash, the author expects that.
+	needlessEscape = regexp.MustCompile(`^(?:[^\\]|\\.)*?(\\[^tnrfu\\:=#!\s"'/])`)
+	propertyStart  = regexp.MustCompile(`^[\pL_][\pL\pN_./\[\]-]* *(=|: )`)
 	// listBreak matches the end of a line that is continued on purpose.
 	listBreak = regexp.MustCompile(`([\s,;&?=]|\\n)\\$`)
 )
@@ -100,8 +103,8 @@ func (p *propertiesParser) add(document, at *yaml.Node, entry string) error {
 	switch {
 	case entry[0] == '=' || entry[0] == ':':
 		return errorAt(at, "the key is empty: give it a name")
-	case strings.HasPrefix(entry, "\ufeff"):
-		return errorAt(at, "a byte-order mark is inside the file, as after joining two files: remove it")
+	case strings.HasPrefix(entry, byteOrderMark):
+		return errorAt(at, "%s", innerByteOrderMark)
 	case hasLoneSurrogate(entry):
 		return errorAt(at, `the entry has half of a surrogate pair, which is not a character: correct the \u escape`)
 	}
@@ -163,5 +166,27 @@ func (p *propertiesParser) checkIndentation(at *yaml.Node, indent int, entry str
 	}
 	if p.section = -1; strings.HasSuffix(strings.TrimRight(entry, propertiesSpace), ":") && !strings.Contains(entry, "=") {
 		p.section = indent
+	}
+}
+
+// checkStructure warns of a line that divides a file in another format, but is a name in a properties file.
+func (p *propertiesParser) checkStructure(at *yaml.Node, entry string) {
+	switch {
+	case sectionHeader.MatchString(entry):
+		p.warn(at, true, "the line looks like a section header, but a properties file has no sections: remove the line, and put the section in each name")
+	case strings.TrimRight(entry, propertiesSpace) == "---":
+		p.warn(at, true, "--- is read as a name: write #--- to separate documents")
+	}
+}
+
+// checkBackslashes warns of a backslash that is probably meant as text.
+func (p *propertiesParser) checkBackslashes(at *yaml.Node, entry string) {
+	if !strings.Contains(entry, `\`) {
+		return
+	}
+	if windowsPath.MatchString(entry) || windowsUser.MatchString(entry) {
+		p.warn(at, false, `the value looks like a Windows path or account, but a backslash starts an escape, as in Java: write each backslash as \\`)
+	} else if m := needlessEscape.FindStringSubmatch(entry); m != nil {
+		p.warn(at, false, `the backslash before %s is dropped, as in Java: write a backslash as \\`, shown(m[1][1:]))
 	}
 }

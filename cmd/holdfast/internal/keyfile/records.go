@@ -129,6 +129,27 @@ func (r *reader) export(root *yaml.Node) error {
 	})
 }
 
+var errHeadlessExport = errors.New(`the file looks like an export that lacks its first line, "` + exportMark +
+	`: 1": export again or restore the start of the file, or pass --format nested to import the fields as settings`)
+
+// isHeadlessExport reports whether root has the last fields of an export, and no other fields.
+func isHeadlessExport(root *yaml.Node) bool {
+	has := func(n *yaml.Node, name string) bool {
+		return child(n, name) != nil || child(n, name+binarySuffix) != nil
+	}
+	fields, keys := 2, child(root, "keys")
+	if has(root, "prefix") {
+		fields++
+	}
+	if keys == nil || keys.Kind != yaml.SequenceNode || child(root, "revision") == nil || len(root.Content) != 2*fields {
+		return false
+	}
+	if len(keys.Content) == 0 {
+		return has(root, "prefix")
+	}
+	return has(keys.Content[0], "key") && has(keys.Content[0], "value")
+}
+
 func (r *reader) etcdctl(root *yaml.Node) error {
 	top := r.record(root)
 	if r.Partial = top.text("more") == "true"; top.err != nil || top.fields["kvs"] == nil {

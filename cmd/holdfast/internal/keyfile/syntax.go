@@ -60,7 +60,11 @@ func (r *reader) parseDocuments(content []byte, name string) ([]*yaml.Node, erro
 	return []*yaml.Node{root}, err
 }
 
-const otherFormats = "for name=value, pass --format env, properties or toml"
+const (
+	otherFormats       = "for name=value, pass --format env, properties or toml"
+	byteOrderMark      = "\ufeff"
+	innerByteOrderMark = "a byte-order mark is inside the file, as after joining two files: remove it"
+)
 
 var (
 	tomlHeader  = regexp.MustCompile(`^\[+[\w. -]+\]+\n`)

@@ -4,12 +4,15 @@ import (
 	"errors"
 	"io"
 	"regexp"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/holdfast-db/holdfast/internal/textfile"
 )
 
 func (r *reader) parseYAML(text string) ([]*yaml.Node, error) {
@@ -17,6 +20,9 @@ func (r *reader) parseYAML(text string) ([]*yaml.Node, error) {
 	if i := strings.IndexAny(text, "\u0085\u2028\u2029"); i >= 0 {
 		c, _ := utf8.DecodeRuneInString(text[i:])
 		return nil, errorAtOffset(text, i, `ambiguous line break %U: remove it, or write \u%04x inside double quotes`, c, c)
+	}
+	if strings.Contains(text, byteOrderMark) {
+		text = documentStart.ReplaceAllStringFunc(text, func(start string) string { return strings.ReplaceAll(start, byteOrderMark, "") })
 	}
 	o, err := scanOutline(text)
 	if err != nil {
@@ -34,6 +40,27 @@ func (r *reader) parseYAML(text string) ([]*yaml.Node, error) {
 	return documents, nil
 }
 
+// documentStart matches the start of the text or a document marker, with the adjacent comments and byte-order marks.
+// YAML allows a byte-order mark there, but the parser would read the mark as text.
+var documentStart = regexp.MustCompile(`(?m)(^(\x{feff}([ \t]*(#.*)?\n)*)?(---|\.\.\.)([ \t]+(#.*)?)?$\n?|\A)([ \t]*(#.*)?\n|\x{feff})*`)
+
+// YAMLWarning returns the first place at which YAML text is probably misread, or nil.
+func YAMLWarning(content []byte) *Warning {
+	text, err := textfile.Decode(content)
+	var r reader
+	if err == nil {
+		_, err = r.parseYAML(text)
+	}
+	if fault := (*Error)(nil); errors.As(err, &fault) {
+		return &Warning{Line: fault.Line, Column: fault.Column, Cause: fault.Cause}
+	}
+	if len(r.Warnings) == 0 {
+		return nil
+	}
+	first := slices.MinFunc(r.Warnings, func(a, b Warning) int { return a.Line - b.Line })
+	return &first
+}
+
 // warnOfOutline warns of the text that YAML reads unlike its author.
 func (r *reader) warnOfOutline(o *outline) {
 	lines := locator{text: o.text}
@@ -48,6 +75,12 @@ func (r *reader) warnOfOutline(o *outline) {
 		rest := outline{text: o.text[offset:min(offset+excerptMax, len(o.text))], flow: 1}
 		r.warn(&yaml.Node{Line: line, Column: column}, true,
 			`%s is read as text, not as a name or a list item: write "name: value" or "- item", aligned with the other entries, or quote the text`, shown(rest.words()))
+	}
+	lines = locator{text: o.text}
+	for _, offset := range o.unclosed[:min(len(o.unclosed), KeysMax)] {
+		line, column := lines.at(offset)
+		r.warn(&yaml.Node{Line: line, Column: column}, true,
+			"the quoted text includes later lines that look like entries: add the closing quote, or indent the lines that continue the text")
 	}
 	lines, r.hashLines = locator{text: o.text}, map[int]bool{}
 	for _, offset := range o.hashes[:min(len(o.hashes), KeysMax)] {

@@ -51,11 +51,18 @@ func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace
 	w := keyfile.NewWriter(cmd.OutOrStdout(), f.format == "yaml", prefix)
 	status, quiet := cli.NewStatusLine(cmd.ErrOrStderr()), cli.IsTerminal(cmd.OutOrStdout())
 	defer status.Clear()
-	var keys, leased int
-	rev, err := s.Scan(ctx, keyspace.Scope{Key: prefix, Prefix: true}, f.revision, func(e keyspace.Entry) error {
+	source := target{scope: &keyspace.Scope{Key: prefix, Prefix: true}}
+	var keys, leased, outside int
+	var firstOutside []string
+	rev, err := s.Scan(ctx, *source.scope, f.revision, func(e keyspace.Entry) error {
 		if e.Lease != 0 && !f.leased {
 			leased++
 			return nil
+		}
+		if source.splitsName(e.Key) {
+			if outside++; outside <= keysListed {
+				firstOutside = append(firstOutside, e.Key)
+			}
 		}
 		if keys++; keys%10_000 == 0 && !quiet {
 			status.Show("exported "+count(keys, "key"), false)
@@ -69,6 +76,10 @@ func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace
 		return err
 	}
 	status.Say(fmt.Sprintf("Exported %s at revision %d.", count(keys, "key"), rev), false)
+	if outside > 0 {
+		status.Say(fmt.Sprintf("Warning: the prefix %s doesn't end with a separator, so the export also includes %s: %s",
+			keyspace.Text(prefix), count(outside, "key"), nameFirstKeys(firstOutside, outside)), false)
+	}
 	if leased > 0 {
 		status.Say(fmt.Sprintf("Left out: %s with a lease. Pass --leased to include such keys.", count(leased, "key")), false)
 	}

@@ -85,13 +85,16 @@ func (t target) splitsName(key string) bool {
 // keysListed bounds the keys in a warning.
 const keysListed = 20
 
-func nameKeys(keys []string) string {
+func nameKeys(keys []string) string { return nameFirstKeys(keys, len(keys)) }
+
+// nameFirstKeys names the start of a list of total keys.
+func nameFirstKeys(keys []string, total int) string {
 	var names []string
 	for _, key := range keys[:min(len(keys), keysListed)] {
 		names = append(names, keyspace.Text(key))
 	}
-	if len(keys) > keysListed {
-		names = append(names, fmt.Sprintf("and %d more", len(keys)-keysListed))
+	if total > keysListed {
+		names = append(names, fmt.Sprintf("and %d more", total-keysListed))
 	}
 	return strings.Join(names, ", ")
 }

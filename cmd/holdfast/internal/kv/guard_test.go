@@ -142,3 +142,34 @@ func TestImportWarnsOfMangledKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestExportWarnsOfSiblings(t *testing.T) {
+	f := start(t)
+	for _, key := range []string{"/prod/a", "/production/a"} {
+		f.check(f.Put(t.Context(), key, "1"))
+	}
+	const warning = "Warning: the prefix /prod doesn't end with a separator, so the export also includes 1 key: /production/a\n"
+	if out, err := typed(t, "", "export", "/prod"); err != nil || !strings.Contains(out, warning) {
+		t.Errorf("%v\n%s", err, out)
+	}
+	for _, prefix := range []string{"/prod/", "/production", "/prod/a", ""} {
+		if out, err := typed(t, "", "export", prefix); err != nil || strings.Contains(out, "Warning") {
+			t.Errorf("%q: %v\n%s", prefix, err, out)
+		}
+	}
+}
+
+func TestImportRefusesHeadlessExport(t *testing.T) {
+	f := start(t)
+	f.check(f.Put(t.Context(), "/p/a", "1"))
+	for _, prefix := range []string{"/p/", "/empty/"} {
+		_, rest, _ := strings.Cut(holdfast.Expect(t, "kv export -o yaml "+prefix, 0), "\n")
+		f.write("cut", rest)
+		if out, err := typed(t, "", "import", "cut"); err == nil || !strings.Contains(err.Error(), "lacks its first line") {
+			t.Errorf("%s: %v\n%s", prefix, err, out)
+		}
+		if out, err := typed(t, "", "import", "cut", "--format", "nested", "--dry-run"); err != nil {
+			t.Errorf("%s as nested: %v\n%s", prefix, err, out)
+		}
+	}
+}

@@ -148,19 +148,19 @@ export class Editor {
   async #check() {
     this.#checking.abort();
     const {signal} = this.#checking = new AbortController(), syntax = this.#syntax.value;
-    let problem;
+    let problem, warning;
     try {
-      problem = (await call("check", {value: this.#value(), syntax}, signal)).error;
+      ({error: problem, warning} = await call("check", {value: this.#value(), syntax}, signal));
     } catch (error) {
       const failure = failureOf(error);
       if (failure.kind !== "invalid") return;
       problem = {line: 0, text: failure.message};
     }
-    const line = problem?.line;
+    const remark = problem ?? warning, line = remark?.line;
     this.#text.setAttribute("aria-invalid", String(Boolean(problem)));
-    this.#field.markError(line);
-    this.#verdict.className = problem ? "bad" : "good";
-    if (problem) update(this.#verdict, line ? h("button", {onclick: () => this.#field.select(line)}, `Line ${line}`) : "", " " + problem.text);
+    this.#field.markError(problem?.line);
+    this.#verdict.className = problem ? "bad" : warning ? "warn" : "good";
+    if (remark) update(this.#verdict, line ? h("button", {onclick: () => this.#field.select(line)}, `Line ${line}`) : "", " " + remark.text);
     else update(this.#verdict, syntax && `Valid ${syntax.toUpperCase()}`);
   }
 
