@@ -186,10 +186,16 @@ func (l *Log) retire(i, j int) {
 
 func (l *Log) wantsPrepare() bool { return l.due.prepare && (!l.full || l.retryPrepare) }
 
+// largeBatchBytes is the mean batch size from which a new segment is not filled with zeros. Zero-filling saves a fixed
+// time per sync, but writes every byte twice, which costs more if batches are large.
+const largeBatchBytes = 256 << 10
+
 func (l *Log) prepareJob() *Job {
 	l.due.prepare, l.running.prepare, l.retryPrepare = false, true, false
 	p := l.preparation(l.o.SegmentBytes)
-	p.zero = true
+	bytes, batches := l.stats.Bytes-l.atPrepare.bytes, l.stats.Batches-l.atPrepare.batches
+	p.zero = bytes <= batches*largeBatchBytes
+	l.atPrepare.bytes, l.atPrepare.batches = l.stats.Bytes, l.stats.Batches
 	return &Job{Kind: JobPrepare, step: p.step, prepared: p}
 }
 

@@ -48,6 +48,8 @@ type Log struct {
 	// vote.
 	promised raft.HardState
 
+	// atPrepare holds the counters of stats at the start of the last preallocation job.
+	atPrepare struct{ bytes, batches uint64 }
 	// ready is the preallocated next segment, or nil. spares lists the files that can be reused as segments.
 	// retired lists the segments that the log no longer needs and that await recycling. seqMax is the highest
 	// segment number used so far.

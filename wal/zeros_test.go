@@ -34,3 +34,35 @@ func TestZerosAreNotTheEnd(t *testing.T) {
 		}
 	}
 }
+
+// A new segment is filled with zeros only after small batches. Either kind of segment must survive a crash.
+func TestZeroFillFollowsBatchSize(t *testing.T) {
+	fs := disk.NewMem()
+	o := testOptions(fs)
+	o.SegmentBytes = 2 << 20
+	mustCreate(t, o)
+	l, _ := mustOpen(t, o)
+	var all []raft.Entry
+	// filled writes a segment's worth of batches, and returns the bytes that preallocation wrote meanwhile.
+	filled := func(batchBytes int) int64 {
+		before := l.Stats().PreallocationBytes
+		for range int(o.SegmentBytes) / batchBytes {
+			next := raft.Index(len(all) + 1)
+			all = append(all, entries(next, next, 1, batchBytes)...)
+			appendEntries(t, l, all[next-1:])
+			must(t, l.RunJobs())
+		}
+		return int64(l.Stats().PreallocationBytes - before)
+	}
+	for _, batchBytes := range []int{64 << 10, 512 << 10, 64 << 10} {
+		filled(batchBytes) // the first segment may have batches of both sizes
+		if got, small := filled(batchBytes), batchBytes == 64<<10; got == 0 || (got >= o.SegmentBytes) != small {
+			t.Errorf("preallocation wrote %d bytes for batches of %d bytes", got, batchBytes)
+		}
+	}
+	fs.Kill()
+	l, rec := mustOpen(t, o)
+	got, err := l.Read(1, rec.Last, 1<<30)
+	must(t, err)
+	must(t, sameEntries(got, all))
+}
