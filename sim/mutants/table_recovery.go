@@ -4,7 +4,7 @@ package main
 // without a rule that one of its failures taught (sim/README.md, "Bugs found").
 var recoveryMutants = []mutant{
 	{id: "74a", name: "the newest batch is not used as proof of the lost batch before it", edits: []edit{
-		{"wal/replay.go", "return r.gap != nil && sb.intact && !sb.h.synced.Before(r.gap.end)", "return false"},
+		{"wal/replay.go", "return !sb.h.synced.Before(r.gap.end)", "return false"},
 	}, faults: "lost-write"},
 	{id: "74b", name: "a new term or vote is written once, without its mark", edits: []edit{
 		{"wal/log.go", "	if err := l.write(b); err != nil || !repeat {\n", "	if err := l.write(b); err != nil || true {\n"},
