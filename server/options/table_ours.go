@@ -1,6 +1,7 @@
 package options
 
 import (
+	"slices"
 	"time"
 
 	"github.com/holdfast-db/holdfast/server"
@@ -8,7 +9,10 @@ import (
 )
 
 // ours are flags that etcd doesn't have.
-func ours() []Option {
+func ours() []Option { return slices.Concat(ourNetworkFlags(), ourEngineFlags()) }
+
+// ourNetworkFlags concern connections and membership.
+func ourNetworkFlags() []Option {
 	return []Option{
 		{Name: "hardened", Help: "Apply stricter limits than etcd's: TLS 1.3 unless an older version or cipher suites are configured, " +
 			"1000 streams per connection, 16 KiB of headers, a timeout of 10 s for a connection that sends nothing, " +
@@ -31,6 +35,12 @@ func ours() []Option {
 		{Name: "rpc-server",
 			Help: "gRPC server implementation for client requests: 'holdfast', the built-in server, or 'grpc-go', the server that etcd uses, which takes more CPU time.",
 			bind: oneOf(func(c *server.Config) *string { return &c.RPCServer }, "holdfast", "grpc-go")},
+	}
+}
+
+// ourEngineFlags concern storage, replication and the handling of requests.
+func ourEngineFlags() []Option {
+	return []Option{
 		{Name: "wal-sync",
 			Help: "WAL sync policy; no policy loses an acknowledged write in a power failure. 'group': group commit, " +
 				"one sync for all pending entries. 'always': one sync per entry. 'interval=2ms': group commit, " +
