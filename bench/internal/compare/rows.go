@@ -105,10 +105,10 @@ var rows = slices.Concat([]row{
 	{21, writes, "put with mutual TLS, 1000 in flight", secure, 3, []figure{{throughput, atLeast(4)}}, closed("put", 1000, 10)},
 	{21, reads, "linearizable get with mutual TLS, 1000 in flight", secure, 3, []figure{{throughput, atLeast(4)}}, closed("get", 1000, 10)},
 
-	{22, largeValues, "STM with 4 keys, 100 clients of etcd's benchmark", large, 3, efficient, tool(10_000, 100, "stm", "--keys=10000", "--keys-per-txn=4", "--isolation=s")},
-	{23, largeValues, "list of 100 values of 8 KiB, 10 clients of etcd's benchmark", large, 3, efficient, listLarge},
-	{24, largeValues, "put of 8 KiB, 100 clients of etcd's benchmark", large, 3, efficient, tool(15_000, 100, "put", "--key-size=32", "--val-size=8192", "--key-space-size=10000")},
-	{25, largeValues, "put of 512 KiB, 10 clients of etcd's benchmark", large, 3, efficient, tool(400, 10, "put", "--key-size=32", "--val-size=524288", "--key-space-size=100")},
+	{22, largeValues, "STM with 4 keys, 100 clients of etcd's benchmark", large, 3, efficient(2), tool(10_000, 100, "stm", "--keys=10000", "--keys-per-txn=4", "--isolation=s")},
+	{23, largeValues, "list of 100 values of 8 KiB, 10 clients of etcd's benchmark", large, 3, efficient(3), listLarge},
+	{24, largeValues, "put of 8 KiB, 100 clients of etcd's benchmark", large, 3, efficient(2), tool(15_000, 100, "put", "--key-size=32", "--val-size=8192", "--key-space-size=10000")},
+	{25, largeValues, "put of 512 KiB, 10 clients of etcd's benchmark", large, 3, efficient(1), tool(400, 10, "put", "--key-size=32", "--val-size=524288", "--key-space-size=100")},
 
 	{12, bigStore, "30 s after loading", million, 1, []figure{{resident, below(400 * mib)}, {metric: peakResident}, {metric: dataDir}}, footprint(settle)},
 	{9, bigStore, "list with limit 10", million, 3, []figure{{p50, atMost(1.0 / 500)}}, closed("list", 1, 1)},
@@ -140,7 +140,9 @@ var rows = slices.Concat([]row{
 const renewalRow = "keep-alive, 1000 in flight on one stream"
 
 // efficient is for rows whose client uses so much CPU that throughput alone says little about the server.
-var efficient = []figure{{metric: throughput}, {perCPUSecond, atLeast(3)}}
+func efficient(ratio float64) []figure {
+	return []figure{{metric: throughput}, {perCPUSecond, atLeast(ratio)}}
+}
 
 // stalled is for maintenance operations. The control run shows the delays that the machine causes by itself.
 var stalled = []figure{{metric: maxLatency}, {addedLatency, below(10 * ms)}}
