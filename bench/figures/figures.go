@@ -71,6 +71,12 @@ var figures = []figure{
 		blocks:  []renderer{figure16Table, partitionsTable, extensionsTable},
 		plots:   experimentsPlots(),
 	}, {
+		name: "storage", page: "docs/storage.md", takes: "3 min", needs: idle, disk: workDir,
+		command: "make -s etcd-tools >&2\n" + holdfast +
+			`bench storage --data-mib 64 --wal-mib 16,64,256 --rate 2500 --binary bin/etcd -o json --dir "$OUT"` + withPlots,
+		blocks: []renderer{storageTable},
+		plots:  map[string]string{"storage-1.svg": "storage-1.svg"},
+	}, {
 		name: "zookeeper", page: "docs/zookeeper.md", takes: "7 min", needs: idle + ", Java, Maven", disk: os.TempDir(),
 		command: "go run ./bench/zookeeper; grep -A 1 '<artifactId>zookeeper<' bench/zookeeper/pom.xml",
 		blocks:  []renderer{zookeeperTable},

@@ -85,6 +85,7 @@ type benchResult struct {
 	Params    map[string]string
 	PerSecond float64                    `json:"steps_per_second"`
 	Latency   struct{ P50, P99 float64 } `json:"latency_ns"`
+	Metrics   map[string]float64
 }
 
 func (r benchResult) measured() bool { return min(r.PerSecond, r.Latency.P50, r.Latency.P99) > 0 }

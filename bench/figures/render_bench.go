@@ -44,6 +44,17 @@ func replicationTable(o *output) string {
 	return t.Markdown()
 }
 
+func storageTable(o *output) string {
+	t := page.Table{Left: 1, Head: []string{"server", "interval in MiB", "bytes written per byte put", "peak disk space in MiB", "restart after SIGKILL"}}
+	for _, r := range decode[struct{ Results []benchResult }](o)[0].Results {
+		written, disk, restart := r.Metrics["written/put"], r.Metrics["disk-MiB"], r.Metrics["restart-ms"]
+		o.require(min(written, disk, restart) > 0, "a cost is missing for %v", r.Params)
+		t.Rows = append(t.Rows, []string{r.Params["server"], r.Params["wal-mib"], fmt.Sprintf("%.2f", written), fmt.Sprintf("%.0f", disk), duration(restart * 1e6)})
+	}
+	o.require(len(t.Rows) > 0, "no results")
+	return t.Markdown() + "\n" + image("Bytes written per byte put, by snapshot interval", "storage-1.svg")(o)
+}
+
 // calibrationTable keeps the command's Markdown, except for the machine, which the stamp names.
 func calibrationTable(o *output) string {
 	return o.match(`(?s)^(\| condition \|.*of the server's in \d+ of \d+ rows\..*)^Machine: `)[0]

@@ -21,6 +21,9 @@ type Churn struct {
 	Batch   int     // puts per request
 	HotKeys int
 	Cycles  int // snapshot intervals to measure
+	// WarmUpBytes of keys and values are put before the measurement, at least. A member keeps 64 MiB of WAL for
+	// followers, so with short intervals its WAL grows for longer than warmUpCycles.
+	WarmUpBytes int64
 	// CycleBytes of keys and values count as one interval for a server that has no snapshot files like Holdfast's.
 	CycleBytes int64
 	// Progress is called with the bytes put so far, and the number of intervals that have ended and that are needed.
@@ -39,7 +42,8 @@ type StorageCost struct {
 
 const (
 	// warmUpCycles is the number of snapshots after which the WAL has its steady size, and recycles its segments.
-	warmUpCycles = 2
+	// The first may have begun while the keys were written, and so ends no whole interval.
+	warmUpCycles = 3
 	// compactEvery is the number of bytes put between compactions. Each compaction keeps as much history.
 	compactEvery = 4 << 20
 	samplePause  = 10 * time.Millisecond
@@ -130,11 +134,13 @@ func (r *churning) observe(ctx context.Context) error {
 	var put, written [2]int64 // at the start and the end of the measured intervals
 	counted, done := true, 0
 	for i, cycles := range []int{warmUpCycles, r.Cycles} {
-		for range cycles {
+		for end := done + cycles; done < end; {
 			if _, err := r.awaitCycle(ctx, math.MaxInt64, done); err != nil {
 				return err
 			}
-			done++
+			if done+1 != warmUpCycles || r.put.Load() >= r.WarmUpBytes { // otherwise repeat the last warm-up interval
+				done++
+			}
 		}
 		bytes, err := r.Members[0].BytesWritten()
 		if counted = err == nil; !counted && !errors.Is(err, errors.ErrUnsupported) {

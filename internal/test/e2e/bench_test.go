@@ -146,7 +146,7 @@ func TestBenchLocal(t *testing.T) {
 func TestBenchStorage(t *testing.T) {
 	t.Parallel()
 	needsHoldfast(t)
-	out, err := exec.CommandContext(timeout(t, 3*time.Minute), serverBinary, "bench", "storage", "--dir", t.TempDir(),
+	out, err := exec.CommandContext(timeout(t, 3*time.Minute), serverBinary, "bench", "storage", "--warm-up-mib=0", "--dir", t.TempDir(),
 		"--data-mib=2", "--wal-mib=4,32", "--rate=4000", "-o", "json").Output()
 	var report struct{ Results []benchResult }
 	if err != nil || json.Unmarshal(out, &report) != nil || len(report.Results) != 2 {
