@@ -316,7 +316,10 @@ func newMember(index int, o Options) (*Member, error) {
 	m.ClientURL = fmt.Sprintf("%s://%s:%d", scheme, m.host, client)
 	m.PeerURL = fmt.Sprintf("%s://%s:%d", scheme, m.host, peer)
 	m.ListenPeerURL = m.PeerURL
-	m.Dir = filepath.Join(o.Dir, m.Name)
+	// The process runs in m.Dir, so a relative path in its flags would name another directory.
+	if m.Dir, err = filepath.Abs(filepath.Join(o.Dir, m.Name)); err != nil {
+		return nil, err
+	}
 	m.DataDir, m.LogPath = filepath.Join(m.Dir, "data"), filepath.Join(m.Dir, "log")
 	return m, os.MkdirAll(m.Dir, 0o700)
 }
