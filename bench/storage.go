@@ -25,11 +25,11 @@ const benchStorageHelp = `Measure bytes written, disk space and restart time for
 --snapshot-wal-bytes. docs/storage.md explains the trade between them.
 
 For each value, a new member is filled with incompressible data. A load then overwrites
-some of its keys at a constant rate, and compacts their history. After three snapshots and
---warm-up-mib, the WAL has its steady size, and the command counts the bytes written until
---cycles more snapshots are complete. It kills the member shortly before the next, when a
-restart takes longest. A run therefore puts at least (4 + cycles) × the sum of the
-intervals, which takes long at a low rate.
+some of its keys at a constant rate, and compacts their history. Once the WAL has stopped
+growing, the command counts the bytes written until --cycles more snapshots are complete.
+It kills the member shortly before the next, when a restart takes longest. Each value
+therefore needs about five intervals, and at least 150 MiB of puts, which takes long at a
+low rate.
 
   written/put  bytes written per byte of keys and values (Linux only)
   GiB/day      bytes written in a day at the rate that was reached
@@ -45,7 +45,7 @@ Exit codes: 0 measured, 1 measurement failed.`
 type benchStorage struct {
 	out                      benchOutput
 	binary, dir              string
-	data, quota, warmUp      int64
+	data, quota              int64
 	intervals                []int64
 	valueBytes, rate, rounds int
 	churn                    local.Churn
@@ -76,7 +76,6 @@ func newBenchStorage() *cobra.Command {
 	fs.IntVar(&b.churn.Batch, "batch", 16, "puts per request, 1 to 128; more than 1 makes each request a transaction")
 	fs.IntVar(&b.churn.HotKeys, "hot-keys", 256, "number of keys that the load overwrites")
 	fs.IntVar(&b.churn.Cycles, "cycles", 1, "number of snapshot intervals to measure")
-	fs.Int64Var(&b.warmUp, "warm-up-mib", 128, "put at least this many MiB before measuring")
 	fs.IntVar(&b.rounds, "rounds", 1, "number of rounds")
 	fs.StringVar(&b.binary, "binary", "", "also measure this server; it must take etcd's flags")
 	fs.StringVar(&b.dir, "dir", "", "parent directory for the members' data (default: the system's temporary directory)")
@@ -102,8 +101,8 @@ func (b *benchStorage) check() error {
 	switch {
 	case b.data < 1 || b.rate < 1 || b.rounds < 1 || b.churn.Cycles < 1:
 		return errors.New("--data-mib, --rate, --cycles and --rounds must be 1 or more")
-	case slices.ContainsFunc(append([]int64{b.quota, b.warmUp}, b.intervals...), func(n int64) bool { return n < 0 || n > storageMiBMax }):
-		return fmt.Errorf("--wal-mib, --warm-up-mib and --quota-mib must be 0 to %d", storageMiBMax)
+	case b.quota > storageMiBMax || slices.ContainsFunc(b.intervals, func(n int64) bool { return n < 0 || n > storageMiBMax }):
+		return fmt.Errorf("--wal-mib and --quota-mib must be 0 to %d", storageMiBMax)
 	case b.churn.Batch < 1 || b.churn.Batch > 128:
 		return errors.New("--batch must be 1 to 128")
 	case b.valueBytes < 0 || b.valueBytes > 1<<20/b.churn.Batch:
@@ -198,7 +197,7 @@ func (b *benchStorage) measure(ctx context.Context, parent string, c storageCase
 		return err
 	}
 	churn, shown := b.churn, ""
-	churn.Rate, churn.WarmUpBytes, churn.CycleBytes = float64(b.rate), b.warmUp<<20, min(b.data, 64)<<20
+	churn.Rate, churn.CycleBytes = float64(b.rate), min(b.data, 64)<<20
 	churn.Progress = func(put int64, done, needed int) {
 		if text := fmt.Sprintf("%s: interval %d of %d, %s put", name, done+1, needed, harness.MiB(put>>22<<22)); text != shown {
 			shown = text

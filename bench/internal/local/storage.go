@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/load"
+	"github.com/holdfast-db/holdfast/wal"
 )
 
 // Churn is a load that overwrites some keys at a constant rate and compacts their history, so that the data keeps its
@@ -21,9 +22,6 @@ type Churn struct {
 	Batch   int     // puts per request
 	HotKeys int
 	Cycles  int // snapshot intervals to measure
-	// WarmUpBytes of keys and values are put before the measurement, at least. A member keeps 64 MiB of WAL for
-	// followers, so with short intervals its WAL grows for longer than warmUpCycles.
-	WarmUpBytes int64
 	// CycleBytes of keys and values count as one interval for a server that has no snapshot files like Holdfast's.
 	CycleBytes int64
 	// Progress is called with the bytes put so far, and the number of intervals that have ended and that are needed.
@@ -41,9 +39,9 @@ type StorageCost struct {
 }
 
 const (
-	// warmUpCycles is the number of snapshots after which the WAL has its steady size, and recycles its segments.
-	// The first may have begun while the keys were written, and so ends no whole interval.
-	warmUpCycles = 3
+	// The warm-up takes at least warmUpCycles intervals, and until steadyBytes were put without a growth of the WAL.
+	warmUpCycles = 2
+	steadyBytes  = 48 << 20
 	// compactEvery is the number of bytes put between compactions. Each compaction keeps as much history.
 	compactEvery = 4 << 20
 	samplePause  = 10 * time.Millisecond
@@ -131,16 +129,17 @@ func (r *churning) compact(ctx context.Context) error {
 // observe measures the bytes written and the disk space. It returns shortly before a further interval would end, when
 // a restart has the most WAL to replay.
 func (r *churning) observe(ctx context.Context) error {
+	if err := r.warmUp(ctx); err != nil {
+		return err
+	}
 	var put, written [2]int64 // at the start and the end of the measured intervals
-	counted, done := true, 0
-	for i, cycles := range []int{warmUpCycles, r.Cycles} {
-		for end := done + cycles; done < end; {
+	counted, done := true, warmUpCycles
+	for i, cycles := range []int{0, r.Cycles} {
+		for range cycles {
 			if _, err := r.awaitCycle(ctx, math.MaxInt64, done); err != nil {
 				return err
 			}
-			if done+1 != warmUpCycles || r.put.Load() >= r.WarmUpBytes { // otherwise repeat the last warm-up interval
-				done++
-			}
+			done++
 		}
 		bytes, err := r.Members[0].BytesWritten()
 		if counted = err == nil; !counted && !errors.Is(err, errors.ErrUnsupported) {
@@ -157,6 +156,33 @@ func (r *churning) observe(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// warmUp returns at the end of an interval, once the WAL has stopped growing and recycles its segments. With short
+// intervals that takes more than warmUpCycles, because a member keeps WAL for followers.
+func (r *churning) warmUp(ctx context.Context) error {
+	var most int     // segment files
+	var grewAt int64 // bytes put
+	for done := 0; done < warmUpCycles || r.put.Load()-grewAt < steadyBytes; done++ {
+		if _, err := r.awaitCycle(ctx, math.MaxInt64, min(done, warmUpCycles-1)); err != nil {
+			return err
+		}
+		if files := r.segmentFiles(); files > most+most/16 { // intervals vary a little, and so does the WAL's size
+			most, grewAt = files, r.put.Load()
+		}
+	}
+	return nil
+}
+
+// segmentFiles returns the number of Holdfast's WAL files, spare segments included.
+func (c *Cluster) segmentFiles() (files int) {
+	entries, _ := os.ReadDir(c.Members[0].DataDir) // awaitCycle reports an unreadable directory
+	for _, entry := range entries {
+		if wal.IsName(entry.Name()) {
+			files++
+		}
+	}
+	return files
 }
 
 // awaitCycle waits until the current interval ends, or until most bytes have been put. It reports whether the interval

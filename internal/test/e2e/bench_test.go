@@ -146,18 +146,20 @@ func TestBenchLocal(t *testing.T) {
 func TestBenchStorage(t *testing.T) {
 	t.Parallel()
 	needsHoldfast(t)
-	out, err := exec.CommandContext(timeout(t, 3*time.Minute), serverBinary, "bench", "storage", "--warm-up-mib=0", "--dir", t.TempDir(),
-		"--data-mib=2", "--wal-mib=4,32", "--rate=4000", "-o", "json").Output()
+	cmd := exec.CommandContext(timeout(t, 10*time.Minute), serverBinary, "bench", "storage", "--dir=.",
+		"--data-mib=2", "--wal-mib=8,32", "--batch=4", "--rate=8000", "-o", "json")
+	cmd.Dir = t.TempDir() // --dir may be relative
+	out, err := cmd.Output()
 	var report struct{ Results []benchResult }
 	if err != nil || json.Unmarshal(out, &report) != nil || len(report.Results) != 2 {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	short, long := report.Results[0].Metrics, report.Results[1].Metrics
 	if short["restart-ms"] <= 0 || long["disk-MiB"] < 2*32 {
-		t.Errorf("4 MiB: %v; 32 MiB: %v", short, long)
+		t.Errorf("8 MiB: %v; 32 MiB: %v", short, long)
 	}
-	// A snapshot has 2 MiB of keys and at most about 12 MiB of history, and the WAL adds a tenth.
+	// A snapshot has 2 MiB of keys and at most about 12 MiB of history, and padding adds a quarter.
 	if got := long["written/put"]; runtime.GOOS == "linux" && (got < 1.1 || got > 2.2 || short["written/put"] <= got) {
-		t.Errorf("4 MiB: %v; 32 MiB: %v", short, long)
+		t.Errorf("8 MiB: %v; 32 MiB: %v", short, long)
 	}
 }

@@ -197,7 +197,7 @@ var rules = map[string]rule{
 
 	"bench/internal/grpcclient": {[]string{"internal/socket", grpc, xnet}, "carries calls; what is in them is not its affair. Of ours it has the sockets alone, which know no server"},
 	"bench/internal/load":       {[]string{"bench/internal/harness", "bench/internal/grpcclient", hdr, etcdAPI, grpc, protobuf, xsys}, "sees the server from outside only, so that it can measure any"},
-	"bench/internal/local":      {[]string{"bench/internal/grpcclient", "bench/internal/load", "internal/proc", etcdAPI, etcdClient, protobuf, zap}, "as above, and owns the processes"},
+	"bench/internal/local":      {[]string{"bench/internal/grpcclient", "bench/internal/load", "internal/proc", "wal", etcdAPI, etcdClient, protobuf, zap}, "as above, and owns the processes"},
 	"bench/internal/versus":     {[]string{"golang.org/x/perf/benchmath"}, "compares numbers"},
 	"bench/internal/rivals":     {[]string{"internal/platform", "bench/internal/harness"}, "runs a program of another module"},
 	"bench/internal/compare":    {[]string{"internal/checkout", "internal/page", "bench/internal/...", "internal/faultnet", "internal/proc", "internal/pki/testca", etcdAPI, etcdClient}, "sees the servers from outside only, so that it can measure any"},
