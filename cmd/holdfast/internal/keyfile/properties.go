@@ -73,11 +73,17 @@ var (
 	listBreak = regexp.MustCompile(`([\s,;&?=]|\\n)\\$`)
 )
 
+func endsInBackslash(line string) bool { return (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1 }
+
+func startsIndented(text string) bool {
+	return strings.IndexAny(text[:min(1, len(text))], propertiesSpace) == 0
+}
+
 // joinContinued appends the lines that follow an odd number of backslashes, and counts them in number. It warns of an
 // appended line that looks like an entry, and is indented no further than the first line.
 func (p *propertiesParser) joinContinued(line, rest string, indent int, number *int) (entry, after string) {
 	var b strings.Builder
-	for (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1 {
+	for endsInBackslash(line) {
 		b.WriteString(line[:len(line)-1])
 		var next string
 		next, rest, _ = strings.Cut(rest, "\n")
@@ -88,6 +94,9 @@ func (p *propertiesParser) joinContinued(line, rest string, indent int, number *
 				`the backslash at the end joins line %d to this value, as in Java: write a backslash as \\, or indent a line that continues the value`, *number+1)
 		}
 		*number++
+	}
+	if trimmed := strings.TrimRight(line, propertiesSpace); trimmed != line && endsInBackslash(trimmed) && startsIndented(rest) {
+		p.warn(&yaml.Node{Line: *number}, true, "a space follows the backslash, so line %d is a new entry, as in Java: remove the space", *number+1)
 	}
 	return b.String() + line, rest
 }
@@ -103,8 +112,6 @@ func (p *propertiesParser) add(document, at *yaml.Node, entry string) error {
 	switch {
 	case entry[0] == '=' || entry[0] == ':':
 		return errorAt(at, "the key is empty: give it a name")
-	case strings.HasPrefix(entry, byteOrderMark):
-		return errorAt(at, "%s", innerByteOrderMark)
 	case hasLoneSurrogate(entry):
 		return errorAt(at, `the entry has half of a surrogate pair, which is not a character: correct the \u escape`)
 	}
@@ -115,6 +122,9 @@ func (p *propertiesParser) add(document, at *yaml.Node, entry string) error {
 	for name, value := range loaded.Map() {
 		if strings.ContainsAny(name, "：＝\u00a0") {
 			p.warn(at, true, "the name %s has a full-width sign or a no-break space: separate the name and the value by =", shown(name))
+		}
+		if name == "export" && strings.HasPrefix(entry, "export ") && envEntry.MatchString(value) {
+			p.warn(at, true, "export is read as the name, because a space ends a name: remove the word, or pass --format env")
 		}
 		document.Content = append(document.Content, textNode(name, at.Line, 0), textNode(value, at.Line, 0))
 	}

@@ -46,7 +46,10 @@ var badSettings = []namedFile{
 	{"a.properties", "a=\\\n1\n=2\n", "line 3: the key is empty"},
 	{"a.properties", "a=é\nb=\xe9\n", "line 2: line 1 is UTF-8, but line 2 is not"},
 	{"a.properties", "a=\x80\n", "neither UTF-8 nor ISO 8859-1"},
-	{"a.properties", "a=1\n\ufeffb=2\n", "line 2: a byte-order mark"},
+	{"a.properties", "a=1\n\ufeffb=2\n", "line 2, column 1: a byte-order mark"},
+	{"a.properties", "a=1\ufeffb=2\n", "line 1, column 4: a byte-order mark"},
+	{".env", "A=1\ufeffB=2\n", "line 1, column 4: a byte-order mark"},
+	{".env", "A=1\n\ufeffB=2\n", "line 2, column 1: a byte-order mark"},
 	{"a.properties", "a=1\n#--- \nspring.config.activate.on-profile=dev\n!---\nb=1\n", "3 documents: 1 (line 1), 2 (line 3, profile dev), 3 (line 5)"},
 	{"a.yaml", "\ufeffa: 1\n\ufeffb: 2\n", "line 2, column 1: a byte-order mark"},
 	{"a.yaml", "a: |\n  x\n\ufeff# c\nb: 2\n", "line 3, column 1: a byte-order mark"},
@@ -98,6 +101,9 @@ func TestWarnings(t *testing.T) {
 		warning   string
 		losesKeys bool
 	}{
+		{namedFile{"a.properties", "export A=1\n", "export=A=1"}, "line 1: export is read as the name", true},
+		{namedFile{"a.properties", "a=x\\ \n  y\n", `a="x " y=""`}, "line 1: a space follows the backslash", true},
+		{namedFile{".env", "A=“x”\n", "A=“x”"}, "line 1: the value of A keeps its typographic quotes", false},
 		{namedFile{"", "db:\n  host:db1\n  port:5432\n", "db=host:db1 port:5432"}, "line 2, column 3: host is read as a part", true},
 		{namedFile{"", "db:\n  主机： db1\n", "db=主机： db1"}, "line 2, column 3: 主机 is read", true},
 		{namedFile{"", "db:\n- host:db1\n  name:a b\n", "db/0=host:db1 name:a b"}, "line 3, column 3: name is read", true},

@@ -32,6 +32,9 @@ func (r *reader) parseDocuments(content []byte, name string) ([]*yaml.Node, erro
 		return nil, errNoKeys
 	case strings.HasPrefix(start, "```"):
 		return nil, errorAtOffset(text, len(text)-len(start), "the text is in a Markdown code fence: remove the lines with ```")
+	case (r.Format == Properties || r.Format == Env) && strings.Contains(text, byteOrderMark):
+		// If the first of two joined files lacks its last line break, the mark is in the middle of a line.
+		return nil, errorAtOffset(text, strings.Index(text, byteOrderMark), "%s", innerByteOrderMark)
 	case r.Format == Properties:
 		return r.parseProperties(text)
 	case r.Format == Env:
