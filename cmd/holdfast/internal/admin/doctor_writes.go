@@ -20,6 +20,9 @@ var (
 // extrapolateAfter is the uptime from which a daily volume is reported. Earlier, the writes of the start dominate.
 const extrapolateAfter = time.Hour
 
+// firstSegmentBytes of zeros are written once per start, so they are no part of a daily volume.
+const firstSegmentBytes = 16<<20 + 8<<10
+
 // checkWriteVolume reports how much each member writes to its disk.
 func (d *doctor) checkWriteVolume() {
 	for _, page := range d.pages {
@@ -38,7 +41,11 @@ func writeVolume(page string) string {
 	var shares []share
 	total := 0.0
 	for _, m := range writtenLine.FindAllStringSubmatch(page, -1) {
-		if bytes, err := strconv.ParseFloat(m[2], 64); err == nil && bytes > 0 {
+		bytes, err := strconv.ParseFloat(m[2], 64)
+		if m[1] == "wal_preallocation" {
+			bytes -= firstSegmentBytes
+		}
+		if err == nil && bytes > 0 {
 			shares, total = append(shares, share{m[1], bytes}), total+bytes
 		}
 	}
@@ -57,7 +64,7 @@ func writeVolume(page string) string {
 	}
 	causes, uptime := strings.Join(largest, ", "), time.Duration(seconds)*time.Second
 	if uptime < extrapolateAfter {
-		return fmt.Sprintf("%s since its start %v ago, too recently for a daily volume (%s)", cli.BytesText(int64(total)), uptime, causes)
+		return fmt.Sprintf("%s since its start %v ago (%s); the daily volume is shown after an hour", cli.BytesText(int64(total)), uptime, causes)
 	}
 	return fmt.Sprintf("%s per day, averaged over %.0f h (%s)", cli.BytesText(int64(total*24/uptime.Hours())), uptime.Hours(), causes)
 }
