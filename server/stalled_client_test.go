@@ -156,18 +156,26 @@ func TestStalledResponsesAreDropped(t *testing.T) {
 }
 
 // A response's memory is released at the call's deadline, although its client is frozen and resets
-// nothing. grpc-go does this only while the handler runs, that is, for streams.
+// nothing. grpc-go does this only while the handler runs, that is, for streams. Even then, the handler may notice the
+// deadline and return before grpc-go resets the stream, so that server has several attempts.
 func TestMemoryIsReleasedAtDeadline(t *testing.T) {
 	c := newCluster(t, 1)
 	putKeys(t, c, 40, 100_000)
-	r, timeout := stalledClient(t, c, 0), hpack.HeaderField{Name: "grpc-timeout", Value: "1S"}
-	r.calls(1, pb.KV_RangeStream_FullMethodName, allKeys, timeout)
-	if c.configs[0].RPCServer != settings.RPCServerGo {
-		r.calls(1, pb.KV_Range_FullMethodName, allKeys, timeout)
-		r.calls(1, pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: []byte("k0001")}, timeout)
-	}
-	if !r.dropped() {
-		t.Error("not dropped")
+	grpcGo := c.configs[0].RPCServer == settings.RPCServerGo
+	for attempt := 1; ; attempt++ {
+		r, timeout := stalledClient(t, c, 0), hpack.HeaderField{Name: "grpc-timeout", Value: "1S"}
+		r.calls(1, pb.KV_RangeStream_FullMethodName, allKeys, timeout)
+		if !grpcGo {
+			r.calls(1, pb.KV_Range_FullMethodName, allKeys, timeout)
+			r.calls(1, pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: []byte("k0001")}, timeout)
+		}
+		if r.dropped() {
+			break
+		}
+		if !grpcGo || attempt == 8 {
+			t.Fatal("not dropped")
+		}
+		r.conn.Close()
 	}
 	waitNoResponseMemory(t, c.members[0])
 }
