@@ -168,11 +168,14 @@ func (b *benchStorage) run(cmd *cobra.Command) error {
 		err = b.measure(ctx, dir, cases[i%len(cases)], &report.Results[i%len(cases)], status)
 	}
 	status.Clear()
-	if err = interrupted(err); len(report.Results) == 0 || len(report.Results[0].Rounds) == 0 {
+	if len(report.Results) == 0 || len(report.Results[0].Rounds) == 0 {
+		if errors.Is(err, context.Canceled) {
+			return cli.ExitWith(cli.ExitNo, errors.New("interrupted before the first result"))
+		}
 		return err
 	}
 	report.Plots = storagePlots(cases, report.Results)
-	return errors.Join(err, b.out.write(cmd, report))
+	return errors.Join(interrupted(err), b.out.write(cmd, report))
 }
 
 // measure adds a round to the result of one case.
@@ -189,6 +192,9 @@ func (b *benchStorage) measure(ctx context.Context, parent string, c storageCase
 	status.Show(name+": writing keys", false)
 	keys := load.Keys{Count: int(b.keys()), ValueBytes: b.valueBytes}
 	cluster, err := local.Start(ctx, proc.Options{Binary: c.binary, Members: 1, Dir: dir, Args: args}, keys, 1)
+	if err != nil && c.server != "holdfast" {
+		return fmt.Errorf("--binary %s did not start; it must be a server that takes etcd's flags: %w", b.binary, err)
+	}
 	if err != nil {
 		return err
 	}
