@@ -56,7 +56,7 @@ func ourEngineFlags() []Option {
 			Help: "Maximum number of unanswered append messages from the leader to one follower, at most 4096; 1 disables pipelining, and 0 means 256.",
 			bind: natural(func(c *server.Config) *uint { return &c.MaxInflightAppends })},
 		{Name: "snapshot-wal-bytes",
-			Help: "Growth of the WAL, in bytes, after which this member takes a snapshot. A higher value writes less to the disk, but takes more disk space and slows a restart; " +
+			Help: "Growth of the WAL, in bytes and at least 1048576, after which this member takes a snapshot. A higher value writes less to the disk, but takes more disk space and slows a restart; " +
 				"it applies only while the disk has room. 0 means the size of the last snapshot, and at least 256 MiB. 'holdfast bench storage' compares values.",
 			bind: integer64(func(c *server.Config) *int64 { return &c.SnapshotWALBytes })},
 		{Name: "scrub-interval",
