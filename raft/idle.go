@@ -11,7 +11,7 @@ func (n *Node) IdleTicks() int {
 	switch {
 	case n.leader == 0 || !n.announced || n.halted():
 		return 0
-	case len(n.reads.forwarded) > 0 || n.log.commit > n.writer.issuedState.Commit:
+	case len(n.reads.forwarded) > 0 || n.needsPersist() || n.log.commit > n.writer.issuedState.Commit:
 		return 0
 	case n.role == Leader:
 		return max(n.leaderIdleTicks(), 0)
