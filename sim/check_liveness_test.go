@@ -111,7 +111,7 @@ func TestCleanStopDuringHungSync(t *testing.T) {
 		}
 		for _, a := range []Action{{Verb: "hangsync", Who: byID(2), For: 10 * second}, {Verb: "stop", Who: byID(2), For: 100 * millisecond}} {
 			if !w.perform(a) {
-				t.Fatalf("%v was not done", a)
+				t.Fatalf("%v was not done: %s", a, w.clusterStatus())
 			}
 		}
 		if w.count["clean stops that hang"] > 0 {
@@ -155,7 +155,7 @@ func performAll(t *testing.T, w *World, pause int64, actions ...Action) {
 	t.Helper()
 	for _, a := range actions {
 		if !w.perform(a) {
-			t.Fatalf("%v was not done", a)
+			t.Fatalf("%v was not done: %s", a, w.clusterStatus())
 		}
 		w.runUntil(w.now+pause, nil)
 	}
@@ -167,13 +167,13 @@ func TestOldCopyFindsMovedPeers(t *testing.T) {
 	w := worldWithHistory(t, 2)
 	w.faults.running = true // or each update would move its member at once
 	n := w.node(3)
+	performAll(t, w, 3*second, Action{Verb: "clone", Who: byID(3)}, Action{Verb: "wipe", Who: byID(3)})
+	if !w.runUntil(w.now+20*second, func() bool { return !n.forgetful() }) { // the seed's network loses a tenth of all frames
+		t.Fatalf("n3 has not rejoined after the wipe: %s", w.clusterStatus())
+	}
 	performAll(t, w, 3*second,
-		Action{Verb: "clone", Who: byID(3)}, Action{Verb: "wipe", Who: byID(3)},
 		Action{Verb: "update", Who: byID(1)}, Action{Verb: "move", Who: byID(1)},
 		Action{Verb: "update", Who: byID(2)}, Action{Verb: "move", Who: byID(2)})
-	if n.forgetful() {
-		t.Fatal("n3 has not rejoined after the wipe")
-	}
 	performAll(t, w, second, Action{Verb: "restore", Who: byID(3)})
 	if !w.runUntil(w.now+20*second, func() bool { return !n.forgetful() }) {
 		t.Errorf("n3 has not rejoined: %s", w.clusterStatus())
