@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // benchmark runs `holdfast bench` with small settings, and returns the figures.
@@ -146,7 +147,7 @@ func TestBenchLocal(t *testing.T) {
 func TestBenchStorage(t *testing.T) {
 	t.Parallel()
 	needsHoldfast(t)
-	cmd := exec.CommandContext(timeout(t, 10*time.Minute), serverBinary, "bench", "storage", "--dir=.",
+	cmd := exec.CommandContext(timeout(t, 10*poll.Limit), serverBinary, "bench", "storage", "--dir=.",
 		"--data-mib=2", "--wal-mib=8,32", "--batch=4", "--rate=8000", "-o", "json")
 	cmd.Dir = t.TempDir() // --dir may be relative
 	out, err := cmd.Output()
