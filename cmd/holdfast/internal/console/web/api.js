@@ -33,7 +33,7 @@
  *   glance: Listing,
  *   search: Listing,
  *   get: KeyRecord,
- *   check: {error: {line: number, text: string} | null},
+ *   check: {error: {line: number, text: string} | null, warning?: {line: number, text: string} | null},
  *   "plan-save": Saved,
  *   save: Saved,
  *   history: {events: KeyEvent[], older: number, compacted: number},
