@@ -276,8 +276,9 @@ func TestSandboxRepairs(t *testing.T) {
 
 	p.show("#sandbox=3&t=0")
 	p.click("#paper")
+	p.await(`location.hash.includes("paper=1") && ` + loaded)
 	p.stepUntil(".member:is(.candidate, .pre-candidate)")
-	p.await(`location.hash.includes("paper=1")`)
+	p.await(`Number(new URLSearchParams(location.hash.slice(1)).get("t")) > 0`) // the address follows with a delay
 	p.visit(ask[string](t, p.ctx, "location.href"))
 	if p.count(".member.candidate") == 0 || !p.is(query("#paper")+".checked") {
 		t.Errorf("in the paper's Raft, the first timeout shows %q", p.text("#ring"))
