@@ -8,7 +8,7 @@ var idleMutants = []mutant{
 	{id: "160b", name: "a leader sleeps through the expiry of a lease", edits: []edit{
 		{"server/replica/idle.go", "a.lessor.queue.Min(); ok {", "a.lessor.queue.Min(); ok && false {"},
 	}},
-	{id: "160c", name: "the ticks through which an actor slept count as a stall", tests: "./server/internal/member", run: "TestSleepingActorsKeepDeadlines", edits: []edit{
+	{id: "160c", name: "the ticks through which an actor slept count as a stall", tests: "./server/internal/member", run: "TestIdleActorsSleepThroughTicks", edits: []edit{
 		{"server/internal/member/clock.go", "passed > 1 && c.reported+1 < c.due;", "false;"},
 	}},
 }

@@ -77,6 +77,7 @@ func (m *soleMember) grant(t *testing.T, ttl int64) {
 	}
 }
 
+// If a sleep counted as a stall, Raft would lose ticks, and the core would need extra turns to reach a heartbeat.
 func TestIdleActorsSleepThroughTicks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := startRestedMember(t)
@@ -93,7 +94,7 @@ func TestIdleActorsSleepThroughTicks(t *testing.T) {
 }
 
 // A write wakes the actors. The idle mark follows within 20 ms, and a lease expires within two ticks of its TTL,
-// although the actors sleep in between. A sleep that counted as a stall would delay the expiry by a second.
+// although the actors sleep in between.
 func TestSleepingActorsKeepDeadlines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := startRestedMember(t)
