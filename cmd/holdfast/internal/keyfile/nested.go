@@ -167,6 +167,7 @@ func (r *reader) flatten(path []string, f field, depth int) error {
 	case yaml.MappingNode:
 		value = "{}"
 		list, err = r.fields(n, depth)
+		r.checkPlaceholder(f)
 	case yaml.SequenceNode:
 		value, err = "[]", r.spend(n, len(n.Content), depth)
 		for i, item := range n.Content {
@@ -196,6 +197,19 @@ func (r *reader) checkEmpty(f field, n *yaml.Node) {
 		r.warn(f.at, false, "the value of %s is empty, because # starts a comment: quote the value to store it as text", shown(f.name))
 	case n.Anchor != "":
 		r.warn(n, false, "the value of %s is empty, because & starts an anchor: quote the value to store it as text", shown(f.name))
+	}
+}
+
+var placeholderName = regexp.MustCompile(`^[\pL_][\pL\pN_.-]*$`)
+
+// checkPlaceholder warns of a value like {PASSWORD}, which YAML reads as a mapping with one name and no value.
+func (r *reader) checkPlaceholder(f field) {
+	n := f.value
+	if n.Style != yaml.FlowStyle || len(n.Content) != 2 || !placeholderName.MatchString(n.Content[0].Value) {
+		return
+	}
+	if v := n.Content[1]; v.Kind == yaml.ScalarNode && v.Style == 0 && v.Value == "" {
+		r.warn(n, true, "the value of %s is read as a mapping, because it is in braces: quote the value to store it as text", shown(f.name))
 	}
 }
 

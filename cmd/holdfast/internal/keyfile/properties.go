@@ -20,10 +20,11 @@ type propertiesParser struct {
 	entries      int
 	utf8, latin1 int // the first line with an entry in that encoding that isn't ASCII
 	section      int // the indentation of the entry before if that entry is "name:", or else -1
+	listIndent   int // the indentation of the entry before if that entry ends with a comma, or else -1
 }
 
 func (r *reader) parseProperties(text string) ([]*yaml.Node, error) {
-	p := &propertiesParser{reader: r, section: -1}
+	p := &propertiesParser{reader: r, section: -1, listIndent: -1}
 	var document *yaml.Node
 	var comment byte // that starts the line before
 	for number := 1; text != ""; number++ {
@@ -169,13 +170,20 @@ func joinSurrogates(entry string) string {
 	})
 }
 
-// checkIndentation warns of YAML in a properties file, where indentation has no meaning.
+// checkIndentation warns of YAML, and of a list that continues without a backslash. In a properties file, indentation
+// has no meaning.
 func (p *propertiesParser) checkIndentation(at *yaml.Node, indent int, entry string) {
 	if p.section >= 0 && indent > p.section {
 		p.warn(at, true, "the line is indented as in YAML, but a properties file has no nesting: remove the indentation, or pass --format nested")
 	}
 	if p.section = -1; strings.HasSuffix(strings.TrimRight(entry, propertiesSpace), ":") && !strings.Contains(entry, "=") {
 		p.section = indent
+	}
+	if p.listIndent >= 0 && indent > p.listIndent {
+		p.warn(at, true, `the line is read as a new entry: end the previous line with a backslash, or remove the indentation`)
+	}
+	if p.listIndent = -1; strings.HasSuffix(strings.TrimRight(entry, propertiesSpace), ",") {
+		p.listIndent = indent
 	}
 }
 
@@ -186,6 +194,8 @@ func (p *propertiesParser) checkStructure(at *yaml.Node, entry string) {
 		p.warn(at, true, "the line looks like a section header, but a properties file has no sections: remove the line, and put the section in each name")
 	case strings.TrimRight(entry, propertiesSpace) == "---":
 		p.warn(at, true, "--- is read as a name: write #--- to separate documents")
+	case entry[0] == ';' || strings.HasPrefix(entry, "//"):
+		p.warn(at, false, "the line is read as an entry: start a comment with #")
 	}
 }
 

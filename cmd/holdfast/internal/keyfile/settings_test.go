@@ -101,6 +101,9 @@ func TestWarnings(t *testing.T) {
 		warning   string
 		losesKeys bool
 	}{
+		{namedFile{"a.properties", "hosts=a,\n  b\n", `hosts=a, b=""`}, "line 2: the line is read as a new entry", true},
+		{namedFile{"a.properties", "; old=1\n", ";=old=1"}, "line 1: the line is read as an entry", false},
+		{namedFile{"", "pw: {PASSWORD}\n", `pw/PASSWORD=""`}, "line 1, column 5: the value of pw is read as a mapping", true},
 		{namedFile{"a.properties", "export A=1\n", "export=A=1"}, "line 1: export is read as the name", true},
 		{namedFile{"a.properties", "a=x\\ \n  y\n", `a="x " y=""`}, "line 1: a space follows the backslash", true},
 		{namedFile{".env", "A=“x”\n", "A=“x”"}, "line 1: the value of A keeps its typographic quotes", false},
