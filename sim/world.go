@@ -13,7 +13,7 @@ type World struct {
 	plan  Plan
 	now   int64 // virtual time, µs
 	seq   uint64
-	ahead schedule
+	ahead eventQueue
 	trace *trace
 	count Counters
 
@@ -190,13 +190,13 @@ func (w *World) runUntil(end int64, done func() bool) bool {
 	if w.branch != nil && end > w.branch.at {
 		return w.runToBranch(done)
 	}
-	for w.ahead.len() > 0 && w.ahead.next() <= end {
+	for w.ahead.Len() > 0 && w.ahead.Next() <= end {
 		if w.film.over() {
 			panic(stopRun{})
 		}
 		w.insert()
 		w.between = w.trace.events
-		e := w.ahead.pop()
+		e := w.ahead.Pop()
 		w.now = e.at
 		w.trace.mark(e.at, e.kind, e.node, e.seq, 0, 0)
 		if w.seq > eventsMax && w.seq > eventsMax+w.eventsExplained() {
