@@ -191,7 +191,7 @@ func doShorten(w *World, a *Action) bool {
 		return false
 	}
 	name, keep := n.fileToLose(a.Word, a.Count)
-	if name == "" || keep == 0 || n.fs.Cut(name, w.diskDraw.between(0, keep-1)) != nil {
+	if name == "" || keep == 0 || n.fs.Cut(name, w.diskDraw.Between(0, keep-1)) != nil {
 		return false
 	}
 	n.markDamaged()
@@ -264,7 +264,7 @@ func doReplaceDisk(w *World, a *Action) bool {
 // rot damages a spot. The disk's random stream chooses the byte.
 func (n *Node) rot(s spot, manner string) error {
 	d := n.w.diskDraw
-	at := s.off + d.between(0, s.size-1)
+	at := s.off + d.Between(0, s.size-1)
 	size, err := n.fs.SizeOf(s.file)
 	if err != nil {
 		return err
@@ -272,7 +272,7 @@ func (n *Node) rot(s spot, manner string) error {
 	sector := at / 512 * 512
 	switch manner {
 	case "bit":
-		return n.fs.FlipBit(s.file, at*8+d.between(0, 7))
+		return n.fs.FlipBit(s.file, at*8+d.Between(0, 7))
 	case "zeros":
 		return n.fs.Zero(s.file, sector, min(512, size-sector))
 	case "garbage":

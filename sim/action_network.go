@@ -323,7 +323,7 @@ func doLateReplies(w *World, a *Action) bool {
 	for range max(a.Count, 1) {
 		f := list[w.net.draw.IntN(len(list))]
 		if w.net.open(f.from, f.to) {
-			w.at(w.net.draw.between(1, 2*millisecond), eventFrame, uint8(f.to), func() { w.net.arrive(f.from, f.to, f.bytes, f.sent) })
+			w.at(w.net.draw.Between(1, 2*millisecond), eventFrame, uint8(f.to), func() { w.net.arrive(f.from, f.to, f.bytes, f.sent) })
 		}
 	}
 	return true

@@ -137,10 +137,10 @@ func (f *faultPlanner) restoreDisk() bool {
 	switch {
 	case n == nil:
 		return false
-	case n.oldCopy == nil || f.d.percent(15):
+	case n.oldCopy == nil || f.d.Percent(15):
 		return f.w.perform(Action{Verb: "clone", Who: byID(n.id)})
 	}
-	if f.d.percent(50) {
+	if f.d.Percent(50) {
 		f.restoreAmongSlow(n)
 		return true
 	}
@@ -152,11 +152,11 @@ func (f *faultPlanner) restoreDisk() bool {
 // acknowledged are not committed yet when its peers find out that it has lost
 // them.
 func (f *faultPlanner) restoreAmongSlow(n *Node) {
-	soon := f.d.between(20*millisecond, 200*millisecond)
-	restore := Action{Verb: "restore", Who: byID(n.id), For: f.d.between(millisecond, 20*millisecond)}
+	soon := f.d.Between(20*millisecond, 200*millisecond)
+	restore := Action{Verb: "restore", Who: byID(n.id), For: f.d.Between(millisecond, 20*millisecond)}
 	for _, o := range f.w.live() {
 		if o != n {
-			f.w.perform(Action{Verb: "stall", Who: byID(o.id), Word: "log", Micros: soon + f.d.between(0, 400*millisecond)})
+			f.w.perform(Action{Verb: "stall", Who: byID(o.id), Word: "log", Micros: soon + f.d.Between(0, 400*millisecond)})
 		}
 	}
 	f.w.strikeAfter(soon, func() {

@@ -290,7 +290,7 @@ func (f *faultPlanner) killSync() bool {
 		return false
 	}
 	return f.w.perform(Action{Verb: "killsync", Who: byID(n.id), Count: 1 + f.d.Int64N(3),
-		Micros: f.d.between(0, 8*millisecond), For: f.d.between(1, 10*millisecond)})
+		Micros: f.d.Between(0, 8*millisecond), For: f.d.Between(1, 10*millisecond)})
 }
 
 // pausedLeader makes a leader that doesn't know that it was replaced: its
@@ -302,7 +302,7 @@ func (f *faultPlanner) pausedLeader() bool {
 	if n == nil || len(f.w.nodes) == 1 || !n.clientUp {
 		return false
 	}
-	if f.d.percent(50) {
+	if f.d.Percent(50) {
 		// Reads are under way there when it stops, and clients ask it for what they
 		// have written elsewhere meanwhile.
 		f.w.perform(Action{Verb: "read-back", Who: byID(n.id), For: 3 * second})
@@ -315,7 +315,7 @@ func (f *faultPlanner) pausedLeader() bool {
 // whileReading waits for a moment at which reads wait for the leader's quorum:
 // then the answers arrive while the leader stands still.
 func (f *faultPlanner) whileReading(n *Node, tries int, strike func()) {
-	f.w.strikeAfter(f.d.between(50, 400), func() {
+	f.w.strikeAfter(f.d.Between(50, 400), func() {
 		switch {
 		case !f.running || !n.up || n.last.role != raft.Leader:
 		case tries == 0 || n.rep.Waiting().Reads > 0:
@@ -328,16 +328,16 @@ func (f *faultPlanner) whileReading(n *Node, tries int, strike func()) {
 
 func (f *faultPlanner) pauseAlone(n *Node) bool {
 	timeout := 2 * int64(f.w.plan.Raft.ElectionTicks) * f.w.plan.Raft.TickMicros
-	still := f.d.between(timeout, 3*timeout)
+	still := f.d.Between(timeout, 3*timeout)
 	if !f.w.perform(Action{Verb: "pause", Who: byID(n.id), Micros: still}) {
 		return false
 	}
-	alone := f.d.between(0, 5*millisecond)
-	a := Action{Verb: "isolate", Who: byID(n.id), For: still + f.d.between(millisecond, timeout)}
-	if f.d.percent(40) {
+	alone := f.d.Between(0, 5*millisecond)
+	a := Action{Verb: "isolate", Who: byID(n.id), For: still + f.d.Between(millisecond, timeout)}
+	if f.d.Percent(40) {
 		// What its clients write there is still on the way to the disk when the
 		// new leader overwrites it.
-		f.w.perform(Action{Verb: "slowdisk", Who: byID(n.id), Micros: f.d.between(timeout/2, 2*timeout), For: a.For})
+		f.w.perform(Action{Verb: "slowdisk", Who: byID(n.id), Micros: f.d.Between(timeout/2, 2*timeout), For: a.For})
 	}
 	f.w.strikeAfter(alone, func() {
 		if f.running {

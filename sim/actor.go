@@ -107,7 +107,7 @@ func (n *Node) resume() {
 	parked := n.parked
 	n.parked = nil
 	for _, run := range parked {
-		n.later(n.w.nodeDraw.between(1, 30), eventActor, run)
+		n.later(n.w.nodeDraw.Between(1, 30), eventActor, run)
 	}
 }
 
@@ -174,7 +174,7 @@ func (n *Node) endTurn(a *actor) {
 // stays valid until the next turn, because new events go to another slice.
 func (a *actor) batch(n *Node) []replica.Event {
 	take := len(a.queue)
-	if take > 1 && !n.w.jitters() && n.w.nodeDraw.percent(20) {
+	if take > 1 && !n.w.jitters() && n.w.nodeDraw.Percent(20) {
 		take = 1 + n.w.nodeDraw.IntN(take)
 	}
 	if take == len(a.queue) {
@@ -266,7 +266,7 @@ func (n *Node) runJob(j replica.Job) {
 	n.w.count.add("jobs " + j.Name)
 	r := &jobRun{node: n, job: j}
 	r.step, r.task = r.beginStep, task{run: func() { r.done, r.err = r.job.Step() }, done: r.endStep}
-	n.later(n.w.nodeDraw.between(20, 500), eventJob, r.step)
+	n.later(n.w.nodeDraw.Between(20, 500), eventJob, r.step)
 }
 
 func (r *jobRun) beginStep() {
@@ -293,7 +293,7 @@ func (r *jobRun) endStep() {
 	if r.done && r.err == nil && r.job.Name == "snapshot" {
 		n.checkSnapshots(snapshotWritten)
 	}
-	delay := n.w.nodeDraw.between(20, 2000)
+	delay := n.w.nodeDraw.Between(20, 2000)
 	if !over {
 		n.later(delay, eventJob, r.step)
 		return
@@ -313,7 +313,7 @@ type turnInfo struct {
 
 // before records and checks the state at the start of a turn, and randomly chooses the turn's duration.
 func (n *Node) before(a *actor, t *turnInfo, batch []replica.Event) {
-	t.work = n.w.nodeDraw.between(1, 40)
+	t.work = n.w.nodeDraw.Between(1, 40)
 	switch a.id {
 	case replica.ToCore:
 		t.raft = raftOf(n.rep).Checkpoint()

@@ -497,14 +497,14 @@ const (
 func (w *World) checkSlowDisks() {
 	d := newDraw(w.plan.Seed, "slow disks")
 	members := w.survivors()
-	if !w.plan.Drawn || w.program != nil || !d.percent(30) || len(members) < len(w.oracle.config.Members) ||
+	if !w.plan.Drawn || w.program != nil || !d.Percent(30) || len(members) < len(w.oracle.config.Members) ||
 		slices.ContainsFunc(members, func(n *Node) bool { return !w.healthy(n) }) {
 		return
 	}
 	election := int64(w.plan.Raft.ElectionTicks) * w.plan.Raft.TickMicros
 	sync, share := election*pick[int64](d, 6, 12, 30, 100)/10, pick(d, 60, 100)
 	for _, n := range members {
-		if d.percent(share) {
+		if d.Percent(share) {
 			n.disk.slow = sync
 			w.trace.line(w.now, eventFault, uint8(n.id), "for good: syncs take %s", micros(sync))
 		}
@@ -528,8 +528,8 @@ func (w *World) checkSlowDisks() {
 // loseLeader either kills the leader and returns it, or restarts all members and returns nil.
 func (w *World) loseLeader(members []*Node, d draw) *Node {
 	leader := w.leader()
-	if leader != nil && d.percent(60) && w.quorum(&w.oracle.config, func(n *Node) bool { return n != leader }) {
-		if leader.kill(); d.percent(50) {
+	if leader != nil && d.Percent(60) && w.quorum(&w.oracle.config, func(n *Node) bool { return n != leader }) {
+		if leader.kill(); d.Percent(50) {
 			w.faults.notifyClosed(leader)
 		}
 		return leader

@@ -42,7 +42,7 @@ func (n *Node) checkApplied(s *state.State) {
 	if at.leases && index == uint64(len(w.oracle.log)) {
 		n.checkLeases(s)
 	}
-	if w.oracle.draw.chance(w.modelPPM()) {
+	if w.oracle.draw.Chance(w.modelPPM()) {
 		n.checkModel(s.View())
 	}
 }
@@ -53,7 +53,7 @@ func (n *Node) checkApplied(s *state.State) {
 func (n *Node) checkModel(v *state.View) {
 	w, m := n.w, n.w.oracle.model
 	compact, now := max(v.CompactRevision(), 0), v.Revision()
-	revs := []int64{now, w.oracle.draw.between(compact, now)}
+	revs := []int64{now, w.oracle.draw.Between(compact, now)}
 	if compact > 1 {
 		revs = append(revs, compact-1)
 	}

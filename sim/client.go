@@ -77,9 +77,9 @@ func (l *workload) kind() opKind {
 // travel draws the time between a client and a member.
 func (l *workload) travel() int64 {
 	if l.w.jitters() { // the same mean, with a LAN's spread
-		return 300 + l.w.loadDraw.around(50)
+		return 300 + l.w.loadDraw.Around(50)
 	}
-	return 50 + l.w.loadDraw.around(300)
+	return 50 + l.w.loadDraw.Around(300)
 }
 
 // anyMember draws a member of the committed configuration; learners answer
@@ -88,7 +88,7 @@ func (l *workload) anyMember(d draw) raft.NodeID {
 	members := l.w.oracle.config.Members
 	for {
 		// Few clients have the address of a member that was never started.
-		if id := members[d.IntN(len(members))].ID; !l.w.node(id).absent || d.percent(2) {
+		if id := members[d.IntN(len(members))].ID; !l.w.node(id).absent || d.Percent(2) {
 			return id
 		}
 	}
@@ -98,7 +98,7 @@ func (l *workload) anyMember(d draw) raft.NodeID {
 func (l *workload) connectionsLost(n *Node) {
 	for _, c := range l.clients {
 		if o := c.busy; o != nil && o.node == n && o.request != nil {
-			l.w.at(l.w.loadDraw.between(100, 5000), eventClient, 0, func() {
+			l.w.at(l.w.loadDraw.Between(100, 5000), eventClient, 0, func() {
 				if o.answer == AnswerPending {
 					c.finish(o, AnswerAmbiguous, errConnectionLost)
 				}
@@ -107,7 +107,7 @@ func (l *workload) connectionsLost(n *Node) {
 	}
 	for _, s := range l.streams {
 		if s.node == n {
-			s.reconnect(l.w.loadDraw.between(100, 200*millisecond))
+			s.reconnect(l.w.loadDraw.Between(100, 200*millisecond))
 		}
 	}
 }
@@ -179,7 +179,7 @@ func (c *client) next(ended *op) {
 		c.role.next(c, ended)
 		return
 	}
-	c.w.at(c.w.loadDraw.around(c.w.plan.Load.ThinkMean), eventClient, 0, c.issue)
+	c.w.at(c.w.loadDraw.Around(c.w.plan.Load.ThinkMean), eventClient, 0, c.issue)
 }
 
 // issue draws an operation, chooses a member and sends it there.
@@ -210,7 +210,7 @@ func (c *client) send(o *op) {
 	} else {
 		w.at(w.plan.Load.Timeout, eventClient, 0, func() { c.giveUp(o) })
 	}
-	if w.phase == PhaseChaos && w.loadDraw.chance(w.plan.Load.LostPPM) {
+	if w.phase == PhaseChaos && w.loadDraw.Chance(w.plan.Load.LostPPM) {
 		w.count.add("requests lost on the way")
 		return
 	}
@@ -219,7 +219,7 @@ func (c *client) send(o *op) {
 
 func (c *client) chooseNode() {
 	d := c.w.loadDraw
-	if c.node == 0 || c.w.node(c.node).removed || d.percent(c.w.plan.Load.SwitchPercent) {
+	if c.node == 0 || c.w.node(c.node).removed || d.Percent(c.w.plan.Load.SwitchPercent) {
 		c.node = c.w.load.anyMember(d)
 	}
 }
@@ -298,7 +298,7 @@ func (c *client) clearCheckpoint(o *op, renewed replica.Reply) {
 		}
 		c.replied(o, answer)
 	}
-	n.later(c.w.reactions.between(1, 500), eventReply, func() {
+	n.later(c.w.reactions.Between(1, 500), eventReply, func() {
 		c.w.count.add("checkpoints taken back")
 		n.enqueue(replica.SubmitEvent{Requests: []*replica.Request{r}})
 	})
@@ -308,8 +308,8 @@ func (c *client) clearCheckpoint(o *op, renewed replica.Reply) {
 // must not change under its reader.
 func (c *client) readLater(o *op, rep replica.Reply) {
 	delay := c.w.load.answering - c.w.now
-	if !c.measuring && c.w.loadDraw.percent(10) {
-		delay += c.w.loadDraw.between(0, 50*millisecond)
+	if !c.measuring && c.w.loadDraw.Percent(10) {
+		delay += c.w.loadDraw.Between(0, 50*millisecond)
 	}
 	view := rep.View
 	applied := c.w.oracle.model.Revision
@@ -323,7 +323,7 @@ func (c *client) readLater(o *op, rep replica.Reply) {
 func (c *client) respond(o *op, delay int64) {
 	w, n := c.w, o.node
 	n.later(delay, eventReply, func() {
-		if !n.reachable() || w.phase == PhaseChaos && w.loadDraw.chance(w.plan.Load.LostPPM) {
+		if !n.reachable() || w.phase == PhaseChaos && w.loadDraw.Chance(w.plan.Load.LostPPM) {
 			w.count.add("answers lost on the way")
 			return
 		}
@@ -366,7 +366,7 @@ func (c *client) finish(o *op, a Answer, err error) {
 		c.node = 0
 	default:
 		w.count.add("operations refused")
-		if w.loadDraw.percent(50) {
+		if w.loadDraw.Percent(50) {
 			c.node = 0
 		}
 	}
@@ -433,7 +433,7 @@ func (l *workload) readingBack() bool { return l.readBackFrom != 0 && l.w.now < 
 // After a lease is revoked it tries to renew it.
 func (l *workload) readBack(o *op) {
 	d := l.w.loadDraw
-	if !o.write() || !l.readingBack() && !d.percent(l.w.plan.Load.EagerPercent) {
+	if !o.write() || !l.readingBack() && !d.Percent(l.w.plan.Load.EagerPercent) {
 		return
 	}
 	if grant, ok := o.body.(*state.LeaseGrantRequest); ok {
@@ -442,12 +442,12 @@ func (l *workload) readBack(o *op) {
 		}
 		return
 	}
-	l.w.at(d.between(0, 2*millisecond), eventClient, 0, func() {
+	l.w.at(d.Between(0, 2*millisecond), eventClient, 0, func() {
 		c := l.reader()
 		if c == nil {
 			return
 		}
-		if c.node = l.anyMember(d); d.percent(50) {
+		if c.node = l.anyMember(d); d.Percent(50) {
 			c.node = l.anyLeader(d, c.node)
 		}
 		if l.readingBack() {
@@ -483,7 +483,7 @@ func (l *workload) anyLeader(d draw, otherwise raft.NodeID) raft.NodeID {
 func (l *workload) renewLate(o *op, ttl int64) {
 	c, d := l.eager[0], l.w.loadDraw
 	for range 3 {
-		late := d.between(0, 12) * l.w.plan.Raft.TickMicros
+		late := d.Between(0, 12) * l.w.plan.Raft.TickMicros
 		l.w.at(ttl*second+late-(l.w.now-o.call), eventClient, 0, func() {
 			if c.stop || c.busy != nil {
 				return

@@ -53,7 +53,7 @@ func (a *administrator) next(c *client, ended *op) {
 		a.step++
 		c.w.count.add("changes of users and roles")
 	}
-	pause := c.w.loadDraw.around(60 * millisecond)
+	pause := c.w.loadDraw.Around(60 * millisecond)
 	c.w.at(pause, eventClient, 0, func() {
 		if c.stop || c.busy != nil {
 			return

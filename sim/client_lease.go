@@ -141,9 +141,9 @@ func (l *workload) startLockers() {
 func (k *locker) next(c *client, ended *op) {
 	k.learn(c, ended)
 	d := c.w.loadDraw
-	pause := d.around(c.w.plan.Load.ThinkMean)
-	if k.fence != 0 && d.percent(5) {
-		pause = d.between(0, 2*c.w.plan.Load.LeaseTTLMax*second) // it sleeps, holding the lock
+	pause := d.Around(c.w.plan.Load.ThinkMean)
+	if k.fence != 0 && d.Percent(5) {
+		pause = d.Between(0, 2*c.w.plan.Load.LeaseTTLMax*second) // it sleeps, holding the lock
 	}
 	c.w.at(pause, eventClient, 0, func() {
 		if c.stop || c.busy != nil {
@@ -184,9 +184,9 @@ func (k *locker) compose(c *client) *op {
 	switch {
 	case k.lease == 0:
 		o := &op{kind: opGrant, lease: c.w.load.leases.newLease()}
-		o.body = &state.LeaseGrantRequest{ID: o.lease, TTL: d.between(1, c.w.plan.Load.LeaseTTLMax)}
+		o.body = &state.LeaseGrantRequest{ID: o.lease, TTL: d.Between(1, c.w.plan.Load.LeaseTTLMax)}
 		return o
-	case d.percent(20):
+	case d.Percent(20):
 		return &op{kind: opKeepAlive, lease: k.lease}
 	case k.fence == 0:
 		take := mvcc.Op{Put: &mvcc.PutRequest{Key: lockKey, Value: c.lockValue("holds"), Lease: k.lease}}

@@ -153,13 +153,13 @@ func (c *client) compose(o *op) {
 		o.query.Serializable = o.kind == opSerializable
 	case opHistoric:
 		o.query = c.rangeQuery()
-		o.query.Revision = max(1, c.w.load.revisionSeen-d.around(40)+2)
-		o.query.Serializable = d.percent(50)
+		o.query.Revision = max(1, c.w.load.revisionSeen-d.Around(40)+2)
+		o.query.Serializable = d.Percent(50)
 	case opDelete:
-		o.body = &mvcc.DeleteRangeRequest{Key: c.key(), PrevKV: d.percent(50)}
+		o.body = &mvcc.DeleteRangeRequest{Key: c.key(), PrevKV: d.Percent(50)}
 	case opDeleteRange:
 		key, end := c.deletedSpan()
-		o.body = &mvcc.DeleteRangeRequest{Key: key, End: end, PrevKV: d.percent(50)}
+		o.body = &mvcc.DeleteRangeRequest{Key: key, End: end, PrevKV: d.Percent(50)}
 	case opTxn:
 		c.nested = 0
 		o.body = c.txn(0)
@@ -174,14 +174,14 @@ func (c *client) compose(o *op) {
 // event stays while that of every older one goes.
 func (c *client) compactAt() int64 {
 	d, changes := c.w.loadDraw, c.w.oracle.model.Changes
-	if d.percent(40) {
-		for i := len(changes) - 1 - int(d.around(60)); i >= 0; i-- {
+	if d.Percent(40) {
+		for i := len(changes) - 1 - int(d.Around(60)); i >= 0; i-- {
 			if changes[i].Deleted() && changes[i].ModRevision <= c.w.load.revisionSeen {
 				return changes[i].ModRevision
 			}
 		}
 	}
-	return c.w.load.revisionSeen - d.around(60)
+	return c.w.load.revisionSeen - d.Around(60)
 }
 
 func (c *client) composeLease(o *op) {
@@ -189,7 +189,7 @@ func (c *client) composeLease(o *op) {
 	switch o.kind {
 	case opGrant:
 		o.lease = c.w.load.leases.newLease()
-		o.body = &state.LeaseGrantRequest{ID: o.lease, TTL: d.between(1, c.w.plan.Load.LeaseTTLMax)}
+		o.body = &state.LeaseGrantRequest{ID: o.lease, TTL: d.Between(1, c.w.plan.Load.LeaseTTLMax)}
 	case opRevoke:
 		o.lease = c.w.load.leases.pick(d)
 		o.body = &state.LeaseRevokeRequest{ID: o.lease}
@@ -207,9 +207,9 @@ func (c *client) span() (key, end []byte) {
 	d, keys := c.w.loadDraw, c.w.plan.Load.Keys
 	from := d.IntN(keys)
 	switch {
-	case d.percent(10):
+	case d.Percent(10):
 		return []byte{0}, []byte{0}
-	case d.percent(10):
+	case d.Percent(10):
 		return keyName(from), []byte{0}
 	default:
 		return keyName(from), keyName(from + 1 + d.IntN(4))
@@ -234,7 +234,7 @@ func (c *client) deletedSpan() (key, end []byte) {
 func (c *client) value() []byte {
 	c.values++
 	v := fmt.Appendf(nil, "c%d-%d-", c.id, c.values)
-	if d := c.w.loadDraw; d.percent(25) {
+	if d := c.w.loadDraw; d.Percent(25) {
 		letters := d.IntN(2500)
 		v = slices.Grow(v, letters)
 		for range letters {
@@ -246,13 +246,13 @@ func (c *client) value() []byte {
 
 func (c *client) put(key []byte) *mvcc.PutRequest {
 	d := c.w.loadDraw
-	p := &mvcc.PutRequest{Key: key, Value: c.value(), PrevKV: d.percent(40)}
+	p := &mvcc.PutRequest{Key: key, Value: c.value(), PrevKV: d.Percent(40)}
 	switch {
-	case d.percent(12):
+	case d.Percent(12):
 		p.Lease = c.w.load.leases.pick(d)
-	case d.percent(3):
+	case d.Percent(3):
 		p.IgnoreValue, p.Value = true, nil
-	case d.percent(3):
+	case d.Percent(3):
 		p.IgnoreLease = true
 	}
 	return p
@@ -262,16 +262,16 @@ func (c *client) rangeQuery() *mvcc.RangeRequest {
 	d := c.w.loadDraw
 	q := &mvcc.RangeRequest{}
 	q.Key, q.End = c.span()
-	if d.percent(30) {
-		q.Limit = d.between(1, 5)
+	if d.Percent(30) {
+		q.Limit = d.Between(1, 5)
 	}
-	if d.percent(20) {
+	if d.Percent(20) {
 		q.SortTarget = mvcc.SortTarget(d.IntN(4)) // not by value: ties are fine, but values are unique anyway
 		q.SortOrder = mvcc.SortOrder(d.IntN(3))
 	}
-	q.KeysOnly, q.CountOnly = d.percent(10), d.percent(10)
-	if d.percent(10) {
-		q.MinModRevision = c.w.load.revisionSeen - d.around(30)
+	q.KeysOnly, q.CountOnly = d.Percent(10), d.Percent(10)
+	if d.Percent(10) {
+		q.MinModRevision = c.w.load.revisionSeen - d.Around(30)
 	}
 	return q
 }
@@ -293,7 +293,7 @@ func (c *client) txn(depth int) *mvcc.TxnRequest {
 func (c *client) compare() mvcc.Compare {
 	d := c.w.loadDraw
 	k := mvcc.Compare{Key: c.key(), Op: mvcc.CompareOp(d.IntN(4)), Target: mvcc.CompareTarget(d.IntN(5))}
-	if d.percent(15) {
+	if d.Percent(15) {
 		k.Key, k.End = c.span()
 	}
 	known := c.known[string(k.Key)]
@@ -316,15 +316,15 @@ func (c *client) compare() mvcc.Compare {
 // stand alone, so that the history checkers can leave them out.
 func (c *client) innerRange() *mvcc.RangeRequest {
 	d := c.w.loadDraw
-	q := &mvcc.RangeRequest{KeysOnly: d.percent(10), CountOnly: d.percent(10)}
+	q := &mvcc.RangeRequest{KeysOnly: d.Percent(10), CountOnly: d.Percent(10)}
 	q.Key, q.End = c.span()
-	if d.percent(30) {
-		q.Limit = d.between(1, 5)
+	if d.Percent(30) {
+		q.Limit = d.Between(1, 5)
 	}
-	if d.percent(8) {
+	if d.Percent(8) {
 		// Now and then at a revision that is compacted, or yet to come: then the
 		// whole transaction has no effect, on every member (etcd #18667).
-		q.Revision = max(1, c.w.load.revisionSeen-d.around(40)+2)
+		q.Revision = max(1, c.w.load.revisionSeen-d.Around(40)+2)
 	}
 	return q
 }
@@ -353,7 +353,7 @@ func (c *client) branch(depth, ops int) []mvcc.Op {
 		case r < 8:
 			list = append(list, mvcc.Op{Range: c.innerRange()})
 		case r < 9:
-			list = append(list, mvcc.Op{Delete: &mvcc.DeleteRangeRequest{Key: key, PrevKV: d.percent(50)}})
+			list = append(list, mvcc.Op{Delete: &mvcc.DeleteRangeRequest{Key: key, PrevKV: d.Percent(50)}})
 		case depth < 2:
 			list = append(list, mvcc.Op{Txn: c.txn(depth + 1)})
 		}

@@ -66,11 +66,11 @@ func newWatchStream(w *World, index int) *watchStream {
 	for i := range 1 + d.IntN(3) {
 		at := &watcher{stream: s, id: mvcc.WatchID(i)}
 		at.request = mvcc.WatchRequest{
-			ID: at.id, PrevKV: d.percent(50), NoPut: d.percent(10), NoDelete: d.percent(10),
-			ProgressNotify: d.percent(40), Fragment: d.percent(50),
+			ID: at.id, PrevKV: d.Percent(50), NoPut: d.Percent(10), NoDelete: d.Percent(10),
+			ProgressNotify: d.Percent(40), Fragment: d.Percent(50),
 		}
 		at.request.Key, at.request.End = watchSpan(d, w.plan.Load.Keys)
-		if d.percent(50) {
+		if d.Percent(50) {
 			at.from = 1 // all history
 		}
 		s.watchers = append(s.watchers, at)
@@ -128,7 +128,7 @@ func (s *watchStream) open() {
 	}
 	w.count.add("watch streams")
 	if s.story == nil {
-		w.at(w.loadDraw.around(5*second), eventWatch, uint8(n.id), func() { s.sometimesMove(opened) })
+		w.at(w.loadDraw.Around(5*second), eventWatch, uint8(n.id), func() { s.sometimesMove(opened) })
 	}
 }
 
@@ -170,14 +170,14 @@ func (s *watchStream) sometimesMove(opened uint64) {
 	}
 	d := s.w.loadDraw
 	switch {
-	case d.percent(50):
+	case d.Percent(50):
 		s.node.enqueue(replica.WatchProgressEvent{Stream: s.id})
-	case d.percent(50):
+	case d.Percent(50):
 		s.node.enqueue(replica.WatchCloseEvent{Stream: s.id})
-		s.reconnect(d.between(0, 50*millisecond))
+		s.reconnect(d.Between(0, 50*millisecond))
 		return
 	}
-	s.w.at(d.around(3*second), eventWatch, uint8(s.node.id), func() { s.sometimesMove(opened) })
+	s.w.at(d.Around(3*second), eventWatch, uint8(s.node.id), func() { s.sometimesMove(opened) })
 }
 
 // sink is called on the apply actor's turn.
@@ -218,7 +218,7 @@ func (s *watchStream) receive(opened uint64, responses []mvcc.WatchResponse) {
 		if w.phase >= PhaseConverge {
 			digest = 50 // from here on only the cluster can delay a delivery
 		}
-		n.later(w.loadDraw.around(digest), eventWatch, func() {
+		n.later(w.loadDraw.Around(digest), eventWatch, func() {
 			if s.id == id {
 				s.room++
 			}
@@ -240,7 +240,7 @@ func (at *watcher) createLater(what string) {
 	s, opened := at.stream, at.stream.opened
 	at.created, at.backingOff = false, true
 	s.w.count.add(what)
-	s.w.at(s.w.loadDraw.around(300*millisecond), eventWatch, 0, func() {
+	s.w.at(s.w.loadDraw.Around(300*millisecond), eventWatch, 0, func() {
 		if s.opened == opened && s.node != nil {
 			s.create(at)
 		}

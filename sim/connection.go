@@ -178,7 +178,7 @@ func (f *faultPlanner) notifyConnected(a, b *Node) {
 		n, peer := end[0], end[1]
 		c := &n.monitor.connections[peer.id]
 		c.scheduled = true
-		n.later(f.w.reactions.between(500, 20*millisecond), eventFrame, func() {
+		n.later(f.w.reactions.Between(500, 20*millisecond), eventFrame, func() {
 			if c.scheduled = false; n.canDial(peer) {
 				n.dial(peer)
 			}

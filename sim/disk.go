@@ -312,12 +312,12 @@ func (n *Node) stopAfterError(err error) {
 	synced, super := len(n.disk.poisoned) > 0, n.disk.poisoned[path.Join(dataDir, "super")]
 	n.kill()
 	n.w.faults.notifyClosed(n)
-	if super && n.w.diskDraw.percent(70) {
+	if super && n.w.diskDraw.Percent(70) {
 		n.restartIntoPowerLoss()
 		return
 	}
 	n.w.faults.restartLater(n)
-	if synced && n.w.diskDraw.percent(30) {
+	if synced && n.w.diskDraw.Percent(30) {
 		n.w.count.add("power losses after a failed sync")
 		n.powerLoss()
 	}
@@ -342,11 +342,11 @@ func exitCounter(err error) string {
 // one must be left.
 func (n *Node) restartIntoPowerLoss() {
 	life, reactions := n.life, n.w.reactions
-	n.w.at(max(1, reactions.around(n.w.plan.OutageMean)), eventStart, uint8(n.id), func() {
+	n.w.at(max(1, reactions.Around(n.w.plan.OutageMean)), eventStart, uint8(n.id), func() {
 		if n.life != life || n.up || n.removed || n.broken {
 			return
 		}
-		n.outage, n.tears, n.killAt = max(1, reactions.around(n.w.plan.OutageMean)), true, nil
+		n.outage, n.tears, n.killAt = max(1, reactions.Around(n.w.plan.OutageMean)), true, nil
 		n.stopWhen(disk.FailOn(disk.OpSync, "super", pick(reactions, 1, 2, 2, 3, 4), disk.Times, disk.ErrStopped))
 		n.start()
 	})

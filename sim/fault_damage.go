@@ -107,7 +107,7 @@ func (f *faultPlanner) bitRot() bool {
 		Verb: "rot", Who: byID(n.id), Word: rotClasses[f.d.IntN(len(rotClasses))],
 		How: pick(f.d, "bit", "zeros", "garbage", "block"), Count: f.d.Int64N(1000),
 	}
-	if f.d.percent(50) {
+	if f.d.Percent(50) {
 		a.Count = f.newest(n, a.Word)
 	}
 	if !f.w.perform(a) {
@@ -143,7 +143,7 @@ func (f *faultPlanner) misplace() bool {
 		return false
 	}
 	a := Action{Verb: "misplace", Who: byID(n.id), Peer: byID(n.id), Count: f.d.Int64N(1000)}
-	if other := f.someNode(); other != nil && f.d.percent(30) {
+	if other := f.someNode(); other != nil && f.d.Percent(30) {
 		a.Peer = byID(other.id)
 	}
 	return f.w.perform(a)
@@ -152,7 +152,7 @@ func (f *faultPlanner) misplace() bool {
 func (f *faultPlanner) loseFile() bool { return f.damageFile("lose") }
 
 func (f *faultPlanner) shortenFile() bool {
-	if n := f.damageTarget(); n != nil && f.d.percent(40) && f.w.perform(Action{Verb: "cut-log", Who: byID(n.id), Count: f.d.Int64N(4)}) {
+	if n := f.damageTarget(); n != nil && f.d.Percent(40) && f.w.perform(Action{Verb: "cut-log", Who: byID(n.id), Count: f.d.Int64N(4)}) {
 		f.crashSoon(n)
 		return true
 	}
@@ -172,7 +172,7 @@ func (f *faultPlanner) damageFile(verb string) bool {
 
 func (f *faultPlanner) loseWrite() bool {
 	n := f.damageTarget()
-	if n != nil && f.d.percent(60) {
+	if n != nil && f.d.Percent(60) {
 		return f.loseLogWrite(n)
 	}
 	return n != nil && f.w.perform(Action{
@@ -185,7 +185,7 @@ func (f *faultPlanner) misread() bool {
 	n := f.someNode()
 	return n != nil && f.w.perform(Action{
 		Verb: "misread", Who: byID(n.id), For: f.outage(),
-		Disk: DiskErrors{Part: pick(f.d, ".wal", "snap", "super"), After: f.d.Int64N(6), Times: f.d.between(1, 3)},
+		Disk: DiskErrors{Part: pick(f.d, ".wal", "snap", "super"), After: f.d.Int64N(6), Times: f.d.Between(1, 3)},
 	})
 }
 
@@ -201,7 +201,7 @@ func (f *faultPlanner) replace(n *Node) {
 	if !f.w.plan.ReplaceDamaged {
 		return
 	}
-	f.w.at(f.w.reactions.between(200*millisecond, 2*second), eventRequest, 0, func() { f.replacing(n, nil) })
+	f.w.at(f.w.reactions.Between(200*millisecond, 2*second), eventRequest, 0, func() { f.replacing(n, nil) })
 }
 
 func (f *faultPlanner) replacing(n, fresh *Node) {
@@ -236,11 +236,11 @@ func (f *faultPlanner) replacing(n, fresh *Node) {
 // crashSoon ends, in most cases, a member whose disk was just damaged: its
 // process or its machine.
 func (f *faultPlanner) crashSoon(n *Node) {
-	if !f.d.percent(60) {
+	if !f.d.Percent(60) {
 		return
 	}
 	a := Action{Verb: pick(f.d, "kill", "crash"), Who: byID(n.id), For: f.outage()}
-	f.w.strikeAfter(f.d.between(0, 5*millisecond), func() {
+	f.w.strikeAfter(f.d.Between(0, 5*millisecond), func() {
 		if f.running && n.up && n.damaged {
 			f.w.perform(a)
 		}
@@ -258,8 +258,8 @@ func (f *faultPlanner) newest(n *Node, class string) int64 {
 // next writes is waiting for its sync: one that proves the loss, or the last
 // proof of it.
 func (f *faultPlanner) loseLogWrite(n *Node) bool {
-	if l := f.w.leader(); l != nil && l != n && n.up && f.d.percent(60) {
-		if f.d.percent(40) {
+	if l := f.w.leader(); l != nil && l != n && n.up && f.d.Percent(60) {
+		if f.d.Percent(40) {
 			f.loseMark(n)
 		} else {
 			f.loseVote(n, l)
@@ -271,7 +271,7 @@ func (f *faultPlanner) loseLogWrite(n *Node) bool {
 		return false
 	}
 	if n.up && !n.armed() {
-		f.w.perform(Action{Verb: "crash", Who: byID(n.id), Word: "sync", Count: a.Disk.After + 1 + f.d.between(1, 3), For: f.outage()})
+		f.w.perform(Action{Verb: "crash", Who: byID(n.id), Word: "sync", Count: a.Disk.After + 1 + f.d.Between(1, 3), For: f.outage()})
 	}
 	return true
 }
@@ -281,9 +281,9 @@ func (f *faultPlanner) loseLogWrite(n *Node) bool {
 func (f *faultPlanner) loseVote(n, leader *Node) {
 	f.w.perform(Action{Verb: "kill", Who: byID(leader.id), For: f.outage()})
 	lose := Action{Verb: "losewrite", Who: byID(n.id), Disk: DiskErrors{Part: ".wal"}}
-	crash := Action{Verb: "crash", Who: byID(n.id), Word: "sync", Count: f.d.between(2, 3), For: f.outage()}
-	if f.d.percent(60) {
-		crash.Word, crash.Count = "op", f.d.between(3, 5) // before a byte of the next write is there
+	crash := Action{Verb: "crash", Who: byID(n.id), Word: "sync", Count: f.d.Between(2, 3), For: f.outage()}
+	if f.d.Percent(60) {
+		crash.Word, crash.Count = "op", f.d.Between(3, 5) // before a byte of the next write is there
 	}
 	f.strikeWhen(2000, f.w.someoneStands, func() { f.loseAndCrash(n, lose, crash) })
 }
@@ -293,7 +293,7 @@ func (f *faultPlanner) loseVote(n, leader *Node) {
 // superblock names the mark's end meanwhile: one batch was synced behind a
 // place that can't be read and that the superblock proves.
 func (f *faultPlanner) loseMark(n *Node) {
-	alone := Action{Verb: "isolate", Who: byID(n.id), For: f.d.between(1200*millisecond, 2*second)}
+	alone := Action{Verb: "isolate", Who: byID(n.id), For: f.d.Between(1200*millisecond, 2*second)}
 	lose := Action{Verb: "losewrite", Who: byID(n.id), Disk: DiskErrors{Part: ".wal"}}
 	crash := Action{Verb: "crash", Who: byID(n.id), Word: "sync", Count: 3, For: f.outage()}
 	last := n.shadow.last()

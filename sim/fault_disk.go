@@ -16,9 +16,9 @@ func (f *faultPlanner) diskError() bool {
 		Part:    pick(f.d, "", "", ".wal", "super", "snap"),
 		After:   f.d.Int64N(6),
 		Times:   pick[int64](f.d, 1, 1, 3, 0),
-		Landing: f.d.between(0, 100),
+		Landing: f.d.Between(0, 100),
 	}}
-	if f.w.perform(a); f.d.percent(30) {
+	if f.w.perform(a); f.d.Percent(30) {
 		// The fault hits the recovery, too: most files are opened and listed only there.
 		return f.killNode(n)
 	}
@@ -49,7 +49,7 @@ func (f *faultPlanner) diskFull() bool {
 	if n == nil || n.disk.full {
 		return false
 	}
-	if f.d.percent(25) {
+	if f.d.Percent(25) {
 		// A file system that allocates at every write has no room for any.
 		return f.w.perform(Action{Verb: "nospace", Who: byID(n.id), For: f.outage(), Disk: DiskErrors{
 			Part:  pick(f.d, "", ".new", "snap", ".wal"),
@@ -57,10 +57,10 @@ func (f *faultPlanner) diskFull() bool {
 		}})
 	}
 	// On the leader's disk: the others commit what it can't write itself.
-	if l := f.w.leader(); l != nil && !l.disk.full && f.d.percent(30) {
+	if l := f.w.leader(); l != nil && !l.disk.full && f.d.Percent(30) {
 		n = l
 	}
-	return f.w.perform(Action{Verb: "diskfull", Who: byID(n.id), Count: f.d.between(0, pick[int64](f.d, 0, 8<<10, 64<<10)), For: 2 * f.outage()})
+	return f.w.perform(Action{Verb: "diskfull", Who: byID(n.id), Count: f.d.Between(0, pick[int64](f.d, 0, 8<<10, 64<<10)), For: 2 * f.outage()})
 }
 
 // readOnly is what the kernel does to a file system that it no longer trusts.
@@ -76,12 +76,12 @@ func (f *faultPlanner) slowDisk() bool {
 	if n == nil {
 		return false
 	}
-	if l := f.w.leader(); l != nil && f.d.percent(30) {
+	if l := f.w.leader(); l != nil && f.d.Percent(30) {
 		n = l // the others may commit what its own disk doesn't have yet
 	}
-	slow := f.d.between(1, 20) * pick(f.d, millisecond, 10*millisecond, 100*millisecond, 3*second)
+	slow := f.d.Between(1, 20) * pick(f.d, millisecond, 10*millisecond, 100*millisecond, 3*second)
 	nodes := []*Node{n}
-	if f.d.percent(15) {
+	if f.d.Percent(15) {
 		nodes = f.w.live()
 	}
 	a := Action{Verb: "slowdisk", Micros: slow, For: f.outage()}

@@ -22,7 +22,7 @@ func (f *faultPlanner) overtaken() bool {
 	}
 	// Its log goes on past those of the others while it still leads.
 	timeout := int64(f.w.plan.Raft.ElectionTicks) * f.w.plan.Raft.TickMicros
-	f.w.perform(Action{Verb: "burst", Who: byID(n.id), Count: f.d.between(1, 100), For: timeout / 2})
+	f.w.perform(Action{Verb: "burst", Who: byID(n.id), Count: f.d.Between(1, 100), For: timeout / 2})
 	f.untilOvertaken(n, 800)
 	return true
 }
@@ -96,7 +96,7 @@ func (f *faultPlanner) returnedLeader() bool {
 // cluster one member goes with it, and acknowledges what will be lost.
 func (f *faultPlanner) setAside(n *Node) Action {
 	timeout := int64(f.w.plan.Raft.ElectionTicks) * f.w.plan.Raft.TickMicros
-	length := f.d.between(3*timeout, 5*timeout)
+	length := f.d.Between(3*timeout, 5*timeout)
 	few, rest := []Target{byID(n.id)}, []Target(nil)
 	for _, o := range f.w.live() {
 		switch {
@@ -118,14 +118,14 @@ func (f *faultPlanner) setAside(n *Node) Action {
 func (f *faultPlanner) leadAgain(n *Node) {
 	before, role := n.last.term, pick(f.d, raft.Leader, raft.Leader, raft.Candidate)
 	timeout := int64(f.w.plan.Raft.ElectionTicks) * f.w.plan.Raft.TickMicros
-	mute := Action{Verb: "cut", Links: f.linksFrom(n), For: f.d.between(timeout/2, 3*timeout/2)}
-	late := Action{Verb: "late-replies", Who: byID(n.id), Count: f.d.between(5, 40)}
+	mute := Action{Verb: "cut", Links: f.linksFrom(n), For: f.d.Between(timeout/2, 3*timeout/2)}
+	late := Action{Verb: "late-replies", Who: byID(n.id), Count: f.d.Between(5, 40)}
 	f.w.perform(transferAway(f.w.leader().id, n.id))
 	f.strikeOnce(100, 5000, func() bool { return n.up && n.last.role == role && n.last.term > before }, func() {
 		f.w.perform(mute)
 		f.w.perform(late)
 		for range 3 {
-			f.w.strikeAfter(f.d.between(0, mute.For), func() {
+			f.w.strikeAfter(f.d.Between(0, mute.For), func() {
 				if f.running {
 					f.w.perform(late)
 				}
@@ -158,9 +158,9 @@ func (f *faultPlanner) rivals() bool {
 	if !f.w.perform(Action{Verb: "kill", Who: byID(l.id), For: millisecond}) {
 		return false
 	}
-	wrong := Action{Verb: "misroute", Who: byID(a.id), Peer: byID(b.id), For: f.d.between(20*millisecond, 200*millisecond)}
-	alone := f.d.percent(40) // b's own questions don't get out
-	f.w.strikeAfter(f.d.between(1100, 5*millisecond), func() {
+	wrong := Action{Verb: "misroute", Who: byID(a.id), Peer: byID(b.id), For: f.d.Between(20*millisecond, 200*millisecond)}
+	alone := f.d.Percent(40) // b's own questions don't get out
+	f.w.strikeAfter(f.d.Between(1100, 5*millisecond), func() {
 		if !f.running {
 			return
 		}
@@ -234,7 +234,7 @@ func (f *faultPlanner) lateAcks() bool {
 	}
 	m := f.w.node(voter.ID)
 	timeout := int64(f.w.plan.Raft.ElectionTicks) * f.w.plan.Raft.TickMicros
-	late := f.d.between(timeout, max(4*timeout, 2*second))
+	late := f.d.Between(timeout, max(4*timeout, 2*second))
 	if !f.w.perform(Action{Verb: "slow", Links: []Link{{byID(m.id), byID(l.id)}}, Micros: late, For: 3 * late}) {
 		return false
 	}
@@ -267,7 +267,7 @@ func (f *faultPlanner) breakOff(l, m *Node, timeout int64) {
 	// With acknowledgements of the others that take a while, too, each member knows of
 	// entries long before they are committed.
 	f.w.perform(Action{Verb: "slow", Links: acks, Micros: timeout / 3, For: timeout})
-	f.w.perform(Action{Verb: "burst", Who: byID(l.id), Count: f.d.between(50, 150), For: timeout})
+	f.w.perform(Action{Verb: "burst", Who: byID(l.id), Count: f.d.Between(50, 150), For: timeout})
 	f.w.strikeAfter(timeout/2, func() {
 		if !f.running || !l.up || !m.up {
 			return

@@ -16,7 +16,7 @@ func (f *faultPlanner) members() bool {
 	if f.w.leader() == nil {
 		return false
 	}
-	if f.d.percent(25) {
+	if f.d.Percent(25) {
 		return f.move()
 	}
 	a := f.drawChange(f.w.oracle.config)
@@ -61,7 +61,7 @@ func (f *faultPlanner) promote(c raft.Configuration) Action {
 	for _, m := range c.Members {
 		if m.Learner() {
 			a := Action{Verb: "promote", Who: byID(m.ID)}
-			if v, ok := f.someVoter(c); ok && f.d.percent(25) {
+			if v, ok := f.someVoter(c); ok && f.d.Percent(25) {
 				a.Peer = byID(v.ID) // a replacement in one joint step
 			}
 			return a
@@ -76,7 +76,7 @@ func (f *faultPlanner) remove(c raft.Configuration) Action {
 		return Action{}
 	}
 	a := Action{Verb: "remove", Who: byID(m.ID)}
-	if f.d.percent(30) {
+	if f.d.Percent(30) {
 		a.Word = "running"
 	}
 	return a
@@ -110,14 +110,14 @@ func (f *faultPlanner) configured(c raft.Configuration) {
 	}
 	for _, n := range f.w.nodes {
 		if n.life > 0 && !member[n.id] && !n.removed && !n.staysOn {
-			f.w.at(f.w.reactions.between(0, 2*second), eventFault, uint8(n.id), func() { f.retire(n) })
+			f.w.at(f.w.reactions.Between(0, 2*second), eventFault, uint8(n.id), func() { f.retire(n) })
 		}
 	}
 }
 
 func (f *faultPlanner) launch(n *Node) {
 	n.life = 1 // only one start is under way
-	f.w.at(f.w.reactions.between(0, 300*millisecond), eventStart, uint8(n.id), func() {
+	f.w.at(f.w.reactions.Between(0, 300*millisecond), eventStart, uint8(n.id), func() {
 		if !n.up && !n.removed && n.life == 1 {
 			n.start()
 		}
@@ -142,7 +142,7 @@ func (f *faultPlanner) transfer() bool {
 		return false
 	}
 	to := n.id
-	if f.d.percent(70) {
+	if f.d.Percent(70) {
 		to = f.w.oracle.config.Members[f.d.IntN(len(f.w.oracle.config.Members))].ID
 	}
 	return f.w.perform(transferAway(n.id, to))
@@ -175,7 +175,7 @@ func (f *faultPlanner) lateOrder() bool {
 	// The order is on its way for longer than the leader waits, and is not
 	// repeated; what follows once the link is quick again arrives before.
 	links := []Link{{byID(l.id), byID(m.ID)}}
-	f.w.perform(Action{Verb: "slow", Links: links, Micros: f.d.between(2*timeout, 3*timeout), For: timeout / 5})
+	f.w.perform(Action{Verb: "slow", Links: links, Micros: f.d.Between(2*timeout, 3*timeout), For: timeout / 5})
 	if !f.w.perform(Action{Verb: "transfer", Who: byID(l.id), Peer: byID(m.ID)}) {
 		return false
 	}
@@ -184,7 +184,7 @@ func (f *faultPlanner) lateOrder() bool {
 			f.w.perform(Action{Verb: "cut", Links: links, For: timeout})
 		}
 	})
-	f.w.strikeAfter(f.d.between(5*timeout/4, 3*timeout/2), func() {
+	f.w.strikeAfter(f.d.Between(5*timeout/4, 3*timeout/2), func() {
 		if f.running && f.w.leader() == l && f.changeWithinBudget(demote) {
 			f.w.perform(demote)
 		}
@@ -223,7 +223,7 @@ func (f *faultPlanner) removeReceiver() bool {
 		if s == nil || !s.sending() {
 			continue
 		}
-		if f.d.percent(50) {
+		if f.d.Percent(50) {
 			return f.killNode(s.from)
 		}
 		if _, ok := f.w.oracle.config.Find(n.id); !ok || len(f.w.oracle.config.Members) < 2 {
@@ -280,12 +280,12 @@ func (f *faultPlanner) failedJoiner() bool {
 	case 1: // it starts with what the machine was used for before
 		f.inherit(id)
 	case 2: // it is taken out again while it catches up
-		f.afterwards(f.d.between(0, second), id, "remove")
+		f.afterwards(f.d.Between(0, second), id, "remove")
 	default: // it is there, and gets the log more slowly than that grows
 		links := []Link{{byID(f.w.leader().id), byID(id)}}
 		f.w.perform(Action{Verb: "throttle", Links: links, Count: 1 << 10, For: 10 * f.outage()})
 	}
-	f.w.strikeAfter(f.d.between(100*millisecond, second), func() {
+	f.w.strikeAfter(f.d.Between(100*millisecond, second), func() {
 		if next := f.newcomer(); f.running && next != 0 {
 			f.join(next)
 		}
@@ -342,10 +342,10 @@ func (f *faultPlanner) inherit(id raft.NodeID) {
 
 // drawLarge makes few runs large: by their voters, or by the addresses of their members.
 func drawLarge(d draw, p *Plan, sized bool) {
-	if d.percent(3) && !sized {
+	if d.Percent(3) && !sized {
 		p.Nodes = pick(d, 7, 9)
 	}
-	if !d.percent(4) {
+	if !d.Percent(4) {
 		return
 	}
 	// With so many members the table is full, or nearly.
@@ -379,7 +379,7 @@ func (f *faultPlanner) turnover() bool {
 	}
 	f.strikeWhen(5000, func() bool { return f.learnersReady(count) }, func() {
 		a := Action{Verb: "turnover"}
-		if v, ok := f.someVoter(f.w.oracle.config); ok && f.d.percent(50) {
+		if v, ok := f.someVoter(f.w.oracle.config); ok && f.d.Percent(50) {
 			a.Peer = byID(v.ID)
 		}
 		if f.mayTurnOver() {
@@ -414,7 +414,7 @@ func (f *faultPlanner) fullTable() bool {
 		id := raft.NodeID(len(f.w.nodes) + free + 1)
 		c.Members = append(c.Members, raft.Member{ID: id, Address: f.w.addressOf(id, 0)})
 	}
-	if f.d.percent(30) {
+	if f.d.Percent(30) {
 		free++
 	}
 	return free > 0 && f.w.perform(Action{Verb: "enlist", Count: int64(free), Word: "absent"})

@@ -89,7 +89,7 @@ func (f *faultPlanner) flap() bool {
 		return false
 	}
 	a, b := f.twoNodes()
-	period := f.d.between(f.w.plan.Raft.TickMicros, 20*f.w.plan.Raft.TickMicros)
+	period := f.d.Between(f.w.plan.Raft.TickMicros, 20*f.w.plan.Raft.TickMicros)
 	return f.w.perform(Action{Verb: "flap", Who: byID(a.id), Peer: byID(b.id), Micros: period, Count: 4 + f.d.Int64N(10)})
 }
 
@@ -110,7 +110,7 @@ func (f *faultPlanner) slowLink() bool {
 		return false
 	}
 	a, b := f.twoNodes()
-	extra := f.d.between(5*millisecond, 2*int64(f.w.plan.Raft.ElectionTicks)*f.w.plan.Raft.TickMicros)
+	extra := f.d.Between(5*millisecond, 2*int64(f.w.plan.Raft.ElectionTicks)*f.w.plan.Raft.TickMicros)
 	return f.w.perform(Action{Verb: "slow", Links: []Link{{byID(a.id), byID(b.id)}}, Micros: extra, For: f.outage()})
 }
 
@@ -121,7 +121,7 @@ func (f *faultPlanner) clientCut() bool {
 		return false
 	}
 	a := Action{Verb: "hide", Who: byID(n.id), For: f.outage()}
-	if f.d.percent(50) {
+	if f.d.Percent(50) {
 		a.Word = "noticed" // at once; else only by timeouts
 	}
 	return f.w.perform(a)
@@ -139,7 +139,7 @@ func (f *faultPlanner) resetLinks() bool {
 			continue
 		}
 		a := Action{Verb: "hint", Who: byID(n.id), Peer: byID(o.id), Word: "closed"}
-		if f.d.percent(50) {
+		if f.d.Percent(50) {
 			a.Word = "unreachable"
 		}
 		f.w.perform(a)
@@ -152,10 +152,10 @@ func (f *faultPlanner) burstLoss() bool {
 	if len(f.w.nodes) < 2 {
 		return false
 	}
-	a := Action{Verb: "loss", Count: f.d.between(30, 100), For: f.d.between(20*millisecond, 500*millisecond)}
+	a := Action{Verb: "loss", Count: f.d.Between(30, 100), For: f.d.Between(20*millisecond, 500*millisecond)}
 	n, other := f.twoNodes()
 	a.Links = []Link{{byID(n.id), byID(other.id)}, {byID(other.id), byID(n.id)}}
-	if f.d.percent(50) {
+	if f.d.Percent(50) {
 		a.Links = f.linksOf(n)
 	}
 	return f.w.perform(a)
@@ -179,7 +179,7 @@ func (f *faultPlanner) throttle() bool {
 	n, other := f.twoNodes()
 	a := Action{Verb: "throttle", Links: []Link{{byID(n.id), byID(other.id)}}, For: f.outage()}
 	a.Count = pick[int64](f.d, 1, 1, 10, 100, 1000, 10_000) << 10
-	if f.d.percent(40) {
+	if f.d.Percent(40) {
 		a.Links = f.linksOf(n)
 	}
 	return f.w.perform(a)
@@ -196,8 +196,8 @@ func (f *faultPlanner) swizzle() bool {
 	some = some[:1+f.d.IntN(len(some))]
 	length := f.outage()
 	for i, n := range some {
-		begin := f.d.between(0, length/2) * int64(i) / int64(len(some))
-		clog := Action{Verb: "clog", Who: byID(n.id), For: max(1, f.d.between(length/2, length)-begin)}
+		begin := f.d.Between(0, length/2) * int64(i) / int64(len(some))
+		clog := Action{Verb: "clog", Who: byID(n.id), For: max(1, f.d.Between(length/2, length)-begin)}
 		f.w.strikeAfter(begin, func() {
 			if f.running {
 				f.w.perform(clog)
@@ -219,7 +219,7 @@ func (f *faultPlanner) resetConnections() bool {
 // replayOld delivers frames again that are many heartbeats old.
 func (f *faultPlanner) replayOld() bool {
 	n := f.someNode()
-	return n != nil && f.w.perform(Action{Verb: "replay", Who: byID(n.id), Count: f.d.between(1, 40)})
+	return n != nil && f.w.perform(Action{Verb: "replay", Who: byID(n.id), Count: f.d.Between(1, 40)})
 }
 
 // misroute gives one member's address to another for a while.

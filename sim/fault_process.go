@@ -12,7 +12,7 @@ func (f *faultPlanner) killNode(n *Node) bool {
 		return false
 	}
 	a := Action{Verb: "kill", Who: byID(n.id), For: f.outage()}
-	if !f.d.percent(20) {
+	if !f.d.Percent(20) {
 		return f.w.perform(a)
 	}
 	// Then the machine goes too, before anything was synced again.
@@ -29,7 +29,7 @@ func (f *faultPlanner) power() bool {
 		return false
 	}
 	a := Action{Verb: "crash", Who: byID(n.id), For: f.outage()}
-	if f.d.percent(40) && !n.armed() {
+	if f.d.Percent(40) && !n.armed() {
 		a.Word = "torn"
 	}
 	return f.w.perform(a)
@@ -42,11 +42,11 @@ func (f *faultPlanner) torn() bool {
 	if n == nil || n.armed() {
 		return false
 	}
-	if !f.d.percent(f.w.plan.Disk.TornPercent) {
+	if !f.d.Percent(f.w.plan.Disk.TornPercent) {
 		return f.power()
 	}
 	a := Action{Verb: "crash", Who: byID(n.id), For: f.outage(), Word: "op", Count: 1 + f.d.Int64N(6)}
-	if f.d.percent(80) {
+	if f.d.Percent(80) {
 		a.Word, a.Count = "sync", 1+f.d.Int64N(3)
 	}
 	return f.w.perform(a)
@@ -81,20 +81,20 @@ func (f *faultPlanner) restartAgain(n *Node, left int) {
 		return
 	}
 	blow := Action{Verb: "crash", Who: byID(n.id)}
-	if n.up && f.d.percent(50) {
+	if n.up && f.d.Percent(50) {
 		blow.Verb = "kill"
 	}
 	f.w.perform(blow)
 	again := Action{Verb: "start", Who: byID(n.id)}
-	if f.d.percent(50) {
+	if f.d.Percent(50) {
 		again.Word, again.Count, again.For = "op", 1+f.d.Int64N(12), f.outage()
 	}
-	f.w.strikeAfter(f.d.between(0, 20*millisecond), func() {
+	f.w.strikeAfter(f.d.Between(0, 20*millisecond), func() {
 		if f.running {
 			f.w.perform(again)
 		}
 	})
-	f.w.strikeAfter(f.d.between(21*millisecond, 80*millisecond), func() { f.restartAgain(n, left-1) })
+	f.w.strikeAfter(f.d.Between(21*millisecond, 80*millisecond), func() { f.restartAgain(n, left-1) })
 }
 
 // pause stops all of a process while time goes on (SIGSTOP, a long collection).
@@ -115,15 +115,15 @@ func (f *faultPlanner) stallActor() bool {
 		return false
 	}
 	a := Action{Verb: "stall", Who: byID(n.id), Word: actorNames[f.d.IntN(3)], Micros: f.outage() / 2}
-	if l := f.w.leader(); l != nil && f.d.percent(30) {
+	if l := f.w.leader(); l != nil && f.d.Percent(30) {
 		a.Who, a.Word = byID(l.id), "apply"
 	}
-	if f.d.percent(10) {
-		a.Micros = f.d.between(3, 12) * second // so long that queues fill up
+	if f.d.Percent(10) {
+		a.Micros = f.d.Between(3, 12) * second // so long that queues fill up
 		f.crowd(a)
 	}
-	if a.Word == "core" && f.d.percent(60) {
-		f.w.strikeAfter(a.Micros+f.d.between(0, 300*millisecond), func() {
+	if a.Word == "core" && f.d.Percent(60) {
+		f.w.strikeAfter(a.Micros+f.d.Between(0, 300*millisecond), func() {
 			if l := f.w.leader(); f.running && l != nil && l != n {
 				f.w.perform(Action{Verb: "transfer", Who: byID(l.id), Peer: byID(n.id)})
 			}
@@ -151,7 +151,7 @@ func (f *faultPlanner) crowd(stall Action) {
 // machine stands still: the questions wait among the entries that make the events.
 func (f *faultPlanner) askProgress(stall Action) {
 	for range 1 + f.d.IntN(4) {
-		f.w.strikeAfter(f.d.between(0, stall.Micros), func() {
+		f.w.strikeAfter(f.d.Between(0, stall.Micros), func() {
 			if f.running {
 				f.w.perform(Action{Verb: "ask-progress", Who: stall.Who})
 			}
@@ -162,7 +162,7 @@ func (f *faultPlanner) askProgress(stall Action) {
 // longPause is a stop that outlasts every timeout: seconds to minutes.
 func (f *faultPlanner) longPause() bool {
 	n := f.someNode()
-	return n != nil && f.w.perform(Action{Verb: "pause", Who: byID(n.id), Micros: f.d.between(1, 60) * pick(f.d, 100*millisecond, second, 5*second)})
+	return n != nil && f.w.perform(Action{Verb: "pause", Who: byID(n.id), Micros: f.d.Between(1, 60) * pick(f.d, 100*millisecond, second, 5*second)})
 }
 
 // cleanStop is an orderly restart.
@@ -182,7 +182,7 @@ func (f *faultPlanner) secondProcess() bool {
 func (f *faultPlanner) wrongClock() bool {
 	n := f.someNode()
 	return n != nil && f.w.perform(Action{
-		Verb: "clock", Who: byID(n.id), Word: pick(f.d, "fast", "slow"), Count: f.d.between(1, f.w.plan.ClockPPM), For: f.outage(),
+		Verb: "clock", Who: byID(n.id), Word: pick(f.d, "fast", "slow"), Count: f.d.Between(1, f.w.plan.ClockPPM), For: f.outage(),
 	})
 }
 
@@ -190,7 +190,7 @@ func (f *faultPlanner) wrongClock() bool {
 // its leadership has run out.
 func (f *faultPlanner) freezeClock() bool {
 	n := f.someNode()
-	if l := f.w.leader(); l != nil && f.d.percent(60) {
+	if l := f.w.leader(); l != nil && f.d.Percent(60) {
 		n = l
 	}
 	return n != nil && f.w.perform(Action{Verb: "freeze", Who: byID(n.id), For: f.outage()})
@@ -206,13 +206,13 @@ func (f *faultPlanner) staleLeader() bool {
 		return false
 	}
 	timeout := int64(f.w.plan.Raft.ElectionTicks) * f.w.plan.Raft.TickMicros
-	length := f.d.between(timeout, 6*timeout)
-	replays := Action{Verb: "replay", Who: byID(n.id), Count: f.d.between(5, 60)}
+	length := f.d.Between(timeout, 6*timeout)
+	replays := Action{Verb: "replay", Who: byID(n.id), Count: f.d.Between(5, 60)}
 	f.w.perform(Action{Verb: "attract-clients", Who: byID(n.id)})
 	if !f.w.perform(Action{Verb: "isolate", Who: byID(n.id), For: length}) {
 		return false
 	}
-	for _, at := range []int64{length + f.d.between(1, 2*millisecond), length + f.d.between(1, timeout)} {
+	for _, at := range []int64{length + f.d.Between(1, 2*millisecond), length + f.d.Between(1, timeout)} {
 		f.w.strikeAfter(at, func() {
 			if f.running {
 				f.w.perform(replays)

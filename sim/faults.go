@@ -201,7 +201,7 @@ func (f *faultPlanner) start() {
 }
 
 func (f *faultPlanner) schedule(kind faultKind) {
-	f.w.strikeAfter(f.d.around(*f.w.plan.interval(kind)), func() {
+	f.w.strikeAfter(f.d.Around(*f.w.plan.interval(kind)), func() {
 		if !f.running {
 			return
 		}
@@ -214,7 +214,7 @@ func (f *faultPlanner) schedule(kind faultKind) {
 }
 
 // outage draws how long a fault lasts.
-func (f *faultPlanner) outage() int64 { return max(1, f.d.around(f.w.plan.OutageMean)) }
+func (f *faultPlanner) outage() int64 { return max(1, f.d.Around(f.w.plan.OutageMean)) }
 
 // undoAfter records a fault that ends after a while (0: with the next heal).
 func (f *faultPlanner) undoAfter(micros int64, undo func()) {
@@ -269,12 +269,12 @@ func (f *faultPlanner) breakMinority() {
 	voters, damaged := f.countVoters(f.w.oracle.config)
 	spare := (voters-1)/2 - damaged
 	for _, m := range f.w.oracle.config.Members {
-		if n := f.w.node(m.ID); spare <= 0 || !m.Voter || n.damaged || n.broken || !f.d.percent(60) {
+		if n := f.w.node(m.ID); spare <= 0 || !m.Voter || n.damaged || n.broken || !f.d.Percent(60) {
 			continue
 		}
 		spare--
 		a := Action{Verb: "leave", Who: byID(m.ID), Word: "down"}
-		if f.d.percent(50) {
+		if f.d.Percent(50) {
 			a.Word = pick(f.d, "cut", "deaf")
 		}
 		f.w.perform(a)
@@ -332,7 +332,7 @@ func (f *faultPlanner) restartAfter(n *Node, outage int64) {
 // restartLater restarts a member after an outage that no action names: a
 // supervisor's, or the time until an operator comes.
 func (f *faultPlanner) restartLater(n *Node) {
-	f.restartAfter(n, max(1, f.w.reactions.around(f.w.plan.OutageMean)))
+	f.restartAfter(n, max(1, f.w.reactions.Around(f.w.plan.OutageMean)))
 }
 
 // notifyClosed tells the peers of a member that its process has ended while its
@@ -344,7 +344,7 @@ func (f *faultPlanner) notifyClosed(gone *Node) {
 	}
 	for _, n := range f.w.live() {
 		if n != gone && f.w.net.open(n.id, gone.id) && f.w.net.open(gone.id, n.id) {
-			n.later(f.w.reactions.between(500, 20*millisecond), eventFrame, func() {
+			n.later(f.w.reactions.Between(500, 20*millisecond), eventFrame, func() {
 				n.enqueue(replica.PeerClosedEvent{Peer: gone.id})
 			})
 		}
@@ -353,7 +353,7 @@ func (f *faultPlanner) notifyClosed(gone *Node) {
 
 // answersAfterAll ends a false alarm, as a link does: the process was only slow.
 func (f *faultPlanner) answersAfterAll(n, peer *Node) {
-	n.later(f.w.reactions.between(500, 20*millisecond), eventFrame, func() {
+	n.later(f.w.reactions.Between(500, 20*millisecond), eventFrame, func() {
 		if n.canDial(peer) {
 			n.dial(peer)
 		}

@@ -44,8 +44,8 @@ func (w *World) lateness() int64 {
 	if !w.jitters() {
 		return 0
 	}
-	return w.nodeDraw.around(w.plan.stated.jitter)
+	return w.nodeDraw.Around(w.plan.stated.jitter)
 }
 
 // wakeMicros returns the time that an actor takes to begin its turn.
-func (w *World) wakeMicros() int64 { return w.nodeDraw.between(1, 30) + w.lateness()/wakeDivisor }
+func (w *World) wakeMicros() int64 { return w.nodeDraw.Between(1, 30) + w.lateness()/wakeDivisor }

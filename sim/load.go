@@ -120,7 +120,7 @@ func (d *loadStep) run(w *World, s *statement) {
 
 // scheduleArrival continues a Poisson process.
 func (l *load) scheduleArrival() {
-	l.due += l.draw.around(1000 * second / l.rate)
+	l.due += l.draw.Around(1000 * second / l.rate)
 	l.w.at(l.due/1000-l.w.now, eventClient, 0, func() {
 		if !l.stopped {
 			l.send(l.w.experimentClient(l))

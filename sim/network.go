@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/sim/internal/random"
 	"github.com/holdfast-db/holdfast/transport"
 )
 
@@ -70,18 +71,18 @@ func (n *network) send(from, to raft.NodeID, frame []byte) {
 		return
 	}
 	n.past.note(pastFrame{from, to, frame, n.w.now})
-	if !n.perfect && n.draw.chance(n.knobs.DropPPM) {
+	if !n.perfect && n.draw.Chance(n.knobs.DropPPM) {
 		n.w.count.add("frames dropped")
 		n.w.sent(from, to, frame, -1)
 		return
 	}
-	if n.draw.chance(n.links[from][to].lossPPM) {
+	if n.draw.Chance(n.links[from][to].lossPPM) {
 		n.w.count.add("frames dropped in bursts")
 		n.w.sent(from, to, frame, -1)
 		return
 	}
 	n.carry(from, to, frame)
-	if !n.perfect && n.draw.chance(n.knobs.DupPPM) {
+	if !n.perfect && n.draw.Chance(n.knobs.DupPPM) {
 		n.w.count.add("frames duplicated")
 		n.carry(from, to, frame)
 	}
@@ -119,8 +120,8 @@ func (n *network) carry(from, to raft.NodeID, frame []byte) {
 		n.w.count.add("frames longer under way than the link lives")
 		return
 	}
-	if !n.perfect && n.draw.chance(n.knobs.CorruptPPM) {
-		if bad := n.misframe(frame); bad != nil && n.draw.percent(30) {
+	if !n.perfect && n.draw.Chance(n.knobs.CorruptPPM) {
+		if bad := n.misframe(frame); bad != nil && n.draw.Percent(30) {
 			n.w.count.add("entries damaged before they were framed")
 			n.w.sent(from, to, bad, delay)
 			n.w.at(delay, eventFrame, uint8(to), func() { n.arriveMisframed(from, to, bad) })
@@ -173,9 +174,9 @@ func (n *network) delay(from, to raft.NodeID, size int) int64 {
 	l := &n.links[from][to]
 	d := n.knobs.DelayMin + n.travel() + n.slow[from][to] + l.hold(n.w.now, size) + l.late
 	l.late = 0
-	if !n.perfect && n.draw.chance(n.knobs.SlowPPM) {
+	if !n.perfect && n.draw.Chance(n.knobs.SlowPPM) {
 		n.w.count.add("frames delayed long")
-		d += n.draw.between(0, n.knobs.SlowMax)
+		d += n.draw.Between(0, n.knobs.SlowMax)
 	}
 	if n.slow[from][to] > 0 && n.w.now+d > n.busy[from][to] { // else the frame joins a late one
 		d += n.w.lateness()
@@ -239,9 +240,9 @@ func (n *network) corrupt(frame []byte) []byte {
 	case 0:
 		c[at] ^= 1 << n.draw.IntN(8)
 	case 1:
-		c[at] ^= byte(n.draw.between(1, 255))
+		c[at] ^= byte(n.draw.Between(1, 255))
 	case 2:
-		c[n.draw.IntN(4)] ^= byte(n.draw.between(1, 255)) // the length field
+		c[n.draw.IntN(4)] ^= byte(n.draw.Between(1, 255)) // the length field
 	case 3:
 		other := n.past.any(n.draw)
 		c = append(c[:at], other[min(at, len(other)):]...)
@@ -324,15 +325,15 @@ func (n *network) travel() int64 {
 	case delayFixed:
 		return mean
 	case delayBimodal:
-		if n.draw.percent(10) {
-			return 10*mean + n.draw.between(0, mean)
+		if n.draw.Percent(10) {
+			return 10*mean + n.draw.Between(0, mean)
 		}
-		return n.draw.between(0, mean)
+		return n.draw.Between(0, mean)
 	case delayHeavyTail:
 		// Pareto with exponent 1.5 and mean 3 × its least value.
-		return int64(min(float64(mean)/3*pareto(1-n.draw.Float64()), n.tail(mean)))
+		return int64(min(float64(mean)/3*random.Pareto(1-n.draw.Float64()), n.tail(mean)))
 	}
-	return n.draw.around(mean)
+	return n.draw.Around(mean)
 }
 
 // tail is the longest travel time that a heavy tail draws. Once the faults have
@@ -365,7 +366,7 @@ func (n *network) drawLinks() {
 	}
 	for from := range n.slow {
 		for to := range n.slow[from] {
-			n.slow[from][to] = n.draw.between(0, n.knobs.Asymmetry)
+			n.slow[from][to] = n.draw.Between(0, n.knobs.Asymmetry)
 		}
 	}
 }
@@ -461,11 +462,11 @@ func (n *network) replay(id raft.NodeID, times int64) int {
 	}
 	for range times {
 		f := list[n.draw.IntN(len(list))]
-		if len(asked) > 0 && n.draw.percent(50) {
+		if len(asked) > 0 && n.draw.Percent(50) {
 			f = asked[n.draw.IntN(len(asked))]
 		}
 		if n.open(f.from, f.to) {
-			n.w.at(n.draw.between(1, 20*millisecond), eventFrame, uint8(f.to), func() { n.arrive(f.from, f.to, f.bytes, f.sent) })
+			n.w.at(n.draw.Between(1, 20*millisecond), eventFrame, uint8(f.to), func() { n.arrive(f.from, f.to, f.bytes, f.sent) })
 			n.w.count.add("frames replayed")
 		}
 	}
@@ -528,7 +529,7 @@ func (n *network) arriveMisframed(from, to raft.NodeID, frame []byte) {
 // completed.
 func (s *outgoing) corruptChunk(chunk []byte) {
 	before, d := bytes.Clone(chunk), s.from.w.net.draw
-	if len(s.before) > 0 && d.percent(50) {
+	if len(s.before) > 0 && d.Percent(50) {
 		copy(chunk, s.before)
 	} else {
 		chunk[d.IntN(len(chunk))] ^= 1 << d.IntN(8)

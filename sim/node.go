@@ -125,7 +125,7 @@ const dataDir = "data"
 func newNode(w *World, id raft.NodeID, initial raft.Configuration) *Node {
 	n := &Node{w: w, id: id, initial: initial, fs: disk.NewMem(), clientUp: true}
 	n.at.own = w.addressOf(id, 0)
-	drift := w.nodeDraw.between(-w.plan.DriftPPM, w.plan.DriftPPM)
+	drift := w.nodeDraw.Between(-w.plan.DriftPPM, w.plan.DriftPPM)
 	n.tickMicros = w.plan.Raft.TickMicros * (1_000_000 + drift) / 1_000_000
 	n.shadow.init()
 	n.onTick = n.ticked
@@ -402,7 +402,7 @@ func (n *Node) finishLateMove() {
 func (f *faultPlanner) move() bool {
 	c := f.w.oracle.config
 	for _, m := range c.Members {
-		if n := f.w.node(m.ID); n.up && n.at.own != m.Address && f.d.percent(40) {
+		if n := f.w.node(m.ID); n.up && n.at.own != m.Address && f.d.Percent(40) {
 			return f.w.perform(Action{Verb: "move", Who: byID(m.ID), For: f.outage()})
 		}
 	}

@@ -63,7 +63,7 @@ func (o *operator) begin() {
 // look comes back a little later to see how far the present step is.
 func (o *operator) look() {
 	f := o.f
-	f.w.strikeAfter(f.d.between(20*millisecond, 300*millisecond), func() {
+	f.w.strikeAfter(f.d.Between(20*millisecond, 300*millisecond), func() {
 		switch {
 		case !f.running:
 		case o.steps[0].done():

@@ -151,7 +151,7 @@ func newPlan(o Options) Plan {
 		p.Nodes = o.Nodes
 	}
 	p.Warmup = 1500 * millisecond
-	p.Chaos = d.between(56*second, 60*second)
+	p.Chaos = d.Between(56*second, 60*second)
 	if o.Chaos != 0 {
 		p.Chaos = o.Chaos
 	}
@@ -166,14 +166,14 @@ func newPlan(o Options) Plan {
 	p.dropConflicts()
 	p.DriftPPM = pick[int64](d, 0, 500, 5_000, 50_000)
 	p.OutageMean = pick[int64](d, 200, 500, 1000, 2000) * millisecond
-	p.LeaveBroken = d.percent(25)
-	p.Stable = !p.LeaveBroken && d.percent(30) && !p.Raft.DisablePreVote // without it terms race
+	p.LeaveBroken = d.Percent(25)
+	p.Stable = !p.LeaveBroken && d.Percent(30) && !p.Raft.DisablePreVote // without it terms race
 	drawFaults(d, &p)
 	if p.Faults[faultClock] > 0 {
 		p.ClockPPM = pick[int64](d, 500, 10_000, 100_000)
 	}
-	p.ReplaceDamaged, p.BeyondBudget = d.percent(60), d.percent(6)
-	if p.Load.Users = d.percent(30); p.Load.Users {
+	p.ReplaceDamaged, p.BeyondBudget = d.Percent(60), d.Percent(6)
+	if p.Load.Users = d.Percent(30); p.Load.Users {
 		p.Load.Lockers = 0 // they need all their answers
 	}
 	drawLarge(d, &p, o.Nodes != 0)
@@ -204,7 +204,7 @@ func drawRaft(d draw) RaftKnobs {
 		UncommittedBytesMax: pick(d, 16<<10, 1<<20),
 		TailBytesMax:        pick(d, 1<<10, 16<<10, 1<<20),
 		TailEntriesMax:      pick(d, 4, 64, 1000),
-		DisablePreVote:      d.percent(8),
+		DisablePreVote:      d.Percent(8),
 	}
 	return k
 }
@@ -227,8 +227,8 @@ func drawReplica(d draw) ReplicaKnobs {
 		WatchStepEvents:     pick(d, 1, 16, 4096),
 		CompactStepKeys:     pick(d, 1, 7, 1000),
 		CheckpointTicks:     pick(d, 0, 0, 10, 50),
-		PriorityRevoke:      d.percent(50),
-		LongFirstWait:       d.percent(25),
+		PriorityRevoke:      d.Percent(50),
+		LongFirstWait:       d.Percent(25),
 	}
 }
 
@@ -242,7 +242,7 @@ func drawScrub(d draw, k *ReplicaKnobs) {
 // drawDeferral lets members defer their snapshots in some runs. A simulated state is too small to defer a snapshot by
 // its own size, so most of these runs set the interval. The smallest budget has room for only a part of that interval.
 func drawDeferral(d draw, k *ReplicaKnobs) {
-	if d.percent(30) {
+	if d.Percent(30) {
 		k.SnapshotLogBytes = pick[int64](d, 0, 2, 4, 8) * min(k.SnapshotLogBytesMin, 128<<10)
 		k.DiskBudgetBytes = 8*k.SegmentBytes + pick[int64](d, 256<<10, 1<<20, 64<<20)
 	}
@@ -252,7 +252,7 @@ func drawDeferral(d draw, k *ReplicaKnobs) {
 // snapshot. The least is a block of the log: then each batch causes one, which
 // takes so much of a run that few runs are like that.
 func drawSnapshotBytes(d draw) int64 {
-	if d.percent(5) {
+	if d.Percent(5) {
 		return 4 << 10
 	}
 	return pick[int64](d, 32<<10, 64<<10, 128<<10, 256<<10, 512<<10, 4<<20)
@@ -267,7 +267,7 @@ func drawNet(d draw) NetKnobs {
 		SlowPPM:     pick(d, 0, 1_000, 10_000),
 		SlowMax:     pick[int64](d, 20, 200, 3000) * millisecond,
 		CorruptPPM:  pick(d, 0, 0, 2_000, 20_000),
-		Ordered:     d.percent(30),
+		Ordered:     d.Percent(30),
 		ChunkBytes:  pick(d, 512, 4<<10, 64<<10),
 		ChunkMicros: pick[int64](d, 100, 2000, 20_000),
 		DelayShape:  pick(d, delayExponential, delayExponential, delayFixed, delayBimodal, delayHeavyTail),
@@ -302,7 +302,7 @@ func drawLoad(d draw) LoadKnobs {
 	k.ThinkMean = int64(k.Clients) * second / pick[int64](d, 22, 35, 50, 80)
 	for i := range k.Weights {
 		k.Weights[i] = opTable[i].weight
-		if opTable[i].optional && d.percent(25) {
+		if opTable[i].optional && d.Percent(25) {
 			k.Weights[i] = 0
 		}
 	}
@@ -318,10 +318,10 @@ const faultsApart = 3
 func drawFaults(d draw, p *Plan) {
 	on := 0
 	for i := range faultKinds {
-		if !d.percent(faultTable[i].percent) {
+		if !d.Percent(faultTable[i].percent) {
 			continue
 		}
-		*p.interval(i) = faultsApart * d.between(faultTable[i].meanMin, faultTable[i].meanMax)
+		*p.interval(i) = faultsApart * d.Between(faultTable[i].meanMin, faultTable[i].meanMax)
 		on++
 	}
 	if on == 0 {

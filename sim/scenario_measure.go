@@ -216,7 +216,7 @@ func (d *figureExpectation) run(w *World, s *statement) {
 type randomWaitStep struct{ span }
 
 func (d *randomWaitStep) run(w *World, _ *statement) {
-	w.runUntil(w.now+w.reactions.between(d.least, d.least+d.spread), nil)
+	w.runUntil(w.now+w.reactions.Between(d.least, d.least+d.spread), nil)
 }
 
 // untilStep is "wait until CONDITION [within DURATION]": an expectation that doesn't fail when

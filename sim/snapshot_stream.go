@@ -141,7 +141,7 @@ func (s *outgoing) chunk() {
 		s.finish()
 		return
 	}
-	if w.phase == PhaseChaos && net.draw.chance(net.knobs.CorruptPPM) {
+	if w.phase == PhaseChaos && net.draw.Chance(net.knobs.CorruptPPM) {
 		frame = net.corrupt(frame)
 		w.count.add("frames corrupted")
 	}
@@ -196,7 +196,7 @@ func (s *outgoing) frame() ([]byte, int, error) {
 		return nil, 0, err
 	}
 	chunk = chunk[:min(n, int(s.reader.Size()-s.offset))]
-	if net := s.from.w.net; len(chunk) > 0 && !net.perfect && !s.tainted && net.draw.chance(net.knobs.CorruptPPM) {
+	if net := s.from.w.net; len(chunk) > 0 && !net.perfect && !s.tainted && net.draw.Chance(net.knobs.CorruptPPM) {
 		s.corruptChunk(chunk)
 	}
 	s.before = chunk
@@ -258,12 +258,12 @@ func (s *outgoing) finished(incarnation raft.Incarnation, meta raft.SnapshotMeta
 // (transport/tcp: SendSnapshot), which may then be long out of date.
 func (s *outgoing) verdictLost() bool {
 	net := s.from.w.net
-	if net.perfect || !net.draw.percent(verdictsLost) {
+	if net.perfect || !net.draw.Percent(verdictsLost) {
 		return false
 	}
 	s.from.w.count.add("snapshots sent once more")
 	s.receiver, s.offset = nil, 0
-	s.atSender(net.draw.between(10*millisecond, redialMax), s.connect)
+	s.atSender(net.draw.Between(10*millisecond, redialMax), s.connect)
 	return true
 }
 

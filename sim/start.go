@@ -195,7 +195,7 @@ func (n *Node) startMonitor(m *recovery.Monitor) {
 	n.monitor = monitor{Monitor: m}
 	n.openSockets()
 	n.publish()
-	n.later(n.w.nodeDraw.between(1, recovery.TickEvery.Microseconds()), eventTimer, n.tickMonitor)
+	n.later(n.w.nodeDraw.Between(1, recovery.TickEvery.Microseconds()), eventTimer, n.tickMonitor)
 }
 
 // self is the member's state as its monitor sees it.

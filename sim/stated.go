@@ -280,7 +280,7 @@ func (n *Node) scheduleFirstTick() {
 		n.scheduleTick()
 		return
 	}
-	n.later(n.w.nodeDraw.between(1, n.tickMicros), eventTick, n.onTick)
+	n.later(n.w.nodeDraw.Between(1, n.tickMicros), eventTick, n.onTick)
 }
 
 // print adds the timings that the plan's exported fields don't show.

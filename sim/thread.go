@@ -122,14 +122,14 @@ func (t *thread) awaitSync() error {
 // syncMicros draws the duration of one sync.
 func (n *Node) syncMicros() int64 {
 	k := n.w.plan.Disk
-	if n.w.phase == PhaseChaos && n.w.diskDraw.chance(k.StallPPM) {
+	if n.w.phase == PhaseChaos && n.w.diskDraw.Chance(k.StallPPM) {
 		n.w.count.add("disk stalls")
-		return n.w.diskDraw.between(k.SyncMean, k.StallMax)
+		return n.w.diskDraw.Between(k.SyncMean, k.StallMax)
 	}
 	if s := n.w.plan.stated; s != nil && s.syncStated {
-		return n.disk.slow + n.w.diskDraw.between(s.sync.least, s.sync.least+s.sync.spread)
+		return n.disk.slow + n.w.diskDraw.Between(s.sync.least, s.sync.least+s.sync.spread)
 	}
-	return 20 + n.disk.slow + n.w.diskDraw.around(k.SyncMean)
+	return 20 + n.disk.slow + n.w.diskDraw.Around(k.SyncMean)
 }
 
 // finishTasks completes the blocked tasks at once, for an orderly stop. The caller must
