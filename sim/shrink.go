@@ -1,6 +1,10 @@
 package sim
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/holdfast-db/holdfast/sim/internal/shrink"
+)
 
 // Shrinker cuts a failing run's script down until every line of it matters: the
 // delta debugging of "Simplifying and Isolating Failure-Inducing Input" (Zeller
@@ -20,15 +24,7 @@ type Shrinker struct {
 // Shrink returns the smallest failing script that it found. The given one must
 // fail.
 func (s *Shrinker) Shrink(script []Action) []Action {
-	script = s.fewer(script)
-	for {
-		next, changed := s.simpler(script)
-		if !changed {
-			return next
-		}
-		// A simpler action may make another one superfluous.
-		script = s.fewer(next)
-	}
+	return shrink.Minimize(script, s.try, simplerThan)
 }
 
 // ShrinkRun shrinks the actions of a failed run, and sets Fails itself; run repeats the failed run with another script.
@@ -86,54 +82,6 @@ func (s *Shrinker) try(script []Action) bool {
 		s.Progress(script)
 	}
 	return true
-}
-
-// fewer drops actions: halves first, then ever smaller parts, down to single ones.
-func (s *Shrinker) fewer(script []Action) []Action {
-	for size := (len(script) + 1) / 2; size > 0; {
-		dropped := false
-		// From the end: what comes last is least likely to have caused anything.
-		for end := len(script); end > 0; end = min(end-size, len(script)) {
-			from := max(0, end-size)
-			if c := without(script, from, end); s.try(c) {
-				script, dropped = c, true
-			}
-		}
-		switch {
-		case dropped && size == 1:
-			size = 1 // once more: what was dropped may have been another one's reason
-		case dropped:
-			size = min(size, (len(script)+1)/2)
-		default:
-			size /= 2
-		}
-		if len(script) == 0 {
-			break
-		}
-	}
-	return script
-}
-
-func without(script []Action, from, to int) []Action {
-	return append(append([]Action{}, script[:from]...), script[to:]...)
-}
-
-// simpler makes single actions smaller.
-func (s *Shrinker) simpler(script []Action) (_ []Action, changed bool) {
-	for i := range script {
-		for again := true; again; {
-			again = false
-			for _, a := range simplerThan(script[i]) {
-				c := append([]Action{}, script...)
-				c[i] = a
-				if s.try(c) {
-					script, changed, again = c, true, true
-					break
-				}
-			}
-		}
-	}
-	return script, changed
 }
 
 // simplerThan lists simpler actions that may have the same effect.
