@@ -94,6 +94,7 @@ type load struct {
 	draw    draw
 	region  int   // index in the plan's regions; -1: none
 	due     int64 // the next arrival, ns: whole µs would bias high rates
+	number  int   // in the meter
 	turn    int
 	sent    int64
 	pending int64 // requests that were sent and have not ended
@@ -107,7 +108,7 @@ func (d *loadStep) run(w *World, s *statement) {
 	}
 	l := &load{
 		loadStep: d, w: w, line: s, region: w.plan.stated.regionNamed(d.from.text), due: w.now * 1000,
-		draw: newDraw(w.plan.Seed, "arrivals "+strconv.Itoa(len(w.meter.loads))),
+		draw: newDraw(w.plan.Seed, "arrivals "+strconv.Itoa(len(w.meter.loads))), number: w.meter.AddLoad(d.name),
 	}
 	w.meter.loads = append(w.meter.loads, l)
 	for range d.clients {

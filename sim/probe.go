@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/sim/internal/measure"
 )
 
 // Measure is [Run], and also measures the outages of a scenario that has no probes.
@@ -100,48 +101,20 @@ func (e *experiment) probes(p *Plan) probeSpec {
 	return spec
 }
 
-// prober sends the probes, and finds the gaps between their acknowledgements.
+// prober sends the probes.
 type prober struct {
 	probeSpec
 	w       *World
 	stopped bool
-	overall gaps
-	members []gaps // by ID-1
-}
-
-// gaps follows the acknowledgements of one member, or of all.
-type gaps struct {
-	probed bool    // at some time
-	active bool    // now
-	last   int64   // µs: the last acknowledgement, or the first probe
-	found  Outages // those that have ended
-}
-
-// end ends the current gap.
-func (g *gaps) end(now, least int64) {
-	if g.active && now-g.last >= least {
-		g.found = append(g.found, Outage{duration(g.last), duration(now)})
-	}
-	g.last = now
-}
-
-// since returns the outages from a time until now.
-func (g gaps) since(from, now, least int64) (list Outages) {
-	g.found = slices.Clip(g.found)
-	g.end(now, least)
-	for _, o := range g.found {
-		if o.From = max(o.From, duration(from)); o.From < o.To {
-			list = append(list, o)
-		}
-	}
-	return list
+	found   *measure.Probes
 }
 
 func startProber(w *World, spec probeSpec) *prober {
 	if spec.operation == "" {
 		return nil
 	}
-	p := &prober{probeSpec: spec, w: w, overall: gaps{active: true, last: w.now}}
+	p := &prober{probeSpec: spec, w: w, found: measure.NewProbes(w.now, spec.operation, spec.every, spec.gap)}
+	w.meter.Probes = p.found
 	p.round()
 	return p
 }
@@ -155,14 +128,10 @@ func (p *prober) round() {
 	if p.stopped {
 		return
 	}
-	p.members = append(p.members, make([]gaps, len(w.nodes)-len(p.members))...)
-	for i, n := range w.nodes {
-		g := &p.members[i]
-		if _, listed := w.oracle.config.Find(n.id); listed != g.active {
-			g.end(w.now, p.gap)
-			g.active, g.probed = listed, true
-		}
-		if g.active {
+	for _, n := range w.nodes {
+		_, listed := w.oracle.config.Find(n.id)
+		p.found.NoteMember(w.now, int(n.id), listed)
+		if listed {
 			p.send(n.id)
 		}
 	}
@@ -182,28 +151,6 @@ func (p *prober) send(to raft.NodeID) {
 // next takes the end of a probe.
 func (p *prober) next(_ *client, o *op) {
 	if o.answer == AnswerOK && !p.stopped {
-		p.overall.end(p.w.now, p.gap)
-		p.members[o.node.id-1].end(p.w.now, p.gap)
+		p.found.NoteAcknowledged(p.w.now, int(o.node.id))
 	}
-}
-
-// read adds the outages to a window that ends now.
-func (p *prober) read(w *Window, from int64) {
-	if p == nil {
-		return
-	}
-	w.Probed, w.ProbedFor, w.Outages = true, w.Duration(), p.overall.since(from, p.w.now, p.gap)
-	for i, g := range p.members {
-		if g.probed {
-			w.Members = append(w.Members, MemberOutages{i + 1, g.since(from, p.w.now, p.gap)})
-		}
-	}
-}
-
-func (p *prober) stop() Probes {
-	if p == nil {
-		return Probes{Missing: "the scenario has no probes"}
-	}
-	p.stopped = true
-	return Probes{Operation: p.operation, Every: duration(p.every), Gap: duration(p.gap)}
 }

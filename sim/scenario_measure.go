@@ -110,9 +110,7 @@ func (d *windowStep) run(w *World, s *statement) {
 		w.meter.open(d.name)
 		return
 	}
-	if o := w.meter.window(s, d.name); o != nil {
-		o.final = w.meter.read(o)
-	}
+	w.meter.window(s, d.name, true)
 }
 
 // figureExpectation is "expect FIGURE [WINDOW] [on MEMBER] < VALUE". Unlike a condition, a figure
@@ -186,11 +184,11 @@ func (u Unit) Format(v float64) string {
 }
 
 func (d *figureExpectation) run(w *World, s *statement) {
-	o := w.meter.window(s, d.window)
+	o := w.meter.window(s, d.window, false)
 	if o == nil {
 		return
 	}
-	window := *w.meter.read(o)
+	window := windowOf(o)
 	if d.on != (Target{}) {
 		n := w.target(d.on)
 		i := slices.IndexFunc(window.Members, func(m MemberOutages) bool { return n != nil && m.Member == int(n.id) })
@@ -241,6 +239,6 @@ func (t *tokens) untilStep() (step, error) {
 func (d untilStep) run(w *World, s *statement) {
 	d.cond.begin(w, s)
 	if met := func() bool { return d.cond.holds(w) != d.not }; !met() && !w.runUntil(w.now+d.within, met) {
-		w.meter.totals.timeLimits++
+		w.meter.TimeLimits++
 	}
 }
