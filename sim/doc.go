@@ -82,7 +82,8 @@
 //	trace.go, counters.go                the trace and its hash, coverage
 //	record.go, film*.go                  data for the HTML report and the explorer
 //	explain*.go, ledger.go               explanations, and the facts that no single member knows
-//	schedule.go                          the queue of pending events
+//	schedule.go                          events; the queue, random streams, measuring and shrinking are in internal
+//	bridge.go                            scenarios and measurements for other protocols (sim/consensus)
 //	variant*.go                          variants without a safety rule, for lessons
 //	storage_*.go                         readings of disks and histories, for films and scenarios
 //

@@ -16,8 +16,10 @@ import (
 // and all other figures from the unchanged run, and only the outages from a second run of the
 // same seed with probes. The probes are puts, or linearizable reads if the scenario's
 // expectations don't hold with extra writes. If they hold with neither, Probes.Missing says so.
-func Measure(o Options) Result {
-	r := Run(o)
+func Measure(o Options) Result { return measureWith(Run, o) }
+
+func measureWith(run func(Options) Result, o Options) Result {
+	r := run(o)
 	m := r.Metrics
 	switch {
 	case m == nil || m.Probes.Operation != "":
@@ -28,7 +30,7 @@ func Measure(o Options) Result {
 	case len(o.Do) > 0 || len(o.Scenario.inserted) > 0:
 		m.Probes.Missing = `probes would change the event numbers that "at event" refers to`
 	default:
-		m.probeSeparately(o)
+		m.probeSeparately(run, o)
 	}
 	return r
 }
@@ -36,7 +38,7 @@ func Measure(o Options) Result {
 // probesMax bounds the probes per member in a second run, by stretching their interval.
 const probesMax = 2000
 
-func (m *Metrics) probeSeparately(o Options) {
+func (m *Metrics) probeSeparately(run func(Options) Result, o Options) {
 	o.Trace, o.Record, o.Film, o.GoOn, o.Porcupine = nil, false, false, false, false
 	plan, s := planOf(o), *o.Scenario
 	every := max(plan.probeInterval(), m.Windows[0].To.Milliseconds()/probesMax*millisecond)
@@ -51,7 +53,7 @@ func (m *Metrics) probeSeparately(o Options) {
 	s.experiment.closingOff, o.Scenario = true, &s
 	for _, operation := range []string{"put", "get"} {
 		s.experiment.probe = probeSpec{operation: operation, every: every}
-		r := Run(o)
+		r := run(o)
 		switch {
 		case r.Failure == nil:
 			m.adoptOutages(r.Metrics)

@@ -44,6 +44,7 @@ type Scenario struct {
 	Params []Param
 	Plots  []Plot
 
+	foreign    *foreignScenario // nil in a scenario for Holdfast's member
 	experiment experiment
 	settings   []setting
 	statements []statement
@@ -84,10 +85,10 @@ type step interface {
 const scenarioMax = 1 << 20
 
 // ParseScenario reads a scenario, with the first value of each parameter. The error is a *ParseError.
-func ParseScenario(text string) (*Scenario, error) { return parseScenario(text, nil) }
+func ParseScenario(text string) (*Scenario, error) { return parseScenario(text, nil, nil) }
 
-func parseScenario(text string, values map[string]string) (*Scenario, error) {
-	s := &Scenario{Seed: 1, experiment: experiment{values: values}}
+func parseScenario(text string, values map[string]string, foreign *foreignScenario) (*Scenario, error) {
+	s := &Scenario{Seed: 1, foreign: foreign, experiment: experiment{values: values}}
 	if len(text) > scenarioMax {
 		return nil, &ParseError{Line: 1, Column: 1, Text: "the scenario exceeds the limit of 1 MiB"}
 	}
@@ -110,6 +111,10 @@ func parseScenario(text string, values map[string]string) (*Scenario, error) {
 	}
 	if err := s.checkExperiment(); err != nil {
 		return nil, err
+	}
+	if foreign != nil {
+		foreign.text, foreign.settings, s.settings = text, s.settings, nil
+		return s, nil
 	}
 	if _, err := s.plan(false); err != nil {
 		return nil, err
@@ -223,7 +228,9 @@ func (s *Scenario) setup(t *tokens) (bool, error) {
 	case "faults":
 		before := *t
 		s.Faults = strings.Split(t.next(), ",")
-		if CheckFaults(s.Faults) != nil {
+		if s.foreign != nil {
+			s.foreign.faultsAt = before.place()
+		} else if CheckFaults(s.Faults) != nil {
 			return true, before.want("a list of faults or groups (partition,crash)")
 		}
 		return true, t.rest()

@@ -21,6 +21,7 @@ type expectation struct {
 	within int64
 	during int64
 	cond   condition
+	words  []token // of the condition
 }
 
 // condition is one thing that can be expected. begin is called when the story
@@ -92,8 +93,10 @@ func (t *tokens) condition(e *expectation) (err error) {
 	if read == nil {
 		return t.wantOf("a condition", slices.Concat(strings.Split(conditionNames, ", "), storageConditions(), figureNames()))
 	}
+	words := t.words
 	t.next()
 	e.cond, err = read(t)
+	e.words = words[:len(words)-len(t.words)]
 	return err
 }
 

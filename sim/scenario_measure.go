@@ -2,12 +2,14 @@ package sim
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/suggest"
+	"github.com/holdfast-db/holdfast/sim/internal/measure"
 )
 
 // windowName is the form of the names of windows and regions.
@@ -188,26 +190,36 @@ func (d *figureExpectation) run(w *World, s *statement) {
 	if o == nil {
 		return
 	}
-	window := windowOf(o)
+	member := 0
+	if n := w.target(d.on); n != nil {
+		member = int(n.id)
+	}
+	if why := d.unmet(o, member); why != "" {
+		w.scenarioFails(s, "%s", why)
+		return
+	}
+	w.film.note(Note{Kind: NoteMet, Line: s.line, Text: s.text})
+}
+
+// unmet returns the reason why the expectation doesn't hold, or "". member is the ID that d.on resolves to.
+func (d *figureExpectation) unmet(measured *measure.Window, member int) string {
+	window := windowOf(measured)
 	if d.on != (Target{}) {
-		n := w.target(d.on)
-		i := slices.IndexFunc(window.Members, func(m MemberOutages) bool { return n != nil && m.Member == int(n.id) })
+		i := slices.IndexFunc(window.Members, func(m MemberOutages) bool { return m.Member == member })
 		if i < 0 {
-			w.scenarioFails(s, "there is no member %s in the window %s", d.on, d.window)
-			return
+			return fmt.Sprintf("there is no member %s in the window %s", d.on, d.window)
 		}
 		window.Outages = window.Members[i].Outages
 	}
 	switch got, ok := d.figure.Of(&window); {
 	case d.figure.needsProbes() && window.Duration() == 0:
-		w.scenarioFails(s, "%s has no value, because no time has passed in the window %s; add a wait", d.figure.Name, d.window)
+		return fmt.Sprintf("%s has no value, because no time has passed in the window %s; add a wait", d.figure.Name, d.window)
 	case !ok:
-		w.scenarioFails(s, "%s has no value, because no request was acknowledged in the window %s", d.figure.Name, d.window)
+		return fmt.Sprintf("%s has no value, because no request was acknowledged in the window %s", d.figure.Name, d.window)
 	case !slices.Contains(relations[d.relation], cmp.Compare(got, d.value)):
-		w.scenarioFails(s, "%s is %s in the window %s, which lasts %s", d.figure.Name, d.figure.Unit.Format(got), d.window, micros(window.Duration().Microseconds()))
-	default:
-		w.film.note(Note{Kind: NoteMet, Line: s.line, Text: s.text})
+		return fmt.Sprintf("%s is %s in the window %s, which lasts %s", d.figure.Name, d.figure.Unit.Format(got), d.window, micros(window.Duration().Microseconds()))
 	}
+	return ""
 }
 
 // randomWaitStep is "wait 100ms..200ms".

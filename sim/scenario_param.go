@@ -35,7 +35,11 @@ var (
 // ParseScenarioWith is [ParseScenario] with values for parameters, by name. A value need not be
 // among the declared values. A parameter without a value gets its first declared value.
 func ParseScenarioWith(text string, values map[string]string) (*Scenario, error) {
-	s, err := parseScenario(text, values)
+	return parseWithParams(text, values, nil)
+}
+
+func parseWithParams(text string, values map[string]string, foreign *foreignScenario) (*Scenario, error) {
+	s, err := parseScenario(text, values, foreign)
 	if err != nil {
 		return nil, err
 	}

@@ -41,6 +41,8 @@ type Coroutine struct {
 	last      State
 	goroutine atomic.Value // the prefix of the goroutine's stack dump
 	stopped   atomic.Bool
+	// Busy, if not nil, is polled by Resume on its caller's goroutine. A true result renews the patience.
+	Busy func() bool
 }
 
 // New returns a coroutine that calls f at the first Resume.
@@ -61,12 +63,15 @@ func (c *Coroutine) Resume(patience time.Duration) Outcome {
 	}
 	ticker := time.NewTicker(patience / patienceTicks)
 	defer ticker.Stop()
-	for range patienceTicks {
+	for waited := 0; waited < patienceTicks; waited++ {
 		select {
 		case o := <-c.outcomes:
 			c.last = o.State
 			return o
 		case <-ticker.C:
+			if c.Busy != nil && c.Busy() {
+				waited = 0
+			}
 		}
 	}
 	c.last = Hung

@@ -1,0 +1,126 @@
+package harness
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
+	"github.com/holdfast-db/holdfast/sim/internal/coroutine"
+)
+
+// Run simulates and checks one run. Runs may be concurrent. The first line of a failure's text explains the failure;
+// a panic or a hang adds the stack. Go can't end a hung call, so its goroutine remains.
+func Run(p consensus.Protocol, o Options) sim.Result {
+	r, _ := runOnce(p, o)
+	if (r.Failure == nil && !o.Twice) || failed(&r, CheckHang) || failed(&r, CheckNondeterminism) {
+		return r
+	}
+	// A failure is always repeated, to verify that it replays and to collect the lines that precede it.
+	again := o.plain()
+	if r.Failure != nil {
+		again.Trace = io.Discard
+	}
+	second, _ := runOnce(p, again)
+	if r.Recent = second.Recent; second.Hash != r.Hash || second.Class != r.Class {
+		setFailure(&r, CheckNondeterminism, "Two runs of the same seed differed, so the protocol is not deterministic. "+
+			"Look for a range over a map, a global variable, a real clock, a goroutine, or randomness that is not from Host.Rand."+firstDifference(p, again))
+	}
+	return r
+}
+
+// Measure is [Run], and also measures a scenario's outages, as [sim.Measure] does.
+func Measure(p consensus.Protocol, o Options) sim.Result {
+	return world.Shared.Measure(o.Scenario, o.Do, func(s *sim.Scenario) (sim.Result, int) {
+		if s == o.Scenario {
+			return Run(p, o), 0
+		}
+		probed := o.plain()
+		probed.Scenario = s
+		return runOnce(p, probed)
+	})
+}
+
+func failed(r *sim.Result, check string) bool { return r.Failure != nil && r.Failure.Check == check }
+
+func setFailure(r *sim.Result, check, text string) {
+	r.Class, r.Recent = world.ClassOf(check), nil
+	r.Failure = &sim.Failure{Class: r.Class, Check: check, Text: text}
+}
+
+// runOnce also returns the line of the scenario that failed.
+func runOnce(p consensus.Protocol, o Options) (r sim.Result, line int) {
+	r.Seed = o.seed()
+	w, err := o.world(p, 0)
+	if err != nil {
+		setFailure(&r, CheckScenario, err.Error())
+		return r, 0
+	}
+	hungCall, stack := supervise(w, o.HangAfter)
+	if hungCall == 0 {
+		return w.Result()
+	}
+	// The hung goroutine still owns its world. A second run, which stops before the same call, provides the result.
+	o.Trace = io.Discard
+	if w, err = o.world(p, hungCall); err == nil {
+		if hungAgain, _ := supervise(w, o.HangAfter); hungAgain == 0 {
+			r, line = w.Result()
+		}
+	}
+	if !failed(&r, CheckHang) {
+		setFailure(&r, CheckHang, "A call of a Node did not return. Look for an endless loop or a blocking operation.")
+	}
+	r.Failure.Text += "\n" + stack
+	return r, line
+}
+
+// supervise runs a world on another goroutine. If a call hangs, supervise returns the call's number and its stack.
+func supervise(w *world.World, patience time.Duration) (hungCall uint64, stack string) {
+	var calls uint64
+	c := coroutine.New(w.Run)
+	c.Busy = func() bool {
+		before := calls
+		calls = w.Calls.Load()
+		return calls != before || calls%2 == 0
+	}
+	switch outcome := c.Resume(max(cmp.Or(patience, 10*time.Second), time.Millisecond)); outcome.State {
+	case coroutine.Hung:
+		w.Abandoned.Store(true)
+		return calls, protocolFrames(outcome.Details)
+	case coroutine.Panicked:
+		w.Interrupted(protocolFrames(outcome.Details))
+	case coroutine.Exited:
+		w.Interrupted("it called runtime.Goexit, as t.Fatal does\n" + protocolFrames(outcome.Details))
+	}
+	return 0, ""
+}
+
+// driverFrames matches the end of a stack from the driver's call of the Node, and the frame of the panic itself.
+var driverFrames = regexp.MustCompile(`\npanic\(.*\n.*|(\n.*/internal/world\..*\n.*)*\n.*/internal/world\.\(\*process\)\.call\((?s:.*)`)
+
+func protocolFrames(stack string) string { return driverFrames.ReplaceAllString(stack, "") }
+
+// firstDifference repeats a run until two traces differ, and returns their first different lines, or "".
+func firstDifference(p consensus.Protocol, o Options) string {
+	trace := func() []string {
+		var b strings.Builder
+		o.Trace = &b
+		runOnce(p, o)
+		return strings.Split(b.String()+"(the end of the run)", "\n")
+	}
+	first := trace()
+	for range 5 {
+		second := trace()
+		for i := range min(len(first), len(second)) {
+			if first[i] != second[i] {
+				return fmt.Sprintf("\none run:     %s\nanother run: %s", first[i], second[i])
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,79 @@
+package world
+
+import (
+	"slices"
+
+	"github.com/holdfast-db/holdfast/sim/internal/random"
+)
+
+// disk is a sequence of records. One sync runs at a time, and covers the writes that preceded its start.
+type disk struct {
+	records  []any // durable
+	unsynced []write
+	slow     int64 // added to each sync
+	random   random.Stream
+	// covered is the last index of the view that the current sync makes durable.
+	covered uint64
+}
+
+type write struct {
+	record   any
+	replaces bool
+}
+
+// persist makes the first n unsynced writes durable.
+func (d *disk) persist(n int) {
+	for _, w := range d.unsynced[:n] {
+		if w.replaces {
+			d.records = nil
+		}
+		d.records = append(d.records, w.record)
+	}
+	d.unsynced = slices.Delete(d.unsynced, 0, n)
+}
+
+func (d *disk) read() []any {
+	records := make([]any, len(d.records))
+	for i, r := range d.records {
+		records[i] = copyOut(r)
+	}
+	return records
+}
+
+// cutPower stops a running member, which keeps a random prefix of its unsynced writes.
+func (m *member) cutPower() {
+	keep := 0
+	if d := &m.disk; d.random.Percent(50) {
+		keep = d.random.IntN(len(d.unsynced) + 1)
+	}
+	m.stop(keep)
+}
+
+func (p *process) beginSync() {
+	if p.syncing || p.written == p.synced {
+		return
+	}
+	w, d, upTo := p.w, &p.disk, p.written
+	p.syncing, d.covered = true, p.view.LastIndex
+	took := 20 + d.random.Around(w.plan.syncMean)
+	if s := w.script.Sync; s != nil {
+		took = max(1, d.random.Between(s.Least, s.Least+s.Spread))
+	}
+	w.after(took+d.slow+w.lateness(d.random), func() { p.whenRunning(func() { p.endSync(upTo) }) })
+}
+
+func (p *process) endSync(upTo uint64) {
+	w := p.w
+	if p.crashAtSync--; p.crashAtSync == 0 {
+		p.cutPower()
+		w.restartAfter(p.member, p.crashFor)
+		return
+	}
+	p.disk.persist(int(upTo - p.synced))
+	p.syncing, p.synced, p.durable = false, upTo, p.disk.covered
+	w.meter.Syncs++
+	if w.tracing() {
+		w.tracef(p.number(), "write %d is synced", upTo)
+	}
+	p.call("Synced", func() { p.node.Synced(upTo) })
+}

@@ -1,0 +1,19 @@
+// Package world simulates and checks one run of a [consensus.Protocol]. It is deterministic; package harness adds the
+// parts that need goroutines and a real clock. Times are µs of virtual time.
+//
+// A run is sequential code that calls runUntil to let events happen: the random faults or a scenario's steps, and then
+// the closing phase. Every fault is a [sim.Action] that is performed after all events of its instant, so a scenario with
+// the recorded actions repeats a random run exactly. Each member, link, disk and client has its own random stream, so
+// removing one action changes the others' timing as little as possible.
+//
+//	world.go, trace.go, film.go   the event loop, failures, the trace, the explorer's data
+//	plan.go, validate.go          the settings of a run; the scenario lines that this driver accepts
+//	member.go, host.go            calls into a Node, and calls from a Node
+//	network.go, disk.go           messages and records
+//	client.go, load.go            requests, and their sources
+//	action.go, nemesis.go         faults, and their random choice
+//	scenario.go, condition.go     a scenario's steps
+//	check_log.go                  agreement, durability and linearizability
+//	check_raft.go                 Raft's invariants
+//	check_liveness.go             the closing phase
+package world

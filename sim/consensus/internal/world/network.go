@@ -1,0 +1,174 @@
+package world
+
+import (
+	"reflect"
+
+	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/consensus/internal/value"
+	"github.com/holdfast-db/holdfast/sim/internal/random"
+)
+
+// network holds the links between members.
+type network struct {
+	links [][]link // by the IDs-1 of sender and receiver
+	// healed ends the plan's loss, duplication and reordering.
+	healed bool
+	// effects counts the messages and writes since effectsFrom.
+	effects, effectsFrom int64
+}
+
+// link is one direction between two members.
+type link struct {
+	random   random.Stream
+	distance int64
+	// cuts counts the active faults that cut the link. uncuts counts the "uncut" actions, which void earlier cuts.
+	cuts, uncuts int
+	// slow is added to every message, and late to the next message.
+	slow, late, lossPercent, cloggedUntil int64
+	lastArrival, lastDuplicate            int64
+}
+
+// message is immutable; every delivery copies the body.
+type message struct {
+	from, to   *member
+	body       any
+	sent       int64
+	kind, text string // only with a trace or a film
+}
+
+func (w *World) connect() {
+	for _, from := range w.members {
+		var row []link
+		for _, to := range w.members {
+			row = append(row, link{random: w.stream("link", 10*from.id+to.id), distance: w.script.RoundTrip(from.region, to.region) / 2})
+		}
+		w.net.links = append(w.net.links, row)
+	}
+}
+
+func (w *World) link(from, to *member) *link { return &w.net.links[from.id-1][to.id-1] }
+
+func (w *World) send(p *process, to *member, body any) {
+	m, digest := &message{from: p.member, to: to, body: body, sent: w.now}, value.DigestOf(body)
+	w.trace.Add(digest.Hash + uint64(to.id))
+	if w.tracing() || w.film != nil {
+		m.kind, m.text = value.Kind(body), value.Text(body)
+		w.tracef(p.number(), "sends to n%d: %s", to.id, m.text)
+	}
+	if to == p.member {
+		w.after(1, func() { p.receive(m) })
+		return
+	}
+	p.raft.sent = true
+	w.meter.Messages++
+	w.meter.MessageBytes += digest.Size
+	l := w.link(m.from, to)
+	if l.cuts > 0 || l.random.Chance(int(min(l.lossPercent, 100))*10_000) || w.strikes(l, w.plan.dropPPM) {
+		w.film.frame(m, -1)
+		w.traceLoss(m)
+		return
+	}
+	to.history.keep(m)
+	delay := w.travel(l)
+	w.transmit(m, l, delay)
+	// Without the limit of one duplicate per tick, a long exchange of requests and replies would grow exponentially.
+	if w.strikes(l, w.plan.dupPPM) && w.now >= l.lastDuplicate+w.plan.tick {
+		l.lastDuplicate = w.now
+		w.transmit(m, l, delay+l.random.Between(0, random.Pick(l.random, w.plan.delayMean, w.plan.slowMax)))
+	}
+}
+
+// strikes decides whether one of the plan's background faults affects a message.
+func (w *World) strikes(l *link, ppm int64) bool { return !w.net.healed && l.random.Chance(int(ppm)) }
+
+// travel returns the delay of the link's next message.
+func (w *World) travel(l *link) int64 {
+	delay := w.plan.delayMin + l.random.Around(w.plan.delayMean) + l.distance + l.slow + l.late + max(0, l.cloggedUntil-w.now)
+	if l.late = 0; l.distance+l.slow > 0 {
+		delay += w.lateness(l.random)
+	}
+	if w.script.Ordered || w.net.healed || !w.plan.allows(faultDelay) {
+		delay = max(delay, l.lastArrival-w.now)
+		l.lastArrival = w.now + delay
+	}
+	if w.strikes(l, w.plan.slowPPM) {
+		delay += l.random.Between(0, w.plan.slowMax)
+	}
+	return delay
+}
+
+// transmit delivers a message after the delay, unless its receiver is down or l, which may be nil, is cut by then.
+func (w *World) transmit(m *message, l *link, delay int64) {
+	frame := w.film.frame(m, w.now+delay)
+	w.after(delay, func() {
+		if m.to.up() && (l == nil || l.cuts == 0) {
+			m.to.proc.receive(m)
+			return
+		}
+		w.film.lose(frame)
+		w.traceLoss(m)
+	})
+}
+
+func (w *World) traceLoss(m *message) {
+	if w.tracing() {
+		w.tracef(m.to.number(), "misses the %s from n%d", m.kind, m.from.id)
+	}
+}
+
+func (p *process) receive(m *message) {
+	p.whenRunning(func() {
+		if w := p.w; w.tracing() {
+			w.tracef(p.number(), "receives from n%d after %s: %s", m.from.id, duration(w.now-m.sent), m.text)
+		}
+		p.call("Receive", func() { p.node.Receive(consensus.ID(m.from.id), copyOut(m.body)) })
+	})
+}
+
+// checkFlood stops a protocol whose messages or writes multiply, before they exhaust the memory.
+func (w *World) checkFlood(p *process, last any) {
+	const period, perMember = 100 * millisecond, 10_000
+	n, members := &w.net, int64(len(w.members))
+	if w.now >= n.effectsFrom+period {
+		n.effects, n.effectsFrom = 0, w.now
+	}
+	limit := members * (perMember + 4*members*int64(len(w.clients.requests)))
+	if n.effects++; n.effects > limit {
+		w.fail(CheckFlood, p.member, "The members produced more than %d messages and writes within %s; the last was a %s from member %d in %s. Look for a loop, or for messages that trigger each other without end.",
+			limit, duration(period), value.Kind(last), p.id, p.method)
+	}
+}
+
+// historyMax bounds each list of a history.
+const historyMax = 64
+
+// history holds old messages to one member, for the actions "replay" and "late-replies".
+type history struct {
+	recent [historyMax]*message
+	count  int
+	// replies has the last message of each sender and type from each term in which the member was not a follower.
+	replies []reply
+}
+
+type reply struct {
+	*message
+	term uint64
+}
+
+func (h *history) keep(m *message) {
+	h.recent[h.count%historyMax] = m
+	h.count++
+	term := m.to.view.Term
+	if !m.to.up() || m.to.proc.viewer == nil {
+		term = uint64(m.to.w.successions)
+	} else if m.to.is(consensus.Follower) {
+		return
+	}
+	for i := len(h.replies) - 1; i >= 0 && h.replies[i].term == term; i-- {
+		if r := &h.replies[i]; r.from == m.from && reflect.TypeOf(r.body) == reflect.TypeOf(m.body) {
+			r.message = m
+			return
+		}
+	}
+	h.replies = append(h.replies[max(0, len(h.replies)+1-historyMax):], reply{m, term})
+}
