@@ -386,6 +386,7 @@ import "embed"
 //go:embed sim/action_tear.go
 //go:embed sim/action_world.go
 //go:embed sim/actor.go
+//go:embed sim/bridge.go
 //go:embed sim/check_bounds.go
 //go:embed sim/check_client.go
 //go:embed sim/check_idle.go
@@ -489,11 +490,17 @@ import "embed"
 //go:embed sim/internal/host/respond.go
 //go:embed sim/internal/host/snapshot.go
 //go:embed sim/internal/host/task.go
+//go:embed sim/internal/measure/measure.go
+//go:embed sim/internal/measure/probes.go
 //go:embed sim/internal/model/auth.go
 //go:embed sim/internal/model/diff.go
 //go:embed sim/internal/model/doc.go
 //go:embed sim/internal/model/model.go
 //go:embed sim/internal/omit/omit.go
+//go:embed sim/internal/random/random.go
+//go:embed sim/internal/schedule/schedule.go
+//go:embed sim/internal/script/script.go
+//go:embed sim/internal/shrink/shrink.go
 //go:embed sim/internal/wire/dial.go
 //go:embed sim/internal/wire/socket.go
 //go:embed sim/internal/wire/wire.go
