@@ -43,7 +43,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential clients grpc-check
 .PHONY: kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
-.PHONY: build-optimized sim-profile calibration console-etcd figures figures-list labs peers pages secure
+.PHONY: build-optimized sim-profile calibration console-etcd figures figures-list labs protocols peers pages secure
 
 help:
 	@awk -F ':.*## ' '/^##@/ {print "\n" substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -98,6 +98,7 @@ test: ## all tests: race detector, simulator seeds, real processes, a sample of 
 # The simulator goes last, because it keeps all cores busy until the end.
 test-simulator: test-grpc-go
 	nice -n 7 $(GO) test -vet=off -timeout 40m $(SIM)
+	nice -n 7 $(GO) test -C sim/consensus/etcdraft -vet=off .
 
 test-others:
 	GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -timeout 20m -race $(RACE)
@@ -178,7 +179,7 @@ sim-networks: build-optimized ## simulate every graph of who can dial whom among
 	$(BIN)/holdfast sim operators --networks --seeds $(SEEDS)
 
 experiments: ## regenerate the plots and tables of docs/experiments.md
-	$(GO) run ./bench/figures -again -only experiments
+	$(GO) run ./bench/figures -again -only experiments,quorums
 
 mutants: ## mutation testing: check that the simulator detects each injected bug (needs a clean commit; resumes)
 	$(GO) run ./sim/mutants; code=$$?; $(GO) run ./sim/mutants -readme && exit $$code
@@ -186,6 +187,9 @@ mutants: ## mutation testing: check that the simulator detects each injected bug
 labs: ## grade the production code, the empty workspace and wrong solutions in every lab; try sim --bug (minutes)
 	$(GO) test -vet=off -count=1 -timeout 0 -v ./cmd/holdfast/internal/lab -labs
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestSimBugOutsideCheckout ./cmd/holdfast/internal/simcmd -labs
+
+protocols: ## try sim init and --protocol outside the checkout (minutes)
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestProtocolOutsideCheckout ./cmd/holdfast/internal/simcmd -labs
 
 torture: build ## kills, partitions, disk faults and power loss on real processes, FOR=10m; TORTURE_ARGS='--nodes 5'
 	$(BIN)/holdfast torture --for $(FOR) --report $(BIN)/torture $(TORTURE_ARGS)

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/consensus/harness"
 )
 
 // Grid is a scenario with all combinations of its parameters' values.
@@ -14,9 +16,10 @@ type Grid struct {
 	// Points are the combinations. The last parameter varies fastest.
 	Points []Point
 
-	text     string
-	scenario *sim.Scenario // with the first combination
-	members  int           // the largest first size of the cluster
+	protocols []consensus.Protocol // if any, the first parameter selects one of them
+	text      string
+	scenario  *sim.Scenario // with the first combination
+	members   int           // the largest first size of the cluster
 }
 
 // Point has a value for each parameter, in the order of Grid.Params.
@@ -28,6 +31,12 @@ const pointsMax = 10_000
 // NewGrid parses a scenario with every combination, so that no run meets a mistake. values
 // replaces the declared values of the parameters that it names.
 func NewGrid(text string, values map[string][]string) (*Grid, error) {
+	return NewProtocolGrid(text, values, nil)
+}
+
+// NewProtocolGrid is like [NewGrid], but runs each combination with each protocol, in place of Holdfast's member.
+// The grid's first parameter is then "protocol", with the protocols' names as its values.
+func NewProtocolGrid(text string, values map[string][]string, protocols []consensus.Protocol) (*Grid, error) {
 	firsts := map[string]string{}
 	for name, list := range values {
 		if len(list) == 0 || len(slices.Compact(slices.Sorted(slices.Values(list)))) < len(list) {
@@ -35,11 +44,15 @@ func NewGrid(text string, values map[string][]string) (*Grid, error) {
 		}
 		firsts[name] = list[0]
 	}
-	s, err := sim.ParseScenarioWith(text, firsts)
+	g := &Grid{Points: []Point{nil}, protocols: protocols, text: text}
+	s, err := g.parseWith(firsts)
 	if err != nil {
 		return nil, err
 	}
-	g := &Grid{Params: slices.Clone(s.Params), Points: []Point{nil}, text: text, scenario: s}
+	g.Params, g.scenario = slices.Clone(s.Params), s
+	if err := g.addProtocolParam(); err != nil {
+		return nil, err
+	}
 	for i := range g.Params {
 		p := &g.Params[i]
 		if list, ok := values[p.Name]; ok {
@@ -52,6 +65,9 @@ func NewGrid(text string, values map[string][]string) (*Grid, error) {
 	}
 	for _, p := range g.Points {
 		s, err := g.parse(p)
+		if err == nil && len(protocols) > 0 {
+			err = harness.Options{Scenario: s}.Validate(g.protocol(p))
+		}
 		if err != nil {
 			return nil, fmt.Errorf("with %s: %w", strings.Join(g.Assignments(p), " "), err)
 		}
@@ -71,7 +87,18 @@ func extend(points []Point, values []string) (longer []Point) {
 
 // parse returns a scenario for one run; runs can't share a scenario.
 func (g *Grid) parse(p Point) (*sim.Scenario, error) {
-	return sim.ParseScenarioWith(g.text, g.values(p))
+	values := g.values(p)
+	if len(g.protocols) > 0 {
+		delete(values, protocolParam)
+	}
+	return g.parseWith(values)
+}
+
+func (g *Grid) parseWith(values map[string]string) (*sim.Scenario, error) {
+	if len(g.protocols) > 0 {
+		return harness.ParseScenario(g.text, values, g.protocols...)
+	}
+	return sim.ParseScenarioWith(g.text, values)
 }
 
 func (g *Grid) values(p Point) map[string]string {
@@ -94,7 +121,11 @@ func (g *Grid) Assignments(p Point) (list []string) {
 func (g *Grid) label(p Point, except string) string {
 	var parts []string
 	for i, param := range g.Params {
-		if len(param.Values) > 1 && param.Name != except {
+		switch {
+		case len(param.Values) == 1 || param.Name == except:
+		case i == 0 && len(g.protocols) > 0:
+			parts = append(parts, p[i])
+		default:
 			parts = append(parts, param.Name+" "+p[i])
 		}
 	}

@@ -11,7 +11,7 @@ import (
 type Options struct {
 	First, Last uint64 // the seeds, inclusive
 	Workers     int
-	// Measure performs one run; nil: sim.Measure.
+	// Measure performs one run; nil: [Grid.Measure].
 	Measure func(Point, sim.Options) sim.Result
 }
 
@@ -35,6 +35,9 @@ const lookahead = 16
 func (g *Grid) Run(ctx context.Context, o Options, each func(*Run) error) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	if o.Measure == nil {
+		o.Measure = g.Measure
+	}
 	workers := max(o.Workers, 1)
 	jobs, results := make(chan func()), make(chan chan *Run, lookahead*workers)
 	var group sync.WaitGroup
@@ -78,12 +81,7 @@ func (g *Grid) job(o Options, point int, seed uint64, result chan<- *Run) func()
 			panic(err) // NewGrid has parsed it
 		}
 		s.Seed = seed
-		var r sim.Result
-		if options := (sim.Options{Seed: seed, Scenario: s}); o.Measure != nil {
-			r = o.Measure(g.Points[point], options)
-		} else {
-			r = sim.Measure(options)
-		}
+		r := o.Measure(g.Points[point], sim.Options{Seed: seed, Scenario: s})
 		if r.Metrics == nil { // the run failed before its first line
 			r.Metrics = &sim.Metrics{}
 		}

@@ -17,11 +17,13 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/page"
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/consensus/flexibleraft"
 )
 
-func grid(t *testing.T, text string, values map[string][]string) *Grid {
+func grid(t *testing.T, text string, values map[string][]string, protocols ...consensus.Protocol) *Grid {
 	t.Helper()
-	g, err := NewGrid(text, values)
+	g, err := NewProtocolGrid(text, values, protocols)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -199,18 +201,20 @@ func TestExperiments(t *testing.T) {
 		"chained":              {nil, 1, "partition", "elections", [][2]float64{{1, 100}, {1, 100}, {0, 0}, {0, 0}}},
 		"prevote-checkquorum":  {values{"prevote": {"on"}}, 1, "deaf-leader", "unavailable", [][2]float64{{4.9, 5}, {0.5, 3}}},
 		"group-commit-rate":    {values{"rate": {"400/s"}}, 1, "steady", "throughput", [][2]float64{{0, 210}, {340, 460}}},
+		"flexible-quorums":     {values{"leader": {"3"}, "quorum": {"2", "3", "5"}}, 1, "steady", "p50", [][2]float64{{0.001, 0.005}, {0.071, 0.076}, {0.151, 0.156}}},
 		"three-regions":        {values{"leader": {"1"}}, 1, "steady", "p50", [][2]float64{{0.071, 0.076}, {0.141, 0.146}, {0.161, 0.166}}},
 	}
 	for _, name := range Experiments() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			text, _ := Experiment(name)
-			grid(t, text, nil)
+			protocols := map[string][]consensus.Protocol{"flexible-quorums": {flexibleraft.Protocol}}[name]
+			grid(t, text, nil, protocols...)
 			c, ok := cases[name]
 			if _, taken := sim.Story(name); !ok || taken {
 				t.Fatal("the experiment has no case in this test, or the name of a library scenario")
 			}
-			s := summarize(t, grid(t, text, c.values), Options{First: 1, Last: c.seeds})
+			s := summarize(t, grid(t, text, c.values, protocols...), Options{First: 1, Last: c.seeds})
 			for i, want := range c.ranges {
 				if got := percentile(s.points[i].sorted(c.window, c.figure), 50); !(got >= want[0] && got <= want[1]) || s.Failed > 0 {
 					t.Errorf("%v: %s is %v, want %v; %d runs failed", s.grid.Points[i], c.figure, got, want, s.Failed)

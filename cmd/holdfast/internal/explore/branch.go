@@ -19,11 +19,13 @@ nodes %d
 seed 4
 set Raft.HeartbeatTicks 8
 set Raft.ElectionTicks 25
-set Replica.LongFirstWait true
-set Net.DelayMin 14000
+` + memberSetting + `set Net.DelayMin 14000
 set Net.DelayMean 2000
 set Disk.SyncMean 5000
 `
+
+// memberSetting is the line of sandboxHead that only Holdfast's member has.
+const memberSetting = "set Replica.LongFirstWait true\n"
 
 // paperSettings turn off the two additions to the paper's elections.
 const paperSettings = "prevote off\ncheckquorum off\n"

@@ -8,5 +8,5 @@
 //
 // A lesson runs without its rule in the same process (sim.Options.WithoutRule). Any other
 // mutant of sim/mutants needs a separate build of the simulator (bugs.go), so the static site
-// has none.
+// has none. A server can also show an implementation of package consensus (protocol.go).
 package explore

@@ -11,6 +11,8 @@ import (
 // scenarioCheck is the check that fails when a scenario's expectation is not met.
 const scenarioCheck = "scenario"
 
+const allPassed = "All of the simulator's checks passed."
+
 // sentences describe a failed check in plain words. The first matching prefix of the check's name applies.
 var sentences = []struct{ check, text string }{
 	{"R1 election safety", "Two members became leader in the same term."},
@@ -114,7 +116,7 @@ func (a *Answer) summarize(withoutRule bool) string {
 	case check == "" && withoutRule:
 		return "No safety check failed in this run without the rule."
 	case check == "":
-		return "All of the simulator's checks passed."
+		return allPassed
 	case withoutRule && check != scenarioCheck:
 		text := sentence(check)
 		return "Without the rule, " + strings.ToLower(text[:1]) + text[1:]

@@ -53,6 +53,8 @@ type Answer struct {
 	Command string    `json:"command"` // that repeats the run
 	Film    *sim.Film `json:"film"`
 
+	// Protocol is nil in a run of Holdfast's member.
+	Protocol *Implementation `json:"protocol,omitempty"`
 	// Summary is the outcome of the run in one sentence.
 	Summary string `json:"summary"`
 	// NarrationOff is the first action of Request.Do in a scenario. The film has no narration from then on.
@@ -62,6 +64,13 @@ type Answer struct {
 	// Kept is set by Abridge. Up to the time unchanged, the film equals that of the previous Answer with a film.
 	Kept      *Kept `json:"kept,omitempty"`
 	unchanged int64
+}
+
+// Implementation tells the page which optional interfaces a protocol has.
+type Implementation struct {
+	Name     string `json:"name"`
+	View     bool   `json:"view"`
+	Campaign bool   `json:"campaign"`
 }
 
 // Failure is the first check that failed.
@@ -136,10 +145,7 @@ func play(q *Request) (*Answer, error) {
 		a.unchanged = unchanged
 	}
 	a.More = o.FilmTo != 0 && r.Virtual > o.FilmTo
-	a.Seed, a.Hash, a.Events, a.Verdict, a.Film = r.Seed, fmt.Sprintf("%016x", r.Hash), r.Events, r.Class.String(), r.Film
-	if f := r.Failure; f != nil {
-		a.Failure = &Failure{At: f.At, Node: f.Node, Check: f.Check, Text: f.Text, Sentence: sentence(f.Check)}
-	}
+	a.setResult(&r)
 	if o.Scenario != nil {
 		a.NarrationOff = firstAction(a.Film, q.Do)
 	}
@@ -147,6 +153,13 @@ func play(q *Request) (*Answer, error) {
 	a.Summary = a.summarize(a.Rule != nil && a.Rule.Bug == q.Bug)
 	lastRun.key, lastRun.result, lastRun.unseen = q.runKey(), &r, false
 	return a, nil
+}
+
+func (a *Answer) setResult(r *sim.Result) {
+	a.Seed, a.Hash, a.Events, a.Verdict, a.Film = r.Seed, fmt.Sprintf("%016x", r.Hash), r.Events, r.Class.String(), r.Film
+	if f := r.Failure; f != nil {
+		a.Failure = &Failure{At: f.At, Node: f.Node, Check: f.Check, Text: f.Text, Sentence: sentence(f.Check)}
+	}
 }
 
 // part chooses what to show of a drawn run, which lasts for minutes and has a million

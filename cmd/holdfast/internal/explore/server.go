@@ -3,6 +3,7 @@
 package explore
 
 import (
+	"context"
 	"embed"
 	"encoding/json"
 	"errors"
@@ -35,6 +36,8 @@ type Server struct {
 	bugs *bugs
 	// solution is nil except in a lab.
 	solution *Solution
+	// custom, if not nil, plays every run: with a lab's solution, or with a protocol.
+	custom func(context.Context, *Request) (*Answer, error)
 	// one simulation at a time: each takes a core and much memory.
 	playing sync.Mutex
 	mux     http.ServeMux

@@ -3,6 +3,7 @@
 package explore
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -23,15 +24,23 @@ type Solution struct {
 func NewLabServer(sources *rebuild.Tree, solution Solution) *Server {
 	s := NewServer(sources)
 	s.solution = &solution
+	s.custom = func(ctx context.Context, q *Request) (*Answer, error) {
+		a := &Answer{}
+		if err := solution.Runner.Film(ctx, q, a); err != nil {
+			return nil, fmt.Errorf("with your code: %w", err)
+		}
+		a.Title, a.Command = "Your code: "+a.Title, solution.Command
+		return a, nil
+	}
 	return s
 }
 
-var errInLab = errors.New(`this explorer runs only your code for a lab; for the bug hunt and for lessons without their rule, run "holdfast explore"`)
+var errInLab = errors.New(`this explorer runs only your code; for the bug hunt and for lessons without their rule, run "holdfast explore"`)
 
-// orSolution passes a request for a run to the student's code, if the server has any.
+// orSolution passes a request for a run to a student's code or a protocol, if the server has any.
 func (s *Server) orSolution(answer answerer) answerer {
 	return func(r *http.Request, q *Request) (any, error) {
-		if s.solution == nil {
+		if s.custom == nil {
 			return answer(r, q)
 		}
 		if q.Bug != "" || r.URL.Path != "/api/play" {
@@ -39,11 +48,6 @@ func (s *Server) orSolution(answer answerer) answerer {
 		}
 		s.playing.Lock()
 		defer s.playing.Unlock()
-		a := &Answer{}
-		if err := s.solution.Runner.Film(r.Context(), q, a); err != nil {
-			return nil, fmt.Errorf("with your code: %w", err)
-		}
-		a.Title, a.Command = "Your code: "+a.Title, s.solution.Command
-		return a, nil
+		return s.custom(r.Context(), q)
 	}
 }

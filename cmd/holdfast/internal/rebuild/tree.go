@@ -1,5 +1,6 @@
 // Package rebuild compiles the simulator from the sources that the binary embeds, with some files changed, and runs the
 // result in child processes. Labs use it for a student's code, and the explorer's bug hunt and `sim --bug` for a mutant.
+// With --protocol, the program also links packages of users' modules.
 package rebuild
 
 import (
@@ -118,9 +119,14 @@ func (t *Tree) Go(ctx context.Context, args ...string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return runGo(ctx, dir, "off", args...)
+}
+
+// runGo runs the go command in dir. work is the value of GOWORK.
+func runGo(ctx context.Context, dir, work string, args ...string) ([]byte, error) {
 	c := exec.CommandContext(ctx, "go", args...)
 	c.Dir, c.WaitDelay = dir, time.Second
-	c.Env = append(c.Environ(), "GOWORK=off", "GO111MODULE=on", "GOFLAGS=-mod=readonly -buildvcs=false", "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH)
+	c.Env = append(c.Environ(), "GOWORK="+work, "GO111MODULE=on", "GOFLAGS=-mod=readonly -buildvcs=false", "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH)
 	var stderr bytes.Buffer
 	c.Stderr = &stderr
 	out, err := c.Output()
@@ -139,6 +145,18 @@ func (t *Tree) Build(ctx context.Context, changed map[string][]byte, dir string)
 	if err != nil {
 		return "", err
 	}
+	overlay, err := writeOverlay(root, changed, dir)
+	if err != nil {
+		return "", err
+	}
+	_, err = t.Go(ctx, "build", "-overlay", overlay, "-ldflags=-s -w", "-o", programIn(dir), RunnerPackage)
+	return Runner(programIn(dir)), err
+}
+
+func programIn(dir string) string { return filepath.Join(dir, platform.Program("runner")) }
+
+// writeOverlay stores the changed files of the module at root in dir, and returns the file for "go build -overlay".
+func writeOverlay(root string, changed map[string][]byte, dir string) (string, error) {
 	replace := map[string]string{}
 	for name, text := range changed {
 		copied := filepath.Join(dir, name)
@@ -151,10 +169,6 @@ func (t *Tree) Build(ctx context.Context, changed map[string][]byte, dir string)
 	if err != nil {
 		return "", err
 	}
-	overlay, program := filepath.Join(dir, "overlay.json"), filepath.Join(dir, platform.Program("runner"))
-	if err := os.WriteFile(overlay, text, 0o600); err != nil {
-		return "", err
-	}
-	_, err = t.Go(ctx, "build", "-overlay", overlay, "-ldflags=-s -w", "-o", program, RunnerPackage)
-	return Runner(program), err
+	overlay := filepath.Join(dir, "overlay.json")
+	return overlay, os.WriteFile(overlay, text, 0o600)
 }

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,6 +15,8 @@ import (
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/rebuild"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/consensus/harness"
 )
 
 const simHelp = `Run a whole cluster in a deterministic simulation: the production code, in virtual
@@ -26,6 +29,9 @@ a seed always gives the same events and the same trace hash.
 A seed prints a summary, its trace hash and its verdict. A scenario prints its measurements
 in place of the summary, if it passes and has no claims or narration. --verbose adds the
 settings, all counters and, after a failure, the last events.
+
+--protocol simulates another implementation of consensus, such as your own (see "holdfast
+sim init" and docs/protocol-commands.md). A failing seed is then shrunk to a scenario file.
 
 Exit codes: 0 passed, 10 the code under test panicked or exited unexpectedly, 11 a
 safety check failed, 12 a liveness check or a scenario's expectation failed, or the
@@ -46,7 +52,10 @@ const simExample = `  # one run; then the same run, with a trace of its events
   holdfast sim --scenario figure-8 --without-rule
 
   # an exercise: find an injected bug (needs Go)
-  holdfast sim --bug 6`
+  holdfast sim --bug 6
+
+  # your own protocol, in the directory paxos (needs Go)
+  holdfast sim --protocol ./paxos --seeds 1..1000`
 
 // simFlags are the command's settings.
 type simFlags struct {
@@ -80,9 +89,15 @@ type simFlags struct {
 	out       string
 	hung      time.Duration
 	dog       watchdog
+
+	protocolArgs []string             // the values of --protocol
+	protocols    []consensus.Protocol // one for each of protocolArgs
+	set          []string             // NAME=VALUE
+	firstRun     sync.Once
+	setValues    map[string]string
 }
 
-// New returns the command. --bug compiles sources; nil means that this program is such a build.
+// New returns the command. --bug and --protocol compile sources; nil means that this program is such a build.
 func New(sources *rebuild.Tree) *cobra.Command {
 	f := &simFlags{}
 	c := &cobra.Command{
@@ -106,9 +121,10 @@ func New(sources *rebuild.Tree) *cobra.Command {
 	f.addHung(fs)
 	fs.BoolVar(&f.twice, "twice", false, "run each seed twice and compare the trace hashes")
 	fs.BoolVar(&f.keepGoing, "keep-going", false, "with --seeds or --for: continue after a failure")
-	c.AddCommand(newSimShrink(sources), newSimReplay(sources), newSimStories(), newSimSweep(), newSimOperators())
+	c.AddCommand(newSimShrink(sources), newSimReplay(sources), newSimStories(), newSimSweep(sources), newSimOperators(), newSimInit(sources))
 	f.addBug(c, sources, bugUsage+". Unless a flag selects the runs, simulate until a check fails (list: print all mutants)")
 	fs.BoolVar(&f.reveal, "reveal", false, "with --bug: print the injected bug instead of simulating it")
+	f.addProtocol(c, sources)
 	return c
 }
 
@@ -116,7 +132,8 @@ func New(sources *rebuild.Tree) *cobra.Command {
 func (f *simFlags) addWorld(fs *pflag.FlagSet) {
 	fs.IntVar(&f.nodes, "nodes", 0, "initial number of members, 1 to 9 (0: chosen by the seed)")
 	fs.DurationVar(&f.chaos, "chaos", 0, "simulated duration of the fault phase (0: chosen by the seed)")
-	fs.StringSliceVar(&f.faults, "faults", nil, "inject only these faults or groups of faults:\n"+strings.TrimSpace(sim.FaultNames()))
+	fs.StringSliceVar(&f.faults, "faults", nil, "inject only these faults or groups of faults:\n"+strings.TrimSpace(sim.FaultNames())+
+		"\nwith --protocol: "+strings.Join(harness.FaultNames(), ", ")+", or none")
 	fs.StringVar(&f.policy, "batch-policy", "", "batching policy of all members, as for \"holdfast serve\" (default: chosen by the seed or the scenario)")
 	fs.BoolVar(&f.porcupine, "porcupine", true, "also check linearizability with Porcupine, per key and in time windows; the witness-order check always runs")
 }
@@ -124,7 +141,7 @@ func (f *simFlags) addWorld(fs *pflag.FlagSet) {
 // addOutput adds the flags that say what is printed and written about a run.
 func (f *simFlags) addOutput(fs *pflag.FlagSet) {
 	fs.StringVar(&f.trace, "trace", "", "write every event of the run to this file (.json or .ndjson: one JSON object per line)")
-	fs.StringVar(&f.report, "report", ".", "directory for the HTML report of a failing run; if set, a single passing run also gets a report")
+	fs.StringVar(&f.report, "report", ".", "directory for the HTML report of a failing run; if set, a single passing run also gets a report. With --protocol: for the shrunk scenario")
 	fs.StringVarP(&f.output, "output", "o", "text", "text or json")
 	fs.BoolVarP(&f.verbose, "verbose", "v", false, "also print the settings, all counters, a scenario's measurements and the last events before a failure")
 }
@@ -142,6 +159,9 @@ func (f *simFlags) check() error {
 	}
 	if err := f.readScenario(); err != nil {
 		return err
+	}
+	if f.hasProtocol() {
+		return cli.ExitWith(cli.ExitUsage, f.protocolOptions(f.options(f.seed)).Validate(f.protocols[0]))
 	}
 	return cli.ExitWith(cli.ExitUsage, sim.CheckFaults(f.faults))
 }
@@ -217,7 +237,8 @@ func (f *simFlags) options(seed uint64) sim.Options {
 
 // settings are those that all runs of a campaign share.
 func (f *simFlags) settings() simSettings {
-	return simSettings{Nodes: f.nodes, Chaos: f.chaos.Seconds(), Faults: strings.Join(f.faults, ","), Porcupine: f.porcupine, Twice: f.twice, Scenario: f.scenario + f.paramFlags(), BatchPolicy: f.policy, Bug: f.bug}
+	return simSettings{Nodes: f.nodes, Chaos: f.chaos.Seconds(), Faults: strings.Join(f.faults, ","), Porcupine: f.porcupine, Twice: f.twice, Scenario: f.scenario + f.paramFlags(), BatchPolicy: f.policy, Bug: f.bug,
+		Protocol: strings.TrimSpace(f.protocolFlags())}
 }
 
 // readScenario reads the file of --scenario, or the story of the library that it names.
@@ -233,7 +254,7 @@ func (f *simFlags) readScenario() (err error) {
 	}
 	s, err := f.parseScenario()
 	if err != nil {
-		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s: %w", f.scenario, err))
+		return cli.ExitWith(cli.ExitUsage, f.scenarioError(err))
 	}
 	if !f.reseeded {
 		f.seed = s.Seed
@@ -265,10 +286,15 @@ func (f *simFlags) replay(seed uint64) string {
 			command += fmt.Sprintf(" --seed %d", seed)
 		}
 	}
+	return command + f.runFlags()
+}
+
+// runFlags repeats the flags that affect a run, other than its seed and scenario.
+func (f *simFlags) runFlags() (command string) {
 	if f.noRule {
 		command += " --without-rule"
 	}
-	command += f.bugFlag() + f.paramFlags()
+	command += f.bugFlag() + f.protocolFlags() + f.paramFlags()
 	for _, line := range f.do {
 		command += " --do " + cli.Quoted(line)
 	}
@@ -314,20 +340,24 @@ func (f *simFlags) one(c *cobra.Command) error {
 		defer file.Close()
 		o.Trace, o.TraceJSON = file, strings.HasSuffix(f.trace, "json")
 	}
-	if f.output == "text" && !f.brief() {
-		fmt.Fprint(c.OutOrStdout(), o.Plan())
-	} else if f.output == "text" && f.scenario == "" {
-		fmt.Fprintln(c.OutOrStdout(), planHead(o.Plan()))
+	if f.hasProtocol() {
+		return f.oneOfProtocol(c, o)
 	}
+	f.printPlan(c.OutOrStdout(), o.Plan())
 	r := f.play(o)
 	if r.Failure == nil && c.Flags().Changed("report") {
 		f.drawReport(c, &r)
 	}
+	return f.conclude(c, &r)
+}
+
+// conclude prints the result of a single run, and returns the command's error.
+func (f *simFlags) conclude(c *cobra.Command, r *sim.Result) error {
 	if f.output == "json" {
-		return f.verdict(c, &r, printJSON(c, simRow(&r)))
+		return f.verdict(c, r, printJSON(c, simRow(r)))
 	}
-	f.print(c.OutOrStdout(), &r)
-	return f.verdict(c, &r, nil)
+	f.print(c.OutOrStdout(), r)
+	return f.verdict(c, r, nil)
 }
 
 // Tests replace these functions to get failures.
@@ -348,6 +378,9 @@ const determinismCheck = "determinism"
 
 // play runs a seed, with --twice two times.
 func (f *simFlags) play(o sim.Options) sim.Result {
+	if f.hasProtocol() {
+		return f.playProtocol(o)
+	}
 	r := f.simulate(o)
 	if !f.twice || r.Failure != nil {
 		return r
@@ -364,6 +397,9 @@ func (f *simFlags) play(o sim.Options) sim.Result {
 func (f *simFlags) verdict(c *cobra.Command, r *sim.Result, err error) error {
 	if err != nil || r.Failure == nil {
 		return err
+	}
+	if f.hasProtocol() {
+		return f.protocolVerdict(c, r)
 	}
 	f.drawReport(c, r)
 	return cli.ExitWith(r.Class.ExitCode(), fmt.Errorf("%s: %s", f.name(r), reason(r.Failure)))

@@ -5,14 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/rebuild"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -82,38 +79,13 @@ func (f *simFlags) runWithBug(ctx context.Context, c *cobra.Command, sources *re
 		}
 	}
 	fmt.Fprintf(c.ErrOrStderr(), "compiling the simulator with bug %s (the first build takes longer)\n", cli.Visible(f.bug))
-	binary, errorFile := filepath.Join(dir, platform.Program("simulator")), filepath.Join(dir, "error")
+	binary := filepath.Join(dir, platform.Program("simulator"))
 	if err := sources.BuildMutant(ctx, f.bug, rebuild.SimulatorPackage, binary); err != nil {
 		return mutantsError(err)
 	}
-	run := exec.CommandContext(ctx, binary, slices.Concat([]string{errorFile}, line, []string{"--"}, args)...)
-	run.Args[0] = Program()
-	run.Stdin, run.Stdout, run.Stderr = c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr()
-	run.Cancel, run.WaitDelay = func() error { return run.Process.Signal(os.Interrupt) }, 10*time.Second
-	if err = run.Run(); err == nil {
-		return nil
-	}
-	if text, readErr := os.ReadFile(errorFile); readErr == nil {
-		return cli.ExitWith(run.ProcessState.ExitCode(), errors.New(string(text)))
-	}
-	return cli.ExitWith(cli.ExitNo, fmt.Errorf("the simulator with bug %s ended without a result: %w", f.bug, err))
-}
-
-// commandLine returns the words after "sim" that select the command and set its flags.
-func commandLine(c *cobra.Command) (line []string) {
-	if c.Name() != "sim" {
-		line = append(line, c.Name())
-	}
-	c.Flags().Visit(func(f *pflag.Flag) {
-		values := []string{f.Value.String()}
-		if list, ok := f.Value.(pflag.SliceValue); ok {
-			values = list.GetSlice()
-		}
-		for _, v := range values {
-			line = append(line, "--"+f.Name+"="+v)
-		}
+	return runChild(ctx, c, binary, line, args, func(err error) error {
+		return cli.ExitWith(cli.ExitNo, fmt.Errorf("the simulator with bug %s ended without a result: %w", f.bug, err))
 	})
-	return line
 }
 
 const huntSeeds = 1000

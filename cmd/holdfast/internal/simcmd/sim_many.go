@@ -37,7 +37,7 @@ type campaign struct {
 func (f *simFlags) many(c *cobra.Command, first, last uint64) error {
 	began := time.Now()
 	p := &campaign{flags: f, last: last, totals: newSimTotals(), status: cli.NewStatusLine(c.ErrOrStderr())}
-	p.totals.story = f.scenario != ""
+	p.totals.unmarked = f.scenario != "" || f.hasProtocol()
 	p.next.Store(first)
 	if f.duration > 0 {
 		p.deadline = began.Add(f.duration)
@@ -157,7 +157,7 @@ func (p *campaign) finished(c *cobra.Command, r *sim.Result) {
 	if p.failure == nil || r.Seed < p.failure.Seed {
 		p.failure = r
 	}
-	if !p.flags.keepGoing {
+	if !p.flags.keepGoing || callHung(r.Failure) {
 		p.stop.Store(true)
 	}
 }

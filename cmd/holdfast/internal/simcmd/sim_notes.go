@@ -23,7 +23,7 @@ func (f *simFlags) noteIgnoredFlags(c *cobra.Command) {
 			fmt.Fprintf(c.ErrOrStderr(), "--%s has no effect with --scenario; change the scenario file instead\n", name)
 		}
 	}
-	if s, err := f.parseScenario(); err == nil {
+	if s, err := f.parseScenario(); err == nil && !f.hasProtocol() {
 		noteIgnoredLines(c, s)
 		noteExactTiming(c, s)
 	}

@@ -64,10 +64,21 @@ func printJSON(c *cobra.Command, row *simJSON) error {
 // brief reports whether a run's output omits the settings, the counters and the last events.
 func (f *simFlags) brief() bool { return !f.verbose }
 
+// printPlan prints the settings of a single run.
+func (f *simFlags) printPlan(w io.Writer, plan string) {
+	if f.output == "text" && !f.brief() {
+		fmt.Fprint(w, plan)
+	} else if f.output == "text" && f.scenario == "" {
+		fmt.Fprintln(w, planHead(plan))
+	}
+}
+
 // print prints the result of a single run.
 func (f *simFlags) print(w io.Writer, r *sim.Result) {
 	if !f.brief() {
 		printDetails(w, r)
+	} else if f.scenario == "" && f.hasProtocol() {
+		printProtocolSummary(w, r)
 	} else if f.scenario == "" {
 		printSummary(w, r)
 	}
@@ -84,7 +95,7 @@ func printDetails(w io.Writer, r *sim.Result) {
 	if r.Failure != nil {
 		fmt.Fprintln(w, "last events:")
 		for _, line := range r.Recent {
-			fmt.Fprint(w, line)
+			fmt.Fprintln(w, strings.TrimSuffix(line, "\n"))
 		}
 	}
 	fmt.Fprintf(w, "%d events in %.1f simulated seconds\n", r.Events, float64(r.Virtual)/1e6)
@@ -116,7 +127,7 @@ func (f *simFlags) story(r *sim.Result) string {
 // simTotals is the table under many runs.
 type simTotals struct {
 	runs, failed int
-	story        bool // the runs are of one story, which has its own faults and little else
+	unmarked     bool // the runs are of a scenario or a protocol, so the coverage marks don't apply
 	opsMin       int64
 	work         simWork
 	earlier      simWork // the part that an earlier process did
@@ -169,7 +180,7 @@ func (t *simTotals) print(w io.Writer, elapsed time.Duration) {
 	for _, name := range t.count.Names() {
 		fmt.Fprintf(w, "%-40s %12d %8d\n", name, t.count[name], t.hits[name])
 	}
-	if !t.story {
+	if !t.unmarked {
 		t.printCoverage(w)
 	}
 	fmt.Fprint(w, t.status(elapsed))
@@ -200,7 +211,7 @@ func (t *simTotals) medianOn() int64 {
 // seems.
 func (t *simTotals) unmet() error {
 	missing := sim.Missing(t.count)
-	if t.story || t.runs < sim.MarksNeed || len(missing) == 0 {
+	if t.unmarked || t.runs < sim.MarksNeed || len(missing) == 0 {
 		return nil
 	}
 	return fmt.Errorf("%d runs never hit these coverage marks: %s", t.runs, strings.Join(missing, ", "))

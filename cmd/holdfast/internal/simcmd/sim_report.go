@@ -74,7 +74,9 @@ func (f *simFlags) fileName(seed uint64) string {
 // commands are those that show a run in a browser, repeat it with a trace, and cut a failing one down.
 func (f *simFlags) commands(r *sim.Result) []string {
 	var list []string
-	if len(f.do) == 0 && len(f.params) == 0 && !f.noRule && f.nodes == 0 && f.chaos == 0 && len(f.faults) == 0 && f.policy == "" && (f.scenario == "" || !f.reseeded) {
+	if f.hasProtocol() {
+		list = f.exploreProtocol(r)
+	} else if len(f.do) == 0 && len(f.params) == 0 && !f.noRule && f.nodes == 0 && f.chaos == 0 && len(f.faults) == 0 && f.policy == "" && (f.scenario == "" || !f.reseeded) {
 		look := fmt.Sprintf("--seed %d", r.Seed)
 		if f.scenario != "" {
 			look = cli.Quoted(f.scenario)
@@ -86,7 +88,7 @@ func (f *simFlags) commands(r *sim.Result) []string {
 		replay += " --verbose"
 	}
 	list = append(list, fmt.Sprintf("%s --trace %s", replay, cli.Quoted(f.fileName(r.Seed)+".trace")))
-	if f.scenario == "" && r.Failure != nil && len(f.do) == 0 {
+	if f.scenario == "" && r.Failure != nil && len(f.do) == 0 && !f.hasProtocol() {
 		list = append(list, strings.Replace(f.replay(r.Seed), " sim ", " sim shrink ", 1))
 	}
 	return list

@@ -31,6 +31,7 @@ type simSettings struct {
 
 	BatchPolicy string `json:"batch_policy,omitempty"`
 	Bug         string `json:"bug,omitempty"`
+	Protocol    string `json:"protocol,omitempty"`
 }
 
 // openResults opens or creates the file, and calls seen with each result in it.

@@ -41,6 +41,7 @@ func newSimShrink(sources *rebuild.Tree) *cobra.Command {
 	fs.IntVar(&f.runs, "runs", 500, "maximum number of runs")
 	f.addHung(fs)
 	f.addBug(c, sources, bugUsage)
+	f.addProtocol(c, sources)
 	_ = c.MarkFlagRequired("seed") // it exists
 	return c
 }
@@ -48,6 +49,12 @@ func newSimShrink(sources *rebuild.Tree) *cobra.Command {
 func (f *shrinkFlags) shrink(c *cobra.Command) error {
 	if err := f.check(); err != nil {
 		return err
+	}
+	if f.file == "" {
+		f.file = fmt.Sprintf("seed-%d.txt", f.seed)
+	}
+	if f.hasProtocol() {
+		return f.shrinkProtocol(c, c.OutOrStdout(), f.seed, max(f.runs, 1), f.file)
 	}
 	o := f.options(f.seed)
 	r := f.simulate(o)
@@ -69,9 +76,6 @@ func (f *shrinkFlags) shrink(c *cobra.Command) error {
 		return cli.ExitWith(cli.ExitNo, fmt.Errorf("seed %d does not fail in the same way when its actions are replayed, so it can't be shrunk (%v)", f.seed, r.Failure))
 	}
 	status.Clear()
-	if f.file == "" {
-		f.file = fmt.Sprintf("seed-%d.txt", f.seed)
-	}
 	after := sim.CountActions(least)
 	head := fmt.Sprintf("Seed %d%s, minimized from %d to %d actions. It fails with\n%v", f.seed, f.bugFlag(), before, after, played.Failure)
 	head = "# " + strings.ReplaceAll(strings.TrimSpace(head), "\n", "\n# ") + "\n"
@@ -100,5 +104,6 @@ func newSimReplay(sources *rebuild.Tree) *cobra.Command {
 	f.addOutput(c.Flags())
 	f.addHung(c.Flags())
 	f.addBug(c, sources, bugUsage)
+	f.addProtocol(c, sources)
 	return c
 }

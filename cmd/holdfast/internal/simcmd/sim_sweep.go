@@ -13,9 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/rebuild"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/page"
 	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/consensus/harness"
 	"github.com/holdfast-db/holdfast/sim/sweep"
 )
 
@@ -34,12 +36,13 @@ exit code is that of "holdfast sim" for the most severe failure, or 1 after an i
 
 const sweepExample = `  holdfast sim sweep figure-16-top --report out
   holdfast sim sweep mine.txt --seeds 1..1000 -o csv --report out > mine.csv
-  holdfast sim sweep group-commit-rate --param fsync=1ms --param rate=500/s,5000/s`
+  holdfast sim sweep group-commit-rate --param fsync=1ms --param rate=500/s,5000/s
+  holdfast sim sweep compare.txt --protocol ./paxos --protocol short-raft --report out`
 
 // sweepFlags are the flags of "holdfast sim sweep"; some are those of sim.
 type sweepFlags struct{ simFlags }
 
-func newSimSweep() *cobra.Command {
+func newSimSweep(sources *rebuild.Tree) *cobra.Command {
 	f := &sweepFlags{}
 	c := &cobra.Command{
 		Use: "sweep FILE", Short: "Measure a scenario over its parameters and many seeds",
@@ -58,19 +61,20 @@ func newSimSweep() *cobra.Command {
 	fs.IntVar(&f.workers, "workers", runtime.NumCPU(), "number of concurrent runs")
 	fs.Lookup("workers").DefValue = "one for each core"
 	f.addHung(fs)
+	f.addProtocol(c, sources)
 	return c
 }
 
-// paramValues reads the --param flags.
-func (f *simFlags) paramValues() (map[string]string, error) {
+// Assignments reads the values of a repeated flag, each of the form NAME=VALUE.
+func Assignments(flag string, list []string) (map[string]string, error) {
 	values := map[string]string{}
-	for _, flag := range f.params {
-		name, value, _ := strings.Cut(flag, "=")
+	for _, item := range list {
+		name, value, _ := strings.Cut(item, "=")
 		if name == "" || value == "" {
-			return nil, fmt.Errorf("--param %s has no name or no value; write NAME=VALUE", cli.Quoted(flag))
+			return nil, fmt.Errorf("%s %s has no name or no value; write NAME=VALUE", flag, cli.Quoted(item))
 		}
 		if _, twice := values[name]; twice {
-			return nil, fmt.Errorf("--param names %s twice; remove one of the two flags", cli.Quoted(name))
+			return nil, fmt.Errorf("%s names %s twice; remove one of the two flags", flag, cli.Quoted(name))
 		}
 		values[name] = value
 	}
@@ -79,9 +83,12 @@ func (f *simFlags) paramValues() (map[string]string, error) {
 
 // parseScenario reads the scenario's text with the values of --param.
 func (f *simFlags) parseScenario() (*sim.Scenario, error) {
-	values, err := f.paramValues()
+	values, err := Assignments("--param", f.params)
 	if err != nil {
 		return nil, err
+	}
+	if f.hasProtocol() {
+		return harness.ParseScenario(f.text, values, f.protocols...)
 	}
 	return sim.ParseScenarioWith(f.text, values)
 }
@@ -103,7 +110,7 @@ func (f *sweepFlags) prepare() (g *sweep.Grid, o sweep.Options, err error) {
 	if o.First, o.Last, err = f.span(); err != nil {
 		return nil, o, err
 	}
-	values, err := f.paramValues()
+	values, err := Assignments("--param", f.params)
 	if err != nil {
 		return nil, o, err
 	}
@@ -114,8 +121,8 @@ func (f *sweepFlags) prepare() (g *sweep.Grid, o sweep.Options, err error) {
 	if f.text, err = ScenarioText(f.scenario); err != nil {
 		return nil, o, err
 	}
-	if g, err = sweep.NewGrid(f.text, lists); err != nil {
-		return nil, o, fmt.Errorf("%s: %w", f.scenario, err)
+	if g, err = sweep.NewProtocolGrid(f.text, lists, f.protocols); err != nil {
+		return nil, o, f.scenarioError(err)
 	}
 	if f.report != "" {
 		err = page.Check(f.report)
@@ -129,20 +136,24 @@ func (f *sweepFlags) sweep(c *cobra.Command) error {
 		return cli.ExitWith(cli.ExitUsage, err)
 	}
 	defer runtime.KeepAlive(steadyHeap(f.workers))
-	if s, err := sim.ParseScenario(f.text); err == nil {
+	if s, err := sim.ParseScenario(f.text); err == nil && !f.hasProtocol() {
 		noteIgnoredLines(c, s)
 		noteExactTiming(c, s)
 		if s.Narrated() {
 			noteSkippedClaims(c, s.Seed, o.First, o.Last)
 		}
 	}
-	o.Measure = func(p sweep.Point, run sim.Options) sim.Result {
-		defer f.dog.watch(f.at(g, p).nameOf(run.Seed))()
-		return sim.Measure(run)
-	}
 	ctx, release := cli.UntilSignal(cli.CommandContext(c))
 	defer release()
 	context.AfterFunc(ctx, release) // a second interrupt doesn't wait for the current runs
+	o.Measure = func(p sweep.Point, run sim.Options) sim.Result {
+		defer f.dog.watch(f.at(g, p).nameOf(run.Seed))()
+		r := g.Measure(p, run)
+		if callHung(r.Failure) {
+			release()
+		}
+		return r
+	}
 	p := newSweepProgress(c, f, g, o)
 	err = g.Run(ctx, o, p.add)
 	if p.status.Clear(); err != nil {
@@ -164,7 +175,11 @@ func (f *sweepFlags) sweep(c *cobra.Command) error {
 
 // at returns the flags of "holdfast sim" for one point.
 func (f *sweepFlags) at(g *sweep.Grid, p sweep.Point) *simFlags {
-	return &simFlags{scenario: f.scenario, reseeded: true, params: g.Assignments(p)}
+	one := &simFlags{scenario: f.scenario, reseeded: true, params: g.Assignments(p)}
+	if f.hasProtocol() { // the first parameter is the protocol's name
+		one.protocolArgs, one.params = []string{f.protocolArgs[slices.Index(g.Params[0].Values, p[0])]}, one.params[1:]
+	}
+	return one
 }
 
 // present prints the summary and writes the report.
@@ -177,7 +192,7 @@ func (f *sweepFlags) present(c *cobra.Command, s *sweep.Summary) error {
 	if f.report == "" {
 		return nil
 	}
-	command := fmt.Sprintf("holdfast sim sweep %s --seeds %s%s", cli.Quoted(f.scenario), f.seeds, f.paramFlags())
+	command := fmt.Sprintf("holdfast sim sweep %s --seeds %s%s", cli.Quoted(f.scenario), f.seeds, f.protocolFlags()+f.paramFlags())
 	file, err := s.Report(f.report, strings.TrimSuffix(filepath.Base(f.scenario), ".txt"), command)
 	if err == nil {
 		fmt.Fprintf(c.ErrOrStderr(), "report: %s\n", file)
@@ -186,12 +201,7 @@ func (f *sweepFlags) present(c *cobra.Command, s *sweep.Summary) error {
 }
 
 // paramFlags repeats the --param flags, for a command line.
-func (f *simFlags) paramFlags() (text string) {
-	for _, p := range f.params {
-		text += " --param " + cli.Quoted(p)
-	}
-	return text
-}
+func (f *simFlags) paramFlags() string { return repeatFlag("--param", f.params) }
 
 // sweepProgress takes the results of a sweep.
 type sweepProgress struct {

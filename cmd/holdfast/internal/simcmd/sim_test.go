@@ -173,11 +173,11 @@ func TestUnmetMarks(t *testing.T) {
 	if err := totals.unmet(); err == nil || !strings.Contains(err.Error(), sim.Marks()[3]) {
 		t.Errorf("a mark was never hit: %v", err)
 	}
-	totals.story = true
+	totals.unmarked = true
 	if err := totals.unmet(); err != nil {
 		t.Errorf("a story isn't meant to hit them: %v", err)
 	}
-	totals.story = false
+	totals.unmarked = false
 	totals.add(&simJSON{Verdict: sim.Passed.String(), Count: all})
 	if err := totals.unmet(); err != nil {
 		t.Errorf("all marks were hit: %v", err)

@@ -31,7 +31,10 @@ decision. It offers guided lessons, and lets you inject faults yourself.
 
 Without an argument, the page opens at the first lesson. A library scenario, a scenario
 file or --seed opens that run instead, such as a failing seed, and "sandbox" opens a
-cluster without a script. The page is served on a loopback address only.`
+cluster without a script. The page is served on a loopback address only.
+
+With --protocol, the page shows your own implementation of consensus, and a failing run
+opens at its failure (docs/protocol-commands.md).`
 
 // exploreFlags are the settings of "holdfast explore".
 type exploreFlags struct {
@@ -39,6 +42,7 @@ type exploreFlags struct {
 	seed   uint64
 	bug    string
 	open   bool
+	protocolFlags
 }
 
 func newExplore() *cobra.Command {
@@ -49,13 +53,16 @@ func newExplore() *cobra.Command {
 		Example: `  holdfast explore
   holdfast explore sandbox
   holdfast explore figure-8
-  holdfast explore --seed 7`,
+  holdfast explore --seed 7
+  holdfast explore --protocol ./paxos seed-12.txt`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: cli.Run(func(c *cobra.Command, args []string) error { return f.run(c, args) }),
 	}
 	f.addPage(c.Flags())
 	c.Flags().Uint64Var(&f.seed, "seed", 0, "show the run of this seed, as in \"holdfast sim --seed\"")
 	c.Flags().StringVar(&f.bug, "bug", "", "with --seed or a scenario: show the run with this mutant, as in \"holdfast sim --bug\"; needs Go")
+	f.addProtocol(c.Flags())
+	c.MarkFlagsMutuallyExclusive("protocol", "bug")
 	c.AddCommand(newExploreFilm())
 	return c
 }
@@ -67,6 +74,12 @@ func (f *exploreFlags) addPage(fs *pflag.FlagSet) {
 }
 
 func (f *exploreFlags) run(c *cobra.Command, args []string) error {
+	if c.Flags().Changed("protocol") {
+		return f.runProtocol(c, args)
+	}
+	if err := refuseProtocolFlags(c); err != nil {
+		return err
+	}
 	fragment, err := f.fragment(args)
 	if err != nil {
 		return err

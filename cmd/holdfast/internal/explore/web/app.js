@@ -133,11 +133,13 @@ function load(wanted, run, push) {
   $("title").textContent = title;
   tales.value = place.story || "";
   paper.checked = Boolean(place.paper);
-  $("paper-switch").hidden = !place.sandbox;
+  $("paper-switch").hidden = !place.sandbox || Boolean(run.protocol);
+  tales.hidden = Boolean(run.protocol); // the lessons describe Holdfast's member
   hunting?.load(run);
   const f = new Film(run, requestOf(place));
   const atEvent = place.event ? f.moments[upTo(f.moments, place.event, (t) => f.event(t)) - 1] : undefined;
-  project(f, place.t ?? atEvent ?? f.beats[0]?.at ?? f.begins);
+  const atFailure = run.protocol && !place.sandbox ? run.failure?.at : undefined;
+  project(f, place.t ?? atEvent ?? atFailure ?? f.beats[0]?.at ?? f.begins);
   history[push ? "pushState" : "replaceState"](null, "", addressOf(here()));
 }
 
@@ -250,7 +252,7 @@ function draw() {
   const scene = {film, time, cluster: film.cluster(time), thing, selected: place.select || "", marked, hidden, highlights};
   if (moment !== drawn) {
     drawn = moment;
-    document.body.dataset.hidden = hidden.join(" ");
+    document.body.dataset.hidden = [...hidden, ...film.viewless ? ["terms", "commits"] : []].join(" ");
     document.body.classList.toggle("alone", scene.cluster.length === 1);
     panels.draw(scene, place.view);
     ring.draw(scene, drawClients(scene, actions));

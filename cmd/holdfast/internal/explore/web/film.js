@@ -49,13 +49,16 @@ export class Film {
     this.withoutRule = Boolean(run.bug) && run.bug === run.rule?.Bug;
     /** A random run has no script to stop, so the user's actions are placed by event. */
     this.random = Boolean(request.seed) || /^\s*swarm\b/m.test(run.text || "");
+    /** The run is of a protocol without a view. The logs then hold the applied commands, and there are no terms or roles. */
+    this.viewless = run.protocol?.view === false;
     this.timers = Map.groupBy(film.timers || [], (t) => t.node);
     /** @type {Map<number, Member[]>} by member, in order of time */
     this.lives = new Map();
     for (const look of film.looks || []) this.#add(look);
     this.members = [...this.lives.keys()].filter((n) => this.#matters(n)).sort((a, b) => a - b);
     /** @type {Frame[]} */
-    this.frames = (film.frames || []).filter((f) => f.kind !== "Announce" && f.kind !== "ping"); // these are not part of Raft
+    this.frames = run.protocol ? (film.frames || []).map((f) => ({...f, opaque: true}))
+      : (film.frames || []).filter((f) => f.kind !== "Announce" && f.kind !== "ping"); // these are not part of Raft
     /** @type {Note[]} those that this run shows: a story has other words for the run without its rule */
     this.notes = (film.notes || []).filter((n) => !n.rule || (n.rule === "without-rule") === Boolean(run.bug));
     /** @type {Note[]} */
@@ -132,6 +135,7 @@ export class Film {
   #last() {
     const {film, lesson, failure} = this.run;
     if (this.freeFrom < Infinity) return Math.min((this.request.until || 0) - 1, film.ends);
+    if (this.run.protocol) return film.ends;
     const narrated = lesson && !this.request.do?.length && (!failure || this.withoutRule);
     return (narrated ? this.beats : this.notes).at(-1)?.at ?? film.ends;
   }
@@ -262,7 +266,7 @@ export class Film {
  * @param {Frame} frame
  */
 export function isRoutine(frame) {
-  return frame.kind.startsWith("Heartbeat");
+  return frame.kind.includes("Heartbeat");
 }
 
 /** Reports whether a member's configuration counts the vote of a node. @param {Member} m @param {number} node */

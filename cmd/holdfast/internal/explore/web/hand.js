@@ -9,6 +9,12 @@ const MEMBERS_MAX = 9;
 
 /** @typedef {[label: string, help: string, ...steps: string[]]} Tool */
 
+/** Reports whether the run supports a tool. A user's protocol has no WAL and a fixed membership. @param {Scene} scene @param {Tool} tool */
+function supports({film}, [, , step]) {
+  const {protocol} = film.run, [verb] = step.split(" ");
+  return !protocol || (verb === "campaign" ? protocol.campaign : !["rot", "tear", "replace-disk", "add", "remove", "promote", "transfer"].includes(verb));
+}
+
 /** The actions on a member. @param {Scene} scene @param {Member} m @param {string} write a put, without its member @returns {Tool[]} */
 function memberTools({cluster}, m, write) {
   const n = m.node, leader = leaderOf(cluster), follows = leader && leader !== m;
@@ -103,9 +109,9 @@ export class Hand {
     const tool = (/** @type {Tool} */ [label, help, ...steps], /** @type {Frame | undefined} */ of) => button(`${steps.join(";")} ${of?.sent ?? ""}`, () => this.#run(steps, of), {title: help || undefined}, label);
     const link = (/** @type {Member} */ o) => button(`to-${m?.node}-${o.node}`, () => m && this.actions.select({kind: "link", a: Math.min(m.node, o.node), b: Math.max(m.node, o.node)}), {"aria-label": `Link to n${o.node}`}, `n${o.node}`);
     update($("tools"), [
-      ...own.map((t) => tool(t, frame)),
+      ...own.filter((t) => supports(scene, t)).map((t) => tool(t, frame)),
       ...cluster.length > 1 ? [button("partition", () => this.actions.mark(m ? [m.node] : []), {title: "Splits the members into two groups."}, "Partition…")] : [],
-      ...clusterTools(scene).map((t) => tool(t, undefined)),
+      ...clusterTools(scene).filter((t) => supports(scene, t)).map((t) => tool(t, undefined)),
       ...m && cluster.length > 1 ? [el("span", {class: "buttons", "data-group": true}, el("span", {class: "hint"}, "Link to"), ...cluster.filter((o) => o !== m).map(link))] : [],
       ...thing ? [] : [el("p", {class: "hint"}, "Select a member to crash or pause it, a link to cut it, or a message to drop or delay it.")],
     ]);

@@ -4,6 +4,7 @@
 /** @import {Source} from "./source.js" */
 import {$, el, update} from "./dom.js";
 import {isCut} from "./film.js";
+import {observations} from "./protocol.js";
 import {why} from "./why.js";
 import {isNotable, sentence} from "./words.js";
 
@@ -45,6 +46,10 @@ export class Inspector {
   async draw(scene) {
     this.scene = scene;
     const {thing} = scene, time = thing ? scene.time : violatedAt(scene);
+    if (scene.film.run.protocol && thing?.kind !== "link") {
+      update($("why"), observations(scene));
+      return;
+    }
     if (time === undefined || thing?.kind === "link") {
       update($("why"), thing?.kind === "link" ? linkText(scene, thing.a, thing.b) : overview(scene));
       return;

@@ -7,6 +7,7 @@ import {leaderOf, termAt} from "./film.js";
 import {named} from "./highlight.js";
 import {roleOf} from "./words.js";
 
+const VIEWLESS = "The commands that each member has applied; red marks a disagreement. Implement consensus.Viewer to see roles, terms and logs.";
 const GAP = 0.13; // between columns, rem
 const EXPANDED = 400; // the most columns after the user has expanded a gap
 
@@ -72,7 +73,7 @@ export class Logs {
     // While a deposed leader still runs, there are two leaders; selecting one shows its indexes.
     const leader = plain ? undefined : cluster.find((m) => m.up && m.role === "leader" && thing?.kind === "member" && thing.node === m.node) || leaderOf(cluster);
     const width = $("logs").clientWidth / parseFloat(getComputedStyle(document.documentElement).fontSize), narrow = plain || width < 30;
-    const head = plain ? 4.8 : narrow ? 4.4 : 8.3, numbers = narrow ? 0 : 2.3;
+    const head = plain ? 4.8 : narrow ? 4.4 : 8.3, numbers = narrow || film.run.protocol ? 0 : 2.3;
     const room = Math.max(9, width - head - 2 * numbers - 5 * GAP - (film.reconfigures ? 6 : 0));
     /** @type {Map<number, number>} */
     const widths = new Map([[0, 1]]);
@@ -81,7 +82,7 @@ export class Logs {
     const wanted = [...highlighted, ...thing?.kind === "entry" && thing.index <= Math.max(...cluster.map(lastOf)) ? [thing.index] : [], ...leader?.progress?.flatMap((p) => (p.match ? [p.next, p.match + 1] : [p.next])) || []];
     const columns = columnsOf(cluster, wanted, this.expanded ? Infinity : room, widthOf);
     const template = `${head}rem auto ${columns.map((i) => (i ? `minmax(${widthOf(i)}rem, ${Math.max(3.8, 1.25 * widthOf(i))}rem)` : "1rem")).join(" ")} minmax(0, 1fr) repeat(2, ${numbers}rem)`;
-    const progress = (/** @type {(string | Node)[]} */ cells) => (narrow ? [] : cells.map((c, i) => el("span", {class: "number", style: `grid-column:${columns.length + 4 + i}`}, c)));
+    const progress = (/** @type {(string | Node)[]} */ cells) => (!numbers ? [] : cells.map((c, i) => el("span", {class: "number", style: `grid-column:${columns.length + 4 + i}`}, c)));
     const header = el("div", {class: "indexes", "data-group": true}, el("span", {}, film.reconfigures ? "" : "log index"), el("small", {}, film.reconfigures ? "voters" : ""),
       ...columns.map((i) => (i ? el("span", {}, String(i)) : button("expand", () => this.#expand(), {title: "Show all entries", "aria-label": "Show all entries"}, "⋯"))),
       ...progress([el("small", {}, "match"), el("small", {}, "next")]));
@@ -89,11 +90,11 @@ export class Logs {
       const p = leader?.progress?.find((p) => p.node === m.node);
       const mark = (/** @type {number} */ index, /** @type {string} */ sign) => (columns.includes(index) && index ? [el("span", {class: "mark", style: `grid-column:${columns.indexOf(index) + 3}`}, sign)] : []);
       return el("div", {class: `row ${m.up ? m.role : "down"}`, role: "group", "aria-label": `Log of n${m.node}`, "data-node": m.node, "data-group": true, ...named(`log ${m.node}`)},
-        this.#head(m, cluster), el("span", {class: "config", ...named(film.reconfigures && "voters")}, ...film.reconfigures ? configOf(m) : []), ...this.#entries(scene, m, columns),
+        this.#head(m, scene), el("span", {class: "config", ...named(film.reconfigures && "voters")}, ...film.reconfigures ? configOf(m) : []), ...this.#entries(scene, m, columns),
         ...p ? [...mark(p.match, "●"), ...mark(p.next, "▲"), ...progress([String(p.match), String(p.next)])] : []);
     });
     const grid = el("div", {class: `grid${cluster.length > 5 ? " many" : cluster.length < 4 ? " few" : ""}`, "data-group": true}, header, ...rows);
-    update($("logs"), [grid, legend(cluster, leader)]);
+    update($("logs"), [grid, film.viewless ? el("p", {class: "key"}, VIEWLESS) : legend(cluster, leader)]);
     /** @type {HTMLElement} */ ($("logs").firstElementChild).style.gridTemplateColumns = template;
   }
 
@@ -102,14 +103,15 @@ export class Logs {
     this.actions.redraw();
   }
 
-  /** @param {Member} m @param {Member[]} cluster */
-  #head(m, cluster) {
+  /** @param {Member} m @param {Scene} scene */
+  #head(m, {film, cluster}) {
+    const state = film.viewless ? `applied ${m.applied}` : `term ${m.term}${m.up ? `, commit ${m.commit}` : ""}`;
     return button(`log-${m.node}`, () => this.actions.select({kind: "member", node: m.node}), {class: "who", tabindex: -1},
-      el("b", {}, `n${m.node} `), el("span", {"data-part": "roles"}, m.paused ? "paused" : roleOf(m, cluster)), el("small", {"data-part": "details"}, `term ${m.term}${m.up ? `, commit ${m.commit}` : ""}`));
+      el("b", {}, `n${m.node} `), el("span", {"data-part": "roles"}, m.paused ? "paused" : roleOf(m, cluster)), el("small", {"data-part": "details"}, state));
   }
 
   /** @param {Scene} scene @param {Member} m @param {number[]} columns */
-  #entries({film, selected}, m, columns) {
+  #entries({film, cluster, selected}, m, columns) {
     const compacted = columns.findLastIndex((i) => i > 0 && i < m.first) + 1;
     const cells = compacted ? [el("span", {class: "snapshot", ...named("discarded"), style: `grid-column:3/span ${compacted}`, title: `Entries up to ${m.first - 1} are compacted: a snapshot holds their result`}, "compacted", el("br"), `up to ${m.first - 1}`)] : [];
     const last = columns.findLast((i) => termAt(m, i));
@@ -118,9 +120,11 @@ export class Logs {
       if (!index && k >= compacted && (columns[k - 1] ?? 0) < lastOf(m)) cells.push(el("span", {class: "gap", style}, "⋯"));
       if (!term) return;
       const [state, sign, words] = stateOf(m, index), label = film.label(index, term);
-      const text = {"": "no-op", members: "config", command: "cmd"}[label] ?? label, title = `entry ${index}, term ${term}, ${text}: ${words}`;
+      const text = {"": "no-op", members: "config", command: "cmd"}[label] ?? label;
+      const title = film.viewless ? `index ${index}, ${text}: applied` : `entry ${index}, term ${term}, ${text}: ${words}`;
+      const disputed = film.viewless && cluster.some((o) => termAt(o, index) && termAt(o, index) !== term);
       cells.push(button(key, () => this.actions.select({kind: "entry", node: m.node, index}), {
-        class: `entry ${state} term-${term % 7}`, style, tabindex: index === last ? 0 : -1, "aria-pressed": String(selected === key), "aria-label": title, title,
+        class: `entry ${state}${disputed ? " disputed" : ""} term-${term % 7}`, style, tabindex: index === last ? 0 : -1, "aria-pressed": String(selected === key), "aria-label": title, title,
         ...named(`entry ${index}`, `entry ${index} on ${m.node}`),
       }, el("i", {"data-part": "terms"}, String(term)), el("span", {"data-part": "commits"}, sign), el("b", {class: text === label ? undefined : "internal"}, text)));
     });

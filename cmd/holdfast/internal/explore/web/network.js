@@ -37,13 +37,13 @@ function sides(nodes, network) {
 /** What a recovering member waits for, by its reason code. @type {Record<string, string>} */
 const AWAITS = {starting: "checks with peers for 5 s", rejoining: "needs a quorum to rejoin", repairing: "needs copies from peers"};
 
-/** The second line of a member's label: a fault, or its part in an election. @param {Member} m @param {Member[]} cluster */
-function detail(m, cluster) {
+/** The second line of a member's label: a fault, or its part in an election. @param {Member} m @param {Member[]} cluster @param {boolean} counted the film has the votes that candidates have counted */
+function detail(m, cluster, counted) {
   if (!m.up) return AWAITS[m.awaits || ""] || "";
   if (m.paused) return roleOf(m, cluster);
   if (m.snapshotFrom) return "receiving snapshot";
-  if (m.role === "candidate" && !m.granted?.includes(m.node)) return "syncing term";
-  if (m.role?.endsWith("candidate")) {
+  if (counted && m.role === "candidate" && !m.granted?.includes(m.node)) return "syncing term";
+  if (counted && m.role?.endsWith("candidate")) {
     const granted = m.granted || [], count = (/** @type {number[]} */ voters) => `${voters.filter((v) => granted.includes(v)).length}/${voters.length}`;
     return `${m.role === "candidate" ? "votes" : "pre-votes"} ${[m.oldVoters, m.voters].filter((v) => v !== undefined).map(count).join(", ")}`;
   }
@@ -84,20 +84,20 @@ export class Ring {
       class: "side", "stroke-width": 2 * layout.outer + 2.5, "data-members": names(g), d: `M${g.map((n) => `${this.#at(n).x} ${this.#at(n).y}`).join("L")}Z`,
     })));
     update(this.layers.links, cluster.flatMap((a, i) => cluster.slice(i + 1).map((b) => this.#link(a, b, network, selected))));
-    update(this.layers.members, cluster.map((m) => this.#member(m, cluster, network, marked ? marked.includes(m.node) : selected === `member-${m.node}`)));
+    update(this.layers.members, cluster.map((m) => this.#member(m, scene, network, marked ? marked.includes(m.node) : selected === `member-${m.node}`)));
     this.routes.draw(scene, layout, asks);
   }
 
-  /** @param {Member} m @param {Member[]} cluster @param {Network} network @param {boolean} pressed */
-  #member(m, cluster, network, pressed) {
-    const role = m.paused ? "paused" : roleOf(m, cluster), more = detail(m, cluster), at = this.#at(m.node);
+  /** @param {Member} m @param {Scene} scene @param {Network} network @param {boolean} pressed */
+  #member(m, {film, cluster}, network, pressed) {
+    const role = m.paused ? "paused" : roleOf(m, cluster), more = detail(m, cluster, !film.run.protocol), at = this.#at(m.node);
     const cut = cluster.map((o) => o.node).filter((o) => isCut(network, m.node, o));
     // The label moves away from the center, and so from the neighbor's timer.
     const label = el("span", {class: "role", "data-part": "roles", style: `margin-left:${((at.x - 50) / 12).toFixed(2)}cqw`},
       el("span", {}, role), el("small", {"data-part": "terms"}, more));
     return button(`member-${m.node}`, () => this.actions.select({kind: "member", node: m.node}), {
       class: `member ${m.up ? role : "down"} term-${m.term % 7}${this.layout.isUpper(m.node) ? " upper" : ""}`, style: placed(at), "aria-pressed": String(pressed), ...named(`member ${m.node}`),
-      "aria-label": [`n${m.node}`, role, `term ${m.term}`, more, cut.length ? `can't send to ${names(cut)}` : ""].filter(Boolean).join(", "),
+      "aria-label": [`n${m.node}`, role, film.viewless ? "" : `term ${m.term}`, more, cut.length ? `can't send to ${names(cut)}` : ""].filter(Boolean).join(", "),
     }, el("b", {}, `n${m.node}`), el("span", {class: "term", "data-part": "terms", style: `--digits:${String(m.term).length}`}, "term", el("b", {}, String(m.term))), label);
   }
 

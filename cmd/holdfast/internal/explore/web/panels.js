@@ -61,7 +61,7 @@ export class Panels {
   draw(scene, chosen) {
     const {film, time, cluster, thing} = scene, storage = storageViews(film);
     const notes = film.notes.filter((n) => n.kind === "view"), scripted = notes.findLast((n) => n.at <= time) || notes[0];
-    const tabs = [{name: "logs", label: "Logs"}, ...storage, {name: "events", label: "Events"}, {name: "replay", label: "Replay"}, ...this.hunt ? [{name: "hunt", label: "Bug hunt"}] : []];
+    const tabs = [{name: "logs", label: "Logs"}, ...storage, {name: "events", label: "Events"}, {name: "replay", label: "Replay"}, ...this.hunt && !film.run.protocol ? [{name: "hunt", label: "Bug hunt"}] : []];
     const view = [chosen, scripted?.what].find((name) => tabs.some((t) => t.name === name)) || "logs", stores = storage.some((t) => t.name === view);
     const node = (thing && "node" in thing ? thing.node : scripted?.node) || leaderOf(cluster)?.node || cluster[0]?.node || 1;
     const members = cluster.map((m) => button(`of-${m.node}`, () => this.actions.select({kind: "member", node: m.node}), {"aria-pressed": String(m.node === node)}, `n${m.node}`));

@@ -58,7 +58,7 @@ export class Story {
   draw(film, time, playing, more) {
     const {run, beats, request} = film, changed = time >= this.changedAt, over = time >= film.ends;
     const step = changed ? 0 : upTo(beats, time, (b) => b.at), beat = beats[step - 1], narrated = beats.length > 0 && !changed;
-    setText($("tell"), changed ? stopped(film) : beat ? beat.text : request.sandbox ? (request.paper ? PAPER : SANDBOX) : introduction(film));
+    setText($("tell"), changed ? stopped(film) : beat ? beat.text : request.sandbox && !run.protocol ? (request.paper ? PAPER : SANDBOX) : introduction(film));
     // A step's text describes one moment. At other moments it is dimmed.
     $("tell").classList.toggle("past", Boolean(beat) && time !== beat.at);
     this.open = beat?.answers && time === beat.at && !this.given.has(beat) ? beat : undefined;
@@ -98,6 +98,8 @@ function stopped({freeFrom, run}) {
 /** The text before the first step of the narration, or of a run without narration. @param {Film} film */
 function introduction({run, request}) {
   if (run.lesson) return run.title;
+  if (run.protocol && request.sandbox) return "Select a member or click a link to inject a fault. Rewind and act again to start another branch.";
+  if (run.protocol && run.failure) return "The run ends at a failed check. Press ← to step back through the events that led to the failure.";
   if (request.seed) return run.failure ? "A check fails in this random run. A red mark on the timeline shows the failure, and playback stops there." : "This run has random settings, clients and faults.";
   return run.about ? `About this scenario: ${run.about.split("\n\n")[0].replaceAll("\n", " ")}` : run.title;
 }

@@ -48,6 +48,7 @@
  * @property {number} [entries]
  * @property {boolean} [refuses]
  * @property {string} [entry]
+ * @property {boolean} [opaque] the message is of a user's protocol, so its meaning is unknown
  */
 
 /**
@@ -113,6 +114,7 @@
  * @property {boolean} [more] the run goes on after the film
  * @property {string} verdict
  * @property {string} summary
+ * @property {{name: string, view: boolean, campaign: boolean}} [protocol] the protocol that replaces Holdfast's member
  * @property {{at: number, node?: number, check: string, text: string}} [failure]
  * @property {string} command
  * @property {Film} film

@@ -22,8 +22,16 @@ const MESSAGES = {
   damaged: ["?", "lost", "Corrupted message"],
 };
 
+/** The symbol of a user's message is made of the capitals and digits in its name. @param {Frame} f */
+function opaqueMessage({kind, arrives}) {
+  const reply = /(Reply|Resp|Response|Ack|O[Kk])$/.test(kind), lost = arrives < 0;
+  const symbol = (kind.replace(/[^A-Z\d]/g, "") || kind).slice(0, 3);
+  return {symbol, style: `${reply ? "reply" : ""}${lost ? " lost" : ""}`, name: `${kind}${lost ? " (lost)" : ""}`};
+}
+
 /** How a message is drawn and named. @param {Frame} f */
 export function messageOf(f) {
+  if (f.opaque) return opaqueMessage(f);
   const request = f.kind.replace(/Reply$|-reply$/, ""), reply = request !== f.kind, lost = f.arrives < 0;
   const [symbol, style, name] = MESSAGES[request] || ["·", "", request];
   const answers = style === "vote" ? ["granted", "refused"] : style === "append" ? ["accepted", "rejected"] : ["response", "refused"];

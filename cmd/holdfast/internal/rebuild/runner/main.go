@@ -38,11 +38,11 @@ func main() {
 
 func perform(job string, input *json.Decoder) (any, error) {
 	if job == "film" {
-		var request explore.Request
+		var request explore.Job
 		if err := input.Decode(&request); err != nil {
 			return nil, err
 		}
-		return explore.Play(&request)
+		return request.Play()
 	}
 	var run rebuild.Run
 	if err := input.Decode(&run); err != nil {

@@ -1,5 +1,6 @@
-// Command simulator is `holdfast sim` alone. `holdfast sim --bug` compiles it with a mutant. An error is written to a
-// file, so that the parent process reports it, once.
+// Command simulator is `holdfast sim` alone. `holdfast sim --bug` compiles it with a mutant, and --protocol with
+// users' packages. An error is written to a file, so that the parent process reports it, once. The file is empty
+// after a success, and missing if the simulated code has ended the process.
 //
 //	simulator ERROR-FILE [ARGUMENT...]
 package main
@@ -7,6 +8,7 @@ package main
 import (
 	"log"
 	"os"
+	"runtime/debug"
 
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/simcmd"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -16,13 +18,18 @@ func main() {
 	if len(os.Args) < 2 {
 		log.Fatal("usage: simulator ERROR-FILE [ARGUMENT...]")
 	}
+	debug.SetMaxStack(64 << 20) // endless recursion fails before it fills the memory
 	c := simcmd.New(nil)
+	c.SetOut(os.Stdout)
+	os.Stdout = os.Stderr // text that the simulated code prints must not mix with JSON or CSV
 	c.SilenceUsage, c.SilenceErrors = true, true
 	c.SetArgs(os.Args[2:])
+	text, code := "", 0
 	if err := c.Execute(); err != nil {
-		if err := os.WriteFile(os.Args[1], []byte(err.Error()), 0o600); err != nil {
-			log.Print(err)
-		}
-		os.Exit(cli.ExitCode(err))
+		text, code = err.Error(), cli.ExitCode(err)
 	}
+	if err := os.WriteFile(os.Args[1], []byte(text), 0o600); err != nil {
+		log.Print(err)
+	}
+	os.Exit(code)
 }
