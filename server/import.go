@@ -29,6 +29,20 @@ type ImportOptions struct {
 	AllowFewerMembers bool
 	// Progress, if not nil, receives a line at the start of each phase.
 	Progress io.Writer
+	// Point, if not nil, supplies the data. The file name is then the name of the archive.
+	Point *ArchivePoint
+}
+
+// ArchivePoint is a state that was replayed from the archive of a continuous backup.
+type ArchivePoint struct {
+	// Write stores the state as an etcd database in a new file. It is called at most once.
+	Write func(database string) error
+	// Flags select the same point in the command that repeats an interrupted restore.
+	Flags string
+	// RevisionMax is the highest revision in the archive. A restored cluster continues above it.
+	RevisionMax int64
+	// OneMember, if not nil, is the error for a cluster of several members, which might not all restore the same point.
+	OneMember error
 }
 
 // ImportSnapshot makes the data directory of a member of a new cluster from an

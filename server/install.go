@@ -95,6 +95,9 @@ func newInstallation(command string, cfg Config, file string, o ImportOptions) (
 	if err != nil {
 		return nil, err
 	}
+	if p := o.Point; p != nil && p.OneMember != nil && len(set.Initial.Members) > 1 {
+		return nil, p.OneMember
+	}
 	dirs := DataDirs{Data: filepath.Clean(set.DataDir), Log: filepath.Clean(set.WALDir)}
 	in := &installation{command: command, file: file, options: o, set: set, fs: set.Seams.FS, dirs: dirs.list()}
 	if in.fs == nil {
@@ -223,6 +226,9 @@ func (in *installation) prepareWithFloor() (r Restored, err error) {
 		return r, err
 	}
 	earlier := DataDirs{Data: in.set.DataDir, Log: in.set.WALDir}.earlierRevision(in.fs)
+	if p := in.options.Point; p != nil {
+		earlier = max(earlier, p.RevisionMax)
+	}
 	debug.FreeOSMemory() // the snapshot's content is loaded next
 	in.revisionFloor = floorAbove(earlier, time.Now())
 	r.Imported, err = in.prepare()
@@ -244,7 +250,7 @@ func (in *installation) prepare() (got Imported, err error) {
 	defer os.RemoveAll(scratch)
 	database := filepath.Join(scratch, "db")
 	in.progress("unpacking the file (1/3)")
-	if err := interchange.Unwrap(in.file, database, in.options.Unchecked); err != nil {
+	if err := in.unpack(database); err != nil {
 		return got, err
 	}
 	former, err := in.checkClusterSize(database)
@@ -254,6 +260,14 @@ func (in *installation) prepare() (got Imported, err error) {
 	got, err = in.build(database, in.set.Member, in.set.Cluster, in.set.Initial)
 	got.FormerVoters = former
 	return got, err
+}
+
+func (in *installation) unpack(database string) error {
+	if p := in.options.Point; p != nil {
+		defer debug.FreeOSMemory() // the replayed state is loaded again from the database
+		return p.Write(database)
+	}
+	return interchange.Unwrap(in.file, database, in.options.Unchecked)
 }
 
 // build writes a member with the content of a database into recovery.Prepared.

@@ -91,6 +91,9 @@ func (in *installation) commandLine() string {
 			words = append(words, flags)
 		}
 	}
+	if p := in.options.Point; p != nil {
+		words = append(words, p.Flags)
+	}
 	add(set.WALDir != set.DataDir, "--wal-dir="+shellPath(set.WALDir))
 	add(set.Name != preset.Name, "--name="+reason.ShellWord(set.Name))
 	add(set.InitialAdvertisePeerURLs != preset.InitialAdvertisePeerURLs, "--initial-advertise-peer-urls="+reason.ShellWord(set.InitialAdvertisePeerURLs))

@@ -22,6 +22,7 @@ func Register(s grpc.ServiceRegistrar, svc *Service) {
 	pb.RegisterAuthServer(s, authServer{Service: svc})
 	v3lockpb.RegisterLockServer(s, lockServer{Service: svc})
 	v3electionpb.RegisterElectionServer(s, electionServer{Service: svc})
+	s.RegisterService(&archiveService, svc)
 	healthpb.RegisterHealthServer(s, healthServer{health.NewServer(), svc}) // SERVING for the service "", like etcd
 }
 

@@ -9,6 +9,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-db/holdfast/internal/feed"
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 	"github.com/holdfast-db/holdfast/server/auth"
@@ -63,6 +64,8 @@ var rules = map[string]rule{
 	pb.Maintenance_Snapshot_FullMethodName:   admins,
 	pb.Maintenance_MoveLeader_FullMethodName: admins,
 	pb.Maintenance_Downgrade_FullMethodName:  admins,
+
+	feed.FullMethod: admins,
 
 	pb.Auth_AuthEnable_FullMethodName:           admins,
 	pb.Auth_AuthDisable_FullMethodName:          admins,

@@ -385,6 +385,11 @@ type (
 type (
 	// ReadLocalEvent requests a view of the currently applied state (a serializable read).
 	ReadLocalEvent struct{ Request *Request }
+	// InspectEvent makes the apply actor call Inspect between two entries, with the state and the metadata that a
+	// snapshot of the state would have. Inspect must not block, change the state or retain the state.
+	InspectEvent struct {
+		Inspect func(*state.State, raft.SnapshotMeta)
+	}
 	// WatchOpenEvent opens a client's watch stream. Sink is called by the apply
 	// actor and must not block.
 	WatchOpenEvent struct {

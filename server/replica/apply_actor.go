@@ -105,6 +105,8 @@ func (a *Apply) Step(ev Event, out *Output) {
 	case ReadLocalEvent:
 		a.readUntil = a.now + uint64(10*a.cfg.ElectionTicks)
 		ev.Request.Done(Reply{View: a.state.View(), Term: raft.Term(a.state.AppliedTerm())})
+	case InspectEvent:
+		ev.Inspect(a.state, a.snapshotMeta())
 	case JobDoneEvent:
 		ev.Job.Finish(ev.Err, out)
 	default:
@@ -376,12 +378,15 @@ func (a *Apply) restore(ev restoreEvent, out *Output) {
 
 // beginSnapshot starts a job that writes the currently applied state to a snapshot file.
 func (a *Apply) beginSnapshot(out *Output) {
-	meta := raft.SnapshotMeta{
+	a.snapshotAt = a.state.Store().Written()
+	out.Jobs = append(out.Jobs, a.snapshot(a.state, a.snapshotMeta()))
+}
+
+func (a *Apply) snapshotMeta() raft.SnapshotMeta {
+	return raft.SnapshotMeta{
 		Last:   raft.EntryID{Term: raft.Term(a.state.AppliedTerm()), Index: raft.Index(a.state.AppliedIndex())},
 		Config: a.config, Stamps: a.stamps,
 	}
-	a.snapshotAt = a.state.Store().Written()
-	out.Jobs = append(out.Jobs, a.snapshot(a.state, meta))
 }
 
 // State returns the state machine, for inspection between events. Only the apply actor's goroutine may use it.

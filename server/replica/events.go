@@ -187,6 +187,7 @@ func (leadEvent) actor() ActorID            { return ToApply }
 func (snapshotEvent) actor() ActorID        { return ToApply }
 func (continueEvent) actor() ActorID        { return ToApply }
 func (ReadLocalEvent) actor() ActorID       { return ToApply }
+func (InspectEvent) actor() ActorID         { return ToApply }
 func (WatchOpenEvent) actor() ActorID       { return ToApply }
 func (WatchCreateEvent) actor() ActorID     { return ToApply }
 func (WatchCancelEvent) actor() ActorID     { return ToApply }

@@ -64,3 +64,12 @@ func replayEntry(s *state.State, meta *raft.SnapshotMeta, e *raft.Entry) error {
 	meta.Config = raft.ConfigAt{At: e.ID(), Config: config}
 	return s.ApplyConfig(uint64(e.Index), uint64(e.Term), membershipAt(e.Index, config), noReply)
 }
+
+// Replay applies the committed entry e to the state s outside a running member. It calls after for each of the entry's
+// commands, as [state.State.Replay] does.
+func Replay(s *state.State, e *raft.Entry, after func(*state.Encoded, *state.Result)) error {
+	if e.Type == raft.EntryCommand {
+		return s.Replay(uint64(e.Index), uint64(e.Term), e.Data, after)
+	}
+	return replayEntry(s, &raft.SnapshotMeta{}, e)
+}

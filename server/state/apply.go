@@ -36,6 +36,25 @@ func (s *State) Apply(index, term uint64, data []byte, reply func(RequestID, *Re
 	return nil
 }
 
+// Replay is like [State.Apply], but calls after for every command, including a command without a request ID. A View
+// that is taken during that call shows the state between two commands of the entry.
+func (s *State) Replay(index, term uint64, data []byte, after func(*Encoded, *Result)) error {
+	s.begin(index, term)
+	if len(data) == 0 {
+		return nil
+	}
+	batch := OpenBatch(data)
+	for batch.Next() {
+		result, err := s.applyCommand(&batch.Command)
+		if err != nil {
+			return err
+		}
+		s.view = nil
+		after(&batch.Command, result)
+	}
+	return batch.Err()
+}
+
 // applyCommand decodes and runs one command, unless the command is a duplicate, is blocked by an alarm, or lacks
 // permission. Those rejections are reported in Result.Err; the error result is only for a command that can't be
 // decoded. Even a rejected command's request ID is recorded as applied, so that a duplicate can't succeed later.

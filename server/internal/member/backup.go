@@ -34,11 +34,16 @@ func (m *Member) Backup(ctx context.Context) (api.Backup, error) {
 		m.log.Warn("cannot create a backup", "error", err.Error())
 		return nil, err
 	}
-	return newSpillingBackup(database, spillOptions{
+	return m.boundBackup(database, view.Bytes()), nil
+}
+
+// boundBackup limits the memory that a slow reader of db can keep in use. stateBytes is the size of the state.
+func (m *Member) boundBackup(db database, stateBytes int64) *spillingBackup {
+	return newSpillingBackup(db, spillOptions{
 		dir: m.set.DataDir, retainedMax: cmp.Or(m.set.Quota(), settings.DefaultQuotaBytes) / 8,
 		inUse: &m.published.backupSpilled, spilled: m.reportSpill,
-		freeBytes: platform.FreeBytes, reserve: spillWALReserve + view.Bytes(),
-	}), nil
+		freeBytes: platform.FreeBytes, reserve: spillWALReserve + stateBytes,
+	})
 }
 
 // spillWALReserve is the disk space that must stay free for the WAL when a slow backup is written to a temporary
