@@ -60,6 +60,10 @@ var figures = []figure{
 		command: goBench + "'^BenchmarkFirstScreen$/(flat|wide)' -benchtime 5x ./cmd/holdfast/internal/console",
 		blocks:  []renderer{consoleTable},
 	}, {
+		name: "archive", page: "docs/archive.md", takes: "2 min", needs: idle,
+		command: goBench + ". -benchtime 1x ./cmd/holdfast/internal/archive",
+		blocks:  []renderer{archiveTable},
+	}, {
 		// Exit code 1 means that the simulator missed some rows. The table publishes those misses.
 		name: "calibration", page: "docs/batching.md", takes: "3 min", needs: idle, disk: memoryDir(),
 		command: `go build -o "$OUT/policy" ./examples/policy

@@ -101,6 +101,23 @@ func consoleTable(o *output) string {
 	return t.Markdown()
 }
 
+func archiveTable(o *output) string {
+	cpu := func(clients string) string {
+		name := "BenchmarkMembersCPU/clients=" + clients
+		alone, followed := o.benchmark(name, "µs/put-alone"), o.benchmark(name, "µs/put-followed")
+		return fmt.Sprintf("%.1f → %.1f µs (%+.1f %%)", alone, followed, 100*(followed/alone-1))
+	}
+	t := page.Table{Left: 1, Head: []string{"cost", "measured", "limit"}, Rows: [][]string{
+		{"three members' CPU time per put, without and with a follower, 1 client", cpu("1"), "+10 %"},
+		{"the same, 64 clients", cpu("64"), "+10 %"},
+		{"a day of one put a second, without bases", fmt.Sprintf("%.1f MiB", o.benchmark("BenchmarkDay", "MiB/day")), "20 MiB"},
+		{"replay of that day, changes per CPU-second", grouped(int(o.benchmark("BenchmarkDay", "changes/CPU-s"))), "100,000"},
+		{"the follower's peak memory after 128 and 512 MiB of 16 KiB puts", fmt.Sprintf("%.0f → %.0f MiB",
+			o.benchmark("BenchmarkFollowerMemory", "MiB-early"), o.benchmark("BenchmarkFollowerMemory", "MiB-late")), "+30 %"},
+	}}
+	return t.Markdown()
+}
+
 func zookeeperTable(o *output) string {
 	t := page.Table{Left: 1, Head: []string{"request", "1 client", "100 clients", "1000 clients"}}
 	for _, request := range []string{"create", "set", "get, possibly stale"} {

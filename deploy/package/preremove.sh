@@ -9,5 +9,5 @@ remove | 0) ;;
 esac
 
 if [ -d /run/systemd/system ]; then
-	systemctl --no-reload disable --now holdfast
+	systemctl --no-reload disable --now holdfast holdfast-archive
 fi

@@ -104,7 +104,7 @@ func TestInstallation(t *testing.T) {
 	restarted := "for i in $(seq 100); do [ $(systemctl show -P NRestarts holdfast) != 0 ] && systemctl is-active holdfast && break; sleep 0.2; done; "
 	for _, step := range []struct{ name, script, prints string }{
 		{"an installation starts nothing", install + "[ $(systemctl is-active holdfast) = inactive ]", "the service was not started"},
-		{"the unit is sound", "systemd-analyze verify holdfast.service", ""},
+		{"the unit is sound", "systemd-analyze verify holdfast.service holdfast-archive.service", ""},
 		{"its user can import data before the first start", "cd /tmp; holdfast --data-dir a & other=$!; until holdfast put a 0; do sleep 0.2; done; holdfast export a.db; kill $other; wait $other || true; " +
 			"chmod 644 a.db; setpriv --reuid holdfast --regid holdfast --clear-groups holdfast import a.db --config-file /etc/holdfast/holdfast.yaml", "1 key,"},
 		{"the member serves as a user of its own", "systemctl enable --now holdfast; holdfast put a 1; stat -c %U /proc/$(systemctl show -P MainPID holdfast)", "holdfast"},

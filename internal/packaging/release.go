@@ -47,6 +47,7 @@ func newRelease(source, binary, system, arch string, texts []file) (*release, er
 	}{
 		{binary, file{installed: "/usr/bin/holdfast", archived: "holdfast", mode: 0o755}},
 		{filepath.Join(r.scripts, "holdfast.service"), file{installed: "/usr/lib/systemd/system/holdfast.service", archived: "holdfast.service", mode: 0o644}},
+		{filepath.Join(r.scripts, "holdfast-archive.service"), file{installed: "/usr/lib/systemd/system/holdfast-archive.service", archived: "holdfast-archive.service", mode: 0o644}},
 		{filepath.Join(r.scripts, "holdfast.yaml"), file{installed: "/etc/holdfast/holdfast.yaml", archived: "holdfast.yaml", mode: 0o644, settings: true}},
 	} {
 		if f.content, err = os.ReadFile(f.from); err != nil {
@@ -72,7 +73,7 @@ func newRelease(source, binary, system, arch string, texts []file) (*release, er
 // forSystem drops the files that a system has no use for, and gives the binary the name that the system needs.
 func forSystem(system string, files []file) (kept []file) {
 	for _, f := range files {
-		forService := f.archived == "holdfast.service" || f.settings // the settings name paths of Linux
+		forService := strings.HasSuffix(f.archived, ".service") || f.settings // the settings name paths of Linux
 		forUnix := strings.HasPrefix(f.archived, "man/") || strings.HasPrefix(f.archived, "completions/")
 		if system != "linux" && forService || system == "windows" && forUnix {
 			continue

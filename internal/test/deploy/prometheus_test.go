@@ -36,7 +36,7 @@ func build(t *testing.T, dir, pkg string) string {
 
 func TestRules(t *testing.T) {
 	promtool := build(t, ".", "github.com/prometheus/prometheus/cmd/promtool")
-	for _, args := range [][]string{{"check", "rules", "rules.yaml"}, {"test", "rules", "rules_test.yaml"}} {
+	for _, args := range [][]string{{"check", "rules", "rules.yaml", "archive-rules.yaml"}, {"test", "rules", "rules_test.yaml", "archive-rules_test.yaml"}} {
 		cmd := exec.Command(promtool, args...)
 		cmd.Dir = "../../../deploy/prometheus"
 		if out, err := cmd.CombinedOutput(); err != nil {

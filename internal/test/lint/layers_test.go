@@ -20,6 +20,7 @@ var upward = map[string]rule{
 	"internal/model/mvccmodel": {[]string{"mvcc"}, "an oracle for the tests of mvcc and for sim; it shares only types with mvcc"},
 	"internal/model/authmodel": {[]string{"server/auth"}, "an oracle for the tests of server/auth and for sim; it shares only types with server/auth"},
 	"internal/batching":        {[]string{"raft", "wal", "server/batch"}, "server, sim and bench all use it, and only server could import server/internal"},
+	"internal/feed":            {[]string{"raft"}, "server and cmd both use it, and cmd can't import server/internal"},
 	"internal/setaside":        {[]string{"wal"}, "server and cmd both use it, and cmd can't import server/internal"},
 }
 

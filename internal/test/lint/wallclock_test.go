@@ -23,6 +23,7 @@ var wallClocks = map[string]string{
 	"internal/pki/authority.go":                 "`holdfast cert` dates what it signs, as X.509 asks",
 	"server/internal/machine/machine_linux.go":  "compares two file times, which have no monotonic reading",
 	"cmd/holdfast/internal/simulate/torture.go": "a seed, printed",
+	"cmd/holdfast/internal/archive/format.go":   "an archive dates its entries; their order comes from the log, and retention also needs the monotonic clock",
 	"sim/mutants/main.go":                       "which day it is, to choose the sample of mutants",
 }
 

@@ -47,9 +47,10 @@ type backupResult struct {
 func newBackup() *cobra.Command {
 	var f conn.ClientFlags
 	var keep int
+	var continuous followFlags
 	cmd := &cobra.Command{
 		Use:   "backup DIR",
-		Short: "Save a verified, timestamped snapshot and rotate older backups",
+		Short: "Save and rotate verified snapshots, or archive every change",
 		Long: `Save a snapshot of the cluster to a timestamped file in DIR and verify it. Only then are
 older backups removed, keeping the newest --keep; other files in DIR are not touched. The
 snapshot contains every write that was acknowledged before the command started.
@@ -60,17 +61,25 @@ before the revision went backwards. Delete those files when you no longer need t
 The command is meant for cron: it prints one line and exits with 0 only after saving a valid
 backup. It exits with 69 if no member with a quorum is reachable, 65 if the file is damaged,
 and 1 if the backup was saved but its revision is lower than the previous backup's.
-"holdfast restore" restores a cluster from a backup.`,
+"holdfast restore" restores a cluster from a backup.` + followHelp,
 		Example: `  holdfast backup /var/backups/holdfast
-  holdfast backup --keep 48 --endpoints 10.0.0.1:2379,10.0.0.2:2379 /mnt/backups`,
+  holdfast backup --keep 48 --endpoints 10.0.0.1:2379,10.0.0.2:2379 /mnt/backups
+  holdfast backup --follow /var/backups/archive --keep-for 14d`,
 		Args: cli.ExactArgs(1),
 	}
 	f.Bind(cmd)
+	continuous.bind(cmd)
 	cmd.Flags().IntVar(&keep, "keep", 7, "number of backups to keep in DIR (0: all)")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
 		p, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
 		if err != nil {
 			return err
+		}
+		if err := continuous.check(cmd); err != nil {
+			return cli.ExitWith(cli.ExitUsage, err)
+		}
+		if continuous.follow {
+			return continuous.run(cmd, &f.Flags, args[0], p)
 		}
 		if keep < 0 {
 			return cli.ExitWith(cli.ExitUsage, fmt.Errorf("--keep must be 0 or more (set to %d)", keep))

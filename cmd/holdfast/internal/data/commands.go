@@ -1,4 +1,4 @@
-// Package data implements the commands for backup and recovery: backup, restore, export, import,
+// Package data implements the commands for backup and recovery: backup, restore, archive, export, import,
 // check, recover, salvage, set-aside and wal. The procedures that change a data directory are in
 // package server; this package parses flags, prints results and rotates backups.
 package data
@@ -7,5 +7,5 @@ import "github.com/spf13/cobra"
 
 // Commands returns the commands for backup and recovery.
 func Commands() []*cobra.Command {
-	return []*cobra.Command{newBackup(), newRestore(), newExport(), newImport(), newCheck(), newRecover(), newSalvage(), newSetAside(), newWAL()}
+	return []*cobra.Command{newBackup(), newRestore(), newArchive(), newExport(), newImport(), newCheck(), newRecover(), newSalvage(), newSetAside(), newWAL()}
 }

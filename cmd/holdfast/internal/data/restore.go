@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/archive"
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/archiveflag"
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/serve"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/server"
@@ -22,6 +24,10 @@ plain or gzipped.
     configuration file that the member starts with.
  3. Start all members as before.
 
+DIR is an archive from "holdfast backup --follow". The command restores its end, or the point
+that --to-revision or --to-time selects. For a cluster of several members, save the point once
+with "holdfast archive export", and restore that file on every member.
+
 If a quorum of members still has its data, no restore is needed: start the other members, and
 they rejoin automatically.
 
@@ -34,18 +40,25 @@ on every member.`
 
 func newRestore() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "restore FILE [flags of serve]",
+		Use:   "restore FILE|DIR [flags of serve]",
 		Short: "Restore a cluster from a backup, member by member",
 		Long:  restoreHelp,
 		Example: `  holdfast restore backup.db --config-file /etc/holdfast/holdfast.yaml
+  holdfast restore /var/backups/archive --to-time "10m ago" --data-dir /var/lib/holdfast
   holdfast restore backup.db.gz --name n1 --data-dir /var/lib/holdfast \
     --initial-advertise-peer-urls http://10.0.0.1:2380 \
     --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380`,
 	}
 	var f snapshotFlags
+	var target archive.Target
+	archiveflag.BindTarget(cmd, &target)
 	cmd.Flags().Uint64Var(&f.options.RaiseRevision, "bump-revision", 0, "raise the revision by at least this amount; use the same value on every member")
 	cmd.Flags().Bool("mark-compacted", false, "accepted for compatibility with etcdutl; a restore always compacts")
 	f.bind(cmd, func(cfg server.Config, file string, p *cli.Printer) error {
+		point, err := replayForRestore(cmd, file, target, &f.options)
+		if err != nil {
+			return err
+		}
 		r, err := server.RestoreSnapshotWith(cfg, file, f.options)
 		if err = errors.Join(err, keepOwner(r.DataDir, cfg.WALDir)); err != nil {
 			return cli.ExitWith(restoreCode(err), err)
@@ -57,16 +70,29 @@ func newRestore() *cobra.Command {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s held the data of the member at %s, which is not a peer URL of %s; unless the address has changed, check --name and --data-dir and repeat the restore\n",
 				r.DataDir, cli.Visible(r.OtherOwner), cfg.Name)
 		}
-		old := "there was no earlier data"
-		if len(r.OldData) > 0 {
-			old = "the earlier data was moved to " + strings.Join(r.OldData, ", ")
-		}
-		return p.Print(installedOf(r), `member %x of cluster %x in %s: %s; %s
-%s
-next: repeat this with the same file for every other member, if any. Then start all members as before
-`, r.Member, r.Cluster, r.DataDir, cli.Plural(r.Keys, "key"), old, revisionText(r.Revision, r.RevisionMin))
+		return printRestored(p, r, point)
 	})
+	cmd.Flag("skip-hash-check").Usage += "; for an archive, ignore the recorded state hashes"
 	return cmd
+}
+
+// printRestored prints the result. point is nil unless the source is an archive.
+func printRestored(p *cli.Printer, r server.Restored, point *archive.Point) error {
+	old := "there was no earlier data"
+	if len(r.OldData) > 0 {
+		old = "the earlier data was moved to " + strings.Join(r.OldData, ", ")
+	}
+	heading, source := "", "file"
+	if point != nil {
+		heading, source = fmt.Sprintf("restored %v\n", point), "point"
+	}
+	return p.Print(struct {
+		installed
+		Point *archive.Point `json:"point,omitempty"`
+	}{installedOf(r), point}, `%smember %x of cluster %x in %s: %s; %s
+%s
+next: repeat this with the same %s for every other member, if any. Then start all members as before
+`, heading, r.Member, r.Cluster, r.DataDir, cli.Plural(r.Keys, "key"), old, revisionText(r.Revision, r.RevisionMin), source)
 }
 
 // revisionText explains the revision that restore or recover has stored. Clients usually see a much higher revision.

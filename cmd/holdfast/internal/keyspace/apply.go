@@ -40,7 +40,7 @@ func (t step) changes() []Change { return t.plan.Changes[t.from:t.to] }
 // exclusive returns the step's share of the plan's exclusive prefix. The shares don't overlap, so no step conflicts
 // with the keys that an earlier step created, and the server scans the prefix only once.
 func (t step) exclusive() (key, end string) {
-	key, end = t.plan.Exclusive.bounds()
+	key, end = t.plan.Exclusive.Bounds()
 	if t.from > 0 {
 		key = t.plan.Changes[t.from].Key
 	}

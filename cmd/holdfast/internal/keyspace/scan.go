@@ -28,7 +28,7 @@ type cursor struct {
 }
 
 func (s Store) cursor(scope Scope, rev int64) *cursor {
-	from, to := scope.bounds()
+	from, to := scope.Bounds()
 	return &cursor{store: s, scope: scope, rev: rev, from: from, to: to, limit: pageKeysFirst}
 }
 
@@ -150,13 +150,29 @@ func sameValue(a, b *Entry) bool {
 // second revision, which is the latest if to is 0.
 func (s Store) Diff(ctx context.Context, scope Scope, from, to int64, each func(Change) error) (int64, error) {
 	after := s.cursor(scope, to)
-	err := join(ctx, s.cursor(scope, from).next, after.next, func(c Change) error {
+	err := diff(ctx, s.cursor(scope, from).next, after.next, each)
+	return after.rev, err
+}
+
+// DiffSince is like Diff, from sorted entries to the latest revision.
+func (s Store) DiffSince(ctx context.Context, scope Scope, before []Entry, each func(Change) error) (int64, error) {
+	after := s.cursor(scope, 0)
+	err := diff(ctx, sourceOf(before), after.next, each)
+	return after.rev, err
+}
+
+// DiffEntries is like Diff, for two lists of sorted entries.
+func DiffEntries(before, after []Entry, each func(Change) error) error {
+	return diff(context.Background(), sourceOf(before), sourceOf(after), each)
+}
+
+func diff(ctx context.Context, before, after source, each func(Change) error) error {
+	return join(ctx, before, after, func(c Change) error {
 		if sameValue(c.Old, c.New) {
 			return nil
 		}
 		return each(c)
 	})
-	return after.rev, err
 }
 
 // opsDefault is the default of the server's --max-txn-ops. No request reveals the actual limit.

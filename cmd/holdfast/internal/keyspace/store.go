@@ -26,8 +26,8 @@ type Scope struct {
 	Prefix bool
 }
 
-// bounds returns the scope as the key and range end of a request.
-func (s Scope) bounds() (key, end string) {
+// Bounds returns the scope as the key and range end of a request.
+func (s Scope) Bounds() (key, end string) {
 	if !s.Prefix {
 		return s.Key, ""
 	}
@@ -90,7 +90,7 @@ func denied(err error) bool { return errors.Is(err, rpctypes.ErrPermissionDenied
 
 // Revision returns the current revision, by a linearizable read within the scope.
 func (s Store) Revision(ctx context.Context, scope Scope) (int64, error) {
-	key, _ := scope.bounds()
+	key, _ := scope.Bounds()
 	resp, err := s.get(ctx, key, clientv3.WithCountOnly())
 	if err != nil {
 		return 0, err
@@ -106,7 +106,7 @@ func (s Store) explain(ctx context.Context, err error, scope Scope, rev int64) e
 			return &RevisionError{Revision: rev, Latest: latest}
 		}
 	case errors.Is(err, rpctypes.ErrCompacted):
-		key, _ := scope.bounds()
+		key, _ := scope.Bounds()
 		oldest, _ := s.replay(ctx, key, rev, rev, func(Event) {}) // only a watch reports the compacted revision
 		return &RevisionError{Revision: rev, Oldest: oldest}
 	}

@@ -32,6 +32,7 @@ type changeFlags struct {
 	conn.ClientFlags
 	dryRun, steps, leased, all, yes bool
 	maxDeletes                      uint
+	archived                        archived // set by the time the plan is made
 }
 
 func (f *changeFlags) bind(cmd *cobra.Command) {
@@ -57,7 +58,7 @@ func (f *changeFlags) run(cmd *cobra.Command, t target, plan func(context.Contex
 		if status.Clear(); err != nil {
 			return &applyError{err: err}
 		}
-		r := report{plan: p, dryRun: f.dryRun, steps: f.steps, warnings: t.hazards(p, f.all)}
+		r := report{plan: p, archived: f.archived, dryRun: f.dryRun, steps: f.steps, warnings: t.hazards(p, f.all)}
 		if r.err = f.guard(cmd, t, p, r.warnings); r.err == nil && !f.dryRun {
 			r.Result, r.err = f.apply(ctx, s, p, status)
 			r.undo = f.undoCommand(cmd, t.scope, r.sent(), r.before())

@@ -21,17 +21,21 @@ func newHistory() *cobra.Command {
 	var f conn.ClientFlags
 	var limit int
 	var to int64
+	var past archiveFlags
 	cmd := &cobra.Command{
 		Use:   "history KEY",
 		Short: "List the changes of a key, including deletions",
 		Long: `List the changes of a key, newest first, including deletions and the values before them.
 The last line says where compaction or --limit cuts the list off. The table shortens a long
-value to the part where it first differs from the previous one; -o json has values in full.`,
+value to the part where it first differs from the previous one; -o json has values in full.
+
+With --archive, the command reads only the archive, and adds each change's time and user.`,
 		Example: `  holdfast kv history /app/db/host
   holdfast kv history /app/db/host --limit 0 -o json`,
 		Args: cli.ExactArgs(1),
 	}
 	f.Bind(cmd)
+	past.bind(cmd)
 	cmd.Flags().IntVar(&limit, "limit", 100, "maximum number of changes to list (0: all)")
 	cmd.Flags().Int64Var(&to, "to", 0, "list the changes up to this revision (0: the latest)")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
@@ -43,6 +47,12 @@ value to the part where it first differs from the previous one; -o json has valu
 			return errEmptyKey
 		case limit < 0 || to < 0:
 			return usage("--limit and --to must not be negative")
+		}
+		if err := past.open(cmd); err != nil {
+			return err
+		}
+		if past.Reader != nil {
+			return past.printHistory(out, args[0], to, limit)
 		}
 		return withStore(cmd, &f.Flags, func(ctx context.Context, s keyspace.Store) error {
 			h, err := s.History(ctx, args[0], to, limit)
@@ -90,15 +100,7 @@ func printEvents(w io.Writer, h *keyspace.History) error {
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "REVISION\tEVENT\tVALUE")
 	for i, e := range h.Events {
-		event, value := "update", shortened(e.Value, neighbor(h.Events, i))
-		if e.Deleted {
-			event, value = "delete", ""
-		} else if e.Version == 1 {
-			event = "create"
-		}
-		if e.Lease != 0 {
-			event += fmt.Sprintf(" (lease %x)", e.Lease)
-		}
+		event, value := eventCells(h.Events, i)
 		fmt.Fprintf(table, "%d\t%s\t%s\n", e.Mod, event, value)
 	}
 	table.Flush()
@@ -112,6 +114,21 @@ func printEvents(w io.Writer, h *keyspace.History) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// eventCells returns the kind and the value of event i, for a table.
+func eventCells(events []keyspace.Event, i int) (event, value string) {
+	e := events[i]
+	event, value = "update", shortened(e.Value, neighbor(events, i))
+	if e.Deleted {
+		event, value = "delete", ""
+	} else if e.Version == 1 {
+		event = "create"
+	}
+	if e.Lease != 0 {
+		event += fmt.Sprintf(" (lease %x)", e.Lease)
+	}
+	return event, value
 }
 
 // neighbor returns the value that event i replaced. The oldest value is compared with the value that replaced it.

@@ -20,8 +20,12 @@ func (o object) with(name, s string) object {
 	return o
 }
 
-func changeObject(c keyspace.Change) object {
+// changeObject returns a change for JSON. by is the author of the key's last change, or nil.
+func changeObject(c keyspace.Change, by *author) object {
 	o := object{"type": c.Kind()}.with("key", c.Key)
+	if by != nil {
+		o["last_change"] = by.addTo(object{})
+	}
 	if c.Old != nil {
 		o.with("old", c.Old.Value)
 	}
@@ -35,7 +39,7 @@ func changeObject(c keyspace.Change) object {
 var colors = map[byte]string{0: "1", '-': "31", '+': "32", '@': "36"}
 
 // printChange prints the kind of a change, its key, and the diff of its values.
-func printChange(w io.Writer, c keyspace.Change) error {
+func printChange(w io.Writer, c keyspace.Change, by *author) error {
 	var b strings.Builder
 	color := cli.WantColor(w)
 	line := func(op byte, text string) {
@@ -44,7 +48,11 @@ func printChange(w io.Writer, c keyspace.Change) error {
 		}
 		b.WriteString(text + "\n")
 	}
-	line(0, c.Kind()+" "+keyspace.Text(c.Key))
+	heading := c.Kind() + " " + keyspace.Text(c.Key)
+	if by != nil {
+		heading += " (last change: " + by.String() + ")"
+	}
+	line(0, heading)
 	for _, l := range keyspace.DiffLines(c) {
 		line(l.Op, "  "+string(l.Op)+" "+l.Text)
 	}

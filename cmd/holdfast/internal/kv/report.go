@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/archive"
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
@@ -15,9 +16,16 @@ type report struct {
 	dryRun bool
 	steps  bool // the user accepts several transactions
 	keyspace.Result
+	archived
 	err      error
 	warnings []string // the plan's hazards
 	undo     string   // the command that restores deleted keys, if any
+}
+
+// archived describes the source of a rollback from an archive. It is zero for any other change.
+type archived struct {
+	point   *archive.Point
+	authors authors
 }
 
 // sent returns the changes that are written, or may be.
@@ -58,16 +66,20 @@ func (r report) outcome() string {
 func (r report) object() object {
 	changes, leased := []object{}, []object{}
 	for _, c := range r.plan.Changes {
-		changes = append(changes, changeObject(c))
+		changes = append(changes, changeObject(c, r.authors.of(c.Key, c.Old)))
 	}
 	for _, key := range r.plan.Leased {
 		leased = append(leased, object{}.with("key", key))
 	}
-	return object{
+	o := object{
 		"outcome": r.outcome(), "changes": changes, "unchanged": r.plan.Unchanged, "leased": leased,
 		"applied": r.Applied, "transactions": r.Steps, "base_revision": r.plan.Revision, "revision": max(r.Revision, r.plan.Revision),
 		"warnings": append([]string{}, r.warnings...), "undo": r.undo,
 	}
+	if r.point != nil {
+		o["point"] = r.point
+	}
+	return o
 }
 
 func (r report) print(out *cli.Printer) error {
@@ -76,7 +88,7 @@ func (r report) print(out *cli.Printer) error {
 	}
 	if r.dryRun {
 		for _, c := range r.plan.Changes {
-			if err := printChange(out.W, c); err != nil {
+			if err := printChange(out.W, c, r.authors.of(c.Key, c.Old)); err != nil {
 				return err
 			}
 		}
@@ -90,6 +102,12 @@ func (r report) print(out *cli.Printer) error {
 
 func (r report) summary(changes tally) string {
 	var lines []string
+	if r.point != nil {
+		lines = append(lines, fmt.Sprintf("From the archive: %v.", r.point))
+	}
+	if by := r.authors.newest(r.plan.Changes); by != nil {
+		lines = append(lines, fmt.Sprintf("Last archived change of these keys: %v.", by))
+	}
 	counts := changes.String()
 	if r.plan.Unchanged > 0 {
 		counts += fmt.Sprintf(", %d unchanged", r.plan.Unchanged)

@@ -113,6 +113,7 @@ func newTorture() *cobra.Command {
 	fs.StringVar(&f.faults, "faults", "all", "comma-separated faults to inject, or all, or none")
 	fs.StringVar(&f.network, "network", "auto", "how members are connected: auto, proxy or namespaces")
 	fs.BoolVar(&f.config.Secure, "secure", false, "use mutual TLS on every connection, and users with passwords and roles")
+	fs.BoolVar(&f.config.Archive, "archive", false, "also run and kill a continuous backup, and compare its restores at random revisions with the cluster's HashKV")
 	fs.BoolVar(&f.config.Each, "each", false, "extend each round until each kind of process fault has happened once")
 	fs.IntVar(&f.config.Writers, "writers", f.config.Writers, "number of clients that write")
 	fs.IntVar(&f.config.Keys, "keys", f.config.Keys, "number of keys that the clients write")

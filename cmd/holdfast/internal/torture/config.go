@@ -79,6 +79,7 @@ type Config struct {
 	Network  NetworkKind   // between members; "" is Proxies
 	Secure   bool          // certificates on both sides of every connection, users with passwords and roles
 	Each     bool          // a round goes on until the nemesis has done each of its actions once
+	Archive  bool          // a continuous backup runs and is killed, and its restores are compared with the cluster
 	Args     []string      // further flags for the servers
 
 	OnRound  func(Round)  // called as each round ends; nil for nothing

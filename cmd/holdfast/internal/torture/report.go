@@ -86,6 +86,9 @@ func (c Config) Command() string {
 	if c.Secure {
 		words = append(words, "--secure")
 	}
+	if c.Archive {
+		words = append(words, "--archive")
+	}
 	if c.Each {
 		words = append(words, "--each")
 	}

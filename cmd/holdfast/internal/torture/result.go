@@ -1,6 +1,7 @@
 package torture
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -49,6 +50,7 @@ type Round struct {
 	Recovery   time.Duration // the longest time from the end of a kill or a pause to the next acknowledged write
 	CheckTook  time.Duration
 	Checks     []string // the verdict of each check, for the report
+	Archive    string   // the verdict on the continuous backup, if there is one
 	Failures   []string // the checks that failed; none if the round passed
 }
 
@@ -125,7 +127,7 @@ func (r Round) verdict() string {
 	if len(r.Failures) > 0 {
 		return "FAILED: " + strings.Join(r.Failures, "; ")
 	}
-	return "ok"
+	return cmp.Or(r.Archive, "ok")
 }
 
 // Text writes the sums and the verdict, for a terminal.

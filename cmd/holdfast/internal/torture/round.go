@@ -19,6 +19,8 @@ const (
 	partLinkAndDiskFaults
 	partCompactor
 	partSlowClients
+	partBackup
+	partRestores
 )
 
 // oneRound runs the load, heals the cluster and judges. An error is a verdict, too: a verdictError names its class, and
@@ -62,6 +64,9 @@ func (t *runner) oneRound(ctx context.Context, number int) (Round, error) {
 	checking := time.Now()
 	out.Checks, out.Failures = t.judge(number, r)
 	t.pending = r.pending(t.now())
+	if err := t.checkArchive(ctx, r, &out); err != nil {
+		return out, err
+	}
 	out.CheckTook, out.Took = time.Since(checking), time.Since(begin)
 	return out, nil
 }
@@ -88,7 +93,10 @@ func (t *runner) load(ctx context.Context, number int, r *record) ([]*writer, *n
 	}
 	k := &compactor{rig: t.rig, random: t.random(number, partCompactor), length: t.config.Length, revision: r.BaseRevision}
 	wg.Go(func() { k.run(ctx) })
-	var faultsErr, slowErr error
+	var faultsErr, slowErr, backupErr error
+	if t.backup != nil {
+		wg.Go(func() { backupErr = t.backup.run(ctx, t.random(number, partBackup)) })
+	}
 	if t.config.has(SlowClient) {
 		s := &slowClients{rig: t.rig, random: t.random(number, partSlowClients), revision: r.BaseRevision}
 		wg.Go(func() { slowErr = s.run(ctx) })
@@ -99,7 +107,7 @@ func (t *runner) load(ctx context.Context, number int, r *record) ([]*writer, *n
 	err := n.run(ctx, length)
 	cancel() // a nemesis that failed ends the round
 	wg.Wait()
-	return writers, n, errors.Join(err, faultsErr, slowErr)
+	return writers, n, errors.Join(err, faultsErr, slowErr, backupErr)
 }
 
 // heal mends all faults, starts the members that are down, waits until all serve, and reads each member's data and the

@@ -31,6 +31,16 @@ func Run(ctx context.Context, c Config) (Result, error) {
 		return Result{}, err
 	}
 	defer t.stop()
+	if c.Archive {
+		t.backup = &backup{rig: t.rig, config: c}
+		if err := t.backup.startFollower(); err != nil {
+			return Result{}, err
+		}
+		defer t.backup.killFollower()
+		if err := t.backup.await(ctx, 1); err != nil {
+			return Result{}, err
+		}
+	}
 	stop := t.watch(ctx)
 	result := t.rounds(ctx)
 	stop()
@@ -48,6 +58,7 @@ func Run(ctx context.Context, c Config) (Result, error) {
 type runner struct {
 	config   Config
 	rig      *rig
+	backup   *backup // nil without Config.Archive
 	start    time.Time
 	acks     atomic.Int64    // writes
 	lastTerm uint64          // the highest term of the last round

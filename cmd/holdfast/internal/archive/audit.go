@@ -1,0 +1,185 @@
+package archive
+
+import (
+	"bytes"
+	"math"
+	"slices"
+
+	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/server/state"
+)
+
+// Change is the effect of one command.
+type Change struct {
+	Point
+	User      string // "" without authentication, and for the cluster's own commands
+	Operation string // one of Operations, or FromBase
+	Detail    string // the lease, user, role or member; never a password, hash or token
+	// Keys has the new version of each changed key. Version is 0 for a deletion. The slices must not be modified.
+	Keys []mvcc.KeyValue
+}
+
+// FromBase is the operation of a key's version that is only known from a base, and so has no user or exact time.
+const FromBase = "base"
+
+// Filter selects changes. The zero value selects all changes.
+type Filter struct {
+	History string
+	// Key selects the changes of one key or, with Prefix, of all keys that begin with Key.
+	Key    string
+	Prefix bool
+	// FromRevision and ToRevision are inclusive. Since and Until select the changes that may be within those times.
+	FromRevision, ToRevision int64
+	Since, Until             Time
+	// Bases adds the versions in the first base of each span.
+	Bases bool
+}
+
+func (f *Filter) hasKey(key []byte) bool {
+	return f.Key == "" || string(key) == f.Key || f.Prefix && bytes.HasPrefix(key, []byte(f.Key))
+}
+
+// startsAfter reports whether the filter excludes all changes up to the mark.
+func (f *Filter) startsAfter(m *Mark) bool {
+	return m.HashFormat != 0 && m.Revision < f.FromRevision || m.Received < f.Since
+}
+
+// endsBefore reports whether the filter excludes a change with this revision and earliest time.
+func (f *Filter) endsBefore(revision int64, earliest Time) bool {
+	return f.ToRevision != 0 && revision > f.ToRevision || f.Until != 0 && earliest > f.Until
+}
+
+// Changes replays the archive, and calls visit for the selected changes in log order. Duplicate and refused commands,
+// and commands without an effect, are not changes. Changes skips damaged parts, which Err then reports.
+func (a *Archive) Changes(f Filter, visit func(*Change) error) error {
+	histories, err := a.Select(f.History)
+	if err != nil {
+		return err
+	}
+	for _, h := range histories {
+		u := &auditor{filter: &f, history: h, visit: visit}
+		for u.auditSpans(a) == errFoundDamage && u.err == nil {
+		}
+		if u.err != nil {
+			return u.err
+		}
+	}
+	return nil
+}
+
+// Gaps describes the missing parts of the histories that may have had changes which the filter selects.
+func (a *Archive) Gaps(f Filter) (list []string) {
+	histories, _ := a.Select(f.History) // an unknown history has no gaps
+	for _, h := range histories {
+		for i := 1; i < len(h.Spans); i++ {
+			if end, next := h.Spans[i-1].To, h.Spans[i].From; !f.startsAfter(&next) && !f.endsBefore(end.Revision, end.Confirmed) {
+				list = append(list, "history "+h.ID+" is missing "+Missing(end, next))
+			}
+		}
+	}
+	return list
+}
+
+// auditor reports the changes of one history.
+type auditor struct {
+	filter  *Filter
+	history *History
+	visit   func(*Change) error
+	err     error // of visit
+	done    Point // the end of the previous replay; a later replay doesn't report changes up to this point again
+
+	replay *replayer
+	hub    *mvcc.Hub // has one watcher, of all keys
+	tables tables    // before the current command
+}
+
+func (u *auditor) auditSpans(a *Archive) (err error) {
+	for _, s := range u.history.Spans {
+		if u.err != nil || s.To.Index <= u.done.Entry || u.filter.startsAfter(&s.To) ||
+			!u.filter.Bases && u.filter.endsBefore(s.From.Revision, s.From.Confirmed) {
+			continue
+		}
+		files := s.filesFrom(u.filter.startsAfter)
+		if u.replay, err = a.load(files[0]); err != nil {
+			return err
+		}
+		if u.filter.Bases {
+			u.reportBase()
+		}
+		u.attach()
+		err = u.replay.run(files)
+		if u.done = u.replay.point(u.history); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (u *auditor) attach() {
+	r := u.replay
+	u.hub, u.tables = mvcc.NewHub(r.state.Store(), mvcc.HubOptions{}), tablesOf(r.state)
+	u.hub.Open(0)
+	u.hub.Grant(0, mvcc.Credit{Responses: math.MaxInt32, Bytes: math.MaxInt32})
+	u.hub.Create(0, &mvcc.WatchRequest{Key: []byte{0}, End: []byte{0}})
+	r.afterCommand = u.afterCommand
+	r.afterConfig = func() {
+		for _, c := range memberChanges(u.tables.members, r.state.Members()) {
+			u.report(&c)
+		}
+		u.tables = tablesOf(r.state)
+	}
+	r.stopBefore = func(b *batch) bool { return u.err != nil || u.filter.endsBefore(r.state.Revision(), b.earliest) }
+}
+
+func (u *auditor) reportBase() {
+	at := u.replay.point(u.history)
+	u.err = u.replay.state.View().KV.Export(func(v mvcc.Record) error {
+		at.Revision = v.Revision.Main
+		if !u.filter.hasKey(v.Key) || at.Revision <= u.done.Revision || u.filter.endsBefore(at.Revision, 0) {
+			return nil
+		}
+		return u.visit(&Change{Point: at, Operation: FromBase, Keys: []mvcc.KeyValue{{Key: v.Key, Value: v.Value,
+			CreateRevision: v.CreateRevision, ModRevision: at.Revision, Version: v.Version, Lease: v.Lease}}})
+	})
+}
+
+func (u *auditor) afterCommand(command *state.Encoded, result *state.Result) {
+	if result.Err != nil {
+		return
+	}
+	c := Change{User: command.Caller.Name, Keys: u.changedKeys()}
+	if c.Keys == nil && u.filter.Key != "" {
+		return
+	}
+	body, _ := state.DecodeBody(command.Body) // the state machine has just decoded the same bytes
+	before := u.tables
+	if c.Keys == nil {
+		u.tables = tablesOf(u.replay.state)
+	}
+	if c.describe(body, before, u.tables) {
+		u.report(&c)
+	}
+}
+
+// changedKeys returns the versions that were written since the last call, if the filter selects their keys.
+func (u *auditor) changedKeys() (keys []mvcc.KeyValue) {
+	var responses []mvcc.WatchResponse
+	u.hub.Publish(func(_ mvcc.StreamID, list []mvcc.WatchResponse) { responses = slices.Concat(responses, list) })
+	for _, response := range responses {
+		u.hub.Grant(0, response.Cost())
+		for _, event := range response.Events {
+			if u.filter.hasKey(event.KV.Key) {
+				keys = append(keys, event.KV)
+			}
+		}
+	}
+	return keys
+}
+
+func (u *auditor) report(c *Change) {
+	c.Point = u.replay.point(u.history)
+	if f := u.filter; u.err == nil && c.Entry > u.done.Entry && (f.Key == "" || c.Keys != nil) &&
+		c.Revision >= f.FromRevision && c.Time.Latest >= f.Since && !f.endsBefore(c.Revision, c.Time.Earliest) {
+		u.err = u.visit(c)
+	}
+}

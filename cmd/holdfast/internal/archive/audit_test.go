@@ -1,0 +1,75 @@
+package archive
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/state"
+)
+
+func (g *rig) wantChanges(f Filter, want ...string) {
+	g.Helper()
+	var lines []string
+	g.ok(g.open().Changes(f, func(c *Change) error {
+		line := fmt.Sprintln(c.Revision, c.User, c.Operation, c.Detail)
+		for _, kv := range c.Keys {
+			line += fmt.Sprintf(" %s@%d", kv.Key, kv.Version)
+		}
+		lines = append(lines, strings.Join(strings.Fields(line), " "))
+		return nil
+	}))
+	if got, want := strings.Join(lines, "\n"), strings.Join(want, "\n"); got != want {
+		g.Errorf("%+v:\n%s\nwant:\n%s", f, got, want)
+	}
+}
+
+func TestAuditReportsEffects(t *testing.T) {
+	g := startRig(t)
+	as := func(user string, body state.Body) state.Encoded {
+		c := g.command(body)
+		if user != "" {
+			c.Caller = auth.Caller{Name: user, Revision: g.state.Auth().Revision()}
+		}
+		g.commit(c)
+		return c
+	}
+	as("", &auth.UserAdd{Name: "root", Hash: []byte("secret hash")})
+	as("", &auth.UserGrant{User: "root", Role: "root"})
+	as("", &auth.UserGrant{User: "root", Role: "root"})
+	as("", &auth.Enable{})
+	as("", &state.LoginRequest{User: "root", Since: g.state.Auth().User("root").Since, Prefix: "secret token"})
+	as("root", &state.LeaseGrantRequest{ID: 10, TTL: 5})
+	put := as("root", &mvcc.PutRequest{Key: []byte("a/1"), Lease: 10})
+	g.wait(time.Hour)
+	g.sync()
+	g.commit(put) // a duplicate, which only the base's request window identifies
+	as("eve", &mvcc.PutRequest{Key: []byte("refused")})
+	as("root", &mvcc.DeleteRangeRequest{Key: []byte("absent")})
+	as("root", &mvcc.TxnRequest{Compare: []mvcc.Compare{{Key: []byte("a/1"), Number: 9}},
+		Success: []mvcc.Op{{Put: &mvcc.PutRequest{Key: []byte("not taken")}}}, Failure: []mvcc.Op{{Put: &mvcc.PutRequest{Key: []byte("b")}}}})
+	g.commit(state.Encoded{Term: 1, Body: state.AppendBody(nil, &state.LeaseRevokeRequest{ID: 10, Expired: true})})
+	as("root", &state.CompactRequest{Revision: 4})
+	as("root", &auth.UserPassword{Name: "root", Hash: []byte("secret hash")})
+	g.sync()
+	all := []string{`1 user-add user "root"`, `1 user-grant user "root", role "root"`, "1 auth-enable", "1 root login", "1 root lease-grant lease a, TTL 5 s",
+		"2 root put a/1@1", "3 root txn b@1", "4 lease-expire lease a a/1@0", "4 root compact revision 4", `4 root user-password user "root"`}
+	g.wantChanges(Filter{}, all...)
+	g.wantChanges(Filter{FromRevision: 3}, all[6:]...)
+	g.wantChanges(Filter{Since: g.now.wall}, all[6:]...)
+	g.wantChanges(Filter{Until: g.now.wall - 60_000}, all[:6]...)
+	g.wantChanges(Filter{FromRevision: 2, ToRevision: 3}, all[5:7]...)
+	g.wantChanges(Filter{Key: "a/", Prefix: true}, all[5], all[7])
+	g.wantChanges(Filter{Key: "a/"})
+}
+
+func TestAuditContinuesAfterDamage(t *testing.T) {
+	g, names := twoBases(t)
+	data := g.read(names[2])
+	g.write(names[2], flipped(data, len(data)-20))
+	g.wantChanges(Filter{}, "2 put a@1", "3 put b@1", "5 put d@1", "6 put e@1")
+	g.wantChanges(Filter{Bases: true}, "2 put a@1", "3 put b@1", "4 base c@1", "5 put d@1", "6 put e@1")
+}

@@ -1,0 +1,322 @@
+package archive
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/vfs"
+)
+
+// Archive describes the files that a directory had when Open read it. A follower may write to the directory meanwhile.
+// When a method finds a damaged file, it updates the histories.
+type Archive struct {
+	Dir       string
+	Histories []*History // oldest first
+	// Progress, if set, is called often during a replay, with the name of the file and the revision so far.
+	Progress func(file string, revision int64)
+	// SkipHashes disables the comparison with the recorded state hashes.
+	SkipHashes bool
+
+	fs vfs.FS
+}
+
+// History is the part of an archive that comes from one log.
+type History struct {
+	ID    string
+	Spans []*Span // oldest first
+	// Damage describes each file that is known to be damaged or missing.
+	Damage []string
+
+	files []*file // in the order of their names
+}
+
+// Span is a range in which every point can be restored.
+type Span struct {
+	History  *History
+	From, To Mark
+
+	files []*file // an intact base, and then segments and intact bases, each beginning where the previous file ends
+}
+
+// file describes a base or a segment. In a damaged segment, To is the end of the usable part. Both marks are zero if
+// the header is unreadable.
+type file struct {
+	header
+	ext     string
+	size    int64
+	err     error // the damage, if any is known
+	checked bool  // all checksums have been verified
+}
+
+func (f *file) name() string { return f.ID.name(f.ext) }
+func (f *file) isBase() bool { return f.ext == baseExt }
+
+// ErrEmpty means that a directory has no file of an archive.
+var ErrEmpty = errors.New("no archive")
+
+// Open reads the headers of an archive's files.
+func Open(fs vfs.FS, dir string) (*Archive, error) {
+	a, err := scan(fs, dir)
+	if errors.Is(err, vfs.ErrNotExist) || err == nil && len(a.Histories) == 0 {
+		return nil, fmt.Errorf("%w in %s: pass the directory that holdfast backup --follow writes", ErrEmpty, dir)
+	}
+	return a, err
+}
+
+// scanAttempts bounds how often scan repeats because a follower has renamed or deleted files.
+const scanAttempts = 10
+
+// scan is like Open, but accepts an empty directory.
+func scan(disk vfs.FS, dir string) (*Archive, error) {
+	a := &Archive{Dir: dir, fs: disk}
+	known := map[string]*file{}
+	var names []string
+	for range scanAttempts {
+		listed, err := disk.List(dir)
+		if err != nil {
+			return nil, err
+		}
+		if slices.Equal(listed, names) {
+			break
+		}
+		names = listed
+		for _, name := range names {
+			if id, ext, ok := parseName(name); ok && known[name] == nil {
+				if known[name] = a.describe(id, ext, false); errors.Is(known[name].err, fs.ErrPermission) {
+					return nil, fmt.Errorf("%w: run the command as the archive's owner", known[name].err)
+				}
+			}
+		}
+	}
+	for _, name := range names {
+		if f := known[name]; f != nil {
+			a.add(f)
+		}
+	}
+	a.findSpans()
+	return a, nil
+}
+
+// open opens a file. If the follower has finished a journal meanwhile, open returns the resulting segment.
+func (a *Archive) open(id fileID, ext string) (*blockFile, header, error) {
+	in, h, err := openFile(a.fs, a.Dir, id, ext)
+	if ext == journalExt && errors.Is(err, vfs.ErrNotExist) {
+		return openFile(a.fs, a.Dir, id, segmentExt)
+	}
+	return in, h, err
+}
+
+// describe reads a file's header. It reads all blocks too if whole is set, or if the file has no trailer.
+func (a *Archive) describe(id fileID, ext string, whole bool) *file {
+	in, h, err := a.open(id, ext)
+	if err != nil {
+		return &file{header: header{ID: id}, ext: ext, err: err}
+	}
+	defer in.close()
+	f := &file{header: h, ext: ext, size: in.size, checked: whole || in.journal || !in.hasTrailer()}
+	if f.checked && f.isBase() {
+		f.err = in.eachBlock(func([]byte) error { return nil })
+	} else if f.checked {
+		f.To, f.err = in.eachBatch(h, func(*batch) error { return nil })
+	}
+	return f
+}
+
+// check verifies the checksums of a file, and reports whether the file is intact.
+func (a *Archive) check(f *file) bool {
+	if !f.checked && f.err == nil {
+		a.progress(f, f.From.Revision)
+		*f = *a.describe(f.ID, f.ext, true)
+	}
+	return f.err == nil
+}
+
+func (a *Archive) progress(f *file, revision int64) {
+	if a.Progress != nil {
+		a.Progress(f.name(), revision)
+	}
+}
+
+// add appends a file to its history. A crash or a copy can leave a journal beside the segment that replaced the journal.
+func (a *Archive) add(f *file) {
+	h := a.history(f.ID.history())
+	if h == nil {
+		a.Histories = append(a.Histories, &History{ID: f.ID.history(), files: []*file{f}})
+		return
+	}
+	switch previous := last(h.files); {
+	case previous.ID != f.ID || previous.isBase():
+		h.files = append(h.files, f)
+	case previous.err != nil && f.To.Index > previous.To.Index:
+		f.err = fmt.Errorf("used in place of %s: %w", previous.name(), previous.err)
+		*previous = *f
+	}
+}
+
+func (a *Archive) history(id string) *History {
+	if i := slices.IndexFunc(a.Histories, func(h *History) bool { return h.ID == id }); i >= 0 {
+		return a.Histories[i]
+	}
+	return nil
+}
+
+func last[T any](list []T) T { return list[len(list)-1] }
+
+func (a *Archive) findSpans() {
+	for _, h := range a.Histories {
+		a.forgetExpired(h)
+		h.findSpans()
+		h.findDamage(a.Dir)
+	}
+}
+
+// forgetExpired drops the files that a follower has deleted since they were listed. A follower deletes the oldest files
+// first, up to a base. Any other file that has vanished is damage.
+func (a *Archive) forgetExpired(h *History) {
+	vanished := func(f *file) bool { return errors.Is(f.err, vfs.ErrNotExist) }
+	for {
+		i := slices.IndexFunc(h.files, vanished)
+		base := slices.IndexFunc(h.files[i+1:], (*file).isBase)
+		if i < 0 || base < 0 || !vanished(a.describe(h.files[0].ID, h.files[0].ext, false)) {
+			return
+		}
+		h.files = h.files[i+1+base:]
+	}
+}
+
+func (h *History) findSpans() {
+	h.Spans = nil
+	var span *Span
+	for _, f := range h.files {
+		switch {
+		case f.isBase() && f.err != nil:
+		case span != nil && f.From.Position == span.To.Position:
+			span.To, span.files = f.To, append(span.files, f)
+		case f.isBase():
+			span = &Span{History: h, From: f.From, To: f.To, files: []*file{f}}
+			h.Spans = append(h.Spans, span)
+		}
+	}
+}
+
+// findDamage ignores the segments before the first base, which an interrupted deletion of expired files leaves behind.
+func (h *History) findDamage(dir string) {
+	h.Damage = nil
+	first := slices.IndexFunc(h.files, (*file).isBase)
+	if first < 0 {
+		h.Damage = []string{filepath.Join(dir, h.files[0].ID.name(baseExt)) + " or an earlier base is missing"}
+		return
+	}
+	var previous *file
+	for _, f := range h.files[first:] {
+		if previous != nil && previous.err == nil && f.Continues && f.From.Position != previous.To.Position {
+			h.Damage = append(h.Damage, fmt.Sprintf("%s is missing or incomplete: %s doesn't continue %s",
+				filepath.Join(dir, missingBetween(previous, f)), f.name(), previous.name()))
+		}
+		if previous = f; f.err != nil {
+			h.Damage = append(h.Damage, fmt.Sprintf("%s is damaged: %v", filepath.Join(dir, f.name()), f.err))
+		}
+	}
+}
+
+// missingBetween returns the name of the first file that is expected between two files.
+func missingBetween(previous, next *file) string {
+	id := previous.ID
+	if previous.ext == segmentExt {
+		id.Number++
+	}
+	if id == next.ID {
+		return id.name(baseExt)
+	}
+	return id.name(segmentExt)
+}
+
+// endIsRestorable reports whether the last span reaches the end of the history's last file.
+func (h *History) endIsRestorable() bool {
+	f := last(h.files)
+	return len(h.Spans) > 0 && last(h.Spans).To.Position == f.To.Position && (f.err == nil || f.isBase())
+}
+
+// Spans returns the spans of all histories, oldest first.
+func (a *Archive) Spans() (spans []*Span) {
+	for _, h := range a.Histories {
+		spans = append(spans, h.Spans...)
+	}
+	return spans
+}
+
+// RevisionMax returns the highest revision that any file records.
+func (a *Archive) RevisionMax() (revision int64) {
+	for _, h := range a.Histories {
+		revision = max(revision, h.revisionMax())
+	}
+	return revision
+}
+
+func (h *History) revisionMax() int64 {
+	return slices.MaxFunc(h.files, func(a, b *file) int { return cmp.Compare(a.To.Revision, b.To.Revision) }).To.Revision
+}
+
+// Size returns the number of bases in the span, and the size of all its files.
+func (s *Span) Size() (bases int, bytes int64) {
+	for _, f := range s.files {
+		if bytes += f.size; f.isBase() {
+			bases++
+		}
+	}
+	return bases, bytes
+}
+
+func (s *Span) String() string {
+	return fmt.Sprintf("history %s: revisions %d to %d, %v to %v", s.History.ID, s.From.Revision, s.To.Revision, s.From.Received, s.To.Received)
+}
+
+// Missing describes the changes between two spans of one history.
+func Missing(end, next Mark) string {
+	what := fmt.Sprintf("the changes after revision %d up to revision %d", end.Revision, next.Revision)
+	if end.Revision == next.Revision {
+		what = fmt.Sprintf("entries %d to %d, which changed no key", end.Index+1, next.Index)
+	}
+	return fmt.Sprintf("%s (%v to %v)", what, end.Confirmed, next.Received)
+}
+
+// restorable lists the spans, for the end of an error message.
+func (a *Archive) restorable() string {
+	var list strings.Builder
+	for _, s := range a.Spans() {
+		fmt.Fprintf(&list, "\n  %v", s)
+	}
+	return "\nRestorable points:" + cmp.Or(list.String(), " none")
+}
+
+// Damage describes each file that is known to be damaged or missing.
+func (a *Archive) Damage() (list []string) {
+	for _, h := range a.Histories {
+		list = append(list, h.Damage...)
+	}
+	return list
+}
+
+// ErrDamaged is wrapped by errors about damaged or missing files.
+var ErrDamaged = errors.New("the archive is damaged")
+
+// Err returns an error if any damage is known. It then verifies the checksums of all files, so that the error can list
+// the points that remain restorable.
+func (a *Archive) Err() error {
+	if len(a.Damage()) == 0 {
+		return nil
+	}
+	for _, h := range a.Histories {
+		for _, f := range h.files {
+			a.check(f)
+		}
+	}
+	a.findSpans()
+	return fmt.Errorf("%w:\n  %s\nCopy these files again, or choose a restorable point with --to-revision or --to-time.%s",
+		ErrDamaged, strings.Join(a.Damage(), "\n  "), a.restorable())
+}

@@ -1,0 +1,107 @@
+package archive
+
+import (
+	"fmt"
+
+	"github.com/holdfast-db/holdfast/server/state"
+)
+
+// Point is a position between two commands of a history.
+type Point struct {
+	History string `json:"history"`
+	Entry   uint64 `json:"entry"`
+	// Command is the number of the entry's last applied command, from 1. It is 0 for a base or an entry without commands.
+	Command  int      `json:"command"`
+	Revision int64    `json:"revision"`
+	Time     Interval `json:"time"`
+}
+
+func (p Point) String() string {
+	return fmt.Sprintf("revision %d of history %s (entry %d, command %d, %v)", p.Revision, p.History, p.Entry, p.Command, p.Time)
+}
+
+// Restored is the state at a point.
+type Restored struct {
+	Point
+	View *state.View
+	// Warnings say how the state may differ from the state that the user expects.
+	Warnings []string
+}
+
+// Restore replays the archive up to the target. If a base is damaged, Restore begins at an earlier base.
+func (a *Archive) Restore(t Target) (*Restored, error) {
+	for {
+		span, err := a.find(t)
+		if err != nil {
+			return nil, err
+		}
+		restored, err := a.restoreIn(span, t)
+		if err == errFoundDamage {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, damage := range a.Damage() {
+			restored.addWarning("%s; the point doesn't depend on that data", damage)
+		}
+		if t.History == "" && t.Revision == 0 && len(a.Histories) > 1 {
+			restored.addWarning("the archive has %d histories, and history %s was chosen: see holdfast archive list, and --history", len(a.Histories), restored.History)
+		}
+		return restored, nil
+	}
+}
+
+func (r *Restored) addWarning(format string, args ...any) {
+	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (a *Archive) restoreIn(span *Span, t Target) (*Restored, error) {
+	files := span.filesFrom(t.reachableFrom)
+	r, err := a.load(files[0])
+	if err != nil {
+		return nil, err
+	}
+	out := &Restored{}
+	capture := func() { out.Point, out.View = r.point(span.History), r.state.View() }
+	if r.state.Revision() == t.Revision {
+		capture()
+		out.addWarning("revision %d was created before the span's first base, so leases, users and roles are those of %v", t.Revision, r.at.Received)
+		return out, nil
+	}
+	// The rest of the batch is applied after the view is captured, because the hash at its end verifies the replay.
+	r.afterCommand = func(_ *state.Encoded, result *state.Result) {
+		if out.View == nil && result.Revision == t.Revision {
+			capture()
+		}
+	}
+	r.stopBefore = func(b *batch) bool {
+		later := t.Time != 0 && b.end.Received > t.Time
+		if later && len(b.entries) > 0 && b.earliest < t.Time && b.interval().late() {
+			out.addWarning("the changes after revision %d are left out, because they may be later than %v: their time is only known to be within %v. Find the revision with holdfast archive log",
+				r.state.Revision(), t.Time, b.interval())
+		}
+		return later || out.View != nil
+	}
+	if err := r.run(files); err != nil {
+		return nil, err
+	}
+	if t.Revision == 0 {
+		capture()
+	} else if out.View == nil {
+		return nil, fmt.Errorf("no command in history %s created %v: choose a revision from holdfast archive log", span.History.ID, t)
+	}
+	if t.Time > span.To.Received {
+		out.addWarning("the archive is complete only up to %v: any changes from then until %v are missing", span.To.Confirmed, t.Time)
+	}
+	return out, nil
+}
+
+// point returns the point after the last applied command.
+func (r *replayer) point(h *History) Point {
+	p := Point{History: h.ID, Entry: r.state.AppliedIndex(), Command: r.command, Revision: r.state.Revision(), Time: Interval{Latest: r.at.Received}}
+	if r.batch != nil {
+		p.Time = r.batch.interval()
+	}
+	return p
+}
