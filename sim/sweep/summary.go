@@ -229,7 +229,8 @@ func (s *Summary) shown() []string {
 func (s *Summary) tables() (list []*page.Table) {
 	for _, window := range s.shown() {
 		list = append(list, s.medians(window))
-		if t := s.members(window); t != nil {
+		// In many protocols only the leader serves, and the leader differs between seeds, so a member's median says nothing.
+		if t := s.members(window); t != nil && len(s.grid.protocols) == 0 {
 			list = append(list, t)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 // modulePath is Holdfast's module. It isn't published, so a user's module needs a replace directive.
@@ -30,8 +31,12 @@ func (t *Tree) InitModule(ctx context.Context, dir, path string) error {
 	if _, err := runGo(ctx, m.dir, "off", "mod", "edit", "-require="+modulePath+"@v0.0.0", "-replace="+modulePath+"="+sources); err != nil {
 		return err
 	}
-	// Unlike "go mod tidy", this command downloads only the modules that the simulator links.
-	_, err = runGo(ctx, m.dir, "off", "list", "-mod=mod", "-deps", modulePath+"/sim/consensus/harness")
+	// Unlike "go mod tidy", these commands download only the modules that the simulator links, and need no import yet.
+	const requirement = "{{with .Module}}-require={{.Path}}@{{.Version}}{{end}}"
+	flags, err := runGo(ctx, m.dir, "off", "list", "-mod=mod", "-deps", "-f", requirement, modulePath+"/sim/sweep")
+	if err == nil {
+		_, err = runGo(ctx, m.dir, "off", append([]string{"mod", "edit"}, strings.Fields(string(flags))...)...)
+	}
 	return err
 }
 

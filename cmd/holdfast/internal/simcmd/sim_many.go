@@ -51,7 +51,9 @@ func (f *simFlags) many(c *cobra.Command, first, last uint64) error {
 	if p.results != nil {
 		p.results.file.Close()
 	}
-	if f.output == "text" {
+	if f.output == "text" && f.hasProtocol() && f.brief() && p.failure != nil { // the counters would bury the failure
+		fmt.Fprintln(c.OutOrStdout(), p.totals.status(time.Since(began)))
+	} else if f.output == "text" {
 		p.totals.print(c.OutOrStdout(), time.Since(began))
 	}
 	switch {

@@ -69,7 +69,11 @@ func (f *simFlags) printPlan(w io.Writer, plan string) {
 	if f.output == "text" && !f.brief() {
 		fmt.Fprint(w, plan)
 	} else if f.output == "text" && f.scenario == "" {
-		fmt.Fprintln(w, planHead(plan))
+		head, _, _ := strings.Cut(plan, "\n")
+		if !f.hasProtocol() {
+			head = planHead(plan)
+		}
+		fmt.Fprintln(w, head)
 	}
 }
 

@@ -147,6 +147,9 @@ func TestInitKeepsFiles(t *testing.T) {
 	expect := expecter(t)
 	writeText(t, "2-Phase/compare.txt", "mine")
 	expect("init 2-Phase", 0, `^wrote \S+protocol.go\nwrote \S+protocol_test.go\ngo.mod`)
+	if out, err := exec.Command("go", "-C", "2-Phase", "list", "-mod=readonly", "-deps", "-test").CombinedOutput(); err != nil {
+		t.Errorf("go test would not find its packages: %v: %s", err, out)
+	}
 	expect("init 2-Phase", 0, `^go.mod`)
 	for file, want := range map[string]string{"compare.txt": "mine", "protocol.go": "package protocol2phase\n", "go.mod": "replace github.com/holdfast-db/holdfast => "} {
 		if text, err := os.ReadFile("2-Phase/" + file); err != nil || !strings.Contains(string(text), want) {
@@ -157,7 +160,7 @@ func TestInitKeepsFiles(t *testing.T) {
 	if _, err := os.Stat("2-Phase/variant/go.mod"); err == nil {
 		t.Error("a directory inside a module got its own go.mod")
 	}
-	expect("sweep 2-Phase/variant/compare.txt --protocol short-raft --seeds 1", 0, "Window failover")
+	expect("sweep 2-Phase/variant/compare.txt --protocol short-raft --seeds 1", 0, `Window steady: medians.*\n(.+\n)+\nWindow failover: medians`)
 }
 
 // TestProtocolOutsideCheckout follows a user from an empty directory to a comparison with Raft.
