@@ -52,6 +52,9 @@ type Look struct {
 	First uint64   `json:"first"`
 	Keep  uint64   `json:"keep"`
 	Terms []uint64 `json:"terms,omitempty"`
+	// Commands has a text for each of Terms, in the run of a protocol of package consensus. It replaces Film.Entries,
+	// because an index and a term need not identify an entry there.
+	Commands []string `json:"commands,omitempty"`
 	// Up to which index the entries are being written, durable, committed and applied,
 	// as far as the member knows.
 	Writing uint64 `json:"writing,omitempty"`

@@ -52,12 +52,12 @@ func TestProtocolActions(t *testing.T) {
 	p.replays(t.TempDir())
 }
 
-// A user's module has a protocol without a view, in which two members apply different commands.
-func TestProtocolWithoutView(t *testing.T) {
+// A user's module has a protocol in which two members apply different commands: first without a view, then with a view.
+func TestProtocolInOwnModule(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles the simulator")
 	}
-	dir := t.TempDir()
+	dir := filepath.Join(t.TempDir(), "gossip")
 	if err := os.CopyFS(dir, os.DirFS("testdata/gossip")); err != nil {
 		t.Fatal(err)
 	}
@@ -72,5 +72,9 @@ func TestProtocolWithoutView(t *testing.T) {
 	p.click("[data-key=member-2]")
 	if why := p.text("#why"); !strings.Contains(why, "<b>applies</b> index 2") || !strings.Contains(why, "from n1: Rumor") {
 		t.Errorf("the member's events are %q", why)
+	}
+	p.visit(explore(t, binary(t), "--protocol", filepath.Join(dir, "viewed"), filepath.Join(dir, "split.txt")))
+	if first, third := p.text("[data-key=entry-1-2] b"), p.text("[data-key=entry-3-2] b"); first != "x=2" || third != "x=3" {
+		t.Errorf("two entries with the same index and term are shown as %q and %q", first, third)
 	}
 }

@@ -76,6 +76,9 @@ func (j *Job) Play() (*Answer, error) {
 	a := &Answer{Title: fmt.Sprintf("%s: seed %d", p.Name, j.Seed), Command: j.protocolCommand(), Protocol: implementationOf(p)}
 	if s := o.Scenario; s != nil {
 		a.Title, a.About = p.Name+": "+cmp.Or(s.Title, "scenario"), s.About
+		if strings.Contains(s.Title, " fails the check ") { // a shrunk scenario describes its failure with earlier code
+			a.Title, a.About = p.Name+": shrunk scenario", ""
+		}
 		a.Text, _ = j.protocolText() // protocolOptions has checked the text
 	}
 	r := harness.Run(p, o)

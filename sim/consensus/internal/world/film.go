@@ -23,7 +23,6 @@ type camera struct {
 	w       *World
 	voters  []int
 	members []filmedMember // by ID-1
-	named   map[entryID]bool
 }
 
 type filmedMember struct {
@@ -38,7 +37,7 @@ func newCamera(w *World) *camera {
 	if !w.setup.Film {
 		return nil
 	}
-	c := &camera{Film: sim.Film{Begins: w.setup.FilmFrom}, w: w, members: make([]filmedMember, w.plan.nodes), named: map[entryID]bool{}}
+	c := &camera{Film: sim.Film{Begins: w.setup.FilmFrom}, w: w, members: make([]filmedMember, w.plan.nodes)}
 	for i := range w.plan.nodes {
 		c.voters = append(c.voters, i+1)
 	}
@@ -140,11 +139,8 @@ func (c *camera) take(m *member) {
 	for i := max(look.Keep+1, look.First); i <= last; i++ {
 		e := c.entry(m, i)
 		look.Terms = append(look.Terms, e.Term)
-		if id := (entryID{i, e.Term}); !c.named[id] && e.Command != consensus.NoOp {
-			c.named[id] = true
-			text, _, _ := strings.Cut(string(e.Command), " #")
-			c.Entries = append(c.Entries, sim.FilmedEntry{Index: i, Term: e.Term, Text: value.Shorten(text)})
-		}
+		text, _, _ := strings.Cut(string(e.Command), " #")
+		look.Commands = append(look.Commands, value.Shorten(text))
 	}
 	f.keep, f.last = last, last
 	c.Looks = append(c.Looks, look)

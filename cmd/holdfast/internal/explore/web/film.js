@@ -94,14 +94,15 @@ export class Film {
     const list = this.lives.get(look.node) || [];
     const before = list.at(-1);
     const terms = look.terms || [];
-    let log = before ? before.log : [];
+    let log = before ? before.log : [], commands = before?.commands;
     if (!before || terms.length > 0 || before.first !== look.first || look.keep !== before.first + before.log.length - 1) {
-      const kept = before ? before.log.slice(Math.max(0, look.first - before.first), Math.max(0, look.keep + 1 - before.first)) : [];
-      log = kept.concat(terms);
+      const [from, to] = [look.first, look.keep + 1].map((index) => Math.max(0, index - (before?.first ?? 0)));
+      log = log.slice(from, to).concat(terms);
+      commands = commands?.slice(from, to).concat(look.commands || []) ?? look.commands;
     }
     // A stopped member whose log is unchanged will restart with the same configuration.
     const config = !look.up && log === before?.log ? {voters: before.voters, oldVoters: before.oldVoters, learners: before.learners} : {};
-    list.push({...look, ...config, log});
+    list.push({...look, ...config, log, commands});
     this.lives.set(look.node, list);
   }
 
@@ -255,10 +256,10 @@ export class Film {
 
   /**
    * What an entry holds, in a few words.
+   * @param {Member} m
    * @param {number} index
-   * @param {number} term
    */
-  label(index, term) { return this.labels.get(`${index}@${term}`) || ""; }
+  label(m, index) { return m.commands?.[index - m.first] || this.labels.get(`${index}@${termAt(m, index)}`) || ""; }
 }
 
 /**
@@ -289,3 +290,6 @@ export function leaderOf(cluster) {
  * @param {number} index
  */
 export const termAt = (member, index) => member.log[index - member.first] || 0;
+
+/** Reports whether a member has an entry. A user's protocol may have commands in term 0, and holes. @param {Member} m @param {number} index */
+export const holds = (m, index) => Boolean(termAt(m, index) || m.commands?.[index - m.first]);

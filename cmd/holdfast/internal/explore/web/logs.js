@@ -3,7 +3,7 @@
 /** @import {Actions, Member, Scene} from "./types.js" */
 /** @import {Film} from "./film.js" */
 import {$, button, el, update} from "./dom.js";
-import {leaderOf, termAt} from "./film.js";
+import {holds, leaderOf, termAt} from "./film.js";
 import {named} from "./highlight.js";
 import {roleOf} from "./words.js";
 
@@ -25,7 +25,7 @@ const lastOf = (m) => m.first + m.log.length - 1;
 function columnsOf(cluster, wanted, room, widthOf) {
   const end = Math.max(1, ...cluster.map(lastOf), ...wanted), begin = Math.max(1, Math.min(...cluster.map((m) => m.first - 1)));
   const recent = Array.from({length: Math.min(end - begin + 1, EXPANDED)}, (_, i) => end - i);
-  const conflicts = recent.filter((i) => new Set(cluster.map((m) => termAt(m, i)).filter(Boolean)).size > 1);
+  const conflicts = recent.filter((i) => new Set(cluster.filter((m) => holds(m, i)).map((m) => `${termAt(m, i)} ${m.commands?.[i - m.first]}`)).size > 1);
   const marked = cluster.flatMap((m) => [m.first - 1, ...m.rotten || []]);
   const withGaps = (/** @type {Set<number>} */ set) => [...set].sort((a, b) => a - b).flatMap((i, k, all) => (i > (all[k - 1] ?? begin - 1) + 1 ? [0, i] : [i]));
   /** @type {Set<number>} */
@@ -40,7 +40,7 @@ function columnsOf(cluster, wanted, room, widthOf) {
 
 /** The least width of a column, in rem: enough for its index, for short commands and for the label of a compacted log. @param {Film} film @param {Member[]} cluster @param {number} index */
 function columnWidth(film, cluster, index) {
-  const commands = cluster.map((m) => film.label(index, termAt(m, index))).filter((text) => text.includes("="));
+  const commands = cluster.map((m) => film.label(m, index)).filter((text) => text.includes("="));
   const compacted = cluster.some((m) => m.first - 1 === index);
   return Math.min(4.6, Math.max(compacted ? 4.4 : 2.05, 0.55 * String(index).length, ...commands.map((text) => 0.53 * text.length + 0.4)));
 }
@@ -114,12 +114,12 @@ export class Logs {
   #entries({film, cluster, selected}, m, columns) {
     const compacted = columns.findLastIndex((i) => i > 0 && i < m.first) + 1;
     const cells = compacted ? [el("span", {class: "snapshot", ...named("discarded"), style: `grid-column:3/span ${compacted}`, title: `Entries up to ${m.first - 1} are compacted: a snapshot holds their result`}, "compacted", el("br"), `up to ${m.first - 1}`)] : [];
-    const last = columns.findLast((i) => termAt(m, i));
+    const last = columns.findLast((i) => holds(m, i));
     columns.forEach((index, k) => {
       const term = termAt(m, index), style = `grid-column:${k + 3}`, key = `entry-${m.node}-${index}`;
       if (!index && k >= compacted && (columns[k - 1] ?? 0) < lastOf(m)) cells.push(el("span", {class: "gap", style}, "⋯"));
-      if (!term) return;
-      const [state, sign, words] = stateOf(m, index), label = film.label(index, term);
+      if (!holds(m, index)) return;
+      const [state, sign, words] = stateOf(m, index), label = film.label(m, index);
       const text = {"": "no-op", members: "config", command: "cmd"}[label] ?? label;
       const title = film.viewless ? `index ${index}, ${text}: applied` : `entry ${index}, term ${term}, ${text}: ${words}`;
       const disputed = film.viewless && cluster.some((o) => termAt(o, index) && termAt(o, index) !== term);

@@ -5,7 +5,7 @@
 /** @import {Film} from "./film.js" */
 import {resultOf} from "./clients.js";
 import {clock, el} from "./dom.js";
-import {termAt, upTo} from "./film.js";
+import {holds, termAt, upTo} from "./film.js";
 import {describe, names, sentence} from "./words.js";
 
 const RECENT = 12;
@@ -29,8 +29,8 @@ function memberText(film, m) {
 
 /** @param {Scene} scene @param {number} index */
 function entryTexts({film, cluster}, index) {
-  return [...Map.groupBy(cluster.filter((m) => termAt(m, index)), (m) => termAt(m, index))].map(([term, members]) =>
-    `${names(members.map((m) => m.node))}: ${film.label(index, term) || "no-op"}${film.viewless ? "" : `, term ${term}`}`);
+  const content = (/** @type {Member} */ m) => `${film.label(m, index) || "no-op"}${film.viewless ? "" : `, term ${termAt(m, index)}`}`;
+  return [...Map.groupBy(cluster.filter((m) => holds(m, index)), content)].map(([text, members]) => `${names(members.map((m) => m.node))}: ${text}`);
 }
 
 /** @param {Frame} f */

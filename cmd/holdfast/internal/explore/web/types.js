@@ -14,6 +14,7 @@
  * @property {number} first
  * @property {number} keep
  * @property {number[]} [terms]
+ * @property {string[]} [commands] of a user's protocol: one for each of terms or, in a Member, for each entry of the log
  * @property {number} [writing]
  * @property {number} durable
  * @property {number} commit

@@ -3,32 +3,32 @@ package gossip
 
 import "github.com/holdfast-db/holdfast/sim/consensus"
 
-var Protocol = consensus.Protocol{Name: "gossip", New: func() consensus.Node { return &node{} }}
+var Protocol = consensus.Protocol{Name: "gossip", New: func() consensus.Node { return &Node{} }}
 
 type Rumor struct{ Command consensus.Command }
 
-type node struct {
+type Node struct {
 	host    consensus.Host
 	members []consensus.ID
-	applied uint64
+	Log     []consensus.Command
 }
 
-func (n *node) Start(host consensus.Host, c consensus.Config, _ []any) {
+func (n *Node) Start(host consensus.Host, c consensus.Config, _ []any) {
 	n.host, n.members = host, c.Members
 }
 
-func (n *node) Tick()         {}
-func (n *node) Synced(uint64) {}
+func (n *Node) Tick()         {}
+func (n *Node) Synced(uint64) {}
 
-func (n *node) Propose(command consensus.Command) bool {
+func (n *Node) Propose(command consensus.Command) bool {
 	for _, id := range n.members {
 		n.host.Send(id, Rumor{command})
 	}
 	return true
 }
 
-func (n *node) Receive(_ consensus.ID, message any) {
-	n.applied++
-	n.host.Logf("<b>applies</b> index %d", n.applied)
-	n.host.Apply(n.applied, message.(Rumor).Command)
+func (n *Node) Receive(_ consensus.ID, message any) {
+	n.Log = append(n.Log, message.(Rumor).Command)
+	n.host.Logf("<b>applies</b> index %d", len(n.Log))
+	n.host.Apply(uint64(len(n.Log)), message.(Rumor).Command)
 }
