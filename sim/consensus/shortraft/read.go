@@ -50,8 +50,8 @@ func (n *ReadNode) Receive(from consensus.ID, message any) {
 			n.host.Send(from, confirmLeaderReply(m))
 		}
 	case confirmLeaderReply:
-		// The numbers of rounds repeat after a restart, but only in a later term.
-		if m.Term == n.currentTerm {
+		// The numbers of rounds repeat after a restart, but a restarted member leads only in a later term.
+		if n.role == consensus.Leader && m.Term == n.currentTerm {
 			n.confirmed[from] = max(n.confirmed[from], m.Round)
 		}
 	default:
