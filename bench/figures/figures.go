@@ -75,6 +75,15 @@ var figures = []figure{
 		blocks:  []renderer{figure16Table, partitionsTable, extensionsTable},
 		plots:   experimentsPlots(),
 	}, {
+		name: "quorums", page: "docs/experiments.md", takes: "30 s",
+		command: quorumsCommand,
+		blocks:  []renderer{quorumsTable},
+		plots:   map[string]string{"flexible-quorums.svg": "flexible-quorums-1.svg"},
+	}, {
+		name: "protocols", page: "docs/protocol-commands.md", takes: "2 min",
+		command: protocolsCommand,
+		blocks:  []renderer{protocolsTable},
+	}, {
 		name: "storage", page: "docs/storage.md", takes: "3 min", needs: idle, disk: workDir,
 		command: "make -s etcd-tools >&2\n" + holdfast +
 			`bench storage --data-mib 64 --wal-mib 16,64,256 --rate 2500 --binary bin/etcd -o json --dir "$OUT"` + withPlots,

@@ -25,6 +25,8 @@ var samples = map[string][]string{
 	"experiments": {"| 150–155 ms | median 287 ms | 620 ms | 686 ms | 752 ms |", "152 ms | 73.4 ms | 73.8 ms | 74.3 ms |",
 		"| quorum loss | off | 1.06 s | 4 | 1.38 s | 5 |", "| constrained election | on | 10 s | 0 | 5.23 s | 1 |",
 		"| chained | off | 1.33 s | 5 | 630 ms | 2 |", "| off | on | 806 ms | 1.08 s |", "| on | off | 0 | 5 s |"},
+	"quorums":   {"| 4 | linearizability (1) | **passed** |", "| 2 | election safety (1) |"},
+	"protocols": {"| `holdfast-raft` | 2000 | 0 | 78511 | 60330 | 22723 | 6056 |"},
 	"zookeeper": {"| create | 0.73× | 2.23× | 6.13× |", "stale | 4.92× | 2.91× | 4.18× |", "ZooKeeper 3.10.0; medians of 1 rounds"},
 	"sim-speed": {"optimized` | 21 (18 to 23) |", "`go build` | 23 (18 to 27) |"},
 	"networks":  {"All 2 sequences of three members and all 3 of five"},
