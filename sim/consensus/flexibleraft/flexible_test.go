@@ -19,10 +19,12 @@ func TestChecksFindUnsafeSizes(t *testing.T) {
 	} {
 		set := map[string]string{"Protocol.ElectionQuorum": fmt.Sprint(c.election), "Protocol.ReplicationQuorum": fmt.Sprint(c.replication)}
 		search := harness.Search{Options: harness.Options{Nodes: 5, Set: set}, Seeds: 500, ShrinkRuns: -1}
+		p := Protocol
+		p.NotRaft = !c.safe // an unsafe size must cause harm that is visible without Raft's invariants
 		if c.safe {
 			search.Seeds = 10
 		}
-		r, err := harness.Check(t.Context(), Protocol, search)
+		r, err := harness.Check(t.Context(), p, search)
 		if err != nil || c.safe != (r.Failure == nil) || !c.safe && r.Failure.Class != sim.Unsafe {
 			t.Errorf("%+v: %v, %v", c, r, err)
 		}

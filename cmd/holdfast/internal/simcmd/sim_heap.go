@@ -3,6 +3,7 @@ package simcmd
 import (
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 	"sync"
 )
 
@@ -25,6 +26,17 @@ func steadyHeap(workers int) []byte {
 	workers = min(workers, heapWorkersMost)
 	largePages.Do(func() { askLargePages(workers * heapBytes) })
 	return make([]byte, workers*ballastBytes)
+}
+
+// protocolHeapMax bounds the live heap with a user's protocol, in addition to heapBytes for each worker. A loop that
+// allocates could otherwise exhaust the machine's memory before it is reported as a hang. A test lowers the limit.
+var protocolHeapMax int64 = 2 << 30
+
+// heapExceeded reports whether the last garbage collection found more live memory than the limit for a protocol.
+func heapExceeded(workers int) bool {
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(live)
+	return int64(live[0].Value.Uint64()) > protocolHeapMax+int64(workers)*heapBytes
 }
 
 var largePages sync.Once

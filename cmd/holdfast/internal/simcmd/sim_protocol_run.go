@@ -48,14 +48,14 @@ func (f *simFlags) playProtocol(o sim.Options) (r sim.Result) {
 // callHung reports whether a call of a protocol never returned. The call keeps its core, so no further run should start.
 func callHung(failure *sim.Failure) bool { return failure != nil && failure.Check == harness.CheckHang }
 
-// reproducible reports whether it is useful to repeat a failed run.
-func reproducible(failure *sim.Failure) bool {
+// shrinkable reports whether a failed run can be repeated many times.
+func shrinkable(failure *sim.Failure) bool {
 	return !callHung(failure) && failure.Check != harness.CheckNondeterminism
 }
 
 // protocolVerdict shrinks a failed random run, and returns the command's error.
 func (f *simFlags) protocolVerdict(c *cobra.Command, r *sim.Result) error {
-	if f.scenario == "" && len(f.do) == 0 && reproducible(r.Failure) {
+	if f.scenario == "" && len(f.do) == 0 && shrinkable(r.Failure) {
 		if err := f.shrinkProtocol(c, c.ErrOrStderr(), r.Seed, 0, filepath.Join(f.report, f.fileName(r.Seed)+".txt")); err != nil {
 			fmt.Fprintf(c.ErrOrStderr(), "no scenario was written: %v\n", err)
 		}
@@ -103,7 +103,7 @@ func (f *simFlags) shortest(ctx context.Context, seed uint64, runs int) (harness
 
 // exploreProtocol returns the command that shows a failed run, if the explorer can reproduce the run.
 func (f *simFlags) exploreProtocol(r *sim.Result) []string {
-	if len(f.do) > 0 || r.Seed == 0 || !reproducible(r.Failure) {
+	if len(f.do) > 0 || r.Seed == 0 || r.Failure.Check == harness.CheckNondeterminism {
 		return nil
 	}
 	command := Program() + " explore"

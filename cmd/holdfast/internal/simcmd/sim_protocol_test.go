@@ -7,9 +7,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/spf13/cobra"
 
 	"github.com/holdfast-db/holdfast"
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/protocols"
@@ -96,6 +99,22 @@ func TestProtocolMisbehaves(t *testing.T) {
 	for _, line := range []string{"--seed 2", "--seeds 1..1", "replay idle.txt", "sweep idle.txt --seeds 1"} {
 		ticks.Store(0)
 		expect(line+" --protocol global", 10, "determinis")
+	}
+}
+
+func TestProtocolMemoryLimit(t *testing.T) {
+	defer func(before int64) { protocolHeapMax = before }(protocolHeapMax)
+	protocolHeapMax = 16 << 20
+	f, begun := &simFlags{protocolArgs: []string{"mine"}, report: t.TempDir()}, make(chan struct{})
+	_, err := hangs(t, f, begun, func(*cobra.Command) error {
+		defer runtime.KeepAlive(make([]byte, 2*protocolHeapMax))
+		runtime.GC()
+		close(begun)
+		<-t.Context().Done()
+		return nil
+	})
+	if cli.ExitCode(err) != 12 || !strings.Contains(err.Error(), "endless loop that allocates") {
+		t.Error(err)
 	}
 }
 

@@ -145,7 +145,9 @@ func (f *sweepFlags) sweep(c *cobra.Command) error {
 	}
 	ctx, release := cli.UntilSignal(cli.CommandContext(c))
 	defer release()
-	context.AfterFunc(ctx, release) // a second interrupt doesn't wait for the current runs
+	if !f.hasProtocol() { // a child process gets each interrupt twice: from the terminal and from its parent
+		context.AfterFunc(ctx, release) // a second interrupt doesn't wait for the current runs
+	}
 	o.Measure = func(p sweep.Point, run sim.Options) sim.Result {
 		defer f.dog.watch(f.at(g, p).nameOf(run.Seed))()
 		r := g.Measure(p, run)

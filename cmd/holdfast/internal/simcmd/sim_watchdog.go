@@ -98,14 +98,17 @@ func (f *simFlags) guard(c *cobra.Command, work func(*cobra.Command) error, tick
 				fmt.Fprintf(c.ErrOrStderr(), "\n%s has been running for %v and has not finished\n", name, hungWarn)
 			}
 			if hung != "" {
-				return f.giveUp(c.ErrOrStderr(), hung)
+				return f.giveUp(c.ErrOrStderr(), hung, fmt.Sprintf("hangs: it has not finished after %v", f.hung))
+			}
+			if f.hasProtocol() && heapExceeded(f.workers) {
+				return f.giveUp(c.ErrOrStderr(), "the protocol", "uses more than "+cli.BytesText(protocolHeapMax)+" of memory; look for an endless loop that allocates")
 			}
 		}
 	}
 }
 
 // giveUp writes the stacks of all goroutines to a file and returns the error.
-func (f *simFlags) giveUp(errOut io.Writer, name string) error {
+func (f *simFlags) giveUp(errOut io.Writer, name, condition string) error {
 	text := allStacks()
 	file := filepath.Join(f.report, hungFile(name))
 	err := os.MkdirAll(filepath.Dir(file), 0o755)
@@ -116,7 +119,7 @@ func (f *simFlags) giveUp(errOut io.Writer, name string) error {
 		file = "above"
 		fmt.Fprintf(errOut, "%s\n%v\n", text, err)
 	}
-	return cli.ExitWith(sim.Stuck.ExitCode(), fmt.Errorf("%s hangs: it has not finished after %v; goroutine stacks: %s", name, f.hung, file))
+	return cli.ExitWith(sim.Stuck.ExitCode(), fmt.Errorf("%s %s; goroutine stacks: %s", name, condition, file))
 }
 
 // hungFile is the name of the file for stacks, such as seed-7.stacks.txt.

@@ -130,7 +130,7 @@ func TestHungWithoutFile(t *testing.T) {
 	}
 	f := &simFlags{report: file}
 	var out bytes.Buffer
-	if err := f.giveUp(&out, "seed 4"); err == nil || !strings.Contains(out.String(), "TestHungWithoutFile") {
+	if err := f.giveUp(&out, "seed 4", "hangs"); err == nil || !strings.Contains(out.String(), "TestHungWithoutFile") {
 		t.Errorf("%v: %s", err, out.String())
 	}
 }
