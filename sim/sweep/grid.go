@@ -13,7 +13,7 @@ import (
 // Grid is a scenario with all combinations of its parameters' values.
 type Grid struct {
 	Params []sim.Param
-	// Points are the combinations. The last parameter varies fastest.
+	// Points are the combinations. The last parameter varies fastest, after the protocol if there is one.
 	Points []Point
 
 	protocols []consensus.Protocol // if any, the first parameter selects one of them
@@ -63,6 +63,7 @@ func NewProtocolGrid(text string, values map[string][]string, protocols []consen
 		}
 		g.Points = extend(g.Points, p.Values)
 	}
+	g.interleaveProtocols()
 	for _, p := range g.Points {
 		s, err := g.parse(p)
 		if err == nil && len(protocols) > 0 {

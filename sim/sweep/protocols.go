@@ -30,6 +30,15 @@ func (g *Grid) addProtocolParam() error {
 	return nil
 }
 
+// interleaveProtocols reorders the points, so that the protocols are adjacent in tables and plots for each combination.
+func (g *Grid) interleaveProtocols() {
+	protocols := max(len(g.protocols), 1)
+	combinations := len(g.Points) / protocols
+	for i, p := range slices.Clone(g.Points) {
+		g.Points[i%combinations*protocols+i/combinations] = p
+	}
+}
+
 func (g *Grid) protocol(p Point) consensus.Protocol {
 	return g.protocols[slices.Index(g.Params[0].Values, p[0])]
 }

@@ -153,6 +153,7 @@ func TestProtocolSweep(t *testing.T) {
 	const both = "sweep flexible-quorums --protocol short-raft --protocol flexible-raft --seeds 1 --param leader=1 --param quorum=2"
 	// A majority needs the west, 70 ms away. Two copies stay in the east.
 	expect(both+" --report out", 0, `\nshort-raft .*/s +7\d(\.\d)? ms .*\nflexible-raft .*/s +\d\.\d+ ms `)
+	expect(both+",3", 0, `\nshort-raft +1 +2 .*\nflexible-raft +1 +2 .*\nshort-raft +1 +3 .*\nflexible-raft +1 +3 `)
 	expect(both+" -o csv", 0, `(?s)protocol,leader,quorum,seed.*\nflexible-raft,1,2,1,passed`)
 	plot, err := os.ReadFile("out/flexible-quorums-1.svg")
 	if err != nil || !strings.Contains(string(plot), "short-raft") || !strings.Contains(string(plot), "flexible-raft") {
