@@ -187,6 +187,7 @@ mutants: ## mutation testing: check that the simulator detects each injected bug
 labs: ## grade the production code, the empty workspace and wrong solutions in every lab; try sim --bug (minutes)
 	$(GO) test -vet=off -count=1 -timeout 0 -v ./cmd/holdfast/internal/lab -labs
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestSimBugOutsideCheckout ./cmd/holdfast/internal/simcmd -labs
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestRaftLabEndToEnd ./cmd/holdfast/internal/simulate -labs
 
 protocols: ## try sim init and --protocol outside the checkout (minutes)
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestProtocolOutsideCheckout ./cmd/holdfast/internal/simcmd -labs

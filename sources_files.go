@@ -21,6 +21,10 @@ import "embed"
 //go:embed cmd/holdfast/internal/explore/standby.go
 //go:embed cmd/holdfast/internal/explore/why.go
 //go:embed cmd/holdfast/internal/explore/web
+//go:embed cmd/holdfast/internal/lab/stage/feedback.go
+//go:embed cmd/holdfast/internal/lab/stage/job.go
+//go:embed cmd/holdfast/internal/lab/stage/stages.go
+//go:embed cmd/holdfast/internal/lab/stage/scenarios
 //go:embed cmd/holdfast/internal/lab/unit/append.go
 //go:embed cmd/holdfast/internal/lab/unit/backtrack.go
 //go:embed cmd/holdfast/internal/lab/unit/campaign.go

@@ -18,6 +18,9 @@ type Solution struct {
 	Changed map[string][]byte
 	// Command opens the explorer on this code again.
 	Command string
+	// Setup is set if the code is a whole protocol. Explain, if not nil, rewords the answer for a failed run.
+	Setup   *Setup
+	Explain func(*Answer)
 }
 
 // NewLabServer returns a server whose runs and code links use a student's code.
@@ -26,10 +29,13 @@ func NewLabServer(sources *rebuild.Tree, solution Solution) *Server {
 	s.solution = &solution
 	s.custom = func(ctx context.Context, q *Request) (*Answer, error) {
 		a := &Answer{}
-		if err := solution.Runner.Film(ctx, q, a); err != nil {
+		if err := solution.Runner.Film(ctx, &Job{Request: *q, Setup: solution.Setup}, a); err != nil {
 			return nil, fmt.Errorf("with your code: %w", err)
 		}
 		a.Title, a.Command = "Your code: "+a.Title, solution.Command
+		if solution.Explain != nil && a.Failure != nil {
+			solution.Explain(a)
+		}
 		return a, nil
 	}
 	return s

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -32,16 +33,41 @@ func (e *CompileError) Error() string { return "the code does not compile:\n" + 
 // limitsFile starts the watchdog before any initialization code of the student.
 const limitsFile = "package %s\n\nimport _ \"" + checkout.ModulePath + "/internal/runlimit\"\n"
 
-// Build compiles the student's file with the embedded sources. It reads no other file of the workspace.
+// Build compiles the student's code with the embedded sources. It reads no other file of the workspace.
 func (w *Workspace) Build(ctx context.Context, tree *rebuild.Tree) (*Build, error) {
 	if err := rebuild.NeedGo("a lab"); err != nil {
 		return nil, err
 	}
-	s, err := w.Lab.strip(tree.Files)
+	changed, err := w.changedFiles(tree.Files)
 	if err != nil {
 		return nil, err
 	}
-	name := filepath.Join(w.Dir, w.Lab.File())
+	changed[w.Lab.Package+"/limits_of_lab.go"] = fmt.Appendf(nil, limitsFile, w.Lab.Package)
+	b := &Build{Workspace: w, Changed: changed}
+	if b.temp, err = os.MkdirTemp("", "holdfast-lab-"); err != nil {
+		return nil, err
+	}
+	if b.Runner, err = tree.Build(ctx, changed, b.temp); err != nil {
+		return nil, errors.Join(w.explain(err), b.Close())
+	}
+	return b, nil
+}
+
+func (w *Workspace) changedFiles(sources fs.FS) (map[string][]byte, error) {
+	if w.Lab == Raft {
+		return w.raftFiles()
+	}
+	s, err := w.Lab.strip(sources)
+	if err != nil {
+		return nil, err
+	}
+	s.changed[w.Lab.File()], err = w.readCode(w.Lab.File())
+	return s.changed, err
+}
+
+// readCode returns a file of the workspace as UTF-8.
+func (w *Workspace) readCode(file string) ([]byte, error) {
+	name := filepath.Join(w.Dir, file)
 	text, err := os.ReadFile(name)
 	if err != nil {
 		return nil, err
@@ -50,16 +76,7 @@ func (w *Workspace) Build(ctx context.Context, tree *rebuild.Tree) (*Build, erro
 	if err != nil {
 		return nil, &CompileError{fmt.Sprintf("%s: %v", name, err)}
 	}
-	s.changed[w.Lab.File()] = []byte(code)
-	s.changed[w.Lab.Package+"/limits_of_lab.go"] = fmt.Appendf(nil, limitsFile, w.Lab.Package)
-	b := &Build{Workspace: w, Changed: s.changed}
-	if b.temp, err = os.MkdirTemp("", "holdfast-lab-"); err != nil {
-		return nil, err
-	}
-	if b.Runner, err = tree.Build(ctx, s.changed, b.temp); err != nil {
-		return nil, errors.Join(w.explain(err), b.Close())
-	}
-	return b, nil
+	return []byte(code), nil
 }
 
 // Close removes the compiled program.
@@ -71,8 +88,11 @@ func (w *Workspace) explain(err error) error {
 	if !errors.As(err, &failed) {
 		return err
 	}
+	if strings.Contains(failed.Output, path.Base(raftLinkFile)) {
+		return &CompileError{noProtocol}
+	}
 	ofPackage := regexp.MustCompile(`(?m)^# ` + regexp.QuoteMeta(checkout.ModulePath) + `/(?s:.*)\.go:\d+`)
-	if !ofPackage.MatchString(failed.Output) && !strings.Contains(failed.Output, path.Base(w.Lab.File())) && !strings.Contains(failed.Output, "import cycle") {
+	if !ofPackage.MatchString(failed.Output) && !w.mentioned(failed.Output) && !strings.Contains(failed.Output, "import cycle") {
 		return fmt.Errorf("%w\nThe first build downloads a few modules: check the network, GOPROXY and the version of Go", err)
 	}
 	var lines []string
@@ -88,7 +108,7 @@ func (w *Workspace) explain(err error) error {
 	return &CompileError{strings.Join(lines, "\n")}
 }
 
-var position = regexp.MustCompile(`^(?:.*?[/\\\t])??(\w+)[/\\](\w+\.go:\d+)(.*)`)
+var position = regexp.MustCompile(`^(?:.*?[/\\\t])??(\w+)[/\\]([\w.-]+\.go:\d+)(.*)`)
 
 // locate translates the position that begins a line of a compiler message or stack trace into the workspace. place is
 // empty unless the position is in the lab's package.
@@ -98,4 +118,9 @@ func (w *Workspace) locate(line string) (place, rest string) {
 		return "", ""
 	}
 	return filepath.Join(w.Dir, m[1], m[2]), m[3]
+}
+
+// mentioned reports whether the output of the go command names a file of the student.
+func (w *Workspace) mentioned(output string) bool {
+	return strings.Contains(output, path.Base(w.Lab.File())) || w.Lab == Raft && strings.Contains(filepath.ToSlash(output), Raft.Package+"/")
 }

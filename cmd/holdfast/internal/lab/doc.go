@@ -10,4 +10,7 @@
 // as in wrong_raft_test.go; a quick test lists the sentences that have none. Then run `make labs`. A correct solution may
 // choose other timeouts than the production code, so a scenario in scenarios/ must pass with every seed. A mistake that
 // a simulated cluster rarely exposes needs a check in package unit. feedback.go has the sentences that students see.
+//
+// The lab [Raft] differs: the student writes a whole package against sim/consensus (raft.go), and package stage has the
+// checks. Its wrong solutions are edits of the short Raft, in raft_mistakes_test.go.
 package lab

@@ -23,7 +23,7 @@ const (
 	Unwritten = "unwritten" // the run reached a function that still has its placeholder
 	Exited    = "exited"    // the process ended during the run
 	Limit     = "limit"     // the run exceeded its time or memory
-	Skipped   = "skipped"   // limitsMax earlier runs exceeded a limit
+	Skipped   = "skipped"   // limitsMax earlier runs exceeded a limit, or the first check of the stage failed
 )
 
 // limitsMax bounds the time for grading code that hangs.
@@ -32,6 +32,7 @@ const limitsMax = 2
 // Result is the outcome of one check.
 type Result struct {
 	Name    string `json:"name"`
+	Stage   string `json:"stage,omitempty"`
 	Verdict string `json:"verdict"`
 	// Invariant is the simulator's check that failed (sim/README.md).
 	Invariant string `json:"invariant,omitempty"`
@@ -45,21 +46,29 @@ type Result struct {
 	Stack []string `json:"stack,omitempty"`
 	// Output has the last lines that a failed run printed.
 	Output []string `json:"output,omitempty"`
+	// Scenario is the shortest scenario found that fails a check of a stage, and Trace is the end of its trace.
+	Scenario string   `json:"scenario,omitempty"`
+	Trace    []string `json:"trace,omitempty"`
+	// At is the simulated time at which Scenario fails, in µs.
+	At int64 `json:"at_us,omitempty"`
 }
 
 // Report is a grade.
 type Report struct {
 	Lab string `json:"lab"`
 	// Score is the percentage of the lab's checks that passed, rounded down, or 0 if Unsafe is set. A check that was not
-	// run has not passed.
+	// run has not passed. In a lab with stages, Score is the sum of their scores.
 	Score    int `json:"score"`
 	MaxScore int `json:"max_score"`
 	// Unsafe is set if a check has the verdict Unsafe.
-	Unsafe        bool     `json:"unsafe"`
-	Passed        int      `json:"passed"`
-	Total         int      `json:"total"`
-	CompileErrors string   `json:"compile_errors,omitempty"`
-	Checks        []Result `json:"checks"`
+	Unsafe        bool         `json:"unsafe"`
+	Passed        int          `json:"passed"`
+	Total         int          `json:"total"`
+	CompileErrors string       `json:"compile_errors,omitempty"`
+	Checks        []Result     `json:"checks"`
+	Stages        []StageScore `json:"stages,omitempty"`
+	// Seed is the set of seeds that the stages used.
+	Seed uint32 `json:"seed,omitempty"`
 }
 
 // Report scores the results.
@@ -71,7 +80,9 @@ func (l *Lab) Report(results []Result) *Report {
 		}
 		r.Unsafe = r.Unsafe || result.Verdict == Unsafe
 	}
-	if !r.Unsafe {
+	if l == Raft {
+		r.scoreStages()
+	} else if !r.Unsafe {
 		r.Score = FullMarks * r.Passed / r.Total
 	}
 	return r
@@ -80,6 +91,12 @@ func (l *Lab) Report(results []Result) *Report {
 // ShortestFailure returns the failed run with the fewest events, or nil. The explorer can't show a unit check, or a run
 // whose process ended without a result. A run that reached a placeholder has nothing to show.
 func (r *Report) ShortestFailure() (shortest *Result) {
+	if r.Stages != nil {
+		if f := r.StageFailure(); f != nil && f.Scenario != "" {
+			return f
+		}
+		return nil
+	}
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		_, isUnit := unit.Checks[c.Name]
@@ -95,6 +112,20 @@ const workersMax = 4
 
 // Grade runs the checks concurrently, and calls done with each result, in the order of the checks.
 func (b *Build) Grade(ctx context.Context, checks []Check, done func(Result)) (*Report, error) {
+	run := b.runAll
+	if b.Lab == Raft {
+		run = b.runStages
+	}
+	results, err := run(ctx, checks, done)
+	if err != nil {
+		return nil, err
+	}
+	r := b.Lab.Report(results)
+	r.Seed = b.Seed
+	return r, nil
+}
+
+func (b *Build) runAll(ctx context.Context, checks []Check, done func(Result)) ([]Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var workers sync.WaitGroup
 	defer workers.Wait()
@@ -133,14 +164,19 @@ func (b *Build) Grade(ctx context.Context, checks []Check, done func(Result)) (*
 				cancel()
 			}
 		}
+		o.Stage = c.Stage
 		results = append(results, o.Result)
 		done(o.Result)
 	}
-	return b.Lab.Report(results), nil
+	return results, nil
 }
 
 func (b *Build) run(ctx context.Context, c Check) (Result, error) {
-	o, err := b.Runner.Judge(ctx, c.Run)
+	judge := b.judge
+	if c.Stage != "" {
+		judge = b.judgeStageCheck
+	}
+	result, err := judge(ctx, c)
 	var aborted *rebuild.Aborted
 	if errors.As(err, &aborted) {
 		r := Result{Name: c.Name, Verdict: Exited, Reason: aborted.Reason, Stack: b.stack(aborted.Stacks), Output: lastLines(aborted.Output)}
@@ -149,6 +185,11 @@ func (b *Build) run(ctx context.Context, c Check) (Result, error) {
 		}
 		return r, nil
 	}
+	return result, err
+}
+
+func (b *Build) judge(ctx context.Context, c Check) (Result, error) {
+	o, err := b.Runner.Judge(ctx, c.Run)
 	if err != nil || o.Verdict == Passed {
 		return Result{Name: c.Name, Verdict: Passed, Events: o.Events}, err
 	}

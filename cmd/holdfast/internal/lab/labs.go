@@ -23,6 +23,8 @@ type Lab struct {
 	Package string `json:"package"`
 	// Functions are left to the student. A method is written Type.method.
 	Functions []string `json:"functions"`
+	// Stages are graded separately. Only Raft has stages, and its student writes the whole package.
+	Stages []string `json:"stages,omitempty"`
 
 	scenarios []string
 	units     []string // keys of unit.Checks
@@ -34,7 +36,10 @@ type Lab struct {
 // clusterSeeds leaves out seed 8, whose single member needs no votes.
 var clusterSeeds = []uint64{1, 2, 3, 4, 5, 6, 7, 9}
 
-// Labs lists the labs in the order of their difficulty.
+// All lists the labs in the order of their difficulty.
+var All = append(slices.Clip(Labs), Raft)
+
+// Labs lists the labs that replace functions of Holdfast.
 var Labs = []*Lab{
 	{
 		Name: "quorum", Topic: "elections", Level: 1, Title: "Majorities and joint quorums", Package: "raft",
@@ -110,36 +115,40 @@ var Labs = []*Lab{
 
 // Find returns the lab with this name.
 func Find(name string) (*Lab, error) {
-	i := slices.IndexFunc(Labs, func(l *Lab) bool { return l.Name == name })
+	i := slices.IndexFunc(All, func(l *Lab) bool { return l.Name == name })
 	if i < 0 {
 		return nil, fmt.Errorf(`unknown lab %q; "holdfast lab list" lists the labs`, name)
 	}
-	return Labs[i], nil
+	return All[i], nil
 }
 
 // File is the student's file, relative to the workspace.
 func (l *Lab) File() string { return l.Package + "/lab_" + l.Name + ".go" }
 
-// Check is one simulated run, or one unit check, that a solution must pass.
+// Check is one simulated run, one unit check, or one check of a stage, that a solution must pass.
 type Check struct {
 	Name  string
 	About string
 	Run   rebuild.Run
+	Stage string // if set, Run is empty, and package stage has the check
 }
 
 // Checks returns the lab's scenarios, then its unit checks, then its seeds.
 func (l *Lab) Checks() (list []Check) {
+	if l == Raft {
+		return stageChecks()
+	}
 	for _, name := range l.scenarios {
 		text := embedded("scenarios/" + name + ".txt")
 		first, _, _ := strings.Cut(text, "\n")
-		list = append(list, Check{name, strings.TrimPrefix(first, "# "), rebuild.Run{Text: text}})
+		list = append(list, Check{Name: name, About: strings.TrimPrefix(first, "# "), Run: rebuild.Run{Text: text}})
 	}
 	for _, name := range l.units {
-		list = append(list, Check{name, unit.Checks[name].About, rebuild.Run{Unit: name}})
+		list = append(list, Check{Name: name, About: unit.Checks[name].About, Run: rebuild.Run{Unit: name}})
 	}
 	for _, seed := range l.seeds {
 		about := "Random clients and faults (" + strings.ReplaceAll(l.faults, ",", ", ") + ")."
-		list = append(list, Check{fmt.Sprintf("seed-%d", seed), about, rebuild.Run{Seed: seed, Faults: l.faults}})
+		list = append(list, Check{Name: fmt.Sprintf("seed-%d", seed), About: about, Run: rebuild.Run{Seed: seed, Faults: l.faults}})
 	}
 	return list
 }
@@ -158,6 +167,9 @@ func (l *Lab) Check(name string) (Check, error) {
 
 // Handout returns the lab's instructions as Markdown.
 func (l *Lab) Handout() string {
+	if l == Raft {
+		return raftHandout()
+	}
 	var checks strings.Builder
 	for _, c := range l.Checks() {
 		fmt.Fprintf(&checks, "| `%s` | %s |\n", c.Name, c.About)

@@ -33,8 +33,8 @@ func TestSyllabus(t *testing.T) {
 			}
 		}
 	}
-	if len(labs) != len(Labs) {
-		t.Errorf("the syllabus has %d of %d labs", len(labs), len(Labs))
+	if len(labs) != len(All) {
+		t.Errorf("the syllabus has %d of %d labs", len(labs), len(All))
 	}
 }
 

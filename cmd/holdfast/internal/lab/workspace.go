@@ -22,6 +22,8 @@ const HandoutFile = "HANDOUT.md"
 type Workspace struct {
 	Lab *Lab
 	Dir string
+	// Seed selects the set of seeds for the checks of stages.
+	Seed uint32
 }
 
 // ErrNotEmpty means that Start would have to write among existing files.
@@ -66,6 +68,9 @@ func create(name string, text []byte) error {
 }
 
 func (l *Lab) workspaceFiles(sources fs.FS) (map[string][]byte, error) {
+	if l == Raft {
+		return raftWorkspace(sources)
+	}
 	s, err := l.strip(sources)
 	if err != nil {
 		return nil, err
@@ -115,10 +120,10 @@ func addPackage(files map[string][]byte, sources fs.FS, dir string) error {
 	return nil
 }
 
-// Open recognizes a workspace by the student's file, which is the only file that it needs.
+// Open recognizes a workspace by the student's file.
 func Open(dir string) (*Workspace, error) {
 	var found []*Lab
-	for _, l := range Labs {
+	for _, l := range All {
 		if _, err := os.Stat(filepath.Join(dir, l.File())); err == nil {
 			found = append(found, l)
 		} else if errors.Is(err, fs.ErrPermission) {
@@ -129,7 +134,7 @@ func Open(dir string) (*Workspace, error) {
 	case 0:
 		return nil, notWorkspace(dir)
 	case 1:
-		return &Workspace{found[0], dir}, nil
+		return &Workspace{Lab: found[0], Dir: dir}, nil
 	}
 	return nil, fmt.Errorf("%s has the files of several labs (%s, %s); keep each lab in its own directory", dir, found[0].File(), found[1].File())
 }
@@ -142,7 +147,7 @@ func notWorkspace(name string) error {
 	}
 	for _, up := range []string{"..", "../.."} {
 		dir := filepath.Join(name, up)
-		for _, l := range Labs {
+		for _, l := range All {
 			if _, err := os.Stat(filepath.Join(dir, l.File())); err == nil {
 				return fmt.Errorf("%s is inside the workspace of lab %s; name the workspace itself: %s", name, l.Name, dir)
 			}

@@ -72,6 +72,11 @@ func (r Runner) Film(ctx context.Context, request, answer any) error {
 	return err
 }
 
+// Stage answers a stage.Job with a stage.Outcome, and returns the end of the process's output.
+func (r Runner) Stage(ctx context.Context, job, outcome any) (output string, err error) {
+	return r.call(ctx, "stage", judgeCPU, job, outcome)
+}
+
 // Shrink returns a scenario with the faults that a failing seed needs.
 func (r Runner) Shrink(ctx context.Context, run Run) (scenario string, err error) {
 	_, err = r.call(ctx, "shrink", shrinkCPU, run, &scenario)

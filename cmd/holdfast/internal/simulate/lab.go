@@ -18,7 +18,8 @@ import (
 
 const labHelp = `Write parts of Raft, the WAL and the MVCC store yourself. A lab removes a few functions
 from Holdfast's code. The simulator then tests your versions in a whole cluster, under
-faults, and the explorer shows each failure step by step.
+faults, and the explorer shows each failure step by step. In the lab "raft" you write a
+whole Raft from the paper, in five stages.
 
 Grading needs Go, but no checkout. docs/teaching.md has a syllabus.`
 
@@ -30,9 +31,11 @@ func newLab() *cobra.Command {
 		Use: "lab", Short: "Solve and grade programming exercises on Holdfast's code", Long: labHelp,
 		Example: `  holdfast lab list
   holdfast lab start vote my-vote
-  holdfast lab grade my-vote`,
+  holdfast lab grade my-vote
+  holdfast lab start raft my-raft
+  holdfast lab grade my-raft --stage election`,
 	}
-	c.AddCommand(newLabList(), newLabStart(), newLabGrade(), newLabExplore())
+	c.AddCommand(newLabList(), newLabStart(), newLabGrade(), newLabExplore(), newLabTrace())
 	return c
 }
 
@@ -58,10 +61,10 @@ func newLabList() *cobra.Command {
 		var table strings.Builder
 		w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(w, "LAB\tLEVEL\tTOPIC\tTITLE")
-		for _, l := range lab.Labs {
+		for _, l := range lab.All {
 			fmt.Fprintf(w, "%s\t%d\t%s\t%s\n", l.Name, l.Level, l.Topic, l.Title)
 		}
-		return errors.Join(w.Flush(), p.Print(lab.Labs, "%s", &table))
+		return errors.Join(w.Flush(), p.Print(lab.All, "%s", &table))
 	})
 	return c
 }
@@ -75,7 +78,7 @@ which functions are left to write. DIR must be empty or absent; no file is ever 
 			if len(args) > 0 {
 				return nil, cobra.ShellCompDirectiveFilterDirs
 			}
-			for _, l := range lab.Labs {
+			for _, l := range lab.All {
 				names = append(names, l.Name)
 			}
 			return names, cobra.ShellCompDirectiveNoFileComp

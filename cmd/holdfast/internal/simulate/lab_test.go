@@ -119,7 +119,7 @@ func gradeLab(t *testing.T, code int, args ...string) (g labGrade) {
 
 func TestLabList(t *testing.T) {
 	var labs []lab.Lab
-	if err := json.Unmarshal([]byte(labProgram.Succeeds(t, "lab", "list", "-o", "json")), &labs); err != nil || len(labs) != len(lab.Labs) {
+	if err := json.Unmarshal([]byte(labProgram.Succeeds(t, "lab", "list", "-o", "json")), &labs); err != nil || len(labs) != len(lab.All) {
 		t.Fatalf("%d labs: %v", len(labs), err)
 	}
 	text := labProgram.Succeeds(t, "lab", "list")
@@ -252,7 +252,11 @@ func exploreLab(t *testing.T, dir string, failure lab.Result) {
 	if a.Failure != nil && place.Get("t") != strconv.FormatInt(a.Failure.At, 10) {
 		t.Errorf("the page opens at %q, but the run fails at %d", place.Get("t"), a.Failure.At)
 	}
-	if code := body(http.Get(address + "code/raft/lab_quorum.go")); string(code) != quorumSolution {
+	if failure.Stage != "" { // the page of a whole protocol has no links to code
+		if !strings.EqualFold(a.Summary, failure.Reason+".") {
+			t.Errorf("the grader says %q, and the explorer %q", failure.Reason, a.Summary)
+		}
+	} else if code := body(http.Get(address + "code/raft/lab_quorum.go")); string(code) != quorumSolution {
 		t.Errorf("the student's file is served as %.200s", code)
 	}
 }

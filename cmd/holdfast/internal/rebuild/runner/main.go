@@ -1,6 +1,6 @@
 // Command runner performs one job of a rebuild.Runner. It links the simulator without the server, which keeps builds fast.
 //
-//	runner judge|film|shrink RESULT-FILE < request.json
+//	runner judge|film|shrink|stage RESULT-FILE < request.json
 package main
 
 import (
@@ -12,14 +12,16 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/explore"
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/lab/stage"
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/lab/unit"
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/protocols"
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/rebuild"
 	"github.com/holdfast-db/holdfast/sim"
 )
 
 func main() {
 	if len(os.Args) != 3 {
-		log.Fatal("usage: runner judge|film|shrink RESULT-FILE")
+		log.Fatal("usage: runner judge|film|shrink|stage RESULT-FILE")
 	}
 	debug.SetGCPercent(400) // a run allocates much and keeps little
 	value, err := perform(os.Args[1], json.NewDecoder(os.Stdin))
@@ -44,6 +46,9 @@ func perform(job string, input *json.Decoder) (any, error) {
 		}
 		return request.Play()
 	}
+	if job == "stage" {
+		return performStage(input)
+	}
 	var run rebuild.Run
 	if err := input.Decode(&run); err != nil {
 		return nil, err
@@ -64,6 +69,18 @@ func perform(job string, input *json.Decoder) (any, error) {
 		outcome.Check, outcome.Reason, outcome.At = r.Failure.Check, r.Failure.Text, r.Failure.At
 	}
 	return outcome, nil
+}
+
+func performStage(input *json.Decoder) (any, error) {
+	var job stage.Job
+	if err := input.Decode(&job); err != nil {
+		return nil, err
+	}
+	p, err := protocols.Find(stage.ProtocolName)
+	if err != nil {
+		return nil, err
+	}
+	return job.Perform(p)
 }
 
 func judgeUnit(c unit.Check) (o rebuild.Outcome) {

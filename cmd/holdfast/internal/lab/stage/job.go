@@ -1,0 +1,175 @@
+package stage
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/consensus/harness"
+)
+
+// ProtocolName is the name under which a runner has the student's code.
+const ProtocolName = "myraft"
+
+// Graded returns a student's protocol without the fields that would weaken the checks.
+func Graded(p consensus.Protocol) consensus.Protocol {
+	return consensus.Protocol{Name: ProtocolName, New: p.New}
+}
+
+// Job is the work of one process that has the student's code.
+type Job struct {
+	// Check runs with the seeds of the set Seeds. If Shrink is not 0, the job shortens the failure of that seed instead.
+	Check  string
+	Seeds  uint32
+	Shrink uint64
+	// Without a Check, the job runs Scenario once, and returns its whole trace.
+	Scenario string
+}
+
+// Outcome describes one run: the worst failure of a job, or else its first run.
+type Outcome struct {
+	Feedback
+	Seed, Events uint64
+	At           int64  // the simulated time of the failure, µs
+	Scenario     string // repeats the run; "" if no run can be repeated
+	Trace        []string
+}
+
+// Perform does the job.
+func (j Job) Perform(p consensus.Protocol) (Outcome, error) {
+	if j.Check == "" {
+		var trace strings.Builder
+		o, err := play(p, j.Scenario, harness.Options{Trace: &trace})
+		o.Trace = beforeFailure(strings.Split(strings.TrimSuffix(trace.String(), "\n"), "\n"))
+		return o, err
+	}
+	for _, s := range Stages {
+		i := slices.IndexFunc(s.Checks, func(c Check) bool { return c.Name == j.Check })
+		if i < 0 {
+			continue
+		}
+		if method := s.missingMethod(p.New()); method != "" {
+			return Outcome{Feedback: Feedback{Verdict: Unwritten, Reason: "the node has no method " + method}}, nil
+		}
+		if j.Shrink != 0 {
+			return s.Checks[i].shrink(p, j.Shrink)
+		}
+		return s.Checks[i].search(p, uint64(j.Seeds)*seedsPerSet+1)
+	}
+	return Outcome{}, fmt.Errorf("no stage has the check %q", j.Check)
+}
+
+// missingMethod returns a method that the stage needs, but that the harness would silently do without.
+func (s Stage) missingMethod(n consensus.Node) string {
+	switch {
+	case !is[consensus.Viewer](n):
+		return "View() consensus.View"
+	case !is[consensus.Campaigner](n):
+		return "Campaign()"
+	case s.Name == "snapshots" && !is[consensus.Snapshotter](n):
+		return "Snapshot(index uint64, state []byte)"
+	case s.Name == "reads" && !is[consensus.Reader](n):
+		return "Read(id uint64) bool"
+	}
+	return ""
+}
+
+func is[T any](n consensus.Node) bool {
+	_, ok := n.(T)
+	return ok
+}
+
+const (
+	// The first repeatedSeeds of a check run twice, to detect nondeterminism.
+	repeatedSeeds = 10
+	// A search continues after a failure, so that a stuck run can't hide an unsafe run. Stuck runs are long, so the
+	// search ends once its failed runs have failedEventsMax events.
+	failedEventsMax = 300_000
+	shrinkRuns      = 400
+)
+
+func (c Check) search(p consensus.Protocol, first uint64) (worst Outcome, err error) {
+	var failedEvents uint64
+	for i := 0; i < c.seeds && failedEvents < failedEventsMax; i++ {
+		o, err := c.run(p, first+uint64(i), i < repeatedSeeds)
+		if err != nil || o.Verdict == unsafe || o.Verdict == Limit || o.Scenario == "" {
+			return o, err
+		}
+		if o.Verdict != passed {
+			failedEvents += o.Events
+		}
+		if i == 0 || worst.Verdict == passed && o.Verdict != passed {
+			worst = o
+		}
+	}
+	return worst, nil
+}
+
+func (c Check) run(p consensus.Protocol, seed uint64, twice bool) (Outcome, error) {
+	if c.Script != "" {
+		return play(p, strings.Replace(c.Script, "\nseed 1\n", fmt.Sprintf("\nseed %d\n", seed), 1), harness.Options{Twice: twice})
+	}
+	o := c.random
+	o.Seed, o.Twice = seed, twice
+	r := harness.Run(p, o)
+	return outcomeOf(&r, harness.Script(o, r)), nil
+}
+
+func play(p consensus.Protocol, scenario string, o harness.Options) (_ Outcome, err error) {
+	if o.Scenario, err = harness.ParseScenario(scenario, nil, p); err != nil {
+		return Outcome{}, err
+	}
+	r := harness.Run(p, o)
+	return outcomeOf(&r, scenario), nil
+}
+
+func outcomeOf(r *sim.Result, scenario string) Outcome {
+	o := Outcome{Feedback: Feedback{Verdict: passed}, Seed: r.Seed, Events: r.Events, Scenario: scenario}
+	if f := r.Failure; f != nil {
+		o.Feedback, o.At, o.Trace = Explain(f, scenario), f.At, beforeFailure(r.Recent)
+		if f.Check == harness.CheckNondeterminism || o.Verdict == Unwritten {
+			o.Scenario, o.Trace = "", nil
+		}
+	}
+	return o
+}
+
+var failureLine = regexp.MustCompile(`^ *[\d.]+ +(n\d )?failure: `)
+
+// beforeFailure removes the failure's message from the end of a trace, because Feedback has that message.
+func beforeFailure(trace []string) []string {
+	if n := len(trace) - 1; n >= 0 && failureLine.MatchString(trace[n]) {
+		return trace[:n]
+	}
+	return trace
+}
+
+// shrink removes the faults that a random failure doesn't need. A script only loses the lines after its failure,
+// because its expectations hold only after all earlier steps.
+func (c Check) shrink(p consensus.Protocol, seed uint64) (Outcome, error) {
+	whole, err := c.run(p, seed, false)
+	if err != nil {
+		return whole, err
+	}
+	if c.Script != "" {
+		lines := slices.Collect(strings.Lines(whole.Scenario))
+		settings := slices.Index(lines, "\n")
+		needed := sort.Search(len(lines), func(n int) bool {
+			o, err := play(p, strings.Join(lines[:n], ""), harness.Options{})
+			return n > settings && err == nil && o.Detail == whole.Detail && o.At == whole.At
+		})
+		return play(p, strings.Join(lines[:needed], ""), harness.Options{})
+	}
+	s := harness.Search{Options: c.random, Seeds: c.seeds, Workers: 1, ShrinkRuns: shrinkRuns}
+	s.Seed = seed
+	report, err := harness.Check(context.Background(), p, s)
+	if err != nil || report.Scenario == "" {
+		return whole, err
+	}
+	return play(p, report.Scenario, harness.Options{})
+}

@@ -1,0 +1,90 @@
+package stage
+
+import (
+	"io/fs"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/consensus/shortraft"
+)
+
+// TestShortRaftPasses runs two seeds of each check. "make labs" runs all seeds, other designs and the mistakes.
+func TestShortRaftPasses(t *testing.T) {
+	unused, _ := fs.Glob(scenarios, "scenarios/*")
+	files := len(unused)
+	for _, s := range Stages {
+		for _, c := range s.Checks {
+			if c.Script != "" {
+				files--
+			}
+			if 2*c.seeds > seedsPerSet { // shrinking tries as many seeds again
+				t.Errorf("%s uses seeds of the next set", c.Name)
+			}
+			c.seeds = 2
+			o, err := c.search(Graded(shortraft.Protocol), 5)
+			if o.Seed < 5 {
+				t.Errorf(`%s ignores the seed; add the line "seed 1"`, c.Name)
+			}
+			if err == nil && o.Verdict == passed {
+				o, err = Job{Scenario: o.Scenario}.Perform(shortraft.Protocol)
+			}
+			if err != nil || o.Verdict != passed {
+				t.Errorf("%s: %s (%v)", c.Name, o.Detail, err)
+			}
+		}
+	}
+	if files != 0 {
+		t.Errorf("%d scenarios are in no stage", files)
+	}
+}
+
+func TestExpectationsHaveSentences(t *testing.T) {
+	for _, s := range Stages {
+		for _, c := range s.Checks {
+			for line := range strings.Lines(c.Script) {
+				var f Feedback
+				if f.explainLine(line); strings.HasPrefix(line, "expect") && f.Reason == "" {
+					t.Errorf("%s has no sentence for %q", c.Name, line)
+				}
+			}
+		}
+	}
+}
+
+// hasty takes each write for durable after the call that made the write.
+type hasty struct{ shortraft.ReadNode }
+
+type hastyHost struct{ consensus.Host }
+
+func (h hastyHost) Write(record any) uint64 {
+	h.Host.Write(record)
+	return 0
+}
+
+func (n *hasty) Start(host consensus.Host, config consensus.Config, records []any) {
+	n.ReadNode.Start(hastyHost{host}, config, records)
+}
+
+func (n *hasty) Synced(uint64) {}
+
+func TestFailureEndsItsScenario(t *testing.T) {
+	p := Graded(consensus.Protocol{New: func() consensus.Node { return new(hasty) }})
+	found, err := Job{Check: "unsynced-vote", Seeds: 7}.Perform(p)
+	if err != nil || found.Verdict != unsafe || found.Seed != 7001 || !strings.HasPrefix(found.Reason, "a vote counted before") ||
+		strings.Contains(found.Detail+strings.Join(found.Trace, ""), found.Reason) {
+		t.Fatalf("%+v, %v", found.Feedback, err)
+	}
+	short, err := Job{Check: "unsynced-vote", Shrink: found.Seed}.Perform(p)
+	if err != nil || short.Feedback != found.Feedback || !strings.HasSuffix(short.Scenario, found.Reason+"\n") {
+		t.Errorf("%+v, %v\n%s", short.Feedback, err, short.Scenario)
+	}
+}
+
+func TestOptionalMethodsAreRequired(t *testing.T) {
+	for _, check := range []string{"random-snapshots", "random-reads"} {
+		if o, err := (Job{Check: check}).Perform(shortraft.Figure2); err != nil || o.Verdict != Unwritten {
+			t.Errorf("%s without its method: %s, %v", check, o.Verdict, err)
+		}
+	}
+}
