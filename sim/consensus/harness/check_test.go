@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -24,8 +25,6 @@ type mistake struct {
 	apply   func(n *wrapped, index uint64, c consensus.Command)
 	restore func(n *wrapped, index uint64, state []byte)
 	receive func(n *wrapped, from consensus.ID, m any)
-	// hasty reports each write as synced at once.
-	hasty bool
 }
 
 type wrapped struct {
@@ -58,9 +57,7 @@ func (n *wrapped) Receive(from consensus.ID, m any) {
 		n.receive(n, from, m)
 		return
 	}
-	if n.ReadNode.Receive(from, m); n.hasty {
-		n.Synced(n.written)
-	}
+	n.ReadNode.Receive(from, m)
 }
 
 func (n *wrapped) Write(record any) uint64 {
@@ -96,6 +93,12 @@ func (n *wrapped) Restore(index uint64, state []byte) {
 		n.restore(n, index, state)
 	} else {
 		n.Host.Restore(index, state)
+	}
+}
+
+func voteBeforeSync(n *wrapped, from consensus.ID, m any) {
+	if n.ReadNode.Receive(from, m); reflect.TypeOf(m).Name() == "requestVote" {
+		n.Synced(n.written)
 	}
 }
 
@@ -149,16 +152,17 @@ func TestMistakesAreReported(t *testing.T) {
 	var global atomic.Int64
 	var shared atomic.Pointer[wrapped]
 	smallQuorum := onTick(func(n *wrapped) { n.ReplicationQuorum = 1 })
-	partitions := harness.Options{Faults: []string{"partition"}}
+	partitions := harness.Options{Faults: []string{"partition"}, Set: map[string]string{"Load.ReadPercent": "0"}}
 	for _, c := range []struct {
 		check, says string
 		protocol    consensus.Protocol
 		options     harness.Options
 	}{
 		{check: harness.CheckAgreement, says: "had applied", protocol: plain(smallQuorum), options: partitions},
+		{check: harness.CheckAgreement, says: "where member", protocol: plain(mistake{receive: voteBeforeSync}.protocol())},
 		{check: harness.CheckLeaderCompleteness, says: "without entry", protocol: smallQuorum, options: partitions},
 		{check: harness.CheckDurability, says: "did not survive", protocol: hasty, options: harness.Options{Nodes: 1}},
-		{check: harness.CheckElectionSafety, says: "both became", protocol: mistake{hasty: true, tick: func(n *wrapped) { n.ReplicationQuorum = 3 }}.protocol(),
+		{check: harness.CheckElectionSafety, says: "both became", protocol: mistake{receive: voteBeforeSync, tick: func(n *wrapped) { n.ReplicationQuorum = 3 }}.protocol(),
 			options: harness.Options{Nodes: 3, Set: map[string]string{"Load.Clients": "0", "Host.SnapshotEntries": "0"}}},
 		{check: harness.CheckLinearizability, says: "stale read", protocol: mistake{read: func(n *wrapped, id uint64) bool {
 			if n.View().Role == consensus.Leader {
@@ -287,9 +291,13 @@ func TestFailureIsShrunkAndSaved(t *testing.T) {
 
 func TestFaultsAreRestricted(t *testing.T) {
 	for _, kind := range harness.FaultNames() {
-		count := check(t, shortraft.Protocol, harness.Search{Options: harness.Options{Nodes: 3, Faults: []string{kind}}, Seeds: 20}).Count
-		if n := count["fault "+kind]; n == 0 || n != count[sim.CountFaults] || (count["unsynced writes lost"] > 0) != (kind == "crash") {
-			t.Errorf("%s: %v", kind, count)
+		for seed, seen := uint64(1), false; !seen; seed++ {
+			r := harness.Run(shortraft.Protocol, harness.Options{Seed: seed, Nodes: 3, Faults: []string{kind}})
+			n, lost := r.Count["fault "+kind], r.Count["unsynced writes lost"] > 0
+			if seed > 200 || r.Failure != nil || n != r.Count[sim.CountFaults] || lost && kind != "crash" {
+				t.Fatalf("%s, seed %d: %v, %v", kind, seed, r.Failure, r.Count)
+			}
+			seen = n > 0 && (lost || kind != "crash")
 		}
 	}
 }

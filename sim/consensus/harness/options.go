@@ -71,7 +71,7 @@ func (o Options) scenario() (*sim.Scenario, error) {
 	if err := world.CheckFaults(o.Faults); err != nil {
 		return nil, err
 	}
-	return world.Shared.Parse(sim.Script(sim.Options{Seed: o.Seed, Nodes: o.Nodes, Faults: o.Faults}, nil), nil)
+	return world.Shared.Parse(sim.Script(sim.Options{Seed: o.Seed, Nodes: cmp.Or(o.Nodes, world.RandomNodes(o.Seed)), Faults: o.Faults}, nil), nil)
 }
 
 func (o Options) seed() uint64 {

@@ -53,7 +53,10 @@ func (w *World) perform(a sim.Action) bool {
 	}
 	a.At = w.now
 	w.actions = append(w.actions, a) // first, because the action may end the run
+	text := a.Text()
+	w.tracef(m.number(), "action: %s", text)
 	if !v.do(w, &a, m) {
+		w.tracef(m.number(), "the action has no target")
 		w.actions = w.actions[:len(w.actions)-1]
 		return false
 	}
@@ -61,7 +64,7 @@ func (w *World) perform(a sim.Action) bool {
 		w.count[sim.CountFaults]++
 		w.count["fault "+v.fault]++
 	}
-	w.note(sim.Note{Kind: sim.NoteAction, Node: m.number(), Text: a.Text()})
+	w.film.note(sim.Note{Kind: sim.NoteAction, Node: m.number(), Text: text})
 	w.film.survey()
 	return true
 }

@@ -30,7 +30,7 @@ func (p *process) enter() bool {
 func (p *process) copyIn(method string, v any) any {
 	c, err := value.Copy(v)
 	if err != nil {
-		p.w.fail(CheckInterface, p.member, "Member %d passed a %T to %s that can't be copied, because %v. Pass plain data.", p.id, v, method, err)
+		p.w.fail(CheckInterface, p.member, "Member %d passed a value of type %T to %s that can't be copied, because %v. Pass plain data.", p.id, v, method, err)
 		return nil
 	}
 	p.w.checkFlood(p, c)
@@ -48,7 +48,7 @@ func (p *process) Send(to consensus.ID, message any) {
 		return
 	}
 	if w := p.w; to < 1 || int(to) > len(w.members) {
-		w.fail(CheckInterface, p.member, "Member %d sent a %T to member %d, but the members are 1 to %d.", p.id, message, to, len(w.members))
+		w.fail(CheckInterface, p.member, "Member %d sent a message of type %T to member %d, but the members are 1 to %d.", p.id, message, to, len(w.members))
 	} else if body := p.copyIn("Send", message); body != nil {
 		w.send(p, w.members[to-1], body)
 	}

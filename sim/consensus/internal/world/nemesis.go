@@ -22,7 +22,7 @@ type nemesis struct {
 var moves = []func(*nemesis){
 	(*nemesis).splitNetwork, (*nemesis).degradeLinks, (*nemesis).disturbMember, (*nemesis).restartSome,
 	(*nemesis).deposeLeader, (*nemesis).churnLeaders, (*nemesis).churnLeaders, (*nemesis).alternateLeaders,
-	(*nemesis).crashVoters, (*nemesis).crashAfterCommit, (*nemesis).replayToCandidate,
+	(*nemesis).crashVoters, (*nemesis).crashAfterCommit, (*nemesis).replayToCandidate, (*nemesis).returnToOldLeader,
 }
 
 func newNemesis(w *World) *nemesis { return &nemesis{w.stream("nemesis", 0), w, w.plan.electionMax()} }
@@ -85,6 +85,28 @@ func (n *nemesis) nextLeader() *member {
 	return n.anyMember()
 }
 
+// nextWinner is nextLeader at the instant of the election. Without views, the driver recognizes a leader only at its
+// first commit, so nextWinner waits instead for a member other than old to get replies from a majority.
+func (n *nemesis) nextWinner(old *member) *member {
+	w, began := n.w, n.w.now
+	if implements[consensus.Viewer](w.setup.Protocol) {
+		return n.nextLeader()
+	}
+	won := func(m *member) bool {
+		replies := 0
+		for _, peer := range w.members {
+			if w.link(m, peer).answered > began+w.plan.tick {
+				replies++
+			}
+		}
+		return m != old && replies >= len(w.members)/2
+	}
+	if n.await(func() bool { return slices.ContainsFunc(w.members, won) }) {
+		return w.members[slices.IndexFunc(w.members, won)]
+	}
+	return n.anyMember()
+}
+
 func (n *nemesis) leader() *member {
 	if leader := n.w.leader(); leader != nil {
 		return leader
@@ -137,8 +159,12 @@ func (n *nemesis) restart(m *member, after int64) {
 }
 
 func (n *nemesis) burst(m *member) {
+	times := random.Pick[int64](n.Stream, 1, 1, 2, 4, 10)
+	if n.Percent(2) {
+		times = 80 // more than many protocols put in one message
+	}
 	if !n.w.plan.electionsOnly {
-		n.do(sim.Action{Verb: "burst", Who: m.target(), Count: random.Pick[int64](n.Stream, 1, 1, 2, 4, 10)})
+		n.do(sim.Action{Verb: "burst", Who: m.target(), Count: times})
 	}
 }
 
@@ -271,7 +297,8 @@ func (n *nemesis) crashVoters() {
 	if old != nil {
 		n.restart(old, millisecond)
 	}
-	leader := n.nextLeader()
+	leader := n.nextWinner(nil)
+	n.burst(leader)
 	if n.Percent(70) {
 		n.separate(leader, 0, n.timeout)
 	} else {
@@ -297,12 +324,38 @@ func (n *nemesis) crashAfterCommit() {
 	n.nextLeader()
 }
 
-// replayToCandidate delivers the replies of earlier elections to a candidate.
+// replayToCandidate delivers the replies of earlier terms to a restarted leader, before and during its next campaign.
 func (n *nemesis) replayToCandidate() {
 	m := n.leader()
 	n.separate(m, n.fewCompanions(), n.timeouts(150, 300))
 	n.restart(m, millisecond)
+	if n.Percent(50) {
+		n.wait(millisecond)
+		n.lateReplies(m)
+	}
 	n.await(func() bool { return m.is(consensus.Candidate) })
 	n.wait(n.timeouts(0, 10))
 	n.lateReplies(m)
+}
+
+// returnToOldLeader restarts the voters directly after an election, and connects them to the deposed leader and then
+// to the winner. Voters that have forgotten their promise accept the commands of both.
+func (n *nemesis) returnToOldLeader() {
+	old := n.leader()
+	n.separate(old, 0, 3*n.timeout)
+	n.do(sim.Action{Verb: "freeze", Who: old.target(), For: 2 * n.timeout})
+	n.slowDisks(n.w.others(old))
+	winner := n.nextWinner(old)
+	for _, m := range n.w.others(old) {
+		if m != winner {
+			n.restart(m, millisecond)
+		}
+	}
+	for _, turn := range [][2]*member{{old, winner}, {winner, old}} {
+		n.do(sim.Action{Verb: "reconnect"})
+		n.separate(turn[1], 0, n.timeout)
+		n.wait(millisecond)
+		n.burst(turn[0])
+		n.nextCommit()
+	}
 }

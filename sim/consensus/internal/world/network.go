@@ -26,6 +26,8 @@ type link struct {
 	// slow is added to every message, and late to the next message.
 	slow, late, lossPercent, cloggedUntil int64
 	lastArrival, lastDuplicate            int64
+	// lastSent is the time of the last message. answered is the value of lastSent when a message last came back.
+	lastSent, answered int64
 }
 
 // message is immutable; every delivery copies the body.
@@ -63,6 +65,7 @@ func (w *World) send(p *process, to *member, body any) {
 	w.meter.Messages++
 	w.meter.MessageBytes += digest.Size
 	l := w.link(m.from, to)
+	l.lastSent = w.now
 	if l.cuts > 0 || l.random.Chance(int(min(l.lossPercent, 100))*10_000) || w.strikes(l, w.plan.dropPPM) {
 		w.film.frame(m, -1)
 		w.traceLoss(m)
@@ -102,6 +105,8 @@ func (w *World) transmit(m *message, l *link, delay int64) {
 	frame := w.film.frame(m, w.now+delay)
 	w.after(delay, func() {
 		if m.to.up() && (l == nil || l.cuts == 0) {
+			back := w.link(m.to, m.from)
+			back.answered = back.lastSent
 			m.to.proc.receive(m)
 			return
 		}
@@ -134,7 +139,7 @@ func (w *World) checkFlood(p *process, last any) {
 	}
 	limit := members * (perMember + 4*members*int64(len(w.clients.requests)))
 	if n.effects++; n.effects > limit {
-		w.fail(CheckFlood, p.member, "The members produced more than %d messages and writes within %s; the last was a %s from member %d in %s. Look for a loop, or for messages that trigger each other without end.",
+		w.fail(CheckFlood, p.member, "The members produced more than %d messages and writes within %s; the last was of type %s, from member %d in %s. Look for a loop, or for messages that trigger each other without end.",
 			limit, duration(period), value.Kind(last), p.id, p.method)
 	}
 }

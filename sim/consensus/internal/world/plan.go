@@ -89,7 +89,7 @@ func newPlan(setup *Setup, s *script.Script) (plan, error) {
 	}
 	maps.Copy(p.params, setup.Protocol.Params)
 	if scenario.Swarm {
-		p.randomize(random.New(scenario.Seed, "plan"))
+		p.randomize(scenario.Seed)
 	}
 	p.nodes, p.clients = cmp.Or(scenario.Nodes, p.nodes), cmp.Or(int64(scenario.Clients), p.clients)
 	if s.Tick != 0 {
@@ -117,7 +117,8 @@ func newPlan(setup *Setup, s *script.Script) (plan, error) {
 }
 
 // randomize chooses the settings of a swarm. It uses the same random numbers whichever faults are allowed.
-func (p *plan) randomize(r random.Stream) {
+func (p *plan) randomize(seed uint64) {
+	r := random.New(seed, "plan")
 	pick := func(values ...int64) int64 { return random.Pick(r, values...) }
 	rate := func(fault string, values ...int64) int64 {
 		if ppm := pick(values...); p.allows(fault) {
@@ -134,6 +135,13 @@ func (p *plan) randomize(r random.Stream) {
 	p.snapshotEntries = pick(0, 0, 2, 5, 20)
 	p.clients, p.keys, p.thinkMean = pick(1, 2, 3), pick(1, 2, 3), pick(25, 60, 150, 600)*millisecond
 	p.eagerPercent = pick(0, 30, 100)
+}
+
+// RandomNodes returns the size of the cluster that a seed chooses.
+func RandomNodes(seed uint64) int {
+	var p plan
+	p.randomize(seed)
+	return p.nodes
 }
 
 func (p *plan) allows(fault string) bool {
