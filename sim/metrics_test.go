@@ -318,7 +318,7 @@ func checkParsedExperiment(t *testing.T, text string, s *Scenario) {
 	for _, param := range s.Params {
 		last[param.Name] = param.Values[len(param.Values)-1]
 	}
-	if _, err := parseScenario(text, last); err != nil && !errors.As(err, new(*ParseError)) {
+	if _, err := parseScenario(text, last, nil); err != nil && !errors.As(err, new(*ParseError)) {
 		t.Errorf("%v has no place", err)
 	}
 }
