@@ -7,6 +7,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -142,12 +143,20 @@ func (f *exploreFlags) showStageCheck(ctx context.Context, c *cobra.Command, b *
 	return f.serve(c, server, fragment)
 }
 
-// explainStageFailure gives the page the grader's sentence.
+// explainStageFailure replaces the message about a script's failed line with the grader's sentence. The messages of the
+// other checks are sentences already, and name the members in the picture.
 func explainStageFailure(a *explore.Answer) {
 	reason := stage.Explain(&sim.Failure{Check: a.Failure.Check, Text: a.Failure.Text}, a.Text).Reason
-	if reason != "" {
-		a.Summary = strings.ToUpper(reason[:1]) + reason[1:] + "."
-		a.Failure.Sentence = a.Summary
+	if a.Failure.Check != harness.CheckScenario || reason == "" {
+		return
+	}
+	first, size := utf8.DecodeRuneInString(reason)
+	a.Summary = strings.ToUpper(string(first)) + reason[size:] + "."
+	a.Failure.Sentence = a.Summary
+	for i := range a.Film.Notes {
+		if note := &a.Film.Notes[i]; note.Kind == sim.NoteFailure {
+			note.Text = a.Summary
+		}
 	}
 }
 

@@ -253,8 +253,8 @@ func exploreLab(t *testing.T, dir string, failure lab.Result) {
 		t.Errorf("the page opens at %q, but the run fails at %d", place.Get("t"), a.Failure.At)
 	}
 	if failure.Stage != "" { // the page of a whole protocol has no links to code
-		if !strings.EqualFold(a.Summary, failure.Reason+".") {
-			t.Errorf("the grader says %q, and the explorer %q", failure.Reason, a.Summary)
+		if shown := a.Film.Notes[len(a.Film.Notes)-1].Text; !strings.EqualFold(shown, failure.Reason+".") {
+			t.Errorf("the grader says %q, and the explorer %q", failure.Reason, shown)
 		}
 	} else if code := body(http.Get(address + "code/raft/lab_quorum.go")); string(code) != quorumSolution {
 		t.Errorf("the student's file is served as %.200s", code)
