@@ -101,7 +101,7 @@ var replicationStageRequirements = []requirement{
 		unsafe("figure-8: an entry of an earlier term is committed by counting", currentTermRule, ""),
 		unsafe("figure-8: the same, in a Raft without no-ops", currentTermRule, "", ownNoOp, ownCopy+"\nn.broadcastEntries()"),
 		unsafe("late-replies: matchIndex survives from an earlier term", "n.matchIndex = map[consensus.ID]uint64{}", "if n.matchIndex == nil { n.matchIndex = map[consensus.ID]uint64{} }"),
-		edit("random-network: a follower acknowledges its whole log", "n.acknowledge(leader, lastNew)", "n.acknowledge(leader, n.lastIndex())", ownNoOp, "n.broadcastEntries()")),
+		unsafe("longer-follower: a follower acknowledges its whole log", "n.acknowledge(leader, lastNew)", "n.acknowledge(leader, n.lastIndex())", ownNoOp, "n.broadcastEntries()")),
 	need("at least as up-to-date",
 		unsafe("outdated-candidates: no election restriction", upToDateRule, "true"),
 		unsafe("outdated-candidates: only the last terms are compared", upToDateRule, "m.LastLogTerm >= n.lastTerm()"),
@@ -172,7 +172,7 @@ var snapshotStageRequirements = []requirement{
 		edit("lost-snapshot: a long log needs no snapshot", installGuard, "m.LastIncludedIndex > n.lastIndex()")),
 	need("A late message never moves",
 		unsafe("late-snapshot: an old snapshot is installed", installGuard, "true"),
-		unsafe("random-snapshots: a repeated snapshot discards later entries", installGuard, "m.LastIncludedIndex >= n.commitIndex"),
+		unsafe("repeated-snapshot: a repeated snapshot discards later entries", installGuard, "m.LastIncludedIndex >= n.commitIndex"),
 		edit("late-snapshot: an old AppendEntries reaches below the snapshot", "index < n.base || ", "")),
 }
 

@@ -90,6 +90,8 @@ const (
 	// A search continues after a failure, so that a stuck run can't hide an unsafe run. Stuck runs are long, so the
 	// search ends once its failed runs have failedEventsMax events.
 	failedEventsMax = 300_000
+	// shrinkRuns keeps shrinking well within the CPU limit of a process.
+	shrinkRuns = 600
 )
 
 func (c Check) search(p consensus.Protocol, first uint64) (worst Outcome, err error) {
@@ -164,7 +166,7 @@ func (c Check) shrink(p consensus.Protocol, seed uint64) (Outcome, error) {
 		})
 		return play(p, strings.Join(lines[:needed], ""), harness.Options{})
 	}
-	s := harness.Search{Options: c.random, Seeds: c.seeds, Workers: 1}
+	s := harness.Search{Options: c.random, Seeds: c.seeds, Workers: 1, ShrinkRuns: shrinkRuns}
 	s.Seed = seed
 	report, err := harness.Check(context.Background(), p, s)
 	if err != nil || report.Scenario == "" {

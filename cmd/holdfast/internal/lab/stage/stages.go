@@ -50,7 +50,7 @@ var Stages = []Stage{
 		random("random-elections", "Random partitions, lost, late and duplicated messages, pauses and wrong clocks.", networkFaults, noSnapshots+"Load.Clients=0"),
 	)},
 	{"replication", append(
-		scripts("agreement lone-leader no-quorum half-quorum prompt-commit outdated-candidates hopeless-candidate long-repair stale-tail late-append unanswered-entry late-replies figure-8"),
+		scripts("agreement lone-leader no-quorum half-quorum prompt-commit outdated-candidates hopeless-candidate long-repair stale-tail late-append unanswered-entry longer-follower late-replies figure-8"),
 		random("random-network", "Clients write during the faults of `random-elections`.", networkFaults, noReads+noSnapshots),
 	)},
 	{"persistence", append(
@@ -59,6 +59,7 @@ var Stages = []Stage{
 	)},
 	{"snapshots", append(
 		scripts("compaction empty-log busy-snapshots late-snapshot lost-snapshot unsynced-snapshot"),
+		script("repeated-snapshot", 100), // the snapshot must be the last of the repeated messages
 		random("random-snapshots", "Clients write during all faults, with a snapshot after every five entries.", allFaults, noReads+"Host.SnapshotEntries=5"),
 	)},
 	{"reads", append(
