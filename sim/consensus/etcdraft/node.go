@@ -20,7 +20,12 @@ import (
 )
 
 // Protocol is etcd-io/raft with asynchronous storage writes, forwarded proposals, snapshots and ReadIndex reads.
-var Protocol = consensus.Protocol{Name: "etcd-raft", New: func() consensus.Node { return &node{} }}
+// With EarlyVoteRequests 1, a candidate requests votes before its term is durable. The library permits that, but it is unsafe.
+var Protocol = consensus.Protocol{
+	Name:   "etcd-raft",
+	New:    func() consensus.Node { return &node{} },
+	Params: map[string]int{"EarlyVoteRequests": 0},
+}
 
 // never is a number of ticks that no run reaches. The library doubles it, which must fit in 32 bits.
 const never = 1 << 29
@@ -125,7 +130,10 @@ func (n *node) drain() {
 	for n.raft.HasReady() {
 		ready := n.raft.Ready()
 		n.reads = append(n.reads, ready.ReadStates...)
-		n.route(ready.Messages)
+		now, held := n.holdVoteRequests(ready.Messages)
+		if n.route(now); len(held) > 0 {
+			n.writes = append(n.writes, pendingWrite{n.lastWrite, &pb.Message{Responses: held}})
+		}
 		n.completeWrites()
 	}
 	n.reads = slices.DeleteFunc(n.reads, func(r raft.ReadState) bool {
@@ -135,6 +143,20 @@ func (n *node) drain() {
 		n.host.ServeRead(binary.BigEndian.Uint64(r.RequestCtx))
 		return true
 	})
+}
+
+// holdVoteRequests separates the messages that must wait for the candidate's term to be durable. The library can elect a
+// candidate without its own vote. After a power cut, that member could lead the same term again, with other entries
+// (testdata/term-led-twice.txt).
+func (n *node) holdVoteRequests(messages []*pb.Message) (now, held []*pb.Message) {
+	for _, m := range messages {
+		if m.GetType() == pb.MsgVote && n.config.Params["EarlyVoteRequests"] == 0 {
+			held = append(held, m)
+		} else {
+			now = append(now, m)
+		}
+	}
+	return now, held
 }
 
 // route passes each message to the disk, the state machine, this member or the network.

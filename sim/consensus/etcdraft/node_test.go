@@ -1,9 +1,9 @@
 package etcdraft
 
 import (
+	"os"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
 )
 
@@ -19,17 +19,22 @@ func TestRandomFaults(t *testing.T) {
 	}
 }
 
-// amnesiac ignores its disk after a restart.
-type amnesiac struct{ node }
-
-func (n *amnesiac) Start(host consensus.Host, config consensus.Config, _ []any) {
-	n.node.Start(host, config, nil)
-}
-
-func TestLostDiskIsDetected(t *testing.T) {
+// The alarm about early vote requests is not false: without Raft's invariants, the state machines diverge.
+func TestEarlyVoteRequests(t *testing.T) {
+	text, err := os.ReadFile("testdata/term-led-twice.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
 	p := Protocol
-	p.New = func() consensus.Node { return &amnesiac{} }
-	if r, err := harness.Check(t.Context(), p, harness.Search{Seeds: 60, ShrinkRuns: -1}); err != nil || r.Failure == nil {
-		t.Fatal(r, err)
+	p.NotRaft = true
+	s, err := harness.ParseScenario(string(text), nil, p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := harness.Run(p, harness.Options{Scenario: s}); r.Failure == nil || r.Failure.Check != harness.CheckAgreement {
+		t.Errorf("with early requests: %v, want a violation of agreement", r.Failure)
+	}
+	if r := harness.Run(Protocol, harness.Options{Scenario: s, Set: map[string]string{"Protocol.EarlyVoteRequests": "0"}}); r.Failure != nil {
+		t.Errorf("with requests after the sync: %v", r.Failure)
 	}
 }
