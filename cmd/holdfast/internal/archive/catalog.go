@@ -272,8 +272,19 @@ func (s *Span) Size() (bases int, bytes int64) {
 	return bases, bytes
 }
 
+// OpenEnded reports whether the span ends while the follower was catching up. To.Revision is then a lower bound.
+func (s *Span) OpenEnded() bool { return s.To.HashFormat == 0 }
+
+// Revisions describes the span's range of revisions.
+func (s *Span) Revisions() string {
+	if s.OpenEnded() {
+		return fmt.Sprintf("%d to at least %d", s.From.Revision, s.To.Revision)
+	}
+	return fmt.Sprintf("%d to %d", s.From.Revision, s.To.Revision)
+}
+
 func (s *Span) String() string {
-	return fmt.Sprintf("history %s: revisions %d to %d, %v to %v", s.History.ID, s.From.Revision, s.To.Revision, s.From.Received, s.To.Received)
+	return fmt.Sprintf("history %s: revisions %s, %v to %v", s.History.ID, s.Revisions(), s.From.Received, s.To.Received)
 }
 
 // Missing describes the changes between two spans of one history.

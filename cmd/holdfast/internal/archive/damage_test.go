@@ -114,3 +114,14 @@ func TestNewerVersionIsRefused(t *testing.T) {
 		t.Errorf("the follower: %v", err)
 	}
 }
+
+func TestEmptiedDirectoryGetsANewBase(t *testing.T) {
+	g, names := twoBases(t)
+	for _, name := range names {
+		g.write(name, nil)
+	}
+	g.segment("f")
+	g.sync()
+	g.contains(g.messages.String(), "cannot read the last base")
+	g.restores(g.open(), Target{}, g.cluster, 7)
+}

@@ -72,6 +72,7 @@ type recorder struct {
 	baseHeader    header
 
 	lastBase      Mark
+	lastBaseID    fileID
 	lastBaseBytes int64
 	needsBase     atomic.Bool  // damage has made the end unrestorable; also set by maintain
 	lastBreak     atomic.Int64 // the Time at which the last span began, unless that span is the first
@@ -127,7 +128,7 @@ func (r *recorder) resume() error {
 			// If the last header is unreadable, the end is unknown, and only a new history is safe.
 			r.next.History, r.stored, r.confirmed = f.ID.History, f.To, f.To.Confirmed
 			if f.isBase() && f.err == nil {
-				r.lastBase, r.lastBaseBytes = f.From, f.size
+				r.lastBase, r.lastBaseID, r.lastBaseBytes = f.From, f.ID, f.size
 			}
 		}
 	}
@@ -222,6 +223,7 @@ func (r *recorder) appendBatch(b *batch, force bool) (err error) {
 		return nil
 	}
 	if r.journal == nil {
+		r.checkBase()
 		r.journalHeader = header{ID: r.next, Continues: true, From: r.stored, To: r.stored}
 		r.next.Number++
 		if r.journal, err = createFile(r.FS, r.Dir, journalExt, r.journalHeader); err != nil {
@@ -242,6 +244,15 @@ func (r *recorder) appendBatch(b *batch, force bool) (err error) {
 		return r.finishSegment()
 	}
 	return nil
+}
+
+// checkBase asks for a new base if the last base is gone, as after the directory was emptied between two journals.
+func (r *recorder) checkBase() {
+	if f, _, err := openFile(r.FS, r.Dir, r.lastBaseID, baseExt); err == nil {
+		f.close()
+	} else if !r.needsBase.Swap(true) {
+		r.report(Problem, "cannot read the last base (%v); taking a new base. Run holdfast archive verify", err)
+	}
 }
 
 // checkJournal detects a journal that was removed or replaced, because writes to such a file still succeed.
@@ -278,8 +289,8 @@ func (r *recorder) beginBase(relation feed.Relation, at Mark) (err error) {
 		return err
 	}
 	id := r.next
-	if relation != feed.Continues && r.stored == r.lastBase && r.stored.Index != 0 {
-		id.Number++ // the last base may have no segment, and then has this number
+	if relation != feed.Continues && id == r.lastBaseID {
+		id.Number++ // the last base has no segment
 	}
 	if relation == feed.Foreign {
 		id.History = rand.Uint32()
@@ -295,7 +306,7 @@ func (r *recorder) finishBase() error {
 		return err
 	}
 	base.close()
-	r.base, r.lastBase, r.lastBaseBytes = nil, h.From, base.offset
+	r.base, r.lastBase, r.lastBaseID, r.lastBaseBytes = nil, h.From, h.ID, base.offset
 	if r.needsBase.Swap(false) || !h.Continues && r.stored.Index != 0 {
 		r.lastBreak.Store(int64(h.From.Received))
 	}

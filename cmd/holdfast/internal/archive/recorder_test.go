@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-db/holdfast/vfs"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/vfs"
 )
 
 func TestRevisionIsJustAfterItsCommand(t *testing.T) {
@@ -178,4 +178,16 @@ func TestShorterRetentionFreesAFullDisk(t *testing.T) {
 	g.options.KeepFor = time.Minute
 	g.ok(g.start())
 	g.wantSpans("4-7")
+}
+
+func TestRevisionsOfAnUnfinishedCatchUp(t *testing.T) {
+	g := startRig(t)
+	g.put("a", "b")
+	response := g.respond(g.recorder.request(g.now))
+	response.Current, response.End.HashFormat, response.End.Hash, response.End.Revision = false, 0, 0, 1
+	g.ok(g.recorder.record(&response, g.now, g.now))
+	g.contains(g.open().restorable(), "1 to at least 1")
+	g.restores(g.open(), Target{Revision: 2}, g.cluster, 2)
+	g.refuses(Target{Revision: 4}, "ends at revision 3")
+	g.contains(fmt.Sprint(g.restores(g.open(), Target{}, g.cluster, 3).Warnings), "had not caught up")
 }

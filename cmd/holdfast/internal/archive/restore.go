@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/holdfast-db/holdfast/server/state"
@@ -89,7 +90,10 @@ func (a *Archive) restoreIn(span *Span, t Target) (*Restored, error) {
 	if t.Revision == 0 {
 		capture()
 	} else if out.View == nil {
-		return nil, fmt.Errorf("no command in history %s created %v: choose a revision from holdfast archive log", span.History.ID, t)
+		return nil, cmp.Or(a.Err(), fmt.Errorf("the archive doesn't have %v, because the span of history %s ends at revision %d: choose another point", t, span.History.ID, r.state.Revision()))
+	}
+	if t.Revision == 0 && t.Time == 0 && span.OpenEnded() {
+		out.addWarning("the follower had not caught up: some changes since %v are missing", span.To.Confirmed)
 	}
 	if t.Time > span.To.Received {
 		out.addWarning("the archive is complete only up to %v: any changes from then until %v are missing", span.To.Confirmed, t.Time)

@@ -60,6 +60,9 @@ func (a *Archive) find(t Target) (*Span, error) {
 			return nil, fmt.Errorf("cannot restore %v of history %s, because %w", t, h.ID, a.Err())
 		}
 	}
+	if found == nil && t.Revision != 0 {
+		found = openEndedBefore(histories, t.Revision)
+	}
 	switch newest := last(histories); {
 	case len(found) == 1:
 		return found[0], nil
@@ -72,6 +75,18 @@ func (a *Archive) find(t Target) (*Span, error) {
 		return nil, fmt.Errorf("cannot restore %v, and %w", t, err)
 	}
 	return nil, fmt.Errorf("the archive doesn't have %v: choose another point.%s", t, a.restorable())
+}
+
+// openEndedBefore returns the spans that may have a revision beyond their recorded end. Only replay can tell.
+func openEndedBefore(histories []*History, revision int64) (found []*Span) {
+	for _, h := range histories {
+		for i, s := range h.Spans {
+			if s.OpenEnded() && s.To.Revision < revision && (i == len(h.Spans)-1 || revision < h.Spans[i+1].From.Revision) {
+				found = append(found, s)
+			}
+		}
+	}
+	return found
 }
 
 // mayHaveLost reports whether the target's revision is in a damaged part of the history. The same revision of another

@@ -44,6 +44,8 @@ type listedSpan struct {
 	ToTime       archive.Time `json:"to_time"`
 	Bases        int          `json:"bases"`
 	Bytes        int64        `json:"bytes"`
+	CatchingUp   bool         `json:"catching_up,omitempty"` // ToRevision is a lower bound
+	revisions    string
 }
 
 func listingOf(a *archive.Archive) archiveListing {
@@ -52,7 +54,7 @@ func listingOf(a *archive.Archive) archiveListing {
 	for _, s := range a.Spans() {
 		bases, bytes := s.Size()
 		l.Spans = append(l.Spans, listedSpan{s.History.ID, fmt.Sprintf("%x", s.From.Cluster), fmt.Sprintf("%x", s.From.Lineage),
-			s.From.Revision, s.To.Revision, s.From.Received, s.To.Received, bases, bytes})
+			s.From.Revision, s.To.Revision, s.From.Received, s.To.Received, bases, bytes, s.OpenEnded(), s.Revisions()})
 		if previous != nil && previous.History != s.History {
 			l.Gaps = append(l.Gaps, fmt.Sprintf("history %s doesn't continue history %s: any changes from %v to %v are missing",
 				s.History.ID, previous.History.ID, previous.To.Confirmed, s.From.Received))
@@ -67,7 +69,7 @@ func (l *archiveListing) table() string {
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "HISTORY\tCLUSTER\tREVISIONS\tFROM\tTO\tBASES\tSIZE")
 	for _, s := range l.Spans {
-		fmt.Fprintf(table, "%s\t%s\t%d to %d\t%v\t%v\t%d\t%s\n", s.History, s.Cluster, s.FromRevision, s.ToRevision, s.FromTime, s.ToTime, s.Bases, cli.BytesText(s.Bytes))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%v\t%v\t%d\t%s\n", s.History, s.Cluster, s.revisions, s.FromTime, s.ToTime, s.Bases, cli.BytesText(s.Bytes))
 	}
 	table.Flush()
 	for _, gap := range l.Gaps {

@@ -28,6 +28,7 @@ func secureConfig(t *testing.T) Config {
 func TestSecureClusterUnderRotation(t *testing.T) {
 	c := secureConfig(t)
 	c.Each, c.Faults = true, []Fault{Roll, Rebuild, Renew}
+	c.Archive = os.Getenv(proc.BinaryVariable) == ""
 	want := []string{restartedEach, replacedEach, certificatesReplaced, authorityReplaced, permissionsChanged}
 	if os.Getenv(proc.BinaryVariable) != "" { // etcd reads its authorities at its start only
 		c.Faults, want = []Fault{Roll, Rebuild}, want[:2]

@@ -17,6 +17,7 @@ func TestRoundWithAllFaults(t *testing.T) {
 	t.Setenv("ETCD_CLIENT_DEBUG", "fatal")
 	c := Defaults()
 	c.Dir, c.KeepDir = t.TempDir(), t.TempDir()
+	c.Archive = os.Getenv(proc.BinaryVariable) == ""
 	if os.Getenv(proc.BinaryVariable) != "" {
 		c.Faults = FaultsOfAnyServer()
 	}
