@@ -60,7 +60,7 @@ var figures = []figure{
 		command: goBench + "'^BenchmarkFirstScreen$/(flat|wide)' -benchtime 5x ./cmd/holdfast/internal/console",
 		blocks:  []renderer{consoleTable},
 	}, {
-		name: "archive", page: "docs/archive.md", takes: "2 min", needs: idle,
+		name: "archive", page: "docs/archive.md", takes: "3 min", needs: idle,
 		command: goBench + ". -benchtime 1x ./cmd/holdfast/internal/archive",
 		blocks:  []renderer{archiveTable},
 	}, {
