@@ -73,8 +73,24 @@ func (r *reader) checkShellSyntax(at *yaml.Node, name, value, source string) {
 	}
 }
 
-// envEntry matches a line that looks like an assignment, but not the padding at the end of base64.
-var envEntry = regexp.MustCompile(`^(?:export[ \t]+)?([\pL_][\pL\pN_.-]*)[ \t]*=[ \t]*[^=\s\\]`)
+var (
+	envEntry      = regexp.MustCompile(`^(?:export[ \t]+)?([\pL_][\pL\pN_.-]*)[ \t]*=[ \t]*[^=\s\\]`)
+	envEmptyEntry = regexp.MustCompile(`^(?:export[ \t]+)?([A-Z_][A-Z\d_]*)=\s*$`)
+	base64End     = regexp.MustCompile(`^(?:[A-Z\d]{4})*[A-Z\d]{2}[AEIMQUY048]=\s*$`)
+)
+
+// assignedName returns the name in a line that looks like an assignment, or "". The padding at the end of base64 is
+// not an assignment.
+func assignedName(line string) string {
+	m := envEntry.FindStringSubmatch(line)
+	if m == nil && !base64End.MatchString(line) {
+		m = envEmptyEntry.FindStringSubmatch(line)
+	}
+	if m == nil {
+		return ""
+	}
+	return m[1]
+}
 
 // checkQuotes warns of a value that ends earlier or later than its author probably intended, or that has unintended
 // escapes. source is the value as the file spells it, with any comment, and indent is the indentation of the name.
@@ -93,9 +109,9 @@ func (r *reader) checkQuotes(at *yaml.Node, name, value, source string, indent i
 	_, continuation, _ := strings.Cut(source[:closingQuote(source)], "\n")
 	for line := range strings.Lines(continuation) {
 		entry := strings.TrimLeft(line, " \t")
-		if m := envEntry.FindStringSubmatch(entry); m != nil && len(line)-len(entry) <= indent {
+		if assigned := assignedName(entry); assigned != "" && len(line)-len(entry) <= indent {
 			r.warn(at, true, `the quoted value of %s includes the line that assigns %s: add the closing quote, or write each line break as \n inside double quotes`,
-				shown(name), shown(m[1]))
+				shown(name), shown(assigned))
 			return
 		}
 	}

@@ -136,6 +136,8 @@ func TestWarnings(t *testing.T) {
 		{namedFile{"a.properties", "# \xe9\na=caf\xe9\n", "a=café"}, "line 2: the text is not UTF-8", false},
 		{namedFile{"a.properties", "a=1\nb=2\na=3\n", "a=3 b=2"}, "line 3: this value of a replaces the value at line 1", false},
 		{namedFile{".env", "A=\"abc\nB=2\nD=15\"\n", `A="abc\nB=2\nD=15"`}, "line 1: the quoted value of A includes the line that assigns B", true},
+		{namedFile{".env", "A=\"abc\nB=\"\n", `A="abc\nB="`}, "includes the line that assigns B", true},
+		{namedFile{"a.toml", "a = '''x\nb = '''\n", `a="x\nb = "`}, "the string includes the line that assigns b", true},
 		{namedFile{".env", " A='abc\n export B=2'\n", `A="abc\n export B=2"`}, "includes the line that assigns B", true},
 		{namedFile{"", "a: \"abc\nb: 2\nc: x\"\n", "a=abc b: 2 c: x"}, "line 1, column 4: the quoted text includes later lines", true},
 		{namedFile{"", "d:\n  a: 'abc\n  b: x'\n", "d/a=abc b: x"}, "line 2, column 6: the quoted text includes later lines", true},
@@ -187,7 +189,7 @@ func FuzzTOML(f *testing.F) {
 	f.Add("[a]\nb.c = 1\n[a.b.d]\n[a.b]\n")
 	f.Add("[[a.b]]\n[a]\n[[a.b]]\n[a.b]\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		_, got := parseTOML(text)
+		_, got := new(reader).parseTOML(text)
 		want := toml.Unmarshal([]byte(text), new(map[string]any))
 		if (got == nil) != (want == nil) && !strings.Contains(fmt.Sprint(got), tooDeep) {
 			t.Errorf("%q: got %v, but the decoder returns %v", text, got, want)

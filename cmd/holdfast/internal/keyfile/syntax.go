@@ -40,7 +40,7 @@ func (r *reader) parseDocuments(content []byte, name string) ([]*yaml.Node, erro
 	case r.Format == Env:
 		return r.parseEnv(text)
 	case r.Format == TOML:
-		return parseTOML(text)
+		return r.parseTOML(text)
 	}
 	// Text that starts like JSON must be JSON unless the name says YAML, because YAML would accept many mistakes in
 	// JSON and give them another meaning.

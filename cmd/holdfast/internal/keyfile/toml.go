@@ -1,7 +1,9 @@
 package keyfile
 
 import (
+	"bytes"
 	"errors"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -14,6 +16,7 @@ import (
 // library's decoder would normalize them, and its search for duplicates takes quadratic time.
 type tomlParser struct {
 	locator
+	reader  *reader
 	syntax  unstable.Parser
 	members map[tomlName]*tomlMember
 	leaves  int // members and tables of an array that are not the first of their parent
@@ -40,11 +43,11 @@ const (
 	byArrayHeader                   // [[name]]
 )
 
-func parseTOML(text string) ([]*yaml.Node, error) {
+func (r *reader) parseTOML(text string) ([]*yaml.Node, error) {
 	if err := measureTOML(text); err != nil {
 		return nil, err
 	}
-	p := &tomlParser{locator: locator{text: text}, members: map[tomlName]*tomlMember{}}
+	p := &tomlParser{locator: locator{text: text}, reader: r, members: map[tomlName]*tomlMember{}}
 	p.syntax.Reset([]byte(text))
 	root := &yaml.Node{Kind: yaml.MappingNode, Line: 1}
 	for table := root; p.syntax.NextExpression(); {
@@ -159,8 +162,21 @@ func (p *tomlParser) value(n *yaml.Node, v *unstable.Node, depth int) (err error
 		if v.Kind != unstable.String && toml.Unmarshal([]byte("v="+n.Value), new(struct{ V any })) != nil {
 			return errorAtOffset(p.text, int(v.Raw.Offset), "invalid TOML: %s is not a valid number or date; correct it, or put it in quotes", shown(n.Value))
 		}
+		if v.Kind == unstable.String {
+			p.checkClosingQuotes(n, p.syntax.Raw(v.Raw))
+		}
 	}
 	return err
+}
+
+// tomlReopened matches the end of a multi-line string whose closing quotes look like the start of another value.
+var tomlReopened = regexp.MustCompile(`\n[ \t]*([\w.-]+)[ \t]*=[ \t]+(?:"""|''')$`)
+
+// checkClosingQuotes warns of a multi-line string that ends later than its author probably intended.
+func (p *tomlParser) checkClosingQuotes(at *yaml.Node, source []byte) {
+	if m := tomlReopened.FindSubmatch(source[max(0, bytes.LastIndexByte(source, '\n')):]); m != nil {
+		p.reader.warn(at, true, `the string includes the line that assigns %s: add the closing quotes, or write the last line break as \n inside double quotes`, shown(string(m[1])))
+	}
 }
 
 // measureTOML returns an error as soon as the text is certain to exceed the limits, before any tree is built.
