@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -53,7 +54,7 @@ func (s *suite) build() error {
 		{"build", "-o", s.path("bin", "etcdutl"), "go.etcd.io/etcd/etcdutl/v3"},
 		{"test", "-c", "-tags", tags, "-o", s.binary(), suitePackages + s.suite},
 	} {
-		if _, err := run("go", args...); err != nil {
+		if _, err := run("go", slices.Insert(args, len(args)-1, "-ldflags=-w")...); err != nil { // linking DWARF is slow
 			return err
 		}
 	}
