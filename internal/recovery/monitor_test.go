@@ -90,6 +90,34 @@ func TestRefusalWithoutProofReplacesNoData(t *testing.T) {
 	}
 }
 
+// The voters that an old disk lists may be gone, so a peer that the disk doesn't list must be able to start the rejoin.
+func TestOnePeerProvesThatTheDiskWasReplaced(t *testing.T) {
+	for name, tt := range map[string]struct {
+		edit    func(*Self, *transport.Hello, *History)
+		rejoins bool
+	}{
+		"newer committed configuration": {func(*Self, *transport.Hello, *History) {}, true},
+		"uncommitted configuration":     {func(_ *Self, h *transport.Hello, _ *History) { h.Config = 99 }, false},
+		"no newer configuration":        {func(_ *Self, h *transport.Hello, _ *History) { h.Config = 1 }, false},
+		"same disk":                     {func(s *Self, _ *transport.Hello, h *History) { h.Bound[0].Incarnation = s.Raft.Incarnation }, false},
+		"another lineage":               {func(_ *Self, _ *transport.Hello, h *History) { h.Lineage++ }, false},
+		"new disk that catches up":      {func(s *Self, _ *transport.Hello, _ *History) { s.Raft.Incarnation++ }, false},
+		"member with a leader":          {func(s *Self, _ *transport.Hello, _ *History) { s.Raft.Leader = 2 }, false},
+	} {
+		m, self := running(t, foundedLog(7))
+		hello, history := transport.Hello{From: 9, Incarnation: 9, Config: 15}, HistoryOf(&self.Raft)
+		history.Disk, history.Commit.Index, history.Bound[0].Incarnation = Disk{9, 9}, 20, 99
+		tt.edit(&self, &hello, history)
+		hello.History = history.Encode()
+		m.CheckPeer(self, hello)
+		m.Tick(self)
+		self.Now += refusalTimeoutShort
+		if a := m.Tick(self); slices.Contains(a.Events, replica.Event(replica.OtherDiskEvent{})) != tt.rejoins || a.Exit != nil {
+			t.Errorf("%s: %+v", name, a)
+		}
+	}
+}
+
 func TestVolumesOfDifferentHistoriesAreRefused(t *testing.T) {
 	for lineage, want := range map[uint64]error{7: nil, 8: replica.ErrIdentity} {
 		other := committed(foundedLog(lineage))

@@ -92,10 +92,16 @@ func (m *Monitor) noteRemoval(self *Self, peer raft.NodeID) {
 // for longer than a timeout. If the peers refuse because they have recorded a different disk for this member, the
 // member restarts and rejoins. Otherwise it exits with ErrRefused. Refusals because of a different history are
 // ignored, because the members that share this member's history may return.
+//
+// The voters that an old copy of a disk lists may have been replaced since, so that no majority of them can refuse. A
+// committed configuration is also a majority's decision, and a single peer can report it.
 func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 	r, config := &m.refusals, &self.Raft.Config.Config
 	r.list = slices.DeleteFunc(r.list, func(x refusal) bool { _, listed := config.Find(x.peer); return !listed })
 	why := r.byMajority(config)
+	if why == nil && slices.ContainsFunc(m.accepted, func(c contact) bool { return c.replacedDiskOf(&self.Raft) }) {
+		why = &transport.Refusal{Code: transport.RefusedIncarnation, Reason: "the cluster has since registered a different disk for this member"}
+	}
 	if self.Serving || self.Raft.Leader != 0 || why == nil {
 		r.majority = false
 		return
@@ -116,6 +122,20 @@ func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 	default:
 		a.Exit = fmt.Errorf("%w: %s. %s", ErrRefused, why.Reason, m.adviseRefused(why.Code))
 	}
+}
+
+// replacedDiskOf reports whether the peer c has committed a configuration that replaces the disk of the member whose
+// status is st. That configuration must follow a configuration with the member's disk. Otherwise the member may be
+// catching up on its new disk, while the peer still lists the previous disk.
+func (c *contact) replacedDiskOf(st *raft.Status) bool {
+	own, _ := st.Config.Config.Find(st.ID)
+	if c.history == nil || !c.history.Established || c.history.Lineage != st.Config.Config.Lineage.ID || own.Incarnation != st.Incarnation {
+		return false
+	}
+	newer, committed := c.hello.Config > st.Config.At.Index, c.hello.Config <= c.history.Commit.Index
+	return newer && committed && slices.ContainsFunc(c.history.Bound, func(d Disk) bool {
+		return d.Member == st.ID && d.Incarnation != st.Incarnation
+	})
 }
 
 // suspendBootstrap keeps this member, while its log is empty, from bootstrapping a cluster as long as a peer may have
