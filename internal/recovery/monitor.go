@@ -114,14 +114,26 @@ func (m *Monitor) handleForeignPeer(self *Self, c *contact, a *Actions) {
 	if self.yieldsTo(c.relation) {
 		a.Ask = append(a.Ask, c.urls()...)
 	}
-	alarm := state.Alarm{Member: uint64(c.hello.From), Kind: state.AlarmConflict}
-	_, listed := self.Raft.Config.Config.Find(c.hello.From)
-	if c.relation == Conflict && listed && self.Raft.Leader != 0 && self.Raft.Lineage() != 0 && !slices.Contains(self.Alarms, alarm) {
-		body := state.AppendBody(nil, &state.AlarmRequest{Activate: true, Member: alarm.Member, Kind: alarm.Kind})
-		// The reply is ignored: the request is resubmitted until the alarm is active.
-		request := &replica.Request{Kind: replica.Write, Body: body, Done: func(replica.Reply) {}}
-		a.Events = append(a.Events, replica.SubmitEvent{Requests: []*replica.Request{request}})
+	if c.relation != Conflict {
+		return
 	}
+	if request := self.conflictAlarm(c.hello.From); request != nil {
+		a.Events = append(a.Events, request)
+	}
+}
+
+// conflictAlarm returns the event that raises the conflict alarm for peer. It returns nil if the alarm is active, if
+// the peer isn't a member, or if the cluster can't commit the alarm.
+func (s *Self) conflictAlarm(peer raft.NodeID) replica.Event {
+	alarm := state.Alarm{Member: uint64(peer), Kind: state.AlarmConflict}
+	_, listed := s.Raft.Config.Config.Find(peer)
+	if !listed || s.Raft.Leader == 0 || s.Raft.Lineage() == 0 || slices.Contains(s.Alarms, alarm) {
+		return nil
+	}
+	body := state.AppendBody(nil, &state.AlarmRequest{Activate: true, Member: alarm.Member, Kind: alarm.Kind})
+	// The reply is ignored: the request is resubmitted until the alarm is active.
+	request := &replica.Request{Kind: replica.Write, Body: body, Done: func(replica.Reply) {}}
+	return replica.SubmitEvent{Requests: []*replica.Request{request}}
 }
 
 // yieldsTo reports whether this member must stop serving if a peer proves to have a quorum, where r is the relation

@@ -70,6 +70,9 @@ func (m *Monitor) Dialled(self Self, peer raft.NodeID, why *transport.Refusal) r
 		return replica.PeerRefusedEvent{Peer: peer, Other: why.Reason}
 	case why.Code == transport.RefusedIncarnation && !m.set.NeverRejoin:
 		return replica.OtherDiskEvent{By: peer}
+	case why.Code == transport.RefusedConflict:
+		// The peer may be unable to dial this member, so its refusal can be the only evidence of the conflict.
+		return self.conflictAlarm(peer)
 	}
 	return nil
 }

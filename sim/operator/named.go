@@ -64,6 +64,7 @@ var named = []struct{ name, text string }{
 	{"all-reverted-five", "fresh members=5: copy 2,3; copy 4; copy 1,5; stop all; revert all; start 1,5; start all; serves all"},
 	// Each copy is of a stopped member, so the other disks remember its next start.
 	{"all-reverted-cold", "fresh: stop 1; copy 1; start 1; stop 2; copy 2; start 2; stop 3; copy 3; start 3; stop all; revert all; start 3; start all; serves all"},
+	{"conflict-cannot-dial", "fresh: unmount 1; revert all; swap 2,3"},
 	// Member 3 has seen a later start of member 1, whose disk is the most advanced.
 	{"resumed-but-disowned", "fresh: stop 3 +0s; copy 2; stop all; copy 1; start 1,3 +60ms; kill all; revert 1,2; start 1,2; start 3; serves all"},
 	// Two disks are reverted while the third member runs. That member must restart first.

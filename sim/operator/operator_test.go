@@ -39,6 +39,7 @@ func TestNamed(t *testing.T) {
 		"old-leader-long": {Forked: true}, "old-leader-compacted": {Forked: true}, "old-leader-same-term": {Forked: true},
 		"late-founder": {Forked: true}, "founding-overtaken": {Refounded: true}, "stranger": {Refounded: true},
 		"all-reverted": {Forked: true}, "all-reverted-together": {Forked: true}, "all-reverted-five": {Forked: true}, "all-reverted-cold": {Forked: true},
+		"conflict-cannot-dial": {Forked: true},
 	}
 	var r Runner
 	for _, n := range named {
