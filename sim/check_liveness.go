@@ -563,7 +563,10 @@ func (w *World) awaitSlowCommit(limit int64) {
 // clients may time out. Leadership may move once, from a member with a slow disk to a member with a fast
 // disk.
 func (w *World) watchSlowLeader(span, pause int64) {
-	term, committed := w.elected.newest, len(w.oracle.log)
+	term, committed, commitIndex := w.elected.newest, len(w.oracle.log), w.commitIndex()
+	// The oracle learns of an entry when a member applies it. A committed entry that is no longer in memory is read
+	// from the WAL, and that read waits for the write in flight.
+	stalled := func() bool { return len(w.oracle.log) == committed && w.commitIndex() <= commitIndex }
 	var terms []raft.Term
 	watchUntil := func(end int64) {
 		for ; w.now < end; w.runUntil(w.now+pause, nil) {
@@ -579,14 +582,22 @@ func (w *World) watchSlowLeader(span, pause int64) {
 	}
 	began := w.now
 	watchUntil(began + span)
-	if len(w.oracle.log) == committed {
+	if stalled() {
 		span += w.furtherSyncs(raft.Index(committed + 1))
 		watchUntil(began + span)
 	}
-	if len(terms) > 1 || len(w.oracle.log) == committed {
+	if len(terms) > 1 || stalled() {
 		w.fail(Stuck, "V7 a leader on slow disks stays and commits", 0, "%d new leaders and %d commits within %s: %s",
 			len(terms), len(w.oracle.log)-committed, micros(span), w.clusterStatus())
 	}
+}
+
+// commitIndex returns the highest commit index among the running members.
+func (w *World) commitIndex() (highest raft.Index) {
+	for _, n := range w.live() {
+		highest = max(highest, n.last.commit)
+	}
+	return highest
 }
 
 // furtherSyncs returns the additional time, in µs, that a quorum needs to persist entry i under the sync
@@ -613,12 +624,15 @@ func (w *World) furtherSyncs(i raft.Index) int64 {
 	return 0
 }
 
-// furtherSyncs returns the time for the additional syncs (one per entry after the first) of the member's in-flight
-// write that contains entry i. ok is true if there is such a write, or if the entry is already durable.
+// furtherSyncs returns the time for the additional syncs of the member's in-flight write that contains entry i: one
+// per entry after the first, and two per segment that the write fills, because each entry occupies a block.
+// ok is true if there is such a write, or if the entry is already durable.
 func (n *Node) furtherSyncs(i raft.Index) (µs int64, ok bool) {
 	for _, p := range n.shadow.inflight {
 		if slices.ContainsFunc(p.Entries, func(e raft.Entry) bool { return e.Index == i }) {
-			return int64(len(p.Entries)-1) * n.disk.slow, true
+			const blockBytes = 4096 // a segment's first block is its header
+			entries, perSegment := int64(len(p.Entries)), max(1, n.w.plan.Replica.SegmentBytes/blockBytes-1)
+			return (entries - 1 + 2*(entries/perSegment)) * n.disk.slow, true
 		}
 	}
 	return 0, n.shadow.last() >= i

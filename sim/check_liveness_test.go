@@ -268,3 +268,13 @@ func TestSlowCommitOfLongWrite(t *testing.T) {
 		})
 	}
 }
+
+// Under the sync policy "always", the pending write of seed 1181 fills many segments, and the committed entries of
+// seed 1454 wait for a read from the WAL. Both clusters make progress, so V7 must not fail.
+func TestSlowCommitIsNoFalseAlarm(t *testing.T) {
+	for _, seed := range []uint64{1181, 1454} {
+		if r := Run(Options{Seed: seed}); r.Failure != nil {
+			t.Errorf("seed %d: %v", seed, r.Failure)
+		}
+	}
+}
