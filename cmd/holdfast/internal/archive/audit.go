@@ -96,10 +96,13 @@ type auditor struct {
 func (u *auditor) auditSpans(a *Archive) (err error) {
 	for _, s := range u.history.Spans {
 		if u.err != nil || s.To.Index <= u.done.Entry || u.filter.startsAfter(&s.To) ||
-			!u.filter.Bases && u.filter.endsBefore(s.From.Revision, s.From.Confirmed) {
+			!u.filter.Bases && u.filter.endsBefore(s.From.Revision, 0) {
 			continue
 		}
 		files := s.filesFrom(u.filter.startsAfter)
+		if u.filter.Until != 0 {
+			files = a.filesUntil(files, u.filter.Until)
+		}
 		if u.replay, err = a.load(files[0]); err != nil {
 			return err
 		}
@@ -115,6 +118,32 @@ func (u *auditor) auditSpans(a *Archive) (err error) {
 	return nil
 }
 
+// filesUntil drops the trailing files whose changes are all later than until, and keeps the base files[0]. It reads those
+// files without replay, because an earlier time follows a later time after the clock has jumped back.
+func (a *Archive) filesUntil(files []*file, until Time) []*file {
+	for len(files) > 1 && (last(files).isBase() || a.isLater(last(files), until)) {
+		files = files[:len(files)-1]
+	}
+	return files
+}
+
+// isLater reports whether a segment is readable, and all its batches are later than t.
+func (a *Archive) isLater(f *file, t Time) bool {
+	a.progress(f, f.From.Revision)
+	in, h, err := a.open(f.ID, f.ext)
+	if err != nil {
+		return false
+	}
+	defer in.close()
+	_, err = in.eachBatch(h, func(b *batch) error {
+		if b.earliest <= t {
+			return errStop
+		}
+		return nil
+	})
+	return err == nil
+}
+
 func (u *auditor) attach() {
 	r := u.replay
 	u.hub, u.tables = mvcc.NewHub(r.state.Store(), mvcc.HubOptions{}), tablesOf(r.state)
@@ -128,7 +157,7 @@ func (u *auditor) attach() {
 		}
 		u.tables = tablesOf(r.state)
 	}
-	r.stopBefore = func(b *batch) bool { return u.err != nil || u.filter.endsBefore(r.state.Revision(), b.earliest) }
+	r.stopBefore = func(*batch) bool { return u.err != nil || u.filter.endsBefore(r.state.Revision(), 0) }
 }
 
 func (u *auditor) reportBase() {

@@ -73,3 +73,17 @@ func TestAuditContinuesAfterDamage(t *testing.T) {
 	g.wantChanges(Filter{}, "2 put a@1", "3 put b@1", "5 put d@1", "6 put e@1")
 	g.wantChanges(Filter{Bases: true}, "2 put a@1", "3 put b@1", "4 base c@1", "5 put d@1", "6 put e@1")
 }
+
+func TestUntilFindsChangesAfterTheClockWasAhead(t *testing.T) {
+	g := startRig(t)
+	g.segment("before")
+	g.now.wall += 1e9
+	g.sync()
+	g.segment("ahead")
+	g.now.wall -= 1e9
+	g.segment("corrected")
+	until := g.now.wall
+	g.sync()
+	g.segment("later")
+	g.wantChanges(Filter{Until: until}, "2 put before@1", "4 put corrected@1")
+}

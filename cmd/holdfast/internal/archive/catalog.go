@@ -236,6 +236,19 @@ func missingBetween(previous, next *file) string {
 	return id.name(segmentExt)
 }
 
+// missingEnd returns the path of the file that would continue h, if the next history's first base counts more entries
+// than h's end. That is not proof of damage, because the user may have deleted a history between the two.
+func (a *Archive) missingEnd(h *History) string {
+	if h == last(a.Histories) {
+		return ""
+	}
+	end, next := last(h.files), a.Histories[slices.Index(a.Histories, h)+1].files[0]
+	if next.Continues || next.From.Bytes <= end.To.Bytes {
+		return ""
+	}
+	return filepath.Join(a.Dir, missingBetween(end, next))
+}
+
 // endIsRestorable reports whether the last span reaches the end of the history's last file.
 func (h *History) endIsRestorable() bool {
 	f := last(h.files)

@@ -34,6 +34,9 @@ func (id fileID) history() string { return fmt.Sprintf("%08x", id.History) }
 
 var namePattern = regexp.MustCompile(`^(\d{12})-([0-9a-f]{8})(\.base|\.log|\.open)$`)
 
+// IsFileName reports whether name is that of a base, a segment or a journal.
+func IsFileName(name string) bool { return namePattern.MatchString(name) }
+
 func parseName(name string) (id fileID, ext string, ok bool) {
 	parts := namePattern.FindStringSubmatch(name)
 	if parts == nil {

@@ -46,7 +46,10 @@ func (a *Archive) Restore(t Target) (*Restored, error) {
 		for _, damage := range a.Damage() {
 			restored.addWarning("%s; the point doesn't depend on that data", damage)
 		}
-		if t.History == "" && t.Revision == 0 && len(a.Histories) > 1 {
+		if missing := a.missingEnd(span.History); missing != "" && t.Revision == 0 && !t.within(span) {
+			restored.addWarning("%s is missing, unless a later history was deleted: the follower stored more changes after this point. Copy the archive again", missing)
+		}
+		if t.History == "" && len(a.Histories) > 1 {
 			restored.addWarning("the archive has %d histories, and history %s was chosen: see holdfast archive list, and --history", len(a.Histories), restored.History)
 		}
 		return restored, nil

@@ -3,6 +3,7 @@ package archive
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Target selects a point by revision or by time. If both are 0, it selects the end.
@@ -52,22 +53,23 @@ func (a *Archive) find(t Target) (*Span, error) {
 	if err != nil {
 		return nil, err
 	}
-	var found []*Span
+	var found *Span
+	candidates := 0 // includes a history that has lost the revision, so that no other history silently takes its place
 	for _, h := range histories {
-		if i := slices.IndexFunc(h.Spans, t.within); i >= 0 {
-			found = append(found, h.Spans[i])
-		} else if h.mayHaveLost(t) {
-			return nil, fmt.Errorf("cannot restore %v of history %s, because %w", t, h.ID, a.Err())
+		if span := h.spanOf(t); span != nil {
+			found, candidates = span, candidates+1
+		} else if h.passed(t.Revision) {
+			if len(h.Damage) > 0 {
+				return nil, fmt.Errorf("cannot restore %v of history %s, because %w", t, h.ID, a.Err())
+			}
+			candidates++
 		}
 	}
-	if found == nil && t.Revision != 0 {
-		found = openEndedBefore(histories, t.Revision)
-	}
 	switch newest := last(histories); {
-	case len(found) == 1:
-		return found[0], nil
-	case len(found) > 1:
-		return nil, fmt.Errorf("several histories have %v: choose one with --history.%s", t, a.restorable())
+	case found != nil && candidates > 1:
+		return nil, fmt.Errorf("several histories have had %v: choose one with --history.%s", t, a.restorable())
+	case found != nil:
+		return found, nil
 	case t.Revision == 0 && newest.endIsRestorable() && (t.Time == 0 || t.Time > last(newest.Spans).To.Received):
 		return last(newest.Spans), a.checkSupersedes(histories)
 	}
@@ -77,35 +79,45 @@ func (a *Archive) find(t Target) (*Span, error) {
 	return nil, fmt.Errorf("the archive doesn't have %v: choose another point.%s", t, a.restorable())
 }
 
-// openEndedBefore returns the spans that may have a revision beyond their recorded end. Only replay can tell.
-func openEndedBefore(histories []*History, revision int64) (found []*Span) {
-	for _, h := range histories {
-		for i, s := range h.Spans {
-			if s.OpenEnded() && s.To.Revision < revision && (i == len(h.Spans)-1 || revision < h.Spans[i+1].From.Revision) {
-				found = append(found, s)
-			}
-		}
+// spanOf returns the span that has the target, or nil. Only replay can tell whether an open-ended span has a revision
+// beyond its recorded end. Each revision takes at least a byte of entries, which bounds those revisions.
+func (h *History) spanOf(t Target) *Span {
+	if i := slices.IndexFunc(h.Spans, t.within); i >= 0 {
+		return h.Spans[i]
 	}
-	return found
+	for _, s := range slices.Backward(h.Spans) {
+		if s.To.Revision >= t.Revision {
+			continue
+		}
+		if s.OpenEnded() && uint64(t.Revision-s.To.Revision) <= s.To.Bytes-s.From.Bytes {
+			return s
+		}
+		break
+	}
+	return nil
 }
 
-// mayHaveLost reports whether the target's revision is in a damaged part of the history. The same revision of another
-// history must not silently take its place.
-func (h *History) mayHaveLost(t Target) bool {
-	return len(h.Damage) > 0 && t.Revision != 0 && h.files[0].From.Revision <= t.Revision && t.Revision <= h.revisionMax()
+// passed reports whether a revision is within the range of the history's files, including gaps and damaged parts.
+func (h *History) passed(revision int64) bool {
+	return revision != 0 && h.files[0].From.Revision <= revision && revision <= h.revisionMax()
 }
 
 // checkSupersedes returns an error if the newest history may be an accident, such as a member that started without its
 // data. A deliberate restore or recovery continues above the earlier revisions.
 func (a *Archive) checkSupersedes(histories []*History) error {
 	newest := last(histories)
-	for _, h := range histories[:len(histories)-1] {
-		if begin := newest.Spans[0].From.Revision; begin < h.revisionMax() {
-			return fmt.Errorf("the newest history, %s, begins at revision %d, but history %s had reached revision %d, so the cluster may have started without its data: choose one with --history.%s",
-				newest.ID, begin, h.ID, h.revisionMax(), a.restorable())
+	begin := newest.Spans[0].From.Revision
+	var higher []string
+	for _, h := range slices.Backward(histories[:len(histories)-1]) {
+		if begin < h.revisionMax() {
+			higher = append(higher, fmt.Sprintf("history %s had reached revision %d", h.ID, h.revisionMax()))
 		}
 	}
-	return nil
+	if higher == nil {
+		return nil
+	}
+	return fmt.Errorf("the newest history, %s, begins at revision %d, but %s, so the cluster may have started without its data: choose one with --history.%s",
+		newest.ID, begin, strings.Join(higher, ", and before it "), a.restorable())
 }
 
 // filesFrom returns the span's files from the newest base that usable accepts, or else from the first base.

@@ -111,7 +111,7 @@ func eventType(kv mvcc.KeyValue) string {
 }
 
 // auditColumns has fixed widths, because the lines are printed while the archive is replayed.
-const auditColumns = "%-24v  %-8v  %-10s  %-13s  %s\n"
+const auditColumns = "%-24v  %-13v  %-10s  %-13s  %s\n"
 
 // heading returns the lines before the first change of a history.
 func (l *auditLog) heading(c *archive.Change, several bool) (text string) {

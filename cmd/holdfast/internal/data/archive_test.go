@@ -110,6 +110,11 @@ func TestLostMemberComesBackFromItsArchive(t *testing.T) {
 	must(0, os.RemoveAll(f.Config(0).DataDir))
 	f.Restart(0) // as a service manager would
 	f.await("2-3 1-1")
+	rollback := "kv rollback large --to 2 --archive " + f.dir + " --endpoints " + f.Addr(0)
+	expectKV(t, rollback, cli.ExitNo, "add --history "+history)
+	expectKV(t, rollback+" --history "+history, 0, "1 addition")
+	base := must(filepath.Glob(filepath.Join(f.dir, "*.base")))[0]
+	expectRun(t, strings.Replace(f.restoreCommand(), f.dir, base, 1), cli.ExitUsage, "pass its directory")
 	f.Stop(0)
 	expectRun(t, f.restoreCommand(), cli.ExitNo, "may have started without its data")
 	expectRun(t, f.restoreCommand()+" --history "+history, 0, "restored revision 3", "2 keys")
@@ -249,6 +254,13 @@ func TestKVCommandsReachPastCompaction(t *testing.T) {
 	expectKV(t, "kv rollback /app/ --prefix --to-time "+before.String()+from, 0, "2 additions", "by alice")
 	expectRun(t, "get /app/host"+alice, 0, "db1")
 	expectKV(t, "kv rollback /app/host --to 3 --archive "+f.dir+" --endpoints "+servertest.Start(t, 1).Addr(0), cli.ExitNo, "never followed")
+}
+
+func TestLogColumnsFitTheRevisionsOfARestoredCluster(t *testing.T) {
+	c := &archive.Change{Point: archive.Point{History: "h", Revision: 1e12, Time: archive.Interval{Earliest: 1, Latest: 2}}, User: "alice"}
+	if heading, line := new(auditLog).heading(c, false), changeLine(c); strings.Index(heading, "USER") != strings.Index(line, "alice") {
+		t.Errorf("misaligned:\n%s%s", heading, line)
+	}
 }
 
 func TestFollowingIsNotSupported(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -18,6 +19,9 @@ import (
 // data directory, so an error or an interruption leaves the member as it was.
 func replayForRestore(cmd *cobra.Command, source string, target archive.Target, o *server.ImportOptions) (*archive.Point, error) {
 	if info, err := os.Stat(source); err != nil || !info.IsDir() {
+		if err == nil && archive.IsFileName(info.Name()) {
+			return nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s is one file of an archive: pass its directory, %s", source, filepath.Dir(source)))
+		}
 		if err == nil && target != (archive.Target{}) {
 			return nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s is a file, which has only one point: omit --to-revision, --to-time and --history, or pass the directory of an archive", source))
 		}

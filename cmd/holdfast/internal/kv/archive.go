@@ -61,7 +61,7 @@ func entryOf(kv mvcc.KeyValue) keyspace.Entry {
 }
 
 // liveHistory returns the ID of the archive's history that the cluster continues, or "". Unless the user has chosen a
-// history, it refuses a cluster that the archive has never followed.
+// history, it refuses a cluster that doesn't continue the history of from, whose keys may belong to another cluster.
 func (f *archiveFlags) liveHistory(ctx context.Context, s keyspace.Store, from archive.Point) (string, error) {
 	cluster, lineage, err := s.Identity(ctx)
 	if err != nil {
@@ -69,6 +69,9 @@ func (f *archiveFlags) liveHistory(ctx context.Context, s keyspace.Store, from a
 	}
 	for _, span := range slices.Backward(f.Spans()) {
 		if span.From.Cluster == cluster && (lineage == 0 || span.From.Lineage == lineage) {
+			if f.history == "" && span.History.ID != from.History {
+				return "", fmt.Errorf("the point is in history %s, but this cluster continues history %s: see holdfast archive list, and add --history %[1]s to use the point anyway", from.History, span.History.ID)
+			}
 			return span.History.ID, nil
 		}
 	}
