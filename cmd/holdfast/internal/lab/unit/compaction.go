@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/mvcc"
@@ -57,25 +58,48 @@ func (s store) versionsOfX() (versions []string) {
 	return versions
 }
 
+// allHistories returns every continuation of a key's versions with puts and deletes at some of the revisions.
+func allHistories(versions []string, exists bool, revisions ...int) [][]string {
+	if len(revisions) == 0 {
+		return [][]string{versions}
+	}
+	versions, rest := slices.Clip(versions), revisions[1:]
+	list := append(allHistories(versions, exists, rest...), allHistories(append(versions, fmt.Sprint(revisions[0])), true, rest...)...)
+	if exists {
+		list = append(list, allHistories(append(versions, fmt.Sprint("†", revisions[0])), false, rest...)...)
+	}
+	return list
+}
+
+// needed returns the versions that a read or a watch at rev or later can see.
+func needed(versions []string, rev int64) (list []string) {
+	for _, version := range versions {
+		number, tombstone := strings.CutPrefix(version, "†")
+		at, err := strconv.ParseInt(number, 10, 64)
+		if must(err); at <= rev {
+			list = nil
+		}
+		if at >= rev || !tombstone {
+			list = append(list, version)
+		}
+	}
+	return list
+}
+
 func kept() {
 	var surplus string
-	for _, c := range []struct {
-		versions string
-		rev      int64
-		want     []string
-	}{
-		{"3, 5, 9", 2, []string{"3", "5", "9"}}, {"3, 5, 9", 5, []string{"5", "9"}}, {"3, 5, 9", 8, []string{"5", "9"}}, {"3, 5, 9", 10, []string{"9"}},
-		{"3, †5", 4, []string{"3", "†5"}}, {"3, †5", 5, []string{"†5"}}, {"3, †5", 6, nil}, {"3, †5, 9", 6, []string{"9"}},
-	} {
-		s := withVersions(strings.Split(c.versions, ", "))
-		s.compact(c.rev)
-		got := s.versionsOfX()
-		situation := fmt.Sprintf("a compaction at revision %d of a key with the versions %s", c.rev, c.versions)
-		for _, version := range c.want {
-			forbid(!slices.Contains(got, version), "%s discarded version %s, which a read or a watch can still need", situation, version)
-		}
-		if len(got) > len(c.want) {
-			surplus = situation + " kept version " + got[0]
+	for _, versions := range allHistories(nil, false, 3, 5, 6, 9, 10) {
+		for rev := int64(1); rev <= 10; rev++ {
+			s := withVersions(versions)
+			s.compact(rev)
+			got, want := s.versionsOfX(), needed(versions, rev)
+			situation := fmt.Sprintf("a compaction at revision %d of a key with the versions %s", rev, strings.Join(versions, ", "))
+			for _, version := range want {
+				forbid(!slices.Contains(got, version), "%s discarded version %s, which a read or a watch can still need", situation, version)
+			}
+			if len(got) > len(want) && surplus == "" {
+				surplus = situation + " kept version " + got[0]
+			}
 		}
 	}
 	require(surplus == "", "%s, which no read or watch can need, so that memory is never freed", surplus)

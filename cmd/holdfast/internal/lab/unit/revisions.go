@@ -99,29 +99,112 @@ func transactions() {
 	forbid(s.Revision() != 2, "a delete of an absent key created a revision, so clients see a change that never happened")
 }
 
-func putOptions() {
-	s := newStore()
-	previous := "nothing"
-	for _, c := range []struct {
-		name    string
-		request mvcc.PutRequest
-		lease   int64
-		want    string
-	}{
-		{"a first put with lease 7", mvcc.PutRequest{Value: []byte("1"), Lease: 7}, 7, keyVersion("1", 1, 2, 7)},
-		{"a put with IgnoreValue and lease 8", mvcc.PutRequest{IgnoreValue: true, Lease: 8}, 8, keyVersion("1", 2, 2, 8)},
-		{"a put with IgnoreLease", mvcc.PutRequest{Value: []byte("2"), IgnoreLease: true}, 8, keyVersion("2", 3, 2, 8)},
-		{"a put without a lease", mvcc.PutRequest{Value: []byte("3")}, 0, keyVersion("3", 4, 2, 0)},
-	} {
-		c.request.Key, c.request.PrevKV = []byte("a"), true
-		prev, got := describe(s.put(&c.request).Prev), s.get("a", 0)
-		forbid(got != c.want, "after %s, a read returned %s instead of %s", c.name, got, c.want)
-		forbid(prev != previous, "%s returned %s as the previous value instead of %s", c.name, prev, previous)
-		forbid(s.leases["a"] != c.lease, "after %s, the key was not attached to exactly its own lease, so an expiry deletes the wrong keys", c.name)
-		previous = got
+// allPuts returns every valid put of the key a with a few values and leases. Empty and zero are among them.
+func allPuts(exists bool) (list []mvcc.PutRequest) {
+	values := []mvcc.PutRequest{{Value: []byte("x")}, {Value: []byte("y")}, {Value: []byte{}}, {}, {IgnoreValue: true}}
+	leases := []mvcc.PutRequest{{}, {Lease: 7}, {Lease: -8}, {IgnoreLease: true}}
+	for _, r := range values {
+		for _, l := range leases {
+			r.Key, r.Lease, r.IgnoreLease = []byte("a"), l.Lease, l.IgnoreLease
+			for _, r.PrevKV = range []bool{true, false} {
+				if exists || !r.IgnoreValue && !r.IgnoreLease {
+					list = append(list, r)
+				}
+			}
+		}
 	}
-	require(s.put(putRequest("a", "4")).Prev == nil, "a put without PrevKV returned the previous value, which the client may not be permitted to read")
-	s.delete("a")
-	prev := s.put(&mvcc.PutRequest{Key: []byte("a"), PrevKV: true}).Prev
-	forbid(prev != nil, "a put of a deleted key returned %s as the previous value", describe(prev))
+	return list
+}
+
+func describePut(r mvcc.PutRequest) string {
+	value, lease := fmt.Sprintf("the value %q", r.Value), fmt.Sprint("lease ", r.Lease)
+	if r.IgnoreValue {
+		value = "IgnoreValue"
+	}
+	if r.IgnoreLease {
+		lease = "IgnoreLease"
+	}
+	if r.PrevKV {
+		value = "PrevKV, " + value
+	}
+	return "a put with " + value + " and " + lease
+}
+
+// keyModel compares the key a of a store with the handout's rules.
+type keyModel struct {
+	store
+	past []*mvcc.KeyValue // the key at each revision from 1; nil if it is absent
+}
+
+func newKeyModel() *keyModel { return &keyModel{newStore(), []*mvcc.KeyValue{nil}} }
+
+func (m *keyModel) checkPut(r mvcc.PutRequest) {
+	prev, rev := m.past[len(m.past)-1], int64(len(m.past)+1)
+	want := &mvcc.KeyValue{Value: r.Value, Lease: r.Lease, Version: 1, CreateRevision: rev}
+	if prev != nil {
+		want.Version, want.CreateRevision = prev.Version+1, prev.CreateRevision
+		if r.IgnoreValue {
+			want.Value = prev.Value
+		}
+		if r.IgnoreLease {
+			want.Lease = prev.Lease
+		}
+	}
+	m.past = append(m.past, want)
+	put := describePut(r) + " on a key that held " + describe(prev)
+	result, got := m.put(&r), m.get("a", 0)
+	forbid(got != describe(want), "%s stored %s instead of %s", put, got, describe(want))
+	forbid(result.Revision != rev, "%s returned revision %d instead of %d, so clients order their writes wrongly", put, result.Revision, rev)
+	forbid(r.PrevKV && describe(result.Prev) != describe(prev), "%s returned %s as the previous value", put, describe(result.Prev))
+	forbid(m.leases["a"] != want.Lease, "%s did not attach the key to exactly its own lease, so an expiry deletes the wrong keys", put)
+}
+
+func (m *keyModel) deleteKey() {
+	m.delete("a")
+	m.past = append(m.past, nil)
+}
+
+func (m *keyModel) checkPast() {
+	for i, want := range m.past {
+		got := m.get("a", int64(i+1))
+		forbid(got != describe(want), "in a store at revision %d, a read at revision %d returned %s instead of %s", len(m.past), i+1, got, describe(want))
+	}
+}
+
+// putOptions runs every pair of puts, with and without a delete between them.
+func putOptions() {
+	for _, first := range allPuts(false) {
+		for _, exists := range []bool{true, false} {
+			for _, second := range allPuts(exists) {
+				m := newKeyModel()
+				if m.checkPut(first); !exists {
+					m.deleteKey()
+				}
+				m.checkPut(second)
+				m.checkPast()
+			}
+		}
+	}
+}
+
+// longHistory reads every revision of a key with many versions, between which another key is written.
+func longHistory() {
+	m := newKeyModel()
+	for range 3 {
+		for _, r := range allPuts(true) {
+			m.checkPut(r)
+			m.put(putRequest("b", ""))
+			m.past = append(m.past, m.past[len(m.past)-1])
+		}
+		m.checkPast()
+		m.deleteKey()
+	}
+	m.checkPast()
+}
+
+func unrequestedPrev() {
+	s := newStore()
+	for _, r := range allPuts(true) {
+		require(s.put(&r).Prev == nil || r.PrevKV, "a put without PrevKV returned the previous value, which the client may not be permitted to read")
+	}
 }

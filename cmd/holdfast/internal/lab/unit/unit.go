@@ -22,7 +22,7 @@ var Checks = map[string]Check{
 
 	"repeated-vote":     check("One voter gets the same request twice.", repeatedVote, voteBeforeDisk),
 	"voter-timer":       check("One member grants a vote, and later refuses one, shortly before its election timeout.", voterTimer),
-	"refused-candidate": check("One voter must refuse a candidate, for each reason in the handout.", comparedLogs, secondCandidate, knownLeader, ignoredElection),
+	"refused-candidate": check("One voter must refuse a candidate, for each reason in the handout.", comparedLogs, allLogs, secondCandidate, knownLeader, ignoredElection),
 
 	"lost-election": check("One candidate is refused by both other voters.", lostElection, lostPreVote, lostOnSlowDisk),
 	"timeout-range": check("One member resets its election timer many times.", timeoutRange, repeatableTimeouts, savedRequest),
@@ -45,8 +45,8 @@ var Checks = map[string]Check{
 	"read-shortcuts": check("One member serves reads alone, with one other member, and under overload.", readAlone, readShortcut, readOfFollower, tooManyReads),
 
 	"versions":     check("One store runs the handout's example, and transactions with and without writes.", versions, transactions),
-	"put-options":  check("One store receives puts with leases and with each option.", putOptions),
-	"kept":         check("One store is compacted as in each of the handout's examples.", kept),
+	"put-options":  check("One store receives puts with every combination of options, leases and empty values.", putOptions, longHistory, unrequestedPrev),
+	"kept":         check("One store is compacted at each revision, with every sequence of up to five puts and deletes of a key.", kept),
 	"out-of-range": check("One store is asked to compact at revisions that it must refuse.", outOfRange),
 
 	"fresh-view":      check("One store is read before and after a compaction.", freshView),

@@ -77,6 +77,30 @@ func comparedLogs() {
 	require(ask(m, 3, entryID(3, 2)).granted(3), "a member refused a candidate with an outdated log, and then did not vote for an up-to-date candidate of the same term")
 }
 
+// allLogs compares short logs, including empty and fully compacted logs, with every nearby last entry.
+func allLogs() {
+	ends := []raft.EntryID{{}}
+	for i := range 12 {
+		ends = append(ends, entryID(raft.Index(1+i/3), raft.Term(1+i%3)))
+	}
+	for _, upToDate := range []bool{false, true} {
+		for _, voter := range []setup{{}, {terms: []raft.Term{1}}, {terms: []raft.Term{2}}, {terms: []raft.Term{1, 1, 3}}, {terms: []raft.Term{1, 2, 2}}, {snapshot: 2}} {
+			own := entryID(voter.snapshot, raft.Term(min(voter.snapshot, 1)))
+			for _, term := range voter.terms {
+				own = entryID(own.Index+1, term)
+			}
+			for _, end := range ends {
+				if upToDate != (end.Term > own.Term || end.Term == own.Term && end.Index >= own.Index) {
+					continue
+				}
+				granted := voter.follower().receive(raft.Message{Type: raft.RequestVote, From: 2, Term: 4, LogEnd: end}).granted(2)
+				forbid(granted && !upToDate, "a member with the last entry %v voted for a candidate with the last entry %v, so a leader can lack committed entries", own, end)
+				require(granted || !upToDate, "a member with the last entry %v did not vote for a candidate with the last entry %v, so the cluster can stay without a leader", own, end)
+			}
+		}
+	}
+}
+
 func secondCandidate() {
 	m := setup{}.follower()
 	require(m.grants(2), firstVote)
