@@ -96,6 +96,7 @@ func probesText(p sim.Probes) string {
 		return "Outages were not measured: " + p.Missing + "."
 	}
 	text := fmt.Sprintf("Probes: a %s to each member every %v; an outage is %v or more without an acknowledgement.", p.Operation, p.Every, p.Gap)
+	text += "\nA window counts only its own part of an outage, which can be shorter."
 	if p.Separate {
 		text += "\nThe probes ran in a second run of the same seed; a \"probe\" line puts them into the run itself."
 	}
