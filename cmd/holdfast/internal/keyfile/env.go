@@ -66,7 +66,7 @@ func (r *reader) checkShellSyntax(at *yaml.Node, name, value, source string) {
 	case source[0] == '"':
 	case m != nil:
 		r.warn(at, true, "the value of %s includes the assignment to %s, unlike in a shell: put each assignment on its own line, or quote the value", shown(name), shown(m[1]+m[2]))
-	case strings.HasPrefix(value, "“") && strings.HasSuffix(value, "”"), strings.HasPrefix(value, "‘") && strings.HasSuffix(value, "’"):
+	case inTypographicQuotes(value):
 		r.warn(at, false, "the value of %s keeps its typographic quotes: replace them with plain quotes", shown(name))
 	case strings.IndexAny(value, ";=") == len(value)-1 && strings.HasSuffix(value, ";"):
 		r.warn(at, false, "the value of %s ends with a semicolon, which a shell would drop: remove it, or quote the value", shown(name))
@@ -98,6 +98,8 @@ func (r *reader) checkQuotes(at *yaml.Node, name, value, source string, indent i
 	switch {
 	case value == "":
 		return
+	case quotedShare.MatchString(source):
+		r.warnOfPath(at, name)
 	case source[0] == '"':
 		r.checkPath(at, name, value)
 	case source[0] != '\'':
@@ -116,6 +118,9 @@ func (r *reader) checkQuotes(at *yaml.Node, name, value, source string, indent i
 		}
 	}
 }
+
+// quotedShare matches "\\server\share", which loses one of its first two backslashes.
+var quotedShare = regexp.MustCompile(`^"\\\\([^\\"\s]+\\[^\\"]|[\w.-]{2,}")`)
 
 var apostrophe = regexp.MustCompile(`\pL'\pL`)
 

@@ -212,13 +212,3 @@ func (r *reader) checkPlaceholder(f field) {
 		r.warn(n, true, "the value of %s is read as a mapping, because it is in braces: quote the value to store it as text", shown(f.name))
 	}
 }
-
-// decodedPath matches a Windows path in which a backslash and the first letter of a name became a control character.
-var decodedPath = regexp.MustCompile(`^([A-Za-z]:|\.\.?)(\\.*)?[\x00-\x1f\x{85}\x{a0}\x{2028}\x{2029}][\p{Ll}\d][^:]*$`)
-
-// checkPath warns of a value like "C:\new". value is the decoded text of a string in double quotes.
-func (r *reader) checkPath(at *yaml.Node, name, value string) {
-	if decodedPath.MatchString(value) {
-		r.warn(at, false, `the value of %s looks like a Windows path, but a backslash in double quotes starts an escape: write each backslash as \\`, shown(name))
-	}
-}

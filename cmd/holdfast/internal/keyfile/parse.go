@@ -52,6 +52,7 @@ type File struct {
 	Format   Format
 	Prefix   string           // of an export
 	Entries  []keyspace.Entry // with distinct keys, in the file's order; only Key, Value and Lease are set
+	Lines    []int            // the line of each entry
 	Partial  bool             // etcdctl's --limit cut the list short
 	Flagged  int              // Consul entries with flags, which etcd's API can't store
 	Warnings []Warning        // in the order of their lines
@@ -98,6 +99,7 @@ func shown(s string) string {
 type reader struct {
 	File
 	separator string
+	yamlText  string                // the parsed text, if it is YAML
 	guessed   bool                  // neither the name nor the options state the syntax
 	defined   map[string]*yaml.Node // where each key is defined
 	hashLines map[int]bool          // the lines of YAML with text like #fff in the place of a value
@@ -141,6 +143,12 @@ func Parse(content []byte, o Options) (*File, error) {
 	}
 	if len(r.Entries) == 0 && r.Format != Export {
 		return nil, errNoKeys
+	}
+	if r.Format == Nested && r.yamlText != "" {
+		r.checkTyped(root)
+	}
+	for _, e := range r.Entries {
+		r.Lines = append(r.Lines, r.defined[e.Key].Line)
 	}
 	slices.SortStableFunc(r.Warnings, func(a, b Warning) int { return a.Line - b.Line })
 	return &r.File, nil

@@ -100,7 +100,7 @@ var badFiles = []struct{ text, want string }{
 	{"{\"a\": 1}\n{\"b\": 2}", "line 2, column 1: invalid JSON"},
 	{`{"a": "\ud83d"}`, "line 1, column 7: the string has half of a surrogate pair"},
 	{"[1, 2]", "not the output of consul kv export"},
-	{`[{"key": "a", "value": "text"}]`, "the field flags is missing"},
+	{`[{"key": "a", "value": "text"}]`, "the field flags is missing: add it. A list is read as Consul's export"},
 	{`[{"key": "a", "flags": 0, "value": "a b"}]`, "line 1, column 36: a b is not valid base64"},
 	{`{"header":{"cluster_id":1},"kvs":[{"key":"YQ=="}]}`, "--keys-only"},
 	{exportHead + "- {key: p/a, value: x}\n", "truncated"},

@@ -53,7 +53,6 @@ func (r *reader) parseProperties(text string) ([]*yaml.Node, error) {
 		}
 		p.checkIndentation(at, indent, entry)
 		p.checkStructure(at, entry)
-		p.checkBackslashes(at, entry)
 	}
 	if p.latin1 > 0 {
 		r.warn(&yaml.Node{Line: p.latin1}, false, "the text is not UTF-8, so it is read as ISO 8859-1, as in Java: if the file has another encoding, save it as UTF-8")
@@ -127,6 +126,7 @@ func (p *propertiesParser) add(document, at *yaml.Node, entry string) error {
 		if name == "export" && strings.HasPrefix(entry, "export ") && envEntry.MatchString(value) {
 			p.warn(at, true, "export is read as the name, because a space ends a name: remove the word, or pass --format env")
 		}
+		p.checkBackslashes(at, entry, value)
 		document.Content = append(document.Content, textNode(name, at.Line, 0), textNode(value, at.Line, 0))
 	}
 	return nil
@@ -200,11 +200,11 @@ func (p *propertiesParser) checkStructure(at *yaml.Node, entry string) {
 }
 
 // checkBackslashes warns of a backslash that is probably meant as text.
-func (p *propertiesParser) checkBackslashes(at *yaml.Node, entry string) {
+func (p *propertiesParser) checkBackslashes(at *yaml.Node, entry, value string) {
 	if !strings.Contains(entry, `\`) {
 		return
 	}
-	if windowsPath.MatchString(entry) || windowsUser.MatchString(entry) {
+	if windowsPath.MatchString(entry) || windowsUser.MatchString(entry) || decodedPath.MatchString(value) {
 		p.warn(at, false, `the value looks like a Windows path or account, but a backslash starts an escape, as in Java: write each backslash as \\`)
 	} else if m := needlessEscape.FindStringSubmatch(entry); m != nil {
 		p.warn(at, false, `the backslash before %s is dropped, as in Java: write a backslash as \\`, shown(m[1][1:]))

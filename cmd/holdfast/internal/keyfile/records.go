@@ -171,7 +171,7 @@ func (r *reader) consul(root *yaml.Node) error {
 	if root.Kind == yaml.SequenceNode && len(root.Content) > 0 && child(root.Content[0], "key") == nil {
 		return errorAt(root, "the file is a list, but not the output of consul kv export: put the list under a name")
 	}
-	return r.each(root, []string{"key", "value", "flags", "namespace", "partition"}, func(rec *record) keyspace.Entry {
+	err := r.each(root, []string{"key", "value", "flags", "namespace", "partition"}, func(rec *record) keyspace.Entry {
 		rec.require("key")
 		rec.require("value")
 		rec.require("flags") // without it, nothing says that the values are base64
@@ -180,4 +180,8 @@ func (r *reader) consul(root *yaml.Node) error {
 		}
 		return keyspace.Entry{Key: rec.text("key"), Value: rec.base64("value")}
 	})
+	if fault := (*Error)(nil); errors.As(err, &fault) && len(r.Entries) == 0 {
+		fault.Cause += `. A list is read as Consul's export, with values in base64; write other keys as {"name": "value"}`
+	}
+	return err
 }

@@ -154,6 +154,18 @@ func TestWarnings(t *testing.T) {
 		{namedFile{"a.properties", `re=\\\d+\.\d+`, `re=\d+.d+`}, "the backslash before d is dropped", false},
 		{namedFile{"a.properties", "[db]\na=1\n", `[db]="" a=1`}, "line 1: the line looks like a section header", true},
 		{namedFile{"a.properties", "a=1\n---\nb=2\n", `a=1 ---="" b=2`}, "line 2: --- is read as a name", true},
+		{namedFile{"a.properties", `d=.\temp\reports`, `d=".\temp\reports"`}, "looks like a Windows path", false},
+		{namedFile{"a.properties", `d=\\server\new`, `d="\\server\new"`}, "looks like a Windows path", false},
+		{namedFile{"a.properties", `d=${home}\temp`, `d="${home}\temp"`}, "looks like a Windows path", false},
+		{namedFile{".env", `D="\\srv\share"`, `D=\srv\share`}, "looks like a Windows path", false},
+		{namedFile{"a.json", `{"d": "app\bin"}`, `d="app\bin"`}, "looks like a Windows path", false},
+		{namedFile{"", "é: 1\ncmd: ! grep foo\n", "é=1 cmd=grep foo"}, "line 2, column 6: the ! is dropped", false},
+		{namedFile{"", "a: !\n", `a=""`}, "the ! is dropped", false},
+		{namedFile{"", "a: &copy 2026\n", "a=2026"}, "&copy is dropped", false},
+		{namedFile{"", "a: Room #5\n", "a=Room"}, "the value is cut", false},
+		{namedFile{"", "a: “x”\n", "a=“x”"}, "keeps its typographic quotes", false},
+		{namedFile{"", "a: \u200bx\n", `a="\u200bx"`}, "the invisible character U+200B", false},
+		{namedFile{"", "l: [a\n  b]\n", "l/0=a b"}, "joined with the next line", false},
 		{namedFile{".env", "A=1\nA=2\n", "A=2"}, "line 2: this value of A replaces", false},
 	} {
 		f, err := c.parse(c.text)
@@ -195,4 +207,16 @@ func FuzzTOML(f *testing.F) {
 			t.Errorf("%q: got %v, but the decoder returns %v", text, got, want)
 		}
 	})
+}
+
+func TestTextAppendedToUTF16(t *testing.T) {
+	for _, text := range []string{"\xff\xfea\x00=\x001\x00\n\x00b=22", "\xfe\xff\x00a\x00=\x001\x00\nb=2\n", "\xff\xfea\x00=\x001\x00b=2\n"} {
+		if _, err := (namedFile{name: "a.properties"}).parse(text); err == nil || !strings.Contains(err.Error(), "starts in UTF-16") {
+			t.Errorf("%q: got %v", text, err)
+		}
+	}
+	// The bytes of these Chinese characters are \O:N.
+	if f, err := (namedFile{name: "a.properties"}).parse("\xff\xfea\x00=\x00\\O:N"); err != nil || listed(f) != "a=作为" {
+		t.Errorf("got %v, %v", f, err)
+	}
 }

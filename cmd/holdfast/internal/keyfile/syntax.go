@@ -1,6 +1,7 @@
 package keyfile
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,6 +20,9 @@ func (r *reader) parseDocuments(content []byte, name string) ([]*yaml.Node, erro
 	text, err := textfile.Decode(content)
 	if err != nil {
 		return nil, err
+	}
+	if !strings.Contains(text, "\x00") && hasUTF8Tail(content) {
+		return nil, &Error{Line: strings.Count(text, "\n") + 1, Cause: "the file starts in UTF-16 but continues in UTF-8, as after appending with >>: save it as UTF-8, and add the last lines again"}
 	}
 	if named := formatOf(name); r.Format == Auto && named != Auto && !isStructured(text) {
 		r.Format = named
@@ -74,6 +78,19 @@ var (
 	exportStart = regexp.MustCompile(`^(\s*#.*\n|---\n)*\s*` + exportMark + `:`)
 )
 
+var anyEntry = regexp.MustCompile(`\w *[=:]|- \w`)
+
+// hasUTF8Tail reports whether UTF-16 ends with lines in UTF-8, which would be decoded as Chinese characters. A line of
+// settings in UTF-16 always has a zero byte, in its separator or its line break.
+func hasUTF8Tail(content []byte) bool {
+	zero := bytes.LastIndexByte(content, 0)
+	if zero < 1 {
+		return false
+	}
+	tail := content[zero+1:]
+	return utf8.Valid(tail) && anyEntry.Match(tail) && (content[zero-1] == '\n' || tail[0] == '\n' && zero%2 == 0 || tail[len(tail)-1] == '\n')
+}
+
 // isStructured reports whether text is an export or JSON, which are read as such under any name.
 func isStructured(text string) bool {
 	return exportStart.MatchString(text) || json.Valid([]byte(text)) && strings.Contains(text, ":")
@@ -114,6 +131,15 @@ func (l *locator) at(offset int) (line, column int) {
 	}
 	l.offset = offset
 	return l.line + 1, l.column + 1
+}
+
+// from returns the text from a place that is not before the previous place.
+func (l *locator) from(line, column int) string {
+	for l.offset < len(l.text) && (l.line+1 < line || l.line+1 == line && l.column+1 < column) {
+		_, size := utf8.DecodeRuneInString(l.text[l.offset:])
+		l.at(l.offset + size)
+	}
+	return l.text[l.offset:]
 }
 
 func errorAtOffset(text string, offset int, format string, args ...any) error {

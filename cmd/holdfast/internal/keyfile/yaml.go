@@ -36,6 +36,7 @@ func (r *reader) parseYAML(text string) ([]*yaml.Node, error) {
 	if err != nil {
 		return nil, locateYAML(text, err)
 	}
+	r.yamlText = text
 	r.warnOfOutline(o)
 	return documents, nil
 }

@@ -78,6 +78,12 @@ func (s Store) Scan(ctx context.Context, scope Scope, rev int64, each func(Entry
 	}
 }
 
+// Empty reports whether the scope has no keys at rev.
+func (s Store) Empty(ctx context.Context, scope Scope, rev int64) (bool, error) {
+	first, err := s.cursor(scope, rev).next(ctx)
+	return first == nil, err
+}
+
 // source yields entries in key order, and then nil.
 type source func(context.Context) (*Entry, error)
 

@@ -20,9 +20,10 @@ those keys in the meantime. A transaction that exceeds the server's --max-txn-op
 default) or --max-request-bytes (1.5 MiB) is refused unless you pass --in-steps.
 
 The command names the keys and asks first if it would delete every current key under the
-prefix, if the prefix is only "/", or if the prefix ends inside a name, as /prod does in
-/production/x. Without a terminal it warns and continues, so give scripts --max-deletes.
-After deleting keys, it prints the command that undoes the change.
+prefix, if the prefix is only "/", if the prefix ends inside a name, as /prod does in
+/production/x, or if an imported name or value includes the text of a deleted key.
+Without a terminal it warns and continues, so give scripts --max-deletes.
+After deleting keys, it names them and prints the command that undoes the change.
 
 Keys with a lease are left alone unless you pass --leased. Then an existing key keeps its
 current lease, and a created key gets none.`

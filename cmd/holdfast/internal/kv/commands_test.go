@@ -151,3 +151,13 @@ func TestImportSettings(t *testing.T) {
 	}
 	f.want("p/", map[string]string{"port": "2", "all": documents, "A": "$B", "db": "host:x"})
 }
+
+func TestDiffWarnsOfAPrefixWithoutKeys(t *testing.T) {
+	f := start(t)
+	f.check(f.Put(t.Context(), "/app/a", "1"))
+	for prefix, want := range map[string]bool{"/app/": false, "/typo/": true} {
+		if out, err := typed(t, "", "diff", prefix, "--from", "2"); err != nil || strings.Contains(out, "no key has the prefix") != want {
+			t.Errorf("%s: %v\n%s", prefix, err, out)
+		}
+	}
+}

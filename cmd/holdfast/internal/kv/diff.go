@@ -22,6 +22,7 @@ type diff struct {
 	out     *cli.Printer
 	authors authors
 	changes tally
+	empty   bool // the prefix has no keys at the first revision; valid only if there are no changes
 }
 
 func newDiff() *cobra.Command {
@@ -68,9 +69,14 @@ func (d *diff) run(cmd *cobra.Command, args []string) (err error) {
 		from, to, err = d.compareArchived(cmd, scope)
 	} else {
 		err = withStore(cmd, &d.Flags, func(ctx context.Context, s keyspace.Store) (err error) {
-			to, err = s.Diff(ctx, scope, from, to, d.print)
+			if to, err = s.Diff(ctx, scope, from, to, d.print); err == nil && len(d.changes) == 0 {
+				d.empty, err = s.Empty(ctx, scope, from)
+			}
 			return err
 		})
+	}
+	if err == nil && d.empty && len(d.changes) == 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: no key has the prefix %s at revision %d or %d: check the prefix\n", keyspace.Text(scope.Key), from, to)
 	}
 	if err == nil && !d.out.JSON {
 		_, err = fmt.Fprintf(d.out.W, "From revision %d to %d: %v.\n", from, to, d.changes)
@@ -84,6 +90,7 @@ func (d *diff) compareArchived(cmd *cobra.Command, scope keyspace.Scope) (from, 
 	if err != nil {
 		return 0, 0, err
 	}
+	d.empty = len(before) == 0
 	if d.to == (archive.Target{}) {
 		err = withStore(cmd, &d.Flags, func(ctx context.Context, s keyspace.Store) (err error) {
 			if d.authors, err = d.archive.liveAuthors(ctx, s, scope, start); err == nil {

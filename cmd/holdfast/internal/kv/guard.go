@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/keyfile"
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/keyspace"
 )
 
@@ -22,6 +23,7 @@ type target struct {
 	rollback  bool            // the command also overwrites keys that the user didn't list
 	source    string          // the subject of "... has none of them"
 	piped     bool            // standard input is the file to import
+	file      *keyfile.File   // nil for a rollback
 }
 
 func deletions(changes []keyspace.Change) (keys []string) {
@@ -66,7 +68,7 @@ func (t target) hazards(p *keyspace.Plan, all bool) (list []string) {
 		add(affected, "the prefix %s can cover the whole store, and the command %s", keyspace.Text(prefix), verb)
 	}
 	add(outside, "the prefix %s doesn't end with a separator, so the command also %s", keyspace.Text(prefix), verb)
-	return list
+	return append(list, t.absorbed(p.Changes)...)
 }
 
 // isRoot reports whether a prefix names nothing: it is empty, or has only separators.

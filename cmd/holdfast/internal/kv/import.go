@@ -92,7 +92,7 @@ func (f *importFlags) importFile(cmd *cobra.Command, name string) error {
 	if file.Flagged > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Consul's flags are not imported; they are set on %s.\n", count(file.Flagged, "key"))
 	}
-	t := target{scope: prune, separator: f.separator, source: "the file", piped: name == "-" || name == "/dev/stdin"}
+	t := target{scope: prune, file: file, separator: f.separator, source: "the file", piped: name == "-" || name == "/dev/stdin"}
 	return f.run(cmd, t, func(ctx context.Context, s keyspace.Store) (*keyspace.Plan, error) {
 		return s.PlanImport(ctx, file.Entries, prune, f.leased)
 	})

@@ -129,6 +129,9 @@ func (r report) summary(changes tally) string {
 	if n := len(r.plan.Leased); n > 0 {
 		lines = append(lines, fmt.Sprintf("Left alone: %s with a lease (%s). Pass --leased to include such keys.", count(n, "key"), keyspace.NameKeys(r.plan.Leased)))
 	}
+	if keys := deletions(r.sent()); len(keys) > 0 {
+		lines = append(lines, "Deleted: "+nameKeys(keys))
+	}
 	if r.undo != "" {
 		lines = append(lines, "To undo: "+r.undo)
 	}

@@ -1,0 +1,36 @@
+package kv
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestPruneWarnsOfAbsorbedKeys(t *testing.T) {
+	f := start(t)
+	for i, c := range []struct{ name, before, after, warning string }{
+		{"a.yaml", "l:\n- name: a", "l:\n  -name: a", "line 3: the entry for @l/0/name"},
+		{"a.yaml", "db:\n  host: a", "db:\n\u3000host: b", "line 3: the entry for @db/host"},
+		{"a.yaml", "db:\n  host: db1", "db:\n  host db2", "line 2: the entry for @db/host"},
+		{"a.yaml", "l: [a, b, c]", "l: [a\n  b, c]", "line 2: the entry for @l/1"},
+		{"a.yaml", "l: [a, b]", "l: a, b]", "line 2: the entry for @l/0"},
+		{"a.yaml", "s: x\nport: 1", "s: |\n  x\n  port: 1", "line 2: the entry for @port"},
+		{"a.properties", "a=1\ndb.port=2", "a=1 db.port=2", "line 2: the entry for @db.port"},
+		{"a.yaml", "l: [a, b c, c b]", "l: [b c, c b]", ""},
+		{"a.yaml", "db: {host: a}", "database: {host: a}", ""},
+		{"a.yaml", "host: a", "db-host: a\nnote: the host has moved", ""},
+	} {
+		prefix := fmt.Sprintf("/%d/", i)
+		var out string
+		for _, text := range []string{c.before, c.after} {
+			f.write(c.name, "kept: 1\n"+text+"\n")
+			var err error
+			out, err = typed(t, "", "import", c.name, "--prune", "--prefix", prefix)
+			f.check(out, err)
+		}
+		warned := strings.Contains(out, "Warning")
+		if warned != (c.warning != "") || !strings.Contains(out, strings.ReplaceAll(c.warning, "@", prefix)) || !strings.Contains(out, "Deleted: "+prefix) {
+			t.Errorf("%q: want the warning %q and the deleted keys, got:\n%s", c.after, c.warning, out)
+		}
+	}
+}
