@@ -172,6 +172,7 @@ var snapshotStageRequirements = []requirement{
 		edit("lost-snapshot: a long log needs no snapshot", installGuard, "m.LastIncludedIndex > n.lastIndex()")),
 	need("A late message never moves",
 		unsafe("late-snapshot: an old snapshot is installed", installGuard, "true"),
+		unsafe("prefix-snapshot: a new snapshot discards later entries", installGuard, "m.LastIncludedIndex > n.commitIndex"),
 		unsafe("repeated-snapshot: a repeated snapshot discards later entries", installGuard, "m.LastIncludedIndex >= n.commitIndex"),
 		edit("late-snapshot: an old AppendEntries reaches below the snapshot", "index < n.base || ", "")),
 }
@@ -191,6 +192,7 @@ var readStageRequirements = []requirement{
 		unsafe("new-leader-read: a read before the first commit of the term", ownTermApplied, "false"),
 		unsafe("late-confirmation: an earlier round confirms a later read", "max(n.confirmed[from], m.Round)", "n.round"),
 		unsafe("restarted-reader: a round of an earlier term counts", " && m.Term == n.currentTerm {", " {"),
+		unsafe("late-requests: a reply has the current term and the round of an earlier term", "if m.Term == n.currentTerm {\n\t\t\tn.host.Send(from, confirm", "if m.Term = n.currentTerm; true {\nn.host.Send(from, confirm"),
 		unsafe("forgotten-reads: a round from before a restart counts", "n.role == consensus.Leader && m.Term == n.currentTerm {", "m.Term == n.currentTerm {")),
 	need("doesn't depend on clocks",
 		unsafe("deposed-reader: a lease", "n.timer--", "n.timer--\nn.count = max(n.count, 1) - 1", "n.host.ServeRead(n.reads[0].id)", "if n.count == 0 { n.count = 10 }\nn.host.ServeRead(n.reads[0].id)", roundConfirmed, "(n.count > 0 || "+roundConfirmed+")")),

@@ -58,12 +58,12 @@ var Stages = []Stage{
 		random("random-crashes", "Clients write during all faults, including power cuts and slow disks.", allFaults, noReads+noSnapshots),
 	)},
 	{"snapshots", append(
-		scripts("compaction empty-log busy-snapshots late-snapshot lost-snapshot unsynced-snapshot"),
+		scripts("compaction empty-log busy-snapshots late-snapshot lost-snapshot unsynced-snapshot prefix-snapshot"),
 		script("repeated-snapshot", 100), // the snapshot must be the last of the repeated messages
 		random("random-snapshots", "Clients write during all faults, with a snapshot after every five entries.", allFaults, noReads+"Host.SnapshotEntries=5"),
 	)},
 	{"reads", append(
-		scripts("read-only lone-reader deposed-reader new-leader-read late-confirmation restarted-reader forgotten-reads"),
+		scripts("read-only lone-reader deposed-reader new-leader-read late-confirmation restarted-reader forgotten-reads late-requests"),
 		random("random-reads", "Clients read and write during all faults, with snapshots in some runs.", allFaults, "Load.ReadPercent=50"),
 	)},
 }
