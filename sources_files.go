@@ -40,6 +40,7 @@ import "embed"
 //go:embed cmd/holdfast/internal/lab/unit/unit.go
 //go:embed cmd/holdfast/internal/lab/unit/vote.go
 //go:embed cmd/holdfast/internal/protocols/protocols.go
+//go:embed cmd/holdfast/internal/rebuild/crash.go
 //go:embed cmd/holdfast/internal/rebuild/module.go
 //go:embed cmd/holdfast/internal/rebuild/mutants.go
 //go:embed cmd/holdfast/internal/rebuild/protocols.go

@@ -55,6 +55,8 @@ type Window struct {
 	Leaderless time.Duration
 	// Elections counts the candidacies, without pre-votes; Leaders counts those that were won.
 	Elections, Leaders int64
+	// ElectionsUnknown is set for a protocol without a view, whose candidacies can't be counted.
+	ElectionsUnknown bool `json:",omitempty"`
 	// Messages and MessageBytes count the frames between members, including lost frames.
 	Messages, MessageBytes int64
 	// TimeLimits counts the "wait until" steps that ended because their time was over.
@@ -174,7 +176,7 @@ var figures = []Figure{
 	{figureUnavailable, UnitSeconds, "time unavailable", func(w *Window) (float64, bool) { return seconds(w.Outages.Total()), w.Probed }},
 	{figureLongestOutage, UnitSeconds, "longest outage", func(w *Window) (float64, bool) { return seconds(w.Outages.Longest()), w.Probed }},
 	{"leaderless", UnitSeconds, "time without a leader", func(w *Window) (float64, bool) { return seconds(w.Leaderless), true }},
-	countFigure("elections", "elections", func(w *Window) int64 { return w.Elections }),
+	{"elections", UnitCount, "elections", func(w *Window) (float64, bool) { return float64(w.Elections), !w.ElectionsUnknown }},
 	countFigure("leaders", "leaders elected", func(w *Window) int64 { return w.Leaders }),
 	countFigure("messages", "messages", func(w *Window) int64 { return w.Messages }),
 	countFigure("message-bytes", "bytes of messages", func(w *Window) int64 { return w.MessageBytes }),

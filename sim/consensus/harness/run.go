@@ -2,9 +2,12 @@ package harness
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"regexp"
+	"runtime/pprof"
+	"strconv"
 	"strings"
 	"time"
 
@@ -28,8 +31,10 @@ func Run(p consensus.Protocol, o Options) sim.Result {
 	}
 	second, _ := runOnce(p, again)
 	if r.Recent = second.Recent; second.Hash != r.Hash || second.Class != r.Class {
+		lines, at := firstDifference(p, again)
 		setFailure(&r, CheckNondeterminism, "Two runs of the same seed differed, so the protocol is not deterministic. "+
-			"Look for a range over a map, a global variable, a real clock, a goroutine, or randomness that is not from Host.Rand."+firstDifference(p, again))
+			"Look for a range over a map, a global variable, a real clock, a goroutine, or randomness that is not from Host.Rand."+lines)
+		r.Failure.At = at
 	}
 	return r
 }
@@ -61,14 +66,14 @@ func runOnce(p consensus.Protocol, o Options) (r sim.Result, line int) {
 		setFailure(&r, CheckScenario, err.Error())
 		return r, 0
 	}
-	hungCall, stack := supervise(w, o.HangAfter)
+	hungCall, stack := supervise(w, r.Seed, o.HangAfter)
 	if hungCall == 0 {
 		return w.Result()
 	}
 	// The hung goroutine still owns its world. A second run, which stops before the same call, provides the result.
 	o.Trace = io.Discard
 	if w, err = o.world(p, hungCall); err == nil {
-		if hungAgain, _ := supervise(w, o.HangAfter); hungAgain == 0 {
+		if hungAgain, _ := supervise(w, r.Seed, o.HangAfter); hungAgain == 0 {
 			r, line = w.Result()
 		}
 	}
@@ -80,9 +85,13 @@ func runOnce(p consensus.Protocol, o Options) (r sim.Result, line int) {
 }
 
 // supervise runs a world on another goroutine. If a call hangs, supervise returns the call's number and its stack.
-func supervise(w *world.World, patience time.Duration) (hungCall uint64, stack string) {
+func supervise(w *world.World, seed uint64, patience time.Duration) (hungCall uint64, stack string) {
 	var calls uint64
-	c := coroutine.New(w.Run)
+	c := coroutine.New(func() {
+		// No code runs after a stack overflow, but the runtime's report can show this label; see showSeedsInCrashes.
+		pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels("seed", strconv.FormatUint(seed, 10))))
+		w.Run()
+	})
 	c.Busy = func() bool {
 		before := calls
 		calls = w.Calls.Load()
@@ -105,8 +114,9 @@ var driverFrames = regexp.MustCompile(`\npanic\(.*\n.*|(\n.*/internal/world\..*\
 
 func protocolFrames(stack string) string { return driverFrames.ReplaceAllString(stack, "") }
 
-// firstDifference repeats a run until two traces differ, and returns their first different lines, or "".
-func firstDifference(p consensus.Protocol, o Options) string {
+// firstDifference repeats a run until two traces differ, and returns their first different lines, or "", and
+// the time of the earlier line in µs.
+func firstDifference(p consensus.Protocol, o Options) (lines string, at int64) {
 	trace := func() []string {
 		var b strings.Builder
 		o.Trace = &b
@@ -118,9 +128,21 @@ func firstDifference(p consensus.Protocol, o Options) string {
 		second := trace()
 		for i := range min(len(first), len(second)) {
 			if first[i] != second[i] {
-				return fmt.Sprintf("\none run:     %s\nanother run: %s", first[i], second[i])
+				return fmt.Sprintf("\none run:     %s\nanother run: %s", first[i], second[i]), earliest(first[i], second[i])
 			}
 		}
 	}
-	return ""
+	return "", 0
+}
+
+// earliest returns the lowest time, in µs, with which one of the lines of a trace begins, or 0.
+func earliest(lines ...string) (at int64) {
+	found := false
+	for _, line := range lines {
+		seconds, _, _ := strings.Cut(line, " ")
+		if d, err := time.ParseDuration(seconds + "s"); err == nil && (!found || d.Microseconds() < at) {
+			at, found = d.Microseconds(), true
+		}
+	}
+	return at
 }

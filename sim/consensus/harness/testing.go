@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"os"
 	"strings"
+	"sync"
 
 	"github.com/holdfast-db/holdfast/sim/consensus"
 )
@@ -19,9 +20,11 @@ type TB interface {
 }
 
 // Test is [Check] for go test. After a failure, it saves the shortest scenario in the directory testdata, where
-// [TestScenario] and the holdfast command can replay it.
+// [TestScenario] and the holdfast command can replay it. Test adds tracebacklabels=1 to GODEBUG, so that the report
+// of a stack overflow names the seed.
 func Test(t TB, p consensus.Protocol, s Search) {
 	t.Helper()
+	showSeedsInCrashes()
 	switch report, err := Check(context.Background(), p, s); {
 	case err != nil:
 		t.Fatalf("%v", err)
@@ -33,6 +36,11 @@ func Test(t TB, p consensus.Protocol, s Search) {
 		t.Fatalf("%v\n\n%s", report, save(report))
 	}
 }
+
+// showSeedsInCrashes makes the runtime print goroutine labels. A setting that GODEBUG already has takes precedence.
+var showSeedsInCrashes = sync.OnceFunc(func() {
+	_ = os.Setenv("GODEBUG", "tracebacklabels=1,"+os.Getenv("GODEBUG")) // the name and the value are valid
+})
 
 // save writes the report's scenario, and returns instructions. The name depends on the content, so that a new failure
 // doesn't overwrite an earlier one.

@@ -107,6 +107,7 @@ func (r Runner) call(ctx context.Context, job string, cpu time.Duration, request
 	c := exec.CommandContext(limited, string(r), job, result)
 	c.Dir, c.Stdin, c.Stdout, c.Stderr = dir, bytes.NewReader(input), &printed, &printed
 	c.Env = append(c.Environ(), runlimit.Environment(report, cpu)...)
+	c.Env = append(c.Env, CrashEnvironment())
 	c.SysProcAttr, c.WaitDelay = platform.ChildAttributes(syscall.SIGKILL), 10*time.Second
 	if err := c.Start(); err != nil {
 		return "", err
@@ -139,7 +140,15 @@ func exited(state *os.ProcessState, output string) *Aborted {
 	for _, mark := range []string{"fatal error: ", "panic: "} {
 		if i := strings.LastIndex("\n"+output, "\n"+mark); i >= 0 {
 			reason, stacks, _ := strings.Cut(output[i:], "\n")
-			return &Aborted{Reason: reason, Stacks: stacks, Output: output[:i]}
+			crash := ParseCrash(stacks)
+			if crash.Seed != "" {
+				reason += " (seed " + crash.Seed + ")"
+			}
+			if crash.Recursion != "" {
+				reason += "; look for endless recursion"
+			}
+			printed, _, _ := strings.Cut(output[:i], "runtime: goroutine stack exceeds ")
+			return &Aborted{Reason: reason, Stacks: stacks, Output: printed}
 		}
 	}
 	return &Aborted{Reason: fmt.Sprintf("the process ended before the run did (%v)", state), Output: output}

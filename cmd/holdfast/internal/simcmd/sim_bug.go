@@ -83,7 +83,7 @@ func (f *simFlags) runWithBug(ctx context.Context, c *cobra.Command, sources *re
 	if err := sources.BuildMutant(ctx, f.bug, rebuild.SimulatorPackage, binary); err != nil {
 		return mutantsError(err)
 	}
-	return runChild(ctx, c, binary, line, args, func(err error) error {
+	return runChild(ctx, c, binary, line, args, func(err error, _ rebuild.Crash) error {
 		return cli.ExitWith(cli.ExitNo, fmt.Errorf("the simulator with bug %s ended without a result: %w", f.bug, err))
 	})
 }

@@ -13,15 +13,20 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/rebuild"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
+// CrashSuffix turns the name of the simulator's error file into the name of its copy of the runtime's crash report.
+const CrashSuffix = ".crash"
+
 // runChild runs a command line in a build of rebuild.SimulatorPackage, and returns that command's error. If the process
 // ended before the command did, aborted describes the error instead.
-func runChild(ctx context.Context, c *cobra.Command, binary string, line, args []string, aborted func(error) error) error {
+func runChild(ctx context.Context, c *cobra.Command, binary string, line, args []string, aborted func(error, rebuild.Crash) error) error {
 	errorFile := filepath.Join(filepath.Dir(binary), "error")
 	run := exec.CommandContext(ctx, binary, slices.Concat([]string{errorFile}, line, []string{"--"}, args)...)
 	run.Args[0] = Program()
+	run.Env = append(run.Environ(), rebuild.CrashEnvironment())
 	run.Stdin, run.Stdout, run.Stderr = c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr()
 	run.Cancel, run.WaitDelay = func() error { return run.Process.Signal(os.Interrupt) }, 10*time.Second
 	err := run.Run()
@@ -30,7 +35,8 @@ func runChild(ctx context.Context, c *cobra.Command, binary string, line, args [
 	case readErr != nil && ctx.Err() != nil:
 		return cli.ExitWith(cli.ExitNo, errors.New("interrupted"))
 	case readErr != nil:
-		return aborted(cmp.Or(err, errors.New("exit status 0")))
+		report, _ := os.ReadFile(errorFile + CrashSuffix) // missing or empty unless the runtime ended the process
+		return aborted(cmp.Or(err, errors.New("exit status 0")), rebuild.ParseCrash(string(report)))
 	case len(text) > 0:
 		return cli.ExitWith(run.ProcessState.ExitCode(), errors.New(string(text)))
 	}

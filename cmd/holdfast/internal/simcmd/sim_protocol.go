@@ -94,10 +94,20 @@ func runWithProtocols(c *cobra.Command, sources *rebuild.Tree, dirs, args []stri
 	if err != nil {
 		return err
 	}
-	return runChild(ctx, c, binary, commandLine(c), args, func(err error) error {
-		return cli.ExitWith(sim.Crashed.ExitCode(), fmt.Errorf("the process with your protocol ended before the run did (%w); "+
-			"look for endless recursion or allocation, a goroutine, a global variable, or a call of os.Exit or log.Fatal", err))
-	})
+	return runChild(ctx, c, binary, commandLine(c), args, protocolAborted)
+}
+
+// protocolAborted describes a process that a user's protocol has ended.
+func protocolAborted(exit error, crash rebuild.Crash) error {
+	err := fmt.Errorf("the process with your protocol ended before the run did (%w); "+
+		"look for endless allocation, a goroutine, a global variable, or a call of os.Exit or log.Fatal", exit)
+	if crash.Recursion != "" {
+		err = fmt.Errorf("your protocol overflowed the stack; look for endless recursion at %s", crash.Recursion)
+	}
+	if crash.Seed != "" {
+		err = fmt.Errorf("seed %s: crashed: %w", crash.Seed, err)
+	}
+	return cli.ExitWith(sim.Crashed.ExitCode(), err)
 }
 
 // BuildProtocols is rebuild.Tree.BuildProtocols with a progress message and exit codes.

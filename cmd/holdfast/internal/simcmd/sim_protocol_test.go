@@ -205,6 +205,8 @@ func TestProtocolOutsideCheckout(t *testing.T) {
 		}
 	}
 	expect("sweep mine/compare.txt --protocol mine --protocol short-raft --seeds 1", 0, `(?s)\nfigure-2 .*\nshort-raft `)
+	writeText(t, "mine/protocol.go", strings.NewReplacer("package shortraft", "package mine", "n.timer--", "n.Tick()").Replace(string(source)))
+	expect("--protocol mine --seed 17", 10, `seed 17: crashed: .*endless recursion at .*protocol.go:\d+`)
 	writeText(t, "mine/exit.go", "package mine\nimport \"os\"\nfunc init() { os.Exit(0) }\n")
 	expect("--protocol mine", 10, "ended before the run did")
 }

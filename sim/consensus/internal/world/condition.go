@@ -97,6 +97,8 @@ func (c *condition) outcome(r *request) string {
 	text := fmt.Sprintf("the request %s is %s", commandText(r.command), r.answer)
 	if r.answer == sim.AnswerOK {
 		text += fmt.Sprintf(" after %s, with the value %s", duration(r.finished-r.began), value.Shorten(c.w.log.valueOf(r.version)))
+	} else if r.index != 0 && !r.isRead() {
+		text += fmt.Sprintf(" for its client, but was committed at index %d", r.index)
 	}
 	return text + "; " + describe(c.w.members)
 }

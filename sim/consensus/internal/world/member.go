@@ -90,7 +90,11 @@ func (m *member) String() string {
 	case m.proc.viewer == nil:
 		return fmt.Sprintf("member %d has applied index %d", m.id, m.applied())
 	default:
-		return fmt.Sprintf("member %d is a %s in term %d (last index %d, commit %d, applied %d)", m.id, v.Role, v.Term, v.LastIndex, v.Commit, m.applied())
+		vote := "no vote"
+		if v.Vote != 0 {
+			vote = fmt.Sprintf("voted for %d", v.Vote)
+		}
+		return fmt.Sprintf("member %d is a %s in term %d (%s, last index %d, commit %d, applied %d)", m.id, v.Role, v.Term, vote, v.LastIndex, v.Commit, m.applied())
 	}
 }
 
@@ -114,7 +118,7 @@ func (m *member) start() {
 	w.tracef(m.number(), "starts with %d records", len(m.disk.records))
 	p.call(methodStart, func() {
 		p.node = w.setup.Protocol.New()
-		p.viewer, _ = p.node.(consensus.Viewer)
+		p.viewer, w.hasViews = p.node.(consensus.Viewer)
 		p.node.Start(p, w.config(m.id), m.disk.read())
 	})
 	p.startClock()

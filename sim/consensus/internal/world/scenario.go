@@ -3,6 +3,7 @@ package world
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
@@ -206,5 +207,6 @@ func (w *World) playExpect(s *script.Step, e script.Expect) {
 	default:
 		w.failStep(s, "the condition does not hold after %s: %s", duration(w.now-began), c.found())
 	}
-	w.note(sim.Note{Kind: sim.NoteMet, Line: s.Line, Text: s.Text})
+	text, _, _ := strings.Cut(s.Text, " # ") // a comment may describe the failure, which did not happen
+	w.note(sim.Note{Kind: sim.NoteMet, Line: s.Line, Text: text})
 }

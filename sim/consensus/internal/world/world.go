@@ -145,6 +145,9 @@ type World struct {
 	metrics *sim.Metrics
 	count   sim.Counters
 	failure *sim.Failure
+
+	// hasViews is set once a Node that implements consensus.Viewer has started.
+	hasViews bool
 }
 
 // New validates a setup, and returns a world that is ready to run.
@@ -235,6 +238,9 @@ func (w *World) counters() sim.Counters {
 func (w *World) stopMeter() {
 	if w.metrics == nil && !w.setup.Random {
 		w.metrics = Shared.Metrics(&w.meter, w.now)
+		for i := range w.metrics.Windows {
+			w.metrics.Windows[i].ElectionsUnknown = !w.hasViews
+		}
 	}
 }
 

@@ -19,6 +19,9 @@ func main() {
 		log.Fatal("usage: simulator ERROR-FILE [ARGUMENT...]")
 	}
 	debug.SetMaxStack(64 << 20) // endless recursion fails before it fills the memory
+	if report, err := os.Create(os.Args[1] + simcmd.CrashSuffix); err == nil {
+		_ = debug.SetCrashOutput(report, debug.CrashOptions{}) // without the copy, the parent's message only lacks the seed
+	}
 	c := simcmd.New(nil)
 	c.SetOut(os.Stdout)
 	os.Stdout = os.Stderr // text that the simulated code prints must not mix with JSON or CSV
