@@ -10,8 +10,11 @@ PROFILE := cmd/holdfast/sim.pgo
 # FRESH: tests that build the server or read sources. The go command doesn't see those inputs, so it must not use its cache.
 FRESH  = $(call packages,./internal/test/... ./cmd/holdfast/internal/torture/...)
 SIM    = $(call packages,./sim/...)
-# PLAIN: commands, and packages that start no goroutine.
-PLAIN  = $(filter-out $(FRESH),$(call packages,./cmd/... ./bench ./bench/zookeeper ./bench/internal/compare ./bench/internal/bound ./raft/... ./server/replica ./internal/recovery ./internal/model/... ./internal/proc))
+# PLAIN: commands, and packages that start no goroutine. Of the packages in MIXED, the CONCURRENT tests start goroutines,
+# and also run with the race detector.
+MIXED  = ./mvcc ./wal
+CONCURRENT = ^Test(ViewsBesideWriter|OpenReadsAhead)$$
+PLAIN  = $(filter-out $(FRESH),$(call packages,$(MIXED) ./cmd/... ./bench ./bench/figures ./bench/zookeeper ./bench/internal/compare ./bench/internal/bound ./raft/... ./server/replica ./internal/recovery ./internal/model/... ./internal/proc))
 RACE   = $(filter-out $(FRESH) $(SIM) $(PLAIN),$(call packages,./...))
 # make test-quick runs the QUICK packages without the SLOW tests.
 QUICK  = $(filter-out $(FRESH) ./server,$(call packages,./...))
@@ -102,6 +105,7 @@ test-simulator: test-grpc-go
 
 test-others:
 	GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -timeout 20m -race $(RACE)
+	GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race -run '$(CONCURRENT)' $(MIXED)
 	$(GO) test -vet=off $(PLAIN)
 	$(GO) test -C internal/test/conformance .
 	$(GO) test -vet=off -timeout 20m -count=1 -p 3 $(FRESH)

@@ -71,10 +71,18 @@ func (*testService) UnaryCall(ctx context.Context, r *testpb.SimpleRequest) (*te
 	return &testpb.SimpleResponse{Payload: payload(r.ResponseSize), Username: from.Addr.String(), OauthScope: method}, nil
 }
 
+// payloadPattern is one period of a payload. Under the race detector, a copy is much faster than a loop over bytes.
+var payloadPattern = func() (period [7 * 256]byte) {
+	for i := range period {
+		period[i] = byte(i / 7)
+	}
+	return period
+}()
+
 func payload(size int32) *testpb.Payload {
 	b := make([]byte, size)
-	for i := range b {
-		b[i] = byte(i / 7)
+	for done := 0; done < len(b); {
+		done += copy(b[done:], payloadPattern[:])
 	}
 	return &testpb.Payload{Body: b}
 }
