@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
@@ -34,12 +35,24 @@ func (k *keys) write(ctx context.Context, members []*proc.Member, count int) err
 	}
 	defer c.Close()
 	for range count {
-		if _, err := c.Put(ctx, keyName(k.next), value(k.next)); err != nil {
+		if err := put(ctx, c, keyName(k.next), value(k.next)); err != nil {
 			return fmt.Errorf("put %d: %w", k.next, err)
 		}
 		k.next++
 	}
 	return nil
+}
+
+// put retries a put that an election has interrupted. On a busy machine, a healthy cluster can change its leader.
+func put(ctx context.Context, c *clientv3.Client, key, value string) error {
+	const attemptsMax = 5
+	for attempt := 1; ; attempt++ {
+		_, err := c.Put(ctx, key, value)
+		interrupted := errors.Is(err, rpctypes.ErrTimeoutDueToLeaderFail) || errors.Is(err, rpctypes.ErrLeaderChanged)
+		if !interrupted || attempt == attemptsMax {
+			return err
+		}
+	}
 }
 
 // fill writes other data, until the log has grown by so many bytes.
@@ -56,7 +69,7 @@ func fill(ctx context.Context, members []*proc.Member, bytes int64) error {
 	for i := range errs {
 		underWay <- struct{}{}
 		puts.Go(func() {
-			_, errs[i] = c.Put(ctx, "filler", strings.Repeat("x", chunk))
+			errs[i] = put(ctx, c, "filler", strings.Repeat("x", chunk))
 			<-underWay
 		})
 	}
