@@ -46,6 +46,7 @@ func (r *reader) parseEnv(text string) ([]*yaml.Node, error) {
 		before := text[:len(text)-len(rest)]
 		r.checkShellSyntax(at, m[1], value, source)
 		r.checkQuotes(at, m[1], value, source, len(before)-len(strings.TrimRight(before, " \t")))
+		r.checkComment(at, m[1], value, source)
 		root.Content, rest = append(root.Content, textNode(m[1], number, 0), textNode(value, number, 0)), after
 	}
 }
@@ -92,7 +93,7 @@ func assignedName(line string) string {
 	return m[1]
 }
 
-// checkQuotes warns of a value that ends earlier or later than its author probably intended, or that has unintended
+// checkQuotes warns of a value that ends later than its author probably intended, or that has unintended
 // escapes. source is the value as the file spells it, with any comment, and indent is the indentation of the name.
 func (r *reader) checkQuotes(at *yaml.Node, name, value, source string, indent int) {
 	switch {
@@ -103,9 +104,6 @@ func (r *reader) checkQuotes(at *yaml.Node, name, value, source string, indent i
 	case source[0] == '"':
 		r.checkPath(at, name, value)
 	case source[0] != '\'':
-		if closesInComment(value, source[len(value):]) {
-			r.warn(at, false, "the value of %s is cut inside quotes or brackets, because # after a space starts a comment: quote the whole value", shown(name))
-		}
 		return
 	}
 	_, continuation, _ := strings.Cut(source[:closingQuote(source)], "\n")
@@ -116,6 +114,25 @@ func (r *reader) checkQuotes(at *yaml.Node, name, value, source string, indent i
 				shown(name), shown(assigned))
 			return
 		}
+	}
+}
+
+var unspacedComment = regexp.MustCompile(`^#[^\s#]`)
+
+// checkComment warns of a comment that is probably meant as a part of the value. source is as in checkQuotes.
+func (r *reader) checkComment(at *yaml.Node, name, value, source string) {
+	switch {
+	case !strings.Contains(source, "#"):
+	case source[0] == '"' || source[0] == '\'':
+		if unspacedComment.MatchString(source[closingQuote(source)+1:]) {
+			r.warn(at, false, `the value of %s is cut, because # after a closing quote starts a comment: put the whole value in double quotes, and write a quote inside it as \"`, shown(name))
+		}
+	case value == "" && unspacedComment.MatchString(source):
+		r.warn(at, false, emptiedByComment, shown(name))
+	case closesInComment(value, source[len(value):]):
+		r.warn(at, false, "the value of %s is cut inside quotes or brackets, because # after a space starts a comment: quote the whole value", shown(name))
+	case numberComment.MatchString(source[len(value):]):
+		r.warn(at, false, "the value of %s is cut, because # after a space starts a comment: quote the value, or put a space after the #", shown(name))
 	}
 }
 

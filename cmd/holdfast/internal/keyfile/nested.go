@@ -3,7 +3,6 @@ package keyfile
 import (
 	"encoding/base64"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -167,7 +166,6 @@ func (r *reader) flatten(path []string, f field, depth int) error {
 	case yaml.MappingNode:
 		value = "{}"
 		list, err = r.fields(n, depth)
-		r.checkPlaceholder(f)
 	case yaml.SequenceNode:
 		value, err = "[]", r.spend(n, len(n.Content), depth)
 		for i, item := range n.Content {
@@ -175,10 +173,6 @@ func (r *reader) flatten(path []string, f field, depth int) error {
 		}
 	default:
 		value, err = scalar(n)
-		r.checkEmpty(f, n)
-		if n == f.value && n.Style == yaml.DoubleQuotedStyle {
-			r.checkPath(f.at, f.name, value)
-		}
 	}
 	if err != nil {
 		return err
@@ -186,29 +180,23 @@ func (r *reader) flatten(path []string, f field, depth int) error {
 	if len(list) > 0 {
 		return r.flattenAll(path, list, depth)
 	}
-	return r.add(f.at, keyspace.Entry{Key: strings.Join(path, r.separator), Value: value})
+	key := strings.Join(path, r.separator)
+	if n == f.value && n.Style == yaml.DoubleQuotedStyle {
+		r.checkPath(f.at, key, value)
+	}
+	r.checkEmpty(f, key)
+	return r.add(f.at, keyspace.Entry{Key: key, Value: value})
 }
+
+const emptiedByComment = "the value of %s is empty, because # starts a comment: quote the value to store it as text"
 
 // checkEmpty warns of an empty value whose text YAML has taken for an anchor or a comment.
-func (r *reader) checkEmpty(f field, n *yaml.Node) {
-	switch {
-	case n.Value != "" || n.Style != 0 || n != f.value:
+func (r *reader) checkEmpty(f field, key string) {
+	switch n := f.value; {
+	case n.Kind != yaml.ScalarNode || n.Value != "" || n.Style != 0:
 	case r.hashLines[f.at.Line]:
-		r.warn(f.at, false, "the value of %s is empty, because # starts a comment: quote the value to store it as text", shown(f.name))
+		r.warn(f.at, false, emptiedByComment, shown(key))
 	case n.Anchor != "":
-		r.warn(n, false, "the value of %s is empty, because & starts an anchor: quote the value to store it as text", shown(f.name))
-	}
-}
-
-var placeholderName = regexp.MustCompile(`^[\pL_][\pL\pN_.-]*$`)
-
-// checkPlaceholder warns of a value like {PASSWORD}, which YAML reads as a mapping with one name and no value.
-func (r *reader) checkPlaceholder(f field) {
-	n := f.value
-	if n.Style != yaml.FlowStyle || len(n.Content) != 2 || !placeholderName.MatchString(n.Content[0].Value) {
-		return
-	}
-	if v := n.Content[1]; v.Kind == yaml.ScalarNode && v.Style == 0 && v.Value == "" {
-		r.warn(n, true, "the value of %s is read as a mapping, because it is in braces: quote the value to store it as text", shown(f.name))
+		r.warn(n, false, "the value of %s is empty, because & starts an anchor: quote the value to store it as text", shown(key))
 	}
 }

@@ -19,12 +19,16 @@ type outline struct {
 	parent    int    // column of the last name or dash outside brackets; -1 before the first
 	afterName bool   // that entry is a name
 	comma     bool   // the last token is a comma
+	inSet     bool   // the last { has the tag !!set, so its names need no values
+	openName  int    // offset of a name in braces whose colon has not followed yet, or 0
 	extent
 
 	cuts     [][2]int // ranges whose removal makes valid YAML acceptable to the parser, in order
 	unspaced []int    // offsets of text like "name:value" in a place where a name is likely
 	folded   []int    // offsets of other text that is probably meant as a name or a list item
 	hashes   []int    // offsets of text like #fff in the place of a value
+	bare     []int    // offsets of names in braces that have no colon
+	dropped  []int    // offsets of comments that look like a list item or the rest of a quoted value
 	unclosed []int    // offsets of quotes whose text includes a line that looks like another entry
 }
 
@@ -87,6 +91,7 @@ func (o *outline) token(name int) int {
 	}
 	wantName := o.wantName
 	o.comma, o.wantName = false, false
+	o.trackName(c, wantName)
 	switch {
 	case strings.IndexByte("[{,}]", c) >= 0:
 		o.punctuation(c)
@@ -108,10 +113,36 @@ func (o *outline) token(name int) int {
 	return name
 }
 
+// trackName finds the names in braces that have no colon, as in {n: 1,000}. c is the first byte of a token.
+func (o *outline) trackName(c byte, wantName bool) {
+	switch c {
+	case ',', '}':
+		if o.openName > 0 {
+			o.bare = append(o.bare, o.openName)
+		}
+		o.openName = 0
+	case '{':
+		o.openName, o.inSet = 0, strings.HasSuffix(strings.TrimRight(o.text[:o.pos], " \t\n"), "!!set")
+	case ':', '?', '[':
+		o.openName = 0
+	default:
+		if wantName && !o.inSet {
+			o.openName = o.pos
+		}
+	}
+}
+
+// hashItem matches a comment that looks like an item in brackets.
+var hashItem = regexp.MustCompile(`^#[^\s,]+,`)
+
 func (o *outline) comment() {
 	before := strings.TrimRight(o.text[o.lineStart:o.pos], " \t")
-	if !o.blankAt(o.pos+1) && (strings.HasSuffix(before, ":") || strings.HasSuffix(before, "-")) {
+	switch {
+	case before == "" || o.blankAt(o.pos+1):
+	case strings.HasSuffix(before, ":") || strings.HasSuffix(before, "-"):
 		o.hashes = append(o.hashes, o.pos)
+	case !o.blankAt(o.pos - 1), o.flow > 0 && hashItem.MatchString(o.text[o.pos:o.lineEnd(o.pos)]):
+		o.dropped = append(o.dropped, o.pos)
 	}
 	o.pos = o.lineEnd(o.pos)
 }
@@ -197,13 +228,22 @@ func (o *outline) quoted(quote byte) {
 		}
 		if o.text[o.pos] == '\n' && !swallows {
 			indent, rest := o.indentation(o.pos + 1)
-			swallows = indent <= o.parent && entryStart.MatchString(o.text[rest:min(rest+excerptMax, o.lineEnd(rest))])
+			swallows = indent <= o.entryColumn() && entryStart.MatchString(o.text[rest:min(rest+excerptMax, o.lineEnd(rest))])
 		}
 	}
 	if swallows {
 		o.unclosed = append(o.unclosed, start)
 	}
 	o.pos = min(o.pos+1, len(o.text))
+}
+
+// entryColumn returns the column at which a sibling of the current entry would start.
+func (o *outline) entryColumn() int {
+	if o.flow == 0 {
+		return o.parent
+	}
+	line := o.text[o.lineStart:min(o.lineStart+excerptMax, len(o.text))]
+	return max(o.parent, len(line)-len(strings.TrimLeft(line, " ")))
 }
 
 // entryStart matches a line that starts with a name or a list item.
@@ -248,13 +288,15 @@ func (o *outline) plain(wantName bool) {
 	start := o.pos
 	first := o.words()
 	switch {
-	case !wantName || strings.HasPrefix(o.text[o.pos:], ":"):
+	case !wantName && !strings.HasPrefix(first, "<<:") || strings.HasPrefix(o.text[o.pos:], ":"):
 	case lacksSpace(first):
-		o.unspaced = append(o.unspaced, start)
+		o.unspaced, o.openName = append(o.unspaced, start), 0
 	case resemblesEntry(first):
-		o.folded = append(o.folded, start)
+		o.folded, o.openName = append(o.folded, start), 0
 	}
-	unspaced, listed := lacksSpace(first), wantName && isShort(first)
+	// After a long name, a formatter has room for only a few words. typedCheck reports joined lines in brackets.
+	hasRoom := o.flow == 0 && start-o.lineStart <= shortBytesMax
+	unspaced, listed := lacksSpace(first), (wantName || hasRoom) && isShort(first)
 	for o.pos < len(o.text) && o.text[o.pos] == '\n' {
 		rest, ok := o.continues()
 		if !ok || strings.HasPrefix(o.text[rest:], "#") {
@@ -273,6 +315,8 @@ func (o *outline) plain(wantName bool) {
 			o.unspaced = append(o.unspaced, rest)
 		case isShort(line) && (listed || resemblesEntry(line)), strings.HasPrefix(line, "- "):
 			o.folded = append(o.folded, rest)
+		case !wantName:
+			listed = false
 		}
 	}
 }
@@ -282,7 +326,7 @@ func (o *outline) startsLine(offset int) bool {
 }
 
 var (
-	unspacedName = regexp.MustCompile(`^[\pL_][\pL\pN_./-]* ?(:\S|：)`)
+	unspacedName = regexp.MustCompile(`^(<<|[$.]?[\pL_][\pL\pN_./-]*) ?(:\S|：)`)
 	// address matches values that formatters move to a line of their own because of their length.
 	address = regexp.MustCompile(`^([\w.-]+://|[A-Za-z]:[\\/]|(jdbc|r2dbc|arn|urn|classpath|mailto|sha256):)`)
 )
@@ -292,15 +336,19 @@ func lacksSpace(text string) bool {
 	return strings.ContainsAny(text, ":：") && unspacedName.MatchString(text) && !address.MatchString(text)
 }
 
-var mistypedEntry = regexp.MustCompile(`^([\pL_][\pL\pN_./-]* *= *[^= ]|-[^-\d.]|[–—•])`)
+var mistypedEntry = regexp.MustCompile(`^([\pL_][\pL\pN_./-]* *= *[^= ]|-[^-\d.]|[–—•]|<< *\*)`)
 
 // resemblesEntry reports whether unquoted text looks like name=value, or like a list item without its "- ".
 func resemblesEntry(text string) bool { return mistypedEntry.MatchString(text) }
 
+const shortBytesMax = 48
+
 // isShort reports whether a line is at most a name and a value, and so not a full line of wrapped prose or base64.
 func isShort(line string) bool {
-	const bytesMax = 48
-	return len(line) <= bytesMax && strings.Count(strings.Replace(line, " = ", "=", 1), " ") <= 1
+	if len(line) > shortBytesMax {
+		return !strings.Contains(line, " ") && strings.ContainsAny(line, ".:") // a host, URL or file name
+	}
+	return strings.Count(strings.Replace(line, " = ", "=", 1), " ") <= 1
 }
 
 // RepairYAML removes the valid constructs that the YAML parser refuses: the backslash of \/, and tabs on blank lines.

@@ -36,6 +36,9 @@ var goodSettings = []namedFile{
 	{".env", "J='{\n\"a\": \"b=c\"\n}'\nS=\"x\n  a=1\"\nN=\"x\\nB=2\"\n", `J="{\n\"a\": \"b=c\"\n}" S="x\n  a=1" N="x\nB=2"`},
 	{".env", "A=it's # don't\nB=[1] # (a) \"b\"\nC='C:\\new'\nD=C:\\new\nE=\"C:\\\\new\"\n", `A=it's B=[1] C=C:\new D=C:\new E=C:\new`},
 	{"a.properties", `a=\:\=\ \#\!\"\\d` + "\n[b]=1\nc=[d]\ne=---\n", `a=:= #!"\d [b]=1 c=[d] e=---`},
+	{"a.yaml", "a: {b: , \"c\":1, d: [e, f], ? g,}\ns: !!set {x, y}\nl: [a, #note\n  #b,\n  'c'] #d\n", `a/b="" a/c=1 a/d/0=e a/d/1=f a/g="" s/x="" s/y="" l/0=a l/1=c`},
+	{"a.yaml", "l:\n- a text that is\n  wrapped\nm: A\n  text that is also\n  wrapped\n", "l/0=a text that is wrapped m=A text that is also wrapped"},
+	{".env", "A=\"x\" #1\nB=x # 1\nC=\"x\"# note\n", "A=x B=x C=x"},
 	{".env.yaml", "a: {b: 1}\n", "a/b=1"},
 	{"a.yaml", "url:\n  https://x\njdbc:\n  jdbc:h2:mem\nat:\n  12:30\nl:\n- redis:7\n- [db:1]\nq:\n  'a:b'\nA:B: c:d\ncn=x: y\n", "url=https://x jdbc=jdbc:h2:mem at=12:30 l/0=redis:7 l/1/0=db:1 q=a:b A:B=c:d cn=x=y"},
 }
@@ -103,7 +106,7 @@ func TestWarnings(t *testing.T) {
 	}{
 		{namedFile{"a.properties", "hosts=a,\n  b\n", `hosts=a, b=""`}, "line 2: the line is read as a new entry", true},
 		{namedFile{"a.properties", "; old=1\n", ";=old=1"}, "line 1: the line is read as an entry", false},
-		{namedFile{"", "pw: {PASSWORD}\n", `pw/PASSWORD=""`}, "line 1, column 5: the value of pw is read as a mapping", true},
+		{namedFile{"", "pw: {PASSWORD}\n", `pw/PASSWORD=""`}, "line 1, column 6: PASSWORD is read as a name without a value", true},
 		{namedFile{"a.properties", "export A=1\n", "export=A=1"}, "line 1: export is read as the name", true},
 		{namedFile{"a.properties", "a=x\\ \n  y\n", `a="x " y=""`}, "line 1: a space follows the backslash", true},
 		{namedFile{".env", "A=“x”\n", "A=“x”"}, "line 1: the value of A keeps its typographic quotes", false},
@@ -120,7 +123,7 @@ func TestWarnings(t *testing.T) {
 		{namedFile{"", "l:\n- a\n  - b\n", "l/0=a - b"}, "line 3, column 3: - b is read as text", true},
 		{namedFile{"", "db:\n  host h\n\n  port 5\n", `db="host h\nport 5"`}, "line 4, column 3: port 5 is read as text", true},
 		{namedFile{"", "a: 1\nq: #fff\n", `a=1 q=""`}, "line 2, column 1: the value of q is empty, because # starts a comment", false},
-		{namedFile{"", "l:\n- #fff\n", `l/0=""`}, "because # starts a comment", false},
+		{namedFile{"", "l:\n- #fff\n", `l/0=""`}, "the value of l/0 is empty, because # starts a comment", false},
 		{namedFile{"a.properties", "dir=logs\\\nport=1\n", "dir=logsport=1"}, "line 1: the backslash at the end joins line 2", true},
 		{namedFile{"a.properties", "dir=C:\\data\n", "dir=C:data"}, "line 1: the value looks like a Windows path", false},
 		{namedFile{".env", "A=one\\\ntwo=2\n", `A=one\ two=2`}, "line 1: the value of A has a backslash at the end of a line", false},
@@ -166,6 +169,15 @@ func TestWarnings(t *testing.T) {
 		{namedFile{"", "a: “x”\n", "a=“x”"}, "keeps its typographic quotes", false},
 		{namedFile{"", "a: \u200bx\n", `a="\u200bx"`}, "the invisible character U+200B", false},
 		{namedFile{"", "l: [a\n  b]\n", "l/0=a b"}, "joined with the next line", false},
+		{namedFile{".env", "D= #fff\n", `D=""`}, "the value of D is empty, because #", false},
+		{namedFile{".env", "export PW=abc #123\n", "PW=abc"}, "the value of PW is cut", false},
+		{namedFile{".env", `PW="ab"#cd"`, "PW=ab"}, "the value of PW is cut", false},
+		{namedFile{".env", `PW=''#cd'`, `PW=""`}, "the value of PW is cut", false},
+		{namedFile{"", "a: &a {x: 1}\nc:\n  <<:*a\n", "a/x=1 c=<<:*a"}, "line 3, column 3: << is read", true},
+		{namedFile{"", "a: &a Room #5\nb: *a\n", "a=Room b=Room"}, "the value is cut", false},
+		{namedFile{"", "l: [a, #b,\n  c]\n", "l/0=a l/1=c"}, "line 1, column 8: the rest of the line is dropped", false},
+		{namedFile{"", "d: {\n  a: \"x,\n  b: y\"\n}\n", "d/a=x, b: y"}, "the quoted text includes later lines", true},
+		{namedFile{"a.toml", `a.b = ["C:\temp"]`, `a/b/0="C:\temp"`}, "the value of a/b/0 looks like", false},
 		{namedFile{".env", "A=1\nA=2\n", "A=2"}, "line 2: this value of A replaces", false},
 	} {
 		f, err := c.parse(c.text)
@@ -173,6 +185,24 @@ func TestWarnings(t *testing.T) {
 			t.Errorf("%q: %v", c.text, err)
 		} else if listed(f) != c.want || len(f.Warnings) == 0 || !strings.Contains(f.Warnings[0].String(), c.warning) || f.Warnings[0].LosesKeys != c.losesKeys {
 			t.Errorf("%q: got %s with %+v, want %s with %s", c.text, listed(f), f.Warnings, c.want, c.warning)
+		}
+	}
+}
+
+func TestWarningsInEveryPosition(t *testing.T) {
+	positions := []string{"k: %s\n", "m:\n  k: %s\n", "l:\n- %s\n", "l:\n  - a\n  - %s\n  - z\n", "l:\n- k: %s\n", "l:\n- - %s\n",
+		"m: {k: %s\n  }\n", "l: [{a: 1, k: %s\n  }]\n", "l: [a, %s\n  ]\n", "m:\n  <<:\n    k: %s\n"}
+	long := "https://example.com/" + strings.Repeat("x", 50)
+	for _, mistake := range []string{
+		"a.example\nb.example", long + "\n" + long, "a\nhost:db1", "a\nhost=db1", "a\n-item", "a\n- item", "<<:*a",
+		"&x9Tq", "! grep x", "&copy 2026", "Room #5", "the key to\nthe old Room #5", "#fff,", `"ab"#cd"`, `'ab'#cd'`, "\u3000x", "“x”",
+		"{PASSWORD}", "{0}", "{hosts: a,b}", "{n: 1,000, m: 2}", `{hosts: "a","b"}`, "{host db1}", "{host:db1}", `"C:\new"`,
+	} {
+		for _, position := range positions {
+			text := fmt.Sprintf(position, strings.ReplaceAll(mistake, "\n", "\n      "))
+			if f, err := (namedFile{name: "a.yaml"}).parse(text); err != nil || len(f.Warnings) == 0 {
+				t.Errorf("%q has no warning; error: %v", text, err)
+			}
 		}
 	}
 }

@@ -38,23 +38,33 @@ func (c *typedCheck) check(n, parent *yaml.Node) {
 		return
 	}
 	typed := c.source.from(n.Line, n.Column)
-	rest, exact := strings.CutPrefix(typed, n.Value)
+	if c.aliased[n] {
+		typed = strings.TrimLeft(strings.TrimPrefix(typed, "&"+n.Anchor), " \t\n")
+	}
 	first, _ := utf8.DecodeRuneInString(n.Value)
 	switch {
 	case strings.HasPrefix(typed, "!"):
 		c.warn(n, false, "the ! is dropped, because it is a YAML tag: quote the value to store it as text")
-	case n.Value == "" || c.aliased[n]:
-	case n.Anchor != "":
+	case n.Value == "":
+	case n.Anchor != "" && !c.aliased[n]:
 		c.warn(n, false, "&%s is dropped, because it is an anchor, although no alias uses it: remove it, or quote the value", shown(n.Anchor))
 	case inTypographicQuotes(n.Value):
 		c.warn(n, false, "the text keeps its typographic quotes: replace them with plain quotes")
 	case unicode.IsSpace(first) || unicode.Is(unicode.Cf, first):
 		c.warn(n, false, "the invisible character %U is read as text, not as a space: replace it, or quote the text", first)
-	case !exact && parent.Style&yaml.FlowStyle != 0:
+	case !strings.HasPrefix(typed, n.Value) && parent.Style&yaml.FlowStyle != 0:
 		c.warn(n, false, "the item is joined with the next line: add a comma, or quote the text")
-	case exact && numberComment.MatchString(rest):
+	case numberComment.MatchString(afterWords(typed, n.Value)):
 		c.warn(n, false, "the value is cut, because # after a space starts a comment: quote the value, or put a space after the #")
 	}
+}
+
+// afterWords returns the text that follows an unquoted value, which may be typed on several lines.
+func afterWords(typed, value string) string {
+	for word := range strings.FieldsSeq(value) {
+		typed = strings.TrimPrefix(strings.TrimLeftFunc(typed, unicode.IsSpace), word)
+	}
+	return typed
 }
 
 var typographicQuotes = regexp.MustCompile(`^[“”„‘’‚].*[“”‘’"']$`)

@@ -3,6 +3,7 @@ package keyfile
 import (
 	"errors"
 	"io"
+	"iter"
 	"regexp"
 	"slices"
 	"sort"
@@ -64,30 +65,45 @@ func YAMLWarning(content []byte) *Warning {
 
 // warnOfOutline warns of the text that YAML reads unlike its author.
 func (r *reader) warnOfOutline(o *outline) {
-	lines := locator{text: o.text}
-	for _, offset := range o.unspaced[:min(len(o.unspaced), KeysMax)] {
-		line, column := lines.at(offset)
-		name := strings.TrimSpace(o.text[offset : offset+strings.IndexAny(o.text[offset:], ":：")])
-		r.warn(&yaml.Node{Line: line, Column: column}, true, "%s is read as a part of other text, not as a name: %s, or quote the text", shown(name), addSpace)
+	for at, text := range o.places(o.unspaced) {
+		name := strings.TrimSpace(text[:strings.IndexAny(text, ":：")])
+		r.warn(at, true, "%s is read as a part of other text, not as a name: %s, or quote the text", shown(name), addSpace)
 	}
-	lines = locator{text: o.text}
-	for _, offset := range o.folded[:min(len(o.folded), KeysMax)] {
-		line, column := lines.at(offset)
-		rest := outline{text: o.text[offset:min(offset+excerptMax, len(o.text))], flow: 1}
-		r.warn(&yaml.Node{Line: line, Column: column}, true,
-			`%s is read as text, not as a name or a list item: write "name: value" or "- item", aligned with the other entries, or quote the text`, shown(rest.words()))
+	for at, text := range o.places(o.folded) {
+		r.warn(at, true, `%s is read as text, not as a name or a list item: write "name: value" or "- item", aligned with the other entries, or quote the text`, excerpt(text))
 	}
-	lines = locator{text: o.text}
-	for _, offset := range o.unclosed[:min(len(o.unclosed), KeysMax)] {
-		line, column := lines.at(offset)
-		r.warn(&yaml.Node{Line: line, Column: column}, true,
-			"the quoted text includes later lines that look like entries: add the closing quote, or indent the lines that continue the text")
+	for at, text := range o.places(o.bare) {
+		r.warn(at, true, "%s is read as a name without a value, because it follows { or a comma in braces: quote the whole value, or add a colon", excerpt(text))
 	}
-	lines, r.hashLines = locator{text: o.text}, map[int]bool{}
-	for _, offset := range o.hashes[:min(len(o.hashes), KeysMax)] {
-		line, _ := lines.at(offset)
-		r.hashLines[line] = true
+	for at := range o.places(o.unclosed) {
+		r.warn(at, true, "the quoted text includes later lines that look like entries: add the closing quote, or indent the lines that continue the text")
 	}
+	for at := range o.places(o.dropped) {
+		r.warn(at, false, "the rest of the line is dropped, because # starts a comment: quote the whole value, or put a space after the #")
+	}
+	r.hashLines = map[int]bool{}
+	for at := range o.places(o.hashes) {
+		r.hashLines[at.Line] = true
+	}
+}
+
+// places yields the position of each of the increasing offsets, and the text from there.
+func (o *outline) places(offsets []int) iter.Seq2[*yaml.Node, string] {
+	return func(yield func(*yaml.Node, string) bool) {
+		lines := locator{text: o.text}
+		for _, offset := range offsets[:min(len(offsets), KeysMax)] {
+			line, column := lines.at(offset)
+			if !yield(&yaml.Node{Line: line, Column: column}, o.text[offset:]) {
+				return
+			}
+		}
+	}
+}
+
+// excerpt returns the first words of text, for a message.
+func excerpt(text string) string {
+	rest := outline{text: text[:min(excerptMax, len(text))], flow: 1}
+	return shown(rest.words())
 }
 
 // excerptMax bounds the bytes of a line that a warning repeats.
