@@ -116,3 +116,16 @@ func (s *Summary) addCaveats(t *page.Table, window string, latency bool) *page.T
 	}
 	return t
 }
+
+// addFailedOutside appends a column if requests failed before or after the window. The whole run has no table beside
+// named windows, and a request that an outage delays can time out after the outage's window.
+func (s *Summary) addFailedOutside(t *page.Table, window string) *page.Table {
+	outside := func(p pointSummary) int64 { return p.outcomes[sim.WholeRun].failed - p.outcomes[window].failed }
+	if slices.ContainsFunc(s.points, func(p pointSummary) bool { return outside(p) > 0 }) {
+		t.Head = append(t.Head, "failed outside the window")
+		for i, p := range s.points {
+			t.Rows[i] = append(t.Rows[i], fmt.Sprint(outside(p)))
+		}
+	}
+	return t
+}

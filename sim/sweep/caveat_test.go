@@ -95,6 +95,18 @@ func TestUnansweredRequestsAreShown(t *testing.T) {
 	}
 }
 
+func TestFailedRequestsOutsideWindowsAreShown(t *testing.T) {
+	for _, outside := range []int64{0, 7} {
+		s := NewSummary(grid(t, "measure w\nwait 1s", nil))
+		s.windows = []string{sim.WholeRun, "w"}
+		s.points[0].outcomes = map[string]outcomes{sim.WholeRun: {failed: 2 + outside}, "w": {failed: 2}}
+		table := s.medians("w")
+		if i := slices.Index(table.Head, "failed outside the window"); (i >= 0) != (outside > 0) || i >= 0 && table.Rows[0][i] != "7" {
+			t.Errorf("%d requests failed outside the window:\n%s", outside, table.Text())
+		}
+	}
+}
+
 func TestSingleRunShowsFailedRequests(t *testing.T) {
 	w := sim.Window{Name: sim.WholeRun, To: 1e9, Traffic: sim.Traffic{Acknowledged: 1, Failed: 400, Unanswered: 100, P99: 1e6}}
 	if text := MetricsText(&sim.Metrics{Windows: []sim.Window{w}}); !strings.Contains(text, "1 ms (79.8% failed, 20% unanswered)") {

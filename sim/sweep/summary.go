@@ -182,7 +182,7 @@ func (s *Summary) medians(window string) *page.Table {
 		}
 		return cells
 	})
-	return s.addCaveats(t, window, !idle)
+	return s.addFailedOutside(s.addCaveats(t, window, !idle), window)
 }
 
 // members is the table of each member's unavailability; nil if no member had an outage.
