@@ -52,7 +52,7 @@ var Labs = []*Lab{
 		Name: "vote", Topic: "elections", Level: 1, Title: "Granting a vote", Package: "raft",
 		Functions: []string{"entryLog.upToDate", "Node.onRequestVote"},
 		scenarios: []string{"three-members", "failover", "shorter-log", "longer-older-log", "rival-candidates", "isolated-follower"},
-		units:     []string{"repeated-vote", "voter-timer", "refused-candidate"},
+		units:     []string{"repeated-vote", "voter-timer", "refused-candidate", "every-voter"},
 		seeds:     clusterSeeds, faults: "crash,network",
 	},
 	{
@@ -80,7 +80,7 @@ var Labs = []*Lab{
 		Name: "append", Topic: "replication", Level: 3, Title: "AppendEntries on a follower", Package: "raft",
 		Functions: []string{"entryLog.firstConflict", "Node.appendReceived", "Node.acknowledge", "Node.onAppendEntries"},
 		scenarios: []string{"three-members", "lagging-follower", "divergent-logs", "unreliable-network", "power-cuts", "joint-consensus"},
-		units:     []string{"stale-suffix", "late-requests", "append-steps"},
+		units:     []string{"stale-suffix", "late-requests", "append-steps", "every-request"},
 		seeds:     clusterSeeds, faults: "crash,network",
 	},
 	{

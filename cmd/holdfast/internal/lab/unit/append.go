@@ -1,6 +1,7 @@
 package unit
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/holdfast-db/holdfast/raft"
@@ -107,9 +108,7 @@ func overloadedFollower() {
 func appendedConfiguration() {
 	m := setup{}.follower()
 	request := appendRequest(1, raft.EntryID{}, 0, 1, 1, 1)
-	e := &request.Entries[1]
-	e.Type, e.Data = raft.EntryConfig, raft.AppendConfiguration(nil, setup{members: voters(3, raft.Member{ID: 4})}.disk().Snapshot.Config.Config)
-	e.CRC = raft.EntryCRC(*e)
+	addLearner(&request.Entries[1], 4)
 	m.receive(request)
 	forbid(m.last() >= 2 && m.ConfigAt().Index != 2, "a follower appended a configuration without adopting it, so it can win an election with a quorum of the old members")
 	o := m.receive(request)
@@ -139,4 +138,97 @@ func lazyFollower() {
 	}
 	require(commitOfResponse(true) == 1, "with lazyCommit, an acknowledgement lacked the follower's current commit index, so the leader sends an extra message for each commit")
 	require(commitOfResponse(false) == 0, "without lazyCommit, an acknowledgement had a commit index, so the leader delays commits for which the follower's clients wait")
+}
+
+// followerState describes a follower with lazyCommit that has received the entries 1@1 to 4@1 and committed index 2.
+type followerState struct {
+	who                  string
+	slowDisk, overloaded bool
+	leaderLog            []raft.Term
+}
+
+// everyRequest returns a case for each state of the follower and each range of the leader's log.
+func everyRequest() (cases []func()) {
+	longer := []raft.Term{1, 1, 1, 1, 1, 1}
+	for _, s := range []followerState{
+		{who: "a follower", leaderLog: longer},
+		{who: "a follower", leaderLog: []raft.Term{1, 1, 2, 2, 2, 2}},
+		{who: "a follower", leaderLog: []raft.Term{1, 1, 1, 2, 2, 2}},
+		{who: "a follower with a slow disk", slowDisk: true, leaderLog: longer},
+		{who: "an overloaded follower", slowDisk: true, overloaded: true, leaderLog: longer},
+	} {
+		for last := range raft.Index(len(s.leaderLog) + 1) {
+			for prev := range last + 1 {
+				cases = append(cases, func() { s.judgeRequest(prev, last) })
+			}
+		}
+	}
+	return cases
+}
+
+func (s followerState) follower() *member {
+	m := setup{configure: func(c *raft.Config) {
+		if s.overloaded {
+			c.UncommittedBytesMax = entryBytes
+		}
+	}}.follower()
+	m.SetLazyCommit(true)
+	m.slowDisk = s.slowDisk
+	m.receive(appendRequest(1, raft.EntryID{}, 2, 1, 1, 1, 1))
+	require(m.last() == 4 && m.Commit() == 2, "a follower with an empty log did not adopt a request's entries and commit index, so it never catches up")
+	m.tick(1)
+	return m
+}
+
+// judgeRequest sends the leader's entries after prev, up to last.
+func (s followerState) judgeRequest(prev, last raft.Index) {
+	const leaderCommit = 5
+	m, terms := s.follower(), append([]raft.Term{0}, s.leaderLog...)
+	request := appendRequest(slices.Max(terms), entryID(prev, terms[prev]), leaderCommit, s.leaderLog[prev:last]...)
+	situation := fmt.Sprintf("%s had the entries 1@1 to 4@1 and the commit index 2, received the entries after %v up to %v, and", s.who, request.Prev, entryID(last, terms[last]))
+	drop := s.overloaded && last > max(prev, 2)
+	reject := !drop && (prev > 4 || terms[prev] > 1)
+	commit, match := max(2, min(leaderCommit, last)), max(2, last)
+	if drop || reject {
+		commit, match = 2, 0
+	}
+	o := m.receive(request)
+	response, _ := o.sentTo(2, raft.AppendEntriesReply)
+	forbid(s.slowDisk && o.acknowledged() > leaderCommit, "%s acknowledged entries that were not on disk, so a crash can lose a committed entry", situation)
+	for i := raft.Index(1); i <= max(m.Commit(), o.acknowledged()); i++ {
+		term, _ := m.TermAt(i)
+		forbid(i > m.last() || term != terms[i], "%s committed or acknowledged index %d without the leader's entry, so the members apply different entries", situation, i)
+	}
+	require(!s.slowDisk || o.acknowledged() == 0, "%s acknowledged committed entries that were not on its disk, so after a crash it has less than the leader has recorded", situation)
+	require(m.elapsed() == 0, "%s did not reset its election timer, so it can depose a leader that is alive", situation)
+	require(o.dropped(raft.ReasonOverloaded, 2) == drop, "%s did not apply the memory bound exactly as in step 3, so it drops or processes the wrong requests", situation)
+	require(response.Reject == reject, "%s did not check the previous entry exactly as in step 4, so the leader misjudges its log", situation)
+	require(m.Commit() == commit, "%s has the commit index %d instead of %d, so it applies entries at the wrong time", situation, m.Commit(), commit)
+	if !s.slowDisk && !reject {
+		require(response.Match == match, "%s did not acknowledge index %d, so the leader can't continue", situation, match)
+		require(response.Commit == commit, "%s did not respond with its commit index despite lazyCommit, so the leader sends an extra message for each commit", situation)
+	}
+}
+
+// twoConfigurations sends two configurations in one request, which extends the log or replaces its end.
+func twoConfigurations() {
+	for _, terms := range [][]raft.Term{nil, {1, 1}} {
+		m := setup{terms: terms}.follower()
+		request := appendRequest(2, raft.EntryID{}, 1, 2, 2)
+		for i := range request.Entries {
+			addLearner(&request.Entries[i], raft.NodeID(4+i))
+		}
+		m.receive(request)
+		term, _ := m.TermAt(2)
+		forbid(term == 2 && m.ConfigAt().Index != 2, "a follower appended two configurations without adopting the second, so it can win an election with a quorum of the old members")
+		m.receive(appendRequest(3, entryID(1, 2), 1, 3))
+		term, _ = m.TermAt(2)
+		forbid(term == 3 && m.ConfigAt().Index != 1, "a follower did not return to the first of two configurations when the second was truncated, so it counts the wrong quorum")
+	}
+}
+
+// addLearner turns an entry into a configuration of three voters and this learner.
+func addLearner(e *raft.Entry, id raft.NodeID) {
+	e.Type, e.Data = raft.EntryConfig, raft.AppendConfiguration(nil, setup{members: voters(3, raft.Member{ID: id})}.disk().Snapshot.Config.Config)
+	e.CRC = raft.EntryCRC(*e)
 }

@@ -149,3 +149,51 @@ func transferTarget() {
 	require(!timeoutNow(3, 3), "a leader sent TimeoutNow although the target of the transfer has not caught up, so leadership goes to the wrong member")
 	require(timeoutNow(2, 3), "a leader did not send TimeoutNow when the target of a transfer caught up, so writes are refused for longer than necessary")
 }
+
+// replicating returns the leader of Figure 7, with the entries after index 3 in flight to member 2.
+func replicating() *member {
+	m := setup{terms: figure7.terms, configure: func(c *raft.Config) { c.MessageEntriesMax = 1 }}.leader()
+	m.acknowledgement(2, 3)
+	return m
+}
+
+func acknowledgedInEveryState() {
+	for _, leader := range []func() *member{figure7.leader, replicating, sendingSnapshot} {
+		m := leader()
+		state := m.progress(2).State
+		const situation = "a follower in the state %v acknowledged the whole log, and the leader "
+		o := m.receive(raft.Message{Type: raft.AppendEntriesReply, From: 2, Match: m.last(), Commit: 1})
+		require(m.Commit() == m.last(), situation+"did not commit, so writes wait", state)
+		_, notified := o.sentTo(2, raft.AppendEntries)
+		require(!notified, situation+"ignored its request for lazy commits, which costs an extra message", state)
+
+		m = leader()
+		must(m.Transfer(2))
+		require(len(m.acknowledgement(2, m.last()).sent(raft.TimeoutNow)) > 0, situation+"did not complete the transfer to that follower, so writes are refused for longer than necessary", state)
+	}
+}
+
+// rejectedPipeline rejects each request in flight, and then repeats the last acknowledgement.
+func rejectedPipeline() {
+	for prev := raft.Index(4); prev <= 10; prev++ {
+		m := replicating()
+		const situation = "a leader in Replicate with the match 3 received a rejection of index %d from a follower whose log ends just before it, and "
+		probe, _ := m.rejection(prev, entryID(prev-1, figure7.terms[prev-2])).sentTo(2, raft.AppendEntries)
+		require(probe.Prev.Index == prev-1, situation+"did not probe the hint at once, so the repair takes more time or entries than necessary", prev)
+		m.acknowledgement(2, 3)
+		require(m.progress(2).State == raft.Replicate, "a leader stayed in Probe after an acknowledgement that did not raise the match, so the follower waits for another probe")
+	}
+}
+
+func rejectionDuringWrite() {
+	m := setup{}.follower()
+	m.slowDisk = true
+	m.receive(appendRequest(1, raft.EntryID{}, 0, 1))
+	response, _ := m.receive(appendRequest(1, entryID(2, 1), 0)).sentTo(2, raft.AppendEntriesReply)
+	require(response.Reject, "a follower whose term was on disk did not reject a request at once, so the repair waits for unrelated writes")
+}
+
+func hintOfShortLog() {
+	response, _ := setup{terms: []raft.Term{1, 3, 3}}.follower().receive(appendRequest(4, entryID(5, 2), 0)).sentTo(2, raft.AppendEntriesReply)
+	require(response.Hint == entryID(1, 1), "a follower with the terms 1 3 3 rejected the previous entry 5@2 with the hint %v instead of 1@1, so the repair takes more round trips than necessary", response.Hint)
+}

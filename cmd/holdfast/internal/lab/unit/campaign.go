@@ -206,3 +206,73 @@ func unsentRequests() {
 		require(request.Term == m.Term(), "a candidate in term %d sent a request of its abandoned term %d, so messages pile up while its disk is slow", m.Term(), request.Term)
 	}
 }
+
+// slowVoter writes a new term on a follower, with and without a vote.
+func slowVoter() {
+	for _, logEnd := range []raft.EntryID{entryID(1, 1), {}} {
+		m := setup{snapshot: 1, configure: withoutPreVote}.follower()
+		m.slowDisk = true
+		m.receive(raft.Message{Type: raft.RequestVote, From: 2, Term: 2, LogEnd: logEnd})
+		m.tick(m.config.ElectionTicks)
+		m.completeWrite()
+		m.Campaign()
+		require(m.Role() == raft.PreCandidate, "a follower did not note that its term and vote are durable, so on slow disks it raises the term before other voters can respond")
+	}
+}
+
+func everyCandidacy() {
+	campaign := func(m *member) { m.Campaign() }
+	timeoutNow := func(m *member) { m.deliver(raft.Message{Type: raft.TimeoutNow, From: 3}) }
+	oneVote := func(m *member) {
+		m.Campaign()
+		m.drain()
+		m.receive(raft.Message{Type: raft.RequestVoteReply, From: 2})
+	}
+	for _, c := range []struct {
+		who            string
+		prepare, start func(*member)
+		transfer       bool
+	}{
+		{"a follower that campaigned without a pre-vote", func(*member) {}, campaign, false},
+		{"a candidate that started another election", oneVote, campaign, false},
+		{"a follower that its leader asked to campaign", func(*member) {}, timeoutNow, true},
+	} {
+		m := setup{members: voters(5), configure: withoutPreVote}.follower()
+		c.prepare(m)
+		m.tick(1)
+		m.slowDisk = true
+		c.start(m)
+		forbid(len(m.drain().sent(raft.RequestVote)) > 0, "%s requested votes before its term and vote were on disk, so after a crash it can vote again in the same term", c.who)
+		forbid(slices.Contains(m.Votes(), 2), "%s kept a vote of the previous term, so a term can have two leaders", c.who)
+		require(m.elapsed() == 0, "%s did not reset its election timer, so it can time out before the votes arrive", c.who)
+		request, ok := m.completeWrite().sentTo(2, raft.RequestVote)
+		require(ok && request.Transfer == c.transfer, "%s sent no request with Transfer set to %t, so the voters misjudge whether to depose a leader that is alive", c.who, c.transfer)
+	}
+}
+
+// everyDefeat loses a pre-vote and an election, each in a term in which the member has voted.
+func everyDefeat() {
+	for _, reply := range []raft.MessageType{raft.RequestVoteReply, raft.RequestPreVoteReply} {
+		m := setup{}.follower()
+		m.grants(2)
+		if m.Campaign(); reply == raft.RequestVoteReply {
+			m.winPreVote()
+		}
+		m.tick(1)
+		role, term, vote := m.Role(), m.Term(), m.Status().Vote
+		m.receive(raft.Message{Type: reply, From: 2, Reject: true})
+		m.receive(raft.Message{Type: reply, From: 3, Reject: true})
+		require(m.Term() == term, "a %v changed its term when it lost, so it deposes the winner", role)
+		forbid(m.Status().Vote != vote, "a %v forgot its vote when it lost, so it can vote twice in one term", role)
+		require(m.elapsed() > 0, "a %v reset its election timer when it lost, so rivals that lose together split the vote again", role)
+	}
+}
+
+func savedPreVote() {
+	m := setup{}.follower()
+	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
+	m.receive(raft.Message{Type: raft.RequestPreVote, From: 2, Term: 2})
+	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
+	m.PeerClosed(3)
+	require(len(m.drain().sent(raft.RequestPreVoteReply)) == 0, "a member responded to a pre-vote request that it had saved before its leader's last heartbeat, and so supports a campaign that is over")
+}

@@ -59,3 +59,12 @@ func removedLeader() {
 	}
 	require(m.Role() == raft.Follower, "a leader did not commit its own removal, so the membership change never completes")
 }
+
+func quorumWithoutLeader() {
+	m := setup{}.establishedLeader()
+	m.slowDisk = true
+	m.propose(1)
+	m.acknowledgement(2, 2)
+	m.acknowledgement(3, 2)
+	require(m.Commit() == 2, "a leader did not commit an entry that both followers have on disk, so each write waits for the leader's slow disk")
+}

@@ -137,9 +137,11 @@ func queuedWork() {
 }
 
 func compactionHash() {
-	both, _ := compacted(3, 5)
 	second, _ := compacted(5)
-	require(both.Hash() != second.Hash(), "a store that missed the first of two compactions has the same hash, so the replicas can't detect that they applied different commands")
+	for first := range int64(5) {
+		both, _ := compacted(first, 5)
+		require(both.Hash() != second.Hash(), "a store that missed the first of two compactions has the same hash, so the replicas can't detect that they applied different commands")
+	}
 }
 
 func freshView() {
@@ -148,4 +150,17 @@ func freshView() {
 	s.compact(3)
 	rev := s.View().CompactRevision()
 	forbid(rev != 3, "after a compaction at revision 3, readers got a view with the compacted revision %d, so they can still read the discarded history", rev)
+}
+
+// nothingReclaimed compacts at the revisions before the key's second version.
+func nothingReclaimed() {
+	for rev := range int64(3) {
+		s, _ := compacted()
+		s.View()
+		s.compact(rev)
+		const situation = "a compaction at revision %d, which discards no version, "
+		forbid(s.View().CompactRevision() != rev, situation+"did not reach the readers, so they see the wrong compacted revision", rev)
+		forbid(s.Compact(rev) == nil, situation+"succeeded twice, so the client believes in a compaction that did not happen", rev)
+		require(s.Compacting(), situation+"queued no physical work, so the replicas can't compare their hashes of that compaction", rev)
+	}
 }

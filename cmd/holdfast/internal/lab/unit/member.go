@@ -215,3 +215,9 @@ func (o output) dropped(why raft.Reason, from raft.NodeID) bool {
 
 // unreported ends the sentence about a missing or wrong event.
 const unreported = ", but did not report the event that the handout specifies, so logs and the explorer are misleading"
+
+// elapsed returns the ticks since the last reset of the election timer.
+func (m *member) elapsed() int {
+	ticks, _ := m.ElectionTimer()
+	return ticks
+}

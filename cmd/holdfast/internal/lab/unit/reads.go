@@ -201,3 +201,30 @@ func tooManyReads() {
 	require(o.dropped(raft.ReasonOverloaded, 3), "an overloaded leader refused a read"+unreported)
 	require(len(m.respond(o.round(), 2, 3).confirmed()[refused]) == 0, "a leader kept a read that it had refused, so its memory is not bounded")
 }
+
+// fullQueue fills the queue with a learner's reads, during a round and before the first commit.
+func fullQueue() {
+	s := setup{members: voters(3, raft.Member{ID: 4})}
+	for _, m := range []*member{s.establishedLeader(), s.leader()} {
+		if m.Commit() > 0 {
+			m.read(4, 1)
+			m.drain()
+		}
+		for seq := range uint64(waitingReadsMax + 1) {
+			m.read(4, seq+2)
+		}
+		ofVoter := m.read(2, 1)
+		o := m.drain()
+		refused := 0
+		for _, response := range o.sent(raft.ReadIndexReply) {
+			if response.To == 4 && response.Reject {
+				refused++
+			}
+		}
+		require(refused > 0, "a leader that could not start a round let more than remoteReadsMax reads wait, so its memory is not bounded")
+		require(refused == 1, "a leader that could not start a round refused a read before remoteReadsMax reads were waiting, so clients fail for no reason")
+		if m.Commit() > 0 {
+			o.requireConfirmed(1, "that needs no place in its full queue", ofVoter)
+		}
+	}
+}

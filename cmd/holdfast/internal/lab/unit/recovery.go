@@ -78,6 +78,12 @@ func tornBatch() {
 	f := newLogFiles(wal.SyncGroup)
 	f.appendBatches(3)[2].flipData(0)
 	f.torn("the payload of the newest batch was torn", 2)
+
+	f = newLogFiles(wal.SyncGroup)
+	b := f.appendBatches(3)[2]
+	b.flipData(0)
+	b.change(func(c []byte) { c[headerCRCOffset] ^= 1 })
+	f.torn("the header and the payload of the newest batch were torn", 2)
 }
 
 func reorderedWrites() {
@@ -125,9 +131,24 @@ func lostBatch() {
 	}
 }
 
-func damagedHeader() {
+func damagedHeaderAndPayload() {
 	f := newLogFiles(wal.SyncGroup)
 	b := f.appendBatches(3)[1]
+	b.flipData(0)
+	b.change(func(c []byte) { c[headerCRCOffset] ^= 1 })
+	const situation = "bits flipped in the header and the payload of the synced batch with entry 2"
+	b.requireLocated(situation, f.repairable(situation, 2), b.offset)
+}
+
+func damagedHeader() {
+	for position := range 3 {
+		damagedHeaderAt(position)
+	}
+}
+
+func damagedHeaderAt(position int) {
+	f := newLogFiles(wal.SyncGroup)
+	b := f.appendBatches(3)[position]
 	b.change(func(c []byte) { c[headerCRCOffset] ^= 1 })
 	const situation = "a batch has a damaged header, but an intact trailer and payload"
 	b.requireProblem(situation)

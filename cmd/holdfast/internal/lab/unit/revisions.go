@@ -95,6 +95,7 @@ func transactions() {
 	forbid(s.Revision() != 2, "a transaction with two puts took the store from revision 1 to %d instead of 2, so its writes are not visible together", s.Revision())
 	forbid(result.Ops[0].Range.Revision != 1, "a read before a transaction's first write reported a revision that did not exist yet")
 	forbid(len(result.Ops[2].Range.KVs) == 0, "a read in a transaction missed the transaction's own write")
+	forbid(result.Ops[3].Put.Revision != 2, "the second put of a transaction did not return the transaction's revision, so clients order their writes wrongly")
 	s.delete("absent")
 	forbid(s.Revision() != 2, "a delete of an absent key created a revision, so clients see a change that never happened")
 }

@@ -123,3 +123,67 @@ func ignoredElection() {
 	forbid(o.granted(2), "a member that had just started voted although ignoresElections gave a reason, so a member with an outdated disk can help to elect a leader that lacks committed entries")
 	o.requireRefusal(2, 0, raft.ReasonStarted)
 }
+
+// voterStates prepare a member with the last entry 1@1 for a request of member 2.
+var voterStates = []struct {
+	who     string
+	prepare func(*member)
+}{
+	{"a follower that had not voted", func(*member) {}},
+	{"a follower that had voted for the candidate", func(m *member) { m.ask(2, entryID(1, 1)) }},
+	{"a follower that had voted for a rival", func(m *member) { m.ask(3, entryID(1, 1)) }},
+	{"a follower of another leader", func(m *member) { m.receive(raft.Message{Type: raft.Heartbeat, From: 3}) }},
+	{"a follower that had elected the candidate", func(m *member) {
+		m.ask(2, entryID(1, 1))
+		m.receive(raft.Message{Type: raft.Heartbeat, From: 2})
+	}},
+	{"a pre-candidate", func(m *member) { m.Campaign() }},
+	{"a candidate", func(m *member) { m.Campaign(); m.winPreVote() }},
+}
+
+// everyVoter returns a case for each state of the voter, with and without Transfer and an up-to-date log.
+func everyVoter() (cases []func()) {
+	for _, state := range voterStates {
+		for _, transfer := range []bool{false, true} {
+			for _, logEnd := range []raft.EntryID{entryID(1, 1), {}} {
+				cases = append(cases, func() {
+					m := setup{terms: []raft.Term{1}}.follower()
+					state.prepare(m)
+					m.judgeVote(state.who, raft.Message{Type: raft.RequestVote, From: 2, LogEnd: logEnd, Transfer: transfer})
+				})
+			}
+		}
+	}
+	return cases
+}
+
+func (m *member) judgeVote(who string, request raft.Message) {
+	m.tick(1)
+	vote, outdated := m.Status().Vote, request.LogEnd.Index < m.last()
+	spent, over := vote != 0 && vote != 2, m.Leader() != 0 && (vote != 2 || !request.Transfer)
+	if vote == 2 && outdated {
+		return // a candidate's log doesn't shrink during its term
+	}
+	if who += " received a request"; request.Transfer {
+		who += " with Transfer"
+	}
+	o := m.receive(request)
+	forbid(spent && o.granted(2) || vote != 0 && m.Status().Vote != vote, "%s and changed its vote, so the term can have two leaders", who)
+	forbid(outdated && o.granted(2), "%s and voted for an outdated log, so a leader can lack committed entries", who)
+	if spent || outdated || over {
+		response, _ := o.sentTo(2, raft.RequestVoteReply)
+		require(response.Reject, "%s that it must refuse and sent no refusal, so the candidate can't learn the state of the election", who)
+		require(m.elapsed() > 0, "%s, refused it and reset its election timer, so a candidate that can't win can keep this member from campaigning", who)
+		return
+	}
+	require(o.granted(2), "%s that it must grant and did not, so the cluster can stay without a leader", who)
+	require(m.elapsed() == 0, "%s and granted it without resetting its election timer, and so competes with its own candidate", who)
+	require(o.reported(raft.EventVoteGranted, raft.ReasonNone, 2, request.LogEnd.Index), "%s and granted it"+unreported, who)
+}
+
+func repeatedBeforeDisk() {
+	m := setup{}.follower()
+	m.slowDisk = true
+	m.grants(2)
+	forbid(m.grants(2), "a member granted a repeated request before its vote was on disk, so it can vote again in the same term after a crash")
+}
