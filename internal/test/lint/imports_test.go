@@ -177,7 +177,7 @@ var rules = map[string]rule{
 	"internal/test/kubernetes":                {nil, "only tests, from outside"},
 	"internal/pki/testca":                     {[]string{"internal/pki"}, "makes certificates for members, whatever they are"},
 	"cmd/holdfast/internal/torture":           {[]string{"mvcc", "server/interchange", "internal/platform", "internal/look", "internal/proc", "internal/faultnet", "internal/pki/testca", "internal/pki", "linearizability", etcdAPI, etcdClient, grpc, xsys}, "sees the server from outside only, so that it can judge any; it reads only exported snapshots with the server's code"},
-	"internal/test/diskfaults":                {[]string{"internal/proc", "internal/disk", "internal/test/campaign", "wal", etcdClient, zap}, "sees servers from outside; it reads a log only to find the place to damage"},
+	"internal/test/diskfaults":                {[]string{"internal/proc", "internal/disk", "internal/test/campaign", "wal", etcdClient, etcdAPI, zap}, "sees servers from outside; it reads a log only to find the place to damage"},
 	"internal/test/campaign":                  {nil, "runs trials of any kind"},
 	"internal/test/procedures":                {[]string{"internal/proc", "internal/faultnet", "internal/pki/testca", "internal/test/campaign", etcdAPI, etcdClient, zap}, "sees both servers from outside only, so that it can't excuse one"},
 	"internal/test/differential": {[]string{"internal/proc", "server/api/v3lockpb", "server/api/v3electionpb", etcdAPI, grpc, protobuf},
