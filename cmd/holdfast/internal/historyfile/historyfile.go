@@ -91,7 +91,11 @@ var (
 
 func recognize(text string) (Format, error) {
 	body := strings.TrimSpace(text)
-	first, _, _ := strings.Cut(body, "\n")
+	first, rest, _ := strings.Cut(body, "\n")
+	for commentStart.MatchString(first) && rest != "" {
+		body = strings.TrimSpace(rest)
+		first, rest, _ = strings.Cut(body, "\n")
+	}
 	switch {
 	case body == "":
 		return "", errors.New("the input is empty")
@@ -104,7 +108,7 @@ func recognize(text string) (Format, error) {
 	case looksLikeLog(first):
 		return Jepsen, nil
 	}
-	line := 1 + strings.Count(text[:strings.Index(text, first)], "\n")
+	line := 1 + strings.Count(text[:strings.LastIndex(text, body)], "\n")
 	return "", fmt.Errorf(`line %d: unrecognized format: %s; expected the NDJSON header %s, or Jepsen's history.edn, JSON or log`,
 		line, excerpt(first), header)
 }

@@ -170,6 +170,23 @@ func TestMalformedInput(t *testing.T) {
 	}
 }
 
+func TestCommentIsNoError(t *testing.T) {
+	for suffix, isError := range map[string]bool{"": false, "; why?": false, "# why?": false, "// why?": false, ":refused ; why?": true, "#error{}": true} {
+		file := parse(t, lines("; title|# more||0 :invoke :write 1 # first|; 0 :fail :write 1|0 :ok :write 1 ; done|1 :invoke :cas [1 2]|1 :fail :cas [1 2] "+suffix+"|"))
+		strict := file.WithMismatches()
+		if (strict == nil) != isError || strict != nil && check(strict) != lin.Violated {
+			t.Errorf("%q: want an error: %v, and otherwise a violation in the strict reading", suffix, isError)
+		}
+	}
+}
+
+func TestMissingKeyIsNoted(t *testing.T) {
+	file := parse(t, lines("0 :invoke :write [1 5]|0 :ok :write [1 5]|1 :invoke :read nil|1 :ok :read nil|"))
+	if len(file.Notes) != 1 || !strings.Contains(file.Notes[0], "line 3 has no key") {
+		t.Errorf("notes: %q", file.Notes)
+	}
+}
+
 func TestEncodings(t *testing.T) {
 	for format, text := range map[Format]string{
 		Jepsen:     "0 :invoke :read nil\r\n0 :ok :read 1\r\n\r\n",

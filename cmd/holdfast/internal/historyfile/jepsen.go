@@ -1,6 +1,7 @@
 package historyfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -26,6 +27,8 @@ type jepsenHistory struct {
 	// sharesLines is set if a line has several events. Otherwise line numbers serve as call and return times.
 	sharesLines bool
 	lines       []int // of each event; until finish, times are positions in this list, from 1
+	keyed       int   // the line of the first invocation that names a register, or 0
+	unkeyed     int   // the line of the first invocation that names none, or 0
 }
 
 type invocation struct {
@@ -65,6 +68,11 @@ func (j *jepsenHistory) invoke(process int, e event) error {
 	case function != "read" && a.to == absent:
 		return errors.New("a register can't be set to nil")
 	}
+	if a.key == register {
+		j.unkeyed = cmp.Or(j.unkeyed, j.line)
+	} else {
+		j.keyed = cmp.Or(j.keyed, j.line)
+	}
 	h := j.History
 	j.open[process] = invocation{len(h.Operations), j.line, function, a}
 	h.Operations = append(h.Operations, lin.Operation{Client: process, Call: int64(len(j.lines)), Return: lin.Never, Request: a.request(function)})
@@ -100,8 +108,11 @@ func (j *jepsenHistory) complete(process int, e event) error {
 	return nil
 }
 
-// finish turns positions into line numbers where possible.
+// finish notes a mix of operations with and without keys, and turns positions into line numbers where possible.
 func (j *jepsenHistory) finish() {
+	if j.keyed > 0 && j.unkeyed > 0 {
+		j.note("the operation on line %d has no key, unlike that on line %d; operations without a key were checked as the separate register %q", j.unkeyed, j.keyed, register)
+	}
 	if j.sharesLines {
 		return
 	}

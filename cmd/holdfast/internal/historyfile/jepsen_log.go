@@ -33,6 +33,8 @@ var (
 	// openEnded matches the events that are valid, but claim something else, if their end is cut off: a read can lose
 	// digits, and a failed :cas its error.
 	openEnded = regexp.MustCompile(`:ok\s+:read\s+[-+]?\d+$|:fail\s+:cas\s+(\[.*\]|nil)\s*$`)
+	// commentStart matches a comment. Clojure prints no space after the # of an error such as #object[...].
+	commentStart = regexp.MustCompile(`^(;|//|#+(\s|$))`)
 	// messageStart matches the first line of any logger's message.
 	messageStart = regexp.MustCompile(`^(\S+\s+){0,3}(TRACE|DEBUG|INFO|WARN|ERROR)\s`)
 )
@@ -79,6 +81,9 @@ func (j *jepsenHistory) mayBeCut(line string) bool {
 // contain an event, because a dropped event could change the verdict. inMessage reports whether the next line may
 // continue a message.
 func (j *jepsenHistory) addLine(line string, continues bool) (inMessage bool, err error) {
+	if commentStart.MatchString(line) {
+		return continues, nil
+	}
 	if bareEvent.MatchString(line) {
 		return false, j.addFields(line)
 	}
@@ -114,12 +119,15 @@ func (j *jepsenHistory) addFields(fields string) error {
 			return nil
 		}
 	}
-	e.failure = strings.Trim(fields[r.offset:], ednSpace)
+	rest := strings.Trim(fields[r.offset:], ednSpace)
+	if !commentStart.MatchString(rest) {
+		e.failure = rest
+	}
 	if err := j.add(e); err != nil {
 		return err
 	}
-	if e.failure != "" && (e.kind.name() == "invoke" || e.kind.name() == "ok" || embeddedEvent.MatchString(e.failure)) {
-		return fmt.Errorf("unexpected %s after the value", excerpt(e.failure))
+	if e.failure != "" && (e.kind.name() == "invoke" || e.kind.name() == "ok") || embeddedEvent.MatchString(rest) {
+		return fmt.Errorf("unexpected %s after the value", excerpt(rest))
 	}
 	return nil
 }
