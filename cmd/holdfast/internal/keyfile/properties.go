@@ -32,7 +32,7 @@ func (r *reader) parseProperties(text string) ([]*yaml.Node, error) {
 		line, text, _ = strings.Cut(text, "\n")
 		entry := strings.TrimLeft(line, propertiesSpace)
 		if entry != "" && (entry[0] == '#' || entry[0] == '!') {
-			if strings.TrimRight(line[1:], propertiesSpace) == "---" && line[0] != comment {
+			if p.separatesDocuments(line, number, comment) {
 				document = nil
 			}
 			comment = entry[0]
@@ -60,6 +60,18 @@ func (r *reader) parseProperties(text string) ([]*yaml.Node, error) {
 	return p.documents, nil
 }
 
+// separatesDocuments reports whether a comment line is Spring Boot's separator. previous is the character that starts
+// the preceding line, if that line is a comment.
+func (p *propertiesParser) separatesDocuments(line string, number int, previous byte) bool {
+	if strings.TrimRight(line[1:], propertiesSpace) != "---" {
+		return false
+	}
+	if line[0] == previous && len(p.documents) > 0 && len(p.Warnings) < KeysMax {
+		p.warn(&yaml.Node{Line: number}, false, "%c--- directly after a comment is also a comment, as in Spring Boot: to separate documents, put an empty line before this line", previous)
+	}
+	return line[0] != previous
+}
+
 const propertiesSpace = " \t\f"
 
 var (
@@ -69,8 +81,10 @@ var (
 	// needlessEscape finds a backslash that Java drops. Before a quote or a slash, the author expects that.
 	needlessEscape = regexp.MustCompile(`^(?:[^\\]|\\.)*?(\\[^tnrfu\\:=#!\s"'/])`)
 	propertyStart  = regexp.MustCompile(`^[\pL_][\pL\pN_./\[\]-]* *(=|: )`)
-	// listBreak matches the end of a line that is continued on purpose.
-	listBreak = regexp.MustCompile(`([\s,;&?=]|\\n)\\$`)
+	// assignmentBreak matches the end of a line that text such as "a=1" can continue.
+	assignmentBreak = regexp.MustCompile(`([&?=]|\\n)\\$`)
+	// listBreak matches the end of a line that such text can continue if the value is a list of assignments.
+	listBreak = regexp.MustCompile(`[\s,;]\\$`)
 )
 
 func endsInBackslash(line string) bool { return (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1 }
@@ -80,18 +94,23 @@ func startsIndented(text string) bool {
 }
 
 // joinContinued appends the lines that follow an odd number of backslashes, and counts them in number. It warns of an
-// appended line that looks like an entry, and is indented no further than the first line.
+// appended line that looks like an entry, and is indented no further than the first line, unless the value appears to
+// be an unindented list of assignments.
 func (p *propertiesParser) joinContinued(line, rest string, indent int, number *int) (entry, after string) {
 	var b strings.Builder
+	equalSigns, wasIndented := 0, false // in the lines so far
 	for endsInBackslash(line) {
 		b.WriteString(line[:len(line)-1])
+		equalSigns += strings.Count(line, "=")
+		intended := !wasIndented && (assignmentBreak.MatchString(line) || equalSigns > 1 && listBreak.MatchString(line))
 		var next string
 		next, rest, _ = strings.Cut(rest, "\n")
-		continued := line
 		line = strings.TrimLeft(next, propertiesSpace)
-		if len(next)-len(line) <= indent && len(p.Warnings) < KeysMax && propertyStart.MatchString(line) && !listBreak.MatchString(continued) {
+		indented := len(next)-len(line) > indent
+		wasIndented = wasIndented || indented
+		if !indented && !intended && len(p.Warnings) < KeysMax && propertyStart.MatchString(line) {
 			p.warn(&yaml.Node{Line: *number}, true,
-				`the backslash at the end joins line %d to this value, as in Java: write a backslash as \\, or indent a line that continues the value`, *number+1)
+				`the backslash at the end joins line %d to this value, as in Java: remove the backslash, write it as \\, or indent a line that continues the value`, *number+1)
 		}
 		*number++
 	}

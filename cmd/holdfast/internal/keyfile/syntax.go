@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -96,18 +97,21 @@ func isStructured(text string) bool {
 	return exportStart.MatchString(text) || json.Valid([]byte(text)) && strings.Contains(text, ":")
 }
 
-// formatOf returns the format that a file's name implies, or Auto.
+// formatOf returns the format that a file's name implies, or Auto. The last known extension decides, so that
+// ".env.local" and "app.properties.bak" are recognized.
 func formatOf(name string) Format {
-	name = strings.ToLower(filepath.Base(name))
-	switch extension := filepath.Ext(name); {
-	case extension == ".properties":
-		return Properties
-	case extension == ".toml":
-		return TOML
-	case extension == ".json" || extension == ".yaml" || extension == ".yml":
-		return Auto
-	case extension == ".env" || strings.HasPrefix(name, ".env."):
-		return Env
+	extensions := strings.Split(strings.ToLower(filepath.Base(name)), ".")[1:]
+	for _, extension := range slices.Backward(extensions) {
+		switch extension {
+		case "properties":
+			return Properties
+		case "toml":
+			return TOML
+		case "env":
+			return Env
+		case "json", "yaml", "yml":
+			return Auto
+		}
 	}
 	return Auto
 }

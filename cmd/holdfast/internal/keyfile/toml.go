@@ -163,7 +163,11 @@ func (p *tomlParser) value(n *yaml.Node, v *unstable.Node, depth int) (err error
 			return errorAtOffset(p.text, int(v.Raw.Offset), "invalid TOML: %s is not a valid number or date; correct it, or put it in quotes", shown(n.Value))
 		}
 		if v.Kind == unstable.String {
-			p.checkClosingQuotes(n, p.syntax.Raw(v.Raw))
+			source := p.syntax.Raw(v.Raw)
+			if source[0] == '\'' { // a literal string has no escapes
+				n.Style = yaml.SingleQuotedStyle
+			}
+			p.checkClosingQuotes(n, source)
 		}
 	}
 	return err

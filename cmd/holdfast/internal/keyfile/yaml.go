@@ -162,6 +162,8 @@ func locateYAML(text string, failure error) error {
 		cause = "invalid YAML: " + addSpace
 	case assignment.MatchString(lines[line]):
 		cause += "; " + otherFormats
+	case indicatorValue.MatchString(lines[line]):
+		cause += "; if the value is text, put it in single quotes"
 	}
 	return &Error{Line: line + 1, Cause: cause}
 }
@@ -171,6 +173,9 @@ func isUnspaced(line string) bool {
 }
 
 var assignment = regexp.MustCompile(`^(export )?[\w.-]+ *=`)
+
+// indicatorValue matches an entry whose unquoted value starts with a character that has a meaning in YAML.
+var indicatorValue = regexp.MustCompile("(^ *-|:) +[@*%`\\[{]")
 
 // misplacedSpace matches a no-break space where YAML needs a space. Text that is copied from a web page has them, and
 // YAML would read "name: value" as a single scalar.

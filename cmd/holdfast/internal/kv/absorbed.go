@@ -1,7 +1,9 @@
 package kv
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,6 +18,9 @@ type remnants struct {
 	names map[string]string // each name in the path of a deleted key, to that key
 	words map[clue]string   // to the key that the word comes from
 	moved map[string]bool   // the replaced and deleted values, which can move to another key intact
+	// leaves maps the last name of a deleted key to that key. A lost separator or line break leaves such a name without
+	// a word boundary.
+	leaves map[string]string
 }
 
 // clue is a word in a value, with the context that makes it unlikely to be a coincidence. One context is set.
@@ -26,7 +31,14 @@ type clue struct {
 	next    string // this word follows
 }
 
-var wordPattern = regexp.MustCompile(`[\pL\pN_]+(?:[.-][\pL\pN_]+)*`)
+var (
+	wordPattern = regexp.MustCompile(`[\pL\pN_]+(?:[.-][\pL\pN_]+)*`)
+	// assignedWord matches a word before the separator of an entry.
+	assignedWord = regexp.MustCompile(`(` + wordPattern.String() + `)(?: *=|:)`)
+)
+
+// The lengths of the names that are sought inside a word. Shorter names would match by coincidence.
+const joinedNameMin, joinedNameMax = 3, 128
 
 func isIndex(name string) bool { return strings.Trim(name, "0123456789") == "" }
 
@@ -55,9 +67,9 @@ func (t target) absorbed(changes []keyspace.Change) (list []string) {
 		if !ok || len(list) == warningsMax {
 			continue
 		}
-		part, lost := "name", r.inName(c)
+		part, lost := "name", cmp.Or(r.inName(c), r.joinedToName(c))
 		if lost == "" {
-			part, lost = "value", r.inValue(c)
+			part, lost = "value", cmp.Or(r.inValue(c), r.joinedToValue(c))
 		}
 		if lost != "" {
 			list = append(list, fmt.Sprintf("line %d: the entry for %s seems to have become a part of the %s of %s: check the punctuation and the indentation",
@@ -68,10 +80,13 @@ func (t target) absorbed(changes []keyspace.Change) (list []string) {
 }
 
 func (t target) remnantsOf(changes []keyspace.Change) remnants {
-	r, shortened := remnants{t, map[string]string{}, map[clue]string{}, map[string]bool{}}, map[string]bool{}
+	r, shortened := remnants{t, map[string]string{}, map[clue]string{}, map[string]bool{}, map[string]string{}}, map[string]bool{}
 	for _, key := range deletions(changes) {
 		path := t.path(key)
 		shortened[sectionOf(path[:len(path)-1])] = true
+		if leaf := path[len(path)-1]; !isIndex(leaf) {
+			r.leaves[leaf] = key
+		}
 		for i, name := range path {
 			if !isIndex(name) {
 				r.names[name], r.words[clue{word: name, section: sectionOf(path[:i])}] = key, key
@@ -126,4 +141,51 @@ func (r remnants) inValue(c keyspace.Change) string {
 		}
 	}
 	return ""
+}
+
+// joinedToName returns a deleted key whose name begins the name of an added key without a value, as in "port8080", or "".
+func (r remnants) joinedToName(c keyspace.Change) string {
+	if c.Old != nil || c.New.Value != "" {
+		return ""
+	}
+	path := r.path(c.Key)
+	name := path[len(path)-1]
+	for n := min(len(name)-1, joinedNameMax); n >= joinedNameMin; n-- {
+		if key := r.leaves[name[:n]]; key != "" {
+			return key
+		}
+	}
+	return ""
+}
+
+// joinedToValue returns a deleted key that a written value newly assigns, as in "db1PORT=5432", or "".
+func (r remnants) joinedToValue(c keyspace.Change) string {
+	if r.moved[c.New.Value] {
+		return ""
+	}
+	var before map[string]bool
+	if c.Old != nil {
+		before = r.assignedIn(c.Old.Value)
+	}
+	for _, key := range slices.Sorted(maps.Keys(r.assignedIn(c.New.Value))) {
+		if !before[key] {
+			return key
+		}
+	}
+	return ""
+}
+
+// assignedIn returns the deleted keys whose names precede a separator in text.
+func (r remnants) assignedIn(text string) map[string]bool {
+	keys := map[string]bool{}
+	for _, match := range assignedWord.FindAllStringSubmatch(text, -1) {
+		word := match[1]
+		for n := min(len(word), joinedNameMax); n >= joinedNameMin; n-- {
+			if key := r.leaves[word[len(word)-n:]]; key != "" {
+				keys[key] = true
+				break
+			}
+		}
+	}
+	return keys
 }
