@@ -249,6 +249,21 @@ func (a *Archive) missingEnd(h *History) string {
 	return filepath.Join(a.Dir, missingBetween(end, next))
 }
 
+// Suspicions describes the files that are missing unless they were deleted on purpose. Such a file is not Damage,
+// because an intact archive can look the same.
+func (a *Archive) Suspicions() (list []string) {
+	for _, h := range a.Histories {
+		if first := slices.IndexFunc(h.files, (*file).isBase); first > 0 {
+			list = append(list, fmt.Sprintf("%s or an earlier base is missing, so the changes up to revision %d are not restorable. Copy the archive again, unless --keep-for is deleting those changes",
+				filepath.Join(a.Dir, h.files[0].ID.name(baseExt)), h.files[first-1].To.Revision))
+		}
+		if missing := a.missingEnd(h); missing != "" {
+			list = append(list, fmt.Sprintf("%s is missing, unless a later history was deleted: the follower stored more changes of history %s. Copy the archive again", missing, h.ID))
+		}
+	}
+	return list
+}
+
 // endIsRestorable reports whether the last span reaches the end of the history's last file.
 func (h *History) endIsRestorable() bool {
 	f := last(h.files)

@@ -27,6 +27,8 @@ type Restored struct {
 	View *state.View
 	// Warnings say how the state may differ from the state that the user expects.
 	Warnings []string
+	// MayBeEarly is set if changes before the target's time may be absent, because the follower was not running then.
+	MayBeEarly bool
 }
 
 // Restore replays the archive up to the target. If a base is damaged, Restore begins at an earlier base.
@@ -82,6 +84,7 @@ func (a *Archive) restoreIn(span *Span, t Target) (*Restored, error) {
 	r.stopBefore = func(b *batch) bool {
 		later := t.Time != 0 && b.end.Received > t.Time
 		if later && len(b.entries) > 0 && b.earliest < t.Time && b.interval().late() {
+			out.MayBeEarly = true
 			out.addWarning("the changes after revision %d are left out, because they may be later than %v: their time is only known to be within %v. Find the revision with holdfast archive log",
 				r.state.Revision(), t.Time, b.interval())
 		}
@@ -99,6 +102,7 @@ func (a *Archive) restoreIn(span *Span, t Target) (*Restored, error) {
 		out.addWarning("the follower had not caught up: some changes since %v are missing", span.To.Confirmed)
 	}
 	if t.Time > span.To.Received {
+		out.MayBeEarly = true
 		out.addWarning("the archive is complete only up to %v: any changes from then until %v are missing", span.To.Confirmed, t.Time)
 	}
 	return out, nil

@@ -76,7 +76,8 @@ func (a *Archive) find(t Target) (*Span, error) {
 	if err := a.Err(); err != nil {
 		return nil, fmt.Errorf("cannot restore %v, and %w", t, err)
 	}
-	return nil, fmt.Errorf("the archive doesn't have %v: choose another point.%s", t, a.restorable())
+	causes := strings.Join(slices.Concat([]string{""}, a.Gaps(Filter{History: t.History}), a.Suspicions()), "\n")
+	return nil, fmt.Errorf("the archive doesn't have %v: choose another point.%s%s", t, a.restorable(), causes)
 }
 
 // spanOf returns the span that has the target, or nil. Only replay can tell whether an open-ended span has a revision
@@ -102,22 +103,28 @@ func (h *History) passed(revision int64) bool {
 	return revision != 0 && h.files[0].From.Revision <= revision && revision <= h.revisionMax()
 }
 
-// checkSupersedes returns an error if the newest history may be an accident, such as a member that started without its
-// data. A deliberate restore or recovery continues above the earlier revisions.
+// restoredRevisionMin is a lower bound of the revision of a restored or recovered cluster (server/revision.go).
+const restoredRevisionMin = 1e9
+
+// checkSupersedes returns an error if the newest history may be an accident, such as a member that started on an empty
+// or older disk. A deliberate restore or recovery has a new lineage, and jumps above the earlier revisions.
 func (a *Archive) checkSupersedes(histories []*History) error {
 	newest := last(histories)
-	begin := newest.Spans[0].From.Revision
-	var higher []string
+	begin := newest.Spans[0].From
+	var rivals []string
 	for _, h := range slices.Backward(histories[:len(histories)-1]) {
-		if begin < h.revisionMax() {
-			higher = append(higher, fmt.Sprintf("history %s had reached revision %d", h.ID, h.revisionMax()))
+		sameLineage := begin.Lineage == h.files[0].From.Lineage
+		restored := !sameLineage && begin.Revision >= restoredRevisionMin
+		endUnreadable := sameLineage && last(h.files).From.Index == 0 // the follower had to begin a new history
+		if begin.Revision < h.revisionMax() || !restored && !endUnreadable {
+			rivals = append(rivals, fmt.Sprintf("history %s had reached revision %d", h.ID, h.revisionMax()))
 		}
 	}
-	if higher == nil {
+	if rivals == nil {
 		return nil
 	}
-	return fmt.Errorf("the newest history, %s, begins at revision %d, but %s, so the cluster may have started without its data: choose one with --history.%s",
-		newest.ID, begin, strings.Join(higher, ", and before it "), a.restorable())
+	return fmt.Errorf("the newest history, %s, begins at revision %d and not with a restore, but %s, so the cluster may have started without its data: choose one with --history.%s",
+		newest.ID, begin.Revision, strings.Join(rivals, ", and before it "), a.restorable())
 }
 
 // filesFrom returns the span's files from the newest base that usable accepts, or else from the first base.

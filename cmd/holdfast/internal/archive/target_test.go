@@ -64,4 +64,25 @@ func TestMissingEndOfAnEarlierHistoryIsReported(t *testing.T) {
 	g.write(last(h.files).name(), nil)
 	r := g.restores(g.open(), Target{History: h.ID}, first, 2)
 	g.contains(fmt.Sprint(r.Warnings), last(h.files).name()+" is missing")
+	g.contains(fmt.Sprint(g.open().Suspicions()), last(h.files).name()+" is missing")
+}
+
+func TestEmptyStartThatHasPassedTheEarlierRevision(t *testing.T) {
+	g := startRig(t)
+	g.segment("a")
+	g.cluster = newCluster(2)
+	g.put("x", "y", "z")
+	g.sync()
+	g.wantSpans("1-2 4-4")
+	g.refuses(Target{}, "may have started without its data")
+}
+
+func TestMissingFirstBaseIsReported(t *testing.T) {
+	g, names := twoBases(t)
+	if list := g.open().Suspicions(); list != nil {
+		t.Errorf("a complete archive: %q", list)
+	}
+	g.write(names[0], nil)
+	g.contains(fmt.Sprint(g.open().Suspicions()), names[0]+" or an earlier base is missing", "up to revision 4")
+	g.refuses(Target{Revision: 2}, names[0]+" or an earlier base is missing")
 }

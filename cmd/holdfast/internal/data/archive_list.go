@@ -32,6 +32,8 @@ type archiveListing struct {
 	Spans  []listedSpan `json:"spans"`
 	Gaps   []string     `json:"gaps"`
 	Damage []string     `json:"damage"`
+	// Warnings name the files that are probably missing.
+	Warnings []string `json:"warnings"`
 }
 
 type listedSpan struct {
@@ -49,7 +51,7 @@ type listedSpan struct {
 }
 
 func listingOf(a *archive.Archive) archiveListing {
-	l := archiveListing{[]listedSpan{}, append([]string{}, a.Gaps(archive.Filter{})...), append([]string{}, a.Damage()...)}
+	l := archiveListing{[]listedSpan{}, append([]string{}, a.Gaps(archive.Filter{})...), append([]string{}, a.Damage()...), append([]string{}, a.Suspicions()...)}
 	var previous *archive.Span
 	for _, s := range a.Spans() {
 		bases, bytes := s.Size()
@@ -74,6 +76,9 @@ func (l *archiveListing) table() string {
 	table.Flush()
 	for _, gap := range l.Gaps {
 		fmt.Fprintln(&b, gap)
+	}
+	for _, warning := range l.Warnings {
+		fmt.Fprintln(&b, "warning:", warning)
 	}
 	return b.String()
 }

@@ -122,6 +122,13 @@ func TestLostMemberComesBackFromItsArchive(t *testing.T) {
 	if keys := must(f.Client().TimeToLive(t.Context(), lease, clientv3.WithAttachedKeys())).Keys; len(keys) != 1 {
 		t.Errorf("the lease has the keys %q", keys)
 	}
+	poll.Within(t, time.Minute, func() error { // a restored cluster supersedes the earlier histories
+		restored, err := must(archive.Open(disk.ReadOnly{}, f.dir)).Restore(archive.Target{})
+		if err == nil && restored.View.KV.Keys() != 2 {
+			t.Errorf("the end is %v, with %d keys", restored.Point, restored.View.KV.Keys())
+		}
+		return err
+	})
 	f.stop()
 	for _, path := range append(must(filepath.Glob(filepath.Join(f.dir, "*"))), f.dir) {
 		if mode := must(os.Stat(path)).Mode(); mode&0o077 != 0 && runtime.GOOS != "windows" {
@@ -254,6 +261,26 @@ func TestKVCommandsReachPastCompaction(t *testing.T) {
 	expectKV(t, "kv rollback /app/ --prefix --to-time "+before.String()+from, 0, "2 additions", "by alice")
 	expectRun(t, "get /app/host"+alice, 0, "db1")
 	expectKV(t, "kv rollback /app/host --to 3 --archive "+f.dir+" --endpoints "+servertest.Start(t, 1).Addr(0), cli.ExitNo, "never followed")
+}
+
+func TestRollbackRefusesATimeAtWhichNoFollowerRan(t *testing.T) {
+	f := startFollowed(t, 1)
+	f.follow()
+	f.await("1-1")
+	f.stop()
+	f.put(0, "/app/good", "v")
+	poll.Within(t, time.Minute, func() error { // the follower dates a change by an interval only if that exceeds a second
+		if end := f.await("1-1")[0].To.Received; archive.TimeOf(time.Now())-end <= 1000 {
+			return fmt.Errorf("the archive ends at %v", end)
+		}
+		return nil
+	})
+	rollback := "kv rollback /app/ --prefix --to-time " + archive.TimeOf(time.Now()).String() + " --archive " + f.dir + " --endpoints " + f.Addr(0)
+	expectKV(t, rollback, cli.ExitNo, "pass --to 1 or a later revision")
+	f.follow()
+	f.await("1-2")
+	expectKV(t, rollback, cli.ExitNo, "pass --to 1 or a later revision")
+	expectRun(t, "get /app/good --endpoints "+f.Addr(0), 0, "v")
 }
 
 func TestLogColumnsFitTheRevisionsOfARestoredCluster(t *testing.T) {

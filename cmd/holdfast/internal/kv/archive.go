@@ -38,12 +38,16 @@ func (f *archiveFlags) open(cmd *cobra.Command) (err error) {
 	return nil
 }
 
-// read returns the keys of a scope at a target.
-func (f *archiveFlags) read(scope keyspace.Scope, t archive.Target) (entries []keyspace.Entry, at archive.Point, err error) {
+// read returns the keys of a scope at a target. If exact is set, read refuses a time whose revision is unknown.
+func (f *archiveFlags) read(scope keyspace.Scope, t archive.Target, exact bool) (entries []keyspace.Entry, at archive.Point, err error) {
 	t.History = f.history
 	restored, err := f.Restore(t)
 	if err != nil {
 		return nil, at, err
+	}
+	if exact && restored.MayBeEarly {
+		return nil, at, fmt.Errorf("the archive doesn't show which revision was current at %v, so the rollback could also undo earlier changes: find the revision with holdfast archive log, and pass --to %d or a later revision",
+			t.Time, restored.Revision)
 	}
 	key, end := scope.Bounds()
 	found, err := restored.View.KV.Range(&mvcc.RangeRequest{Key: []byte(key), End: []byte(end)})

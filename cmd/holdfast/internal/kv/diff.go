@@ -86,7 +86,7 @@ func (d *diff) run(cmd *cobra.Command, args []string) (err error) {
 
 // compareArchived prints the changes since a point of the archive, and returns the two revisions.
 func (d *diff) compareArchived(cmd *cobra.Command, scope keyspace.Scope) (from, to int64, err error) {
-	before, start, err := d.archive.read(scope, d.from)
+	before, start, err := d.archive.read(scope, d.from, false)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -100,7 +100,7 @@ func (d *diff) compareArchived(cmd *cobra.Command, scope keyspace.Scope) (from, 
 		})
 		return start.Revision, to, err
 	}
-	after, end, err := d.archive.read(scope, d.to)
+	after, end, err := d.archive.read(scope, d.to, false)
 	if err == nil {
 		d.authors, err = d.archive.authors(scope, start, end)
 	}

@@ -55,7 +55,7 @@ func (f *changeFlags) rollBack(cmd *cobra.Command, scope keyspace.Scope, to arch
 		return s.PlanRollback(ctx, scope, to.Revision, 0, f.leased)
 	}
 	if past.Reader != nil {
-		entries, point, err := past.read(scope, to)
+		entries, point, err := past.read(scope, to, true)
 		if err != nil {
 			return err
 		}
