@@ -16,6 +16,8 @@ MIXED  = ./mvcc ./wal
 CONCURRENT = ^Test(ViewsBesideWriter|OpenReadsAhead)$$
 PLAIN  = $(filter-out $(FRESH),$(call packages,$(MIXED) ./cmd/... ./bench ./bench/figures ./bench/zookeeper ./bench/internal/compare ./bench/internal/bound ./raft/... ./server/replica ./internal/recovery ./internal/model/... ./internal/proc))
 RACE   = $(filter-out $(FRESH) $(SIM) $(PLAIN),$(call packages,./...))
+# By default the race detector maps the shadow memory of each large allocation again, which costs a page fault per page.
+RACE_OPTIONS = atexit_sleep_ms=0 clear_shadow_mmap_threshold=1073741824
 # make test-quick runs the QUICK packages without the SLOW tests.
 QUICK  = $(filter-out $(FRESH) ./server,$(call packages,./...))
 SLOW   = ^Test(Seeds|EveryCrashPoint|ScenarioCauses|SameSeedSameHash|RecordedScript.*|DamageIsNoticed|Enumerated)$$
@@ -104,8 +106,8 @@ test-simulator: test-grpc-go
 	nice -n 7 $(GO) test -C sim/consensus/etcdraft -vet=off .
 
 test-others:
-	GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -timeout 20m -race $(RACE)
-	GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race -run '$(CONCURRENT)' $(MIXED)
+	GORACE='$(RACE_OPTIONS)' $(GO) test -vet=off -timeout 20m -race $(RACE)
+	GORACE='$(RACE_OPTIONS)' $(GO) test -vet=off -race -run '$(CONCURRENT)' $(MIXED)
 	$(GO) test -vet=off $(PLAIN)
 	$(GO) test -C internal/test/conformance .
 	$(GO) test -vet=off -timeout 20m -count=1 -p 3 $(FRESH)

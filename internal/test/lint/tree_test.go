@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -29,8 +30,17 @@ type comment struct {
 
 var word = regexp.MustCompile(`\w+`)
 
+// readTree returns the project's tree, which all tests share.
 func readTree(t *testing.T) *tree {
 	t.Helper()
+	p, err := parsedTree()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+var parsedTree = sync.OnceValues(func() (*tree, error) {
 	p := &tree{declared: map[string]map[string]bool{}, used: map[string]bool{}, comments: map[string][]comment{}}
 	root := "../../.."
 	err := filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
@@ -58,11 +68,8 @@ func readTree(t *testing.T) *tree {
 		}
 		return p.addGo(name, text)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return p
-}
+	return p, err
+})
 
 func (p *tree) addGo(name string, text []byte) error {
 	files := token.NewFileSet()
@@ -134,7 +141,12 @@ func receiver(expr ast.Expr) string {
 func (p *tree) find(folder, name string) []string {
 	name = strings.TrimSuffix(strings.TrimPrefix(name, "./"), "/")
 	var found, ends []string
+	base := path.Base(name)
+	literal := !strings.ContainsAny(base, `*?[\`) && base != "." && base != ".."
 	for _, file := range p.files {
+		if literal && !strings.Contains(file, base) { // most files; matching is slow
+			continue
+		}
 		for part := file; part != "."; part = path.Dir(part) { // the file and the folders that it is in
 			if fits(path.Join(folder, name), part) || fits(name, part) {
 				found = append(found, file)
