@@ -34,8 +34,10 @@ import "embed"
 //go:embed cmd/holdfast/internal/lab/unit/member.go
 //go:embed cmd/holdfast/internal/lab/unit/quorum.go
 //go:embed cmd/holdfast/internal/lab/unit/read_quorums.go
+//go:embed cmd/holdfast/internal/lab/unit/read_stream.go
 //go:embed cmd/holdfast/internal/lab/unit/reads.go
 //go:embed cmd/holdfast/internal/lab/unit/recovery.go
+//go:embed cmd/holdfast/internal/lab/unit/recovery_layouts.go
 //go:embed cmd/holdfast/internal/lab/unit/revisions.go
 //go:embed cmd/holdfast/internal/lab/unit/unit.go
 //go:embed cmd/holdfast/internal/lab/unit/vote.go

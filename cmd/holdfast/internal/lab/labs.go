@@ -101,14 +101,14 @@ var Labs = []*Lab{
 		Name: "reads", Topic: "reads", Level: 4, Title: "Linearizable reads with ReadIndex", Package: "raft",
 		Functions: []string{"Node.readsWaiting", "Node.startReadRound", "Node.confirmedRound", "Node.confirmReads", "Node.onReadIndex"},
 		scenarios: []string{"single-member", "three-members", "deposed-leader", "deposed-pair", "first-read", "late-leader-read", "late-follower-read", "queued-follower-read", "unreliable-network"},
-		units:     []string{"read-rounds", "read-quorums", "read-shortcuts"},
+		units:     []string{"read-rounds", "read-quorums", "read-streams", "read-shortcuts"},
 		seeds:     clusterSeeds, faults: "paused-leader,network",
 	},
 	{
 		Name: "recovery", Topic: "WAL recovery", Level: 5, Title: "Torn write or corruption", Package: "wal",
 		Functions: []string{"segmentImage.checkBatch", "maxSynced", "replay.replayBatches"},
 		scenarios: []string{"clean-restart", "power-cuts", "torn-batches", "corrupt-payload", "recent-corruption", "corrupt-batches", "truncated-segment", "lost-segment"},
-		units:     []string{"torn-tail", "proven-damage", "proof-limits", "short-files", "invalid-writes"},
+		units:     []string{"torn-tail", "proven-damage", "proof-limits", "every-batch", "short-files", "invalid-writes"},
 		seeds:     clusterSeeds, faults: "crash,bit-rot,lost-write",
 	},
 }

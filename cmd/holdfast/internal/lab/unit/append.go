@@ -111,8 +111,15 @@ func appendedConfiguration() {
 	addLearner(&request.Entries[1], 4)
 	m.receive(request)
 	forbid(m.last() >= 2 && m.ConfigAt().Index != 2, "a follower appended a configuration without adopting it, so it can win an election with a quorum of the old members")
-	o := m.receive(request)
-	require(!slices.ContainsFunc(o.Events, func(e raft.Event) bool { return e.Kind == raft.EventConfigAppended }), "a follower adopted a configuration again after a duplicate request, although its log already had the entry")
+	longer, conflicting := request, request
+	longer.Entries = slices.Concat(request.Entries, entries(3, 1))
+	conflicting.Term, conflicting.Entries = 2, slices.Concat(request.Entries[:2], entries(2, 2))
+	for _, overlapping := range []raft.Message{request, longer, conflicting} {
+		again := slices.ContainsFunc(m.receive(overlapping).Events, func(e raft.Event) bool { return e.Kind == raft.EventConfigAppended })
+		require(!again, "a follower adopted a configuration again although its log already had the entry, so it records one membership change twice")
+	}
+	o := m.receive(appendRequest(2, entryID(3, 2), 3))
+	require(o.reported(raft.EventConfigCommitted, raft.ReasonNone, 0, 2), "a follower did not commit a configuration with advanceCommit, so it never notes that the membership change is complete")
 }
 
 func twoLeaders() {
@@ -129,6 +136,17 @@ func twoLeaders() {
 	forbid(m.last() > 1, "a follower appended the entries of a second leader in one term although heardLeader returned false, so its log mixes two histories")
 }
 
+// exitedLeader sends requests for which heardLeader returns true without recording the sender as the leader.
+func exitedLeader() {
+	for _, prev := range []raft.EntryID{{}, entryID(1, 1), entryID(5, 1)} {
+		m := setup{snapshot: 1}.follower()
+		m.receive(raft.Message{Type: raft.Heartbeat, From: 2})
+		m.PeerClosed(2)
+		_, ok := m.receive(appendRequest(1, prev, 1, 1)).sentTo(2, raft.AppendEntriesReply)
+		require(ok, "a member that believed its leader had exited did not respond to the sender of a request, so a leader that is still alive waits")
+	}
+}
+
 func lazyFollower() {
 	commitOfResponse := func(lazy bool) raft.Index {
 		m := setup{}.follower()
@@ -140,26 +158,30 @@ func lazyFollower() {
 	require(commitOfResponse(false) == 0, "without lazyCommit, an acknowledgement had a commit index, so the leader delays commits for which the follower's clients wait")
 }
 
-// followerState describes a follower with lazyCommit that has received the entries 1@1 to 4@1 and committed index 2.
+// followerState describes a follower with lazyCommit that has received four entries and committed index 2.
 type followerState struct {
 	who                  string
 	slowDisk, overloaded bool
-	leaderLog            []raft.Term
+	log, leaderLog       []raft.Term
 }
 
-// everyRequest returns a case for each state of the follower and each range of the leader's log.
+// everyRequest returns a case for each state of the follower and each range of the leader's log. The leader's commit
+// index is below the follower's, inside the follower's log, or beyond that log.
 func everyRequest() (cases []func()) {
-	longer := []raft.Term{1, 1, 1, 1, 1, 1}
+	short, longer := []raft.Term{1, 1, 1, 1}, []raft.Term{1, 1, 1, 1, 1, 1}
 	for _, s := range []followerState{
-		{who: "a follower", leaderLog: longer},
-		{who: "a follower", leaderLog: []raft.Term{1, 1, 2, 2, 2, 2}},
-		{who: "a follower", leaderLog: []raft.Term{1, 1, 1, 2, 2, 2}},
-		{who: "a follower with a slow disk", slowDisk: true, leaderLog: longer},
-		{who: "an overloaded follower", slowDisk: true, overloaded: true, leaderLog: longer},
+		{who: "a follower", log: short, leaderLog: longer},
+		{who: "a follower", log: short, leaderLog: []raft.Term{1, 1, 2, 2, 2, 2}},
+		{who: "a follower", log: short, leaderLog: []raft.Term{1, 1, 1, 2, 2, 2}},
+		{who: "a follower", log: []raft.Term{1, 1, 3, 3}, leaderLog: []raft.Term{1, 1, 2, 2, 4, 4}},
+		{who: "a follower with a slow disk", slowDisk: true, log: short, leaderLog: longer},
+		{who: "an overloaded follower", slowDisk: true, overloaded: true, log: short, leaderLog: longer},
 	} {
 		for last := range raft.Index(len(s.leaderLog) + 1) {
 			for prev := range last + 1 {
-				cases = append(cases, func() { s.judgeRequest(prev, last) })
+				for _, leaderCommit := range []raft.Index{5, 3, 1} {
+					cases = append(cases, func() { s.judgeRequest(prev, last, leaderCommit) })
+				}
 			}
 		}
 	}
@@ -174,35 +196,49 @@ func (s followerState) follower() *member {
 	}}.follower()
 	m.SetLazyCommit(true)
 	m.slowDisk = s.slowDisk
-	m.receive(appendRequest(1, raft.EntryID{}, 2, 1, 1, 1, 1))
+	m.receive(appendRequest(slices.Max(s.log), raft.EntryID{}, 2, s.log...))
 	require(m.last() == 4 && m.Commit() == 2, "a follower with an empty log did not adopt a request's entries and commit index, so it never catches up")
 	m.tick(1)
 	return m
 }
 
+// shared returns the last index at which the two logs match.
+func (s followerState) shared() (index raft.Index) {
+	for int(index) < len(s.log) && s.log[index] == s.leaderLog[index] {
+		index++
+	}
+	return index
+}
+
 // judgeRequest sends the leader's entries after prev, up to last.
-func (s followerState) judgeRequest(prev, last raft.Index) {
-	const leaderCommit = 5
+func (s followerState) judgeRequest(prev, last, leaderCommit raft.Index) {
 	m, terms := s.follower(), append([]raft.Term{0}, s.leaderLog...)
 	request := appendRequest(slices.Max(terms), entryID(prev, terms[prev]), leaderCommit, s.leaderLog[prev:last]...)
-	situation := fmt.Sprintf("%s had the entries 1@1 to 4@1 and the commit index 2, received the entries after %v up to %v, and", s.who, request.Prev, entryID(last, terms[last]))
+	received := fmt.Sprintf("the entries after %v up to %v", request.Prev, entryID(last, terms[last]))
+	if prev == last {
+		received = fmt.Sprintf("an empty request with the previous entry %v", request.Prev)
+	}
+	situation := fmt.Sprintf("%s had the terms %v and the commit index 2, received %s from a leader with the commit index %d, and", s.who, s.log, received, leaderCommit)
 	drop := s.overloaded && last > max(prev, 2)
-	reject := !drop && (prev > 4 || terms[prev] > 1)
+	reject := !drop && prev > s.shared()
 	commit, match := max(2, min(leaderCommit, last)), max(2, last)
 	if drop || reject {
 		commit, match = 2, 0
 	}
 	o := m.receive(request)
 	response, _ := o.sentTo(2, raft.AppendEntriesReply)
-	forbid(s.slowDisk && o.acknowledged() > leaderCommit, "%s acknowledged entries that were not on disk, so a crash can lose a committed entry", situation)
+	forbid(s.slowDisk && o.acknowledged() > max(2, leaderCommit), "%s acknowledged entries that were not on disk, so a crash can lose a committed entry", situation)
 	for i := raft.Index(1); i <= max(m.Commit(), o.acknowledged()); i++ {
 		term, _ := m.TermAt(i)
 		forbid(i > m.last() || term != terms[i], "%s committed or acknowledged index %d without the leader's entry, so the members apply different entries", situation, i)
 	}
+	forbid(!s.slowDisk && m.last() < s.shared(), "%s removed entries that match the leader's, so a committed entry can be lost", situation)
 	require(!s.slowDisk || o.acknowledged() == 0, "%s acknowledged committed entries that were not on its disk, so after a crash it has less than the leader has recorded", situation)
 	require(m.elapsed() == 0, "%s did not reset its election timer, so it can depose a leader that is alive", situation)
 	require(o.dropped(raft.ReasonOverloaded, 2) == drop, "%s did not apply the memory bound exactly as in step 3, so it drops or processes the wrong requests", situation)
 	require(response.Reject == reject, "%s did not check the previous entry exactly as in step 4, so the leader misjudges its log", situation)
+	rewritten := slices.ContainsFunc(o.Events, func(e raft.Event) bool { return e.Kind == raft.EventTruncated && e.Index <= s.shared() })
+	require(!rewritten, "%s truncated entries that match the leader's, so it must write those entries again", situation)
 	require(m.Commit() == commit, "%s has the commit index %d instead of %d, so it applies entries at the wrong time", situation, m.Commit(), commit)
 	if !s.slowDisk && !reject {
 		require(response.Match == match, "%s did not acknowledge index %d, so the leader can't continue", situation, match)

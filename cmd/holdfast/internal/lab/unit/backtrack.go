@@ -1,6 +1,7 @@
 package unit
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/holdfast-db/holdfast/raft"
@@ -11,6 +12,9 @@ var figure7 = setup{terms: []raft.Term{1, 1, 1, 4, 4, 5, 5, 6, 6, 6}}
 
 // oneAtATime is figure7 with one entry in each request, and two requests in flight.
 var oneAtATime = setup{terms: figure7.terms, configure: func(c *raft.Config) { c.MessageEntriesMax, c.InflightMessagesMax = 1, 2 }}
+
+// compactedFigure7 is figure7 without the entries up to index 5.
+var compactedFigure7 = setup{snapshot: 5, terms: figure7.terms[5:]}
 
 // rejection is a response of member 2.
 func (m *member) rejection(prev raft.Index, hint raft.EntryID) output {
@@ -64,6 +68,32 @@ func rejections() {
 	require(m.progress(2).State == raft.Probe, "a leader did not return to Probe after a rejection in Replicate, so the follower doesn't get the entries that were lost")
 }
 
+// everyHint gives each hint to a leader in Probe, in Replicate and with a compacted log. A late hint can be below the match.
+func everyHint() {
+	for _, leader := range []func() *member{figure7.leader, replicating, compactedFigure7.leader} {
+		for index := raft.Index(1); index <= 10; index++ {
+			for term := raft.Term(1); term <= 6; term++ {
+				leader().judgeHint(entryID(index, term))
+			}
+		}
+	}
+}
+
+func (m *member) judgeHint(hint raft.EntryID) {
+	before, want := m.progress(2), min(hint.Index, 9)
+	for want >= m.FirstIndex() && figure7.terms[want-1] > hint.Term {
+		want--
+	}
+	want = max(want, before.Match)
+	situation := fmt.Sprintf("a leader with the log of Figure 7 from index %d and the match %d received a rejection of index 10 with the hint %v, and", m.FirstIndex(), before.Match, hint)
+	o := m.rejection(10, hint)
+	after := m.progress(2)
+	forbid(after.Match > before.Match, "%s raised the match, so it counts entries that the follower may not have", situation)
+	require(after.Match == before.Match, "%s lowered the match, so it sends acknowledged entries again", situation)
+	require(after.Next == want+1, "%s continued at index %d instead of %d, so the repair takes more round trips or entries than necessary", situation, after.Next, want+1)
+	require(o.reported(raft.EventMatchLost, raft.ReasonRejected, 2, want), "%s processed it"+unreported, situation)
+}
+
 func (m *member) requireStale(prev raft.Index, situation string) {
 	before := m.progress(2)
 	o := m.rejection(prev, entryID(1, 1))
@@ -87,6 +117,8 @@ func staleRejections() {
 func rejectionDuringLoad() {
 	m := setup{terms: figure7.terms, notInMemory: true}.leader()
 	m.rejection(10, entryID(7, 4))
+	repeated := len(m.rejection(10, entryID(7, 4)).Load) + len(m.propose(1).Load)
+	require(repeated == 0, "a stale rejection made a leader abandon the entries that it was loading, so it reads those entries from disk twice")
 	o := m.rejection(5, entryID(3, 1))
 	require(slices.ContainsFunc(o.Load, func(l raft.LoadRequest) bool { return l.From == 4 }),
 		"after a rejection, a leader kept waiting for entries that it was loading for the previous probe, so the repair waits for a useless disk read")
@@ -103,28 +135,45 @@ func pipeline() {
 	o = m.acknowledgement(2, 5)
 	require(len(o.sent(raft.AppendEntries)) > 0, "a leader sent nothing when an acknowledgement made room in the pipeline, so the follower catches up slowly")
 	require(len(o.sent(raft.AppendEntries)) == 1, "a leader restarted a running pipeline after an acknowledgement, so it sends the entries in flight again")
+	require(m.progress(2).Next == 8, "an acknowledgement moved the next index of a running pipeline back, so the leader sends the entries in flight again")
+	m.acknowledgement(2, 4)
+	require(m.progress(2).Match == 5, "a late acknowledgement lowered a follower's match, so the leader forgets copies that count toward a commit")
 }
 
 // sendingSnapshot returns a leader that has compacted up to index 5, and is sending a snapshot to member 2.
 func sendingSnapshot() *member {
-	m := setup{snapshot: 5, terms: figure7.terms[5:]}.leader()
-	require(len(m.rejection(10, entryID(3, 1)).SendSnapshot) == 1, "a leader sent no snapshot to a follower that needs compacted entries, so the follower never catches up")
+	m := compactedFigure7.leader()
+	m.startSnapshot()
 	return m
 }
 
-func acknowledgedSnapshot() {
-	m := sendingSnapshot()
-	o := m.acknowledgement(2, 4)
-	require(m.progress(2).State == raft.SnapshotTransfer && len(o.SendSnapshot) == 0, "a late acknowledgement below the start of the log ended a snapshot transfer, so the leader sends the snapshot twice")
-	m.acknowledgement(2, 5)
-	require(m.progress(2).State == raft.Replicate, "a leader kept waiting for a snapshot although the follower can continue from the log, so the follower gets no entries")
+func (m *member) startSnapshot() {
+	require(len(m.rejection(10, entryID(3, 1)).SendSnapshot) == 1, "a leader sent no snapshot to a follower that needs compacted entries, so the follower never catches up")
+}
 
-	m = sendingSnapshot()
-	m.SnapshotSent(2, entryID(8, 6), true)
-	m.acknowledgement(2, 7)
-	require(m.progress(2).State == raft.SnapshotTransfer, "a late acknowledgement below the delivered snapshot started the pipeline, so the leader sends entries that the snapshot contains")
-	m.acknowledgement(2, 8)
-	require(m.progress(2).State == raft.Replicate, "a leader did not start the pipeline when a follower acknowledged the snapshot, so the follower gets no entries")
+// acknowledgedSnapshot acknowledges each index before and after the delivery of a snapshot. The leader's first index,
+// its first index in memory and its commit index all differ.
+func acknowledgedSnapshot() {
+	s := compactedFigure7
+	s.notInMemory = true
+	for _, delivered := range []raft.Index{0, 8} {
+		for match := raft.Index(4); match <= 10; match++ {
+			m := s.leader()
+			m.acknowledgement(3, m.last())
+			m.startSnapshot()
+			situation := "a leader whose log starts at index 6 was sending a snapshot"
+			if delivered > 0 {
+				m.SnapshotSent(2, entryID(delivered, 6), true)
+				situation = "a leader had delivered a snapshot up to index 8"
+			}
+			o := m.acknowledgement(2, match)
+			if state := m.progress(2).State; match >= max(s.snapshot, delivered) {
+				require(state == raft.Replicate, "%s, and an acknowledgement of index %d did not start the pipeline, so the follower gets no entries", situation, match)
+			} else {
+				require(state == raft.SnapshotTransfer && len(o.SendSnapshot) == 0, "%s, and a late acknowledgement of index %d ended the transfer, so the leader sends the same data twice", situation, match)
+			}
+		}
+	}
 }
 
 func lazyCommit() {
@@ -140,7 +189,9 @@ func lazyCommit() {
 
 func transferTarget() {
 	m := setup{}.establishedLeader()
-	m.propose(2)
+	m.propose(1)
+	m.slowDisk = true // the last entry is only in memory
+	m.propose(1)
 	must(m.Transfer(2))
 	timeoutNow := func(from raft.NodeID, match raft.Index) bool {
 		return len(m.acknowledgement(from, match).sent(raft.TimeoutNow)) > 0

@@ -134,8 +134,9 @@ func savedRequest() {
 
 func voteRequests() {
 	// Members 1 and 2 are a quorum of this joint configuration.
-	members := []raft.Member{{ID: 1, Voter: true, OldVoter: true}, {ID: 2, Voter: true, OldVoter: true}, {ID: 3, Voter: true}, {ID: 4, OldVoter: true}, {ID: 5}}
+	members := []raft.Member{{ID: 1, Voter: true, OldVoter: true}, {ID: 2, Voter: true, OldVoter: true}, {ID: 3}, {ID: 4, Voter: true}, {ID: 5, OldVoter: true}}
 	m := setup{members: members, snapshot: 1, terms: []raft.Term{1, 1}}.follower()
+	m.receive(raft.Message{Type: raft.RequestVote, From: 2, Term: 3}) // the member's term now differs from its last entry's
 	m.Campaign()
 	m.tick(1)
 	o := m.winPreVote()
@@ -148,7 +149,7 @@ func voteRequests() {
 		asked = append(asked, request.To)
 	}
 	slices.Sort(asked)
-	require(slices.Equal(asked, []raft.NodeID{2, 3, 4}), "candidate 1 requested votes from the members %v; the other voters are 2, 3 and the outgoing voter 4, and 5 is a learner", asked)
+	require(slices.Equal(asked, []raft.NodeID{2, 4, 5}), "candidate 1 requested votes from the members %v; the other voters are 2, 4 and the outgoing voter 5, and 3 is a learner", asked)
 	elapsed, _ := m.ElectionTimer()
 	require(elapsed == 0, "a new candidate did not reset its election timer, so it can time out before the votes arrive")
 	require(o.reported(raft.EventBecameCandidate, raft.ReasonPreVoteWon, 0, 0), "a member became a candidate"+unreported)
@@ -158,11 +159,17 @@ func voteRequests() {
 
 func requestedElection() {
 	m := setup{}.follower()
+	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
+	m.ownRead()
+	m.drain()
 	o := m.receive(raft.Message{Type: raft.TimeoutNow, From: 3})
 	request, _ := o.sentTo(2, raft.RequestVote)
 	require(request.Transfer, "a member that the leader asked to campaign sent no request with Transfer, so the voters refuse it and the transfer fails")
 	require(m.Leader() == 0, "a candidate still names the leader of the previous term, so it forwards requests to that member")
+	require(len(o.Reads) == 1, "a candidate forgot its leader without setLeader, so a read that it had forwarded to that leader waits for a timeout")
 	require(o.reported(raft.EventBecameCandidate, raft.ReasonTimeoutNow, 0, 0), "a member became a candidate"+unreported)
+	early := slices.ContainsFunc(o.Events, func(e raft.Event) bool { return e.Kind == raft.EventBecameCandidate && e.Term != m.Term() })
+	require(!early, "a member reported its candidacy before it had raised its term, so logs and the explorer show the wrong term")
 }
 
 // returningLeader begins with the exit of the leader's process, which makes the member a pre-candidate.
@@ -170,6 +177,8 @@ func returningLeader() {
 	m := setup{}.follower()
 	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
 	m.PeerClosed(3)
+	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
+	require(m.Leader() == 0, "a reset of the election timer erased the record of the leader's exit, so a late heartbeat delays the election by a whole timeout")
 	m.winPreVote()
 	m.receive(raft.Message{Type: raft.Heartbeat, From: 3})
 	require(m.Leader() == 3, "a candidate kept its record of the previous leader's exit, so it does not follow that member as the leader of the new term")

@@ -32,19 +32,38 @@ func lostDisk() {
 	forbid(m.Commit() > 0, "a leader counted a member that is known to have lost its disk, so a committed entry is on only two of five members")
 }
 
+// releasedBudget commits no entry, one entry and several entries at a time. The leader's own entries differ in size, and
+// the last is large and stays uncommitted, because ProposalRoom hides a negative count.
 func releasedBudget() {
+	const noop = 3
+	sizes := []int{entryBytes, entryBytes, 0, 1, 2, 4, 8, 10 * entryBytes}
 	for _, notInMemory := range []bool{false, true} {
-		m := setup{terms: []raft.Term{1, 1}, notInMemory: notInMemory}.leader()
-		m.propose(3)
-		for match := raft.Index(4); match <= 6; match += 2 {
-			m.acknowledgement(2, match)
-			require(m.Commit() == match, "a leader did not commit an entry of its term that two of three members have on disk, so the write never completes")
-			charged, want := m.config.UncommittedBytesMax-m.ProposalRoom(), int(6-match)*entryBytes
-			const situation = "a leader with %d bytes of uncommitted entries counts %d bytes, so "
-			require(charged <= want, situation+"it will eventually refuse all writes", want, charged)
-			require(charged >= want, situation+"its memory is not bounded", want, charged)
+		for _, matches := range [][]raft.Index{{2, 3, 4, 4, 7}, {5, 6}} {
+			m := setup{terms: []raft.Term{1, 1}, notInMemory: notInMemory}.leader()
+			for _, size := range sizes[noop:] {
+				_, err := m.Propose([][]byte{make([]byte, size)})
+				must(err)
+			}
+			m.drain()
+			for _, match := range matches {
+				if m.acknowledgement(2, match); match >= noop {
+					require(m.Commit() == match, "a leader did not commit an entry of its term that two of three members have on disk, so the write never completes")
+					m.requireCharged(sizes[match:])
+				}
+			}
 		}
 	}
+}
+
+// requireCharged compares the used budget with the sizes of the uncommitted entries.
+func (m *member) requireCharged(sizes []int) {
+	charged, want := m.config.UncommittedBytesMax-m.ProposalRoom(), 0
+	for _, size := range sizes {
+		want += size
+	}
+	const situation = "a leader with %d bytes of uncommitted entries counts %d bytes, so "
+	require(charged <= want, situation+"it will eventually refuse all writes", want, charged)
+	require(charged >= want, situation+"its memory is not bounded", want, charged)
 }
 
 // removedLeader commits the joint configuration, and then the configuration without the leader.

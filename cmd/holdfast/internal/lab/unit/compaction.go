@@ -12,7 +12,12 @@ import (
 
 func (s store) compact(rev int64) {
 	err := s.Compact(rev)
-	require(err == nil, "a store at revision %d refused to compact at revision %d, so its history grows without bound", s.Revision(), rev)
+	require(err == nil, "a store at revision %d refused to compact at revision %d, so a client's valid request fails", s.Revision(), rev)
+}
+
+func (s store) finishCompactions() {
+	for !s.CompactStep(100) {
+	}
 }
 
 // compacted returns a store with one key, written at revisions 2 to 6, and the size that the compactions have reclaimed.
@@ -29,6 +34,7 @@ func compacted(revisions ...int64) (s store, reclaimed int64) {
 }
 
 // withVersions returns a store at revision 10 in which the key x has these versions, in the handout's notation.
+// A put accompanies each delete, because compaction removes a revision with only tombstones from the index.
 func withVersions(versions []string) store {
 	s := newStore()
 	for rev := 2; rev <= 10; rev++ {
@@ -36,7 +42,9 @@ func withVersions(versions []string) store {
 		case slices.Contains(versions, fmt.Sprint(rev)):
 			s.put(putRequest("x", "value"))
 		case slices.Contains(versions, fmt.Sprint("†", rev)):
-			s.delete("x")
+			ops := []mvcc.Op{{Delete: &mvcc.DeleteRangeRequest{Key: []byte("x")}}, {Put: putRequest("other", "value")}}
+			_, err := s.Txn(&mvcc.TxnRequest{Success: ops}, s.leases)
+			must(err)
 		default:
 			s.put(putRequest("other", "value"))
 		}
@@ -86,11 +94,21 @@ func needed(versions []string, rev int64) (list []string) {
 	return list
 }
 
-func kept() {
+func keptAtOnce() { kept(false) }
+
+// keptInTurn completes a compaction at the revision before, so the oldest version of a key can be a tombstone.
+func keptInTurn() { kept(true) }
+
+func kept(afterCompaction bool) {
 	var surplus string
 	for _, versions := range allHistories(nil, false, 3, 5, 6, 9, 10) {
 		for rev := int64(1); rev <= 10; rev++ {
-			s := withVersions(versions)
+			s, versions := withVersions(versions), versions
+			if afterCompaction {
+				s.compact(rev - 1)
+				s.finishCompactions()
+				versions = needed(versions, rev-1)
+			}
 			s.compact(rev)
 			got, want := s.versionsOfX(), needed(versions, rev)
 			situation := fmt.Sprintf("a compaction at revision %d of a key with the versions %s", rev, strings.Join(versions, ", "))
@@ -129,11 +147,26 @@ func queuedWork() {
 	whole.put(putRequest("x", "value"))
 	require(reclaimed == 3*whole.Bytes(), "compactions that discard three versions of %d bytes reclaimed %d bytes, so the store enforces its quota with a wrong size", whole.Bytes(), reclaimed)
 	require(s.Unfreed() == reclaimed, "compactions at revisions 3 and 5 reclaim %d bytes together, but their queued work has %d bytes, so the store misreports its memory", reclaimed, s.Unfreed())
-	for !s.CompactStep(100) {
+}
+
+// workInProgress compacts again after each number of steps of the earlier compactions' physical work.
+func workInProgress() {
+	for steps := range 40 {
+		s, _ := compacted(3, 4)
+		for range steps {
+			s.CompactStep(1)
+		}
+		inMemory := s.Bytes() + s.Unfreed()
+		s.compact(6)
+		require(s.Bytes()+s.Unfreed() == inMemory, "the third of three compactions did not queue exactly the size that it reclaims, so the store misreports its memory")
+		s.finishCompactions()
+		var covered []string
+		for _, done := range s.View().CompactionHashes() {
+			covered = append(covered, fmt.Sprint(done.CompactRevision, " to ", done.Revision))
+		}
+		got, want := strings.Join(covered, ", "), "-1 to 3, 3 to 4, 4 to 6"
+		require(got == want, "the physical work of three compactions covered the revisions %q instead of %q, so its hashes differ from those of other replicas", got, want)
 	}
-	done := s.View().CompactionHashes()
-	require(len(done) == 2 && done[1].CompactRevision == 3 && done[1].Revision == 5,
-		"after compactions at revisions 3 and 5, the second compaction's physical work did not cover the revisions from 3 to 5, so its hash differs from that of other replicas")
 }
 
 func compactionHash() {
@@ -142,6 +175,9 @@ func compactionHash() {
 		both, _ := compacted(first, 5)
 		require(both.Hash() != second.Hash(), "a store that missed the first of two compactions has the same hash, so the replicas can't detect that they applied different commands")
 	}
+	const hashOfReplicas = 0x44321bdef20ccd95 // members of different releases compare this hash, so it is stable
+	s, _ := compacted(3, 5)
+	require(s.Hash() == hashOfReplicas, "compactions at revisions 3 and 5 did not each add their own revision to the hash, so other replicas take the store for corrupt")
 }
 
 func freshView() {

@@ -7,20 +7,20 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// allQuorums numbers the configurations with two bits for each member, and the sets with one.
+// allQuorums numbers the configurations with two bits for each member, and the sets with one. No ID equals a position.
 func allQuorums() {
-	const size = 5
+	const size, firstID = 5, 11
 	var missed string
 	for roles := 1; roles < 1<<(2*size); roles++ {
 		var members []raft.Member
 		for i := range size {
-			members = append(members, raft.Member{ID: raft.NodeID(i + 1), Voter: roles>>(2*i)&1 == 1, OldVoter: roles>>(2*i)&2 == 2})
+			members = append(members, raft.Member{ID: raft.NodeID(firstID + i), Voter: roles>>(2*i)&1 == 1, OldVoter: roles>>(2*i)&2 == 2})
 		}
 		if !slices.ContainsFunc(members, func(m raft.Member) bool { return m.Voter }) {
 			continue
 		}
 		for set := range 1 << size {
-			in := func(id raft.NodeID) bool { return set>>(id-1)&1 == 1 }
+			in := func(id raft.NodeID) bool { return set>>(id-firstID)&1 == 1 }
 			c := raft.Configuration{Members: slices.Clone(members)}
 			got, want := c.Quorum(in), isQuorum(members, in)
 			forbid(!slices.Equal(c.Members, members), "the members of a configuration were changed or reordered, so later lookups find the wrong member")

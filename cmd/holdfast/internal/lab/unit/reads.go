@@ -52,7 +52,7 @@ func (o output) requireConfirmed(index raft.Index, situation string, reads ...ra
 	confirmed := o.confirmed()
 	for _, id := range reads {
 		for _, got := range confirmed[id] {
-			forbid(got < index, "a leader confirmed a read with index %d, although index %d was committed before the read began, so a client can read a stale value", got, index)
+			forbid(got < index, staleIndex, got, index)
 		}
 	}
 	for _, id := range reads {
@@ -69,6 +69,7 @@ func (o output) requireConfirmed(index raft.Index, situation string, reads ...ra
 
 const (
 	staleRead   = ", so a leader that has been replaced can return a stale value"
+	staleIndex  = "a leader confirmed a read with index %d, although index %d was committed before the read began, so a client can read a stale value"
 	afterQuorum = "after a quorum had responded to the read's round"
 	noRound     = "a leader started no round for a waiting read, so the client waits"
 )
@@ -144,14 +145,14 @@ func laterRound() {
 
 func readBeforeFirstCommit() {
 	for _, members := range [][]raft.Member{voters(3), voters(5)} {
-		m := setup{members: members, terms: []raft.Term{1}}.leader()
+		m := setup{members: members, snapshot: 2, terms: []raft.Term{1}}.leader()
 		reads := []raft.ReadID{m.read(2, 1), m.ownRead()}
 		o := m.drain()
 		const harm = "a new leader confirmed a read before it had committed its no-op entry, so the read can miss writes that the previous leader acknowledged"
 		forbid(len(o.confirmed()) > 0 || len(m.respond(o.round(), 2, 3).confirmed()) > 0, harm)
-		m.deliver(raft.Message{Type: raft.AppendEntriesReply, From: 2, Match: 2})
-		round := m.acknowledgement(3, 2).round()
-		m.respond(round, 2, 3).requireConfirmed(2, "that had waited for the no-op entry", reads...)
+		m.deliver(raft.Message{Type: raft.AppendEntriesReply, From: 2, Match: 4})
+		round := m.acknowledgement(3, 4).round()
+		m.respond(round, 2, 3).requireConfirmed(4, "that had waited for the no-op entry", reads...)
 	}
 }
 
@@ -161,14 +162,17 @@ func readAlone() {
 	m.drain().requireConfirmed(1, "at once in a cluster of one member", id)
 }
 
+// readShortcut separates the commit index from the no-op entry, the round's index, the sender's match and the end of the log.
 func readShortcut() {
 	m := setup{members: voters(3, raft.Member{ID: 4})}.establishedLeader()
 	m.read(4, 1)
 	forbid(len(m.drain().confirmed()) > 0, "a leader confirmed a learner's read without a round, although a learner counts toward no quorum"+staleRead)
-	m.propose(1)
-	id := m.read(2, 1)
+	m.propose(2)
+	m.acknowledgement(3, 2)
+	waiting, id := m.read(4, 2), m.read(2, 1)
 	o := m.drain()
-	o.requireConfirmed(1, "at once, although that member and the leader are a quorum", id)
+	forbid(len(o.confirmed()[waiting]) > 0, "a leader confirmed a waiting read with another member's request, which may be older than that read"+staleRead)
+	o.requireConfirmed(2, "at once, although that member and the leader are a quorum", id)
 
 	m = setup{}.establishedLeader()
 	m.read(2, 1)

@@ -3,6 +3,7 @@ package unit
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"slices"
 	"strings"
@@ -32,12 +33,18 @@ func (f *logFiles) repairable(situation string, lost ...raft.Index) *wal.Corrupt
 	return corrupt
 }
 
-// torn recovers a log whose entries after last were never acknowledged.
-func (f *logFiles) torn(situation string, last raft.Index) *wal.Torn {
+// endsAt recovers a log whose entries after last were never acknowledged.
+func (f *logFiles) endsAt(situation string, last raft.Index) *wal.Recovered {
 	recovered, _ := f.reopen()
 	require(recovered != nil, "%s, and recovery reported corruption, so a member can't restart after an ordinary power loss", situation)
 	forbid(recovered.Last < last, "%s, and recovery also discarded earlier entries, which were acknowledged", situation)
 	forbid(recovered.Last > last, "%s, and recovery kept entries after the last intact one, so the member uses data that was never written", situation)
+	return recovered
+}
+
+// torn is like endsAt, and also requires a report of the discarded write.
+func (f *logFiles) torn(situation string, last raft.Index) *wal.Torn {
+	recovered := f.endsAt(situation, last)
 	require(recovered.Torn != nil, "%s, and recovery did not report the torn tail, so the operator can't tell that a write was discarded", situation)
 	return recovered.Torn
 }
@@ -57,12 +64,14 @@ func unprovenBatch() {
 		"recovery did not capture the base before the newest batch, so the new segment lacks that batch and the next restart loses an acknowledged write")
 }
 
+const healthyDisk = "recovery reported damage in an intact WAL, so the operator suspects a healthy disk"
+
 // intactLog has a short segment before a longer one.
 func intactLog() {
 	f := newLogFiles(wal.SyncGroup)
 	first := f.appendBatch(entryBytes)
 	for _, count := range []int{12, 2, 0} {
-		require(len(f.restart().Damage) == 0, "recovery reported damage in an intact WAL, so the operator suspects a healthy disk")
+		require(len(f.restart().Damage) == 0, healthyDisk)
 		if count > 0 {
 			f.appendBatches(count)
 		}
@@ -97,6 +106,16 @@ func reorderedWrites() {
 	}
 }
 
+// staleBatch replaces an unsynced batch with an intact batch from another history, which does not continue the log.
+func staleBatch() {
+	f, other := newLogFiles(wal.SyncNone), newLogFiles(wal.SyncNone)
+	other.appendBatch(2 * entryBytes)
+	stale := other.appendBatch(entryBytes)
+	f.appendBatches(2)[1].change(func(c []byte) { copy(c[:blockBytes], other.read(stale.file)[stale.offset:]) })
+	torn := f.torn("the newest batch was intact, but unsynced and did not continue the log", 1)
+	require(torn.Batches == 1, "recovery discarded 1 intact batch that did not continue the log, but reported %d, so the operator is misinformed", torn.Batches)
+}
+
 func unreadableTail() {
 	f := newLogFiles(wal.SyncGroup)
 	f.options.FS = badBlock{f.disk, int64(f.appendBatch(2*blockBytes).offset + blockBytes)}
@@ -121,6 +140,14 @@ func damagedProof() {
 		tear(batches[2])
 		f.repairable("a bit flipped in entry 2, which only the header of a torn batch proves durable", 2)
 	}
+}
+
+func provenByMark() {
+	f := newLogFiles(wal.SyncGroup)
+	b := f.appendBatches(2)[1]
+	must(f.log.Idle())
+	b.flipData(0)
+	f.repairable("a bit flipped in entry 2, which only a batch without entries proves durable", 2)
 }
 
 func lostBatch() {
@@ -224,13 +251,22 @@ func (b batch) requireLocated(situation string, corrupt *wal.CorruptError, offse
 }
 
 func truncatedSegment() {
-	f, batches := twoSegments()
-	batches[2].truncate(0)
-	const situation = "an older segment was truncated before the batch with entry 3"
-	corrupt := f.repairable(situation, 3)
-	batches[2].requireLocated(situation, corrupt, batches[2].offset)
-	require(!strings.Contains(corrupt.Damage[0].What, "not contiguous"), situation+", and the missing blocks have no problem, so the operator gets a false description of the damage")
-	require(corrupt.Damage[0].Bytes == blockBytes, "%s, and recovery reported %d bytes as damaged instead of %d", situation, corrupt.Damage[0].Bytes, blockBytes)
+	for kept := range 3 {
+		f, batches := twoSegments()
+		b, lost := batches[kept], []raft.Index{1, 2, 3}[kept:]
+		b.truncate(0)
+		situation := fmt.Sprint("an older segment was truncated before the batch with entry ", lost[0])
+		corrupt := f.repairable(situation, lost...)
+		b.requireLocated(situation, corrupt, b.offset)
+		require(!strings.Contains(corrupt.Damage[0].What, "not contiguous"), "%s, and the missing blocks have no problem, so the operator gets a false description of the damage", situation)
+		requireMissing(situation, corrupt, len(lost))
+	}
+}
+
+// requireMissing checks the size of the last damaged range.
+func requireMissing(situation string, corrupt *wal.CorruptError, blocks int) {
+	d := corrupt.Damage
+	require(len(d) > 0 && d[len(d)-1].Bytes == int64(blocks*blockBytes), "%s, and recovery did not report exactly the %d missing durable bytes, so the operator misjudges the damage", situation, blocks*blockBytes)
 }
 
 // truncatedBatch cuts a batch inside its payload, and between its payload and its trailer.
@@ -246,11 +282,19 @@ func truncatedBatch() {
 	}
 }
 
+// damagedSegmentEnd ends the durable part of an older segment with a batch of one block, or of several.
 func damagedSegmentEnd() {
-	f, batches := twoSegments()
-	batches[2].flipData(0)
-	const situation = "a bit flipped in entry 3, the last durable batch of an older segment"
-	batches[2].requireLocated(situation, f.repairable(situation, 3), batches[2].offset)
+	for _, size := range []int{entryBytes, 2 * blockBytes} {
+		f := newLogFiles(wal.SyncGroup)
+		b := f.appendBatch(size)
+		f.appendBatches(1)
+		f.restart()
+		require(len(f.restart().Damage) == 0, healthyDisk)
+		f.appendBatches(1)
+		b.flipData(0)
+		const situation = "a bit flipped in entry 1, the last durable batch of an older segment"
+		b.requireLocated(situation, f.repairable(situation, 1), b.offset)
+	}
 }
 
 func deletedSegment() {
@@ -281,6 +325,7 @@ func truncatedVote() {
 	batch{files: f, file: b.file}.zero()
 	_, corrupt := f.reopen()
 	forbid(corrupt == nil, "the newest segment lost its header and its end, with a vote and no entry, and recovery reported no corruption, so the member can vote twice in one term")
+	requireMissing("the newest segment lost a vote and its mark", corrupt, 2)
 }
 
 func invalidTable() {

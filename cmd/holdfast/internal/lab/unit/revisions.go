@@ -98,6 +98,12 @@ func transactions() {
 	forbid(result.Ops[3].Put.Revision != 2, "the second put of a transaction did not return the transaction's revision, so clients order their writes wrongly")
 	s.delete("absent")
 	forbid(s.Revision() != 2, "a delete of an absent key created a revision, so clients see a change that never happened")
+	var position int64
+	must(s.View().Export(func(r mvcc.Record) error {
+		require(r.Revision.Sub == position, "a transaction did not count each write once, so the store's hash differs from that of other replicas")
+		position++
+		return nil
+	}))
 }
 
 // allPuts returns every valid put of the key a with a few values and leases. Empty and zero are among them.
@@ -141,7 +147,7 @@ func newKeyModel() *keyModel { return &keyModel{newStore(), []*mvcc.KeyValue{nil
 
 func (m *keyModel) checkPut(r mvcc.PutRequest) {
 	prev, rev := m.past[len(m.past)-1], int64(len(m.past)+1)
-	want := &mvcc.KeyValue{Value: r.Value, Lease: r.Lease, Version: 1, CreateRevision: rev}
+	want := &mvcc.KeyValue{Value: r.Value, Lease: r.Lease, Version: 1, CreateRevision: rev, ModRevision: rev}
 	if prev != nil {
 		want.Version, want.CreateRevision = prev.Version+1, prev.CreateRevision
 		if r.IgnoreValue {
@@ -157,6 +163,9 @@ func (m *keyModel) checkPut(r mvcc.PutRequest) {
 	forbid(got != describe(want), "%s stored %s instead of %s", put, got, describe(want))
 	forbid(result.Revision != rev, "%s returned revision %d instead of %d, so clients order their writes wrongly", put, result.Revision, rev)
 	forbid(r.PrevKV && describe(result.Prev) != describe(prev), "%s returned %s as the previous value", put, describe(result.Prev))
+	if r.PrevKV && prev != nil {
+		forbid(string(result.Prev.Key) != "a" || result.Prev.ModRevision != prev.ModRevision, "%s returned the previous value with a wrong key or revision", put)
+	}
 	forbid(m.leases["a"] != want.Lease, "%s did not attach the key to exactly its own lease, so an expiry deletes the wrong keys", put)
 }
 
@@ -201,6 +210,18 @@ func longHistory() {
 		m.deleteKey()
 	}
 	m.checkPast()
+}
+
+// recreatedKey discards every version of a key except the put that follows its tombstone.
+func recreatedKey() {
+	s := newStore()
+	s.put(putRequest("a", "1"))
+	want := s.Bytes()
+	s.put(putRequest("a", "22"))
+	s.delete("a")
+	s.put(putRequest("a", "3"))
+	s.compact(s.Revision())
+	require(s.Bytes() == want, "after puts, a delete and a compaction, a store with %d bytes counted %d bytes, so it enforces its quota with a wrong size", want, s.Bytes())
 }
 
 func unrequestedPrev() {

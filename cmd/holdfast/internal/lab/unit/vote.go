@@ -124,26 +124,35 @@ func ignoredElection() {
 	o.requireRefusal(2, 0, raft.ReasonStarted)
 }
 
-// voterStates prepare a member with the last entry 1@1 for a request of member 2.
-var voterStates = []struct {
+// voterState prepares a member with the last entry 1@1 for a request of member 2.
+type voterState struct {
 	who     string
 	prepare func(*member)
-}{
-	{"a follower that had not voted", func(*member) {}},
-	{"a follower that had voted for the candidate", func(m *member) { m.ask(2, entryID(1, 1)) }},
-	{"a follower that had voted for a rival", func(m *member) { m.ask(3, entryID(1, 1)) }},
-	{"a follower of another leader", func(m *member) { m.receive(raft.Message{Type: raft.Heartbeat, From: 3}) }},
-	{"a follower that had elected the candidate", func(m *member) {
-		m.ask(2, entryID(1, 1))
-		m.receive(raft.Message{Type: raft.Heartbeat, From: 2})
-	}},
-	{"a pre-candidate", func(m *member) { m.Campaign() }},
-	{"a candidate", func(m *member) { m.Campaign(); m.winPreVote() }},
+}
+
+// voterStates has a follower with each combination of a vote and a leader.
+func voterStates() (states []voterState) {
+	ids, names := []raft.NodeID{0, 2, 3}, []string{"no member", "the candidate", "a rival"}
+	for v, vote := range ids {
+		for l, leader := range ids {
+			states = append(states, voterState{"a follower that had voted for " + names[v] + " and knew " + names[l] + " as its leader", func(m *member) {
+				if vote != 0 {
+					m.ask(vote, entryID(1, 1))
+				}
+				if leader != 0 {
+					m.receive(raft.Message{Type: raft.Heartbeat, From: leader})
+				}
+			}})
+		}
+	}
+	return append(states,
+		voterState{"a pre-candidate", func(m *member) { m.Campaign() }},
+		voterState{"a candidate", func(m *member) { m.Campaign(); m.winPreVote() }})
 }
 
 // everyVoter returns a case for each state of the voter, with and without Transfer and an up-to-date log.
 func everyVoter() (cases []func()) {
-	for _, state := range voterStates {
+	for _, state := range voterStates() {
 		for _, transfer := range []bool{false, true} {
 			for _, logEnd := range []raft.EntryID{entryID(1, 1), {}} {
 				cases = append(cases, func() {
@@ -159,8 +168,8 @@ func everyVoter() (cases []func()) {
 
 func (m *member) judgeVote(who string, request raft.Message) {
 	m.tick(1)
-	vote, outdated := m.Status().Vote, request.LogEnd.Index < m.last()
-	spent, over := vote != 0 && vote != 2, m.Leader() != 0 && (vote != 2 || !request.Transfer)
+	vote, leader, outdated := m.Status().Vote, m.Leader(), request.LogEnd.Index < m.last()
+	spent, over := vote != 0 && vote != 2, leader != 0 && (vote != 2 || !request.Transfer)
 	if vote == 2 && outdated {
 		return // a candidate's log doesn't shrink during its term
 	}
@@ -170,9 +179,11 @@ func (m *member) judgeVote(who string, request raft.Message) {
 	o := m.receive(request)
 	forbid(spent && o.granted(2) || vote != 0 && m.Status().Vote != vote, "%s and changed its vote, so the term can have two leaders", who)
 	forbid(outdated && o.granted(2), "%s and voted for an outdated log, so a leader can lack committed entries", who)
+	require(m.Leader() == leader, "%s and changed its record of the leader, so its clients' requests fail or go to the wrong member", who)
 	if spent || outdated || over {
 		response, _ := o.sentTo(2, raft.RequestVoteReply)
 		require(response.Reject, "%s that it must refuse and sent no refusal, so the candidate can't learn the state of the election", who)
+		require(m.Status().Vote == vote, "%s, refused it and still recorded a vote, so it can grant a repetition of that request", who)
 		require(m.elapsed() > 0, "%s, refused it and reset its election timer, so a candidate that can't win can keep this member from campaigning", who)
 		return
 	}
