@@ -67,6 +67,8 @@ func (r *reader) checkShellSyntax(at *yaml.Node, name, value, source string) {
 	case source[0] == '"':
 	case m != nil:
 		r.warn(at, true, "the value of %s includes the assignment to %s, unlike in a shell: put each assignment on its own line, or quote the value", shown(name), shown(m[1]+m[2]))
+	case source[0] == '`':
+		r.warn(at, false, "the value of %s keeps its backticks, which neither quote text nor run a command here: use single quotes", shown(name))
 	case inTypographicQuotes(value):
 		r.warn(at, false, "the value of %s keeps its typographic quotes: replace them with plain quotes", shown(name))
 	case strings.IndexAny(value, ";=") == len(value)-1 && strings.HasSuffix(value, ";"):

@@ -107,6 +107,7 @@ func (o *outline) token(name int) int {
 		o.property(c)
 	case o.flow == 0 && (c == '|' || c == '>'):
 		o.block()
+		return -1 // the scalar has ended with its last line
 	default:
 		o.plain(wantName || o.flow == 0 && o.startsLine(start))
 	}

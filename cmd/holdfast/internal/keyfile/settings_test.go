@@ -42,6 +42,8 @@ var goodSettings = []namedFile{
 	{"a.properties.bak", "a: x #y\n", "a=x #y"},
 	{"a.properties", "l=\\\na=1,\\\nb=2\n", "l=a=1,b=2"},
 	{"a.toml", "l = '''\nC:\\x\nD'''\n", `l="C:\\x\nD"`},
+	{"a.yaml", "s: |\n  echo hi\nt: 5\nenv:\n  - name: x\n", `s="echo hi\n" t=5 env/0/name=x`},
+	{"a.yaml", "a: |-\n  x\nb: >-\n  y\nc: \"\\/\"\n", "a=x b=y c=/"},
 	{".env.yaml", "a: {b: 1}\n", "a/b=1"},
 	{"a.yaml", "url:\n  https://x\njdbc:\n  jdbc:h2:mem\nat:\n  12:30\nl:\n- redis:7\n- [db:1]\nq:\n  'a:b'\nA:B: c:d\ncn=x: y\n", "url=https://x jdbc=jdbc:h2:mem at=12:30 l/0=redis:7 l/1/0=db:1 q=a:b A:B=c:d cn=x=y"},
 }
@@ -113,6 +115,7 @@ func TestWarnings(t *testing.T) {
 		{namedFile{"", "pw: {PASSWORD}\n", `pw/PASSWORD=""`}, "line 1, column 6: PASSWORD is read as a name without a value", true},
 		{namedFile{"a.properties", "export A=1\n", "export=A=1"}, "line 1: export is read as the name", true},
 		{namedFile{"a.properties", "a=x\\ \n  y\n", `a="x " y=""`}, "line 1: a space follows the backslash", true},
+		{namedFile{".env", "A=`x # y`\n", "A=`x"}, "line 1: the value of A keeps its backticks", false},
 		{namedFile{".env", "A=“x”\n", "A=“x”"}, "line 1: the value of A keeps its typographic quotes", false},
 		{namedFile{"", "db:\n  host:db1\n  port:5432\n", "db=host:db1 port:5432"}, "line 2, column 3: host is read as a part", true},
 		{namedFile{"", "db:\n  主机： db1\n", "db=主机： db1"}, "line 2, column 3: 主机 is read", true},
