@@ -70,6 +70,24 @@ func (p Program) Expect(t *testing.T, args string, wantCode int, texts ...string
 	return out
 }
 
+// ExpectStderr checks that a command succeeds, and that its standard error contains all texts.
+func (p Program) ExpectStderr(t *testing.T, args string, texts ...string) {
+	t.Helper()
+	root := p.Root()
+	var stderr bytes.Buffer
+	root.SetOut(io.Discard)
+	root.SetErr(&stderr)
+	root.SetArgs(strings.Fields(args))
+	if err := root.Execute(); err != nil {
+		t.Errorf("%s: %v", args, err)
+	}
+	for _, text := range texts {
+		if !strings.Contains(stderr.String(), text) {
+			t.Errorf("%s: no %q in:\n%s", args, text, &stderr)
+		}
+	}
+}
+
 // SnapshotWithKey sets the key "k" at an endpoint and returns the path of an exported snapshot.
 func (p Program) SnapshotWithKey(t *testing.T, endpoint, value string) string {
 	t.Helper()

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"slices"
 
@@ -67,17 +68,42 @@ func (a *Archive) Changes(f Filter, visit func(*Change) error) error {
 	return nil
 }
 
-// Gaps describes the missing parts of the histories that may have had changes which the filter selects.
-func (a *Archive) Gaps(f Filter) (list []string) {
-	histories, _ := a.Select(f.History) // an unknown history has no gaps
+// spansOf returns the spans of the history that the filter selects, or of all histories.
+func (a *Archive) spansOf(f Filter) (spans []*Span) {
+	histories, _ := a.Select(f.History) // an unknown history has no spans
 	for _, h := range histories {
-		for i := 1; i < len(h.Spans); i++ {
-			if end, next := h.Spans[i-1].To, h.Spans[i].From; !f.startsAfter(&next) && !f.endsBefore(end.Revision, end.Confirmed) {
-				list = append(list, "history "+h.ID+" is missing "+Missing(end, next))
-			}
+		spans = append(spans, h.Spans...)
+	}
+	return spans
+}
+
+// Gaps describes the missing parts, within and between histories, that may have had changes which the filter selects.
+func (a *Archive) Gaps(f Filter) (list []string) {
+	spans := a.spansOf(f)
+	for i := 1; i < len(spans); i++ {
+		before, after := spans[i-1].History, spans[i].History
+		switch end, next := spans[i-1].To, spans[i].From; {
+		case f.endsBefore(end.Revision, end.Confirmed):
+		case before == after && !f.startsAfter(&next):
+			list = append(list, "history "+after.ID+" is missing "+Missing(end, next))
+		case before != after && next.Received >= f.Since:
+			list = append(list, fmt.Sprintf("history %s doesn't continue history %s: any changes from %v to %v are missing",
+				after.ID, before.ID, end.Confirmed, next.Received))
 		}
 	}
 	return list
+}
+
+// Omissions describes the gaps and the probably missing files, whose changes Changes skips without an error.
+func (a *Archive) Omissions(f Filter) []string { return append(a.Gaps(f), a.Suspicions()...) }
+
+// Period returns the times between which the selected histories have recorded changes. Both are 0 if there is no span.
+func (a *Archive) Period(f Filter) (from, to Time) {
+	if spans := a.spansOf(f); len(spans) > 0 {
+		from = spans[0].From.Received
+		to = max(from, last(spans).To.Confirmed)
+	}
+	return from, to
 }
 
 // auditor reports the changes of one history.

@@ -76,7 +76,7 @@ func (a *Archive) find(t Target) (*Span, error) {
 	if err := a.Err(); err != nil {
 		return nil, fmt.Errorf("cannot restore %v, and %w", t, err)
 	}
-	causes := strings.Join(slices.Concat([]string{""}, a.Gaps(Filter{History: t.History}), a.Suspicions()), "\n")
+	causes := strings.Join(slices.Concat([]string{""}, a.Omissions(Filter{History: t.History})), "\n")
 	return nil, fmt.Errorf("the archive doesn't have %v: choose another point.%s%s", t, a.restorable(), causes)
 }
 

@@ -69,6 +69,13 @@ func (r *Reader) PrintWarnings(warnings ...string) {
 	}
 }
 
+// PrintPeriod names the period outside which no change can be listed.
+func (r *Reader) PrintPeriod(f archive.Filter) {
+	if from, to := r.Period(f); from != 0 {
+		r.status.Say(fmt.Sprintf("The archive covers %v to %v. Earlier and later changes may be missing.", from, to), false)
+	}
+}
+
 // Finish erases the progress line, and gives an error about damage its exit code.
 func (r *Reader) Finish(err error) error {
 	if r.ClearProgress(); errors.Is(err, archive.ErrDamaged) {
@@ -99,9 +106,9 @@ func (r *Reader) Restore(t archive.Target) (*archive.Restored, error) {
 	return restored, r.Finish(err)
 }
 
-// Changes lists changes like Archive.Changes, and then warns of the gaps among them.
+// Changes lists changes like Archive.Changes, and then warns of the changes that may be missing.
 func (r *Reader) Changes(f archive.Filter, visit func(*archive.Change) error) error {
 	err := r.Archive.Changes(f, visit)
-	r.PrintWarnings(r.Gaps(f)...)
+	r.PrintWarnings(r.Omissions(f)...)
 	return r.Finish(err)
 }

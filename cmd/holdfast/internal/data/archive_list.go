@@ -52,16 +52,10 @@ type listedSpan struct {
 
 func listingOf(a *archive.Archive) archiveListing {
 	l := archiveListing{[]listedSpan{}, append([]string{}, a.Gaps(archive.Filter{})...), append([]string{}, a.Damage()...), append([]string{}, a.Suspicions()...)}
-	var previous *archive.Span
 	for _, s := range a.Spans() {
 		bases, bytes := s.Size()
 		l.Spans = append(l.Spans, listedSpan{s.History.ID, fmt.Sprintf("%x", s.From.Cluster), fmt.Sprintf("%x", s.From.Lineage),
 			s.From.Revision, s.To.Revision, s.From.Received, s.To.Received, bases, bytes, s.OpenEnded(), s.Revisions()})
-		if previous != nil && previous.History != s.History {
-			l.Gaps = append(l.Gaps, fmt.Sprintf("history %s doesn't continue history %s: any changes from %v to %v are missing",
-				s.History.ID, previous.History.ID, previous.To.Confirmed, s.From.Received))
-		}
-		previous = s
 	}
 	return l
 }

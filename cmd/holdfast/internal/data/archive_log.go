@@ -92,9 +92,10 @@ func (l *auditLog) run(a *archiveflag.Reader, out *cli.Printer, _ []string) erro
 	if err = cmp.Or(err, buffer.Flush()); err != nil {
 		return err
 	}
-	if a.PrintWarnings(a.Gaps(l.filter)...); l.history == "" && !out.JSON {
-		a.PrintWarnings("no change matches; holdfast archive list shows the period that the archive covers")
+	if a.PrintWarnings(a.Omissions(l.filter)...); l.history == "" && !out.JSON {
+		a.PrintWarnings("no change matches")
 	}
+	a.PrintPeriod(l.filter)
 	return a.Err()
 }
 

@@ -29,7 +29,10 @@ import (
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
-var expectKV = clitest.Program{func() []*cobra.Command { return []*cobra.Command{kv.NewCommand()} }}.Expect
+var (
+	kvProgram = clitest.Program{func() []*cobra.Command { return []*cobra.Command{kv.NewCommand()} }}
+	expectKV  = kvProgram.Expect
+)
 
 func must[T any](v T, err error) T {
 	if err != nil {
@@ -170,6 +173,12 @@ func TestRevertedDiskBeginsANewHistory(t *testing.T) {
 	if spans := f.await("1-2 3-3"); spans[0].History == spans[1].History {
 		t.Error("the fork is in the same history")
 	}
+	f.stop()
+	program.ExpectStderr(t, "archive log "+f.dir, "doesn't continue history", "The archive covers")
+	lost := must(filepath.Glob(filepath.Join(f.dir, "*.log")))[0]
+	must(0, os.Remove(lost))
+	program.ExpectStderr(t, "archive log "+f.dir, lost+" is missing")
+	kvProgram.ExpectStderr(t, "kv history k --archive "+f.dir, lost+" is missing")
 }
 
 func TestFollowerLeavesAPartitionedLeader(t *testing.T) {
