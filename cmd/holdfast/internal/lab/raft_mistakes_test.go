@@ -99,6 +99,7 @@ var replicationStageRequirements = []requirement{
 		edit("half-quorum: half of the members commit", "values[len(values)-n.ReplicationQuorum]", "values[len(values)/2]"),
 		unsafe("no-quorum: sent entries count as stored", "n.nextIndex[follower] = last + 1", "n.nextIndex[follower], n.matchIndex[follower] = last+1, last"),
 		unsafe("figure-8: an entry of an earlier term is committed by counting", currentTermRule, ""),
+		unsafe("figure-8-backlog: the same, with large batches", currentTermRule, "", "const maxEntries", "const maxEntries = 1024\nconst _"),
 		unsafe("figure-8: the same, in a Raft without no-ops", currentTermRule, "", ownNoOp, ownCopy+"\nn.broadcastEntries()"),
 		unsafe("late-replies: matchIndex survives from an earlier term", "n.matchIndex = map[consensus.ID]uint64{}", "if n.matchIndex == nil { n.matchIndex = map[consensus.ID]uint64{} }"),
 		unsafe("longer-follower: a follower acknowledges its whole log", "n.acknowledge(leader, lastNew)", "n.acknowledge(leader, n.lastIndex())", ownNoOp, "n.broadcastEntries()")),

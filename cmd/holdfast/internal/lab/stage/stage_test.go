@@ -2,6 +2,7 @@ package stage
 
 import (
 	"io/fs"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,12 +13,9 @@ import (
 // TestShortRaftPasses runs two seeds of each check. "make labs" runs all seeds, other designs and the mistakes.
 func TestShortRaftPasses(t *testing.T) {
 	unused, _ := fs.Glob(scenarios, "scenarios/*")
-	files := len(unused)
 	for _, s := range Stages {
 		for _, c := range s.Checks {
-			if c.Script != "" {
-				files--
-			}
+			unused = slices.DeleteFunc(unused, func(file string) bool { return file == "scenarios/"+c.Name+".txt" })
 			if 2*c.seeds > seedsPerSet { // shrinking tries as many seeds again
 				t.Errorf("%s uses seeds of the next set", c.Name)
 			}
@@ -34,8 +32,8 @@ func TestShortRaftPasses(t *testing.T) {
 			}
 		}
 	}
-	if files != 0 {
-		t.Errorf("%d scenarios are in no stage", files)
+	if len(unused) > 0 {
+		t.Errorf("the scenarios %q are in no stage", unused)
 	}
 }
 

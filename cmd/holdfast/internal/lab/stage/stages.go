@@ -51,6 +51,7 @@ var Stages = []Stage{
 	)},
 	{"replication", append(
 		scripts("agreement lone-leader no-quorum half-quorum prompt-commit outdated-candidates hopeless-candidate long-repair stale-tail late-append unanswered-entry longer-follower late-replies figure-8"),
+		longFigure8(),
 		random("random-network", "Clients write during the faults of `random-elections`.", networkFaults, noReads+noSnapshots),
 	)},
 	{"persistence", append(
@@ -83,6 +84,16 @@ func script(name string, seeds int) Check {
 	text := strings.ReplaceAll(string(data), "\r\n", "\n")
 	title, _, _ := strings.Cut(text, "\n")
 	return Check{Name: name, About: strings.TrimPrefix(title, "# "), Script: text, seeds: seeds}
+}
+
+// longFigure8 is for solutions with large batches. If one AppendEntries carries all old entries and the new leader's
+// no-op, a wrong commit rule has no effect. The leader is cut off during the burst, so that a correct solution that
+// resends its entries after each reply stays within the limit on messages.
+func longFigure8() Check {
+	c := script("figure-8", 3)
+	c.Name, c.About = "figure-8-backlog", "Figure 8 with more entries of the earlier term than a batch of 1,024 holds."
+	c.Script = strings.NewReplacer("150 more", "1,100 more", "burst 1 times 150 for 150ms", "cut 1-2\nburst 1 times 1100\nwait 10ms\nuncut 1-2").Replace(c.Script)
+	return c
 }
 
 func random(name, about, faults, settings string) Check {
