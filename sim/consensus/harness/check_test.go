@@ -161,7 +161,7 @@ func TestMistakesAreReported(t *testing.T) {
 		{check: harness.CheckAgreement, says: "had applied", protocol: plain(smallQuorum), options: partitions},
 		{check: harness.CheckAgreement, says: "where member", protocol: plain(mistake{receive: voteBeforeSync}.protocol())},
 		{check: harness.CheckLeaderCompleteness, says: "without entry", protocol: smallQuorum, options: partitions},
-		{check: harness.CheckDurability, says: "did not survive", protocol: hasty, options: harness.Options{Nodes: 1}},
+		{check: harness.CheckDurability, says: "not stored durably", protocol: hasty, options: harness.Options{Nodes: 1}},
 		{check: harness.CheckElectionSafety, says: "both became", protocol: mistake{receive: voteBeforeSync, tick: func(n *wrapped) { n.ReplicationQuorum = 3 }}.protocol(),
 			options: harness.Options{Nodes: 3, Set: map[string]string{"Load.Clients": "0", "Host.SnapshotEntries": "0"}}},
 		{check: harness.CheckLinearizability, says: "stale read", protocol: mistake{read: func(n *wrapped, id uint64) bool {

@@ -140,7 +140,7 @@ func (w *World) failAgreement(p *process, index uint64, command consensus.Comman
 	first, check := w.log.at(index), CheckAgreement
 	text := fmt.Sprintf("Member %d applied %s at index %d, where member %d had applied %s at %s.", p.id, commandText(command), index, first.by.id, commandText(first.command), duration(first.at))
 	if !slices.ContainsFunc(w.members, func(m *member) bool { return m.applied() >= index }) {
-		check, text = CheckDurability, text+" The earlier command did not survive a crash."
+		check, text = CheckDurability, text+" Every member that applied the earlier command has crashed since: the command was not stored durably, or was overwritten."
 	}
 	if r := first.request; r != nil && r.answer == sim.AnswerOK {
 		text += " Its client had received an acknowledgement."
