@@ -356,6 +356,6 @@ func (a *Archive) Err() error {
 		}
 	}
 	a.findSpans()
-	return fmt.Errorf("%w:\n  %s\nCopy these files again, or choose a restorable point with --to-revision or --to-time.%s",
+	return fmt.Errorf("%w:\n  %s\nCopy these files again, or choose a restorable revision or time.%s",
 		ErrDamaged, strings.Join(a.Damage(), "\n  "), a.restorable())
 }

@@ -178,7 +178,7 @@ func TestRevertedDiskBeginsANewHistory(t *testing.T) {
 	lost := must(filepath.Glob(filepath.Join(f.dir, "*.log")))[0]
 	must(0, os.Remove(lost))
 	program.ExpectStderr(t, "archive log "+f.dir, lost+" is missing")
-	kvProgram.ExpectStderr(t, "kv history k --archive "+f.dir, lost+" is missing")
+	kvProgram.ExpectStderr(t, "kv history k -o json --archive "+f.dir, lost+" is missing", "The archive covers")
 }
 
 func TestFollowerLeavesAPartitionedLeader(t *testing.T) {

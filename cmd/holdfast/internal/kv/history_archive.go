@@ -40,6 +40,9 @@ func (f *archiveFlags) printHistory(out *cli.Printer, key string, to int64, limi
 	if len(h.Events) == 0 {
 		return errors.Join(out.Print(o, ""), errors.New("no such key in the archive, which reaches "+covered), damage)
 	}
+	if out.JSON {
+		f.PrintPeriod(archive.Filter{History: f.history})
+	}
 	return errors.Join(out.Print(o, "%sThe archive reaches %s. For later changes, omit --archive.\n", h.table(first.History != end.History), covered), damage)
 }
 
