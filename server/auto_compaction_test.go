@@ -2,7 +2,6 @@ package server
 
 import (
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -13,7 +12,7 @@ import (
 func TestAutoCompaction(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, func(cfg *Config) { cfg.AutoCompactionRetention = "500ms" })
-	ctx := within(t, 30*time.Second)
+	ctx := within(t, poll.Limit)
 	client := c.client()
 	for range 20 {
 		if _, err := client.Put(ctx, "k", "v"); err != nil {

@@ -75,7 +75,7 @@ func message(m proto.Message) []byte {
 // drain reads until the server closes the connection, and returns the reason
 // from its GOAWAY frame.
 func (r *badClient) drain() (code http2.ErrCode, debug string, err error) {
-	r.conn.SetReadDeadline(time.Now().Add(10 * time.Second))
+	r.conn.SetReadDeadline(time.Now().Add(poll.Limit))
 	for {
 		f, err := r.framer.ReadFrame()
 		if err != nil {
@@ -100,7 +100,7 @@ const mib = 1 << 20
 // waitAtMost waits until a value is at most a bound.
 func waitAtMost(t *testing.T, what string, bound uint64, value func() uint64) {
 	t.Helper()
-	poll.Within(t, 10*time.Second, func() error {
+	poll.Within(t, poll.Limit, func() error {
 		if got := value(); got > bound {
 			return fmt.Errorf("%s: %d, want at most %d", what, got, bound)
 		}
@@ -113,10 +113,11 @@ func goroutines() uint64 { return uint64(runtime.NumGoroutine()) }
 // Clients that misbehave, one at a time, are refused and cost little memory. Another
 // client is served meanwhile, and afterwards memory and goroutines are as before.
 func TestBadClientsCostLittle(t *testing.T) {
-	c := newCluster(t, 1)
+	// No timeout removes a bad client or its requests.
+	c := newCluster(t, 1, func(cfg *Config) { cfg.seams.HandshakeTimeout, cfg.seams.ResponseTimeout = time.Hour, time.Hour })
 	cli := c.client()
 	value := strings.Repeat("v", mib)
-	if _, err := cli.Put(within(t, 10*time.Second), "large", value); err != nil {
+	if _, err := cli.Put(within(t, poll.Limit), "large", value); err != nil {
 		t.Fatal(err)
 	}
 	for _, abuse := range []struct {
@@ -140,7 +141,7 @@ func TestBadClientsCostLittle(t *testing.T) {
 			}
 		}, 16 * mib},
 		{"a header that is too large", func(t *testing.T) {
-			ctx := metadata.AppendToOutgoingContext(within(t, 5*time.Second), "x", strings.Repeat("x", 2*64<<10))
+			ctx := metadata.AppendToOutgoingContext(within(t, poll.Limit), "x", strings.Repeat("x", 2*64<<10))
 			if _, err := cli.Get(ctx, "large"); err == nil {
 				t.Error("it was served")
 			}
@@ -219,7 +220,7 @@ func TestBadClientsCostLittle(t *testing.T) {
 			if grown := memory(); grown > heap+abuse.heap {
 				t.Errorf("heap of %d MiB, %d before", grown/mib, heap/mib)
 			}
-			if _, err := cli.Get(within(t, 5*time.Second), "large", clientv3.WithKeysOnly()); err != nil {
+			if _, err := cli.Get(within(t, poll.Limit), "large", clientv3.WithKeysOnly()); err != nil {
 				t.Errorf("another client: %v", err)
 			}
 		})
@@ -232,7 +233,7 @@ func TestBadClientsCostLittle(t *testing.T) {
 // status reads a stream's grpc-status.
 func (r *badClient) status(stream uint32) string {
 	r.framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
-	r.conn.SetReadDeadline(time.Now().Add(10 * time.Second))
+	r.conn.SetReadDeadline(time.Now().Add(poll.Limit))
 	for {
 		f, err := r.framer.ReadFrame()
 		if err != nil {

@@ -6,22 +6,22 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 func TestCloneBesideRunningCluster(t *testing.T) {
 	t.Parallel()
 	production := newCluster(t, 3)
-	_, err := production.client(2).Put(within(t, 20*time.Second), "k", "v")
+	_, err := production.client(2).Put(within(t, poll.Limit), "k", "v")
 	noError(t, err)
 	get := func(cli *clientv3.Client) *clientv3.GetResponse {
-		r, err := cli.Get(within(t, 20*time.Second), "k")
+		r, err := cli.Get(within(t, poll.Limit), "k")
 		noError(t, err)
 		return r
 	}
@@ -59,11 +59,11 @@ func TestCloneBesideRunningCluster(t *testing.T) {
 		if h := got.Header; h.ClusterId != clusterID || h.ClusterId == want.Header.ClusterId || h.MemberId == want.Header.MemberId || h.Revision != want.Header.Revision+int64(round) || len(got.Kvs) != 1 {
 			t.Fatalf("start %d: %v; the original has %v", round, got, want)
 		}
-		list, err := cli.MemberList(within(t, 20*time.Second))
+		list, err := cli.MemberList(within(t, poll.Limit))
 		if err != nil || len(list.Members) != 1 || list.Members[0].PeerURLs[0] != peer {
 			t.Fatalf("start %d: members %v, %v", round, list, err)
 		}
-		_, err = cli.Put(within(t, 20*time.Second), "k", "staging")
+		_, err = cli.Put(within(t, poll.Limit), "k", "staging")
 		noError(t, err)
 		staging.stop()
 	}

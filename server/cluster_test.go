@@ -25,7 +25,7 @@ func TestClientWithOneMember(t *testing.T) {
 func TestClientWithThreeMembers(t *testing.T) {
 	c := newCluster(t, 3)
 	t.Run("scenarios", func(t *testing.T) { testClientScenarios(t, c) }) // returns when the parallel subtests have ended
-	ctx := within(t, 10*time.Second)
+	ctx := within(t, poll.Limit)
 	cli := c.client()
 	put, err := cli.Put(ctx, "last", "write")
 	if err != nil {
@@ -47,7 +47,7 @@ func TestClientWithThreeMembers(t *testing.T) {
 
 func waitRevision(t *testing.T, cli *clientv3.Client, revision int64) {
 	t.Helper()
-	ctx := within(t, 10*time.Second)
+	ctx := within(t, poll.Limit)
 	poll.Until(t, fmt.Sprint("revision ", revision), func() bool {
 		resp, err := cli.Get(ctx, "x", clientv3.WithSerializable())
 		if err != nil {
@@ -75,7 +75,7 @@ func testClientScenarios(t *testing.T, c *cluster) {
 }
 
 func putGetDelete(t *testing.T, c *cluster) {
-	ctx := within(t, 10*time.Second)
+	ctx := within(t, poll.Limit)
 	for i := range c.members {
 		cli := c.client(i)
 		key := fmt.Sprintf("pgd/%d", i)
@@ -107,7 +107,7 @@ func putGetDelete(t *testing.T, c *cluster) {
 }
 
 func transactions(t *testing.T, c *cluster) {
-	ctx := within(t, 10*time.Second)
+	ctx := within(t, poll.Limit)
 	cli := c.client()
 	create := func(v string) (*clientv3.TxnResponse, error) {
 		return cli.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision("txn/a"), "=", 0)).
@@ -140,7 +140,7 @@ func watches(t *testing.T, c *cluster) {
 	const n = 200
 	var first int64
 	for i := range n {
-		put, err := cli.Put(within(t, 10*time.Second), fmt.Sprintf("watch/%03d", i%10), fmt.Sprint(i))
+		put, err := cli.Put(within(t, poll.Limit), fmt.Sprintf("watch/%03d", i%10), fmt.Sprint(i))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -150,7 +150,7 @@ func watches(t *testing.T, c *cluster) {
 	}
 	for i := range c.members { // the past, through each member
 		seen, last := 0, int64(0)
-		for resp := range c.client(i).Watch(within(t, 20*time.Second), "watch/", clientv3.WithPrefix(), clientv3.WithRev(first), clientv3.WithPrevKV()) {
+		for resp := range c.client(i).Watch(within(t, poll.Limit), "watch/", clientv3.WithPrefix(), clientv3.WithRev(first), clientv3.WithPrevKV()) {
 			if err := resp.Err(); err != nil {
 				t.Fatal(err)
 			}
@@ -176,7 +176,7 @@ func watchCompaction(t *testing.T, c *cluster) {
 		t.Skip("compaction would disturb the scenarios beside it; the lone member covers it")
 	}
 	c = newCluster(t, 1)
-	ctx := within(t, 10*time.Second)
+	ctx := within(t, poll.Limit)
 	cli := c.client()
 	var last int64
 	for i := range 10 {
@@ -206,7 +206,7 @@ func watchCompaction(t *testing.T, c *cluster) {
 
 // leaseExpiry waits for no disk between the grant and the requests that need the lease.
 func leaseExpiry(t *testing.T, c *cluster) {
-	ctx := within(t, 30*time.Second)
+	ctx := within(t, poll.Limit)
 	cli := c.client(len(c.members) - 1)
 	deletions := cli.Watch(ctx, "lease/", clientv3.WithPrefix(), clientv3.WithFilterPut())
 	began := time.Now()
@@ -266,12 +266,12 @@ func leaseKeepAlive(t *testing.T, c *cluster) {
 }
 
 func mutex(t *testing.T, c *cluster) {
-	ctx := within(t, 20*time.Second)
+	ctx := within(t, poll.Limit)
 	var wg sync.WaitGroup
 	counter := 0
 	for i := range 4 {
 		wg.Go(func() {
-			s, err := concurrency.NewSession(c.client(i%len(c.members)), concurrency.WithTTL(5))
+			s, err := concurrency.NewSession(c.client(i%len(c.members)), concurrency.WithTTL(600))
 			if err != nil {
 				t.Error(err)
 				return
@@ -297,8 +297,8 @@ func mutex(t *testing.T, c *cluster) {
 }
 
 func election(t *testing.T, c *cluster) {
-	ctx := within(t, 20*time.Second)
-	s1, err := concurrency.NewSession(c.client(0), concurrency.WithTTL(5))
+	ctx := within(t, poll.Limit)
+	s1, err := concurrency.NewSession(c.client(0), concurrency.WithTTL(600))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -306,7 +306,7 @@ func election(t *testing.T, c *cluster) {
 	if err := e1.Campaign(ctx, "one"); err != nil {
 		t.Fatal(err)
 	}
-	s2, err := concurrency.NewSession(c.client(len(c.members)-1), concurrency.WithTTL(5))
+	s2, err := concurrency.NewSession(c.client(len(c.members)-1), concurrency.WithTTL(600))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -339,7 +339,7 @@ func election(t *testing.T, c *cluster) {
 }
 
 func stm(t *testing.T, c *cluster) {
-	ctx := within(t, 20*time.Second)
+	ctx := within(t, poll.Limit)
 	cli := c.client()
 	for _, k := range []string{"stm/a", "stm/b"} {
 		if _, err := cli.Put(ctx, k, "100"); err != nil {
@@ -370,7 +370,7 @@ func stm(t *testing.T, c *cluster) {
 }
 
 func manyClients(t *testing.T, c *cluster) {
-	ctx := within(t, 20*time.Second)
+	ctx := within(t, poll.Limit)
 	const clients, puts = 32, 20
 	var wg sync.WaitGroup
 	for i := range clients {

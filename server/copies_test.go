@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
@@ -63,7 +64,7 @@ func endsAsCopy(t *testing.T, s *Server, where string) {
 	t.Helper()
 	select {
 	case <-s.Stopped():
-	case <-time.After(20 * time.Second):
+	case <-time.After(poll.Limit):
 		t.Fatalf("a copy still runs: %+v", s.Status())
 	}
 	if err := s.Err(); !errors.Is(err, replica.ErrCopied) || !strings.Contains(err.Error(), where) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )
 
@@ -18,11 +19,11 @@ func TestHashKVOverHTTP(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	for range 3 {
-		if _, err := c.client().Put(within(t, 10*time.Second), "k", "v"); err != nil {
+		if _, err := c.client().Put(within(t, poll.Limit), "k", "v"); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := c.client().Compact(within(t, 10*time.Second), 3); err != nil {
+	if _, err := c.client().Compact(within(t, poll.Limit), 3); err != nil {
 		t.Fatal(err)
 	}
 	s := c.members[0]
@@ -70,18 +71,18 @@ func TestCorruptionChecksOfHealthyCluster(t *testing.T) {
 	})
 	cli := c.client()
 	for i := range 20 {
-		got, err := cli.Put(within(t, 10*time.Second), "k", fmt.Sprint(i))
+		got, err := cli.Put(within(t, poll.Limit), "k", fmt.Sprint(i))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if i%5 == 0 {
-			if _, err := cli.Compact(within(t, 10*time.Second), got.Header.Revision); err != nil {
+			if _, err := cli.Compact(within(t, poll.Limit), got.Header.Revision); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
 	awaitLog(t, &log, `"finished peer corruption check","number-of-peers-checked":2`, "successfully checked hash on whole cluster")
-	if alarms, err := cli.AlarmList(within(t, 10*time.Second)); err != nil || len(alarms.Alarms) > 0 {
+	if alarms, err := cli.AlarmList(within(t, poll.Limit)); err != nil || len(alarms.Alarms) > 0 {
 		t.Errorf("%v, %v", alarms, err)
 	}
 }

@@ -20,10 +20,10 @@ func (c *cluster) awaitRemoved(t *testing.T, i int) {
 	t.Helper()
 	poll.Until(t, "the member to notice the removal", func() bool { return c.members[i].Status().DataDirRemoved != "" })
 	cli, url := c.client(i), c.configs[i].AdvertiseClientURLs
-	if _, err := cli.Put(within(t, 10*time.Second), "late", "v"); err == nil || !strings.Contains(err.Error(), "data directory was removed") {
+	if _, err := cli.Put(within(t, poll.Limit), "late", "v"); err == nil || !strings.Contains(err.Error(), "data directory was removed") {
 		t.Errorf("put: %v", err)
 	}
-	if st, err := cli.Status(within(t, 10*time.Second), url); err != nil || st.Leader != 0 || !strings.Contains(strings.Join(st.Errors, "\n"), "[data-dir-removed] ") {
+	if st, err := cli.Status(within(t, poll.Limit), url); err != nil || st.Leader != 0 || !strings.Contains(strings.Join(st.Errors, "\n"), "[data-dir-removed] ") {
 		t.Errorf("status: %v, %v", st, err)
 	}
 	for path, passes := range map[string]bool{"/health": false, "/readyz": false, "/livez": true, "/health?serializable=true": true} {
@@ -56,7 +56,7 @@ func TestDataDirRemoved(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 1, func(c *Config) { c.WALDir = c.DataDir + "-wal" })
 			t.Cleanup(c.ignoreStopErrors)
-			put, err := c.client().Put(within(t, 10*time.Second), "k", "v")
+			put, err := c.client().Put(within(t, poll.Limit), "k", "v")
 			noError(t, err, lose(c.configs[0]))
 			c.awaitRemoved(t, 0)
 			if got := snapshotRevision(t, c.client()); got != put.Header.Revision {
@@ -87,7 +87,7 @@ func TestDataDirRemovedUnderLoad(t *testing.T) {
 		return err
 	}
 	for range 50 { // the member's own removal of snapshots is not a loss
-		noError(t, put(10*time.Second))
+		noError(t, put(poll.Limit))
 	}
 	noError(t, os.Rename(c.configs[0].DataDir, c.configs[0].DataDir+".old"))
 	for began := time.Now(); put(time.Second) == nil; {
@@ -121,7 +121,7 @@ func TestDataDirRemovedInCluster(t *testing.T) {
 	lose(first)
 	second := c.leader()
 	cli := c.client(second)
-	_, err := cli.Put(within(t, 10*time.Second), "k", "v")
+	_, err := cli.Put(within(t, poll.Limit), "k", "v")
 	noError(t, err)
 	lose(3 - first - second)
 	if _, err := cli.Put(within(t, 500*time.Millisecond), "k", "v"); err == nil {
@@ -133,7 +133,7 @@ func TestDataDirRemovedWithAuth(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(c *Config) { c.BcryptCost = 4 })
 	t.Cleanup(c.ignoreStopErrors)
-	admin, ctx := c.client(), within(t, 30*time.Second)
+	admin, ctx := c.client(), within(t, poll.Limit)
 	ok := func(_ any, err error) { t.Helper(); noError(t, err) }
 	ok(admin.Put(ctx, "k", "v"))
 	ok(admin.UserAdd(ctx, "root", "secret"))

@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // The log is in --wal-dir and nowhere else. A start is refused if data
@@ -20,7 +20,7 @@ func TestWALDir(t *testing.T) {
 	elsewhere := filepath.Join(t.TempDir(), "log")
 	c := newCluster(t, 1, func(cfg *Config) { cfg.WALDir = elsewhere })
 	for _, key := range []string{"a", "b"} {
-		if _, err := c.client().Put(within(t, 10*time.Second), key, "1"); err != nil {
+		if _, err := c.client().Put(within(t, poll.Limit), key, "1"); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -34,7 +34,7 @@ func TestWALDir(t *testing.T) {
 		}
 	}
 	c.restart(t)
-	if got, err := c.client().Get(within(t, 10*time.Second), "b"); err != nil || len(got.Kvs) != 1 {
+	if got, err := c.client().Get(within(t, poll.Limit), "b"); err != nil || len(got.Kvs) != 1 {
 		t.Errorf("after the restart: %v, %v", got, err)
 	}
 	info, err := os.Stat(elsewhere)

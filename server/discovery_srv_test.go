@@ -8,7 +8,8 @@ import (
 	"net/url"
 	"path/filepath"
 	"testing"
-	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // fakeDNS is a name service with fixed records.
@@ -67,10 +68,10 @@ func TestClusterFromDNS(t *testing.T) {
 		c.ready(i)
 	}
 	t.Cleanup(c.stop)
-	if _, err := c.client().Put(within(t, 10*time.Second), "k", "v"); err != nil {
+	if _, err := c.client().Put(within(t, poll.Limit), "k", "v"); err != nil {
 		t.Fatal(err)
 	}
-	if list, err := c.client().MemberList(within(t, 10*time.Second)); err != nil || len(list.Members) != 2 {
+	if list, err := c.client().MemberList(within(t, poll.Limit)); err != nil || len(list.Members) != 2 {
 		t.Errorf("%v, %v", list, err)
 	}
 	id := c.members[0].MemberID()

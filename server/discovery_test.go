@@ -13,6 +13,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/discovery"
 )
 
@@ -54,7 +55,7 @@ func TestMembersDiscoverEachOther(t *testing.T) {
 	t.Parallel()
 	service := newCluster(t, 1)
 	kv := service.client()
-	ctx := within(t, 30*time.Second)
+	ctx := within(t, poll.Limit)
 	discover := func(token string) func(*Config) {
 		return func(c *Config) {
 			c.Discovery.Token, c.Discovery.Endpoints, c.Starting = token, service.configs[0].AdvertiseClientURLs, ctx
@@ -119,7 +120,7 @@ func checkRegistered(t *testing.T, ctx context.Context, kv *clientv3.Client, c *
 func TestDiscoveryIsCancelled(t *testing.T) {
 	t.Parallel()
 	service := newCluster(t, 1)
-	ctx := within(t, 30*time.Second)
+	ctx := within(t, poll.Limit)
 	if _, err := service.client().Put(ctx, "/_etcd/registry/t/_config/size", "2"); err != nil {
 		t.Fatal(err)
 	}
@@ -156,7 +157,7 @@ func TestDiscoveryIsCancelled(t *testing.T) {
 func TestDiscoveryLogin(t *testing.T) {
 	t.Parallel()
 	service := newCluster(t, 1, func(c *Config) { c.BcryptCost = 4 })
-	kv, ctx := service.client(), within(t, 30*time.Second)
+	kv, ctx := service.client(), within(t, poll.Limit)
 	for _, do := range []func() error{
 		func() error { _, err := kv.Put(ctx, "/_etcd/registry/t/_config/size", "1"); return err },
 		func() error { _, err := kv.UserAdd(ctx, "root", "pw"); return err },
@@ -193,7 +194,7 @@ func TestDiscoveryLogin(t *testing.T) {
 func TestDiscoveryRefused(t *testing.T) {
 	t.Parallel()
 	service := newCluster(t, 1)
-	kv, ctx := service.client(), within(t, 30*time.Second)
+	kv, ctx := service.client(), within(t, poll.Limit)
 	for key, value := range map[string]string{"bad/_config/size": "none", "same/_config/size": "2", "same/members/1": "s1=" + freeURL(t)} {
 		if _, err := kv.Put(ctx, "/_etcd/registry/"+key, value); err != nil {
 			t.Fatal(err)

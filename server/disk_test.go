@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -27,7 +28,7 @@ func TestFailedSyncStopsMember(t *testing.T) {
 	})
 	c := newCluster(t, 1, func(cfg *Config) { cfg.seams.FS, cfg.DataDir = mem, "data" })
 	cli := c.client()
-	ctx := within(t, 20*time.Second)
+	ctx := within(t, poll.Limit)
 	acknowledged := 0
 	for i := range 100 {
 		broken.Store(i == 50)
@@ -41,7 +42,7 @@ func TestFailedSyncStopsMember(t *testing.T) {
 	}
 	select {
 	case <-c.members[0].Stopped():
-	case <-time.After(5 * time.Second):
+	case <-time.After(poll.Limit):
 		t.Fatal("the member goes on with a failed disk")
 	}
 	if err := c.members[0].Err(); !errors.Is(err, wal.ErrFailed) || !errors.Is(err, disk.ErrIO) {
@@ -63,7 +64,7 @@ func TestFailedSyncStopsMember(t *testing.T) {
 func TestPowerLossKeepsAcknowledgedWrites(t *testing.T) {
 	mem := disk.NewMem()
 	c := newCluster(t, 1, func(cfg *Config) { cfg.seams.FS, cfg.DataDir, cfg.TestDisk = mem, "data", "powerloss" })
-	ctx := within(t, 20*time.Second)
+	ctx := within(t, poll.Limit)
 	for i := range 20 {
 		if _, err := c.client().Put(ctx, fmt.Sprintf("k%03d", i), "v"); err != nil {
 			t.Fatal(err)

@@ -142,7 +142,7 @@ func TestExpiredPutIsNotStored(t *testing.T) {
 	r := newBadClient(t, c)
 	r.framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 	r.calls(1, pb.KV_Put_FullMethodName, &pb.PutRequest{Key: []byte("late")}, hpack.HeaderField{Name: "grpc-timeout", Value: "1n"})
-	r.conn.SetReadDeadline(time.Now().Add(10 * time.Second))
+	r.conn.SetReadDeadline(time.Now().Add(poll.Limit))
 	for ended := false; !ended; {
 		f, err := r.framer.ReadFrame()
 		if err != nil {
@@ -158,7 +158,7 @@ func TestAbandonedPutIsNotProposedLater(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	cli := c.client(0)
-	if _, err := cli.Get(within(t, 10*time.Second), "late"); err != nil {
+	if _, err := cli.Get(within(t, poll.Limit), "late"); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.members[1].Stop(); err != nil {
@@ -173,7 +173,7 @@ func TestAbandonedPutIsNotProposedLater(t *testing.T) {
 	}
 	// The read follows the put on one connection. The member must notice the cancellation well before
 	// its own request timeout.
-	_, err := cli.Get(within(t, 10*time.Second), "late", clientv3.WithSerializable())
+	_, err := cli.Get(within(t, poll.Limit), "late", clientv3.WithSerializable())
 	noError(t, err)
 	poll.Within(t, c.members[0].settings.RequestTimeout()/2, func() error {
 		if !strings.Contains(fetch(t, c.configs[0].AdvertiseClientURLs+"/metrics"), "\netcd_server_proposals_pending 0\n") {
@@ -190,7 +190,7 @@ func TestAbandonedPutIsNotProposedLater(t *testing.T) {
 // wantNoKey checks that a key is absent after a later write through the first member.
 func wantNoKey(t *testing.T, c *cluster, key string) {
 	t.Helper()
-	got, err := c.client(0).Txn(within(t, 20*time.Second)).Then(clientv3.OpPut("barrier", ""), clientv3.OpGet(key)).Commit()
+	got, err := c.client(0).Txn(within(t, poll.Limit)).Then(clientv3.OpPut("barrier", ""), clientv3.OpGet(key)).Commit()
 	if err != nil || got.Responses[1].GetResponseRange().Count != 0 {
 		t.Errorf("%v, %v", got, err)
 	}

@@ -14,12 +14,13 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/holdfast-db/holdfast/internal/test/fuzz"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // FuzzClientPort: after any bytes on the client port the connection ends, and
 // the member goes on. (It does if it answers the next input.)
 func FuzzClientPort(f *testing.F) {
-	c := newCluster(f, 1)
+	c := newCluster(f, 1, func(cfg *Config) { cfg.seams.HandshakeTimeout = time.Hour }) // only the input's end closes a connection
 	address := strings.TrimPrefix(c.configs[0].ListenClientURLs, "http://")
 	for _, sent := range protocolStarts() {
 		f.Add(sent)
@@ -31,7 +32,7 @@ func FuzzClientPort(f *testing.F) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
+		_ = conn.SetDeadline(time.Now().Add(poll.Limit))
 		_, _ = conn.Write(sent) // the member may close the connection early
 		_ = conn.(*net.TCPConn).CloseWrite()
 		if _, err := io.Copy(io.Discard, conn); err != nil && strings.Contains(err.Error(), "timeout") {

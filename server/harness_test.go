@@ -93,7 +93,7 @@ func (c *cluster) readyOrEnded(i int) bool {
 		st := m.Status()
 		if now := fmt.Sprint(st.Applied, st.Raft.Commit, st.Raft.Last); now != before {
 			before, moved = now, time.Now()
-		} else if time.Since(moved) > 20*time.Second {
+		} else if time.Since(moved) > poll.Limit {
 			c.t.Fatalf("member %d is not ready: %+v", i, st)
 		}
 	}
@@ -132,7 +132,7 @@ func (c *cluster) client(members ...int) *clientv3.Client {
 			endpoints = append(endpoints, cfg.AdvertiseClientURLs)
 		}
 	}
-	cli, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
+	cli, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: poll.Limit, Logger: zap.NewNop()})
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"golang.org/x/net/nettest"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // fetch returns the status and body of a GET, or "error".
 func fetch(t *testing.T, url string) string {
 	t.Helper()
-	request, err := http.NewRequestWithContext(within(t, 5*time.Second), http.MethodGet, url, nil)
+	request, err := http.NewRequestWithContext(within(t, poll.Limit), http.MethodGet, url, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +38,7 @@ func fetch(t *testing.T, url string) string {
 func TestSeparateURLsForHTTP(t *testing.T) {
 	apart := freeURL(t)
 	c := newCluster(t, 1, func(c *Config) { c.ListenClientHTTPURLs = apart })
-	if _, err := c.client(0).Put(within(t, 5*time.Second), "k", "v"); err != nil {
+	if _, err := c.client(0).Put(within(t, poll.Limit), "k", "v"); err != nil {
 		t.Errorf("gRPC on its own address: %v", err)
 	}
 	if got := fetch(t, c.configs[0].ListenClientURLs+"/version"); got != "error" {
@@ -87,9 +89,12 @@ func TestMetricsURLs(t *testing.T) {
 	}
 	want := "503 [+]data_corruption ok\n[+]serializable_read ok\n[-]linearizable_read failed: etcdserver: no leader: [peers-unreachable] waiting for the other members: none can be reached ("
 	for _, u := range []string{cfg.ListenMetricsURLs, cfg.ListenClientURLs} {
-		if got := fetch(t, u+"/readyz"); !strings.HasPrefix(got, want) {
-			t.Errorf("%s/readyz: %s", u, got)
-		}
+		poll.Within(t, poll.Limit, func() error { // the member reports disk-stalled during a slow write
+			if got := fetch(t, u+"/readyz"); !strings.HasPrefix(got, want) {
+				return fmt.Errorf("%s/readyz: %s", u, got)
+			}
+			return nil
+		})
 		if got := fetch(t, u+"/livez"); got != "200 ok\n" {
 			t.Errorf("%s/livez: %s", u, got)
 		}

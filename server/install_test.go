@@ -40,7 +40,7 @@ func fileWith(t *testing.T, content []byte) string {
 
 func downloadSnapshot(t *testing.T, cli *clientv3.Client) []byte {
 	t.Helper()
-	stream, err := cli.Snapshot(within(t, 20*time.Second))
+	stream, err := cli.Snapshot(within(t, poll.Limit))
 	noError(t, err)
 	content, err := io.ReadAll(stream)
 	noError(t, err, stream.Close())
@@ -52,7 +52,7 @@ func stoppedWithSnapshot(t *testing.T, n int) (Config, []byte) {
 	t.Helper()
 	c := newCluster(t, n)
 	cli := c.client(0)
-	_, err := cli.Put(within(t, 20*time.Second), "k", "v")
+	_, err := cli.Put(within(t, poll.Limit), "k", "v")
 	noError(t, err)
 	content := downloadSnapshot(t, cli)
 	c.stop()

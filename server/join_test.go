@@ -96,7 +96,7 @@ func TestGrowAndShrink(t *testing.T) {
 		}
 		select {
 		case <-c.members[gone].Stopped():
-		case <-time.After(10 * time.Second):
+		case <-time.After(poll.Limit / 2): // after a minute, other refusals end a member too
 			t.Fatalf("member %d goes on after it was removed", gone)
 		}
 		if err := c.members[gone].Err(); err != nil {
@@ -155,7 +155,7 @@ func TestRemovedWhileDown(t *testing.T) {
 	c.start(2)
 	select {
 	case <-c.members[2].Stopped():
-	case <-time.After(10 * time.Second):
+	case <-time.After(poll.Limit / 2): // after a minute, other refusals end a member too
 		t.Fatal("it goes on")
 	}
 	// Without its data it can join again, under another id.
@@ -380,7 +380,7 @@ func TestLearnerWatch(t *testing.T) {
 	for _, serves := range []bool{false, true} {
 		c := newCluster(t, 1)
 		first := c.client()
-		ctx := within(t, 30*time.Second)
+		ctx := within(t, poll.Limit)
 		i := c.prepareMember()
 		c.configs[i].LearnerWatch = serves
 		if _, err := first.MemberAddAsLearner(ctx, []string{c.configs[i].InitialAdvertisePeerURLs}); err != nil {

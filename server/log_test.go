@@ -9,6 +9,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // Slow requests are logged without the values in them.
@@ -16,15 +18,15 @@ func TestSlowRequestsAreLogged(t *testing.T) {
 	var log syncBuffer
 	c := newCluster(t, 1, func(cfg *Config) { cfg.Logger, cfg.WarningUnary = NewLogger(&log, slog.LevelInfo), time.Nanosecond })
 	cli := c.client()
-	if _, err := cli.Put(within(t, 5*time.Second), "key1", "secret"); err != nil {
+	if _, err := cli.Put(within(t, poll.Limit), "key1", "secret"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := pb.NewKVClient(cli.ActiveConnection()).Txn(within(t, 5*time.Second), &pb.TxnRequest{
+	if _, err := pb.NewKVClient(cli.ActiveConnection()).Txn(within(t, poll.Limit), &pb.TxnRequest{
 		Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte("key2"), Value: []byte("secret")}}}},
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := cli.Get(within(t, 5*time.Second), "key1"); err != nil {
+	if _, err := cli.Get(within(t, poll.Limit), "key1"); err != nil {
 		t.Fatal(err)
 	}
 	stats := 0
@@ -52,13 +54,13 @@ func TestFewSlowRequestsAreLogged(t *testing.T) {
 	const leftOut = `"msg":"some slow requests were not logged because of rate limiting","left out":`
 	began, requests := time.Now(), 0
 	for ; time.Since(began) < 1500*time.Millisecond || !strings.Contains(log.String(), leftOut); requests++ {
-		if time.Since(began) > 30*time.Second {
+		if time.Since(began) > poll.Limit {
 			t.Fatal("nothing says how many were left out")
 		}
-		if _, err := cli.Get(within(t, 5*time.Second), "key"); err != nil {
+		if _, err := cli.Get(within(t, poll.Limit), "key"); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := cli.Get(within(t, 5*time.Second), "key", clientv3.WithPrefix()); err != nil { // has a handler
+		if _, err := cli.Get(within(t, poll.Limit), "key", clientv3.WithPrefix()); err != nil { // has a handler
 			t.Fatal(err)
 		}
 	}
@@ -75,7 +77,7 @@ func TestSlowApplyIsLogged(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) {
 		cfg.WarningApply, cfg.Logger = time.Nanosecond, slog.New(slog.NewJSONHandler(&log, nil))
 	})
-	if _, err := c.client().Put(within(t, 10*time.Second), "a", "1"); err != nil {
+	if _, err := c.client().Put(within(t, poll.Limit), "a", "1"); err != nil {
 		t.Fatal(err)
 	}
 	awaitLog(t, &log, `"msg":"apply request took too long","took":`)
@@ -87,7 +89,7 @@ func TestLogLines(t *testing.T) {
 	t.Parallel()
 	var log syncBuffer
 	c := newCluster(t, 3, func(cfg *Config) { cfg.Logger = NewLogger(&log, slog.LevelDebug) })
-	if _, err := c.client().Put(within(t, 5*time.Second), "a", "b"); err != nil {
+	if _, err := c.client().Put(within(t, poll.Limit), "a", "b"); err != nil {
 		t.Fatal(err)
 	}
 	c.stop()

@@ -56,7 +56,7 @@ func (m *folderMember) serves(want, next string) {
 	c.ready(0)
 	cli, got := c.client(), ""
 	defer cli.Close()
-	r, err := cli.Get(within(m, 20*time.Second), "k")
+	r, err := cli.Get(within(m, poll.Limit), "k")
 	noError(m.T, err)
 	if len(r.Kvs) > 0 {
 		got = string(r.Kvs[0].Value)
@@ -64,7 +64,7 @@ func (m *folderMember) serves(want, next string) {
 	if got != want {
 		m.Fatalf("k is %q, want %q", got, want)
 	}
-	_, err = cli.Put(within(m, 20*time.Second), "k", next)
+	_, err = cli.Put(within(m, poll.Limit), "k", next)
 	noError(m.T, err)
 }
 

@@ -57,7 +57,7 @@ func TestCompactionFreesRecoveredData(t *testing.T) {
 				// Raft keeps 8 MiB of recent entries. If the stop interrupted a snapshot, the member writes the snapshot
 				// again, and then keeps 3 MiB of buffers. The deleted values alone would take 23 MiB.
 				limit := int64(members) * 15 << 20
-				poll.Within(t, 15*time.Second, func() error {
+				poll.Within(t, poll.Limit, func() error {
 					if held := liveHeap() - empty; held > limit {
 						return fmt.Errorf("empty members hold %d MiB more than before the puts, want at most %d", held>>20, limit>>20)
 					}

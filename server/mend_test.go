@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/raft"
 )
 
@@ -29,7 +29,7 @@ func TestDamagedMemberTakesSnapshot(t *testing.T) {
 	large := strings.Repeat("x", 1<<20)
 	cli := c.client(0, 1)
 	for i := range 40 { // two snapshots, and a segment of 16 MiB less
-		if _, err := cli.Put(within(t, 20*time.Second), "large", large+fmt.Sprint(i)); err != nil {
+		if _, err := cli.Put(within(t, poll.Limit), "large", large+fmt.Sprint(i)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -74,7 +74,7 @@ func TestDamagedMembersMendEachOther(t *testing.T) {
 	for i := range c.members {
 		c.ready(i)
 	}
-	got, err := c.client().Get(within(t, 5*time.Second), "k")
+	got, err := c.client().Get(within(t, poll.Limit), "k")
 	if err != nil || len(got.Kvs) != 1 || got.Kvs[0].Version != 60 {
 		t.Errorf("the key was written 60 times: %v, %v", got, err)
 	}

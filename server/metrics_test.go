@@ -11,6 +11,8 @@ import (
 
 	dto "github.com/prometheus/client_model/go"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // gather returns a member's metrics by name.
@@ -217,7 +219,7 @@ func TestRequestsAreCountedOnce(t *testing.T) {
 	c := newCluster(t, 1)
 	cli := c.client()
 	for range 5 {
-		if _, err := cli.Get(within(t, 10*time.Second), "k", clientv3.WithSerializable(), clientv3.WithRev(1000)); err == nil {
+		if _, err := cli.Get(within(t, poll.Limit), "k", clientv3.WithSerializable(), clientv3.WithRev(1000)); err == nil {
 			t.Error("a revision of the future was read")
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -16,7 +17,7 @@ import (
 // update gives a member another peer URL, which it still has to be restarted with.
 func (c *cluster) update(i int, url string, via ...int) {
 	c.t.Helper()
-	if _, err := c.client(via...).MemberUpdate(within(c.t, 20*time.Second), c.members[i].MemberID(), []string{url}); err != nil {
+	if _, err := c.client(via...).MemberUpdate(within(c.t, poll.Limit), c.members[i].MemberID(), []string{url}); err != nil {
 		c.t.Fatalf("member update: %v", err)
 	}
 }
@@ -42,7 +43,7 @@ func (c *cluster) move(i int, via ...int) {
 func (c *cluster) put(value string, via ...int) {
 	c.t.Helper()
 	c.await("leader that runs", func() bool { return !slices.ContainsFunc(via, func(i int) bool { return !c.led(i) }) })
-	resp, err := c.client(via...).Put(within(c.t, 20*time.Second), "k", value)
+	resp, err := c.client(via...).Put(within(c.t, poll.Limit), "k", value)
 	if err != nil {
 		c.t.Fatalf("put %s: %v", value, err)
 	}

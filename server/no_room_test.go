@@ -3,9 +3,9 @@ package server
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // A rejoining member whose disk has no room for the cluster's data says so, names the command
@@ -36,7 +36,7 @@ func TestNoRoomToRejoin(t *testing.T) {
 			c.halt(2)
 			cli := c.client(0, 1)
 			for range 28 {
-				if _, err := cli.Put(within(t, 20*time.Second), "large", strings.Repeat("x", 1<<20)); err != nil {
+				if _, err := cli.Put(within(t, poll.Limit), "large", strings.Repeat("x", 1<<20)); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -49,9 +49,9 @@ func TestNoRoomToRejoin(t *testing.T) {
 				got := fetch(t, url+"/readyz")
 				return strings.Contains(got, "[no-room-to-rejoin]") && strings.Contains(got, lacks) && strings.Contains(got, "holdfast set-aside delete")
 			})
-			if !strings.Contains(fetch(t, url+"/metrics"), `holdfast_condition{code="no-room-to-rejoin"} 1`) {
-				t.Error("the metric doesn't show the condition")
-			}
+			c.await("the condition in the metric", func() bool { // disk-stalled replaces the condition during a slow write
+				return strings.Contains(fetch(t, url+"/metrics"), `holdfast_condition{code="no-room-to-rejoin"} 1`)
+			})
 			mem.SetInjector(nil)
 			mem.SetSpace(1 << 30)
 			c.await("readiness", func() bool {

@@ -17,7 +17,7 @@ func TestNoSpaceIsDisarmedAfterCompaction(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) { cfg.QuotaBytes, cfg.NoSpaceDisarmPercent = 53248, 50 })
 	cli := c.client()
-	ctx := within(t, 30*time.Second)
+	ctx := within(t, poll.Limit)
 	fillQuota(t, cli, "k", 4096)
 	member := c.members[0].MemberID()
 	poll.Until(t, "the NOSPACE alarm", func() bool { return c.members[0].Status().NoSpace }) // the refusal doesn't wait for a slow disk
@@ -49,7 +49,7 @@ func fillQuota(t *testing.T, cli *clientv3.Client, key string, bytes int) {
 	t.Helper()
 	value := strings.Repeat("v", bytes)
 	for range 1000 {
-		if _, err := cli.Put(within(t, 10*time.Second), key, value); err == rpctypes.ErrNoSpace {
+		if _, err := cli.Put(within(t, poll.Limit), key, value); err == rpctypes.ErrNoSpace {
 			return
 		} else if err != nil {
 			t.Fatal(err)

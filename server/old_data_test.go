@@ -50,7 +50,7 @@ func TestFinishedReadsKeepNoOldData(t *testing.T) {
 	check(reader.Get(ctx, "a"))
 	before := heapAfterCollection()
 	check(writer.Compact(ctx, revision))
-	poll.Within(t, 10*time.Second, func() error {
+	poll.Within(t, poll.Limit/2, func() error { // ends before the context of the reads
 		if freed := before - heapAfterCollection(); freed <= values*2/3<<20 {
 			return fmt.Errorf("the compaction of %d MiB has freed %d bytes", values-1, freed)
 		}

@@ -21,7 +21,8 @@ import (
 // are served meanwhile. When the clients are gone all of the memory is released.
 func TestHugeRangesAreBounded(t *testing.T) {
 	const bound = 64 * mib
-	c := newCluster(t, 1, func(cfg *Config) { cfg.ResponseMemoryBytes = bound })
+	// The large requests never time out, so a small request that waits behind them fails.
+	c := newCluster(t, 1, func(cfg *Config) { cfg.ResponseMemoryBytes, cfg.seams.ResponseTimeout = bound, time.Hour })
 	putKeys(t, c, 32, mib)
 	s := c.members[0]
 	before := memory()
@@ -41,7 +42,7 @@ func TestHugeRangesAreBounded(t *testing.T) {
 	most, mostHeap := int64(0), uint64(0)
 	for end := time.Now().Add(2 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		most, mostHeap = max(most, s.front.ResponseBytes()), max(mostHeap, memory())
-		if got, err := c.client().Get(within(t, 5*time.Second), "k0001", clientv3.WithKeysOnly()); err != nil || len(got.Kvs) != 1 {
+		if got, err := c.client().Get(within(t, poll.Limit), "k0001", clientv3.WithKeysOnly()); err != nil || len(got.Kvs) != 1 {
 			t.Fatalf("a small request: %v, %v", got, err)
 		}
 	}
@@ -56,7 +57,7 @@ func TestHugeRangesAreBounded(t *testing.T) {
 		r.conn.Close()
 	}
 	waitNoResponseMemory(t, s)
-	got, err := c.client().Get(within(t, 10*time.Second), "", clientv3.WithPrefix())
+	got, err := c.client().Get(within(t, poll.Limit), "", clientv3.WithPrefix())
 	if err != nil || len(got.Kvs) != 32 {
 		t.Errorf("afterwards: %d keys, %v", len(got.Kvs), err)
 	}
@@ -138,7 +139,7 @@ func putKeys(t *testing.T, c *cluster, keys, valueBytes int) {
 	t.Helper()
 	value := strings.Repeat("v", valueBytes)
 	for i := range keys {
-		if _, err := c.client().Put(within(t, 10*time.Second), fmt.Sprintf("k%04d", i), value); err != nil {
+		if _, err := c.client().Put(within(t, poll.Limit), fmt.Sprintf("k%04d", i), value); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -147,7 +148,7 @@ func putKeys(t *testing.T, c *cluster, keys, valueBytes int) {
 // waitNoResponseMemory waits until no response holds memory.
 func waitNoResponseMemory(t *testing.T, s *Server) {
 	t.Helper()
-	poll.Within(t, 10*time.Second, func() error {
+	poll.Within(t, poll.Limit/2, func() error { // a call's deadline of a minute releases the memory too
 		if held := s.front.ResponseBytes(); held != 0 {
 			return fmt.Errorf("%d bytes are still held", held)
 		}

@@ -4,6 +4,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 func TestRevisionFloorHasAtMost14Digits(t *testing.T) {
@@ -34,7 +36,7 @@ func (c *cluster) revisionAfterStart(t *testing.T) int64 {
 		c.ready(i)
 	}
 	defer c.stop()
-	put, err := c.client().Put(within(t, 20*time.Second), "k", "v")
+	put, err := c.client().Put(within(t, poll.Limit), "k", "v")
 	noError(t, err)
 	return put.Header.Revision
 }

@@ -11,6 +11,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/goleak"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // A leader that stops has another member campaign at once, and doesn't wait for clients that are
@@ -31,12 +33,12 @@ func TestStopHandsOver(t *testing.T) {
 			return containsAll(line, []string{`"msg":"raft: became candidate"`, `"reason":"TimeoutNow"`})
 		})
 	})
-	if _, err := c.client(next).Put(within(t, 20*time.Second), "k", "w"); err != nil {
+	if _, err := c.client(next).Put(within(t, poll.Limit), "k", "w"); err != nil {
 		t.Errorf("put after the handover: %v", err)
 	}
 	c.start(old) // the same directory, ports and arguments
 	c.ready(old)
-	got, err := c.client(old).Get(within(t, 20*time.Second), "k", clientv3.WithSerializable())
+	got, err := c.client(old).Get(within(t, poll.Limit), "k", clientv3.WithSerializable())
 	if err != nil || len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "w" {
 		t.Errorf("serializable read right after the restart: %v, %v", got, err)
 	}
@@ -46,7 +48,7 @@ func TestStopHandsOver(t *testing.T) {
 func stopPromptly(t *testing.T, s *Server, log *syncBuffer) {
 	t.Helper()
 	go s.Stop()
-	awaitStop(t, s, 30*time.Second)
+	awaitStop(t, s, poll.Limit)
 	noError(t, s.Stop())
 	if strings.Contains(log.String(), "connections that are still in use") {
 		t.Errorf("the stop waited for clients:\n%s", log)
@@ -58,7 +60,7 @@ func TestStopLeavesNothing(t *testing.T) {
 	before := goleak.IgnoreCurrent()
 	c := newCluster(t, 3)
 	cli := c.client()
-	ctx := within(t, 20*time.Second)
+	ctx := within(t, poll.Limit)
 	lease, err := cli.Grant(ctx, 60)
 	if err != nil {
 		t.Fatal(err)

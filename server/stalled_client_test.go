@@ -140,10 +140,10 @@ func TestStalledResponsesAreDropped(t *testing.T) {
 	}
 	waitNoResponseMemory(t, c.members[0])
 
-	if _, err := c.client().Put(within(t, 10*time.Second), "idle", "event"); err != nil {
+	if _, err := c.client().Put(within(t, poll.Limit), "idle", "event"); err != nil {
 		t.Fatal(err)
 	}
-	idle.conn.SetReadDeadline(time.Now().Add(10 * time.Second))
+	idle.conn.SetReadDeadline(time.Now().Add(poll.Limit))
 	for {
 		f, err := idle.framer.ReadFrame()
 		if err != nil {

@@ -29,9 +29,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
 
-// slowTimeouts gives a member a request timeout of 25 s, so that a test can tell on a busy machine
-// whether a stop has waited for that timeout.
-func slowTimeouts(c *Config) { c.ElectionMS = 10_000 }
+// slowTimeouts gives a member a request timeout of 105 s, so that a stop that waits for that timeout
+// outlasts poll.Limit.
+func slowTimeouts(c *Config) { c.ElectionMS = 50_000 }
 
 // beginStop calls Stop on another goroutine and returns when the member refuses connections.
 func beginStop(t *testing.T, s *Server) {
@@ -61,7 +61,7 @@ func TestStopCompletesBegunRequests(t *testing.T) {
 	t.Parallel()
 	underBothServers(t, func(t *testing.T, server func(*Config)) {
 		c := newCluster(t, 1, server, slowTimeouts)
-		s, ctx := c.members[0], within(t, 30*time.Second)
+		s, ctx := c.members[0], within(t, 2*poll.Limit) // outlasts awaitStop
 		conn := c.client().ActiveConnection()
 		put, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true}, pb.KV_Put_FullMethodName)
 		if err != nil {
@@ -93,7 +93,7 @@ func TestStopCompletesBegunRequests(t *testing.T) {
 		if r, err := http.ReadResponse(responses, nil); err != nil || r.StatusCode != http.StatusOK {
 			t.Errorf("HTTP: %v, %v", r, err)
 		}
-		awaitStop(t, s, 10*time.Second)
+		awaitStop(t, s, poll.Limit)
 	})
 }
 
@@ -107,7 +107,7 @@ func TestStopCompletesCallOnMixedConnection(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		conn.SetDeadline(time.Now().Add(30 * time.Second))
+		conn.SetDeadline(time.Now().Add(poll.Limit))
 		out := bufio.NewWriter(conn)
 		out.WriteString(http2.ClientPreface)
 		framer := http2.NewFramer(out, conn)
@@ -156,7 +156,7 @@ func TestStopEndsStreams(t *testing.T) {
 	t.Parallel()
 	underBothServers(t, func(t *testing.T, server func(*Config)) {
 		c := newCluster(t, 1, server, slowTimeouts)
-		cli, ctx := c.client(), within(t, time.Minute)
+		cli, ctx := c.client(), within(t, 3*poll.Limit) // the deadline must not end the streams during awaitStop
 		conn := cli.ActiveConnection()
 		watch, _ := pb.NewWatchClient(conn).Watch(ctx)
 		renewals, _ := pb.NewLeaseClient(conn).LeaseKeepAlive(ctx)
@@ -185,7 +185,7 @@ func TestStopEndsStreams(t *testing.T) {
 		defer web.Body.Close()
 
 		go c.members[0].Stop()
-		awaitStop(t, c.members[0], 10*time.Second)
+		awaitStop(t, c.members[0], poll.Limit)
 		for name, stream := range map[string]grpc.ClientStream{"watch": watch, "keep-alive": renewals, "health": health} {
 			if err := stream.RecvMsg(new(pb.WatchResponse)); status.Code(err) != codes.Unavailable {
 				t.Errorf("%s: %v", name, err)
@@ -234,7 +234,7 @@ func TestStopWithSilentClient(t *testing.T) {
 	s := newCluster(t, 1, slowTimeouts).members[0]
 	framer, _ := dialHTTP2(t, s)
 	go s.Stop()
-	awaitStop(t, s, 15*time.Second)
+	awaitStop(t, s, poll.Limit)
 	var lastStreams []uint32
 	for frame, err := framer.ReadFrame(); err == nil; frame, err = framer.ReadFrame() {
 		if f, ok := frame.(*http2.GoAwayFrame); ok {
@@ -298,7 +298,7 @@ func TestStopWithoutQuorum(t *testing.T) {
 	}
 	put.SendMsg(&pb.PutRequest{Key: []byte("k")})
 	go c.members[last].Stop()
-	awaitStop(t, c.members[last], 20*time.Second)
+	awaitStop(t, c.members[last], poll.Limit)
 	if err := put.RecvMsg(new(pb.PutResponse)); rpctypes.Error(err) != rpctypes.ErrStopped {
 		t.Errorf("put: %v", err)
 	}

@@ -100,7 +100,7 @@ func overTLS(client, peer TLS) func(*Config) {
 
 func clientOverTLS(t *testing.T, url string, config *tls.Config) *clientv3.Client {
 	t.Helper()
-	cli, err := clientv3.New(clientv3.Config{Endpoints: []string{url}, TLS: config, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
+	cli, err := clientv3.New(clientv3.Config{Endpoints: []string{url}, TLS: config, DialTimeout: poll.Limit, Logger: zap.NewNop()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +109,7 @@ func clientOverTLS(t *testing.T, url string, config *tls.Config) *clientv3.Clien
 }
 
 func get(config *tls.Config, url string) (string, error) {
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}, Timeout: 5 * time.Second}
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}, Timeout: poll.Limit}
 	resp, err := client.Get(url)
 	if err != nil {
 		return "", err
@@ -131,7 +131,7 @@ func TestMutualTLS(t *testing.T) {
 	url := c.configs[0].AdvertiseClientURLs
 
 	cli := clientOverTLS(t, url, p.config("client"))
-	if _, err := cli.Put(within(t, 10*time.Second), "a", "1"); err != nil {
+	if _, err := cli.Put(within(t, poll.Limit), "a", "1"); err != nil {
 		t.Fatal(err)
 	}
 	if body, err := get(p.config("client"), url+"/health"); err != nil || !strings.Contains(body, "true") {
@@ -189,7 +189,7 @@ func TestPeerWithoutCertificateIsRejected(t *testing.T) {
 	}
 	defer plain.Close()
 	fmt.Fprint(plain, "GET / HTTP/1.0\r\n\r\n")
-	plain.SetDeadline(time.Now().Add(5 * time.Second))
+	plain.SetDeadline(time.Now().Add(poll.Limit))
 	if answer, _ := io.ReadAll(plain); bytes.Contains(answer, []byte("HTTP/1")) {
 		t.Errorf("the peer port answered %q", answer)
 	}
@@ -212,7 +212,7 @@ func TestHTTPAndHTTPSShareListener(t *testing.T) {
 	})
 	plain, _, _ := strings.Cut(c.configs[0].ListenClientURLs, ",")
 	for url, config := range map[string]*tls.Config{plain: nil, https(plain): p.config("member")} {
-		if _, err := clientOverTLS(t, url, config).Put(within(t, 5*time.Second), "a", "1"); err != nil {
+		if _, err := clientOverTLS(t, url, config).Put(within(t, poll.Limit), "a", "1"); err != nil {
 			t.Errorf("%s: %v", url, err)
 		}
 		if _, err := get(config, url+"/health"); err != nil {
@@ -230,7 +230,7 @@ func TestAutoTLS(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, overTLS(TLS{Auto: true}, TLS{Auto: true}))
 	cli := clientOverTLS(t, c.configs[0].AdvertiseClientURLs, &tls.Config{InsecureSkipVerify: true})
-	if _, err := cli.Put(within(t, 10*time.Second), "a", "1"); err != nil {
+	if _, err := cli.Put(within(t, poll.Limit), "a", "1"); err != nil {
 		t.Fatal(err)
 	}
 	made := filepath.Join(c.configs[0].DataDir, "fixtures", "client")
@@ -271,10 +271,10 @@ func TestBothProtocolsOverTLS(t *testing.T) {
 	proxy.StartTLS()
 	defer proxy.Close()
 	cli := clientOverTLS(t, proxy.URL, &tls.Config{InsecureSkipVerify: true})
-	if _, err := cli.Put(within(t, 10*time.Second), "a", "1"); err != nil {
+	if _, err := cli.Put(within(t, poll.Limit), "a", "1"); err != nil {
 		t.Errorf("gRPC through a reverse proxy: %v", err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), poll.Limit)
 	if got := <-cli.Watch(ctx, "a", clientv3.WithRev(1)); got.Err() != nil || len(got.Events) != 1 {
 		t.Errorf("a watch through a reverse proxy: %+v", got)
 	}
@@ -310,7 +310,7 @@ func firstPage(t *testing.T, conn net.Conn, path string) string {
 	if err == nil {
 		_, err = conn.Write(flight.Bytes())
 	}
-	_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second))
+	_ = conn.SetReadDeadline(time.Now().Add(poll.Limit))
 	for err == nil {
 		var frame http2.Frame
 		if frame, err = framer.ReadFrame(); err != nil {
@@ -357,7 +357,7 @@ func TestCertificateRotation(t *testing.T) {
 	c := newCluster(t, 3, overTLS(member, member))
 	url := c.configs[0].AdvertiseClientURLs
 	cli := clientOverTLS(t, url, p.config("member"))
-	if _, err := cli.Put(within(t, 10*time.Second), "a", "1"); err != nil {
+	if _, err := cli.Put(within(t, poll.Limit), "a", "1"); err != nil {
 		t.Fatal(err)
 	}
 
@@ -377,11 +377,11 @@ func TestCertificateRotation(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := cli.Put(within(t, 10*time.Second), "a", "2"); err != nil {
+	if _, err := cli.Put(within(t, poll.Limit), "a", "2"); err != nil {
 		t.Errorf("on the old connection: %v", err)
 	}
 	again := clientOverTLS(t, url, next.config("member"))
-	if _, err := again.Put(within(t, 10*time.Second), "a", "3"); err != nil {
+	if _, err := again.Put(within(t, poll.Limit), "a", "3"); err != nil {
 		t.Errorf("with the new certificate: %v", err)
 	}
 	i := c.leader()

@@ -21,6 +21,8 @@ import (
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // traceCollector is an OTLP collector that keeps all spans.
@@ -139,7 +141,7 @@ func TestTracesOfSampledCallers(t *testing.T) {
 	c := newTraceCollector(t)
 	member := newCluster(t, 1, c.tracing(0))
 	client := member.client()
-	ctx := within(t, 20*time.Second)
+	ctx := within(t, poll.Limit)
 	for _, caller := range []context.Context{ctx, calledFrom(ctx, false), calledFrom(ctx, true)} {
 		if _, err := client.Put(caller, "k\xff", "secret"); err != nil {
 			t.Fatal(err)
@@ -173,7 +175,7 @@ func TestSpansHaveEtcdsAttributes(t *testing.T) {
 	c := newTraceCollector(t)
 	member := newCluster(t, 1, c.tracing(1_000_000))
 	client := member.client()
-	ctx := within(t, 20*time.Second)
+	ctx := within(t, poll.Limit)
 	do := func(_ any, err error) {
 		t.Helper()
 		if err != nil {
@@ -280,7 +282,7 @@ func TestUnreachableCollectorBlocksNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 10 {
-		if _, err := client.Put(within(t, 10*time.Second), "k", "v"); err != nil {
+		if _, err := client.Put(within(t, poll.Limit), "k", "v"); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -19,7 +19,7 @@ const createWatch = `{"create_request":{"key":"aw=="}}`
 
 func dialWebSocket(t *testing.T, c *cluster, path string, header http.Header) *websocket.Conn {
 	t.Helper()
-	conn, _, err := websocket.Dial(within(t, 20*time.Second), c.configs[0].AdvertiseClientURLs+path, &websocket.DialOptions{HTTPHeader: header})
+	conn, _, err := websocket.Dial(within(t, poll.Limit), c.configs[0].AdvertiseClientURLs+path, &websocket.DialOptions{HTTPHeader: header})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +30,7 @@ func dialWebSocket(t *testing.T, c *cluster, path string, header http.Header) *w
 
 // exchange sends a message, unless it is empty, and returns the next message or the error.
 func exchange(t *testing.T, conn *websocket.Conn, message string) string {
-	ctx := within(t, 20*time.Second)
+	ctx := within(t, poll.Limit)
 	if message != "" {
 		conn.Write(ctx, websocket.MessageText, []byte(message)) // the read reports a failure
 	}
@@ -61,7 +61,7 @@ func TestWebSocketOriginAndHost(t *testing.T) {
 		{"http://other.test", "", 403}, {"https://listed.test", "", 403}, {"null", "", 403},
 		{"http://rebound.test", "rebound.test", 421},
 	} {
-		conn, response, err := websocket.Dial(within(t, 20*time.Second), url+"/v3/watch", &websocket.DialOptions{HTTPHeader: http.Header{"Origin": {k.origin}}, Host: k.host})
+		conn, response, err := websocket.Dial(within(t, poll.Limit), url+"/v3/watch", &websocket.DialOptions{HTTPHeader: http.Header{"Origin": {k.origin}}, Host: k.host})
 		if response == nil || response.StatusCode != k.want {
 			t.Errorf("origin %q, host %q: %v, want status %d", k.origin, k.host, err, k.want)
 		}
@@ -69,7 +69,7 @@ func TestWebSocketOriginAndHost(t *testing.T) {
 			conn.CloseNow()
 		}
 	}
-	request, _ := http.NewRequestWithContext(within(t, 20*time.Second), http.MethodOptions, url+"/v3/kv/range", nil)
+	request, _ := http.NewRequestWithContext(within(t, poll.Limit), http.MethodOptions, url+"/v3/kv/range", nil)
 	request.Header.Set("Origin", "https://port.test")
 	request.Close = true
 	response, err := http.DefaultClient.Do(request)
@@ -84,7 +84,7 @@ func TestWebSocketOriginAndHost(t *testing.T) {
 func TestWebSocketCookieNeedsTrustedOrigin(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(c *Config) { c.BcryptCost = 4 })
-	cli, ctx := c.client(), within(t, 30*time.Second)
+	cli, ctx := c.client(), within(t, poll.Limit)
 	cli.UserAdd(ctx, "root", "secret")
 	cli.UserGrantRole(ctx, "root", "root")
 	cli.AuthEnable(ctx)
@@ -119,7 +119,7 @@ func TestWebSocketRequestLimits(t *testing.T) {
 
 	// A message that a disconnection cuts short is not a request, even if it is valid JSON.
 	conn := dialWebSocket(t, c, "/v3/kv/put", nil)
-	part, _ := conn.Writer(within(t, 20*time.Second), websocket.MessageText)
+	part, _ := conn.Writer(within(t, poll.Limit), websocket.MessageText)
 	fmt.Fprint(part, `{"key":"aw=="}`, strings.Repeat(" ", 64<<10))
 	conn.CloseNow()
 	c.restart(t) // waits for the connection's handler
@@ -169,7 +169,7 @@ func TestWebSocketCertificateNeedsTrustedOrigin(t *testing.T) {
 	defer client.CloseIdleConnections()
 	for origin, want := range map[string]int{"": 101, url: 101, "https://other.test": 403} {
 		options := &websocket.DialOptions{HTTPClient: client, HTTPHeader: http.Header{"Origin": {origin}}}
-		conn, response, err := websocket.Dial(within(t, 20*time.Second), url+"/v3/watch", options)
+		conn, response, err := websocket.Dial(within(t, poll.Limit), url+"/v3/watch", options)
 		if response == nil || response.StatusCode != want {
 			t.Errorf("origin %q: %v, want status %d", origin, err, want)
 		}

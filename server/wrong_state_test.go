@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
@@ -67,7 +68,7 @@ func spoilState(t testing.TB, cfg Config, member, cluster uint64, from, to strin
 // comparing its state, and ends.
 func (c *cluster) outvote(i int, key string) {
 	c.t.Helper()
-	if _, err := c.client(0).Put(within(c.t, 10*time.Second), key, "right "+key); err != nil {
+	if _, err := c.client(0).Put(within(c.t, poll.Limit), key, "right "+key); err != nil {
 		c.t.Fatal(err)
 	}
 	c.put("behind it")
@@ -75,8 +76,8 @@ func (c *cluster) outvote(i int, key string) {
 	c.halt(i)
 	spoilState(c.t, c.configs[i], st.Member, st.Cluster, "right "+key, "wrong "+key)
 	c.start(i)
-	c.readyOrEnded(i) // on a busy machine it may find out first, or before it is asked
-	if got, err := c.readOn(i, key); err == nil && got != "wrong "+key {
+	c.readyOrEnded(i)                                                                    // on a busy machine it may find out first, or before it is asked
+	if got, err := c.readOn(i, key, 10*time.Second); err == nil && got != "wrong "+key { // expires if the member has ended
 		c.t.Fatalf("its state is sound: %q", got)
 	}
 	for n := range 10 {
@@ -98,16 +99,16 @@ func (c *cluster) outvote(i int, key string) {
 // valueOn returns what a member itself has for a key.
 func (c *cluster) valueOn(i int, key string) string {
 	c.t.Helper()
-	value, err := c.readOn(i, key)
+	value, err := c.readOn(i, key, poll.Limit)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	return value
 }
 
-func (c *cluster) readOn(i int, key string) (string, error) {
+func (c *cluster) readOn(i int, key string, limit time.Duration) (string, error) {
 	c.t.Helper()
-	got, err := c.client(i).Get(within(c.t, 10*time.Second), key, clientv3.WithSerializable())
+	got, err := c.client(i).Get(within(c.t, limit), key, clientv3.WithSerializable())
 	if err != nil {
 		return "", err
 	}

@@ -56,7 +56,7 @@ func TestMemberStartsAgainAfterKillAndStop(t *testing.T) {
 	c := fakeCluster(t, "good", 1)
 	m := c.Members[0]
 	for start := range 3 {
-		if err := m.Restart(within(t, 10*time.Second)); err != nil {
+		if err := m.Restart(within(t, poll.Limit)); err != nil {
 			t.Fatal(err)
 		}
 		if err := m.Start(); err == nil {
@@ -64,7 +64,7 @@ func TestMemberStartsAgainAfterKillAndStop(t *testing.T) {
 		}
 		pid := m.Pid()
 		if start == 1 {
-			if err := m.Stop(10 * time.Second); err != nil {
+			if err := m.Stop(poll.Limit); err != nil {
 				t.Fatal(err)
 			}
 			if m.ExitCode() != 3 {
@@ -109,7 +109,7 @@ func TestWaitReadyReportsWhyNot(t *testing.T) {
 
 func TestStopReportsProcessThatIgnoresSIGTERM(t *testing.T) {
 	m := fakeCluster(t, "deaf", 1).Members[0]
-	if err := m.Restart(within(t, 10*time.Second)); err != nil {
+	if err := m.Restart(within(t, poll.Limit)); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.Stop(50 * time.Millisecond); err == nil {
@@ -122,7 +122,7 @@ func TestStopReportsProcessThatIgnoresSIGTERM(t *testing.T) {
 
 func TestPausedProcessHandlesNoSignal(t *testing.T) {
 	m := fakeCluster(t, "good", 1).Members[0]
-	if err := m.Restart(within(t, 10*time.Second)); err != nil {
+	if err := m.Restart(within(t, poll.Limit)); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.Pause(); err != nil {
@@ -197,7 +197,7 @@ func TestUsageOfRunningMember(t *testing.T) {
 	if _, err := m.Usage(); !errors.Is(err, ErrNotRunning) {
 		t.Fatalf("usage of a member that never ran: %v", err)
 	}
-	if err := m.Restart(within(t, 10*time.Second)); err != nil {
+	if err := m.Restart(within(t, poll.Limit)); err != nil {
 		t.Fatal(err)
 	}
 	u, err := m.Usage()

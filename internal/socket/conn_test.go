@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // pair returns both ends of a connection.
@@ -83,7 +85,7 @@ func TestWriteNow(t *testing.T) {
 func TestWritesAreWhole(t *testing.T) {
 	near, far := pair(t, "tcp")
 	c := New(near).(*Conn)
-	if err := c.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(poll.Limit)); err != nil {
 		t.Fatal(err)
 	}
 	const size = 16 << 20

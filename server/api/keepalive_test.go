@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
@@ -27,7 +28,7 @@ func (b *gatheringBackend) KeepAlive(ctx context.Context, id int64) (int64, erro
 		return id, nil
 	case <-ctx.Done():
 		return 0, ctx.Err()
-	case <-time.After(10 * time.Second):
+	case <-time.After(poll.Limit):
 		return 0, replica.ErrTimeout
 	}
 }

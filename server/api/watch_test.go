@@ -19,6 +19,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-db/holdfast/internal/test/fuzz"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/auth"
 )
@@ -100,7 +101,7 @@ func (w *fakeWatch) next() *pb.WatchResponse {
 	select {
 	case r := <-w.replies:
 		return r
-	case <-time.After(5 * time.Second):
+	case <-time.After(poll.Limit):
 		w.t.Fatal("nothing came")
 		return nil
 	}
@@ -111,7 +112,7 @@ func (w *fakeWatch) ended() error {
 	select {
 	case err := <-w.result:
 		return err
-	case <-time.After(5 * time.Second):
+	case <-time.After(poll.Limit):
 		w.t.Fatal("the stream goes on")
 		return nil
 	}
@@ -275,7 +276,7 @@ func TestWatchRequestsWaitForReader(t *testing.T) {
 	w.stalled.Lock()
 	asked := 0
 	for asked < 4*watchBacklog {
-		patience := 10 * time.Second // the request must be read
+		patience := poll.Limit // the request must be read
 		if asked >= watchBacklog {
 			patience = 100 * time.Millisecond
 		}

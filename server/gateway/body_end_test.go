@@ -13,6 +13,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // stoppingWatch is a watch service that fails each stream, optionally after its first request.
@@ -43,7 +45,7 @@ func dialStoppingWatch(t *testing.T, service stoppingWatch) (net.Conn, *bufio.Re
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { client.Close() })
-	client.SetDeadline(time.Now().Add(10 * time.Second))
+	client.SetDeadline(time.Now().Add(poll.Limit))
 	return client, bufio.NewReader(client)
 }
 

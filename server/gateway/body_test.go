@@ -9,6 +9,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // listener is a watch service that returns when its client has disconnected.
@@ -70,7 +72,7 @@ func TestStreamEndsWithClientAfterBadRequest(t *testing.T) {
 			client.Close()
 			select {
 			case <-l.ended:
-			case <-time.After(5 * time.Second):
+			case <-time.After(poll.Limit):
 				t.Error("the watch goes on without its client")
 				close(l.leave)
 				<-l.ended

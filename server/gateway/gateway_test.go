@@ -23,6 +23,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -201,7 +203,7 @@ func TestStreamEndsWithClient(t *testing.T) {
 func post(t testing.TB, h http.Handler, path string, body io.Reader) (int, string) {
 	t.Helper()
 	w := httptest.NewRecorder()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
 	defer cancel()
 	h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodPost, path, body))
 	return w.Code, w.Body.String()

@@ -3,11 +3,12 @@ package grpcproxy
 import (
 	"context"
 	"testing"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // withAuth enables authentication, with the users root, and alice, who may use keys that begin with a.
@@ -88,7 +89,7 @@ func TestRevokedPermissionEndsWatch(t *testing.T) {
 	p, anonymous, _ := startBehindProxy(t)
 	withAuth(t, anonymous)
 	root, alice := connect(t, p.Addr(), asUser("root")), connect(t, p.Addr(), asUser("alice"))
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
 	defer cancel()
 	ch := alice.Watch(ctx, "a", clientv3.WithCreatedNotify())
 	<-ch

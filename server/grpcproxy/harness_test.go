@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 	"go.uber.org/zap"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
@@ -38,7 +39,7 @@ func startProxy(t *testing.T, member string, change ...func(*Config)) *Proxy {
 
 func connect(t *testing.T, address string, change ...func(*clientv3.Config)) *clientv3.Client {
 	t.Helper()
-	config := clientv3.Config{Endpoints: []string{address}, Logger: zap.NewNop(), DialTimeout: 5 * time.Second}
+	config := clientv3.Config{Endpoints: []string{address}, Logger: zap.NewNop(), DialTimeout: poll.Limit}
 	for _, f := range change {
 		f(&config)
 	}

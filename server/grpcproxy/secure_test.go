@@ -3,6 +3,7 @@ package grpcproxy
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -83,9 +84,12 @@ func TestTLS(t *testing.T) {
 	watch(t, c, "a")
 	for _, url := range []string{"https://" + proxy.Addr(), proxy.config.MetricsAddr} {
 		for path, want := range map[string]string{"/proxy/health": `"true"`, "/health": `"true"`, "/metrics": "etcd_server_has_leader 1"} {
-			if body := fetch(t, url+path, secured); !strings.Contains(body, want) {
-				t.Errorf("%s%s: %.100s", url, path, body)
-			}
+			poll.Within(t, poll.Limit, func() error { // the proxy's health check times out after a second
+				if body := fetch(t, url+path, secured); !strings.Contains(body, want) {
+					return fmt.Errorf("%s%s: %.100s", url, path, body)
+				}
+				return nil
+			})
 		}
 	}
 	// The refusal follows the client's handshake. A request that crosses it could end with another error.
@@ -101,7 +105,7 @@ func fetch(t *testing.T, url string, config *tls.Config) string {
 	t.Helper()
 	transport := &http.Transport{TLSClientConfig: config.Clone()}
 	defer transport.CloseIdleConnections()
-	resp, err := (&http.Client{Transport: transport, Timeout: 5 * time.Second}).Get(url)
+	resp, err := (&http.Client{Transport: transport, Timeout: poll.Limit}).Get(url)
 	if err != nil {
 		return err.Error()
 	}

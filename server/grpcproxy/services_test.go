@@ -295,9 +295,12 @@ func TestWeb(t *testing.T) {
 		"/health": `{"health":"true","reason":""}`, "/proxy/health": `{"health":"true","reason":""}`,
 		"/metrics": "etcd_server_has_leader 1", "/proxy/metrics": "etcd_grpc_proxy_cache_keys_total", "/debug/pprof/cmdline": "grpcproxy",
 	} {
-		if code, body := get(path); code != http.StatusOK || !strings.Contains(body, want) {
-			t.Errorf("%s: %d without %q", path, code, want)
-		}
+		poll.Within(t, poll.Limit, func() error { // the proxy's health check times out after a second
+			if code, body := get(path); code != http.StatusOK || !strings.Contains(body, want) {
+				return fmt.Errorf("%s: %d without %q", path, code, want)
+			}
+			return nil
+		})
 	}
 	if code, _ := get("/other"); code != http.StatusNotFound {
 		t.Errorf("/other: %d", code)

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
@@ -18,7 +19,7 @@ func TestAnnouncedStreamLimit(t *testing.T) {
 	for limit, want := range map[uint32]uint32{math.MaxUint32: 0, 1 << 31: 0, 100: 100} {
 		p := startProxy(t, member, func(c *Config) { c.MaxConcurrentStreams = limit })
 		conn := must(net.Dial("tcp", p.Addr()))(t)
-		conn.SetDeadline(time.Now().Add(20 * time.Second))
+		conn.SetDeadline(time.Now().Add(poll.Limit))
 		io.WriteString(conn, http2.ClientPreface)
 		framer := http2.NewFramer(conn, conn)
 		framer.WriteSettings()

@@ -285,7 +285,7 @@ func visit(t *testing.T, hub *watchHub, h *history, rng *rand.Rand) {
 		case err := <-done:
 			t.Errorf("the stream ended: %v", err)
 			return
-		case <-time.After(10 * time.Second):
+		case <-time.After(poll.Limit):
 			t.Error("nothing came")
 			return
 		}

@@ -35,7 +35,7 @@ func (w *watching) next() clientv3.WatchResponse {
 	select {
 	case r := <-w.ch:
 		return r
-	case <-time.After(10 * time.Second):
+	case <-time.After(poll.Limit):
 		w.t.Fatal("nothing came")
 	}
 	panic("unreachable")

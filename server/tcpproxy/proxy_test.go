@@ -80,7 +80,7 @@ func dial(t *testing.T, address string) *net.TCPConn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(10 * time.Second)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(poll.Limit)); err != nil {
 		t.Fatal(err)
 	}
 	return conn.(*net.TCPConn)

@@ -21,8 +21,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is for machines that are busy with other tests.
-const timeout = 10 * time.Second
+// timeout limits each wait of a test. newMember derives the timeouts of the transport from it.
+const timeout = poll.Limit
 
 // member is a Transport with all calls of its handler.
 type member struct {
@@ -189,7 +189,7 @@ func newMember(t *testing.T, id raft.NodeID, options ...option) *member {
 	config := Config{
 		Handler:      m,
 		PingInterval: 20 * time.Millisecond, ReadTimeout: 3 * timeout,
-		WriteTimeout: 3 * timeout, HandshakeTimeout: timeout, AnswerWithin: timeout,
+		WriteTimeout: 3 * timeout, SnapshotTimeout: 3 * timeout, HandshakeTimeout: timeout, AnswerWithin: timeout,
 		BackoffMin: 5 * time.Millisecond, BackoffMax: 50 * time.Millisecond,
 	}
 	for _, o := range options {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
@@ -15,6 +14,8 @@ import (
 	"go.etcd.io/etcd/client/v3/namespace"
 	"go.etcd.io/etcd/client/v3/ordering"
 	"go.uber.org/zap"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // TestGoClientPackages runs the packages that build on client/v3's own calls;
@@ -32,7 +33,7 @@ func TestGoClientPackages(t *testing.T) {
 		{"ordering", useOrdering},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
 			defer cancel()
 			c.run(ctx, t, connect(t, endpoint))
 		})
@@ -41,7 +42,7 @@ func TestGoClientPackages(t *testing.T) {
 
 func connect(t *testing.T, endpoint string) *clientv3.Client {
 	t.Helper()
-	cli, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
+	cli, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, DialTimeout: poll.Limit, Logger: zap.NewNop()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 var (
@@ -152,7 +153,7 @@ const shrinkTime = 45 * time.Second
 
 func startPair(t *testing.T) *Pair {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
 	defer cancel()
 	p, err := Start(ctx, etcdBinary, holdfastBinary, t.TempDir())
 	if err != nil {

@@ -27,7 +27,7 @@ func leaderOf(t testing.TB, c *proc.Cluster) (leader *proc.Member) {
 			if !m.Running() {
 				continue
 			}
-			status, err := statusOf(t.Context(), t, m)
+			status, err := statusOf(timeout(t, 5*time.Second), t, m)
 			if err != nil {
 				continue
 			}
@@ -42,8 +42,6 @@ func leaderOf(t testing.TB, c *proc.Cluster) (leader *proc.Member) {
 }
 
 func statusOf(ctx context.Context, t testing.TB, m *proc.Member) (*clientv3.StatusResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
 	return connect(t, m.ClientURL).Status(ctx, m.ClientURL)
 }
 

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 const (
@@ -163,7 +165,7 @@ func TestQueueIsBounded(t *testing.T) {
 	for range waitersMax {
 		h.lane.enqueue(h.account, mib, true)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
 	defer cancel()
 	if _, err := b.Take(ctx, c, Bytes, mib, time.Hour); !errors.Is(err, ErrExhausted) {
 		t.Error(err)

@@ -4,6 +4,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // Clients' connections can't use up the descriptors that the member needs.
@@ -78,7 +80,7 @@ func TestStalledClientIsDisconnected(t *testing.T) {
 	defer conn.Close()
 	conn.(*clientConn).served.Store(true)
 	piece := make([]byte, 1<<20)
-	for end := time.Now().Add(10 * time.Second); ; {
+	for end := time.Now().Add(poll.Limit); ; {
 		if _, err := conn.Write(piece); err != nil {
 			if timeout, ok := err.(net.Error); !ok || !timeout.Timeout() {
 				t.Errorf("%v", err)

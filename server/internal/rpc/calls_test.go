@@ -19,6 +19,8 @@ import (
 	testpb "google.golang.org/grpc/interop/grpc_testing"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // Messages of all sizes arrive whole, in both directions, also compressed.
@@ -44,7 +46,7 @@ func TestUnaryCall(t *testing.T) {
 func TestStatus(t *testing.T) {
 	client := startServer(t).client(t)
 	for _, message := range []string{"", "plain", "100 % ü \n\t😈", strings.Repeat("long ", 500)} {
-		_, err := client.UnaryCall(within(t, 20*time.Second), &testpb.SimpleRequest{ResponseStatus: &testpb.EchoStatus{Code: 9, Message: message}})
+		_, err := client.UnaryCall(within(t, poll.Limit), &testpb.SimpleRequest{ResponseStatus: &testpb.EchoStatus{Code: 9, Message: message}})
 		st := status.Convert(err)
 		if st.Code() != codes.FailedPrecondition || st.Message() != message {
 			t.Errorf("%q came as %v %q", message, st.Code(), st.Message())
@@ -70,19 +72,19 @@ func TestRefusedCalls(t *testing.T) {
 		{"a path without a service", "/C", &testpb.SimpleRequest{}, codes.Unimplemented, `malformed method name: "/C"`},
 		{"a message that is too large", testpb.TestService_UnaryCall_FullMethodName, &testpb.SimpleRequest{Payload: payload(5 << 20)}, codes.ResourceExhausted, "received message larger than max"},
 	} {
-		err := conn.Invoke(within(t, 20*time.Second), c.method, c.request, &testpb.SimpleResponse{})
+		err := conn.Invoke(within(t, poll.Limit), c.method, c.request, &testpb.SimpleResponse{})
 		if st := status.Convert(err); st.Code() != c.want || !strings.Contains(st.Message(), c.text) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}
-	if _, err := testpb.NewTestServiceClient(conn).UnaryCall(within(t, 20*time.Second), &testpb.SimpleRequest{Payload: payload(6 << 20)}, grpc.UseCompressor(gzip.Name)); status.Code(err) != codes.ResourceExhausted {
+	if _, err := testpb.NewTestServiceClient(conn).UnaryCall(within(t, poll.Limit), &testpb.SimpleRequest{Payload: payload(6 << 20)}, grpc.UseCompressor(gzip.Name)); status.Code(err) != codes.ResourceExhausted {
 		t.Errorf("a message that is too large once it is decompressed: %v", err)
 	}
 }
 
 func TestMetadata(t *testing.T) {
 	client := startServer(t).client(t)
-	ctx := metadata.AppendToOutgoingContext(within(t, 20*time.Second), echoHeader, "a value", echoTrailer, "\x00\xff bytes")
+	ctx := metadata.AppendToOutgoingContext(within(t, poll.Limit), echoHeader, "a value", echoTrailer, "\x00\xff bytes")
 	check := func(what string, header, trailer metadata.MD) {
 		if h, tr := header.Get(echoHeader), trailer.Get(echoTrailer); fmt.Sprint(h) != "[a value]" || len(tr) != 1 || tr[0] != "\x00\xff bytes" {
 			t.Errorf("%s: header %q, trailer %q", what, h, tr)
@@ -102,7 +104,7 @@ func TestMetadata(t *testing.T) {
 
 func TestStreams(t *testing.T) {
 	client := startServer(t).client(t)
-	ctx := within(t, 20*time.Second)
+	ctx := within(t, poll.Limit)
 	sizes := []int32{31415, 0, 2653, 3 << 20, 58979}
 
 	down, err := client.StreamingOutputCall(ctx, output(sizes...))
@@ -265,7 +267,7 @@ func TestWindowOpensAgain(t *testing.T) {
 			return handler(service, stream)
 		}
 	})
-	up, err := s.client(t).StreamingInputCall(within(t, 5*time.Second))
+	up, err := s.client(t).StreamingInputCall(within(t, poll.Limit))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -132,7 +132,7 @@ func startRelay(t *testing.T, r *relay) *testServer {
 
 func (s *testServer) openStream(t *testing.T) testpb.TestService_FullDuplexCallClient {
 	t.Helper()
-	stream, err := s.client(t).FullDuplexCall(within(t, 30*time.Second))
+	stream, err := s.client(t).FullDuplexCall(within(t, 2*poll.Limit)) // outlasts a wait for the end of the stream
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -249,7 +249,7 @@ func TestTakeAfterTheEnd(t *testing.T) {
 		if status.Code(err) != codes.Canceled {
 			t.Error(err)
 		}
-	case <-time.After(5 * time.Second):
+	case <-time.After(poll.Limit):
 		t.Error("RecvMsg waits")
 	}
 	if _, err := stream.Recv(); status.Convert(err).Message() != "stopped" {

@@ -243,7 +243,7 @@ func TestEndDirect(t *testing.T) {
 	answers := make(chan error, 3)
 	for range cap(answers) {
 		go func() {
-			_, err := client.UnaryCall(within(t, 20*time.Second), &testpb.SimpleRequest{})
+			_, err := client.UnaryCall(within(t, poll.Limit), &testpb.SimpleRequest{})
 			answers <- err
 		}()
 	}
@@ -255,7 +255,7 @@ func TestEndDirect(t *testing.T) {
 		}
 	}
 	w.hold.Store(false) // late answers do no harm
-	if _, err := client.UnaryCall(within(t, 20*time.Second), &testpb.SimpleRequest{}); err != nil {
+	if _, err := client.UnaryCall(within(t, poll.Limit), &testpb.SimpleRequest{}); err != nil {
 		t.Error(err)
 	}
 }
@@ -275,7 +275,7 @@ func TestEndDirectWhileBeginning(t *testing.T) {
 		}
 		return false
 	})
-	_, err := s.client(t).UnaryCall(within(t, 20*time.Second), &testpb.SimpleRequest{Payload: body})
+	_, err := s.client(t).UnaryCall(within(t, poll.Limit), &testpb.SimpleRequest{Payload: body})
 	if status.Convert(err).Message() != "stopped" {
 		t.Error(err)
 	}
@@ -297,7 +297,7 @@ func TestLeftDirectCallsBlockNobody(t *testing.T) {
 		})
 	}
 	calls.Wait()
-	stream, err := client.FullDuplexCall(within(t, 5*time.Second))
+	stream, err := client.FullDuplexCall(within(t, poll.Limit))
 	if err == nil {
 		err = stream.Send(&testpb.StreamingOutputCallRequest{ResponseParameters: []*testpb.ResponseParameters{{Size: 1}}})
 	}

@@ -15,6 +15,8 @@ import (
 
 	"golang.org/x/net/http2"
 	testpb "google.golang.org/grpc/interop/grpc_testing"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // webHandler has a path for each kind of response.
@@ -61,7 +63,7 @@ func webClients(t *testing.T, s *testServer) map[string]*http.Client {
 		return new(net.Dialer).DialContext(ctx, "tcp", l.Addr().String())
 	}}
 	t.Cleanup(through.CloseIdleConnections)
-	return map[string]*http.Client{"direct": {Transport: h2, Timeout: 10 * time.Second}, "reverse proxy": {Transport: through, Timeout: 10 * time.Second}}
+	return map[string]*http.Client{"direct": {Transport: h2, Timeout: poll.Limit}, "reverse proxy": {Transport: through, Timeout: poll.Limit}}
 }
 
 func TestWebRequests(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/pki"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 const year = 365 * 24 * time.Hour
@@ -107,7 +108,7 @@ func meet(t *testing.T, server, client *tls.Config) (serverErr, clientErr error)
 			return
 		}
 		defer conn.Close()
-		conn.SetDeadline(time.Now().Add(10 * time.Second))
+		conn.SetDeadline(time.Now().Add(poll.Limit))
 		secured := tls.Server(conn, server)
 		if err := secured.Handshake(); err != nil {
 			done <- err
@@ -121,7 +122,7 @@ func meet(t *testing.T, server, client *tls.Config) (serverErr, clientErr error)
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(10 * time.Second))
+	conn.SetDeadline(time.Now().Add(poll.Limit))
 	_, clientErr = tls.Client(conn, client).Read(make([]byte, 1))
 	conn.Close()
 	return <-done, clientErr

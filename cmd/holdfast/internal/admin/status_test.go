@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -16,11 +15,12 @@ import (
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/reason"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
 func testFlags(endpoints ...string) *conn.ClientFlags {
-	return &conn.ClientFlags{Flags: conn.Flags{Endpoints: strings.Join(endpoints, ","), Timeout: 5 * time.Second}}
+	return &conn.ClientFlags{Flags: conn.Flags{Endpoints: strings.Join(endpoints, ","), Timeout: poll.Limit}}
 }
 
 func TestStatusComparesEndpoints(t *testing.T) {

@@ -221,7 +221,7 @@ func TestFollowerNeedsTheRootRoleThroughout(t *testing.T) {
 		t.Helper()
 		select {
 		case <-f.exited:
-		case <-time.After(30 * time.Second):
+		case <-time.After(poll.Limit):
 			t.Fatal("the follower is still running")
 		}
 		if !strings.Contains(fmt.Sprint(f.err), text) {

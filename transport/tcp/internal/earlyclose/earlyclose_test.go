@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // inUse is what the process that is killed has to give back: on any machine some milliseconds' work.
@@ -179,7 +181,7 @@ func accept(t *testing.T, listener net.Listener) net.Conn {
 
 func mustEnd(t *testing.T, conn net.Conn) {
 	t.Helper()
-	if err := conn.SetReadDeadline(time.Now().Add(10 * time.Second)); err != nil {
+	if err := conn.SetReadDeadline(time.Now().Add(poll.Limit)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := conn.Read(make([]byte, 1)); !ended(err) {
