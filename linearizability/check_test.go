@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/holdfast-db/holdfast/internal/platform"
 )
 
 func seeded(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 7)) }
@@ -243,7 +245,7 @@ func TestPerKeyAlone(t *testing.T) {
 	}
 }
 
-// TestLargeHistory holds the checks to their cost.
+// TestLargeHistory limits the CPU time of the checks, which other load on the machine hardly changes.
 func TestLargeHistory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow with -race")
@@ -252,7 +254,7 @@ func TestLargeHistory(t *testing.T) {
 		h := generate(seeded(1), plan{operations: 50000, clients: 16, keys: keys, plain: true, ambiguous: 0.02, watchers: 3})
 		options := Options{}
 		options.setDefaults()
-		began := time.Now()
+		began := platform.CPUTime()
 		replay, v := checkWitness(h, &options)
 		if v.Failed() {
 			t.Fatal(v)
@@ -260,12 +262,12 @@ func TestLargeHistory(t *testing.T) {
 		if v := checkRealTime(h, replay); v.Failed() {
 			t.Fatal(v)
 		}
-		witnessTook := time.Since(began)
-		began = time.Now()
+		witnessTook := platform.CPUTime() - began
+		began = platform.CPUTime()
 		if _, v := checkPerKey(h, &options); v.Failed() {
 			t.Fatal(v)
 		}
-		perKeyTook := time.Since(began)
+		perKeyTook := platform.CPUTime() - began
 		t.Logf("50,000 operations on %d keys: witness %v, per key %v", keys, witnessTook, perKeyTook)
 		// Far above what they take, far below what a quadratic one would.
 		if witnessTook > 15*time.Second || perKeyTook > 15*time.Second {

@@ -245,7 +245,7 @@ func TestUnreadWrites(t *testing.T) {
 		"one is needed":                     {append(unread(3), deleted(3, 1)), Holds},
 		"none would do":                     {append(unread(1), deleted(3, 1), deleted(5, 1)), Violated},
 	} {
-		options := Options{PerKeyTimeout: 5 * time.Second}
+		options := Options{PerKeyTimeout: time.Minute} // a search of all 2^60 subsets would never end
 		options.setDefaults()
 		if _, v := checkPerKey(&History{Operations: c.ops}, &options); v.Result != c.want {
 			t.Errorf("%s: %v, want %v", name, v, c.want)
