@@ -23,7 +23,7 @@ whole Raft from the paper, in five stages.
 
 Grading needs Go, but no checkout. docs/teaching.md has a syllabus.`
 
-// embedded has the sources for labs and the explorer. Tests replace it to choose the cache directory.
+// embedded has the sources for labs and the explorer.
 var embedded = &rebuild.Tree{Files: holdfast.Sources()}
 
 func newLab() *cobra.Command {

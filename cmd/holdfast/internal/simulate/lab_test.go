@@ -13,10 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-db/holdfast"
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/explore"
 	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/lab"
-	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/rebuild"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/test/clitest"
 )
@@ -90,9 +88,6 @@ func (c *Configuration) quorumIndex(match func(NodeID) Index) Index {
 `
 
 func startLab(t *testing.T) (dir, file string) {
-	before := embedded
-	embedded = &rebuild.Tree{Files: holdfast.Sources(), Cache: t.TempDir()}
-	t.Cleanup(func() { embedded = before })
 	t.Chdir(t.TempDir())
 	labProgram.Succeeds(t, "lab", "start", "quorum", "my lab")
 	return "my lab", filepath.Join("my lab", "raft", "lab_quorum.go")
