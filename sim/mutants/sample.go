@@ -6,18 +6,22 @@ import (
 	"time"
 )
 
-// What a sample takes, and how long it looks for it. A mutant that needed few
-// seeds before needs few again, though not the same number: whatever changes
-// the draws of a run changes which seed shows it.
+// A sample takes mutants that needed few seeds in the recorded results. Such a mutant needs few seeds again, though
+// not the same number, because any change to a run's random draws changes which seed exposes the mutant.
 const (
-	sampleNeeded = 12  // seeds, in the recorded results
-	sampleSeeds  = 150 // tried before a mutant counts as a survivor
-	sampleStride = 11  // mutants between the samples of two days
+	sampleNeeded = 12  // maximum number of seeds in the recorded results
+	sampleSeeds  = 150 // seeds tried before a mutant counts as a survivor
+	sampleDays   = 4   // the samples of this many consecutive days contain all such mutants
 )
 
-// sample judges for a while, beginning elsewhere each day, mutants that die
-// quickly: a check that has gone blind shows within days, at the price of a
-// minute. It is what CI runs.
+// sampleOfDay returns the index of the day's first mutant in a circular list of total mutants, and the sample's size.
+func sampleOfDay(day, total int) (first, size int) {
+	size = (total + sampleDays - 1) / sampleDays
+	return day % sampleDays * size, size
+}
+
+// sample runs the day's share of the quickly killed mutants, so that a check that has stopped working is found within
+// days. With a positive budget, sample instead runs mutants until that time has passed.
 func (h *hunter) sample(w io.Writer, known *results, day int, budget time.Duration) error {
 	var list []mutant
 	for i := range mutants {
@@ -30,9 +34,13 @@ func (h *hunter) sample(w io.Writer, known *results, day int, budget time.Durati
 		return fmt.Errorf("no mutant has a recorded kill within %d seeds; run make mutants first", sampleNeeded)
 	}
 	h.seeds = min(h.seeds, sampleSeeds)
+	first, size := sampleOfDay(day, len(list))
+	if budget > 0 {
+		first, size = first+day/sampleDays, len(list) // a short budget also reaches each mutant on some day
+	}
 	began, done := time.Now(), 0
-	for done < len(list) && (done == 0 || time.Since(began) < budget) {
-		o, err := h.hunt(&list[(day*sampleStride+done)%len(list)], outcome{})
+	for done < size && (budget <= 0 || done == 0 || time.Since(began) < budget) {
+		o, err := h.hunt(&list[(first+done)%len(list)], outcome{})
 		if err != nil {
 			return err
 		}
