@@ -45,7 +45,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 
 .DEFAULT_GOAL := help
 .PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-simulator test-others
-.PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
+.PHONY: test-compile test-race test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential clients grpc-check
 .PHONY: kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
 .PHONY: build-optimized sim-profile calibration console-etcd figures figures-list labs protocols peers pages secure
@@ -96,21 +96,29 @@ test-quick: ## unit tests and simulator scenarios, without the race detector, lo
 	$(GO) test -vet=off -short -skip '$(SLOW)' $(QUICK)
 
 test: ## all tests: race detector, simulator seeds, real processes, a sample of mutants
-	$(MAKE) -j 2 test-simulator test-others
-	$(GO) run ./sim/mutants -sample 60s
+	$(MAKE) -j 3 test-race test-others test-simulator
 
-# Tests of servers mostly wait, and the simulator only computes, so it runs concurrently at a lower priority.
-# The simulator goes last, because it keeps all cores busy until the end.
-test-simulator: test-grpc-go
-	nice -n 7 $(GO) test -vet=off -timeout 40m $(SIM)
-	nice -n 7 $(GO) test -C sim/consensus/etcdraft -vet=off .
+# Concurrent go commands would each compile the packages that they share.
+test-compile:
+	$(GO) list -export ./... >/dev/null
 
-test-others:
-	GORACE='$(RACE_OPTIONS)' $(GO) test -vet=off -timeout 20m -race $(RACE)
+# The longest packages go first, so that the others run while they wait.
+test-race:
+	GORACE='$(RACE_OPTIONS)' $(GO) test -vet=off -timeout 30m -race ./server $(filter-out ./server,$(RACE))
 	GORACE='$(RACE_OPTIONS)' $(GO) test -vet=off -race -run '$(CONCURRENT)' $(MIXED)
+
+test-others: test-compile
+	$(GO) test -vet=off -timeout 30m -count=1 ./internal/test/e2e $(filter-out ./internal/test/e2e,$(FRESH))
 	$(GO) test -vet=off $(PLAIN)
 	$(GO) test -C internal/test/conformance .
-	$(GO) test -vet=off -timeout 20m -count=1 -p 3 $(FRESH)
+
+# Tests of servers mostly wait, and the simulator only computes, so it runs at a lower priority.
+# Package sim goes last, because it keeps all cores busy until the end.
+test-simulator: test-compile
+	$(MAKE) test-grpc-go
+	nice -n 7 $(GO) test -C sim/consensus/etcdraft -vet=off .
+	nice -n 7 $(GO) run ./sim/mutants -daily
+	nice -n 7 $(GO) test -vet=off -timeout 40m $(SIM)
 
 test-packages:
 	@echo $(FRESH) $(SIM) $(PLAIN) $(RACE)
