@@ -14,7 +14,7 @@ var lateMutants = []mutant{
 	}},
 	{id: "78d", name: "a lease expiry decided in an earlier leadership counts", edits: []edit{
 		{"server/replica/core_actor.go", "c.node.Role() == raft.Leader && c.node.Term() == ev.Term {", "c.node.Role() == raft.Leader {"},
-	}},
+	}, faults: "away-and-back"},
 	{id: "78e", name: "a leader keeps the lease deadlines of its earlier leadership", edits: []edit{
 		{"server/replica/apply_actor.go", "		a.leadTerm = ev.Term\n		a.lessor.follow()\n", "		a.leadTerm = ev.Term\n		if a.lessor.term != 0 && ev.Term != 0 {\n			a.lessor.term = ev.Term\n		}\n"},
 	}},
