@@ -21,6 +21,7 @@ RACE_OPTIONS = atexit_sleep_ms=0 clear_shadow_mmap_threshold=1073741824
 # make test-quick runs the QUICK packages without the SLOW tests.
 QUICK  = $(filter-out $(FRESH) ./server,$(call packages,./...))
 SLOW   = ^Test(Seeds|EveryCrashPoint|ScenarioCauses|SameSeedSameHash|RecordedScript.*|DamageIsNoticed|Enumerated)$$
+first    = $(1) $(filter-out $(1),$(2))
 packages = $(subst github.com/holdfast-db/holdfast,.,$(shell $(GO) list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(1)))
 
 # Parameters, given as `make torture FOR=1m`.
@@ -45,7 +46,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 
 .DEFAULT_GOAL := help
 .PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-simulator test-others
-.PHONY: test-compile test-race test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
+.PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential clients grpc-check
 .PHONY: kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
 .PHONY: build-optimized sim-profile calibration console-etcd figures figures-list labs protocols peers pages secure
@@ -96,29 +97,22 @@ test-quick: ## unit tests and simulator scenarios, without the race detector, lo
 	$(GO) test -vet=off -short -skip '$(SLOW)' $(QUICK)
 
 test: ## all tests: race detector, simulator seeds, real processes, a sample of mutants
-	$(MAKE) -j 3 test-race test-others test-simulator
+	$(MAKE) -j 2 test-simulator test-others
 
-# Concurrent go commands would each compile the packages that they share.
-test-compile:
-	$(GO) list -export ./... >/dev/null
+# Tests of servers often wait, and the simulator only computes, so it runs concurrently at a lower priority.
+# Package sim goes last, because it keeps all cores busy until the end.
+test-simulator: test-grpc-go
+	nice -n 7 $(GO) run ./sim/mutants -daily
+	nice -n 7 $(GO) test -C sim/consensus/etcdraft -vet=off .
+	nice -n 7 $(GO) test -vet=off -timeout 40m $(SIM)
 
-# The longest packages go first, so that the others run while they wait.
-test-race:
-	GORACE='$(RACE_OPTIONS)' $(GO) test -vet=off -timeout 30m -race ./server $(filter-out ./server,$(RACE))
+# The longest package of a group goes first, so that it doesn't run alone at the end.
+test-others:
+	GORACE='$(RACE_OPTIONS)' $(GO) test -vet=off -timeout 20m -race $(call first,./server,$(RACE))
 	GORACE='$(RACE_OPTIONS)' $(GO) test -vet=off -race -run '$(CONCURRENT)' $(MIXED)
-
-test-others: test-compile
-	$(GO) test -vet=off -timeout 30m -count=1 ./internal/test/e2e $(filter-out ./internal/test/e2e,$(FRESH))
+	$(GO) test -vet=off -timeout 20m -count=1 -p 3 $(call first,./internal/test/e2e,$(FRESH))
 	$(GO) test -vet=off $(PLAIN)
 	$(GO) test -C internal/test/conformance .
-
-# Tests of servers mostly wait, and the simulator only computes, so it runs at a lower priority.
-# Package sim goes last, because it keeps all cores busy until the end.
-test-simulator: test-compile
-	$(MAKE) test-grpc-go
-	nice -n 7 $(GO) test -C sim/consensus/etcdraft -vet=off .
-	nice -n 7 $(GO) run ./sim/mutants -daily
-	nice -n 7 $(GO) test -vet=off -timeout 40m $(SIM)
 
 test-packages:
 	@echo $(FRESH) $(SIM) $(PLAIN) $(RACE)
