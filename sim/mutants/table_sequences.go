@@ -21,7 +21,7 @@ var sequenceMutants = []mutant{
 	{id: "141a", name: "a reverted leader is elected although a reachable member knows of later commits", edits: []edit{noFloor, noLeaderMarks},
 		tests: sequenceTests, run: "TestNamed/^old-leader$"},
 	{id: "141b", name: "a voter ignores what a third member knows to be committed", edits: []edit{noFloor},
-		tests: sequenceTests, run: "TestNamed/^late-founder-witnessed$"},
+		tests: sequenceTests, run: "TestNamed/^removed-and-reverted$"},
 	{id: "142a", name: "a member appends entries of a conflicting history", edits: []edit{noRelation, noConflictHalt},
 		tests: sequenceTests, run: "TestNamed/^old-leader-long$"},
 	{id: "142b", name: "a snapshot of a conflicting history replaces committed entries", edits: []edit{noRelation, noConflictHalt},
