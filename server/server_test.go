@@ -48,7 +48,7 @@ func TestStopHandsOver(t *testing.T) {
 func stopPromptly(t *testing.T, s *Server, log *syncBuffer) {
 	t.Helper()
 	go s.Stop()
-	awaitStop(t, s, poll.Limit)
+	awaitStop(t, s, poll.Limit/2)
 	noError(t, s.Stop())
 	if strings.Contains(log.String(), "connections that are still in use") {
 		t.Errorf("the stop waited for clients:\n%s", log)

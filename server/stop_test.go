@@ -30,8 +30,8 @@ import (
 )
 
 // slowTimeouts gives a member a request timeout of 105 s, so that a stop that waits for that timeout
-// outlasts poll.Limit.
-func slowTimeouts(c *Config) { c.ElectionMS = 50_000 }
+// outlasts poll.Limit, as does a wait for the keepalive timeout. The election timeout outlasts poll.Limit/2.
+func slowTimeouts(c *Config) { c.ElectionMS, c.KeepAliveTimeout = 50_000, time.Hour }
 
 // beginStop calls Stop on another goroutine and returns when the member refuses connections.
 func beginStop(t *testing.T, s *Server) {
@@ -93,7 +93,7 @@ func TestStopCompletesBegunRequests(t *testing.T) {
 		if r, err := http.ReadResponse(responses, nil); err != nil || r.StatusCode != http.StatusOK {
 			t.Errorf("HTTP: %v, %v", r, err)
 		}
-		awaitStop(t, s, poll.Limit)
+		awaitStop(t, s, poll.Limit/2)
 	})
 }
 
@@ -185,7 +185,7 @@ func TestStopEndsStreams(t *testing.T) {
 		defer web.Body.Close()
 
 		go c.members[0].Stop()
-		awaitStop(t, c.members[0], poll.Limit)
+		awaitStop(t, c.members[0], poll.Limit/2)
 		for name, stream := range map[string]grpc.ClientStream{"watch": watch, "keep-alive": renewals, "health": health} {
 			if err := stream.RecvMsg(new(pb.WatchResponse)); status.Code(err) != codes.Unavailable {
 				t.Errorf("%s: %v", name, err)

@@ -282,7 +282,7 @@ func TestUnreachableCollectorBlocksNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 10 {
-		if _, err := client.Put(within(t, poll.Limit), "k", "v"); err != nil {
+		if _, err := client.Put(within(t, 10*time.Second), "k", "v"); err != nil { // a put that waits for the export takes longer
 			t.Fatal(err)
 		}
 	}

@@ -71,7 +71,7 @@ func TestRestartDoesNotWait(t *testing.T) {
 // A machine lost its power, and the others' connections to it hang. What comes back at its
 // address is heard before they time out.
 func TestRestartBehindHungConnection(t *testing.T) {
-	silent := func(c *Config) { c.ReadTimeout = time.Minute }
+	silent := func(c *Config) { c.ReadTimeout = time.Hour }
 	a := start(t, 1, loopback, nonce(11), with(silent))
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
