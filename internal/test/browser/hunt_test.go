@@ -34,7 +34,8 @@ func TestHunt(t *testing.T) {
 	p.await(query("#verdict.failed"))
 	// The mutant depends on the recorded results, and some mutants fail without any action.
 	hint := run("#hunt-hint")
-	if !strings.Contains(hint, fmt.Sprintf(" to %d action", strings.Count(hint, "\nat "))) || !strings.Contains(hint, "\nseed ") {
+	actions := strings.Count(hint, "\nat ") - strings.Count(hint, " end\n") // "end" only sets the run's length
+	if !strings.Contains(hint, fmt.Sprintf(" to %d action", actions)) || !strings.Contains(hint, "\nseed ") {
 		t.Errorf("the hint is %q", hint)
 	}
 	answer := run("#hunt-reveal")
