@@ -102,8 +102,9 @@ type Config struct {
 	// large as the last snapshot, and the WAL keeps enough spare segments for that much log. Under light load, a
 	// member occasionally takes a snapshot much earlier (see snapshot_schedule.go).
 	SnapshotLogBytesMin int64
-	// SnapshotLogBytes, if positive, is the log or changes after which a snapshot is due, whatever the snapshot's size.
-	// A value above the thresholds of SnapshotLogBytesMin applies only as far as there is room.
+	// SnapshotLogBytes, if positive, makes a snapshot due after this many bytes of log or changes, regardless of the
+	// snapshot's size. It defers a snapshot beyond the thresholds of SnapshotLogBytesMin only as far as disk space
+	// allows.
 	SnapshotLogBytes int64
 	// DiskBudgetBytes and SegmentFilesMax limit how far snapshots are deferred. DiskBudgetBytes is the disk space for
 	// the WAL and the snapshots together. SegmentFilesMax is the number of file descriptors for the WAL's segments,
@@ -161,9 +162,10 @@ type Config struct {
 	QuotaBytes int64
 }
 
-// Actor is one of the three state machines of a [Replica]. The driver calls Step for each queued event,
-// and then Flush, which processes the accumulated work as a batch. Neither method blocks. Calls to one
-// actor must not be concurrent, but different actors may run concurrently.
+// Actor is one of the three state machines of a [Replica]. The driver calls Step for each queued event, and then
+// Flush, which processes the accumulated work as a batch. Neither method waits for another actor, a peer or a client,
+// but Step may block on disk I/O. Calls to one actor must not be concurrent, but different actors may run
+// concurrently.
 type Actor interface {
 	Step(ev Event, out *Output)
 	Flush(out *Output)
@@ -255,8 +257,8 @@ type Timer struct {
 	Event  Event
 }
 
-// SnapshotOrder asks the driver to stream the snapshot whose last entry is Last to the peer To. The
-// driver opens the file with [Replica.OpenSnapshot].
+// SnapshotOrder asks the driver to stream a snapshot, identified by its last entry, to a peer. The driver opens the
+// file with [Replica.OpenSnapshot].
 type SnapshotOrder struct {
 	To   raft.NodeID
 	Term raft.Term
@@ -357,12 +359,12 @@ type (
 		Other string
 	}
 	// OtherDiskEvent reports that peers refuse connections because they have recorded a different disk ID
-	// (incarnation) for this member, so this member's disk was wiped or replaced. If By is 0, a majority refuses, and
-	// this member exits. Otherwise only the peer By refuses, and this member exits only if it is bootstrapping a
-	// cluster.
+	// (incarnation) for this member, so this member's disk was wiped or replaced. By is 0 if a majority refuses, in
+	// which case this member exits. A nonzero By identifies a single refusing peer, which makes this member exit only
+	// if it is bootstrapping a cluster.
 	OtherDiskEvent struct{ By raft.NodeID }
-	// OutvotedEvent reports that this member's state machine has diverged: after applying the entry At, its state
-	// hash differs from the hash on which a majority agrees.
+	// OutvotedEvent reports that this member's state machine has diverged. At identifies an entry after which this
+	// member's state hash differs from the majority's.
 	OutvotedEvent struct{ At raft.EntryID }
 	// JobDoneEvent reports a finished [Job] to its owner.
 	JobDoneEvent struct {
@@ -466,9 +468,9 @@ type Request struct {
 	checkedAt raft.Index
 }
 
-// Reply is the outcome of a [Request]. Err is nil, one of this package's errors, or [state.ErrNoSpace]
-// if the disk is full. After an error that is marked ambiguous below, the request may still take
-// effect. After ErrNoSpace, it has had no effect.
+// Reply is the outcome of a [Request]. Err is nil, one of this package's errors, an error from Raft or
+// Request.Client, or [state.ErrNoSpace] if the disk is full. After an error that is marked ambiguous below, the
+// request may still take effect. After ErrNoSpace, it has had no effect.
 type Reply struct {
 	Err    error
 	Result *state.Result // Write, Reconfigure, ChangeMember

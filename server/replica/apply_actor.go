@@ -114,9 +114,9 @@ func (a *Apply) Step(ev Event, out *Output) {
 	}
 }
 
-// fromCore converts tick, a time on the core's clock such as a deadline, to this actor's clock. now is the core's
-// time when it sent the event that contains tick. The clocks can differ because each actor processes its TickEvents
-// independently. The time that the event spent in the queue is ignored.
+// fromCore converts a tick, such as a deadline, from the core's clock to this actor's clock. The now argument is the
+// core's time when it sent the event that carried the tick. The clocks can differ because each actor processes its
+// TickEvents independently. The time that the event spent in the queue is ignored.
 func (a *Apply) fromCore(tick, now uint64) uint64 {
 	if tick >= now {
 		return a.now + (tick - now)
@@ -266,8 +266,8 @@ func (a *Apply) refused(ev refusedEvent, out *Output) {
 }
 
 // sendAgain asks the core to send the pending request with sequence number seq to the leader again. The core waits
-// for the next tick if later is set, or if the request was already resent in this tick. Resending is safe: if the
-// command reaches the log twice, the state machine executes only the first occurrence.
+// for the next tick if the later flag is set, or if the request was already resent in this tick. Resending is safe:
+// if the command reaches the log twice, the state machine executes only the first occurrence.
 func (a *Apply) sendAgain(seq uint64, later bool, out *Output) {
 	// Skip Reconfigure requests, which are never forwarded. A refusal with the sequence number of such a request is
 	// stale: it refers to an earlier request that had the same number.
@@ -317,9 +317,9 @@ func (a *Apply) serveRound(round *readyEvent, out *Output) {
 	replies.send(out)
 }
 
-// tick advances the clock by passed ticks, times out requests, and runs the periodic work for leases and watches.
-// Requests whose deadline passed during a long stall time out only at the next tick, so that results that are already
-// queued are delivered first. Leases get a longer grace period (see stalls).
+// tick advances the clock by the given number of ticks, times out requests, and runs the periodic work for leases and
+// watches. Requests whose deadline passed during a long stall time out only at the next tick, so that results that
+// are already queued are delivered first. Leases get a longer grace period (see stalls).
 func (a *Apply) tick(passed uint64, out *Output) {
 	before := a.now
 	a.now++

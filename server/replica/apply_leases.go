@@ -47,9 +47,9 @@ func (a *Apply) leaseChanged(c state.LeaseChange) {
 	}
 }
 
-// keepAlive renews the lease id and returns the reply for the client. round is the quorum round that confirmed this
-// member's leadership; the request fails if this member no longer leads in that term. The new deadline is measured
-// from now, not from the request's arrival, because the client may measure the TTL from when it receives the reply.
+// keepAlive renews a lease and returns the reply for the client. It fails unless this member still leads in
+// round.Term, the term in which a quorum confirmed its leadership. The new deadline is measured from now, not from
+// the request's arrival, because the client may measure the TTL from when it receives the reply.
 func (a *Apply) keepAlive(id int64, round *readyEvent) Reply {
 	if a.lessor.term == 0 || a.lessor.term != round.Term {
 		return Reply{Err: ErrLeaderChanged}
@@ -66,8 +66,8 @@ func (a *Apply) keepAlive(id int64, round *readyEvent) Reply {
 	return reply
 }
 
-// timeToLive returns a reply with the remaining TTL of the lease id. round is the quorum round that confirmed this
-// member's leadership; the request fails if this member no longer leads in that term.
+// timeToLive returns a reply with a lease's remaining TTL. It fails unless this member still leads in round.Term, the
+// term in which a quorum confirmed its leadership.
 func (a *Apply) timeToLive(id int64, round *readyEvent) Reply {
 	if a.lessor.term == 0 || a.lessor.term != round.Term {
 		return Reply{Err: ErrLeaderChanged}

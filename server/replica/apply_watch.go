@@ -69,7 +69,7 @@ func (a *Apply) emit(stream mvcc.StreamID, responses []mvcc.WatchResponse) {
 }
 
 // tickWatch sends progress notifications to the watchers that requested them, if a new notification interval has
-// begun since the tick before.
+// begun since the given tick.
 func (a *Apply) tickWatch(before uint64) {
 	if every := uint64(a.cfg.WatchProgressTicks); every > 0 && a.now/every != before/every {
 		a.hub.Publish(a.emit)

@@ -24,8 +24,8 @@ func (c *Core) queueForeign(e state.Encoded) {
 	w.foreign, w.foreignBytes = append(w.foreign, e), w.foreignBytes+encodedBytes(e)
 }
 
-// proposed removes from the queue the commands that have just been proposed: the first own commands from this
-// member's clients, the first foreign commands from followers, and all commands from the apply actor.
+// proposed removes the commands that have just been proposed from the queue: w.own[:own], w.foreign[:foreign] and all
+// of w.internal.
 func (w *writeQueue) proposed(own, foreign int) {
 	for _, e := range w.foreign[:foreign] {
 		w.foreignBytes -= encodedBytes(e)
@@ -33,9 +33,9 @@ func (w *writeQueue) proposed(own, foreign int) {
 	w.own, w.foreign, w.internal = dropFirst(w.own, own), dropFirst(w.foreign, foreign), nil
 }
 
-// fitting returns how many queued commands to propose when the log has room bytes available: own commands from this
-// member's clients, and foreign commands from followers. Each of the two groups may use at least half of the space,
-// and may exceed its share by one command.
+// fitting returns how many commands to propose from w.own (this member's clients) and from w.foreign (followers),
+// given the room in the log, in bytes. Each queue gets half of the room, plus whatever the other leaves unused. A
+// queue may exceed its share by one command, possibly at the other's expense.
 func (w *writeQueue) fitting(room int) (own, foreign int) {
 	_, foreignBytes := prefixReaching(w.foreign, room/2, encodedBytes)
 	own, ownBytes := prefixReaching(w.own, max(room-foreignBytes, 1), requestBytes)

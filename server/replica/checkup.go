@@ -66,9 +66,9 @@ func (s *Salvaged) View() *state.View {
 	return s.state.View()
 }
 
-// CheckSnapshots verifies each snapshot in a member's data directory and returns the results. known holds results
-// from an earlier check; those snapshots are not read again. A snapshot that a running member deletes during the
-// check is omitted.
+// CheckSnapshots verifies each snapshot in a member's data directory and returns the results. A snapshot that already
+// has a result in the known list is not read again. A snapshot that a running member deletes during the check is
+// omitted.
 func CheckSnapshots(fs vfs.FS, dir string, cluster uint64, known ...CheckedSnapshot) ([]CheckedSnapshot, error) {
 	fs = orOS(fs)
 	snapshots, infos, err := openSnapshots(fs, dir, cluster)

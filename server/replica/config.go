@@ -60,8 +60,8 @@ func (c *Config) logDir() string {
 // snapshot is large (see snapshots.quietLog).
 func (c *Config) quietLogBytes() int64 { return min(8<<20, c.SnapshotLogBytesMin/8) }
 
-// lightLoad returns the definition of light load: the WAL grows by at most bytes in ticks. The default is 1 MiB in
-// 10 s.
+// lightLoad returns the highest rate of WAL growth that counts as light load, as a number of bytes per number of
+// ticks. The default is 1 MiB per 10 s.
 func (c *Config) lightLoad() (bytes, ticks uint64) {
 	return uint64(c.quietLogBytes() / 8), uint64(10 * c.ElectionTicks)
 }

@@ -37,7 +37,7 @@ type Core struct {
 	pendingFrom uint64
 	watched     bool // see AppliedEvent.Watched
 
-	// Raft's state at the last call of noticeChange.
+	// The fields from role through joining hold Raft's state at the last call of noticeChange.
 	role          raft.Role
 	leader        raft.NodeID
 	term          raft.Term
@@ -61,8 +61,8 @@ type logState struct {
 	stats   wal.Stats
 	low     bool // the WAL has used half of its reserved disk space
 	// stuck is true while the write in flight waits for disk space. A new term or vote is then written to the WAL's
-	// superblock instead, and promising holds the last term and vote sent to the log actor for that purpose (see
-	// full_disk_vote.go).
+	// superblock instead (see full_disk_vote.go). The promising field holds the last term and vote sent to the log
+	// actor for such a write.
 	stuck     bool
 	promising raft.HardState
 }
@@ -213,10 +213,10 @@ func (c *Core) Flush(out *Output) {
 	c.node.SetLazyCommit(!c.watched && c.pendingFrom > c.origin.Seq)
 }
 
-// tick advances the clock by passed ticks. Request deadlines and retries follow the clock, but Raft
-// receives at most raftTicksMax ticks. A member that has stalled missed the leader's heartbeats only
-// because it wasn't running, and should process its queued messages before it campaigns. Elections can
-// therefore start late, but never early.
+// tick advances the clock by the given number of ticks. Request deadlines and retries follow the clock, but Raft
+// receives at most raftTicksMax ticks. A member that has stalled missed the leader's heartbeats only because it
+// wasn't running, and should process its queued messages before it campaigns. Elections can therefore start late, but
+// never early.
 //
 // Requests whose deadline passed during the stall time out only at the next tick, so that responses
 // that are already queued are processed first.

@@ -30,8 +30,8 @@ type snapshotDamage struct {
 	places int
 	// unreadable is true if the newest snapshot is corrupt or missing. It is then no longer sent to peers.
 	unreadable bool
-	// to is the index through which the log must be compacted to remove the corruption, or 0. It is the highest index
-	// of an unreliable log entry, or of the last entry of a corrupt snapshot other than the newest.
+	// The log must be compacted through this index to remove the corruption; 0 means that no compaction is needed.
+	// The index covers every unreliable log entry, and every corrupt snapshot other than the newest.
 	to raft.Index
 }
 
@@ -54,7 +54,7 @@ func (s *snapshots) needsRepair() bool {
 	return s.damage.unreadable || s.newest.Last.Index < s.damage.to
 }
 
-// heal clears the record of corrupt entries if the log, which now starts at index first, no longer contains them.
+// heal clears the record of corrupt entries if the log, which now starts at the given index, no longer contains them.
 // Once no known corruption remains, heal reports the repair to the driver in out.Healed.
 func (s *snapshots) heal(first raft.Index, out *Output) {
 	if first > s.damage.to {

@@ -7,8 +7,8 @@ import (
 
 // refusesForRoom reports whether the encoded command body must be rejected because disks are full. While a quorum has
 // space, all commands are accepted: a leader without space transfers leadership (hand_over.go), and a follower
-// forwards as usual. Otherwise the space that remains in the preallocated WAL segments is saved for the commands that
-// allowedOnFullDisk accepts (docs/disk-faults.md).
+// forwards as usual. Once no quorum has space, what remains in the preallocated WAL segments is saved for the
+// commands that allowedOnFullDisk accepts (docs/disk-faults.md).
 func (c *Core) refusesForRoom(body []byte) bool {
 	return c.shortOfRoom() && !c.allowedOnFullDisk(body)
 }

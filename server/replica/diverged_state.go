@@ -44,8 +44,8 @@ func (c *Core) checkOutvoted(out *Output) {
 	c.fenceAndExit(raft.PeerMark{Match: o.at}, divergedError(&c.cfg, o.at), out)
 }
 
-// isOutvoted reports whether own says that this member's state diverged from the majority's. own is the fence record,
-// in which Core.fenceAndExit stores why the disk must not be used again.
+// isOutvoted reports whether a fence record says that this member's state diverged from the majority's. A fence
+// record stores why the disk must not be used again (see Core.fenceAndExit).
 func isOutvoted(own raft.PeerMark) bool { return own.Boot == 0 && own.Match > 0 }
 
 // checkOutvotedBefore returns an error if an earlier run recorded in the WAL's superblock that this member's state

@@ -26,20 +26,21 @@
 //
 // # Writes
 //
-// Suppose that a client of member 2 puts a key while member 1 is the leader. Member
-// 2's core collects all requests submitted since its last Flush and forwards them in
-// one frame, each with a request ID (member, incarnation, boot, sequence number).
-// Member 1 batches them with its own clients' requests into one entry and proposes
-// it. The entry is replicated in parallel with the leader's own WAL write (thesis
-// §10.2.1). Requests that arrive during a sync share the next one (group commit);
-// the batching policy (package batch) may also delay an entry or a sync. Once the entry is
-// durable on a majority, it is committed and every member applies it. Member 2's
-// apply actor recognizes its request ID and responds to the client.
+// Suppose that a client of member 2 puts a key while member 1 is the leader. Member 2's
+// core collects all requests submitted since its last Flush and forwards them in one
+// frame, each with a request ID (member, incarnation, boot, sequence number). The
+// incarnation identifies the member's disk, and the boot number counts the starts from
+// that disk. Member 1 batches these requests and its own clients' into one entry and
+// proposes it. The entry is replicated in parallel with the leader's own WAL write
+// (thesis §10.2.1). Requests that arrive during a sync share the next one (group
+// commit); the batching policy (package batch) may also delay an entry or a sync. Once
+// the entry is durable on a majority, it is committed and every member applies it.
+// Member 2's apply actor recognizes its request ID and responds to the client.
 //
 // # At-most-once execution
 //
-// A forwarded request may be lost with the leader, so it is resent to the next
-// leader. The network may also duplicate a frame. Both are idempotent: the state
+// A forwarded request may be lost with the leader, so it is resent to the next leader.
+// The network may also duplicate a frame. Neither causes a second execution: the state
 // machine deduplicates requests with a window of sequence numbers per member, and the
 // core keeps its pending requests within that window. If a request times out, its
 // outcome is unknown.
@@ -57,7 +58,8 @@
 // A lease's ID, TTL and keys are replicated. Only the leader tracks its deadline
 // (lessor.go). When the lease expires, the leader proposes its revocation. The core
 // discards that proposal if the member has lost leadership in the meantime, or if the
-// log already revokes the lease (revocations.go).
+// unapplied entries already expire the lease, or revoke it and grant its ID again
+// (revocations.go).
 //
 // # Time
 //

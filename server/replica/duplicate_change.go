@@ -40,9 +40,8 @@ func (c *Core) awaitDuplicateCheck(r *Request, out *Output) bool {
 	return true
 }
 
-// duplicateChecked receives the apply actor's answer to whether a membership change was already applied. A change
-// that was is dropped, because its first application completes the client's request. Any other change is queued for
-// proposal.
+// duplicateChecked receives the apply actor's answer to whether a membership change was already applied. A duplicate
+// is dropped, because its first application completes the client's request. Any other change is queued for proposal.
 func (c *Core) duplicateChecked(ev repeatedEvent) {
 	if ev.Repeated {
 		return

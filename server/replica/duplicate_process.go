@@ -10,8 +10,8 @@ import (
 // was started on a copy of the member's disk, or at a new address before the configuration was updated.
 var ErrCopied = errors.New("replica: another process runs as this member")
 
-// duplicateProcessError returns an error that wraps ErrCopied. It includes the description of the other process that
-// the peer by has sent, and instructions for the operator.
+// duplicateProcessError returns an error that wraps ErrCopied. It includes the refusing peer's description of the
+// other process, and instructions for the operator.
 func duplicateProcessError(cfg *Config, by peerStatus) error {
 	return fmt.Errorf("%w: member %x reports: %s. This process is exiting; the cluster has accepted nothing from it. "+
 		"To move the member here, first stop the other process and update the member's peer URLs (etcdctl member update %x --peer-urls=…). "+

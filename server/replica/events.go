@@ -39,8 +39,9 @@ type (
 	}
 	// sparesEvent (core → log) sets the maximum number of spare segments.
 	sparesEvent struct{ Max int }
-	// damagedEvent (log → core) reports that the file of Snapshot is corrupt or missing or, if Snapshot is
-	// zero, that the log up to To is unreliable. A new snapshot must replace the corrupt data.
+	// damagedEvent (log → core) reports corruption. If Snapshot is set, that snapshot's file is corrupt or missing.
+	// If Snapshot is zero, To is the index through which the log is unreliable. A new snapshot must replace the
+	// corrupt data.
 	damagedEvent struct {
 		Snapshot raft.EntryID
 		To       raft.Index

@@ -24,8 +24,8 @@ func (c *Core) forwardWrites(out *Output) {
 	c.forward(own, out)
 }
 
-// forward sends the requests in own to the leader, and hands them to the apply actor, which awaits their outcome.
-// Each request must be either new or safe to resend.
+// forward sends requests from this member's clients to the leader, and hands them to the apply actor, which awaits
+// their outcome. Each request must be either new or safe to resend.
 func (c *Core) forward(own []*Request, out *Output) {
 	if len(own) == 0 {
 		return

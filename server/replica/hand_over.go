@@ -18,8 +18,8 @@ type handOver struct {
 	ledSince uint64 // tick at which this member became leader; 0 if it isn't the leader
 	// shortOfRoom is true if so many disks are full that no quorum can keep accepting entries.
 	shortOfRoom bool
-	// late is a log index that was already durable on other members at the tick lateSince, but isn't durable on this
-	// leader yet. It is 0 if the leader's disk is not behind.
+	// late is a log index that is durable on another member but not yet on this leader, or 0 if the leader's disk is
+	// not behind. lateSince is the tick at which this was first observed for that index.
 	late      raft.Index
 	lateSince uint64
 	pace      pace
@@ -93,8 +93,8 @@ func (c *Core) checkDisk(out *Output) {
 	out.HandOver = why
 }
 
-// noteLate tracks how long the leader's disk has lagged behind the other members' disks. match is an index that is
-// durable on other members, and persisted is the highest index that is durable locally.
+// noteLate tracks how long the leader's disk has lagged behind the other members' disks. It compares an index that is
+// durable on another member (match) with the highest index that is durable locally (persisted).
 //
 // Under load, some peer is always ahead by the newest entries, so noteLate times one index until it is durable
 // locally. The index need not be committed: a leader whose disk hangs can't read the entries that a lagging follower
@@ -128,8 +128,8 @@ func (p *pace) sample(held, last raft.Index, now uint64) {
 	}
 }
 
-// ticks returns how many ticks the followers take to make an entry durable. If the entry being timed has already
-// taken longer than the previous entry, that time is used, because all disks may just have become slow.
+// ticks returns how many ticks the followers take to make an entry durable. That is the previous entry's time or the
+// current entry's time so far, whichever is longer, because all disks may just have become slow.
 func (p *pace) ticks(now uint64) uint64 {
 	if p.index == 0 {
 		return p.took

@@ -6,9 +6,9 @@ import "github.com/holdfast-db/holdfast/raft"
 // accounted for here, or it starts late in the server. The simulator delivers every tick, and checks that no idle tick
 // has output.
 
-// IdleTicks returns how many of the next ticks are certain to have no work for the actor id, unless another event
-// arrives first. The driver may sleep through those ticks. When it wakes up, it must deliver each of them as a separate
-// [TickEvent] before any other event, because a TickEvent for many ticks reports a stall.
+// IdleTicks returns how many of the next ticks are certain to have no work for the given actor, unless another event
+// arrives first. The driver may sleep through those ticks. When it wakes up, it must deliver each of them as a
+// separate [TickEvent] before any other event, because a TickEvent for many ticks reports a stall.
 //
 // The start of a snapshot is not accounted for: a snapshot that becomes due at an idle tick begins when the core next
 // runs. IdleTicks may be called only by the goroutine that runs the actor, after Flush.
@@ -22,7 +22,7 @@ func (r *Replica) IdleTicks(id ActorID) int {
 	return r.Apply.idleTicks()
 }
 
-// ticksBefore returns the number of ticks after now and before due.
+// ticksBefore returns the number of ticks t with now < t < due.
 func ticksBefore(due, now uint64) int {
 	const most = 1 << 30 // fits an int on every platform
 	return int(min(max(due, now+1)-now-1, most))
@@ -66,7 +66,8 @@ func (a *Apply) idleTicks() int {
 	if a.discarded || a.pending.low < a.pending.high || len(a.ready) > 0 {
 		return 0
 	}
-	// Wake up every second, together with the log actor, so that few ticks delay the next event.
+	// Wake up every second, together with the log actor. The driver must deliver every skipped tick before the next
+	// event, so a longer sleep would delay that event.
 	due := nextMultiple(a.cfg.ticksPerSecond(), a.now)
 	if a.readUntil > a.now {
 		due = min(due, a.readUntil)

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// readStamps returns the stamps, the random IDs of terms ([raft.Stamp]), that this member's history contains: those
-// stored in the snapshot meta, and those in the log entries after that snapshot.
+// readStamps returns the stamps in the given snapshot and in the log entries after it. A stamp ([raft.Stamp]) is the
+// random ID of a term.
 func readStamps(log *wal.Log, rec *wal.Recovered, meta raft.SnapshotMeta) (raft.Stamps, error) {
 	stamps := meta.Stamps
 	for _, i := range StampIndexes(rec, meta) {
@@ -22,7 +22,7 @@ func readStamps(log *wal.Log, rec *wal.Recovered, meta raft.SnapshotMeta) (raft.
 	return stamps, nil
 }
 
-// StampIndexes returns the sorted indexes of the entries after the snapshot meta that may hold a [raft.Stamp] (the
+// StampIndexes returns the sorted indexes of the entries after the given snapshot that may hold a [raft.Stamp] (the
 // random ID of a term). These are the first entry of each term, and the configuration entries that start a new
 // cluster history ([raft.Lineage]).
 func StampIndexes(rec *wal.Recovered, meta raft.SnapshotMeta) (list []raft.Index) {

@@ -13,8 +13,8 @@ import (
 type Log struct {
 	cfg Config
 	wal *wal.Log
-	// writing identifies the write in flight. A large write is split into several WAL batches, and waiting holds the
-	// batches that haven't been written yet. Between events, waiting is non-empty only while the disk is full.
+	// writing identifies the write in flight. A large write is split into several WAL batches, and those not yet
+	// written are in the waiting list. Between events, that list is non-empty only while the disk is full.
 	writing raft.Write
 	waiting []*raft.Persist
 	low     bool // the WAL's reserved space is low, as last reported to the core
@@ -22,7 +22,8 @@ type Log struct {
 	promising raft.HardState
 	// idle is true if there has been no write since the last tick.
 	idle bool
-	// marked is true if the WAL needed no further mark at the last tick, and no other event has arrived since.
+	// marked is true if the last tick left the WAL with no mark to write, and no other event has arrived since. A
+	// mark is an empty batch that proves that the preceding batch was synced (see tick).
 	marked bool
 	scrub  scrubber
 	pacer  superblockPacer
@@ -182,10 +183,10 @@ func partOf(p *raft.Persist, from, to int) *raft.Persist {
 	return &part
 }
 
-// load reads entries from the WAL for Raft, and sends them to the core. If the entries are meant for a follower and
-// are corrupt, this member continues and sends the follower a snapshot instead, provided that a snapshot can cover
-// them (see Core.loaded). If entries for the local state machine are corrupt, the error is fatal, and recovery at the
-// next start determines what is intact.
+// load reads entries from the WAL for Raft, and sends them to the core. Corruption in entries for a follower is
+// reported to the core, which sends the follower a snapshot instead if one can cover them (see Core.loaded). If
+// entries for the local state machine are corrupt, the error is fatal, and recovery at the next start determines what
+// is intact.
 func (l *Log) load(r raft.LoadRequest, out *Output) error {
 	entries, err := l.wal.Read(r.From, r.To, r.BytesMax)
 	damage := (*wal.CorruptError)(nil)

@@ -13,9 +13,9 @@ import (
 // disk may lack votes that the member cast or entries that it acknowledged.
 var ErrForgotten = errors.New("replica: this data directory was rolled back to an older state")
 
-// rolledBackError returns an error that wraps ErrForgotten and instructs the operator. mark is the state of this
-// member that a peer has seen, source introduces that peer in the message, and found is the older state that the disk
-// held at startup.
+// rolledBackError returns an error that wraps ErrForgotten and instructs the operator. The message contrasts the
+// state of this member that a peer has seen (mark) with the older state that the disk held at startup (found). The
+// source argument is the phrase that introduces the peer.
 func rolledBackError(cfg *Config, source string, mark raft.PeerMark, found raft.Life) error {
 	return fmt.Errorf("%w: %s boot %d of member %x at term %d with entry %d acknowledged; this is boot %d, and %s had term %d and entry %d. "+
 		"(If these positions match, another copy of this directory has run in the meantime.) The member may have lost votes or acknowledged entries, so it must not participate with this data. "+
@@ -57,9 +57,9 @@ func (c *Core) exitOtherDisk(out *Output) {
 }
 
 // fenceAndExit asks the log actor to write a fence record to the WAL's superblock, and then to exit with err. A fence
-// record prevents any restart with this disk. It is stored in the superblock's list of peers, under this member's own
-// ID. own is the record, and its fields encode the reason:
-//   - Boot > 0: the disk was rolled back, and own is the later state of this member that a peer had seen.
+// record prevents any restart with this disk. It is stored in the superblock's list of peers, under this member's ID.
+// The caller supplies the record, whose fields encode the reason:
+//   - Boot > 0: the disk was rolled back. The record is the later state of this member that a peer had seen.
 //   - Boot = 0, Match > 0: the state diverged from the majority's after entry Match.
 //   - Boot = 0, Match = 0: the peers have recorded a different disk ID for this member.
 func (c *Core) fenceAndExit(own raft.PeerMark, err error, out *Output) {

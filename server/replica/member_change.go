@@ -150,7 +150,7 @@ func (m *MemberChange) toConfigChange(config *raft.Configuration) (raft.ConfigCh
 	return raft.ConfigChange{Set: []raft.Member{row}}, nil
 }
 
-// configFits reports whether every configuration that results from change, including an intermediate joint
+// configFits reports whether every configuration that results from the change, including an intermediate joint
 // configuration, is small enough to be stored in the WAL. A change that doesn't enlarge the configuration always
 // passes, because such a change may be needed to shrink an oversized configuration.
 func configFits(config *raft.Configuration, change *raft.ConfigChange) bool {

@@ -92,8 +92,8 @@ func (r *snapshotRun) step() (done bool, err error) {
 	return done, err
 }
 
-// urgent reports whether the job should run without pauses (Job.Urgent). It should if the WAL has grown a lot since
-// the job began, or if the snapshot keeps much otherwise unneeded data in memory.
+// urgent reports whether the job should run without pauses (Job.Urgent). That is the case if the WAL has grown a lot
+// since the job began, or if the job alone keeps more than a sixteenth of the quota in memory.
 func (r *snapshotRun) urgent() bool {
 	return r.signals.late.Load() || r.quota > 0 && r.source.Retained() > r.quota/16
 }

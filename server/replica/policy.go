@@ -18,7 +18,7 @@ func (c *Core) openGate() (err error) {
 }
 
 // holdCommands reports whether the batching policy delays the proposal of the queued commands, so that more commands
-// can join the batch. waiting is the number of queued commands.
+// can join the batch. The waiting argument is the number of queued commands.
 func (c *Core) holdCommands(waiting int, out *Output) bool {
 	bytes := 0
 	if c.gate.NeedsBytes() {

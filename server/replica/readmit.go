@@ -34,7 +34,7 @@ func (c *Core) readmit(m *MemberChange) (raft.ConfigChange, error) {
 	return raft.ConfigChange{Set: []raft.Member{row}}, nil
 }
 
-// isActive reports whether the leader has heard from the member id within the last election timeout. If so, that
+// isActive reports whether the leader has heard from the given member within the last election timeout. If so, that
 // member is still running, and a readmission request in its name comes from a second process that was started with
 // the same settings.
 func (c *Core) isActive(status *raft.Status, id raft.NodeID) bool {

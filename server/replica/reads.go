@@ -20,8 +20,8 @@ type readQueue struct {
 	inFlight int         // the number of requests in rounds
 	start    uint64      // tick at which the newest round began
 	slow     bool        // the last confirmed round took slowRoundTicks or more
-	// passedOn counts the requests sent to the apply actor, and answered counts those that the apply actor
-	// has reported as complete (see Apply.report).
+	// passedOn - answered is the number of requests that were sent to the apply actor and that it hasn't reported as
+	// complete yet (see Apply.report).
 	passedOn, answered uint64
 }
 
@@ -36,7 +36,7 @@ const (
 	// slowRoundTicks is the duration from which a round counts as slow. It is 2 because the first tick may come
 	// immediately after the round began.
 	slowRoundTicks = 2
-	// readRoundsMax is the number of rounds in flight at which only a retry may start another round.
+	// readRoundsMax limits the number of rounds in flight. Only a retry may exceed it.
 	readRoundsMax = 64
 )
 
@@ -44,7 +44,7 @@ const (
 // Another round then starts, even if no request waits, in case a message was lost.
 func (c *Core) readRetryTicks() uint64 { return uint64(max(c.cfg.ElectionTicks/2, 1)) }
 
-// mayStartRound reports whether a round may start at the tick now, other than as a retry.
+// mayStartRound reports whether a round may start at the given tick, other than as a retry.
 func (q *readQueue) mayStartRound(now uint64) bool {
 	return len(q.rounds) == 0 || q.slow && now > q.start && len(q.rounds) < readRoundsMax
 }

@@ -15,8 +15,9 @@ import (
 // quorum.
 func Repairable(err error) bool { return onlyEntriesCorrupt(err) || errors.Is(err, errNoSnapshot) }
 
-// RebuildSnapshot writes into dir a snapshot whose last entry is last, and returns its metadata. It computes the
-// state by applying entries to the snapshot in dir whose last entry is base, or to the empty state if base is zero.
+// RebuildSnapshot applies entries to the base snapshot in dir, or to the empty state if base is zero. It writes the
+// result to dir as a new snapshot, and returns that snapshot's metadata. It fails unless the ID of the final applied
+// entry equals last.
 func RebuildSnapshot(dir *snapshot.Dir, base, last raft.EntryID, entries iter.Seq[raft.Entry]) (meta raft.SnapshotMeta, err error) {
 	var s *state.State
 	for e := range entries {
@@ -65,8 +66,8 @@ func replayEntry(s *state.State, meta *raft.SnapshotMeta, e *raft.Entry) error {
 	return s.ApplyConfig(uint64(e.Index), uint64(e.Term), membershipAt(e.Index, config), noReply)
 }
 
-// Replay applies the committed entry e to the state s outside a running member. It calls after for each of the entry's
-// commands, as [state.State.Replay] does.
+// Replay applies the committed entry e to the state s outside a running member. It invokes the callback for each of
+// the entry's commands, as [state.State.Replay] does.
 func Replay(s *state.State, e *raft.Entry, after func(*state.Encoded, *state.Result)) error {
 	if e.Type == raft.EntryCommand {
 		return s.Replay(uint64(e.Index), uint64(e.Term), e.Data, after)

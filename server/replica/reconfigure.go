@@ -195,7 +195,7 @@ func joiningOf(config *raft.Configuration) (ids []raft.NodeID) {
 	return ids
 }
 
-// knowsBinding reports whether the member id has replicated the entry with the active configuration. A member that
+// knowsBinding reports whether the given member has replicated the entry with the active configuration. A member that
 // rejoined with a new disk refuses to vote until its own log records the new disk's ID (incarnation), so it must not
 // be promoted earlier.
 func knowsBinding(status *raft.Status, id raft.NodeID) bool {

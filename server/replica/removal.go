@@ -55,9 +55,8 @@ func (r *removal) refuses(id raft.NodeID) bool {
 }
 
 // checkRemoval shuts this member down if it knows no leader and refused connections show that it has been removed
-// from the cluster. The refusals are conclusive if the remaining members, which don't refuse, are too few for a
-// quorum. They are also conclusive if at least one peer refuses and no other peer has been reachable for
-// RemovalTicks.
+// from the cluster. At least one peer must refuse. In addition, either the members that don't refuse must be too few
+// for a quorum, or no peer must have been reachable for Config.RemovalTicks.
 func (c *Core) checkRemoval(out *Output) {
 	r := &c.removal
 	refused := slices.ContainsFunc(r.peers, func(p peerStatus) bool { return p.refuses })

@@ -47,8 +47,9 @@ func coveredPlaces(err error) (places []wal.Damage) {
 // entries, so that they can be dropped. Such a snapshot can exist because a member keeps two snapshots, and the WAL
 // reaches back to the older one. covered reports whether the WAL can now be opened.
 //
-// err is set only if a write or sync fails, because a later repair must not retry that operation. After any other
-// failure, err is nil and the caller reports the original corruption.
+// err is set only if writing or syncing the repaired WAL fails for a reason other than a full disk, because a later
+// repair must not retry that operation. After any other failure, err is nil and the caller reports the original
+// corruption.
 func coverDamage(cfg *Config, options wal.Options) (covered bool, err error) {
 	dir, err := snapshot.OpenDir(snapshot.Options{FS: cfg.FS, Path: path.Join(cfg.Dir, SnapshotDir), Cluster: cfg.Cluster})
 	if err != nil {

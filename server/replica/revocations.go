@@ -32,7 +32,7 @@ type revocation struct {
 }
 
 // proposed records the lease revocations among commands, and any grants that reuse the ID of a lease being revoked.
-// The leader has just appended the commands in entries that end at the index last.
+// The leader has just appended the commands in entries that end at the given index.
 func (v *revocations) proposed(commands []state.Encoded, last raft.Index) {
 	for i := range commands {
 		encoded := commands[i].Body
@@ -74,8 +74,8 @@ func (v *revocations) applied(index raft.Index) {
 	}
 }
 
-// obsolete reports whether command is a lease expiry that must be discarded. That is the case if the log after the
-// index applied already expires the lease, or revokes it and grants a new lease with the same ID.
+// obsolete reports whether command is a lease expiry that must be discarded. That is the case if the entries after
+// the applied index already expire the lease, or revoke it and grant a new lease with the same ID.
 func (v *revocations) obsolete(command state.Encoded, applied raft.Index) bool {
 	if len(v.order) == 0 || !state.IsLeaseRevoke(command.Body) {
 		return false

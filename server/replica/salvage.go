@@ -140,7 +140,7 @@ func compareEntryIDs(a, b raft.EntryID) int {
 	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
 }
 
-// apply applies the entries after from to the state, up to the first unreadable entry.
+// apply replays the log after the given entry onto the state, and stops at the first unreadable entry.
 func (s *Salvaged) apply(from raft.EntryID, log *wal.Salvage) error {
 	s.Last, s.Committed = from, s.state.Revision()
 	meta := raft.SnapshotMeta{Config: raft.ConfigAt{Config: s.config}}
@@ -204,8 +204,8 @@ func (s *Salvaged) findMissing(log *wal.Salvage) {
 
 // Begin creates the directories of a new cluster's first member from the salvaged data. That member is the only
 // voter. The other former voters are listed as joining members, which become voters once they have caught up, and may
-// join with any disk that is new to this cluster. The store's revision is increased by raise, to skip revisions that
-// clients may have seen in the lost data. Begin may be called only once.
+// join with any disk that is new to this cluster. The raise argument is added to the store's revision, to skip
+// revisions that clients may have seen in the lost data. Begin may be called only once.
 func (s *Salvaged) Begin(cfg Config, raise int64) error {
 	for _, m := range s.config.Members {
 		self := m.ID == s.Member

@@ -34,9 +34,9 @@ type scrubPass struct {
 	known  []knownDamage  // WAL corruption already reported in this pass
 }
 
-// knownDamage is corruption in a WAL segment that has already been reported. A snapshot that includes the index to
-// makes the corrupt data unnecessary. The newest segment remains in use even then, so corruption after that index
-// must be reported again.
+// knownDamage is corruption in a WAL segment that has already been reported. The corrupt data becomes unnecessary
+// once a snapshot reaches the index in knownDamage.to. The newest segment remains in use even then, so corruption at
+// a higher index needs a new report.
 type knownDamage struct {
 	segment string
 	to      raft.Index

@@ -18,7 +18,7 @@ import (
 // The interval is at least intervalMin, on any disk. A snapshot is deferred until T = S only while the disk budget
 // and the disk itself have room for that much WAL (see walRoom).
 
-// schedule is the core's state for these decisions.
+// schedule is the core's state for deciding when a snapshot is due and how many spare segments the WAL keeps.
 type schedule struct {
 	// diskBytes is the value of the last DiskSpaceEvent, or 0 if there was none.
 	diskBytes int64
@@ -27,7 +27,7 @@ type schedule struct {
 	noSpace bool
 	// retained describes the WAL before the newest snapshot.
 	retained retainedLog
-	// changes and stateBytes are those of the last AppliedEvent, and manyChanges is its ManyChanges.
+	// These three fields are copied from the last AppliedEvent.
 	changes, stateBytes int64
 	manyChanges         bool
 	// calm is true under light load. window is the start of the period in which the load is being measured.
@@ -64,8 +64,8 @@ func (s *snapshots) due(c *Core) bool {
 	if (s.manyChanges || bytes >= s.intervalMin(c)) && max(bytes, s.changes) >= s.deferral(c) {
 		return true
 	}
-	// The last snapshot was deferred, and another program has since taken the room for the WAL that this left
-	// behind. Release that WAL while a snapshot still fits.
+	// Deferring the last snapshot left a long WAL behind. If there is no longer room for that WAL, for example
+	// because another program has taken the space, release it by taking a snapshot while one still fits.
 	if s.diskBytes > 0 && s.retained.afterOlder > max(s.walRoom(c), s.intervalMin(c)*3/2) {
 		return true
 	}
@@ -81,8 +81,8 @@ func (s *snapshots) dueEarly(c *Core) bool {
 	if s.calmSnapshot.tick == 0 {
 		return true
 	}
-	// A light but steady load would trigger one early snapshot after another. Space them out in time, so that they
-	// write no more than a light load may add to the WAL, and by calmInterval.
+	// A light but steady load would trigger one early snapshot after another. Require two gaps between them: enough
+	// time for a light load to write as many bytes as the last snapshot has, and calmInterval bytes of new WAL.
 	bytes, ticks := c.cfg.lightLoad()
 	return (c.now-s.calmSnapshot.tick)/ticks*bytes >= uint64(s.bytes) &&
 		int64(c.log.stats.Bytes-s.calmSnapshot.bytes) >= s.calmInterval(c)
@@ -91,8 +91,8 @@ func (s *snapshots) dueEarly(c *Core) bool {
 // intervalMin returns the bytes of WAL after which a snapshot is due if the disk has no room for more.
 func (s *snapshots) intervalMin(c *Core) int64 { return c.cfg.snapshotIntervalMin(s.bytes) }
 
-// deferral returns the bytes of WAL, or of changes, until which a snapshot is deferred. It has no effect if it is
-// below intervalMin.
+// deferral returns how many bytes of WAL, or of changes to the state, must accumulate before a deferred snapshot is
+// due. A result below intervalMin doesn't make the snapshot due earlier.
 func (s *snapshots) deferral(c *Core) int64 {
 	// If the state has shrunk, the next snapshot is smaller than the last.
 	return min(cmp.Or(c.cfg.SnapshotLogBytes, min(s.bytes, s.stateBytes)), s.intervalMax(c))
@@ -141,7 +141,8 @@ func (s *snapshots) calmInterval(c *Core) int64 {
 	return min(max(2*s.bytes, c.cfg.SnapshotLogBytes), s.intervalMax(c))
 }
 
-// measureLoad updates s.calm.
+// measureLoad sets s.calm after a full period of light load (Config.lightLoad), and clears it as soon as the WAL's
+// growth exceeds the limit for the current period.
 func (s *snapshots) measureLoad(c *Core) {
 	bytes, ticks := c.cfg.lightLoad()
 	if busy := c.log.stats.Bytes-s.window.bytes > bytes; busy || c.now-s.window.tick >= ticks {

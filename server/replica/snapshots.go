@@ -60,8 +60,9 @@ type outgoingSnapshot struct {
 	// outgoingCompactionsMax compactions the entries are no longer kept, so that a hung follower can't fill the
 	// leader's disk.
 	compactions int
-	// deferred is true if one of those compactions followed a deferred snapshot (see snapshot_schedule.go). The entries
-	// are then also discarded once the WAL has outgrown its room.
+	// deferred is true if snapshots were being deferred (see snapshot_schedule.go) during any WAL compaction since
+	// the transfer began. Compactions are then far apart, so the entries kept for the follower are also discarded
+	// once the WAL outgrows the space allowed for it (see keepFrom).
 	deferred bool
 }
 
@@ -121,8 +122,9 @@ func (s *snapshots) worthwhile(c *Core) bool {
 }
 
 // keepFrom returns the index of the first entry that WAL compaction must keep. The log keeps all entries after the
-// older of the two retained snapshots, so that recovery can fall back to that snapshot. It also keeps all entries
-// after a snapshot that is being sent to a follower.
+// older of the two retained snapshots, so that recovery can fall back to that snapshot. It also keeps the entries
+// after a snapshot that is being sent to a follower, within the limits described at outgoingSnapshot. Both rules
+// yield if the new snapshot covers all known corruption: the log then starts after that corruption.
 func (s *snapshots) keepFrom(c *Core) raft.Index {
 	first := s.newest.Last.Index + 1 // s.newest is about to become the older snapshot
 	last := s.ready.meta.Last.Index
@@ -160,7 +162,7 @@ func (s *snapshots) catchUp(c *Core) (first raft.Index, bytes int64) {
 // snapshotRetryTicks returns the delay before a snapshot that failed for lack of space is retried.
 func (c *Core) snapshotRetryTicks() uint64 { return uint64(5 * c.cfg.ElectionTicks) }
 
-// snapshotWritten records the outcome of the job that wrote the snapshot meta; bytes is the file's size. After a
+// snapshotWritten records the outcome of a snapshot job, given the snapshot's metadata and file size. After a
 // success, the WAL can be compacted. A full disk is not fatal: the member continues without the snapshot and retries
 // later.
 func (c *Core) snapshotWritten(meta raft.SnapshotMeta, bytes int64, err error, out *Output) {

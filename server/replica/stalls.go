@@ -34,7 +34,7 @@ func (g *stalls) tick(before, passed uint64, cfg *Config) {
 }
 
 // due returns the cutoff tick for lease expiry: only leases with a deadline at or before it may expire. The cutoff is
-// normally now. During the grace period after a stall, it is the last tick before that stall.
+// normally the current tick. During the grace period after a stall, it is the last tick before that stall.
 func (g *stalls) due(now uint64) uint64 {
 	if len(g.open) > 0 {
 		return g.open[0].from

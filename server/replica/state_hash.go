@@ -69,9 +69,9 @@ type MemberHashes struct {
 	Copied raft.Index
 }
 
-// CompareStates compares this member's state hashes with those of other members. The result is based on
-// the newest entry at which a majority agrees; voters that didn't respond count toward the size of the
-// cluster. at is that entry or, for [StatesDiffer], the newest entry at which the states differ.
+// CompareStates compares this member's state hashes with those of other members. The result is based on the newest
+// entry at which a majority agrees; voters that didn't respond count toward the size of the cluster. CompareStates
+// also returns that entry or, for [StatesDiffer], the newest entry at which the states differ.
 func CompareStates(config *raft.Configuration, own MemberHashes, others []MemberHashes) (c Comparison, at raft.EntryID) {
 	all := append([]MemberHashes{own}, others...)
 	for _, mine := range slices.Backward(own.Hashes) {
@@ -104,10 +104,10 @@ func CompareStates(config *raft.Configuration, own MemberHashes, others []Member
 	return c, at
 }
 
-// isAuthoritative reports whether enough members have a particular state for it to be considered correct. have
-// reports whether the member id has that state; if copies is false, it excludes a member that took the state from a
-// peer's snapshot. A copied state is not independent evidence, so the state needs either a quorum without copies, or
-// all voters.
+// isAuthoritative reports whether enough members have a particular state for it to be considered correct. A state
+// copied from a peer's snapshot is not independent evidence, so either a quorum must have the state without having
+// copied it, or all voters must have it. have(id, true) reports whether a member has the state, and have(id, false)
+// whether it has the state and didn't copy it.
 func isAuthoritative(config *raft.Configuration, have func(id raft.NodeID, copies bool) bool) bool {
 	own := config.Quorum(func(id raft.NodeID) bool { return have(id, false) })
 	return own || config.Quorum(func(id raft.NodeID) bool { return have(id, true) }) &&

@@ -19,8 +19,8 @@ const copiedPrefix = "copied-"
 
 func copiedName(last raft.Index) string { return fmt.Sprintf("%s%016x", copiedPrefix, uint64(last)) }
 
-// MarkCopied durably records that the state up to the entry last is copied from a peer. It must be
-// called before the peer's snapshot is used.
+// MarkCopied durably records that the state up to the given index is copied from a peer. It must be called before the
+// peer's snapshot is used.
 func MarkCopied(fs vfs.FS, dir string, last raft.Index) error {
 	fs = orOS(fs)
 	dir = path.Join(dir, SnapshotDir)
@@ -42,9 +42,9 @@ func Copied(fs vfs.FS, dir string) (last raft.Index, err error) {
 	return last, err
 }
 
-// Confirm records that other members have independently computed the same state as this member, up to the index at.
-// It deletes the marker files that [MarkCopied] created for indexes up to at. The deletion isn't synced: if a power
-// loss undoes it, the next call repeats it.
+// Confirm records that other members have independently computed the same state as this member, up to the given
+// index. It deletes the marker files that [MarkCopied] created for that index or a lower one. The deletion isn't
+// synced: if a power loss undoes it, the next call repeats it.
 func Confirm(fs vfs.FS, dir string, at raft.Index) error {
 	fs = orOS(fs)
 	return eachCopied(fs, dir, func(name string, last raft.Index) error {

@@ -2,9 +2,9 @@ package replica
 
 import "github.com/holdfast-db/holdfast/wal"
 
-// The superblock's durable position is a second proof that the WAL's newest batches were synced; the first is the mark
-// or batch that follows them. Updating the position takes two blocks and two syncs, as does a lone put with its mark.
-// An update in every second would therefore double the cost of one put per second.
+// Recovery has two ways to prove that a WAL batch was synced: a later batch, which may be an empty one (a mark), or
+// the durable position stored in the superblock. Updating that position costs two blocks and two syncs, as much as a
+// single put and its mark. At one put per second, an update every second would therefore double the I/O.
 const (
 	// A sparse update covers fewer than sparseBytes of new WAL.
 	sparseBytes = 64 << 10

@@ -38,9 +38,9 @@ func checkVolumes(cfg *Config, rec *wal.Recovered) error {
 }
 
 // unrelated reports whether c, the configuration in a snapshot, belongs to a different cluster history than the WAL.
-// It does if no configuration in the WAL has the same history ID (lineage) as c, or the same disk ID (incarnation)
-// for any member. unrelated returns false if the WAL's configurations don't yet record this member's own disk ID,
-// because they then prove nothing.
+// The two are related if some configuration in the WAL shares c's history ID (lineage) or a member's disk ID
+// (incarnation). They are also assumed to be related if evidence is lacking: c records no disk ID, or the WAL's
+// configurations don't yet record this member's.
 func unrelated(c raft.Configuration, rec *wal.Recovered) bool {
 	bound := false
 	for _, known := range append(slices.Clip(rec.Configs), rec.Snapshot.Config) {

@@ -70,8 +70,8 @@ func (c *Core) assignIDs(rs []*Request) {
 	}
 }
 
-// releaseIDs undoes assignIDs for requests that were not proposed after all. Their IDs must be the most
-// recently assigned.
+// releaseIDs undoes assignIDs for requests that were not proposed after all. A request that is being resent (its Done
+// is nil) keeps its ID. The other IDs must be the most recently assigned.
 func (c *Core) releaseIDs(rs []*Request) {
 	for _, r := range rs {
 		if r.Done != nil && r.id.Seq != 0 {
