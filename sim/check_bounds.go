@@ -38,24 +38,26 @@ func (w *World) checkBounded() {
 	}
 }
 
-// segmentsMax returns a generous bound on the number of the member's WAL segments. The bound allows for the log
-// that spans three snapshots and grows while another is written, the entries retained for slow followers (a batch
-// takes at least 4 KiB), uncommitted entries that a later leader has overwritten (they stay on disk until a
-// snapshot covers them), and a few segments that are preallocated or partly filled. Headers and unused space can
-// take up half of a small segment.
+// segmentsMax returns a generous bound on the number of the member's WAL segments. The bound allows for:
+//   - the log that spans three snapshots and grows while another is written;
+//   - the entries retained for slow followers (a batch takes at least 4 KiB);
+//   - uncommitted entries that a later leader has overwritten, which stay on disk until a snapshot covers them;
+//   - a few segments that are preallocated or partly filled;
+//   - headers and unused space, which can take up half of a small segment.
 func (n *Node) segmentsMax() int {
 	k := n.w.plan.Replica
 	log := 4*max(k.SnapshotLogBytesMin, n.deferralMax(), 256<<10) + (int64(k.CatchUpEntries)+int64(n.tailMax))*int64(8<<10)
 	return int(2*log/k.SegmentBytes) + 12
 }
 
-// deferralMax returns the most log until which the member may defer a snapshot of a small state.
+// deferralMax returns how many bytes of log may accumulate while the member defers a snapshot of a small state.
 func (n *Node) deferralMax() int64 {
 	k := n.w.plan.Replica
 	return min(k.SnapshotLogBytes, k.DiskBudgetBytes/2)
 }
 
-// sparesMax returns a bound on the member's spare segments: they take at most half of the disk budget. Recovery may
+// sparesMax returns a bound on the number of the member's spares, the WAL segment files kept for reuse. The
+// member may keep as many as fit in half of its disk budget, or wal.SparesDefault if that is more. Recovery may
 // add a spare, and a failed removal leaves a file behind until the next start.
 func (n *Node) sparesMax() int {
 	if n.disk.errors > 0 {

@@ -54,10 +54,10 @@ func permissionError(err error) bool {
 	return err == auth.ErrDenied || err == auth.ErrOldRevision || err == auth.ErrUserEmpty
 }
 
-// checkRead executes a read on a member's state, and compares the result with the reference model at the
-// same revision (properties C1 and C2). It also checks real-time order: a linearizable read must not
-// return an older revision than any client had seen before the read began. applied is the highest
-// revision that any member has applied.
+// checkRead executes a read on a member's state, and compares the result with the reference model at the same
+// revision (properties C1 and C2). It also checks real-time order: a linearizable read must not return an older
+// revision than any client had seen before the read began. The last argument is the highest revision that any
+// member had applied when the read obtained its view.
 func (w *World) checkRead(o *op, view *state.View, applied int64) {
 	rev := view.Revision()
 	if !o.query.Serializable && rev < o.floor {

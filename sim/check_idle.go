@@ -6,9 +6,10 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// checkIdle checks V8: a tick that an actor has declared idle (replica.Replica.IdleTicks) has no output. The server
-// sleeps through such ticks, so their output would be late. checkIdle runs after each turn, in which the actor
-// received a.turnTicks ticks and the events in a.events.
+// checkIdle checks that an actor, one of a member's event loops, has no output at a tick that it has declared
+// idle with replica.Replica.IdleTicks (property V8). The server sleeps through such ticks, so their output
+// would be late. checkIdle runs after each batch of the actor's input: a.turnTicks ticks and the events in
+// a.events.
 func (n *Node) checkIdle(a *actor) {
 	if len(a.events) > 0 {
 		a.idleTicks = 0

@@ -89,9 +89,9 @@ func (b *leaseBook) checkDeadline(o *op, l *leaseRecord) {
 // after the entries that precede it.
 const expirySlack = 2 * second
 
-// slowCommitLatency is the commit latency above which the time limit for expiring leases (see
-// checkExpiryDue) starts again, because a slow entry also delays the revocations that follow it. For
-// example, a configuration entry may wait for a distant member to catch up entry by entry.
+// slowCommitLatency is the commit latency above which checkExpiryDue restarts its time limit for expiring
+// leases. A slow entry also delays the revocations that follow it. For example, a configuration entry may wait
+// for a distant member to catch up entry by entry.
 const slowCommitLatency = second
 
 // touch records that a client has sent a keep-alive, or has stopped waiting for the response. The lease may have
@@ -129,8 +129,8 @@ type ending struct {
 	keys     []string
 }
 
-// noteEnding records the keys that the reference model has just deleted for a lease revocation at the
-// given log index. before is the length of the model's list of changes before the revocation.
+// noteEnding records the keys that the reference model has just deleted for a lease revocation at the given log
+// index. The deletions are o.model.Changes[before:].
 func (o *oracle) noteEnding(index uint64, before int) {
 	e := ending{}
 	for _, c := range o.model.Changes[before:] {
@@ -141,8 +141,8 @@ func (o *oracle) noteEnding(index uint64, before int) {
 	}
 }
 
-// checkEndings checks the lease revocations among the entries from..to, which the member has just
-// applied: each must delete exactly the lease's keys, in one revision (property L3).
+// checkEndings checks the lease revocations among the entries [from, to], which the member has just applied:
+// each must delete exactly the lease's keys, in one revision (property L3).
 func (n *Node) checkEndings(from, to uint64) {
 	for i := from; i <= to; i++ {
 		for _, e := range n.w.oracle.endings[i] {

@@ -41,8 +41,8 @@ func (w *World) converge(p Phase) {
 	w.trace.line(w.now, eventPhase, 0, "converged %s after the last fault", micros(w.now-began))
 }
 
-// awaitWrites runs the simulation until a write that was sent at or after the time began is
-// acknowledged. If that takes too long, it reports a liveness violation (property V1).
+// awaitWrites runs the simulation until a write that was sent at or after the given time is acknowledged. If
+// that takes too long, it reports a liveness violation (property V1).
 func (w *World) awaitWrites(began int64) {
 	done := func() bool {
 		for i := len(w.load.ops) - 1; i >= 0 && w.load.ops[i].call >= began; i-- {
@@ -348,10 +348,9 @@ func (n *Node) keepDiskFull() {
 	}
 }
 
-// keepWriting sends puts to another member (the argument through) until n is no longer the leader, and
-// then sends five more. Each put must be acknowledged within a time limit. The limit allows for client
-// timeouts, and for the time that a newly elected leader waits before it steps down because of a slow
-// disk.
+// keepWriting sends puts through another member until n is no longer the leader, and then sends five more. Each
+// put must be acknowledged within a time limit. The limit allows for client timeouts, and for the time that a
+// newly elected leader waits before it steps down because of a slow disk.
 func (w *World) keepWriting(n, through *Node, check string) {
 	election := int64(w.plan.Raft.ElectionTicks) * w.plan.Raft.TickMicros
 	limit := 15*election + 2*w.plan.Load.Timeout
@@ -412,7 +411,8 @@ func (w *World) stable() {
 	open()
 }
 
-// watchStable runs the world for span, and checks that few terms begin and that a write is acknowledged.
+// watchStable runs the simulation for the given duration, and checks that few terms begin and that a write is
+// acknowledged.
 func (w *World) watchStable(what string, span micros) {
 	before, began := w.elected.opened, w.now
 	w.runUntil(w.now+int64(span), nil)
@@ -558,14 +558,15 @@ func (w *World) awaitSlowCommit(limit int64) {
 	}
 }
 
-// watchSlowLeader sends puts at intervals of pause, for the duration span (both in µs), and checks that
-// the cluster commits entries. It examines the committed log instead of the responses, because the
-// clients may time out. Leadership may move once, from a member with a slow disk to a member with a fast
-// disk.
+// watchSlowLeader sends puts periodically, and checks that the cluster commits entries. The arguments are the
+// duration of the check and the interval between puts, both in µs. It examines the committed log instead of the
+// responses, because the clients may time out. It tolerates any one leader change, because a leader with a slow
+// disk may hand over to a member with a fast disk.
 func (w *World) watchSlowLeader(span, pause int64) {
 	term, committed, commitIndex := w.elected.newest, len(w.oracle.log), w.commitIndex()
-	// The oracle learns of an entry when a member applies it. A committed entry that is no longer in memory is read
-	// from the WAL, and that read waits for the write in flight.
+	// Check the commit index too, because w.oracle.log grows only when a member applies an entry. Applying can
+	// lag: a committed entry that is no longer in memory is read from the WAL, and that read waits for the
+	// write in flight.
 	stalled := func() bool { return len(w.oracle.log) == committed && w.commitIndex() <= commitIndex }
 	var terms []raft.Term
 	watchUntil := func(end int64) {
@@ -624,9 +625,10 @@ func (w *World) furtherSyncs(i raft.Index) int64 {
 	return 0
 }
 
-// furtherSyncs returns the time for the additional syncs of the member's in-flight write that contains entry i: one
-// per entry after the first, and two per segment that the write fills, because each entry occupies a block.
-// ok is true if there is such a write, or if the entry is already durable.
+// furtherSyncs returns the time for the additional syncs of the member's in-flight write that contains entry i.
+// There is one such sync per entry after the first, and two per segment that the write fills. Each entry is
+// assumed to occupy one block of a segment. ok is true if there is such a write, or if the entry is already
+// durable.
 func (n *Node) furtherSyncs(i raft.Index) (µs int64, ok bool) {
 	for _, p := range n.shadow.inflight {
 		if slices.ContainsFunc(p.Entries, func(e raft.Entry) bool { return e.Index == i }) {

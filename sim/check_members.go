@@ -140,9 +140,9 @@ var removalReasons = map[string]string{
 	removalTold:    "it was removed from the cluster: the others refuse it, and say so",
 }
 
-// endRemoved stops a process that considers itself removed from the cluster, as the real server does,
-// and checks that the member really was removed (property R12). how says how the member learned of the
-// removal: removalApplied or removalTold.
+// endRemoved stops a process that considers itself removed from the cluster, as the real server does, and
+// checks that the member really was removed (property R12). The argument, removalApplied or removalTold, is how
+// the member learned of the removal.
 func (n *Node) endRemoved(how string) {
 	if _, listed := n.w.oracle.config.Find(n.id); listed {
 		n.w.unsafe("R12 only removed members end as removed", uint8(n.id), "the member is listed in %v, but exits as removed (%s)", n.w.oracle.config, how)
@@ -176,10 +176,10 @@ func (n *Node) runsRemoved() bool {
 	return !listed && n.staysOn && n.up
 }
 
-// removedThatMayRun returns the removed members that are allowed to keep running. Peers that know of a
-// member's removal refuse its connections. The member must exit once the peers that don't refuse it no
-// longer form a quorum, or once some peer refuses it and no reachable peer accepts it
-// (docs/differences.md). Removed members that accept each other can therefore keep each other running.
+// removedThatMayRun returns the removed members that are allowed to keep running. Peers that know of a member's
+// removal refuse its connections. Once any peer refuses it, the member must exit in either of two cases: the
+// members that don't refuse it form no quorum, or no reachable peer accepts it (docs/differences.md). Removed
+// members that accept each other can therefore keep each other running.
 func (w *World) removedThatMayRun() []*Node {
 	list := slices.DeleteFunc(w.live(), func(n *Node) bool { return !n.runsRemoved() })
 	exits := func(n *Node) bool {
@@ -337,8 +337,8 @@ func (w *World) dispensableVoters(n *Node) (list []*Node) {
 	return list
 }
 
-// writeProbeExcluding returns a condition for runUntil. The condition repeatedly sends a write to a leader that is
-// not in others, and becomes true when a write succeeds.
+// writeProbeExcluding returns a condition for runUntil. The condition repeatedly sends a write to the leader,
+// unless the leader is one of the given members, and becomes true when a write succeeds.
 func (w *World) writeProbeExcluding(others []*Node) func() bool {
 	ids := map[raft.NodeID]bool{}
 	for _, o := range others {

@@ -31,9 +31,9 @@ func (n *Node) ballot(term raft.Term) ballot {
 	return ballot{voter: n.id, disk: len(n.disks.lost), term: term}
 }
 
-// ballotFor finds the voter's durable vote for the candidate in the given term, and reports whether
-// there is one. A voter whose disk was replaced has had several disks. ballotFor searches those that the
-// configuration c accepts, newest first.
+// ballotFor finds the voter's durable vote for the candidate in the given term, and reports whether there is
+// one. If the voter's disk was replaced, the vote may be on an earlier disk, so ballotFor searches all of the
+// voter's disks that the configuration c accepts, newest first.
 func (e *elections) ballotFor(candidate *Node, term raft.Term, voter *Node, c *raft.Configuration) (ballot, bool) {
 	for b := voter.ballot(term); b.disk >= 0; b.disk-- {
 		if e.votes[b] == candidate.id && voter.accepted(c, b.disk) {
@@ -306,14 +306,14 @@ func (n *Node) noteDisowned(node *raft.Node) {
 	}
 }
 
-// quorum reports whether has is true for a majority of c's voters. A joint configuration needs a majority of each
-// half.
+// quorum reports whether the predicate holds for a majority of c's voters. A joint configuration needs a
+// majority of each half.
 func (w *World) quorum(c *raft.Configuration, has func(*Node) bool) bool {
 	return w.majority(c, false, has) && w.majority(c, true, has)
 }
 
-// majority reports whether has is true for a majority of c's new voters, or of its old voters if old is set. The
-// result is true for an empty set, such as the old voters of a configuration that is not joint.
+// majority reports whether the predicate holds for a majority of c's new voters, or of its old voters if old is
+// set. The result is true for an empty set, such as the old voters of a configuration that is not joint.
 func (w *World) majority(c *raft.Configuration, old bool, has func(*Node) bool) bool {
 	voters, held := 0, 0
 	for i := range c.Members {

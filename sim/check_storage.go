@@ -158,9 +158,9 @@ func (n *Node) installed(found raft.Status) bool {
 }
 
 // superHeld returns the version number of the newest durable superblock (the WAL's metadata file), for
-// checkSuper to compare after a power loss. Finding the version takes a scan of the WAL, so superHeld
-// returns 0, which skips the check, unless the disk is undamaged and the coming power loss will tear all
-// unsynced writes.
+// checkSuper to compare after a power loss. Finding the version takes a scan of the WAL, so superHeld does it
+// only if the disk is undamaged and the coming power loss will tear all unsynced writes. In all other cases it
+// returns 0, which skips the check.
 func (n *Node) superHeld() uint64 {
 	if !n.tears || n.damaged {
 		return 0
@@ -168,9 +168,9 @@ func (n *Node) superHeld() uint64 {
 	return superVersion(n.fs.Crash(n.w.diskDraw.Rand, disk.CrashOptions{DropAll: true}))
 }
 
-// checkSuper checks that the WAL's superblock (its metadata file) has survived a power loss: the version
-// on disk must be at least held, the version that was durable before (property S1). The WAL writes and
-// syncs the superblock's two copies one after the other, so one copy is always intact.
+// checkSuper checks that the WAL's superblock (its metadata file) has survived a power loss: the version on
+// disk must be at least the given version, which was durable before (property S1). The WAL writes and syncs the
+// superblock's two copies one after the other, so one copy is always intact.
 func (n *Node) checkSuper(held uint64) {
 	if held == 0 {
 		return
@@ -408,8 +408,8 @@ func (n *Node) checkSetAside(held []string) {
 	}
 }
 
-// checkRewritten checks that a log that a repair or --force-new-cluster has rewritten still has its
-// term, its vote and all its committed entries (properties S1 and H1).
+// checkRewritten checks a log after a repair or --force-new-cluster has rewritten it. The log must still have
+// its term, its vote and all its committed entries (properties S1 and H1).
 func (n *Node) checkRewritten(found raft.Status) {
 	if !n.shadow.keeps(found) {
 		n.w.unsafe("S1 recovery finds what was synced", uint8(n.id), "recovered term %d vote %v, but the durable state was %s", found.Term, found.Vote, n.shadow.text())
@@ -422,10 +422,10 @@ func (n *Node) checkRewritten(found raft.Status) {
 	}
 }
 
-// checkRefusal checks that n is right to refuse a peer's connection (property H2). All members of a run
-// share one history, because the simulator ends a run in which histories unavoidably diverge. A member
-// may therefore refuse only a removed peer or a replaced disk, unless either member's disk is from
-// before an operator forced a new cluster.
+// checkRefusal checks that n is right to refuse a peer's connection (property H2). All members of a run share
+// one history, because the simulator ends a run in which histories unavoidably diverge. A member may therefore
+// refuse only a removed peer or a replaced disk. The exception is after an operator has forced a new cluster:
+// any refusal is allowed if either member's disk predates that cluster.
 func (n *Node) checkRefusal(peer *Node, refusal *transport.Refusal) {
 	switch {
 	case refusal.Code == transport.RefusedRemoved:

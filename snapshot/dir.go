@@ -196,10 +196,10 @@ func (d *Dir) size(name string) (int64, error) {
 // Remove deletes a snapshot. It returns nil if the snapshot doesn't exist.
 func (d *Dir) Remove(last raft.EntryID) error { return d.remove(snapName(last)) }
 
-// Retain deletes old snapshots: every snapshot with a lower index than the snapshot newest, except the
-// snapshot oldest. To keep no older snapshot, pass the same value for both. If the snapshot newest
-// doesn't exist, Retain deletes nothing and returns [ErrMissing], unless its index is 0, for which there
-// is never a file. The snapshot oldest need not exist.
+// Retain deletes every snapshot with an index below newest.Index, except the one that the first argument names,
+// which need not exist. To keep no older snapshot, pass the same value twice. If the second argument names no
+// existing snapshot, Retain deletes nothing and returns [ErrMissing]. Index 0 is exempt from this check,
+// because it needs no file.
 //
 // Retain also deletes partially received snapshots with an index up to newest's. The Receiver of such a
 // snapshot fails, in Finish at the latest.

@@ -48,8 +48,8 @@ const (
 	blockBytesMax = 1 << 20
 )
 
-// storedBytesMax returns an upper bound on the compressed size of raw bytes. In the worst case, zstd stores
-// the data uncompressed, with a few bytes of overhead per 128 KiB.
+// storedBytesMax returns an upper bound on a block's compressed size, given its uncompressed size. In the worst
+// case, zstd stores the data uncompressed, with a few bytes of overhead per 128 KiB.
 func storedBytesMax(raw uint32) uint32 { return raw + raw/256 + 64 }
 
 // header is the first part of the file. The columns are offset, size and contents:
@@ -145,8 +145,8 @@ func nameOf(section string) (n sectionName) {
 
 func (n sectionName) String() string { return string(bytes.TrimRight(n[:], "\x00")) }
 
-// appendBlockHeader appends the encoding of h to dst. It computes h.hash from the header's fields, the
-// block's compressed data (frame), and previous, the hash of the preceding block or file header.
+// appendBlockHeader appends the encoding of h to dst. It computes h.hash from the header's fields, the block's
+// compressed data (frame), and the hash of the preceding block or file header (previous).
 func appendBlockHeader(dst []byte, h *blockHeader, previous uint64, frame []byte) []byte {
 	start := len(dst)
 	dst = append(dst, blockMagic...)

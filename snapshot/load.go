@@ -43,14 +43,15 @@ func (r *Reader) Load(run Runner, add func(section string, record []byte) error)
 	})
 }
 
-// Taker is a callback that processes a snapshot's records in parallel. It receives consecutive records
-// of one section, each prefixed with its length as a uvarint, and returns two optional functions. work
-// may run at any time and on any goroutine, and finish runs after work. The calls of the Taker, and the
-// calls of finish, are in file order. The records are valid until finish has run.
+// Taker is the callback of [Reader.LoadParts]. It is called serially, in file order, with consecutive records
+// of one section, each prefixed with its length as a uvarint. It returns two optional functions. The work
+// function may run on any goroutine, in parallel with the rest of the load. The finish function runs after its
+// work function, and the finish functions run serially, in file order. The records are valid until their finish
+// function has run.
 type Taker func(section string, records []byte) (work func(), finish func() error, err error)
 
-// LoadParts is like Load, but lets several goroutines build the state. It passes groups of records to
-// take, and uses run to execute the work functions that take returns (see [Taker]).
+// LoadParts is like Load, but lets several goroutines build the state. It passes groups of records to the
+// [Taker], and executes the returned work functions with the [Runner].
 func (r *Reader) LoadParts(run Runner, take Taker) error {
 	l := &loader{r: r, run: run, take: take, offset: r.firstBlock, hash: r.header.hash}
 	if run == nil {

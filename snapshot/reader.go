@@ -24,7 +24,7 @@ type Reader struct {
 	rawMax     int64
 }
 
-// Open opens the snapshot whose last entry is last, and verifies its header and the structure of its
+// Open opens the snapshot that ends at the given entry, and verifies its header and the structure of its
 // footer. The footer's hash covers the whole file, so Load verifies it.
 func (d *Dir) Open(last raft.EntryID) (*Reader, error) {
 	name := d.path(snapName(last))
@@ -167,8 +167,8 @@ func (r *Reader) readInto(b []byte, offset int64) error {
 	return nil
 }
 
-// corrupt wraps err in a *[CorruptError] for the given offset. The exception is [ErrUnknownFormat],
-// which is not corruption; corrupt only adds the file name to that error.
+// corrupt wraps err in a *[CorruptError] for the given offset. [ErrUnknownFormat] is not corruption, so that
+// error is only annotated with the file name.
 func (r *Reader) corrupt(offset int64, err error) error {
 	return corruptAt(r.name, offset, err)
 }

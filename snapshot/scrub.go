@@ -11,8 +11,8 @@ import (
 // scrubBytes is the number of bytes that one step of a Scrub reads.
 const scrubBytes = 256 << 10
 
-// Scrub verifies a snapshot file's checksums in small steps, to detect latent corruption early.
-// Otherwise the file would not be read until the next restart, or until a peer needs it.
+// Scrub verifies a snapshot file's checksums in small steps, to detect latent corruption early. Without
+// scrubbing, the file would not be read until the next restart, or until a peer needs it.
 type Scrub struct {
 	dir    *Dir
 	last   raft.EntryID
@@ -22,7 +22,7 @@ type Scrub struct {
 	err    error
 }
 
-// Scrub returns a Scrub for the snapshot whose last entry is last. No I/O happens until the first Step.
+// Scrub returns a Scrub for the snapshot that ends at the given entry. No I/O happens until the first Step.
 func (d *Dir) Scrub(last raft.EntryID) *Scrub { return &Scrub{dir: d, last: last} }
 
 // Last returns the snapshot's last entry.

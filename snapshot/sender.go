@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// Sender reads a snapshot for transfer to a peer, and verifies it while reading. Otherwise the peer would
-// mistake corruption on this disk for a network error, and would request the same bytes forever.
+// Sender reads a snapshot for transfer to a peer, and verifies it while reading. Without this check, the peer
+// would mistake corruption on this disk for a network error, and would request the same bytes forever.
 type Sender struct {
 	*Reader
 	verifier verifier
@@ -17,7 +17,7 @@ type Sender struct {
 	failed   error
 }
 
-// OpenToSend opens the snapshot whose last entry is last, for sequential reads with [Sender.ReadAt].
+// OpenToSend opens the snapshot that ends at the given entry, for sequential reads with [Sender.ReadAt].
 func (d *Dir) OpenToSend(last raft.EntryID) (*Sender, error) {
 	r, err := d.Open(last)
 	if err != nil {

@@ -56,7 +56,7 @@ type Writer struct {
 	hash     uint64 // hash of the header or block written last
 	footer   footer
 
-	consumed   int    // number of bytes of raw that were already written
+	consumed   int    // number of bytes of workspace.raw that were already written
 	section    string // the current section, or "" before the first record
 	held       heldRecord
 	sourceDone bool // the Source has no more records
@@ -127,7 +127,8 @@ func (w *Writer) Step() (done bool, err error) {
 // Info describes the snapshot. Size is the number of bytes written so far.
 func (w *Writer) Info() Info { return Info{Last: w.content.Meta.Last, Size: w.offset} }
 
-// Renamed reports whether the file has been given its final name. After that, Abort does not delete the file.
+// Renamed reports whether the Writer has tried to give the file its final name. Abort does not delete a file
+// that has its final name.
 func (w *Writer) Renamed() bool { return w.renamed }
 
 // Abort stops the Writer and deletes its temporary file.

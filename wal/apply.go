@@ -49,7 +49,7 @@ func (r *replay) applyBatch(im *segmentImage, sb scannedBatch) error {
 	return r.addEntries(im, sb, rows)
 }
 
-// truncateAfter removes any entries with an index greater than to.
+// truncateAfter removes any entries after the given index.
 func (r *replay) truncateAfter(to raft.Index) {
 	if to < r.state.last.Index {
 		r.noteRewrite(to + 1)

@@ -53,9 +53,9 @@ type Fault struct {
 	// CRCs contains the entries' checksums, if those survived. A batch stores them apart from the
 	// entries' data.
 	CRCs []uint32
-	// end identifies the lost entries if their terms are unknown (Terms is empty). It is the index and
-	// term of entry Last or of a later entry. By log matching (Raft §5.3), any log that contains the
-	// entry end also contains the lost entries.
+	// end identifies the lost entries if their terms are unknown (Terms is empty). It is the index and term of
+	// entry Last or of a later entry. By log matching (Raft §5.3), any log that contains that entry also
+	// contains the lost entries.
 	end raft.EntryID
 }
 

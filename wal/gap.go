@@ -80,10 +80,10 @@ func (r *replay) resolveGap(prev raft.EntryID) {
 	r.addGapFault(g, min(committed+1, prev.Index), prev)
 }
 
-// fallBackToSnapshot is called after an unreadable range of the log. It replaces the entries read so far
-// with the snapshot that the superblock records, if that snapshot is past the commit index read so far
-// and its last entry is not among those entries. The unreadable batches may then have overwritten the
-// entries, and the snapshot makes them unnecessary.
+// fallBackToSnapshot is called after an unreadable range of the log. It replaces the entries read so far with
+// the superblock's snapshot if two conditions hold: the snapshot is past the commit index read so far, and the
+// replayed log lacks the snapshot's last entry. In that case the unreadable batches may have overwritten the
+// replayed entries, and the snapshot makes those entries unnecessary.
 func (r *replay) fallBackToSnapshot() {
 	if snap := r.super.snapshot; snap.Last.Index > r.commit && !r.state.contains(snap.Last) {
 		r.noteRewrite(snap.Last.Index + 1)
@@ -91,9 +91,8 @@ func (r *replay) fallBackToSnapshot() {
 	}
 }
 
-// addGapFault records that the entries from index first through last were lost in the unreadable range
-// g, and makes last the end of the log. If the log read so far ends before first, the entries in between
-// are lost too.
+// addGapFault records that the entries [first, last.Index] were lost in the unreadable range g, and ends the
+// log at last.Index. Any entries between the replayed log and that interval are recorded as lost too.
 func (r *replay) addGapFault(g *gap, first raft.Index, last raft.EntryID) {
 	first = min(first, r.state.last.Index+1)
 	if n := len(r.state.faults); n > 0 {

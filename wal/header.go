@@ -70,9 +70,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 //	 │         │          │           │         │         │ CRC     │ (zero) │
 //	 └─────────┴──────────┴───────────┴─────────┴─────────┴─────────┴────────┘
 //
-// Integers are little-endian, and the CRC is the CRC-32C of the other 124 bytes. The batch contains the
-// entries after prev, through last. synced is the position up to which the log was synced when the batch was
-// written. In a segment's first batch, synced is also the link: the position that the segment continues from.
+// Integers are little-endian, and the CRC is the CRC-32C of the other 124 bytes. The batch contains the entries
+// (prev, last]. The synced field is the position up to which the log was synced when the batch was written. In
+// a segment's first batch, synced is also the link: the position that the segment continues from.
 //
 // Invariants, which decodeHeader checks:
 //  1. first = prev index + 1, and last = prev index + number of entries.

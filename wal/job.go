@@ -93,7 +93,8 @@ func (l *Log) Checkpoint() {
 	}
 }
 
-// SetSparesMax changes Options.SparesMax to n, which must be positive. A job removes the surplus spares.
+// SetSparesMax changes Options.SparesMax to n, which must be positive. A background job then removes any
+// surplus spares (unused segment files kept for reuse).
 func (l *Log) SetSparesMax(n int) { l.o.SparesMax = n }
 
 // SetPeers records the highest term and log index known to be durable on each other member (see
@@ -127,9 +128,8 @@ func (l *Log) Remembers(id raft.NodeID) bool {
 	return slices.ContainsFunc(l.super.peers, func(p PeerMark) bool { return p.ID == id })
 }
 
-// TakeBackStart makes the current start of the member not count. Open increments the boot number, the
-// count of starts in the superblock, and TakeBackStart schedules a write that undoes the increment. Call
-// it only if no other member has seen the new boot number.
+// TakeBackStart schedules a superblock write that undoes Open's increment of the boot number, which counts the
+// member's starts. Call it only if no other member has seen the new boot number.
 func (l *Log) TakeBackStart() { l.undoBoot, l.due.super = true, true }
 
 // StartTakenBack reports whether the write that [Log.TakeBackStart] scheduled has completed.
@@ -161,9 +161,9 @@ func (l *Log) nextSuper() superblock {
 	return s
 }
 
-// superWritten is called once the superblock s is durable. The segments before the first segment that s
-// names are then no longer needed, and are queued for recycling. If compaction has advanced the log's
-// start during the write, superWritten schedules another write.
+// superWritten is called once the superblock s is durable. The segments before s.start are then no longer
+// needed, and are queued for recycling. If compaction has advanced the log's start during the write,
+// superWritten schedules another write.
 func (l *Log) superWritten(s superblock) {
 	start := l.super.start
 	l.super = s
@@ -186,8 +186,8 @@ func (l *Log) retire(i, j int) {
 
 func (l *Log) wantsPrepare() bool { return l.due.prepare && (!l.full || l.retryPrepare) }
 
-// largeBatchBytes is the mean batch size from which a new segment is not filled with zeros. Zero-filling saves a fixed
-// time per sync, but writes every byte twice, which costs more if batches are large.
+// largeBatchBytes is the mean batch size above which a new segment is not filled with zeros. Zero-filling saves
+// a fixed time per sync, but writes every byte twice, which costs more if batches are large.
 const largeBatchBytes = 256 << 10
 
 func (l *Log) prepareJob() *Job {
@@ -246,9 +246,9 @@ func (l *Log) retireStaleReady() {
 	}
 }
 
-// recycler disposes of segment files that the log no longer needs. It renames up to keep of the retired
-// segments to spares, which are files kept for reuse. It removes the other retired segments, and the
-// spares listed in surplus.
+// recycler disposes of segment files that the log no longer needs. It renames retired segments to spares, which
+// are files kept for reuse; the keep field limits how many. It removes the other retired segments, and the
+// existing spares that the surplus field lists.
 type recycler struct {
 	dir     *segmentDir
 	retired []uint64

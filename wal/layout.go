@@ -46,8 +46,8 @@ type segmentInfo struct {
 	// provides it.
 	link        Pos
 	linkGuessed bool
-	// end is the block at which the log leaves this segment, as recorded in the next segment. All blocks
-	// before end were synced. end is 0 for the newest segment, and if the next segment's record is lost.
+	// end is the block at which the log leaves this segment, as recorded in the next segment. All earlier
+	// blocks were synced. The value is 0 for the newest segment, and if the next segment's record is lost.
 	end uint32
 	// openUnreadable is set if reading the first batch failed with an I/O error.
 	openUnreadable bool
@@ -289,10 +289,9 @@ func countIntact(batches []scannedBatch) (n int) {
 	return n
 }
 
-// findNewest returns the log's newest segment: the highest-numbered file to which the log has started to
-// write (see [layout.probe]). If there is no such file although the superblock records synced data, the
-// segment with that data is returned, marked as missing. The result is nil if the log has no segment
-// yet.
+// findNewest returns the log's newest segment: the highest-numbered file to which the log has started to write
+// (see [layout.probe]). If there is no such file but the superblock records a synced position, findNewest
+// returns that position's segment, marked as missing. The result is nil if the log has no segment yet.
 func (s *layout) findNewest(seqs []uint64) (*segmentInfo, error) {
 	floor := s.super.floor.At.Seq
 	for _, seq := range slices.Backward(seqs) {

@@ -13,7 +13,7 @@ import (
 // disk I/O; long-running work is returned as jobs (see [Log.Job] and [Log.RunJobs]).
 type Log struct {
 	// Invariants:
-	//  1. segments is not empty. The next batch is written to the last segment, at block number block.
+	//  1. segments is not empty. The next batch is written to the last segment, at block l.block.
 	//  2. All batches that Append has acknowledged are before floor.At, except under SyncNone.
 	//  3. The durable position in the superblock on disk is never after floor.At.
 	//  4. Once failed is set, the Log performs no more writes.
@@ -48,15 +48,13 @@ type Log struct {
 	// vote.
 	promised raft.HardState
 
-	// atPrepare holds the counters of stats at the start of the last preallocation job.
+	// atPrepare holds stats.Bytes and stats.Batches as of the start of the last preallocation job. The next
+	// such job uses them to compute the recent mean batch size (see largeBatchBytes).
 	atPrepare struct{ bytes, batches uint64 }
-	// ready is the preallocated next segment, or nil. spares lists the files that can be reused as segments.
-	// retired lists the segments that the log no longer needs and that await recycling. seqMax is the highest
-	// segment number used so far.
-	ready   *segment
-	spares  []string
-	retired []uint64
-	seqMax  uint64
+	ready     *segment // the preallocated next segment, or nil
+	spares    []string // the files that can be reused as segments
+	retired   []uint64 // the segments that the log no longer needs and that await recycling
+	seqMax    uint64   // the highest segment number used so far
 
 	// due records which background jobs are waiting to start, and running records which are in progress.
 	due     struct{ super, prepare bool }
@@ -86,10 +84,10 @@ func (l *Log) fail(err error) error {
 	return l.failed
 }
 
-// Append writes p as one batch, with one write and one sync. If the term or vote changes, a second
-// write and sync store another copy of both. When Append returns nil, all of p is durable. With
-// SyncNone only the term and vote are, and they are written once. A change of only the commit index
-// is not written until the next batch.
+// Append writes p as one batch, with one write and one sync. If the term or vote changes, a second write and
+// sync store another copy of both. When Append returns nil, all of p is durable. Under SyncNone, Append
+// guarantees this only for the term and vote, and writes no second copy. As an exception under all policies, a
+// change to the commit index alone is not written until the next batch.
 //
 // An entry's CRC must be [raft.EntryCRC] of the entry, or 0 to have Append compute it.
 //
@@ -253,7 +251,7 @@ func (l *Log) syncCurrent() error {
 	return nil
 }
 
-// advanceFloor records that the log, in its current state, is synced up to position at.
+// advanceFloor records that the log, in its current state, is synced up to the given position.
 func (l *Log) advanceFloor(at Pos) {
 	hard := l.state.hard
 	hard.Commit = min(hard.Commit, l.state.last.Index)

@@ -80,8 +80,8 @@ func (m *Mend) Put(entries []raft.Entry) (kept int) {
 }
 
 // isMissing reports whether e is a valid copy of a lost entry. It compares e's term and CRC with the lost
-// entry's if they are known. Otherwise it checks that e's term is between the terms before and after the lost
-// range.
+// entry's if they are known. If the lost entry's term is unknown, it checks that e's term is between the terms
+// before and after the lost range.
 func (m *Mend) isMissing(e raft.Entry) bool {
 	faults := m.r.state.faults
 	n := sort.Search(len(faults), func(i int) bool { return faults[i].Last >= e.Index })
@@ -180,10 +180,10 @@ func (m *Mend) Close() error {
 	return lock.Close()
 }
 
-// Covers reports whether a snapshot whose last entry is last would make some corrupt entries
-// unnecessary, so that they need not be repaired. The snapshot must be newer than the log's start and
-// include at least one corrupt entry, and last must be in the log or after its end. For a snapshot that
-// conflicts with the log, see [Mend.Install].
+// Covers reports whether a snapshot that ends at the given entry would make some corrupt entries unnecessary,
+// so that they need not be repaired. The snapshot must be newer than the log's start and include at least one
+// corrupt entry, and its last entry must be in the log or after the log's end. For a snapshot that conflicts
+// with the log, see [Mend.Install].
 func (m *Mend) Covers(last raft.EntryID) bool {
 	s := &m.r.state
 	return len(s.faults) > 0 && s.faults[0].First <= last.Index && last.Index > max(s.snapshot.Last.Index, s.prev.Index) &&

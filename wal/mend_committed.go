@@ -7,9 +7,9 @@ import (
 )
 
 // A corrupt entry that was never committed may have no copy on any peer. It can be discarded only with proof
-// that it was not committed, which is a different committed entry at or before its index. The methods in this
-// file accept a peer's committed entries and snapshots in the way that a follower accepts a leader's (Raft
-// §5.3, §7). The caller must verify that the peer belongs to the same cluster history.
+// that it was not committed: a committed entry that conflicts with this log at or before the corrupt entry's
+// index. The methods in this file accept a peer's committed entries and snapshots in the way that a follower
+// accepts a leader's (Raft §5.3, §7). The caller must verify that the peer belongs to the same cluster history.
 //
 // Peers record the highest index that this member acknowledged in its current term. If the member
 // restarts with a shorter log in that term, the peers conclude that its disk was replaced with an older
@@ -102,13 +102,13 @@ func (m *Mend) Start() raft.EntryID {
 	return s.prev
 }
 
-// Continues reports whether the repaired log can be used with a snapshot whose last entry is last, that is,
+// Continues reports whether the repaired log can be used with a snapshot that ends at the given entry, that is,
 // whether the log continues from that snapshot without a gap.
 func (m *Mend) Continues(last raft.EntryID) bool {
 	return last == m.r.state.snapshot.Last || last.Index >= m.Start().Index && m.contains(last)
 }
 
-// Advances reports whether a peer's snapshot whose last entry is last would cover corrupt entries or raise
+// Advances reports whether a peer's snapshot that ends at the given entry would cover corrupt entries or raise
 // the commit index. It returns false for a snapshot that conflicts with a committed entry.
 func (m *Mend) Advances(last raft.EntryID) bool {
 	s := &m.r.state
@@ -119,9 +119,9 @@ func (m *Mend) Advances(last raft.EntryID) bool {
 	return last.Term >= floor && (m.contains(last) || last.Index > s.last.Index || s.contradicts(last))
 }
 
-// Install installs a peer's snapshot, which must be durable. If the log contains the snapshot's last entry,
-// the later entries are kept. Otherwise they can't have been committed, and the whole log is discarded.
-// Install returns false and changes nothing unless [Mend.Advances] is true.
+// Install installs a peer's snapshot, which must be durable. If the log contains the snapshot's last entry, the
+// later entries are kept. If it does not, any later entries can't have been committed, and the whole log is
+// discarded. Install returns false and changes nothing unless [Mend.Advances] is true.
 func (m *Mend) Install(meta raft.SnapshotMeta) bool {
 	if !m.Advances(meta.Last) {
 		return false

@@ -204,9 +204,9 @@ func (l *Log) openSegments(r *replay) error {
 }
 
 // startAfterRecovery makes the recovered state durable (docs/log-format.md, recovery step 8). The newest
-// recovered batches may exist only in the page cache, so it rewrites them as the first batch of a new
-// segment (see [unprovenTail]) and syncs that batch. It then writes the superblock, with the count of
-// starts incremented. read returns the log's entries in [from, to].
+// recovered batches may exist only in the page cache, so it rewrites them as the first batch of a new segment
+// (see [unprovenTail]) and syncs that batch. It then writes the superblock, with the count of starts
+// incremented. The read callback returns the log's entries in [from, to].
 func (l *Log) startAfterRecovery(r *replay, read func(from, to raft.Index) ([]raft.Entry, error)) error {
 	b := r.buildOpenBatch()
 	if b.kind != KindMark {

@@ -15,12 +15,12 @@ import (
 // batches, and for all of a small batch.
 const readHeadBytes = 64 << 10
 
-// Read returns the entries with indexes in [from, to]. It returns fewer entries if the log ends before
-// to, or if their data would exceed bytesMax. With a positive bytesMax, the first entry is returned
+// Read returns the entries with indexes in [from, to]. It returns fewer entries if the log ends within that
+// range, or if their data would exceed bytesMax. With a positive bytesMax, the first entry is returned
 // regardless of its size. The caller owns the returned data.
 //
-// Read returns [ErrCompacted] if from is below the log's first index, and a *[CorruptError] if an entry
-// is damaged. Neither error changes the log.
+// Read returns [ErrCompacted] if the range starts below the log's first index, and a *[CorruptError] if an
+// entry is damaged. Neither error changes the log.
 func (l *Log) Read(from, to raft.Index, bytesMax int) ([]raft.Entry, error) {
 	if l.closed {
 		return nil, ErrClosed

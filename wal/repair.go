@@ -111,8 +111,8 @@ func (f Fault) without(first, last raft.Index) (parts []Fault) {
 	return parts
 }
 
-// relocate records that the entries to.first through to.last are now stored in the batch at to.at. It
-// removes their previous locations from s.spans.
+// relocate records that the entries of the given span are now stored in that span's batch. It removes their
+// previous locations from s.spans.
 func (s *state) relocate(to span) {
 	spans := make([]span, 0, len(s.spans)+2)
 	for _, p := range s.spans {

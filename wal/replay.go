@@ -193,10 +193,10 @@ func (r *replay) replayBatches(im *segmentImage, seg *segmentInfo, batches []sca
 	return nil
 }
 
-// continuesLog reports whether the batch with header h directly follows the batches replayed so far.
-// That requires that no unreadable range lies in between, that h has the right checksum over the earlier
-// headers, and that the log contains the entry before the batch's first. The last condition does not
-// apply to batches that install a snapshot or repair entries.
+// continuesLog reports whether the batch with header h directly follows the batches replayed so far. There are
+// three conditions: no unreadable range lies in between, h has the right checksum over the earlier headers, and
+// the log contains h.prev. The last condition does not apply to batches that install a snapshot or repair
+// entries.
 func (r *replay) continuesLog(h *header) bool {
 	if r.gap != nil || r.chainKnown && h.chain != r.chain {
 		return false

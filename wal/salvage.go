@@ -91,8 +91,8 @@ func (s *Salvage) Recovered() *Recovered {
 	}
 }
 
-// CoveredBy reports whether a snapshot whose last entry is last would cover all corrupt entries, so that the
-// log could be opened after [Mend.Cover].
+// CoveredBy reports whether a snapshot that ends at the given entry would cover all corrupt entries, so that
+// the log could be opened after [Mend.Cover].
 func (s *Salvage) CoveredBy(last raft.EntryID) bool {
 	if s.Corrupt == nil || !s.Corrupt.Mendable() {
 		return false
@@ -111,9 +111,8 @@ func (s *Salvage) Close() error {
 	return errors.Join(errs...)
 }
 
-// End returns the last entry that can be reached by reading forward from the entry given as after,
-// stopping at the first corrupt entry or at the end of the log. If the log does not contain the given
-// entry, End returns that entry.
+// End returns the last of the consecutive intact entries that follow the given entry. It returns the given
+// entry itself if there are none, or if the log does not contain that entry.
 func (s *Salvage) End(after raft.EntryID) raft.EntryID {
 	state := &s.log.state
 	if !state.contains(after) {

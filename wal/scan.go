@@ -47,7 +47,7 @@ func readImage(f vfs.File, name string, seq uint64, bytesMax int64, buf []byte) 
 	return im, nil
 }
 
-// readBlocks reads size bytes at offset at, one block at a time, and records the blocks that fail.
+// readBlocks reads the bytes [at, at+size), one block at a time, and records the blocks that fail.
 func (im *segmentImage) readBlocks(f vfs.File, at, size int) {
 	for end := at + size; at < end; at += blockBytes {
 		b := im.data[at : at+blockBytes]

@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
-// Scrub verifies the checksums of one closed segment, to detect latent corruption early. Otherwise the
-// segment would not be read until the next restart or until a follower needs old entries, and by then the
-// other members' copies might be corrupt too.
+// Scrub verifies the checksums of one closed segment, to detect latent corruption early. Without scrubbing, the
+// segment would not be read until the next restart or until a follower needs old entries, and by then the other
+// members' copies might be corrupt too.
 //
 // A Scrub shares no memory with the Log, so [Scrub.Step] may run on another goroutine. After the last step,
 // pass the Scrub to [Log.Scrubbed] for the result.

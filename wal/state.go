@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// span records that the consecutive entries [first, last] are stored in the batch at position at.
+// span records the position of the batch that stores the consecutive entries [first, last].
 type span struct {
 	first, last raft.Index
 	at          Pos
@@ -72,7 +72,7 @@ func (s *state) contains(id raft.EntryID) bool {
 	return ok && t == id.Term
 }
 
-// truncate removes the entries after index to, which must be in [prev.Index, last.Index].
+// truncate removes the entries after the given index, which must be in [prev.Index, last.Index].
 func (s *state) truncate(to raft.Index) {
 	t, ok := s.term(to)
 	if !ok {
@@ -95,7 +95,7 @@ func (s *state) truncate(to raft.Index) {
 	}
 }
 
-// truncatedAt returns the range of corrupt entries f without the entries after index to.
+// truncatedAt returns the range of corrupt entries f without the entries after the given index.
 func (f Fault) truncatedAt(to raft.Index) Fault {
 	if f.Last > to {
 		keep := int(to + 1 - f.First)
@@ -106,7 +106,7 @@ func (f Fault) truncatedAt(to raft.Index) Fault {
 	return f
 }
 
-// truncateList removes the elements whose index is greater than to. list must be sorted by index.
+// truncateList removes the elements after the given index. The list must be sorted by index.
 func truncateList[T any](list []T, index func(T) raft.Index, to raft.Index) []T {
 	n := sort.Search(len(list), func(i int) bool { return index(list[i]) > to })
 	clear(list[n:])

@@ -6,7 +6,8 @@ import "github.com/holdfast-db/holdfast/raft"
 type Stats struct {
 	// Batches, Entries and Bytes count the data written. Bytes includes the padding to whole blocks.
 	Batches, Entries, Bytes uint64
-	// EntryBytes is the part of Bytes that is the entries' data, and MarkBytes the part that is marks.
+	// EntryBytes is the part of Bytes that is the entries' data, and MarkBytes the part taken by marks (batches
+	// without entries; see [KindMark]).
 	EntryBytes, MarkBytes uint64
 	// PreallocationBytes counts the zeros and headers written to prepare segments, and SuperblockBytes the updates of
 	// the superblock after Open. Neither is part of Bytes.
@@ -37,7 +38,7 @@ type Stats struct {
 	// Low is true if the disk is full and at most half a segment is left. The caller should then append only
 	// entries that help to free space: alarms, lease revocations, configurations and compactions.
 	Low bool
-	// RecycleErrors counts files that couldn't be renamed or removed.
+	// RecycleErrors counts the recycling jobs that failed to rename or remove a file, or to sync the directory.
 	RecycleErrors uint64
 	// First and Last are the indexes of the log's first and last entries. Synced is the position up to which
 	// the log is durable.
@@ -57,10 +58,10 @@ func (s *Stats) count(h *header, bytes int) {
 	s.BatchEntriesMax = max(s.BatchEntriesMax, h.entries())
 }
 
-// CountFrom sets Stats.BytesSinceSnapshot to the size of the batches with entries after index last,
-// which should be the newest snapshot's last index. The count then includes batches written before Open.
-// Without those batches, a member that restarts frequently would never take a snapshot, or would take
-// one only just after a restart, when its state machine has applied few entries.
+// CountFrom sets Stats.BytesSinceSnapshot to the size of the batches with entries after the given index, which
+// should be the newest snapshot's last index. The count then includes batches written before Open. Without
+// those batches, a member that restarts frequently would never take a snapshot, or would take one only just
+// after a restart, when its state machine has applied few entries.
 func (l *Log) CountFrom(last raft.Index) { l.stats.BytesSinceSnapshot = uint64(l.BytesAfter(last)) }
 
 // BytesAfter returns the size on disk of the batches that contain entries with indexes above i.

@@ -64,8 +64,8 @@ type PeerMark = raft.PeerMark
 //	└─────────────────────────────────────────────────────────────────────┘
 //
 // The active configuration is omitted if it equals the snapshot's or doesn't fit, since the log also contains
-// it. It is valid only if the log still contains its entry. Peers that don't fit beside the snapshot's
-// configuration are also omitted, from the end of the list.
+// it. A stored active configuration is valid only while the log contains its entry. Peers that don't fit beside
+// the snapshot's configuration are also omitted, from the end of the list.
 type superblock struct {
 	version  uint64
 	id       Identity
