@@ -8,9 +8,8 @@ import (
 )
 
 // chunkBytes is the default maximum size of a chunk, one of the byte arrays that store the versions of keys.
-// chunkBytesMin is the size of a store's first chunk. The maximum is small enough for compaction to rewrite a
-// chunk quickly, and large enough that a million keys need only about a thousand chunks. Both sizes suit the
-// allocator's page size.
+// It is small enough for compaction to rewrite a chunk quickly, and large enough that a million keys need only about
+// a thousand chunks. chunkBytesMin is the size of a store's first chunk. Both sizes suit the allocator's page size.
 const (
 	chunkBytes    = 256 << 10
 	chunkBytesMin = 4 << 10
@@ -26,8 +25,8 @@ const (
 //  3. live is the encoded size of the records to which the store's index points.
 //
 // The fields data and first are set at creation, and any goroutine may read them. The other non-atomic fields
-// belong to the goroutine that writes to the store. The exception is used, which stops changing once a later chunk
-// exists and is then safe to read. For the last chunk, which still grows, a View keeps its own copy of used
+// belong to the goroutine that writes to the store. The exception is chunk.used, which stops changing once a later
+// chunk exists and is then safe to read. The last chunk still grows, so a View keeps a copy of its length
 // (extent.tail).
 //
 // A record is encoded as follows:
@@ -177,8 +176,7 @@ func (c *chunk) readAt(keyAt, keyBytes int, r *record) int {
 	return end
 }
 
-// newChunk returns an empty chunk of size bytes whose first record will be at
-// revision first.
+// newChunk returns an empty chunk of the given size. The argument first is a lower bound on its records' revisions.
 func newChunk(size int, first Revision) *chunk {
 	if int64(size) > math.MaxUint32 {
 		panic(fmt.Sprintf("mvcc: chunk of %d bytes is too large", size))

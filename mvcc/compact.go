@@ -38,7 +38,7 @@ func (s *Store) Unfreed() (bytes int64) {
 	return bytes
 }
 
-// compaction records one call of Compact: at is its revision, and prev the previous compacted revision.
+// compaction records one call of Compact, which moved the compacted revision from `prev` to `at`.
 type compaction struct {
 	prev, at int64
 	bytes    int64 // the amount by which the call reduced Store.Bytes
@@ -46,7 +46,7 @@ type compaction struct {
 
 // compactor holds the progress of physical compaction, which frees the memory of the versions that Store.Compact
 // has made unreadable. Compactions run oldest first, in small steps. Each goes through the following phases, where
-// at is the compaction's revision and prev the previous compaction's:
+// `at` is the compaction's revision and `prev` the previous compaction's:
 //
 //	hash     compute HashKV at the compaction's revision, before any record is dropped
 //	sweep    walk the records in [prev, at], and drop the versions that they supersede
@@ -86,8 +86,8 @@ const (
 
 // CompactStep performs part of the pending physical compaction, visiting about budget keys or records.
 // It reports whether no more work is possible for now; a compaction waits until the [Hub] has published
-// the events up to its revision. Call it between transactions. It has no effect that clients can
-// observe.
+// the events up to its revision. Call it between transactions. Its only effect on responses is to
+// cache each compaction's hash for [View.HashKV].
 func (s *Store) CompactStep(budget int) (done bool) {
 	if s.log.opened >= tidyChunks && s.compactor.phase == phaseBegin && !s.Compacting() {
 		s.compactor.tidy = true
@@ -119,8 +119,8 @@ func (s *Store) compactionReady() bool {
 	return s.compactor.tidy || s.Compacting() && (s.published == nil || s.compactor.queue[0].at <= s.published())
 }
 
-// enterPhase switches the compactor to phase p, and positions its cursor at the first record of revision from or
-// later.
+// enterPhase switches the compactor to phase p, and positions its cursor at the first record at or after the given
+// revision.
 func (s *Store) enterPhase(p phase, from int64) {
 	s.compactor.phase, s.compactor.cursor = p, s.log.extent().seek(from)
 }

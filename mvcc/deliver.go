@@ -34,9 +34,9 @@ func (h *Hub) Publish(emit Emit) {
 	h.endPass(emit)
 }
 
-// liveCursor returns a cursor into the store's history at revision from, the first revision that Publish hasn't
-// sent yet. To avoid a search, it reuses the cursor of the previous Publish, unless compaction has replaced the
-// list of chunks since then.
+// liveCursor returns a cursor into the store's history at the given revision, which must be the first that Publish
+// hasn't sent yet. To avoid a search, it reuses the cursor of the previous Publish, unless compaction has replaced
+// the list of chunks since then.
 func (h *Hub) liveCursor(from int64) *cursor {
 	ext := h.store.log.extent()
 	if h.liveGen == h.store.log.generation {
@@ -116,12 +116,12 @@ func (h *Hub) advance(from, end int64) {
 	}
 }
 
-// gather reads the records from cursor c up to revision to, and matches them against the groups of watchers (a
-// group is all watchers of one key or range). It appends each matching record to h.hits, and notes the record's
-// position in each matching group. weight returns how many of a group's watchers the caller will deliver to;
-// groups of weight 0 are skipped. Each record costs one unit of budget, plus the weight of each matching group.
-// The result is the last revision covered: to, or, if a positive budget runs out, the revision in which it ran
-// out.
+// gather reads records from c through revision `to`, and matches them against the watcher groups (one per watched key
+// or range). It appends each matching record to h.hits, and the record's index to each matching group's hits. The
+// function weight returns how many of a group's watchers the caller will deliver to; groups of weight 0 are skipped.
+//
+// Each record costs one unit of budget, plus the weight of each matching group. If a positive budget runs out, gather
+// stops at the end of the revision that it is reading. It returns the last revision covered.
 func (h *Hub) gather(c *cursor, to int64, budget int, weight func(*group) int) int64 {
 	spent, last := 0, int64(0)
 	for {
@@ -178,7 +178,7 @@ func reusable[T any](list []T) []T {
 	return list[:0]
 }
 
-// deliver queues responses for w with the events that gather has collected, starting at revision from. If w's
+// deliver queues responses for w with the events that gather has collected, starting at the given revision. If w's
 // stream runs out of flow-control credit, w is marked as lagging at the first undelivered revision.
 func (h *Hub) deliver(w *watcher, from int64) {
 	for _, p := range h.partsOf(w, from) {
@@ -200,9 +200,9 @@ func (h *Hub) deliver(w *watcher, from int64) {
 	}
 }
 
-// partsOf returns the events that gather has collected for w, starting at revision from and divided into one part
-// per response. Watchers of the same key or range with the same options share the result, unless from excludes
-// some of the changes.
+// partsOf returns the events that gather has collected for w, starting at the given revision and divided into one
+// part per response. Watchers of the same key or range with the same options share the result. A watcher that starts
+// after the group's first collected change gets a result of its own.
 func (h *Hub) partsOf(w *watcher, from int64) []part {
 	g := w.group
 	if h.hits[g.hits[0]].rec.rev.Main < from {
@@ -214,8 +214,8 @@ func (h *Hub) partsOf(w *watcher, from int64) []part {
 	return g.parts[w.want]
 }
 
-// build creates the events for the changes that matched the watcher group g, starting at revision from and
-// honoring the watch options in want. It divides the events into one part per response.
+// build creates the events for the changes that matched the watcher group g, starting at the given revision and
+// honoring the given watch options. It divides the events into one part per response.
 func (h *Hub) build(g *group, want variant, from int64) []part {
 	var events []*Event
 	for _, i := range g.hits {

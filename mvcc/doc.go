@@ -15,7 +15,7 @@
 //     revision delivered whole. If compaction overtakes it, it is canceled.
 //   - Commands are deterministic: they use no clock, randomness, map order or
 //     goroutine. The progress of physical compaction affects no response, hash or
-//     reported size.
+//     reported size, except [View.HashKV] at the exact revision of a compaction.
 //
 // # Revisions and versions
 //
@@ -97,9 +97,9 @@
 // The [Hub] has no per-watcher queues. Each watcher has a cursor, a revision in the shared history. Publish sends
 // new events to each up-to-date watcher whose stream has credit, the flow-control allowance of responses and bytes
 // that the client can still accept. A watcher without credit keeps its cursor and falls behind. Step lets lagging
-// watchers catch up from the history in bounded batches, each shared by the watchers with nearby cursors. A slow
-// client thus costs only a cursor and loses no events (etcd #17529). After a snapshot is installed, each watcher
-// resumes from its cursor in the new history (etcd #15271).
+// watchers catch up from the history in bounded batches. Watchers with nearby cursors share a batch. A slow client
+// thus costs only a cursor and loses no events (etcd #17529). After a snapshot is installed, each watcher resumes
+// from its cursor in the new history (etcd #15271).
 //
 // # Hashes
 //

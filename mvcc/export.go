@@ -17,9 +17,9 @@ type SnapshotMeta struct {
 	Chain uint64
 	Live  uint64 // the Loader recomputes Live from the records
 	// Raised is the revision to which a restored store was bumped ([Store.Raise], or etcd's offline restore), so
-	// that it exceeds every revision that clients have seen. It is 0 if there was no bump. The store is compacted
-	// at least to that revision. At that revision etcd stores an empty record, which clients can't see but HashKV
-	// includes.
+	// that it exceeds every revision that clients have seen. It is 0 if there was no bump. CompactRevision is at
+	// least the bumped revision. etcd marks a bump with an empty record at that revision, which clients can't see but
+	// HashKV includes.
 	Raised int64
 }
 
@@ -84,9 +84,8 @@ func (v *View) Exporter() *Exporter {
 		leaves[i] = nil
 	}
 	e.collectBelow(nil, kept, c)
-	// Sort the chunks into revision order. The versions that the index references in different chunks never
-	// overlap in revision, even while compaction is merging chunks, so comparing any one version of each chunk is
-	// enough.
+	// Sort the chunks into revision order. Comparing any one version from each chunk is enough: the indexed versions
+	// of two chunks never interleave, even while compaction is merging chunks.
 	slices.SortFunc(c.found, func(a, b *exportedChunk) int {
 		if a.any.less(&b.any) {
 			return -1
@@ -103,8 +102,8 @@ func (v *View) Exporter() *Exporter {
 }
 
 // collect adds to the export the versions of one key that survive compaction. It is called for each index item in
-// key order. kept iterates, also in key order, over the tombstones at the compacted revision that may have been
-// removed from the index (unindex.go); collect merges in those up to and including this key.
+// key order. Tombstones at the compacted revision may be missing from the index (unindex.go), so the iterator `kept`
+// supplies them, also in key order. collect exports them up to and including this key.
 func (e *Exporter) collect(it *item, kept *tombstones, c *refCollector) {
 	first := 0
 	if e.meta.CompactRevision >= 0 {
@@ -129,8 +128,8 @@ func (e *Exporter) collect(it *item, kept *tombstones, c *refCollector) {
 	}
 }
 
-// collectBelow adds to the export the tombstones from kept whose keys sort before end, or all remaining tombstones
-// if end is nil. These keys are no longer in the index, so each tombstone counts as a key of its own.
+// collectBelow exports the iterator's tombstones whose keys are less than end, or all the rest if end is nil. These
+// keys are no longer in the index, so each tombstone counts as a key of its own.
 func (e *Exporter) collectBelow(end []byte, kept *tombstones, c *refCollector) {
 	for ; kept.more() && (end == nil || bytes.Compare(kept.at.key(), end) < 0); kept.advance() {
 		e.add(kept.at, c)

@@ -118,8 +118,10 @@ func appendBytes(b []byte, field byte, x []byte) []byte {
 
 // HashKV returns etcd's hash of all revisions up to rev, or up to the current revision if rev is 0.
 // compactRev is the compacted revision on which the hash is based, or -1, and hashRev is the last
-// revision hashed. If rev is exactly the revision of one of the last ten compactions, the results
-// describe the store just before that compaction.
+// revision hashed.
+//
+// [Store.CompactStep] caches a hash for each of the last ten compactions. If rev is the revision of a cached hash,
+// the results describe the store just before that compaction.
 //
 // HashKV reads the whole history, which takes milliseconds per ten thousand keys. It fails with
 // [ErrCompacted] or [ErrFutureRevision].

@@ -32,8 +32,8 @@ func (e extent) seek(rev int64) cursor {
 		before := c
 		r, _, ok := c.next()
 		if !ok || r.rev.Main >= rev {
-			// At the end of the history too, return the earlier position: next has moved c past the last chunk,
-			// but that chunk may still grow.
+			// Return the position from before the call of c.next, even at the end of the history. There, c has moved
+			// past the last chunk, and would miss the records that are later appended to it.
 			return before
 		}
 	}
@@ -98,9 +98,9 @@ func (h *history) append(r *record, deadBefore int64) version {
 	return v
 }
 
-// join appends chunks that were filled separately during a snapshot load, while the store has no readers. Each
-// chunk's running total of reclaimable bytes (deadAfter) counts from the first of these chunks, so join adds
-// deadBefore, the total for all earlier records.
+// join appends the chunks that a LoaderPart has filled. The store must not have readers yet. Each chunk's running
+// total of reclaimable bytes (deadAfter) counts from the first of these chunks, so join adds deadBefore, the total
+// for all earlier records.
 func (h *history) join(chunks []*chunk, deadBefore int64) {
 	if n := len(h.chunks); n > 0 {
 		h.chunks[n-1].deadAfter = deadBefore

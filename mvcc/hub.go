@@ -32,10 +32,10 @@ type Hub struct {
 	index   watchIndex
 	count   int
 	behind  []*watcher
-	turn    int // index in behind at which Step looks for the next watcher to serve
+	turn    int // index in Hub.behind at which Step looks for the next watcher to serve
 
 	live    cursor // position after the last published record
-	liveGen int    // history.generation when live was set, or -1; live is invalid if the two differ
+	liveGen int    // the cursor above is valid only while this equals history.generation; -1 if unset
 
 	// The remaining fields describe the current pass. A pass is one call of Publish or Step, which reads a range
 	// of the history and delivers the matching events.
@@ -55,7 +55,7 @@ func NewHub(s *Store, o HubOptions) *Hub {
 	return h
 }
 
-// attach connects the hub to s. From then on, s compacts only revisions that the hub has published.
+// attach connects the hub to s. From then on, CompactStep waits until the hub has published a compaction's revision.
 func (h *Hub) attach(s *Store) {
 	h.store, h.published, h.liveGen = s, s.rev, -1
 	s.published = func() int64 { return h.published }
@@ -235,7 +235,7 @@ func (h *Hub) Reset(s *Store) {
 	}
 }
 
-// insert adds w to its stream, and to the group of all watchers of the key or range at.
+// insert adds w to its stream, and to the group of all watchers of the given key or range.
 func (h *Hub) insert(w *watcher, at span) {
 	s := w.stream
 	w.group = h.index.join(at)

@@ -6,7 +6,7 @@ import (
 )
 
 // nodeMax is the maximum number of items or children in a node; a node briefly holds one more before it
-// is split. A node with fewer than nodeMin is merged with a neighbor if their contents fit together.
+// is split. A node with fewer than nodeMin is merged with a neighbor if both fit in one node with room to spare.
 const (
 	nodeMax = 63
 	nodeMin = nodeMax / 4
@@ -30,7 +30,7 @@ type cowOwner struct{ _ byte }
 //     an alias would keep a compacted chunk in memory.
 //  3. All leaves are at the same depth, and only the root may be empty.
 //  4. live counts the items in the subtree whose newest version is not a tombstone.
-//  5. No version in the subtree has a main revision above newest.
+//  5. No version in the subtree has a main revision above node.newest.
 //  6. heads, if known, matches the node's keys (heads.go).
 type tree struct {
 	root *node
@@ -60,8 +60,8 @@ func (t *tree) clone() tree {
 
 func (n *node) leaf() bool { return n.children == nil }
 
-// mutable returns a node that the tree with the copy-on-write token own may modify: n itself if n carries that
-// token, and otherwise a copy of n.
+// mutable returns n if it belongs to the given owner, and otherwise a copy of n that does. The owner's tree may
+// modify the result in place.
 func (n *node) mutable(own *cowOwner) *node {
 	if n.own == own {
 		return n
@@ -76,9 +76,9 @@ func (n *node) mutable(own *cowOwner) *node {
 	return c
 }
 
-// leafSpare is the spare capacity of a leaf, in items, before the allocator rounds up. With small keys
-// the index uses most of the memory, and leaves allocated at full capacity would be a third empty on
-// average.
+// leafSpare is the spare capacity of a leaf, in items, before the allocator rounds up. It is small because leaves
+// allocated at full capacity would be a third empty on average, and with small keys the index takes most of the
+// store's memory.
 const leafSpare = 4
 
 // cloneItems returns a copy of a leaf's items with a little spare capacity.
@@ -466,8 +466,8 @@ func buildTree(leaves [][]item) tree {
 	return t
 }
 
-// buildLevel creates the parents of the nodes in level, and returns them as up. firsts[i] is the smallest key
-// under level[i], and upFirsts[i] the smallest key under up[i].
+// buildLevel creates and returns the parents of one level of nodes. firsts[i] is the smallest key under level[i], and
+// upFirsts[i] the smallest key under up[i].
 func buildLevel(own *cowOwner, level []*node, firsts [][]byte) (up []*node, upFirsts [][]byte) {
 	for i := 0; i < len(level); {
 		k := min(nodeMax, len(level)-i)

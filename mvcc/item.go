@@ -7,8 +7,8 @@ import (
 	"sort"
 )
 
-// version is the index's reference to one version of a key. It locates the record, which holds the key and value,
-// in a chunk of the history, and takes 24 bytes.
+// version is the index's reference to one version of a key. It takes 24 bytes, and points to the record in a chunk
+// that holds the key and value.
 type version struct {
 	at    *chunk
 	main  int64
@@ -84,16 +84,16 @@ type item struct {
 // without a list. That case is typical of a deleted key (one put, then the tombstone), and must be cheap because
 // deletes are accepted even when the storage quota is exhausted.
 type past struct {
-	// at, keyAt and meta locate the only older version if list is nil, like the same fields of the type version.
-	// To save space, the revision is not cached but decoded from the record.
+	// If list is nil, these three fields locate the only older version, as they do in the type version. To save
+	// space, the revision is not cached but decoded from the record.
 	at          *chunk
 	keyAt, meta uint32
 
 	list *[]version // all older versions, if there are at least two
 }
 
-// pastOf wraps list, a key's older versions, in a past. list must have at least two elements, and the result takes
-// ownership of it.
+// pastOf returns a *past that holds a key's older versions. It takes ownership of list, which must have at least two
+// elements.
 func pastOf(list []version) *past {
 	both := &struct { // one allocation
 		past

@@ -143,7 +143,7 @@ var (
 	errSuccession = errors.New("version is not consecutive")
 )
 
-// check validates a record's fields, and that its revision follows last, the previous record's revision.
+// check validates a record's fields, and verifies that its revision is above the previous record's (last).
 func (l *Loader) check(in *Record, last Revision) error {
 	switch {
 	case in.Rank >= l.meta.Keys:

@@ -119,9 +119,9 @@ func (l *Loader) Join(p *LoaderPart) error {
 	return nil
 }
 
-// appendVersion adds v to slot, the index item of a key that already has versions. A LoaderPart loaded v as if it
-// were the key's first version, which is valid only if the previous version is a tombstone. Otherwise
-// appendVersion returns an error.
+// appendVersion adds v to slot, the index item of a key that already has versions. It fails unless v recreates the
+// key after a tombstone. The LoaderPart computed its hash and reclaimable bytes as if v replaced nothing, which is
+// true only in that case.
 func (l *Loader) appendVersion(slot *item, v *version) error {
 	r, prev := v.load(), slot.load()
 	in := Record{Key: r.key, Revision: r.rev, CreateRevision: r.create, Version: r.version}

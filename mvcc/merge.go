@@ -14,10 +14,9 @@ type merge struct {
 	off     int    // offset of the next record in that chunk
 }
 
-// sparse reports whether c wastes enough space for compaction to rewrite it. The normal threshold is a quarter of
-// c being discarded records or unused space, so that the history takes at most 4/3 of the size of its live
-// records. If a snapshot or backup has yet to read c, rewriting frees no memory until that read, so c then counts
-// as sparse only if less than an eighth is live.
+// sparse reports whether c wastes enough space for compaction to rewrite it. Normally that means less than three
+// quarters of c is live, which keeps the history to about 4/3 of the size of its live records. The threshold drops to
+// an eighth while a snapshot or backup has yet to read c, because a rewrite frees no memory until that read.
 func (c *chunk) sparse() bool {
 	if c.scans.Load() > 0 {
 		return c.live < len(c.data)/8
@@ -31,8 +30,8 @@ func (c *chunk) sparse() bool {
 func (s *Store) small(c *chunk) bool { return 2*len(c.data) < s.log.chunkBytes }
 
 // tidyChunks is the number of new chunks after which CompactStep looks for chunks to merge even if no compaction
-// is pending. This reclaims the space in chunks that were left partly empty because a large record didn't fit, and
-// in chunks that an earlier compaction skipped because a snapshot or backup had yet to read them.
+// is pending. The search finds two kinds of chunk: those left partly empty because a large record didn't fit, and
+// those that a compaction skipped because a snapshot or backup had yet to read them.
 const tidyChunks = 64
 
 // beginRewrite starts compaction's last phase, which merges chunks with much wasted space. It clears the cursor of
@@ -112,9 +111,8 @@ func (s *Store) copyRecords(left int) int {
 	return left
 }
 
-// move copies r to the chunk that the current merge is filling and points the index at the copy, unless the index
-// no longer references r. It returns the cost of that work in units of CompactStep's budget, not counting the
-// lookup of the key.
+// move copies r to the merge's new chunk and points the index at the copy. It skips a record that the index no longer
+// references. It returns the cost of that work in units of CompactStep's budget, not counting the lookup of the key.
 func (s *Store) move(r *record) int {
 	it := s.tree.get(r.key)
 	if it == nil {

@@ -5,8 +5,8 @@ package mvcc
 // quota again. A scan keeps only the chunks that it has yet to read. It also reports how many of those bytes the
 // store itself no longer needs, so that the caller can speed up the read.
 //
-// Invariant: the scan is counted in chunk.scans of each of its chunks. If a scan is abandoned without
-// close, the only effect is that compaction rewrites those chunks later than usual.
+// Invariant: a scan adds one to chunk.scans of every chunk that it holds. If a scan is abandoned without close, the
+// only effect is that compaction rewrites those chunks later than usual.
 type scan struct {
 	chunks []*chunk // chunks[0] is being read
 }

@@ -10,8 +10,10 @@ import (
 // so far. Each write hashes the new record and the record that it replaces.
 //
 // chain accumulates every change in order, so replicas that reached equal keys by different paths still
-// differ. live is the sum of the hashes of the existing keys. It can be recomputed from the data, so a
-// loaded store is verified against it.
+// differ.
+//
+// live is the sum of the hashes of the existing keys. Unlike chain, it can be recomputed from the data, so the Loader
+// uses it to verify a snapshot.
 type stateHash struct {
 	chain uint64
 	live  uint64

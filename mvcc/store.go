@@ -22,6 +22,7 @@ type Options struct {
 //  1. rev ≥ 1, and every revision in (compacted, rev] is readable.
 //  2. Everything that a client can observe (values, revisions, counts, events and both hashes)
 //     depends only on the applied commands, never on the progress of physical compaction.
+//     The exception is HashKV at the exact revision of a compaction (see [View.HashKV]).
 //  3. Nothing that is reachable from a View is ever modified.
 type Store struct {
 	tree tree
@@ -36,8 +37,8 @@ type Store struct {
 	state   stateHash
 
 	written   int64 // bytes of all versions ever stored, as counted for the quota
-	dead      int64 // the part of written that was overwritten or deleted, plus tombstones
-	reclaimed int64 // the part of dead that compactions have subtracted from Bytes
+	dead      int64 // bytes of the versions that were overwritten or deleted, and of tombstones
+	reclaimed int64 // dead bytes that compactions have subtracted from Bytes
 
 	compactor compactor
 	hashes    []CompactionHash // HashKV results of the last ten compactions, oldest first; shared with views
@@ -76,7 +77,8 @@ func (s *Store) CompactRevision() int64 { return s.compacted }
 // compaction reduces the size. The result is equal on all replicas at the same applied log index.
 func (s *Store) Bytes() int64 { return s.written - s.reclaimed }
 
-// Written returns the total size of all versions ever stored, counted as for Bytes. It never decreases.
+// Written returns the total size of all versions that this Store has loaded or written, counted as for Bytes. It
+// never decreases.
 func (s *Store) Written() int64 { return s.written }
 
 // Keys returns the number of existing keys.
@@ -209,8 +211,8 @@ func (s *Store) deleteRange(req *DeleteRangeRequest, leases Leases) *DeleteRange
 	}
 }
 
-// existing finds the first deleteBatch keys in the given range that aren't deleted, appends their index items to
-// victims, and returns the extended slice.
+// existing appends to victims the index items of the range's undeleted keys, in key order, until victims has
+// deleteBatch elements. It returns the extended slice.
 func (s *Store) existing(in span, victims []item) []item {
 	s.tree.ascendLive(in, math.MaxInt64, func(it *item) bool {
 		if !it.tombstone() {
@@ -229,9 +231,9 @@ func (s *Store) writeTombstone(it *item, leases Leases) record {
 	return prev
 }
 
-// write appends r as the newest version of a key. The argument it is the key's index item, or nil if
-// the key has none. prev is the key's current version, or zero if the key doesn't exist. write sets r's
-// revision and, for a new key, its create revision.
+// write appends r as the newest version of a key. The argument `it` is the key's index item, or nil if the key has
+// none. prev is the key's current version, or zero if the key doesn't exist. write sets r's revision and, for a new
+// key, its create revision.
 func (s *Store) write(it *item, r, prev *record) {
 	r.rev = Revision{Main: s.rev + 1, Sub: s.changes}
 	if r.version == 1 {
@@ -252,8 +254,8 @@ func (s *Store) write(it *item, r, prev *record) {
 	s.view = nil
 }
 
-// moveLease updates the lease table for a key whose lease changes: it detaches key from the lease from, and
-// attaches key to the lease to. An ID of 0 means no lease.
+// moveLease detaches key from its old lease and attaches it to the new one, if the two differ. An ID of 0 means no
+// lease.
 func moveLease(leases Leases, key []byte, from, to int64) {
 	if from == to {
 		return

@@ -37,8 +37,9 @@ func (v *View) ReadTxn(req *TxnRequest) (*TxnResult, error) {
 	return res, nil
 }
 
-// choose decides which branches a transaction takes. It appends to path whether all of req's comparisons hold,
-// then does the same, depth first, for the transactions nested in the chosen branch. It returns the extended path.
+// choose decides which branches a transaction takes. It appends one outcome to path: true if all of req's comparisons
+// hold. It then does the same, depth first, for the transactions nested in the chosen branch. It returns the extended
+// path.
 func (r reader) choose(req *TxnRequest, path []bool) []bool {
 	ok := true
 	for i := range req.Compare {

@@ -12,8 +12,8 @@ import "bytes"
 // in the history, where watchers, Exporter and Rows read them. Compaction doesn't rewrite the chunks that hold
 // them.
 
-// unindexedAt returns the compacted revision if its tombstones, which must be kept for watchers, may have been
-// removed from the key index to save memory. Otherwise it returns 0.
+// unindexedAt returns the compacted revision if compaction has begun to remove that revision's tombstones from the
+// key index, and 0 if it hasn't.
 func (s *Store) unindexedAt() int64 {
 	if s.unindexed != s.compacted {
 		return 0
@@ -82,8 +82,8 @@ func (s *Store) unindexStep(left int) int {
 	return 0
 }
 
-// tombstones iterates in key order over the tombstones at a view's compacted revision, if compaction has begun to
-// remove them from the index. It reads them from the history. Otherwise the iteration is empty.
+// tombstones iterates in key order over the tombstones at a view's compacted revision, reading them from the history.
+// It yields nothing unless compaction has begun to remove them from the index.
 type tombstones struct {
 	rev    int64
 	cursor cursor

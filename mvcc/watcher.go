@@ -94,9 +94,9 @@ type part struct {
 	fragment bool // the revision continues in the next part
 }
 
-// split divides events into parts, one per response, of at most limit bytes each. It splits between revisions. A
-// revision that exceeds the limit by itself is split only if fragments is true, and a single event is never split,
-// so a part can exceed the limit.
+// split divides events into parts, one per response. It splits between revisions, aiming for at most limit bytes per
+// part. A revision that exceeds the limit by itself is split only if fragments is true. A single event is never
+// split.
 func split(events []*Event, limit int, fragments bool) []part {
 	var parts []part
 	var open part // the part being filled, with whole revisions

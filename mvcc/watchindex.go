@@ -4,9 +4,8 @@ import "bytes"
 
 // watchIndex finds the watchers that match a key. Watchers of the same key or range form a group.
 // Groups for single keys are in a map. Groups for ranges are in an interval tree, ordered by start and
-// then by end, in which each node stores the largest end in its subtree so that a search can skip
-// ranges that end before the key. The tree is a treap whose priorities are hashes of the ranges, so its
-// shape depends only on the set of ranges.
+// then by end. Each node stores the largest end in its subtree, so that a search can skip ranges that end before the
+// key. The tree is a treap whose priorities are hashes of the ranges, so its shape depends only on the set of ranges.
 type watchIndex struct {
 	single map[string]*group
 	ranges *group

@@ -68,8 +68,8 @@ func (s *State) alarm(q *AlarmRequest) ([]Alarm, error) {
 }
 
 // CheckAlarms returns [ErrNoSpace] or [ErrCorrupt] if a raised alarm forbids a command. NOSPACE blocks every
-// command that may add data, even if only in a transaction branch that wouldn't run. CORRUPT blocks every write to
-// keys and leases. etcd applies the same rules.
+// command that may add data, even if only in a transaction branch that wouldn't run. CORRUPT blocks puts, deletes,
+// transactions, compactions, and lease grants and revocations. etcd applies the same rules.
 //
 // [State.Apply] makes the authoritative check. Calling CheckAlarms before proposing a command is only an
 // optimization, which keeps commands that would fail out of the log.

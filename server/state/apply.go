@@ -36,7 +36,7 @@ func (s *State) Apply(index, term uint64, data []byte, reply func(RequestID, *Re
 	return nil
 }
 
-// Replay is like [State.Apply], but calls after for every command, including a command without a request ID. A View
+// Replay is like [State.Apply], but invokes the callback after every command, even one without a request ID. A View
 // that is taken during that call shows the state between two commands of the entry.
 func (s *State) Replay(index, term uint64, data []byte, after func(*Encoded, *Result)) error {
 	s.begin(index, term)

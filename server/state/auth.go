@@ -28,8 +28,8 @@ const tokenPrefixMax = 64
 type Token struct {
 	Text string
 	User string
-	// Since is the auth revision (a counter of changes to users and roles) at which the user's password was set.
-	// EnabledAt is the auth revision at which authentication was enabled. The token becomes invalid when the
+	// Since and EnabledAt are auth revisions, which count the changes to users and roles. Since records when the
+	// user's password was set, and EnabledAt when authentication was enabled. The token becomes invalid when the
 	// password is changed or authentication is disabled.
 	Since, EnabledAt uint64
 }

@@ -127,8 +127,8 @@ func (b *Batch) Next() bool {
 }
 
 // AppendCaller appends the identity of the user who issued a command, as it is encoded in a batch: c.Revision,
-// followed by c.Name unless the revision is 0, which means that the caller isn't authenticated. The name must have
-// at most auth.NameBytesMax bytes.
+// followed by c.Name. An unauthenticated caller has revision 0, and the name is omitted. The name must have at most
+// auth.NameBytesMax bytes.
 func AppendCaller(dst []byte, c auth.Caller) []byte {
 	if c.Revision == 0 {
 		return append(dst, 0)

@@ -61,9 +61,8 @@ type LeaseCheckpointRequest struct {
 	Checkpoints []LeaseCheckpoint
 }
 
-// LeaseCheckpoint holds one lease's remaining TTL in seconds. A Remaining of 0, which is used when the lease is
-// renewed, clears the recorded TTL. It also invalidates any checkpoint that was computed earlier but hasn't been
-// applied yet.
+// LeaseCheckpoint holds one lease's remaining TTL in seconds. Renewing a lease uses a Remaining of 0, which clears
+// the recorded TTL and invalidates any checkpoint that was computed earlier but hasn't been applied yet.
 type LeaseCheckpoint struct {
 	ID, Remaining int64
 }
@@ -111,7 +110,7 @@ type MemberAttributesRequest struct {
 
 // Result is the result of a command, the same on every replica.
 type Result struct {
-	// Err is one of mvcc's or state's sentinel errors, or nil.
+	// Err is nil, or an error of package mvcc, auth or state.
 	Err error
 	// Revision is the store's revision after the command.
 	Revision int64

@@ -92,9 +92,9 @@ func (s *State) Export() *Exporter {
 // View returns a view of the exported state.
 func (e *Exporter) View() *View { return e.view }
 
-// Stream reduces the memory that a long export retains. Keys and values are the last section of a snapshot. After
-// a call of Stream, the exporter drops its View when it starts that section, so that data that is already exported
-// can be freed. From that point on, [Exporter.View] returns nil.
+// Stream reduces the memory that a long export retains. Keys and values are the last section of a snapshot. Stream
+// makes the exporter drop its View on reaching that section, so that data can be freed as it is exported. From that
+// point on, [Exporter.View] returns nil.
 func (e *Exporter) Stream() { e.stream = true }
 
 // Retained returns the bytes of keys and values that the State has dropped, but that stay in memory because the
@@ -167,8 +167,8 @@ func (e *Exporter) removedMember(b []byte) ([]byte, bool) {
 	return append(b, memberRemoved, 0, 0, 0), true
 }
 
-// window appends to b the snapshot record for the next member's deduplication window, the record of that member's
-// applied requests. It skips empty windows, and returns false if no window is left.
+// window appends to b the snapshot record for the next member's deduplication window (its set of applied requests).
+// It skips empty windows, and returns false if no window is left.
 func (e *Exporter) window(b []byte) ([]byte, bool) {
 	for ; e.at < len(e.members); e.at++ {
 		if m := &e.members[e.at]; !m.window.empty() {

@@ -22,8 +22,8 @@ type Import struct {
 }
 
 // Content returns the client-visible data of s, for starting a new cluster. s must not be used
-// afterwards. All alarms get member ID 0 (the whole cluster), because a member that doesn't join the
-// new cluster could never disarm its own alarm.
+// afterwards. Conflict alarms are dropped. The other alarms get member ID 0 (the whole cluster), because a member
+// that doesn't join the new cluster could never disarm its own alarm.
 func (s *State) Content() *Import {
 	in := &Import{Store: s.store, Auth: s.auth}
 	s.AscendLeases(func(l Lease) bool {
@@ -88,8 +88,8 @@ func (s *State) attachAll() error {
 	return nil
 }
 
-// raiseTo raises the store's revision to floor (see Membership.RevisionFloor), and compacts the store at the new
-// revision. A floor of 0 means no change.
+// raiseTo raises the store's revision to at least floor (see Membership.RevisionFloor), and compacts the store at the
+// new revision. A floor of 0 means no change.
 func (s *State) raiseTo(floor int64) error {
 	switch by := floor - s.store.Revision(); {
 	case floor == 0:

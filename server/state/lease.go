@@ -20,8 +20,8 @@ type Lease struct {
 	ID int64
 	// TTL is the granted TTL in seconds.
 	TTL int64
-	// Remaining is the remaining TTL in seconds that the leader last recorded through the log (a checkpoint), or 0
-	// if there is no checkpoint.
+	// Remaining is the lease's last checkpoint: its remaining TTL in seconds, as the leader recorded it in the log.
+	// It is 0 if there is no checkpoint.
 	Remaining int64
 	// Since is the index of the log entry that granted the lease, or that last cleared Remaining because the lease
 	// was renewed. A checkpoint that the leader computed before that entry is stale, and is ignored.
@@ -165,8 +165,8 @@ func (t *leaseTable) firstKeys(id int64, limit int) (keys [][]byte) {
 const revokeBatch = 1024
 
 // drain calls yield for each key of lease id, in order, until yield returns false. yield must detach the key from
-// the lease: drain fetches the keys in batches, each from the start of the lease's remaining keys, and would
-// otherwise repeat them.
+// the lease. drain starts each batch at the lease's first remaining key, so it would repeat a key that stayed
+// attached.
 func (t *leaseTable) drain(id int64, yield func([]byte) bool) {
 	for more := true; more; {
 		keys := t.firstKeys(id, revokeBatch)
@@ -224,10 +224,10 @@ func (s *State) grant(q *LeaseGrantRequest) (*LeaseGrantRequest, error) {
 	return q, nil
 }
 
-// revoke removes a lease and deletes its keys, in key order and in one revision. proposed is the term in which the
-// command was proposed, and committed is the term of its log entry. If the lease is revoked because it expired,
-// the two terms must be equal: a newer leader restarts the lease's TTL, so an earlier leader's decision no longer
-// holds (etcd #15247).
+// revoke removes a lease and deletes its keys, in key order and in one revision. The last two arguments are Raft
+// terms: the term in which the command was proposed, and the term of its log entry. If the lease is revoked because
+// it expired, the two terms must be equal: a newer leader restarts the lease's TTL, so an earlier leader's decision
+// no longer holds (etcd #15247).
 func (s *State) revoke(q *LeaseRevokeRequest, proposed, committed uint64) error {
 	if q.Expired && proposed != committed {
 		return ErrStaleTerm

@@ -35,8 +35,8 @@ func NewLoader(o Options) *Loader {
 }
 
 // Add loads the next record of a section. Records must be added in the order of export. Add doesn't
-// retain the record. Errors wrap [ErrMalformed], [ErrUnknownFormat] or [ErrBadSnapshot], and leave the
-// Loader unusable.
+// retain the record. Errors wrap [ErrMalformed], [ErrUnknownFormat], [ErrBadSnapshot] or [mvcc.ErrBadSnapshot], and
+// leave the Loader unusable.
 func (l *Loader) Add(section string, record []byte) error {
 	if l.begun == (section == sectionMeta) {
 		return fmt.Errorf("%w: unexpected section %q: the meta section must come first, exactly once", ErrBadSnapshot, section)

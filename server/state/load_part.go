@@ -6,10 +6,11 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// Take is like Add for a block of records from one section, each prefixed with its length as a uvarint. So that
-// blocks can be decoded in parallel, Take may leave the loading to the two functions that it returns. The caller
-// must first run work, on any goroutine, and then finish; the finish functions must run in the order of the
-// blocks. Either function may be nil. records must not be modified until finish has returned.
+// Take is like Add for a block of records from one section, each prefixed with its length as a uvarint.
+//
+// Take may defer the loading to the two functions that it returns, so that blocks can be decoded in parallel. Either
+// may be nil. The caller must run work() on any goroutine, and then finish(). The finish functions must run in block
+// order, and a block must not be modified until its finish function has returned.
 func (l *Loader) Take(section string, records []byte) (work func(), finish func() error, err error) {
 	r := reader{b: records}
 	for len(r.b) > 0 && (section != sectionKV || l.kv == nil) {

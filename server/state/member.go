@@ -63,10 +63,10 @@ func hashStrings(h statehash.Sum, list []string) statehash.Sum {
 // each member announces through the log.
 //
 // The initial configuration is not in the log, so a member that joins later and replays the log doesn't have it.
-// Until the first configuration entry is applied, the field known is therefore false, and every member that a
-// command names gets a row. That way, no command's result depends on the configuration with which a replica was
-// started. (The first leader appends a configuration entry within its first second, to record the IDs of the
-// members' disks.)
+// The table therefore treats the membership as unknown until the first configuration entry is applied, and adds a row
+// for every member that a command names. That way, no command's result depends on the configuration with which a
+// replica was started. (The first leader appends a configuration entry within its first second, to record the IDs of
+// the members' disks.)
 //
 // Invariants:
 //  1. rows is sorted by ID, without duplicates. If known is true, it holds the members of the
@@ -78,7 +78,7 @@ type memberTable struct {
 	rows      []*memberRow
 	known     bool
 	removed   []uint64
-	initial   []ConfigMember // the members that list reports while known is false; not replicated
+	initial   []ConfigMember // what list() reports until the first configuration entry; not replicated
 	published []Member
 }
 
@@ -94,9 +94,9 @@ func (t *memberTable) find(id uint64) *memberRow {
 	return nil
 }
 
-// findOrAdd returns the row for member id, which a command has named. If there is no such row and no configuration
-// entry has been applied yet, the membership is still unknown, so findOrAdd adds a row. After the first
-// configuration entry, it returns nil for an ID that isn't a member.
+// findOrAdd returns the row for member id, which a command has named. Before the first configuration entry, the
+// membership is unknown, so findOrAdd adds the row if it is missing. After that entry, it returns nil for an ID that
+// isn't a member.
 func (t *memberTable) findOrAdd(id uint64) *memberRow {
 	at, found := t.search(id)
 	switch {
@@ -137,9 +137,9 @@ func (t *memberTable) setConfig(config []ConfigMember) {
 }
 
 // updateRemoved updates the list of removed members for a new configuration, whose sorted rows are about to
-// replace t.rows. IDs that are missing from rows are added to the list, and IDs that have returned are dropped
-// from it. The first configuration entry removes nobody, because the earlier rows were created by commands rather
-// than by a configuration.
+// replace t.rows. It adds the members that the new configuration omits, and drops those that it lists again. The
+// first configuration entry removes nobody, because the earlier rows were created by commands rather than by a
+// configuration.
 func (t *memberTable) updateRemoved(rows []*memberRow) {
 	listed := func(id uint64) bool {
 		_, found := slices.BinarySearchFunc(rows, id, func(m *memberRow, id uint64) int { return cmp.Compare(m.ID, id) })

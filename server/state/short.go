@@ -5,9 +5,8 @@ import "github.com/holdfast-db/holdfast/mvcc"
 // shortOpsMax is the largest total number of operations in a batch for which Short returns true.
 const shortOpsMax = 100
 
-// Short reports whether an encoded batch of commands can be applied in microseconds, regardless of how much data
-// is stored. Such a batch has few operations, and none on a key range, because a range may contain millions of
-// keys.
+// Short reports whether an encoded batch of commands is known to apply in microseconds, regardless of how much data
+// is stored. Such a batch has few operations, and none on a key range, because a range may contain millions of keys.
 func Short(batch []byte) bool {
 	b, left := OpenBatch(batch), shortOpsMax
 	for b.Next() {

@@ -59,7 +59,7 @@ func (s *State) AppliedIndex() uint64 { return s.applied }
 func (s *State) AppliedTerm() uint64 { return s.term }
 
 // Store returns the key-value store, for watches and compaction. Only the State's owner may use it, and
-// only Apply may write to it.
+// all writes must come from applied log entries.
 func (s *State) Store() *mvcc.Store { return s.store }
 
 // Revision returns the store's revision.
@@ -98,8 +98,8 @@ func (s *State) AscendLeasesFrom(id int64, visit func(Lease) bool) {
 func (s *State) Auth() *auth.View { return s.auth.Share() }
 
 // CompactStep frees some of the memory of the key versions that compactions have discarded. It visits about the
-// given number of keys, and reports whether no more work is possible for now. It has no effect on commands, views
-// or hashes.
+// given number of keys, and reports whether no more work is possible for now. It has no effect on commands, existing
+// views or the state hash.
 func (s *State) CompactStep(keys int) (done bool) {
 	s.view = nil // the cached view would retain the memory that this step frees
 	return s.store.CompactStep(keys)

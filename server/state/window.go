@@ -21,7 +21,7 @@ const windowWords = WindowSize / 64
 // (RequestID.Boot). In the diagram, h is the field high, the highest sequence number applied:
 //
 //	seq  …  h-65536 | h-65535  …  h-2  h-1   h | h+1 …
-//	        forgotten |   1         1    0   1 | fresh
+//	      forgotten |       1       1    0   1 | fresh
 //
 // Invariants:
 //  1. high is 0 if and only if no request of this boot has been applied; bits is then nil.
@@ -35,8 +35,8 @@ type window struct {
 	bits        []uint64 // nil until the first request
 }
 
-// wordsFor returns the length of window.bits when the highest applied sequence number is high. The bitmap grows
-// with the sequence numbers until it has WindowSize bits.
+// wordsFor returns the length of window.bits for a given value of window.high. The bitmap grows with the sequence
+// numbers until it has WindowSize bits.
 func wordsFor(high uint64) int { return int(min(high/64, windowWords-1)) + 1 }
 
 // empty reports whether the window is in its zero state: no request has been recorded, and the ID of the member's

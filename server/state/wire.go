@@ -75,7 +75,7 @@ func (r *reader) bool() bool {
 	return v == 1
 }
 
-// flags reads a byte of bit flags. It fails with ErrUnknownFormat if a bit outside the mask known is set.
+// flags reads a byte of bit flags. It fails with ErrUnknownFormat if a bit outside the given mask is set.
 func (r *reader) flags(known byte) byte {
 	v := r.byte()
 	if v&^known != 0 {
@@ -85,8 +85,8 @@ func (r *reader) flags(known byte) byte {
 	return v
 }
 
-// enum reads a one-byte enumeration value. It fails with ErrUnknownFormat if the value exceeds max; the error
-// message calls the field what.
+// enum reads a one-byte enumeration value. It fails with ErrUnknownFormat if the value exceeds max. The first
+// argument names the field in the error message.
 func (r *reader) enum(what string, max byte) byte {
 	v := r.byte()
 	if v > max {
@@ -168,8 +168,7 @@ func (r *reader) strings() []string {
 	return list
 }
 
-// close ends the decoding, and returns the first error that occurred. If there was none but input remains unread,
-// close returns an error for that.
+// close finishes decoding, and returns the first error. Unread input counts as an error.
 func (r *reader) close() error {
 	if r.err == nil && len(r.b) > 0 {
 		r.fail("trailing bytes")
