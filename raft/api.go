@@ -189,11 +189,10 @@ type ReadReady struct {
 	Err  error
 }
 
-// LoadRequest asks the driver to read the log entries From through To. The driver may return a
-// prefix of them, to stay within BytesMax of payload, but must return at least one entry. Member is
-// the follower that needs the entries, or 0 if the local state machine needs them. The Node waits
-// for one request per member at a time. The driver must respond to every request with
-// [Node.Loaded].
+// LoadRequest asks the driver to read the log entries in [From, To]. The driver may return a prefix
+// of them, to stay within BytesMax of payload, but must return at least one entry. Member is the
+// follower that needs the entries, or 0 if the local state machine needs them. The Node waits for
+// one request per member at a time. The driver must respond to every request with [Node.Loaded].
 type LoadRequest struct {
 	Member   NodeID
 	From, To Index
@@ -230,8 +229,8 @@ var (
 	ErrNotLeader = errors.New("raft: not the leader")
 	// ErrNoLeader means that no leader is known, or that the leader did not respond in time.
 	ErrNoLeader = errors.New("raft: no leader")
-	// ErrLeaderChanged means that the leader lost its role before it confirmed a read. The caller
-	// may retry.
+	// ErrLeaderChanged means that the leader lost its role before it confirmed a read, or rejected a
+	// forwarded read because too many were waiting. The caller may retry.
 	ErrLeaderChanged = errors.New("raft: leader changed")
 	// ErrTransferring means that a leadership transfer is in progress. The transfer completes or is
 	// aborted within an election timeout.

@@ -82,8 +82,8 @@ func (n *Node) truncate(from Index) {
 	n.rollBackConfigs(from)
 }
 
-// acknowledge tells the leader that this log matches the leader's up to match. The response is held
-// until those entries are durable.
+// acknowledge tells the leader that this log matches the leader's up to index match. The response
+// is held until those entries are durable.
 func (n *Node) acknowledge(leader NodeID, match Index) {
 	m := Message{Type: AppendEntriesReply, To: leader, Match: match}
 	if n.lazyCommit {

@@ -28,9 +28,8 @@ func (a *applier) install(meta SnapshotMeta) {
 	a.pendingLoad, a.loaded = LoadRequest{}, nil
 }
 
-// resetDurable records that the on-disk log has been durably reset to continue after the snapshot that meta
-// describes, so the state machine may now be restored. It has no effect if a newer snapshot has been
-// installed since.
+// resetDurable records that the write that reset the log to the given snapshot is durable, so the state
+// machine may now be restored. It has no effect if a newer snapshot has been installed since.
 func (a *applier) resetDurable(meta SnapshotMeta) {
 	if a.restore != nil && a.restore.Last == meta.Last {
 		a.durable = true
@@ -120,9 +119,9 @@ func (n *Node) Loaded(l Loaded) {
 	}
 }
 
-// Compact tells the Node that the driver has saved the snapshot that meta describes, and has discarded the
-// log entries before index first. first must be at most meta.Last.Index+1. The snapshot must cover only
-// entries that this member has both applied and made durable in its own log.
+// Compact tells the Node that the driver has saved the snapshot that meta describes, and has discarded a
+// prefix of the log. The argument first is the log's new first index, at most meta.Last.Index+1. The
+// snapshot must cover only entries that this member has both applied and made durable in its own log.
 func (n *Node) Compact(meta SnapshotMeta, first Index) {
 	if n.applier.restore != nil || n.writer.reset != nil || first <= n.log.first() {
 		return // already compacted, or replaced by a snapshot from the leader

@@ -8,17 +8,17 @@ package raft
 // detects such a leader may have the last copy of acknowledged writes. The follower therefore
 // halts: it leaves its log unchanged, and stops sending and accepting messages.
 
-// contradicts reports whether another member's log proves that the two members' histories have diverged. Two
-// facts about the other log are given: it contains the entry id, and stamp is the value of its last [Stamp]
-// (a random number that identifies a term's leader) at or before that entry, or 0 if unknown. Terms that
-// differ only among uncommitted entries are normal in Raft, and are no contradiction.
+// contradicts reports whether another member's log proves that the two members' histories have diverged. The
+// argument id identifies an entry in the other log. The argument stamp is that log's last [Stamp] (the
+// random ID of a term's leader) at or before the entry, or 0 if unknown. Terms that differ only among
+// uncommitted entries are normal in Raft, and are no contradiction.
 func (l *entryLog) contradicts(id EntryID, stamp uint64) bool {
 	term, held := l.terms.at(id.Index)
 	switch {
 	case id.Index > l.commit && (!held || term != id.Term):
-		// The entry id is beyond this log's commit index, and this log does not contain it. That is normal,
-		// unless id has an older term than the last committed entry here. Terms never decrease along a log,
-		// so the other log then lacks that committed entry.
+		// The other log's entry is beyond this log's commit index, and is not in this log. That is normal,
+		// unless its term is older than that of this log's last committed entry. Terms never decrease along
+		// a log, so the other log then lacks that committed entry.
 		return id.Term < l.term(l.commit)
 	case held && term != id.Term, !held && id.Term > l.terms.prev.Term:
 		return true

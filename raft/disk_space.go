@@ -24,9 +24,9 @@ func (n *Node) ShortOfRoom() bool {
 // form a quorum without it. Entries can then be committed without the leader's disk.
 func (n *Node) OthersSuffice() bool { return n.quorumHasRoom(false, (*progress).replied) }
 
-// quorumHasRoom reports whether the members with free disk space form a quorum. This member is counted if own
-// is true. A peer is counted if this member is the leader, the peer has responded within the last election
-// timeout, its disk is not nearly full, and the filter counts returns true for it.
+// quorumHasRoom reports whether the members with free disk space form a quorum. The argument own says whether
+// to include this member. Only a leader includes peers: each peer p that is active (see progress.active), has
+// free space, and satisfies counts(p).
 func (n *Node) quorumHasRoom(own bool, counts func(*progress) bool) bool {
 	return n.config().quorum(func(id NodeID) bool {
 		if id == n.cfg.ID {
@@ -61,9 +61,9 @@ func (n *Node) MatchMax() (most Index) {
 // compares the result with [Node.PersistedIndex] to detect that the leader's disk is slower than its
 // followers' disks.
 //
-// Normally the result is the commit index. But while a responsive voter waits for old entries to be read from
-// the leader's disk, a slow leader disk holds back the commit index too, which would hide the problem. The
-// result is then raised to [Node.MatchMax].
+// Normally the result is the commit index. But a slow leader disk can hold back the commit index too, and so
+// hide the problem. That happens while a responsive voter waits for old entries to be read from the leader's
+// disk. The result is then at least [Node.MatchMax].
 func (n *Node) HeldByOthers() Index {
 	loading := func(p *progress) bool { return p.voter && p.loading != LoadRequest{} && p.active(n.cfg.ElectionTicks) }
 	if n.role == Leader && slices.ContainsFunc(n.leaderState.progress, loading) {

@@ -65,7 +65,7 @@ func (n *Node) Receive(m Message) {
 
 // receive validates a message, applies the paper's rules for terms (Raft Figure 2, "Rules for Servers"), and
 // calls the handler for this member's role and the message type. The checks in screenSender and screenLeader
-// are not in the paper. They reject messages only after some member's disk has lost data.
+// are not in the paper. They guard against disks that have lost data, and against divergent histories.
 func (n *Node) receive(m *Message) {
 	if why := n.checkMessage(m); why != ReasonNone {
 		n.drop(m, why)
@@ -198,7 +198,7 @@ func (n *Node) onWrongIncarnation(m *Message) {
 	n.drop(m, ReasonWrongIncarnation)
 }
 
-// onStale drops a reply that this member no longer waits for.
+// onStale drops a message that is obsolete in this member's current role, such as a late reply.
 func (n *Node) onStale(m *Message) { n.drop(m, ReasonStale) }
 
 // Upper bounds on the indexes and terms in a message, so that arithmetic on them cannot overflow.

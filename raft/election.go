@@ -8,9 +8,9 @@ import (
 // ballot records the responses to a vote or pre-vote request. Each member is counted once.
 type ballot struct {
 	granted, refused []NodeID
-	// timedOut holds the votes of this member's last real election, if that election timed out and the member
-	// has started a pre-vote while still in the same term. Late votes can still win that election (see
-	// onVoteAfterTimeout). Otherwise timedOut is nil.
+	// timedOut holds the votes of an election that timed out in the current term. A pre-candidate keeps them
+	// because late votes can still win that election (see onVoteAfterTimeout). It is nil if there was no such
+	// election.
 	timedOut *ballot
 }
 
@@ -26,7 +26,7 @@ func (b *ballot) record(id NodeID, granted bool) {
 	}
 }
 
-// clearRefusal forgets that the voter id refused, so that the voter's next response is counted. A voter can
+// clearRefusal forgets the given voter's refusal, so that the voter's next response is counted. A voter can
 // change its response: after refusing a pre-vote because it had a live leader, it grants the pre-vote if it
 // learns that the leader has exited.
 func (b *ballot) clearRefusal(id NodeID) {
@@ -223,10 +223,9 @@ func (n *Node) uncommittedInMemory() int {
 	return payloadBytes(n.log.tail.slice(from, n.log.last()))
 }
 
-// ShortenFirstWait speeds up the first election after startup. It advances the election timer so that at most
-// left ticks remain, plus the random part of the timeout. The driver calls ShortenFirstWait once the peers
-// are reachable. left should be a few heartbeat intervals, long enough for a heartbeat to arrive if the
-// cluster already has a leader.
+// ShortenFirstWait speeds up the first election after startup. The driver calls it once the peers are
+// reachable. The argument left caps the ticks that remain on the election timer, not counting the timeout's
+// random part. The cap should be a few heartbeat intervals, long enough to hear from an existing leader.
 //
 // ShortenFirstWait has no effect unless this member is a follower that knows no leader. The other members
 // rely on a voter not campaigning for a full election timeout after it has heard from its leader.

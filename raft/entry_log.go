@@ -62,8 +62,8 @@ func (l *entryLog) compact(first Index) {
 	}
 }
 
-// upToDate reports whether a log whose last entry is other is at least as up to date as this log:
-// its last term is higher, or the terms are equal and it is at least as long (Raft §5.4.1).
+// upToDate reports whether another log, given by its last entry, is at least as up to date as this log.
+// The other log must have a higher last term, or the same last term and at least the same length (Raft §5.4.1).
 func (l *entryLog) upToDate(other EntryID) bool {
 	end := l.end()
 	return other.Term > end.Term || other.Term == end.Term && other.Index >= end.Index

@@ -181,8 +181,8 @@ const (
 	ReasonForgotten
 	// ReasonOtherLineage: the sender belongs to another cluster history (see [Lineage]).
 	ReasonOtherLineage
-	// ReasonAwaitsDisk: the current term's election is waiting for a disk write, because this member, or a
-	// voter that it asked for a vote, may still be persisting the term and vote.
+	// ReasonAwaitsDisk: the current term's election is waiting for a disk write. This member, or a voter
+	// whose vote it requested, may still be persisting the term and vote.
 	ReasonAwaitsDisk
 	reasons
 )

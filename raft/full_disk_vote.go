@@ -7,7 +7,7 @@ package raft
 // for the term and the vote. It reads them with Promise, writes them there, and calls Promised,
 // which releases the messages that depend only on the term and the vote.
 
-// Promise returns the current term and vote in h. due is true if they are not durable yet. The driver calls
+// Promise returns the current term and vote, and whether they have yet to be made durable. The driver calls
 // Promise while a log write is blocked by a full disk. It then writes the term and vote to preallocated space
 // and calls [Node.Promised], so that the member can still vote.
 func (n *Node) Promise() (h HardState, due bool) {
@@ -43,8 +43,8 @@ func (n *Node) Promised(h HardState) {
 	n.countOwnVote()
 }
 
-// withNewerVote returns a copy of h with the term and vote of o, if o has a higher term, or has the same term
-// and h has no vote. Otherwise it returns h unchanged.
+// withNewerVote returns h with the term and vote of whichever of h and o is newer. The newer state has the
+// higher term or, within a term, has a vote. Ties go to h.
 func (h HardState) withNewerVote(o HardState) HardState {
 	if o.Term > h.Term || o.Term == h.Term && h.Vote == 0 {
 		h.Term, h.Vote = o.Term, o.Vote

@@ -72,8 +72,8 @@ func (p *progress) fasterThan(o *progress) bool {
 }
 
 // onHeartbeatReply records which heartbeat round a follower has acknowledged, and completes any reads that a
-// quorum has now confirmed. The response also shows that the follower is reachable, so if the leader is
-// waiting for the response to a probing AppendEntries, it may send another.
+// quorum has now confirmed. The response also shows that the follower is reachable, so the leader may
+// repeat a probing AppendEntries that got no response.
 func (n *Node) onHeartbeatReply(m *Message) {
 	l := n.leaderState
 	p := l.find(m.From)

@@ -5,8 +5,8 @@ package raft
 // [Node.Tick] for each of them when it wakes up, before it passes any other input.
 //
 // The result is 0 while the member has no leader. A follower is idle for at most half an election
-// timeout after the leader's last message, so that a driver that wakes up late still processes the
-// queued heartbeats before the election timeout expires.
+// timeout after the leader's last message. With this margin, a driver that wakes up late still
+// processes the queued heartbeats before the election timeout expires.
 func (n *Node) IdleTicks() int {
 	switch {
 	case n.leader == 0 || !n.announced || n.halted():

@@ -12,10 +12,9 @@ type seenIncarnation struct {
 	incarnation Incarnation
 }
 
-// acceptsIncarnation reports whether inc is the expected [Incarnation] (disk ID) of the member
-// from. The expected incarnation is the one in the configuration or, until the configuration
-// records one, the first one seen. Any incarnation is accepted from a sender that is not in the
-// configuration.
+// acceptsIncarnation reports whether inc is the expected [Incarnation] (disk ID) of the given sender.
+// The expected incarnation is the one in the configuration or, until the configuration records one,
+// the first one seen. Any incarnation is accepted from a sender that is not in the configuration.
 func (n *Node) acceptsIncarnation(from NodeID, inc Incarnation) bool {
 	m, ok := n.config().Find(from)
 	if !ok {
@@ -34,9 +33,9 @@ func (n *Node) acceptsIncarnation(from NodeID, inc Incarnation) bool {
 
 // mayBeRebound reports whether to accept m although the sender's disk ID ([Incarnation]) differs from the one
 // in this member's configuration. The sender may have legitimately rejoined with a new disk, in a
-// configuration change that this member has missed. That is assumed if m is a vote or pre-vote request and
-// the candidate's log is more up to date than this member's: a candidate campaigns only if its own
-// configuration accepts its disk, and the more up-to-date log has the authoritative configuration.
+// configuration change that this member has missed. This member assumes so if m is a vote or pre-vote
+// request from a candidate with a more up-to-date log. That log has the authoritative configuration, and a
+// candidate campaigns only if its own configuration accepts its disk.
 func (n *Node) mayBeRebound(m *Message) bool {
 	row, _ := n.config().Find(m.From)
 	return (m.Type == RequestVote || m.Type == RequestPreVote) && row.Incarnation != 0 &&
@@ -64,10 +63,10 @@ func (n *Node) ownIncarnationValid() bool {
 	return !ok || m.Incarnation == 0 || m.Incarnation == n.cfg.Incarnation
 }
 
-// bindIncarnations appends a configuration entry that records ("binds") the disk ID ([Incarnation]) of each
-// member whose ID the leader has seen but the configuration lacks. So that one entry can cover all members, a
-// new leader waits up to an election timeout for members that it has not heard from. The same entry assigns
-// the cluster its [Lineage], if the cluster needs one.
+// bindIncarnations appends a configuration entry that records ("binds") the members' disk IDs ([Incarnation])
+// that the leader has seen but the configuration lacks. A new leader waits up to an election timeout to hear
+// from every member, so that one entry can cover them all. The same entry assigns the cluster its [Lineage],
+// if the cluster needs one.
 func (n *Node) bindIncarnations() {
 	if n.mayChangeConfig() != nil {
 		return
@@ -93,7 +92,7 @@ func (n *Node) bindIncarnations() {
 	n.event(EventIncarnationsBound, ReasonNone, 0, id.Index)
 }
 
-// knownIncarnation returns the disk ID of the member id: this member's own, or the one in the first message
+// knownIncarnation returns the given member's disk ID: this member's own, or the one in the first message
 // from that peer. It returns 0 if none is recorded.
 func (n *Node) knownIncarnation(id NodeID) Incarnation {
 	if id == n.cfg.ID {

@@ -32,7 +32,7 @@ func (n *Node) Checkpoint() Checkpoint {
 // failure is the description of the first violated invariant, or "" if there is none.
 type failure string
 
-// unless records invariant as violated if ok is false, except that an earlier violation is kept. The method
+// unless records the given invariant as violated if ok is false. Only the first violation is kept. The method
 // is small enough to be inlined, which matters because the simulator checks every invariant after every step.
 func (f *failure) unless(ok bool, invariant string) {
 	if !ok && *f == "" {

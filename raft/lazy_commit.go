@@ -9,9 +9,9 @@ package raft
 //	leader ── entries 7, commit 6 ─▶ member ── match 7, commit 6 ─▶ leader: 7 is committed
 //	leader ── entries 8, commit 7 ─▶ member
 
-// SetLazyCommit sets whether the leader may delay telling this member about a new commit index until it next
-// sends entries or ticks, which saves messages. This member passes the setting to the leader in each
-// successful AppendEntriesReply, whose Commit field is non-zero only if lazy is true.
+// SetLazyCommit sets whether this member accepts delayed commit index updates. The leader then saves messages
+// by sending a new commit index with its next entries or on its next tick. This member passes the setting to
+// the leader in each successful AppendEntriesReply, whose Commit field is non-zero only if lazy is true.
 func (n *Node) SetLazyCommit(lazy bool) { n.lazyCommit = lazy }
 
 // sendCommit sends the current commit index to the follower p, in an empty AppendEntries. It does nothing if

@@ -41,9 +41,9 @@ func (n *Node) needsLineage(c *Configuration) bool {
 	return c.Lineage.ID == 0 && (c.Lineage.Origin == Restored || n.cfg.Lineages && !slices.ContainsFunc(c.Members, unable))
 }
 
-// absentTimeouts is the number of election timeouts for which the leader waits for a member that has never
-// started, before it assigns the cluster a [Lineage] without knowing whether that member's release can decode
-// one. Such a member has no data, and may never start.
+// absentTimeouts is the number of election timeouts for which a member that has never started can delay the
+// cluster's [Lineage]. The leader then assigns one without knowing whether that member's release can decode
+// it. Such a member has no data, and may never start.
 const absentTimeouts = 60
 
 // readsLineage reports whether the leader may assume that the member m can decode a configuration with a
@@ -79,7 +79,7 @@ func (n *Node) addLineage(c *Configuration) {
 }
 
 // lineageOf returns the ID of the cluster history ([Lineage]) that c records, provided that c lists the
-// member id with the given disk. Otherwise it returns 0. The condition matters to a joining member, which
+// given member with the given disk. Otherwise it returns 0. The condition matters to a joining member, which
 // replays configurations from before it joined. Those configurations may belong to an earlier lineage.
 func (c *Configuration) lineageOf(id NodeID, disk Incarnation) uint64 {
 	if m, ok := c.Find(id); ok && m.Incarnation == disk {

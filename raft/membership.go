@@ -110,9 +110,9 @@ func (n *Node) rollBackConfigs(from Index) {
 	}
 }
 
-// configsCommitted is called after the commit index has advanced; before is its previous value. It emits an
-// event for each newly committed configuration entry, and updates the state that depends on the committed
-// configuration. On the leader, it also takes the next step of a membership change.
+// configsCommitted is called after the commit index has advanced, with the previous commit index. It emits
+// an event for each newly committed configuration entry, and updates the state that depends on the
+// committed configuration. On the leader, it also takes the next step of a membership change.
 func (n *Node) configsCommitted(before Index) {
 	for _, c := range n.configs.from(before + 1) {
 		if c.At.Index <= n.log.commit {

@@ -147,13 +147,13 @@ func (n *Node) resetElectionTimer() {
 	n.electionTimeout = n.cfg.ElectionTicks + n.cfg.Rand.IntN(n.cfg.ElectionTicks)
 }
 
-// becomeFollower makes this member a follower of leader (0 if unknown) in term, which is the current
-// term or a later one.
+// becomeFollower makes this member a follower of the given leader (0 if unknown). The given term
+// must be the current term or a later one.
 //
 // As in the paper's Figure 2, neither a higher term nor a lost election restarts the election timer. All
 // members learn of a split vote at about the same time, so restarting their timers then would make another
-// split vote more likely. A candidate with a short log could also keep delaying the members that can win. A
-// deposed leader has no running timer, so it starts one.
+// split vote more likely. Restarts would also let a candidate with a short log keep delaying the members
+// that can win. A deposed leader has no running timer, so it starts one.
 func (n *Node) becomeFollower(term Term, leader NodeID, why Reason, from NodeID) {
 	was := n.role
 	n.leaveRole()

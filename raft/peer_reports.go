@@ -8,10 +8,9 @@ type PeerReport struct {
 	// Commit is the last entry that the peer knows to be committed. It is zero if the peer did not
 	// report one, or belongs to another cluster history.
 	Commit EntryID
-	// Resumed is true if the cluster has deliberately continued from older copies of its disks, and the peer
-	// has the log entry that records this decision while this member does not. This member then discards its
-	// record of the peer's earlier durable state ([PeerMark]). Otherwise it would reject the peer for having
-	// lost data.
+	// Resumed is true if the peer's log records a decision to continue the cluster from older copies of its
+	// disks, and this member's log does not. This member then discards its record of the peer's earlier
+	// durable state ([PeerMark]), which would make it reject the peer for having lost data.
 	Resumed bool
 	// ReadsLineage is true if the peer's release can decode log entries that contain a [Lineage] or a
 	// [Stamp].
@@ -58,22 +57,22 @@ func (n *Node) Report(r PeerReport) {
 		w.highestCommit = r.Commit
 	}
 	// The first leader of a new cluster steps down if a peer has committed entries that the leader
-	// lacks. Otherwise the leader would write different entries with the same terms and indexes.
+	// lacks. If it kept leading, it would write different entries with the same terms and indexes.
 	if n.role == Leader && n.ConfigAt().Index == 0 && w.lacksCommitted(n.log.end()) {
 		n.becomeFollower(n.term, 0, ReasonLogBehind, r.ID)
 	}
 }
 
-// commitAdvanced is called when this member's own commit index has advanced to i. Once i has reached the
-// highest committed entry that any peer has reported, that entry is forgotten. If the report came from a
-// divergent history with a higher term, it would otherwise make this member refuse every later vote.
+// commitAdvanced is called when this member's own commit index has advanced to i. It clears
+// highestCommit once i has reached that entry's index. The report may have come from a divergent history
+// with a higher term, and keeping it would then make this member refuse every later vote.
 func (w *peerReports) commitAdvanced(i Index) {
 	if i >= w.highestCommit.Index {
 		w.highestCommit = EntryID{}
 	}
 }
 
-// lacksCommitted reports whether a log whose last entry is end is less up to date than the latest
+// lacksCommitted reports whether a log, given by its last entry, is less up to date than the latest
 // entry that a peer has reported as committed.
 func (w *peerReports) lacksCommitted(end EntryID) bool {
 	return end.Term < w.highestCommit.Term || end.Term == w.highestCommit.Term && end.Index < w.highestCommit.Index

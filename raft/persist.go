@@ -259,10 +259,10 @@ func coalesce(ms []Message, m Message) []Message {
 	return append(ms, m)
 }
 
-// merge tries to update m, a message that is waiting for a disk write, so that it also conveys the newer
-// message later. It reports whether it succeeded. Two messages can be merged if they have the same recipient
-// and term, and both are acknowledgements of entries or both are heartbeat responses. Merging keeps the queue
-// of waiting messages from growing with every heartbeat while the disk is stalled.
+// merge tries to fold a later message into m, which is waiting for a disk write, and reports whether it
+// succeeded. Two messages can be merged if they have the same recipient and term, and both are
+// acknowledgements of entries or both are heartbeat responses. Merging keeps the queue of waiting messages
+// from growing with every heartbeat while the disk is stalled.
 func (m *Message) merge(later *Message) bool {
 	if m.Type != later.Type || m.To != later.To || m.Term != later.Term {
 		return false

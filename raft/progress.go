@@ -119,7 +119,7 @@ func (p *progress) startPipeline() {
 	p.state = Replicate
 }
 
-// sent records a pipelined AppendEntries whose last entry has index last.
+// sent records a pipelined AppendEntries, given the index of its last entry and its payload size.
 func (p *progress) sent(last Index, bytes int) {
 	if len(p.inflight) == 0 {
 		p.stalledTicks = 0
@@ -152,8 +152,8 @@ func (p *progress) acknowledge(match Index) {
 
 // syncProgress updates the leader's progress records after a configuration change. A removed member
 // keeps receiving the log until it has learned that its removal is committed, or for at most two
-// election timeouts (see dropDeparted). Otherwise the member would never find out that it was
-// removed.
+// election timeouts (see dropDeparted). If replication stopped at once, the member would never
+// learn of its removal.
 func (n *Node) syncProgress() {
 	c := n.config()
 	for _, m := range c.Members {
@@ -213,8 +213,8 @@ func (n *Node) acknowledgedBy(id NodeID) Index {
 }
 
 // mostUpToDate returns the voter with the highest match index among those that have responded in this term
-// and for which the filter fits returns true. It returns nil if there is none. Ties go to the lowest ID. In a
-// joint configuration, only the new voters are considered.
+// and pass the given filter. It returns nil if there is none. Ties go to the lowest ID. In a joint
+// configuration, only the new voters are considered.
 func (l *leaderState) mostUpToDate(c *Configuration, fits func(*progress) bool) *progress {
 	var best *progress
 	for _, p := range l.progress {

@@ -19,8 +19,8 @@ func (c *Configuration) quorumIndex(match func(NodeID) Index) Index {
 }
 
 // majority returns the highest log index that a majority of a set of voters has reached, or noVoters if the
-// set is empty. The set consists of the members for which side returns true, and match returns the index that
-// a member has reached. Among n voters, the result is the (n/2+1)-th highest match index.
+// set is empty. A member m is in the set if side(m) is true, and has reached the index match(m.ID). Among n
+// voters, the result is the (n/2+1)-th highest match index.
 func (c *Configuration) majority(match func(NodeID) Index, side func(*Member) bool) Index {
 	var space [16]Index
 	v := space[:0]

@@ -137,9 +137,9 @@ func (n *Node) tickLeader() {
 		n.sendCommit(p)
 	}
 	if !n.quorumActive() && !n.omitted.checkQuorum {
-		// No quorum has responded for an election timeout, so step down (CheckQuorum). Otherwise the
-		// followers that still receive this leader's heartbeats would keep refusing to vote, which could
-		// prevent the election of a working leader (openraft #2080).
+		// No quorum has responded for an election timeout, so step down (CheckQuorum). If this leader
+		// stayed, the followers that still receive its heartbeats would keep refusing to vote, which
+		// could prevent the election of a working leader (openraft #2080).
 		n.becomeFollower(n.term, 0, ReasonQuorumLost, 0)
 		return
 	}

@@ -10,7 +10,8 @@ import (
 // any single message, a peer can therefore detect that the sender's disk was rolled back, that is,
 // replaced with an older copy.
 //
-// Nonce is zero in messages that the local driver creates. Such messages are not checked.
+// Nonce is zero in messages that the local driver creates, and in those from a member whose
+// Config.Nonce is 0. Such messages are not checked.
 type Life struct {
 	// Boot counts the member's starts, from 1. The driver persists it before sending any message.
 	Boot uint64
@@ -83,9 +84,9 @@ func (s *peerMarks) drop(id NodeID) {
 	}
 }
 
-// load restores the records of the peers' durable state that the driver stored before this start. own is this
-// member's ID. A record with that ID is skipped: it describes no peer, and the driver stores it only to
-// remember that a peer has rejected this member's disk.
+// load restores the records of the peers' durable state that the driver stored before this start. It skips a
+// record with this member's ID (the argument own). The driver stores such a record only to remember that a
+// peer has rejected this member's disk.
 func (s *peerMarks) load(stored []PeerMark, own NodeID) {
 	for _, p := range stored {
 		if p.ID == own {
@@ -183,9 +184,10 @@ func (n *Node) prunePeerMarks() {
 
 // PeerMarks returns, for each peer, the highest term and log index known to be durable on that peer. The
 // driver persists the list, and passes it back in DiskState.Peers after a restart. The two counters tell the
-// driver when to write. changes increases with every modification of the list. urgentChanges increases with
-// modifications that should be persisted immediately, such as a peer's restart, a new term or a peer's loss
-// of data.
+// driver when to write:
+//   - changes increases with every modification of the list.
+//   - urgentChanges increases with those that should be persisted immediately, such as a peer's
+//     restart, a new term or a peer's loss of data.
 func (n *Node) PeerMarks() (list []PeerMark, urgentChanges, changes uint64) {
 	return slices.Clone(n.peerMarks.list), n.peerMarks.urgentChanges, n.peerMarks.changes
 }
@@ -196,8 +198,8 @@ func (n *Node) MarksMoved() (urgentChanges, changes uint64) {
 	return n.peerMarks.urgentChanges, n.peerMarks.changes
 }
 
-// Announce sends this member's boot number and startup state (its [Life]) to the peer whose ID is to, or to
-// all peers if to is 0. A peer that has recorded the Life can detect if this member later starts from an
+// Announce sends this member's boot number and startup state (its [Life]) to the given peer, or to all
+// peers if the ID is 0. A peer that has recorded the Life can detect if this member later starts from an
 // older copy of its disk.
 func (n *Node) Announce(to NodeID) {
 	if n.life.Nonce == 0 || n.halted() {

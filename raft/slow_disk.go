@@ -87,8 +87,8 @@ func (n *Node) noteVoteDurable() {
 }
 
 // noteElectionLost is called when this member has lost an election. If every voter has responded, no vote is
-// still being written, so the member stops waiting for slow disks. Otherwise it keeps postponing its next
-// campaign, because a rival may still win with a vote that is being written.
+// still being written, so the member stops waiting for slow disks. If a voter is still silent, the member
+// keeps postponing its next campaign, because a rival may still win with a vote that is being written.
 func (n *Node) noteElectionLost() {
 	silent := func(m Member) bool {
 		return m.votes() && !slices.Contains(n.ballot.granted, m.ID) && !slices.Contains(n.ballot.refused, m.ID)
@@ -98,10 +98,10 @@ func (n *Node) noteElectionLost() {
 	}
 }
 
-// warnOfSlowVote warns the sender of m, a vote request for a later term, that votes are slow to persist, so
-// that the sender uses PreVote even though Config.DisablePreVote is set. The warning is a vote refusal that
-// carries this member's last durable term. It can therefore be sent without waiting for the disk, and its
-// stale term keeps it from being counted in the election.
+// warnOfSlowVote warns a candidate if votes are slow to persist, so that it uses PreVote despite
+// Config.DisablePreVote. m is the candidate's vote request for a later term. The warning is a vote refusal
+// that carries this member's last durable term. It can therefore be sent without waiting for the disk, and
+// its stale term keeps it from being counted in the election.
 func (n *Node) warnOfSlowVote(m *Message) {
 	if n.cfg.DisablePreVote && (n.slow.seen || !n.voteDurable()) {
 		warning := n.fillHeader(Message{Type: RequestVoteReply, To: m.From, Reject: true})

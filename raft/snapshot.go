@@ -16,8 +16,8 @@ func (n *Node) needSnapshot(p *progress) {
 }
 
 // SnapshotSent reports the outcome of a transfer that Output.SendSnapshot requested. ok is true if
-// the member has received the snapshot, whose last entry is last. The leader then waits up to an
-// election timeout for the member's acknowledgement.
+// the member has received the snapshot, and the argument last identifies the snapshot's last entry. After
+// a successful transfer, the leader waits up to an election timeout for the member's acknowledgement.
 func (n *Node) SnapshotSent(to NodeID, last EntryID, ok bool) {
 	if n.role != Leader {
 		return

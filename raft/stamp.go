@@ -57,8 +57,8 @@ func (s Stamps) With(e *Entry) Stamps {
 	return s
 }
 
-// Newest returns the last limit elements of s. If it discards any, it sets the first remaining
-// Value to 0, which marks the stamps up to that index as unknown.
+// Newest returns the longest suffix of s whose length is within the limit. If it discards stamps, it
+// sets the first remaining Value to 0, which marks the stamps up to that index as unknown.
 func (s Stamps) Newest(limit int) Stamps {
 	if len(s) <= limit {
 		return s
@@ -76,8 +76,8 @@ func (s Stamps) UpTo(i Index) Stamps {
 	return s[:s.count(i)]
 }
 
-// Differ reports whether s and other, the [Stamp] lists of two logs, prove that different leaders wrote those
-// logs at or below index i. Both logs must reach index i.
+// Differ reports whether the [Stamp] lists of two logs prove that different leaders wrote those logs at or
+// below index i. Both logs must reach index i.
 func (s Stamps) Differ(other Stamps, i Index) bool {
 	unknown := max(s.unknownTo(), other.unknownTo())
 	return unknown < i && !slices.Equal(s[s.count(unknown):s.count(i)], other[other.count(unknown):other.count(i)])
@@ -108,7 +108,7 @@ func (s Stamps) unknownTo() Index {
 	return 0
 }
 
-// valid reports whether the list could belong to a log that ends at last.
+// valid reports whether the list could belong to a log with the given last index.
 func (s Stamps) valid(last Index) bool {
 	before := Index(0)
 	for k, stamp := range s {

@@ -53,7 +53,7 @@ func (n *Node) PeerClosed(id NodeID) {
 	n.awaitTurn(turn)
 }
 
-// PeerConnected tells the Node that the process of the peer id is reachable. This cancels an earlier
+// PeerConnected tells the Node that the given peer's process is reachable. This cancels an earlier
 // [Node.PeerClosed] report about that peer, so that if the peer is still the leader, its next message is
 // accepted normally.
 func (n *Node) PeerConnected(id NodeID) {
@@ -62,10 +62,10 @@ func (n *Node) PeerConnected(id NodeID) {
 	}
 }
 
-// rank returns how many voters campaign before the member id when the leader's process has exited. closed is
-// the ID of that leader. Voters campaign in the order of their IDs. A member whose removal is not yet
-// committed may still campaign, but is no longer listed as a voter; its rank is one higher than its ID would
-// give it.
+// rank returns how many voters campaign before the given member when the leader's process has exited. The
+// argument closed is that leader's ID. Voters campaign in the order of their IDs. A member whose removal is
+// not yet committed may still campaign, but is no longer listed as a voter; its rank is one higher than its
+// ID would give it.
 func (n *Node) rank(id, closed NodeID) int {
 	rank := 1
 	for _, m := range n.config().Members {
@@ -80,8 +80,8 @@ func (n *Node) rank(id, closed NodeID) int {
 	return rank
 }
 
-// awaitTurn schedules this member's campaign after the leader's exit. others is the number of voters that
-// should get to campaign first; if there are none, this member campaigns immediately.
+// awaitTurn schedules this member's campaign after the leader's exit. The argument is the number of
+// voters that should get to campaign first; if there are none, this member campaigns immediately.
 func (n *Node) awaitTurn(others int) {
 	if others <= 0 {
 		n.electionTimedOut(ReasonPeerClosed)

@@ -38,7 +38,7 @@ func (t *tail) append(e Entry) {
 	t.bytes += len(e.Data)
 }
 
-// slice returns the entries from through to, which must all be in the tail.
+// slice returns the entries in [from, to], which must all be in the tail.
 func (t *tail) slice(from, to Index) []Entry {
 	f := t.first()
 	return t.entries[from-f : to-f+1 : to-f+1]

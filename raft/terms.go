@@ -53,9 +53,9 @@ func (t *termTable) contains(id EntryID) bool {
 	return ok && term == id.Term
 }
 
-// highest returns the last entry of this log whose index is at most i and whose term is at most term. If
-// there is none, it returns t.prev, the entry before the log's first. The result is the last entry that could
-// match another log whose entry at index i has the given term.
+// highest returns the last entry of this log whose index and term do not exceed the given ones. If there is
+// none, it returns t.prev, the entry before the log's first. The result is the last entry that could match
+// another log whose entry at index i has the given term.
 func (t *termTable) highest(i Index, term Term) EntryID {
 	i = min(i, t.last)
 	for k := len(t.runs) - 1; k >= 0; k-- {

@@ -1,9 +1,9 @@
 package raft
 
-// Transfer starts a leadership transfer to the voter to (thesis §3.10). If to is 0, it chooses the
-// voter with the highest match index, preferring voters with free disk space. The leader refuses
-// proposals until the target takes over or an election timeout elapses. A repeated call with the
-// same target has no effect, and a call with a different target aborts the earlier transfer.
+// Transfer starts a leadership transfer to the given voter (thesis §3.10). If the ID is 0, it
+// chooses the voter with the highest match index, preferring voters with free disk space. The leader
+// refuses proposals until the target takes over or an election timeout elapses. A repeated call with
+// the same target has no effect, and a call with a different target aborts the earlier transfer.
 //
 // Errors: ErrNotLeader, ErrBadTransferee.
 func (n *Node) Transfer(to NodeID) error {

@@ -24,7 +24,7 @@ func (c *cursor) fail(format string, args ...any) {
 }
 
 // bytes consumes the next n bytes, and returns nil if n is 0. The result aliases the payload. The
-// argument what is the field's name for error messages.
+// string argument names the field in error messages.
 func (c *cursor) bytes(n int, what string) []byte {
 	if c.err != nil || n == 0 {
 		return nil

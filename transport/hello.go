@@ -195,10 +195,9 @@ func DecodeRefusal(b []byte) (Refusal, error) {
 	return Refusal{Code: RefusalCode(b[0]), Reason: reason}, nil
 }
 
-// CheckHello checks a peer's handshake message against this member's own, self. It returns nil if the
-// protocol version, the cluster ID and the member IDs are acceptable, and otherwise the reason to refuse
-// the peer. The caller must still check that peer.From is a known member and has the expected disk ID
-// (incarnation).
+// CheckHello checks a peer's handshake message against this member's own. It returns nil if the protocol
+// version, the cluster ID and the member IDs are acceptable, and otherwise the reason to refuse the peer.
+// The caller must still check that peer.From is a known member and has the expected disk ID (incarnation).
 func CheckHello(self, peer Hello) *Refusal {
 	refuse := func(code RefusalCode, format string, args ...any) *Refusal {
 		return &Refusal{Code: code, Reason: fmt.Sprintf(format, args...)}

@@ -11,10 +11,10 @@ import (
 const (
 	// readBufferBytes lets one system call fetch many small frames.
 	readBufferBytes = 64 << 10
-	// trustedBytes is the most that the Reader allocates on the basis of a length field alone. The
-	// buffer for a longer payload grows as data arrives, so that a 12-byte header from an untrusted
-	// sender cannot cause a 64 MiB allocation. Once a stream has delivered more than trustedBytes
-	// in valid frames, the limit is the number of bytes delivered so far.
+	// trustedBytes is the initial limit on what the Reader allocates on the basis of a length field
+	// alone. The buffer for a longer payload grows as data arrives, so that a 12-byte header from an
+	// untrusted sender cannot cause a 64 MiB allocation. Once a stream has delivered more than
+	// trustedBytes in valid frames, the limit is the number of bytes delivered so far.
 	trustedBytes = 1 << 20
 )
 

@@ -20,9 +20,9 @@ type Route struct {
 	Told []string
 }
 
-// Tell records the addresses that the peer advertised in its handshake, if they can be trusted. newest
-// is the log index of this member's newest configuration. last identifies the process that this member
-// most recently accepted as that peer.
+// Tell records the addresses that the peer advertised in its handshake, if they can be trusted. The
+// argument newest is the log index of this member's newest configuration. The argument last identifies
+// the process that this member most recently accepted as that peer.
 //
 // The addresses are trusted in two cases. First, the peer has a newer configuration that lists them, so
 // the peer may have moved in a change that this member missed. Second, the sender is the same process as

@@ -24,14 +24,13 @@ const (
 	// KindForwardReply holds the leader's rejections of forwarded requests, and the responses that
 	// do not pass through the log (lease keep-alives and remaining TTLs).
 	KindForwardReply
-	// KindPing is sent on an idle connection to detect that the connection has failed. Its payload
-	// is empty.
+	// KindPing is sent periodically to detect a failed connection. Its payload is empty.
 	KindPing
 	// KindSnapshot marks the frames of a snapshot stream.
 	KindSnapshot
 	// KindHello is the first frame of a connection in each direction (AppendHello).
 	KindHello
-	// KindRefusal is the response to a rejected Hello (AppendRefusal).
+	// KindRefusal rejects a Hello, an established connection or a snapshot (AppendRefusal).
 	KindRefusal
 	// KindStanding reports whether each of the connection's two processes is confirmed as the only
 	// process with its member ID. A duplicate could be running on a copy of the member's disk (see
@@ -117,10 +116,11 @@ type Hello struct {
 	Nonce uint64
 	// Config is the index of the newest configuration that the sender knows.
 	Config raft.Index
-	// EndOnly marks a connection that is used only to detect the acceptor's exit: the dialer sends
-	// nothing after the handshake, and waits for the connection to close. EndsEarly means that the
-	// sender accepts such connections, and that they close as soon as the sender's process is
-	// killed.
+	// EndOnly marks this connection as a crash detector: the dialer sends nothing after the handshake,
+	// and waits for the acceptor's exit to close the connection.
+	//
+	// EndsEarly advertises a capability: the sender of this Hello accepts EndOnly connections, and
+	// they close as soon as its process is killed.
 	EndOnly, EndsEarly bool
 	// TakesAnswers means that the sender reads responses on the connection that it dialed. A sender
 	// without this flag, such as the first release, receives responses only on a connection that

@@ -38,7 +38,7 @@ func (l *link) dialListed(ctx context.Context, c *connection) *connection {
 const switchTimeout = 100 * time.Millisecond
 
 // successor returns the connection to the peer's new address that replaces the closed connection c, or
-// nil if there is none. found delivers the result of dialListed, and cancel stops dialListed.
+// nil if there is none. The channel delivers the result of a running dialListed, which cancel stops.
 func (l *link) successor(c *connection, found <-chan *connection, cancel func()) *connection {
 	if !l.t.route(l.id).Settled(c.URL) {
 		timer := time.NewTimer(switchTimeout)

@@ -14,9 +14,9 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// Snapshots, HTTP requests and relayed traffic each need a separate connection. If this member can't
-// dial a peer but the peer can dial this member, this member sends a request over the existing
-// connection that asks the peer to open another one, that is, to call back (see peering.Tunnel).
+// Snapshots, HTTP requests and relayed traffic each need a separate connection. If only the peer can
+// dial, this member asks it over the existing connection to call back, that is, to open another
+// connection (see peering.Tunnel).
 
 // openSideStream opens an additional byte stream to the peer of c. It reaches the peer in the same way
 // as c does: through a relaying member, by dialing, or by asking the peer to dial this member.

@@ -40,8 +40,8 @@ type Config struct {
 	// is set, they accept this process without waiting for those reports.
 	Vouched bool
 	// Mark, if set, returns the highest durable state that a member is known to have had (see
-	// raft.Node.PeerMarks). The transport ignores a process that claims to be that member if the process
-	// can't be dialed and its disk has an older state. Mark must not block or call the Transport.
+	// raft.Node.PeerMarks). A process that claims to be that member is ignored if it can't be dialed and
+	// its disk has an older state. Mark must not block or call the Transport.
 	Mark func(raft.NodeID) raft.PeerMark
 
 	// DialTLS and ListenTLS are called for every TLS connection, so that certificates can change while the
@@ -52,8 +52,8 @@ type Config struct {
 	// Rejected, if set, is called for accepted connections whose TLS handshake
 	// failed.
 	Rejected func(conn *tls.Conn, err error)
-	// Refused, if set, is called each time an accepted connection is refused; otherwise the refusal is logged.
-	// A refused peer keeps redialing, so the calls repeat.
+	// Refused is called each time an accepted connection is refused. If it is nil, the refusal is logged. A
+	// refused peer keeps redialing, so the calls repeat.
 	Refused func(peer transport.Hello, remote net.Addr, why *transport.Refusal)
 
 	// HTTP, if set, takes ownership of accepted connections that begin, after any TLS handshake, with an
@@ -100,8 +100,7 @@ type Config struct {
 	// SnapshotTimeout replaces ReadTimeout and WriteTimeout on snapshot streams, because the receiver may be
 	// blocked on its disk. The default is 30 s.
 	SnapshotTimeout time.Duration
-	// SnapshotTriesMax limits the consecutive attempts to send a snapshot that make no progress. The default is
-	// 5.
+	// SnapshotTriesMax limits a snapshot transfer's consecutive attempts without progress. The default is 5.
 	SnapshotTriesMax int
 }
 

@@ -89,7 +89,7 @@ func (l *link) runAndRedial(c *connection) (*connection, error) {
 }
 
 // run runs a dialed connection until it closes, and returns the reason. If c is connected to an outdated URL,
-// run also dials the URLs in the configuration, and returns the new connection as next if one of them responds.
+// run also dials the URLs in the configuration, and returns the new connection if one of them responds.
 func (l *link) run(c *connection) (next *connection, err error) {
 	ctx, cancel := context.WithCancel(l.ctx)
 	defer cancel()
@@ -106,10 +106,9 @@ func (l *link) run(c *connection) (next *connection, err error) {
 	return l.successor(c, found, cancel), err
 }
 
-// connect dials each URL once, and returns the first connection that succeeds. If all dials fail, the
-// returned error indicates that the peer is not running (see [vacant]) only if every dial's error does.
-// If the peer responds that this member was removed from the cluster, connect returns that refusal
-// immediately.
+// connect dials each URL once, and returns the first connection that succeeds. If all dials fail, it prefers
+// an error that is not [vacant], because the peer counts as not running only if every dial says so. If the
+// peer responds that this member was removed from the cluster, connect returns that refusal immediately.
 func (l *link) connect(urls []string) (*connection, error) {
 	failure := fmt.Errorf("tcp: member %v has no address", l.id)
 	for i, u := range urls {
@@ -141,7 +140,7 @@ func (t *Transport) open(ctx context.Context, id raft.NodeID, u string, use purp
 	return c, nil
 }
 
-// redial dials the peer immediately after the connection last has closed. If no process listens at the
+// redial dials the peer immediately after the given connection has closed. If no process listens at the
 // address, or if the peer has restarted, redial tells the handler that the peer's process has exited.
 func (l *link) redial(last *connection) (*connection, error) {
 	for try := 1; ; try++ {

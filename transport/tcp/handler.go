@@ -9,9 +9,9 @@ import (
 // in order, and so do the notifications about one peer. The methods may call Send, SetPeers and Stats, but not
 // Close. They should return quickly: while OnFrame runs, no further frame is read from that connection.
 type Handler interface {
-	// OnFrame delivers a frame of kind KindRaft, KindForward or KindForwardReply from member from. The handler
-	// owns the payload. OnFrame should return an error if the frame is malformed or names a different sender;
-	// the transport then closes the connection.
+	// OnFrame delivers a frame of kind KindRaft, KindForward or KindForwardReply from the given member. The
+	// handler owns the payload. OnFrame should return an error if the frame is malformed or names a different
+	// sender; the transport then closes the connection.
 	OnFrame(from raft.NodeID, incarnation raft.Incarnation, f transport.Frame) error
 	// OnConnected is called when frames can be sent to member id, directly or through a relay. peer is that
 	// member's Hello.
@@ -22,10 +22,9 @@ type Handler interface {
 	OnUnreachable(id raft.NodeID, err error)
 	// OnPeerClosed is called when the process of member id appears to have exited. The exit is certain
 	// if the dialed connection closed, and an immediate redial found no listener or a restarted process.
-	// The exit is only suspected if a second, idle connection that serves to detect crashes closed, and
-	// a ping then timed out (see "Crash detection" in the package comment). After a suspected exit,
-	// OnPeerClosed is called again when the killed process's main connection closes, or OnConnected is
-	// called if the process was only slow.
+	// The exit is merely suspected if the companion (a second, idle connection) closed, and a ping then timed
+	// out (see "Crash detection" in the package comment). After a suspected exit, OnPeerClosed is called again
+	// when the killed process's main connection closes, or OnConnected is called if the process was only slow.
 	OnPeerClosed(id raft.NodeID)
 	// OnSnapshot is called when a member offers a snapshot, and returns the sink that receives the bytes. If it
 	// returns an error, the error is sent to the sender, which retries a few times after ErrBusy and otherwise

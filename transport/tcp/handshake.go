@@ -18,8 +18,8 @@ import (
 // an HTTP request to this member.
 var errWaiting = errors.New("tcp: the member doesn't take part yet, and asks for help over HTTP")
 
-// hello returns this member's handshake message for the peer to, without the fields that peering.Table
-// fills in.
+// hello returns this member's handshake message for the given peer, without the fields that
+// peering.Table fills in.
 func (t *Transport) hello(to raft.NodeID, use purpose) transport.Hello {
 	h := t.config.Self()
 	h.Version = transport.ProtocolVersion

@@ -158,8 +158,8 @@ func (t *Transport) serve(conn net.Conn, from origin) {
 
 // identify performs the TLS handshake, and determines the connection's protocol from the first bytes. If
 // the connection starts with a tunnel frame, which sets up a relay or a callback, identify consumes and
-// returns that frame. Otherwise the caller must continue with the connection first, which replays the
-// bytes that were read.
+// returns that frame. For the other protocols, the caller must read from the returned connection,
+// which replays the bytes that identify consumed.
 func (t *Transport) identify(conn net.Conn) (first net.Conn, p protocol, tunnel peering.Tunnel, err error) {
 	if !t.completeTLS(conn) {
 		return nil, p, tunnel, net.ErrClosed

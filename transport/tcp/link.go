@@ -76,8 +76,8 @@ func (l *link) putReply(frame []byte, immediate bool) {
 }
 
 // reroute switches the connections that carry frames and responses to the peer, as peering.Table has
-// decided in e. It tells the handler if frames were lost, with the error cause, or if the peer has
-// become reachable.
+// decided in e. It tells the handler if the peer has become reachable, or if frames were lost. The
+// given error is reported as the cause of the loss.
 func (l *link) reroute(e peering.Effect, cause error) {
 	send := connectionOf(e.Conn)
 	previous := l.send.Swap(send)

@@ -24,8 +24,8 @@ const (
 	// relayDelay is the minimum wait before this member asks a third member to relay its traffic to a
 	// peer. The delay gives direct dials time to succeed, so that a healthy cluster uses no relays.
 	relayDelay = 250 * time.Millisecond
-	// tunnelsMax bounds the connections that a member relays at a time. It separately bounds the dials
-	// in progress that the member makes at the request of peers that can't dial it.
+	// tunnelsMax bounds the connections that a member relays at a time. It separately bounds the
+	// member's callback dials in progress (callback.go).
 	tunnelsMax = 128
 	// relayBufferBytes is the memory for each direction of a relayed connection.
 	relayBufferBytes = 32 << 10
@@ -89,8 +89,8 @@ func (l *link) tryRelays() (needed bool) {
 	return len(relays()) > 0
 }
 
-// dialRelayed opens a byte stream to a peer through the member via. It uses TLS, and verifies the peer's
-// certificate, if one of the peer's URLs in the configuration uses TLS. It also uses TLS if this member
+// dialRelayed opens a byte stream to a peer through a relaying member (via). It uses TLS, and verifies the
+// peer's certificate, if one of the peer's URLs in the configuration uses TLS. It also uses TLS if this member
 // advertises only TLS URLs, because both members may have switched to TLS before the configuration was updated.
 func (t *Transport) dialRelayed(ctx context.Context, to, via raft.NodeID) (net.Conn, error) {
 	listed := t.route(to).Listed
@@ -114,8 +114,8 @@ func (t *Transport) dialRelayed(ctx context.Context, to, via raft.NodeID) (net.C
 }
 
 // openLeg opens one of the two connections that make up a relayed path: from the requester to the
-// relaying member, or from that member to the target. id must be a directly connected member. openLeg
-// sends the given tunnel frame, which tells that member what the connection is for.
+// relaying member, or from that member to the target. The member at the other end, id, must be
+// directly connected. openLeg sends it the given tunnel frame, which states the connection's purpose.
 func (t *Transport) openLeg(ctx context.Context, id raft.NodeID, tunnel peering.Tunnel) (net.Conn, error) {
 	neighbor := connectionOf(readTable(t, func(table *peering.Table) *peering.Conn { return table.Neighbor(id) }))
 	if neighbor == nil {
@@ -189,9 +189,9 @@ type relayAddr struct{ net.Addr }
 
 func (relayAddr) Network() string { return "relay" }
 
-// relay forwards traffic between two members that can't connect directly. near is the connection from
-// the requesting member. relay connects to the member request.To, and copies bytes in both directions
-// until either side closes or the connection is idle for too long.
+// relay forwards traffic between two members that can't connect directly. The argument near is the
+// connection from the requesting member. relay connects to the member request.To, and copies bytes in
+// both directions until either side closes or the connection is idle for too long.
 func (t *Transport) relay(near net.Conn, request peering.Tunnel) error {
 	defer hangUp(near)
 	if !t.relaying.acquire() {

@@ -30,8 +30,8 @@ func (t *Transport) serveSnapshot(s *stream, peer transport.Hello) error {
 	return t.receiveSnapshot(s, peer)
 }
 
-// receiveSnapshot is the receiving half of a snapshot stream. However the transfer ends, it calls either Commit
-// or Abort on the sink exactly once (both, if Commit fails).
+// receiveSnapshot is the receiving half of a snapshot stream. Once it has a sink, it always finishes with a
+// successful Commit or with one call of Abort. A failed Commit is followed by Abort.
 func (t *Transport) receiveSnapshot(s *stream, peer transport.Hello) error {
 	f, err := s.reader.NextOf(transport.KindSnapshot)
 	if err != nil {
@@ -104,9 +104,9 @@ func (in *inbounds) endReceiving(from raft.NodeID, done chan struct{}) {
 	close(done)
 }
 
-// receiveChunks writes all chunks of a snapshot to the sink, and commits the sink. local says where a
-// non-nil err came from: true for the sink, in which case the caller must send the error to the sender,
-// and false for the connection.
+// receiveChunks writes all chunks of a snapshot to the sink, and commits the sink. After an error, the
+// result local is true if the sink failed, and false if the connection did. The caller must send a
+// sink's error to the sender.
 func (t *Transport) receiveChunks(s *stream, sink SnapshotSink, offer SnapshotOffer, offset int64) (local bool, err error) {
 	defer func() {
 		if err != nil {

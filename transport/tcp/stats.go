@@ -84,7 +84,7 @@ type linkStats struct {
 }
 
 // rerouted records that frames to the peer now use the connection c, which is nil if there is none.
-// reached is true if the peer has just become reachable.
+// The argument reached is true if the peer has just become reachable.
 func (s *linkStats) rerouted(c *connection, reached bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -31,8 +31,7 @@ func (t *Transport) updateTable(cause error, event func(*peering.Table)) {
 	}
 }
 
-// readTable calls read while it holds the read lock on t.table, the state of all connections, and
-// returns read's result.
+// readTable calls the given function on t.table, the state of all connections, with t.mu read-locked.
 func readTable[T any](t *Transport, read func(*peering.Table) T) T {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
