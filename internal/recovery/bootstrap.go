@@ -14,9 +14,9 @@ import (
 // peers already run a cluster.
 var ErrClusterRunning = errors.New("cannot bootstrap a new cluster (--initial-cluster-state=new)")
 
-// bootstrap checks that this member, which has no data, may create a new cluster with the other members. It must not
-// if they already run a cluster, because they would then refuse this member permanently. Nothing has been written to
-// this member's disk yet, so after a failure the operator can restart the member with other flags.
+// bootstrap checks that this member, which has no data, may create a new cluster with the other members. The check
+// fails if they already run a cluster, because they would permanently refuse a member that created its own. Nothing
+// has been written to this member's disk yet, so after a failure the operator can restart it with other flags.
 //
 // The peers that respond may be processes of an earlier cluster that are shutting down, so a failed check is retried
 // until joinTimeout.

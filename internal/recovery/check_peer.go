@@ -16,8 +16,8 @@ type contact struct {
 	hello    transport.Hello
 	history  *History
 	relation Relation
-	// seen is the time at which the Hello arrived. due applies to a peer with a different history, and is the time at
-	// which Tick next calls handleForeignPeer for that peer.
+	// seen is when the Hello arrived.
+	// due is when Tick next calls handleForeignPeer for this peer. It is used only in Monitor.foreignPeers.
 	seen, due time.Duration
 }
 
@@ -151,9 +151,9 @@ func (m *Monitor) recheckAccepted(self *Self) (refused []raft.NodeID) {
 	return refused
 }
 
-// Trusts reports whether a peer is known to share this member's history. State hashes should be compared only with
-// such peers: with any other peer, a different hash doesn't indicate a faulty machine whose state the majority may
-// overrule.
+// Trusts reports whether a peer is known to share this member's history. Compare state hashes only with such peers. A
+// peer with another history can have a different hash although neither machine is faulty, so its hash must not help
+// to outvote a member.
 func (m *Monitor) Trusts(id raft.NodeID) bool {
 	return slices.ContainsFunc(m.accepted, from(id)) && !slices.ContainsFunc(m.foreignPeers, from(id)) && m.refusals.of(id) == nil
 }

@@ -20,9 +20,8 @@ type damagedLog struct {
 	repair *repair      // nil unless data from peers can repair the disk
 	intact *wal.Salvage // reads the undamaged parts of the WAL; nil if the WAL is unreadable
 	dir    *snapshot.Dir
-	// offered identifies, by its last entry, the snapshot that peers may fetch from this member: the newest intact
-	// snapshot. It is zero if there is no such snapshot, or if this member's state may have diverged from the
-	// majority's.
+	// offered is the last entry of the newest intact snapshot, which peers may fetch from this member. It is zero if
+	// there is no intact snapshot, or if this member's state may have diverged from the majority's.
 	offered raft.EntryID
 
 	// cluster and history describe the data on the disk. They are zero if the data is unreadable.

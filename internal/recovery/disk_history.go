@@ -45,12 +45,12 @@ func diskStatus(log *wal.Salvage, dir *snapshot.Dir) raft.Status {
 	return st
 }
 
-// knownEnd returns the last index up to which the WAL's terms and stamps (the random values that identify each term's
-// leader) are known, starting from the snapshot base.
+// knownEnd returns the last index up to which the WAL's terms and stamps are known. A stamp is a random value that
+// identifies a term's leader. The search starts at base.Last, the end of the snapshot.
 //
-// That index normally precedes the first corrupt entry. Once the cluster has a history ID (lineage), however, only
-// the first entry of a term carries a stamp. A corrupt range in which no new term begins then hides nothing, and
-// knownEnd continues past it.
+// A corrupt range ends the search unless it can't hide a term or a stamp. Once the cluster has a history ID
+// (lineage), only the first entry of a term carries a stamp. From then on, knownEnd skips a corrupt range in which no
+// term begins.
 func knownEnd(log *wal.Salvage, rec *wal.Recovered, base raft.SnapshotMeta) raft.Index {
 	end := log.End(base.Last)
 	for _, f := range log.Faults {

@@ -33,8 +33,8 @@ var rejoinPauses = []time.Duration{0, time.Minute, 10 * time.Minute, time.Hour}
 // earlier divergences are forgotten.
 const DivergenceResetAfter = 24 * time.Hour
 
-// delayAfterDivergence delays a rejoin if why, the error that keeps this member from starting, says that its state
-// has diverged from the majority's. The delay grows with each consecutive divergence (rejoinPauses). After too many
+// delayAfterDivergence delays the rejoin of a member whose state has diverged from the majority's, and does nothing
+// for any other start error. The delay grows with each consecutive divergence (rejoinPauses). After too many
 // divergences, the call blocks until the start is canceled.
 func (s *starter) delayAfterDivergence(why error) error {
 	if !errors.Is(why, replica.ErrOutvoted) {
@@ -66,8 +66,8 @@ func (s *starter) delayAfterDivergence(why error) error {
 	return s.host.Sleep(pauses[past.Times])
 }
 
-// countDivergence increments the count in divergenceFile if why, the error that made this member rejoin, says that
-// its state has diverged from the majority's. It is called after the cluster has readmitted the member.
+// countDivergence increments the count in divergenceFile if this member is rejoining because its state diverged from
+// the majority's. It is called with the start error, after the cluster has readmitted the member.
 func (s *starter) countDivergence(why error) error {
 	if !errors.Is(why, replica.ErrOutvoted) {
 		return nil
@@ -92,8 +92,7 @@ func (s *starter) loadDivergences() (past divergenceNote, err error) {
 }
 
 // ResetDivergenceCount forgets how often this member's state has diverged from the majority's, so that the next
-// divergence delays a rejoin no longer than a first one. The driver calls it once the member has run for
-// [DivergenceResetAfter].
+// divergence counts as the first. The driver calls it once the member has run for [DivergenceResetAfter].
 func ResetDivergenceCount(fs disk.FS, dir string) error {
 	return dropNote(fs, path.Join(dir, divergenceFile))
 }

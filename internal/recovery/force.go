@@ -23,10 +23,10 @@ const forceIgnored = "--force-new-cluster was already set at the previous start 
 // would have created a second writable cluster.
 var ErrForceRefused = errors.New("refused because the other members have a quorum")
 
-// UnlistedCopy is an error that wraps [ErrForceRefused]. It is returned if this process runs on a copy of a member's
-// data but can't be mistaken for that member: no peer lists this process's name or address, and neither does the
-// configuration on its disk list the address. The caller may then give the data a new identity, which clones the
-// cluster, and call [Start] again.
+// UnlistedCopy is an error that wraps [ErrForceRefused]. It means that this process runs on a copy of a member's
+// data, but can't be mistaken for that member. Its name and addresses appear neither in a peer's member list nor in
+// the configuration on its disk. The caller may then clone the cluster by giving the data a new identity and calling
+// [Start] again.
 type UnlistedCopy struct{ error }
 
 func (u UnlistedCopy) Unwrap() error { return u.error }
@@ -87,10 +87,10 @@ func (s *starter) force() error {
 	return nil
 }
 
-// quorumOfOthers checks whether the other members have a quorum without this member, and returns nil if they don't.
-// Otherwise it returns the URLs that prove the quorum. The proof is either one peer that has completed a linearizable
-// read, perhaps under a newer configuration, or enough running peers for a quorum, which may still be electing a
-// leader.
+// quorumOfOthers returns the URLs of the peers that prove that the other members have a quorum without this member,
+// or nil if there is no proof. Either of these is a proof:
+//   - One peer completes a linearizable read, perhaps under a newer configuration.
+//   - Enough peers are running to form a quorum, even if they are still electing a leader.
 func (s *starter) quorumOfOthers(st *raft.Status, responses []Response) (running []string) {
 	own := HistoryOf(st)
 	for i, r := range responses {
@@ -121,8 +121,8 @@ func (s *starter) quorumOfOthers(st *raft.Status, responses []Response) (running
 }
 
 // unlisted reports whether this process's name and addresses differ from those of every member in config and in the
-// peers' responses. Only such a process may become a clone of the cluster. Otherwise a real member that was started
-// with the wrong flags would serve the cluster's clients from the clone.
+// peers' responses. Only such a process may become a clone of the cluster. Without this check, a real member that was
+// started with the wrong flags would serve the cluster's clients from the clone.
 func (s *starter) unlisted(config raft.Configuration, responses []Response) bool {
 	var known []ListedMember
 	for _, m := range config.Members {

@@ -15,8 +15,8 @@ type History struct {
 	Lineage     uint64
 	Established bool
 	Forced      bool // the lineage began with --force-new-cluster
-	// LineageIndex is the index of the entry that began the lineage or, if the cluster has since resumed from older
-	// copies of its disks (resume.go), of the entry with which it resumed.
+	// LineageIndex is the index of the entry that began the lineage. If the cluster later resumes from older copies
+	// of its disks (resume.go), LineageIndex moves to the entry that resumed it.
 	LineageIndex raft.Index
 	// Restored is true if the data came from a backup, and no leader has appended a configuration since.
 	Restored bool
@@ -70,7 +70,8 @@ func HistoryOf(st *raft.Status) *History {
 type Relation uint8
 
 const (
-	// Same means that the committed part of one log is a prefix of the committed part of the other log.
+	// Same means that the logs aren't known to differ, so the members may connect. It doesn't prove a common past:
+	// one member may be new to the cluster, or run an older release that sends no History.
 	Same Relation = iota
 	// Foreign means that the logs belong to different lineages, or that nothing proves a common past.
 	Foreign
@@ -119,8 +120,8 @@ func diverged(a, b *History) bool {
 		a.Stamps.Differ(b.Stamps, min(a.Commit.Index, b.Commit.Index))
 }
 
-// resumedSince reports whether h's cluster has resumed from older copies of its disks (resume.go) at a point that the
-// history other doesn't include yet.
+// resumedSince reports whether the cluster has resumed from older copies of its disks (resume.go), and h includes
+// that event while the other history doesn't yet.
 func (h *History) resumedSince(other *History) bool {
 	return h.Lineage == other.Lineage && h.LineageIndex > other.LineageIndex
 }
@@ -129,9 +130,9 @@ func (h *History) resumedSince(other *History) bool {
 // doesn't yet reach the configuration entry that records the disk's ID (incarnation).
 func (h *History) newcomer() bool { return !h.Established && !slices.Contains(h.Bound, h.Disk) }
 
-// restoredOver reports whether h's disk was restored from a backup, while the cluster of the history other still
-// lists the same member with a different disk. The member must not rejoin that cluster automatically, because
-// rejoining would silently undo the restore.
+// restoredOver reports whether h's disk was restored from a backup, while the other history still lists h's member
+// with a different disk. The member must not rejoin the other history's cluster automatically, because rejoining
+// would silently undo the restore.
 func (h *History) restoredOver(other *History) bool {
 	return h.Restored && slices.ContainsFunc(other.Bound, func(d Disk) bool { return d.Member == h.Disk.Member && d != h.Disk })
 }

@@ -15,8 +15,9 @@ import (
 type Settings struct {
 	Name  string
 	Token string // --initial-cluster-token, for messages
-	// URLs are this member's advertised peer URLs. Others are the peer URLs of the other members in
-	// --initial-cluster. Listed maps each name in --initial-cluster to that member's sorted peer URLs.
+	// URLs holds this member's advertised peer URLs.
+	// Others holds the peer URLs of the other members in --initial-cluster.
+	// Listed maps each name in --initial-cluster to that member's sorted peer URLs.
 	URLs, Others []string
 	Listed       map[string][]string
 	ClientURLs   []string // --advertise-client-urls
@@ -25,8 +26,8 @@ type Settings struct {
 	Force       bool // --force-new-cluster
 	NeverRejoin bool // --rejoin=never
 	LearnersMax int
-	// RejoinPauses, if not nil, replaces the default delays (rejoinPauses) before a member whose state has diverged
-	// from the majority's rejoins. Element i applies after i earlier divergences in a row.
+	// RejoinPauses, if not nil, overrides rejoinPauses: how long a member waits to rejoin after its state has
+	// diverged from the majority's. Element i applies after i earlier divergences in a row.
 	RejoinPauses []time.Duration
 	// Damaged, if not nil, is called with the number of damaged WAL entries before the member waits for repair.
 	Damaged func(entries int)
@@ -75,8 +76,8 @@ type Peers interface {
 	Readmit(url string, r Readmission) error
 	// Entries fetches the wanted entries from a peer. The peer returns only intact entries.
 	Entries(url string, wanted wal.Wanted) ([]raft.Entry, error)
-	// Snapshot downloads the peer's newest snapshot into dir, provided that the snapshot includes index
-	// wanted.Last and that useful returns true for its last entry.
+	// Snapshot downloads the peer's newest snapshot into dir. It does so only if the snapshot includes index
+	// wanted.Last, and useful(last) is true for the snapshot's last entry.
 	Snapshot(url string, wanted wal.Wanted, dir *snapshot.Dir, useful func(raft.EntryID) bool) (raft.SnapshotMeta, error)
 	// Explain sets a message that says why this member can't join. Later requests carry the message, so that the
 	// peers can log it.
@@ -86,8 +87,10 @@ type Peers interface {
 // SurveyTimeout bounds the duration of a Survey, so that an unresponsive host can't block a bootstrap.
 const SurveyTimeout = time.Second
 
-// Response is a peer's response to Peers.Survey: its description of its cluster, or an error. If Err is ErrHasData,
-// the peer has data but can't start, and Roster has a cluster ID and a history, but no members.
+// Response is a peer's response to Peers.Survey. Err determines how much of the Roster is valid:
+//   - nil: all of it.
+//   - ErrHasData: only the cluster ID and the history. The peer has data, but can't start.
+//   - any other error: none of it.
 type Response struct {
 	Roster
 	Err error

@@ -122,8 +122,9 @@ func (m *Monitor) handleForeignPeer(self *Self, c *contact, a *Actions) {
 	}
 }
 
-// conflictAlarm returns the event that raises the conflict alarm for peer. It returns nil if the alarm is active, if
-// the peer isn't a member, or if the cluster can't commit the alarm.
+// conflictAlarm returns the event that raises the conflict alarm for peer. It returns nil if the alarm is already
+// active or the peer isn't a member. It also returns nil while the cluster can't commit the alarm, because it has no
+// leader or no history ID (lineage).
 func (s *Self) conflictAlarm(peer raft.NodeID) replica.Event {
 	alarm := state.Alarm{Member: uint64(peer), Kind: state.AlarmConflict}
 	_, listed := s.Raft.Config.Config.Find(peer)
@@ -136,10 +137,11 @@ func (s *Self) conflictAlarm(peer raft.NodeID) replica.Event {
 	return replica.SubmitEvent{Requests: []*replica.Request{request}}
 }
 
-// yieldsTo reports whether this member must stop serving if a peer proves to have a quorum, where r is the relation
-// of the peer's history to this member's. A member that is the only voter of its cluster must stop for any different
-// history. A serving member without a leader must stop for a conflicting history. A member that is part of a quorum
-// of several members never stops.
+// yieldsTo reports whether this member must stop serving if a peer turns out to have a quorum. r is the relation
+// between the two members' histories.
+//   - The only voter of a cluster yields to any different history.
+//   - A serving member without a leader yields to a conflicting history.
+//   - A member of a working quorum of several members never yields.
 func (s *Self) yieldsTo(r Relation) bool {
 	return r != Same && s.soleVoter() || r == Conflict && s.Serving && s.Raft.Leader == 0
 }

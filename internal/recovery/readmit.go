@@ -17,7 +17,7 @@ type Readmission struct {
 }
 
 // Readmit executes a peer's request to rejoin with a new disk. It runs on a working member, whose Raft status is st.
-// The callback change must submit a membership change and wait for the result. When Readmit returns nil, the
+// The callback must submit the given membership change and wait for the result. When Readmit returns nil, the
 // cluster's configuration lists the peer with its new disk.
 func Readmit(asked Readmission, st raft.Status, change func(replica.MemberChange) error) error {
 	if st.Config.Config.Lineage != (raft.Lineage{}) && !asked.ReadsLineage {

@@ -53,8 +53,8 @@ func (r *refusals) from(code transport.RefusalCode) (peers []raft.NodeID) {
 	return peers
 }
 
-// Dialled records the result of an attempt to connect to peer. why is the peer's refusal, or nil if the peer accepted
-// the connection or didn't respond. If the returned event is not nil, the driver must deliver it to the replica.
+// Dialled records the result of an attempt to connect to peer. The refusal is nil if the peer accepted the connection
+// or didn't respond. If the returned event is not nil, the driver must deliver it to the replica.
 func (m *Monitor) Dialled(self Self, peer raft.NodeID, why *transport.Refusal) replica.Event {
 	r := &m.refusals
 	r.list = slices.DeleteFunc(r.list, func(x refusal) bool { return x.peer == peer })
@@ -78,11 +78,11 @@ func (m *Monitor) Dialled(self Self, peer raft.NodeID, why *transport.Refusal) r
 }
 
 // noteRemoval is called when peer refuses a connection because it has committed this member's removal. If this member
-// is starting and its log lacks the removal, noteRemoval keeps it from voting. Otherwise removed members with
-// outdated disks could elect a leader among themselves.
+// is starting and its log lacks the removal, noteRemoval keeps it from voting, so that removed members with outdated
+// disks can't elect a leader among themselves.
 //
-// It does so by reporting to Raft that the peer has committed entries that this member lacks. A refusing peer doesn't
-// send its commit index, so the report uses a lower bound: the index after the end of the local log.
+// To block the vote, noteRemoval tells Raft that the peer has committed entries that this member lacks. A refusing
+// peer doesn't send its commit index, so the report uses a lower bound: the index after the end of the local log.
 func (m *Monitor) noteRemoval(self *Self, peer raft.NodeID) {
 	st := &self.Raft
 	if _, listed := st.Config.Config.Find(st.ID); listed && !self.Serving && st.Lineage() != 0 {
@@ -91,13 +91,14 @@ func (m *Monitor) noteRemoval(self *Self, peer raft.NodeID) {
 	}
 }
 
-// checkRefusals ends this run if this member has not served clients yet, and a majority has refused its connections
-// for longer than a timeout. If the peers refuse because they have recorded a different disk for this member, the
-// member restarts and rejoins. Otherwise it exits with ErrRefused. Refusals because of a different history are
+// checkRefusals stops this member if it has not served clients yet, and a majority has refused its connections for
+// longer than a timeout. The member exits with ErrRefused, unless the peers have recorded a different disk for it and
+// it may rejoin automatically. In that case it restarts and rejoins. Refusals because of a different history are
 // ignored, because the members that share this member's history may return.
 //
-// The voters that an old copy of a disk lists may have been replaced since, so that no majority of them can refuse. A
-// committed configuration is also a majority's decision, and a single peer can report it.
+// One peer counts as a refusing majority if it has committed a configuration that replaces this member's disk,
+// because a majority agreed to that configuration. A member on an old copy of a disk needs this rule: the voters that
+// the copy lists may have been replaced since, leaving too few of them to refuse.
 func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 	r, config := &m.refusals, &self.Raft.Config.Config
 	r.list = slices.DeleteFunc(r.list, func(x refusal) bool { _, listed := config.Find(x.peer); return !listed })
@@ -127,9 +128,10 @@ func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 	}
 }
 
-// replacedDiskOf reports whether the peer c has committed a configuration that replaces the disk of the member whose
-// status is st. That configuration must follow a configuration with the member's disk. Otherwise the member may be
-// catching up on its new disk, while the peer still lists the previous disk.
+// replacedDiskOf reports whether the peer c has committed a configuration that replaces this member's disk. st is
+// this member's status. Its configuration must list the current disk, and the peer's configuration must be newer.
+// Without these conditions, a member that is catching up on a new disk would appear replaced whenever a peer still
+// lists its previous disk.
 func (c *contact) replacedDiskOf(st *raft.Status) bool {
 	own, _ := st.Config.Config.Find(st.ID)
 	if c.history == nil || !c.history.Established || c.history.Lineage != st.Config.Config.Lineage.ID || own.Incarnation != st.Incarnation {
@@ -141,9 +143,9 @@ func (c *contact) replacedDiskOf(st *raft.Status) bool {
 	})
 }
 
-// suspendBootstrap keeps this member, while its log is empty, from bootstrapping a cluster as long as a peer may have
-// data. The check at startup ([starter.bootstrap]) is not enough: it misses a peer that starts later, or that was
-// restored and has not served yet.
+// suspendBootstrap keeps a member with an empty log from bootstrapping a cluster while any peer may have data. The
+// check at startup ([starter.bootstrap]) is not enough: it misses a peer that starts later, or that was restored and
+// has not served yet.
 //
 // A peer that refuses this member's connection doesn't describe its own log. Such a peer is therefore assumed to have
 // data, unless it has itself dialed this member and reported an empty log.

@@ -31,10 +31,10 @@ type rejoin struct {
 	why  error // why the member can't start
 	log  *damagedLog
 	note readmission
-	// published is the request to rejoin that this member currently serves at its peer URLs, where peers fetch it to
-	// verify its origin. stop closes the listener at those URLs.
+	// published is the request to rejoin that this member currently serves at its peer URLs. Peers fetch the request
+	// from there to verify its origin.
 	published Readmission
-	stop      func()
+	stop      func() // closes the listener at the peer URLs
 	// postponed counts how often a readmission request was postponed in favor of another repair attempt.
 	postponed int
 	// sawQuorum is true if the last call of askPeers found a peer that has a quorum and shares this disk's
@@ -43,13 +43,13 @@ type rejoin struct {
 	reread    rereadTimer
 	// obstacle is the reason why the last call of tryResume did not restart the cluster from this disk (resume.go).
 	obstacle error
-	// resumeDue is the earliest time at which the cluster may resume from older copies of its disks (resume.go). That
-	// is resumePause after all voters were found waiting. resumeDue is 0 while a voter is missing.
+	// resumeDue is the earliest time at which the cluster may resume from this disk (resume.go): resumePause after
+	// tryResume first chose the disk. It is reset to 0 whenever a voter is missing.
 	resumeDue time.Duration
 }
 
-// repairOrRejoin recovers a member that failed to start with the error why. It returns errReadAgain if the fault may
-// have been transient. It returns nil when the member can be opened, which is the case if
+// repairOrRejoin recovers a member that failed to start with the given error. It returns errReadAgain if the fault
+// may have been transient. It returns nil when the member can be opened, which is the case if
 //   - peers have repaired the disk,
 //   - the cluster has resumed from this disk (resume.go), or
 //   - the cluster has readmitted the member with a new WAL, and the old data has been moved aside.
@@ -128,9 +128,9 @@ func (r *rejoin) prepare() error {
 // empty reports whether the member is rejoining because its data directory is empty.
 func (r *rejoin) empty() bool { return errors.Is(r.why, errBootstrapped) }
 
-// listen starts or restarts answering peers at this member's peer URLs. It serves the readable part of the disk, and
-// request, this member's pending request to rejoin. By serving the request at those URLs, this process proves that it
-// is the member, and not a copy that runs elsewhere.
+// listen starts or restarts answering peers at this member's peer URLs. It serves the readable part of the disk and
+// the given request to rejoin. By serving the request at those URLs, this process proves that it is the member, and
+// not a copy that runs elsewhere.
 func (r *rejoin) listen(request Readmission) error {
 	w := Waiting{Readmission: request, Response: Response{Err: ErrNoQuorum}}
 	if !r.empty() {
@@ -300,9 +300,9 @@ func (r *rejoin) prepareRequest(u string) error {
 	return nil
 }
 
-// checkHistory returns an error if peer, the history of the peer at URL u, differs from this disk's history. The
-// summary of this disk (r.log.history) may stop at a damaged entry, so the committed entries after the damage are
-// compared separately.
+// checkHistory returns an error if the history of the peer at URL u differs from this disk's history. The summary of
+// this disk (r.log.history) may stop at a damaged entry, so the committed entries after the damage are compared
+// separately.
 func (r *rejoin) checkHistory(u string, peer *History) error {
 	relation := Relate(r.log.history, peer)
 	if relation == Same && peer != nil && r.log.intact != nil && len(r.log.intact.Faults) > 0 {

@@ -18,8 +18,8 @@ type repair struct {
 	*starter
 	disk *damagedLog
 	mend *wal.Mend
-	// own reads the WAL as it was before the repair. The repair can't use disk.intact, because that reader
-	// serves the peers' requests concurrently.
+	// own is the repair's private reader for the WAL as it was before the repair. The other reader, disk.intact,
+	// can't be shared because it serves the peers' requests concurrently.
 	own *wal.Salvage
 
 	// base is the last entry of a snapshot that was fetched from a peer but ends before the start of the WAL, or
@@ -51,8 +51,8 @@ func (r *repair) Close() error {
 }
 
 // fetch makes one attempt to repair the disk with entries and snapshots from the peers. If the peers can't supply
-// everything, repaired is false and missing explains why; the caller may try again. err is set if the repair must be
-// aborted.
+// everything, the second result says what is missing, and the caller may try again. If err is not nil, the repair
+// must be aborted.
 func (r *repair) fetch() (repaired bool, missing, err error) {
 	sources, failures := r.sources()
 	r.asked = sources

@@ -27,9 +27,9 @@ func (r *repair) hasState() bool {
 	return r.mend.Start().Index == 0 || slices.ContainsFunc(r.disk.snapshots, usable)
 }
 
-// useful reports whether a peer's snapshot that ends at the entry last is worth fetching. A snapshot is useful if it
+// useful reports whether a peer's snapshot that ends at the given entry is worth fetching. A snapshot is useful if it
 // would replace damaged WAL entries or raise the commit index. If this member has no usable snapshot, two more kinds
-// are useful: a snapshot from which the WAL continues, and one that ends closer to the start of the WAL than r.base.
+// are useful: a snapshot from which the WAL continues, and one that ends between r.base and the start of the WAL.
 func (r *repair) useful(last raft.EntryID) bool {
 	closer := r.base.Index < last.Index && last.Index < r.mend.Start().Index
 	return r.mend.Advances(last) || !r.hasState() && (r.mend.Continues(last) || closer)
@@ -101,8 +101,8 @@ func (r *repair) stream(sources []source, wanted wal.Wanted) iter.Seq[raft.Entry
 	}
 }
 
-// install moves the snapshot meta from incomingDir into this member's snapshot directory, after moving the damaged
-// snapshots out of the way. origin names the snapshot's source in the log message.
+// install moves the snapshot that meta describes from incomingDir into this member's snapshot directory. It first
+// moves the damaged snapshots out of the way. origin names the snapshot's source in the log message.
 func (r *repair) install(meta raft.SnapshotMeta, origin string) error {
 	if r.failed = r.confirmDamage(); r.failed != nil {
 		return r.failed

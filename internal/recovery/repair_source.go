@@ -61,8 +61,9 @@ func (r *repair) checkSource(url string, response Response) (source, error) {
 	return peer, nil
 }
 
-// conflicts reports whether it is unsafe to use data from a peer's log that contains the entry id, and that differs
-// from this member's log from the index fork on. fork is 0 if the logs don't differ. There are two unsafe cases:
+// conflicts reports whether it is unsafe to use a peer's data. id identifies an entry in the peer's log. fork is the
+// first index at which that log differs from this member's, or 0 if no difference is known. The data is unsafe in two
+// cases:
 //   - This member has committed its own entry at fork.
 //   - id is at or after fork, and this member's log has an entry with the same index and term. That term then had two
 //     leaders, and Raft's log matching would not detect the difference.

@@ -108,10 +108,9 @@ func CompleteReplacement(fs disk.FS, dirs ...string) error {
 	return dropNote(fs, note)
 }
 
-// updateReadmission updates readmissionFile, which records a pending rejoin, after the data has been replaced. If
-// there is no new data, it writes the file, so that the member waits to rejoin its cluster. Otherwise it removes the
-// file. If the file remained, the next start could move the new data aside to complete a rejoin that began with the
-// old data.
+// updateReadmission updates readmissionFile, which records a pending rejoin, after the data has been replaced.
+// Without new data, it writes the file, so that the member waits to rejoin its cluster. With new data, it removes the
+// file, so that the next start doesn't move the new data aside to complete a rejoin that began with the old data.
 func (r replacement) updateReadmission(fs disk.FS, dir string) error {
 	if r.Empty {
 		return SaveNote(fs, path.Join(dir, readmissionFile), readmission{Peers: r.Peers})

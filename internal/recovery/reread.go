@@ -27,8 +27,8 @@ const (
 	// reopenedMax limits how often replica.Open is retried immediately because a second read found no damage. The
 	// limit is needed because Open may keep failing for a reason that the second read doesn't detect.
 	reopenedMax = 2
-	// rereadPauseMax caps the growing pause between a waiting member's inspections of its disk. The pause is longer
-	// only if an inspection itself is slow (see rereadFactor).
+	// rereadPauseMax caps the exponential backoff between a waiting member's inspections of its disk. After a slow
+	// inspection, the member may wait longer than the backoff (see rereadFactor).
 	rereadPauseMax = 16 * time.Second
 	// rereadFactor is the minimum ratio of the interval between inspections to the duration of an inspection.
 	// It keeps a member with a large disk from reading continuously.
@@ -62,8 +62,8 @@ func (f findings) wrapReadError(err error) error {
 	return fmt.Errorf("%w (%w)\n%w", ErrReadFailed, f.readErr, err)
 }
 
-// readAgain inspects the disk once more and returns the result. why is the error that keeps the member from starting.
-// readAgain opens its own files, so it disturbs neither a repair in progress nor the peers' requests.
+// readAgain inspects the disk once more, given the error that keeps the member from starting. It opens its own files,
+// so it disturbs neither a repair in progress nor the peers' requests.
 func (s *starter) readAgain(why error) findings {
 	l := &damagedLog{why: why}
 	if err := errors.Join(s.inspect(l.watch(s.fs), l), l.close()); err != nil {
@@ -72,8 +72,8 @@ func (s *starter) readAgain(why error) findings {
 	return l.findings
 }
 
-// shouldReopen reports whether to try opening the member again immediately, because found, the result of a second
-// inspection, no longer shows the fault. It counts each such attempt, and allows at most reopenedMax.
+// shouldReopen reports whether to try opening the member again immediately, because a second inspection no longer
+// found the fault. It counts each such attempt, and allows at most reopenedMax.
 func (s *starter) shouldReopen(found findings) bool {
 	if !found.mayOpen || s.reopened >= reopenedMax {
 		return false
@@ -83,9 +83,8 @@ func (s *starter) shouldReopen(found findings) bool {
 	return true
 }
 
-// recheckWithoutPeers is called if a member that has no peers fails to start with the error why. No peer can repair
-// the disk, so it only inspects the disk once more. It returns errReadAgain if the fault is gone, and otherwise the
-// error with which the member exits.
+// recheckWithoutPeers handles the start error of a member that has no peers to repair its disk. It inspects the disk
+// once more. It returns errReadAgain if the fault is gone, and otherwise the error with which the member exits.
 func (s *starter) recheckWithoutPeers(why error) error {
 	found := s.readAgain(why)
 	if s.shouldReopen(found) {

@@ -78,9 +78,8 @@ func compareLastEntries(a, b raft.EntryID) int {
 	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
 }
 
-// waitingAt returns the History of the member m if survey, the peers' responses, shows that m is waiting at its
-// configured address for the cluster to resume. The History then includes m's Standing. Otherwise waitingAt returns
-// nil.
+// waitingAt returns m's History, including its Standing, if the peers' responses show that m is waiting at its
+// configured address for the cluster to resume. It returns nil if they don't.
 func (r *rejoin) waitingAt(m raft.Member, survey []Response) *History {
 	if m.ID == r.cfg.Member {
 		return r.log.summary()
@@ -94,9 +93,9 @@ func (r *rejoin) waitingAt(m raft.Member, survey []Response) *History {
 	return nil
 }
 
-// tryResume restarts the cluster from this member's disk, after the members' disks were replaced by older copies. It
-// does so only if survey, the peers' responses, shows that all voters are waiting and that this disk is the most
-// advanced. Otherwise it stores the reason in r.obstacle. After a success, this member's listener and files are
+// tryResume restarts the cluster from this member's disk, after the members' disks were replaced by older copies. The
+// peers' responses must show that all voters are waiting and that this disk is the most advanced. If the cluster
+// can't resume yet, tryResume stores the reason in r.obstacle. After a success, this member's listener and files are
 // closed.
 func (r *rejoin) tryResume(survey []Response) (resumed bool, err error) {
 	rec, st := r.log.recovered, r.log.status
@@ -130,9 +129,9 @@ func (r *rejoin) tryResume(survey []Response) (resumed bool, err error) {
 	return true, r.retryWhileDiskFull(func() error { return r.resume(rec, st.Config.Config, disks) })
 }
 
-// resumePause is how long the members wait, once all voters are present, before the cluster resumes from older copies
-// of its disks. The pause lets any member that is still running with newer data dial the waiting members, and lets
-// those members publish the commit position that they learn from it.
+// resumePause is how long the member with the chosen disk waits before it resumes the cluster. A member that the
+// disks don't list may still be running with newer data. The pause gives it time to dial the waiting members, which
+// then publish its commit position (see publishCommitted).
 const resumePause = 3 * time.Second
 
 // recordCallers records the addresses and commit positions of the running members that have tried to connect to this
@@ -235,7 +234,7 @@ func (r *rejoin) confirmAddress() (bool, error) {
 }
 
 // resume restarts the cluster from this member's disk. It appends a configuration that makes this member the only
-// voter, in a term higher than any term in disks, the voters' histories.
+// voter, in a term higher than any term on the voters' disks.
 //
 // The superblock may record that this disk is an older copy. That record is cleared only after the new entry is
 // durable, so after a crash between the two writes, the next start repeats the choice of a disk.

@@ -16,7 +16,6 @@ import (
 // form no quorum. The cluster must then resume from the most advanced disk (resume.go). Every voter must take part in
 // that choice, including a voter whose own disk was not detected as reverted. Such a voter stops with this error and
 // waits. It doesn't record its own disk as reverted, and runs normally again as soon as a quorum is possible.
-
 var errPeersReverted = errors.New("so many voters have older copies of their disks that no quorum is left")
 
 // revertedPause is how long this member must be without a leader before it asks its peers whether their disks were
@@ -43,12 +42,12 @@ func (p *revertedPeers) remember(accepted []contact) {
 	}
 }
 
-// justStarted reports whether this member appears to have started together with the peers whose disks are older
-// copies, as happens when a whole cluster is restored from volume snapshots.
+// justStarted reports whether this member appears to have started together with the reverted peers, whose disks are
+// older copies. That happens when a whole cluster is restored from volume snapshots.
 //
-// A member that has not served clients yet has just started. A serving member may have too, because the first members
-// to start can serve until a later member detects an older copy. The result is false only if this member is serving
-// and has seen one of those peers restart, which shows that only part of the cluster was restored.
+// The result is false only if this member is serving and has seen a reverted peer restart, which shows that only part
+// of the cluster was restored. Serving alone proves nothing: after a full restore, the first members to start can
+// serve until a later member detects an older copy.
 func (m *Monitor) justStarted(self *Self) bool {
 	return !self.Serving || !slices.ContainsFunc(m.accepted, func(last contact) bool {
 		restarted := func(first contact) bool {
@@ -67,8 +66,8 @@ func (p *revertedPeers) note(self *Self, h *History) {
 	}
 }
 
-// leaveNoQuorum reports whether the voters in config are too few for a quorum without the members in reverted, whose
-// disks are older copies. It returns false if reverted is empty.
+// leaveNoQuorum reports whether config has too few voters for a quorum without the reverted members, whose disks are
+// older copies. It returns false if no member is reverted.
 func leaveNoQuorum(reverted []raft.NodeID, config *raft.Configuration) bool {
 	return len(reverted) > 0 && !config.Quorum(func(id raft.NodeID) bool { return !slices.Contains(reverted, id) })
 }

@@ -33,8 +33,8 @@ func RosterOf(cluster uint64, st raft.Status, members []state.Member) Roster {
 	return r
 }
 
-// relate returns how the history of the peer that sent r relates to own, the history of this member's disk. cluster
-// is this member's cluster ID; a peer with a different ID is Foreign.
+// relate compares the history of the peer that sent r with this member's history. The arguments describe this member.
+// A peer with a different cluster ID is Foreign.
 func (r *Roster) relate(cluster uint64, own *History) Relation {
 	if r.Cluster != cluster {
 		return Foreign
@@ -42,9 +42,9 @@ func (r *Roster) relate(cluster uint64, own *History) Relation {
 	return Relate(own, r.History)
 }
 
-// listsVoter reports whether r lists the member id as a voter, along with at least two other voters that have served
-// clients. The second condition keeps a single stale disk from overruling the member id: if a quorum confirmed r
-// without that member, at least two other disks agree on r.
+// listsVoter reports whether r lists the given member as a voter, along with at least two other voters that have
+// served clients. Any quorum that confirmed r without the member then spans at least two disks, so a single stale
+// disk can't overrule the member.
 func (r *Roster) listsVoter(id uint64) bool {
 	voters := slices.DeleteFunc(slices.Clone(r.Members), func(m ListedMember) bool { return m.IsLearner || m.ID != id && !started(m) })
 	return len(voters) > 2 && slices.ContainsFunc(voters, func(m ListedMember) bool { return m.ID == id })

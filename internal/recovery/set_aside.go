@@ -64,9 +64,9 @@ func (s *starter) beginRejoin(r readmission) error {
 	return nil
 }
 
-// avoidOverwrite changes r.Aside to a new directory number if the current directory for old data already holds a
-// complete WAL. In that case an earlier start moved the old data there, and was interrupted while it created the new
-// WAL. Moving that unreadable WAL to the same directory would overwrite the old files, which have the same names.
+// avoidOverwrite is called before an unreadable WAL is moved to the directory that r.Aside names. If that directory
+// already holds a complete WAL, avoidOverwrite picks a new number, because the two WALs' files have the same names.
+// This happens if an earlier start moved the old data there, and was interrupted while it created the new WAL.
 func (s *starter) avoidOverwrite(r *readmission) error {
 	moved, err := dataIn(s.fs, path.Join(s.cfg.LogDir, setAsideDir, strconv.Itoa(r.Aside)))
 	if err != nil || !slices.Contains(moved, "super") {

@@ -22,9 +22,9 @@ type Started struct {
 	// passed to Start.
 	Config  replica.Config
 	Monitor *Monitor
-	// HadData is true if the member continues an existing WAL. Rejoined is true if the cluster has readmitted the
-	// member with a new WAL. Forced is true if --force-new-cluster has made the member the only member of a new
-	// cluster history.
+	// HadData is true if the member continues an existing WAL.
+	// Rejoined is true if the cluster has readmitted the member with a new WAL.
+	// Forced is true if --force-new-cluster has made it the only member of a new cluster history.
 	HadData, Rejoined, Forced bool
 	// Joined is set if this member is new and has just joined a cluster, and lists that cluster's members. This
 	// member dials them until it receives a configuration from the leader, because they may be unable to dial it.

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/reason"
 )
 
-// retry calls try until it succeeds, or until the total time exceeds the timeout that timeoutFor returns for
-// the latest error. waiting is the message to log between attempts.
+// retry calls try() until it succeeds, and logs the given message between attempts. It gives up once the total time
+// exceeds timeoutFor(err), where err is the latest error.
 func (s *starter) retry(waiting string, try func() error, timeoutFor func(error) time.Duration) error {
 	for began := s.host.Now(); ; {
 		err := try()
@@ -40,9 +40,9 @@ func (s *starter) waitForOperator(c reason.Condition) error {
 	}
 }
 
-// retryWhileDiskFull calls step, and repeats the call for as long as step fails because the disk is full. It does so
-// only if this member is rejoining or has old data in setAsideDir, which an operator can delete to free space. In
-// every other case it returns step's result immediately.
+// retryWhileDiskFull calls step. If this member is rejoining or has old data in setAsideDir, it repeats the call
+// while step fails because the disk is full: an operator can free space by deleting the old data. Any other member
+// gets step's first result.
 func (s *starter) retryWhileDiskFull(step func() error) error {
 	for {
 		err := step()
@@ -64,7 +64,7 @@ type warning struct {
 	next, pause time.Duration
 }
 
-// warn logs message with the reason why, and rate-limits repeated calls with the same message. The first call logs at
+// warn logs a message and its reason, and rate-limits repeated calls with the same message. The first call logs at
 // once, the next logs only after a minute, and the interval then doubles up to an hour.
 func (s *starter) warn(message, why string) {
 	i := slices.IndexFunc(s.warnings, func(w warning) bool { return w.message == message })

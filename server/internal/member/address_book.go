@@ -106,9 +106,8 @@ func (d *driver) setAddressBook(members []raft.Member) {
 	}
 }
 
-// lastProcess identifies the run of peer id (its disk, start count and nonce) that this member last accepted
-// before this member's own start. The information comes from the records about peers in this member's WAL
-// (raft.PeerMark). The result is zero if no run of the peer is recorded.
+// lastProcess returns the given peer's latest process (its disk, start count and nonce), as this member's WAL
+// recorded it before this member started (raft.PeerMark). The result is zero if the WAL records no such process.
 func (d *driver) lastProcess(id raft.NodeID) transport.Process {
 	for _, p := range d.replica.Recovered().Peers {
 		if p.ID == id && p.Nonce != 0 {

@@ -47,7 +47,7 @@ func (m *Member) boundBackup(db database, stateBytes int64) *spillingBackup {
 }
 
 // spillWALReserve is the disk space that must stay free for the WAL when a slow backup is written to a temporary
-// file. Backup reserves space for one snapshot in addition, because the WAL can't be truncated without a snapshot.
+// file. boundBackup also reserves space for one snapshot, because the WAL can't be truncated without a snapshot.
 const spillWALReserve = 256 << 20
 
 func (m *Member) reportSpill(bytes int64, err error) {

@@ -41,7 +41,7 @@ type spillOptions struct {
 	dir         string
 	retainedMax int64
 	inUse       *atomic.Bool                 // allows one temporary file per member, to bound disk usage
-	spilled     func(bytes int64, err error) // bytes were written to the file
+	spilled     func(bytes int64, err error) // called after an attempt to write the file, with the bytes written
 	freeBytes   func(dir string) (free int64, known bool)
 	reserve     int64 // the disk space that the file leaves for the WAL and snapshots
 }

@@ -11,12 +11,14 @@ import (
 
 const tickInterval = settings.TickMS * time.Millisecond
 
-// coreIdleTicksMax limits the sleep of the core actor, because its turns also run the recovery monitor.
+// coreIdleTicksMax limits how many ticks the idle core (Raft) actor sleeps through. The recovery monitor runs only
+// when the core does, and must run every recovery.TickEvery.
 const coreIdleTicksMax = int(recovery.TickEvery/tickInterval) - 1
 
-// actorClock delivers ticks to one actor. Ticks are not queued: each turn begins with the ticks that have passed since
-// the previous turn. A timer causes a turn at the next tick, or, if the actor is idle, at the next tick that has work
-// (replica.Replica.IdleTicks). Waking up at every tick would be most of the CPU time of an idle member.
+// actorClock delivers ticks to one actor. Ticks are not queued: each turn (one batch of the actor's events) begins
+// with the ticks that have passed since the previous turn. A timer starts a turn at the next tick. An idle actor
+// sleeps until the next tick that has work instead (replica.Replica.IdleTicks), because waking at every tick would
+// dominate an idle member's CPU time.
 //
 // The fields are guarded by the actor's turn lock.
 type actorClock struct {
@@ -42,8 +44,9 @@ func (d *driver) untilTick(tick int) time.Duration {
 	return time.Until(d.began.Add(time.Duration(tick) * tickInterval))
 }
 
-// deliverTicks passes actor id the ticks that have passed since its last turn. The ticks through which the actor was
-// meant to sleep are delivered singly. The remaining ticks form one event, from which the actor can detect a stall.
+// deliverTicks gives the actor the ticks that have passed since it last ran. An actor detects a stall from an event
+// that carries many ticks. A planned sleep is not a stall, so its ticks are delivered one by one, and only the
+// remaining ticks are combined into one event.
 func (d *driver) deliverTicks(id replica.ActorID, passed int, out *replica.Output) {
 	c, actor := &d.turns[id].clock, d.replica.Actor(id)
 	var oneTick replica.Event = replica.TickEvent{To: id, Ticks: 1}
@@ -59,11 +62,11 @@ func (d *driver) deliverTicks(id replica.ActorID, passed int, out *replica.Outpu
 	}
 }
 
-// scheduleTick sets the timer of actor id at the end of a turn. ticked is true if the turn included a tick, and active
-// is true if the turn had other input than heartbeats.
+// scheduleTick sets the actor's timer at the end of a turn (one batch of events). ticked is true if the turn included
+// a tick. active is true if the turn included a request, or an event other than a heartbeat.
 //
-// An active turn is always followed by a turn at the next tick, which publishes the actor's state. Only a turn with a
-// tick postpones the timer, so a busy actor sets its timer once per tick.
+// After an active turn the actor must run at the next tick, because some of its state is published only on ticks.
+// Only a turn with a tick postpones the timer, so a busy actor sets its timer once per tick.
 func (d *driver) scheduleTick(id replica.ActorID, ticked, active bool) {
 	c := &d.turns[id].clock
 	due := c.reported + 1

@@ -67,9 +67,8 @@ func optionalID(id uint64) string {
 	return settings.Hex(id)
 }
 
-// newCondition formats a condition, a problem that the member's health report lists, and returns it as a list of
-// one. Released tools match fragments of the conditions' texts, so those fragments must not change (see
-// internal/test/compat).
+// newCondition returns a list that holds one condition (a problem in the member's health report). Released tools
+// match fragments of the conditions' texts, so those fragments must not change (see internal/test/compat).
 func newCondition(code reason.Code, format string, args ...any) []reason.Condition {
 	return []reason.Condition{{Code: code, Text: fmt.Sprintf(format, args...)}}
 }
@@ -109,7 +108,7 @@ func (d *driver) snapshotFailed(index raft.Index, err error) {
 }
 
 // raftConditions returns the health report's entry for what this member still needs from its peers: a leader, the
-// entries to catch up, or a lineage, the ID of the cluster's history. It returns nil if nothing is missing.
+// entries to catch up, or an ID for the cluster's history (lineage). It returns nil if nothing is missing.
 func (m *Member) raftConditions(st *api.Status) []reason.Condition {
 	switch {
 	case !st.HasLeader:

@@ -36,8 +36,8 @@ func (m *Member) linkConfig(c tcp.Config) tcp.Config {
 }
 
 // ServePeers takes ownership of the listeners for peer connections. They accept connections only after Start has
-// given the transport the list of peers. The order matters: the transport checks only listed peers for running on
-// a copy of a member's disk, so an earlier connection would escape that check.
+// given the transport the list of peers. The transport verifies that each listed peer isn't running on a copy of a
+// member's disk, and a connection accepted before the list is set would escape that check.
 func (m *Member) ServePeers(listeners []net.Listener) { m.driver.listeners = listeners }
 
 // DialIndirect opens a connection to the peer at peerURL, if that peer is connected to this member but can't be

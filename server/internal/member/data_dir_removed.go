@@ -59,10 +59,10 @@ func (m *Member) watchDataDir() {
 	log.stopped = true
 }
 
-// survivesFailure reports whether the process should keep running although the given actor has had a fatal error.
-// It should if the data directory was removed, because memory may then hold the last copy of the data, unless the
-// failed actor is the one that holds that data. The check is needed because a busy member may fail on the missing
-// files before watchDataDir notices them.
+// survivesFailure reports whether the process should keep running after a fatal error in the given actor. If the data
+// directory was removed, the apply actor's memory may hold the last copy of the data, so the process survives a
+// failure of either other actor. The files are checked here because a busy member may fail on the missing files
+// before watchDataDir notices the loss.
 func (d *driver) survivesFailure(failed replica.ActorID) bool {
 	return failed != replica.ToApply && d.guard.check() != nil
 }

@@ -112,8 +112,8 @@ func (m *Member) Renew(lease int64, ready func(ttl int64, err error)) bool {
 	m.driver.submit(&replica.Request{Kind: replica.KeepAlive, Lease: lease, Done: func(r replica.Reply) {
 		m.publishReply(r)
 		if r.Err == nil && r.TTL > 0 && r.GrantedTTL == 0 {
-			// The lease has a recorded remaining TTL, which finishRenewal must clear through the log. That blocks,
-			// which this callback must not do.
+			// The lease has a checkpoint of its remaining TTL, which finishRenewal must clear with a Raft proposal.
+			// This callback must not block, so wait for the proposal on another goroutine.
 			go func() {
 				ready(m.finishRenewal(context.Background(), lease, r))
 				m.driver.notifyResponses()

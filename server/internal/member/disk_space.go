@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// diskSpaceInterval is how often a member measures the space that its disk has for it.
+// diskSpaceInterval is how often a member measures the disk space that it can use.
 const diskSpaceInterval = 5 * time.Second
 
 // watchDiskSpace calls reportDiskSpace periodically, until the member halts.
@@ -34,11 +34,12 @@ func (m *Member) reportDiskSpace() {
 	}
 }
 
-// diskSpace returns the free space of the WAL's file system plus the size of the member's WAL and snapshots, or 0 if
-// the free space is unknown. Other files, such as set-aside data, count as another program's.
+// diskSpace returns the bytes that the member's WAL and snapshots can occupy: their current size plus the free space
+// of the WAL's file system. It returns 0 if the free space is unknown. Space taken by other files, including old data
+// that a recovery has set aside, is not available to the member.
 //
-// If the snapshots are on another file system, the sum still serves its purpose: the replica subtracts the space for
-// snapshots, and only the WAL's size depends on the remainder.
+// The sum is usable even if the snapshots are on another file system. The replica subtracts the space for snapshots
+// from it, and uses the remainder only to size the WAL.
 func diskSpace(dataDir, logDir string, freeBytes func(string) (int64, bool)) int64 {
 	free, known := freeBytes(logDir)
 	if !known {

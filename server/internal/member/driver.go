@@ -198,8 +198,8 @@ func (d *driver) stepWAL(ev replica.Event, out *replica.Output) {
 	d.metrics.Written(after.Batches-before.Batches, after.Syncs-before.Syncs, took)
 }
 
-// timeApply records in the metrics how long the apply actor has worked since began, and logs a warning if that was
-// slow. It does nothing if no entries were applied since the last call.
+// timeApply records in the metrics how long the apply actor has worked since the given time, and logs a warning if
+// the work was slow. It does nothing if no entries were applied since the last call.
 func (d *driver) timeApply(began time.Time) {
 	index := d.replica.Apply.State().AppliedIndex()
 	if index == d.appliedIndex {

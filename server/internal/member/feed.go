@@ -14,11 +14,12 @@ import (
 )
 
 const (
-	// feedBytes is the size of the entries at which a response is full, and the size of a part of a base snapshot.
+	// feedBytes limits both payloads of a response. The member stops adding entries once their total size reaches
+	// feedBytes, and sends a base snapshot in parts of that size.
 	feedBytes = 1 << 20
 	// feedReadEntries bounds one read of the WAL, because the log actor doesn't write during a read.
 	feedReadEntries = 128
-	// feedRetry is the pause while an applied entry has not reached this member's WAL.
+	// feedRetry is how often awaitLogged checks whether an applied entry has reached this member's WAL.
 	feedRetry = 2 * time.Millisecond
 )
 
@@ -30,7 +31,8 @@ type feedMember interface {
 	openBase(context.Context, *state.Exporter) (io.ReadCloser, error)
 }
 
-// feedSource serves one follower of a continuous backup.
+// feedSource serves one client of a continuous backup (`holdfast backup --follow`). It sends committed entries and,
+// on request, a base snapshot: a full copy of the state, to which later entries apply.
 type feedSource struct {
 	member  feedMember
 	timeout time.Duration
@@ -51,7 +53,7 @@ type appliedState struct {
 	export *state.Exporter // nil unless requested
 }
 
-// stampAt returns the stamp of the leader that wrote the entry at index, or 0 if the stamp is unknown.
+// stampAt returns the random ID ([raft.Stamp]) of the leader that wrote the entry at index, or 0 if it is unknown.
 func (a *appliedState) stampAt(index uint64) uint64 {
 	if stamps := a.stamps.UpTo(raft.Index(index)); len(stamps) > 0 {
 		return stamps[len(stamps)-1].Value
@@ -146,8 +148,9 @@ func (f *feedSource) advance(ctx context.Context, q feed.Request) (r feed.Respon
 	return r, err
 }
 
-// read returns consecutive committed entries from first up to at most last. The WAL may still hold a deposed leader's
-// entries at those indexes, so read returns nothing unless the WAL contains the applied entry (Log Matching, Raft §5.3).
+// read returns a prefix of the committed entries in the range [first, last]. The WAL may still hold a deposed
+// leader's entries at those indexes, so read returns nothing unless the WAL contains the last applied entry. That
+// entry proves that all earlier ones are committed (Log Matching, Raft §5.3).
 func (f *feedSource) read(ctx context.Context, first, last uint64, applied *appliedState) ([]raft.Entry, error) {
 	entries, err := f.member.Copies(ctx, wal.Wanted{First: raft.Index(first), Last: raft.Index(last),
 		End: raft.EntryID{Term: raft.Term(applied.Term), Index: raft.Index(applied.Index)}})
@@ -159,8 +162,9 @@ func (f *feedSource) read(ctx context.Context, first, last uint64, applied *appl
 	return entries, err
 }
 
-// awaitLogged waits until the applied entry is in the WAL, and returns the entry's CRC, or 0 if a snapshot has replaced
-// the entry. The other members can commit an entry before this member has written it.
+// awaitLogged waits until the last applied entry is in the WAL. The wait is needed because the other members can
+// commit an entry before this member has written it. The result is the entry's CRC, or 0 if a snapshot has replaced
+// the entry.
 func (f *feedSource) awaitLogged(ctx context.Context, applied *appliedState) (crc uint32, err error) {
 	if applied.Index == f.sent.Index {
 		return f.sent.CRC, nil
@@ -177,8 +181,9 @@ func (f *feedSource) awaitLogged(ctx context.Context, applied *appliedState) (cr
 	return 0, ctx.Err()
 }
 
-// compare returns Continues if p is provably in this member's history, and otherwise Foreign. A stamp detects a fork
-// even after log compaction. The entry's CRC and the state hash also detect a leader that was reverted with its memory.
+// compare returns Continues if p is provably in this member's history, and otherwise Foreign. Comparing stamps (the
+// leaders' random IDs) detects a fork even after log compaction. But a leader whose memory was rolled back with its
+// disk, as by a VM snapshot, keeps its stamp. The entry's CRC or the state hash detects such a fork.
 func (f *feedSource) compare(ctx context.Context, p feed.Position, applied *appliedState) (feed.Relation, error) {
 	stamp := applied.stampAt(p.Index)
 	stamped := stamp != 0 && p.Stamp != 0
@@ -205,7 +210,8 @@ func (f *feedSource) compare(ctx context.Context, p feed.Position, applied *appl
 	return feed.Foreign, nil
 }
 
-// readEntries adds the entries after p to r. If they don't reach the applied entry, it corrects r's status.
+// readEntries adds the entries after p to r. On entry, r describes a response that reaches the last applied entry. If
+// the entries stop earlier, readEntries moves r.End back and clears r.Current or, if it read none, reports a Gap.
 func (f *feedSource) readEntries(ctx context.Context, p feed.Position, applied *appliedState, r *feed.Response) error {
 	last, bytes := p.Index, 0
 	for last < applied.Index && bytes < feedBytes && len(r.Entries)+feedReadEntries <= feed.EntriesMax {

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// baseSnapshot encodes an export of the state while a follower reads it. It implements database.
+// baseSnapshot is the full copy of the state from which a continuous backup starts. It is encoded as the client reads
+// it, and implements the [database] interface.
 type baseSnapshot struct {
 	export  *state.Exporter
 	size    int64
@@ -17,7 +18,8 @@ type baseSnapshot struct {
 	record  []byte
 }
 
-// openBase returns a reader for the base snapshot of a continuous backup, with the memory bound of any other backup.
+// openBase returns a reader for the base snapshot of a continuous backup. As for any backup, boundBackup limits the
+// memory that a slow client can keep in use.
 func (m *Member) openBase(ctx context.Context, export *state.Exporter) (io.ReadCloser, error) {
 	select {
 	case m.backups <- struct{}{}:
@@ -26,7 +28,8 @@ func (m *Member) openBase(ctx context.Context, export *state.Exporter) (io.ReadC
 		return nil, ctx.Err()
 	}
 	b := &baseSnapshot{export: export, size: export.View().Bytes()}
-	// The export holds a view of the whole state, which Retained doesn't count, until it reaches the keys.
+	// Encode everything before the keys now. Until the export reaches the keys, it pins a view of the whole state.
+	// Retained doesn't count that view, so the memory limit would not apply to it.
 	export.Stream()
 	for export.View() != nil && b.encodeRecord() {
 	}

@@ -17,9 +17,9 @@ import (
 // fileGuard is a disk.FS that detects when another process removes or replaces files that the member needs for
 // its next start. Writes to an unlinked file succeed, so no I/O error reveals such a loss.
 //
-// The guard tracks every file that the member opens, and follows the member's own renames and removals. After a
-// loss, the guard refuses to open, create, rename or remove files, because the directory may now hold another
-// member's data. The zero fileGuard tracks nothing and never reports a loss.
+// The guard tracks the files that the member opens in its data, WAL and snapshot directories, and follows the
+// member's own renames and removals. After a loss, the guard refuses to open, create, rename or remove files, because
+// the directory may now hold another member's data. The zero fileGuard tracks nothing and never reports a loss.
 type fileGuard struct {
 	disk.FS
 	dirs           []string

@@ -13,10 +13,11 @@ import (
 const snapshotGraceMax = 5 * time.Second
 
 // runJob runs a background job step by step, and posts the result to the actor that owns the job. The log actor's
-// jobs are short, and run to completion even if the member halts. Every other job writes a snapshot, and pauses
-// between steps to give way to client requests. A snapshot shortens the next start, so it is not abandoned as soon
-// as the member halts: the job may continue for as long as it had already run, up to snapshotGraceMax, which lets
-// a half-written snapshot finish.
+// jobs are short, and run to completion even if the member halts.
+//
+// Every other job writes a snapshot, and pauses between steps to give way to client requests. After the member halts,
+// such a job may continue for as long as it had already run, up to snapshotGraceMax. This lets a half-written
+// snapshot finish, which shortens the next start.
 func (d *driver) runJob(job replica.Job) {
 	if job.Owner != replica.ToLog {
 		runtime.LockOSThread() // CPU time is measured per thread

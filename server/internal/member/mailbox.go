@@ -72,8 +72,8 @@ func (m *mailbox) schedule() bool {
 	return !before
 }
 
-// addLazy adds an event that isn't urgent, without waking the actor. The actor processes the event the next time
-// it runs, at the next clock tick at the latest. Only an actor that sleeps through ticks is woken.
+// addLazy adds an event that can wait until the actor next runs, at the next clock tick at the latest. It wakes the
+// actor only if the actor is sleeping through ticks.
 func (m *mailbox) addLazy(ev replica.Event) {
 	m.mu.Lock()
 	m.events = append(m.events, ev)
@@ -84,8 +84,8 @@ func (m *mailbox) addLazy(ev replica.Event) {
 	}
 }
 
-// sleep reports whether the actor may sleep through ticks, which requires that no event is queued. The sleep lasts
-// until take next returns an event or a request.
+// sleep marks the actor as sleeping through ticks if no event is queued, and reports whether it did. The mark makes
+// addLazy wake the actor, and lasts until the take method next returns an event or a request.
 func (m *mailbox) sleep() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -29,8 +29,8 @@ type monitor struct {
 	ask     chan string                     // peer URLs that AskPeers should query
 }
 
-// asksMax bounds the requests with which AskPeers asks peers to describe their cluster: at most asksMax run at
-// once, and at most asksMax are queued. Further requests are dropped, and the recovery monitor repeats them later.
+// asksMax bounds the requests that AskPeers sends: at most asksMax run at once, and at most asksMax are queued.
+// Further requests are dropped, and the recovery monitor repeats them later.
 const asksMax = 16
 
 // withMonitor locks the recovery monitor, and calls f with the monitor and a description of this member's current
@@ -70,7 +70,7 @@ func (m *Member) dialled(peer raft.NodeID, refusal *transport.Refusal) {
 // actions that Tick returns: posting events, reconnecting peers, querying peers or failing this member. The caller
 // must be running the core actor, which owns the Raft state.
 func (m *Member) tickMonitor(now time.Time) {
-	if now.Sub(m.monitor.ticked) < recovery.TickEvery-tickInterval/2 { // an idle core wakes up just once in that time
+	if now.Sub(m.monitor.ticked) < recovery.TickEvery-tickInterval/2 { // allow for jitter: an idle core wakes rarely
 		return
 	}
 	m.monitor.ticked = now
@@ -108,7 +108,7 @@ func (m *Member) peerMark(id raft.NodeID) raft.PeerMark {
 }
 
 // AskPeers queries peers on behalf of the recovery monitor, until this member stops. For each peer URL that the
-// monitor requests, AskPeers calls members to fetch that peer's description of its cluster (a recovery.Roster),
+// monitor requests, AskPeers uses the callback to fetch that peer's description of its cluster (a recovery.Roster),
 // and passes the result to the monitor.
 func (m *Member) AskPeers(members func(context.Context, string) (recovery.Roster, error)) {
 	ctx, cancel := context.WithCancel(context.Background())

@@ -46,7 +46,7 @@ func (o *stateOrigin) open(fs disk.FS, dir string) error {
 	return err
 }
 
-// markCopied durably records that this member's state up to index last comes from a peer's snapshot. It must be
+// markCopied durably records that this member's state up to the given index comes from a peer's snapshot. It must be
 // called before that snapshot is installed.
 func (o *stateOrigin) markCopied(last raft.Index) error {
 	if err := replica.MarkCopied(o.fs, o.dir, last); err != nil {
@@ -56,9 +56,9 @@ func (o *stateOrigin) markCopied(last raft.Index) error {
 	return nil
 }
 
-// confirm is called when a majority of the members had the same state hash as this member at index at. If the
-// state was copied from a peer's snapshot at or before that index, the copy is now verified, so confirm deletes
-// the record that marks it as a copy.
+// confirm is called when a majority of the members had the same state hash as this member at the given index. That
+// verifies a state that was copied from a peer's snapshot at or before the index, so confirm deletes the record that
+// marks the state as a copy.
 func (o *stateOrigin) confirm(at raft.Index) error {
 	copied := o.copied.Load()
 	if copied == 0 || copied > uint64(at) {
@@ -71,10 +71,10 @@ func (o *stateOrigin) confirm(at raft.Index) error {
 	return err
 }
 
-// StateCompared acts on the outcome of comparing this member's state hash at entry at with the peers' hashes. If a
-// majority agrees with this member, StateCompared records that. If a majority has a different hash, this member
-// exits, and receives the majority's state after its next start. If no hash has a majority, no member is stopped:
-// writes continue, and an operator must investigate.
+// StateCompared acts on the outcome of comparing the members' state hashes at the given entry.
+//   - If a majority agrees with this member, the agreement is recorded.
+//   - If a majority has a different hash, this member exits, and receives the majority's state after its next start.
+//   - If no hash has a majority, no member is stopped: writes continue, and an operator must investigate.
 func (m *Member) StateCompared(outcome replica.Comparison, at raft.EntryID) {
 	m.published.stateDiffers.Store(outcome == replica.StatesDiffer)
 	switch outcome {

@@ -27,9 +27,9 @@ type actorSet uint8
 
 func (s actorSet) has(id replica.ActorID) bool { return s&(1<<id) != 0 }
 
-// deliver queues the events that the actor from has emitted, each in the mailbox of the actor to which it is
-// addressed. It wakes the recipients' goroutines, except for recipients that the caller can cheaply run itself,
-// which it returns. The caller must hold d.turns[from].mu, and after unlocking must pass the result to runOrWake.
+// deliver puts each event that an actor has emitted into the recipient's mailbox. It returns the recipients that the
+// caller can cheaply run itself, and wakes the others unless their events can wait. The caller must hold
+// d.turns[from].mu, and after unlocking must pass the result to runOrWake.
 func (d *driver) deliver(from replica.ActorID, events []replica.Event) (next actorSet) {
 	for _, ev := range events {
 		to := replica.ActorOf(ev)
