@@ -78,6 +78,8 @@ func (n *Node) mayCampaign() Reason {
 		return ReasonWrongIncarnation
 	case n.conflict != 0:
 		return ReasonBelowCommit
+	case n.peerReports.excluded():
+		return ReasonNotVoter
 	case n.awaitsReports():
 		return ReasonStarted
 	case n.peerReports.lacksCommitted(n.log.end()), n.peerReports.bootstrapHeld && n.log.last() == 0:

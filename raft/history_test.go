@@ -108,6 +108,29 @@ func TestVotesRespectPeersCommitIndex(t *testing.T) {
 	}
 }
 
+func TestExcludedMemberStaysOutOfElections(t *testing.T) {
+	ahead := Message{Incarnation: 102, LogEnd: EntryID{2, 20}}
+	for name, lift := range map[string]func(*Node){
+		"the peer's next report": func(n *Node) { n.Report(PeerReport{ID: 3}) },
+		"a leader": func(n *Node) {
+			n.Receive(Message{Type: Heartbeat, From: 2, To: 1, Incarnation: 102, Term: 2})
+			for range n.cfg.ElectionTicks {
+				n.Tick()
+			}
+		},
+	} {
+		n := witness(t, nil)
+		n.Report(PeerReport{ID: 3, Excludes: true})
+		n.Report(PeerReport{ID: 2})
+		if n.Campaign(); n.Role() != Follower || grants(n, ahead) {
+			t.Error("an excluded member campaigns or votes")
+		}
+		if lift(n); !grants(n, ahead) {
+			t.Errorf("%s doesn't end the exclusion", name)
+		}
+	}
+}
+
 func TestRejoinedCandidateGetsVote(t *testing.T) {
 	for last, want := range map[Index]bool{8: false, 9: false, 10: true} {
 		if got := grants(witness(t, nil), Message{Incarnation: 202, LogEnd: EntryID{2, last}}); got != want {

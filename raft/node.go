@@ -201,7 +201,7 @@ func (n *Node) setLeader(leader NodeID) {
 		n.event(EventLeaderLost, ReasonNone, n.leader, 0)
 	}
 	n.leader, n.slow = leader, slowVotes{}
-	n.peerReports.waitTicks = 0 // a member waits for its peers' reports only until it first has a leader
+	n.peerReports.leaderChanged()
 	n.succession = succession{}
 	n.failForwardedReads(ErrLeaderChanged)
 }

@@ -8,6 +8,10 @@ type PeerReport struct {
 	// Commit is the last entry that the peer knows to be committed. It is zero if the peer did not
 	// report one, or belongs to another cluster history.
 	Commit EntryID
+	// Excludes is true if the peer has committed a configuration that removes this member or replaces its disk. Such
+	// a peer refuses the connection without reporting Commit, so this member can't tell which candidates are up to
+	// date. This member neither votes nor campaigns until the peer's next report, or until the leader changes.
+	Excludes bool
 	// Resumed is true if the peer's log records a decision to continue the cluster from older copies of its
 	// disks, and this member's log does not. This member then discards its record of the peer's earlier
 	// durable state ([PeerMark]), which would make it reject the peer for having lost data.
@@ -76,6 +80,19 @@ func (w *peerReports) commitAdvanced(i Index) {
 // entry that a peer has reported as committed.
 func (w *peerReports) lacksCommitted(end EntryID) bool {
 	return end.Term < w.highestCommit.Term || end.Term == w.highestCommit.Term && end.Index < w.highestCommit.Index
+}
+
+// excluded reports whether a peer has committed a configuration without this member's disk (see PeerReport.Excludes).
+func (w *peerReports) excluded() bool {
+	return slices.ContainsFunc(w.list, func(r PeerReport) bool { return r.Excludes })
+}
+
+// leaderChanged lifts the restrictions that apply only until a starting member has a leader.
+func (w *peerReports) leaderChanged() {
+	w.waitTicks = 0
+	for i := range w.list {
+		w.list[i].Excludes = false
+	}
 }
 
 func (w *peerReports) find(id NodeID) (PeerReport, bool) {

@@ -20,6 +20,8 @@ func (n *Node) ignoresElections(m *Message) Reason {
 		return ReasonWrongIncarnation
 	case n.leaseHeld() && !m.Transfer:
 		return ReasonLeaseHeld
+	case n.peerReports.excluded():
+		return ReasonNotVoter
 	case n.awaitsReports():
 		return ReasonStarted
 	case n.peerReports.lacksCommitted(m.LogEnd):

@@ -62,9 +62,9 @@ func (m *Monitor) Dialled(self Self, peer raft.NodeID, why *transport.Refusal) r
 		return nil
 	}
 	r.list = append(r.list, refusal{peer, why})
+	m.noteExclusion(&self, peer, why.Code)
 	switch {
 	case why.Code == transport.RefusedRemoved:
-		m.noteRemoval(&self, peer)
 		return replica.PeerRefusedEvent{Peer: peer}
 	case why.Code == transport.RefusedCopy:
 		return replica.PeerRefusedEvent{Peer: peer, Other: why.Reason}
@@ -77,16 +77,17 @@ func (m *Monitor) Dialled(self Self, peer raft.NodeID, why *transport.Refusal) r
 	return nil
 }
 
-// noteRemoval is called when peer refuses a connection because it has committed this member's removal. If this member
-// is starting and its log lacks the removal, noteRemoval keeps it from voting, so that removed members with outdated
-// disks can't elect a leader among themselves.
-//
-// To block the vote, noteRemoval tells Raft that the peer has committed entries that this member lacks. A refusing
-// peer doesn't send its commit index, so the report uses a lower bound: the index after the end of the local log.
-func (m *Monitor) noteRemoval(self *Self, peer raft.NodeID) {
+// noteExclusion keeps a starting member out of elections if a refusal shows that peer has committed the member's
+// removal, or the replacement of its disk, while the member's own log lacks that change. Otherwise members on outdated
+// disks could elect a leader among themselves.
+func (m *Monitor) noteExclusion(self *Self, peer raft.NodeID, code transport.RefusalCode) {
 	st := &self.Raft
-	if _, listed := st.Config.Config.Find(st.ID); listed && !self.Serving && st.Lineage() != 0 {
-		report := raft.PeerReport{ID: peer, Commit: raft.EntryID{Term: st.Term, Index: st.Last + 1}, ReadsLineage: true}
+	own, listed := st.Config.Config.Find(st.ID)
+	removed := code == transport.RefusedRemoved && listed
+	// A member that is catching up on a new disk is also refused, by peers that still list its previous disk.
+	replaced := code == transport.RefusedIncarnation && own.Incarnation == st.Incarnation
+	if (removed || replaced) && !self.Serving && st.Lineage() != 0 {
+		report := raft.PeerReport{ID: peer, Excludes: true, ReadsLineage: true}
 		m.reports = append(m.reports, replica.PeerReportEvent{Report: report})
 	}
 }

@@ -21,7 +21,13 @@ var sequenceMutants = []mutant{
 	{id: "141a", name: "a reverted leader is elected although a reachable member knows of later commits", edits: []edit{noFloor, noLeaderMarks},
 		tests: sequenceTests, run: "TestNamed/^old-leader$"},
 	{id: "141b", name: "a voter ignores what a third member knows to be committed", edits: []edit{noFloor},
-		tests: sequenceTests, run: "TestNamed/^removed-and-reverted$"},
+		tests: sequenceTests, run: "TestNamed/^replaced-and-dialed$"},
+	{id: "141c", name: "a member votes although a peer has committed its removal", edits: []edit{
+		{"raft/vote.go", "case n.peerReports.excluded():", "case false:"},
+	}, tests: sequenceTests, run: "TestNamed/^removed-voter$"},
+	{id: "141d", name: "a member takes part in elections although a peer has committed the replacement of its disk", edits: []edit{
+		{"internal/recovery/refusals.go", "(removed || replaced)", "(removed || false && replaced)"},
+	}, tests: sequenceTests, run: "TestNamed/^replaced-and-refused$"},
 	{id: "142a", name: "a member appends entries of a conflicting history", edits: []edit{noRelation, noConflictHalt},
 		tests: sequenceTests, run: "TestNamed/^old-leader-long$"},
 	{id: "142b", name: "a snapshot of a conflicting history replaces committed entries", edits: []edit{noRelation, noConflictHalt},

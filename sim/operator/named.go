@@ -30,6 +30,12 @@ var named = []struct{ name, text string }{
 	{"removed-stranger", "late: unmount all; remove 2"},
 	// Two removed members return on copies from before their removal, and are a majority of those copies' voters.
 	{"removed-and-reverted", "grown tiny: remove 3; remove 2; revert 2,3; refuses 2,3; complete 1"},
+	// A removed member returns on an old copy, and a member on a replaced disk with a longer log asks for its vote.
+	{"removed-and-replaced", "fresh: unmount 2; remove 3; revert 3"},
+	{"removed-voter", "fresh no-relay: unmount 2; remove 3; stop 2; revert 3; stop 3; remount 2; block 1-2; start 2,3; refuses 2,3"},
+	// Two members return on disks that the cluster has replaced. The third member only refuses them, or only dials them.
+	{"replaced-and-refused", "fresh no-relay: wipe 2; wipe 3; stop 2,3; revert 2,3; block 1>2,1>3; start 2,3; refuses 2,3"},
+	{"replaced-and-dialed", "fresh no-relay: wipe 2; wipe 3; stop 2,3; revert 2,3; block 2>1,3>1; start 2,3; refuses 2,3"},
 	// Only one member is restored or forced, and the other disks are emptied.
 	{"restored-alone", "fresh: stop all; restore 2; wipe 1,3; start all; refuses all; restore 1,3; serves all"},
 	{"forced-alone", "fresh: stop all; force 2; stop 2; wipe 1,3; start 1,3 +100ms; start 2; serves 2; refuses 1,3"},
