@@ -91,7 +91,7 @@ func TestDataDirRemovedUnderLoad(t *testing.T) {
 	}
 	noError(t, os.Rename(c.configs[0].DataDir, c.configs[0].DataDir+".old"))
 	for began := time.Now(); put(time.Second) == nil; {
-		if time.Since(began) > 10*time.Second {
+		if time.Since(began) > poll.Limit {
 			t.Fatal("writes are still acknowledged")
 		}
 	}

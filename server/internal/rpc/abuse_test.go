@@ -23,7 +23,7 @@ import (
 // waitAtMost waits until a value is at most a bound.
 func waitAtMost(t *testing.T, what string, bound int, value func() int) {
 	t.Helper()
-	poll.Within(t, 20*time.Second, func() error {
+	poll.Within(t, poll.Limit, func() error {
 		if got := value(); got > bound {
 			return fmt.Errorf("%s: %d, want at most %d", what, got, bound)
 		}

@@ -8,6 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 	lin "github.com/holdfast-db/holdfast/linearizability"
 )
 
@@ -28,7 +29,7 @@ func TestRefusedIsNotAmbiguous(t *testing.T) {
 	defer c.Close()
 	put := lin.Request{Kind: lin.Put, Key: "k", Value: "v"}
 	for _, r := range []lin.Request{put, {Kind: lin.Txn, Then: []lin.Request{put}}} {
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
 		begin := time.Now()
 		got := send(ctx, c, r)
 		cancel()
