@@ -122,5 +122,5 @@ func printProtocolSummary(w io.Writer, r *sim.Result) {
 	fmt.Fprintf(w, "  simulated   %.1f s, %d events, %d messages\n", float64(r.Virtual)/1e6, r.Events, n["messages"])
 	fmt.Fprintf(w, "  faults      %d%s\n", n[sim.CountFaults], frequentFaults(n))
 	fmt.Fprintf(w, "  requests    %d writes acknowledged, %d reads served\n", n["writes acknowledged"], n["reads served"])
-	fmt.Fprintln(w, "--verbose adds the settings, all counters and the last events before a failure")
+	fmt.Fprintln(w, "--verbose prints the settings, all counters and the last events before a failure")
 }

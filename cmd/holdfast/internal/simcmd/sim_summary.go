@@ -31,13 +31,13 @@ func printSummary(w io.Writer, r *sim.Result) {
 	line("raft", "%s elected, %s", count(sim.CountLeaderChanges, "leader"), count(sim.CountConfigs, "configuration change"))
 	line("recovery", "%s, %s, %s installed", count("starts", "process start"), count(sim.CountTornTails, "torn log tail"), count(sim.CountInstalls, "snapshot"))
 	if r.Failure != nil {
-		fmt.Fprintln(w, "--verbose adds the settings, all counters and the last events")
+		fmt.Fprintln(w, "--verbose prints the settings, all counters and the last events")
 		return
 	}
 	if r.Fork == "" {
 		line("checked", "Raft's invariants, durability, linearizability and liveness")
 	}
-	fmt.Fprintln(w, "--verbose adds the settings and all counters")
+	fmt.Fprintln(w, "--verbose prints the settings and all counters")
 }
 
 // frequentFaults lists the kinds of faults that were injected most often, by their names for --faults.
