@@ -73,7 +73,8 @@ const (
 	// Same means that the logs aren't known to differ, so the members may connect. It doesn't prove a common past:
 	// one member may be new to the cluster, or run an older release that sends no History.
 	Same Relation = iota
-	// Foreign means that the logs belong to different lineages, or that nothing proves a common past.
+	// Foreign means that the logs belong to different lineages, that both members already belong to a cluster but
+	// nothing proves a common past, or that one member was restored from a backup (see restoredOver).
 	Foreign
 	// Conflict means that the logs have a common past, but have since committed different entries.
 	Conflict

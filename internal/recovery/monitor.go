@@ -73,8 +73,9 @@ const (
 	foreignPeerInterval = time.Second
 )
 
-// ErrWithdrawn stops a member whose data contradicts that of a quorum, or whose peers' disks were replaced by older
-// copies. After a restart the member keeps its data and reports the condition, but serves no clients.
+// ErrWithdrawn stops a member whose data contradicts that of a quorum. It also stops a member if so many peers' disks
+// were replaced by older copies that the remaining voters can't form a quorum. After a restart the member keeps its
+// data and reports the condition, but serves no clients.
 var ErrWithdrawn = errors.New("this member has stopped serving")
 
 func newMonitor(s *starter, forceIgnored bool) *Monitor {

@@ -127,7 +127,7 @@ func (s *scrubber) snapshots() (list []raft.EntryID) {
 	return append(list, s.newest)
 }
 
-// scrubbed reports any corruption in a file that has been read completely.
+// scrubbed reports the corruption, if any, that the finished scrub of a file has found.
 func (l *Log) scrubbed(file fileScrub, out *Output) {
 	switch file := file.(type) {
 	case *wal.Scrub:

@@ -106,8 +106,8 @@ func CompareStates(config *raft.Configuration, own MemberHashes, others []Member
 
 // isAuthoritative reports whether enough members have a particular state for it to be considered correct. A state
 // copied from a peer's snapshot is not independent evidence, so either a quorum must have the state without having
-// copied it, or all voters must have it. have(id, true) reports whether a member has the state, and have(id, false)
-// whether it has the state and didn't copy it.
+// copied it, or all voters must have it. have reports whether a member has the state; a copied state counts only if
+// copies is true.
 func isAuthoritative(config *raft.Configuration, have func(id raft.NodeID, copies bool) bool) bool {
 	own := config.Quorum(func(id raft.NodeID) bool { return have(id, false) })
 	return own || config.Quorum(func(id raft.NodeID) bool { return have(id, true) }) &&

@@ -66,7 +66,8 @@ func (d *driver) deliverTicks(id replica.ActorID, passed int, out *replica.Outpu
 // a tick. active is true if the turn included a request, or an event other than a heartbeat.
 //
 // After an active turn the actor must run at the next tick, because some of its state is published only on ticks.
-// Only a turn with a tick postpones the timer, so a busy actor sets its timer once per tick.
+// An idle actor may sleep for several ticks. Any turn may move the timer earlier, but only a turn with a tick may move
+// it later. Otherwise a mix of active and idle turns would reset the timer many times per tick.
 func (d *driver) scheduleTick(id replica.ActorID, ticked, active bool) {
 	c := &d.turns[id].clock
 	due := c.reported + 1
