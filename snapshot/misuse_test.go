@@ -70,3 +70,21 @@ func TestPanicsNameTheRule(t *testing.T) {
 		}()
 	}
 }
+
+func TestWriterAndReaderAgreeOnSectionLimit(t *testing.T) {
+	d := openDir(t, vfs.NewMem())
+	var list []row
+	for i := range sectionsMax + 1 {
+		list = append(list, row{fmt.Sprint(i), []byte("x")})
+	}
+	if _, err := load(d, mustWrite(t, d, testMeta(10, 2), list[:sectionsMax]).Last, nil); err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if got := fmt.Sprint(recover()); !strings.Contains(got, "at most 64 sections") {
+			t.Errorf("panic %q does not name the limit", got)
+		}
+	}()
+	_, err := load(d, mustWrite(t, d, testMeta(20, 2), list).Last, nil)
+	t.Errorf("wrote %d sections; load: %v", len(list), err)
+}

@@ -18,7 +18,7 @@ type Source interface {
 	// Next may build the record in buf[:0]; the record must stay valid until the next call.
 	//
 	// A section name has 1 to SectionNameMax bytes and no NUL byte, and the records of a section
-	// must be consecutive. Otherwise Writer.Step panics.
+	// must be consecutive. A snapshot has at most 64 sections. Writer.Step panics if a rule is broken.
 	Next(buf []byte) (section string, record []byte, ok bool)
 }
 
@@ -261,6 +261,9 @@ func (w *Writer) openSection(section string) {
 		if s.Name == section {
 			panic(fmt.Sprintf("snapshot: the records of a section must be consecutive, but the Source returned section %q again after %q", section, w.section))
 		}
+	}
+	if len(w.footer.sections) == sectionsMax {
+		panic(fmt.Sprintf("snapshot: a snapshot must have at most %d sections, but the Source returned another, %q", sectionsMax, section))
 	}
 	w.section = section
 	w.footer.sections = append(w.footer.sections, Section{Name: nameOf(section).String()})
