@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -250,9 +251,8 @@ func (w *Writer) nextRecord() (section string, record []byte, ok bool) {
 		return held.section, held.record, true
 	}
 	section, record, ok = w.content.Source.Next(w.scratch[:0])
-	if cap(record) > cap(w.scratch) {
-		w.scratch = record
-	}
+	// Don't adopt a larger record as the buffer: it may be the Source's own memory, which a later Next would overwrite.
+	w.scratch = slices.Grow(w.scratch[:0], len(record))
 	return section, record, ok
 }
 
