@@ -175,7 +175,7 @@ func (r *Receiver) Finish() (raft.SnapshotMeta, error) {
 
 func (r *Receiver) checkIdentity() error {
 	h, f := &r.verifier.header, &r.verifier.footer
-	if h.cluster != r.dir.options.Cluster || h.meta.Last != r.in.Last || f.digest != r.in.Digest {
+	if h.cluster != r.dir.options.Cluster && !r.dir.options.AnyCluster || h.meta.Last != r.in.Last || f.digest != r.in.Digest {
 		return fmt.Errorf("%w: received %s of cluster %x, digest %x; want %s of cluster %x, digest %x", ErrForeign,
 			h.meta.Last, h.cluster, f.digest, r.in.Last, r.dir.options.Cluster, r.in.Digest)
 	}

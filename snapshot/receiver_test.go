@@ -311,3 +311,23 @@ func TestReceiveAfterAFailedSync(t *testing.T) {
 		t.Errorf("after a power loss: %v", err)
 	}
 }
+
+func TestReceiveFromAnyCluster(t *testing.T) {
+	in, content := incoming(t, sampleRows(0))
+	for anyCluster, want := range map[bool]error{false: ErrForeign, true: nil} {
+		d, err := OpenDir(Options{FS: disk.NewMem(), Path: "data/snap", Cluster: testCluster + 1, AnyCluster: anyCluster})
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := d.Receive(in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := r.Write(0, content); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := r.Finish(); !errors.Is(err, want) {
+			t.Errorf("AnyCluster %t: %v, want %v", anyCluster, err, want)
+		}
+	}
+}
