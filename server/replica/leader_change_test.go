@@ -56,3 +56,27 @@ func TestRenewalSurvivesStepDown(t *testing.T) {
 		t.Errorf("reply %+v", r)
 	}
 }
+
+// A transfer's messages are lost, and a later transfer makes the third member the leader. The first request
+// succeeds only if it left the choice to the leader.
+func TestTransferSucceedsOnlyIfTargetLeads(t *testing.T) {
+	for _, named := range []bool{true, false} {
+		c := newCluster(t, 3, nil)
+		old := c.leader()
+		request, want := &Request{Kind: TransferLeader}, error(nil)
+		if named {
+			request.Member, want = c.follower().id, ErrTimeout
+		}
+		c.cutOff(old)
+		reply := old.begin(request)
+		c.deliver = nil
+		third := 1 + 2 + 3 - old.id - old.r.Core.node.Transferee()
+		if r := old.ask(&Request{Kind: TransferLeader, Member: third}); r.Err != nil || c.leader().id != third {
+			t.Fatalf("transfer to %d: %v; member %d leads", third, r.Err, c.leader().id)
+		}
+		c.tick(old.config().RequestTimeoutTicks + 1)
+		if r := *reply; r == nil || r.Err != want {
+			t.Errorf("transfer to %d, and member %d leads: reply %+v, want error %v", request.Member, third, r, want)
+		}
+	}
+}

@@ -2,8 +2,8 @@ package replica
 
 import "github.com/holdfast-db/holdfast/raft"
 
-// transfer starts a leadership transfer. The request completes when another member has become leader or
-// the transfer is aborted.
+// transfer starts a leadership transfer. The request succeeds when the target has become leader or, if the request
+// names no target, when any other member has. It fails when the transfer is aborted or the deadline passes.
 func (c *Core) transfer(r *Request) {
 	if c.node.Role() != raft.Leader {
 		r.Done(Reply{Err: ErrNotLeader})
@@ -25,8 +25,9 @@ func (c *Core) transfer(r *Request) {
 func (c *Core) checkTransfers() {
 	keep := c.transfers[:0]
 	for _, r := range c.transfers {
+		leader := c.node.Leader()
 		switch {
-		case c.node.Term() > r.term && c.node.Leader() != 0 && c.node.Leader() != c.cfg.Member:
+		case c.node.Term() > r.term && leader != 0 && leader != c.cfg.Member && (r.Member == 0 || leader == r.Member):
 			r.Done(Reply{})
 		case r.deadline <= c.now, c.node.Role() == raft.Leader && c.node.Transferee() == 0:
 			r.Done(Reply{Err: ErrTimeout})
