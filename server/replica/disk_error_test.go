@@ -76,3 +76,23 @@ func putRequest(i int) *Request {
 	r.Done = func(Reply) {}
 	return r
 }
+
+// If Open reported the corrupt entries instead of the failed sync, the caller would begin a repair, and the next
+// Open would retry the sync.
+func TestOpenReportsFailedSyncOfSnapshotDir(t *testing.T) {
+	c := newCluster(t, 1, func(cfg *Config) { cfg.SegmentBytes = 4 << 20 })
+	m := c.leader()
+	for range 100 {
+		m.mustPut("k", strings.Repeat("v", 1000))
+	}
+	m.crash()
+	m.overwrite("/data/0000000000000001.wal", 200<<10)
+	m.fs.SetInjector(disk.FailOn(disk.OpSyncDir, "/snap", 1, 1, disk.ErrNoSpace))
+	if _, err := Open(m.config()); !onlyEntriesCorrupt(err) {
+		t.Errorf("full disk: %v, want the corrupt entries", err)
+	}
+	m.fs.SetInjector(disk.FailOn(disk.OpSyncDir, "/snap", 1, 1, disk.ErrIO))
+	if _, err := Open(m.config()); !errors.Is(err, wal.ErrFailed) || !errors.Is(err, disk.ErrIO) || Forgetful(err) {
+		t.Errorf("I/O error: %v, want a disk failure", err)
+	}
+}

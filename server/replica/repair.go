@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/snapshot"
+	"github.com/holdfast-db/holdfast/vfs"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -47,18 +48,23 @@ func coveredPlaces(err error) (places []wal.Damage) {
 // entries, so that they can be dropped. Such a snapshot can exist because a member keeps two snapshots, and the WAL
 // reaches back to the older one. covered reports whether the WAL can now be opened.
 //
-// err is set only if writing or syncing the repaired WAL fails for a reason other than a full disk, because a later
-// repair must not retry that operation. After any other failure, err is nil and the caller reports the original
-// corruption.
+// err is set only if syncing the snapshot directory, or writing or syncing the repaired WAL, fails for a reason other
+// than a full disk, because a later repair must not retry that operation. After any other failure, err is nil and the
+// caller reports the original corruption.
 func coverDamage(cfg *Config, options wal.Options) (covered bool, err error) {
 	dir, err := snapshot.OpenDir(snapshot.Options{FS: cfg.FS, Path: path.Join(cfg.Dir, SnapshotDir), Cluster: cfg.Cluster})
 	if err != nil {
 		return false, nil
 	}
 	infos, err := dir.List()
-	// Sync the directory, because a snapshot's file name must be durable before the WAL depends on that snapshot.
-	if err != nil || cfg.FS.SyncDir(path.Join(cfg.Dir, SnapshotDir)) != nil {
+	if err != nil {
 		return false, nil
+	}
+	// Sync the directory, because a snapshot's file name must be durable before the WAL depends on that snapshot.
+	if err := cfg.FS.SyncDir(path.Join(cfg.Dir, SnapshotDir)); errors.Is(err, vfs.ErrNoSpace) {
+		return false, nil
+	} else if err != nil {
+		return false, fmt.Errorf("%w: sync the snapshot directory: %w", wal.ErrFailed, err)
 	}
 	stateOptions := func(c raft.Configuration) state.Options { return state.Options{Members: membership(c).Members} }
 	for _, info := range slices.Backward(infos) {
