@@ -65,6 +65,7 @@ func (in *Import) Begin(index, term uint64, members []ConfigMember) (*State, err
 		if l.ID == 0 || l.TTL > LeaseTTLMax || s.leases.Exists(l.ID) {
 			return nil, fmt.Errorf("%w: lease %+v", ErrBadImport, l)
 		}
+		l.Since = 0 // an index in the other cluster's log would make this cluster's checkpoints look stale
 		s.leases.set(l)
 	}
 	if err := s.attachAll(); err != nil {

@@ -24,7 +24,8 @@ type Lease struct {
 	// It is 0 if there is no checkpoint.
 	Remaining int64
 	// Since is the index of the log entry that granted the lease, or that last cleared Remaining because the lease
-	// was renewed. A checkpoint that the leader computed before that entry is stale, and is ignored.
+	// was renewed. A checkpoint that the leader computed before that entry is stale, and is ignored. An imported
+	// lease starts with 0.
 	Since uint64
 }
 

@@ -1,0 +1,19 @@
+package state
+
+import "testing"
+
+// The new cluster's log is shorter than the log in which the lease was granted.
+func TestImportedLeaseAcceptsCheckpoints(t *testing.T) {
+	f := newFixture(t)
+	f.applied = 1000
+	f.must(&LeaseGrantRequest{ID: 7, TTL: 3600})
+	s, err := f.Content().Begin(1, 1, []ConfigMember{{ID: 1, PeerURLs: []string{"http://a"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.State = s
+	f.must(&LeaseCheckpointRequest{AsOf: s.applied, Checkpoints: []LeaseCheckpoint{{ID: 7, Remaining: 60}}})
+	if l, _ := s.leases.get(7); l.RemainingTTL() != 60 {
+		t.Errorf("lease %+v, want 60 seconds remaining", l)
+	}
+}
