@@ -2,6 +2,7 @@ package wal
 
 import (
 	"errors"
+	"path"
 	"strings"
 	"testing"
 
@@ -149,4 +150,29 @@ func openWithReadErrors(d *driver, faults disk.Injector) error {
 		return err
 	}
 	return f.acked.check(log, found)
+}
+
+// CoveredBy reads the log again, which can fail although OpenSalvage succeeded.
+func TestCoveredByUnreadableLog(t *testing.T) {
+	fs := disk.NewMem()
+	o := testOptions(fs)
+	mustCreate(t, o)
+	l, _ := mustOpen(t, o)
+	list := entries(1, 3, 1, 100)
+	for i := range list {
+		appendEntries(t, l, list[i:i+1])
+	}
+	at := l.state.spans[0].at
+	must(t, l.Close())
+	must(t, fs.Zero(path.Join(testDir, segmentName(at.Seq)), at.Offset(), blockBytes))
+	s, err := OpenSalvage(fs, testDir)
+	must(t, err)
+	defer s.Close()
+	if !s.CoveredBy(list[2].ID()) {
+		t.Fatalf("a snapshot of all entries does not cover %v", s.Corrupt)
+	}
+	fs.SetInjector(disk.FailOn(disk.OpRead, superName, 1, disk.Times, disk.ErrIO))
+	if s.CoveredBy(list[2].ID()) {
+		t.Error("a snapshot covers a log whose superblock is unreadable")
+	}
 }

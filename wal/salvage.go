@@ -92,12 +92,15 @@ func (s *Salvage) Recovered() *Recovered {
 }
 
 // CoveredBy reports whether a snapshot that ends at the given entry would cover all corrupt entries, so that
-// the log could be opened after [Mend.Cover].
+// the log could be opened after [Mend.Cover]. CoveredBy reads the log again, and returns false if that fails.
 func (s *Salvage) CoveredBy(last raft.EntryID) bool {
 	if s.Corrupt == nil || !s.Corrupt.Mendable() {
 		return false
 	}
-	r, _ := replayLog(s.log.o.FS, s.log.o.Dir, SegmentBytesDefault) // the error is already in s.Corrupt
+	r, err := replayLog(s.log.o.FS, s.log.o.Dir, SegmentBytesDefault)
+	if corrupt := (*CorruptError)(nil); !errors.As(err, &corrupt) || !corrupt.Mendable() {
+		return false
+	}
 	m := Mend{r: r}
 	return m.Cover(raft.SnapshotMeta{Last: last}) && len(m.Missing()) == 0
 }
