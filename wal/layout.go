@@ -49,6 +49,8 @@ type segmentInfo struct {
 	// end is the block at which the log leaves this segment, as recorded in the next segment. All earlier
 	// blocks were synced. The value is 0 for the newest segment, and if the next segment's record is lost.
 	end uint32
+	// intactEnd is the block after the last intact batch. Replay sets it for a closed segment whose end is 0.
+	intactEnd uint32
 	// openUnreadable is set if reading the first batch failed with an I/O error.
 	openUnreadable bool
 	// saltUnreadable is set if I/O errors prevented finding the segment's salt, the random number that

@@ -194,7 +194,7 @@ func (l *Log) openSegments(r *replay) error {
 		if err != nil {
 			return fmt.Errorf("wal: %w", err)
 		}
-		s := segment{seq: seg.seq, salt: seg.salt, file: f, base: unknownBase, end: seg.end}
+		s := segment{seq: seg.seq, salt: seg.salt, file: f, base: unknownBase, end: max(seg.end, seg.intactEnd)}
 		if seg.open != nil {
 			s.base = seg.open.prev.Index
 		}

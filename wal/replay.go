@@ -94,6 +94,12 @@ func (r *replay) replaySegment(seg *segmentInfo, loaded *loadedSegment, oldest, 
 	}
 	if seg.end > 0 {
 		r.proven = later(r.proven, Pos{seg.seq, seg.end})
+	} else if !newest {
+		for _, sb := range batches {
+			if sb.intact {
+				seg.intactEnd = sb.to
+			}
+		}
 	}
 	if oldest {
 		r.startAt(batches)

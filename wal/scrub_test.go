@@ -170,3 +170,33 @@ func TestCoverEndsWithTheLog(t *testing.T) {
 		t.Errorf("a snapshot up to %d is needed, the log ends at 3", to)
 	}
 }
+
+// A segment's end is recorded in the next segment. If that file is lost and its entries are repaired, the older
+// segment stays in the log, and must still be scrubbed.
+func TestScrubSegmentBeforeLostSegment(t *testing.T) {
+	fs := disk.NewMem()
+	o := testOptions(fs)
+	o.SegmentBytes = 64 << 10
+	mustCreate(t, o)
+	l, _ := mustOpen(t, o)
+	list := entries(1, 40, 1, 5000)
+	for i := range list {
+		appendEntries(t, l, list[i:i+1])
+		must(t, l.RunJobs())
+	}
+	before, lost := l.segments[1], l.segments[2]
+	must(t, l.Close())
+	must(t, fs.Delete(path.Join(testDir, segmentName(lost.seq))))
+	m, err := OpenMend(o)
+	must(t, err)
+	m.Put(list)
+	must(t, m.Finish())
+	l, _ = mustOpen(t, o)
+	if _, found := scrubAll(t, l); found != nil {
+		t.Fatalf("after the repair: %v", found)
+	}
+	must(t, fs.Zero(path.Join(testDir, segmentName(before.seq)), int64(before.end-1)*blockBytes, blockBytes))
+	if _, found := scrubAll(t, l); found == nil || found.Faults[0].File != segmentName(before.seq) {
+		t.Errorf("the last block of %s is damaged; found %v", segmentName(before.seq), found)
+	}
+}

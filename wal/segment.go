@@ -107,7 +107,8 @@ type segment struct {
 	// segment may lower it. Entries up to base are stored in older segments.
 	base raft.Index
 	// end is the block at which the log leaves this segment, as recorded in the next segment's first
-	// batch. It is 0 for the newest segment, and if that record was lost to corruption.
+	// batch. If that record is lost, end is the block after the last intact batch. It is 0 for the
+	// newest segment.
 	end  uint32
 	file vfs.File
 }
