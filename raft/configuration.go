@@ -8,7 +8,8 @@ import (
 )
 
 // Size limits of a Configuration. They are checked when a configuration is proposed and, before
-// memory is allocated, when one is decoded.
+// memory is allocated, when one is decoded. Storage and transport may have lower limits, which the driver must
+// check before it proposes a change: see wal.ConfigurationFits and transport.SnapshotMetaBytesMax.
 const (
 	MembersMax      = 256
 	AddressBytesMax = 8 << 10
