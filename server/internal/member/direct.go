@@ -69,10 +69,11 @@ func (w *directWrite) done(r replica.Reply) {
 // directRead is a request from Look for an immutable view of the state. It completes through a callback, so that
 // no goroutine has to wait for it.
 type directRead struct {
-	request replica.Request
-	member  *Member
-	began   time.Time
-	ready   func(*state.View, error)
+	request      replica.Request
+	member       *Member
+	began        time.Time
+	ready        func(*state.View, error)
+	linearizable bool
 }
 
 // Look implements api.Direct. It queues a request for a view of the state, and calls ready with the result. If it
@@ -81,7 +82,7 @@ func (m *Member) Look(linearizable bool, ready func(*state.View, error)) bool {
 	if m.unavailable() {
 		return false
 	}
-	r := &directRead{member: m, began: time.Now(), ready: ready}
+	r := &directRead{member: m, began: time.Now(), ready: ready, linearizable: linearizable}
 	r.request = replica.Request{Kind: replica.Read, Done: r.done}
 	if linearizable {
 		m.driver.enqueue(&r.request)
@@ -93,7 +94,7 @@ func (m *Member) Look(linearizable bool, ready func(*state.View, error)) bool {
 
 func (r *directRead) done(reply replica.Reply) {
 	r.member.publishReply(reply)
-	if time.Since(r.began) > slowRead {
+	if r.linearizable && time.Since(r.began) > slowRead {
 		r.member.metrics.SlowReads.Inc()
 	}
 	ready := r.ready
