@@ -198,3 +198,23 @@ func TestLineageAndStampsAreEncoded(t *testing.T) {
 		}
 	}
 }
+
+// A report from a divergent history stops restricting votes once this member's commit index reaches the reported
+// index, also if a snapshot advances the commit index.
+func TestSnapshotClearsReportedCommit(t *testing.T) {
+	for last, want := range map[Index]bool{19: false, 20: true} {
+		n := witness(t, func(_ *Config, d *DiskState) { d.HardState.Term = 4 })
+		n.Report(PeerReport{ID: 3, Commit: EntryID{3, 20}})
+		meta := SnapshotMeta{Last: EntryID{2, last}, Config: n.ConfigurationAt(9), Stamps: Stamps{{2, 77}, {5, 55}}}
+		n.Receive(Message{Type: InstallSnapshot, From: 2, To: 1, Incarnation: 102, Term: 4, Snapshot: &meta})
+		if n.log.commit != last {
+			t.Fatalf("commit index %d after a snapshot up to %d", n.log.commit, last)
+		}
+		for range n.cfg.ElectionTicks {
+			n.Tick()
+		}
+		if got := grants(n, Message{Incarnation: 102, LogEnd: EntryID{2, 30}}); got != want {
+			t.Errorf("snapshot up to %d: vote %t", last, got)
+		}
+	}
+}
