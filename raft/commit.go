@@ -41,6 +41,6 @@ func (n *Node) advanceCommit(i Index) {
 	}
 	before := n.log.commit
 	n.log.commit = i
-	n.peerReports.commitAdvanced(i)
+	n.expireReportedCommit()
 	n.configsCommitted(before)
 }

@@ -35,6 +35,8 @@ type PeerReport struct {
 type peerReports struct {
 	list          []PeerReport
 	highestCommit EntryID // the latest entry that any peer has reported as committed
+	// provisional is true if highestCommit may have been reported while this member's log was empty.
+	provisional bool
 	// waitTicks is how much longer a starting member waits for missing reports.
 	waitTicks int
 	// bootstrapHeld is true while this member must not campaign with an empty log (see Node.HoldFounding).
@@ -57,8 +59,13 @@ func (n *Node) Report(r PeerReport) {
 	if r.Resumed {
 		n.peerMarks.drop(r.ID)
 	}
-	if !w.lacksCommitted(r.Commit) {
-		w.highestCommit = r.Commit
+	w.raise(r)
+	if n.log.last() == 0 {
+		// Only current reports count. Otherwise this member could never join peers that were wiped and started over.
+		w.highestCommit, w.provisional = EntryID{}, true
+		for _, r := range w.list {
+			w.raise(r)
+		}
 	}
 	// The first leader of a new cluster steps down if a peer has committed entries that the leader
 	// lacks. If it kept leading, it would write different entries with the same terms and indexes.
@@ -67,13 +74,29 @@ func (n *Node) Report(r PeerReport) {
 	}
 }
 
-// commitAdvanced is called when this member's own commit index has advanced to i. It clears
-// highestCommit once i has reached that entry's index. The report may have come from a divergent history
-// with a higher term, and keeping it would then make this member refuse every later vote.
-func (w *peerReports) commitAdvanced(i Index) {
-	if i >= w.highestCommit.Index {
-		w.highestCommit = EntryID{}
+// raise makes the entry that r reports the highest committed entry, unless a later entry is known.
+func (w *peerReports) raise(r PeerReport) {
+	if !w.lacksCommitted(r.Commit) {
+		w.highestCommit = r.Commit
 	}
+}
+
+// expireReportedCommit is called when the commit index has advanced. A reported entry may belong to another history,
+// and would then make this member refuse every vote. The entry is therefore forgotten once the commit index reaches
+// it. An entry that was reported to a new member is also forgotten when that member joins a cluster, because a member
+// with an empty log accepts reports from any history.
+func (n *Node) expireReportedCommit() {
+	w := &n.peerReports
+	if n.log.commit >= w.highestCommit.Index || w.provisional && n.joined() {
+		w.highestCommit, w.provisional = EntryID{}, false
+	}
+}
+
+// joined reports whether the committed configuration records this member's disk.
+func (n *Node) joined() bool {
+	committed := n.configs.at(n.log.commit)
+	m, ok := committed.Config.Find(n.cfg.ID)
+	return ok && m.Incarnation == n.cfg.Incarnation
 }
 
 // lacksCommitted reports whether a log, given by its last entry, is less up to date than the latest

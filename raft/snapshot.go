@@ -78,10 +78,10 @@ func (n *Node) install(meta SnapshotMeta) {
 	n.event(EventSnapshotInstalled, ReasonNone, n.leader, meta.Last.Index)
 	n.log.reset(meta.Last)
 	n.log.stamps = meta.Stamps
-	n.peerReports.commitAdvanced(meta.Last.Index)
 	n.writer.replaced(meta)
 	n.recountWaitingBytes()
 	n.applier.install(meta)
 	n.configs.stack = []ConfigAt{meta.Config}
+	n.expireReportedCommit()
 	n.configChanged()
 }

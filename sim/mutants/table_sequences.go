@@ -78,4 +78,10 @@ var sequenceMutants = []mutant{
 	{id: "149d", name: "the first leader of a new cluster continues although a peer has committed entries", edits: []edit{
 		{"raft/peer_reports.go", "if n.role == Leader && n.ConfigAt().Index == 0", "if false && n.ConfigAt().Index == 0"},
 	}, tests: sequenceTests, run: "TestNamed/^founding-overtaken$"},
+	{id: "149e", name: "a member refuses votes because of a history that it heard of but never joined", edits: []edit{
+		{"raft/peer_reports.go", " || w.provisional && n.joined()", ""},
+	}, tests: sequenceTests, run: "TestNamed/^reported-before-joining$"},
+	{id: "149f", name: "an empty member ignores its leader because of a report from a peer that has since been wiped", edits: []edit{
+		{"raft/peer_reports.go", "w.highestCommit, w.provisional = EntryID{}, true", "w.provisional = true"},
+	}, tests: sequenceTests, run: "TestNamed/^reporter-wiped$"},
 }

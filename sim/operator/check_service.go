@@ -87,16 +87,26 @@ func (p *process) soleVoter() bool {
 	return config != nil && config.Quorum(func(id raft.NodeID) bool { return id == p.Config.Member })
 }
 
+// votersBeside counts the voters of p's cluster, except for the voter that is listed at the address of other.
+func (p *process) votersBeside(other *process) (count int) {
+	for _, m := range p.w.machines {
+		if row, _ := p.volume.last.rowAt(m); row.Voter && m != other.machine {
+			count++
+		}
+	}
+	return count
+}
+
 // observeExit verifies that nothing but a live quorum stops a member of a healthy cluster.
 func (w *world) observeExit(p *process, err error) {
-	if p.Started == nil || p.tripped {
+	if p.Started == nil {
 		return
 	}
 	hasQuorum := func(q *process) bool { return !q.soleVoter() && q.Replica.Core.Status().Leader != 0 }
 	if p.soleVoter() && slices.ContainsFunc(w.rivals(p, tick), func(q *process) bool { return hasQuorum(q) && q.mayStop(p) }) {
 		w.suspect[p.volume.Incarnation] = true
 	}
-	if row, _ := p.volume.last.rowAt(p.machine); row.Voter && p.serves && w.inMajority(p.machine) {
+	if row, _ := p.volume.last.rowAt(p.machine); row.Voter && p.serves && !p.tripped && w.inMajority(p.machine) {
 		w.fail(unavailable, "%v serves in an intact majority, and exits: %v", p, err)
 	}
 }
@@ -113,7 +123,7 @@ func (w *world) overdue() *Failure {
 	}
 	for _, p := range w.running() {
 		for _, q := range w.rivals(p, 0) {
-			if q.serves && p.serves && p.soleVoter() && !q.soleVoter() && q.lists(p) { // a single disk must stop no cluster
+			if q.serves && p.serves && p.soleVoter() && q.votersBeside(p) >= 2 && q.lists(p) { // a single disk must stop no cluster
 				return failure(splitBrain, "%v serves as a sole voter, although the quorum of %v lists it", p, q)
 			}
 			if q.serves && conflicts(p, q) && !q.alarmed() {

@@ -36,6 +36,13 @@ var named = []struct{ name, text string }{
 	// Two members return on disks that the cluster has replaced. The third member only refuses them, or only dials them.
 	{"replaced-and-refused", "fresh no-relay: wipe 2; wipe 3; stop 2,3; revert 2,3; block 1>2,1>3; start 2,3; refuses 2,3"},
 	{"replaced-and-dialed", "fresh no-relay: wipe 2; wipe 3; stop 2,3; revert 2,3; block 2>1,3>1; start 2,3; refuses 2,3"},
+	// An empty member hears of one history's commits, then joins a shorter history, which needs its vote.
+	{"reported-before-joining", "late members=5 seed=1: put; put; put; put; stop 1,2,3; start 5; stop 4; wipe 1,2,3,4; start 1,2,3; stop 1; serves 2,3,5"},
+	{"reporter-wiped", "late members=5: lead 2; stop 1,2,3; start 5; stop 4; wipe 1,2,3,4; start 1,2,3,4; serves all"},
+	// Power fails while a sole voter records that another cluster lists it.
+	{"superseded-at-power-cut", "grown members=5 seed=2266: fuse 1,3,5; fuse 3; recover 1"},
+	// A documented limit: a cluster of two voters doesn't stop a sole voter at the former address of one of them.
+	{"sole-voter-beside-two", "grown: wipe all; add 2; swap 1,3; serves all"},
 	// Only one member is restored or forced, and the other disks are emptied.
 	{"restored-alone", "fresh: stop all; restore 2; wipe 1,3; start all; refuses all; restore 1,3; serves all"},
 	{"forced-alone", "fresh: stop all; force 2; stop 2; wipe 1,3; start 1,3 +100ms; start 2; serves 2; refuses 1,3"},

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"slices"
@@ -31,7 +32,8 @@ func mustPass(t *testing.T, r *Runner, s Sequence) Result {
 	return result
 }
 
-// TestNamed tries each sequence with several timings. Only the listed sequences may meet a limit.
+// TestNamed tries each sequence with several timings, unless the sequence names a seed. Only the listed sequences
+// may meet a limit.
 func TestNamed(t *testing.T) {
 	t.Parallel()
 	limits := map[string]Limits{
@@ -39,12 +41,14 @@ func TestNamed(t *testing.T) {
 		"old-leader-long": {Forked: true}, "old-leader-compacted": {Forked: true}, "old-leader-same-term": {Forked: true},
 		"late-founder": {Forked: true}, "founding-overtaken": {Refounded: true}, "stranger": {Refounded: true},
 		"all-reverted": {Forked: true}, "all-reverted-together": {Forked: true}, "all-reverted-five": {Forked: true}, "all-reverted-cold": {Forked: true},
-		"conflict-cannot-dial": {Forked: true},
+		"conflict-cannot-dial": {Forked: true}, "reported-before-joining": {Refounded: true}, "reporter-wiped": {Refounded: true},
+		"sole-voter-beside-two": {Refounded: true},
 	}
 	var r Runner
 	for _, n := range named {
 		t.Run(n.name, func(t *testing.T) {
-			for s := mustParse(t, n.name); s.seed < 4; s.seed++ {
+			s := mustParse(t, n.name)
+			for last := cmp.Or(s.seed, 3); s.seed <= last; s.seed++ {
 				if got := mustPass(t, &r, s).Limits; got != limits[n.name] {
 					t.Errorf("%v: limits %+v, want %+v", s, got, limits[n.name])
 				}
