@@ -102,6 +102,19 @@ func (t *Table) chooseProcess(p *peer) {
 	}
 }
 
+// restartConfirmation is called when a peer enters the address book. Until then its frames were
+// accepted without confirmation, and Raft ignored its Announce. An unconfirmed process would wait
+// forever for this member to acknowledge that message, so the process must connect again.
+func (t *Table) restartConfirmation(p *peer) {
+	if !p.reports(func(s Standing) bool { return s.State != Confirmed }) {
+		return
+	}
+	p.confirmed = false
+	for _, c := range slices.Clone(p.conns) {
+		t.close(p, c)
+	}
+}
+
 // probeForRivals pings the process at the peer's address when a rival connects. The rival is
 // refused only if the ping succeeds, because after a power failure the connection to the previous
 // process can appear open although that process is gone.

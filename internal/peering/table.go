@@ -155,6 +155,9 @@ func (t *Table) SetMembers(self raft.NodeID, members []Member) {
 			p = t.add(m.ID)
 			p.current = m.Last
 		}
+		if !p.listed {
+			t.restartConfirmation(p)
+		}
 		if !slices.Equal(p.route.Listed, m.URLs) {
 			p.route.Listed, p.address = slices.Clone(m.URLs), addressUnknown
 			t.emit(Effect{Kind: Dial, Peer: p.id})

@@ -59,6 +59,8 @@ var named = []struct{ name, text string }{
 	{"follower-inbound-blocked", "fresh: block 1>3,2>3 +0s; restart 3 +0s; connected +0s; stop 2 +0s; complete 1,3"},
 	// Two members return at new addresses. With the third member down, a moved member needs the operator's word.
 	{"moved-two", "fresh: stop all; move 2,3; start all; complete all"},
+	{"moved-before-listed", "fresh: stop 3; add 4; remove 2; move 4; start 3; serves 1,3,4"},
+	{"swapped-before-listed", "late: add 4; remove 2; swap 2,4"},
 	{"moved-alone", "fresh: stop all; move 3; start 1,3; refuses 1,3; vouch 3; complete 1,3"},
 	// Only a member with an outdated log reaches a majority. Without relays, Raft elects nobody.
 	{"constrained-election", "fresh members=5: block 1-2,2-3,2-4,2-5 +6s; put +1s; kill 1 +0s; block 3-4,3-5,4-5 +0s; connected +0s; complete 2,3,4,5"},
