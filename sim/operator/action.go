@@ -95,7 +95,7 @@ func expect(otherwise string, holds func(*machine) bool) func(*world, step) {
 		w.eventually(func() *Failure {
 			for _, m := range w.pick(st.targets) {
 				if !holds(m) {
-					return failure(unexpected, "%v %s", m, otherwise)
+					return failure(unexpected, "%v %s, contrary to the sequence", m, otherwise)
 				}
 			}
 			return nil
