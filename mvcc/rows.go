@@ -5,11 +5,11 @@ import "slices"
 // Rows iterates over the rows that etcd's database would hold in its "key" bucket for the state of a View. There
 // is one row for each version that an [Exporter] produces, in revision order and encoded as described in
 // hashkv.go. If the revision was bumped during a restore ([Store.Raise]), there is also an empty row at that
-// revision. The iteration can be restarted.
+// revision. [Rows.Rewind] restarts the iteration.
 //
 // Rows needs little memory, because the history is already in revision order. All records above the
-// compacted revision are included. Only the index can tell which older records survived compaction, so
-// those are selected in advance.
+// compacted revision are included. At or below that revision, only the index knows which records are
+// still live, so [View.Rows] lists those records in advance.
 type Rows struct {
 	log        extent
 	raisedTo   int64 // the revision of a bump by Store.Raise, or 0

@@ -39,8 +39,8 @@ func (w *World) checkBounded() {
 }
 
 // segmentsMax returns a generous bound on the number of the member's WAL segments. The bound allows for:
-//   - the log that spans three snapshots and grows while another is written;
-//   - the entries retained for slow followers (a batch takes at least 4 KiB);
+//   - four snapshot intervals of log, including the log that is appended while a snapshot is written;
+//   - 8 KiB, twice the smallest batch, for each entry retained for slow followers;
 //   - uncommitted entries that a later leader has overwritten, which stay on disk until a snapshot covers them;
 //   - a few segments that are preallocated or partly filled;
 //   - headers and unused space, which can take up half of a small segment.

@@ -24,10 +24,12 @@ type Route struct {
 // argument newest is the log index of this member's newest configuration. The argument last identifies
 // the process that this member most recently accepted as that peer.
 //
-// The addresses are trusted in two cases. First, the peer has a newer configuration that lists them, so
-// the peer may have moved in a change that this member missed. Second, the sender is the same process as
-// before, which has not yet restarted at its new address. Any other sender is a duplicate of the member,
-// or was moved before the configuration was updated.
+// The addresses are trusted in two cases:
+//   - The peer has a newer configuration that lists them. This member may have missed the peer's move.
+//   - The sender is the last accepted process. An operator may have changed the peer's listed URL, and
+//     not yet restarted the peer.
+//
+// Any other sender is a duplicate of the member, or was moved before the configuration was updated.
 func (r *Route) Tell(addresses []string, peer *Hello, newest raft.Index, last Process) {
 	r.Told = nil
 	same := peer.Process() == last

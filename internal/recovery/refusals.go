@@ -84,7 +84,8 @@ func (m *Monitor) noteExclusion(self *Self, peer raft.NodeID, code transport.Ref
 	st := &self.Raft
 	own, listed := st.Config.Config.Find(st.ID)
 	removed := code == transport.RefusedRemoved && listed
-	// A member that is catching up on a new disk is also refused, by peers that still list its previous disk.
+	// This refusal counts only if the member's own configuration lists its current disk. Otherwise the member may be
+	// catching up on a new disk that the peer doesn't know yet.
 	replaced := code == transport.RefusedIncarnation && own.Incarnation == st.Incarnation
 	if (removed || replaced) && !self.Serving && st.Lineage() != 0 {
 		report := raft.PeerReport{ID: peer, Excludes: true, ReadsLineage: true}

@@ -18,7 +18,7 @@ func (c *Core) WriteTicks() uint64 {
 	return c.now - c.log.since
 }
 
-// NoRoom reports whether disk space is low: the disk is full, and the WAL has used half of its reserved
+// NoRoom reports whether a full disk has made the WAL use half of its reserve, or writes are waiting for
 // space. bytes is the space that remains. Only the log actor's goroutine may call it.
 func (l *Log) NoRoom() (noRoom bool, bytes int64) { return l.low, l.wal.Stats().BytesLeft }
 
