@@ -144,11 +144,13 @@ func TestBenchLocal(t *testing.T) {
 }
 
 // TestBenchStorage: a longer snapshot interval writes less, and by the amount that the data's size predicts.
+// The test averages four intervals. On a busy machine the WAL may still grow, and each new segment adds about 0.4 to the
+// ratio of a single interval.
 func TestBenchStorage(t *testing.T) {
 	t.Parallel()
 	needsHoldfast(t)
 	cmd := exec.CommandContext(timeout(t, 10*poll.Limit), serverBinary, "bench", "storage", "--dir=.",
-		"--data-mib=2", "--wal-mib=8,32", "--batch=4", "--rate=8000", "-o", "json")
+		"--data-mib=2", "--wal-mib=8,32", "--cycles=4", "--batch=4", "--rate=8000", "-o", "json")
 	cmd.Dir = t.TempDir() // --dir may be relative
 	out, err := cmd.Output()
 	var report struct{ Results []benchResult }
