@@ -27,10 +27,10 @@ type Config struct {
 	// member's disk was rolled back, that is, replaced with an older copy (see [Life]). If Nonce is 0, peers
 	// cannot detect a rollback of this member.
 	Nonce uint64
-	// Lineages allows a leader to assign the cluster a [Lineage], a random ID that distinguishes it from
-	// other clusters bootstrapped with the same settings. The leader first waits until every peer has
-	// reported that it can decode the new entry format. If Lineages is set, the driver must store and restore
-	// the Stamps fields of SnapshotMeta and DiskState.
+	// Lineages allows a leader to assign the cluster a [Lineage], a random ID that distinguishes it from other
+	// clusters bootstrapped with the same settings. The leader first waits for every peer to report that it can
+	// decode the new entry format, but eventually stops waiting for a peer that has never started. If Lineages
+	// is set, the driver must store and restore the Stamps fields of SnapshotMeta and DiskState.
 	Lineages bool
 	// RevisionFloor is the lowest revision at which this member's state machine may continue after the
 	// cluster was restored from a backup. Raft does not interpret the value. If this member becomes the
@@ -229,8 +229,8 @@ var (
 	ErrNotLeader = errors.New("raft: not the leader")
 	// ErrNoLeader means that no leader is known, or that the leader did not respond in time.
 	ErrNoLeader = errors.New("raft: no leader")
-	// ErrLeaderChanged means that the leader lost its role before it confirmed a read, or rejected a
-	// forwarded read because too many were waiting. The caller may retry.
+	// ErrLeaderChanged means that a read failed because this member's leader changed or was lost, or because
+	// the leader had too many forwarded reads waiting. The caller may retry.
 	ErrLeaderChanged = errors.New("raft: leader changed")
 	// ErrTransferring means that a leadership transfer is in progress. The transfer completes or is
 	// aborted within an election timeout.

@@ -25,7 +25,7 @@ func (n *Node) onAppendEntries(m *Message) {
 	}
 	last := m.Prev.Index + Index(len(m.Entries))
 	if last <= n.log.commit {
-		n.acknowledge(m.From, n.log.commit) // a stale message: committed entries always match
+		n.acknowledge(m.From, n.log.commit) // nothing new; committed entries always match
 		return
 	}
 	if len(m.Entries) > 0 && n.writer.waitingBytes >= 2*n.cfg.UncommittedBytesMax {
@@ -82,8 +82,8 @@ func (n *Node) truncate(from Index) {
 	n.rollBackConfigs(from)
 }
 
-// acknowledge tells the leader that this log matches the leader's up to index match. The response
-// is held until those entries are durable.
+// acknowledge tells the leader that this log matches the leader's up to the given index. The response is held
+// until those entries are durable.
 func (n *Node) acknowledge(leader NodeID, match Index) {
 	m := Message{Type: AppendEntriesReply, To: leader, Match: match}
 	if n.lazyCommit {

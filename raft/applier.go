@@ -119,9 +119,9 @@ func (n *Node) Loaded(l Loaded) {
 	}
 }
 
-// Compact tells the Node that the driver has saved the snapshot that meta describes, and has discarded a
-// prefix of the log. The argument first is the log's new first index, at most meta.Last.Index+1. The
-// snapshot must cover only entries that this member has both applied and made durable in its own log.
+// Compact tells the Node that the driver has saved the snapshot that meta describes, and has discarded a prefix
+// of the log. The log now starts at index `first`, which must be at most meta.Last.Index+1. The snapshot must
+// cover only entries that this member has both applied and made durable in its own log.
 func (n *Node) Compact(meta SnapshotMeta, first Index) {
 	if n.applier.restore != nil || n.writer.reset != nil || first <= n.log.first() {
 		return // already compacted, or replaced by a snapshot from the leader

@@ -42,8 +42,8 @@ func (s *configStack) from(i Index) []ConfigAt {
 	return slices.Clone(s.stack[k:])
 }
 
-// containsMember reports whether id is a member of the configuration in effect at index commit, or
-// of any later configuration. Truncation could make any of these the active configuration.
+// containsMember reports whether id is a member of the configuration in effect at the given commit index, or of
+// any later configuration. Truncation could make any of these the active configuration.
 func (s *configStack) containsMember(id NodeID, commit Index) bool {
 	committed := s.at(commit).At.Index
 	return slices.ContainsFunc(s.stack, func(c ConfigAt) bool {
@@ -52,8 +52,8 @@ func (s *configStack) containsMember(id NodeID, commit Index) bool {
 	})
 }
 
-// truncate removes the configurations at or after index from. It returns the index of the oldest removed
-// configuration and true, or 0 and false if it removed none.
+// truncate removes the configurations at or after the given log index. It returns the index of the oldest
+// removed configuration and true, or 0 and false if it removed none.
 func (s *configStack) truncate(from Index) (Index, bool) {
 	k := len(s.stack)
 	for k > 1 && s.stack[k-1].At.Index >= from {

@@ -152,8 +152,8 @@ func (c *Configuration) voters() []NodeID {
 	return ids
 }
 
-// joint returns the joint configuration for the transition from c to next (C-old,new in Raft §6). A
-// member that next removes remains listed, as Leaving, until the transition is complete.
+// joint returns the joint configuration (C-old,new in Raft §6), where c is C-old and the argument is C-new. A
+// member that is absent from C-new remains listed, as Leaving, until the transition is complete.
 func (c *Configuration) joint(next Configuration) Configuration {
 	j := next.Clone()
 	for _, m := range c.Members {

@@ -8,10 +8,10 @@ package raft
 // detects such a leader may have the last copy of acknowledged writes. The follower therefore
 // halts: it leaves its log unchanged, and stops sending and accepting messages.
 
-// contradicts reports whether another member's log proves that the two members' histories have diverged. The
-// argument id identifies an entry in the other log. The argument stamp is that log's last [Stamp] (the
-// random ID of a term's leader) at or before the entry, or 0 if unknown. Terms that differ only among
-// uncommitted entries are normal in Raft, and are no contradiction.
+// contradicts reports whether the entry `id` of another member's log proves that the two histories have
+// diverged. `stamp` is the other log's last [Stamp] (the random ID of a term's leader) at or before that entry,
+// or 0 if unknown. A term mismatch that involves only uncommitted entries is normal in Raft, and does not
+// count.
 func (l *entryLog) contradicts(id EntryID, stamp uint64) bool {
 	term, held := l.terms.at(id.Index)
 	switch {
@@ -63,7 +63,7 @@ func (n *Node) haltOnConflict(m *Message) bool {
 	return found
 }
 
-// halted reports whether this member has stopped sending and accepting messages. A member halts if a peer
-// finds that its disk was replaced with an older copy, or if a leader's log contradicts its history. A Node
-// never leaves this state.
+// halted reports whether this member has stopped sending and accepting messages. It halts if a peer finds that
+// this member's disk was rolled back, or if a leader's log contradicts this member's history. A Node never
+// leaves this state.
 func (n *Node) halted() bool { return n.fence != nil || n.conflict != 0 }

@@ -24,9 +24,9 @@ func (n *Node) ShortOfRoom() bool {
 // form a quorum without it. Entries can then be committed without the leader's disk.
 func (n *Node) OthersSuffice() bool { return n.quorumHasRoom(false, (*progress).replied) }
 
-// quorumHasRoom reports whether the members with free disk space form a quorum. The argument own says whether
-// to include this member. Only a leader includes peers: each peer p that is active (see progress.active), has
-// free space, and satisfies counts(p).
+// quorumHasRoom reports whether the members with free disk space form a quorum. This member is included if
+// `own` is true. A peer p is included if it is active (see progress.active), has free space, and satisfies
+// counts(p). Only a leader tracks its peers, so in any other role no peer is included.
 func (n *Node) quorumHasRoom(own bool, counts func(*progress) bool) bool {
 	return n.config().quorum(func(id NodeID) bool {
 		if id == n.cfg.ID {
@@ -57,13 +57,13 @@ func (n *Node) MatchMax() (most Index) {
 	return most
 }
 
-// HeldByOthers returns a log index up to which at least one other member has made the log durable. The driver
-// compares the result with [Node.PersistedIndex] to detect that the leader's disk is slower than its
-// followers' disks.
+// HeldByOthers returns an index up to which the log is durable on at least one other member, provided that this
+// member is not the only voter. The driver compares the result with [Node.PersistedIndex] to detect that the
+// leader's disk is slower than its followers' disks.
 //
-// Normally the result is the commit index. But a slow leader disk can hold back the commit index too, and so
-// hide the problem. That happens while a responsive voter waits for old entries to be read from the leader's
-// disk. The result is then at least [Node.MatchMax].
+// Normally the result is the commit index. While a responsive voter waits for old entries to be read from the
+// leader's disk, a slow disk can hold back the commit index too, and the comparison would show no lag. The
+// result is then the greater of the commit index and [Node.MatchMax].
 func (n *Node) HeldByOthers() Index {
 	loading := func(p *progress) bool { return p.voter && p.loading != LoadRequest{} && p.active(n.cfg.ElectionTicks) }
 	if n.role == Leader && slices.ContainsFunc(n.leaderState.progress, loading) {

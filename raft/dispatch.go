@@ -120,9 +120,9 @@ func (n *Node) screenSender(m *Message) bool {
 	return m.Type != Announce // an Announce needs nothing beyond checkLife above
 }
 
-// screenLeader rejects a message from a leader whose log contradicts this member's (conflict.go), or
-// whose term is older than an entry that a peer knows to be committed (peer_reports.go). It returns
-// false if m was rejected. These checks are not in the paper.
+// screenLeader reports whether the caller should continue to process m. It rejects a leader's message if the
+// leader's log contradicts this member's (conflict.go), or if a peer has reported a committed entry of a later
+// term (peer_reports.go). These checks are not in the paper.
 func (n *Node) screenLeader(m *Message) bool {
 	if n.haltOnConflict(m) {
 		return false
@@ -167,9 +167,9 @@ func (n *Node) enterTerm(m *Message) bool {
 	return true
 }
 
-// onOldTerm rejects a message from an earlier term. The response to a request carries the current
-// term, so that a deposed leader steps down and a stale candidate catches up. Without that
-// response, a member with a higher term might never rejoin the cluster (etcd #8243, #8501).
+// onOldTerm rejects a message from an earlier term. It answers vote, pre-vote, heartbeat and replication
+// requests with the current term, so that a deposed leader steps down and a stale candidate catches up. Without
+// that response, a member with a higher term might never rejoin the cluster (etcd #8243, #8501).
 func (n *Node) onOldTerm(m *Message) {
 	switch m.Type {
 	case RequestPreVote, RequestVote:

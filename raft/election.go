@@ -225,9 +225,9 @@ func (n *Node) uncommittedInMemory() int {
 	return payloadBytes(n.log.tail.slice(from, n.log.last()))
 }
 
-// ShortenFirstWait speeds up the first election after startup. The driver calls it once the peers are
-// reachable. The argument left caps the ticks that remain on the election timer, not counting the timeout's
-// random part. The cap should be a few heartbeat intervals, long enough to hear from an existing leader.
+// ShortenFirstWait speeds up the first election after startup. It advances the election timer so that at most
+// `left` ticks remain, plus the timeout's random part. The driver calls it once the peers are reachable, and
+// should allow a few heartbeat intervals, long enough to hear from an existing leader.
 //
 // ShortenFirstWait has no effect unless this member is a follower that knows no leader. The other members
 // rely on a voter not campaigning for a full election timeout after it has heard from its leader.

@@ -38,7 +38,7 @@ func (l *entryLog) append(e Entry) {
 	l.stamps = l.stamps.With(&e)
 }
 
-// truncate removes the entries at and after index from, which must be uncommitted.
+// truncate removes the entries at and after the given index. They must be uncommitted.
 func (l *entryLog) truncate(from Index) {
 	if from <= l.commit {
 		panic("raft: truncation at or below the commit index")
@@ -81,9 +81,9 @@ func (l *entryLog) firstConflict(es []Entry) int {
 	return len(es)
 }
 
-// matches reports whether es, which the driver read from disk, is non-empty, starts at index from, and is
-// still part of this log. Comparing indexes and terms is enough, because they determine an entry's content.
-// The check detects entries that were truncated while the read was in progress.
+// matches validates entries that the driver read from disk, which may have been truncated during the read. It
+// reports whether es is non-empty, starts at the given index, and is still part of this log. Comparing indexes
+// and terms is enough, because they determine an entry's content.
 func (l *entryLog) matches(from Index, es []Entry) bool {
 	for k := range es {
 		if es[k].Index != from+Index(k) || !l.terms.contains(es[k].ID()) {

@@ -137,8 +137,8 @@ const (
 	// ReasonLogBehind: the candidate's log is less up to date than the voter's (§5.4.1), or lacks
 	// an entry that a peer has reported as committed.
 	ReasonLogBehind
-	// ReasonWrongIncarnation: the disk of the sender, or of this member, is not the [Incarnation]
-	// recorded for its ID.
+	// ReasonWrongIncarnation: the sender or this member has a different disk ID ([Incarnation]) than the one
+	// recorded for it.
 	ReasonWrongIncarnation
 	// ReasonMalformed: the message has invalid or inconsistent fields.
 	ReasonMalformed
@@ -156,9 +156,9 @@ const (
 	// ReasonBelowCommit: the message contradicts committed entries. This is possible only after
 	// disks have lost data.
 	ReasonBelowCommit
-	// ReasonMissing, ReasonConflict: the log has no entry at the index in question, or has an entry
-	// with a different term.
+	// ReasonMissing: the log has no entry at the event's index.
 	ReasonMissing
+	// ReasonConflict: the entry at the event's index has a different term than the leader's entry.
 	ReasonConflict
 	// ReasonRejected: the follower refused the entries.
 	ReasonRejected

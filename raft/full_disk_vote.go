@@ -43,8 +43,8 @@ func (n *Node) Promised(h HardState) {
 	n.countOwnVote()
 }
 
-// withNewerVote returns h with the term and vote of whichever of h and o is newer. The newer state has the
-// higher term or, within a term, has a vote. Ties go to h.
+// withNewerVote returns h, with its term and vote replaced by o's if those are newer. A higher term is newer.
+// Within a term, a vote is newer than no vote.
 func (h HardState) withNewerVote(o HardState) HardState {
 	if o.Term > h.Term || o.Term == h.Term && h.Vote == 0 {
 		h.Term, h.Vote = o.Term, o.Vote

@@ -19,7 +19,7 @@ func (n *Node) IdleTicks() int {
 	return max(min(n.cfg.ElectionTicks/2, n.electionTimeout)-n.electionElapsed-1, 0)
 }
 
-// leaderIdleTicks returns the number of ticks before the first one at which tickLeader has work.
+// leaderIdleTicks returns the number of upcoming ticks during which tickLeader has nothing to do.
 func (n *Node) leaderIdleTicks() int {
 	l := n.leaderState
 	if l.transferee != 0 || l.reads.current.number != 0 || !n.quorumActive() {

@@ -32,10 +32,11 @@ func (n *Node) acceptsIncarnation(from NodeID, inc Incarnation) bool {
 }
 
 // mayBeRebound reports whether to accept m although the sender's disk ID ([Incarnation]) differs from the one
-// in this member's configuration. The sender may have legitimately rejoined with a new disk, in a
-// configuration change that this member has missed. This member assumes so if m is a vote or pre-vote
-// request from a candidate with a more up-to-date log. That log has the authoritative configuration, and a
-// candidate campaigns only if its own configuration accepts its disk.
+// in this member's configuration. The sender may have rejoined with a new disk, in a configuration change that
+// this member has missed.
+//
+// Only a vote or pre-vote request from a candidate with a more up-to-date log qualifies. That log has the
+// authoritative configuration, and the candidate would not campaign if that configuration rejected its disk.
 func (n *Node) mayBeRebound(m *Message) bool {
 	row, _ := n.config().Find(m.From)
 	return (m.Type == RequestVote || m.Type == RequestPreVote) && row.Incarnation != 0 &&

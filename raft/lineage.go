@@ -41,9 +41,9 @@ func (n *Node) needsLineage(c *Configuration) bool {
 	return c.Lineage.ID == 0 && (c.Lineage.Origin == Restored || n.cfg.Lineages && !slices.ContainsFunc(c.Members, unable))
 }
 
-// absentTimeouts is the number of election timeouts for which a member that has never started can delay the
-// cluster's [Lineage]. The leader then assigns one without knowing whether that member's release can decode
-// it. Such a member has no data, and may never start.
+// absentTimeouts is how many election timeouts the leader waits for a member that has never started before it
+// assigns the cluster's [Lineage]. The leader cannot tell whether that member's software version can decode a
+// lineage. It proceeds anyway, because the member has no data and may never start.
 const absentTimeouts = 60
 
 // readsLineage reports whether the leader may assume that the member m can decode a configuration with a

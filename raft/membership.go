@@ -101,8 +101,7 @@ func (n *Node) configChanged() {
 	}
 }
 
-// rollBackConfigs reverts the configurations whose entries were truncated, that is, those at or
-// after index from.
+// rollBackConfigs reverts the configurations at or after the given index, where the log was truncated.
 func (n *Node) rollBackConfigs(from Index) {
 	if i, ok := n.configs.truncate(from); ok {
 		n.event(EventConfigRolledBack, ReasonNone, 0, i)
@@ -145,9 +144,9 @@ func (n *Node) continueConfig() {
 	}
 }
 
-// stepDownRemoved makes this leader step down because it is no longer a voter. If some voter has the whole
-// log, the leader first tells that voter to campaign, so that the cluster need not wait for an election
-// timeout.
+// stepDownRemoved makes this leader step down because it is no longer a voter. If the preferred successor (see
+// Node.Transfer) has the whole log, the leader first tells it to campaign, so that the cluster need not wait
+// for an election timeout.
 func (n *Node) stepDownRemoved() {
 	if p := n.transferTarget(0); p != nil && p.match == n.log.last() {
 		n.sendTimeoutNow(p)

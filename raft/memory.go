@@ -26,10 +26,9 @@ func (n *Node) evictUnapplied() {
 		tailEntriesFactor*n.cfg.TailEntriesMax, n.cfg.TailBytesMax+2*n.cfg.UncommittedBytesMax)
 }
 
-// applyLoadBytes returns how many payload bytes to request when entries must be read from disk for the state
-// machine. credit is the number of bytes that the state machine can accept now; the result may be larger.
-// Each read queues behind the log write in progress, so if reads were much smaller than writes, the state
-// machine would never catch up.
+// applyLoadBytes returns how many payload bytes to read from disk for a state machine that can accept `credit`
+// bytes now. The result may be larger, because each read queues behind the log write in progress. If reads were
+// much smaller than writes, the state machine would never catch up.
 func (n *Node) applyLoadBytes(credit int) int { return max(credit, n.cfg.UncommittedBytesMax/2) }
 
 // ProposalRoom returns the number of payload bytes that the leader can append before Propose

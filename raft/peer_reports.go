@@ -12,9 +12,9 @@ type PeerReport struct {
 	// a peer refuses the connection without reporting Commit, so this member can't tell which candidates are up to
 	// date. This member neither votes nor campaigns until the peer's next report, or until the leader changes.
 	Excludes bool
-	// Resumed is true if the peer's log records a decision to continue the cluster from older copies of its
-	// disks, and this member's log does not. This member then discards its record of the peer's earlier
-	// durable state ([PeerMark]), which would make it reject the peer for having lost data.
+	// Resumed is true if the peer's log records a decision to resume the cluster from rolled-back disks, and
+	// this member's log does not. The peer's data loss is then expected. This member discards its record of the
+	// peer's earlier durable state ([PeerMark]) so that it does not reject the peer.
 	Resumed bool
 	// ReadsLineage is true if the peer's release can decode log entries that contain a [Lineage] or a
 	// [Stamp].
@@ -43,9 +43,9 @@ type peerReports struct {
 	bootstrapHeld bool
 }
 
-// HoldFounding suspends or resumes the bootstrap of a new cluster: while hold is true, this member does not
-// campaign if its log is empty. The driver sets hold while one of the peer addresses is served by a process
-// that has data from another cluster.
+// HoldFounding suspends (true) or resumes (false) the bootstrap of a new cluster. While bootstrap is suspended,
+// this member does not campaign if its log is empty. The driver suspends bootstrap while the process at a
+// peer's address has data from another cluster.
 func (n *Node) HoldFounding(hold bool) { n.peerReports.bootstrapHeld = hold }
 
 // Report records the state that a peer reported about itself when it connected, such as its last committed
@@ -61,7 +61,9 @@ func (n *Node) Report(r PeerReport) {
 	}
 	w.raise(r)
 	if n.log.last() == 0 {
-		// Only current reports count. Otherwise this member could never join peers that were wiped and started over.
+		// While the log is empty, recompute highestCommit from each peer's latest report. The peers may have
+		// been wiped and started over, and a commit that they reported earlier would keep this member from
+		// joining them.
 		w.highestCommit, w.provisional = EntryID{}, true
 		for _, r := range w.list {
 			w.raise(r)
@@ -74,17 +76,18 @@ func (n *Node) Report(r PeerReport) {
 	}
 }
 
-// raise makes the entry that r reports the highest committed entry, unless a later entry is known.
+// raise advances highestCommit to r.Commit, unless highestCommit is already later.
 func (w *peerReports) raise(r PeerReport) {
 	if !w.lacksCommitted(r.Commit) {
 		w.highestCommit = r.Commit
 	}
 }
 
-// expireReportedCommit is called when the commit index has advanced. A reported entry may belong to another history,
-// and would then make this member refuse every vote. The entry is therefore forgotten once the commit index reaches
-// it. An entry that was reported to a new member is also forgotten when that member joins a cluster, because a member
-// with an empty log accepts reports from any history.
+// expireReportedCommit clears peerReports.highestCommit once the commit index reaches it. The reported entry
+// may belong to another cluster history, so keeping it could make this member refuse every vote.
+//
+// A member with an empty log accepts reports from any history. An entry reported at that stage is therefore
+// also cleared when the member joins a cluster.
 func (n *Node) expireReportedCommit() {
 	w := &n.peerReports
 	if n.log.commit >= w.highestCommit.Index || w.provisional && n.joined() {
@@ -92,7 +95,7 @@ func (n *Node) expireReportedCommit() {
 	}
 }
 
-// joined reports whether the committed configuration records this member's disk.
+// joined reports whether the committed configuration lists this member with its current disk ID.
 func (n *Node) joined() bool {
 	committed := n.configs.at(n.log.commit)
 	m, ok := committed.Config.Find(n.cfg.ID)
@@ -105,12 +108,14 @@ func (w *peerReports) lacksCommitted(end EntryID) bool {
 	return end.Term < w.highestCommit.Term || end.Term == w.highestCommit.Term && end.Index < w.highestCommit.Index
 }
 
-// excluded reports whether a peer has committed a configuration without this member's disk (see PeerReport.Excludes).
+// excluded reports whether a peer has committed a configuration that removes this member or replaces its disk
+// (see PeerReport.Excludes).
 func (w *peerReports) excluded() bool {
 	return slices.ContainsFunc(w.list, func(r PeerReport) bool { return r.Excludes })
 }
 
-// leaderChanged lifts the restrictions that apply only until a starting member has a leader.
+// leaderChanged is called when this member gains, changes or loses its leader. It lifts two restrictions on
+// voting and campaigning: the wait for reports after startup, and PeerReport.Excludes.
 func (w *peerReports) leaderChanged() {
 	w.waitTicks = 0
 	for i := range w.list {

@@ -31,9 +31,9 @@ type writer struct {
 	truncate Index // if not 0, the next write must truncate the log at this index
 	reset    *SnapshotMeta
 	after    []Message
-	// commitDue is true if the commit index should be written even though nothing else has changed. idleTicks
-	// counts the ticks since the last write or the last update of commitDue (see tickCommit).
+	// commitDue is true if the commit index should be written even though nothing else has changed.
 	commitDue bool
+	// idleTicks counts the ticks since a write was issued or tickCommit last recomputed commitDue.
 	idleTicks int
 
 	inflight  []writeRecord
@@ -171,9 +171,9 @@ func (n *Node) payloadWithin(from, to Index) int {
 	return payloadBytes(n.log.tail.slice(from, to))
 }
 
-// truncated records that the in-memory log was truncated at index from. If any removed entry was
-// already given to the driver, the next write must truncate the log on disk too. The removed
-// indexes no longer count as durable, even when a write in flight that contains them completes.
+// truncated records that the in-memory log was truncated at the given index. If any removed entry was already
+// given to the driver, the next write must truncate the log on disk too. The removed indexes no longer count as
+// durable, even when a write in flight that contains them completes.
 func (w *writer) truncated(from Index) {
 	if from < w.next {
 		w.next = from
@@ -199,7 +199,7 @@ func (w *writer) replaced(meta SnapshotMeta) {
 	w.dropAcks(0)
 }
 
-// dropAcks discards the unsent acknowledgements that cover entries at or after index from.
+// dropAcks discards the unsent acknowledgements whose match index is at least `from`.
 func (w *writer) dropAcks(from Index) {
 	gone := func(m *Message) bool { return m.Type == AppendEntriesReply && !m.Reject && m.Match >= from }
 	w.after = slices.DeleteFunc(w.after, func(m Message) bool { return gone(&m) })

@@ -60,11 +60,11 @@ type progress struct {
 
 	state         ProgressState
 	match, next   Index
-	paused        bool // in state Probe: a probe is awaiting its response
+	paused        bool // in state Probe: send no probe until the follower responds
 	loading       LoadRequest
 	commitSent    Index // highest commit index sent with AppendEntries
 	lazyCommit    bool  // the follower accepts delayed commit index updates (lazy_commit.go)
-	readIndex     Index // the follower has a read that waits for this index to be committed
+	readIndex     Index // read index last sent to the follower, which must learn that it is committed
 	stalledTicks  int   // ticks for which entries have been in flight without match advancing
 	snapshot      Index // in state SnapshotTransfer: the delivered snapshot's last index, or 0
 	snapshotTicks int   // ticks since the snapshot was delivered
@@ -105,9 +105,8 @@ func (p *progress) active(electionTicks int) bool { return p.silentTicks < elect
 
 func (p *progress) heardFrom() { p.silentTicks, p.heard = 0, true }
 
-// probe switches to state Probe, in which the leader searches for the follower's last matching entry, and
-// forgets the messages in flight. The next AppendEntries starts at index next, or at p.match+1 if that is
-// higher.
+// probe switches to state Probe, in which the leader searches for the follower's last matching entry. It
+// forgets the messages in flight, and resumes sending at index max(next, p.match+1).
 func (p *progress) probe(next Index) {
 	p.state, p.next, p.paused = Probe, max(next, p.match+1), false
 	p.inflight, p.inflightBytes, p.stalledTicks, p.snapshot = nil, 0, 0, 0
@@ -134,8 +133,8 @@ func (p *progress) full(c *Config) bool {
 	return len(p.inflight) >= c.InflightMessagesMax || p.inflightBytes >= c.InflightBytesMax
 }
 
-// acknowledge records that the follower's log matches up to index match, and releases the messages
-// in flight that this acknowledgement covers.
+// acknowledge records that the follower's log matches the leader's up to the given index, and releases the
+// messages in flight that this acknowledgement covers.
 func (p *progress) acknowledge(match Index) {
 	if match > p.match {
 		p.stalledTicks = 0

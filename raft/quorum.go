@@ -36,10 +36,10 @@ func (c *Configuration) majority(match func(NodeID) Index, side func(*Member) bo
 	return v[len(v)-(len(v)/2+1)]
 }
 
-// Quorum reports whether the members for which yes returns true form a quorum.
+// Quorum reports whether the members that satisfy the predicate form a quorum.
 func (c *Configuration) Quorum(yes func(NodeID) bool) bool { return c.quorum(yes) }
 
-// quorum reports whether the members for which yes returns true are a quorum.
+// quorum reports whether the members that satisfy the predicate form a quorum.
 func (c *Configuration) quorum(yes func(NodeID) bool) bool {
 	return c.quorumIndex(func(id NodeID) Index {
 		if yes(id) {

@@ -142,10 +142,9 @@ func (n *Node) respondToRead(r remoteRead, index Index) {
 // immediately after the round began.
 const overdueTicks = 2
 
-// tickOverdue advances the timers of the heartbeat rounds that are confirming reads, and returns true on the one
-// tick at which the current round becomes overdue. The round may have been sent only to enough voters for a quorum,
-// and one of them may be down, so the caller then sends a heartbeat to all members. Acknowledgements of that later
-// heartbeat confirm the reads too.
+// tickOverdue ages the read rounds in flight by one tick, and reports whether the current round has just become
+// overdue. If so, the caller sends a heartbeat to all members: the round may have gone to a bare quorum, and
+// one of those voters may be down. Responses to the new heartbeat also confirm the overdue round.
 func (r *leaderReads) tickOverdue() bool {
 	if r.current.number == 0 {
 		return false
@@ -234,8 +233,8 @@ func (n *Node) failForwardedReads(err error) {
 	r.forwarded, r.next = nil, ReadID{}
 }
 
-// failLeaderReads fails the reads of all rounds in flight and the peers' waiting reads when the leader
-// steps down, because it can no longer confirm them.
+// failLeaderReads is called when the leader steps down and can no longer confirm reads. It fails the reads of
+// every round in flight, and the peers' reads that are waiting for the next round.
 func (n *Node) failLeaderReads() {
 	r := &n.leaderState.reads
 	for ; r.current.number != 0; r.advance() {

@@ -264,8 +264,8 @@ func (n *Node) onRejected(p *progress, m *Message) {
 	}
 	below := min(m.Hint.Index, prev-1)
 	agree := n.log.terms.highest(below, m.Hint.Term)
-	// If the logs diverge in the compacted prefix, next falls below the first index, and the
-	// follower is sent a snapshot.
+	// If the logs diverge in the compacted prefix, p.next falls below the log's first index, and the follower
+	// is sent a snapshot.
 	p.probe(min(agree.Index, below) + 1)
 	p.loading = LoadRequest{}
 	n.event(EventMatchLost, ReasonRejected, p.id, p.next-1)

@@ -34,9 +34,9 @@ type PeerMark struct {
 	// the peer's disk is found to have been replaced with an older copy. From then on, the peer is rejected
 	// for as long as it uses that disk.
 	Boot, Nonce uint64
-	// Term is the highest term known to be durable on the peer. Match is the highest index that the
-	// peer reported as durable in that term.
-	Term  Term
+	// Term is the highest term known to be durable on the peer.
+	Term Term
+	// Match is the highest index that the peer reported as durable in Term.
 	Match Index
 }
 
@@ -84,9 +84,8 @@ func (s *peerMarks) drop(id NodeID) {
 	}
 }
 
-// load restores the records of the peers' durable state that the driver stored before this start. It skips a
-// record with this member's ID (the argument own). The driver stores such a record only to remember that a
-// peer has rejected this member's disk.
+// load restores the PeerMarks that the driver persisted in an earlier run. It skips any mark for `own`, this
+// member's ID. The driver stores such a mark only to remember that a peer has rejected this member's disk.
 func (s *peerMarks) load(stored []PeerMark, own NodeID) {
 	for _, p := range stored {
 		if p.ID == own {
@@ -98,10 +97,9 @@ func (s *peerMarks) load(stored []PeerMark, own NodeID) {
 	}
 }
 
-// checkLife reports whether to accept m, by checking that the sender's disk has not been rolled back
-// (replaced with an older copy). It compares the state with which the sender's process started (m.Life) with
-// the highest durable state recorded for the sender (its [PeerMark], or mark), and then updates the mark. The
-// caller has already checked that the sender's disk ID is the expected one.
+// checkLife reports whether to accept m. It detects a rollback of the sender's disk by comparing the sender's
+// state at startup (m.Life) with the high-water mark of its durable state ([PeerMark]). It also updates the
+// mark. The caller has already verified the sender's disk ID.
 //
 // Either of two observations proves a rollback: two different runs of the sender's process have the same boot
 // number, or a later run started with less durable state than the mark shows. A message from an earlier run
@@ -251,10 +249,11 @@ func (n *Node) onDisown(m *Message) {
 // FenceNotice tells the driver that a peer has found this member's disk to be rolled back, that is, to lack
 // state that it once held. The driver must shut the member down, and must not restart it from the same data.
 type FenceNotice struct {
-	// By is the peer that detected the rollback. Mark is that peer's record of the durable state that this
-	// member once had, and Life holds the state with which this member actually started.
-	By   NodeID
+	// By is the peer that detected the rollback.
+	By NodeID
+	// Mark is that peer's record of the durable state that this member once had.
 	Mark PeerMark
+	// Life holds the state with which this member actually started.
 	Life Life
 }
 

@@ -98,10 +98,11 @@ func (n *Node) noteElectionLost() {
 	}
 }
 
-// warnOfSlowVote warns a candidate if votes are slow to persist, so that it uses PreVote despite
-// Config.DisablePreVote. m is the candidate's vote request for a later term. The warning is a vote refusal
-// that carries this member's last durable term. It can therefore be sent without waiting for the disk, and
-// its stale term keeps it from being counted in the election.
+// warnOfSlowVote is called for a vote request m with a later term. If PreVote is disabled and votes are slow to
+// persist, it warns the candidate to use PreVote anyway.
+//
+// The warning is a vote refusal that carries this member's last durable term, so it need not wait for the disk.
+// That term is stale to the candidate, which therefore does not count the refusal (see onOldTerm).
 func (n *Node) warnOfSlowVote(m *Message) {
 	if n.cfg.DisablePreVote && (n.slow.seen || !n.voteDurable()) {
 		warning := n.fillHeader(Message{Type: RequestVoteReply, To: m.From, Reject: true})

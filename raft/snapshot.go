@@ -15,9 +15,9 @@ func (n *Node) needSnapshot(p *progress) {
 	n.out.SendSnapshot = append(n.out.SendSnapshot, p.id)
 }
 
-// SnapshotSent reports the outcome of a transfer that Output.SendSnapshot requested. ok is true if
-// the member has received the snapshot, and the argument last identifies the snapshot's last entry. After
-// a successful transfer, the leader waits up to an election timeout for the member's acknowledgement.
+// SnapshotSent reports the outcome of a transfer that Output.SendSnapshot requested. `last` is the snapshot's
+// last entry, and ok is true if the member has received the snapshot. After a successful transfer, the leader
+// waits up to an election timeout for the member's acknowledgement.
 func (n *Node) SnapshotSent(to NodeID, last EntryID, ok bool) {
 	if n.role != Leader {
 		return

@@ -16,9 +16,9 @@ type Stamp struct {
 	Value uint64
 }
 
-// Stamps lists every [Stamp] (the random ID of a term's leader) of a log in index order, including those of
-// compacted entries. If the first element has Value 0, older stamps were discarded, and the stamps up to that
-// element's index are unknown. A list is immutable, so it may be shared.
+// Stamps lists a log's stamps (see [Stamp]) in index order, including those of compacted entries. If the first
+// element has Value 0, older stamps were discarded, and the stamps up to that element's index are unknown. A
+// list is immutable, so it may be shared.
 type Stamps []Stamp
 
 // stampsMax bounds the length of a Stamps list, and thus the number of terms over which two logs
@@ -57,8 +57,8 @@ func (s Stamps) With(e *Entry) Stamps {
 	return s
 }
 
-// Newest returns the longest suffix of s whose length is within the limit. If it discards stamps, it
-// sets the first remaining Value to 0, which marks the stamps up to that index as unknown.
+// Newest returns the last `limit` stamps of s, or all of s if it is shorter. If it discards stamps, it sets the
+// first remaining Value to 0, which marks the stamps up to that index as unknown.
 func (s Stamps) Newest(limit int) Stamps {
 	if len(s) <= limit {
 		return s
@@ -83,8 +83,8 @@ func (s Stamps) Differ(other Stamps, i Index) bool {
 	return unknown < i && !slices.Equal(s[s.count(unknown):s.count(i)], other[other.count(unknown):other.count(i)])
 }
 
-// at returns the value of the last [Stamp] at or before log index i, or 0 if there is none. known is false if
-// the list no longer reaches back to that index.
+// at returns the value of the last [Stamp] at or before log index i, or 0 if there is none. The second result
+// is false if the stamps for that part of the log have been discarded.
 func (s Stamps) at(i Index) (value uint64, known bool) {
 	if k := s.count(i); k > 0 {
 		value = s[k-1].Value
@@ -92,7 +92,7 @@ func (s Stamps) at(i Index) (value uint64, known bool) {
 	return value, value != 0 || s.unknownTo() == 0
 }
 
-// count returns the number of elements at or below index i.
+// count returns the number of stamps at or below log index i.
 func (s Stamps) count(i Index) int {
 	k := len(s)
 	for k > 0 && s[k-1].Index > i {

@@ -8,10 +8,10 @@ type succession struct {
 	// starts its second campaign.
 	closedLeader NodeID
 	campaigned   bool // this member has started its first campaign since the exit
-	// deferred is the latest vote or pre-vote request for the next term that this member refused
-	// only because it had a live leader. The candidate may have noticed the leader's exit first, so
-	// PeerClosed reconsiders the request. Any message from the leader discards the request. Type is
-	// MessageNone if there is none.
+	// deferred is the latest vote or pre-vote request for the next term that this member refused because it had
+	// a live leader. The candidate may have noticed the leader's exit first, so PeerClosed reconsiders the
+	// request. Resetting the election timer, as a heartbeat does, discards the request. Type is MessageNone if
+	// there is none.
 	deferred Message
 }
 
@@ -62,10 +62,11 @@ func (n *Node) PeerConnected(id NodeID) {
 	}
 }
 
-// rank returns how many voters campaign before the given member when the leader's process has exited. The
-// argument closed is that leader's ID. Voters campaign in the order of their IDs. A member whose removal is
-// not yet committed may still campaign, but is no longer listed as a voter; its rank is one higher than its
-// ID would give it.
+// rank returns the given member's position, from 0, in the order of campaigns after the leader's process has
+// exited. Voters campaign in ID order, skipping `closed`, the leader that exited.
+//
+// A member whose removal is not yet committed may still campaign, although it is no longer listed as a voter.
+// Its rank is one higher than it would be as a voter.
 func (n *Node) rank(id, closed NodeID) int {
 	rank := 1
 	for _, m := range n.config().Members {

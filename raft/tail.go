@@ -18,15 +18,15 @@ type tail struct {
 	entries []Entry
 	next    Index // the index after the last entry
 	bytes   int
-	// dropped and droppedBytes are the number and payload size of the evicted entries that the
-	// backing array of entries still references.
+	// dropped and droppedBytes are the number and payload size of the evicted entries that the slice's backing
+	// array still keeps alive.
 	dropped, droppedBytes int
 
 	evictable      Index // entries up to this index are applied and durable, so they may be evicted
 	evictableBytes int
 }
 
-// first returns the lowest index in the tail, or next if the tail is empty.
+// first returns the lowest index in the tail, or t.next if the tail is empty.
 func (t *tail) first() Index { return t.next - Index(len(t.entries)) }
 
 func (t *tail) append(e Entry) {
@@ -63,7 +63,7 @@ func prefix(es []Entry, entriesMax, bytesMax int) []Entry {
 	return es[:n:n]
 }
 
-// truncate removes the entries at and after index from.
+// truncate removes the entries at and after the given index.
 func (t *tail) truncate(from Index) {
 	keep := 0
 	if f := t.first(); from > f {
@@ -107,7 +107,7 @@ func (t *tail) shrink(i Index, entriesMax, bytesMax int) {
 	}
 }
 
-// trimTo evicts the entries before index first.
+// trimTo evicts the entries before the given index.
 func (t *tail) trimTo(first Index) {
 	n := 0
 	for f := t.first(); f+Index(n) < first && n < len(t.entries); n++ {

@@ -23,7 +23,7 @@ type termTable struct {
 
 func (t *termTable) first() Index { return t.prev.Index + 1 }
 
-// end identifies the last entry, or prev if the log is empty.
+// end returns the ID of the last entry, or t.prev if the log is empty.
 func (t *termTable) end() EntryID {
 	if len(t.runs) == 0 {
 		return t.prev
@@ -53,9 +53,9 @@ func (t *termTable) contains(id EntryID) bool {
 	return ok && term == id.Term
 }
 
-// highest returns the last entry of this log whose index and term do not exceed the given ones. If there is
-// none, it returns t.prev, the entry before the log's first. The result is the last entry that could match
-// another log whose entry at index i has the given term.
+// highest returns the last entry that could match another log whose entry at index i has the given term. Terms
+// never decrease along a log, so this is the last entry with Index ≤ i and Term ≤ term. If there is none,
+// highest returns t.prev.
 func (t *termTable) highest(i Index, term Term) EntryID {
 	i = min(i, t.last)
 	for k := len(t.runs) - 1; k >= 0; k-- {
@@ -81,7 +81,7 @@ func (t *termTable) append(id EntryID) {
 	t.last = id.Index
 }
 
-// truncate removes the entries at and after index from.
+// truncate removes the entries at and after the given index.
 func (t *termTable) truncate(from Index) {
 	if from <= t.prev.Index {
 		panic(fmt.Sprintf("raft: truncate at %d, log starts after %s", from, t.prev))
@@ -93,7 +93,7 @@ func (t *termTable) truncate(from Index) {
 	t.runs, t.last = t.runs[:k], min(t.last, from-1)
 }
 
-// compact discards the entries before index first. If first is last+1, the log becomes empty.
+// compact discards the entries before the given index. If that index is t.last+1, the log becomes empty.
 func (t *termTable) compact(first Index) {
 	term, ok := t.at(first - 1)
 	if !ok {

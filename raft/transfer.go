@@ -50,8 +50,8 @@ func (n *Node) sendTimeoutNow(p *progress) {
 	n.send(Message{Type: TimeoutNow, To: p.id})
 }
 
-// tickTransfer aborts a leadership transfer that has not completed within an election timeout.
-// Until then it resends TimeoutNow every heartbeat interval, in case the message was lost.
+// tickTransfer aborts a leadership transfer that has not completed within an election timeout. Until then, if
+// the target has caught up, it resends TimeoutNow every heartbeat interval in case the message was lost.
 func (n *Node) tickTransfer() {
 	l := n.leaderState
 	if l.transferee == 0 {

@@ -212,7 +212,8 @@ type Message struct {
 	// Stamp, in an AppendEntries, is the value of the last [Stamp] (the random ID of a term's leader) at or
 	// before Prev in the sender's log, or 0. The follower uses it to detect a divergent history.
 	Stamp uint64
-	// Commit is the sender's commit index, or a ReadIndexReply's read index.
+	// Commit is the sender's commit index. A Heartbeat caps it at the recipient's match index. In a
+	// ReadIndexReply, it is the read index.
 	Commit Index
 
 	// Reject is true in a response that refuses the request. In a HeartbeatReply, it means instead

@@ -59,10 +59,11 @@ func (n *Node) answerPreVote(m *Message) Reason {
 	return ReasonNone
 }
 
-// onRequestVote grants at most one vote per term, and only to a candidate whose log is at least as up to
-// date as this member's (Raft §5.2, §5.4.1). By now, m.Term equals this member's term. Node.enterTerm
-// calls ignoresElections only for a request that arrives with a higher term, so the check is repeated
-// here for the other requests.
+// onRequestVote grants at most one vote per term, and only to a candidate whose log is at least as up to date
+// as this member's (Raft §5.2, §5.4.1). m.Term must equal this member's term.
+//
+// A request that arrived in the current term has bypassed Node.enterTerm, so ignoresElections is checked here
+// too.
 func (n *Node) onRequestVote(m *Message) {
 	why := n.ignoresElections(m)
 	switch {
