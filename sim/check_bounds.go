@@ -56,9 +56,9 @@ func (n *Node) deferralMax() int64 {
 	return min(k.SnapshotLogBytes, k.DiskBudgetBytes/2)
 }
 
-// sparesMax returns a bound on the number of the member's spares, the WAL segment files kept for reuse. The
-// member may keep as many as fit in half of its disk budget, or wal.SparesDefault if that is more. Recovery may
-// add a spare, and a failed removal leaves a file behind until the next start.
+// sparesMax returns a bound on the number of the member's spares, the WAL segment files kept for reuse. The member
+// may keep as many as fit in half of its disk budget, or wal.SparesDefault if that is more. Recovery may add one
+// more. After a disk error there is no bound, because a failed removal leaves a file behind until the next start.
 func (n *Node) sparesMax() int {
 	if n.disk.errors > 0 {
 		return math.MaxInt
@@ -67,7 +67,7 @@ func (n *Node) sparesMax() int {
 	return max(int(k.DiskBudgetBytes/2/k.SegmentBytes), wal.SparesDefault) + 1
 }
 
-// list returns the names with one of the suffixes in a subdirectory of the member's data directory.
+// list returns the names of the files in dir that have one of the suffixes. dir is relative to the data directory.
 func (n *Node) list(dir string, suffixes ...string) (names []string) {
 	all, err := n.fs.List(dataDir + "/" + dir)
 	if err != nil {

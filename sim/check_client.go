@@ -132,11 +132,10 @@ func (n *Node) expectAnswer(o *op) {
 	n.open = append(n.open, openRequest{op: o, life: n.life, ticks: n.ticks})
 }
 
-// checkAnswered checks that a running member responds to every request, at the latest when the request
-// times out (property R11). The timeout is counted first by the event loop that runs Raft, and then by
-// the loop that applies entries, so a stall of either loop delays the response. The limit allows for the
-// slowest request, a keep-alive that takes two internal requests because the lease's remaining TTL was
-// checkpointed.
+// checkAnswered checks that a running member responds to every request, at the latest when the request times out
+// (property R11). The timeout is counted first by the event loop that runs Raft, and then by the loop that applies
+// entries, so a stall of either loop delays the response. The limit allows for the slowest case, a keep-alive that
+// takes two internal requests: one renews the lease, and one clears the checkpoint of its remaining TTL.
 func (n *Node) checkAnswered() {
 	limit := int64(3*n.w.plan.Replica.RequestTimeoutTicks + 4*n.w.plan.Raft.ElectionTicks)
 	for len(n.open) > 0 {

@@ -22,7 +22,8 @@ func (n *Node) checkIdle(a *actor) {
 	}
 }
 
-// hasTimelyOutput reports whether out has any action except the start of a snapshot, which may be late.
+// hasTimelyOutput reports whether the output has an action that must not be delayed. Starting a snapshot may be
+// delayed, so it doesn't count.
 func hasTimelyOutput(out *replica.Output) bool {
 	return len(out.Frames)+len(out.Jobs)+len(out.Timers)+len(out.Snapshots)+len(out.Trace) > 0 || out.Removed || out.Fatal != nil ||
 		slices.ContainsFunc(out.Events, func(ev replica.Event) bool { return !replica.BeginsSnapshot(ev) })

@@ -89,9 +89,9 @@ func (b *leaseBook) checkDeadline(o *op, l *leaseRecord) {
 // after the entries that precede it.
 const expirySlack = 2 * second
 
-// slowCommitLatency is the commit latency above which checkExpiryDue restarts its time limit for expiring
-// leases. A slow entry also delays the revocations that follow it. For example, a configuration entry may wait
-// for a distant member to catch up entry by entry.
+// slowCommitLatency is the latency above which a commit counts as slow. A slow commit delays the lease revocations
+// behind it in the log, so checkExpiryDue restarts its time limit after one. For example, a configuration entry may
+// wait for a distant member to catch up entry by entry.
 const slowCommitLatency = second
 
 // touch records that a client has sent a keep-alive, or has stopped waiting for the response. The lease may have

@@ -336,8 +336,8 @@ func (w *World) healthy(n *Node) bool {
 	return true
 }
 
-// diskFaultPutsMax is a number of puts that is enough to exhaust both the preallocated space of the
-// largest WAL segments and the limit on entries in memory.
+// diskFaultPutsMax is the most puts that keepWriting sends. That many puts fill the preallocated space of the
+// largest WAL segments and reach the limit on entries in memory, so neither can hide a disk fault.
 const diskFaultPutsMax = 400
 
 // keepDiskFull takes away the space that the member has freed on a full disk, as other programs would. Otherwise
@@ -377,21 +377,20 @@ func (w *World) keepWriting(n, through *Node, check string) {
 	w.count.add("leaders replaced for their disk in calm")
 }
 
-// The limits for the check that a cluster keeps its leader under a lasting partial partition (property
-// V2). The cluster has stableSettle timeouts to elect a leader. During the next stableWatch timeouts, at
-// most stableChangesMax terms may begin. The unit is the longest randomized election timeout.
+// The limits for the check that a cluster keeps its leader under a lasting partial partition (property V2).
+// Durations are multiples of the longest randomized election timeout. The cluster must elect a leader within
+// stableSettle. It is then observed for stableWatch, during which at most stableChangesMax terms may begin.
 const (
 	stableSettle     = 5
 	stableWatch      = 12
 	stableChangesMax = 1
 )
 
-// stable checks that the cluster keeps a leader under a lasting partial partition (property V2). It cuts
-// some links for the whole phase (see drawTopology). If some member can still exchange messages with a
-// quorum, the cluster must elect a leader and keep it. This requires pre-vote (a member that can't win
-// doesn't raise the term), leader stickiness (a member that hears from a leader votes for no other
-// member) and check-quorum (a leader that doesn't hear from a quorum steps down). See Cloudflare's etcd
-// outage of 2020, and openraft #2080.
+// stable checks that the cluster keeps a leader under a lasting partial partition (property V2). It cuts some links
+// for the whole phase (see drawTopology). If some voter can still win an election (see electable), the cluster must
+// elect a leader and keep it. This requires pre-vote (a member that can't win doesn't raise the term), leader
+// stickiness (a member that hears from a leader votes for no other member) and check-quorum (a leader that doesn't
+// hear from a quorum steps down). See Cloudflare's etcd outage of 2020, and openraft #2080.
 func (w *World) stable() {
 	d := newDraw(w.plan.Seed, "stable")
 	members := w.oracle.config.Members
@@ -625,10 +624,9 @@ func (w *World) furtherSyncs(i raft.Index) int64 {
 	return 0
 }
 
-// furtherSyncs returns the time for the additional syncs of the member's in-flight write that contains entry i.
-// There is one such sync per entry after the first, and two per segment that the write fills. Each entry is
-// assumed to occupy one block of a segment. ok is true if there is such a write, or if the entry is already
-// durable.
+// furtherSyncs returns the extra time that the member needs to persist entry i because it syncs after every entry.
+// The in-flight write that contains i takes one extra sync per entry after the first, and two per WAL segment that
+// it fills. Each entry is assumed to occupy one block. ok is false if entry i is neither being written nor durable.
 func (n *Node) furtherSyncs(i raft.Index) (µs int64, ok bool) {
 	for _, p := range n.shadow.inflight {
 		if slices.ContainsFunc(p.Entries, func(e raft.Entry) bool { return e.Index == i }) {

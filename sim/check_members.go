@@ -36,10 +36,10 @@ func (o *oracle) checkConfigTransition(n *Node, e *raft.Entry, next raft.Configu
 	}
 }
 
-// checkChangeAppliedOnce checks that a membership change request takes effect only once, even if the
-// network duplicates it or it is retried at another leader (property R10). Consecutive configurations
-// may carry the same request ID, for example when a member that was added as a voter catches up and is
-// promoted.
+// checkChangeAppliedOnce checks that a membership change request takes effect only once, even if the network
+// duplicates it or it is retried at another leader (property R10). Consecutive configurations may carry the same
+// request ID, because one request can take several steps. For example, a new voter is first added as a learner, and
+// is promoted once it has caught up.
 func (o *oracle) checkChangeAppliedOnce(n *Node, e *raft.Entry, next raft.Configuration) {
 	asker, err := state.DecodeRequestID(next.Context)
 	if err != nil || asker.Seq == 0 || bytes.Equal(next.Context, o.config.Context) {
@@ -124,8 +124,8 @@ func (n *Node) checkConfigured(commit raft.Index) {
 // A removed member that no operator stops must exit by itself. It either applies its own removal, or learns of the
 // removal when its peers refuse its connections.
 
-// removalWait is how long a member keeps running after one peer has refused it as removed, if it reaches no other
-// peer (replica.Config.RemovalTicks).
+// removalWait is how long a member that reaches only one peer keeps running after that peer has told it that it was
+// removed (replica.Config.RemovalTicks).
 const removalWait = 5 * second
 
 // Names of the coverage counters for the two ways in which a member learns of its removal.
@@ -177,9 +177,9 @@ func (n *Node) runsRemoved() bool {
 }
 
 // removedThatMayRun returns the removed members that are allowed to keep running. Peers that know of a member's
-// removal refuse its connections. Once any peer refuses it, the member must exit in either of two cases: the
-// members that don't refuse it form no quorum, or no reachable peer accepts it (docs/differences.md). Removed
-// members that accept each other can therefore keep each other running.
+// removal refuse its connections. After one such refusal, the member may keep running only if a reachable peer still
+// accepts it, and the members that don't refuse it form a quorum (docs/differences.md). Removed members that accept
+// each other can therefore keep each other running.
 func (w *World) removedThatMayRun() []*Node {
 	list := slices.DeleteFunc(w.live(), func(n *Node) bool { return !n.runsRemoved() })
 	exits := func(n *Node) bool {
@@ -216,8 +216,7 @@ func (n *Node) knowsAddressOf(o *Node) bool {
 	return route.Settled(o.at.own) || slices.Contains(route.Proven(), o.at.own) || slices.Contains(route.Addresses(), o.at.own)
 }
 
-// joinerTicks is how long a leader may take to promote a member that was added as a voter, once that
-// member has caught up as a learner.
+// joinerTicks is how long a leader may take to promote a caught-up learner that is waiting for automatic promotion.
 const joinerTicks = 10
 
 // checkJoiners checks that the leader promotes joiners (property V1, liveness). A joiner is a member
@@ -232,9 +231,9 @@ func (n *Node) checkJoiners(node *raft.Node, role raft.Role) {
 	}
 }
 
-// checkReadyJoiners reports a liveness violation if a learner that was added as a voter has been ready
-// for promotion for more than joinerTicks. opened is true if the leader has committed an entry of its
-// own term, which it must do before it changes the configuration.
+// checkReadyJoiners reports a liveness violation if a learner has been ready for automatic promotion for more than
+// joinerTicks. The opened flag says whether the leader has committed an entry of its own term, which it must do
+// before it changes the configuration.
 func (n *Node) checkReadyJoiners(s *raft.Status, opened bool) {
 	now := n.ticks[replica.ToCore]
 	led := now == n.joinersSeen+1 // this check also ran on this leader in the previous tick

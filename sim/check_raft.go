@@ -15,7 +15,7 @@ type elections struct {
 	w           *World
 	leaders     map[raft.Term]raft.NodeID
 	votes       map[ballot]raft.NodeID
-	knownCommit map[ballot]raft.Index // the highest commit index among the peers that the voter had reached
+	knownCommit map[ballot]raft.Index // the highest commit index that the voter could know from peers when it voted
 	newest      raft.Term             // the highest term that has had a leader
 	since       int64                 // when the leader of that term was elected, µs
 	opened      raft.Term             // the highest term that has had a candidate
@@ -31,9 +31,9 @@ func (n *Node) ballot(term raft.Term) ballot {
 	return ballot{voter: n.id, disk: len(n.disks.lost), term: term}
 }
 
-// ballotFor finds the voter's durable vote for the candidate in the given term, and reports whether there is
-// one. If the voter's disk was replaced, the vote may be on an earlier disk, so ballotFor searches all of the
-// voter's disks that the configuration c accepts, newest first.
+// ballotFor finds the voter's durable vote for the candidate in the given term, and reports whether there is one. If
+// the voter's disk was replaced, the vote may be on an earlier disk, so ballotFor searches all of the voter's disks,
+// newest first. If c ties the voter to one disk, only a vote on that disk counts.
 func (e *elections) ballotFor(candidate *Node, term raft.Term, voter *Node, c *raft.Configuration) (ballot, bool) {
 	for b := voter.ballot(term); b.disk >= 0; b.disk-- {
 		if e.votes[b] == candidate.id && voter.accepted(c, b.disk) {
@@ -65,9 +65,9 @@ func (e *elections) leads(n *Node, term raft.Term) {
 	e.checkLeaderCompleteness(n, term)
 }
 
-// checkLeaderCompleteness checks the Leader Completeness property (Raft §5.4; R5) for a new leader. The
-// leader needs only the entries that were known to be committed in an earlier term. If the votes for it
-// were delayed, a leader of a later term may already have committed entries that it lacks.
+// checkLeaderCompleteness checks the Leader Completeness property (Raft §5.4; R5) for a new leader. The leader must
+// have the entries that were known to be committed in an earlier term. It may lack other committed entries: while
+// its votes were delayed, a leader of a later term may have committed more.
 func (e *elections) checkLeaderCompleteness(n *Node, term raft.Term) {
 	log := e.w.oracle.log
 	for i := len(log); i > 0; i-- {
@@ -160,11 +160,11 @@ func (n *Node) checkPromise(to raft.NodeID, frame []byte) {
 	}
 }
 
-// checkTimeoutNow checks that the target of a leadership transfer's TimeoutNow message has the leader's
-// whole log. Otherwise the target would depose the leader and then lose the election (thesis §3.10;
-// property V1, liveness). There are two exceptions. A leader that aborts the transfer accepts proposals
-// again at once, while an earlier TimeoutNow may still be waiting to be sent. And a target in a later
-// term ignores the message.
+// checkTimeoutNow checks that a leader sends TimeoutNow only to a member that has the leader's whole log. A target
+// with a shorter log could depose the leader and then lose the election (thesis §3.10; property V1, liveness). The
+// check is skipped if the leader has just aborted the transfer, because it may have appended entries since it queued
+// the message. It is also skipped if the target is damaged or permanently out, or is in a later term and so will
+// ignore the message.
 func (n *Node) checkTimeoutNow(m *raft.Message, to raft.NodeID) {
 	node, other := raftOf(n.rep), n.w.node(to)
 	if node.Role() != raft.Leader || node.Term() != m.Term || other == nil || other.outForGood() || other.damaged || n.aborted || other.shadow.hard.Term > m.Term {
@@ -403,10 +403,10 @@ func (n *Node) countMisdelivered(node *raft.Node, m *raft.Message) {
 	}
 }
 
-// checkAnswers checks that the match index (for commits) and the heartbeat round (for reads) that a
-// leader records for a follower were acknowledged by that follower in the leader's current term.
-// Properties R7 and C1 depend on this. A response from an earlier term proves nothing: either log may
-// have been truncated since, and the follower may have followed other leaders.
+// checkAnswers checks that a leader counts only responses from its current term. For each follower, the recorded
+// match index and heartbeat round must not exceed what the follower has acknowledged in that term. Commits (property
+// R7) depend on the index, and linearizable reads (C1) on the round. A response from an earlier term proves nothing:
+// either log may have been truncated since, and the follower may have followed other leaders.
 func (n *Node) checkAnswers(term raft.Term) {
 	for _, p := range raftOf(n.rep).Status().Progress {
 		a := n.w.node(p.ID).answered[n.id]
@@ -441,8 +441,8 @@ func (n *Node) checkPreVotes(trace []raft.Event) {
 	}
 }
 
-// countSuccession updates the coverage counters for the early election that followers start when the
-// leader's connections close, which indicates that its process has exited.
+// countSuccession updates the coverage counters for early elections. When the leader's connections close, followers
+// assume that its process has exited, and campaign without waiting for the election timeout.
 func (n *Node) countSuccession(trace []raft.Event) {
 	for i := range trace {
 		switch ev := &trace[i]; {
@@ -478,8 +478,8 @@ func (n *Node) checkMonotonic(term raft.Term, commit raft.Index) {
 	}
 }
 
-// termOfLeaderHeard returns the member's term if the member is a candidate and the batch has a message from the
-// leader of that term. The candidate must then become a follower. Otherwise the result is 0.
+// termOfLeaderHeard returns a candidate's term if the batch has a message from that term's leader that must make the
+// candidate a follower. It returns 0 if there is no such message, or if the member is not a candidate.
 func (n *Node) termOfLeaderHeard(batch []replica.Event) raft.Term {
 	node := raftOf(n.rep)
 	if node.Role() != raft.Candidate {
@@ -497,8 +497,8 @@ func (n *Node) termOfLeaderHeard(batch []replica.Event) raft.Term {
 	return 0
 }
 
-// senderRestarted reports whether the sender of m has restarted since it sent m, and the member knows of the
-// restart already or learns of it in this batch. The member then ignores m.
+// senderRestarted reports whether the receiving node knows, or learns in this batch, that the sender of m has
+// restarted since sending m. Raft ignores a message from a process that it knows has been replaced.
 func senderRestarted(m *raft.Message, node *raft.Node, batch []replica.Event) bool {
 	marks, _, _ := node.PeerMarks()
 	for _, p := range marks {
@@ -549,7 +549,7 @@ func (n *Node) checkLeads(role raft.Role, commit raft.Index) {
 const promotionLag = 10
 
 func (n *Node) checkPromoted(next *raft.Configuration) {
-	mine := n.last.persisted // the earlier value, since the leader may have decided before its latest write
+	mine := n.last.persisted // as of the previous batch: the promotion may predate the leader's latest write
 	for _, m := range next.Members {
 		before, known := n.config0.Find(m.ID)
 		if !m.Voter || !known || !before.Learner() {

@@ -90,10 +90,10 @@ func (n *Node) checkHashKV(v *state.View) {
 	}
 }
 
-// checkNotOutvoted checks that a member whose memory the simulator has corrupted stops once it can know that
-// its state is wrong (property M1). It is called if the member keeps running after comparing state hashes with
-// its peers. It reports a violation if a quorum of intact members has reported a different hash at the member's
-// newest hashed entry.
+// checkNotOutvoted checks that a member with corrupt memory stops once its peers' state hashes reveal the corruption
+// (property M1). It is called if the member keeps running after comparing hashes. It reports a violation if a quorum
+// of intact members has reported a different hash at the member's newest hashed entry. A peer whose state is an
+// unverified copy of a snapshot doesn't count.
 func (n *Node) checkNotOutvoted(config *raft.Configuration, others []replica.MemberHashes) {
 	own := n.rep.Apply.StateHashes()
 	if n.memory != memorySpoilt || len(own) == 0 {

@@ -135,10 +135,10 @@ func (n *Node) matches(o *shadow, found raft.Status) bool {
 	return true
 }
 
-// installed reports whether recovery has completed the installation of a snapshot: the log was reset to
-// the member's snapshot, although the simulator saw no such write complete (docs/log-format.md, recovery
-// steps 9 and 10). If so, installed updates n.shadow, the simulator's record of the member's durable
-// state. A snapshot from a later term advances the term and clears the vote.
+// installed reports whether recovery has finished an interrupted snapshot installation (docs/log-format.md, recovery
+// steps 9 and 10). The sign is an empty log that starts right after the member's snapshot, beyond the last entry
+// that the simulator saw become durable. In that case installed updates n.shadow, the simulator's record of the
+// member's durable state. A snapshot from a later term advances the term and clears the vote.
 func (n *Node) installed(found raft.Status) bool {
 	applied := raft.Index(stateOf(n.rep).AppliedIndex())
 	log := n.w.oracle.log
@@ -189,7 +189,8 @@ func superVersion(fs *disk.Mem) uint64 {
 	return report.Super.Version
 }
 
-// snapshotOrigin distinguishes the two snapshots that a member can store at the same time.
+// snapshotOrigin says whether a member wrote a snapshot itself or received it from a peer. One of each kind can be
+// in progress at the same time.
 type snapshotOrigin uint8
 
 const (
@@ -289,9 +290,8 @@ func (n *Node) markRotten(file string) {
 	}
 }
 
-// awaitPass postpones checkScrubbed until the member has completed a full verification pass over its
-// files that started after now. The pass in progress doesn't count, because it may already have read the
-// damaged file.
+// awaitPass postpones checkScrubbed until the member has started and completed a new verification pass over its
+// files. The pass in progress doesn't count, because it may have read the file before the damage occurred.
 func (n *Node) awaitPass() { n.rotten.passes = n.rep.Log.Scrubbed().Passes + 2 }
 
 // cold returns a function that reports whether a file is a snapshot, or a WAL segment other than the newest.
@@ -342,9 +342,9 @@ func (n *Node) checkScrubbed() {
 	n.awaitPass()
 }
 
-// scrubFailuresMax is how many times checkScrubbed tolerates that a member reports its disk as repaired
-// but could not start from it. The WAL may not yet have recorded durably that the damaged segment is no
-// longer part of the log.
+// scrubFailuresMax is the number of failed trial starts that checkScrubbed tolerates after a member has reported its
+// disk as repaired. Such a start can fail until the WAL has durably recorded that the damaged segment is no longer
+// part of the log.
 const scrubFailuresMax = 3
 
 const (

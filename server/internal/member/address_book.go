@@ -54,8 +54,8 @@ func (b *addressBook) change(config raft.Configuration, now time.Time) {
 	b.config = config
 }
 
-// expire forgets each removed peer once b.grace has passed since the configuration dropped the peer, and this
-// member has applied the removal. It reports whether it forgot any peer.
+// expire forgets each peer that left the configuration at least b.grace ago and whose removal this member has
+// applied. It reports whether it forgot any peer.
 func (b *addressBook) expire(now time.Time) bool {
 	before := len(b.leaving)
 	b.leaving = slices.DeleteFunc(b.leaving, func(m leavingMember) bool {
@@ -106,8 +106,9 @@ func (d *driver) setAddressBook(members []raft.Member) {
 	}
 }
 
-// lastProcess returns the given peer's latest process (its disk, start count and nonce), as this member's WAL
-// recorded it before this member started (raft.PeerMark). The result is zero if the WAL records no such process.
+// lastProcess identifies the latest run of a peer's process, according to the raft.PeerMark that this member
+// recovered from its WAL at startup. It returns zero if there is no such record, or if the record shows that the
+// peer's disk was rolled back.
 func (d *driver) lastProcess(id raft.NodeID) transport.Process {
 	for _, p := range d.replica.Recovered().Peers {
 		if p.ID == id && p.Nonce != 0 {

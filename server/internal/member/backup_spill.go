@@ -33,7 +33,7 @@ type spillingBackup struct {
 	sent      int64    // bytes that the client has read from db so far
 	db        database // nil once a move to a temporary file was attempted, even if it failed
 	file      *os.File // the temporary file with the rest of the backup, or nil
-	fileBytes int64    // written to file
+	fileBytes int64    // bytes written to the temporary file
 	err       error    // why the temporary file could not be written
 }
 

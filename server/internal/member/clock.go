@@ -11,8 +11,8 @@ import (
 
 const tickInterval = settings.TickMS * time.Millisecond
 
-// coreIdleTicksMax limits how many ticks the idle core (Raft) actor sleeps through. The recovery monitor runs only
-// when the core does, and must run every recovery.TickEvery.
+// coreIdleTicksMax limits how many ticks the core (Raft) actor sleeps through when idle. The core's ticks also drive
+// the recovery.Monitor, which must run once per recovery.TickEvery.
 const coreIdleTicksMax = int(recovery.TickEvery/tickInterval) - 1
 
 // actorClock delivers ticks to one actor. Ticks are not queued: each turn (one batch of the actor's events) begins
@@ -44,9 +44,9 @@ func (d *driver) untilTick(tick int) time.Duration {
 	return time.Until(d.began.Add(time.Duration(tick) * tickInterval))
 }
 
-// deliverTicks gives the actor the ticks that have passed since it last ran. An actor detects a stall from an event
-// that carries many ticks. A planned sleep is not a stall, so its ticks are delivered one by one, and only the
-// remaining ticks are combined into one event.
+// deliverTicks gives the actor the ticks that have passed since it last ran. An actor treats a single event with
+// many ticks as a sign that it was stalled. The ticks that it slept through on purpose are therefore delivered one
+// by one. The remaining ticks are combined into one event.
 func (d *driver) deliverTicks(id replica.ActorID, passed int, out *replica.Output) {
 	c, actor := &d.turns[id].clock, d.replica.Actor(id)
 	var oneTick replica.Event = replica.TickEvent{To: id, Ticks: 1}
@@ -65,9 +65,9 @@ func (d *driver) deliverTicks(id replica.ActorID, passed int, out *replica.Outpu
 // scheduleTick sets the actor's timer at the end of a turn (one batch of events). ticked is true if the turn included
 // a tick. active is true if the turn included a request, or an event other than a heartbeat.
 //
-// After an active turn the actor must run at the next tick, because some of its state is published only on ticks.
-// An idle actor may sleep for several ticks. Any turn may move the timer earlier, but only a turn with a tick may move
-// it later. Otherwise a mix of active and idle turns would reset the timer many times per tick.
+// After an active turn the actor must run at the next tick, because some of its state is published only on ticks. An
+// idle actor may sleep for several ticks. Any turn may move the timer earlier. Only a turn with a tick may move it
+// later, so that alternating active and idle turns don't reset the timer many times per tick.
 func (d *driver) scheduleTick(id replica.ActorID, ticked, active bool) {
 	c := &d.turns[id].clock
 	due := c.reported + 1

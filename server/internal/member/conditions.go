@@ -28,7 +28,7 @@ func (m *Member) Report() reason.Report {
 		Term: uint64(st.Raft.Term), Index: uint64(st.Raft.Commit), Applied: st.Applied, Revision: st.Revision, Bytes: st.Bytes,
 		Conditions: slices.Concat(m.diskConditions(&st), m.Conditions(), m.raftConditions(&st), memoryConditions(&st)),
 	}
-	// Use Alarms rather than AllAlarms, which would report a conflict alarm as CORRUPT.
+	// Don't use AllAlarms: it converts alarms to etcd's kinds, which turns state.AlarmConflict into CORRUPT.
 	alarms := st.Alarms
 	if own := (state.Alarm{Member: st.Member, Kind: state.AlarmNoSpace}); st.DiskFull && !slices.Contains(alarms, own) {
 		alarms = append(slices.Clone(alarms), own)
@@ -45,8 +45,8 @@ func (m *Member) Report() reason.Report {
 	return report
 }
 
-// unlistedURL returns the URL at which the connected peer l was dialed, if the Raft configuration doesn't list
-// that URL for the peer. Otherwise it returns "".
+// unlistedURL returns the URL at which a connected peer was dialed, or "" if the Raft configuration lists that URL
+// for the peer. It also returns "" if the peer is disconnected or is not in the configuration.
 func unlistedURL(st *raft.Status, l tcp.PeerStats) string {
 	if m, listed := st.Config.Config.Find(l.ID); listed && l.Connected && !slices.Contains(strings.Split(m.Address, ","), l.URL) {
 		return l.URL

@@ -38,9 +38,9 @@ type directWrite struct {
 	ready   func(*state.Result, error)
 }
 
-// Submit implements api.Direct. It queues a write, which is processed after the next call of Begun at the latest,
-// and calls ready with the result. If it returns false, nothing was queued, and the caller must use Propose
-// instead.
+// Submit implements api.Direct. It queues a write, whose result is later passed to the ready callback. The write may
+// stay queued until the next call of Begun. If Submit returns false, nothing was queued, and the caller must use
+// Propose instead.
 func (m *Member) Submit(caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool {
 	encoded, err := state.EncodeBody(body)
 	if err != nil || len(encoded) > m.set.RequestBytesMax() || m.unavailable() {
@@ -76,8 +76,8 @@ type directRead struct {
 	linearizable bool
 }
 
-// Look implements api.Direct. It queues a request for a view of the state, and calls ready with the result. If it
-// returns false, nothing was queued, and the caller must use View instead.
+// Look implements api.Direct. It queues a request for a view of the state, which is later passed to the ready
+// callback. If Look returns false, nothing was queued, and the caller must use View instead.
 func (m *Member) Look(linearizable bool, ready func(*state.View, error)) bool {
 	if m.unavailable() {
 		return false
@@ -104,8 +104,8 @@ func (r *directRead) done(reply replica.Reply) {
 	ready(reply.View, reply.Err)
 }
 
-// Renew implements api.Direct. It starts the renewal of a lease, and calls ready with the new TTL. If it returns
-// false, nothing was started, and the caller must use KeepAlive instead.
+// Renew implements api.Direct. It starts the renewal of a lease, and later passes the new TTL to the ready callback.
+// If Renew returns false, nothing was started, and the caller must use KeepAlive instead.
 func (m *Member) Renew(lease int64, ready func(ttl int64, err error)) bool {
 	if m.unavailable() {
 		return false

@@ -20,10 +20,10 @@ func (m *Member) publishDiskFull() {
 		"dir", m.logDir(), "bytes-left", left, "alarm", "NOSPACE")
 }
 
-// publishHandOver logs the reason if out shows that this member is transferring its leadership. It also records
-// for other goroutines how long the current WAL write has been in progress, and logs a slow write. That duration
-// comes from the core actor, which runs Raft, because the actor that writes the WAL can't report anything while it
-// is blocked in a sync. The caller must be running the core actor.
+// publishHandOver logs a leadership transfer that the core (Raft) actor reports in its output. It also records for
+// other goroutines how long the current WAL write has been in progress, and logs a slow write. The core measures
+// that duration, because the log actor can't report anything while it is blocked in a sync. The caller must be
+// running the core actor.
 func (m *Member) publishHandOver(out *replica.Output) {
 	if why := out.HandOver; why != replica.HandOverNone {
 		m.metrics.HandOvers.Inc()
@@ -36,8 +36,8 @@ func (m *Member) publishHandOver(out *replica.Output) {
 	}
 }
 
-// publishDamage logs, and counts in the metrics, the damaged data on disk that out reports as found or repaired
-// while this member runs. It is called with the output of both the core (Raft) actor and the log (WAL) actor.
+// publishDamage logs and counts the disk corruption and the repairs that an actor reports in its output. It is
+// called for both the core (Raft) actor and the log (WAL) actor.
 func (m *Member) publishDamage(out *replica.Output) {
 	for _, d := range out.Damage {
 		attrs := []any{"file", d.File, "offset", d.Offset, "problem", d.What}

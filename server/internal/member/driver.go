@@ -134,8 +134,8 @@ func (d *driver) run(id replica.ActorID) {
 // caller must hold d.turns[id].mu. owner is true if the caller is the actor's own goroutine. The result is the set
 // of actors that now have events waiting, which the caller must pass to runOrWake after unlocking.
 //
-// The clock is read after the mailbox is drained, so the actor's tick count is less than one tick behind the
-// arrival time of any event that it processes.
+// The clock is read after the mailbox is drained, so before the actor processes an event, it has received every tick
+// that preceded the event's arrival.
 func (d *driver) step(id replica.ActorID, owner bool) (next actorSet) {
 	actor, t := d.replica.Actor(id), &d.turns[id]
 	if t.stopped {
@@ -215,9 +215,9 @@ func (d *driver) timeApply(began time.Time) {
 	}
 }
 
-// carryOut performs the actions in out, the output of actor id, and resets out. Messages to peers are sent first,
-// so that followers can start their disk writes early; responses to clients come next. The result is the set of
-// actors that have received events, which the caller must pass to runOrWake.
+// carryOut performs the actions in out, the output of actor id, and resets out. Messages to peers are sent first, so
+// that followers can start their disk writes early; responses to clients come next. carryOut returns the actors that
+// still need to be run or woken. The caller must pass them to runOrWake.
 func (d *driver) carryOut(id replica.ActorID, out *replica.Output) (next actorSet) {
 	send, answer := d.network.Send, d.network.Answer
 	if len(out.Frames) > 0 && d.lowLoad.Now() {

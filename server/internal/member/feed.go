@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// feedBytes limits both payloads of a response. The member stops adding entries once their total size reaches
-	// feedBytes, and sends a base snapshot in parts of that size.
+	// feedBytes is the target size of a response's entries: the member stops reading the WAL once it has this many
+	// bytes. It is also the size of the parts in which a base snapshot is sent.
 	feedBytes = 1 << 20
-	// feedReadEntries bounds one read of the WAL, because the log actor doesn't write during a read.
+	// feedReadEntries is the most entries in one read of the WAL. Reads must be short because they block WAL writes.
 	feedReadEntries = 128
 	// feedRetry is how often awaitLogged checks whether an applied entry has reached this member's WAL.
 	feedRetry = 2 * time.Millisecond
@@ -46,7 +46,7 @@ func (m *Member) OpenFeed() feed.Source {
 	return &feedSource{member: m, timeout: m.set.RequestTimeout()}
 }
 
-// appliedState describes the state machine after one entry.
+// appliedState describes the state machine as of its last applied entry.
 type appliedState struct {
 	feed.Position
 	stamps raft.Stamps
@@ -69,7 +69,7 @@ func (m *Member) appliedState(ctx context.Context, export bool) (appliedState, e
 	var a appliedState
 	c := m.newCall(replica.Request{})
 	m.driver.post(replica.InspectEvent{Inspect: func(s *state.State, meta raft.SnapshotMeta) {
-		if meta.Config.At.Index == 0 { // the first leader has yet to commit the members and the lineage
+		if meta.Config.At.Index == 0 { // the first leader has not committed the initial configuration yet
 			c.finish(replica.Reply{Err: replica.ErrNoLeader})
 			return
 		}
@@ -119,7 +119,9 @@ func (f *feedSource) Close() {
 	}
 }
 
-// advance reads the entries after q.After, and opens a base snapshot if q asks for one.
+// advance builds the response to q, except for the bytes of the base snapshot. If the log continues from q.After,
+// the response has the entries that follow, and q.WantBase opens a new base snapshot once those entries reach the
+// applied index. If the log has a gap or has diverged, q.Restart opens a new base snapshot.
 func (f *feedSource) advance(ctx context.Context, q feed.Request) (r feed.Response, err error) {
 	limited, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
@@ -181,9 +183,12 @@ func (f *feedSource) awaitLogged(ctx context.Context, applied *appliedState) (cr
 	return 0, ctx.Err()
 }
 
-// compare returns Continues if p is provably in this member's history, and otherwise Foreign. Comparing stamps (the
-// leaders' random IDs) detects a fork even after log compaction. But a leader whose memory was rolled back with its
-// disk, as by a VM snapshot, keeps its stamp. The entry's CRC or the state hash detects such a fork.
+// compare returns Continues if the log position p is provably in this member's history, and Foreign if not.
+//
+// Each leader writes a random ID, its stamp, to the log. Different stamps at p.Index show that the histories have
+// diverged, even if the entry is compacted. Equal stamps are weaker evidence: a leader that is restored from a VM
+// snapshot keeps its stamp, but may write different entries. So compare also checks the state hash or the entry's
+// CRC, if one is available.
 func (f *feedSource) compare(ctx context.Context, p feed.Position, applied *appliedState) (feed.Relation, error) {
 	stamp := applied.stampAt(p.Index)
 	stamped := stamp != 0 && p.Stamp != 0
@@ -210,8 +215,9 @@ func (f *feedSource) compare(ctx context.Context, p feed.Position, applied *appl
 	return feed.Foreign, nil
 }
 
-// readEntries adds the entries after p to r. On entry, r describes a response that reaches the last applied entry. If
-// the entries stop earlier, readEntries moves r.End back and clears r.Current or, if it read none, reports a Gap.
+// readEntries adds the entries after p to r. The caller must have set r.End and r.Current as if the response reached
+// the last applied entry. If readEntries stops short of that entry, it moves r.End back and clears r.Current. If it
+// can't read even the first entry, it sets r.Relation to Gap instead.
 func (f *feedSource) readEntries(ctx context.Context, p feed.Position, applied *appliedState, r *feed.Response) error {
 	last, bytes := p.Index, 0
 	for last < applied.Index && bytes < feedBytes && len(r.Entries)+feedReadEntries <= feed.EntriesMax {

@@ -28,8 +28,8 @@ func (m *Member) openBase(ctx context.Context, export *state.Exporter) (io.ReadC
 		return nil, ctx.Err()
 	}
 	b := &baseSnapshot{export: export, size: export.View().Bytes()}
-	// Encode everything before the keys now. Until the export reaches the keys, it pins a view of the whole state.
-	// Retained doesn't count that view, so the memory limit would not apply to it.
+	// The exporter pins a view of the whole state until it reaches its last section, the keys. The backup's memory
+	// limit doesn't count that view, so release it now by encoding all earlier sections.
 	export.Stream()
 	for export.View() != nil && b.encodeRecord() {
 	}
@@ -51,7 +51,7 @@ func (b *baseSnapshot) Read(p []byte) (int, error) {
 	return b.pending.Read(p)
 }
 
-// Size returns an estimate: the size of the state as the quota counts it.
+// Size estimates the snapshot's size. It returns the size of the state, as counted for the storage quota.
 func (b *baseSnapshot) Size() int64 { return b.size }
 
 func (b *baseSnapshot) Retained() int64 { return b.export.Retained() }

@@ -79,10 +79,10 @@ func (g *fileGuard) findLoss() error {
 	return nil
 }
 
-// watchMarker makes the guard also check the marker, a file in the data directory's "member" folder (see package
-// datadir). Operators reset a member by deleting that folder: a start that finds the marker missing moves the data
-// aside, including every write that the member has acknowledged. The marker is guarded only if the next start
-// would react that way.
+// watchMarker makes the guard also check the marker file in the data directory's "member" folder (see package
+// datadir). Operators reset a member by deleting that folder. The next start then finds no marker and moves the data
+// aside, including every acknowledged write, so losing the marker amounts to losing the data. watchMarker does
+// nothing if a missing marker would not cause such a reset.
 func (g *fileGuard) watchMarker(d datadir.Dirs) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -108,8 +108,8 @@ func (g *fileGuard) inUse(folder string) bool {
 	})
 }
 
-// track adds the named file to those whose removal the guard detects. It ignores a file that the member is
-// currently creating, renaming or removing, and a file outside the folders of current data. g.mu must be held.
+// track adds the named file to those whose removal the guard detects. It ignores a file that the member is currently
+// creating, renaming or removing, and a file outside the current WAL and snapshot folders. g.mu must be held.
 func (g *fileGuard) track(name string) {
 	if g.files[name] != nil || g.changing[name] > 0 || !g.inUse(filepath.Dir(name)) {
 		return

@@ -54,17 +54,16 @@ func (d *driver) runJob(job replica.Job) {
 // the first, would cause a long pause.
 const jobPauseMax = 100 * time.Millisecond
 
-// jobPause returns how long a snapshot job pauses after a step, given the step's elapsed time (took) and CPU
-// time (worked). A difference between the two means that the CPU or the disk is busy with other work. Clients
-// may be waiting for that work, whereas a snapshot is rarely urgent, so the job yields. The pause is also
-// bounded by a multiple of the CPU time, because the log grows until the snapshot is complete, and the next
-// start has to replay that log.
+// jobPause returns how long a snapshot job pauses after a step, given the step's elapsed time (took) and CPU time
+// (worked). A difference between the two means that the CPU or the disk is busy with other work. Clients may be
+// waiting for that work, whereas a snapshot is rarely urgent, so the job yields. But a late snapshot leaves a longer
+// log to replay at the next start, so the pause is capped at a multiple of the CPU time.
 func jobPause(took, worked time.Duration) time.Duration {
 	return min(6*min(took-worked, worked), jobPauseMax)
 }
 
-// shouldAbandon reports whether the member is shutting down, and should no longer wait for a snapshot job that
-// started at began.
+// shouldAbandon reports whether the member is shutting down, and should no longer wait for a snapshot job with the
+// given start time.
 func (d *driver) shouldAbandon(began time.Time) bool {
 	halted := d.halted.Load()
 	if halted == nil {

@@ -84,8 +84,8 @@ func (m *mailbox) addLazy(ev replica.Event) {
 	}
 }
 
-// sleep marks the actor as sleeping through ticks if no event is queued, and reports whether it did. The mark makes
-// addLazy wake the actor, and lasts until the take method next returns an event or a request.
+// sleep marks the actor as sleeping through ticks if no event is queued, and reports whether it did. While the mark
+// is set, addLazy wakes the actor. Taking a non-empty batch from the mailbox clears the mark.
 func (m *mailbox) sleep() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -131,11 +131,11 @@ func (m *mailbox) signal() {
 }
 
 // take removes and returns all queued events and requests. The slices are valid until the next call. owner is true
-// if the caller is the actor's own goroutine. If it is false and a queued event may be processed only by that
-// goroutine, take removes nothing and returns ok == false.
+// if the caller is the actor's own goroutine. Any other caller gets nothing, and ok == false, if a queued event is
+// reserved for that goroutine (see mailbox.put).
 func (m *mailbox) take(owner bool) (events []replica.Event, requests []*replica.Request, ok bool) {
 	// The spare slices still hold the batch that the previous call returned. Clear them so that the batch can be
-	// garbage collected. Only take uses these slices, so m.mu is not needed.
+	// garbage collected. Only this method uses these slices, so m.mu is not needed.
 	clear(m.spareEvents)
 	clear(m.spareRequests)
 	m.mu.Lock()

@@ -59,8 +59,9 @@ func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, trac
 	}, nil
 }
 
-// Open loads the member's data from fs by passing the replica's configuration to the callback. It also creates the
-// driver that [Member.Start] runs. Close releases the resources that Open acquired.
+// Open loads the member's data from fs. It builds the replica's configuration, and calls the start function to
+// recover a replica with that configuration. It also creates the driver that [Member.Start] runs. Close releases the
+// resources that Open acquired.
 func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started, error)) error {
 	fs, guard := m.guardFiles(fs)
 	started, err := start(m.replicaConfig(fs))

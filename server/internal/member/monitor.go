@@ -70,7 +70,8 @@ func (m *Member) dialled(peer raft.NodeID, refusal *transport.Refusal) {
 // actions that Tick returns: posting events, reconnecting peers, querying peers or failing this member. The caller
 // must be running the core actor, which owns the Raft state.
 func (m *Member) tickMonitor(now time.Time) {
-	if now.Sub(m.monitor.ticked) < recovery.TickEvery-tickInterval/2 { // allow for jitter: an idle core wakes rarely
+	// Accept a slightly early call, because an idle core actor may not run again for a whole interval.
+	if now.Sub(m.monitor.ticked) < recovery.TickEvery-tickInterval/2 {
 		return
 	}
 	m.monitor.ticked = now

@@ -48,9 +48,9 @@ func (h *peerHandler) OnFrame(from raft.NodeID, _ raft.Incarnation, f transport.
 	return nil
 }
 
-// OnConnected is called when a connection with a peer is established. It makes Raft repeat the message that
-// announces this process to the peer (raft.Announce), because an earlier announcement may have been lost. Raft
-// retransmits all other messages by itself.
+// OnConnected is called when a connection with a peer is established. It makes Raft resend raft.Announce, which
+// identifies this process to the peer, in case the earlier copy was lost. Raft retransmits all other messages by
+// itself.
 func (h *peerHandler) OnConnected(id raft.NodeID, peer transport.Hello) {
 	h.dialled(id, nil)
 	h.driver.post(replica.PeerConnectedEvent{Peer: id, FirstRelease: peer.Nonce == 0})

@@ -65,7 +65,7 @@ func (p *published) setRaft(st raft.Status) {
 	case st.Leader != 0:
 		p.leaderlessSince.Store(nil)
 	case p.leaderlessSince.Load() == nil:
-		// includes the monotonic clock, so a change of the system time doesn't look like an outage
+		// time.Now includes a monotonic reading, so a change of the system time doesn't look like an outage.
 		now := time.Now()
 		p.leaderlessSince.Store(&now)
 		p.signalLeaderLost()
@@ -109,7 +109,7 @@ func (p *published) setAlarms(alarms []state.Alarm) {
 	p.corrupt.Store(corrupt)
 }
 
-// storeMax raises v to n if it is lower.
+// storeMax atomically sets v to max(v, n).
 func storeMax(v *atomic.Uint64, n uint64) {
 	for old := v.Load(); old < n; old = v.Load() {
 		if v.CompareAndSwap(old, n) {

@@ -96,9 +96,9 @@ func (m *Member) KeepAlive(ctx context.Context, lease int64) (ttl int64, err err
 }
 
 // finishRenewal completes the renewal of a lease, given the leader's reply, and returns the new TTL. A
-// reply.GrantedTTL of 0 means that the replicated state holds a checkpoint of the lease's remaining TTL from
-// before the renewal. finishRenewal then clears the checkpoint through the log, because a new leader would
-// otherwise restore that shorter TTL. It blocks only in that case.
+// reply.GrantedTTL of 0 means that the replicated state holds a checkpoint of the lease's remaining TTL from before
+// the renewal. finishRenewal then clears the checkpoint through the log, because a new leader would otherwise
+// restore that shorter TTL. finishRenewal blocks only if it has to clear a checkpoint.
 func (m *Member) finishRenewal(ctx context.Context, lease int64, reply replica.Reply) (ttl int64, err error) {
 	if reply.Err != nil || reply.TTL <= 0 {
 		return reply.TTL, reply.Err
@@ -119,7 +119,7 @@ func (m *Member) TimeToLive(ctx context.Context, lease int64) (ttl, granted int6
 	return reply.TTL, reply.GrantedTTL, err
 }
 
-// MoveLeader implements api.Backend. If to is 0, the most up-to-date voter becomes the leader.
+// MoveLeader implements api.Backend. A target ID of 0 selects the most up-to-date voter.
 func (m *Member) MoveLeader(ctx context.Context, to uint64) error {
 	_, err := m.ask(ctx, replica.Request{Kind: replica.TransferLeader, Member: raft.NodeID(to)})
 	if errors.Is(err, raft.ErrBadTransferee) {

@@ -13,7 +13,7 @@ const (
 )
 
 // WatchStart periodically logs why this member isn't serving clients yet, if the start takes longer than
-// startLogDelay. It returns when ready or stopping is closed.
+// startLogDelay. It returns when either channel is closed.
 func (m *Member) WatchStart(ready, stopping <-chan struct{}) {
 	var lines logging.Repeats
 	for pause := startLogDelay; ; pause = startLogInterval {

@@ -56,9 +56,9 @@ func (o *stateOrigin) markCopied(last raft.Index) error {
 	return nil
 }
 
-// confirm is called when a majority of the members had the same state hash as this member at the given index. That
-// verifies a state that was copied from a peer's snapshot at or before the index, so confirm deletes the record that
-// marks the state as a copy.
+// confirm is called when a majority of the members had the same state hash as this member at the given index. If the
+// state was copied from a peer's snapshot at or before that index, the copy is now verified, and confirm deletes the
+// record that markCopied wrote.
 func (o *stateOrigin) confirm(at raft.Index) error {
 	copied := o.copied.Load()
 	if copied == 0 || copied > uint64(at) {

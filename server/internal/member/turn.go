@@ -51,9 +51,9 @@ func (d *driver) deliver(from replica.ActorID, events []replica.Event) (next act
 // Further batches are left to the actors' own goroutines, so that the caller can return to its own work.
 const turnsMax = 8
 
-// runOrWake ensures that the actors in next process their queued events. Under low load it runs an idle actor on
-// the calling goroutine, along with any actors that receive events as a result. Otherwise it wakes the actor's own
-// goroutine. It never waits for an actor that is already running.
+// runOrWake ensures that the given actors process their queued events. Under low load it runs them on the calling
+// goroutine, along with the actors to which they send cheap events. It wakes an actor's own goroutine instead if the
+// load is high, the actor is already running, or turnsMax is reached. It never waits for a running actor.
 func (d *driver) runOrWake(next actorSet) {
 	for taken := 0; next != 0; taken++ {
 		id := replica.ToApply
