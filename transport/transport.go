@@ -122,15 +122,14 @@ type Hello struct {
 	// EndsEarly advertises a capability: the sender of this Hello accepts EndOnly connections, and
 	// they close as soon as its process is killed.
 	EndOnly, EndsEarly bool
-	// TakesAnswers means that the sender reads responses on the connection that it dialed. A sender
-	// without this flag, such as the first release, receives responses only on a connection that
-	// the responder has dialed.
+	// TakesAnswers means that the sender reads responses on the connection that it dialed. If the flag is unset, as
+	// in the first release, the receiver must dial its own connection to send responses.
 	TakesAnswers bool
 	// Duplex means that the sender reads every kind of frame on this connection, whichever side has
 	// dialed, and understands KindStanding and KindTunnel. Releases up to 0.3 don't set it.
 	Duplex bool
-	// Unlisted means that the sender's own configuration lists none of URLs as the sender's
-	// address.
+	// Unlisted means that the sender is not at its configured address: its own configuration lists addresses for it,
+	// but none of them is in Hello.URLs.
 	Unlisted bool
 	// History summarizes the sender's log, so that the receiver can detect whether the two members'
 	// histories have diverged. It has at most HelloHistoryBytesMax bytes, and is opaque to this package.

@@ -118,8 +118,8 @@ func (s *starter) findSelf(members []ListedMember) int {
 }
 
 // checkRunning returns an error if a peer's cluster ID and member list show that this member, which has no data,
-// can't bootstrap a cluster with that peer. Members publish their client URLs through Raft. If the list has no client
-// URLs, the peer's cluster has therefore never had a quorum, and there is no conflict.
+// can't bootstrap a cluster with that peer. A list without client URLs is never a conflict: members publish those
+// URLs through Raft, so their absence is taken to mean that the peer's cluster has never had a quorum.
 func (s *starter) checkRunning(cluster uint64, members []ListedMember) error {
 	if !slices.ContainsFunc(members, started) {
 		return nil

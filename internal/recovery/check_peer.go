@@ -136,9 +136,9 @@ func refusalCode(r Relation) transport.RefusalCode {
 	return transport.RefusedLineage
 }
 
-// recheckAccepted returns the previously accepted peers that this member would now refuse, given its current state.
-// The check uses each peer's last handshake, which may be outdated. The driver therefore only reconnects to these
-// peers, and the new handshake decides.
+// recheckAccepted removes from m.accepted, and returns, the peers that this member would now refuse. The check uses
+// each peer's last handshake, which may be outdated. So instead of refusing these peers outright, the driver
+// reconnects to them, and the new handshake decides.
 func (m *Monitor) recheckAccepted(self *Self) (refused []raft.NodeID) {
 	own := HistoryOf(&self.Raft)
 	m.accepted = slices.DeleteFunc(m.accepted, func(c contact) bool {

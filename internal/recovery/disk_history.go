@@ -48,9 +48,9 @@ func diskStatus(log *wal.Salvage, dir *snapshot.Dir) raft.Status {
 // knownEnd returns the last index up to which the WAL's terms and stamps are known. A stamp is a random value that
 // identifies a term's leader. The search starts at base.Last, the end of the snapshot.
 //
-// A corrupt range ends the search unless it can't hide a term or a stamp. Once the cluster has a history ID
-// (lineage), only the first entry of a term carries a stamp. From then on, knownEnd skips a corrupt range in which no
-// term begins.
+// The search normally stops at a corrupt range, which may hide a new term or stamp. But once the cluster has a
+// history ID (lineage), only the first entry of a term carries a stamp. From then on, a corrupt range in which no
+// term begins hides neither, and is skipped.
 func knownEnd(log *wal.Salvage, rec *wal.Recovered, base raft.SnapshotMeta) raft.Index {
 	end := log.End(base.Last)
 	for _, f := range log.Faults {
@@ -123,9 +123,9 @@ func forkOf(log *wal.Salvage, stamps raft.Stamps, upTo raft.Index) raft.Index {
 	}
 	for k, stamp := range stamps {
 		compare(stamp.Index)
-		// The entry at the stamp's index may be unreadable in this WAL. But every stamp except the first is at the
-		// start of a term. If the other log starts a term inside a damaged range in which this WAL's term doesn't
-		// change, the logs differ there.
+		// A fork can be proven even if this WAL's entry at stamp.Index is unreadable. Every stamp except the first
+		// marks the start of a term in the other log. If this WAL's term is constant across the damaged range that
+		// contains stamp.Index, this WAL starts no term there, so the logs differ.
 		within := func(f wal.Fault) bool {
 			return rec.First <= f.First && f.First <= stamp.Index && stamp.Index <= f.Last && termAt(rec, f.First-1) == termAt(rec, f.Last)
 		}

@@ -101,8 +101,8 @@ func (s *starter) quorumOfOthers(st *raft.Status, responses []Response) (running
 		if related && (r.History == nil || !r.History.newcomer()) {
 			running = append(running, u)
 		}
-		// Also ask a peer whose history differs only because it was started with --force-new-cluster too, as happens
-		// if all members share their settings.
+		// Request a linearizable read from a peer that shares this member's history or lists it as a voter. Also ask
+		// a peer that was itself started with --force-new-cluster, as happens if all members share their settings.
 		forced := r.Cluster == s.cfg.Cluster && r.History != nil && r.History.Forced
 		if at := s.findSelf(r.Members); related || forced || at >= 0 && r.listsVoter(r.Members[at].ID) {
 			if _, err := s.host.Members(u); err == nil {

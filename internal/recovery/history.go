@@ -29,8 +29,8 @@ type History struct {
 	Stamps raft.Stamps // random values that identify each term's leader, up to Commit
 	// Bound lists the members whose disk ID (incarnation) is recorded in the newest configuration, with those IDs.
 	Bound []Disk
-	// Standing describes how far the disk's log extends. It is nil unless the member has intact data, and is waiting
-	// for the cluster to resume after disks were replaced by older copies (resume.go).
+	// Standing describes how far the disk's log extends. It is set only while a member with intact data waits for the
+	// cluster to resume from older copies of its disks (resume.go).
 	Standing *Standing
 }
 
@@ -73,16 +73,18 @@ const (
 	// Same means that the logs aren't known to differ, so the members may connect. It doesn't prove a common past:
 	// one member may be new to the cluster, or run an older release that sends no History.
 	Same Relation = iota
-	// Foreign means that the logs belong to different lineages, that both members already belong to a cluster but
-	// nothing proves a common past, or that one member was restored from a backup (see restoredOver).
+	// Foreign means that the members must not connect, for one of these reasons:
+	//   - The logs differ, and nothing proves a common past.
+	//   - Both members already belong to a cluster, and nothing proves a common past.
+	//   - One member was restored from a backup, and the other lists it with a different disk (see restoredOver).
 	Foreign
 	// Conflict means that the logs have a common past, but have since committed different entries.
 	Conflict
 )
 
-// Relate compares the histories of two members with the same cluster ID. Swapping two non-nil arguments gives the
-// same result. peer is nil if the peer runs an older release without history IDs (lineages); such a peer can't belong
-// to a cluster that has one.
+// Relate compares the histories of two members with the same cluster ID. It is symmetric for non-nil arguments. A nil
+// peer stands for a member whose release predates history IDs (lineages). Such a member can't belong to a cluster
+// that has a history ID.
 func Relate(own, peer *History) Relation {
 	switch {
 	case peer == nil && own.Established:
@@ -121,8 +123,8 @@ func diverged(a, b *History) bool {
 		a.Stamps.Differ(b.Stamps, min(a.Commit.Index, b.Commit.Index))
 }
 
-// resumedSince reports whether the cluster has resumed from older copies of its disks (resume.go), and h includes
-// that event while the other history doesn't yet.
+// resumedSince reports whether h's log records a restart of the cluster from reverted disks (resume.go) that the
+// other log doesn't record yet.
 func (h *History) resumedSince(other *History) bool {
 	return h.Lineage == other.Lineage && h.LineageIndex > other.LineageIndex
 }

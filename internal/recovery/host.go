@@ -40,7 +40,7 @@ type Host interface {
 	Peers
 	// Now reads a monotonic clock.
 	Now() time.Duration
-	// Sleep returns an error if the start was cancelled.
+	// Sleep pauses for the given duration. It returns an error if the call of [Start] is canceled.
 	Sleep(time.Duration) error
 	// Report publishes the reason why the member is waiting, for health probes.
 	Report(reason.Condition)

@@ -28,8 +28,8 @@ type Monitor struct {
 	accepted     []contact // the last accepted handshake of each peer
 	foreignPeers []contact // recently refused peers whose history is Foreign or in Conflict
 	refusals     refusals
-	// sawCommonHistory is true once a peer's history has proven that the peer's log and this member's log have a
-	// common past (see commonPast).
+	// sawCommonHistory is true once compareHistory has trusted a peer's commit position: either the two logs provably
+	// have a common past, or this member is new to the cluster and its configuration lists the peer.
 	sawCommonHistory bool
 
 	reverted revertedPeers
@@ -161,8 +161,8 @@ func (m *Monitor) Confirmed(self Self, url string, r Roster) error {
 		return nil
 	}
 	// The peer's cluster may know this member under another ID: hello.To, the ID that the peer expected when it
-	// dialed this address. The dial alone may be due to a mistyped URL, so use that ID only if the peer also lists it
-	// under this member's name.
+	// dialed this address. But the peer may have dialed a mistyped URL, so use hello.To only if the peer lists that
+	// ID under this member's name.
 	listedAs, expected := uint64(self.Raft.ID), uint64(m.foreignPeers[i].hello.To)
 	if slices.ContainsFunc(r.Members, func(l ListedMember) bool { return l.ID == expected && l.Name != "" && l.Name == m.set.Name }) {
 		listedAs = expected
@@ -233,8 +233,8 @@ func (m *Monitor) addressOwner(st *raft.Status) raft.NodeID {
 	return 0
 }
 
-// separatedFrom returns a comma-separated list, for messages, of the peers whose history has the relation r to this
-// member's. It includes both the peers that refuse this member and the peers that this member refuses.
+// separatedFrom formats a comma-separated list of the peers that can't connect with this member because their
+// histories differ as r describes. It includes a peer whichever side refused the connection.
 func (m *Monitor) separatedFrom(self *Self, r Relation) string {
 	ids := m.refusals.from(refusalCode(r))
 	for _, c := range m.foreignPeers {

@@ -13,7 +13,7 @@ import (
 // A note is a small JSON file in the data directory. It records an operation in progress or a decision, so that
 // the next start can continue from there after a crash.
 
-// LoadNote decodes the JSON file name into v, and reports whether the file exists. The file is a note, which records
+// LoadNote decodes the named JSON file into v, and reports whether the file exists. The file is a note, which records
 // an operation in progress or a decision across restarts.
 func LoadNote(fs disk.FS, name string, v any) (found bool, err error) {
 	file, err := fs.Open(name)
@@ -40,7 +40,7 @@ func LoadNote(fs disk.FS, name string, v any) (found bool, err error) {
 
 var errDamagedNote = errors.New("is damaged (remove the file)")
 
-// SaveNote atomically creates or replaces the file name with the JSON encoding of v. The file is durable when
+// SaveNote atomically creates or replaces the named file with the JSON encoding of v. The file is durable when
 // SaveNote returns nil.
 func SaveNote(fs disk.FS, name string, v any) error {
 	text, err := json.Marshal(v)
@@ -62,7 +62,7 @@ func SaveNote(fs disk.FS, name string, v any) error {
 	return errors.Join(fs.Rename(temporary, name), fs.SyncDir(path.Dir(name)))
 }
 
-// dropNote durably removes the file name, which SaveNote has written. A missing file is not an error.
+// dropNote durably removes a file that SaveNote has written. A missing file is not an error.
 func dropNote(fs disk.FS, name string) error {
 	if found, err := hasFile(fs, path.Dir(name), path.Base(name)); err != nil || !found {
 		return err

@@ -77,15 +77,15 @@ func (m *Monitor) Dialled(self Self, peer raft.NodeID, why *transport.Refusal) r
 	return nil
 }
 
-// noteExclusion keeps a starting member out of elections if a refusal shows that peer has committed the member's
-// removal, or the replacement of its disk, while the member's own log lacks that change. Otherwise members on outdated
-// disks could elect a leader among themselves.
+// noteExclusion handles a refusal that shows that the peer has committed this member's removal, or the replacement of
+// its disk. If this member is still starting and its log lacks that change, noteExclusion keeps it out of elections.
+// This prevents members on outdated disks from electing a leader among themselves.
 func (m *Monitor) noteExclusion(self *Self, peer raft.NodeID, code transport.RefusalCode) {
 	st := &self.Raft
 	own, listed := st.Config.Config.Find(st.ID)
 	removed := code == transport.RefusedRemoved && listed
-	// This refusal counts only if the member's own configuration lists its current disk. Otherwise the member may be
-	// catching up on a new disk that the peer doesn't know yet.
+	// A member whose own configuration doesn't list its current disk may be catching up on a new disk that the peer
+	// doesn't know yet. For such a member, RefusedIncarnation doesn't prove that the disk was replaced.
 	replaced := code == transport.RefusedIncarnation && own.Incarnation == st.Incarnation
 	if (removed || replaced) && !self.Serving && st.Lineage() != 0 {
 		report := raft.PeerReport{ID: peer, Excludes: true, ReadsLineage: true}
@@ -93,10 +93,10 @@ func (m *Monitor) noteExclusion(self *Self, peer raft.NodeID, code transport.Ref
 	}
 }
 
-// checkRefusals stops this member if it has not served clients yet, and a majority has refused its connections for
-// longer than a timeout. The member exits with ErrRefused, unless the peers have recorded a different disk for it and
-// it may rejoin automatically. In that case it restarts and rejoins. Refusals because of a different history are
-// ignored, because the members that share this member's history may return.
+// checkRefusals stops this member once a majority has refused its connections for longer than a timeout. It applies
+// only to a member that has no leader and has not served clients yet. If the peers have recorded a different disk for
+// the member and automatic rejoin is allowed, the member restarts and rejoins. In all other cases it exits with
+// ErrRefused. Refusals due to a different history don't count, because peers with this member's history may return.
 //
 // One peer counts as a refusing majority if it has committed a configuration that replaces this member's disk,
 // because a majority agreed to that configuration. A member on an old copy of a disk needs this rule: the voters that
@@ -130,8 +130,8 @@ func (m *Monitor) checkRefusals(self *Self, a *Actions) {
 	}
 }
 
-// replacedDiskOf reports whether the peer c has committed a configuration that replaces this member's disk. st is
-// this member's status. Its configuration must list the current disk, and the peer's configuration must be newer.
+// replacedDiskOf reports whether the peer c has committed a configuration that replaces this member's disk. The
+// result is false unless this member's configuration, st.Config, lists its current disk and is older than the peer's.
 // Without these conditions, a member that is catching up on a new disk would appear replaced whenever a peer still
 // lists its previous disk.
 func (c *contact) replacedDiskOf(st *raft.Status) bool {

@@ -43,8 +43,8 @@ type rejoin struct {
 	reread    rereadTimer
 	// obstacle is the reason why the last call of tryResume did not restart the cluster from this disk (resume.go).
 	obstacle error
-	// resumeDue is the earliest time at which the cluster may resume from this disk (resume.go): resumePause after
-	// tryResume first chose the disk. It is reset to 0 whenever a voter is missing.
+	// resumeDue is the earliest time at which the cluster may resume from this disk. tryResume sets it to the current
+	// time plus resumePause on first choosing the disk, and resets it to 0 whenever some voter is not waiting.
 	resumeDue time.Duration
 }
 
@@ -182,7 +182,7 @@ var errOtherData = errors.New("the other members belong to a different cluster")
 // readmitted this member and expects a new disk (repaired is false).
 func (r *rejoin) awaitRepairOrReadmission() (repaired bool, err error) {
 	r.report(nil)
-	// elsewhereSince is the time since which every attempt has failed with ErrElsewhere.
+	// elsewhereSince marks the start of the current run of consecutive ErrElsewhere failures.
 	for elsewhereSince := r.host.Now(); ; {
 		r.recordCallers()
 		var missing error
@@ -228,7 +228,7 @@ func (r *rejoin) awaitRepairOrReadmission() (repaired bool, err error) {
 }
 
 // mayRepair reports whether this member may try to repair its disk with data from peers. Once a request to rejoin has
-// been sent, the cluster may expect a new disk, so the old disk is no longer repaired.
+// been sent, the cluster may expect a new disk, so repair is allowed only if --rejoin=never rules out the rejoin.
 func (r *rejoin) mayRepair() bool {
 	return r.log.repairable() && (!r.note.Asked || r.set.NeverRejoin)
 }

@@ -30,7 +30,7 @@ type repair struct {
 	failed error
 	// from counts the fetched entries by peer URL.
 	from map[string]int
-	// asked lists the peers from which the last attempt could fetch data.
+	// asked lists the peers that the last repair attempt accepted as sources of data.
 	asked []source
 }
 
@@ -80,7 +80,7 @@ func (r *repair) fetch() (repaired bool, missing, err error) {
 	return true, nil, nil
 }
 
-// consulted reports whether the last repair attempt could fetch data from the peer at url.
+// consulted reports whether the last repair attempt accepted the peer at url as a source of data.
 func (r *repair) consulted(url string) bool {
 	return slices.ContainsFunc(r.asked, func(s source) bool { return s.url == url })
 }

@@ -30,8 +30,8 @@ type replacement struct {
 	Number int  `json:"number"` // names the directory under replacedDir that receives the old data
 	Moved  bool `json:"moved"`  // all old data has been moved, so any remaining data is new
 	Empty  bool `json:"empty"`  // there is no new data; the member will wait to rejoin its cluster
-	// Peers are the peer URLs of the cluster that this member must join, if a cluster with a different history has
-	// taken over from the old data (see supersededFile).
+	// Peers is set if the old data was superseded by a cluster with a different history (see supersededFile). It
+	// holds the peer URLs of that cluster, which this member must join.
 	Peers []string `json:"peers,omitempty"`
 }
 

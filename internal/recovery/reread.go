@@ -24,8 +24,8 @@ var (
 )
 
 const (
-	// reopenedMax limits how often replica.Open is retried immediately because a second read found no damage. The
-	// limit is needed because Open may keep failing for a reason that the second read doesn't detect.
+	// reopenedMax limits the immediate retries of replica.Open, which are made when a second read finds no damage.
+	// Open may keep failing for a reason that the second read doesn't detect.
 	reopenedMax = 2
 	// rereadPauseMax caps the exponential backoff between a waiting member's inspections of its disk. After a slow
 	// inspection, the member may wait longer than the backoff (see rereadFactor).
@@ -53,8 +53,8 @@ func (f findings) showsRestored(earlier []replica.CheckedSnapshot) bool {
 	})
 }
 
-// wrapReadError returns err, an error that aborts the start. If the inspection met an I/O error, the result also
-// wraps that error and ErrReadFailed, to tell the operator that the data may be intact.
+// wrapReadError annotates err, which aborts the start. If the inspection met an I/O error, the result wraps err, the
+// I/O error and ErrReadFailed, to tell the operator that the data may be intact. If not, the result is err.
 func (f findings) wrapReadError(err error) error {
 	if f.readErr == nil {
 		return err
@@ -101,7 +101,7 @@ type rereadTimer struct{ due, pause time.Duration }
 func (r *rejoin) readsDifferently() bool {
 	before, began := r.log.findings, r.host.Now()
 	flawless := before.walFault == "" && !before.mayOpen && before.readErr == nil && !slices.ContainsFunc(before.snapshots, damaged)
-	// Skip the inspection if there is no fault to recheck, or if none is due. Also skip it while a quorum is
+	// Skip the inspection if it is not due yet, or if there is no fault to recheck. Also skip it while a quorum is
 	// processing this member's request to rejoin, because the member must not return to its old disk then. The quorum
 	// may already have demoted the member to a learner, and only completing the rejoin makes it a voter again.
 	if r.empty() || flawless || began < r.reread.due || r.note.Asked && r.sawQuorum {

@@ -12,17 +12,17 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// If all members' disks are restored from volume snapshots of different ages, the members detect each other as
-// reverted. Each detected member stops voting, until too few voters remain to readmit the others. The cluster
-// then resumes from its most advanced disk:
+// If all members' disks are restored from volume snapshots of different ages, peers detect that some of the disks are
+// reverted (replaced by older copies). A member with such a disk stops voting until a quorum readmits it. If too few
+// voters remain to form that quorum, the cluster resumes from its most advanced disk:
 //
-//  1. The remaining voters close their data too (reverted_peers.go). From then on no voter's disk changes, and
+//  1. The remaining voters stop running Raft too (reverted_peers.go). From then on no voter's log changes, and
 //     each voter serves its [Standing] at its address in the configuration.
 //  2. Every voter compares all Standings, so all voters choose the same disk.
 //  3. The chosen member appends a configuration in which it is the only voter. The entry takes a single write,
 //     keeps the lineage ID, and raises the revision.
-//  4. Each other member either rejoins, or discards its raft.PeerMark for the chosen member and catches up
-//     (raft.PeerReport.Resumed). It is then promoted to a voter as usual.
+//  4. Each other member either rejoins or catches up, and is then promoted to a voter as usual. To catch up, it
+//     discards its record of the chosen member's durable state (see raft.PeerMark and raft.PeerReport.Resumed).
 
 // Standing describes how far a member's log extends, and what its disk records about its peers. After the members'
 // disks were replaced by older copies, the voters wait and compare their Standings, to choose the disk from which the
@@ -134,9 +134,9 @@ func (r *rejoin) tryResume(survey []Response) (resumed bool, err error) {
 // then publish its commit position (see publishCommitted).
 const resumePause = 3 * time.Second
 
-// recordCallers records the addresses and commit positions of the running members that have tried to connect to this
-// waiting member. Such a member may hold later writes. If it was added or moved after the disks were copied, none of
-// the older copies lists its address, so its calls are the only way to find it.
+// recordCallers records the addresses and commit positions of the running peers that have dialed this member while it
+// waits. Such a peer may hold writes that the reverted disks lack. If the peer was added or moved after those disks
+// were copied, none of them lists its address, so it can be discovered only when it dials.
 func (r *rejoin) recordCallers() {
 	for _, hello := range r.host.Callers() {
 		r.addOthers(strings.Split(hello.URLs, ","))
@@ -155,8 +155,8 @@ func (r *rejoin) publishCommitted() (changed bool, err error) {
 	}
 	r.log.standing.Acknowledged = r.peersCommitted
 	r.obstacle = fmt.Errorf("%w: a running member has reported entry %v as committed", errNoResume, r.peersCommitted)
-	// Save the commit position on disk. The peer that reported it may stop running Raft and wait too, and would then
-	// not report it again after this process restarts.
+	// Persist the commit position, because this process may not learn it again after a restart. By then, the peer
+	// that reported it may have stopped running Raft to wait for the cluster to resume.
 	note := r.note
 	note.PeersReverted, note.Committed = r.peersReverted, r.peersCommitted
 	return true, errors.Join(r.saveReadmission(note), r.listen(r.published))
@@ -168,9 +168,9 @@ func laterEntry(a, b raft.EntryID) raft.EntryID {
 
 var errNoResume = errors.New("the cluster can't continue from reverted disks yet")
 
-// checkDisks returns nil if the cluster may resume from this member's disk, and otherwise the reason why not. disks
-// holds the histories of all voters. This member's log must be the most advanced, and must contain every entry that
-// any of the disks records as acknowledged.
+// checkDisks returns an error unless the cluster may resume from this member's disk, given the histories of all
+// voters. This member's log must be the most advanced. Its last entry must also be at least as up-to-date as every
+// entry that a voter's disk records as acknowledged.
 func (r *rejoin) checkDisks(disks []*History) error {
 	own, st := r.log.standing, *r.log.status
 	if row, _ := st.Config.Config.Find(st.ID); len(disks) < 2 || !row.Voter {
@@ -180,7 +180,7 @@ func (r *rejoin) checkDisks(disks []*History) error {
 		return cmp.Or(compareLastEntries(a.Standing.Last, b.Standing.Last), cmp.Compare(b.Disk.Member, a.Disk.Member))
 	})
 	chosen := best.Disk.Member == st.ID
-	// Resuming commits this member's whole log, so compare the other disks with all of it.
+	// Resuming will commit this member's whole log, so treat all its entries as committed when comparing histories.
 	if chosen {
 		st.Commit, st.CommitTerm = own.Last.Index, own.Last.Term
 	}
@@ -197,8 +197,8 @@ func (r *rejoin) checkDisks(disks []*History) error {
 		case !chosen:
 		case st.Config.Config.Lineage.ID == 0:
 			return fmt.Errorf("%w: the cluster has no lineage ID. %s", errNoResume, r.howToRecover())
-		// The disks must agree on the voters. Otherwise another set of voters could choose a different disk at
-		// the same time.
+		// Every disk must list this member as a voter, and must list no voter that this member's disk lacks. Without
+		// this check, another set of voters could choose a different disk at the same time.
 		case !slices.Contains(voters, st.ID) || slices.ContainsFunc(voters, func(v raft.NodeID) bool { return !slices.Contains(own.Voters, v) }):
 			return fmt.Errorf("%w: the disk of member %v lists other voters. %s", errNoResume, id, r.howToRecover())
 		case compareLastEntries(h.Standing.Acknowledged, own.Last) > 0:
@@ -275,8 +275,7 @@ func (r *rejoin) resume(rec *wal.Recovered, active raft.Configuration, disks []*
 }
 
 // marksAfterResume returns the peer marks to store in the superblock after the cluster has resumed from this disk. A
-// mark ([raft.PeerMark]) is the most advanced state seen of a member, and exposes a disk that is older than that
-// state.
+// [raft.PeerMark] is a high-water mark of a member's durable state: a disk that is behind its mark was rolled back.
 //
 // This member's own mark, which records that its disk is an older copy, is removed. Each peer whose last entry is not
 // in this log gets a mark that makes its disk appear rolled back. That peer then moves its data aside and rejoins,

@@ -72,9 +72,9 @@ func leaveNoQuorum(reverted []raft.NodeID, config *raft.Configuration) bool {
 	return len(reverted) > 0 && !config.Quorum(func(id raft.NodeID) bool { return !slices.Contains(reverted, id) })
 }
 
-// checkReverted stops this member if it is a voter that has just started, and so many peers' disks were replaced by
-// older copies that no quorum can form. It records that fact in readmissionFile, so that the next start waits for the
-// cluster to resume (awaitResume). To find such peers, it queries them periodically while there is no leader.
+// checkReverted detects that too many peers have reverted disks (older copies) for a quorum to form. It polls the
+// peers while there is no leader. If no quorum can form and this member is a voter that has just started,
+// checkReverted stops the member. It first writes readmissionFile, so that the next start waits in awaitResume.
 func (m *Monitor) checkReverted(self *Self, a *Actions) {
 	p, st := &m.reverted, &self.Raft
 	p.remember(m.accepted)

@@ -43,13 +43,12 @@ func (r *Roster) relate(cluster uint64, own *History) Relation {
 }
 
 // listsVoter reports whether r lists the given member as a voter, along with at least two other voters that have
-// served clients. Any quorum that confirmed r without the member then spans at least two disks, so a single stale
-// disk can't overrule the member.
+// served clients. Requiring two others ensures that a quorum that confirmed r without the member spans at least two
+// disks. A single peer on a stale disk therefore can't make the member stop serving.
 func (r *Roster) listsVoter(id uint64) bool {
 	voters := slices.DeleteFunc(slices.Clone(r.Members), func(m ListedMember) bool { return m.IsLearner || m.ID != id && !started(m) })
 	return len(voters) > 2 && slices.ContainsFunc(voters, func(m ListedMember) bool { return m.ID == id })
 }
 
-// started reports whether a member has ever served clients, which it does only after publishing its client
-// URLs.
+// started reports whether m has published its client URLs, which a member does before it first serves clients.
 func started(m ListedMember) bool { return len(m.ClientURLs) > 0 }

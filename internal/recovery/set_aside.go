@@ -31,8 +31,8 @@ type readmission struct {
 	Aside    int    `json:"aside"`    // names the directory under setAsideDir for the old data
 	// Peers are peer URLs of the cluster to rejoin, which the flags may not list (see [superseded]).
 	Peers []string `json:"peers,omitempty"`
-	// PeersReverted makes the next start wait while so many peers' disks are older copies that no quorum can form
-	// (see awaitResume).
+	// PeersReverted records that no quorum could form because too many peers' disks were replaced by older copies.
+	// The next start waits for as long as that remains true (see awaitResume).
 	PeersReverted bool `json:"peers_reverted,omitempty"`
 	// Committed is the last entry that any peer has reported as committed (see recordCallers).
 	Committed raft.EntryID `json:"committed,omitzero"`

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// A peer that is waiting for repair sends no Hello, but its roster shows which entries its disk knows to be
-// committed. The monitor therefore requests the roster of each peer from which it receives no messages.
+// A peer that is waiting for repair opens no Raft connections, so no handshake reports its commit position. It does
+// include that position in its [Roster], so the Monitor requests the Roster of each peer that sends no messages.
 
 // silentPause is the interval between two requests for the member list of a peer that sends this member no Raft
 // messages.

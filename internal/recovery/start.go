@@ -47,8 +47,8 @@ type starter struct {
 	// resumed is a message for operators if the members' disks were replaced by older copies and the cluster has
 	// resumed from this member's disk (resume.go). Otherwise it is "".
 	resumed string
-	// peersReverted is true if the previous process exited because too many peers' disks were older copies for a
-	// quorum to form (errPeersReverted).
+	// peersReverted is true if the previous process exited with errPeersReverted: no quorum could form, because too
+	// many peers' disks had been replaced by older copies.
 	peersReverted bool
 	// peersCommitted is the latest entry that a peer has reported as committed, to this process or the previous
 	// one.
@@ -147,8 +147,8 @@ func (s *starter) open() error {
 	if err != nil || !s.unidentified {
 		return err
 	}
-	// The disk's ID is known only now, so make the check that identifyFromDisk had to skip: whether this disk must
-	// not serve because another cluster has taken over.
+	// Check whether another cluster has taken over from this disk. identifyFromDisk had to skip this check, because
+	// the disk's ID was unreadable then.
 	if err := s.holdIfSuperseded(raft.Incarnation(s.result.Replica.Recovered().Incarnation)); err != nil {
 		return errors.Join(err, s.result.Replica.Close())
 	}
@@ -168,7 +168,7 @@ func (s *starter) identify() error {
 	switch {
 	case err != nil:
 		return err
-	case r.Accepted: // the cluster readmitted this member, but that start was interrupted
+	case r.Accepted: // an earlier start was interrupted after the cluster had readmitted this member
 		return s.beginRejoin(r)
 	case !empty:
 		s.peersReverted, s.peersCommitted = r.PeersReverted, r.Committed

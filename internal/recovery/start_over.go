@@ -20,7 +20,7 @@ func StartOver(fs disk.FS, dirs ...string) (old []string, err error) {
 	return replacement{}.begin(fs, dirs)
 }
 
-// DropNote durably removes the file name, which [SaveNote] has written. A missing file is not an error.
+// DropNote durably removes a file that [SaveNote] has written. A missing file is not an error.
 func DropNote(fs disk.FS, name string) error { return dropNote(fs, name) }
 
 // ErrDamagedNote is wrapped by the error that [LoadNote] returns for a file that can't be parsed.

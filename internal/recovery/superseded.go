@@ -39,9 +39,9 @@ func Superseded(fs disk.FS, dir string, incarnation raft.Incarnation) bool {
 	return found && note.Incarnation == incarnation
 }
 
-// holdIfSuperseded blocks for as long as supersededFile says that the disk with the given ID (incarnation) must not
-// serve, that is, until an operator removes the file. It doesn't check whether the cluster that took over still
-// exists, because that cluster may be running even if it is unreachable.
+// holdIfSuperseded blocks if supersededFile forbids the disk with the given ID (incarnation) to serve, and waits for
+// an operator to remove the file. It doesn't check whether the cluster that took over still exists, because an
+// unreachable cluster may still be running.
 func (s *starter) holdIfSuperseded(incarnation raft.Incarnation) error {
 	for reported := false; ; reported = true {
 		var note superseded

@@ -40,9 +40,9 @@ func (s *starter) waitForOperator(c reason.Condition) error {
 	}
 }
 
-// retryWhileDiskFull calls step. If this member is rejoining or has old data in setAsideDir, it repeats the call
-// while step fails because the disk is full: an operator can free space by deleting the old data. Any other member
-// gets step's first result.
+// retryWhileDiskFull calls step(), and retries for as long as it fails because the disk is full. It retries only if
+// this member is rejoining or has old data in setAsideDir, because an operator can then free space by deleting the
+// old data.
 func (s *starter) retryWhileDiskFull(step func() error) error {
 	for {
 		err := step()

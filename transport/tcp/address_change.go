@@ -37,8 +37,8 @@ func (l *link) dialListed(ctx context.Context, c *connection) *connection {
 // may be before the dial has returned.
 const switchTimeout = 100 * time.Millisecond
 
-// successor returns the connection to the peer's new address that replaces the closed connection c, or
-// nil if there is none. The channel delivers the result of a running dialListed, which cancel stops.
+// successor returns a connection to the peer's new address to replace the closed connection c, or nil if there is
+// none. A concurrent call of dialListed must send its result on the given channel, and cancel() must stop that call.
 func (l *link) successor(c *connection, found <-chan *connection, cancel func()) *connection {
 	if !l.t.route(l.id).Settled(c.URL) {
 		timer := time.NewTimer(switchTimeout)

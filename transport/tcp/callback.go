@@ -30,9 +30,8 @@ func (t *Transport) openSideStream(ctx context.Context, c *connection) (net.Conn
 	return t.requestCall(ctx, c)
 }
 
-// indirect returns the connection that carries frames to a peer, if this member did not dial the peer
-// directly: either a third member relays the connection, or the peer dialed it. Otherwise indirect
-// returns nil.
+// indirect returns the connection that carries frames to a peer, if that connection is relayed or was dialed by the
+// peer. It returns nil if this member dialed the connection directly, or if there is no connection.
 func (t *Transport) indirect(id raft.NodeID) *connection {
 	if l := t.link(id); l != nil {
 		if c := l.send.Load(); c != nil && (!c.Dialed || c.Via != 0) {
@@ -73,8 +72,8 @@ func (t *Transport) requestCall(ctx context.Context, c *connection) (net.Conn, e
 	return nil, fmt.Errorf("tcp: member %v can't be dialed, and has not called back", c.Peer.From)
 }
 
-// takeCall hands over a connection that a peer has opened at this member's request. token identifies the
-// request, for which requestCall is waiting.
+// takeCall passes conn, which a peer has opened at this member's request, to the waiting requestCall. The token
+// identifies the request.
 func (t *Transport) takeCall(conn net.Conn, token uint64) error {
 	called, waiting := t.calls.LoadAndDelete(token)
 	if !waiting {

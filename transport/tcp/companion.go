@@ -42,9 +42,9 @@ func purposeOf(h *transport.Hello) purpose {
 // replaced. Proxies and firewalls close idle connections, but few of them do so this early.
 const companionLifetime = 20 * time.Second
 
-// watchCompanion detects the exit of c's peer early. Until ctx is canceled, it keeps a second, idle
-// connection (the companion) open to that peer, which closes as soon as the peer's process is killed. If
-// the companion closes, watchCompanion checks whether the peer is still alive.
+// watchCompanion detects the exit of c's peer early. Until ctx is canceled, it keeps a second, idle connection (the
+// companion) open to that peer. The companion closes as soon as the peer's process is killed, but the network may
+// close it too, so watchCompanion then checks whether the peer is still alive.
 func (l *link) watchCompanion(ctx context.Context, c *connection) {
 	for pause := newBackoff(&l.t.config); ; {
 		companion, err := l.t.open(ctx, l.id, c.URL, forCompanion)
@@ -55,7 +55,7 @@ func (l *link) watchCompanion(ctx context.Context, c *connection) {
 			}
 		case companion.closesWithin(ctx, companionLifetime):
 			l.companionClosed(c)
-			return // don't redial: if the peer is alive, the network would close the next companion too
+			return // don't redial: if the peer is alive, the network closed this companion and would do so again
 		case ctx.Err() != nil:
 			return
 		}

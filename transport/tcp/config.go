@@ -39,9 +39,9 @@ type Config struct {
 	// a process accept it only after every voter has reported that it knows of no duplicate. If Vouched
 	// is set, they accept this process without waiting for those reports.
 	Vouched bool
-	// Mark, if set, returns the highest durable state that a member is known to have had (see
-	// raft.Node.PeerMarks). A process that claims to be that member is ignored if it can't be dialed and
-	// its disk has an older state. Mark must not block or call the Transport.
+	// Mark, if set, returns the high-water mark of a member's durable state (see raft.Node.PeerMarks). A process that
+	// claims to be that member is ignored if it can't be dialed and its disk is behind the mark. Mark must not block
+	// or call the Transport.
 	Mark func(raft.NodeID) raft.PeerMark
 
 	// DialTLS and ListenTLS are called for every TLS connection, so that certificates can change while the
@@ -160,7 +160,8 @@ type Peer struct {
 	ID raft.NodeID
 	// URLs are dialed in turn, starting with the URL that last succeeded.
 	URLs []string
-	// Last is the process that was accepted as this peer before the local process started, if known.
+	// Last identifies the process that this member accepted as the peer before this member restarted. It is zero if
+	// unknown.
 	Last transport.Process
 	// Learner is set for a member that doesn't vote.
 	Learner bool

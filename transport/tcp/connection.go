@@ -276,7 +276,8 @@ func (c *connection) ended() bool {
 	}
 }
 
-// otherProcess reports whether c and next lead to different processes, as they do after the peer has restarted.
+// otherProcess reports whether the two connections' peers differ in disk ID (incarnation) or boot counter, as they do
+// after the peer has restarted.
 func (c *connection) otherProcess(next *connection) bool {
 	return c.Peer.Incarnation != next.Peer.Incarnation || c.Peer.Boot != next.Peer.Boot
 }

@@ -64,9 +64,9 @@ func vacant(err error) bool { return refused(err) || peering.Vacant(refusalOf(er
 // runAndRedial runs a dialed connection until it closes, and returns the connection that replaces it.
 func (l *link) runAndRedial(c *connection) (*connection, error) {
 	if l.stats.dialed() {
-		// The peer refused the previous dial but accepted this one. The handler remembers the last
-		// error, so replace the refusal with another error now. OnConnected would clear it too, but may
-		// not be called for this connection.
+		// The peer refused the previous dial but accepted this one. The handler remembers that refusal until the next
+		// OnUnreachable or OnConnected. This connection may never trigger OnConnected, so clear the refusal by
+		// reporting a different error.
 		l.unreachable(errors.New("tcp: the peer no longer refuses this member"))
 	}
 	next, err := l.run(c)
@@ -106,9 +106,9 @@ func (l *link) run(c *connection) (next *connection, err error) {
 	return l.successor(c, found, cancel), err
 }
 
-// connect dials each URL once, and returns the first connection that succeeds. If all dials fail, it prefers
-// an error that is not [vacant], because the peer counts as not running only if every dial says so. If the
-// peer responds that this member was removed from the cluster, connect returns that refusal immediately.
+// connect dials each URL once, and returns the first connection that succeeds. If all dials fail, the error means
+// "peer not running" (see [vacant]) only if every dial's error does. If the peer responds that this member was
+// removed from the cluster, connect returns that refusal immediately.
 func (l *link) connect(urls []string) (*connection, error) {
 	failure := fmt.Errorf("tcp: member %v has no address", l.id)
 	for i, u := range urls {

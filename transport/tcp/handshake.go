@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// errWaiting is the result of dialing a peer that has not joined Raft yet, and that used the connection to send
-// an HTTP request to this member.
+// errWaiting is returned by a dial if the peer responds with an HTTP request instead of a Hello. A peer that is not
+// running Raft yet does so to send its own requests over the connection that this member opened.
 var errWaiting = errors.New("tcp: the member doesn't take part yet, and asks for help over HTTP")
 
 // hello returns this member's handshake message for the given peer, without the fields that

@@ -27,7 +27,7 @@ type inbounds struct {
 	// handshaking lists the connections whose handshake is in progress, oldest first.
 	handshaking []net.Conn
 	snapshots   map[raft.NodeID]net.Conn
-	// receiving holds, by sender, a channel that is closed when the sender's transfer has ended.
+	// receiving maps each snapshot sender to a channel that is closed when that sender's transfer ends.
 	receiving map[raft.NodeID]chan struct{}
 }
 

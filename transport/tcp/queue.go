@@ -42,8 +42,8 @@ func newQueue(framesMax, bytesMax int) *queue {
 	return &queue{framesMax: framesMax, bytesMax: bytesMax, ready: make(chan struct{}, 1)}
 }
 
-// put queues a frame or, if immediate is true, may write it directly. dropped is true if the queue is closed or
-// full. overflow is true for the first frame that a full queue drops, until the queue has drained.
+// put queues a frame or, if immediate is true, may write it directly. dropped is true if the queue is closed or full.
+// overflow is true for the first frame that a full queue drops, and is not true again until the queue has drained.
 func (q *queue) put(frame []byte, immediate bool) (dropped, overflow bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -72,7 +72,8 @@ func (q *queue) add(frame []byte, immediate bool) {
 	signal(q.ready)
 }
 
-// putControl queues a small control frame that must not be dropped, even if the queue is full.
+// putControl writes or queues a small control frame. It ignores the queue's limits, so the frame is dropped only if
+// the queue is closed.
 func (q *queue) putControl(frame []byte) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

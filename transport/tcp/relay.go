@@ -157,9 +157,11 @@ func readTunnel(conn net.Conn) (peering.Tunnel, error) {
 	return peering.DecodeTunnel(f.Payload)
 }
 
-// serveTunnel takes ownership of an accepted connection that began with a tunnel frame. The connection
-// is a peer's response to a request to call back, a request to relay traffic, or traffic that another
-// member is relaying to this member.
+// serveTunnel takes ownership of an accepted connection that began with a tunnel frame. The frame says whether the
+// peer is:
+//   - dialing back at this member's request,
+//   - asking this member to relay traffic, or
+//   - relaying a third member's traffic to this member.
 func (t *Transport) serveTunnel(conn net.Conn, tunnel peering.Tunnel, from origin) error {
 	trusted := from.via == 0 && readTable(t, func(table *peering.Table) bool { return table.Trusts(tunnel) })
 	switch {
@@ -178,8 +180,8 @@ func (t *Transport) serveTunnel(conn net.Conn, tunnel peering.Tunnel, from origi
 	return fmt.Errorf("tcp: refusing a tunnel from member %v", tunnel.From)
 }
 
-// relayedConn is a connection whose socket leads to a relay, so its remote address is not the dialer's address.
-// The receiver therefore can't check that address against the dialer's certificate; the relay has done so.
+// relayedConn is a connection accepted through a relay. Its remote address is the relay's, so the receiver can't
+// check the dialer's address against the dialer's certificate. That check is left to the relay.
 type relayedConn struct{ net.Conn }
 
 // RemoteAddr returns the relay's address, with the network "relay".
@@ -218,7 +220,7 @@ func (t *Transport) relay(near net.Conn, request peering.Tunnel) error {
 	return nil
 }
 
-// copyBytes copies until either connection fails, and calls moved after each write.
+// copyBytes copies until either connection fails. It reports progress by calling moved() after each write.
 func copyBytes(to, from net.Conn, moved func()) {
 	buffer := make([]byte, relayBufferBytes)
 	for {

@@ -22,7 +22,7 @@ type PeerStats struct {
 	// strict reconfiguration check requires a connection to be at least 5 s old.
 	Connected   bool
 	ActiveSince time.Time
-	// Inbound is true if the peer has dialed a direct connection to this member.
+	// Inbound is true if the peer has dialed a direct connection to this member, and Unconfirmed is false.
 	Inbound bool
 	// Unconfirmed is true if a process with the peer's ID is connected, but is not accepted as the peer,
 	// because it may be running on a copy of the peer's disk.
@@ -32,7 +32,8 @@ type PeerStats struct {
 	Incarnation raft.Incarnation
 	Boot        uint64
 	URL         string
-	// Config is the index of the peer's newest configuration when that connection was opened.
+	// Config is the index of the peer's newest configuration, as of the handshake of the most recent connection that
+	// carried frames to the peer.
 	Config raft.Index
 	// These counters cover the connections in both directions. The frame counts exclude pings. The byte counts
 	// include received snapshots, but not sent snapshots.

@@ -12,8 +12,8 @@ import (
 
 // This file connects the sockets to peering.Table, which makes all decisions about connections.
 
-// probeTimeout is how long the process at a member's address has to echo a ping, after a second process has
-// connected with the same member ID.
+// probeTimeout is the ping timeout used when a second process connects with a peer's member ID. The ping checks
+// whether the process at the peer's address is still alive.
 const probeTimeout = time.Second
 
 // errRerouted is the error passed to Handler.OnUnreachable when a working connection is replaced by

@@ -109,8 +109,8 @@ func (h *Holder) Close() {
 	<-h.done
 }
 
-// separateFiles gives the calling thread a private file descriptor table. It keeps only control, the standard
-// streams, and the descriptors of Go's network poller, which the runtime may use on any thread.
+// separateFiles gives the calling thread a private file descriptor table. It keeps only the control socket, the
+// standard streams, and the descriptors of Go's network poller, which the runtime may use on any thread.
 //
 // For a few milliseconds the new table holds copies of all descriptors, so a file that the process closes
 // meanwhile stays open until its copy is closed. A fork has the same effect, so separateFiles holds
@@ -152,8 +152,8 @@ func separateFiles(control int) error {
 	return nil
 }
 
-// hold is the main loop of the holder's thread. It receives connections through control, and closes each
-// connection that becomes readable. It returns when the other end of control is closed.
+// hold is the main loop of the holder's thread. It receives connections over the control socket, and closes each
+// connection that becomes readable. It returns when the other end of the control socket is closed.
 func hold(control int) {
 	files := []unix.PollFd{{Fd: int32(control), Events: unix.POLLIN}}
 	for open := true; open; {
@@ -183,8 +183,8 @@ func hold(control int) {
 	}
 }
 
-// receive reads one descriptor from control. fd is -1 if none was received. open is false if control is closed
-// or has failed.
+// receive reads one descriptor from the control socket, or returns -1 if none was received. The second result is
+// false if the socket is closed or has failed.
 func receive(control int) (fd int, open bool) {
 	var data [1]byte
 	rights := make([]byte, unix.CmsgSpace(4))
