@@ -36,9 +36,9 @@ type Config struct {
 	// different bootstraps or restores. The driver must then send a [PeerReportEvent] for each connection, and a
 	// starting member waits for these reports before it votes.
 	Lineages bool
-	// RevisionFloor applies to a cluster that was restored from a backup. If this member becomes the first leader,
-	// the cluster continues at this revision. The value must exceed every revision that was used after earlier
-	// restores of the same backup.
+	// RevisionFloor applies to a cluster that was restored from a backup. If this member becomes the first leader, the
+	// store's revision is raised to at least this value. The value must exceed every revision that was used after
+	// earlier restores of the same backup.
 	RevisionFloor int64
 	// Rand is the only source of randomness, for the incarnation, WAL salts and election timeouts.
 	Rand *rand.Rand
@@ -103,8 +103,8 @@ type Config struct {
 	// member occasionally takes a snapshot much earlier (see snapshot_schedule.go).
 	SnapshotLogBytesMin int64
 	// SnapshotLogBytes, if positive, makes a snapshot due after this many bytes of log or changes, regardless of the
-	// snapshot's size. It defers a snapshot beyond the thresholds of SnapshotLogBytesMin only as far as disk space
-	// allows.
+	// snapshot's size. If the value exceeds the thresholds described at SnapshotLogBytesMin, the snapshot is deferred
+	// past those thresholds only as far as disk space allows.
 	SnapshotLogBytes int64
 	// DiskBudgetBytes and SegmentFilesMax limit how far snapshots are deferred. DiskBudgetBytes is the disk space for
 	// the WAL and the snapshots together. SegmentFilesMax is the number of file descriptors for the WAL's segments,
@@ -144,8 +144,9 @@ type Config struct {
 
 	// WatchFragmentBytes is the size at which watch responses are split, for watchers that request fragmentation.
 	WatchFragmentBytes int
-	// RemovalTicks is how long this member waits before it believes a single peer's report that it has been removed
-	// from the cluster. This member shuts down if it reaches no other peer for that long (see removal.go).
+	// RemovalTicks applies when some peers report that this member was removed from the cluster, but the remaining
+	// members could still form a quorum. This member then shuts down only after RemovalTicks with no leader and no
+	// connection to any peer (see removal.go).
 	RemovalTicks int
 	// WatchProgressTicks is the interval between progress notifications to the watchers that requested them.
 	WatchProgressTicks int
@@ -156,9 +157,9 @@ type Config struct {
 	// WatchStepEvents and CompactStepKeys bound the background work that the apply actor does before it
 	// checks its queue again: the events read for lagging watchers, and the keys visited by compaction.
 	WatchStepEvents, CompactStepKeys int
-	// QuotaBytes is the storage quota, or 0 for no limit. This package doesn't use the value to reject commands. It
-	// speeds up compactions and snapshots when the memory that they will free is a large part of the quota, and
-	// leaves disk space for a snapshot of this size.
+	// QuotaBytes is the storage quota, or 0 for no limit. This package doesn't enforce the quota. It uses the value to
+	// set aside disk space for a snapshot, and to speed up MVCC compactions and snapshots that hold too much memory
+	// (see memory.go).
 	QuotaBytes int64
 }
 
@@ -311,12 +312,14 @@ type (
 		// ManyChanges is true if replaying the changes since the last snapshot would make a restart slow, even
 		// if their log entries are small.
 		ManyChanges bool
-		// changes is the size of those changes, and stateBytes the size of the state, both as the quota counts them.
+		// changes is the number of bytes written to the store since the last snapshot began, and stateBytes is the size
+		// of the state. Both are measured as for the storage quota.
 		changes, stateBytes int64
 	}
-	// DiskSpaceEvent reports how much disk space this member can use: the free space of the WAL's file system, plus
-	// the size of the member's WAL and snapshots. Bytes is 0 if that is unknown. A driver may send the event every few
-	// seconds. The member then uses spare space to write less (see Config.SnapshotLogBytesMin).
+	// DiskSpaceEvent reports how much disk space this member can use: the free space of the WAL's file system, plus the
+	// size of the member's WAL and snapshots. Bytes is 0 if that is unknown. A driver may send the event every few
+	// seconds. With space to spare, the member keeps a longer WAL and takes fewer snapshots (see
+	// Config.SnapshotLogBytesMin).
 	DiskSpaceEvent struct{ Bytes int64 }
 	// SnapshotArrivedEvent reports that a snapshot from a peer is complete, verified and durable in this
 	// member's directory. Bytes is the size of the file.

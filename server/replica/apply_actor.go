@@ -46,7 +46,7 @@ type Apply struct {
 	// unreported is the size of the entries applied since the last AppliedEvent was sent to the core.
 	unreported int
 	reported   AppliedEvent
-	answered   uint64 // number of reads and lease requests in ready that have completed or timed out
+	answered   uint64 // number of confirmed reads and lease requests that have completed or timed out
 	continuing bool   // a continueEvent is queued
 	compacting bool
 	snapshotAt int64 // the store's Written counter when the last snapshot began
@@ -269,8 +269,8 @@ func (a *Apply) refused(ev refusedEvent, out *Output) {
 // for the next tick if the later flag is set, or if the request was already resent in this tick. Resending is safe:
 // if the command reaches the log twice, the state machine executes only the first occurrence.
 func (a *Apply) sendAgain(seq uint64, later bool, out *Output) {
-	// Skip Reconfigure requests, which are never forwarded. A refusal with the sequence number of such a request is
-	// stale: it refers to an earlier request that had the same number.
+	// Skip Reconfigure requests, which are never forwarded. A refusal that matches one is stale: it was meant for an
+	// earlier request whose sequence number has been reused (see Core.releaseIDs).
 	if r := a.pending.peek(seq); r != nil && r.Kind != Reconfigure {
 		again := &Request{Kind: r.Kind, Body: r.Body, Caller: r.Caller, id: r.id, term: r.term}
 		left := max(r.deadline, a.now) - a.now

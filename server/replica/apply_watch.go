@@ -32,9 +32,8 @@ func (a *Apply) watchEvent(ev Event) {
 	}
 }
 
-// createWatch creates a watch if the session's current permissions allow it, and returns the responses for the
-// client. As in etcd, a request with both a negative start revision and a missing permission gets the error for the
-// revision.
+// createWatch creates a watch if the session's current permissions allow it, and returns the responses for the client.
+// As in etcd, the error for a negative start revision takes precedence over a permission error.
 func (a *Apply) createWatch(ev *WatchCreateEvent) []mvcc.WatchResponse {
 	err := a.state.Auth().CheckSession(ev.Session, ev.Request.Key, ev.Request.End)
 	if err != nil && ev.Request.StartRevision >= 0 {

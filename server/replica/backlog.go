@@ -43,8 +43,8 @@ func (w *writeQueue) fitting(room int) (own, foreign int) {
 	return own, foreign
 }
 
-// prefixReaching returns the length n and the total size of the shortest prefix of list whose total size is at least
-// limit. If there is no such prefix, it returns the length and total size of the whole list.
+// prefixReaching returns the length and total size of the shortest prefix of list whose size is at least limit, or of
+// the whole list if there is no such prefix.
 func prefixReaching[T any](list []T, limit int, size func(T) int) (n, bytes int) {
 	for ; n < len(list) && bytes < limit; n++ {
 		bytes += size(list[n])

@@ -24,7 +24,7 @@ type Checkup struct {
 	Salvaged
 }
 
-// CheckedSnapshot is a snapshot that has been read completely and verified.
+// CheckedSnapshot is the result of reading and verifying a snapshot file.
 type CheckedSnapshot struct {
 	snapshot.Info
 	Err error // why the snapshot is unusable; nil if it is intact

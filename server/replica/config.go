@@ -66,8 +66,8 @@ func (c *Config) lightLoad() (bytes, ticks uint64) {
 	return uint64(c.quietLogBytes() / 8), uint64(10 * c.ElectionTicks)
 }
 
-// snapshotIntervalMin returns the bytes of log or changes after which a snapshot of the given size is due, unless the
-// snapshot is deferred.
+// snapshotIntervalMin returns how many bytes of WAL, or of changes to the state, make the next snapshot due, given the
+// size of the last snapshot or of the state. Spare disk space can lengthen the interval (see snapshots.deferral).
 func (c *Config) snapshotIntervalMin(size int64) int64 {
 	interval := max(c.SnapshotLogBytesMin, size/4)
 	if c.SnapshotLogBytes > 0 {

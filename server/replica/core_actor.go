@@ -61,9 +61,9 @@ type logState struct {
 	stats   wal.Stats
 	low     bool // the WAL has used half of its reserved disk space
 	// stuck is true while the write in flight waits for disk space. A new term or vote is then written to the WAL's
-	// superblock instead (see full_disk_vote.go). The promising field holds the last term and vote sent to the log
-	// actor for such a write.
-	stuck     bool
+	// superblock instead (see full_disk_vote.go).
+	stuck bool
+	// promising is the last term and vote that the log actor was asked to write to the superblock.
 	promising raft.HardState
 }
 

@@ -30,8 +30,8 @@ type snapshotDamage struct {
 	places int
 	// unreadable is true if the newest snapshot is corrupt or missing. It is then no longer sent to peers.
 	unreadable bool
-	// The log must be compacted through this index to remove the corruption; 0 means that no compaction is needed.
-	// The index covers every unreliable log entry, and every corrupt snapshot other than the newest.
+	// The log must be compacted through this index to remove the corruption; 0 means that no compaction is needed. It
+	// is at least the index of every unreliable entry, and of every corrupt snapshot other than the newest.
 	to raft.Index
 }
 

@@ -39,9 +39,9 @@ type (
 	}
 	// sparesEvent (core → log) sets the maximum number of spare segments.
 	sparesEvent struct{ Max int }
-	// damagedEvent (log → core) reports corruption. If Snapshot is set, that snapshot's file is corrupt or missing.
-	// If Snapshot is zero, To is the index through which the log is unreliable. A new snapshot must replace the
-	// corrupt data.
+	// damagedEvent (log → core) reports corrupt data that a new snapshot must replace. If Snapshot is set, that
+	// snapshot's file is corrupt or missing. If Snapshot is zero, the WAL is corrupt and must be compacted through the
+	// index To.
 	damagedEvent struct {
 		Snapshot raft.EntryID
 		To       raft.Index

@@ -47,8 +47,8 @@ func (r *Replica) standAlone() (left []raft.Member, err error) {
 	}
 	alone.Members[0].Incarnation = r.recovered.Incarnation
 	alone.Lineage = raft.Lineage{ID: r.Core.cfg.Rand.Uint64() | 1, Index: r.recovered.Last + 1, Origin: raft.Forced}
-	// If the cluster was restored from a backup and has never had a leader, its revision hasn't been raised yet.
-	// Carry the minimum revision over to the new lineage.
+	// The first leader of a restored cluster raises the store's revision to RevisionFloor. If there has been no leader
+	// yet, carry the floor over to the new cluster history (lineage).
 	if active.Lineage.ID == 0 && active.Lineage.Origin == raft.Restored {
 		alone.Lineage.RevisionFloor = max(active.Lineage.RevisionFloor, uint64(max(r.Core.cfg.RevisionFloor, 0)))
 	}

@@ -19,8 +19,9 @@ type handOver struct {
 	// shortOfRoom is true if so many disks are full that no quorum can keep accepting entries.
 	shortOfRoom bool
 	// late is a log index that is durable on another member but not yet on this leader, or 0 if the leader's disk is
-	// not behind. lateSince is the tick at which this was first observed for that index.
-	late      raft.Index
+	// not behind.
+	late raft.Index
+	// lateSince is the tick at which the late field was set to its current index.
 	lateSince uint64
 	pace      pace
 	// asked lists the members to which this leader recently tried to transfer leadership. Each is skipped as a
@@ -128,8 +129,8 @@ func (p *pace) sample(held, last raft.Index, now uint64) {
 	}
 }
 
-// ticks returns how many ticks the followers take to make an entry durable. That is the previous entry's time or the
-// current entry's time so far, whichever is longer, because all disks may just have become slow.
+// ticks returns how many ticks the followers take to make an entry durable. It uses the last completed measurement,
+// unless the one in progress has already taken longer, as happens when all disks suddenly become slow.
 func (p *pace) ticks(now uint64) uint64 {
 	if p.index == 0 {
 		return p.took

@@ -2,9 +2,9 @@ package replica
 
 import "github.com/holdfast-db/holdfast/raft"
 
-// This file lets a driver sleep through the ticks at which an actor has nothing to do. Work that a tick starts must be
-// accounted for here, or it starts late in the server. The simulator delivers every tick, and checks that no idle tick
-// has output.
+// This file lets a driver sleep through the ticks at which an actor has nothing to do. The idleTicks methods must
+// account for all tick-driven work, or the server will oversleep and start that work late. The simulator delivers every
+// tick, and checks that those reported as idle produce no output.
 
 // IdleTicks returns how many of the next ticks are certain to have no work for the given actor, unless another event
 // arrives first. The driver may sleep through those ticks. When it wakes up, it must deliver each of them as a
@@ -82,8 +82,8 @@ func (a *Apply) idleTicks() int {
 		due = min(due, a.checkpoints.next)
 	}
 	if first, ok := a.lessor.queue.Min(); ok {
-		// A sleeping actor doesn't notice a stall. It must be awake for an election timeout before a lease's deadline,
-		// because a stall in that time delays the expiry (see stalls).
+		// Wake up one election timeout before the earliest lease deadline. A stall in that period must delay the expiry
+		// (see stalls), and a sleeping actor wouldn't notice the stall.
 		due = min(due, first.tick()-min(first.tick(), uint64(a.cfg.ElectionTicks)))
 	}
 	return ticksBefore(due, a.now)

@@ -83,8 +83,11 @@ func (c *Core) Raft() *raft.Node { return c.node }
 // Waiting counts the requests and other resources that a member holds for clients and peers. On an idle
 // cluster, only the counts for open watch streams and live leases remain.
 type Waiting struct {
-	// These fields count the core's requests: Writes not yet proposed, Reads not yet confirmed, lease requests
-	// forwarded to the leader (Asked), and leadership transfers in progress (Moves).
+	// The core's requests:
+	//   - Writes: not yet proposed.
+	//   - Reads: not yet confirmed by a quorum.
+	//   - Asked: lease requests forwarded to the leader.
+	//   - Moves: leadership transfers in progress.
 	Writes, Reads, Asked, Moves int
 	// These fields count the apply actor's requests: writes whose outcome is unknown (Pending), and confirmed reads
 	// whose read index isn't applied yet (Ready).
@@ -124,9 +127,11 @@ type Queued struct {
 	// These fields count the log actor's events: WAL writes, reads of older entries (Loads), and requests to save
 	// what this member has seen of its peers (Marks; see [raft.PeerMark]).
 	Writes, Loads, Marks int
-	// These fields describe the apply actor's events: the payload bytes of all committed entries (EntryBytes) and of
-	// the largest one (LargestEntry), this member's requests that were proposed or forwarded (Registered), and the
-	// reads to serve (Reads).
+	// The contents of the apply actor's events:
+	//   - EntryBytes: total payload size of the committed entries.
+	//   - LargestEntry: payload size of the largest committed entry.
+	//   - Registered: this member's requests that were proposed or forwarded.
+	//   - Reads: this member's reads and lease requests.
 	EntryBytes, LargestEntry, Registered, Reads int
 	// Refused counts requests that the leader didn't propose. The network may duplicate refusals.
 	Refused int

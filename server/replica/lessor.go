@@ -95,8 +95,8 @@ func (l *lessor) extend(id int64, tick uint64) {
 	}
 }
 
-// replace moves a lease's deadline to the given tick and keeps its flags. The old and had arguments are the results
-// of l.get(id), to which the caller may have added flags.
+// replace moves a lease's deadline to the given tick and keeps its flags. `old` and `had` are the results of l.get(id).
+// The caller may set additional flags in `old`.
 func (l *lessor) replace(old leaseDeadline, had bool, id int64, tick uint64) {
 	if had {
 		l.queue.Delete(old)
@@ -144,9 +144,9 @@ func (l *lessor) setCheckpointed(id int64, on bool) {
 	}
 }
 
-// expired returns the ID of a lease with deadline ≤ due, or ok = false if there is none. It marks the lease as being
-// revoked, and moves the deadline to the retry tick in case the revocation is lost. The again result is true if the
-// lease was already marked.
+// expired returns the ID of a lease whose deadline is at or before the tick `due`, or ok = false if there is none. It
+// marks the lease as being revoked, and moves the deadline to the tick `retry` in case the revocation is lost. `again`
+// is true if the lease was already marked.
 func (l *lessor) expired(due, retry uint64) (id int64, again, ok bool) {
 	if l.term == 0 {
 		return 0, false, false

@@ -13,17 +13,18 @@ import (
 type Log struct {
 	cfg Config
 	wal *wal.Log
-	// writing identifies the write in flight. A large write is split into several WAL batches, and those not yet
-	// written are in the waiting list. Between events, that list is non-empty only while the disk is full.
+	// writing identifies the write in flight.
 	writing raft.Write
+	// waiting holds the unwritten WAL batches of the write in flight; a large write has several. Between events, it is
+	// non-empty only while the disk is full.
 	waiting []*raft.Persist
 	low     bool // the WAL's reserved space is low, as last reported to the core
 	// promising is the term and vote being written to the superblock while the disk is full.
 	promising raft.HardState
 	// idle is true if there has been no write since the last tick.
 	idle bool
-	// marked is true if the last tick left the WAL with no mark to write, and no other event has arrived since. A
-	// mark is an empty batch that proves that the preceding batch was synced (see tick).
+	// marked is true if the WAL is known not to need a mark: an empty batch that proves that the preceding batch was
+	// synced. Log.tick sets the flag, and the next event clears it.
 	marked bool
 	scrub  scrubber
 	pacer  superblockPacer
@@ -33,8 +34,8 @@ type Log struct {
 	// fenced is set if this disk must not be used again (see Core.fenceAndExit). The process exits with this error
 	// once the superblock records the reason.
 	fenced error
-	// duplicate is set if another process runs as this member (see exitDuplicate). The process exits with this error
-	// once this start's increment of the boot number is undone.
+	// duplicate is set if another process runs as this member. This process exits with the error once the boot number
+	// on disk is back at its value from before this start (see exitDuplicate).
 	duplicate error
 }
 

@@ -64,8 +64,8 @@ func (c *Core) exitOtherDisk(out *Output) {
 //   - Boot = 0, Match = 0: the peers have recorded a different disk ID for this member.
 func (c *Core) fenceAndExit(own raft.PeerMark, err error, out *Output) {
 	if c.fencing {
-		// A record is already on its way, and the log actor keeps only the first. Without this check, every
-		// connection that a peer refuses would queue another.
+		// A fence record was already sent to the log actor, which keeps only the first. Without this check, every
+		// refused connection would queue another record.
 		return
 	}
 	c.fencing = true
@@ -83,9 +83,8 @@ type savedMarks struct {
 }
 
 // flushMarks asks the log actor to save the most advanced state that this member has seen of each peer
-// ([raft.PeerMark]). This member can then detect a rollback of a peer's disk even after its own restart. Urgent
-// changes (a peer's restart, a new term or a detected rollback) are saved immediately, and other changes once per
-// second.
+// ([raft.PeerMark]), so that a rollback of a peer's disk is detected even after this member restarts. Urgent changes (a
+// peer's restart, a new term or a detected rollback) are saved immediately, and other changes once per second.
 func (c *Core) flushMarks(out *Output) {
 	urgentChanges, changes := c.node.MarksMoved()
 	if c.marks.inFlight || urgentChanges == c.marks.urgentChanges && (changes == c.marks.changes || c.now < c.marks.due) {

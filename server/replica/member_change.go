@@ -23,7 +23,7 @@ const (
 	RemoveMember
 	// UpdateMember replaces a member's peer URLs.
 	UpdateMember
-	// PromoteMember promotes a learner that has caught up to a voter.
+	// PromoteMember makes a learner a voter. The learner must have caught up.
 	PromoteMember
 	// ReadmitMember lets a member that has lost its durable state rejoin under its ID (readmit.go). If the
 	// leader runs Holdfast's first release, the request is not forwarded and fails with

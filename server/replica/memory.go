@@ -23,8 +23,8 @@ const (
 	compactionBudgetMax = 1 << 20
 )
 
-// compactionBudget returns the number of keys that the next step of MVCC compaction may visit. The number is normally
-// Config.CompactStepKeys. While memory use exceeds the quota by more than a sixteenth, it grows with the bytes
+// compactionBudget returns the number of keys that the next step of MVCC compaction may visit, normally
+// Config.CompactStepKeys. While memory use exceeds the quota by more than a sixteenth, the budget grows with the bytes
 // written since the last step.
 func (a *Apply) compactionBudget() int {
 	s, quota := a.state.Store(), a.cfg.QuotaBytes
@@ -70,14 +70,14 @@ type snapshotRun struct {
 	source    *state.Exporter
 	writer    *snapshot.Writer
 	signals   *snapshotSignals
-	written   *atomic.Uint64 // bytes, by all of the replica's snapshot jobs
+	written   *atomic.Uint64 // total bytes written by all snapshot jobs of this replica
 	quota     int64
 	abandoned bool
 }
 
 func (r *snapshotRun) step() (done bool, err error) {
-	// Abort if a peer's snapshot has made this snapshot obsolete, unless the file already has its final name. The
-	// only step that then remains makes the new name durable.
+	// Abort if a peer's snapshot has made this one obsolete. If the file has already been renamed, finish instead: all
+	// that remains is to sync the directory.
 	if r.abandoned = r.signals.overtaken.Load() && !r.writer.Renamed(); r.abandoned {
 		r.writer.Abort()
 		done = true
@@ -92,8 +92,8 @@ func (r *snapshotRun) step() (done bool, err error) {
 	return done, err
 }
 
-// urgent reports whether the job should run without pauses (Job.Urgent). That is the case if the WAL has grown a lot
-// since the job began, or if the job alone keeps more than a sixteenth of the quota in memory.
+// urgent reports whether the job should run without pauses (Job.Urgent). That is the case if clients have written half
+// of the quota since the job began, or if data that only the job keeps in memory exceeds a sixteenth of the quota.
 func (r *snapshotRun) urgent() bool {
 	return r.signals.late.Load() || r.quota > 0 && r.source.Retained() > r.quota/16
 }

@@ -155,10 +155,9 @@ func hubOptions(cfg *Config) mvcc.HubOptions {
 	return mvcc.HubOptions{FragmentBytes: cfg.WatchFragmentBytes}
 }
 
-// restoreNewest loads the state from the newest snapshot that the log continues without a gap, and returns the
-// snapshot's metadata and file size. If that snapshot is corrupt, restoreNewest falls back to an older snapshot that
-// the log also continues. Without a usable snapshot, it starts from the empty state, provided that the log starts at
-// index 1.
+// restoreNewest loads the state from the newest intact snapshot from which the log can be replayed without a gap. It
+// returns the snapshot's metadata and file size. If there is no such snapshot, it starts from the empty state, provided
+// that the log starts at index 1.
 func (r *Replica) restoreNewest(rec *wal.Recovered) (meta raft.SnapshotMeta, bytes int64, err error) {
 	infos, err := r.dir.List()
 	if err != nil {
@@ -192,7 +191,7 @@ func (r *Replica) restoreNewest(rec *wal.Recovered) (meta raft.SnapshotMeta, byt
 	return initial, 0, nil
 }
 
-// usableSnapshots returns the snapshots that the log continues without a gap, newest first.
+// usableSnapshots returns the snapshots from which the log can be replayed without a gap, newest first.
 func usableSnapshots(rec *wal.Recovered, infos []snapshot.Info) (list []snapshot.Info) {
 	for _, info := range slices.Backward(infos) {
 		if info.Last.Index+1 >= rec.First && logContains(rec, info.Last) {

@@ -2,9 +2,9 @@ package replica
 
 import "github.com/holdfast-db/holdfast/internal/batching"
 
-// The batching policy acts in two places: it can delay the proposal of commands, and it can withhold
-// Raft's credit for a WAL write. Acknowledgements depend only on PersistedEvent, which the log actor
-// sends after the sync, so no policy can cause a premature acknowledgement.
+// The batching policy can delay two things: the proposal of commands, and the start of a WAL write. Acknowledgements
+// depend only on PersistedEvent, which the log actor sends after the sync, so no policy can cause a premature
+// acknowledgement.
 
 // openGate creates c.gate, which consults the batching policy (Config.BatchPolicy) on whether to delay a proposal or
 // a WAL write.

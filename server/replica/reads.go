@@ -7,21 +7,21 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// readQueue batches linearizable reads into ReadIndex quorum rounds (thesis §6.4). Lease requests need
-// the same proof of leadership and are included. All waiting requests share one round, and requests
-// that arrive during a round wait for the next.
+// readQueue batches linearizable reads into ReadIndex quorum rounds (thesis §6.4). Lease requests need the same proof
+// of leadership and are included. All waiting requests share one round, and requests that arrive during a round wait
+// for the next.
 //
-// On a fast network, the next round starts when the round in flight has completed, so rounds grow with the load.
-// Over slow links that wait would add half a round trip on average, so up to one round starts per tick. The leader's
-// heartbeat rounds follow the same rule (raft/read_pipeline.go).
+// On a fast network, the next round starts when the round in flight has completed, so batches grow with the load. Over
+// slow links, that wait would add half a round trip to the average read, so rounds overlap instead: a new one may start
+// at each tick. The leader's heartbeat rounds follow the same rule (raft/read_pipeline.go).
 type readQueue struct {
 	waiting  []*Request
 	rounds   []readRound // the rounds in flight that have requests, oldest first
-	inFlight int         // the number of requests in rounds
+	inFlight int         // total number of requests in the rounds in flight
 	start    uint64      // tick at which the newest round began
 	slow     bool        // the last confirmed round took slowRoundTicks or more
-	// passedOn - answered is the number of requests that were sent to the apply actor and that it hasn't reported as
-	// complete yet (see Apply.report).
+	// passedOn counts the requests sent to the apply actor, and answered counts those that it has reported as complete
+	// (see Apply.report). The difference is the number still outstanding.
 	passedOn, answered uint64
 }
 
@@ -33,8 +33,8 @@ type readRound struct {
 }
 
 const (
-	// slowRoundTicks is the duration from which a round counts as slow. It is 2 because the first tick may come
-	// immediately after the round began.
+	// A round that takes at least slowRoundTicks counts as slow. The value is 2 because even a fast round can straddle
+	// one tick.
 	slowRoundTicks = 2
 	// readRoundsMax limits the number of rounds in flight. Only a retry may exceed it.
 	readRoundsMax = 64

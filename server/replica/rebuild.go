@@ -16,8 +16,8 @@ import (
 func Repairable(err error) bool { return onlyEntriesCorrupt(err) || errors.Is(err, errNoSnapshot) }
 
 // RebuildSnapshot applies entries to the base snapshot in dir, or to the empty state if base is zero. It writes the
-// result to dir as a new snapshot, and returns that snapshot's metadata. It fails unless the ID of the final applied
-// entry equals last.
+// result to dir as a new snapshot, and returns that snapshot's metadata. It fails unless the final applied entry has
+// the ID `last`.
 func RebuildSnapshot(dir *snapshot.Dir, base, last raft.EntryID, entries iter.Seq[raft.Entry]) (meta raft.SnapshotMeta, err error) {
 	var s *state.State
 	for e := range entries {

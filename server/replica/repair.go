@@ -46,10 +46,10 @@ func coveredPlaces(err error) (places []wal.Damage) {
 
 // coverDamage tries to repair a WAL with corrupt entries by finding an intact local snapshot that includes those
 // entries, so that they can be dropped. Such a snapshot can exist because a member keeps two snapshots, and the WAL
-// reaches back to the older one. covered reports whether the WAL can now be opened.
+// reaches back to the older one. coverDamage reports whether the WAL can now be opened.
 //
-// err is set only if syncing the snapshot directory, or writing or syncing the repaired WAL, fails for a reason other
-// than a full disk, because a later repair must not retry that operation. After any other failure, err is nil and the
+// It returns an error only for failures that a later repair must not retry: a failed sync of the snapshot directory, or
+// a failed write or sync of the repaired WAL. For a full disk or any other failure it returns (false, nil), and the
 // caller reports the original corruption.
 func coverDamage(cfg *Config, options wal.Options) (covered bool, err error) {
 	dir, err := snapshot.OpenDir(snapshot.Options{FS: cfg.FS, Path: path.Join(cfg.Dir, SnapshotDir), Cluster: cfg.Cluster})

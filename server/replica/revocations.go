@@ -5,18 +5,18 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// revocations tracks the lease revocations that this leader has appended and not yet applied.
+// revocations tracks the lease revocations that this leader has appended and not yet applied. A revocation is either a
+// client's request or an expiry, which the leader issues when a lease's TTL runs out.
 //
-// The apply actor decides from the applied state that a lease has expired, but the expiry goes to
-// the end of the log, and names only the lease's ID. If the entries in between revoke the lease and
-// grant the ID again, the expiry would revoke the new lease. The core discards such an expiry, and
-// also a repetition of an expiry that is in the log. If the lease survives those entries, the apply
-// actor retries. A client's revocation alone discards no expiry: the revocation may fail, and a
-// stream of failing requests must not keep a lease alive.
+// The apply actor issues an expiry based on the applied state, but the expiry is appended after any unapplied entries,
+// and names only the lease's ID. If those entries revoke the lease and grant the ID again, the expiry would revoke the
+// new lease. The core discards such an expiry, as well as one that duplicates an unapplied expiry. If the lease
+// survives those entries, the apply actor retries. A client's revocation without a new grant is no reason to discard an
+// expiry: the revocation may fail, and a stream of failing requests must not keep a lease alive.
 //
-// Events from the apply actor arrive in order, so an expiry arrives before the AppliedEvent of any
-// entry that was not applied when the expiry was decided. Entries of earlier terms don't matter:
-// no lease expires until they are all applied (Apply.checkLead).
+// Events from the apply actor arrive in order. When an expiry reaches the core, the revocations that were unapplied
+// when it was issued are therefore still tracked. Entries of earlier terms need no tracking: no lease expires until
+// they are all applied (Apply.checkLead).
 type revocations struct {
 	byLease map[int64]revocation // the last revocation of each lease
 	order   []revocation         // all revocations, in index order

@@ -168,8 +168,8 @@ func noReply(state.RequestID, *state.Result) {}
 // usable entry with the WAL's last index and commit index, and with the highest acknowledged indexes that the
 // superblock records for each member.
 func (s *Salvaged) findMissing(log *wal.Salvage) {
-	// Report the WAL's corruption, unless only the superblock is affected. That loses only the term and vote, which a
-	// new cluster doesn't need.
+	// Report the WAL's corruption, unless it is confined to the superblock. A corrupt superblock loses only the term
+	// and vote, which a new cluster doesn't need.
 	if c := log.Corrupt; c != nil && c.Reason != "" && !log.OnlySuper {
 		s.Missing = append(s.Missing, c.Reason)
 	}
@@ -225,8 +225,8 @@ func (s *Salvaged) Begin(cfg Config, raise int64) error {
 	}
 	in := s.state.Content()
 	for _, m := range s.state.Members() {
-		// Keep this member's name and client URLs. A member with a name has run before, so peers can tell at once
-		// that the cluster has data.
+		// Keep this member's name and client URLs. Peers take a published name as evidence that the member has run
+		// before, and so can tell at once that the cluster has data.
 		if m.ID == uint64(s.Member) {
 			in.Published = append(in.Published, state.MemberAttributesRequest{Member: m.ID, Name: m.Name, ClientURLs: m.ClientURLs})
 		}

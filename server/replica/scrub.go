@@ -30,13 +30,13 @@ type scrubPass struct {
 	// above is the number of the last WAL segment that the pass has started to read.
 	above  uint64
 	files  []raft.EntryID // snapshots to read after the last segment
-	listed bool           // files has been filled
+	listed bool           // the snapshots have been listed in scrubPass.files
 	known  []knownDamage  // WAL corruption already reported in this pass
 }
 
-// knownDamage is corruption in a WAL segment that has already been reported. The corrupt data becomes unnecessary
-// once a snapshot reaches the index in knownDamage.to. The newest segment remains in use even then, so corruption at
-// a higher index needs a new report.
+// knownDamage is corruption in a WAL segment that has already been reported. A snapshot that reaches the index `to`
+// makes the corrupt data unnecessary. The newest segment stays in use even after such a snapshot, so it must be
+// reported again if it turns out to be corrupt at a higher index.
 type knownDamage struct {
 	segment string
 	to      raft.Index

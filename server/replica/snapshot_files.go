@@ -56,15 +56,15 @@ func loadState(dir *snapshot.Dir, last raft.EntryID, run snapshot.Runner, option
 	return s, meta, nil
 }
 
-// retire deletes the snapshot files on which the log no longer depends. It keeps the two given snapshots, and any
-// snapshot that is later than both.
+// retire deletes the snapshot files on which the log no longer depends. It keeps `oldest`, `newest`, and any snapshot
+// later than `newest`.
 //
-// Such a later snapshot may have come from a leader that was deposed before this member installed the snapshot. The
-// snapshot is unusable while the log lacks its last entry, so it must not cause the deletion of the two given
-// snapshots, or of a snapshot that is being received.
+// A later snapshot may have come from a leader that was deposed before this member installed it. Such a snapshot is
+// unusable while the log lacks its last entry, so it must not displace `oldest`, `newest`, or a snapshot that is being
+// received.
 //
-// If the file of the newer given snapshot was deleted externally, the older snapshots stay and the member continues:
-// the scrubber reports the missing file, and the member then writes a new snapshot.
+// If the file of `newest` was deleted externally, retire deletes nothing and returns nil. The scrubber reports the
+// missing file, and the member then writes a new snapshot.
 func (r *Replica) retire(oldest, newest raft.EntryID) error {
 	if err := r.dir.Retain(oldest, newest); err != nil && !errors.Is(err, snapshot.ErrMissing) {
 		return fmt.Errorf("%w: remove old snapshots: %w", wal.ErrFailed, err)

@@ -30,8 +30,9 @@ type schedule struct {
 	// These three fields are copied from the last AppliedEvent.
 	changes, stateBytes int64
 	manyChanges         bool
-	// calm is true under light load. window is the start of the period in which the load is being measured.
-	calm   bool
+	// calm is true under light load (see measureLoad).
+	calm bool
+	// window is the start of the period over which the load is being measured.
 	window moment
 	// calmSnapshot is the moment at which the last snapshot under light load began, or zero.
 	calmSnapshot moment
@@ -81,14 +82,15 @@ func (s *snapshots) dueEarly(c *Core) bool {
 	if s.calmSnapshot.tick == 0 {
 		return true
 	}
-	// A light but steady load would trigger one early snapshot after another. Require two gaps between them: enough
-	// time for a light load to write as many bytes as the last snapshot has, and calmInterval bytes of new WAL.
+	// A light but steady load would trigger one early snapshot after another. Require that, since the previous one:
+	//   - enough time has passed to write the last snapshot's size at the Config.lightLoad rate, and
+	//   - the WAL has grown by calmInterval bytes.
 	bytes, ticks := c.cfg.lightLoad()
 	return (c.now-s.calmSnapshot.tick)/ticks*bytes >= uint64(s.bytes) &&
 		int64(c.log.stats.Bytes-s.calmSnapshot.bytes) >= s.calmInterval(c)
 }
 
-// intervalMin returns the bytes of WAL after which a snapshot is due if the disk has no room for more.
+// intervalMin returns the bytes of WAL after which a snapshot is due, unless there is disk space to defer it.
 func (s *snapshots) intervalMin(c *Core) int64 { return c.cfg.snapshotIntervalMin(s.bytes) }
 
 // deferral returns how many bytes of WAL, or of changes to the state, must accumulate before a deferred snapshot is
@@ -98,25 +100,29 @@ func (s *snapshots) deferral(c *Core) int64 {
 	return min(cmp.Or(c.cfg.SnapshotLogBytes, min(s.bytes, s.stateBytes)), s.intervalMax(c))
 }
 
-// intervalMax returns the longest interval between snapshots for which there is room. The WAL must hold this
-// interval together with the entries that it already retains, and later together with the next interval.
+// intervalMax returns the most bytes of WAL between two snapshots for which there is room. One such interval must fit
+// in walRoom alongside the entries retained now, and two must fit after the next snapshot.
 func (s *snapshots) intervalMax(c *Core) int64 {
 	room := s.walRoom(c)
 	return min(room/2, room-s.retained.total)
 }
 
-// segmentsOverhead is the number of segment files that two intervals of WAL may need in addition to their size:
-// partly used segments, the preallocated segment, and the spares that are always kept.
+// segmentsOverhead is the number of segment files that the WAL may need beyond those that its entries fill: partly used
+// segments, the preallocated segment, and the spares that are always kept.
 const segmentsOverhead = 4 + wal.SparesDefault
 
-// walRoom returns the bytes that two intervals of WAL may occupy. The result is 0 if the disk's size is unknown.
+// walRoom returns the disk space available for WAL entries, which must suffice for two snapshot intervals. It returns 0
+// if the disk's size is unknown, or if the last snapshot failed for lack of space.
 func (s *snapshots) walRoom(c *Core) int64 {
 	if s.noSpace {
 		return 0
 	}
-	// Set aside the two retained snapshots, a third, and the WAL that is written meanwhile (see signalLate). The
-	// state's size, as the quota counts it, is an upper estimate of the next snapshot's size. The third snapshot may
-	// come from a leader whose state has grown as far as the quota and a disk of this size allow.
+	// Set aside space for:
+	//   - The two retained snapshots. The state's size, as the quota counts it, is an upper estimate of the next
+	//     snapshot's size.
+	//   - A third snapshot in progress. It may come from a leader whose state has grown as far as the quota and a
+	//     disk of this size allow.
+	//   - The WAL that is written during the third snapshot (see signalLate).
 	size := max(s.bytes, s.stateBytes)
 	largest := max(size, min(c.cfg.QuotaBytes, s.diskBytes/3))
 	reserved := 2*size + largest + largest/2 + segmentsOverhead*c.cfg.SegmentBytes
@@ -135,8 +141,8 @@ func (s *snapshots) walRoom(c *Core) int64 {
 // times as many bytes for lagging followers.
 func (s *snapshots) quietLog(c *Core) int64 { return max(c.cfg.quietLogBytes(), s.bytes/32) }
 
-// calmInterval returns the minimum bytes of WAL between two early snapshots. If there is room, early snapshots write
-// at most half as much as the WAL does.
+// calmInterval returns the minimum bytes of WAL between two snapshots under light load. Disk space permitting, it is at
+// least twice the last snapshot's size, so that these snapshots write at most half as much as the WAL does.
 func (s *snapshots) calmInterval(c *Core) int64 {
 	return min(max(2*s.bytes, c.cfg.SnapshotLogBytes), s.intervalMax(c))
 }
@@ -150,9 +156,9 @@ func (s *snapshots) measureLoad(c *Core) {
 	}
 }
 
-// adjustSpares tells the log actor how many spare segments to keep, if that number has changed. A WAL compaction
-// releases one interval's segments at once, and the next interval needs as many. A segment that is not recycled must
-// be filled with zeros first, which doubles the bytes written to it.
+// adjustSpares tells the log actor how many unused segment files (spares) to keep for reuse, if that number has
+// changed. A WAL compaction frees a whole snapshot interval's segments at once, and the next interval needs as many.
+// Reusing them halves the bytes written, because a new segment must first be filled with zeros.
 func (s *snapshots) adjustSpares(c *Core, out *Output) {
 	interval := max(s.intervalMin(c), s.deferral(c))
 	if s.calm {

@@ -20,8 +20,8 @@ import (
 //  3. Once the snapshot's last entry is also durable in the local WAL, the WAL is compacted: the
 //     superblock records the new start, and then the obsolete segments are recycled.
 type snapshots struct {
-	// newest is the newest durable snapshot that the log continues without a gap. Its index is 0 if there is no
-	// snapshot yet.
+	// newest is the newest durable snapshot from which the log can be replayed without a gap. Its index is 0 if there
+	// is no snapshot yet.
 	newest raft.SnapshotMeta
 	bytes  int64 // size of newest
 	damage snapshotDamage
@@ -60,9 +60,9 @@ type outgoingSnapshot struct {
 	// outgoingCompactionsMax compactions the entries are no longer kept, so that a hung follower can't fill the
 	// leader's disk.
 	compactions int
-	// deferred is true if snapshots were being deferred (see snapshot_schedule.go) during any WAL compaction since
-	// the transfer began. Compactions are then far apart, so the entries kept for the follower are also discarded
-	// once the WAL outgrows the space allowed for it (see keepFrom).
+	// deferred is true if the snapshot interval exceeded intervalMin at any WAL compaction since the transfer began.
+	// With such long intervals, outgoingCompactionsMax alone would let the WAL grow too large, so keepFrom also stops
+	// keeping the follower's entries once the WAL exceeds a size limit.
 	deferred bool
 }
 
@@ -122,9 +122,9 @@ func (s *snapshots) worthwhile(c *Core) bool {
 }
 
 // keepFrom returns the index of the first entry that WAL compaction must keep. The log keeps all entries after the
-// older of the two retained snapshots, so that recovery can fall back to that snapshot. It also keeps the entries
-// after a snapshot that is being sent to a follower, within the limits described at outgoingSnapshot. Both rules
-// yield if the new snapshot covers all known corruption: the log then starts after that corruption.
+// older of the two retained snapshots, so that recovery can fall back to that snapshot. It also keeps the entries after
+// a snapshot that is being sent to a follower, within the limits described at outgoingSnapshot. As an exception to both
+// rules, if the new snapshot covers all known corruption, no entry up to the corruption is kept.
 func (s *snapshots) keepFrom(c *Core) raft.Index {
 	first := s.newest.Last.Index + 1 // s.newest is about to become the older snapshot
 	last := s.ready.meta.Last.Index

@@ -29,8 +29,8 @@ const stateHashesMax = 64
 // replaces the slice a.hashes instead of modifying it, because other goroutines may be reading the slice.
 func (a *Apply) noteHash(e *raft.Entry) {
 	if a.cfg.HashEntries == 0 || uint64(e.Index)%uint64(a.cfg.HashEntries) != 0 || a.config.At.Index == 0 {
-		// No hash is due, or no configuration entry has been applied yet. Until then, members' states may
-		// legitimately differ in their member tables.
+		// No hash is due, or no configuration entry has been applied yet. Before the first such entry, the member table
+		// may legitimately differ between members.
 		return
 	}
 	keep := a.hashes[max(0, len(a.hashes)-stateHashesMax+1):]
@@ -45,7 +45,8 @@ func (a *Apply) StateHashes() []StateHash { return a.hashes }
 type Comparison uint8
 
 const (
-	// StatesUnknown means that too few members reported a hash for any entry for which this member has one.
+	// StatesUnknown means that no difference was found, but too few members reported comparable hashes to confirm this
+	// member's state.
 	StatesUnknown Comparison = iota
 	// StatesEqual means that a majority has the same state as this member.
 	StatesEqual
@@ -106,8 +107,8 @@ func CompareStates(config *raft.Configuration, own MemberHashes, others []Member
 
 // isAuthoritative reports whether enough members have a particular state for it to be considered correct. A state
 // copied from a peer's snapshot is not independent evidence, so either a quorum must have the state without having
-// copied it, or all voters must have it. have reports whether a member has the state; a copied state counts only if
-// copies is true.
+// copied it, or all voters must have it. The callback reports whether a member has the state, and counts a copied state
+// only if its second argument is true.
 func isAuthoritative(config *raft.Configuration, have func(id raft.NodeID, copies bool) bool) bool {
 	own := config.Quorum(func(id raft.NodeID) bool { return have(id, false) })
 	return own || config.Quorum(func(id raft.NodeID) bool { return have(id, true) }) &&

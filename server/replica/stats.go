@@ -18,8 +18,8 @@ func (c *Core) WriteTicks() uint64 {
 	return c.now - c.log.since
 }
 
-// NoRoom reports whether a full disk has made the WAL use half of its reserve, or writes are waiting for
-// space. bytes is the space that remains. Only the log actor's goroutine may call it.
+// NoRoom reports whether the disk is so full that the WAL has used half of its preallocated reserve, or that writes are
+// waiting for space. It also returns the bytes left for the WAL. Only the log actor's goroutine may call it.
 func (l *Log) NoRoom() (noRoom bool, bytes int64) { return l.low, l.wal.Stats().BytesLeft }
 
 // Stats returns the WAL's counters. Only the log actor's goroutine may call it.
@@ -29,7 +29,7 @@ func (l *Log) Stats() wal.Stats { return l.wal.Stats() }
 // actor's goroutine may call it.
 func (a *Apply) ExpiredLeases() uint64 { return a.expiries }
 
-// Snapshot returns the last entry of the newest snapshot that the log continues, or zero if there is none.
+// Snapshot returns the last entry of the newest snapshot from which the log can be replayed, or zero if there is none.
 func (c *Core) Snapshot() raft.EntryID { return c.snaps.newest.Last }
 
 // SnapshotBytesWritten returns the bytes that this member has written for its own snapshots since Open, including

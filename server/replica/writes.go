@@ -12,9 +12,9 @@ type writeQueue struct {
 	own []*Request
 	// later holds requests that an overloaded leader refused, to be resent at the next tick.
 	later    []*Request
-	laterSeq map[uint64]bool // the sequence numbers in later, to avoid duplicates
-	// refusedSeq holds the sequence numbers of this member's requests for which the leader's refusal has been passed
-	// to the apply actor. A number is removed when its request is retried or completed.
+	laterSeq map[uint64]bool // the sequence numbers in writeQueue.later, to avoid duplicates
+	// refusedSeq holds the sequence numbers of local requests that the leader has refused, so that the apply actor is
+	// told only once (see passOnRefusal). A number is removed when its request is retried or completed.
 	refusedSeq map[uint64]bool
 	// foreign holds the commands that followers have forwarded. They already have request IDs.
 	foreign      []state.Encoded
