@@ -93,8 +93,8 @@ func parsePart(name string) (last raft.EntryID, ok bool) {
 	return raft.EntryID{Index: raft.Index(index), Term: raft.Term(term)}, ok
 }
 
-// parseName parses a file name that consists of dash-separated numbers and suffix. Each number has 16
-// lower-case hexadecimal digits.
+// parseName parses a file name that consists of dash-separated numbers followed by the given suffix. Each
+// number has 16 lower-case hexadecimal digits.
 func parseName(name, suffix string, numbers ...*uint64) bool {
 	hex, ok := strings.CutSuffix(name, suffix)
 	if !ok || strings.ToLower(hex) != hex {
@@ -196,12 +196,11 @@ func (d *Dir) size(name string) (int64, error) {
 // Remove deletes a snapshot. It returns nil if the snapshot doesn't exist.
 func (d *Dir) Remove(last raft.EntryID) error { return d.remove(snapName(last)) }
 
-// Retain deletes every snapshot with an index below newest.Index, except the one that the first argument names,
-// which need not exist. To keep no older snapshot, pass the same value twice. If the second argument names no
-// existing snapshot, Retain deletes nothing and returns [ErrMissing]. Index 0 is exempt from this check,
-// because it needs no file.
+// Retain deletes every snapshot with an index below newest.Index, except the one identified by `oldest`, which
+// need not exist. To keep no older snapshot, pass oldest == newest. If there is no snapshot for `newest`,
+// Retain deletes nothing and returns [ErrMissing]. Index 0 is exempt from this check, because it needs no file.
 //
-// Retain also deletes partially received snapshots with an index up to newest's. The Receiver of such a
+// Retain also deletes partially received snapshots with an index up to newest.Index. The Receiver of such a
 // snapshot fails, in Finish at the latest.
 func (d *Dir) Retain(oldest, newest raft.EntryID) error {
 	list, err := d.List()

@@ -96,7 +96,7 @@ func headerSize(b []byte) (int, error) {
 	return headerFixedBytes + int(n) + hashBytes, nil
 }
 
-// decodeHeader verifies and decodes a header. The length of b must be the result of headerSize.
+// decodeHeader verifies and decodes a header. b must hold exactly the header (see headerSize).
 func decodeHeader(b []byte) (h header, err error) {
 	body := b[:len(b)-hashBytes]
 	h.hash = binary.LittleEndian.Uint64(b[len(body):])

@@ -98,7 +98,7 @@ type slot struct {
 	buffer       []byte // header and frame
 	headroom     int    // bytes reserved before the block (headroomBytes), or 0 for a section's first block
 	decoded      []byte // the reserved bytes, followed by the uncompressed block
-	joined       []byte // replaces decoded if the record carried over exceeds the reserved bytes
+	joined       []byte // holds the records if the previous block's partial record exceeds the headroom
 	err          error
 	decoder      *zstd.Decoder
 	wait         func()

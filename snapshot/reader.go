@@ -25,7 +25,7 @@ type Reader struct {
 }
 
 // Open opens the snapshot that ends at the given entry, and verifies its header and the structure of its
-// footer. The footer's hash covers the whole file, so Load verifies it.
+// footer. Checking the footer's hash is left to Load, because that hash depends on every block.
 func (d *Dir) Open(last raft.EntryID) (*Reader, error) {
 	name := d.path(snapName(last))
 	f, err := d.fs.Open(name)

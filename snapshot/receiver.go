@@ -59,7 +59,7 @@ func (d *Dir) Receive(in Incoming) (*Receiver, error) {
 	return r, nil
 }
 
-// resumeBytes is the size of each read when the start of a resumed transfer is verified.
+// resumeBytes is the read size for verifying the already transferred part of a file when a transfer resumes.
 const resumeBytes = 256 << 10
 
 // resume verifies the file left by an interrupted transfer, and truncates it after the last valid

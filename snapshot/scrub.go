@@ -49,7 +49,7 @@ func (s *Scrub) Step() (done bool) {
 func (s *Scrub) Close() {
 	if s.sender != nil {
 		disk.Uncache(s.sender.file) // don't let scrubbed pages displace useful ones in the page cache
-		_ = s.sender.Close()        // nothing was written
+		_ = s.sender.Close()        // the file was only read, so an error loses nothing
 		s.sender = nil
 	}
 }

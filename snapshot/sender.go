@@ -38,10 +38,10 @@ func (d *Dir) OpenNewestToSend() (*Sender, error) {
 	return d.OpenToSend(infos[len(infos)-1].Last)
 }
 
-// ReadAt reads len(p) bytes at offset, and verifies every block that ends within or before them. A partially
-// read block is verified by the later read that reaches its end. If a transfer resumes in the middle of the
-// file, ReadAt first verifies everything before offset. The error is io.EOF, a *[CorruptError] or an I/O
-// error.
+// ReadAt reads len(p) bytes at the given offset, and verifies the file up to the last block that the read
+// completes. A partially read block is verified by the later read that reaches its end. If a transfer resumes
+// in the middle of the file, ReadAt first verifies everything before offset. The error is io.EOF, a
+// *[CorruptError] or an I/O error.
 func (s *Sender) ReadAt(p []byte, offset int64) (int, error) {
 	if offset < s.offset {
 		s.verifier, s.offset = verifier{name: s.name, size: s.size}, 0

@@ -251,7 +251,8 @@ func (w *Writer) nextRecord() (section string, record []byte, ok bool) {
 		return held.section, held.record, true
 	}
 	section, record, ok = w.content.Source.Next(w.scratch[:0])
-	// Don't adopt a larger record as the buffer: it may be the Source's own memory, which a later Next would overwrite.
+	// Grow the scratch buffer to fit a record of this size. The record itself can't become the buffer: it may
+	// be the Source's own memory, which a later Next would then overwrite.
 	w.scratch = slices.Grow(w.scratch[:0], len(record))
 	return section, record, ok
 }

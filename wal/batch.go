@@ -128,7 +128,7 @@ func putTable(buf []byte, rows []raft.Entry) int {
 		le.PutUint64(r[8:], uint64(rows[i].Term))
 		le.PutUint32(r[16:], uint32(len(rows[i].Data)))
 		crc := rows[i].CRC
-		if crc == 0 { // the caller left the CRC unset; recovery would reject a wrong value
+		if crc == 0 { // unset by the caller; compute it, because recovery checks every entry's CRC
 			crc = raft.EntryCRC(rows[i])
 		}
 		le.PutUint32(r[20:], crc)

@@ -6,8 +6,9 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// Compact discards the entries with indexes below first. meta describes the oldest snapshot that the
-// caller keeps, which must already be durable; later calls of [Open] return it as Recovered.Snapshot.
+// Compact discards a prefix of the log, keeping the entries with index >= first. meta describes the oldest
+// snapshot that the caller keeps, which must already be durable. Once the superblock records meta, [Open]
+// returns it as Recovered.Snapshot.
 //
 // Read returns [ErrCompacted] for the discarded entries at once. Their disk space is reclaimed later, in
 // whole segments, by background jobs (see [Log.RunJobs]) that first record the log's new start durably.

@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// checkComplete runs after replay, and returns a *[CorruptError] unless the log is intact from its snapshot
-// through its commit index. Corrupt entries covered by the snapshot are harmless: the log then starts after
-// the snapshot.
+// checkComplete runs after replay, and returns a *[CorruptError] unless the log continues from its snapshot,
+// reaches its commit index, and has no corrupt entries. If the snapshot covers all corrupt entries, they are
+// harmless, and checkComplete compacts them away.
 func (r *replay) checkComplete() error {
 	s := &r.state
 	if newer := r.super.snapshot; newer.Last.Index > s.snapshot.Last.Index && s.contains(newer.Last) {

@@ -71,8 +71,8 @@
 //     [Log.Checkpoint] and at a clean shutdown;
 //   - the link in a later segment, since everything before a link was synced.
 //
-// To prove the newest batch, the owner calls [Log.Idle] after at most 20 ms without
-// an append, which writes a mark. Until then, corruption of that batch is
+// To prove the newest batch durable, the owner calls [Log.Idle] within 20 ms of the last
+// append. Idle writes a mark (an empty batch). Until then, corruption of that batch is
 // indistinguishable from a torn write.
 //
 // Terms and votes have no such window. A batch that changes either is followed
@@ -156,7 +156,7 @@
 //   - Growing the file makes each fdatasync write file system metadata.
 //     Overwriting zero-filled or recycled blocks does not; see docs/fsync.md.
 //   - Syncing the mark on another thread would keep it from delaying an append, but
-//     of two concurrent syncs of one file only one may report a write error.
+//     the kernel might report a write error to only one of two concurrent syncs.
 //
 // # Limitations
 //

@@ -92,13 +92,14 @@ func (r *replay) fallBackToSnapshot() {
 }
 
 // addGapFault records that the entries [first, last.Index] were lost in the unreadable range g, and ends the
-// log at last.Index. Any entries between the replayed log and that interval are recorded as lost too.
+// log at last.Index. If the replayed log stops short of that interval, the interval is extended back to meet
+// it.
 func (r *replay) addGapFault(g *gap, first raft.Index, last raft.EntryID) {
 	first = min(first, r.state.last.Index+1)
 	if n := len(r.state.faults); n > 0 {
-		// If an earlier range of lost entries has unknown terms, only its last entry identifies the
-		// correct copies on a peer. If that entry is about to be truncated, extend the new range to
-		// include the whole earlier range.
+		// A lost range with unknown terms relies on its last entry to identify the correct copies on a peer
+		// (see Fault.end). If the truncation below would remove that entry from the previous range, absorb the
+		// whole range into the new one.
 		if f := r.state.faults[n-1]; !f.Known() && f.First < first && first <= f.Last {
 			first = f.First
 		}

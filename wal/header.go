@@ -130,7 +130,7 @@ func (h *header) nextChain() uint32 {
 	binary.LittleEndian.PutUint32(b[0:], h.chain)
 	binary.LittleEndian.PutUint32(b[4:], h.crc)
 	sum := ^uint32(0)
-	for _, x := range b { // inlined, because crc32.Checksum would move b to the heap
+	for _, x := range b { // computed by hand, because crc32.Checksum would move b to the heap
 		sum = castagnoli[byte(sum)^x] ^ sum>>8
 	}
 	return ^sum

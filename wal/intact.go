@@ -10,9 +10,9 @@ import (
 type Wanted struct {
 	First raft.Index `json:"first"`
 	Last  raft.Index `json:"last"`
-	// End, if not zero, is an entry that the peer's log must contain. The requester sets it if it can't
-	// verify the entries by their terms: log matching (Raft §5.3) then guarantees that the peer's entries are
-	// the right ones.
+	// End, if not zero, is an entry at or after index Last that the peer's log must contain. The requester sets
+	// End when it has lost the entries' terms and so can't verify the copies. By log matching (Raft §5.3), a
+	// peer that has End has the right entries before it.
 	End raft.EntryID `json:"end"`
 }
 

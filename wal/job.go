@@ -84,8 +84,8 @@ func (l *Log) RunJobs() error {
 	return l.usable()
 }
 
-// Checkpoint schedules a job to write the superblock if data was synced since its last write, and
-// another attempt to prepare a segment if the disk was full. Call Checkpoint every second.
+// Checkpoint schedules a superblock write if the log's synced position has advanced since the last such write.
+// If preallocation failed on a full disk, Checkpoint also allows another attempt. Call it every second.
 func (l *Log) Checkpoint() {
 	l.retryPrepare = true
 	if l.floor.At != l.super.floor.At {
@@ -122,8 +122,8 @@ func (l *Log) Promised(h raft.HardState) bool {
 	return mergeHard(held, h) == held
 }
 
-// Remembers reports whether the superblock on disk has a record of the durable state of member id (a
-// [PeerMark]).
+// Remembers reports whether the last durable superblock has a [PeerMark] for the given member. A mark that was
+// left out of the encoding for lack of space also counts (see [ConfigurationFits]).
 func (l *Log) Remembers(id raft.NodeID) bool {
 	return slices.ContainsFunc(l.super.peers, func(p PeerMark) bool { return p.ID == id })
 }
@@ -187,7 +187,8 @@ func (l *Log) retire(i, j int) {
 func (l *Log) wantsPrepare() bool { return l.due.prepare && (!l.full || l.retryPrepare) }
 
 // largeBatchBytes is the mean batch size above which a new segment is not filled with zeros. Zero-filling saves
-// a fixed time per sync, but writes every byte twice, which costs more if batches are large.
+// a fixed time per sync, but writes every byte twice. With large batches, a segment has too few syncs to repay
+// that cost.
 const largeBatchBytes = 256 << 10
 
 func (l *Log) prepareJob() *Job {
@@ -246,9 +247,8 @@ func (l *Log) retireStaleReady() {
 	}
 }
 
-// recycler disposes of segment files that the log no longer needs. It renames retired segments to spares, which
-// are files kept for reuse; the keep field limits how many. It removes the other retired segments, and the
-// existing spares that the surplus field lists.
+// recycler disposes of segment files that the log no longer needs. It renames up to `keep` retired segments to
+// spares (files kept for reuse), and removes the rest. It also removes the existing spares in `surplus`.
 type recycler struct {
 	dir     *segmentDir
 	retired []uint64
@@ -309,7 +309,8 @@ func (l *Log) Finish(j *Job) error {
 		l.running.recycle = false
 		l.spares = append(l.spares, j.recycler.spares...)
 		if j.err != nil {
-			// The log doesn't need these files, and the next Open will find them again.
+			// The failure is not fatal: the log doesn't need these files, and the next Open will find them
+			// again.
 			l.stats.RecycleErrors++
 		}
 	}

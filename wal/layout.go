@@ -46,10 +46,11 @@ type segmentInfo struct {
 	// provides it.
 	link        Pos
 	linkGuessed bool
-	// end is the block at which the log leaves this segment, as recorded in the next segment. All earlier
-	// blocks were synced. The value is 0 for the newest segment, and if the next segment's record is lost.
+	// end is the first block past the log's data in this segment, as recorded in the next segment. All earlier
+	// blocks were synced. It is 0 if this is the newest segment or the record is lost.
 	end uint32
-	// intactEnd is the block after the last intact batch. Replay sets it for a closed segment whose end is 0.
+	// intactEnd is the block after the last intact batch. It stands in for the end field when the next
+	// segment's record is lost, and is set only then.
 	intactEnd uint32
 	// openUnreadable is set if reading the first batch failed with an I/O error.
 	openUnreadable bool
@@ -345,10 +346,9 @@ func (s *layout) followLinks(newest *segmentInfo, seqs []uint64) error {
 	return nil
 }
 
-// inferLink sets seg.link, the position in an older segment that seg continues from, if the batch header
-// that stored the link is lost. The superblock has a copy of the link for one segment, the one that
-// contains the superblock's synced position. Any other segment is assumed to follow the next older file,
-// at an unknown block.
+// inferLink reconstructs seg.link if the batch header that stored it is lost. If the superblock's synced
+// position is in seg, the superblock has a copy of the link. Failing that, seg is assumed to continue from an
+// unknown block of the next older segment file.
 func (s *layout) inferLink(seg *segmentInfo, seqs []uint64) {
 	if seg.open != nil || seg.seq <= s.super.start {
 		return

@@ -30,8 +30,8 @@ type Log struct {
 	link Pos
 	// floor is the position up to which the log is synced, and the log's state at that position.
 	floor Floor
-	// marked is the end of the last empty batch that Idle wrote to prove that the earlier batches were
-	// synced. If marked equals floor.At, nothing was synced since, and Idle has nothing to prove.
+	// marked is the end of the last mark (empty batch) that Idle wrote. If it equals floor.At, nothing has been
+	// synced since, and no new mark is needed.
 	marked Pos
 	enc    encoder
 	// Reusable buffers. readBuf holds the start of the batch being read. scrubBuf is lent to the active
@@ -39,13 +39,13 @@ type Log struct {
 	readBuf, scrubBuf, superBuf []byte
 
 	super     superblock // the version last written; only its start field may be ahead of the disk
-	boot      uint64     // the boot number that Open assigned
+	boot      uint64     // the number of times the log was opened, including this time
 	undoBoot  bool       // set by TakeBackStart
 	superFile vfs.File
 	peers     []PeerMark
-	// promised is the term and vote that Promise stores in the superblock while the disk is full. It is
-	// never cleared, because an Append that is retried once there is space may contain an older term and
-	// vote.
+	// promised is the term and vote that Promise stores in the superblock while the disk is full. It is never
+	// cleared: an Append that is retried once there is space may carry an older term and vote, which must not
+	// replace these in the superblock.
 	promised raft.HardState
 
 	// atPrepare holds stats.Bytes and stats.Batches as of the start of the last preallocation job. The next
@@ -96,7 +96,7 @@ func (l *Log) fail(err error) error {
 //   - the entries' indexes don't continue the log consecutively, or a term decreases;
 //   - an entry has the reserved type 255;
 //   - p.Truncate is not 0 and is below the log's first index;
-//   - the entries' data totals 512 MiB or more.
+//   - the entries total more than 512 MiB, counting 28 bytes of metadata for each.
 //
 // After [ErrInvalid], nothing was written and the log remains usable. After [ErrFailed], the process
 // must exit and recover with [Open]. After [ErrNoSpace] without ErrFailed, nothing was written, and
@@ -344,12 +344,12 @@ func (l *Log) activeConfig() raft.ConfigAt {
 	return l.state.snapshot.Config
 }
 
-// Idle writes and syncs a mark: an empty batch that proves that the preceding batch was synced.
-// Without this proof, recovery would treat later corruption of that batch as a torn write. Call Idle
-// within 20 ms of the last Append. Idle writes nothing if the last batch already has a proof.
+// Idle writes and syncs a mark: an empty batch that proves that the preceding batch was synced. Without this
+// proof, recovery would treat later corruption of that batch as a torn write. Call Idle within 20 ms of the
+// last Append. Idle writes nothing under SyncNone, or if the last batch already has a proof.
 //
-// The sync runs on the caller's goroutine, and delays the next Append. It can't run concurrently with
-// an Append, because only one of two concurrent syncs of a file may report a failed write.
+// The sync runs on the caller's goroutine, and delays the next Append. The two must not overlap: if a file is
+// synced twice concurrently, the kernel might report a failed write to only one of the callers.
 func (l *Log) Idle() error {
 	if err := l.usable(); err != nil {
 		return err
@@ -365,9 +365,9 @@ func (l *Log) Idle() error {
 	return nil
 }
 
-// Close syncs the log, writes a mark and the superblock, and releases the files and the lock. All jobs
-// must be finished first. If the log has failed, Close only releases the files and the lock, and
-// returns the failure.
+// Close syncs the log, records the synced position on disk, and releases the files and the lock. All jobs must
+// be finished first. If the log has failed, Close only releases the files and the lock, and returns the
+// failure.
 func (l *Log) Close() error {
 	if l.closed {
 		return ErrClosed

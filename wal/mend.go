@@ -79,9 +79,9 @@ func (m *Mend) Put(entries []raft.Entry) (kept int) {
 	return kept
 }
 
-// isMissing reports whether e is a valid copy of a lost entry. It compares e's term and CRC with the lost
-// entry's if they are known. If the lost entry's term is unknown, it checks that e's term is between the terms
-// before and after the lost range.
+// isMissing reports whether e is a valid copy of a lost entry. e must match the lost entry's term and CRC,
+// where those survive. If the term is lost too, e.Term must lie between the known terms that bound the lost
+// range.
 func (m *Mend) isMissing(e raft.Entry) bool {
 	faults := m.r.state.faults
 	n := sort.Search(len(faults), func(i int) bool { return faults[i].Last >= e.Index })
@@ -137,7 +137,7 @@ func (m *Mend) adoptConfigs() error {
 	return nil
 }
 
-// repairs returns the copies, fetched from peers, of the corrupt entries that faults lists.
+// repairs returns the fetched copies of the entries in the given corrupt ranges.
 func (m *Mend) repairs(faults []Fault) (entries []raft.Entry) {
 	for _, f := range faults {
 		for i := f.First; i <= f.Last; i++ {
@@ -190,8 +190,8 @@ func (m *Mend) Covers(last raft.EntryID) bool {
 		(last.Index > s.last.Index && last.Term >= s.last.Term || m.contains(last))
 }
 
-// contains reports whether the entry id is known to be part of the log, either as a copy fetched from a
-// peer or as a local entry. A corrupt entry whose term is lost does not count.
+// contains reports whether the given entry is known to be part of the log, either as a copy fetched from a peer
+// or as a local entry. A corrupt entry whose term is lost does not count.
 func (m *Mend) contains(id raft.EntryID) bool {
 	if e, ok := m.fetched[id.Index]; ok {
 		return e.ID() == id

@@ -18,10 +18,9 @@ import (
 // adopts that entry's term. The member never adopts a term without an entry of that term, because the
 // peers could then miss a real loss of data.
 
-// Disputed returns the range of a peer's committed entries that could replace this log's damaged
-// uncommitted tail. commit is the peer's last committed entry. The caller fetches the range and passes
-// the entries to [Mend.Overrule]. The second result is false if that peer's entries can't change the
-// log.
+// Disputed returns the range of a peer's committed entries that could replace this log's damaged uncommitted
+// tail, given the peer's last committed entry. The caller fetches the range and passes the entries to
+// [Mend.Overrule]. The second result is false if there is nothing to fetch from this peer.
 func (m *Mend) Disputed(commit raft.EntryID) (Wanted, bool) {
 	s := &m.r.state
 	known := s.committed()
@@ -42,8 +41,8 @@ func (m *Mend) Overrule(committed []raft.Entry) raft.Index {
 	if at < 0 || committed[at].Index <= s.committed() {
 		return 0
 	}
-	// Also replace any corrupt entries with unknown terms just before the conflict. Each of them either
-	// equals the peer's committed entry or was never committed.
+	// Also replace any corrupt entries with unknown terms just before the conflict. This is safe: each of them
+	// either equals the peer's committed entry at its index, or differs from it and so was never committed.
 	prev := raft.EntryID{Index: s.lastKnownBefore(committed[at].Index)}
 	prev.Term, _ = s.term(prev.Index)
 	if prev.Index > s.committed() && !slices.ContainsFunc(committed, func(e raft.Entry) bool { return e.ID() == prev }) {
@@ -143,8 +142,8 @@ func (s *state) committed() raft.Index {
 	return max(s.hard.Commit, s.prev.Index, s.snapshot.Last.Index)
 }
 
-// learnCommitted updates the hard state after learning that the entry id is committed: the commit index
-// and the current term are raised to at least id's. The vote is cleared only if the term increases.
+// learnCommitted records that the given entry is committed. It raises the commit index to at least id.Index,
+// and the current term to at least id.Term. The vote is cleared only if the term increases.
 func (s *state) learnCommitted(id raft.EntryID) {
 	s.hard = mergeHard(s.hard, raft.HardState{Term: id.Term, Commit: id.Index})
 }

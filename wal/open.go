@@ -204,9 +204,9 @@ func (l *Log) openSegments(r *replay) error {
 }
 
 // startAfterRecovery makes the recovered state durable (docs/log-format.md, recovery step 8). The newest
-// recovered batches may exist only in the page cache, so it rewrites them as the first batch of a new segment
-// (see [unprovenTail]) and syncs that batch. It then writes the superblock, with the count of starts
-// incremented. The read callback returns the log's entries in [from, to].
+// recovered batches may exist only in the page cache, so they are rewritten as the first batch of a new segment
+// (see [unprovenTail]). Once that batch is synced, the superblock is written with the next boot number. The
+// read callback returns the log's entries in [from, to].
 func (l *Log) startAfterRecovery(r *replay, read func(from, to raft.Index) ([]raft.Entry, error)) error {
 	b := r.buildOpenBatch()
 	if b.kind != KindMark {
@@ -234,9 +234,8 @@ func (l *Log) startAfterRecovery(r *replay, read func(from, to raft.Index) ([]ra
 	return nil
 }
 
-// reusePreallocated makes the newest preallocated but unused segment file available for reuse, by
-// renaming it to a spare. It does nothing if a spare already exists. Open needs a new segment, and on a
-// full disk this file is the only available space.
+// reusePreallocated renames the newest preallocated but unused segment file to a spare, unless a spare already
+// exists. Open can then create its new segment from that file, even if the disk is full.
 //
 // Recovery has ignored the file, so its contents don't matter. The spare's name keeps the segment number, so
 // that the number is not reused. The rename needs no sync, because a later recovery has the same result with

@@ -31,18 +31,19 @@ type Options struct {
 	// Run, if set, lets Open read segments concurrently. Run must start task and return a function
 	// that waits for the task to finish. The result of recovery doesn't depend on Run.
 	Run func(task func()) (wait func())
-	// SkipVerify makes Append skip its checks of entry CRCs and configurations (see [ErrInvalid]), which
-	// saves a checksum pass over entries that have a CRC. Set it only if every entry was already
-	// verified, or comes from a raft.Node that received verified entries. An invalid entry makes the
-	// next Open fail with [ErrCorrupt].
+	// SkipVerify makes Append skip its checks of entry CRCs and configurations (see [ErrInvalid]), which saves
+	// a checksum pass over entries that have a CRC. Set it only if every entry was already verified, or comes
+	// from a raft.Node that received verified entries. An entry with a wrong CRC then makes the next Open fail
+	// with [ErrCorrupt], and a malformed configuration entry makes Append panic after writing it.
 	SkipVerify bool
 }
 
 const (
 	// TailBytesDefault is roughly the size of the entries that package raft keeps in memory.
 	TailBytesDefault = 8 << 20
-	// SparesDefault suits a log that is compacted every few segments. If a compaction releases more segments than
-	// Options.SparesMax, the log later creates new files and fills them with zeros.
+	// SparesDefault is the default for Options.SparesMax. It suits a log that is compacted every few segments.
+	// If a compaction releases more segments than the limit, the excess files are removed, and the log must
+	// later create new ones.
 	SparesDefault = 4
 )
 
@@ -95,8 +96,8 @@ type Recovered struct {
 	Terms []raft.EntryID
 	// Configs lists the configuration entries in the log.
 	Configs []raft.ConfigAt
-	// Tail holds the newest entries, consecutive and ending at Last: as many as fit in
-	// Options.TailBytes, and at least one unless the log is empty.
+	// Tail holds the newest entries, consecutive and ending at Last: those of as many batches as fit in
+	// Options.TailBytes, and at least one entry unless the log is empty.
 	Tail []raft.Entry
 	// Peers holds the highest term and log index known to be durable on each other member, as saved with
 	// [Log.SetPeers].

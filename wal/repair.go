@@ -7,9 +7,8 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// This file writes and replays repair batches. A repair batch is appended to the log like any other batch,
-// and contains copies of corrupt entries that were fetched from peers. Recovery substitutes the copies for
-// the corrupt entries.
+// This file writes and replays repair batches. A repair batch is appended to the log like any other batch. It
+// holds intact copies, fetched from peers, that recovery substitutes for corrupt entries.
 
 // repairBytesMax bounds the data of one repair batch, unless a single entry is larger.
 const repairBytesMax = 4 << 20
@@ -33,9 +32,9 @@ func (l *Log) writeRepairs(entries []raft.Entry) error {
 
 func (l *Log) writeRepair(entries []raft.Entry) error {
 	first := entries[0]
-	// The header needs the previous entry's term, which may be unknown. Recovery takes the index and
-	// term of each repaired entry from the entry's own metadata, so the first entry's term can serve as
-	// a placeholder.
+	// The header has a field for the previous entry's term, which may be unknown. Use the first entry's term as
+	// a placeholder. This is safe because recovery takes each repaired entry's index and term from the entry's
+	// own metadata.
 	b := &batch{kind: KindRepair, prev: raft.EntryID{Index: first.Index - 1, Term: first.Term}, hard: l.state.hard, entries: entries, mustSync: true}
 	rows := l.enc.rowsOf(b)
 	if n := batchBlocks(payloadBytes(rows)); l.block+n > l.current().blocks {
@@ -48,9 +47,9 @@ func (l *Log) writeRepair(entries []raft.Entry) error {
 	return l.writeBatch(&h, b, rows)
 }
 
-// applyRepair replays a repair batch, which holds intact copies of entries that are corrupt earlier in
-// the log. It ignores the batch unless a later write proves that the batch was synced, because the batch
-// may otherwise exist only in the page cache. The entries then remain corrupt, and are repaired again.
+// applyRepair replays a repair batch, which holds intact copies of entries that are corrupt earlier in the log.
+// A batch that is not known to have been synced may exist only in the page cache, so it is ignored. Its entries
+// then remain corrupt, and must be repaired again.
 func (r *replay) applyRepair(sb scannedBatch) {
 	if r.proven.Before(sb.h.end()) {
 		return

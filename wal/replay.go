@@ -16,12 +16,12 @@ type replay struct {
 	// record a synced position: the superblock, each segment's link to its predecessor, and the batch
 	// headers in the newest segment. proven is the latest of these positions.
 	proven Pos
-	// chain is the checksum over all earlier batch headers that the next batch's header must contain
-	// (see [header.nextChain]). chainKnown is false if the preceding batch's header was unreadable.
+	// chain is the running checksum of the batch headers so far. The next header must contain this value (see
+	// [header.nextChain]). chainKnown is false if the preceding batch's header was unreadable.
 	chain      uint32
 	chainKnown bool
-	// gap is the corrupt range just before the next batch, if the entries lost in that range have not been
-	// determined yet. Otherwise gap is nil.
+	// gap is the corrupt range just before the next batch, or nil. It is cleared once replay has determined
+	// which entries the range held.
 	gap *gap
 	// Open starts a new segment, and rewrites there the batches that may not be durable (see
 	// [unprovenTail]). base is the position at which those batches begin, and is valid once baseChosen
@@ -107,8 +107,9 @@ func (r *replay) replaySegment(seg *segmentInfo, loaded *loadedSegment, oldest, 
 	return r.replayBatches(im, seg, batches)
 }
 
-// checkNextBlock records a fatal problem in r.truncatedReason if reading the block after the newest
-// segment's last known batch failed with an I/O error. That block may contain an acknowledged batch.
+// checkNextBlock examines the block after the newest segment's last known batch. If reading the block failed
+// with an I/O error, it may hide an acknowledged batch, so checkNextBlock sets r.truncatedReason to fail
+// recovery.
 func (r *replay) checkNextBlock(im *segmentImage, batches []scannedBatch) {
 	next := uint32(1)
 	if r.proven.Seq == im.seq {
@@ -220,21 +221,22 @@ func (r *replay) provesGapDurable(sb scannedBatch) bool {
 	if r.gap != nil {
 		return !sb.h.synced.Before(r.gap.end) // the range directly before sb had been synced when sb was written
 	}
-	// The checksum over the earlier headers shows that sb is the next batch. If sb doesn't continue the log,
-	// its previous entry was lost in an earlier range, whose terms are unknown.
+	// No gap is pending, but a matching chain checksum still shows that sb is the next batch. If the log seems
+	// to lack sb.h.prev, that entry was lost in an earlier gap, and its recorded term is only a guess.
 	return r.chainKnown && sb.h.chain == r.chain
 }
 
-// stopAtTornTail treats sb as a torn write, and ends the log before it. sb is an unusable batch that is
-// not known to have been synced. batches is the number of intact batches that are discarded as a result.
-// If reading sb failed with an I/O error, stopAtTornTail returns a *[CorruptError] instead.
+// stopAtTornTail ends the log before sb, an unusable batch that is not known to have been synced and is
+// therefore treated as a torn write. The batches argument counts the intact batches that this discards. If
+// reading sb failed with an I/O error, stopAtTornTail returns a *[CorruptError] instead.
 func (r *replay) stopAtTornTail(im *segmentImage, sb scannedBatch, batches int) error {
 	if block, unreadable := im.unreadableBlock(sb); unreadable {
-		// A crash does not cause read errors. The block may contain an acknowledged batch.
+		// A crash does not cause read errors, so this is a disk fault. The block may contain an acknowledged
+		// batch, and can't be discarded.
 		r.recordDamage(im, sb)
 		return r.corruptError(fmt.Sprintf("%s at byte %d can't be read", im.name, int64(block)*blockBytes))
 	}
-	// Report a torn write only if some batch header survives. Otherwise the rest of the segment is
+	// Report a torn write only if some batch header survives. Without a header, the rest of the segment is
 	// indistinguishable from free space.
 	if sb.h != nil || batches > 0 {
 		r.torn = &Torn{File: im.name, Offset: int64(sb.from) * blockBytes, Batches: batches}

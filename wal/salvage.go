@@ -114,8 +114,8 @@ func (s *Salvage) Close() error {
 	return errors.Join(errs...)
 }
 
-// End returns the last of the consecutive intact entries that follow the given entry. It returns the given
-// entry itself if there are none, or if the log does not contain that entry.
+// End returns the last entry of the unbroken run of intact entries that starts at after.Index+1. It returns its
+// argument if the run is empty, or if the log does not contain that entry.
 func (s *Salvage) End(after raft.EntryID) raft.EntryID {
 	state := &s.log.state
 	if !state.contains(after) {

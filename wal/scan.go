@@ -121,9 +121,9 @@ type scannedBatch struct {
 	problem string
 }
 
-// scan divides the blocks [1, end) into batches, and ranges of blocks in which no batch header is
-// readable. It returns both in order, and continues past damage. [replay.replayBatches] later decides
-// whether the damage is a torn write or corruption.
+// scan divides the blocks [1, end) into ranges, and returns them in order. Each range is either a batch or a
+// run of blocks with no readable batch header. The scan continues past damage; [replay.replayBatches] later
+// decides whether the damage is a torn write or corruption.
 func (im *segmentImage) scan(salt uint64, end uint32) []scannedBatch {
 	end = min(end, im.blocks())
 	batches := make([]scannedBatch, 0, min(end, 64))
@@ -183,9 +183,8 @@ func (im *segmentImage) checkBatch(h header, fromTrailer bool) scannedBatch {
 
 var zeroBlock [blockBytes]byte
 
-// unreadableBlock returns the first block of sb whose read failed with an I/O error, and whether there
-// is such a block. If sb has no batch header, only its first block is considered, because the next batch
-// would have started there.
+// unreadableBlock returns the first block of sb whose read failed with an I/O error, if any. If sb has no batch
+// header, only its first block is checked: batches are contiguous, so a lost batch would have started there.
 func (im *segmentImage) unreadableBlock(sb scannedBatch) (block uint32, ok bool) {
 	for block = sb.from; block == sb.from || sb.h != nil && block < sb.to; block++ {
 		if im.unreadable[block] {

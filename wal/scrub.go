@@ -22,7 +22,7 @@ type Scrub struct {
 	fs        vfs.FS
 	seq, salt uint64
 	name      string
-	end       uint32 // the block at which the log leaves this segment
+	end       uint32 // the first block past the log's data in this segment
 
 	file vfs.File
 	buf  []byte
@@ -37,8 +37,8 @@ type Scrub struct {
 	at      uint32 // the block at which the damaged part begins
 }
 
-// Scrub returns a [Scrub] that verifies the checksums of the oldest closed segment with a number greater
-// than the argument, or nil if there is none. All segments but the newest are closed.
+// Scrub returns a [Scrub] for the oldest closed segment with seq > above, or nil if there is none. All segments
+// but the newest are closed.
 func (l *Log) Scrub(above uint64) *Scrub {
 	for i := range l.segments[:max(len(l.segments), 1)-1] {
 		if s := &l.segments[i]; s.seq > above {
@@ -182,10 +182,9 @@ func (l *Log) CoverTo(f Fault) raft.Index {
 	return l.lastNeededIndex(seq)
 }
 
-// lastNeededIndex returns the highest index that keeps segment seq in use: once the log is compacted past
-// that index, the segment can be recycled. The result is capped at the log's last index, because a truncation
-// may have shortened the log since the next segment started, and a snapshot must not wait for entries that
-// may never arrive.
+// lastNeededIndex returns the index through which the log must be compacted before segment seq can be recycled.
+// The result is capped at the log's last index, because the log may have been truncated since the next segment
+// started. Without the cap, a snapshot could wait for entries that never arrive.
 func (l *Log) lastNeededIndex(seq uint64) raft.Index {
 	for i := range l.segments {
 		if s := &l.segments[i]; s.seq > seq && s.base != unknownBase {

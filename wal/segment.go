@@ -103,19 +103,19 @@ type segment struct {
 	seq    uint64
 	salt   uint64
 	blocks uint32
-	// base is the index of the entry before the segment's first batch, or unknownBase. A reset batch in the
-	// segment may lower it. Entries up to base are stored in older segments.
+	// base is the index of the entry before the segment's first batch, or unknownBase. A snapshot installation
+	// in the segment may lower base. Once the entries up to base are compacted, no older segment is needed.
 	base raft.Index
-	// end is the block at which the log leaves this segment, as recorded in the next segment's first
-	// batch. If that record is lost, end is the block after the last intact batch. It is 0 for the
-	// newest segment.
+	// end is the first block past the log's data in this segment, as recorded in the next segment's first
+	// batch. If that record is lost, end is the block after the last intact batch. It is 0 for the newest
+	// segment.
 	end  uint32
 	file vfs.File
 }
 
-// unknownBase is the value of segment.base, the index before a segment's first entry, if the header of
-// the segment's first batch is lost. It is the highest possible index, so that compaction never makes
-// this segment the start of the log.
+// unknownBase is the value of segment.base when the header of the segment's first batch is lost. Compact can
+// start the log only at a segment whose base is below the new first index, so the maximum index rules this one
+// out.
 const unknownBase = ^raft.Index(0)
 
 // segmentDir is the directory in which segments are created, with the IDs for their headers.

@@ -95,7 +95,7 @@ func (s *state) truncate(to raft.Index) {
 	}
 }
 
-// truncatedAt returns the range of corrupt entries f without the entries after the given index.
+// truncatedAt returns the part of f up to and including the given index.
 func (f Fault) truncatedAt(to raft.Index) Fault {
 	if f.Last > to {
 		keep := int(to + 1 - f.First)

@@ -14,8 +14,8 @@ type Stats struct {
 	PreallocationBytes, SuperblockBytes uint64
 	// Syncs counts the syncs of segments, except those by background jobs.
 	Syncs uint64
-	// Marks counts the batches without entries that Idle wrote, and the batches that hold only a new
-	// term or vote.
+	// Marks counts the batches that change no entries ([KindMark]), such as those that Idle writes and those
+	// that hold only a new term or vote.
 	Marks uint64
 	// BatchEntriesMax is the highest number of entries in one batch.
 	BatchEntriesMax int
@@ -59,8 +59,8 @@ func (s *Stats) count(h *header, bytes int) {
 }
 
 // CountFrom sets Stats.BytesSinceSnapshot to the size of the batches with entries after the given index, which
-// should be the newest snapshot's last index. The count then includes batches written before Open. Without
-// those batches, a member that restarts frequently would never take a snapshot, or would take one only just
+// should be the newest snapshot's last index. The count then includes batches written before Open. If it began
+// at zero on every Open, a member that restarts often would either never take a snapshot, or take one only just
 // after a restart, when its state machine has applied few entries.
 func (l *Log) CountFrom(last raft.Index) { l.stats.BytesSinceSnapshot = uint64(l.BytesAfter(last)) }
 

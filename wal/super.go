@@ -26,8 +26,8 @@ const (
 // Floor is a durable position: a position up to which the log is known to be synced, with the log's last
 // entry and hard state at that position.
 type Floor struct {
-	// At is the synced position, always the end of a batch. Link is the position in an older segment
-	// from which the segment that contains At continues.
+	// At is the synced position, always the end of a batch. Link is where At's segment continues from, a
+	// position in an older segment.
 	At, Link Pos
 	Last     raft.EntryID
 	Hard     raft.HardState
@@ -76,8 +76,8 @@ type superblock struct {
 	active   raft.ConfigAt
 	peers    []PeerMark
 
-	// maybeOutdated is set if a newer version of the superblock may exist, because reading both blocks
-	// that would hold that version failed with I/O errors. The field is not stored on disk.
+	// maybeOutdated is set if both blocks that would hold the next version returned I/O errors, so a newer
+	// superblock may exist. The field is not stored on disk.
 	maybeOutdated bool
 }
 

@@ -24,7 +24,7 @@ func readSuper(f vfs.File) (newest *superblock, bad, extraBlocks []uint32, err e
 	var unreadable [2]int // counts of I/O errors in the even and the odd blocks
 	buf := make([]byte, blockBytes)
 	for block := range uint32(superBlocks) {
-		clear(buf) // the file may be short
+		clear(buf) // a short read must not leave the previous block's bytes in buf
 		if _, err := f.ReadAt(buf, int64(block)*blockBytes); err != nil && err != io.EOF {
 			bad = append(bad, block)
 			unreadable[block%2]++
@@ -105,9 +105,9 @@ func writeSuper(f vfs.File, s superblock) error {
 	}
 }
 
-// repairSuper makes both copies of the newest version, s, intact and durable. It first syncs the file,
-// because s may have been read from the page cache, and then rewrites the given corrupt or stale blocks. It
-// skips the blocks that the next version will overwrite.
+// repairSuper makes both copies of the newest version, s, intact and durable. It first syncs the file, because
+// s may exist only in the page cache, and then rewrites the given corrupt or stale blocks. Blocks other than
+// the two that hold s are skipped, since the next version will overwrite them.
 func repairSuper(f vfs.File, s *superblock, blocks ...uint32) error {
 	if err := f.SyncData(); err != nil {
 		return err

@@ -26,10 +26,10 @@ type unprovenTail struct {
 // with nearly empty segments.
 const rewriteDivisor = 4
 
-// chooseBase sets r.base, the position from which the segment that Open creates will continue the log.
-// Open rewrites the batches after that position. Normally r.base is the position up to which the log is
-// known to have been synced. But if the newest segment, seg, is nearly empty, r.base is the position
-// that seg continues from, so that the new segment replaces seg.
+// chooseBase sets r.base. Open's new segment will continue the log from that position, and rewrite the batches
+// after it. Normally r.base is the position up to which the log is known to have been synced. If the newest
+// segment, seg, is nearly empty and has no damage or repairs, r.base is seg.link instead, so that the new
+// segment replaces seg.
 func (r *replay) chooseBase(seg *segmentInfo, batches []scannedBatch) {
 	r.base, r.baseChosen = r.proven, true
 	if seg.missing || seg.open == nil || seg.seq <= r.super.start {
@@ -86,7 +86,7 @@ func (r *replay) noteReset(meta raft.SnapshotMeta) {
 func (r *replay) buildOpenBatch() *batch {
 	b := &batch{kind: KindMark, hard: r.state.hard, mustSync: true}
 	if s := &r.state; r.tail.reset == nil && s.prev.Index >= r.tail.from && s.prev == s.snapshot.Last {
-		r.noteReset(s.snapshot) // the batches that are kept lack the snapshot's last entry
+		r.noteReset(s.snapshot) // the batches before r.base lack the snapshot's last entry, so install it
 	}
 	// Corrupt entries covered by the snapshot were compacted away, and are not rewritten.
 	from := max(r.tail.from, r.state.first())
