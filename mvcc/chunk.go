@@ -39,9 +39,9 @@ const (
 //	 value length uv. | value  |
 //	---------------------------+
 //
-// A tombstone has version 0, and omits main−create, the lease and the value. dead is the logical size
-// that a compaction past this record can reclaim: the size of the version that it replaced, plus its
-// own size if it is a tombstone.
+// A tombstone has version 0, and omits main−create, the lease and the value. The dead field is the logical
+// size that a compaction at or above the record's revision reclaims: the size of the version that the record
+// replaced, plus the record's own size if it is a tombstone.
 type chunk struct {
 	data  []byte
 	first Revision
@@ -54,7 +54,7 @@ type chunk struct {
 	used      int
 	live      int
 	last      Revision
-	deadAfter int64 // sum of record.dead over the store's records up to this chunk's last
+	deadAfter int64 // running total of record.dead, from the start of the history to the end of this chunk
 }
 
 // record is one version of one key, decoded from a chunk. The key and value slices point into the chunk's memory.

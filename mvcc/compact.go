@@ -60,8 +60,8 @@ type compaction struct {
 type compactor struct {
 	queue []compaction
 	phase phase
-	// tidy is true while the final phases run without a queued compaction. That happens after a snapshot is
-	// loaded, and after every tidyChunks new chunks.
+	// tidy is true while the phases after the sweep run on their own, rather than for a queued compaction. Such a run
+	// starts after a snapshot is loaded, and after every tidyChunks new chunks.
 	tidy   bool
 	cursor cursor // position in the history, in all phases but rewrite
 	hash   kvHash
@@ -84,10 +84,12 @@ const (
 	phaseRewrite
 )
 
-// CompactStep performs part of the pending physical compaction, visiting about budget keys or records.
-// It reports whether no more work is possible for now; a compaction waits until the [Hub] has published
-// the events up to its revision. Call it between transactions. Its only effect on responses is to
-// cache each compaction's hash for [View.HashKV].
+// CompactStep performs part of the pending physical compaction. The budget is the approximate number of keys or
+// records to visit. Call CompactStep between transactions. Its only effect on responses is to cache each compaction's
+// hash for [View.HashKV].
+//
+// It returns true if no work remains, or if the next compaction must wait for the [Hub] to publish the events up to
+// that compaction's revision.
 func (s *Store) CompactStep(budget int) (done bool) {
 	if s.log.opened >= tidyChunks && s.compactor.phase == phaseBegin && !s.Compacting() {
 		s.compactor.tidy = true
@@ -125,9 +127,8 @@ func (s *Store) enterPhase(p phase, from int64) {
 	s.compactor.phase, s.compactor.cursor = p, s.log.extent().seek(from)
 }
 
-// hashStep adds more records to the HashKV result for compaction c. When the hash is complete, hashStep caches it
-// and starts the sweep phase. left is the number of records that the call may read, and the result is the unused
-// part of that budget.
+// hashStep adds more records to the HashKV result for compaction c. When the hash is complete, hashStep caches it and
+// starts the sweep phase. It takes a work budget, in records, and returns the unused part.
 func (s *Store) hashStep(c compaction, left int) int {
 	k := &s.compactor
 	for ; left > 0; left-- {
@@ -149,7 +150,7 @@ func (s *Store) hashStep(c compaction, left int) int {
 //
 // etcd has a special case: if a compaction would keep no version of any key, etcd hashes all of these old records.
 // The case can't arise here, because a compaction always keeps the put or tombstone at its own revision.
-// View.hashedOld excludes that tombstone, and so does need the special case.
+// View.hashedOld does need the special case, because it doesn't count such a tombstone as kept.
 func (s *Store) hashedOld(r *record, c compaction) bool {
 	it := s.tree.get(r.key)
 	if it == nil || r.tombstone() {
@@ -180,10 +181,9 @@ func (s *Store) addHash(h CompactionHash) {
 	s.view = nil
 }
 
-// sweepStep continues the sweep phase of compaction c. For each key that was written from revision c.prev to c.at,
-// it removes from the index the versions that c discards. The range includes c.prev because the previous
-// compaction had to keep the tombstones at that revision. left is the work budget, and the result is its unused
-// part.
+// sweepStep continues the sweep phase of compaction c. For each key that was written in revisions [c.prev, c.at], it
+// removes from the index the versions that c discards. The range includes c.prev because the previous compaction had
+// to keep the tombstones at that revision. sweepStep takes a work budget and returns the unused part.
 func (s *Store) sweepStep(c compaction, left int) int {
 	k := &s.compactor
 	for left > 0 {
@@ -233,9 +233,9 @@ const (
 	// versionsPerKey is the number of a key's versions that compaction can copy for one unit of CompactStep's
 	// budget. One unit is the cost of looking up a key.
 	versionsPerKey = 64
-	// keysPerChange is the cost of changing a key's index entry, in units of CompactStep's budget. A change copies
-	// the tree nodes that are shared with views. That is slower than a lookup, especially during garbage
-	// collection, which allocating goroutines must assist.
+	// keysPerChange is the cost of changing a key's index entry, in units of CompactStep's budget. A change is slower
+	// than a lookup because it copies the tree nodes that are shared with views. The copies are especially slow
+	// during garbage collection, when a goroutine that allocates must assist the collector.
 	keysPerChange = 4
 )
 

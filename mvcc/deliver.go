@@ -1,8 +1,8 @@
 package mvcc
 
-// hit is a put or delete that matches at least one watcher. event caches the Event for the change in two forms:
-// event[0] without the key's previous version, and event[1] with it. Each form is created on first use and shared
-// by all watchers.
+// hit is a put or delete that matches at least one watcher. It caches the Event for the change in two forms: event[0]
+// omits the key's previous version, and event[1] includes it. Each form is created on first use and shared by all
+// watchers.
 type hit struct {
 	rec   record
 	event [2]*Event
@@ -182,8 +182,7 @@ func reusable[T any](list []T) []T {
 // stream runs out of flow-control credit, w is marked as lagging at the first undelivered revision.
 func (h *Hub) deliver(w *watcher, from int64) {
 	for _, p := range h.partsOf(w, from) {
-		// Stop if the stream has no credit, unless a revision has been sent only in part: its remaining fragments
-		// must follow regardless.
+		// Stop if the stream has no credit, but never between the fragments of one revision.
 		if !w.inFragment && !w.stream.credit.available() {
 			w.stalled = h.pass
 			if w.behind {

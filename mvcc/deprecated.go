@@ -1,6 +1,6 @@
 package mvcc
 
-// BytesInUse equals Bytes, because compaction leaves no unused space.
+// BytesInUse equals Bytes, which is a logical size and so includes no unused space.
 //
 // Deprecated: use [Store.Bytes].
 func (s *Store) BytesInUse() int64 { return s.Bytes() }

@@ -85,8 +85,8 @@
 // unreadable. [Store.CompactStep] performs physical compaction incrementally. It
 // hashes the history before discarding it (for later HashKV requests), removes
 // superseded versions from the index, and merges chunks that are less than three
-// quarters live. The cost is proportional to the changes since the last compaction,
-// not to the size of the store.
+// quarters live. The hash reads every record up to the compaction's revision. The
+// removal visits only the changes since the last compaction, not the whole index.
 //
 // An older View keeps its items and chunks in memory until it is dropped. Snapshots
 // and backups, which are long-running, therefore use a scan (scan.go) that releases
@@ -113,7 +113,8 @@
 //   - etcd stores records in an on-disk B+ tree and keeps only an index in memory.
 //     Here all data must fit in memory, with about 60 bytes of overhead per version.
 //   - etcd's compaction walks its whole index and blocks readers for parts of the
-//     work. Here compaction walks only the changes, incrementally.
+//     work. Here compaction is incremental, and finds the versions to discard by
+//     walking only the changes.
 //   - In a sorted range, etcd leaves the order of ties unspecified. Here ties stay
 //     in key order.
 //   - Tombstones count toward [Store.Bytes] until they are compacted. etcd counts

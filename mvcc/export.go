@@ -12,10 +12,9 @@ type SnapshotMeta struct {
 	CompactRevision int64 // -1 if the store was never compacted
 	Keys            uint64
 	Records         uint64
-	// Chain and Live are the two parts of the state hash ([Store.Hash]). Chain covers every change in order, and
-	// Live covers the keys that currently exist.
+	// Chain is the part of the state hash ([Store.Hash]) that covers every change, in order.
 	Chain uint64
-	Live  uint64 // the Loader recomputes Live from the records
+	Live  uint64 // the part of the state hash that covers the existing keys; the Loader recomputes it
 	// Raised is the revision to which a restored store was bumped ([Store.Raise], or etcd's offline restore), so
 	// that it exceeds every revision that clients have seen. It is 0 if there was no bump. CompactRevision is at
 	// least the bumped revision. etcd marks a bump with an empty record at that revision, which clients can't see but
@@ -64,7 +63,7 @@ type exportedChunk struct {
 	// refs holds two varints per record: the record's offset in the chunk and its Record.Rank, each as the
 	// difference from the previous record's.
 	refs         []byte
-	offset, rank int64 // values of the last record added
+	offset, rank int64 // of the last record in refs; the base for the next differences
 }
 
 // Exporter starts an export of the view. It walks the index in key order, and groups the versions by the chunk
@@ -76,7 +75,8 @@ func (v *View) Exporter() *Exporter {
 	c, kept := &refCollector{byChunk: map[*chunk]*exportedChunk{}}, v.tombstones()
 	var leaves [][]item
 	v.tree.ascendLeaves(span{open: true}, 0, func(items []item) bool { leaves = append(leaves, items); return true })
-	// v is not used after this point, so each leaf that the writer has replaced can be freed once it is read.
+	// v is not used after this point, so it no longer pins the tree. Clearing leaves[i] then lets the garbage
+	// collector free a leaf that the store has since replaced.
 	for i := range leaves {
 		for j := range leaves[i] {
 			e.collect(&leaves[i][j], kept, c)
@@ -101,9 +101,11 @@ func (v *View) Exporter() *Exporter {
 	return e
 }
 
-// collect adds to the export the versions of one key that survive compaction. It is called for each index item in
-// key order. Tombstones at the compacted revision may be missing from the index (unindex.go), so the iterator `kept`
-// supplies them, also in key order. collect exports them up to and including this key.
+// collect adds to the export the versions of one key that survive compaction. It must be called for each index item
+// in key order.
+//
+// Tombstones at the compacted revision may be missing from the index (unindex.go). collect merges them in from the
+// given iterator, consuming those whose keys sort at or before the item's key.
 func (e *Exporter) collect(it *item, kept *tombstones, c *refCollector) {
 	first := 0
 	if e.meta.CompactRevision >= 0 {
@@ -129,7 +131,7 @@ func (e *Exporter) collect(it *item, kept *tombstones, c *refCollector) {
 }
 
 // collectBelow exports the iterator's tombstones whose keys are less than end, or all the rest if end is nil. These
-// keys are no longer in the index, so each tombstone counts as a key of its own.
+// keys are no longer in the index, so collect won't count them; collectBelow adds them to e.meta.Keys.
 func (e *Exporter) collectBelow(end []byte, kept *tombstones, c *refCollector) {
 	for ; kept.more() && (end == nil || bytes.Compare(kept.at.key(), end) < 0); kept.advance() {
 		e.add(kept.at, c)

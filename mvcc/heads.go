@@ -31,9 +31,9 @@ func headOf(b []byte) uint32 {
 	return binary.BigEndian.Uint32(head[:])
 }
 
-// narrow returns the range [lo, hi) of the node's count keys that a search for key must still compare.
-// Keys before lo are smaller than key, and keys from hi on are larger. sample is any key of the node, and
-// supplies the common prefix.
+// narrow returns the positions [lo, hi) of the keys that a search for key must still compare in full. Keys before lo
+// are smaller than key, and keys from hi on are larger. The sample may be any key of the node, and supplies the
+// common prefix; count is the number of keys in the node.
 func (h *heads) narrow(key, sample []byte, count int) (lo, hi int) {
 	common := sample[:h.common]
 	switch bytes.Compare(key[:min(len(key), len(common))], common) {

@@ -32,8 +32,8 @@ func (e extent) seek(rev int64) cursor {
 		before := c
 		r, _, ok := c.next()
 		if !ok || r.rev.Main >= rev {
-			// Return the position from before the call of c.next, even at the end of the history. There, c has moved
-			// past the last chunk, and would miss the records that are later appended to it.
+			// Don't return c, even at the end of the history: c.next has then moved c past the last chunk, so c would
+			// miss the records that are later appended to that chunk.
 			return before
 		}
 	}
@@ -62,7 +62,7 @@ func (c *cursor) next() (record, version, bool) {
 // writer uses it. Writes only append to the list, and compaction replaces the list with a new one.
 type history struct {
 	chunks     []*chunk
-	chunkBytes int // maximum size of a normal chunk
+	chunkBytes int // target size of a chunk; a single large record may exceed it
 	generation int // incremented whenever compaction replaces the list
 	opened     int // chunks created since compaction last began to look for chunks to merge
 }
@@ -98,9 +98,10 @@ func (h *history) append(r *record, deadBefore int64) version {
 	return v
 }
 
-// join appends the chunks that a LoaderPart has filled. The store must not have readers yet. Each chunk's running
-// total of reclaimable bytes (deadAfter) counts from the first of these chunks, so join adds deadBefore, the total
-// for all earlier records.
+// join appends the chunks that a LoaderPart has filled. The store must not have readers yet.
+//
+// deadBefore is the total of reclaimable bytes for all earlier records. The LoaderPart started its own running total
+// (chunk.deadAfter) at zero, so join adds deadBefore to each chunk's total.
 func (h *history) join(chunks []*chunk, deadBefore int64) {
 	if n := len(h.chunks); n > 0 {
 		h.chunks[n-1].deadAfter = deadBefore
@@ -126,10 +127,11 @@ func (h *history) nextSize(r *record) int {
 	return max(size, need)
 }
 
-// deadAt returns the total bytes that compactions up to revision rev reclaim: the sum of record.dead over all
-// records at or below rev, including records that are already removed. total is the same sum over all records.
-// deadAt starts from the running total at the end of the chunk in which rev ends, and subtracts that chunk's
-// records after rev. Those records still exist, because rev is never below the compacted revision.
+// deadAt returns the bytes that compactions up to revision rev reclaim: the sum of record.dead over all records at or
+// below rev, including records that are already removed. The caller passes the sum over all revisions as total.
+//
+// deadAt finds the first chunk with records above rev, and subtracts those records from the running total at the end
+// of that chunk. They can't have been removed, because rev is never below the compacted revision.
 func (h *history) deadAt(rev, total int64) int64 {
 	i := sort.Search(len(h.chunks), func(i int) bool { return h.chunks[i].last.Main > rev })
 	if i == len(h.chunks) {

@@ -24,7 +24,7 @@ type Emit func(StreamID, []WatchResponse)
 // which the Hub returned or emitted them.
 type Hub struct {
 	store     *Store
-	limit     int   // FragmentBytes
+	limit     int   // HubOptions.FragmentBytes, or its default
 	published int64 // last revision offered to the up-to-date watchers
 
 	streams map[StreamID]*stream // for lookup; never ranged over
@@ -35,7 +35,7 @@ type Hub struct {
 	turn    int // index in Hub.behind at which Step looks for the next watcher to serve
 
 	live    cursor // position after the last published record
-	liveGen int    // the cursor above is valid only while this equals history.generation; -1 if unset
+	liveGen int    // history.generation for which Hub.live is valid, or -1
 
 	// The remaining fields describe the current pass. A pass is one call of Publish or Step, which reads a range
 	// of the history and delivers the matching events.

@@ -1,9 +1,10 @@
 package mvcc
 
-// Recheck cancels the watchers that are no longer permitted. It calls reason with each watcher's stream and key
-// range; a non-empty result cancels the watcher and becomes the CancelReason. Call Recheck directly after Publish
-// when permissions have changed. All earlier changes have then been published, and a canceled watcher receives no
-// later change.
+// Recheck cancels the watchers that are no longer permitted. It invokes the reason callback with each watcher's
+// stream and key range; a non-empty result cancels the watcher and becomes the CancelReason.
+//
+// When permissions change, call Publish and then Recheck, before the next write. The events from before the change
+// are then published first, and a canceled watcher receives no event from after it.
 func (h *Hub) Recheck(reason func(stream StreamID, key, end []byte) string, emit Emit) {
 	for _, s := range h.order {
 		for i := len(s.list) - 1; i >= 0; i-- {

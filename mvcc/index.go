@@ -76,9 +76,9 @@ func (n *node) mutable(own *cowOwner) *node {
 	return c
 }
 
-// leafSpare is the spare capacity of a leaf, in items, before the allocator rounds up. It is small because leaves
-// allocated at full capacity would be a third empty on average, and with small keys the index takes most of the
-// store's memory.
+// leafSpare is the spare capacity of a leaf, in items, before the allocator rounds up. It is small to save memory:
+// leaves allocated at full capacity would be a third empty on average. That waste matters with small keys, where the
+// index takes most of the store's memory.
 const leafSpare = 4
 
 // cloneItems returns a copy of a leaf's items with a little spare capacity.
@@ -290,9 +290,9 @@ func (n *node) delete(key []byte, own *cowOwner) {
 
 func (n *node) size() int { return len(n.items) + len(n.children) }
 
-// shrink removes child i if it is empty, or merges it with a neighbor if both fit into one node with
-// room to spare. Otherwise the child stays small: compaction deletes keys in bulk, so rebalancing isn't
-// worth its cost.
+// shrink removes child i if it is empty, or merges it with a neighbor if both fit into one node with room to spare.
+// It never borrows entries from a neighbor, so the child may stay underfull: compaction deletes keys in bulk, and
+// rebalancing isn't worth its cost.
 func (n *node) shrink(i int, own *cowOwner) {
 	if n.children[i].size() == 0 {
 		n.children = removeAt(n.children, i)
@@ -407,8 +407,8 @@ func (t *tree) count(s span, rev int64) int64 {
 	return t.root.count(s, rev, true, !s.open)
 }
 
-// count implements tree.count for n's subtree. low means that the subtree may hold keys before the range s, and
-// high that it may hold keys after s.
+// count implements tree.count for n's subtree. If low is true, the subtree may hold keys before the range s. If high
+// is true, it may hold keys after s.
 func (n *node) count(s span, rev int64, low, high bool) (total int64) {
 	if !low && !high && n.newest <= rev {
 		return n.live

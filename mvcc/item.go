@@ -13,7 +13,7 @@ type version struct {
 	at    *chunk
 	main  int64
 	keyAt uint32 // offset of the key in at.data
-	meta  uint32 // key length, and the top bit for a tombstone
+	meta  uint32 // key length in the low 31 bits; the top bit is set for a tombstone
 }
 
 const tombstoneBit = 1 << 31
@@ -84,8 +84,8 @@ type item struct {
 // without a list. That case is typical of a deleted key (one put, then the tombstone), and must be cheap because
 // deletes are accepted even when the storage quota is exhausted.
 type past struct {
-	// If list is nil, these three fields locate the only older version, as they do in the type version. To save
-	// space, the revision is not cached but decoded from the record.
+	// If list is nil, these three fields locate the only older version; see the same fields of the version struct. To
+	// save space, the revision is not cached but decoded from the record.
 	at          *chunk
 	keyAt, meta uint32
 

@@ -161,8 +161,8 @@ func (l *Loader) check(in *Record, last Revision) error {
 	return nil
 }
 
-// checkSuccession validates a record against prev, the previous version of its key. first means that
-// there is no previous version.
+// checkSuccession validates a record against prev, the previous version of its key. If first is true, the key has no
+// previous version and prev is ignored.
 func (l *Loader) checkSuccession(in *Record, first bool, prev *record) error {
 	switch {
 	case first:

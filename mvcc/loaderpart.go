@@ -87,8 +87,8 @@ func (p *LoaderPart) Close() {
 	}
 }
 
-// Join adds the records of p, on which Close must have been called, to the store. Parts must be joined in the
-// order of their records, and must not be used afterwards.
+// Join adds the records of p to the store. p must be closed, and must not be used afterwards. Parts must be joined in
+// the order of their records.
 func (l *Loader) Join(p *LoaderPart) error {
 	s, count := l.store, uint64(len(p.ranks))
 	switch {
@@ -120,8 +120,8 @@ func (l *Loader) Join(p *LoaderPart) error {
 }
 
 // appendVersion adds v to slot, the index item of a key that already has versions. It fails unless v recreates the
-// key after a tombstone. The LoaderPart computed its hash and reclaimable bytes as if v replaced nothing, which is
-// true only in that case.
+// key after a tombstone, because the LoaderPart computed its hash and reclaimable bytes on the assumption that v
+// overwrites no value.
 func (l *Loader) appendVersion(slot *item, v *version) error {
 	r, prev := v.load(), slot.load()
 	in := Record{Key: r.key, Revision: r.rev, CreateRevision: r.create, Version: r.version}

@@ -14,9 +14,9 @@ type merge struct {
 	off     int    // offset of the next record in that chunk
 }
 
-// sparse reports whether c wastes enough space for compaction to rewrite it. Normally that means less than three
-// quarters of c is live, which keeps the history to about 4/3 of the size of its live records. The threshold drops to
-// an eighth while a snapshot or backup has yet to read c, because a rewrite frees no memory until that read.
+// sparse reports whether c wastes enough space for compaction to rewrite it. Normally a chunk is sparse if less than
+// three quarters of it is live. This threshold keeps the history to about 4/3 of the size of its live records. While
+// a snapshot or backup has yet to read c, a rewrite can't free c, so the threshold drops to an eighth.
 func (c *chunk) sparse() bool {
 	if c.scans.Load() > 0 {
 		return c.live < len(c.data)/8
@@ -24,9 +24,8 @@ func (c *chunk) sparse() bool {
 	return c.live < len(c.data)-len(c.data)/4
 }
 
-// small reports whether c is less than half the maximum chunk size, as a store's first chunks and the results of
-// merges can be. Compaction merges a small chunk along with a neighbor that has much wasted space, but being small
-// is no reason by itself to rewrite a chunk.
+// small reports whether c is less than half the maximum chunk size. A store's first chunks and the results of merges
+// can be small. A small chunk may be included in the merge of a sparse neighbor, but size alone never starts a merge.
 func (s *Store) small(c *chunk) bool { return 2*len(c.data) < s.log.chunkBytes }
 
 // tidyChunks is the number of new chunks after which CompactStep looks for chunks to merge even if no compaction
@@ -42,8 +41,8 @@ func (s *Store) beginRewrite() {
 	s.log.opened = 0
 }
 
-// rewriteStep continues to merge chunks that have much wasted space, and finishes the compaction once it has
-// examined all chunks. left is the work budget, and the result is its unused part.
+// rewriteStep continues to merge chunks that have much wasted space, and finishes the compaction once it has examined
+// all chunks. It takes a work budget and returns the unused part.
 func (s *Store) rewriteStep(left int) int {
 	m := &s.compactor.merge
 	for left > 0 {
@@ -90,8 +89,8 @@ func (s *Store) beginMerge() {
 	m.out = newChunk(total, chunks[first].first)
 }
 
-// copyRecords copies the records that the index still references from the chunks being merged to the new chunk,
-// and installs the new chunk after the last record. left is the work budget, and the result is its unused part.
+// copyRecords continues the current merge, copying to the new chunk each record that the index still references.
+// After the last record, it installs the new chunk. It takes a work budget and returns the unused part.
 func (s *Store) copyRecords(left int) int {
 	m := &s.compactor.merge
 	for ; left > 0; left-- {

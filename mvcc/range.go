@@ -44,7 +44,7 @@ func (r reader) rangeKeys(req *RangeRequest) (*RangeResult, error) {
 	res.KVs = r.collect(s, rev, limit)
 	res.Count = int64(len(res.KVs))
 	if limit > 0 && res.Count == limit {
-		res.Count = r.tree.count(s, rev) // count the remaining keys without reading them
+		res.Count = r.tree.count(s, rev) // count the whole range without decoding its records
 	}
 	res.KVs = slices.DeleteFunc(res.KVs, req.filtered)
 	req.sort(res.KVs)

@@ -44,8 +44,8 @@ func (r *Rows) Rewind() {
 	r.next, r.raised, r.held = cursor{ext: r.log}, r.raisedTo, record{}
 }
 
-// Consume restarts the iteration for the last time. From then on, the iterator releases the memory of rows once it
-// has read them (see scan.go), so Rewind must not be called again.
+// Consume is like Rewind, but starts a final pass that releases each chunk of rows after reading it (see scan.go).
+// Rewind must not be called afterwards.
 func (r *Rows) Consume() {
 	r.log.chunks = slices.Clone(r.log.chunks)
 	r.scan = newScan(r.log.chunks)

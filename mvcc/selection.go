@@ -30,10 +30,10 @@ func (v *View) selectOld() selection {
 	return s
 }
 
-// add adds v, a version at or below the compacted revision, to the selection. Normally it sets a bit in the bitmap
-// of v's chunk. While compaction is merging chunks, however, v may point to a copy in the new chunk, which isn't
-// in the history yet and has no bitmap. Such a version is recorded by its revision instead. There is at most one
-// such chunk.
+// add adds v, a version at or below the compacted revision, to the selection. Normally it sets a bit in the bitmap of
+// v's chunk. While compaction is merging chunks, however, v may point into the merge's output chunk, which isn't in
+// the history yet and has no bitmap. add then records v's revision in s.moved. Only one merge runs at a time, so
+// s.moved covers at most one chunk.
 func (s *selection) add(v *version) {
 	if s.at != v.at {
 		s.at, s.bits = v.at, s.bitmaps[v.at]

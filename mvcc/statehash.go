@@ -54,8 +54,8 @@ const (
 	seedCompact = 0xa54ff53a5f1d36f1
 )
 
-// mix hashes two words into one, using their 128-bit product. Unlike a plain product, the result still depends on
-// one word if the other is zero or the two are equal.
+// mix hashes two words into one, using a 128-bit product. The words are first XORed with different seeds, so the
+// result doesn't degenerate when one word is zero or the two are equal.
 func mix(a, b uint64) uint64 {
 	hi, lo := bits.Mul64(a^seedA, b^seedB)
 	return hi ^ lo ^ bits.RotateLeft64(a, 32) ^ seedC
@@ -89,8 +89,8 @@ func sumWords(h uint64, b []byte) uint64 {
 	return x ^ seedA
 }
 
-// sumTwo returns sumBytes(g, a) and sumBytes(h, b). Each step of a sum waits for the
-// previous multiplication, so the CPU computes two interleaved sums as fast as one.
+// sumTwo returns sumBytes(g, a) and sumBytes(h, b). A single sum leaves the CPU partly idle, because each step waits
+// for the previous multiplication. Two interleaved sums therefore take about as long as one.
 func sumTwo(g uint64, a []byte, h uint64, b []byte) (uint64, uint64) {
 	x, y := mix(g, uint64(len(a)))^seedA, mix(h, uint64(len(b)))^seedA
 	common := min(len(a), len(b)) &^ 7

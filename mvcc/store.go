@@ -33,7 +33,7 @@ type Store struct {
 	raised    int64 // the revision to which Raise bumped the store, or 0
 	unindexed int64 // a revision whose tombstones were removed from the index; see unindexedAt
 
-	changes int64 // writes in the current transaction, and so the next sub-revision
+	changes int64 // number of writes in the current transaction; also the next write's sub-revision
 	state   stateHash
 
 	written   int64 // bytes of all versions ever stored, as counted for the quota
@@ -211,8 +211,8 @@ func (s *Store) deleteRange(req *DeleteRangeRequest, leases Leases) *DeleteRange
 	}
 }
 
-// existing appends to victims the index items of the range's undeleted keys, in key order, until victims has
-// deleteBatch elements. It returns the extended slice.
+// existing appends to the slice the index items of the range's undeleted keys, in key order, and returns the result.
+// It stops when the slice has deleteBatch elements.
 func (s *Store) existing(in span, victims []item) []item {
 	s.tree.ascendLive(in, math.MaxInt64, func(it *item) bool {
 		if !it.tombstone() {

@@ -111,9 +111,9 @@ func (c *Compare) match(r *record) bool {
 	return true
 }
 
-// checkTxn returns the error that executing req would cause, if any. path lists the outcomes of the comparisons of
-// req and its nested transactions, as computed by choose, and only the chosen branches are checked. rest is path
-// without the outcomes that req consumed.
+// checkTxn returns the error that executing req would cause, if any. It checks only the branches that will run. path,
+// computed by choose, identifies them with one element per transaction. checkTxn consumes the elements for req and
+// its nested transactions, and returns the rest.
 func (r reader) checkTxn(req *TxnRequest, path []bool, leases Leases) (rest []bool, err error) {
 	ok, rest := path[0], path[1:]
 	for _, op := range req.branch(ok) {
@@ -137,9 +137,9 @@ func (r reader) checkTxn(req *TxnRequest, path []bool, leases Leases) (rest []bo
 	return rest, nil
 }
 
-// checkRange validates the revision of a range request within a transaction against the store before the
-// transaction, as etcd does. Outside a transaction, a negative revision means the current revision. Within a
-// transaction it fails with ErrCompacted, except for -1 on a store that has never been compacted.
+// checkRange validates the revision of a range request that is part of a transaction. As in etcd, it checks against
+// the store as it was before the transaction. A negative revision, which outside a transaction means the current
+// revision, fails here with ErrCompacted. The exception is -1 on a store that has never been compacted.
 func (r reader) checkRange(req *RangeRequest) error {
 	switch {
 	case req.Revision == 0:

@@ -34,7 +34,7 @@ type KeyValue struct {
 var (
 	ErrCompacted       = errors.New("mvcc: required revision has been compacted")
 	ErrFutureRevision  = errors.New("mvcc: required revision is a future revision")
-	ErrKeyNotFound     = errors.New("mvcc: key not found") // ignore_value or ignore_lease without a key
+	ErrKeyNotFound     = errors.New("mvcc: key not found") // a put with IgnoreValue or IgnoreLease of a missing key
 	ErrLeaseNotFound   = errors.New("mvcc: requested lease not found")
 	ErrWatcherRange    = errors.New("mvcc: watcher range is empty")
 	ErrDuplicateWatch  = errors.New("mvcc: duplicate watch ID provided on the WatchStream")

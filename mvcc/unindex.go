@@ -41,9 +41,9 @@ func (s *Store) beginInspect(rev int64) {
 	s.compactor.inspected, s.compactor.lastKey = rev, nil
 }
 
-// inspectStep continues to check that the compaction's revision consists only of tombstones in key order. If so,
-// the next phase removes them from the index; otherwise that phase is skipped. left is the work budget, and the
-// result is its unused part.
+// inspectStep continues to check that the compaction's revision consists only of tombstones in key order. If the
+// check passes, it starts the phase that removes them from the index. If the check fails, it skips to the rewrite
+// phase. It takes a work budget and returns the unused part.
 func (s *Store) inspectStep(left int) int {
 	k := &s.compactor
 	for ; left > 0; left-- {
@@ -62,9 +62,9 @@ func (s *Store) inspectStep(left int) int {
 	return 0
 }
 
-// unindexStep continues to remove from the index the tombstones at the compaction's revision, which range requests
-// don't need. Earlier phases have removed the versions before them, so each tombstone is the oldest version of its
-// key. left is the work budget, and the result is its unused part.
+// unindexStep removes more of the tombstones at the compaction's revision from the index; range requests don't need
+// them. Each is the oldest version of its key, because the earlier versions have already been removed. unindexStep
+// takes a work budget and returns the unused part.
 func (s *Store) unindexStep(left int) int {
 	k := &s.compactor
 	// A removal costs 2 rather than keysPerChange, because consecutive keys are in the same tree nodes, which are
@@ -87,7 +87,7 @@ func (s *Store) unindexStep(left int) int {
 type tombstones struct {
 	rev    int64
 	cursor cursor
-	at     version // the current tombstone; at.at is nil at the end
+	at     version // the current tombstone; zero once the iterator is exhausted
 }
 
 func (v *View) tombstones() *tombstones {

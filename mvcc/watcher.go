@@ -73,9 +73,8 @@ type Credit struct {
 	Bytes     int
 }
 
-// Cost returns the flow-control credit that the Hub deducted for r, which must be a response with events or a
-// periodic progress notification. The caller can grant that credit again once r is sent. Direct responses to a
-// client's requests consume no credit.
+// Cost returns the flow-control credit that the Hub deducted for r. The caller can grant that credit again once r is
+// sent. r must carry events or be a periodic progress notification; other responses consume no credit.
 func (r *WatchResponse) Cost() Credit {
 	c := Credit{Responses: 1}
 	for _, ev := range r.Events {

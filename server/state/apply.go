@@ -37,7 +37,7 @@ func (s *State) Apply(index, term uint64, data []byte, reply func(RequestID, *Re
 }
 
 // Replay is like [State.Apply], but invokes the callback after every command, even one without a request ID. A View
-// that is taken during that call shows the state between two commands of the entry.
+// taken inside the callback shows the state just after that command, even in the middle of an entry.
 func (s *State) Replay(index, term uint64, data []byte, after func(*Encoded, *Result)) error {
 	s.begin(index, term)
 	if len(data) == 0 {

@@ -12,9 +12,9 @@ import (
 // is slow.
 type LoginRequest struct {
 	User string
-	// Since identifies the password that was verified: it is the auth revision, a counter of changes to users and
-	// roles, at which that password was set. If the user's password has changed by the time the command is
-	// applied, the command fails with [auth.ErrOldRevision].
+	// Since identifies the verified password by the auth revision at which it was set. (The auth revision counts
+	// changes to users and roles.) If the password has changed by the time the command is applied, the command fails
+	// with [auth.ErrOldRevision].
 	Since uint64
 	// Prefix is the random part of the token. The full token is Prefix, a dot, and the index of the command's log
 	// entry.

@@ -7,15 +7,13 @@ import (
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 
-// RequestID uniquely identifies a client request. Member is the member that received the request. Incarnation
-// identifies that member's disk, and changes if the disk is replaced. Boot counts the member's starts, and Seq
-// numbers the requests within one start. [State] tracks each member's recently applied IDs, so that a command that
-// is in the log twice is applied only once.
+// RequestID uniquely identifies a client request. [State] tracks each member's recently applied IDs, so that a
+// command that is in the log twice is applied only once.
 type RequestID struct {
-	Member      uint64
-	Incarnation uint64
-	Boot        uint64
-	Seq         uint64 // starts at 1; 0 marks an internal command, which gets no reply
+	Member      uint64 // the member that received the request
+	Incarnation uint64 // identifies the member's disk; changes if the disk is replaced
+	Boot        uint64 // counts the member's starts
+	Seq         uint64 // numbers one boot's requests from 1; 0 marks an internal command, which gets no reply
 }
 
 // Command is a client's request in the log.
@@ -61,13 +59,13 @@ type LeaseCheckpointRequest struct {
 	Checkpoints []LeaseCheckpoint
 }
 
-// LeaseCheckpoint holds one lease's remaining TTL in seconds. Renewing a lease uses a Remaining of 0, which clears
-// the recorded TTL and invalidates any checkpoint that was computed earlier but hasn't been applied yet.
+// LeaseCheckpoint holds one lease's remaining TTL in seconds. A Remaining of 0 records a renewal: it clears the
+// stored checkpoint, and invalidates any checkpoint that was computed earlier but hasn't been applied yet.
 type LeaseCheckpoint struct {
 	ID, Remaining int64
 }
 
-// AlarmKind is the type of an alarm. The values that etcd also has are numbered as in etcd.
+// AlarmKind is the type of an alarm. Kinds that exist in etcd have etcd's numeric values.
 type AlarmKind uint8
 
 const (

@@ -5,7 +5,7 @@ package state
 // Deprecated: use [CheckAlarms].
 func Admit(body Body, noSpace, corrupt bool) error { return CheckAlarms(body, noSpace, corrupt) }
 
-// BytesInUse equals Bytes, because compaction leaves no unused space.
+// BytesInUse equals Bytes, which is a logical size and so includes no unused space.
 //
 // Deprecated: use [State.Bytes].
 func (s *State) BytesInUse() int64 { return s.Bytes() }

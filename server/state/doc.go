@@ -65,10 +65,10 @@
 // configuration is not in the log and a member that joins later does not know it.
 //
 // Users, roles and permissions (auth.go) are a table of package auth. Each command
-// carries its caller, and permit.go authorizes it at apply time: a put with a lease
-// needs WRITE on all keys of the lease, and the previous command may have attached
-// one. Package server/api runs the same check before proposing, to keep unauthorized
-// commands out of the log.
+// carries its caller, and permit.go authorizes it at apply time, because an earlier check
+// can be stale. For example, a put with a lease needs WRITE on all keys of the lease, and
+// the previous command may have attached another key. Package server/api runs the same
+// check before proposing, to keep unauthorized commands out of the log.
 //
 // Views (view.go) are created on demand in O(1), by cloning copy-on-write trees; lists
 // are replaced, never modified. An export (export.go) is a view plus a copy of the

@@ -118,8 +118,10 @@ func (e *Exporter) Close() {
 func (e *Exporter) Hash() uint64 { return e.hash }
 
 // Next appends the next record to buf, and returns the result together with the name of the record's snapshot
-// section. ok is false after the last record. One call is slow: the call that starts the last section, the keys
-// and values, walks the whole key index, which takes a fraction of a microsecond per key.
+// section. ok is false after the last record.
+//
+// The first call for the final section (keys and values) is slow: it walks the whole key index, at a fraction of a
+// microsecond per key.
 func (e *Exporter) Next(buf []byte) (section string, record []byte, ok bool) {
 	for len(e.parts) > 0 {
 		if record, ok := e.parts[0](e, buf); ok {

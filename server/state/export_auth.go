@@ -45,7 +45,7 @@ func (l *Loader) role(r *reader) {
 	role := &auth.Role{Name: r.string()}
 	for r.err == nil && len(r.b) > 0 {
 		p := r.permission()
-		// copy: Add's caller may reuse the record's buffer
+		// Copy the range, because the caller of Loader.Add may reuse the record's buffer.
 		p.Key, p.End = append([]byte(nil), p.Key...), append([]byte(nil), p.End...)
 		role.Permissions = append(role.Permissions, p)
 	}

@@ -30,18 +30,20 @@ func (l *Loader) Take(section string, records []byte) (work func(), finish func(
 	return p.build, func() error { return p.join(l) }, nil
 }
 
-// scanVersions inspects a block of encoded key versions without loading them. independent is true if every version
-// could be the oldest of its key, in which case the block can be loaded without looking at earlier blocks. size
-// estimates the memory that the store needs for the block. scanVersions also advances l.main to the block's last
-// revision, from which the next block's revisions are counted.
+// scanVersions inspects a block of encoded key versions without loading them. It reports whether the block is
+// independent of earlier blocks, meaning that every version could be the oldest of its key. It also estimates the
+// memory that the store needs for the block.
+//
+// Revisions are delta-encoded, so scanVersions advances l.main to the block's last revision, the base for the next
+// block.
 func (l *Loader) scanVersions(records []byte) (independent bool, size int) {
 	independent = true
 	for r := (reader{b: records}); len(r.b) > 0; {
 		head := reader{b: r.bytes()}
 		_ = head.uvarint() // rank
 		l.main += int64(head.uvarint())
-		// In memory, a record takes its encoded size plus a varint for its full revision, and about one byte for
-		// the size of the version that it replaced.
+		// In memory, a record takes about as much as its remaining encoded fields, plus a varint for its absolute
+		// main revision, plus about one byte for the field that counts reclaimable bytes.
 		size += len(head.b) + (bits.Len64(uint64(l.main))+6)/7 + 1
 		_ = head.uvarint() // sub-revision
 		independent = independent && l.kv.MayBeFirst(l.main, int64(head.uvarint()))
@@ -88,7 +90,7 @@ func (p *loadPart) addEach(l *Loader) error {
 
 func (p *loadPart) each(f func(*mvcc.Record) error) error {
 	all := reader{b: p.records}
-	var v mvcc.Record // reused, because passing it to f moves it to the heap
+	var v mvcc.Record // escapes to the heap through f, so allocate it only once
 	for len(all.b) > 0 {
 		r := reader{b: all.bytes()}
 		v = readVersion(&r, &p.main)

@@ -94,7 +94,7 @@ func (t *memberTable) find(id uint64) *memberRow {
 	return nil
 }
 
-// findOrAdd returns the row for member id, which a command has named. Before the first configuration entry, the
+// findOrAdd returns the row for a member ID that appears in a command. Before the first configuration entry, the
 // membership is unknown, so findOrAdd adds the row if it is missing. After that entry, it returns nil for an ID that
 // isn't a member.
 func (t *memberTable) findOrAdd(id uint64) *memberRow {
@@ -136,10 +136,9 @@ func (t *memberTable) setConfig(config []ConfigMember) {
 	t.rows, t.known, t.published = rows, true, nil
 }
 
-// updateRemoved updates the list of removed members for a new configuration, whose sorted rows are about to
-// replace t.rows. It adds the members that the new configuration omits, and drops those that it lists again. The
-// first configuration entry removes nobody, because the earlier rows were created by commands rather than by a
-// configuration.
+// updateRemoved updates t.removed for a new configuration, whose sorted rows are about to replace t.rows. It adds the
+// members that are leaving the cluster, and drops those that are rejoining. The first configuration entry marks no
+// member as removed, because the earlier rows were created by commands rather than by a configuration.
 func (t *memberTable) updateRemoved(rows []*memberRow) {
 	listed := func(id uint64) bool {
 		_, found := slices.BinarySearchFunc(rows, id, func(m *memberRow, id uint64) int { return cmp.Compare(m.ID, id) })
@@ -201,9 +200,9 @@ func (t *memberTable) markApplied(id RequestID) error {
 	return row.window.markApplied(id)
 }
 
-// Applied reports whether a request has been applied or may have been, so that applying it now could execute it
-// twice. The result is true for every request from a member that isn't in the configuration, because the state
-// keeps no record of such a member's requests.
+// Applied reports whether a request has been applied or may have been. If so, applying it now could execute it twice.
+// Once a configuration has been applied, the result is true for every request from a member outside the
+// configuration, because the state keeps no record of such a member's requests.
 func (s *State) Applied(id RequestID) bool {
 	row := s.members.find(id.Member)
 	if row == nil {
@@ -242,8 +241,8 @@ func (s *State) ApplyConfig(index, term uint64, m Membership, reply func(Request
 	if !m.Final || requester.Seq == 0 {
 		return nil
 	}
-	// The error is irrelevant, because the change has taken effect anyway. It occurs, for example, if the request
-	// removed the member that received it.
+	// Ignore the error, because the configuration has taken effect regardless. markApplied fails if, for example, a
+	// member handled the request for its own removal.
 	_ = s.members.markApplied(requester)
 	if reply != nil {
 		reply(requester, &Result{Revision: s.store.Revision(), Members: s.members.list()})

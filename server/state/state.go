@@ -97,9 +97,9 @@ func (s *State) AscendLeasesFrom(id int64, visit func(Lease) bool) {
 // Auth returns an immutable view of the current users, roles and permissions.
 func (s *State) Auth() *auth.View { return s.auth.Share() }
 
-// CompactStep frees some of the memory of the key versions that compactions have discarded. It visits about the
-// given number of keys, and reports whether no more work is possible for now. It has no effect on commands, existing
-// views or the state hash.
+// CompactStep frees some of the memory of the key versions that compactions have discarded. It visits about the given
+// number of keys, and returns true if no further work is ready to run. It has no effect on commands, existing views
+// or the state hash.
 func (s *State) CompactStep(keys int) (done bool) {
 	s.view = nil // the cached view would retain the memory that this step frees
 	return s.store.CompactStep(keys)

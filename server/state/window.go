@@ -127,8 +127,8 @@ func (w *window) restart(boot uint64) {
 }
 
 // bind restricts the window to requests from the given incarnation, the ID of the member's disk in Raft's
-// configuration. If the incarnation changes, the window is cleared. That is safe because delayed requests from the
-// old incarnation are rejected from then on. An incarnation of 0 means unknown, and changes nothing.
+// configuration. If the incarnation changes, the window is cleared. Forgetting the old incarnation's requests is
+// safe, because markApplied rejects all of them from then on. An incarnation of 0 means unknown, and changes nothing.
 func (w *window) bind(incarnation uint64) {
 	if incarnation == 0 || incarnation == w.incarnation {
 		return
