@@ -1,9 +1,12 @@
 package raft
 
+import "cmp"
+
 // Transfer starts a leadership transfer to the given voter (thesis §3.10). If the ID is 0, it
-// chooses the voter with the highest match index, preferring voters with free disk space. The leader
-// refuses proposals until the target takes over or an election timeout elapses. A repeated call with
-// the same target has no effect, and a call with a different target aborts the earlier transfer.
+// chooses the voter with the highest match index, preferring voters that have responded recently and
+// have free disk space. The leader refuses proposals until the target takes over or an election timeout
+// elapses. A repeated call with the same target has no effect, and a call with a different target aborts
+// the earlier transfer.
 //
 // Errors: ErrNotLeader, ErrBadTransferee.
 func (n *Node) Transfer(to NodeID) error {
@@ -33,10 +36,13 @@ func (n *Node) Transfer(to NodeID) error {
 
 func (n *Node) transferTarget(to NodeID) *progress {
 	if to == 0 {
-		if p := n.leaderState.mostUpToDate(n.config(), func(p *progress) bool { return !p.noRoom }); p != nil {
-			return p
-		}
-		return n.leaderState.mostUpToDate(n.config(), func(*progress) bool { return true })
+		// In an idle cluster, a crashed voter still has the highest match index.
+		active := func(p *progress) bool { return p.active(n.cfg.ElectionTicks) }
+		return cmp.Or(
+			n.leaderState.mostUpToDate(n.config(), func(p *progress) bool { return active(p) && !p.noRoom }),
+			n.leaderState.mostUpToDate(n.config(), active),
+			n.leaderState.mostUpToDate(n.config(), func(*progress) bool { return true }),
+		)
 	}
 	if m, ok := n.config().Find(to); !ok || !m.Voter {
 		return nil
