@@ -519,3 +519,30 @@ func TestLostBatchBeforeUnprovenTruncation(t *testing.T) {
 		fs.Kill()
 	}
 }
+
+// A newer format may keep the batch header. Open must not treat such a segment as one with a corrupt header.
+func TestNewerSegmentFormatIsRefused(t *testing.T) {
+	for _, which := range []string{"middle", "last"} {
+		t.Run(which, func(t *testing.T) {
+			s, at, last := newScene(t, true)
+			if which == "last" {
+				at = last
+			}
+			f, err := s.fs.Open(at.name)
+			must(t, err)
+			header := make([]byte, blockBytes)
+			_, err = f.ReadAt(header, 0)
+			must(t, err)
+			header[8] = segmentVersion + 1
+			copyCRC(header)
+			_, err = f.WriteAt(header, 0)
+			must(t, errors.Join(err, f.SyncData(), f.Close()))
+
+			before := s.fs.Clone()
+			if _, _, err := Open(s.o); !errors.Is(err, ErrVersion) {
+				t.Fatalf("Open returned %v, want ErrVersion", err)
+			}
+			sameDisk(t, before, s.fs)
+		})
+	}
+}

@@ -127,7 +127,7 @@ func (s *layout) anyBatch(seq uint64) (bool, error) {
 	h, _ := decodeSegmentHeader(im.block(0)) // the IDs are zero if the header is corrupt
 	salt, _, err := im.salt(h.cluster, h.member)
 	if err != nil {
-		return false, nil
+		return errors.Is(err, ErrVersion), nil // a segment in a newer format may contain batches
 	}
 	return im.nextBatch(salt, 1, im.blocks()).h != nil, nil
 }

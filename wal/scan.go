@@ -3,6 +3,7 @@ package wal
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -78,6 +79,9 @@ func (im *segmentImage) salt(cluster, member uint64) (salt uint64, headerOK bool
 	h, err := decodeSegmentHeader(im.block(0))
 	if err == nil && h.seq == im.seq && h.cluster == cluster && h.member == member {
 		return h.salt, true, nil
+	}
+	if errors.Is(err, ErrVersion) {
+		return 0, false, err // the header is intact, and this release might misread the batches
 	}
 	for i := uint32(1); i < im.blocks(); i++ {
 		b := im.block(i)
