@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -133,7 +134,8 @@ func explainChange(err error) error {
 	hint := ""
 	switch {
 	case errors.Is(err, rpctypes.ErrUnhealthy):
-		hint = "too few members have been connected for 5 seconds; try again, or see holdfast status"
+		hint = "too few voters have been connected for 5 seconds to allow this change. If holdfast status shows a voter " +
+			"that is down, start or remove that voter first; otherwise try again"
 	case errors.Is(err, rpctypes.ErrMemberLearnerNotReady):
 		hint = "the learner is still catching up; try again"
 	default:
@@ -257,7 +259,7 @@ type startFlags struct {
 }
 
 // startOf returns the flags of a member. Its client URL is on the host of its peer URL, with the scheme and port that it
-// had, or that another member has.
+// had, or that another member has. If another member uses that address, the port is the next unused one.
 func startOf(m *pb.Member, name string, members []*pb.Member) *startFlags {
 	var cluster []string
 	for _, other := range members {
@@ -281,9 +283,27 @@ func startOf(m *pb.Member, name string, members []*pb.Member) *startFlags {
 	}
 	start := &startFlags{Name: name, InitialCluster: strings.Join(cluster, ","), PeerURLs: strings.Join(m.PeerURLs, ",")}
 	if u, err := url.Parse(m.PeerURLs[0]); err == nil && u.Hostname() != "" {
-		start.ClientURLs = scheme + "://" + net.JoinHostPort(u.Hostname(), port)
+		start.ClientURLs = scheme + "://" + unusedAddress(u.Hostname(), port, m, members)
 	}
 	return start
+}
+
+// unusedAddress returns the first address from host:port upward that is in neither a peer URL of m nor a URL of
+// another member.
+func unusedAddress(host, port string, m *pb.Member, members []*pb.Member) string {
+	used := slices.Clone(m.PeerURLs)
+	for _, other := range members {
+		if other.ID != m.ID {
+			used = slices.Concat(used, other.PeerURLs, other.ClientURLs)
+		}
+	}
+	number, _ := strconv.Atoi(port) // url.Parse accepts only digits
+	for ; ; number++ {
+		address := net.JoinHostPort(host, strconv.Itoa(number))
+		if !slices.ContainsFunc(used, func(u string) bool { return strings.HasSuffix(u, "://"+address) }) {
+			return address
+		}
+	}
 }
 
 // String is a command for a shell.

@@ -124,7 +124,9 @@ func (r *replacement) prepare(ctx context.Context) (done bool, err error) {
 	}
 	var members []*pb.Member
 	for _, row := range rows {
-		members = append(members, row.member)
+		if row.member != nil { // nil for an endpoint that no member advertises
+			members = append(members, row.member)
+		}
 	}
 	start := startOf(own.member, own.member.Name, members)
 	r.say("start", "3. Start the member with an empty data directory, either with its previous settings and --initial-cluster-state=existing, or with this command:\n\n%s\n", start)

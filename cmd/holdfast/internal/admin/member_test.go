@@ -42,6 +42,30 @@ func TestStartFlags(t *testing.T) {
 	}
 }
 
+func TestStartFlagsOnSharedHost(t *testing.T) {
+	member := func(id uint64, peer string, clients ...string) *pb.Member {
+		return &pb.Member{ID: id, PeerURLs: []string{peer}, ClientURLs: clients}
+	}
+	members := []*pb.Member{member(1, "http://[::1]:2380", "http://[::1]:2379"), member(2, "http://[::1]:2381")}
+	if got := startOf(members[1], "n2", members).ClientURLs; got != "http://[::1]:2382" {
+		t.Errorf("a new member's client URL is %s, want the first unused port, 2382", got)
+	}
+	if got := startOf(members[0], "n1", members).ClientURLs; got != "http://[::1]:2379" {
+		t.Errorf("a replaced member's client URL is %s, want its previous port, 2379", got)
+	}
+}
+
+// An endpoint list often still has the address of a machine that has left the cluster.
+func TestReplaceWithUnlistedEndpoint(t *testing.T) {
+	c := servertest.Start(t, 3)
+	c.Stop(2)
+	t.Setenv("HOLDFAST_ENDPOINTS", c.Addr(c.Leader())+","+proc.UnusedAddress(t))
+	out, err := holdfast(t, "member", "replace", "n3", "--wait=false")
+	if err != nil || !strings.Contains(out, "holdfast --name n3") {
+		t.Errorf("%s, %v", out, err)
+	}
+}
+
 // TestMemberCommands changes the members of a cluster of one.
 func TestMemberCommands(t *testing.T) {
 	address := servertest.Start(t, 1).Addr(0)
