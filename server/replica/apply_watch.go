@@ -46,7 +46,7 @@ func (a *Apply) createWatch(ev *WatchCreateEvent) []mvcc.WatchResponse {
 
 // authChanged cancels the watchers that have lost their read permission. The state machine calls it while an entry is
 // being applied, directly after a command that changed users or permissions. Earlier events are published first, so a
-// canceled watcher receives every event before the change and none after it.
+// canceled watcher receives the events before the change, unless it is lagging, and no event after the change.
 func (a *Apply) authChanged(v *auth.View) {
 	if a.cfg.AuthChanged != nil {
 		a.cfg.AuthChanged(v)
