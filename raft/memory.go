@@ -31,9 +31,9 @@ func (n *Node) evictUnapplied() {
 // much smaller than writes, the state machine would never catch up.
 func (n *Node) applyLoadBytes(credit int) int { return max(credit, n.cfg.UncommittedBytesMax/2) }
 
-// ProposalRoom returns the number of payload bytes that the leader can append before Propose
-// returns ErrOverloaded. While any room remains, Propose accepts a batch of any size, so the driver
-// should hold back the commands that do not fit.
+// ProposalRoom returns the number of payload bytes that remain below Config.UncommittedBytesMax.
+// Propose returns ErrOverloaded only when none remain, so one large batch can exceed the limit. To
+// stay within the limit, the driver should hold back the commands that do not fit.
 func (n *Node) ProposalRoom() int {
 	if n.role != Leader {
 		return 0

@@ -204,7 +204,7 @@ func (c *Core) Flush(out *Output) {
 		c.flushReads(out)
 		c.takeOutput(out)
 	}
-	c.flushRefusals(out) // rejections added by takeOutput
+	c.flushRefusals(out) // takeOutput may have added refusals
 	c.flushPromise(out)
 	c.flushMarks(out)
 	c.flushPolicyError(out)

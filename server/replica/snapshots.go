@@ -123,8 +123,9 @@ func (s *snapshots) worthwhile(c *Core) bool {
 
 // keepFrom returns the index of the first entry that WAL compaction must keep. The log keeps all entries after the
 // older of the two retained snapshots, so that recovery can fall back to that snapshot. It also keeps the entries after
-// a snapshot that is being sent to a follower, within the limits described at outgoingSnapshot. As an exception to both
-// rules, if the new snapshot covers all known corruption, no entry up to the corruption is kept.
+// a snapshot that is being sent to a follower, but only for a limited number of compactions, so that a hung follower
+// can't fill the disk. Corruption overrides both rules: if the new snapshot covers all corrupt entries, the log starts
+// after the last corrupt entry.
 func (s *snapshots) keepFrom(c *Core) raft.Index {
 	first := s.newest.Last.Index + 1 // s.newest is about to become the older snapshot
 	last := s.ready.meta.Last.Index

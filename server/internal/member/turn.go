@@ -9,10 +9,12 @@ import (
 // turn holds the lock and the state for running one actor. A turn is the processing of one batch: all events
 // queued in the actor's mailbox. Normally the actor's own goroutine runs each turn. Under low load, a goroutine
 // that has an event for an idle actor runs the turn itself (see runOrWake), which is cheaper than waking the
-// actor's goroutine. A write then passes through the actors as follows, starting on the goroutine at the left:
+// actor's goroutine. On the leader, a write then typically takes three steps:
 //
-//	client's reader:  request ─▶ core ─▶ log's goroutine: write, sync ─▶ core
-//	peer's reader:    acknowledgement ─▶ core ─▶ apply ─▶ the client's response
+//  1. The goroutine that read the client's request runs the core actor, which proposes the entry.
+//  2. The log actor's goroutine writes and syncs the entry, then runs the core actor to report the sync.
+//  3. The goroutine that read a follower's acknowledgement runs the core actor, which commits the entry, and then
+//     the apply actor, which responds to the client.
 //
 // The log actor, which writes the WAL, blocks on the disk, so only its own goroutine runs its turns.
 type turn struct {
