@@ -172,7 +172,7 @@ func findMember(members []*pb.Member, which string) (*pb.Member, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return nil, cli.ExitWith(cli.ExitNo, fmt.Errorf("there is no member %q; see holdfast member list", which))
+		return nil, cli.ExitWith(cli.ExitNo, fmt.Errorf("there is no member %q; see holdfast member list (a member has no name until its first start, so pass its ID)", which))
 	}
 	var ids []string
 	for _, m := range found {
@@ -324,7 +324,7 @@ func checkPeerURLs(urls []string) error {
 	for _, text := range urls {
 		u, err := url.Parse(text)
 		if err != nil {
-			return cli.ExitWith(cli.ExitUsage, fmt.Errorf("--peer-urls: %w", err))
+			return cli.ExitWith(cli.ExitUsage, fmt.Errorf("--peer-urls: %w; write a URL such as http://10.0.0.4:2380", err))
 		}
 		ip := net.ParseIP(u.Hostname())
 		if socket := strings.HasPrefix(u.Scheme, "unix"); !socket && (u.Hostname() == "" || u.Port() == "" || ip != nil && ip.IsUnspecified()) {

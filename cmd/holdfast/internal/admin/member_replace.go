@@ -129,7 +129,7 @@ func (r *replacement) prepare(ctx context.Context) (done bool, err error) {
 		}
 	}
 	start := startOf(own.member, own.member.Name, members)
-	r.say("start", "3. Start the member with an empty data directory, either with its previous settings and --initial-cluster-state=existing, or with this command:\n\n%s\n", start)
+	r.say("start", "3. Start the member with an empty data directory, either with its previous settings, this address and --initial-cluster-state=existing, or with this command:\n\n%s\n", start)
 	return false, nil
 }
 

@@ -105,7 +105,7 @@ func TestMemberCommands(t *testing.T) {
 		{"promote nobody", "no member", cli.ExitNo},
 		{"update " + id, "peer-urls", cli.ExitUsage},
 		{"add n3 --peer-urls http://:2380", "reach", cli.ExitUsage},
-		{"add n3 --peer-urls 10.0.0.3:2380", "peer-urls", cli.ExitUsage},
+		{"add n3 --peer-urls 10.0.0.3:2380", "such as http://", cli.ExitUsage},
 		{"update " + id + " --peer-urls http://0.0.0.0:2380", "reach", cli.ExitUsage},
 		{"replace n1 --peer-urls http://10.0.0.3", "a port", cli.ExitUsage},
 		{"remove", "usage", cli.ExitUsage},
