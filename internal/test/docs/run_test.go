@@ -153,6 +153,7 @@ func newReader(t *testing.T) *reader {
 		"ETCD_LISTEN_PEER_URLS="+url+peer, "ETCD_INITIAL_ADVERTISE_PEER_URLS="+url+peer,
 		"ETCD_INITIAL_CLUSTER=default="+url+peer,
 		"ETCDCTL_ENDPOINTS="+url+client, "HOLDFAST_ENDPOINTS="+url+client, "ENDPOINTS="+url+client,
+		"ETCDCTL_DIAL_TIMEOUT=1m", "ETCDCTL_COMMAND_TIMEOUT=1m", // a login hashes a password, which is slow on a busy machine
 		"LOCAL_ARGS=--port "+freeRowOfPorts(t))}
 }
 
