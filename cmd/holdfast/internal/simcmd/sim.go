@@ -27,8 +27,8 @@ The seed determines the cluster size, settings, faults and workload. On the same
 a seed always gives the same events and the same trace hash.
 
 A seed prints a summary, its trace hash and its verdict. A scenario prints its measurements
-in place of the summary, if it passes and has no claims or narration. --verbose adds the
-settings, all counters and, after a failure, the last events.
+in place of the summary, if it passes and has no claims or narration. --verbose replaces the
+summary with the settings, all counters and, after a failure, the last events.
 
 --protocol simulates another implementation of consensus, such as your own (see "holdfast
 sim init" and docs/protocol-commands.md). A failing seed is then shrunk to a scenario file.
