@@ -3,6 +3,7 @@ package tcp
 import (
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-db/holdfast/transport"
@@ -109,24 +110,28 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 func TestSlowReaderDoesNotJudgeItsPeer(t *testing.T) {
 	const slow = 200 * time.Millisecond
 	for _, frozen := range []bool{false, true} {
-		a, b := start(t, 1, loopback), start(t, 2, loopback)
-		taking, froze, thaw := make(chan struct{}, 1), make(chan struct{}), make(chan struct{})
-		t.Cleanup(func() { close(thaw) })
-		a.onFrame = func(raftNodeID, transport.Frame) error { taking <- struct{}{}; time.Sleep(slow); return nil }
-		b.onFrame = func(raftNodeID, transport.Frame) error { close(froze); <-thaw; return nil }
-		b.peers(a)
-		a.peers(b)
-		a.awaitPath(b, transport.PathDirect)
-		b.awaitWayBack(a)
-		b.Answer(1, transport.AppendFrame(nil, transport.KindForwardReply, []byte("answer")))
-		<-taking
-		if frozen {
-			time.Sleep(slow / 2) // pings are answered meanwhile
-			a.Send(2, transport.AppendFrame(nil, transport.KindForward, []byte("freeze")))
-			<-froze
-		}
-		if alive := a.connection(2, true).responds(slow / 2); alive == frozen {
-			t.Errorf("frozen: %v, seems alive: %v", frozen, alive)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			a := newMember(t, 1)
+			b := newMember(t, 2, pipeTo(a))
+			pipeTo(b)(&a.config, nil)
+			taking, froze, thaw := make(chan struct{}, 1), make(chan struct{}), make(chan struct{})
+			t.Cleanup(func() { close(thaw) })
+			a.onFrame = func(raftNodeID, transport.Frame) error { taking <- struct{}{}; time.Sleep(slow); return nil }
+			b.onFrame = func(raftNodeID, transport.Frame) error { close(froze); <-thaw; return nil }
+			b.peers(a)
+			a.peers(b)
+			a.awaitPath(b, transport.PathDirect)
+			b.awaitWayBack(a)
+			b.Answer(1, transport.AppendFrame(nil, transport.KindForwardReply, []byte("answer")))
+			<-taking
+			if frozen {
+				time.Sleep(slow / 2) // pings are answered meanwhile
+				a.Send(2, transport.AppendFrame(nil, transport.KindForward, []byte("freeze")))
+				<-froze
+			}
+			if alive := a.connection(2, true).responds(slow / 2); alive == frozen {
+				t.Errorf("frozen: %v, seems alive: %v", frozen, alive)
+			}
+		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -125,7 +126,25 @@ func (m *member) count(event string) int {
 	return n
 }
 
+// awaitNotifications waits until the handler has received every notification queued so far. A link
+// carries frames and appears in Stats before its notification is delivered.
+func (m *member) awaitNotifications() {
+	m.Transport.mu.RLock()
+	links := maps.Clone(m.links)
+	m.Transport.mu.RUnlock()
+	for _, l := range links {
+		delivered := make(chan struct{})
+		l.notify(func(Handler) { close(delivered) })
+		select {
+		case <-delivered:
+		case <-l.ctx.Done():
+		}
+	}
+}
+
+// counted returns how often the event has occurred, including notifications that were still queued.
 func (m *member) counted(event string) int {
+	m.awaitNotifications()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.count(event)
