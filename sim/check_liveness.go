@@ -358,6 +358,7 @@ func (w *World) keepWriting(n, through *Node, check string) {
 	for i := 0; i < diskFaultPutsMax && more > 0; i++ {
 		acked := false
 		for end := w.now + limit; !acked; {
+			through = w.replaceIfRemoved(through, n)
 			o := &op{kind: opPut, given: true, body: &mvcc.PutRequest{Key: []byte("calm"), Value: []byte(micros(w.now).String() + strings.Repeat(" ", 2000))}}
 			w.oneShotClient(through).send(o)
 			w.runUntil(end, func() bool { return o.answer != AnswerPending })
@@ -375,6 +376,20 @@ func (w *World) keepWriting(n, through *Node, check string) {
 		w.fail(Stuck, check, uint8(n.id), "the member is still the leader after %d puts; %s", diskFaultPutsMax, w.clusterStatus())
 	}
 	w.count.add("leaders replaced for their disk in calm")
+}
+
+// replaceIfRemoved returns n while n is a member, and otherwise a healthy member other than faulty, if any exists.
+// A removal that was requested during the fault phase may commit after that phase.
+func (w *World) replaceIfRemoved(n, faulty *Node) *Node {
+	if _, listed := w.oracle.config.Find(n.id); listed {
+		return n
+	}
+	for _, other := range w.survivors() {
+		if other != faulty && w.healthy(other) {
+			return other
+		}
+	}
+	return n
 }
 
 // The limits for the check that a cluster keeps its leader under a lasting partial partition (property V2).

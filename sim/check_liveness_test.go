@@ -53,6 +53,22 @@ func TestFullDiskStaysFull(t *testing.T) {
 	}
 }
 
+// A removal that was requested during the fault phase may commit while V1 writes through the removed member.
+func TestDiskFaultCheckLeavesRemovedMember(t *testing.T) {
+	w := newWorld(Options{Seed: 2, Nodes: 5})
+	t.Cleanup(w.close)
+	w.build()
+	if !w.runUntil(20*second, func() bool { return w.now > 3*second && w.successor(w.leader()) != nil }) {
+		t.Fatal(w.clusterStatus())
+	}
+	through := w.successor(w.leader())
+	performAll(t, w, 0, Action{Verb: "remove", Who: byID(through.id)})
+	w.checkLeaderDiskFault()
+	if _, listed := w.oracle.config.Find(through.id); listed || w.count["leaders replaced for their disk in calm"] != 1 {
+		t.Errorf("want n%d removed and the leader replaced: %s", through.id, w.clusterStatus())
+	}
+}
+
 // TestElectable: of three members one is down and two are linked through the
 // third, which lacks the last committed entries: by links alone it must lead,
 // and it can't.

@@ -65,18 +65,48 @@ func (n *Node) accepted(c *raft.Configuration, disk int) bool {
 	return m.Incarnation == 0 || m.Incarnation == incarnation
 }
 
+// witness is a peer's disk, with the highest commit index that a process could learn from that disk.
+type witness struct {
+	peer   raft.NodeID
+	disk   int
+	commit raft.Index
+}
+
 // met records that n has reached a peer and so could learn its commit index, even if either side refuses the
 // connection.
-func (n *Node) met(peer *Node) { n.hearsay = max(n.hearsay, peer.last.commit) }
+//
+// A member with an empty log may forget a peer's commit index once that peer returns with another disk. Otherwise a
+// cluster whose disks were all wiped, one after another, would wait forever for entries that no longer exist.
+func (n *Node) met(peer *Node) {
+	disk := len(peer.disks.lost)
+	if n.shadow.last() == 0 {
+		n.witnesses = slices.DeleteFunc(n.witnesses, func(w witness) bool { return w.peer == peer.id && w.disk != disk })
+	}
+	for i := range n.witnesses {
+		if w := &n.witnesses[i]; w.peer == peer.id && w.disk == disk {
+			w.commit = max(w.commit, peer.last.commit)
+			return
+		}
+	}
+	n.witnesses = append(n.witnesses, witness{peer.id, disk, peer.last.commit})
+}
+
+// hearsay returns the highest commit index that the process could learn from its peers.
+func (n *Node) hearsay() (highest raft.Index) {
+	for _, w := range n.witnesses {
+		highest = max(highest, w.commit)
+	}
+	return highest
+}
 
 // heardOfCommitAfter reports whether the process has reached a peer that had committed an entry of a term later
 // than term.
 func (n *Node) heardOfCommitAfter(term raft.Term) bool {
-	o := n.w.oracle
-	if int(n.hearsay) > len(o.log) {
+	o, heard := n.w.oracle, n.hearsay()
+	if int(heard) > len(o.log) {
 		return o.newestCommit.Term > term
 	}
-	return n.hearsay > 0 && o.log[n.hearsay-1].term > term
+	return heard > 0 && o.log[heard-1].term > term
 }
 
 // noteHearsay is called after a turn of the core actor. For each vote in the turn, it records the highest commit
@@ -86,7 +116,7 @@ func (n *Node) noteHearsay(events []raft.Event) {
 		if ev := &events[i]; ev.Kind == raft.EventVoteGranted || ev.Kind == raft.EventBecameCandidate {
 			b := n.ballot(ev.Term)
 			if _, repeated := n.w.elected.knownCommit[b]; !repeated {
-				n.w.elected.knownCommit[b] = n.hearsay
+				n.w.elected.knownCommit[b] = n.hearsay()
 			}
 		}
 	}

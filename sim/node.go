@@ -29,9 +29,9 @@ type Node struct {
 	monitor monitor
 	// served is set once a process of this member would have published its client URLs, in a run that doesn't
 	// publish them.
-	served  bool
-	hearsay raft.Index // the highest commit index among the peers that the process has reached
-	force   forceFlag
+	served    bool
+	witnesses []witness // the peers that the process has reached
+	force     forceFlag
 	// life numbers the machine's successive processes. Events that an earlier process scheduled are dropped.
 	life      uint64
 	rep       *replica.Replica
@@ -260,7 +260,7 @@ func (n *Node) stop() {
 	n.monitor.sockets.end()
 	n.abortTasks()
 	n.host.Kill()
-	n.host, n.hearsay = nil, 0
+	n.host, n.witnesses = nil, nil
 	n.disk.forgetProcess()
 	n.life++
 	n.rep = nil
