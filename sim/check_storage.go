@@ -332,7 +332,7 @@ func (n *Node) checkScrubbed() {
 	c := n.config()
 	c.FS = n.fs.Clone()
 	if _, err := replica.Open(c); err == nil {
-		n.damaged, n.rotten = false, nil
+		n.damaged, n.rotten, n.repairedAt = false, nil, n.w.now
 		n.w.count.add("disks healed by a scrub")
 		n.w.trace.line(n.w.now, eventFault, uint8(n.id), "its disk is sound again")
 		return

@@ -74,3 +74,12 @@ put after 1
 expect caught-up 1
 `)
 }
+
+// In seed 4480, a sender retries a stream from an open snapshot file that was damaged and then deleted by the repair.
+// The sender must find the corruption, and S1 must attribute it to the injected fault.
+func TestStreamOutlivesRepair(t *testing.T) {
+	r := Run(Options{Seed: 4480})
+	if found := r.Count["snapshots found rotten by their sender"]; r.Failure != nil || found == 0 {
+		t.Errorf("the sender found %d corrupt snapshots; failure: %v", found, r.Failure)
+	}
+}

@@ -55,6 +55,7 @@ type Node struct {
 	rotten           *rotten   // set if the disk's only damage is for the scrubber to find
 	unhealed         int       // damaged places that the process has found but not yet repaired
 	scarred          bool      // the disk was damaged at some time; harmless damage may remain
+	repairedAt       int64     // when a scrub last left the disk intact, µs
 
 	// tickMicros is the length of this machine's tick in true time. onTick is n.ticked, allocated once.
 	tickMicros   int64

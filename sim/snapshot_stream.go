@@ -19,6 +19,7 @@ type outgoing struct {
 	fromLife, toLife uint64
 	order            replica.SnapshotOrder
 	reader           *snapshot.Sender
+	openedAt         int64              // when reader was opened, µs
 	receiver         *snapshot.Receiver // the other end, once it has agreed
 	offset           int64
 	unreadable       bool // for the sender's own file
@@ -57,7 +58,7 @@ func (s *outgoing) begin() {
 		s.end(false)
 		return
 	}
-	s.reader = reader
+	s.reader, s.openedAt = reader, n.w.now
 	s.connect()
 }
 
@@ -131,7 +132,10 @@ func (s *outgoing) chunk() {
 	}
 	frame, n, err := s.frame()
 	if err != nil {
-		s.requireDiskFault(err, Crashed, "S1 snapshots are readable")
+		// A stream that began before a repair may still have the damaged file open, although the file is deleted.
+		if s.openedAt > s.from.repairedAt || !errors.Is(err, snapshot.ErrCorrupt) {
+			s.requireDiskFault(err, Crashed, "S1 snapshots are readable")
+		}
 		s.unreadable = true
 		w.count.add("snapshots found rotten by their sender")
 		s.end(false)
