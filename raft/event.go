@@ -59,7 +59,7 @@ const (
 	// EventMessageDropped: a message from Peer was discarded.
 	EventMessageDropped
 	// EventTransferStarted, EventTransferAborted: a leadership transfer to Peer was started or
-	// aborted.
+	// aborted. ReasonLeaderChanged means that the leader stepped down, as it also does in a successful transfer.
 	EventTransferStarted
 	EventTransferAborted
 	// EventTimeoutNowSent: the leader asked Peer to campaign immediately.

@@ -291,5 +291,14 @@ func (d *driver) logRaftEvent(ev raft.Event) {
 	if ev.Index != 0 {
 		attrs = append(attrs, slog.Uint64("index", uint64(ev.Index)))
 	}
-	d.log.LogAttrs(ctx, level, "raft: "+ev.Kind.String(), attrs...)
+	d.log.LogAttrs(ctx, level, raftEventMessage(ev), attrs...)
+}
+
+// raftEventMessage returns the log message for a Raft event. Raft reports a transfer as aborted whenever the leader
+// steps down, which also happens in every successful transfer.
+func raftEventMessage(ev raft.Event) string {
+	if ev.Kind == raft.EventTransferAborted && ev.Reason == raft.ReasonLeaderChanged {
+		return "raft: transfer ended"
+	}
+	return "raft: " + ev.Kind.String()
 }

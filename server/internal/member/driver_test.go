@@ -3,6 +3,8 @@ package member
 import (
 	"testing"
 	"time"
+
+	"github.com/holdfast-db/holdfast/raft"
 )
 
 // A stop waits for a snapshot as long as that had run before, but not for long, and not at all after a failure.
@@ -45,6 +47,17 @@ func TestSnapshotRests(t *testing.T) {
 	} {
 		if got := jobPause(tt.took, tt.worked); got < tt.least || got > tt.most {
 			t.Errorf("%v after a step of %v that worked for %v", got, tt.took, tt.worked)
+		}
+	}
+}
+
+func TestSuccessfulTransferIsNotLoggedAsAborted(t *testing.T) {
+	for reason, want := range map[raft.Reason]string{
+		raft.ReasonLeaderChanged: "raft: transfer ended",
+		raft.ReasonTimeout:       "raft: transfer aborted",
+	} {
+		if got := raftEventMessage(raft.Event{Kind: raft.EventTransferAborted, Reason: reason}); got != want {
+			t.Errorf("%v: %q, want %q", reason, got, want)
 		}
 	}
 }
