@@ -216,7 +216,9 @@ func (l *Log) startSegment(b *batch, extraBlocks uint32) error {
 		return err
 	}
 	if err == nil && len(l.segments) > 0 && l.block > 0 {
-		err = l.syncCurrent()
+		if err = l.syncCurrent(); err != nil {
+			s.file.Close() // s is not in l.segments yet, so Close would miss it
+		}
 	}
 	if err != nil {
 		return l.fail(err)
