@@ -35,7 +35,7 @@ type PeerReport struct {
 type peerReports struct {
 	list          []storedReport
 	highestCommit EntryID // the latest entry that any peer has reported as committed
-	// provisional is true if highestCommit may have been reported while this member's log was empty.
+	// provisional is true if highestCommit may have been reported before this member's log listed its disk.
 	provisional bool
 	// waitTicks is how much longer a starting member waits for missing reports.
 	waitTicks int
@@ -67,7 +67,7 @@ func (n *Node) Report(r PeerReport) {
 		n.peerMarks.drop(r.ID)
 	}
 	w.raise(r)
-	w.provisional = w.provisional || n.log.last() == 0
+	w.provisional = w.provisional || n.log.last() == 0 || !n.listedIn(n.config())
 	if n.log.last() == 0 && n.hasCurrentReports() {
 		// The peers may have been wiped and started over, and a commit that they reported earlier would keep this
 		// empty member from joining them. Forget that commit only if no absent voter can still hold the entry.
@@ -101,8 +101,8 @@ func (w *peerReports) raise(r PeerReport) {
 // expireReportedCommit clears peerReports.highestCommit once the commit index reaches it. The reported entry
 // may belong to another cluster history, so keeping it could make this member refuse every vote.
 //
-// A member with an empty log accepts reports from any history. An entry reported at that stage is therefore
-// also cleared when the member joins a cluster.
+// Until its log lists its disk, a member accepts reports from any history. An entry reported at that stage is
+// therefore also cleared when the member joins a cluster.
 func (n *Node) expireReportedCommit() {
 	w := &n.peerReports
 	if n.log.commit >= w.highestCommit.Index || w.provisional && n.joined() {
@@ -113,7 +113,11 @@ func (n *Node) expireReportedCommit() {
 // joined reports whether the committed configuration lists this member with its current disk ID.
 func (n *Node) joined() bool {
 	committed := n.configs.at(n.log.commit)
-	m, ok := committed.Config.Find(n.cfg.ID)
+	return n.listedIn(&committed.Config)
+}
+
+func (n *Node) listedIn(c *Configuration) bool {
+	m, ok := c.Find(n.cfg.ID)
 	return ok && m.Incarnation == n.cfg.Incarnation
 }
 
