@@ -210,8 +210,8 @@ func (r *rejoin) awaitRepairOrReadmission() (repaired bool, err error) {
 		if errors.Is(err, errOtherData) || r.host.Now()-elsewhereSince > elsewhereTimeout {
 			return false, err
 		}
-		if r.obstacle = nil; errors.Is(err, ErrHasData) && r.log.standing != nil {
-			if resumed, failed := r.tryResume(r.host.Survey(r.set.Others)); resumed || failed != nil {
+		if r.obstacle = nil; r.log.standing != nil {
+			if resumed, failed := r.resumeOrAdvise(err); resumed || failed != nil {
 				return resumed, failed
 			}
 		}

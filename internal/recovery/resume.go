@@ -90,6 +90,22 @@ func (r *rejoin) waitingAt(m raft.Member, survey []Response) *History {
 	return nil
 }
 
+// resumeOrAdvise follows a failed attempt to rejoin with intact data. err is the error of that attempt.
+func (r *rejoin) resumeOrAdvise(err error) (resumed bool, _ error) {
+	peerWaits := errors.Is(err, ErrHasData)
+	if !peerWaits && !errors.Is(err, ErrNoQuorum) {
+		return false, nil
+	}
+	switch survey := r.host.Survey(r.set.Others); {
+	case r.aheadOf(survey):
+		r.obstacle = fmt.Errorf("the running members report fewer committed entries than this disk has, and elect no leader if they lack those entries. %s", r.howToRecover())
+		r.resumeDue = 0
+	case peerWaits:
+		return r.tryResume(survey)
+	}
+	return false, nil
+}
+
 // tryResume restarts the cluster from this member's disk, after the members' disks were replaced by older copies. The
 // peers' responses must show that all voters are waiting and that this disk is the most advanced. If the cluster
 // can't resume yet, tryResume stores the reason in r.obstacle. After a success, this member's listener and files are
@@ -129,6 +145,25 @@ func (r *rejoin) tryResume(survey []Response) (resumed bool, err error) {
 		return false, err
 	}
 	return true, r.retryWhileDiskFull(func() error { return r.resume(rec, st.Config.Config, disks) })
+}
+
+// aheadOf reports whether a quorum runs Raft with an earlier commit than this disk's, and no peer has a later one.
+// That quorum elects no leader if it lacks the commit. Resuming beside it would be unsafe, because a restart during
+// a partition makes its members forget the commit and elect a second leader.
+func (r *rejoin) aheadOf(survey []Response) bool {
+	var running []raft.NodeID
+	for _, response := range survey {
+		if h := response.History; h != nil {
+			order, waits := compareLastEntries(h.Commit, r.log.history.Commit), errors.Is(response.Err, ErrHasData)
+			if order > 0 || order == 0 && !waits {
+				return false
+			}
+			if !waits {
+				running = append(running, h.Disk.Member)
+			}
+		}
+	}
+	return r.log.status.Config.Config.Quorum(func(id raft.NodeID) bool { return slices.Contains(running, id) })
 }
 
 // resumePause is how long the member with the chosen disk waits before it resumes the cluster. A member that the

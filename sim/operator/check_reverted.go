@@ -3,6 +3,7 @@ package operator
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-db/holdfast/raft"
 )
@@ -49,6 +50,19 @@ func (w *world) mustResume(best *machine) bool {
 		return v.Incarnation != row.Incarnation || v.known.config != end.config || v.last.config != end.config ||
 			!end.includes(v.known) || compareEnds(v.horizon, end.EntryID) > 0
 	})
+}
+
+// refusesToResume reports whether the documented refusal applies: the best disk is rejected, a quorum runs without
+// its committed entries, and a waiting member names the command that continues.
+func (w *world) refusesToResume(best *machine) bool {
+	c := w.contentOf(best.volume)
+	runsBehind := func(id raft.NodeID) bool {
+		return slices.ContainsFunc(w.running(), func(p *process) bool { return p.Config.Member == id && !p.volume.last.includes(c.known) })
+	}
+	advises := func(m *machine) bool {
+		return m.process != nil && m.process.Started == nil && strings.Contains(m.process.host.Condition.Text, "holdfast recover --accept-loss")
+	}
+	return best.process.Started == nil && c.last.config.Quorum(runsBehind) && slices.ContainsFunc(w.machines, advises)
 }
 
 // checkResumed runs when p has continued alone from a log that ended at end.

@@ -102,7 +102,9 @@ func (w *world) observeExit(p *process, err error) {
 	if p.Started == nil {
 		return
 	}
-	hasQuorum := func(q *process) bool { return !q.soleVoter() && q.Replica.Core.Status().Leader != 0 }
+	hasQuorum := func(q *process) bool { // a recent commit counts, because the leader may change while a response is in flight
+		return !q.soleVoter() && (q.Replica.Core.Status().Leader != 0 || q.volume.known.committed > w.now-tick)
+	}
 	if p.soleVoter() && slices.ContainsFunc(w.rivals(p, tick), func(q *process) bool { return hasQuorum(q) && q.mayStop(p) }) {
 		w.suspect[p.volume.Incarnation] = true
 	}
@@ -117,7 +119,7 @@ func (w *world) overdue() *Failure {
 		if !m.serving() && w.inMajority(m) {
 			return failure(unavailable, "%v belongs to an intact, connected majority, and does not serve", m)
 		}
-		if w.mustResume(m) {
+		if w.mustResume(m) && !w.refusesToResume(m) {
 			return failure(unavailable, "all voters have just started with one history, %v has the most advanced disk, and no member serves", m)
 		}
 	}

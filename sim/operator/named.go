@@ -38,6 +38,7 @@ var named = []struct{ name, text string }{
 	{"replaced-and-dialed", "fresh no-relay: wipe 2; wipe 3; stop 2,3; revert 2,3; block 2>1,3>1; start 2,3; refuses 2,3"},
 	// An empty member hears of one history's commits, then joins a shorter history, which needs its vote.
 	{"reported-before-joining", "late members=5 seed=1: put; put; put; put; stop 1,2,3; start 5; stop 4; wipe 1,2,3,4; start 1,2,3; stop 1; serves 2,3,5"},
+	{"reported-after-first-entry", "late seed=2301969: fuse 3; swap 1,3; wipe 1,2 +202ms; force 3; isolate 1"},
 	{"reporter-wiped", "late members=5: lead 2; stop 1,2,3; start 5; stop 4; wipe 1,2,3,4; start 1,2,3,4; serves all"},
 	// Member 5 has heard of commits, which the stopped members 1 and 2 still hold after the reporter is wiped.
 	{"reporter-wiped-data-left", "late members=5: stop 1,2,3; start 5; stop 4; wipe 3,4; start 3,4; refuses 3,4,5; restart 5; serves 3,4,5"},
@@ -51,6 +52,8 @@ var named = []struct{ name, text string }{
 	{"forced-under-other-name", "fresh seed=2304495: set-aside 1,2; force 3; force 1; swap 1,3"},
 	// Power fails while a sole voter records that another cluster lists it.
 	{"superseded-at-power-cut", "grown members=5 seed=2266: fuse 1,3,5; fuse 3; recover 1"},
+	// The other cluster changes its leader while its response to a sole voter is in flight.
+	{"superseded-at-transfer", "grown members=5 seed=2307869: restart 3; stop 2; start all; kill 4; unplug 2; remove 5; put; stop 5; isolate 2,4,5; unmount 1; put; start 4; remove 5"},
 	// A documented limit: a cluster of two voters doesn't stop a sole voter at the former address of one of them.
 	{"sole-voter-beside-two", "grown: wipe all; add 2; swap 1,3; serves all"},
 	// Only one member is restored or forced, and the other disks are emptied.
@@ -105,6 +108,9 @@ var named = []struct{ name, text string }{
 	{"conflict-cannot-dial", "fresh: unmount 1; revert all; swap 2,3"},
 	// Member 3 has seen a later start of member 1, whose disk is the most advanced.
 	{"resumed-but-disowned", "fresh: stop 3 +0s; copy 2; stop all; copy 1; start 1,3 +60ms; kill all; revert 1,2; start 1,2; start 3; serves all"},
+	// The most advanced disk starts twice from one copy, and is rejected. The remaining quorum lacks its commits.
+	{"best-disk-rejected", "fresh members=5 seed=2307818: copy 4; unplug 3,5; revert all; revert 4; start all; refuses all; stop all; recover 4; set-aside 1,2,3,5; start all; serves all"},
+	{"best-disk-rejected-alone", "fresh members=5 seed=2301082: unmount all; stop 1,2,4,5; revert all; start all +15ms; remount 3"},
 	// Two disks are reverted while the third member runs. That member must restart first.
 	{"majority-reverted", "fresh: stop 2,3 +0s; revert 2,3; start 2,3; refuses all; restart 1; complete all"},
 	// The old disks don't list member 4, which runs with every write.
