@@ -8,13 +8,13 @@ PROFILE := cmd/holdfast/sim.pgo
 
 # make test runs each package in one of four groups. A new package gets the race detector unless it is listed here.
 # FRESH: tests that build the server or read sources. The go command doesn't see those inputs, so it must not use its cache.
-FRESH  = $(call packages,./internal/test/... ./cmd/holdfast/internal/torture/...)
-SIM    = $(call packages,./sim/...)
+FRESH  = $(call packages,./internal/test/... ./sim/torturecmd/internal/torture/...)
+SIM    = $(filter-out $(FRESH) $(PLAIN),$(call packages,./sim/...))
 # PLAIN: commands, and packages that start no goroutine. Of the packages in MIXED, the CONCURRENT tests start goroutines,
 # and also run with the race detector.
 MIXED  = ./mvcc ./wal
 CONCURRENT = ^Test(ViewsBesideWriter|OpenReadsAhead)$$
-PLAIN  = $(filter-out $(FRESH),$(call packages,$(MIXED) ./cmd/... ./bench ./bench/figures ./bench/zookeeper ./bench/internal/compare ./bench/internal/bound ./raft/... ./server/replica ./internal/recovery ./internal/model/... ./internal/proc))
+PLAIN  = $(filter-out $(FRESH),$(call packages,$(MIXED) ./cmd/... ./ctl/... ./course/... ./sim/simcmd/... ./sim/torturecmd ./linearizability/historycmd/... ./internal/laboratory/rebuild ./bench ./bench/figures ./bench/zookeeper ./bench/internal/compare ./bench/internal/bound ./raft/... ./server/replica ./internal/member/recovery ./internal/testbed/authmodel ./internal/testbed/mvccmodel ./internal/testbed/proc))
 RACE   = $(filter-out $(FRESH) $(SIM) $(PLAIN),$(call packages,./...))
 # By default the race detector maps the shadow memory of each large allocation again, which costs a page fault per page.
 RACE_OPTIONS = atexit_sleep_ms=0 clear_shadow_mmap_threshold=1073741824
@@ -87,7 +87,7 @@ etcd-tools: ## build etcd, etcdctl, etcdutl and benchmark 3.7.4 into bin/
 	$(GO) build -C bench/peers -ldflags=-w -o ../../$(BIN)/benchmark go.etcd.io/etcd/v3/tools/benchmark
 
 explore-site: ## build the explorer as a static site and as one file: bin/explore, bin/explore.html
-	$(GO) run ./cmd/holdfast/internal/explore/site -out $(BIN)/explore
+	$(GO) run ./course/internal/explore/site -out $(BIN)/explore
 
 clean: ## remove bin/
 	rm -rf $(BIN)
@@ -194,12 +194,12 @@ mutants: ## mutation testing: check that the simulator detects each injected bug
 	$(GO) run ./sim/mutants; code=$$?; $(GO) run ./sim/mutants -readme && exit $$code
 
 labs: ## grade the production code, the empty workspace and wrong solutions in every lab; try sim --bug (minutes)
-	$(GO) test -vet=off -count=1 -timeout 0 -v ./cmd/holdfast/internal/lab -labs
-	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestSimBugOutsideCheckout ./cmd/holdfast/internal/simcmd -labs
-	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestRaftLabEndToEnd ./cmd/holdfast/internal/simulate -labs
+	$(GO) test -vet=off -count=1 -timeout 0 -v ./course/internal/lab -labs
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestSimBugOutsideCheckout ./sim/simcmd -labs
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestRaftLabEndToEnd ./course -labs
 
 protocols: ## try sim init and --protocol outside the checkout (minutes)
-	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestProtocolOutsideCheckout ./cmd/holdfast/internal/simcmd -labs
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run TestProtocolOutsideCheckout ./sim/simcmd -labs
 
 torture: build ## kills, partitions, disk faults and power loss on real processes, FOR=10m; TORTURE_ARGS='--nodes 5'
 	$(BIN)/holdfast torture --archive --for $(FOR) --report $(BIN)/torture $(TORTURE_ARGS)
@@ -274,7 +274,7 @@ sim-profile: ## record the simulator's CPU profile, with which make sim, install
 
 reference: ## generate docs/commands.md and docs/configuration.md from the help texts, and the list of embedded sources
 	$(GO) test -vet=off -count=1 -run '^TestEmbeddedSources$$' ./internal/test/lint -rewrite
-	$(GO) test -vet=off -count=1 -run '^TestReference$$' ./cmd/holdfast ./server/options -rewrite
+	$(GO) test -vet=off -count=1 -run '^TestReference$$' ./cmd/holdfast/app ./server/options -rewrite
 
 calibration: ## compare the simulator with real servers for each batching policy, and update docs/batching.md (needs an idle machine; three minutes)
 	$(GO) run ./bench/figures -again -only calibration

@@ -16,8 +16,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/calibrate"
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
-	"github.com/holdfast-db/holdfast/internal/batching"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/member/batching"
 	"github.com/holdfast-db/holdfast/server/batch"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/bench/internal/load"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/page"
+	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
 // kvLoad is a load on a cluster: a rate, or a number of clients.

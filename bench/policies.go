@@ -11,8 +11,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/bench/internal/policybench"
-	"github.com/holdfast-db/holdfast/internal/batching"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/member/batching"
 )
 
 // policyFlags turn bench wal and bench replication into a comparison of batching policies.

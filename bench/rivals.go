@@ -8,9 +8,9 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/bench/internal/rivals"
-	"github.com/holdfast-db/holdfast/internal/checkout"
+	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/platform"
+	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 )
 
 // orRivals returns alone, unless --rivals is set. With --rivals it returns a function that runs the benchmark what in

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/model/mvccmodel"
+	"github.com/holdfast-db/holdfast/internal/testbed/mvccmodel"
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 

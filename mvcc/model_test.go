@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/holdfast-db/holdfast/internal/model/mvccmodel"
 	"github.com/holdfast-db/holdfast/internal/test/fuzz"
+	"github.com/holdfast-db/holdfast/internal/testbed/mvccmodel"
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 

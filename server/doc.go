@@ -19,7 +19,7 @@
 //	logging, machine, etcdhttp: small shared utilities
 //
 // These packages perform I/O and make no decisions that affect correctness. Those decisions are
-// made by deterministic code in internal/recovery, server/replica and the packages that they
+// made by deterministic code in internal/member/recovery, server/replica and the packages that they
 // import.
 //
 // # Core and compatibility packages

@@ -8,7 +8,7 @@ import (
 	"runtime/debug"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/server/internal/datadir"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )

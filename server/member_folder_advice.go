@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/setaside"
+	"github.com/holdfast-db/holdfast/internal/member/setaside"
 	"github.com/holdfast-db/holdfast/server/interchange"
 	"github.com/holdfast-db/holdfast/server/internal/datadir"
 	"github.com/holdfast-db/holdfast/server/internal/settings"

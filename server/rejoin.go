@@ -3,7 +3,7 @@ package server
 import (
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 )
 

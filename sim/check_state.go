@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/model/mvccmodel"
+	"github.com/holdfast-db/holdfast/internal/testbed/mvccmodel"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"

@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"github.com/holdfast-db/holdfast/internal/model/mvccmodel"
+	"github.com/holdfast-db/holdfast/internal/testbed/mvccmodel"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/sim/internal/model"
 )

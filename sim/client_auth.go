@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/model/authmodel"
+	"github.com/holdfast-db/holdfast/internal/testbed/authmodel"
 	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/sim/internal/model"

@@ -6,7 +6,7 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/reason"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/raft"
 )
 
@@ -101,12 +101,12 @@ func (x *explainer) role(e *Explanation, m *memberView) {
 	case m.Awaits == string(reason.Starting):
 		e.say("n%d is not running Raft yet: its disk is empty, so it asks its peers whether their cluster already knows it.", m.id)
 		e.say("If so, it repeats that check for 5 s before it concludes that it has lost its data. It then asks the cluster to readmit it.")
-		e.cite("", "internal/recovery/found.go")
+		e.cite("", "internal/member/recovery/found.go")
 	case m.Awaits == string(reason.Rejoining):
 		x.rejoin(e, m)
 	case m.Awaits == string(reason.Repairing):
 		e.say("n%d is not running Raft yet: it has found damaged data on its disk, and waits for intact copies from its peers.", m.id)
-		e.cite("", "internal/recovery/repair.go")
+		e.cite("", "internal/member/recovery/repair.go")
 	case m.Recovering:
 		e.say("n%d is starting, and is not running Raft yet: it must first recover its data or join the cluster.", m.id)
 	case !m.Up:
@@ -142,7 +142,7 @@ func (x *explainer) rejoin(e *Explanation, m *memberView) {
 	if x.leader() == nil {
 		e.say("There is no leader now.")
 	}
-	e.cite("", "internal/recovery/rejoin.go")
+	e.cite("", "internal/member/recovery/rejoin.go")
 }
 
 // lastNote returns a member's latest note that passes a test, or nil.

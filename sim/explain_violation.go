@@ -30,7 +30,7 @@ var guarantees = []struct {
 	{"R10 ", rule{"A request must get one response. An acknowledged write must take effect exactly once, and a refused write never.", "§8", "server/replica/writes.go"}},
 	{"R11 ", rule{"A running member must respond to every request by its deadline, if only with an error.", "", "server/replica/doc.go"}},
 	{"R12 ", rule{"A member may exit as removed only if the cluster has removed it.", "", "server/replica/doc.go"}},
-	{"H", rule{"The members of a cluster must share one history, and no automatic step may destroy the last copy of a write.", "", "internal/recovery/doc.go"}},
+	{"H", rule{"The members of a cluster must share one history, and no automatic step may destroy the last copy of a write.", "", "internal/member/recovery/doc.go"}},
 	{"M", rule{"Members that have applied the same entries must have the same state, which must equal that of a simple reference model.", "§2", "mvcc/doc.go"}},
 	{"C1 ", rule{"Each request must take effect at one instant between its call and its response, so it must reflect every write that was acknowledged before the call. A connection must never return an older revision than before.", "§8", "raft/read.go"}},
 	{"C", rule{"A read must return exactly the state that the committed writes give at its revision.", "", "mvcc/doc.go"}},

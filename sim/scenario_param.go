@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/suggest"
+	"github.com/holdfast-db/holdfast/internal/base/suggest"
 )
 
 // Param is a parameter of a scenario, declared by "param NAME VALUE …". Later lines use $NAME.

@@ -1,6 +1,6 @@
 package sim
 
-import "github.com/holdfast-db/holdfast/internal/suggest"
+import "github.com/holdfast-db/holdfast/internal/base/suggest"
 
 // Plot is a "plot" line, which asks for a plot in the report of a sweep. It has no effect on a run.
 type Plot struct {

@@ -34,7 +34,7 @@ const (
 	KindRefusal
 	// KindStanding reports whether each of the connection's two processes is confirmed as the only
 	// process with its member ID. A duplicate could be running on a copy of the member's disk (see
-	// package internal/peering).
+	// package internal/member/peering).
 	KindStanding
 	// KindTunnel requests or opens a connection to a member that can't be dialed.
 	KindTunnel
@@ -102,7 +102,7 @@ type Hello struct {
 	Boot        uint64
 	Snapshot    bool // the connection carries one snapshot stream
 	// Term and Durable are the sender's term and last durable entry. They appear in logs, and let
-	// package internal/peering recognize a process that runs on an outdated copy of a disk. Package raft
+	// package internal/member/peering recognize a process that runs on an outdated copy of a disk. Package raft
 	// does not rely on them: it detects lost state from a field of its own messages (see raft.Life).
 	Term    raft.Term
 	Durable raft.EntryID

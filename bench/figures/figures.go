@@ -57,11 +57,11 @@ var figures = []figure{
 		blocks:  []renderer{grpcCost},
 	}, {
 		name: "console", page: "docs/console.md", takes: "1 min", needs: idle,
-		command: goBench + "'^BenchmarkFirstScreen$/(flat|wide)' -benchtime 5x ./cmd/holdfast/internal/console",
+		command: goBench + "'^BenchmarkFirstScreen$/(flat|wide)' -benchtime 5x ./ctl/internal/console",
 		blocks:  []renderer{consoleTable},
 	}, {
 		name: "archive", page: "docs/archive.md", takes: "3 min", needs: idle,
-		command: goBench + ". -benchtime 1x ./cmd/holdfast/internal/archive",
+		command: goBench + ". -benchtime 1x ./ctl/internal/archive",
 		blocks:  []renderer{archiveTable},
 	}, {
 		// Exit code 1 means that the simulator missed some rows. The table publishes those misses.

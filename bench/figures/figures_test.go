@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/checkout"
+	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 )
 
 // samples has, for each figure, text that its blocks must contain when they are rendered from its file in testdata. Those

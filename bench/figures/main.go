@@ -26,9 +26,9 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
-	"github.com/holdfast-db/holdfast/internal/checkout"
-	"github.com/holdfast-db/holdfast/internal/page"
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
 // workDir has the output and the plots of each figure's last run. All paths are relative to the root of the checkout.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // ensemble is a set of ZooKeeper servers on this machine, as its manual has them: with syncs, and Java's own settings.

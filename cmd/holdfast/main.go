@@ -5,9 +5,8 @@
 //
 //	holdfast --name n1 --data-dir n1.etcd
 //
-// The command tree is in cmd/holdfast/internal/root.
-// The commands are in cmd/holdfast/internal (serve,
-// admin, kv, data, simulate) and in bench; docs/commands.md is their reference.
+// Package app assembles the commands of ctl, sim, linearizability, course and bench.
+// docs/commands.md is their reference.
 package main
 
 import "github.com/holdfast-db/holdfast/cmd/holdfast/app"

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/holdfast-db/holdfast/internal/platform"
+	"github.com/holdfast-db/holdfast/internal/base/platform"
 )
 
 // OS is the operating system's file system. Names are used as they are, so a

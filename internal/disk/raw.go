@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/lowload"
+	"github.com/holdfast-db/holdfast/internal/base/lowload"
 )
 
 const (

@@ -27,7 +27,7 @@ func licensesOf(source string, info *debug.BuildInfo) ([]byte, error) {
 	if err := addLicenses(&out, "Go "+info.GoVersion, string(bytes.TrimSpace(goRoot))); err != nil {
 		return nil, err
 	}
-	if err := addLicenses(&out, "Lezer, in the console", filepath.Join(source, "cmd/holdfast/internal/console/web/lezer")); err != nil {
+	if err := addLicenses(&out, "Lezer, in the console", filepath.Join(source, "ctl/internal/console/web/lezer")); err != nil {
 		return nil, err
 	}
 	for _, m := range info.Deps {

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-db/holdfast/internal/offheap"
+	"github.com/holdfast-db/holdfast/internal/base/offheap"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/internal/bufferpool"
 )

@@ -10,8 +10,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/holdfast-db/holdfast/internal/model/authmodel"
 	"github.com/holdfast-db/holdfast/internal/test/fuzz"
+	"github.com/holdfast-db/holdfast/internal/testbed/authmodel"
 	"github.com/holdfast-db/holdfast/server/auth"
 )
 

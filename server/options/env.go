@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/suggest"
+	"github.com/holdfast-db/holdfast/internal/base/suggest"
 )
 
 // foreign variables have our prefix, but are known to mean something else.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/suggest"
+	"github.com/holdfast-db/holdfast/internal/base/suggest"
 )
 
 // explainFlags completes package flag's error for an unknown flag: it names all

@@ -13,7 +13,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/holdfast-db/holdfast/internal/suggest"
+	"github.com/holdfast-db/holdfast/internal/base/suggest"
 )
 
 // fileBytesMax limits the size of a configuration file, so that a wrong path (a

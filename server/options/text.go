@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/holdfast-db/holdfast/internal/textfile"
+	"github.com/holdfast-db/holdfast/internal/base/textfile"
 )
 
 // Configuration files come from editors on Windows, from web pages and from

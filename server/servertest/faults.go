@@ -3,7 +3,7 @@ package servertest
 import (
 	"slices"
 
-	"github.com/holdfast-db/holdfast/internal/faultnet"
+	"github.com/holdfast-db/holdfast/internal/testbed/faultnet"
 )
 
 // Partition cuts all peer traffic, in both directions, between the given members and the rest. Clients still reach

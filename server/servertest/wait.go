@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/faultnet"
+	"github.com/holdfast-db/holdfast/internal/testbed/faultnet"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/portmux"
+	"github.com/holdfast-db/holdfast/internal/base/portmux"
 )
 
 const (

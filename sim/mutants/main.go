@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/checkout"
+	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 )
 
 const (

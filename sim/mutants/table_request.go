@@ -80,6 +80,6 @@ var requestMutants = []mutant{
 		{"transport/tcp/handshake.go", "t.checkHello(ours, peer); refusal != nil", "t.checkHello(ours, peer); false"},
 	}},
 	{id: "105b", name: "responses return on the connection of a release that doesn't read them", tests: "./transport/tcp", run: "TestAnswersToFirstRelease", edits: []edit{
-		{"internal/peering/path.go", "!c.Duplex && c.Peer.TakesAnswers", "!c.Duplex"},
+		{"internal/member/peering/path.go", "!c.Duplex && c.Peer.TakesAnswers", "!c.Duplex"},
 	}},
 }

@@ -9,7 +9,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/look"
+	"github.com/holdfast-db/holdfast/internal/web/look"
 	"github.com/holdfast-db/holdfast/sim"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/page"
+	"github.com/holdfast-db/holdfast/internal/web/page"
 	"github.com/holdfast-db/holdfast/sim"
 )
 

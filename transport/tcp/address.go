@@ -11,8 +11,8 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/holdfast-db/holdfast/internal/platform"
-	"github.com/holdfast-db/holdfast/internal/socket"
+	"github.com/holdfast-db/holdfast/internal/base/platform"
+	"github.com/holdfast-db/holdfast/internal/base/socket"
 )
 
 // dialURL opens a connection. For https and unixs, the TLS handshake is deferred until the first write, so that

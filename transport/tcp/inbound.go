@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/peering"
-	"github.com/holdfast-db/holdfast/internal/socket"
+	"github.com/holdfast-db/holdfast/internal/base/socket"
+	"github.com/holdfast-db/holdfast/internal/member/peering"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
 )

@@ -4,8 +4,8 @@ import (
 	"io"
 	"net"
 
-	"github.com/holdfast-db/holdfast/internal/peering"
-	"github.com/holdfast-db/holdfast/internal/portmux"
+	"github.com/holdfast-db/holdfast/internal/base/portmux"
+	"github.com/holdfast-db/holdfast/internal/member/peering"
 )
 
 // protocol is the protocol of a connection, as detected from its first bytes.

@@ -19,9 +19,9 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/bench/internal/local"
-	"github.com/holdfast-db/holdfast/internal/capacity"
-	"github.com/holdfast-db/holdfast/internal/page"
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/member/capacity"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
 // phase is one step of a run. The table has a column for each.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
-	"github.com/holdfast-db/holdfast/internal/page"
+	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
 // Tolerance is the largest relative error of the simulator that counts as agreement.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/bench/internal/rivals"
-	"github.com/holdfast-db/holdfast/internal/checkout"
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // programs are the executables of a run. The two tools are built at most once, and only if a row needs them.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/grpcclient"
 	"github.com/holdfast-db/holdfast/bench/internal/load"
-	"github.com/holdfast-db/holdfast/internal/faultnet"
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/testbed/faultnet"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // The rows in this file measure latency when proxies delay the links between members. Clients have no delay.

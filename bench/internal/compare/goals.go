@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-db/holdfast/bench/internal/versus"
-	"github.com/holdfast-db/holdfast/internal/page"
+	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
 // goal is a target for developers. It bounds Holdfast's ratio to the best other program, or Holdfast's own value. Zero

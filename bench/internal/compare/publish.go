@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/bench/internal/versus"
-	"github.com/holdfast-db/holdfast/internal/checkout"
-	"github.com/holdfast-db/holdfast/internal/page"
+	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
 // ResultsFile holds the published results. All paths here are relative to the checkout.

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/bench/internal/versus"
-	"github.com/holdfast-db/holdfast/internal/checkout"
+	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 )
 
 // record is the result of one row.

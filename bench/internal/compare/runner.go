@@ -12,8 +12,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/load"
 	"github.com/holdfast-db/holdfast/bench/internal/local"
-	"github.com/holdfast-db/holdfast/internal/faultnet"
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/testbed/faultnet"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // runner executes a Plan.

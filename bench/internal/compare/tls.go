@@ -6,8 +6,8 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/load"
 	"github.com/holdfast-db/holdfast/bench/internal/local"
-	"github.com/holdfast-db/holdfast/internal/pki/testca"
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/base/pki/testca"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // startMutualTLS starts a cluster whose members require a certificate from every client and peer.

@@ -11,7 +11,7 @@ import (
 	"unsafe"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
-	"github.com/holdfast-db/holdfast/internal/platform"
+	"github.com/holdfast-db/holdfast/internal/base/platform"
 )
 
 // layout is what a file's blocks were before a record is written into them.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/page"
+	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
 // Page is the report for a browser: words, plots, table, machine.

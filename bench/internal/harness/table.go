@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/page"
+	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
 // percentiles of each result, with the heads of their columns. The last one is the maximum.

@@ -1,7 +1,7 @@
 // Package local measures clusters of processes on this machine. It covers what needs control of the processes: killing
 // the leader, restarting a member, and reading a member's memory and disk usage.
 //
-// The server binary is a parameter, as in internal/proc. Requests come from package load, which uses little CPU.
+// The server binary is a parameter, as in internal/testbed/proc. Requests come from package load, which uses little CPU.
 package local
 
 import (
@@ -17,7 +17,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/grpcclient"
 	"github.com/holdfast-db/holdfast/bench/internal/load"
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // Cluster is a cluster of processes, with a load's connections to its leader.

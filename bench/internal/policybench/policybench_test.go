@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
-	"github.com/holdfast-db/holdfast/internal/batching"
-	"github.com/holdfast-db/holdfast/internal/page"
+	"github.com/holdfast-db/holdfast/internal/member/batching"
+	"github.com/holdfast-db/holdfast/internal/web/page"
 	"github.com/holdfast-db/holdfast/server/batch"
 )
 

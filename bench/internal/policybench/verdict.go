@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
-	"github.com/holdfast-db/holdfast/internal/page"
+	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
 // Verdict compares each policy with the first, under each load.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
-	"github.com/holdfast-db/holdfast/internal/batching"
-	"github.com/holdfast-db/holdfast/internal/lowload"
+	"github.com/holdfast-db/holdfast/internal/base/lowload"
+	"github.com/holdfast-db/holdfast/internal/member/batching"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/wal"

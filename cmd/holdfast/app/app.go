@@ -3,23 +3,32 @@
 package app
 
 import (
-	"fmt"
-	"os"
+	"slices"
 
-	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/root"
-	"github.com/holdfast-db/holdfast/cmd/holdfast/internal/serve"
-	"github.com/holdfast-db/holdfast/internal/cli"
-	"github.com/holdfast-db/holdfast/internal/logpipe"
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast"
+	"github.com/holdfast-db/holdfast/bench"
+	"github.com/holdfast-db/holdfast/course"
+	"github.com/holdfast-db/holdfast/ctl"
+	"github.com/holdfast-db/holdfast/internal/cli/cmdline"
+	"github.com/holdfast-db/holdfast/linearizability/historycmd"
+	"github.com/holdfast-db/holdfast/sim/simcmd"
+	"github.com/holdfast-db/holdfast/sim/torturecmd"
 )
 
 // Main runs the holdfast command in os.Args. If the command fails, Main prints the error and exits
 // the process with the command's exit code.
-func Main() {
-	serve.RedirectLibraryLogs()
-	if err := root.Execute(os.Args[1:]); err != nil {
-		stderr := logpipe.New(os.Stderr, nil) // the process must exit even if the pipe is not read
-		fmt.Fprintln(stderr, "holdfast:", err)
-		stderr.Flush()
-		os.Exit(cli.ExitCode(err))
-	}
+func Main() { ctl.Main(newRoot()) }
+
+// newRoot returns the command tree: the operators' commands and the laboratory's.
+func newRoot() *cobra.Command {
+	const simulation = "Simulation and testing"
+	sources := holdfast.Sources()
+	return ctl.NewCommand(slices.Concat(
+		cmdline.Group(simulation, simcmd.NewCommand(sources)),
+		cmdline.Group(simulation, course.Commands(sources)...),
+		cmdline.Group(simulation, torturecmd.NewCommand(), historycmd.NewCommand()),
+		cmdline.Group("Benchmarks", bench.NewCommand()),
+	)...)
 }

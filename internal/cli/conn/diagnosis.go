@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/platform"
+	"github.com/holdfast-db/holdfast/internal/base/platform"
 )
 
 // Diagnosis finds out why clients can't use an endpoint, by opening its own connection and examining the first

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/checkout"
 	"github.com/holdfast-db/holdfast/internal/test/clients"
+	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 )
 
 // library is a client library with its program. Installation also checks the program's types.

@@ -21,9 +21,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/holdfast-db/holdfast/internal/pki"
-	"github.com/holdfast-db/holdfast/internal/pki/testca"
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/base/pki"
+	"github.com/holdfast-db/holdfast/internal/base/pki/testca"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 var consoleServer = flag.String("console-server", "", "absolute path of the server that the console is tested against, such as etcd; default: Holdfast")

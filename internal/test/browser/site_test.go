@@ -17,7 +17,7 @@ func TestSite(t *testing.T) {
 		t.Skip("builds the simulator as WebAssembly")
 	}
 	out := filepath.Join(t.TempDir(), "explore")
-	build := exec.Command("go", "run", "./cmd/holdfast/internal/explore/site", "-out", out)
+	build := exec.Command("go", "run", "./course/internal/explore/site", "-out", out)
 	build.Dir = root
 	if text, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)

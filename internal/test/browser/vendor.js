@@ -3,7 +3,7 @@
 import {readFileSync, writeFileSync} from "node:fs";
 import {buildSync} from "esbuild";
 
-const target = "../../../cmd/holdfast/internal/console/web/lezer/";
+const target = "../../../ctl/internal/console/web/lezer/";
 const packages = ["common", "highlight", "json", "lr", "yaml"].map(name => "@lezer/" + name);
 const read = path => readFileSync(new URL(path, import.meta.url), "utf8");
 const titleOf = name => `${name} ${JSON.parse(read(`node_modules/${name}/package.json`)).version}`;

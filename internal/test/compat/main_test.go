@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write down what the server offers, in place of comparing it (see doc.go)")

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // TestCopiesBesideCluster starts copies of all disks in reach of the cluster, as a restore drill or cloned machines do.

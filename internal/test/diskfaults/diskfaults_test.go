@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/proc"
 	"github.com/holdfast-db/holdfast/internal/test/campaign"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // serverBinary is the server under test.

@@ -31,8 +31,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/holdfast-db/holdfast/internal/proc"
 	"github.com/holdfast-db/holdfast/internal/test/campaign"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 func main() {

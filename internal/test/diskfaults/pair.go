@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // pair is a cluster with two disks at fault. One member has a bad sector where the newer half of the keys begins, another

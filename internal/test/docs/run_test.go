@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/checkout"
-	"github.com/holdfast-db/holdfast/internal/platform"
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 var languages = flag.String("languages", "go", "which commands to run: some of go, curl, python, node, java")

@@ -14,8 +14,8 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"github.com/holdfast-db/holdfast/internal/proc"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // TestEtcdctlScripts runs the scripts in testdata/etcdctl. Directives:

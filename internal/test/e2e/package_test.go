@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // suggested is a setting in a comment: it has no space, or several, behind its #.

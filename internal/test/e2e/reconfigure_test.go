@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/proc"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // TestReconfigurationPrintsWhatEtcdDoes changes the members of a cluster with etcdctl, once of Holdfast and once of

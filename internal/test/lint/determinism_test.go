@@ -11,7 +11,7 @@ import (
 )
 
 // deterministic packages run under the simulator, where the same seed must give the same run.
-var deterministic = []string{"raft", "wal", "snapshot", "mvcc", "server/auth", "server/internal/statehash", "server/internal/sorted", "server/state", "server/batch", "internal/batching", "server/replica", "internal/recovery", "internal/peering", "sim/internal/wire", "internal/model/mvccmodel", "internal/model/authmodel", "sim", "sim/operator", "sim/consensus/internal/world", "sim/internal/host", "sim/internal/model", "sim/internal/measure", "sim/internal/shrink", "sim/internal/random", "sim/internal/schedule"}
+var deterministic = []string{"raft", "wal", "snapshot", "mvcc", "server/auth", "server/internal/statehash", "server/internal/sorted", "server/state", "server/batch", "internal/member/batching", "server/replica", "internal/member/recovery", "internal/member/peering", "sim/internal/wire", "internal/testbed/mvccmodel", "internal/testbed/authmodel", "sim", "sim/operator", "sim/consensus/internal/world", "sim/internal/host", "sim/internal/model", "sim/internal/measure", "sim/internal/shrink", "sim/internal/random", "sim/internal/schedule"}
 
 // banned imports of the standard library, with what to use instead.
 var banned = map[string]string{
@@ -34,10 +34,10 @@ var banned = map[string]string{
 // excepted imports, package by package, each for a reason.
 var excepted = map[string][]string{
 	"wal":                          {"time"},         // durations in a sync policy's settings and in what it reports; it reads no clock (see below)
-	"internal/recovery":            {"time"},         // durations on the clock of its Host
+	"internal/member/recovery":     {"time"},         // durations on the clock of its Host
 	"sim":                          {"time"},         // durations of options and of what a run took, as the command prints them
 	"server/batch":                 {"time"},         // durations on the member's clock
-	"internal/batching":            {"time"},         // the same
+	"internal/member/batching":     {"time"},         // the same
 	"sim/operator":                 {"time"},         // virtual time
 	"sim/internal/wire":            {"time"},         // virtual time
 	"sim/consensus/internal/world": {"time", "maps"}, // virtual time; maps are only copied, or listed in sorted order

@@ -28,7 +28,7 @@ import "embed"
 // TestEmbeddedSources requires the binary to embed each file that a build of the runner, the simulator or the mutants needs.
 func TestEmbeddedSources(t *testing.T) {
 	const root = "../../.."
-	c := exec.Command("go", "list", "-deps", "-f", `{{.ImportPath}} {{join .EmbedPatterns " "}}`, "./cmd/holdfast/internal/rebuild/runner", "./cmd/holdfast/internal/rebuild/simulator", "./sim/mutants")
+	c := exec.Command("go", "list", "-deps", "-f", `{{.ImportPath}} {{join .EmbedPatterns " "}}`, "./course/internal/runner", "./sim/simcmd/internal/simulator", "./sim/mutants")
 	c.Dir, c.Stderr = root, os.Stderr
 	out, err := c.Output()
 	if err != nil {

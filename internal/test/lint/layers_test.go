@@ -9,19 +9,22 @@ import (
 // layers orders the top-level folders from the bottom up. A package may import packages of its own folder and of earlier
 // folders. Tests, and the packages in internal/test that serve them, may import anything.
 var layers = []string{
-	"internal", "vfs", "raft", "wal", "snapshot", "mvcc", "transport", "linearizability", "server", "sim", "bench", "cmd", "examples",
+	"internal", "vfs", "raft", "wal", "snapshot", "mvcc", "transport", "linearizability", "server", "ctl", "sim", "bench", "course", "cmd", "examples",
 }
 
 // upward lists the packages that import from a later folder, with the reason why each can't move there.
 var upward = map[string]rule{
-	"internal/recovery": {[]string{"raft", "wal", "snapshot", "transport", "server/state", "server/replica"},
+	"internal/laboratory/protocols": {[]string{"sim/consensus", "sim/consensus/flexibleraft", "sim/consensus/holdfastraft", "sim/consensus/shortraft"},
+		"sim and course both use it, and course can't import sim/internal"},
+	"internal/laboratory/simflag": {[]string{"sim", "sim/sweep"}, "sim and course both use it, and course can't import sim/internal"},
+	"internal/member/recovery": {[]string{"raft", "wal", "snapshot", "transport", "server/state", "server/replica"},
 		"server and sim both drive it, and sim can't import server/internal"},
-	"internal/peering":         {[]string{"raft", "transport"}, "transport/tcp, server and sim all drive it, and users don't need it"},
-	"internal/model/mvccmodel": {[]string{"mvcc"}, "an oracle for the tests of mvcc and for sim; it shares only types with mvcc"},
-	"internal/model/authmodel": {[]string{"server/auth"}, "an oracle for the tests of server/auth and for sim; it shares only types with server/auth"},
-	"internal/batching":        {[]string{"raft", "wal", "server/batch"}, "server, sim and bench all use it, and only server could import server/internal"},
-	"internal/feed":            {[]string{"raft"}, "server and cmd both use it, and cmd can't import server/internal"},
-	"internal/setaside":        {[]string{"wal"}, "server and cmd both use it, and cmd can't import server/internal"},
+	"internal/member/peering":    {[]string{"raft", "transport"}, "transport/tcp, server and sim all drive it, and users don't need it"},
+	"internal/testbed/mvccmodel": {[]string{"mvcc"}, "an oracle for the tests of mvcc and for sim; it shares only types with mvcc"},
+	"internal/testbed/authmodel": {[]string{"server/auth"}, "an oracle for the tests of server/auth and for sim; it shares only types with server/auth"},
+	"internal/member/batching":   {[]string{"raft", "wal", "server/batch"}, "server, sim and bench all use it, and only server could import server/internal"},
+	"internal/member/feed":       {[]string{"raft"}, "server and ctl both use it, and ctl can't import server/internal"},
+	"internal/member/setaside":   {[]string{"wal"}, "server and ctl both use it, and ctl can't import server/internal"},
 }
 
 func forTests(name string) bool { return strings.HasPrefix(name, "internal/test/") }

@@ -23,7 +23,7 @@ func TestServerCannotOmitRules(t *testing.T) {
 	if !slices.Contains(ownImports(packages["sim"]), setter) {
 		t.Errorf("sim does not import %s; update this test", setter)
 	}
-	linked := []string{"server", "cmd/holdfast/internal/serve"}
+	linked := []string{"server", "ctl/internal/serve"}
 	for i := 0; i < len(linked); i++ {
 		for _, imported := range ownImports(packages[linked[i]]) {
 			if !slices.Contains(linked, imported) {

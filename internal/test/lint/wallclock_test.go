@@ -15,16 +15,16 @@ import (
 // by its monotonic reading, as tickers and deadlines do. So what a step of an hour
 // can do in a server is this list, and none of it decides about data.
 var wallClocks = map[string]string{
-	"server/internal/settings/identity.go":      "a member id is drawn from the time, as etcd does; any number will do",
-	"server/internal/member/published.go":       "a gauge that says, by its name, when history was compacted last",
-	"server/internal/datadir/etcd.go":           "the modification time of a file, compared only for equality with that of the same file",
-	"server/revision.go":                        "the first revision after a restore; a clock that is behind the backup gives a fixed raise instead",
-	"server/token/jwt.go":                       "a JWT says in wall time when it ends (RFC 7519): a step makes clients log in again, or lets a token live on",
-	"internal/pki/authority.go":                 "`holdfast cert` dates what it signs, as X.509 asks",
-	"server/internal/machine/machine_linux.go":  "compares two file times, which have no monotonic reading",
-	"cmd/holdfast/internal/simulate/torture.go": "a seed, printed",
-	"cmd/holdfast/internal/archive/format.go":   "an archive dates its entries; their order comes from the log, and retention also needs the monotonic clock",
-	"sim/mutants/main.go":                       "which day it is, to choose the sample of mutants",
+	"server/internal/settings/identity.go":     "a member id is drawn from the time, as etcd does; any number will do",
+	"server/internal/member/published.go":      "a gauge that says, by its name, when history was compacted last",
+	"server/internal/datadir/etcd.go":          "the modification time of a file, compared only for equality with that of the same file",
+	"server/revision.go":                       "the first revision after a restore; a clock that is behind the backup gives a fixed raise instead",
+	"server/token/jwt.go":                      "a JWT says in wall time when it ends (RFC 7519): a step makes clients log in again, or lets a token live on",
+	"internal/base/pki/authority.go":           "`holdfast cert` dates what it signs, as X.509 asks",
+	"server/internal/machine/machine_linux.go": "compares two file times, which have no monotonic reading",
+	"sim/torturecmd/torture.go":                "a seed, printed",
+	"ctl/internal/archive/format.go":           "an archive dates its entries; their order comes from the log, and retention also needs the monotonic clock",
+	"sim/mutants/main.go":                      "which day it is, to choose the sample of mutants",
 }
 
 // TestWallClock: nobody else does, and all of them still do.

@@ -13,7 +13,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // background starts a command and waits for a text in its output. The function that it returns interrupts the command,

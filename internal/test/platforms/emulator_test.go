@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/checkout"
+	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 )
 
 // build is the command for one platform.

@@ -79,7 +79,7 @@ func (b *build) testUnits(t *testing.T) {
 	if b.system == "windows" {
 		flags = append(flags, "-skip", "TestOS/replace_an_open_file") // needs NTFS, or a later Wine than 8.0
 	}
-	for _, pkg := range []string{"internal/platform", "internal/disk", "transport", "snapshot"} {
+	for _, pkg := range []string{"internal/base/platform", "internal/disk", "transport", "snapshot"} {
 		succeed(t, b.goCommand(t, "test", pkg, flags...))
 	}
 	succeed(t, b.goCommand(t, "test", "sim", append(flags, "-run", "TestFloatsAreExact")...))

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/proc"
 	"github.com/holdfast-db/holdfast/internal/test/runner"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // TestManual checks that the manual's tables list exactly the program's exceptions and procedures.

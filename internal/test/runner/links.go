@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/faultnet"
+	"github.com/holdfast-db/holdfast/internal/testbed/faultnet"
 )
 
 // asDialer is the index under which the proxies know a member when it dials. The index differs from the member's own,

@@ -20,8 +20,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/proc"
 	"github.com/holdfast-db/holdfast/internal/test/campaign"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // The servers.

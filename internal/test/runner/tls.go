@@ -3,7 +3,7 @@ package runner
 import (
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/pki/testca"
+	"github.com/holdfast-db/holdfast/internal/base/pki/testca"
 )
 
 // InstallCertificates writes the trusted CAs and, with newPairs, new certificates for these members, and sets the

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/faultnet"
-	"github.com/holdfast-db/holdfast/internal/pki/testca"
-	"github.com/holdfast-db/holdfast/internal/proc"
+	"github.com/holdfast-db/holdfast/internal/base/pki/testca"
+	"github.com/holdfast-db/holdfast/internal/testbed/faultnet"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 const (

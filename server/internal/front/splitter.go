@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/capacity"
-	"github.com/holdfast-db/holdfast/internal/portmux"
-	"github.com/holdfast-db/holdfast/internal/socket"
+	"github.com/holdfast-db/holdfast/internal/base/portmux"
+	"github.com/holdfast-db/holdfast/internal/base/socket"
+	"github.com/holdfast-db/holdfast/internal/member/capacity"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/machine"

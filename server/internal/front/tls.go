@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/pki"
-	"github.com/holdfast-db/holdfast/internal/socket"
+	"github.com/holdfast-db/holdfast/internal/base/pki"
+	"github.com/holdfast-db/holdfast/internal/base/socket"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/internal/tlsconf"

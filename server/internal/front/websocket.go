@@ -14,7 +14,7 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/holdfast-db/holdfast/internal/portmux"
+	"github.com/holdfast-db/holdfast/internal/base/portmux"
 )
 
 // webSockets serves the JSON gateway over WebSocket, in etcd's format. A connection is one POST to

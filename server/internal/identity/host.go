@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/portmux"
-	"github.com/holdfast-db/holdfast/internal/reason"
-	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/internal/base/portmux"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 	"github.com/holdfast-db/holdfast/server/internal/peerhttp"

@@ -12,7 +12,7 @@ import (
 
 	"gopkg.in/natefinch/lumberjack.v2"
 
-	"github.com/holdfast-db/holdfast/internal/logpipe"
+	"github.com/holdfast-db/holdfast/internal/base/logpipe"
 )
 
 // Output is the checked configuration of the log.

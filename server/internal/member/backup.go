@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/holdfast-db/holdfast/internal/platform"
+	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/interchange"
 	"github.com/holdfast-db/holdfast/server/internal/settings"

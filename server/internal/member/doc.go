@@ -36,7 +36,7 @@
 // Background jobs (jobs.go) write snapshots, and yield CPU and disk to other work.
 //
 // Decisions about consensus, storage and recovery are made by deterministic code in server/replica,
-// internal/recovery and the packages below them, which the simulator tests. The exception is the detection of a
+// internal/member/recovery and the packages below them, which the simulator tests. The exception is the detection of a
 // removed data directory (data_dir_removed.go, file_guard.go): it affects correctness, but only the tests of
 // this package and of package server cover it.
 package member

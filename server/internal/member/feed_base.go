@@ -5,7 +5,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/holdfast-db/holdfast/internal/feed"
+	"github.com/holdfast-db/holdfast/internal/member/feed"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 

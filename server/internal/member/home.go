@@ -1,8 +1,8 @@
 package member
 
 import (
-	"github.com/holdfast-db/holdfast/internal/periodic"
-	"github.com/holdfast-db/holdfast/internal/recovery"
+	"github.com/holdfast-db/holdfast/internal/base/periodic"
+	"github.com/holdfast-db/holdfast/internal/member/recovery"
 	"github.com/holdfast-db/holdfast/transport"
 )
 

@@ -3,7 +3,7 @@ package member
 import (
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/capacity"
+	"github.com/holdfast-db/holdfast/internal/member/capacity"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/settings"

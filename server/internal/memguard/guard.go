@@ -20,8 +20,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/capacity"
-	"github.com/holdfast-db/holdfast/internal/periodic"
+	"github.com/holdfast-db/holdfast/internal/base/periodic"
+	"github.com/holdfast-db/holdfast/internal/member/capacity"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/state"

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/peering"
-	"github.com/holdfast-db/holdfast/internal/portmux"
+	"github.com/holdfast-db/holdfast/internal/base/portmux"
+	"github.com/holdfast-db/holdfast/internal/member/peering"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/transport"
 )

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/encoding"
 	testpb "google.golang.org/grpc/interop/grpc_testing"
 
-	"github.com/holdfast-db/holdfast/internal/platform"
+	"github.com/holdfast-db/holdfast/internal/base/platform"
 )
 
 // BenchmarkUnary sends batches of calls on one connection and counts what the server needs for

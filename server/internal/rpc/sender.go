@@ -9,7 +9,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
-	"github.com/holdfast-db/holdfast/internal/socket"
+	"github.com/holdfast-db/holdfast/internal/base/socket"
 )
 
 // sender has what a client is to receive. Its fields are guarded by conn.mu.

@@ -6,8 +6,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/capacity"
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/member/capacity"
 	"github.com/holdfast-db/holdfast/server/discovery"
 	"github.com/holdfast-db/holdfast/server/tracing"
 	"github.com/holdfast-db/holdfast/wal"

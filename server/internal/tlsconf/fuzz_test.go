@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/pki"
+	"github.com/holdfast-db/holdfast/internal/base/pki"
 )
 
 // FuzzFiles: any content of the five files gives a valid set, or an error that

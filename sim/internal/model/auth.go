@@ -1,7 +1,7 @@
 package model
 
 import (
-	"github.com/holdfast-db/holdfast/internal/model/authmodel"
+	"github.com/holdfast-db/holdfast/internal/testbed/authmodel"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/state"

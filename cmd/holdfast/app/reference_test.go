@@ -1,0 +1,173 @@
+package app
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/test/reference"
+)
+
+// TestReference generates docs/commands.md from the command tree.
+func TestReference(t *testing.T) {
+	for _, variable := range os.Environ() { // these variables change the defaults of flags
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "HOLDFAST_") || strings.HasPrefix(name, "ETCDCTL_") {
+			t.Setenv(name, "")
+		}
+	}
+	reference.Check(t, "../../../docs/commands.md", commandsPage(newRoot()))
+}
+
+const commandsIntroduction = `# Command reference
+
+Without a command, ~holdfast~ runs [~holdfast serve~](#holdfast-serve); [configuration.md](configuration.md) lists the
+server's settings. ~holdfast COMMAND --help~ prints the same text as this page, and ~holdfast completion SHELL~ prints a
+completion script for bash, zsh, fish or powershell.
+
+Integer flags are decimal, also with leading zeros. Only ~serve~, ~config~, ~gateway~, ~grpc-proxy~, ~import~ and ~restore~ read
+~010~ as octal, as etcd and etcdutl do.
+`
+
+const connectionIntroduction = `
+## Connection flags
+
+Commands that connect to a cluster share these flags. A flag overrides its ~HOLDFAST_~ variable, and that variable
+overrides etcdctl's ~ETCDCTL_~ variable with the same suffix. Six more variables have no flag: with the suffixes
+~DISCOVERY_SRV~, ~DISCOVERY_SRV_NAME~, ~INSECURE_DISCOVERY~, ~INSECURE_TRANSPORT~, ~KEEPALIVE_TIME~ and ~KEEPALIVE_TIMEOUT~,
+they correspond to etcdctl's flags of those names.
+`
+
+// machineDefaults describes the defaults that depend on the machine, by flag name.
+var machineDefaults = map[string]string{"workers": "number of CPUs"}
+
+func commandsPage(root *cobra.Command) string {
+	var b strings.Builder
+	b.WriteString(reference.Notice + strings.ReplaceAll(commandsIntroduction, "~", "`"))
+	writeIndex(&b, root)
+	writeExitCodes(&b, root.Long)
+	shared := &cobra.Command{}
+	new(conn.Flags).Bind(shared)
+	b.WriteString(strings.ReplaceAll(connectionIntroduction, "~", "`"))
+	writeFlags(&b, flagRows(shared))
+	visit(root, func(cmd *cobra.Command) {
+		if cmd != root {
+			writeCommand(&b, cmd, flagRows(shared))
+		}
+	})
+	return b.String()
+}
+
+func writeIndex(b *strings.Builder, root *cobra.Command) {
+	b.WriteString(reference.Header("Group", "Command", "Purpose"))
+	previous := ""
+	for _, cmd := range root.Commands() {
+		group := cmd.GroupID
+		switch group {
+		case previous:
+			group = ""
+		case "":
+			group = "Other"
+		}
+		previous = cmd.GroupID
+		b.WriteString(reference.Row(group, commandLink(cmd), reference.Prose(cmd.Short)))
+	}
+}
+
+func commandLink(cmd *cobra.Command) string {
+	return fmt.Sprintf("[`%s`](#%s)", cmd.Name(), strings.ReplaceAll(cmd.CommandPath(), " ", "-"))
+}
+
+// exitCodeLine matches a code in the root's help, with its continuation lines.
+var exitCodeLine = regexp.MustCompile(`(?m)^  (\d+) +(.*(?:\n {6}.*)*)`)
+
+func writeExitCodes(b *strings.Builder, help string) {
+	b.WriteString("\n## Exit codes\n" + reference.Header("Code", "Meaning"))
+	for _, m := range exitCodeLine.FindAllStringSubmatch(help, -1) {
+		b.WriteString(reference.Row(m[1], reference.Prose(strings.Join(strings.Fields(m[2]), " "))))
+	}
+}
+
+func writeCommand(b *strings.Builder, cmd *cobra.Command, shared []string) {
+	level, parent := "##", cmd.Parent()
+	if parent.HasParent() {
+		level = "###"
+	}
+	fmt.Fprintf(b, "\n%s %s\n", level, cmd.CommandPath())
+	if cmd.Long == "" || cmd.Long == parent.Long {
+		fmt.Fprintf(b, "\n%s.\n", reference.Prose(cmd.Short))
+	} else {
+		writeDescription(b, cmd.Long)
+	}
+	usage := "Usage: " + cmd.UseLine()
+	if cmd.Example != "" && cmd.Example != parent.Example {
+		usage += "\n\nExamples:\n" + cmd.Example
+	}
+	fmt.Fprintf(b, "\n```text\n%s\n```\n", usage)
+	rows := flagRows(cmd)
+	own := slices.DeleteFunc(slices.Clone(rows), func(row string) bool { return slices.Contains(shared, row) })
+	connects := len(rows)-len(own) == len(shared)
+	if connects {
+		rows = own
+	}
+	writeFlags(b, rows)
+	switch {
+	case connects:
+		b.WriteString("\nAccepts the [connection flags](#connection-flags).\n")
+	case cmd.DisableFlagParsing:
+		b.WriteString("\nAccepts all [server settings](configuration.md).\n")
+	}
+}
+
+// writeDescription keeps the layout of paragraphs that have indented lines.
+func writeDescription(b *strings.Builder, text string) {
+	for paragraph := range strings.SplitSeq(text, "\n\n") {
+		if strings.Contains("\n"+paragraph, "\n ") {
+			fmt.Fprintf(b, "\n```text\n%s\n```\n", paragraph)
+		} else {
+			fmt.Fprintf(b, "\n%s\n", reference.Prose(paragraph))
+		}
+	}
+}
+
+func writeFlags(b *strings.Builder, rows []string) {
+	if len(rows) > 0 {
+		b.WriteString(reference.Header("Flag", "Default", "Description") + strings.Join(rows, ""))
+	}
+}
+
+func flagRows(cmd *cobra.Command) (rows []string) {
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if f.Hidden {
+			return
+		}
+		kind, usage := pflag.UnquoteUsage(f)
+		name := strings.TrimSpace("--" + f.Name + " " + kind)
+		if f.NoOptDefVal != "" && kind != "" {
+			name = fmt.Sprintf("--%s[=%s]", f.Name, f.NoOptDefVal)
+		}
+		if f.Shorthand != "" {
+			name = "-" + f.Shorthand + ", " + name
+		}
+		rows = append(rows, reference.Row(reference.Code(name), defaultOf(f), reference.Prose(usage)))
+	})
+	return rows
+}
+
+// defaultOf leaves out zero values, as the help does.
+func defaultOf(f *pflag.Flag) string {
+	if text := machineDefaults[f.Name]; text != "" {
+		return text
+	}
+	value := strings.Trim(f.DefValue, "[]")
+	if value == "false" || value == "0" || value == "0s" {
+		return ""
+	}
+	return reference.Code(value)
+}

@@ -1,0 +1,83 @@
+package app
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+)
+
+func wantUsageError(t *testing.T, args, want string) {
+	t.Helper()
+	if err := execute(strings.Fields(args)); err == nil || cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), want) {
+		t.Errorf("holdfast %s: %v; want a usage error with %q", args, err, want)
+	}
+}
+
+func TestMistypedSubcommand(t *testing.T) {
+	root := newRoot()
+	root.InitDefaultCompletionCmd()
+	var walk func(cmd *cobra.Command)
+	walk = func(cmd *cobra.Command) {
+		if cmd.HasSubCommands() && cmd.Name() != "explore" { // explore takes an argument
+			path := strings.TrimPrefix(cmd.CommandPath(), "holdfast")
+			want := fmt.Sprintf(`unknown command "tpyo" for %q`, cmd.CommandPath())
+			wantUsageError(t, path+" tpyo", want)
+			wantUsageError(t, path+" tpyo n1 --endpoints 127.0.0.1:1", want)
+			if cmd != root {
+				wantUsageError(t, path+" --endpoints 127.0.0.1:1 tpyo", want)
+			}
+		}
+		for _, sub := range cmd.Commands() {
+			walk(sub)
+		}
+	}
+	walk(root)
+}
+
+func TestValidCommandLinesPassTheCheck(t *testing.T) {
+	for _, args := range []string{
+		"member", "member --help", "member -h list", "member --endpoints 127.0.0.1:1 list", "help member", "completion bash", "__complete member re",
+		"sim --seed 3 --twice --scenario file", "explore file", "put delete snapshot", "serve --name lock",
+	} {
+		if err := checkCommand(newRoot(), strings.Fields(args)); err != nil {
+			t.Errorf("holdfast %s: %v", args, err)
+		}
+	}
+}
+
+func TestAdviceForEtcdctlUsers(t *testing.T) {
+	for args, want := range map[string]string{
+		"--endpoints 127.0.0.1:1 get k":                     "before its flags: holdfast get",
+		"--endpoints=127.0.0.1:1 member list":               "before its flags: holdfast member",
+		"--insecure-skip-tls-verify --user a:b -w json del": "before its flags: holdfast del",
+		"--endpoints 127.0.0.1:1 endpoint health":           `"holdfast health"`,
+		"delete k":          `"holdfast del"`,
+		"snapshot save f":   `"holdfast export FILE"`,
+		"endpoint health":   `"holdfast health"`,
+		"endpoint nonsense": `"holdfast status"`,
+		"compact 5":         `"etcdctl compaction"`,
+		"lease grant 5":     `"etcdctl lease"`,
+	} {
+		wantUsageError(t, args, want)
+	}
+	if err := execute([]string{"--nmae", "local"}); err == nil || strings.Contains(err.Error(), "before its flags") {
+		t.Errorf("a flag's value was taken for a command: %v", err)
+	}
+}
+
+func TestPutWithoutValue(t *testing.T) {
+	null, err := os.Open(os.DevNull)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer null.Close()
+	defer func(stdin *os.File) { os.Stdin = stdin }(os.Stdin)
+	os.Stdin = null
+	wantUsageError(t, "put k --endpoints 127.0.0.1:1", "no VALUE was given, and standard input is not a pipe")
+	wantUsageError(t, "put --endpoints 127.0.0.1:1", "got 0, want 1 or 2")
+}

@@ -1,0 +1,59 @@
+//go:build !js
+
+package explore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+)
+
+// Solution is the simulator with a student's code for a lab.
+type Solution struct {
+	Runner rebuild.Runner
+	// Changed has the files that differ from the embedded sources.
+	Changed map[string][]byte
+	// Command opens the explorer on this code again.
+	Command string
+	// Setup is set if the code is a whole protocol. Explain, if not nil, rewords the answer for a failed run.
+	Setup   *Setup
+	Explain func(*Answer)
+}
+
+// NewLabServer returns a server whose runs and code links use a student's code.
+func NewLabServer(sources *rebuild.Tree, solution Solution) *Server {
+	s := NewServer(sources)
+	s.solution = &solution
+	s.custom = func(ctx context.Context, q *Request) (*Answer, error) {
+		a := &Answer{}
+		if err := solution.Runner.Film(ctx, &Job{Request: *q, Setup: solution.Setup}, a); err != nil {
+			return nil, fmt.Errorf("with your code: %w", err)
+		}
+		a.Title, a.Command = "Your code: "+a.Title, solution.Command
+		if solution.Explain != nil && a.Failure != nil {
+			solution.Explain(a)
+		}
+		return a, nil
+	}
+	return s
+}
+
+var errInLab = errors.New(`this explorer runs only your code; for the bug hunt and for lessons without their rule, run "holdfast explore"`)
+
+// orSolution passes a request for a run to a student's code or a protocol, if the server has any.
+func (s *Server) orSolution(answer answerer) answerer {
+	return func(r *http.Request, q *Request) (any, error) {
+		if s.custom == nil {
+			return answer(r, q)
+		}
+		if q.Bug != "" || r.URL.Path != "/api/play" {
+			return nil, errInLab
+		}
+		s.playing.Lock()
+		defer s.playing.Unlock()
+		return s.custom(r.Context(), q)
+	}
+}

@@ -1,0 +1,126 @@
+package lab
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/base/textfile"
+	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
+)
+
+// Build is the simulator, compiled with a student's file.
+type Build struct {
+	*Workspace
+	Runner rebuild.Runner
+	// Changed has the files that differ from the embedded sources.
+	Changed map[string][]byte
+	temp    string
+}
+
+// CompileError has the compiler's messages about a student's file, with paths in the workspace.
+type CompileError struct{ Messages string }
+
+func (e *CompileError) Error() string { return "the code does not compile:\n" + e.Messages }
+
+// limitsFile starts the watchdog before any initialization code of the student.
+const limitsFile = "package %s\n\nimport _ \"" + checkout.ModulePath + "/internal/laboratory/runlimit\"\n"
+
+// Build compiles the student's code with the embedded sources. It reads no other file of the workspace.
+func (w *Workspace) Build(ctx context.Context, tree *rebuild.Tree) (*Build, error) {
+	if err := rebuild.NeedGo("a lab"); err != nil {
+		return nil, err
+	}
+	changed, err := w.changedFiles(tree.Files)
+	if err != nil {
+		return nil, err
+	}
+	changed[w.Lab.Package+"/limits_of_lab.go"] = fmt.Appendf(nil, limitsFile, w.Lab.Package)
+	b := &Build{Workspace: w, Changed: changed}
+	if b.temp, err = os.MkdirTemp("", "holdfast-lab-"); err != nil {
+		return nil, err
+	}
+	if b.Runner, err = tree.Build(ctx, changed, b.temp); err != nil {
+		return nil, errors.Join(w.explain(err), b.Close())
+	}
+	return b, nil
+}
+
+func (w *Workspace) changedFiles(sources fs.FS) (map[string][]byte, error) {
+	if w.Lab == Raft {
+		return w.raftFiles()
+	}
+	s, err := w.Lab.strip(sources)
+	if err != nil {
+		return nil, err
+	}
+	s.changed[w.Lab.File()], err = w.readCode(w.Lab.File())
+	return s.changed, err
+}
+
+// readCode returns a file of the workspace as UTF-8.
+func (w *Workspace) readCode(file string) ([]byte, error) {
+	name := filepath.Join(w.Dir, file)
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	code, err := textfile.Decode(text)
+	if err != nil {
+		return nil, &CompileError{fmt.Sprintf("%s: %v", name, err)}
+	}
+	return []byte(code), nil
+}
+
+// Close removes the compiled program.
+func (b *Build) Close() error { return os.RemoveAll(b.temp) }
+
+// explain tells the student's mistakes from failures of the go command, such as a module that can't be downloaded.
+func (w *Workspace) explain(err error) error {
+	var failed *rebuild.GoError
+	if !errors.As(err, &failed) {
+		return err
+	}
+	if strings.Contains(failed.Output, path.Base(raftLinkFile)) {
+		return &CompileError{noProtocol}
+	}
+	ofPackage := regexp.MustCompile(`(?m)^# ` + regexp.QuoteMeta(checkout.ModulePath) + `/(?s:.*)\.go:\d+`)
+	if !ofPackage.MatchString(failed.Output) && !w.mentioned(failed.Output) && !strings.Contains(failed.Output, "import cycle") {
+		return fmt.Errorf("%w\nThe first build downloads a few modules: check the network, GOPROXY and the version of Go", err)
+	}
+	var lines []string
+	for line := range strings.SplitSeq(failed.Output, "\n") {
+		if strings.HasPrefix(line, "# ") || strings.HasPrefix(line, "go: downloading") {
+			continue
+		}
+		if place, rest := w.locate(line); place != "" {
+			line = line[:len(line)-len(strings.TrimLeft(line, "\t"))] + place + rest
+		}
+		lines = append(lines, line)
+	}
+	return &CompileError{strings.Join(lines, "\n")}
+}
+
+var position = regexp.MustCompile(`^(?:.*?[/\\\t])??(\w+)[/\\]([\w.-]+\.go:\d+)(.*)`)
+
+// locate translates the position that begins a line of a compiler message or stack trace into the workspace. place is
+// empty unless the position is in the lab's package.
+func (w *Workspace) locate(line string) (place, rest string) {
+	m := position.FindStringSubmatch(line)
+	if m == nil || m[1] != w.Lab.Package {
+		return "", ""
+	}
+	return filepath.Join(w.Dir, m[1], m[2]), m[3]
+}
+
+// mentioned reports whether the output of the go command names a file of the student.
+func (w *Workspace) mentioned(output string) bool {
+	return strings.Contains(output, path.Base(w.Lab.File())) || w.Lab == Raft && strings.Contains(filepath.ToSlash(output), Raft.Package+"/")
+}

@@ -1,0 +1,132 @@
+// Command runner performs one job of a rebuild.Runner. It links the simulator without the server, which keeps builds fast.
+//
+//	runner judge|film|shrink|stage RESULT-FILE < request.json
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"log"
+	"os"
+	"runtime/debug"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/course/internal/explore"
+	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
+	"github.com/holdfast-db/holdfast/course/internal/lab/unit"
+	"github.com/holdfast-db/holdfast/internal/laboratory/protocols"
+	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim"
+)
+
+func main() {
+	if len(os.Args) != 3 {
+		log.Fatal("usage: runner judge|film|shrink|stage RESULT-FILE")
+	}
+	debug.SetGCPercent(400) // a run allocates much and keeps little
+	value, err := perform(os.Args[1], json.NewDecoder(os.Stdin))
+	response := rebuild.Response{Value: value}
+	if err != nil {
+		response = rebuild.Response{Error: err.Error()}
+	}
+	text, err := json.Marshal(response)
+	if err == nil {
+		err = os.WriteFile(os.Args[2], text, 0o600)
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func perform(job string, input *json.Decoder) (any, error) {
+	if job == "film" {
+		var request explore.Job
+		if err := input.Decode(&request); err != nil {
+			return nil, err
+		}
+		return request.Play()
+	}
+	if job == "stage" {
+		return performStage(input)
+	}
+	var run rebuild.Run
+	if err := input.Decode(&run); err != nil {
+		return nil, err
+	}
+	if run.Unit != "" {
+		return judgeUnit(unit.Checks[run.Unit]), nil
+	}
+	o, err := options(run)
+	if err != nil {
+		return nil, err
+	}
+	if job == "shrink" {
+		return shrink(o)
+	}
+	r := sim.Run(o)
+	outcome := rebuild.Outcome{Verdict: r.Class.String(), Events: r.Events}
+	if r.Failure != nil {
+		outcome.Check, outcome.Reason, outcome.At = r.Failure.Check, r.Failure.Text, r.Failure.At
+	}
+	return outcome, nil
+}
+
+func performStage(input *json.Decoder) (any, error) {
+	var job stage.Job
+	if err := input.Decode(&job); err != nil {
+		return nil, err
+	}
+	p, err := protocols.Find(stage.ProtocolName)
+	if err != nil {
+		return nil, err
+	}
+	return job.Perform(p)
+}
+
+func judgeUnit(c unit.Check) (o rebuild.Outcome) {
+	defer func() {
+		if p := recover(); p != nil {
+			o = rebuild.Outcome{Verdict: sim.Crashed.String(), Reason: fmt.Sprintf("%v\n%s", p, debug.Stack())}
+		}
+	}()
+	switch v := c.Run(); {
+	case v == nil:
+		return rebuild.Outcome{Verdict: sim.Passed.String()}
+	case v.Unsafe:
+		return rebuild.Outcome{Verdict: sim.Unsafe.String(), Reason: v.Harm}
+	default:
+		return rebuild.Outcome{Verdict: unit.Failed, Reason: v.Harm}
+	}
+}
+
+// options leaves Porcupine off, as the explorer does, so that the explorer can show each failure.
+func options(run rebuild.Run) (o sim.Options, err error) {
+	if run.Text != "" {
+		o.Scenario, err = sim.ParseScenario(run.Text)
+		return o, err
+	}
+	o.Seed = run.Seed
+	if run.Faults != "" {
+		o.Faults = strings.Split(run.Faults, ",")
+	}
+	return o, sim.CheckFaults(o.Faults)
+}
+
+const shrinkRuns = 60
+
+func shrink(o sim.Options) (string, error) {
+	r := sim.Run(o)
+	if r.Failure == nil {
+		return "", fmt.Errorf("seed %d passes: there is nothing to shrink", o.Seed)
+	}
+	s := sim.Shrinker{Runs: shrinkRuns}
+	least, _, ok := s.ShrinkRun(&r, func(script []sim.Action) sim.Result {
+		o.Script = script
+		return sim.Run(o)
+	})
+	if !ok {
+		return "", fmt.Errorf("seed %d does not fail in the same way when its actions are replayed, so it can't be shrunk", o.Seed)
+	}
+	head := fmt.Sprintf("# Seed %d, minimized from %d to %d actions. It fails the check %q.\n", o.Seed, sim.CountActions(r.Script), sim.CountActions(least), r.Failure.Check)
+	return head + sim.Script(o, least), nil
+}

@@ -1,0 +1,285 @@
+package course
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/holdfast-db/holdfast/course/internal/explore"
+	"github.com/holdfast-db/holdfast/course/internal/lab"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
+)
+
+const labGradeHelp = `Compile the simulator with the lab's file in DIR, and run the lab's checks.
+The score is the percentage of the checks that pass, but 0 if any check finds the code
+unsafe. No other file in DIR is read. On a terminal, the shortest failure then opens in the
+explorer.
+
+The lab "raft" compiles all Go files in DIR/myraft, and scores each stage separately. A stage
+scores 0 if its first check fails, or if any of its checks finds the code unsafe. The limits
+below apply to each stage. Each value of --seed selects different runs.
+
+A run fails if it takes 20 s of CPU time or 1 GiB of memory, or stalls for 5 s. After two
+such runs, the remaining checks are skipped. The code runs with your permissions.
+
+Exit codes:
+  0   every check that was run passed
+  1   a check failed; if it was a safety check, the lab or stage scores 0
+  64  invalid command line, or DIR is not a workspace
+  65  the code does not compile; the score is 0
+  69  no score: Go is missing, the build failed for another reason, or grading was
+      interrupted`
+
+// labGrade is the output of "holdfast lab grade".
+type labGrade struct {
+	*lab.Report
+	ShortestFailure string `json:"shortest_failure,omitempty"`
+	Explore         string `json:"explore,omitempty"` // the command that shows the shortest failure
+	trace           string // the command that prints that failure, in a lab with stages
+}
+
+type labGradeFlags struct {
+	exploreFlags
+	check   string
+	stage   string
+	seed    uint32
+	explore bool
+}
+
+func newLabGrade(sources *rebuild.Tree) *cobra.Command {
+	f := &labGradeFlags{exploreFlags: exploreFlags{sources: sources}}
+	c := &cobra.Command{Use: "grade DIR", Short: "Test a solution in the simulator, and print its score", Long: labGradeHelp, Args: cli.ExactArgs(1)}
+	printer := addLabOutput(c)
+	c.Flags().StringVar(&f.check, "check", "", "run only this check; the others count as not passed")
+	c.Flags().StringVar(&f.stage, "stage", "", "lab raft: run only this stage ("+strings.Join(lab.Raft.Stages, ", ")+")")
+	addLabSeed(c, &f.seed)
+	c.Flags().BoolVar(&f.explore, "explore", true, "on a terminal, show the shortest failure in the explorer")
+	f.addPage(c.Flags())
+	c.RunE = cli.Run(func(c *cobra.Command, args []string) error {
+		p, err := printer()
+		if err != nil {
+			return err
+		}
+		w, checks, err := openLab(args[0], f.check, f.seed)
+		if err != nil {
+			return err
+		}
+		if f.stage != "" {
+			if checks, err = w.Lab.OfStage(f.stage, checks); err != nil {
+				return cli.ExitWith(cli.ExitUsage, err)
+			}
+		}
+		return f.grade(c, p, w, checks)
+	})
+	return c
+}
+
+// openLab returns a workspace with one of its checks, or with all if the name is empty.
+func openLab(dir, name string, seed uint32) (*lab.Workspace, []lab.Check, error) {
+	w, err := lab.Open(dir)
+	if err != nil {
+		return nil, nil, cli.ExitWith(cli.ExitUsage, err)
+	}
+	if w.Seed = seed; seed != 0 && w.Lab != lab.Raft {
+		return nil, nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("lab %s has fixed seeds; omit --seed, which is for the lab raft", w.Lab.Name))
+	}
+	if name == "" {
+		return w, w.Lab.Checks(), nil
+	}
+	check, err := w.Lab.Check(name)
+	return w, []lab.Check{check}, cli.ExitWith(cli.ExitUsage, err)
+}
+
+func buildLab(ctx context.Context, progress io.Writer, sources *rebuild.Tree, w *lab.Workspace) (*lab.Build, error) {
+	code := w.Lab.File()
+	if w.Lab == lab.Raft {
+		code = w.Lab.Package + "/*.go"
+	}
+	fmt.Fprintf(progress, "compiling the simulator with %s (the first build takes longer)\n", code)
+	b, err := w.Build(ctx, sources)
+	if failed := new(lab.CompileError); errors.As(err, &failed) {
+		return nil, cli.ExitWith(cli.ExitData, err)
+	}
+	return b, cli.ExitWith(cli.ExitUnavailable, err)
+}
+
+func (f *labGradeFlags) grade(c *cobra.Command, p *cli.Printer, w *lab.Workspace, checks []lab.Check) error {
+	ctx, cancel := cli.UntilSignal(cli.CommandContext(c))
+	defer cancel()
+	b, err := buildLab(ctx, c.ErrOrStderr(), f.sources, w)
+	if failed := new(lab.CompileError); errors.As(err, &failed) {
+		r := w.Lab.Report(nil)
+		r.CompileErrors = failed.Messages
+		return errors.Join(err, p.Print(labGrade{Report: r}, "score: 0 of %d\n", r.MaxScore))
+	}
+	if err != nil {
+		return err
+	}
+	defer b.Close()
+	r, err := b.Grade(ctx, checks, labProgress(c, p, len(checks)))
+	if err != nil {
+		return cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("grading did not finish: %w", err))
+	}
+	grade := labGrade{Report: r}
+	if shortest := r.ShortestFailure(); shortest != nil {
+		grade.ShortestFailure, grade.Explore = shortest.Name, labCommand("explore", w, shortest.Name)
+		grade.trace = labCommand("trace", w, shortest.Name)
+	}
+	if err := p.Print(grade, "%s", grade.summary()); err != nil || r.Passed == len(checks) {
+		return err
+	}
+	if grade.Explore != "" && f.explore && !p.JSON && isInteractive(c.OutOrStdout()) {
+		check, _ := w.Lab.Check(grade.ShortestFailure) // it was just run
+		check.Run.Text = cmp.Or(r.ShortestFailure().Scenario, check.Run.Text)
+		if err := f.showLab(ctx, c, b, check); err != nil {
+			return err
+		}
+	}
+	return cli.ExitWith(cli.ExitNo, fmt.Errorf("%d of %s did not pass", len(checks)-r.Passed, cli.Plural(uint64(len(checks)), "check")))
+}
+
+// labProgress prints a line for each result. With JSON, the lines go to stderr.
+func labProgress(c *cobra.Command, p *cli.Printer, total int) func(lab.Result) {
+	status := cli.NewStatusLine(p.W)
+	if p.JSON {
+		status = cli.NewStatusLine(c.ErrOrStderr())
+	}
+	count, stage := 0, ""
+	return func(r lab.Result) {
+		if count++; r.Stage != stage {
+			stage = r.Stage
+			status.Say("stage "+stage, false)
+		}
+		if stage != "" && r.Verdict == lab.Skipped {
+			return // the summary counts these checks
+		}
+		line := fmt.Sprintf("%2d/%d  %-20s %-9s %s", count, total, r.Name, r.Verdict, cli.Visible(r.Reason))
+		status.Say(strings.TrimRight(line, " "), r.Verdict != lab.Passed)
+	}
+}
+
+// summary describes the first unsafe check and the shortest failure, or else the first failure, and gives the score.
+func (g labGrade) summary() string {
+	if g.Stages != nil {
+		return g.stageSummary()
+	}
+	var text strings.Builder
+	shortest := g.Report.ShortestFailure()
+	switch {
+	case g.Unsafe && (shortest == nil || shortest.Verdict != lab.Unsafe):
+		describeFailure(&text, g.first(func(r lab.Result) bool { return r.Verdict == lab.Unsafe }))
+	case shortest == nil:
+		describeFailure(&text, g.first(func(r lab.Result) bool { return r.Verdict != lab.Passed }))
+	}
+	describeFailure(&text, shortest)
+	if g.Explore != "" {
+		fmt.Fprintf(&text, "  step through this run: %s\n", g.Explore)
+	}
+	notRun := ""
+	if n := g.Total - len(g.Checks); n > 0 {
+		notRun = fmt.Sprintf(", %d not run", n)
+	}
+	fmt.Fprintf(&text, "\nscore: %d of %d (%d of %d checks passed%s)\n", g.Score, g.MaxScore, g.Passed, g.Total, notRun)
+	if g.Unsafe {
+		text.WriteString("The code is unsafe. A failed safety check fails the whole lab.\n")
+	}
+	return text.String()
+}
+
+// first returns the first matching result, or nil.
+func (g labGrade) first(match func(lab.Result) bool) *lab.Result {
+	if i := slices.IndexFunc(g.Checks, match); i >= 0 {
+		return &g.Checks[i]
+	}
+	return nil
+}
+
+func describeFailure(w io.Writer, failure *lab.Result) {
+	if failure == nil {
+		return
+	}
+	fmt.Fprintf(w, "\n%s: %s\n", failure.Name, cli.Visible(failure.Reason))
+	for _, place := range failure.Stack {
+		fmt.Fprintf(w, "  at %s\n", place)
+	}
+	for _, line := range failure.Output {
+		fmt.Fprintf(w, "  printed: %s\n", cli.Visible(line))
+	}
+}
+
+// labCommand returns the command line that shows a check with "explore" or "trace".
+func labCommand(verb string, w *lab.Workspace, check string) string {
+	command := fmt.Sprintf("%s lab %s %s %s", simflag.Program(), verb, cli.Quoted(w.Dir), cli.Quoted(check))
+	if w.Seed != 0 {
+		command += fmt.Sprintf(" --seed %d", w.Seed)
+	}
+	return command
+}
+
+func newLabExplore(sources *rebuild.Tree) *cobra.Command {
+	f := &exploreFlags{sources: sources}
+	var seed uint32
+	c := &cobra.Command{
+		Use: "explore DIR CHECK", Short: "Step through one check of a lab, run on your code", Args: cli.ExactArgs(2),
+		Long: `Open one check of a lab in the explorer. Every run on the page uses the lab's file in DIR,
+as it was when the command started. In the lab "raft", the page shows the check's shortest
+failure, and CHECK may also be a scenario file.`,
+		RunE: cli.Run(func(c *cobra.Command, args []string) error {
+			w, check, err := openLabRun(args[0], args[1], seed)
+			if err != nil {
+				return err
+			}
+			if check.Run.Unit != "" {
+				return cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s runs without a cluster, so the explorer can't show it; run \"holdfast lab grade\" with --check %[1]s", args[1]))
+			}
+			ctx, cancel := cli.UntilSignal(cli.CommandContext(c))
+			defer cancel()
+			b, err := buildLab(ctx, c.ErrOrStderr(), f.sources, w)
+			if err != nil {
+				return err
+			}
+			defer b.Close()
+			return f.showLab(ctx, c, b, check)
+		}),
+	}
+	addLabSeed(c, &seed)
+	f.addPage(c.Flags())
+	return c
+}
+
+// showLab serves the explorer with the student's build until a signal arrives. The page opens at the failure, if any.
+func (f *exploreFlags) showLab(ctx context.Context, c *cobra.Command, b *lab.Build, check lab.Check) error {
+	if b.Lab == lab.Raft {
+		return f.showStageCheck(ctx, c, b, check)
+	}
+	outcome, err := b.Runner.Judge(ctx, check.Run)
+	if err != nil {
+		return fmt.Errorf("the explorer can't show %s: %s; \"holdfast lab grade\" prints the details", check.Name, cli.Visible(err.Error()))
+	}
+	server := explore.NewLabServer(f.sources, explore.Solution{Runner: b.Runner, Changed: b.Changed, Command: labCommand("explore", b.Workspace, check.Name)})
+	fragment := textFragment(check.Run.Text)
+	if check.Run.Seed != 0 {
+		fragment = fmt.Sprintf("#seed=%d&faults=%s", check.Run.Seed, url.QueryEscape(check.Run.Faults))
+	}
+	if outcome.At > 0 {
+		fragment += fmt.Sprintf("&t=%d", outcome.At)
+	}
+	return f.serve(c, server, fragment)
+}
+
+// isInteractive is stricter than cli.IsTerminal, which also accepts /dev/null: a script must never wait for Ctrl-C.
+func isInteractive(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}

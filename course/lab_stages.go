@@ -1,0 +1,213 @@
+package course
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast/course/internal/explore"
+	"github.com/holdfast-db/holdfast/course/internal/lab"
+	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
+	"github.com/holdfast-db/holdfast/internal/base/textfile"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/consensus/harness"
+)
+
+// This file has the parts of "holdfast lab" that only the lab "raft" uses.
+
+func addLabSeed(c *cobra.Command, seed *uint32) {
+	c.Flags().Uint32Var(seed, "seed", 0, "lab raft: use set `N` of seeds; no two sets share a seed")
+}
+
+// stageSummary describes the failure to fix first, and gives the score of each stage.
+func (g labGrade) stageSummary() string {
+	var text strings.Builder
+	if f := g.StageFailure(); f != nil {
+		describeStageFailure(&text, f)
+		writeIndented(&text, "\nThe shortest scenario found:\n", withoutHarms(f.Scenario))
+		writeIndented(&text, "\nThe end of its trace:\n", strings.Join(f.Trace, "\n"))
+	}
+	if g.Explore != "" {
+		fmt.Fprintf(&text, "\nstep through this run:  %s\nprint its whole trace:  %s\n", g.Explore, g.trace)
+	}
+	text.WriteString("\n")
+	for _, s := range g.Stages {
+		note := fmt.Sprintf("%d of %d checks passed", s.Passed, s.Total)
+		if s.Run == 0 {
+			note = "not run"
+		} else if s.Run < s.Total {
+			note += fmt.Sprintf(", %d not run", s.Total-s.Run)
+		}
+		if s.Unsafe {
+			note += "; unsafe code scores 0"
+		}
+		fmt.Fprintf(&text, "%-12s %2d of %d  %s\n", s.Name, s.Score, s.MaxScore, note)
+	}
+	fmt.Fprintf(&text, "score: %d of %d\n", g.Score, g.MaxScore)
+	return text.String()
+}
+
+// memberState begins each member's state in a message of the simulator.
+var memberState = regexp.MustCompile(`(?:;|(:| [Nn]ow)) (member \d is )`)
+
+func describeStageFailure(w io.Writer, f *lab.Result) {
+	describeFailure(w, f)
+	writeIndented(w, "", memberState.ReplaceAllString(f.Detail, "$1\n  $2"))
+}
+
+// withoutHarms removes the comments that follow a scenario's statements, which describe failures that did not occur.
+func withoutHarms(scenario string) string {
+	lines := strings.Split(scenario, "\n")
+	for i, line := range lines {
+		if !strings.HasPrefix(line, "#") {
+			lines[i], _, _ = strings.Cut(line, " # ")
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// writeIndented writes nothing for an empty text.
+func writeIndented(w io.Writer, heading, text string) {
+	for line := range strings.Lines(text) {
+		fmt.Fprintln(w, heading+strings.TrimRight("  "+cli.Visible(strings.TrimSuffix(line, "\n")), " "))
+		heading = ""
+	}
+}
+
+// openLabRun returns a workspace with one check. In the lab "raft", the name may also be that of a scenario file.
+func openLabRun(dir, name string, seed uint32) (*lab.Workspace, lab.Check, error) {
+	w, _, err := openLab(dir, "", seed)
+	if err != nil {
+		return nil, lab.Check{}, err
+	}
+	check, err := w.Lab.Check(name)
+	if err == nil || w.Lab != lab.Raft || !strings.ContainsAny(name, `./\`) {
+		return w, check, cli.ExitWith(cli.ExitUsage, err)
+	}
+	if seed != 0 {
+		return nil, check, cli.ExitWith(cli.ExitUsage, fmt.Errorf(`--seed doesn't apply to a file; add a line "seed N" to %s`, name))
+	}
+	check.Name = name
+	check.Run.Text, err = readLabScenario(name)
+	return w, check, cli.ExitWith(cli.ExitUsage, err)
+}
+
+func readLabScenario(name string) (string, error) {
+	data, err := os.ReadFile(name)
+	if err != nil {
+		return "", err
+	}
+	text, err := textfile.Decode(data)
+	if err == nil {
+		_, err = harness.ParseScenario(text, nil)
+	}
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", name, err)
+	}
+	return text + "\n", nil
+}
+
+// replayLab returns a run that can be shown.
+func replayLab(ctx context.Context, b *lab.Build, check lab.Check) (lab.Result, error) {
+	r, err := b.Replay(ctx, check)
+	if err != nil {
+		r.Reason = err.Error()
+	}
+	if err != nil || r.Scenario == "" {
+		return r, fmt.Errorf("%s has no run to show: %s", check.Name, cli.Visible(r.Reason))
+	}
+	return r, nil
+}
+
+// showStageCheck is showLab for the lab "raft".
+func (f *exploreFlags) showStageCheck(ctx context.Context, c *cobra.Command, b *lab.Build, check lab.Check) error {
+	r, err := replayLab(ctx, b, check)
+	if err != nil {
+		return err
+	}
+	server := explore.NewLabServer(f.sources, explore.Solution{
+		Runner: b.Runner, Command: labCommand("explore", b.Workspace, check.Name),
+		Setup: &explore.Setup{Protocol: stage.ProtocolName}, Explain: explainStageFailure,
+	})
+	fragment := textFragment(r.Scenario)
+	if r.At > 0 {
+		fragment += fmt.Sprintf("&t=%d", r.At)
+	}
+	return f.serve(c, server, fragment)
+}
+
+// explainStageFailure replaces the message about a script's failed line with the grader's sentence. The messages of the
+// other checks are sentences already, and name the members in the picture.
+func explainStageFailure(a *explore.Answer) {
+	reason := stage.Explain(&sim.Failure{Check: a.Failure.Check, Text: a.Failure.Text}, a.Text).Reason
+	if a.Failure.Check != harness.CheckScenario || reason == "" {
+		return
+	}
+	first, size := utf8.DecodeRuneInString(reason)
+	a.Summary = strings.ToUpper(string(first)) + reason[size:] + "."
+	a.Failure.Sentence = a.Summary
+	for i := range a.Film.Notes {
+		if note := &a.Film.Notes[i]; note.Kind == sim.NoteFailure {
+			note.Text = a.Summary
+		}
+	}
+}
+
+const labTraceHelp = `Print one run of your code in the lab "raft": its scenario, and then every message, write,
+request, fault and line from Host.Logf. The run is the check's shortest failure, or else its
+first run. CHECK may also be a scenario file. The exit code is 1 if the run fails.`
+
+func newLabTrace(sources *rebuild.Tree) *cobra.Command {
+	c := &cobra.Command{Use: "trace DIR CHECK", Short: `Print every event of one check of the lab "raft"`, Long: labTraceHelp, Args: cli.ExactArgs(2)}
+	var seed uint32
+	addLabSeed(c, &seed)
+	printer := addLabOutput(c)
+	c.RunE = cli.Run(func(c *cobra.Command, args []string) error {
+		p, err := printer()
+		if err != nil {
+			return err
+		}
+		w, check, err := openLabRun(args[0], args[1], seed)
+		if err != nil {
+			return err
+		}
+		if w.Lab != lab.Raft {
+			return cli.ExitWith(cli.ExitUsage, fmt.Errorf(`lab %s has no traces; use "holdfast lab explore"`, w.Lab.Name))
+		}
+		return traceLab(c, p, sources, w, check)
+	})
+	return c
+}
+
+func traceLab(c *cobra.Command, p *cli.Printer, sources *rebuild.Tree, w *lab.Workspace, check lab.Check) error {
+	ctx, cancel := cli.UntilSignal(cli.CommandContext(c))
+	defer cancel()
+	b, err := buildLab(ctx, c.ErrOrStderr(), sources, w)
+	if err != nil {
+		return err
+	}
+	defer b.Close()
+	r, err := replayLab(ctx, b, check)
+	if err != nil {
+		return err
+	}
+	var text strings.Builder
+	writeIndented(&text, "The scenario:\n", withoutHarms(r.Scenario))
+	writeIndented(&text, "\nThe trace:\n", strings.Join(r.Trace, "\n"))
+	if r.Verdict == lab.Passed {
+		return p.Print(r, "%s\n%s passed\n", &text, check.Name)
+	}
+	describeStageFailure(&text, &r)
+	if err := p.Print(r, "%s", &text); err != nil {
+		return err
+	}
+	return cli.ExitWith(cli.ExitNo, fmt.Errorf("%s did not pass", check.Name))
+}

@@ -1,0 +1,14 @@
+package admin
+
+import (
+	"github.com/holdfast-db/holdfast/ctl/internal/backup"
+	"github.com/holdfast-db/holdfast/internal/test/clitest"
+)
+
+var (
+	program   = clitest.Program{KeyCommands, ClusterCommands, backup.Commands}
+	holdfast  = program.Run
+	succeeds  = program.Succeeds
+	expectRun = program.Expect
+	pipe      = clitest.Pipe
+)

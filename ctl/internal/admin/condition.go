@@ -1,0 +1,60 @@
+package admin
+
+import (
+	"strings"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/advice"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
+)
+
+// remedy returns what an operator can do about a member that says why it isn't ready.
+func remedy(text string) string { return advice.For(conditionOf(text).Code) }
+
+// uncodedTexts maps the texts of etcd and of released members, which carry no code. The first
+// match counts. New conditions don't belong here.
+var uncodedTexts = []struct {
+	fragment string
+	code     reason.Code
+}{
+	{"CORRUPT", reason.AlarmCorrupt},
+	{"disk hangs", reason.DiskStalled},
+	{"disk is full", reason.DiskFull},
+	{"reads its data", reason.Starting},
+	{"doesn't vote yet", reason.Joining},
+	{"catching up", reason.CatchingUp},
+	{"the log that the leader sends", reason.CatchingUp},
+	{"differ from that of a majority", reason.StateDiverged},
+	{"take it in again", reason.Rejoining},
+	{"tls: ", reason.PeerTLS},
+	{"doesn't take part yet", reason.PeersWaiting},
+	{"none can be reached", reason.PeersUnreachable},
+	{"the leader of the cluster that this member joins", reason.AwaitingLeader},
+	{"--set-aside", reason.OtherCluster},
+	{"refuse this one", reason.Refused},
+	{"no leader", reason.NoLeader},
+}
+
+// conditionOf reads the text of a failed probe, or an error in a Status response.
+func conditionOf(text string) reason.Condition {
+	c := reason.Parse(text)
+	for _, known := range uncodedTexts {
+		if c.Code == "" && strings.Contains(text, known.fragment) {
+			c.Code = known.code
+		}
+	}
+	return c
+}
+
+var alarmEffects = map[reason.Code]string{
+	reason.AlarmNoSpace:  ": the cluster refuses writes",
+	reason.AlarmCorrupt:  ": the cluster refuses requests",
+	reason.AlarmConflict: ", which committed different entries than the cluster did; etcdctl shows the alarm as CORRUPT",
+}
+
+// alarmName returns "NOSPACE" for reason.AlarmNoSpace; alarmCode is the inverse.
+func alarmName(code reason.Code) string {
+	return cli.Visible(strings.ToUpper(strings.TrimPrefix(string(code), "alarm-")))
+}
+
+func alarmCode(name string) reason.Code { return reason.Code("alarm-" + strings.ToLower(name)) }

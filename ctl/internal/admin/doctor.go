@@ -1,0 +1,197 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/options"
+)
+
+const doctorHelp = `Diagnose this machine, a member's settings and the member's cluster. The checks cover invalid
+settings; a slow, nearly full or unprotected disk; expiring certificates; insufficient memory;
+unreachable peer ports; clock skew; mixed versions; a nearly exhausted quota; settings that
+are dangerous after a disk is lost; set-aside data; and everything that "holdfast status"
+reports. Each finding comes with the next step. The command also shows how much each member
+writes to its disk per day.
+
+Run the command on the member's machine as the member's user, whether or not the member is
+running. It reads the settings from --config-file, ETCD_* variables and the flags after "--",
+and connects with the member's certificates unless --endpoints is given. To measure fsync
+latency, it writes a small temporary file in the WAL directory.
+
+The exit code is 1 if there is a problem or a warning. A notice is advice only.`
+
+// finding is what one check has found.
+type finding struct {
+	Level  string      `json:"level"` // ok, notice, warning or problem
+	About  string      `json:"about"`
+	Found  string      `json:"found"`
+	Do     string      `json:"do,omitempty"` // the next step, unless all is well
+	Reason reason.Code `json:"reason,omitempty"`
+}
+
+const (
+	levelOK      = "ok"
+	levelNotice  = "notice"
+	levelWarning = "warning"
+	levelProblem = "problem"
+)
+
+func newDoctor() *cobra.Command {
+	var f memberFlags
+	cmd := &cobra.Command{
+		Use:   "doctor [flags] [-- MEMBER FLAGS]",
+		Short: "Diagnose a member's machine, settings and cluster",
+		Long:  doctorHelp,
+		Example: `  sudo -u holdfast holdfast doctor --config-file /etc/holdfast/holdfast.yaml
+  holdfast doctor -- --name n1 --data-dir /var/lib/holdfast`,
+		Args: cobra.ArbitraryArgs,
+	}
+	f.bind(cmd)
+	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
+		out, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
+		if err != nil {
+			return err
+		}
+		set, err := f.settings(cmd, args)
+		if err != nil {
+			return err
+		}
+		d := &doctor{flags: &f.ClientFlags, config: set.Config, out: out}
+		d.examine(cmd.Context())
+		return d.finish()
+	})
+	return cmd
+}
+
+// memberFlags are the flags of commands about a member's own settings and its cluster.
+type memberFlags struct {
+	conn.ClientFlags
+	configFile string
+}
+
+func (f *memberFlags) bind(cmd *cobra.Command) {
+	f.ClientFlags.Bind(cmd)
+	cmd.Flags().StringVar(&f.configFile, "config-file", "", "the member's configuration file")
+}
+
+// settings reads them as the member does; args are its flags. They name the endpoints and the
+// certificates, if nothing else does.
+func (f *memberFlags) settings(cmd *cobra.Command, args []string) (*options.Set, error) {
+	if f.configFile != "" {
+		args = append([]string{"--config-file", f.configFile}, args...)
+	}
+	set := options.New()
+	if err := set.Parse(args, os.Environ()); err != nil {
+		return nil, cli.ExitWith(cli.ExitConfig, err)
+	}
+	if !cmd.Flags().Changed("endpoints") && conn.FromEnv("ENDPOINTS") == "" {
+		f.Endpoints, f.FromDNS.Domain = set.Config.AdvertiseClientURLs, ""
+		borrowTLS(&f.TLS, set.Config.ClientTLS, set.Config.PeerTLS)
+	}
+	return set, nil
+}
+
+// doctor makes the checks and prints their findings, as text at once.
+type doctor struct {
+	flags  *conn.ClientFlags
+	config server.Config
+	out    *cli.Printer
+	found  []finding
+	rows   []memberStatus // of the cluster
+	pages  []metricsPage
+}
+
+func (d *doctor) examine(ctx context.Context) {
+	d.checkSettings()
+	d.checkDisk()
+	d.checkDiskSize()
+	d.checkMemory()
+	d.checkCertificates()
+	d.checkCluster(ctx)
+	d.checkWriteVolume()
+	d.checkRecovery()
+}
+
+func (d *doctor) add(level, about, found, do string) {
+	d.addCoded(level, about, reason.Condition{Text: found}, do)
+}
+
+func (d *doctor) addCoded(level, about string, c reason.Condition, do string) {
+	f := finding{level, about, cli.Visible(c.Text), do, c.Code}
+	d.found = append(d.found, f)
+	if !d.out.JSON {
+		writeFinding(d.out.W, f)
+	}
+}
+
+func writeFinding(w io.Writer, f finding) {
+	fmt.Fprintf(w, "%-8s %-13s %s\n", f.Level, f.About, f.Found)
+	if f.Do != "" {
+		fmt.Fprintf(w, "%-22s → %s\n", "", cli.Indented(f.Do, 25))
+	}
+}
+
+func (d *doctor) finish() error {
+	if d.out.JSON {
+		if err := json.NewEncoder(d.out.W).Encode(d.found); err != nil {
+			return err
+		}
+	}
+	open := 0
+	for _, f := range d.found {
+		if f.Level == levelWarning || f.Level == levelProblem {
+			open++
+		}
+	}
+	if open == 0 {
+		return nil
+	}
+	return cli.ExitWith(cli.ExitNo, fmt.Errorf("%s to review", cli.Plural(uint64(open), "finding")))
+}
+
+func (d *doctor) checkSettings() {
+	if err := d.config.Check(); err != nil {
+		d.add(levelProblem, "settings", err.Error(), "correct the settings: the member can't start with them")
+		return
+	}
+	d.add(levelOK, "settings", "the settings are valid", "")
+	for _, warning := range d.config.Warnings {
+		d.add(levelNotice, "settings", warning, "")
+	}
+}
+
+// dataDir is where the member's data lies.
+func (d *doctor) dataDir() string { return cmp.Or(d.config.DataDir, d.config.Name+".etcd") }
+
+// urlsOf splits a list, without empty ones.
+func urlsOf(list string) []string {
+	return slices.DeleteFunc(strings.Split(list, ","), func(u string) bool { return u == "" })
+}
+
+// borrowTLS uses the files of a member on this machine, as far as they can be read and no flag says otherwise.
+func borrowTLS(f *conn.TLSFlags, clients, peers server.TLS) {
+	if _, err := os.ReadFile(clients.TrustedCAFile); err == nil && f.CACert == "" {
+		f.CACert, f.System = clients.TrustedCAFile, true
+	}
+	own := [2]string{peers.CertFile, peers.KeyFile} // the one that is made for clients, too
+	if peers.ClientCertFile != "" {
+		own = [2]string{peers.ClientCertFile, peers.ClientKeyFile}
+	}
+	if _, err := tls.LoadX509KeyPair(own[0], own[1]); err == nil && f.Cert == "" && f.Key == "" {
+		f.Cert, f.Key = own[0], own[1]
+	}
+}

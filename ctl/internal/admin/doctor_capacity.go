@@ -1,0 +1,62 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"github.com/holdfast-db/holdfast/internal/base/platform"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/member/capacity"
+	"github.com/holdfast-db/holdfast/server"
+)
+
+// checkMemory compares the memory limit with what the quota needs.
+func (d *doctor) checkMemory() {
+	limit, err := capacity.LimitFor(d.config.MemoryLimitBytes)
+	if err != nil {
+		d.add(levelNotice, "memory", "cannot read the container's limit: "+err.Error(), "if there is a limit, set --memory-limit-bytes")
+	}
+	quota := cmp.Or(d.config.QuotaBytes, server.DefaultQuotaBytes)
+	need := capacity.Memory(quota)
+	if limit.Bytes == 0 || need == 0 {
+		return
+	}
+	found := fmt.Sprintf("%s (%s); a quota of %s needs %s", cli.BytesText(limit.Bytes), limit.Source, cli.BytesText(quota), cli.BytesText(need))
+	if limit.Bytes >= need {
+		d.add(levelOK, "memory", found, "")
+		return
+	}
+	d.add(levelWarning, "memory", found,
+		fmt.Sprintf("the member refuses writes once it holds %s of data: add memory, or lower --quota-backend-bytes", cli.BytesText(capacity.DataFor(limit.Bytes))))
+}
+
+// checkDiskSize compares the space for the data directory with what the quota needs. The formula is for the WAL and the
+// snapshots together, so a member with --wal-dir isn't checked.
+func (d *doctor) checkDiskSize() {
+	if free, ok := platform.FreeBytes(d.dataDir()); ok && d.config.WALDir == "" {
+		d.compareDiskSize(free + dirBytes(d.dataDir()))
+	}
+}
+
+func (d *doctor) compareDiskSize(space int64) {
+	quota := cmp.Or(d.config.QuotaBytes, server.DefaultQuotaBytes)
+	if need := capacity.Disk(quota); space < need {
+		d.add(levelNotice, "disk", fmt.Sprintf("%s of space for %s; a quota of %s needs %s", cli.BytesText(space), d.dataDir(), cli.BytesText(quota), cli.BytesText(need)),
+			"the disk can fill up before the quota is reached: enlarge it, or lower --quota-backend-bytes")
+	}
+}
+
+// dirBytes is the size of the files in a directory that this user can see.
+func dirBytes(dir string) (bytes int64) {
+	_ = filepath.WalkDir(dir+string(filepath.Separator), func(_ string, entry fs.DirEntry, err error) error { // never fails
+		if err == nil && entry.Type().IsRegular() {
+			if info, err := entry.Info(); err == nil {
+				bytes += info.Size()
+			}
+		}
+		return nil
+	})
+	return bytes
+}

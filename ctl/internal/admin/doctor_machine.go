@@ -1,0 +1,178 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/base/platform"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/server"
+)
+
+const (
+	diskWrites   = 100
+	diskPatience = 3 * time.Second
+	diskSlow     = 10 * time.Millisecond // etcd's guide has the same limit
+	freeMin      = 1 << 30               // a few segments of the log and a snapshot
+)
+
+// forbidden names a file of a directory that this user may not open, "" if there is none.
+func forbidden(dir string) string {
+	entries, _ := os.ReadDir(dir) // timeWrites has the reason, if there are none
+	for _, e := range entries {
+		f, err := os.Open(filepath.Join(dir, e.Name()))
+		if errors.Is(err, os.ErrPermission) {
+			return filepath.Join(dir, e.Name())
+		}
+		if err == nil {
+			f.Close()
+		}
+	}
+	return ""
+}
+
+func (d *doctor) checkDisk() {
+	dir := cmp.Or(d.config.WALDir, d.dataDir())
+	info, err := os.Stat(dir)
+	if errors.Is(err, os.ErrNotExist) {
+		d.add(levelWarning, "disk", dir+" doesn't exist yet", "the first start creates the directory; run doctor again afterwards. If the member already has data, pass its --data-dir or --config-file")
+		return
+	}
+	if err != nil {
+		d.add(levelProblem, "disk", err.Error(), "run doctor as the member's user")
+		return
+	}
+	if disk.OpenToOthers(info) {
+		d.add(levelWarning, "disk", "other users can access "+dir, "chmod 700 "+cli.Quoted(dir))
+	}
+	if free, ok := platform.FreeBytes(dir); ok && free < freeMin && free > 0 {
+		d.add(levelWarning, "disk", fmt.Sprintf("%s free in %s", cli.BytesText(free), dir), "free some space: on a full disk the member refuses writes")
+	}
+	if file := forbidden(dir); file != "" {
+		d.add(levelProblem, "disk", "this user cannot read "+file, "run doctor as the member's user. If you already do, the member can't start: chown -R USER "+cli.Quoted(dir))
+	}
+	switch slow, err := timeWrites(dir); {
+	case errors.Is(err, os.ErrPermission):
+		d.add(levelProblem, "disk", err.Error(), "run doctor as the member's user. If you already do, the member can't write either")
+	case errors.Is(err, disk.ErrNoSpace):
+		d.add(levelProblem, "disk", "no space is left in "+dir, "free some space: until then the member refuses writes and can't start")
+	case err != nil:
+		d.add(levelProblem, "disk", err.Error(), "check the disk and the kernel log")
+	case slow > diskSlow:
+		d.add(levelWarning, "disk", fmt.Sprintf("p95 fsync latency is %v", slow.Round(time.Millisecond/10)),
+			"every client write waits for an fsync: move the WAL to a faster disk (--wal-dir), or keep other programs off this disk. holdfast bench fsync "+cli.Quoted(dir)+" gives details")
+	default:
+		d.add(levelOK, "disk", fmt.Sprintf("p95 fsync latency is %v", slow.Round(time.Millisecond/10)), "")
+	}
+}
+
+// timeWrites writes and syncs blocks as the log does, and returns how long the slow ones take.
+func timeWrites(dir string) (slow time.Duration, err error) {
+	name := filepath.Join(dir, fmt.Sprintf("doctor-%d.tmp", os.Getpid()))
+	file, err := disk.OS{}.Create(name)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, file.Close(), os.Remove(name)) }()
+	const block = 4096
+	if err := errors.Join(file.Allocate(diskWrites*block), file.SyncData()); err != nil {
+		return 0, err
+	}
+	var times []time.Duration
+	content := make([]byte, block)
+	for began := time.Now(); len(times) < diskWrites && time.Since(began) < diskPatience; {
+		start := time.Now()
+		_, err := file.WriteAt(content, int64(len(times))*block)
+		if err = errors.Join(err, file.SyncData()); err != nil {
+			return 0, err
+		}
+		times = append(times, time.Since(start))
+	}
+	slices.Sort(times)
+	return times[len(times)*19/20], nil
+}
+
+// certificateNotice is how long before its end a certificate is reported.
+const certificateNotice = 30 * 24 * time.Hour
+
+func (d *doctor) checkCertificates() {
+	seen := map[string]bool{"": true}
+	for _, t := range []server.TLS{d.config.ClientTLS, d.config.PeerTLS} {
+		for _, file := range []string{t.CertFile, t.ClientCertFile, t.TrustedCAFile} {
+			if !seen[file] {
+				seen[file] = true
+				d.checkCertificate(file, time.Now())
+			}
+		}
+	}
+}
+
+func (d *doctor) checkCertificate(file string, now time.Time) {
+	certs, err := readCertificates(file)
+	if err != nil {
+		d.add(levelProblem, "certificate", err.Error(), "install a valid certificate: the member is unreachable without it")
+		return
+	}
+	d.checkExpiry(file, certs, now)
+}
+
+// checkExpiry reports the certificate that expires first, among those that the file has no renewal of.
+func (d *doctor) checkExpiry(file string, certs []*x509.Certificate, now time.Time) {
+	const replace = "replace the file; no restart is needed"
+	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+	needed := certs[0] // a leaf, or else the last usable CA
+	if needed.IsCA {
+		needed = slices.MaxFunc(certs, byExpiry)
+	}
+	first := needed
+	for _, c := range certs {
+		renews := func(other *x509.Certificate) bool {
+			return bytes.Equal(other.RawSubject, c.RawSubject) && byExpiry(other, c) > 0
+		}
+		if byExpiry(c, first) < 0 && !slices.ContainsFunc(certs, renews) {
+			first = c
+		}
+	}
+	switch left, end := first.NotAfter.Sub(now), first.NotAfter.Format(time.DateOnly); {
+	case !needed.NotAfter.After(now):
+		d.add(levelProblem, "certificate", fmt.Sprintf("%s expired on %s", file, needed.NotAfter.Format(time.DateOnly)), replace)
+	case left <= 0:
+		d.add(levelWarning, "certificate", fmt.Sprintf("%s contains the certificate of %q, which expired on %s", file, first.Subject, end),
+			"renew that certificate if a chain needs it, or remove it from the file; no restart is needed")
+	case left < certificateNotice:
+		d.add(levelWarning, "certificate", fmt.Sprintf("%s expires on %s, in %d days", file, end, int(left.Hours()/24)), replace)
+	default:
+		d.add(levelOK, "certificate", fmt.Sprintf("%s is valid until %s", file, end), "")
+	}
+}
+
+// readCertificates returns the certificates of a PEM file: at least one, or an error.
+func readCertificates(file string) (certs []*x509.Certificate, err error) {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	for block, rest := pem.Decode(content); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type != "CERTIFICATE" {
+			continue
+		}
+		cert, err := x509.ParseCertificate(block.Bytes)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", file, err)
+		}
+		certs = append(certs, cert)
+	}
+	if len(certs) == 0 {
+		return nil, fmt.Errorf("%s contains no PEM certificate", file)
+	}
+	return certs, nil
+}

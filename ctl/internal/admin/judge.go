@@ -1,0 +1,286 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/advice"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
+)
+
+// behindMax is how many entries a member may lack. Members are asked at slightly different times, and in a busy cluster
+// thousands are written meanwhile.
+const behindMax = 5000
+
+// judge gives each member its state, and the next step if it has a problem.
+func judge(rows []memberStatus) {
+	majority := hasMajority(rows)
+	for i := range rows {
+		r := &rows[i]
+		r.State = "ok"
+		switch {
+		case r.judgeIdentity(rows):
+		case answered(*r):
+			r.judgeServing(rows, majority)
+		default:
+			r.judgeSilent(rows, majority && hasQuorum(rows))
+		}
+		for _, c := range r.conditions {
+			// A member that is ok may still report a stalled disk, or a code of a later version.
+			if c.Code.Warning() || r.State == "ok" && c.Code != reason.CatchingUp {
+				r.Notices = append(r.Notices, notice{c, advice.For(c.Code)})
+			}
+		}
+	}
+}
+
+// set gives the row a state, and the advice for the condition that causes the state.
+func (r *memberStatus) set(state string, c reason.Condition) {
+	r.State, r.Reason, r.Note, r.Next = state, c.Code, c.Text, advice.For(c.Code)
+}
+
+// setIf calls set with the member's first condition that has one of the codes, if there is one.
+func (r *memberStatus) setIf(state string, codes ...reason.Code) bool {
+	i := slices.IndexFunc(r.conditions, func(c reason.Condition) bool { return slices.Contains(codes, c.Code) })
+	if i >= 0 {
+		r.set(state, r.conditions[i])
+	}
+	return i >= 0
+}
+
+// judgeServing is about a member that accepts client requests.
+func (r *memberStatus) judgeServing(rows []memberStatus, majority bool) {
+	newest := uint64(0)
+	for _, other := range rows {
+		if other.leader == r.leader && !r.foreignTo(other) {
+			newest = max(newest, other.Applied)
+		}
+	}
+	switch {
+	case r.setIf("damaged", reason.DataDirRemoved):
+	case r.setIf("full", reason.NoRoomToRejoin):
+	case r.hasAlarm(reason.AlarmCorrupt) && !r.has(reason.Joining):
+		r.set("damaged", reason.Condition{Code: reason.AlarmCorrupt, Text: "alarm CORRUPT"})
+		r.Next = r.replaceDamaged(rows)
+	case r.has(reason.NoLeader):
+		r.judgeLeaderless(rows, majority)
+	case r.hasAlarm(reason.AlarmNoSpace):
+		r.State, r.Reason = "full", reason.AlarmNoSpace
+		r.judgeFull(rows)
+	case r.setIf("full", reason.DiskFull):
+	case r.setIf("full", reason.MemoryFull):
+	case r.readErr != nil:
+		r.judgeStalled()
+	case r.setIf("joining", reason.Joining):
+	case r.judgeClusterAlarm(rows):
+	case newest > r.Applied+behindMax:
+		r.set("behind", reason.Condition{Code: reason.CatchingUp, Text: fmt.Sprintf("%d entries behind", newest-r.Applied)})
+		r.Next = "the member catches up automatically; if the lag persists, its disk or network is too slow"
+		r.setIf("behind", reason.DiskStalled)
+	}
+}
+
+// replaceDamaged is the next step for a member with a CORRUPT alarm. The member can rejoin only if
+// the others have a quorum without it.
+func (r *memberStatus) replaceDamaged(rows []memberStatus) string {
+	replace := fmt.Sprintf("stop the member, run holdfast member replace %s, then etcdctl alarm disarm", cli.Quoted(r.label()))
+	self := voters([]memberStatus{*r}, true)
+	switch all := voters(rows, false); {
+	case voters(rows, true)-self > all/2:
+		return "the member's data differs from its peers': " + replace
+	case all-self > all/2:
+		return "the member's data differs from its peers': first start the other members, which need a quorum without it; then " + replace
+	case all > 1:
+		return fmt.Sprintf("the member's data differs from its peer's, which has no quorum without it: run holdfast member remove %s, then etcdctl alarm disarm; keep its data, and add the member again with a new data directory", cli.Quoted(r.label()))
+	}
+	return "no other voter has the data: restore a backup (holdfast restore --help), or run etcdctl alarm disarm to continue with this data"
+}
+
+// judgeStalled is about a member that has a leader, but can't complete a linearizable read.
+func (r *memberStatus) judgeStalled() {
+	r.State, r.Note = "stalled", "a linearizable read fails: "+r.readErr.Error()
+	r.Next = "check that this member and the leader can reach each other's peer URLs, and that the leader's disk responds"
+	if cause, found := reason.FirstProblem(r.conditions); found && cause.Code != "" {
+		r.Reason, r.Next = cause.Code, advice.For(cause.Code)
+		if !strings.Contains(r.Note, cause.Text) {
+			r.Note += "; " + cause.Text
+		}
+	}
+}
+
+// hasQuorum reports whether some member can commit a command, such as a membership change. A
+// majority that responds may still have no leader.
+func hasQuorum(rows []memberStatus) bool {
+	return slices.ContainsFunc(rows, func(r memberStatus) bool {
+		return answered(r) && !r.outsider && !r.has(reason.NoLeader) && !memoryOnly(r) && r.readErr == nil
+	})
+}
+
+func (r *memberStatus) judgeLeaderless(rows []memberStatus, majority bool) {
+	cause, _ := reason.FirstProblem(r.conditions)
+	r.set("leaderless", cause)
+	if !strings.Contains(r.Note, "no leader") {
+		r.Note = "no leader: " + r.Note
+	}
+	if cause.Code == reason.NoLeader || cause.Code == reason.PeersUnreachable {
+		r.Next = r.findLeader(rows, majority)
+	}
+}
+
+// judgeClusterAlarm shows an alarm that no other row shows: a conflict, or the alarm of a member
+// that is down, was removed, or existed only in the cluster that a backup came from.
+func (r *memberStatus) judgeClusterAlarm(rows []memberStatus) bool {
+	for _, a := range r.alarms {
+		owner := "the whole cluster"
+		if a.Member != "" {
+			owner = "member " + a.Member
+		}
+		if i := slices.IndexFunc(rows, func(o memberStatus) bool { return o.ID == a.Member && o.ID != "" }); i >= 0 {
+			if a.Code != reason.AlarmConflict && answered(rows[i]) && rows[i].hasAlarm(a.Code) && !rows[i].has(reason.Joining) {
+				continue
+			}
+			owner = rows[i].label()
+		}
+		r.set("alarm", reason.Condition{Code: a.Code, Text: fmt.Sprintf("%s was raised for %s%s", alarmName(a.Code), owner, alarmEffects[a.Code])})
+		return true
+	}
+	return false
+}
+
+// hasMajority reports whether enough voters answer. One that was added and never started doesn't vote, one that is missing
+// since the cluster's beginning does, and the list shows no difference: then a leader that somebody knows is the proof.
+func hasMajority(rows []memberStatus) bool {
+	if voters(rows, true) >= voters(rows, false)/2+1 {
+		return true
+	}
+	return someNeverStarted(rows) && slices.ContainsFunc(rows, func(r memberStatus) bool { return r.leader != "" && !r.outsider })
+}
+
+func someNeverStarted(rows []memberStatus) bool {
+	return slices.ContainsFunc(rows, func(r memberStatus) bool { return r.problem == errNotStarted || r.problem == errOtherData })
+}
+
+// findLeader is the next step for a member that answers and knows no leader.
+func (r *memberStatus) findLeader(rows []memberStatus, majority bool) string {
+	switch all := voters(rows, false); {
+	case !majority && slices.ContainsFunc(rows, memoryOnly):
+		return "members whose data directory was removed don't vote: start any stopped member; if no leader follows, back up and restore as advised for those members"
+	case r.member == nil:
+		return "start the other members; if they are running, check that they can reach each other's peer URLs"
+	case majority && slices.ContainsFunc(rows, func(other memberStatus) bool { return other.leader != "" }) && hasQuorum(rows):
+		return "the others have a leader; if this persists, check that this member and the others can reach each other's peer URLs"
+	case majority:
+		return "an election takes seconds; if this persists, check that the members can reach each other's peer URLs"
+	case someNeverStarted(rows):
+		return "too few members respond: start the others, beginning with those that have run in this cluster before"
+	default:
+		return fmt.Sprintf("%d of %d voters respond, but a quorum needs %d: start the others", voters(rows, true), all, all/2+1)
+	}
+}
+
+// judgeSilent is about a member that doesn't answer.
+func (r *memberStatus) judgeSilent(rows []memberStatus, quorum bool) {
+	r.State, r.Note = "away", strings.ReplaceAll(r.problem.Error(), "\n", "; ")
+	answer := conn.AnswerError{}
+	cause, waits := reason.FirstProblem(r.conditions)
+	waits = waits && errors.Is(r.problem, conn.ErrSilent)
+	switch name := r.label(); {
+	case r.member == nil && r.outsider && !waits:
+		r.State, r.Next = "unlisted", "no member advertises this endpoint: correct --endpoints"
+		if someNeverStarted(rows) {
+			r.Next = "start the new members: a member advertises its endpoint only after it has started. If this endpoint belongs to none of them, correct --endpoints"
+		}
+	case errors.As(r.problem, &answer) && answer.Next != "":
+		r.Next = answer.Next
+	case errors.As(r.problem, &answer) && r.member != nil && slices.ContainsFunc(rows, answered):
+		r.Next = "the same flags work for other members: correct this member's certificates or --advertise-client-urls"
+	case errors.As(r.problem, &answer):
+		r.Next = "correct this command's flags"
+	case r.problem == errNotStarted:
+		r.State = "new"
+		r.Next = "start the member; if it was already started, check its log" +
+			"\nafter a restore or recovery, keep its settings; if the member still has the old data, run " + advice.SetAside +
+			"\nif the member was added, use the settings that holdfast member add printed"
+		if quorum {
+			r.Next += ", or undo the addition: holdfast member remove " + r.ID
+		}
+	case r.problem == errOtherData:
+		r.State, r.Reason, r.Next = "waiting", reason.OtherCluster, "stop the member, and on its machine run "+advice.SetAside
+	case waits:
+		r.set("waiting", cause)
+		if cause.Code == reason.Rejoining && quorum {
+			r.Next = "wait: rejoining takes seconds. If this persists, check the member's log"
+		}
+		if cause.Code == reason.StateDiverged && !quorum {
+			r.Next = "test that machine's memory, and start the other members: this member can be replaced only while they have a quorum"
+		}
+	case errors.Is(r.problem, conn.ErrSilent):
+		r.State, r.Next = "waiting", "check the member's log for the cause"
+	case r.member == nil:
+		r.Next = "start the member, or correct --endpoints"
+	case !quorum:
+		r.Next = "start the member: the cluster is unavailable without a quorum\nif too many machines or disks are lost: see holdfast recover --help"
+	default:
+		r.Next = fmt.Sprintf("start the member; if its machine or disk is lost: holdfast member replace %s", cli.Quoted(name))
+	}
+}
+
+func answered(r memberStatus) bool { return r.Role != unreachableRole }
+
+func memoryOnly(r memberStatus) bool { return r.has(reason.DataDirRemoved) }
+
+// judgeFull tells a used-up quota, which all members know of, from a full disk, which is the member's own affair.
+func (r *memberStatus) judgeFull(rows []memberStatus) {
+	alarm := reason.Alarm{Code: reason.AlarmNoSpace, Member: r.ID}
+	quota, known := r.quota > 0 && r.DBBytes >= r.quota, false
+	for _, other := range rows {
+		if other.ID != r.ID && answered(other) {
+			quota, known = slices.Contains(other.alarms, alarm), true
+			break
+		}
+	}
+	if r.reported && !r.has(reason.DiskFull) && !r.has(reason.DiskStalled) {
+		quota = true
+	}
+	switch {
+	case quota:
+		r.Note = "alarm NOSPACE: the quota is exhausted, and the cluster refuses writes"
+		if r.quota > 0 {
+			r.Note += fmt.Sprintf(" (%s of %s)", cli.BytesText(r.DBBytes), cli.BytesText(r.quota))
+		}
+		r.Next = advice.For(reason.AlarmNoSpace)
+	case known:
+		r.Note = "alarm NOSPACE: the member's disk is full; the other members accept writes"
+		r.Next = "free space on the member's disk, and the alarm clears automatically"
+	default:
+		r.Note = "alarm NOSPACE: the member's disk is full, or the quota was exhausted"
+		r.Next = "free space on the member's disk, and the alarm clears automatically; if the disk has free space: etcdctl alarm disarm"
+	}
+}
+
+// label is how an operator calls a member.
+func (r *memberStatus) label() string {
+	switch {
+	case r.Name != "":
+		return cli.Visible(r.Name)
+	case r.ID != "":
+		return cli.Visible(r.ID)
+	}
+	return cli.Visible(r.Endpoint)
+}
+
+// voters counts the members that vote, or those of them that answer.
+func voters(rows []memberStatus, answering bool) (n int) {
+	for _, r := range rows {
+		learner := r.Role == "learner" || r.member != nil && r.member.IsLearner
+		unlisted := r.outsider && r.member == nil
+		if !learner && !unlisted && (!answering || answered(r) && !r.outsider && !memoryOnly(r)) {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,88 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
+)
+
+// foreignTo reports whether two endpoints are known to belong to different clusters or lineages.
+func (r *memberStatus) foreignTo(other memberStatus) bool {
+	return conn.Differ(r.Cluster, other.Cluster) || conn.Differ(r.Lineage, other.Lineage)
+}
+
+// splitFrom reports whether two endpoints accept writes independently of each other.
+func (r *memberStatus) splitFrom(other memberStatus) bool {
+	return r.leader != "" && other.leader != "" && r.foreignTo(other) || r.confirmed && other.confirmed && r.leader != other.leader
+}
+
+// mayHoldUniqueData reports whether emptying the member's disk could destroy the last copy of a write.
+func (r *memberStatus) mayHoldUniqueData() bool {
+	return slices.Contains([]reason.Code{reason.SplitBrain, reason.OtherLineage, reason.HistoryConflict, reason.Superseded, reason.SwappedDisk}, r.Reason)
+}
+
+// judgeIdentity sets the state of a member whose data doesn't belong with the other members'
+// data or with its address, and reports whether it did.
+func (r *memberStatus) judgeIdentity(rows []memberStatus) bool {
+	stopped := "waiting"
+	if answered(*r) {
+		stopped = "leaderless"
+	}
+	switch foreign := slices.IndexFunc(rows, r.foreignTo); {
+	case slices.ContainsFunc(rows, r.splitFrom):
+		r.set("split", reason.Condition{Code: reason.SplitBrain, Text: describeSplit(rows)})
+	case r.setIf("swapped", reason.SwappedDisk):
+	case r.setIf(stopped, reason.OtherLineage, reason.HistoryConflict, reason.Superseded):
+	case foreign >= 0 && r.leader == "":
+		other, code := &rows[foreign], reason.OtherLineage
+		if conn.Differ(r.Cluster, other.Cluster) {
+			code = reason.OtherCluster
+		}
+		r.set(stopped, reason.Condition{Code: code, Text: fmt.Sprintf("the member has data of %s, but %s has data of %s", r.history(), other.label(), other.history())})
+	default:
+		return r.judgeSwapped(rows)
+	}
+	return true
+}
+
+// judgeSwapped finds an endpoint that responds with the ID of a member that advertises another endpoint.
+func (r *memberStatus) judgeSwapped(rows []memberStatus) bool {
+	for _, owner := range rows {
+		if r.member != nil && owner.member != nil && owner.member != r.member && hexID(owner.member.ID) == r.ID && advertisedAs(owner.member, r.Endpoint) == "" {
+			r.set("swapped", reason.Condition{Code: reason.SwappedDisk, Text: fmt.Sprintf("the process at %s runs on the data of %s (%s)", r.Endpoint, owner.label(), r.ID)})
+			return true
+		}
+	}
+	return false
+}
+
+func (r *memberStatus) history() string {
+	return conn.History{Cluster: r.Cluster, Lineage: r.Lineage}.Describe()
+}
+
+// describeSplit lists the sides that have a leader.
+func describeSplit(rows []memberStatus) string {
+	var sides [][]memberStatus
+	for _, r := range rows {
+		if !slices.ContainsFunc(rows, r.splitFrom) {
+			continue
+		}
+		if i := slices.IndexFunc(sides, func(side []memberStatus) bool { return !slices.ContainsFunc(side, r.splitFrom) }); i >= 0 {
+			sides[i] = append(sides[i], r)
+		} else {
+			sides = append(sides, []memberStatus{r})
+		}
+	}
+	var texts []string
+	for _, side := range sides {
+		var labels []string
+		for _, r := range side {
+			labels = append(labels, r.label())
+		}
+		texts = append(texts, fmt.Sprintf("%s (%s, revision %d)", strings.Join(labels, ", "), side[0].history(), side[0].Revision))
+	}
+	return fmt.Sprintf("%d leaders accept writes independently, each with its own quorum: %s", len(sides), strings.Join(texts, "; "))
+}

@@ -1,0 +1,159 @@
+package admin
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
+)
+
+// memberStatus is a row of the status table: what is known about the member at one endpoint.
+type memberStatus struct {
+	Endpoint string `json:"endpoint"`
+	Name     string `json:"name,omitempty"`
+	ID       string `json:"id,omitempty"`
+	Cluster  string `json:"cluster_id,omitempty"`
+	Lineage  string `json:"lineage,omitempty"`
+	Role     string `json:"role"`
+	Term     uint64 `json:"term,omitempty"`
+	Index    uint64 `json:"index,omitempty"`
+	Applied  uint64 `json:"applied,omitempty"`
+	Revision int64  `json:"revision,omitempty"`
+	DBBytes  int64  `json:"db_bytes,omitempty"`
+	Note     string `json:"note,omitempty"`
+	// State is one word: ok, away, waiting, joining, leaderless, stalled, behind, full, damaged, new,
+	// alarm, split, swapped or unlisted.
+	State string `json:"state"`
+	// Reason is the cause of a state other than ok, if the cause is known.
+	Reason reason.Code `json:"reason,omitempty"`
+	// Next is what an operator can do about it.
+	Next          string   `json:"next,omitempty"`
+	Notices       []notice `json:"notices,omitempty"`
+	SetAsideBytes int64    `json:"set_aside_bytes,omitempty"`
+	// Links is empty for etcd, and for members that don't report their links.
+	Links []reason.Link `json:"links,omitempty"`
+
+	member     *pb.Member   // the listed member that advertises the endpoint, or nil
+	lists      []*pb.Member // the endpoint's own member list, or nil
+	outsider   bool         // the endpoint is not part of the listed cluster
+	leader     string       // ID, or ""
+	confirmed  bool         // a quorum confirmed leader after another leader was seen
+	reported   bool         // the endpoint sent a reason.Report
+	conditions []reason.Condition
+	alarms     []reason.Alarm // of all members
+	quota      int64
+	problem    error // why the endpoint doesn't serve
+	readErr    error // why a linearizable read failed although the member has a leader
+	denied     error // why the endpoint refused this user
+}
+
+// notice is a condition that doesn't make status fail.
+type notice struct {
+	reason.Condition
+	Next string `json:"next"`
+}
+
+const (
+	unreachableRole = "unreachable" // of a member that doesn't answer
+	unknownRole     = "unknown"     // of one that says nothing without a login
+)
+
+var (
+	errNotStarted = errors.New("the member has never been started in this cluster")
+	errOtherData  = errors.New("the member is running with data of another cluster, or from before a restore")
+	errWaits      = &conn.WaitingError{Address: "the member", Reason: reason.Condition{Code: reason.Rejoining, Text: "the member has lost durable state and waits to rejoin"}.String()}
+)
+
+func hexID(id uint64) string { return fmt.Sprintf("%x", id) }
+
+// optionalID returns "" for 0.
+func optionalID(id uint64) string { return strings.TrimPrefix(hexID(id), "0") }
+
+func (r *memberStatus) has(code reason.Code) bool {
+	return slices.ContainsFunc(r.conditions, func(c reason.Condition) bool { return c.Code == code })
+}
+
+// hasAlarm reports whether an alarm was raised for this member.
+func (r *memberStatus) hasAlarm(code reason.Code) bool {
+	return slices.Contains(r.alarms, reason.Alarm{Code: code, Member: r.ID})
+}
+
+// fail records why the endpoint doesn't serve.
+func (r *memberStatus) fail(err error) {
+	r.Role, r.problem = unreachableRole, err
+	if waiting := (*conn.WaitingError)(nil); errors.As(err, &waiting) {
+		r.conditions = append(r.conditions, conditionOf(waiting.Reason))
+	}
+}
+
+func (r *memberStatus) setRole(learner bool) {
+	switch {
+	case learner:
+		r.Role = "learner"
+	case r.leader == r.ID:
+		r.Role = "leader"
+	default:
+		r.Role = "follower"
+	}
+}
+
+// addStatus records the response of etcd's Status RPC.
+func (r *memberStatus) addStatus(st *pb.StatusResponse, lineage uint64) {
+	r.ID, r.Cluster, r.Lineage = hexID(st.Header.GetMemberId()), optionalID(st.Header.GetClusterId()), optionalID(lineage)
+	r.Term, r.Index, r.Applied, r.leader = st.RaftTerm, st.RaftIndex, st.RaftAppliedIndex, optionalID(st.Leader)
+	r.Revision, r.DBBytes, r.quota = st.Header.GetRevision(), st.DbSize, st.DbSizeQuota
+	r.setRole(st.IsLearner)
+	r.addErrors(st.Errors)
+}
+
+// alarmError matches an alarm in protobuf's text form, which varies its spaces.
+var alarmError = regexp.MustCompile(`^(?:memberID:\s*(\d+)\s+)?alarm:\s*(\w+)\s*$`)
+
+func (r *memberStatus) addErrors(texts []string) {
+	r.Note = strings.Join(texts, "; ")
+	for _, text := range texts {
+		if m := alarmError.FindStringSubmatch(text); m != nil {
+			id, _ := strconv.ParseUint(m[1], 10, 64) // absent for member 0
+			r.alarms = append(r.alarms, reason.Alarm{Code: alarmCode(m[2]), Member: optionalID(id)})
+		} else {
+			r.conditions = append(r.conditions, conditionOf(text))
+		}
+	}
+}
+
+// addReport records the public report, which is more specific than the Status RPC, and replaces
+// that RPC if it has failed.
+func (r *memberStatus) addReport(report *reason.Report) {
+	if r.ID != "" && r.ID != report.Member {
+		return // a load balancer chose two members
+	}
+	r.reported, r.Name, r.SetAsideBytes, r.Links = true, report.Name, report.SetAsideBytes, report.Links
+	r.conditions, r.alarms = slices.Concat(report.Conditions, r.conditions), report.Alarms
+	if r.ID != "" {
+		r.Lineage = cmp.Or(r.Lineage, report.Lineage) // a proxy may drop the header
+		return
+	}
+	r.ID, r.Cluster, r.Lineage, r.leader = report.Member, report.Cluster, report.Lineage, report.Leader
+	if report.Serving { // a waiting member has not applied its whole WAL, and could look empty
+		r.Term, r.Index, r.Applied, r.Revision, r.DBBytes = report.Term, report.Index, report.Applied, report.Revision, report.Bytes
+	}
+	// Without a leader the RPC also fails when it needs a new login, with one of several errors.
+	leaderless := report.Serving && r.leader == "" && !errors.As(r.problem, &conn.AnswerError{})
+	if r.Role == unknownRole || leaderless || memoryOnly(*r) {
+		r.problem = nil
+		r.setRole(report.Learner)
+		if r.leader == "" {
+			r.conditions = append(r.conditions, noLeader)
+		}
+	}
+}
+
+var noLeader = reason.Condition{Code: reason.NoLeader, Text: "no leader"}

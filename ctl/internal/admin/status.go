@@ -1,0 +1,287 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
+)
+
+const statusHelp = `Show the role, state and progress of the given endpoints and of every member of their
+cluster. Below the table, each problem is listed with its cause and the next step.
+
+The exit code is 69 if a member doesn't respond, has no leader or can't complete a
+linearizable read within --timeout, if an alarm is active, if disks are swapped, or if the
+endpoints belong to different clusters, lineages or leaders. Notices, such as set-aside
+data, don't change the exit code.
+
+The links between members are listed if any is one-way, relayed or down. Such a link is a
+warning, and doesn't change the exit code either.
+
+The command needs no quorum. If no member can list the others, or login is impossible, the
+table shows only the given endpoints, so pass all of them.
+
+--watch refreshes the table every two seconds, or at the given interval (--watch=10s).`
+
+func newStatus() *cobra.Command {
+	var f conn.ClientFlags
+	var every time.Duration
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Show the state of all members, and the next step for each problem",
+		Long:  statusHelp,
+		Example: `  holdfast status
+  holdfast status --watch
+  holdfast status --endpoints 10.0.0.1:2379 -o json`,
+		Args: cobra.NoArgs,
+	}
+	f.Bind(cmd)
+	cmd.Flags().DurationVar(&every, "watch", 0, "refresh at this interval until Ctrl-C")
+	cmd.Flags().Lookup("watch").NoOptDefVal = "2s"
+	cmd.RunE = cli.Run(func(cmd *cobra.Command, _ []string) error {
+		out, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
+		if err != nil {
+			return err
+		}
+		config, err := f.Config(cmd.Context())
+		if err != nil {
+			return err
+		}
+		view := &statusView{flags: &f, config: config, out: out, color: cli.WantColor(out.W)}
+		if every <= 0 {
+			return view.show(cmd.Context())
+		}
+		ctx, stop := cli.UntilSignal(cmd.Context())
+		defer stop()
+		return view.watch(ctx, every)
+	})
+	return cmd
+}
+
+// statusView shows the members once or many times.
+type statusView struct {
+	flags   *conn.ClientFlags
+	config  clientv3.Config
+	out     *cli.Printer
+	color   bool
+	session *conn.Session
+	members []*pb.Member // of the last list
+}
+
+// show prints the state once. The error summarizes the problems.
+func (v *statusView) show(ctx context.Context) error {
+	rows, err := v.collect(ctx)
+	if ctx.Err() != nil {
+		return err
+	}
+	return errors.Join(v.print(rows), err)
+}
+
+// collect surveys the members. The error summarizes the problems.
+func (v *statusView) collect(ctx context.Context) ([]memberStatus, error) {
+	var openErr error
+	if v.session == nil {
+		v.session, openErr = v.flags.OpenWith(ctx, v.config)
+	}
+	rows, members, err := newSurveyor(v.flags, v.session, v.config.TLS).survey(ctx, v.members)
+	if v.session != nil && (v.session.Context.Err() != nil || err != nil) { // it can't be used any more
+		v.session.Close()
+		v.session = nil
+	}
+	if ctx.Err() != nil {
+		return nil, err
+	}
+	v.members = members
+	return rows, errors.Join(verdict(rows), whyPartial(rows, cmp.Or(openErr, err)))
+}
+
+func (v *statusView) print(rows []memberStatus) error {
+	if v.out.JSON {
+		return json.NewEncoder(v.out.W).Encode(rows)
+	}
+	return printStatus(v.out.W, rows, v.color)
+}
+
+var errNoLogin = errors.New("login is impossible without a quorum, so only the endpoints' public reports are shown")
+
+// whyPartial returns the error of a failed connection or login, unless the rows explain it.
+func whyPartial(rows []memberStatus, err error) error {
+	switch {
+	case err == nil, !slices.ContainsFunc(rows, answered):
+		return nil
+	case !slices.ContainsFunc(rows, func(r memberStatus) bool { return answered(r) && r.State != "leaderless" }):
+		return errNoLogin
+	}
+	return err
+}
+
+// watch shows the state until ctx ends. On a terminal each replaces the one before; in a pipe they follow each other.
+func (v *statusView) watch(ctx context.Context, every time.Duration) error {
+	screen := v.out.W
+	for {
+		var page bytes.Buffer
+		v.out.W = &page
+		err := v.show(ctx)
+		var wrongUser *conn.LoginError
+		if errors.As(err, &wrongUser) || ctx.Err() != nil {
+			if ctx.Err() != nil {
+				return nil
+			}
+			return err
+		}
+		if !v.out.JSON {
+			if page.Len() == 0 && err != nil {
+				fmt.Fprintln(&page, err)
+			}
+			fmt.Fprintf(&page, "\n%s, every %v\n", time.Now().Format(time.DateTime), every)
+			if cli.IsTerminal(screen) {
+				_, _ = io.WriteString(screen, "\x1b[H\x1b[2J") // the next write fails as well
+			}
+		}
+		if _, err := page.WriteTo(screen); err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(every):
+		}
+	}
+}
+
+func printStatus(w io.Writer, rows []memberStatus, color bool) error {
+	table := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
+	fmt.Fprintln(table, "ENDPOINT\tNAME\tID\tROLE\tSTATE\tTERM\tINDEX\tAPPLIED\tREVISION\tSIZE\tCLUSTER\tLINEAGE")
+	for _, r := range rows {
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s", cli.Visible(r.Endpoint), cli.Visible(r.Name), cli.Visible(r.ID), r.Role, r.State)
+		if r.Term == 0 { // it says nothing
+			fmt.Fprint(table, "\t-\t-\t-\t-\t-")
+		} else {
+			fmt.Fprintf(table, "\t%d\t%d\t%d\t%d\t%s", r.Term, r.Index, r.Applied, r.Revision, cli.BytesText(r.DBBytes))
+		}
+		fmt.Fprintf(table, "\t%s\t%s\n", cli.Visible(cmp.Or(r.Cluster, "-")), cli.Visible(cmp.Or(r.Lineage, "-")))
+	}
+	if err := table.Flush(); err != nil {
+		return err
+	}
+	var text strings.Builder
+	if line := linksLine(linksOf(rows)); line != "" {
+		fmt.Fprintf(&text, "\n%s\n", line)
+	}
+	for _, f := range findingsOf(rows) {
+		if color && f.Problem {
+			f.Headline = "\x1b[1;31m" + f.Headline + "\x1b[0m"
+		}
+		fmt.Fprintf(&text, "\n%s: %s\n  → %s\n", f.Headline, f.Cause, cli.Indented(f.Next, 4))
+	}
+	_, err := io.WriteString(w, text.String())
+	return err
+}
+
+// Finding is a problem or a notice of one or more members, with the next step.
+type Finding struct {
+	Problem  bool   `json:"problem"` // false for a notice
+	Headline string `json:"headline"`
+	Cause    string `json:"cause"`
+	Next     string `json:"next"`
+}
+
+// findingsOf returns the problems, then the links that aren't direct, then the notices.
+func findingsOf(rows []memberStatus) (findings []Finding) {
+	for _, p := range problemsOf(rows) {
+		findings = append(findings, Finding{true, p.headline(), cli.Visible(p.Note), p.Next})
+	}
+	findings = append(findings, linkFindings(rows)...)
+	var notices []notice
+	labels := map[notice][]string{}
+	for _, r := range rows {
+		for _, n := range r.Notices {
+			if labels[n] == nil {
+				notices = append(notices, n)
+			}
+			labels[n] = append(labels[n], r.label())
+		}
+	}
+	for _, n := range notices {
+		findings = append(findings, Finding{false, "notice for " + strings.Join(labels[n], ", "), cli.Visible(n.Text), n.Next})
+	}
+	return findings
+}
+
+// sharedProblem is a problem of one member, or the same problem of several members.
+type sharedProblem struct {
+	memberStatus
+	labels []string
+}
+
+func problemsOf(rows []memberStatus) (problems []sharedProblem) {
+	for _, r := range rows {
+		i := slices.IndexFunc(problems, func(p sharedProblem) bool { return p.State == r.State && p.Note == r.Note && p.Next == r.Next })
+		if i >= 0 {
+			problems[i].labels = append(problems[i].labels, r.label())
+		} else if r.State != "ok" {
+			problems = append(problems, sharedProblem{r, []string{r.label()}})
+		}
+	}
+	return problems
+}
+
+func (p *sharedProblem) headline() string {
+	who := strings.Join(p.labels, ", ")
+	switch {
+	case errors.As(p.problem, &conn.AnswerError{}):
+		return who + " can't be queried"
+	case p.State == "alarm":
+		return "alarm at " + who
+	case len(p.labels) > 1:
+		return who + " are " + p.State
+	}
+	return who + " is " + p.State
+}
+
+// verdict returns the error with which status exits, or nil if the cluster is healthy.
+func verdict(rows []memberStatus) error {
+	var found []string
+	add := func(holds bool, text string) {
+		if holds && !slices.Contains(found, text) {
+			found = append(found, text)
+		}
+	}
+	down, all := 0, 0
+	for _, r := range rows {
+		if r.State == "unlisted" {
+			continue
+		}
+		all++
+		if !answered(r) && r.State != "split" || r.State == "leaderless" || r.State == "stalled" || r.Reason == reason.DataDirRemoved {
+			down++
+		}
+		add(r.State == "split" || slices.ContainsFunc(rows, r.foreignTo), "the endpoints don't form one cluster")
+		add(r.State == "swapped", "a member runs on another member's disk")
+		add(r.Reason == reason.MemoryFull, "memory is full")
+		add(r.State == "full" && r.Reason != reason.MemoryFull && len(r.alarms) == 0, "a disk is full")
+		for _, a := range r.alarms {
+			add(answered(r), "alarm "+alarmName(a.Code)+" is active")
+		}
+	}
+	add(down > 0, fmt.Sprintf("%d of %d members can't serve clients", down, all))
+	if len(found) == 0 {
+		return nil
+	}
+	return cli.ExitWith(cli.ExitUnavailable, errors.New(strings.Join(found, "; ")))
+}

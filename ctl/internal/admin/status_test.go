@@ -1,0 +1,154 @@
+package admin
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/advice"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
+	"github.com/holdfast-db/holdfast/server/servertest"
+)
+
+func testFlags(endpoints ...string) *conn.ClientFlags {
+	return &conn.ClientFlags{Flags: conn.Flags{Endpoints: strings.Join(endpoints, ","), Timeout: poll.Limit}}
+}
+
+func TestStatusComparesEndpoints(t *testing.T) {
+	cluster := servertest.Start(t, 1)
+	a, dir := cluster.Addr(0), cluster.Config(0).DataDir
+	b := servertest.Start(t, 1).Addr(0)
+	alias := strings.Replace(a, "127.0.0.1", "localhost", 1)
+	if out := expectRun(t, "status --endpoints "+alias+","+a+",http://"+a, 0); strings.Count(out, "\n") != 2 {
+		t.Errorf("want one row for three addresses of a member:\n%s", out)
+	}
+	gone := httptest.NewServer(nil)
+	gone.Close()
+	expectRun(t, "status --endpoints "+a+","+gone.URL, 0, "is unlisted")
+	t.Setenv("HOLDFAST_ENDPOINTS", a+","+b)
+	expectRun(t, "status", cli.ExitUnavailable, a, b, "2 leaders accept writes")
+	expectRun(t, "doctor -o json -- --data-dir "+dir, cli.ExitNo, `"reason":"split-brain"`)
+	expectRun(t, "member replace n1", cli.ExitNo, "Nothing was changed")
+	expectRun(t, "health", 0)
+
+	t.Setenv("HOLDFAST_ENDPOINTS", startWithUsers(t)+","+startWithUsers(t))
+	expectRun(t, "status", cli.ExitUnavailable, "2 leaders accept writes", "login required")
+	expectRun(t, "status --user root:secret --timeout 1s", cli.ExitUnavailable, "2 leaders accept writes")
+}
+
+func TestStatusFailsOnAlarmOfNoListedMember(t *testing.T) {
+	cluster := servertest.Start(t, 1)
+	address, dir := cluster.Addr(0), cluster.Config(0).DataDir
+	t.Setenv("HOLDFAST_ENDPOINTS", address)
+	s, err := testFlags(address).Open(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE}
+	if _, err := pb.NewMaintenanceClient(s.ActiveConnection()).Alarm(t.Context(), alarm); err != nil {
+		t.Fatal(err)
+	}
+	expectRun(t, "status", cli.ExitUnavailable, "NOSPACE was raised for the whole cluster", "alarm disarm")
+	expectRun(t, "doctor -o json -- --data-dir "+dir, cli.ExitNo, `"reason":"alarm-nospace"`)
+	expectRun(t, "health", 0)
+}
+
+// TestTwoLeadersNeedTwoQuorums: with equal cluster IDs and no lineage, only a read tells a
+// split brain from a leader that doesn't know yet that it was deposed.
+func TestTwoLeadersNeedTwoQuorums(t *testing.T) {
+	leader := func(id string, reads bool, leaderAfterRead string) string {
+		var read atomic.Bool
+		s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			report := reason.Report{Name: "n" + id, Member: id, Cluster: "c", Leader: id, Serving: true, Term: 2}
+			if read.Load() {
+				report.Leader = leaderAfterRead
+			}
+			if r.URL.Path == reason.ReportPath {
+				_ = json.NewEncoder(w).Encode(report)
+			} else if read.Store(true); !reads {
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
+		}))
+		s.Config.Protocols = &http.Protocols{}
+		s.Config.Protocols.SetHTTP1(true)
+		s.Config.Protocols.SetUnencryptedHTTP2(true)
+		s.Start()
+		t.Cleanup(s.Close)
+		return s.URL
+	}
+	for name, c := range map[string]struct{ rival, state string }{
+		"own quorum":  {leader("2", true, "2"), "split"},
+		"no quorum":   {leader("2", false, "2"), "ok"},
+		"now follows": {leader("2", true, "1"), "ok"},
+	} {
+		rows, _, err := newSurveyor(testFlags(leader("1", true, "1"), c.rival), nil, nil).survey(t.Context(), nil)
+		if err != nil || rows[0].State != c.state {
+			t.Errorf("%s: %v, %+v", name, err, rows)
+		}
+	}
+}
+
+func TestJudgeByCode(t *testing.T) {
+	type edits = []func(*memberStatus)
+	reports := func(code reason.Code) func(*memberStatus) {
+		return noting(reason.Condition{Code: code, Text: "reworded: no leader, the disk is full"}.String())
+	}
+	waits := func(r *memberStatus) { r.leader = ""; r.fail(conn.ErrSilent) }
+	lineage := func(id string) func(*memberStatus) { return func(r *memberStatus) { r.Lineage = id } }
+	for name, c := range map[string]struct {
+		edits
+		state string
+		code  reason.Code
+		fails bool
+	}{
+		"warning":             {edits{reports(reason.PeerOtherLineage)}, "ok", "", false},
+		"no lineage yet":      {edits{lineage("")}, "ok", "", false},
+		"two lineages serve":  {edits{lineage("2")}, "split", reason.SplitBrain, true},
+		"other lineage waits": {edits{lineage("2"), waits}, "waiting", reason.OtherLineage, true},
+		"conflict":            {edits{reports(reason.HistoryConflict), waits}, "waiting", reason.HistoryConflict, true},
+		"conflict alarm":      {edits{noting("memberID:2 alarm:CONFLICT")}, "alarm", reason.AlarmConflict, true},
+		"alarm of no member":  {edits{noting("alarm:NOSPACE ")}, "alarm", reason.AlarmNoSpace, true},
+		"swap, reported":      {edits{reports(reason.SwappedDisk), waits}, "swapped", reason.SwappedDisk, true},
+		"swap, seen":          {edits{func(r *memberStatus) { r.ID = "2" }}, "swapped", reason.SwappedDisk, true},
+		"no room":             {edits{reports(reason.NoRoomToRejoin), waits}, "waiting", reason.NoRoomToRejoin, true},
+		"directory removed":   {edits{noting("etcdserver: no leader"), reports(reason.DataDirRemoved)}, "damaged", reason.DataDirRemoved, true},
+	} {
+		healthy := func(r *memberStatus) { r.Cluster, r.Lineage, r.leader = "c", "1", "2" }
+		rows := []memberStatus{rowOfMember(1, "a", append(edits{healthy}, c.edits...)...), rowOfMember(2, "b", healthy)}
+		judge(rows)
+		if r := rows[0]; r.State != c.state || r.Reason != c.code || r.Next != advice.ByCode[c.code] || (verdict(rows) != nil) != c.fails {
+			t.Errorf("%s: %s, %s, %q, %v", name, r.State, r.Reason, r.Next, verdict(rows))
+		}
+	}
+	for _, code := range reason.Codes() {
+		if advice.ByCode[code] == "" {
+			t.Errorf("no advice for %s", code)
+		}
+	}
+}
+
+// With users and without a quorum, the login for the Status RPC can time out.
+func TestReportReplacesTimedOutRPC(t *testing.T) {
+	timedOut := func(id uint64, code reason.Code) (r memberStatus) {
+		r.fail(rpctypes.ErrTimeout)
+		r.addReport(&reason.Report{Member: hexID(id), Serving: true, Conditions: []reason.Condition{{Code: code}}})
+		return r
+	}
+	rows := []memberStatus{timedOut(1, reason.DataDirRemoved), timedOut(2, reason.DataDirRemoved), timedOut(3, reason.PeersUnreachable)}
+	judge(rows)
+	for i, want := range []string{"damaged", "damaged", "leaderless"} {
+		if r := rows[i]; r.State != want || !strings.Contains(r.Next, "restore") {
+			t.Errorf("member %s is %s: %s", r.ID, r.State, r.Next)
+		}
+	}
+}

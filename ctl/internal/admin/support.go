@@ -1,0 +1,202 @@
+package admin
+
+import (
+	"archive/tar"
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/serve"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/server/options"
+)
+
+const supportHelp = `Collect a support bundle: the findings of "holdfast doctor", the status and metrics of all
+members, and this member's settings, file list and logs. The bundle contains no keys, values,
+passwords or private keys: request content is removed from log lines, and secrets from
+settings. It is a .tar.gz of text files; review it before you send it.
+
+The logs are the files named by --log-outputs and --log; "--log -" reads standard input.`
+
+func newSupport() *cobra.Command {
+	var f memberFlags
+	var logs []string
+	file := ""
+	cmd := &cobra.Command{
+		Use:   "support [flags] [-- MEMBER FLAGS]",
+		Short: "Collect logs, status, metrics and settings into a support bundle",
+		Long:  supportHelp,
+		Example: `  journalctl -u holdfast --since -2d | sudo -u holdfast holdfast support --log - \
+    --config-file /etc/holdfast/holdfast.yaml --file /tmp/support.tar.gz`,
+		Args: cobra.ArbitraryArgs,
+	}
+	f.bind(cmd)
+	cmd.Flags().StringVar(&file, "file", "", "file to create (default holdfast-support-TIME.tar.gz)")
+	cmd.Flags().StringSliceVar(&logs, "log", nil, "log files to add; - is standard input")
+	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
+		out, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
+		if err != nil {
+			return err
+		}
+		set, err := f.settings(cmd, args)
+		if err != nil {
+			return err
+		}
+		if file == "" {
+			file = "holdfast-support-" + time.Now().UTC().Format("20060102T150405Z") + ".tar.gz"
+		}
+		findings := &bytes.Buffer{}
+		d := &doctor{flags: &f.ClientFlags, config: set.Config, out: &cli.Printer{W: findings}}
+		d.examine(cmd.Context())
+		names, err := packSupport(file, d, set, findings.Bytes(), append(logFiles(set.Config.LogOutputs), logs...), cmd.InOrStdin())
+		if err != nil {
+			return err
+		}
+		return out.Print(map[string]any{"file": file, "content": names}, "packed into %s:\n  %s\n", file, strings.Join(names, "\n  "))
+	})
+	return cmd
+}
+
+// logFiles are the outputs that are files.
+func logFiles(outputs string) (files []string) {
+	for _, o := range urlsOf(outputs) {
+		if o != "default" && o != "stderr" && o != "stdout" && o != "systemd/journal" {
+			files = append(files, o)
+		}
+	}
+	return files
+}
+
+func packSupport(file string, d *doctor, set *options.Set, findings []byte, logs []string, stdin io.Reader) (names []string, err error) {
+	to, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	zip := gzip.NewWriter(to)
+	p := &pack{tar: tar.NewWriter(zip)}
+	settings := &bytes.Buffer{}
+	set.Show(settings, true)
+	status, _ := json.MarshalIndent(d.rows, "", "  ") // texts and numbers always marshal
+	p.add("version.txt", []byte(serve.VersionText()))
+	p.add("doctor.txt", findings)
+	p.add("settings.yaml", settings.Bytes())
+	p.add("status.json", status)
+	p.add("files.txt", listFiles(d.dataDir(), d.config.WALDir))
+	for _, page := range d.pages {
+		p.add("metrics-"+fileName(page.member)+".txt", page.text)
+	}
+	for i, log := range logs {
+		p.add(fmt.Sprintf("log-%d-%s.txt", i+1, fileName(filepath.Base(log))), readLog(log, stdin))
+	}
+	err = errors.Join(p.err, p.tar.Close(), zip.Close(), to.Close())
+	if err != nil {
+		err = errors.Join(err, os.Remove(file))
+	}
+	return p.names, err
+}
+
+// pack keeps its first error.
+type pack struct {
+	tar   *tar.Writer
+	names []string
+	err   error
+}
+
+func (p *pack) add(name string, content []byte) {
+	if p.err != nil {
+		return
+	}
+	p.names = append(p.names, name)
+	header := &tar.Header{Name: "holdfast-support/" + name, Mode: 0o600, Size: int64(len(content)), ModTime: time.Now()}
+	if p.err = p.tar.WriteHeader(header); p.err == nil {
+		_, p.err = p.tar.Write(content)
+	}
+}
+
+// fileName makes a file's name of a member's.
+func fileName(name string) string {
+	return strings.Map(func(r rune) rune {
+		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' {
+			return r
+		}
+		return '_'
+	}, name)
+}
+
+// listFiles names what lies in a member's directories.
+func listFiles(dirs ...string) []byte {
+	var b bytes.Buffer
+	for _, dir := range dirs {
+		if dir == "" {
+			continue
+		}
+		err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+			if err != nil {
+				return err
+			}
+			info, err := e.Info()
+			if err == nil {
+				fmt.Fprintf(&b, "%v %12d %s %s\n", info.Mode(), info.Size(), info.ModTime().UTC().Format(time.RFC3339), path)
+			}
+			return nil // it may just have been removed
+		})
+		if err != nil {
+			fmt.Fprintln(&b, err)
+		}
+	}
+	return b.Bytes()
+}
+
+// logBytesMax is how much of a log's end is packed.
+const logBytesMax = 32 << 20
+
+// readLog returns the end of a log without what clients have written. An error stands in its place.
+func readLog(name string, stdin io.Reader) []byte {
+	source := stdin
+	if name != "-" {
+		file, err := os.Open(name)
+		if err != nil {
+			return []byte(err.Error() + "\n")
+		}
+		defer file.Close()
+		if info, err := file.Stat(); err == nil && info.Size() > logBytesMax {
+			_, _ = file.Seek(-logBytesMax, io.SeekEnd) // else it is read from its beginning
+		}
+		source = file
+	}
+	var b bytes.Buffer
+	lines := bufio.NewReader(source)
+	for {
+		line, err := lines.ReadString('\n')
+		b.WriteString(withoutContent(line))
+		if b.Len() > 2*logBytesMax { // standard input has no end to seek
+			b.Next(b.Len() - logBytesMax)
+		}
+		if err != nil {
+			return b.Bytes()
+		}
+	}
+}
+
+// contentField is the field of log lines that has a request's keys. It is the last one.
+const contentField = "request content"
+
+// withoutContent cuts a request's content off a log line, in either format.
+func withoutContent(line string) string {
+	before, _, found := strings.Cut(line, contentField)
+	if !found {
+		return line
+	}
+	return before + contentField + " left out\n"
+}

@@ -1,0 +1,99 @@
+// Package advice holds the next steps that status, health, doctor, check and backup print, so that
+// all of them give the same advice for the same condition.
+package advice
+
+import (
+	"cmp"
+	"path/filepath"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/member/reason"
+)
+
+// SetAside is the step that makes a member join a cluster that was restored or recovered without it.
+const SetAside = "holdfast recover --set-aside DIR, where DIR is its --data-dir; then start the member as before"
+
+// Vouch is the step for a member that has moved while the cluster has no quorum to update its peer URLs.
+const Vouch = "make sure that no copy of the member runs, and restart the member with --vouch-peer-url=URL; " +
+	"once the cluster serves, update its peer URLs and remove the flag"
+
+// The two ways out for a member whose history is not that of its peers.
+const (
+	keepData       = "don't delete this member's data; holdfast check DIR shows its content once the member is stopped"
+	keepOwnHistory = "stop all members; run holdfast recover DIR on this member and start it; then run holdfast recover --set-aside DIR on the others and start them, after holdfast member add if this member doesn't list them"
+	joinTheOthers  = "if the others have the right data: stop this member and run " + SetAside +
+		"\nneither way deletes data: holdfast salvage exports the side that was set aside"
+)
+
+const finishRestore = "if a restore has reached only some members: stop the rest, run holdfast restore with the same file on each, and start them"
+
+// RestoreAll is the step after a backup from a member's memory.
+func RestoreAll(file string) string {
+	return "stop all members, run holdfast restore " + file + " on each with its settings, and start them; without the restore, a single member starts empty"
+}
+
+const startOrRecover = "start the others; if all are running and this persists, too few still have their data: see holdfast recover --help"
+
+// ByCode has the next step for each reason code. A line break separates alternatives.
+var ByCode = map[reason.Code]string{
+	reason.Starting:       "wait: no action is needed",
+	reason.CatchingUp:     "wait: no action is needed",
+	reason.Joining:        "wait: the member votes once it has caught up. Don't stop another member until then",
+	reason.NoLeader:       "start more of the other members; if they are running, check that they can reach each other's peer URLs",
+	reason.AwaitingLeader: "start the other members; if they are running, check that they can reach this member's peer URLs",
+	reason.PeersUnreachable: "start the other members; if they are running, check that this member can reach their peer URLs" +
+		"\nif no member is at its listed peer URL any more: move one back, or see holdfast recover --help",
+	reason.PeersWaiting: startOrRecover,
+	reason.PeerTLS:      "fix the errors shown in parentheses: check the --peer-… certificates and CAs, and the scheme (http or https) of the peer URLs, on this member and its peers",
+	reason.OtherCluster: "check --endpoints and this member's --data-dir. If the others' cluster was restored or recovered, stop this member and run " + SetAside + "\n" + finishRestore,
+	reason.Refused:      "fix what the member reports, and start more of the other members",
+	reason.DiskStalled:  "check the disk: holdfast bench fsync measures its latency",
+	reason.DiskFull:     "free space on that disk; holdfast set-aside list DIR shows old data that the member keeps",
+	reason.MemoryFull: "delete keys and run etcdctl compact, or raise the memory limit of the members that are full; writes resume automatically" +
+		"\nif a member with enough memory is down: start it, so that a quorum has memory",
+	reason.DataDirRemoved: "if a quorum of the others is healthy: restart the member, and it rejoins" +
+		"\notherwise keep it running, and save its memory with holdfast backup DIR. Then " + RestoreAll("FILE"),
+
+	reason.Repairing:      startOrRecover,
+	reason.Rejoining:      startOrRecover,
+	reason.StateDiverged:  "test that machine's memory, or move the member to another machine: holdfast member replace",
+	reason.NoRoomToRejoin: "free space on the member's disk, or review its old data with holdfast set-aside list DIR and run holdfast set-aside delete DIR; the member then continues automatically",
+	reason.OtherLineage: keepData + "\n" + finishRestore +
+		"\nif this member has the right data: restart the others on their original disks; the cluster serves once a majority is back" +
+		"\nif those disks are lost: " + keepOwnHistory + "\n" + joinTheOthers,
+	reason.HistoryConflict: keepData +
+		"\nif this member has the right data: " + keepOwnHistory + "\n" + joinTheOthers,
+	reason.Superseded: "to rejoin the others: stop the member, list all members in its --initial-cluster, remove --force-new-cluster if it is set, and run " + SetAside +
+		"\nto keep its data as a separate cluster: stop the member and run holdfast recover DIR" +
+		"\nif it never belonged to that cluster: correct that cluster's member list, and delete DIR/superseded.json",
+	reason.SwappedDisk: "stop the members concerned and give each its own disk back; holdfast check DIR names the owner of a disk. Don't delete either disk",
+	reason.SplitBrain: "if these are meant to be separate clusters, correct --endpoints. Otherwise stop the clients, run holdfast backup against each side, and choose the side to keep" +
+		"\non each member of the other sides: stop it, list all members in --initial-cluster, remove --force-new-cluster if it is set, and run holdfast recover --set-aside DIR" +
+		"\nthen start it with --initial-cluster-state=existing, after holdfast member add if the kept side doesn't list it",
+
+	reason.AlarmNoSpace: "delete keys (holdfast del PREFIX --prefix), compact their old versions (etcdctl compact with the REVISION that " +
+		"holdfast status shows afterwards), or raise --quota-backend-bytes on all members; then allow writes again: etcdctl alarm disarm",
+	reason.AlarmCorrupt:  "holdfast status names the member whose data differs. Keep a copy of that data; once the member is replaced or removed: etcdctl alarm disarm",
+	reason.AlarmConflict: "keep that member's data: it may have acknowledged writes that the cluster lacks, and holdfast salvage exports them. Once you have chosen a side: etcdctl alarm disarm",
+
+	reason.PeerOtherLineage:    "run holdfast status with that peer among the --endpoints, and keep the peer's data until you know which side is right",
+	reason.PeerHistoryConflict: "run holdfast status with that peer among the --endpoints, and keep the peer's data until you know which side is right",
+	reason.DisksReverted:       "if the disks were not reverted on purpose, keep the original volumes: they hold the lost writes, which holdfast salvage DIR FILE exports. The warning ends when this member restarts",
+	reason.ForceFlagIgnored:    "remove --force-new-cluster from the member's flags, variables and configuration file",
+	reason.NoLineage:           "start all members, and upgrade those that run an older release",
+	reason.SetAsideData:        "on its machine, holdfast set-aside list DIR shows the data; holdfast set-aside delete DIR deletes it once you know that the cluster lacks nothing",
+}
+
+// For returns the next step for a reason code.
+func For(code reason.Code) string {
+	return cmp.Or(ByCode[code], "the member's log has details")
+}
+
+// DirArgs returns the shell words that name a directory within a member's --data-dir and --wal-dir; wal may be empty.
+func DirArgs(data, wal, name string) string {
+	words := cli.Quoted(filepath.Join(data, name))
+	if wal != "" {
+		words += " --wal-dir " + cli.Quoted(wal)
+	}
+	return words
+}

@@ -1,0 +1,238 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/member/feed"
+)
+
+const (
+	// pollEvery is the time between two requests of a follower that has caught up, and between two rounds of connections.
+	pollEvery = 200 * time.Millisecond
+	// breakGrace is how long the follower waits for unreachable members before it accepts a gap or another history.
+	breakGrace = 10 * time.Second
+	// complainEvery is the time between two messages about one outage.
+	complainEvery = 30 * time.Second
+	// maintainEvery is the longest time between two checks for expired and missing files.
+	maintainEvery = 10 * time.Minute
+	// stopGrace bounds the last request of a follower that is stopping.
+	stopGrace = time.Second
+)
+
+// RefusedError is an error of a member that a retry won't fix.
+type RefusedError struct{ Err error }
+
+func (e *RefusedError) Error() string { return e.Err.Error() }
+func (e *RefusedError) Unwrap() error { return e.Err }
+
+// ErrWrite is wrapped by the errors of the archive's disk.
+var ErrWrite = errors.New("cannot write the archive")
+
+var (
+	errGap     = errors.New("the member no longer has the next entry")
+	errForeign = errors.New("the member doesn't continue the archive's history")
+)
+
+// Dial opens a stream to a member. The stream ends when ctx is canceled.
+type Dial func(ctx context.Context, endpoint string) (feed.Source, error)
+
+// Follower copies a cluster's committed entries to an archive. Lag, Revision and LastBreak are safe for concurrent use.
+type Follower struct {
+	recorder *recorder
+	started  time.Time
+
+	current  atomic.Int64 // the time since started at which the archive last had every acknowledged write
+	revision atomic.Int64
+
+	complained time.Time // zero while a member responds
+	breakSeen  time.Time // when a member first failed to continue the archive; zero while a member responds
+}
+
+// NewFollower locks the directory, which it creates if necessary, and recovers from any crash. The caller must call Close.
+func NewFollower(o Options) (*Follower, error) {
+	r, err := openRecorder(o, TimeOf(time.Now()))
+	if errors.Is(err, ErrLocked) {
+		return nil, err
+	} else if err != nil {
+		return nil, writeError(err)
+	}
+	f := &Follower{recorder: r, started: time.Now()}
+	if r.stored.Index != 0 {
+		f.current.Store(min(0, int64(r.confirmed-TimeOf(f.started))) * int64(time.Millisecond))
+		f.revision.Store(r.stored.Revision)
+	}
+	return f, nil
+}
+
+func writeError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", ErrWrite, err)
+}
+
+// Close unlocks the directory.
+func (f *Follower) Close() { f.recorder.release() }
+
+// Lag returns the time since the archive was last known to have every acknowledged write.
+func (f *Follower) Lag() time.Duration {
+	return time.Since(f.started) - time.Duration(f.current.Load())
+}
+
+// Revision returns the last revision that is known to be durable.
+func (f *Follower) Revision() int64 { return f.revision.Load() }
+
+// LastBreak returns the time of the archive's last gap or change of history, or 0.
+func (f *Follower) LastBreak() Time { return Time(f.recorder.lastBreak.Load()) }
+
+func (f *Follower) now() instant {
+	now := time.Now()
+	return instant{TimeOf(now), now.Sub(f.started)}
+}
+
+// Run follows the cluster until ctx is canceled, the disk fails, or every endpoint returns a RefusedError.
+func (f *Follower) Run(ctx context.Context, endpoints []string, dial Dial) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var maintenance sync.WaitGroup
+	defer maintenance.Wait()
+	defer cancel()
+	maintenance.Go(func() { f.maintain(ctx) })
+	for ; ctx.Err() == nil; sleep(ctx, pollEvery) {
+		if err := f.round(ctx, endpoints, dial); err != nil {
+			return err
+		}
+	}
+	f.recorder.report(Info, "stopped at revision %d", f.Revision())
+	return nil
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+func (f *Follower) maintain(ctx context.Context) {
+	every := min(maintainEvery, cmp.Or(f.recorder.KeepFor/4, maintainEvery))
+	for first := true; ctx.Err() == nil; first = false {
+		if err := f.recorder.maintain(f.now(), first); err != nil {
+			f.recorder.report(Problem, "cannot check for expired files: %v", err)
+		}
+		sleep(ctx, every)
+	}
+}
+
+// round follows each endpoint in turn, for as long as the endpoint continues the archive. If no endpoint does, round
+// begins a new span, preferably in the same history. An error is fatal.
+func (f *Follower) round(ctx context.Context, endpoints []string, dial Dial) error {
+	var problems []error
+	var gap, foreign string
+	var refused, responded int
+	before := f.current.Load()
+	for _, endpoint := range endpoints {
+		err := f.follow(ctx, endpoint, dial, false)
+		switch {
+		case err == nil || errors.Is(err, ErrWrite):
+			return err
+		case err == errGap:
+			gap, responded = cmp.Or(gap, endpoint), responded+1
+		case err == errForeign:
+			foreign, responded = cmp.Or(foreign, endpoint), responded+1
+		case errors.As(err, new(*RefusedError)):
+			refused++
+		}
+		problems = append(problems, fmt.Errorf("%s: %w", endpoint, err))
+	}
+	if f.current.Load() != before {
+		return nil // an endpoint was followed, so the results of the earlier endpoints are out of date
+	}
+	if refused == len(endpoints) {
+		return errors.Join(problems...)
+	}
+	if responded > 0 && f.breakSeen.IsZero() {
+		f.breakSeen = time.Now()
+	}
+	if responded > 0 && (responded+refused == len(endpoints) || time.Since(f.breakSeen) >= breakGrace) {
+		err := f.follow(ctx, cmp.Or(gap, foreign), dial, true)
+		if err == nil || errors.Is(err, ErrWrite) {
+			return err
+		}
+		problems = []error{fmt.Errorf("%s: %w", cmp.Or(gap, foreign), err)}
+	}
+	if f.current.Load() == before && time.Since(f.complained) >= complainEvery {
+		f.complained = time.Now()
+		f.recorder.report(Problem, "no member can be followed, and the archive is %v behind; retrying. %s",
+			f.Lag().Round(time.Second), strings.ReplaceAll(errors.Join(problems...).Error(), "\n", "; "))
+	}
+	return nil
+}
+
+// follow stores one member's responses until the stream fails. If restart is set, the first response may begin a new
+// span. follow returns nil only after ctx is canceled.
+func (f *Follower) follow(ctx context.Context, endpoint string, dial Dial, restart bool) error {
+	streamCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopGrace, cancel) })()
+	source, err := dial(streamCtx, endpoint)
+	if err == nil {
+		defer source.Close()
+	}
+	responses := 0
+	for stopping := false; err == nil && !stopping; {
+		stopping = ctx.Err() != nil // one more request fetches the writes before the signal
+		var wait time.Duration
+		if wait, err = f.poll(streamCtx, source, restart && responses == 0); err != nil {
+			break
+		}
+		if responses++; responses == 1 {
+			f.complained, f.breakSeen = time.Time{}, time.Time{}
+			f.recorder.report(Info, "following %s", endpoint)
+		}
+		sleep(ctx, wait)
+	}
+	if errors.Is(err, ErrWrite) {
+		return err
+	}
+	if err := f.recorder.pause(); err != nil || ctx.Err() != nil {
+		return writeError(err)
+	}
+	if responses > 0 {
+		f.recorder.report(Problem, "lost %s at revision %d: %v", endpoint, f.Revision(), err)
+	}
+	return err
+}
+
+// poll sends one request and stores the response. It returns the time to wait before the next request.
+func (f *Follower) poll(ctx context.Context, source feed.Source, restart bool) (wait time.Duration, err error) {
+	r, sent := f.recorder, f.now()
+	request := r.request(sent)
+	request.Restart = request.Restart || restart
+	response, err := source.Next(ctx, request)
+	switch {
+	case err != nil:
+		return 0, err
+	case response.Relation == feed.Gap && !response.BaseBegins:
+		return 0, errGap
+	case response.Relation == feed.Foreign && !response.BaseBegins:
+		return 0, errForeign
+	}
+	if err := r.record(&response, sent, f.now()); err != nil {
+		return 0, writeError(err)
+	}
+	f.revision.Store(r.stored.Revision)
+	if response.Current && !r.restarting() && !r.needsBase.Load() {
+		f.current.Store(int64(sent.running))
+	}
+	if !response.Current || r.base != nil {
+		return 0, nil
+	}
+	return pollEvery - (f.now().running - sent.running), nil
+}

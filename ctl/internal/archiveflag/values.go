@@ -1,0 +1,87 @@
+package archiveflag
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/archive"
+)
+
+// Duration is a flag for a duration that may begin with days, as in 7d or 1d12h.
+type Duration time.Duration
+
+var leadingDays = regexp.MustCompile(`^(\d{1,5})d`)
+
+// Set implements pflag.Value.
+func (d *Duration) Set(text string) error {
+	if days := leadingDays.FindStringSubmatch(text); days != nil {
+		n, _ := strconv.Atoi(days[1]) // the pattern admits only small numbers
+		text = fmt.Sprintf("%dh%s", 24*n, text[len(days[0]):])
+	}
+	v, err := time.ParseDuration(text)
+	if err != nil || v < 0 {
+		return errors.New("write a duration such as 90s, 12h or 7d")
+	}
+	*d = Duration(v)
+	return nil
+}
+
+func (d *Duration) String() string {
+	if *d == 0 {
+		return "0"
+	}
+	return time.Duration(*d).String()
+}
+
+// Type implements pflag.Value.
+func (*Duration) Type() string { return "duration" }
+
+// Time is a flag for a time in RFC 3339, or relative to now as in "10m ago".
+type Time archive.Time
+
+// Set implements pflag.Value.
+func (t *Time) Set(text string) error {
+	at, err := time.Parse(time.RFC3339, strings.Replace(text, " ", "T", 1))
+	if length, relative := strings.CutSuffix(text, " ago"); relative {
+		var d Duration
+		err = d.Set(length)
+		at = time.Now().Add(-time.Duration(d))
+	}
+	if err != nil || archive.TimeOf(at) <= 0 {
+		return errors.New(`write a time after 1970 with its zone, such as 2026-03-01T14:30:00Z or 2026-03-01T15:30:00+01:00, or "10m ago"`)
+	}
+	*t = Time(archive.TimeOf(at))
+	return nil
+}
+
+func (t *Time) String() string {
+	if *t == 0 {
+		return ""
+	}
+	return archive.Time(*t).String()
+}
+
+// Type implements pflag.Value.
+func (*Time) Type() string { return "time" }
+
+// Revision is a flag for a revision. It rejects 0, so that a script's missing value doesn't select the archive's end.
+type Revision int64
+
+// Set implements pflag.Value.
+func (r *Revision) Set(text string) error {
+	v, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || v < 1 {
+		return errors.New("write a revision of 1 or more")
+	}
+	*r = Revision(v)
+	return nil
+}
+
+func (r *Revision) String() string { return strconv.FormatInt(int64(*r), 10) }
+
+// Type implements pflag.Value.
+func (*Revision) Type() string { return "revision" }

@@ -1,0 +1,141 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/server/api"
+)
+
+func newExport() *cobra.Command {
+	var f conn.ClientFlags
+	cmd := &cobra.Command{
+		Use:   "export FILE",
+		Short: "Save a running member's state as an etcd snapshot",
+		Long: `Save the state of one member, the first of --endpoints, as a snapshot file for
+"etcdutl snapshot restore" or "holdfast import". The member keeps serving writes.
+FILE appears only after the snapshot is complete, verified and synced to disk.`,
+		Example: `  holdfast export backup.db
+  etcdutl snapshot status backup.db`,
+		Args: cli.ExactArgs(1),
+	}
+	f.Bind(cmd)
+	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
+		s, err := f.Open(cmd.Context())
+		if err != nil {
+			return err
+		}
+		defer s.Close()
+		n, _, err := export(s.Context, s.Client, args[0], f.Timeout)
+		err = s.Explain(err)
+		if errors.Is(err, context.DeadlineExceeded) {
+			return fmt.Errorf("received nothing from %s for %v: %w", f.Endpoints, f.Timeout, err)
+		}
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(cmd.OutOrStdout(), "saved %d bytes to %s\n", n, args[0])
+		return nil
+	})
+	return cmd
+}
+
+// export writes to path.part and renames that when it is complete. A snapshot may take
+// any time, but its next bytes only the timeout. lineage is 0 if the member reports none.
+func export(ctx context.Context, c *clientv3.Client, path string, timeout time.Duration) (n int64, lineage uint64, err error) {
+	if _, err := os.Stat(path); err == nil {
+		return 0, 0, fmt.Errorf("%s already exists", path)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silence := time.AfterFunc(timeout, func() { cancel(context.DeadlineExceeded) })
+	defer silence.Stop()
+	defer func() {
+		if err != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
+			err = context.DeadlineExceeded // the client reports that the request was canceled
+		}
+	}()
+	// The client's own Snapshot method hides the response headers.
+	stream, err := pb.NewMaintenanceClient(c.ActiveConnection()).Snapshot(ctx, &pb.SnapshotRequest{}, grpc.WaitForReady(true))
+	if err != nil {
+		return 0, 0, clientv3.ContextError(ctx, err)
+	}
+	part := path + ".part"
+	file, err := os.OpenFile(part, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return 0, 0, err
+	}
+	n, err = receiveSnapshot(file, func() (*pb.SnapshotResponse, error) {
+		silence.Reset(timeout)
+		defer silence.Stop()
+		chunk, err := stream.Recv()
+		return chunk, clientv3.ContextError(ctx, err)
+	})
+	if err == nil {
+		err = file.Sync()
+	}
+	if err = errors.Join(err, file.Close()); err == nil {
+		err = os.Rename(part, path)
+	}
+	if err != nil {
+		return 0, 0, errors.Join(err, os.Remove(part))
+	}
+	header, err := stream.Header()
+	return n, api.LineageOf(header), errors.Join(err, disk.OS{}.SyncDir(filepath.Dir(path)))
+}
+
+// receiveSnapshot writes all chunks to file, and checks the SHA-256 at their end.
+func receiveSnapshot(file io.Writer, next func() (*pb.SnapshotResponse, error)) (n int64, err error) {
+	tail := &tailHash{hash: sha256.New()}
+	for {
+		chunk, err := next()
+		if errors.Is(err, io.EOF) {
+			return n, tail.check()
+		}
+		if err == nil {
+			_, err = io.MultiWriter(file, tail).Write(chunk.Blob)
+		}
+		if err != nil {
+			return n, err
+		}
+		n += int64(len(chunk.Blob))
+	}
+}
+
+// tailHash hashes a snapshot without its last 32 bytes, which are its SHA-256.
+type tailHash struct {
+	hash hash.Hash
+	tail []byte
+}
+
+func (t *tailHash) Write(p []byte) (int, error) {
+	t.tail = append(t.tail, p...)
+	if n := len(t.tail) - sha256.Size; n > 0 {
+		t.hash.Write(t.tail[:n])
+		t.tail = append(t.tail[:0], t.tail[n:]...)
+	}
+	return len(p), nil
+}
+
+func (t *tailHash) check() error {
+	if !bytes.Equal(t.tail, t.hash.Sum(nil)) {
+		return errors.New("the snapshot was damaged in transit: its SHA-256 doesn't match")
+	}
+	return nil
+}

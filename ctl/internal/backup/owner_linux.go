@@ -1,0 +1,57 @@
+package backup
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"syscall"
+)
+
+// keepOwner gives what root has made in a member's directories to their owner, who couldn't start the member otherwise.
+// What belongs to somebody else stays so, and so does a file that has a name elsewhere, too.
+func keepOwner(dirs ...string) (err error) {
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	for _, dir := range dirs {
+		if dir != "" {
+			err = errors.Join(err, giveToOwner(dir))
+		}
+	}
+	return err
+}
+
+func giveToOwner(dir string) error {
+	root, err := os.OpenRoot(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // the command has made nothing
+	}
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	top, err := root.Stat(".")
+	if err != nil {
+		return err
+	}
+	owner := top.Sys().(*syscall.Stat_t)
+	if owner.Uid == 0 {
+		return nil
+	}
+	return fs.WalkDir(root.FS(), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if name == "lost+found" { // the file system's
+			return fs.SkipDir
+		}
+		info, err := root.Lstat(name)
+		if err != nil {
+			return err
+		}
+		if own := info.Sys().(*syscall.Stat_t); own.Uid != 0 || !entry.IsDir() && own.Nlink != 1 {
+			return nil
+		}
+		return root.Lchown(name, int(owner.Uid), int(owner.Gid))
+	})
+}

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package backup
+
+func keepOwner(...string) error { return nil }

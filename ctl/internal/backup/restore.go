@@ -1,0 +1,124 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/archive"
+	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
+	"github.com/holdfast-db/holdfast/ctl/internal/serve"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/server"
+)
+
+const restoreHelp = `Restore a cluster from a backup by replacing each stopped member's data with the contents of
+FILE. FILE is a snapshot from "holdfast backup", "holdfast export" or "etcdctl snapshot save",
+plain or gzipped.
+
+ 1. Copy the same FILE to each machine, and stop all members.
+ 2. On every machine, run "holdfast restore FILE" with the flags, ETCD_* variables and
+    configuration file that the member starts with.
+ 3. Start all members as before.
+
+DIR is an archive from "holdfast backup --follow". The command restores its end, or the point
+that --to-revision or --to-time selects. For a cluster of several members, save the point once
+with "holdfast archive export", and restore that file on every member.
+
+If a quorum of members still has its data, no restore is needed: start the other members, and
+they rejoin automatically.
+
+The restored cluster has a new lineage and a much higher revision, which makes clients restart
+their watches and reload their caches. The old data is kept in DATA-DIR/before-recovery.
+
+The new revision exceeds a reading of the clock and the revisions in the members' earlier data.
+If that data is lost and clients may have seen higher revisions, pass the same --bump-revision
+on every member.`
+
+func newRestore() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "restore FILE|DIR [flags of serve]",
+		Short: "Restore a cluster from a backup, member by member",
+		Long:  restoreHelp,
+		Example: `  holdfast restore backup.db --config-file /etc/holdfast/holdfast.yaml
+  holdfast restore /var/backups/archive --to-time "10m ago" --data-dir /var/lib/holdfast
+  holdfast restore backup.db.gz --name n1 --data-dir /var/lib/holdfast \
+    --initial-advertise-peer-urls http://10.0.0.1:2380 \
+    --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380`,
+	}
+	var f snapshotFlags
+	var target archive.Target
+	archiveflag.BindTarget(cmd, &target)
+	cmd.Flags().Uint64Var(&f.options.RaiseRevision, "bump-revision", 0, "raise the revision by at least this amount; use the same value on every member")
+	cmd.Flags().Bool("mark-compacted", false, "accepted for compatibility with etcdutl; a restore always compacts")
+	f.bind(cmd, func(cfg server.Config, file string, p *cli.Printer) error {
+		point, err := replayForRestore(cmd, file, target, &f.options)
+		if err != nil {
+			return err
+		}
+		r, err := server.RestoreSnapshotWith(cfg, file, f.options)
+		if err = errors.Join(err, keepOwner(r.DataDir, cfg.WALDir)); err != nil {
+			return cli.ExitWith(restoreCode(err), err)
+		}
+		f.warnFewerMembers(cmd, r.Imported)
+		warnRepeatedRevisions(cmd, r)
+		warnLongRevision(cmd, r.RevisionMin)
+		if r.OtherOwner != "" {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s held the data of the member at %s, which is not a peer URL of %s; unless the address has changed, check --name and --data-dir and repeat the restore\n",
+				r.DataDir, cli.Visible(r.OtherOwner), cfg.Name)
+		}
+		return printRestored(p, r, point)
+	})
+	cmd.Flag("skip-hash-check").Usage += "; for an archive, ignore the recorded state hashes"
+	return cmd
+}
+
+// printRestored prints the result. point is nil unless the source is an archive.
+func printRestored(p *cli.Printer, r server.Restored, point *archive.Point) error {
+	old := "there was no earlier data"
+	if len(r.OldData) > 0 {
+		old = "the earlier data was moved to " + strings.Join(r.OldData, ", ")
+	}
+	heading, source := "", "file"
+	if point != nil {
+		heading, source = fmt.Sprintf("restored %v\n", point), "point"
+	}
+	return p.Print(struct {
+		installed
+		Point *archive.Point `json:"point,omitempty"`
+	}{installedOf(r), point}, `%smember %x of cluster %x in %s: %s; %s
+%s
+next: repeat this with the same %s for every other member, if any. Then start all members as before
+`, heading, r.Member, r.Cluster, r.DataDir, cli.Plural(r.Keys, "key"), old, revisionText(r.Revision, r.RevisionMin), source)
+}
+
+// revisionText explains the revision that restore or recover has stored. Clients usually see a much higher revision.
+func revisionText(stored, lowest int64) string {
+	return fmt.Sprintf("revision: %d on disk; the first leader raises it to %d or more. If clients have seen a higher revision, repeat the command with --bump-revision", stored, lowest)
+}
+
+func warnRepeatedRevisions(cmd *cobra.Command, r server.Restored) {
+	if r.RevisionsMayRepeat {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: neither the clock nor earlier data in %s is ahead of the snapshot, so revisions may repeat if the cluster was restored after the snapshot was taken; "+
+			"unless another member has the latest data, repeat the restore on every member with a --bump-revision that raises revision %d above all that clients have seen\n", r.DataDir, r.Revision)
+	}
+}
+
+func warnLongRevision(cmd *cobra.Command, revision int64) {
+	if revision >= 1e14 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: revision %d has more than 14 digits, which Lua clients such as APISIX round\n", revision)
+	}
+}
+
+func restoreCode(err error) int {
+	switch {
+	case errors.Is(err, server.ErrBadSnapshot):
+		return cli.ExitData
+	case errors.Is(err, server.ErrRunning), errors.Is(err, os.ErrNotExist):
+		return cli.ExitNo
+	}
+	return serve.StartCode(err)
+}

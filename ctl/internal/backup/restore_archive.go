@@ -1,0 +1,56 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/archive"
+	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/interchange"
+)
+
+// replayForRestore sets o.Point if source is a directory, and returns the point. The replay precedes any change to the
+// data directory, so an error or an interruption leaves the member as it was.
+func replayForRestore(cmd *cobra.Command, source string, target archive.Target, o *server.ImportOptions) (*archive.Point, error) {
+	if info, err := os.Stat(source); err != nil || !info.IsDir() {
+		if err == nil && archive.IsFileName(info.Name()) {
+			return nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s is one file of an archive: pass its directory, %s", source, filepath.Dir(source)))
+		}
+		if err == nil && target != (archive.Target{}) {
+			return nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s is a file, which has only one point: omit --to-revision, --to-time and --history, or pass the directory of an archive", source))
+		}
+		return nil, nil // the restore reports a missing file
+	}
+	a, err := archiveflag.Open(cmd, source)
+	if errors.Is(err, archive.ErrEmpty) {
+		return nil, fmt.Errorf("%w, or one snapshot file", err)
+	} else if err != nil {
+		return nil, err
+	}
+	a.SkipHashes = o.Unchecked
+	restored, err := a.Restore(target)
+	if err != nil {
+		return nil, err
+	}
+	o.Point = &server.ArchivePoint{RevisionMax: a.RevisionMax(), Flags: "--history=" + restored.History}
+	o.Point.Write = func(database string) error {
+		defer func() { restored.View = nil }()
+		return interchange.Write(database, restored.View, nil)
+	}
+	if target.Revision != 0 {
+		o.Point.Flags += fmt.Sprintf(" --to-revision=%d", target.Revision)
+		return &restored.Point, nil
+	}
+	if target.Time != 0 {
+		o.Point.Flags += " --to-time=" + target.Time.String()
+	}
+	o.Point.OneMember = fmt.Errorf("all members must restore the same point, but a time or the end can differ between machines: run `holdfast archive export %s point.db %s` once, and restore point.db on every member",
+		cli.Quoted(source), o.Point.Flags)
+	return &restored.Point, nil
+}

@@ -1,0 +1,161 @@
+package console
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/admin"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+)
+
+// cluster holds the connections. It connects on demand, so the console outlasts any outage.
+type cluster struct {
+	lifetime context.Context
+	flags    *conn.ClientFlags
+	config   clientv3.Config
+	user     string // "" if unknown
+
+	turn       chan struct{} // a lock on the next three fields that a request can stop waiting for
+	connection *conn.Session
+	access     *access
+	accessRead time.Time
+
+	surveying sync.Mutex
+	monitor   *admin.Monitor
+	overview  admin.Overview
+	surveyed  time.Time
+}
+
+// session is what an operation works with.
+type session struct {
+	*clientv3.Client
+	*access
+	timeout time.Duration // of one request
+}
+
+const (
+	accessMaxAge   = 30 * time.Second // etcd writes a log entry for each query of a user or role
+	overviewMaxAge = time.Second      // several pages share a survey
+	reconnectMax   = 2 * time.Second  // gRPC's default is two minutes
+)
+
+func newCluster(lifetime context.Context, flags *conn.ClientFlags, config clientv3.Config) *cluster {
+	retry := backoff.DefaultConfig
+	retry.BaseDelay, retry.MaxDelay = reconnectMax/10, reconnectMax
+	config.DialOptions = append(config.DialOptions, grpc.WithConnectParams(grpc.ConnectParams{Backoff: retry, MinConnectTimeout: 20 * time.Second}))
+	config.MaxCallSendMsgSize = requestBytesMax // only the server's limit applies
+	return &cluster{lifetime: lifetime, flags: flags, config: config, user: userOf(config),
+		turn: make(chan struct{}, 1), monitor: admin.NewMonitor(flags, config)}
+}
+
+// open returns the connection and the user's permissions.
+func (c *cluster) open(ctx context.Context) (*session, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.flags.Timeout)
+	defer cancel()
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if c.connection != nil && c.connection.Context.Err() != nil { // no endpoint was usable at first
+		c.connection.Close()
+		c.connection = nil
+	}
+	var err error
+	if c.connection == nil {
+		if c.connection, err = c.flags.OpenWith(c.lifetime, c.config); err != nil {
+			return nil, err
+		}
+	}
+	if c.access == nil || time.Since(c.accessRead) > accessMaxAge {
+		defer context.AfterFunc(c.connection.Context, cancel)()
+		fresh, err := readAccess(ctx, c.connection.Client, c.user)
+		if err != nil && c.access == nil {
+			return nil, c.connection.Explain(err)
+		}
+		if c.accessRead = time.Now(); err == nil {
+			c.access = fresh
+		}
+	}
+	return &session{c.connection.Client, c.access, c.flags.Timeout}, nil
+}
+
+// check returns the reason if the console can't read keys.
+func (c *cluster) check(ctx context.Context) error {
+	_, err := c.open(ctx)
+	return err
+}
+
+func (c *cluster) close() {
+	c.turn <- struct{}{}
+	defer func() { <-c.turn }()
+	if c.connection != nil {
+		c.connection.Close()
+	}
+}
+
+// run runs an operation. The operation sets its own deadlines.
+func (c *cluster) run(ctx context.Context, do call, q *request) (any, error) {
+	s, err := c.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return do(ctx, s, q)
+}
+
+// survey returns the diagnosis of "holdfast status".
+func (c *cluster) survey() admin.Overview {
+	c.surveying.Lock()
+	defer c.surveying.Unlock()
+	if time.Since(c.surveyed) > overviewMaxAge {
+		c.overview = c.monitor.Survey(c.lifetime)
+		c.surveyed = time.Now()
+	}
+	return c.overview
+}
+
+// get reads with the request timeout.
+func (c *session) get(ctx context.Context, k key, options ...clientv3.OpOption) (*clientv3.GetResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	return c.Get(ctx, string(k), options...)
+}
+
+// getSpan reads a range of keys.
+func (c *session) getSpan(ctx context.Context, s span, options ...clientv3.OpOption) (*clientv3.GetResponse, error) {
+	from, to := s.wire()
+	return c.get(ctx, key(from), append(options, clientv3.WithRange(to))...)
+}
+
+// pulse is the response to the page's poll.
+type pulse struct {
+	Revision int64   `json:"revision"`
+	Access   *access `json:"access"`
+}
+
+// currentRevision succeeds only if a quorum confirms the revision.
+func currentRevision(ctx context.Context, c *session, _ *request) (any, error) {
+	if len(c.read) > 0 {
+		first, _ := c.read[0].wire()
+		r, err := c.get(ctx, key(first), clientv3.WithCountOnly())
+		if err == nil {
+			return pulse{r.Header.Revision, c.access}, nil
+		} else if !denied(err) {
+			return nil, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	if _, err := c.MemberList(ctx); err != nil { // linearizable, but without a revision
+		return nil, err
+	}
+	r, err := pb.NewMaintenanceClient(c.ActiveConnection()).Status(ctx, &pb.StatusRequest{})
+	return pulse{r.GetHeader().GetRevision(), c.access}, err
+}

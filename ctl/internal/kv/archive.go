@@ -1,0 +1,160 @@
+package kv
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/archive"
+	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/mvcc"
+)
+
+// archiveFlags make a command read the past from a continuous backup.
+type archiveFlags struct {
+	dir, history        string
+	*archiveflag.Reader // nil without --archive
+}
+
+func (f *archiveFlags) bind(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.dir, "archive", "", "read the past from the continuous backup in `DIR`, which reaches past compaction and has times and users")
+	archiveflag.BindHistory(cmd, &f.history)
+}
+
+// open opens the archive, if there is one.
+func (f *archiveFlags) open(cmd *cobra.Command) (err error) {
+	if cmd.Flags().Changed("archive") {
+		f.Reader, err = archiveflag.Open(cmd, f.dir)
+		return err
+	}
+	for _, name := range []string{"history", "from-time", "to-time"} {
+		if cmd.Flags().Changed(name) {
+			return usage("--%s needs a continuous backup: add --archive DIR", name)
+		}
+	}
+	return nil
+}
+
+// read returns the keys of a scope at a target. If exact is set, read refuses a time whose revision is unknown.
+func (f *archiveFlags) read(scope keyspace.Scope, t archive.Target, exact bool) (entries []keyspace.Entry, at archive.Point, err error) {
+	t.History = f.history
+	restored, err := f.Restore(t)
+	if err != nil {
+		return nil, at, err
+	}
+	if exact && restored.MayBeEarly {
+		return nil, at, fmt.Errorf("the archive doesn't show which revision was current at %v, so the rollback could also undo earlier changes: find the revision with holdfast archive log, and pass --to %d or a later revision",
+			t.Time, restored.Revision)
+	}
+	key, end := scope.Bounds()
+	found, err := restored.View.KV.Range(&mvcc.RangeRequest{Key: []byte(key), End: []byte(end)})
+	if err != nil {
+		return nil, at, err
+	}
+	for _, kv := range found.KVs {
+		entries = append(entries, entryOf(kv))
+	}
+	return entries, restored.Point, nil
+}
+
+func entryOf(kv mvcc.KeyValue) keyspace.Entry {
+	return keyspace.Entry{Key: string(kv.Key), Value: string(kv.Value), Create: kv.CreateRevision, Mod: kv.ModRevision, Version: kv.Version, Lease: kv.Lease}
+}
+
+// liveHistory returns the ID of the archive's history that the cluster continues, or "". Unless the user has chosen a
+// history, it refuses a cluster that doesn't continue the history of from, whose keys may belong to another cluster.
+func (f *archiveFlags) liveHistory(ctx context.Context, s keyspace.Store, from archive.Point) (string, error) {
+	cluster, lineage, err := s.Identity(ctx)
+	if err != nil {
+		return "", err
+	}
+	for _, span := range slices.Backward(f.Spans()) {
+		if span.From.Cluster == cluster && (lineage == 0 || span.From.Lineage == lineage) {
+			if f.history == "" && span.History.ID != from.History {
+				return "", fmt.Errorf("the point is in history %s, but this cluster continues history %s: see holdfast archive list, and add --history %[1]s to use the point anyway", from.History, span.History.ID)
+			}
+			return span.History.ID, nil
+		}
+	}
+	if f.history != "" {
+		return "", nil
+	}
+	return "", fmt.Errorf("the archive has never followed this cluster (ID %x, lineage %x): check --archive and --endpoints, or add --history %s to use the archive anyway", cluster, lineage, from.History)
+}
+
+// author says who made a change, and when.
+type author struct {
+	archive.Point
+	user    string
+	deleted bool
+}
+
+func (a *author) String() string {
+	text := fmt.Sprintf("revision %d, %v", a.Revision, a.Time)
+	if a.user != "" {
+		text += ", by " + keyspace.Text(a.user)
+	}
+	return text
+}
+
+// addTo adds the author's fields to a JSON object.
+func (a *author) addTo(o object) object {
+	o["history"], o["revision"], o["time"], o["user"] = a.History, a.Revision, a.Time, a.user
+	return o
+}
+
+// authors maps a key to its last archived change.
+type authors map[string]*author
+
+// of returns the author of a key's state, which is nil for a deleted key. It returns nil if the archive lacks the change.
+func (all authors) of(key string, state *keyspace.Entry) *author {
+	if a := all[key]; a != nil && (state == nil && a.deleted || state != nil && state.Mod == a.Revision) {
+		return a
+	}
+	return nil
+}
+
+// newest returns the author of the newest state that the changes replace, or nil.
+func (all authors) newest(changes []keyspace.Change) (newest *author) {
+	for _, c := range changes {
+		if a := all.of(c.Key, c.Old); a != nil && (newest == nil || a.Revision > newest.Revision) {
+			newest = a
+		}
+	}
+	return newest
+}
+
+// authors returns the last changes in a scope after from, in the history of to and up to its revision (0: the end).
+func (f *archiveFlags) authors(scope keyspace.Scope, from, to archive.Point) (authors, error) {
+	found := authors{}
+	if to.History == "" {
+		return found, nil
+	}
+	filter := archive.Filter{History: to.History, Key: scope.Key, Prefix: scope.Prefix, ToRevision: to.Revision}
+	if from.History == to.History {
+		filter.FromRevision = from.Revision + 1
+	}
+	known := len(f.Damage())
+	err := f.Changes(filter, func(c *archive.Change) error {
+		for _, kv := range c.Keys {
+			found[string(kv.Key)] = &author{c.Point, c.User, kv.Version == 0}
+		}
+		return nil
+	})
+	if len(f.Damage()) > known {
+		f.PrintWarnings(f.Damage()...)
+	}
+	return found, err
+}
+
+// liveAuthors returns the last changes in a scope between a point and the cluster's current state.
+func (f *archiveFlags) liveAuthors(ctx context.Context, s keyspace.Store, scope keyspace.Scope, from archive.Point) (authors, error) {
+	history, err := f.liveHistory(ctx, s, from)
+	if err != nil {
+		return nil, err
+	}
+	return f.authors(scope, from, archive.Point{History: history})
+}

@@ -1,0 +1,166 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/url"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast/internal/base/logpipe"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/tcpproxy"
+)
+
+const gatewayHelp = `Forward TCP connections to the members in round-robin order. Clients need only the
+gateway's address, which stays the same when the membership changes. The gateway
+does not terminate TLS, so the members' certificates must also be valid for the
+gateway's host.
+
+An unreachable endpoint gets no connections and is probed every --retry-delay. With
+--discovery-srv, the endpoints and their priorities and weights come from DNS SRV
+records, and each endpoint must present a certificate for the domain.
+
+A connection stays with its endpoint until it is closed. To balance individual
+requests and reduce the load on members, use "holdfast grpc-proxy".`
+
+const gatewayExample = `  # three members behind one address
+  holdfast gateway start --listen-addr 127.0.0.1:23790 --endpoints 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379
+  etcdctl --endpoints 127.0.0.1:23790 put greeting hello
+
+  # members from DNS: the SRV records of _etcd-client-ssl._tcp.example.com
+  holdfast gateway start --discovery-srv example.com --trusted-ca-file ca.crt`
+
+type gatewayFlags struct {
+	listen     string
+	endpoints  []string
+	discovery  conn.DiscoveryFlags
+	ca         string
+	retryDelay time.Duration
+}
+
+func newGateway() *cobra.Command {
+	cmd := &cobra.Command{Use: "gateway <subcommand>", Short: "Forward TCP connections to the members (TCP proxy)", Long: gatewayHelp, Example: gatewayExample}
+	cmd.AddCommand(newGatewayStart())
+	return cmd
+}
+
+func newGatewayStart() *cobra.Command {
+	f := &gatewayFlags{}
+	cmd := &cobra.Command{Use: "start", Short: "Start the gateway", Long: gatewayHelp, Example: gatewayExample, Args: cobra.NoArgs}
+	cmd.Flags().StringVar(&f.listen, "listen-addr", "127.0.0.1:23790", "address to listen on")
+	cmd.Flags().StringSliceVar(&f.endpoints, "endpoints", []string{"127.0.0.1:2379"}, "comma-separated members to forward connections to")
+	f.discovery.Bind(cmd)
+	cmd.Flags().StringVar(&f.ca, "trusted-ca-file", "", "CA certificates (PEM) for verifying the endpoints from DNS")
+	cmd.Flags().DurationVar(&f.retryDelay, "retry-delay", time.Minute, "delay before a failed endpoint is retried")
+	cmd.RunE = cli.Run(func(cmd *cobra.Command, _ []string) error {
+		ctx, log, done := startProxy(false)
+		defer done()
+		return f.start(ctx, log)
+	})
+	return cmd
+}
+
+// startProxy is the common start of both proxies: a context that ends with a signal,
+// and a log in the server's format.
+func startProxy(debug bool) (ctx context.Context, log *slog.Logger, done func()) {
+	level := slog.LevelInfo
+	if debug {
+		level = slog.LevelDebug
+	}
+	lines := logpipe.New(os.Stderr, func(dropped int) {
+		log.Warn("dropped log lines because stderr was blocked", "lines", dropped)
+	})
+	log = server.NewLogger(lines, level)
+	setDefaultLog(log)
+	log.Info("Running: ", "args", os.Args)
+	ctx, stop := cli.UntilSignal(context.Background())
+	return ctx, log, func() { stop(); lines.Flush() }
+}
+
+func (f *gatewayFlags) start(ctx context.Context, log *slog.Logger) error {
+	endpoints, err := f.find(ctx, log)
+	if err != nil {
+		return cli.ExitWith(cli.ExitConfig, err)
+	}
+	if err := notItself(ctx, f.listen, endpoints); err != nil {
+		return cli.ExitWith(cli.ExitConfig, err)
+	}
+	l, err := net.Listen("tcp", f.listen)
+	if err != nil {
+		return cli.ExitWith(cli.ExitConfig, err)
+	}
+	proxy := &tcpproxy.Proxy{Listener: l, Endpoints: endpoints, RetryDelay: f.retryDelay, Log: log}
+	notifyReady(log) // connections that come before Run wait in the listener's backlog
+	err = proxy.Run(ctx)
+	log.Info("stopped the gateway", "address", f.listen)
+	return err
+}
+
+// find returns the endpoints from DNS, or those of --endpoints if no endpoint from
+// DNS proved itself.
+func (f *gatewayFlags) find(ctx context.Context, log *slog.Logger) (out []tcpproxy.Endpoint, err error) {
+	if f.retryDelay <= 0 {
+		return nil, errors.New("--retry-delay must be >0")
+	}
+	discovered, err := f.discovery.LookUp(ctx, f.ca, log)
+	if err != nil {
+		return nil, fmt.Errorf("--discovery-srv: %w", err)
+	}
+	for _, e := range discovered {
+		out = append(out, tcpproxy.Endpoint{Address: e.Host, Priority: e.Priority, Weight: e.Weight})
+	}
+	if len(out) > 0 {
+		return out, nil
+	}
+	for _, e := range f.endpoints {
+		address := hostOf(e)
+		if _, _, err := net.SplitHostPort(address); err != nil {
+			return nil, fmt.Errorf("error parsing endpoint %q: %w", e, err)
+		}
+		out = append(out, tcpproxy.Endpoint{Address: address})
+	}
+	if len(out) == 0 {
+		return nil, errors.New("no endpoints found")
+	}
+	return out, nil
+}
+
+// hostOf returns host and port of an endpoint, with or without a scheme.
+func hostOf(endpoint string) string {
+	if u, err := url.Parse(endpoint); err == nil && u.Host != "" {
+		return u.Host
+	}
+	return endpoint
+}
+
+// notItself refuses an endpoint that is the gateway itself: each connection would
+// come back as another one. An endpoint that doesn't resolve yet is accepted.
+func notItself(ctx context.Context, listen string, endpoints []tcpproxy.Endpoint) error {
+	host, port, err := net.SplitHostPort(listen)
+	if err != nil {
+		return fmt.Errorf("failed to validate listen address: %s: %w", listen, err)
+	}
+	own, _ := net.DefaultResolver.LookupHost(ctx, host)
+	for _, e := range endpoints {
+		target, targetPort, err := net.SplitHostPort(e.Address)
+		if err != nil || targetPort != port {
+			continue
+		}
+		theirs, _ := net.DefaultResolver.LookupHost(ctx, target)
+		for _, address := range theirs {
+			if slices.Contains(own, address) {
+				return fmt.Errorf("SRV or endpoint (%s->%s) should not resolve to the gateway listen addr (%s)", e.Address, address, listen)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,56 @@
+package serve
+
+import (
+	"net"
+	"net/netip"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/base/platform"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/server/servertest"
+)
+
+// TestLocalNamesTakenPort: a cluster doesn't begin where another process has one of its
+// ports, be it for clients or for peers.
+func TestLocalNamesTakenPort(t *testing.T) {
+	o := localOptions{nodes: 1, port: twoFreePorts(t)}
+	for _, taken := range []string{o.client(0), o.peerURL(0)} {
+		l, err := net.Listen("tcp", strings.TrimPrefix(taken, "http://"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = o.run(t.Context(), t.Output())
+		if !platform.Is(err, syscall.EADDRINUSE) || cli.ExitCode(err) != cli.ExitConfig || !strings.Contains(err.Error(), taken) {
+			t.Errorf("%v, exit code %d; %s is taken", err, cli.ExitCode(err), taken)
+		}
+		l.Close()
+	}
+}
+
+func TestLocalPrintsConsoleCommand(t *testing.T) {
+	address := servertest.Start(t, 1).Addr(0)
+	o := localOptions{nodes: 1, port: int(netip.MustParseAddrPort(address).Port())}
+	var out strings.Builder
+	o.greet(t.Context(), &lineWriter{w: &out}, nil)
+	if want := "\n  holdfast console --endpoints " + address + "\n"; !strings.Contains(out.String(), want) {
+		t.Errorf("the greeting lacks %q:\n%s", want, out.String())
+	}
+}
+
+// twoFreePorts returns a port that is free together with the next one.
+func twoFreePorts(t *testing.T) int {
+	t.Helper()
+	for before := 0; ; {
+		port, err := proc.FreePort()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if port == before+1 {
+			return before
+		}
+		before = port
+	}
+}

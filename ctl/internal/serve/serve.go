@@ -1,0 +1,149 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/signal"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/grpclog"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/member/recovery"
+	"github.com/holdfast-db/holdfast/server"
+	"github.com/holdfast-db/holdfast/server/options"
+	"github.com/holdfast-db/holdfast/wal"
+)
+
+const serveHelp = `Run a cluster member. Accepts etcd's flags, ETCD_* environment variables and
+configuration file. A flag overrides a variable, and a variable overrides the file;
+"holdfast config show --origin" prints the source of each value.
+
+--initial-cluster and --initial-cluster-token determine the ID of a new cluster, so
+all members must bootstrap with the same values. Later starts read the membership
+from the data directory. Keep --initial-cluster set anyway: a member that has lost
+its data uses the flag to find its peers.
+
+On SIGTERM, SIGINT or SIGHUP, the member transfers leadership and shuts down
+gracefully. Under nohup, SIGHUP is ignored.`
+
+const serveExample = `  # a single member on localhost
+  holdfast serve
+
+  # the first of three members; start n2 and n3 with their own name and addresses
+  holdfast serve --name n1 --data-dir /var/lib/holdfast \
+    --listen-client-urls http://10.0.0.1:2379 --advertise-client-urls http://10.0.0.1:2379 \
+    --listen-peer-urls http://10.0.0.1:2380 --initial-advertise-peer-urls http://10.0.0.1:2380 \
+    --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380`
+
+func newServe() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:                "serve [flags]",
+		Short:              "Run a member (the default)",
+		Long:               serveHelp,
+		Example:            serveExample,
+		DisableFlagParsing: true, // package options reads flags the way etcd does
+		ValidArgsFunction:  CompleteSettings,
+	}
+	cmd.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
+		fmt.Fprintf(cmd.OutOrStdout(), "%s\n\nUsage:\n  %s\n\nExamples:\n%s\n\nFlags:\n", cmd.Long, cmd.UseLine(), cmd.Example)
+		options.New().Help(cmd.OutOrStdout())
+	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		set := options.New()
+		err := set.Parse(args, os.Environ())
+		switch {
+		case errors.Is(err, flag.ErrHelp):
+			return cmd.Help()
+		case err != nil:
+			return err
+		case set.Version:
+			fmt.Fprint(cmd.OutOrStdout(), VersionText())
+			return nil
+		}
+		return serve(set.Config)
+	}
+	return cmd
+}
+
+// serve runs a member until a signal or a failure.
+func serve(cfg server.Config) error {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, cli.EndSignals()...)
+	defer signal.Stop(signals)
+	ended := make(chan struct{})
+	defer close(ended)
+	go tuneGC(ended)
+	go keepSoftLimit(memoryBound(cfg), ended)
+	// grpc-go and the gateway print clients' mistakes on stderr, in lines that are
+	// not JSON. The client gets the error anyway.
+	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard))
+	for {
+		s, err := start(cfg)
+		if s == nil {
+			return err
+		}
+		setDefaultLog(s.Logger())
+		err = waitForEnd(s, signals)
+		switch {
+		case err == nil:
+			return nil
+		case errors.Is(err, recovery.ErrWithdrawn): // the next start serves no clients, and tells probes why
+		case recovery.Restartable(err) && cfg.Rejoin != "never":
+			// The others have found out that the disk is an older copy or the state wrong, or
+			// the log can't be read. The next start asks them to take the member in again.
+		default:
+			return cli.ExitWith(serverCode(err), fmt.Errorf("the member stopped: %w", err))
+		}
+	}
+}
+
+// start returns no member and no error if a signal came meanwhile.
+func start(cfg server.Config) (*server.Server, error) {
+	noSignal, done := cli.UntilSignal(context.Background())
+	defer done()
+	cfg.Starting = noSignal
+	starting.Store(true)
+	s, err := server.Start(cfg)
+	starting.Store(false)
+	if noSignal.Err() != nil && errors.Is(err, context.Canceled) {
+		return nil, nil // it waited for the others
+	}
+	switch dir := cmp.Or(cfg.WALDir, cfg.DataDir, cfg.Name+".etcd"); {
+	case errors.Is(err, wal.ErrNoSpace):
+		err = fmt.Errorf("the disk holding %s is full: free some space and restart the member (%w)", dir, err)
+	case errors.Is(err, fs.ErrPermission) && strings.Contains(err.Error(), dir):
+		err = fmt.Errorf("this user cannot access all files in %s, for example because the member once ran as root; fix the ownership: chown -R USER %s (%w)", dir, cli.Quoted(dir), err)
+	case errors.Is(err, disk.ErrLocked):
+		err = fmt.Errorf("this member is already running: another process has locked %s (%w)", dir, err)
+	}
+	if err != nil {
+		return nil, cli.ExitWith(StartCode(err), err)
+	}
+	return s, nil
+}
+
+// waitForEnd returns when a member has stopped: after a signal, or by itself.
+func waitForEnd(s *server.Server, signals <-chan os.Signal) error {
+	ready := s.Ready()
+	for {
+		select {
+		case <-ready:
+			notifyReady(s.Logger())
+			ready = nil
+		case got := <-signals:
+			s.Logger().Info("stopping", "signal", got.String())
+			return s.Stop()
+		case <-s.Stopped():
+			return s.Err()
+		}
+	}
+}

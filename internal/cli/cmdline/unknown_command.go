@@ -1,0 +1,114 @@
+package cmdline
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// equivalents maps commands that users know from etcd's tools to the advice for each.
+var equivalents = map[string]string{
+	"delete":           `use "holdfast del"`,
+	"compact":          `use "etcdctl compaction", which works with Holdfast`,
+	"endpoint":         `use "holdfast status" or "holdfast health"`,
+	"endpoint health":  `use "holdfast health"`,
+	"endpoint status":  `use "holdfast status"`,
+	"endpoint hashkv":  `use "etcdctl endpoint hashkv", which works with Holdfast`,
+	"snapshot":         `use "holdfast backup", "holdfast export" or "holdfast restore"`,
+	"snapshot save":    `use "holdfast export FILE", or "holdfast backup DIR" for rotated backups`,
+	"snapshot restore": `use "holdfast restore FILE"`,
+}
+
+// etcdctlOnly lists the commands of etcdctl that holdfast has no equivalent for.
+var etcdctlOnly = []string{"alarm", "auth", "compaction", "defrag", "elect", "lease", "lock", "make-mirror", "move-leader", "role", "txn", "user"}
+
+// CheckCommand reports a command that doesn't exist. It runs before cobra, which would print a group's help and
+// succeed, or report a flag of the intended command as unknown.
+func CheckCommand(root *cobra.Command, args []string) error {
+	root.InitDefaultCompletionCmd(args...)
+	cmd, rest, _ := root.Find(args)
+	words := operands(cmd.Flags(), rest)
+	switch {
+	case len(words) == 0, !cmd.HasSubCommands(), subcommand(cmd, words[0]) != nil:
+		return nil
+	case cmd == root:
+		if advice := equivalent(words); advice != "" {
+			return fmt.Errorf("unknown command %q for %q; %s", words[0], cmd.CommandPath(), advice)
+		}
+		return nil // cobra reports the command, with suggestions
+	case cmd.Runnable() && cmd.ValidateArgs(words[:1]) == nil:
+		return nil // an argument of the command itself
+	}
+	var names []string
+	for _, sub := range cmd.Commands() {
+		if sub.IsAvailableCommand() {
+			names = append(names, sub.Name())
+		}
+	}
+	return fmt.Errorf("unknown command %q for %q; use one of: %s", words[0], cmd.CommandPath(), strings.Join(names, ", "))
+}
+
+// explainFlagOrder adds advice to the server's usage error if args have a command after the flags, as etcdctl allows.
+func explainFlagOrder(root *cobra.Command, args []string, err error) error {
+	words := operands(subcommand(root, "get").Flags(), args) // get has the flags that etcdctl accepts before a command
+	if len(words) == 0 {
+		return err
+	}
+	if subcommand(root, words[0]) != nil {
+		return fmt.Errorf("%w; put the command before its flags: holdfast %s ... [flags]", err, words[0])
+	}
+	if advice := equivalent(words); advice != "" {
+		return fmt.Errorf("%w; holdfast has no command %q: %s", err, words[0], advice)
+	}
+	return err
+}
+
+// equivalent returns the advice for the etcd command that words begin with, or "".
+func equivalent(words []string) string {
+	if len(words) > 1 {
+		if advice, ok := equivalents[words[0]+" "+words[1]]; ok {
+			return advice
+		}
+	}
+	if slices.Contains(etcdctlOnly, words[0]) {
+		return fmt.Sprintf(`use "etcdctl %s", which works with Holdfast`, words[0])
+	}
+	return equivalents[words[0]]
+}
+
+// subcommand returns the child of cmd with the given name, or nil.
+func subcommand(cmd *cobra.Command, name string) *cobra.Command {
+	for _, sub := range cmd.Commands() {
+		if sub.Name() == name {
+			return sub
+		}
+	}
+	return nil
+}
+
+// operands returns args without flags and their values. Like cobra, it assumes that an unknown flag takes a value.
+func operands(flags *pflag.FlagSet, args []string) (words []string) {
+	for i := 0; i < len(args); i++ {
+		var flag *pflag.Flag
+		switch arg := args[i]; {
+		case arg == "--":
+			return append(words, args[i+1:]...)
+		case !strings.HasPrefix(arg, "-"):
+			words = append(words, arg)
+			continue
+		case strings.HasPrefix(arg, "--") && !strings.Contains(arg, "="):
+			flag = flags.Lookup(arg[2:])
+		case len(arg) == 2:
+			flag = flags.ShorthandLookup(arg[1:])
+		default:
+			continue // the value is part of arg
+		}
+		if flag == nil || flag.NoOptDefVal == "" {
+			i++
+		}
+	}
+	return words
+}

@@ -1,0 +1,35 @@
+package rebuild
+
+import (
+	"context"
+	"errors"
+	"regexp"
+)
+
+// SimulatorPackage is a program with only the command `holdfast sim`.
+const SimulatorPackage = "./sim/simcmd/internal/simulator"
+
+// MutantError means that a mutant is unknown, or can't be simulated.
+type MutantError struct{ Reason string }
+
+func (e *MutantError) Error() string { return e.Reason }
+
+// refusal matches the output of `go run` if sim/mutants exits with its code for a MutantError.
+var refusal = regexp.MustCompile(`(?m)^mutants: (.*?)\r?\nexit status 64\z`)
+
+// Mutants runs the command sim/mutants, which has the list of mutants, and returns its output.
+func (t *Tree) Mutants(ctx context.Context, args ...string) (string, error) {
+	out, err := t.Go(ctx, append([]string{"run", "./sim/mutants"}, args...)...)
+	if failed := new(GoError); errors.As(err, &failed) {
+		if m := refusal.FindStringSubmatch(failed.Output); m != nil {
+			return "", &MutantError{m[1]}
+		}
+	}
+	return string(out), err
+}
+
+// BuildMutant compiles RunnerPackage or SimulatorPackage with a mutant, into the file program.
+func (t *Tree) BuildMutant(ctx context.Context, bug, pkg, program string) error {
+	_, err := t.Mutants(ctx, "-bug="+bug, "-package", pkg, "-build", program)
+	return err
+}

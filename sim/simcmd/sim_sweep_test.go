@@ -1,0 +1,85 @@
+package simcmd
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+)
+
+// runOn runs "holdfast sim" with FILE in the arguments replaced by a file with this text.
+func runOn(t *testing.T, text, args string) (out, errOut string, err error) {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "mine.txt")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	words := strings.Fields(args)
+	for i := range words {
+		words[i] = strings.NewReplacer("FILE", file, "DIR", filepath.Dir(file)).Replace(words[i])
+	}
+	var stdout, stderr bytes.Buffer
+	c := newSim(nil)
+	c.SetOut(&stdout)
+	c.SetErr(&stderr)
+	c.SilenceUsage, c.SilenceErrors = true, true
+	c.SetArgs(words)
+	err = c.Execute()
+	return stdout.String(), stderr.String(), err
+}
+
+const sweptScenario = "param pause 100ms 2s\nnodes 1\nclosing off\nput x 1\nmeasure w\nwait $pause\nexpect duration w < 1s"
+
+// A failed run doesn't stop a sweep. The error has the command that repeats the run.
+func TestSweep(t *testing.T) {
+	out, errOut, err := runOn(t, sweptScenario, "sweep FILE --seeds 3..4 -o csv --report DIR")
+	if cli.ExitCode(err) != 12 || !strings.Contains(err.Error(), "2 of 4 runs failed") || !strings.Contains(err.Error(), "--seed 3 --param") {
+		t.Errorf("%v", err)
+	}
+	if strings.Count(out, "\n") != 1+4*2 || !strings.Contains(out, "\n2s,4,stuck,w,2,") {
+		t.Errorf("%s", out)
+	}
+	_, file, _ := strings.Cut(strings.TrimSpace(errOut), "report: ")
+	if html, err := os.ReadFile(file); err != nil || !bytes.Contains(html, []byte("Runs: 4, of which 2 failed")) {
+		t.Errorf("%v: %s", err, errOut)
+	}
+	if out, _, err := runOn(t, sweptScenario, "sweep FILE --seeds 1 --param pause=5ms,6ms"); err != nil || !strings.Contains(out, "\n6ms ") {
+		t.Errorf("%v: %s", err, out)
+	}
+}
+
+// A single run reports its measurements, with outages from a second run.
+func TestSimMeasures(t *testing.T) {
+	for args, want := range map[string]string{
+		"--scenario FILE --param pause=300ms":         "The probes ran in a second run",
+		"--scenario FILE --param pause=300ms -o json": `"duration_seconds":0.3,`,
+		"replay FILE -o json":                         `"unavailable_seconds":0,`,
+	} {
+		if out, _, err := runOn(t, sweptScenario, args); err != nil || !strings.Contains(out, want) {
+			t.Errorf("%s: %v: %s", args, err, out)
+		}
+	}
+}
+
+func TestSweepMistakes(t *testing.T) {
+	for args, want := range map[string]string{
+		"sweep FILE -o xml":                            "--output must be text, csv or json",
+		"sweep FILE --seeds 5..":                       "--seeds must be A..B",
+		"sweep FILE --seeds=":                          "--seeds is empty",
+		"sweep FILE --workers 0":                       "--workers must be",
+		"sweep FILE --param pause":                     "write NAME=VALUE",
+		"sweep FILE --param pause=1s --param pause=2s": "twice",
+		"sweep FILE --param pause=1s,soon":             `with pause=soon: line 6, column 6: unexpected "soon"`,
+		"sweep FILE --report FILE":                     "choose a directory",
+		"sweep figure-16-tpo":                          "did you mean figure-16-top?",
+		"--param a=1":                                  "add --scenario FILE",
+		"--scenario FILE --param a=1":                  `no parameter "a"`,
+	} {
+		if out, _, err := runOn(t, sweptScenario, args); cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), want) || out != "" {
+			t.Errorf("%s: %v, want %s", args, err, want)
+		}
+	}
+}
