@@ -6,19 +6,23 @@
 # Configure the member with environment variables (ETCD_NAME, …) or with flags after the image name; "holdfast serve --help"
 # lists them. Other holdfast commands also go after the image name: docker run holdfast version.
 
-FROM golang:1.26 AS build
+FROM golang:1.26 AS source
 WORKDIR /source
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o /tree/usr/bin/holdfast ./cmd/holdfast
 RUN mkdir -p /tree/var/lib /tree/etc/ssl/certs /tree/tmp \
  && cp /etc/ssl/certs/ca-certificates.crt /tree/etc/ssl/certs/ \
  && install -d -m 0700 -o 65532 -g 65532 /tree/var/lib/holdfast \
  && chmod 1777 /tree/tmp
 
-FROM build AS build-kubeadm
-RUN ln -s holdfast /tree/usr/bin/etcd
+FROM source AS build
+RUN CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o /tree/usr/bin/holdfast ./cmd/holdfast
+
+# Messages and the manual name the command "holdfast", so that name must work too.
+FROM source AS build-kubeadm
+RUN CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o /tree/usr/bin/holdfastd ./cmd/holdfastd
+RUN ln -s holdfastd /tree/usr/bin/etcd && ln -s holdfastd /tree/usr/bin/holdfast
 
 # --target kubeadm replaces etcd's image in kubeadm's static pod (docs/kubeadm.md). That pod runs the command "etcd" with
 # keys that only root can read. It uses the host's network, so this image has no default URLs.

@@ -8,7 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/ctl"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/cmdline"
 )
 
 func wantUsageError(t *testing.T, args, want string) {
@@ -80,4 +82,22 @@ func TestPutWithoutValue(t *testing.T) {
 	os.Stdin = null
 	wantUsageError(t, "put k --endpoints 127.0.0.1:1", "no VALUE was given, and standard input is not a pipe")
 	wantUsageError(t, "put --endpoints 127.0.0.1:1", "got 0, want 1 or 2")
+}
+
+func TestHoldfastdNamesHoldfastForMissingCommands(t *testing.T) {
+	missing := 0
+	for _, cmd := range newRoot().Commands() {
+		small, args := ctl.NewCommand(), []string{cmd.Name(), "--help"}
+		if found, _, _ := small.Find(args); found != small {
+			continue
+		}
+		missing++
+		err := cmdline.Execute(small, args)
+		if want := fmt.Sprintf("run %q", cmd.CommandPath()); err == nil || cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), want) {
+			t.Errorf("holdfastd %s: %v; want a usage error with %s", cmd.Name(), err, want)
+		}
+	}
+	if missing == 0 {
+		t.Error("holdfastd has every command of holdfast")
+	}
 }

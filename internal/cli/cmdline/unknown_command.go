@@ -25,6 +25,9 @@ var equivalents = map[string]string{
 // etcdctlOnly lists the commands of etcdctl that holdfast has no equivalent for.
 var etcdctlOnly = []string{"alarm", "auth", "compaction", "defrag", "elect", "lease", "lock", "make-mirror", "move-leader", "role", "txn", "user"}
 
+// laboratory lists the commands that holdfast has and holdfastd lacks.
+var laboratory = []string{"sim", "explore", "lab", "torture", "history", "bench"}
+
 // CheckCommand reports a command that doesn't exist. It runs before cobra, which would print a group's help and
 // succeed, or report a flag of the intended command as unknown.
 func CheckCommand(root *cobra.Command, args []string) error {
@@ -58,15 +61,15 @@ func explainFlagOrder(root *cobra.Command, args []string, err error) error {
 		return err
 	}
 	if subcommand(root, words[0]) != nil {
-		return fmt.Errorf("%w; put the command before its flags: holdfast %s ... [flags]", err, words[0])
+		return fmt.Errorf("%w; put the command before its flags: %s %s ... [flags]", err, root.Name(), words[0])
 	}
 	if advice := equivalent(words); advice != "" {
-		return fmt.Errorf("%w; holdfast has no command %q: %s", err, words[0], advice)
+		return fmt.Errorf("%w; %s has no command %q: %s", err, root.Name(), words[0], advice)
 	}
 	return err
 }
 
-// equivalent returns the advice for the etcd command that words begin with, or "".
+// equivalent returns the advice for the unknown command that words begin with, or "".
 func equivalent(words []string) string {
 	if len(words) > 1 {
 		if advice, ok := equivalents[words[0]+" "+words[1]]; ok {
@@ -75,6 +78,9 @@ func equivalent(words []string) string {
 	}
 	if slices.Contains(etcdctlOnly, words[0]) {
 		return fmt.Sprintf(`use "etcdctl %s", which works with Holdfast`, words[0])
+	}
+	if slices.Contains(laboratory, words[0]) {
+		return fmt.Sprintf(`install the full program, holdfast, and run "holdfast %s"`, words[0])
 	}
 	return equivalents[words[0]]
 }

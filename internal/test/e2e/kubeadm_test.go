@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -55,9 +56,12 @@ func unpackKubeadmImage(t *testing.T, root string) string {
 		t.Errorf("the image runs as %q, but only root can read kubeadm's keys", image["USER"])
 	}
 	steps := strings.Join(dockerStage(t, strings.TrimPrefix(image["COPY"][0], "--from="))["RUN"], " ")
-	script := `mkdir -p usr/bin; ln -s "$0" usr/bin/holdfast; ` + strings.ReplaceAll(steps, "/tree/", "./")
-	if build := typeCommand(t, root, "sh", "-ec", script, must(filepath.Abs(serverBinary))(t)); build.exitCode(t) != 0 {
-		t.Fatal(build.out)
+	// Without the image's compiler options, the build shares the tests' cache.
+	steps = regexp.MustCompile(`CGO_ENABLED=0 go build .*? (-o \S+ \S+)`).ReplaceAllString(steps, "go build -ldflags=-w $1;")
+	build := exec.Command("sh", "-ec", strings.ReplaceAll(steps, "/tree/", `"$0"/`), root)
+	build.Dir = "../../.."
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
 	}
 	return strings.Join(image["ENV"], " ")
 }
@@ -67,6 +71,11 @@ func unpackKubeadmImage(t *testing.T, root string) string {
 func TestKubeadmImage(t *testing.T) {
 	t.Parallel()
 	needsHoldfast(t)
+	image := t.TempDir()
+	variables := unpackKubeadmImage(t, image)
+	if sim := typeCommand(t, image, filepath.Join(image, "usr/bin/holdfast"), "sim"); sim.exitCode(t) != 64 || !strings.Contains(sim.out.String(), "holdfastd") {
+		t.Errorf("the image's holdfast is not holdfastd: %s", sim.out)
+	}
 	for tag, flags := range kubeadmFlags {
 		t.Run(tag, func(t *testing.T) {
 			root, ca := t.TempDir(), must(testca.New())(t)
@@ -76,9 +85,9 @@ func TestKubeadmImage(t *testing.T) {
 			}
 			address := func() string { return fmt.Sprintf("127.0.0.1:%d", must(proc.FreePort())(t)) }
 			client, probes := address(), address()
-			local := strings.NewReplacer("/etc/kubernetes/pki/etcd", "tls", "/var/lib/", "./", "/usr/", "./usr/",
+			local := strings.NewReplacer("/etc/kubernetes/pki/etcd", "tls", "/var/lib/", "./", "/usr/", image+"/usr/",
 				"127.0.0.1:2379", client, "127.0.0.1:2381", probes, "10.0.0.1:2379", address(), "10.0.0.1:2380", address())
-			member := typeCommand(t, root, strings.Fields(local.Replace("env -i "+unpackKubeadmImage(t, root)+" "+kubeadmCommand+flags))...)
+			member := typeCommand(t, root, strings.Fields(local.Replace("env -i "+variables+" "+kubeadmCommand+flags))...)
 			member.awaitText(t, "ready to serve client requests")
 			for _, path := range []string{"/livez", "/readyz"} {
 				poll.Until(t, path, func() bool {

@@ -32,7 +32,7 @@ func forTests(name string) bool { return strings.HasPrefix(name, "internal/test/
 // ownImports returns the packages of this module that p imports directly.
 func ownImports(p goPackage) (names []string) {
 	for _, imported := range p.Imports {
-		if name, own := strings.CutPrefix(imported, module+"/"); own {
+		if name, own := strings.CutPrefix(imported, module+"/"); own || imported == module {
 			names = append(names, name)
 		}
 	}
@@ -74,27 +74,57 @@ func TestImportsBetweenFoldersRunOneWay(t *testing.T) {
 	}
 }
 
-// TestBinaryLinksNoTestCode follows the imports of cmd/holdfast through this module.
-func TestBinaryLinksNoTestCode(t *testing.T) {
-	packages := map[string]goPackage{}
-	for _, p := range list(t) {
-		packages[p.name()] = p
+// linkedBy returns the packages of this module that roots import, directly or indirectly, and the roots themselves.
+// Each package maps to a chain of imports that leads to it.
+func linkedBy(packages []goPackage, roots ...string) map[string]string {
+	imports, chains := map[string][]string{}, map[string]string{}
+	for _, p := range packages {
+		imports[p.name()] = ownImports(p)
 	}
-	linked := []string{"cmd/holdfast"}
-	for i := 0; i < len(linked); i++ {
-		p := packages[linked[i]]
-		if slices.Contains(p.Imports, "testing") {
-			t.Errorf("the binary links package testing through %s", linked[i])
-		}
-		for _, imported := range ownImports(p) {
-			if forTests(imported) {
-				t.Errorf("the binary links %s through %s: move the shipped code out of internal/test", imported, linked[i])
-			} else if !slices.Contains(linked, imported) {
-				linked = append(linked, imported)
+	for _, root := range roots {
+		chains[root] = root
+	}
+	for queue := slices.Clone(roots); len(queue) > 0; queue = queue[1:] {
+		for _, imported := range imports[queue[0]] {
+			if chains[imported] == "" {
+				chains[imported] = chains[queue[0]] + " -> " + imported
+				queue = append(queue, imported)
 			}
 		}
 	}
-	if !slices.Contains(linked, "raft") {
-		t.Errorf("the imports of the binary were not followed: found only %v", linked)
+	return chains
+}
+
+func TestBinaryLinksNoTestCode(t *testing.T) {
+	packages := list(t)
+	linked := linkedBy(packages, "cmd/holdfast", "cmd/holdfastd")
+	for _, p := range packages {
+		if chain := linked[p.name()]; chain != "" && (forTests(p.name()) || slices.Contains(p.Imports, "testing")) {
+			t.Errorf("a program links internal/test or package testing: %s; separate the shipped code from the test code", chain)
+		}
+	}
+	if linked["raft"] == "" || linked[module] == "" {
+		t.Errorf("the imports of the programs were not followed: found only %v", linked)
+	}
+}
+
+// TestStoreLinksNoLaboratory keeps the laboratory, the course and the embedded sources out of production code.
+func TestStoreLinksNoLaboratory(t *testing.T) {
+	production := []string{"raft/...", "wal/...", "snapshot/...", "mvcc/...", "transport/...", "vfs/...", "server/...", "ctl/...", "cmd/holdfastd"}
+	laboratory := []string{"sim/...", "linearizability/...", "bench/...", "course/...", "internal/laboratory/...", module}
+	packages := list(t)
+	var roots []string
+	for _, p := range packages {
+		if allowed(p.name(), production) {
+			roots = append(roots, p.name())
+		}
+	}
+	if !slices.Contains(roots, "cmd/holdfastd") {
+		t.Fatalf("holdfastd is not among the checked packages: %v", roots)
+	}
+	for name, chain := range linkedBy(packages, roots...) {
+		if allowed(name, laboratory) {
+			t.Errorf("production code links the laboratory: %s; remove one of these imports", chain)
+		}
 	}
 }

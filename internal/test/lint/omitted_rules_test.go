@@ -13,8 +13,8 @@ import (
 // only tests that field, only sim imports the package that sets it, and the server links neither.
 func TestServerCannotOmitRules(t *testing.T) {
 	const setter = "sim/internal/omit"
-	packages := map[string]goPackage{}
-	for _, p := range list(t) {
+	all, packages := list(t), map[string]goPackage{}
+	for _, p := range all {
 		packages[p.name()] = p
 		if p.name() != "sim" && slices.Contains(ownImports(p), setter) {
 			t.Errorf("%s imports %s; only sim may", p.name(), setter)
@@ -23,15 +23,7 @@ func TestServerCannotOmitRules(t *testing.T) {
 	if !slices.Contains(ownImports(packages["sim"]), setter) {
 		t.Errorf("sim does not import %s; update this test", setter)
 	}
-	linked := []string{"server", "ctl/internal/serve"}
-	for i := 0; i < len(linked); i++ {
-		for _, imported := range ownImports(packages[linked[i]]) {
-			if !slices.Contains(linked, imported) {
-				linked = append(linked, imported)
-			}
-		}
-	}
-	if slices.Contains(linked, setter) || !slices.Contains(linked, "raft") {
+	if linked := linkedBy(all, "server", "ctl"); linked[setter] != "" || linked["raft"] == "" {
 		t.Errorf("the server must link raft and not %s, but links %v", setter, linked)
 	}
 	if mentions, tests := usesOfOmitted(t, packages["raft"]); tests == 0 || mentions != tests+1 {

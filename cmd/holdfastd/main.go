@@ -1,0 +1,16 @@
+// Command holdfastd is the server and the operators' commands (package ctl), for container images and small
+// machines. Command holdfast also has the simulator, the checkers, the benchmarks and the course.
+package main
+
+import "github.com/holdfast-db/holdfast/ctl"
+
+const help = `holdfastd is holdfast without the commands for simulation, testing and benchmarks.
+All other commands are the same: type "holdfastd" where a text says "holdfast".
+
+`
+
+func main() {
+	root := ctl.NewCommand()
+	root.Use, root.Long = "holdfastd", help+root.Long
+	ctl.Main(root)
+}
