@@ -8,7 +8,7 @@
 //
 //	go run ./sim/mutants                        all mutants, up to 1000 seeds each
 //	go run ./sim/mutants -only 6,46a -seeds 50  selected mutants
-//	go run ./sim/mutants -daily                 today's quarter of the quickly killed mutants
+//	go run ./sim/mutants -quick                 one quickly killed mutant for each check
 //	go run ./sim/mutants -compile               only check that all mutants apply and compile
 //	go run ./sim/mutants -json                  one JSON object per line
 //	go run ./sim/mutants -readme                generate README.md from results.ndjson

@@ -27,7 +27,7 @@ type settings struct {
 	results string
 	again   bool
 	readme  bool
-	daily   bool
+	quick   bool
 	sample  time.Duration
 	bug     string
 	reveal  bool
@@ -45,8 +45,9 @@ func (s *settings) register(fs *flag.FlagSet) {
 	fs.StringVar(&s.results, "results", resultsFile, "results file, relative to the module; mutants with a result for this code are skipped (\"\": none)")
 	fs.BoolVar(&s.again, "again", false, "also run mutants that already have a result")
 	fs.BoolVar(&s.readme, "readme", false, "only generate sim/mutants/README.md from the results, which must all come from one commit")
-	fs.BoolVar(&s.daily, "daily", false, "run today's quarter of the quickly killed mutants; results are read, not written")
-	fs.DurationVar(&s.sample, "sample", 0, "run a sample that changes daily, for about this long; results are read, not written")
+	fs.BoolVar(&s.quick, "quick", false, "run one quickly killed mutant for each check; results are read, not written")
+	fs.BoolVar(&s.quick, "daily", false, "deprecated: use -quick")
+	fs.DurationVar(&s.sample, "sample", 0, "run quickly killed mutants for about this long; results are read, not written")
 	fs.StringVar(&s.bug, "bug", "", "the mutant for -reveal, -faults or -build (list: print all mutants)")
 	fs.BoolVar(&s.reveal, "reveal", false, "with -bug: print the edit")
 	fs.BoolVar(&s.faults, "faults", false, "with -bug: print the faults to which its simulation is restricted")
@@ -104,7 +105,7 @@ func (s *settings) measure(w io.Writer, root string, known *results) (err error)
 	if h.version, err = versionOf(root); err != nil {
 		return err
 	}
-	sampled := s.daily || s.sample > 0
+	sampled := s.quick || s.sample > 0
 	if h.commit == "" && s.only == "" && !sampled && !s.compile {
 		fmt.Fprintln(os.Stderr, "mutants: the tree is not a clean commit, so -readme will refuse these results; commit, then run again")
 	}
@@ -116,7 +117,7 @@ func (s *settings) measure(w io.Writer, root string, known *results) (err error)
 		return err
 	}
 	if sampled {
-		return h.sample(w, known, int(time.Now().Unix()/(24*3600)), s.sample)
+		return h.sample(w, known, s.sample)
 	}
 	return s.campaign(w, &h, known)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"time"
 )
 
@@ -11,36 +12,43 @@ import (
 const (
 	sampleNeeded = 12  // maximum number of seeds in the recorded results
 	sampleSeeds  = 150 // seeds tried before a mutant counts as a survivor
-	sampleDays   = 4   // the samples of this many consecutive days contain all such mutants
 )
 
-// sampleOfDay returns the index of the day's first mutant in a circular list of total mutants, and the sample's size.
-func sampleOfDay(day, total int) (first, size int) {
-	size = (total + sampleDays - 1) / sampleDays
-	return day % sampleDays * size, size
+// quicklyKilled returns the mutants from which a sample is taken, those that needed the fewest seeds first.
+func quicklyKilled(known *results) []mutant {
+	list := slices.DeleteFunc(slices.Clone(mutants), func(m mutant) bool {
+		o := known.rows[m.id]
+		return !m.simulated() || o.KilledBy == "" || o.Seeds > sampleNeeded
+	})
+	slices.SortStableFunc(list, func(a, b mutant) int { return known.rows[a.id].Seeds - known.rows[b.id].Seeds })
+	return list
 }
 
-// sample runs the day's share of the quickly killed mutants, so that a check that has stopped working is found within
-// days. With a positive budget, sample instead runs mutants until that time has passed.
-func (h *hunter) sample(w io.Writer, known *results, day int, budget time.Duration) error {
-	var list []mutant
-	for i := range mutants {
-		o, ok := known.rows[mutants[i].id]
-		if ok && mutants[i].simulated() && o.KilledBy != "" && o.Seeds <= sampleNeeded {
-			list = append(list, mutants[i])
+// onePerCheck keeps the first mutant that each check has killed.
+func onePerCheck(list []mutant, known *results) (sample []mutant) {
+	seen := map[string]bool{}
+	for _, m := range list {
+		if check := known.rows[m.id].KilledBy; !seen[check] {
+			sample, seen[check] = append(sample, m), true
 		}
 	}
+	return sample
+}
+
+// sample runs one quickly killed mutant for each check, to detect a check that has stopped working. With a positive
+// budget, sample instead runs quickly killed mutants until that time has passed.
+func (h *hunter) sample(w io.Writer, known *results, budget time.Duration) error {
+	list := quicklyKilled(known)
 	if len(list) == 0 {
 		return fmt.Errorf("no mutant has a recorded kill within %d seeds; run make mutants first", sampleNeeded)
 	}
-	h.seeds = min(h.seeds, sampleSeeds)
-	first, size := sampleOfDay(day, len(list))
-	if budget > 0 {
-		first, size = first+day/sampleDays, len(list) // a short budget also reaches each mutant on some day
+	if budget <= 0 {
+		list = onePerCheck(list, known)
 	}
+	h.seeds = min(h.seeds, sampleSeeds)
 	began, done := time.Now(), 0
-	for done < size && (budget <= 0 || done == 0 || time.Since(began) < budget) {
-		o, err := h.hunt(&list[(first+done)%len(list)], outcome{})
+	for done < len(list) && (budget <= 0 || done == 0 || time.Since(began) < budget) {
+		o, err := h.hunt(&list[done], outcome{})
 		if err != nil {
 			return err
 		}

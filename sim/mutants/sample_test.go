@@ -1,18 +1,20 @@
 package main
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
-func TestConsecutiveDaysSampleEveryMutant(t *testing.T) {
-	for total := 1; total < 140; total++ {
-		seen := map[int]bool{}
-		for day := range sampleDays {
-			first, size := sampleOfDay(20_001+day, total)
-			for i := range size {
-				seen[(first+i)%total] = true
-			}
-		}
-		if len(seen) != total {
-			t.Errorf("%d days sample %d of %d mutants", sampleDays, len(seen), total)
-		}
+func TestSampleHasQuickestMutantOfEachCheck(t *testing.T) {
+	known := &results{rows: map[string]outcome{
+		"1a": {KilledBy: "R2", Seeds: 2}, "1b": {KilledBy: "R2", Seeds: 1}, "1c": {KilledBy: "S1", Seeds: 3},
+		"2a": {Seeds: 1}, "4": {KilledBy: "V1", Seeds: sampleNeeded + 1},
+	}}
+	var got []string
+	for _, m := range onePerCheck(quicklyKilled(known), known) {
+		got = append(got, m.id)
+	}
+	if want := []string{"1b", "1c"}; !slices.Equal(got, want) {
+		t.Errorf("sample %v, want %v", got, want)
 	}
 }

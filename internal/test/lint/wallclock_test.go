@@ -24,7 +24,6 @@ var wallClocks = map[string]string{
 	"server/internal/machine/machine_linux.go": "compares two file times, which have no monotonic reading",
 	"sim/torturecmd/torture.go":                "a seed, printed",
 	"ctl/internal/archive/format.go":           "an archive dates its entries; their order comes from the log, and retention also needs the monotonic clock",
-	"sim/mutants/main.go":                      "which day it is, to choose the sample of mutants",
 }
 
 // TestWallClock: nobody else does, and all of them still do.
