@@ -6,25 +6,32 @@ BIN    := bin
 # A build with this profile simulates faster, but shares no build cache with the tests.
 PROFILE := cmd/holdfast/sim.pgo
 
-# make test runs each package in one of four groups. A new package gets the race detector unless it is listed here.
-# FRESH: tests that build the server or read sources. The go command doesn't see those inputs, so it must not use its cache.
-FRESH  = $(call packages,./internal/test/... ./sim/torturecmd/internal/torture/...)
-SIM    = $(filter-out $(FRESH) $(PLAIN),$(call packages,./sim/...))
-# PLAIN: commands, and packages that start no goroutine. Of the packages in MIXED, the CONCURRENT tests start goroutines,
-# and also run with the race detector.
+# Each package is in one of five groups. A new package is in RACE unless it is listed here. make test runs the first three.
+# RACE: packages that start goroutines, with the race detector.
+RACE   = $(filter-out $(PLAIN) $(SPLIT) $(TOOLS) $(FRESH),$(call packages,./...))
+# PLAIN: operators' commands, and packages that start no goroutine. The CONCURRENT tests of MIXED do, and run like RACE.
+PLAIN  = $(call packages,$(MIXED) ./raft/... ./transport ./vfs ./cmd/... ./ctl/... ./sim/internal/... ./internal/member/... ./internal/web/... \
+	$(addprefix ./server/,auth batch interchange options replica token internal/datadir internal/sorted internal/statehash) \
+	$(addprefix ./internal/,disk base/offheap base/periodic base/pki base/textfile testbed/checkout testbed/mvccmodel testbed/proc))
 MIXED  = ./mvcc ./wal
-CONCURRENT = ^Test(ViewsBesideWriter|OpenReadsAhead)$$
-PLAIN  = $(filter-out $(FRESH),$(call packages,$(MIXED) ./cmd/... ./ctl/... ./course/... ./sim/simcmd/... ./sim/torturecmd ./linearizability/historycmd/... ./internal/laboratory/rebuild ./bench ./bench/figures ./bench/zookeeper ./bench/internal/compare ./bench/internal/bound ./raft/... ./server/replica ./internal/member/recovery ./internal/testbed/authmodel ./internal/testbed/mvccmodel ./internal/testbed/proc))
-RACE   = $(filter-out $(FRESH) $(SIM) $(PLAIN),$(call packages,./...))
+CONCURRENT = ViewsBesideWriter|OpenReadsAhead
+# SPLIT: make test runs the FIRST_TIER tests of these packages, and make test-full runs the others.
+SPLIT  = ./sim ./sim/operator ./internal/test/e2e
+FIRST_TIER = Scenarios|RecoveryScenarios|SameSeedSameHash|Named|ScenariosOnThreeMembers|KillKeepsAcknowledged|WatchAndLeaseSurviveLeaderKill
+# TOOLS: the laboratory's commands, the benchmarks and the course. TOOLS_RACE start goroutines.
+TOOLS  = $(filter-out $(PLAIN) $(SPLIT) $(FRESH),$(call packages,./sim/... ./course/... ./bench/... ./linearizability/historycmd/... ./internal/laboratory/...))
+TOOLS_RACE = $(addprefix ./bench/internal/,fsync grpcclient harness load local policybench replbench walbench) ./internal/laboratory/runlimit
+# FRESH: tests that build the server or read sources. The go command doesn't see those inputs, so it must not use its cache.
+FRESH  = $(filter-out $(SPLIT),$(call packages,./internal/test/... ./sim/torturecmd/internal/torture/...))
+
+TEST   = $(GO) test -vet=off -timeout 40m $(TEST_FLAGS)
 # By default the race detector maps the shadow memory of each large allocation again, which costs a page fault per page.
-RACE_OPTIONS = atexit_sleep_ms=0 clear_shadow_mmap_threshold=1073741824
-# make test-quick runs the QUICK packages without the SLOW tests.
-QUICK  = $(filter-out $(FRESH) ./server,$(call packages,./...))
-SLOW   = ^Test(Seeds|EveryCrashPoint|ScenarioCauses|SameSeedSameHash|RecordedScript.*|DamageIsNoticed|Enumerated)$$
-first    = $(1) $(filter-out $(1),$(2))
-packages = $(subst github.com/holdfast-db/holdfast,.,$(shell $(GO) list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(1)))
+TEST_RACE = GORACE='atexit_sleep_ms=0 clear_shadow_mmap_threshold=1073741824' $(TEST) -race
+named    = '^Test($(1))$$'
+packages = $(subst github.com/holdfast-db/holdfast,.,$(shell $(GO) list -find -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(1)))
 
 # Parameters, given as `make torture FOR=1m`.
+TEST_FLAGS ?=
 FOR        ?= 10m
 TORTURE_ARGS ?=
 DISK_FAULTS_ARGS ?=
@@ -46,7 +53,8 @@ MODULES    ?= $(filter-out ./bench/peers,$(patsubst %/go.mod,%,$(shell find . -n
 PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 windows/amd64
 
 .DEFAULT_GOAL := help
-.PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-simulator test-others
+.PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-full test-race
+.PHONY: test-simulator test-others test-applications
 .PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential clients grpc-check
 .PHONY: applications kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
@@ -94,29 +102,46 @@ clean: ## remove bin/
 
 ##@ Test
 
-test-quick: ## unit tests and simulator scenarios, without the race detector, long simulations or whole-server tests
-	$(GO) test -vet=off -short -skip '$(SLOW)' $(QUICK)
+test: ## unit tests, scenarios, some seeds, the race detector and a real cluster
+	$(MAKE) -j 2 test-race test-quick
+	$(TEST) -count=1 -run $(call named,$(FIRST_TIER)) ./internal/test/e2e -etcd=false
 
-test: ## all tests: race detector, simulator seeds, real processes, a sample of mutants
+test-full: test ## make test, then all other tests: 200 seeds, mutants, real processes, releases, the manual, etcd's clients, a browser
 	$(MAKE) -j 2 test-simulator test-others
+	$(MAKE) conformance CONFORMANCE="-minimal -run '^(TestKVPut|TestKVDelete|TestTxnSucc|TestLeaseGrantTimeToLive|TestUserList|TestAuthEnable|TestMemberList)'"
+	$(MAKE) test-browser
+	$(MAKE) test-applications
 
-# Tests of servers often wait, and the simulator only computes, so it runs concurrently at a lower priority.
-# Package sim goes last, because it keeps all cores busy until the end.
+# Tests of servers often wait, and the simulator only computes, so the simulator runs beside them at a lower priority.
+test-quick: ## the part of make test that needs no race detector and no server process
+	$(TEST) -skip $(call named,$(CONCURRENT)) $(PLAIN)
+	nice -n 7 $(TEST) -run $(call named,$(FIRST_TIER)) ./sim ./sim/operator
+
+# The longest package goes first, so that it doesn't run alone at the end.
+test-race:
+	$(TEST_RACE) ./server $(filter-out ./server,$(RACE))
+	$(TEST_RACE) -run $(call named,$(CONCURRENT)) $(MIXED)
+
 test-simulator: test-grpc-go
-	nice -n 7 $(GO) run ./sim/mutants -daily
-	nice -n 7 $(GO) test -C sim/consensus/etcdraft -vet=off .
-	nice -n 7 $(GO) test -vet=off -timeout 40m $(SIM)
+	nice -n 7 $(GO) run ./sim/mutants -quick
+	cd sim/consensus/etcdraft && nice -n 7 $(TEST) .
+	nice -n 7 $(TEST) -skip $(call named,$(FIRST_TIER)) ./sim ./sim/operator
 
-# The longest package of a group goes first, so that it doesn't run alone at the end.
 test-others:
-	GORACE='$(RACE_OPTIONS)' $(GO) test -vet=off -timeout 20m -race $(call first,./server,$(RACE))
-	GORACE='$(RACE_OPTIONS)' $(GO) test -vet=off -race -run '$(CONCURRENT)' $(MIXED)
-	$(GO) test -vet=off -timeout 20m -count=1 -p 3 $(call first,./internal/test/e2e,$(FRESH))
-	$(GO) test -vet=off $(PLAIN)
-	$(GO) test -C internal/test/conformance .
+	$(TEST) -count=1 -skip $(call named,$(FIRST_TIER)) ./internal/test/e2e
+	HOLDFAST_CLIENTS=available $(TEST) -count=1 -p 3 $(FRESH)
+	$(TEST_RACE) $(TOOLS_RACE)
+	$(TEST) $(filter-out $(TOOLS_RACE),$(TOOLS))
+	cd internal/test/conformance && $(TEST) .
+
+# The results of these events don't depend on when a member stops. Leases must be renewed in time, so no test runs beside them.
+installed = $(shell command -v $(1) >/dev/null && echo ,$(2))
+test-applications:
+	$(GO) run ./internal/test/applications -v -run '^(enable-auth|bulk-load|revoke-leases)$$' \
+	  -libraries go$(call installed,mvn,jetcd)$(call installed,python3,python)$(call installed,npm,node)
 
 test-packages:
-	@echo $(FRESH) $(SIM) $(PLAIN) $(RACE)
+	@echo $(RACE) $(PLAIN) $(SPLIT) $(TOOLS) $(FRESH)
 
 lint: lint-sources ## gofmt, vet and staticcheck in every module (MODULES=. for the main one), and the import rules
 	$(GO) test -vet=off -count=1 ./internal/test/lint/...
@@ -127,7 +152,7 @@ lint-sources:
 	  echo "vet and staticcheck: $$module"; (cd $$module && $(GO) vet ./... && $$staticcheck ./...); \
 	done
 
-check: lint test ## lint and test
+check: lint test ## make lint and make test
 
 # Every test of package server also runs under grpc-go, unless NOT_RPC lists its file. List a file only if none of its
 # tests depends on how client requests are served, and put a test of RPC behavior in a file that isn't listed.
@@ -135,9 +160,9 @@ NOT_RPC = auto_compaction batch_policy clone config config_fields copies corrupt
 	election install lease_checkpoint member_folder memory_freed mend move newest_snapshot no_room paths publish readmit \
 	rebind revision wal_metrics wrong_state
 
-test-grpc-go: ## the server's tests of RPC behavior with --rpc-server=grpc-go (part of make test)
+test-grpc-go: ## the server's tests of RPC behavior with --rpc-server=grpc-go (part of make test-full)
 	set -e -o pipefail; others=$$(grep -ho '^func Test[A-Za-z0-9_]*' $(NOT_RPC:%=server/%_test.go) | cut -c 6- | paste -s -d '|' -); \
-	ETCD_RPC_SERVER=grpc-go $(GO) test -vet=off -skip "^($$others)$$" ./server
+	ETCD_RPC_SERVER=grpc-go $(TEST) -skip "^($$others)$$" ./server
 
 test-browser: ## the explorer and the console in Chromium, and eslint and tsc on their scripts (needs Node)
 	npm --prefix internal/test/browser ci

@@ -20,29 +20,20 @@ import (
 const root = "../../.."
 
 // All tests share one build of the command and one Chromium.
-var (
-	scratch     string
-	stopBrowser = func() {}
-)
+var stopBrowser = func() {}
 
 func TestMain(m *testing.M) {
-	var err error
-	if scratch, err = os.MkdirTemp("", "holdfast-browser-"); err != nil {
-		panic(err)
-	}
-	defer os.RemoveAll(scratch)
 	defer func() { stopBrowser() }()
 	m.Run()
 }
 
 var build = sync.OnceValues(func() (string, error) {
-	name := filepath.Join(scratch, "holdfast")
-	c := exec.Command("go", "build", "-ldflags=-w", "-o", name, "./cmd/holdfast")
+	c := exec.Command("make", "build")
 	c.Dir = root
 	if out, err := c.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
 	}
-	return name, nil
+	return filepath.Abs(filepath.Join(root, "bin", "holdfast"))
 })
 
 // binary returns the path of the command.

@@ -10,6 +10,6 @@
 //	make clients
 //
 // That sets HOLDFAST_CLIENTS=required, so a client that can't be installed fails the test. With "available" (make
-// clients CLIENTS=available, as in CI), such a client is skipped. Each language has a program in testdata, which prints
+// clients CLIENTS=available, as in make test-full), such a client is skipped. Each language has a program in testdata, which prints
 // each check and exits at the first mismatch. HOLDFAST_BIN=bin/etcd runs the tests against etcd.
 package clients

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"testing"
@@ -19,6 +20,8 @@ var (
 	etcdctlBinary string
 	etcdBinary    string
 )
+
+var withEtcd = flag.Bool("etcd", true, "build etcd and etcdctl; without them, the tests that need them fail")
 
 func TestMain(m *testing.M) {
 	code, err := runMain(m)
@@ -43,11 +46,13 @@ func runMain(m *testing.M) (int, error) {
 	if serverBinary, err = proc.ServerUnderTest(ctx, dir); err != nil {
 		return 1, err
 	}
-	if etcdctlBinary, err = proc.Peer(ctx, "etcdctl"); err != nil {
-		return 1, err
-	}
-	if etcdBinary, err = proc.Peer(ctx, "etcd"); err != nil {
-		return 1, err
+	if flag.Parse(); *withEtcd {
+		if etcdctlBinary, err = proc.Peer(ctx, "etcdctl"); err != nil {
+			return 1, err
+		}
+		if etcdBinary, err = proc.Peer(ctx, "etcd"); err != nil {
+			return 1, err
+		}
 	}
 	if err := proc.WaitInParallel(); err != nil {
 		return 1, err

@@ -93,7 +93,7 @@ func checkSubcommand(t *testing.T, path, sub string, flags []string, help string
 	}
 }
 
-// TestMakefileTestsEverything: each package with tests is run by `make test`, and once.
+// TestMakefileTestsEverything: each package with tests is run by `make test-full`, and once.
 func TestMakefileTestsEverything(t *testing.T) {
 	out, err := exec.Command("make", "-s", "--no-print-directory", "-C", "../../..", "test-packages").Output()
 	if err != nil {
