@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"slices"
 	"sort"
 	"strconv"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // Action is an external intervention in a run: a fault, the end of a fault, or an operator's request. World.perform
@@ -79,7 +79,7 @@ func (l Link) String() string { return l.From.String() + ">" + l.To.String() }
 
 // String returns the action as a scenario statement, including its time.
 func (a Action) String() string {
-	return "at " + secondsText(a.At) + " " + a.Text()
+	return "at " + syntax.FormatSeconds(a.At) + " " + a.Text()
 }
 
 // Text returns the action as a scenario statement, without its time.
@@ -140,31 +140,6 @@ func (w *World) target(name Target) *Node {
 	}
 }
 
-// secondsText formats a virtual time in seconds, with microsecond precision.
-func secondsText(µs int64) string { return decimal(µs, second) }
-
-// durationText formats a duration exactly, in a form that parseDuration accepts.
-func durationText(µs int64) string {
-	switch {
-	case µs >= second:
-		return decimal(µs, second) + "s"
-	case µs >= millisecond:
-		return decimal(µs, millisecond) + "ms"
-	default:
-		return decimal(µs, microsecond) + "us"
-	}
-}
-
-// decimal formats v/unit as an exact decimal number. unit must be a power of ten.
-func decimal(v, unit int64) string {
-	whole, rest := v/unit, v%unit
-	if rest == 0 {
-		return strconv.FormatInt(whole, 10)
-	}
-	digits := len(strconv.FormatInt(unit, 10)) - 1
-	return fmt.Sprintf("%d.%s", whole, strings.TrimRight(fmt.Sprintf("%0*d", digits, rest), "0"))
-}
-
 // verb is one kind of action: its name, its parameters in a script, and the function that performs it. The function
 // returns false if it found no target. For random consequences of the action, such as how soon peers notice a
 // crash, the function may use World.reactions. It must not use World.faultDraw, which a replayed script doesn't
@@ -206,7 +181,7 @@ var (
 	pAnyone = param{"[MEMBER]", formatAnyone, parseAnyone}
 	pLinks  = param{"A>B …", formatLinks, parseLinks}
 	pGroups = param{"A B … | C D …", formatGroups, parseGroups}
-	pMicros = param{"DURATION", func(b *strings.Builder, a *Action) { word(b, durationText(a.Micros)) }, parseMicros}
+	pMicros = param{"DURATION", func(b *strings.Builder, a *Action) { word(b, syntax.FormatDuration(a.Micros)) }, parseMicros}
 	pFor    = param{"[for DURATION]", formatFor, parseFor}
 )
 
@@ -218,7 +193,7 @@ func word(b *strings.Builder, s string) {
 func formatFor(b *strings.Builder, a *Action) {
 	if a.For > 0 {
 		word(b, "for")
-		word(b, durationText(a.For))
+		word(b, syntax.FormatDuration(a.For))
 	}
 }
 
@@ -229,7 +204,7 @@ func formatAnyone(b *strings.Builder, a *Action) {
 }
 
 func parseAnyone(t *tokens, a *Action) error {
-	if t.done() {
+	if t.Done() {
 		return nil
 	}
 	return parsePeer(t, a)
@@ -259,12 +234,12 @@ func pCount(keyword string) param {
 		format: func(b *strings.Builder, a *Action) {
 			if a.Count != 0 {
 				word(b, keyword)
-				word(b, decimal(a.Count, 1))
+				word(b, syntax.FormatDecimal(a.Count, 1))
 			}
 		},
 		parse: func(t *tokens, a *Action) (err error) {
-			if t.take(keyword) {
-				a.Count, err = t.number()
+			if t.Take(keyword) {
+				a.Count, err = t.Number()
 			}
 			return err
 		},
@@ -286,7 +261,7 @@ func pWord(may bool, words ...string) param {
 		},
 		parse: func(t *tokens, a *Action) error {
 			for _, w := range words {
-				if t.take(w) {
+				if t.Take(w) {
 					a.Word = w
 					return nil
 				}
@@ -294,7 +269,7 @@ func pWord(may bool, words ...string) param {
 			if may {
 				return nil
 			}
-			return t.want(strings.Join(words, " or "))
+			return t.Want(strings.Join(words, " or "))
 		},
 	}
 }
@@ -308,19 +283,19 @@ var pAfter = param{
 			word(b, a.Word)
 		}
 		if a.Word == "sync" || a.Word == "op" {
-			word(b, decimal(a.Count, 1))
+			word(b, syntax.FormatDecimal(a.Count, 1))
 		}
 	},
 	parse: func(t *tokens, a *Action) (err error) {
 		switch {
-		case t.take("torn"):
+		case t.Take("torn"):
 			a.Word = "torn"
-		case t.take("sync"):
+		case t.Take("sync"):
 			a.Word = "sync"
-			a.Count, err = t.number()
-		case t.take("op"):
+			a.Count, err = t.Number()
+		case t.Take("op"):
 			a.Word = "op"
-			a.Count, err = t.number()
+			a.Count, err = t.Number()
 		}
 		return err
 	},
@@ -336,7 +311,7 @@ var pInstead = param{
 		}
 	},
 	parse: func(t *tokens, a *Action) error {
-		if !t.take("replacing") {
+		if !t.Take("replacing") {
 			return nil
 		}
 		return parsePeer(t, a)

@@ -39,10 +39,10 @@ func pHow(words ...string) param {
 			word(b, a.How)
 		},
 		parse: func(t *tokens, a *Action) error {
-			if !slices.Contains(words, t.peek()) {
-				return t.want(strings.Join(words, " or "))
+			if !slices.Contains(words, t.Peek()) {
+				return t.Want(strings.Join(words, " or "))
 			}
-			a.How = t.next()
+			a.How = t.Next()
 			return nil
 		},
 	}
@@ -57,7 +57,7 @@ var pScattered = param{
 		}
 	},
 	parse: func(t *tokens, a *Action) error {
-		a.Scattered = t.take("scattered")
+		a.Scattered = t.Take("scattered")
 		return nil
 	},
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // Faults of disks that keep what they hold.
@@ -98,17 +99,17 @@ var pOps = param{
 		}
 	},
 	parse: func(t *tokens, a *Action) error {
-		if t.done() || isOneOf(t.peek(), "in", "after", "times", "landing", "for") {
+		if t.Done() || isOneOf(t.Peek(), "in", "after", "times", "landing", "for") {
 			return nil
 		}
-		for _, name := range strings.Split(t.peek(), ",") {
+		for _, name := range strings.Split(t.Peek(), ",") {
 			k, ok := parseOp(name)
 			if !ok {
-				return t.want("disk operations (read,write,sync,open,create,…)")
+				return t.Want("disk operations (read,write,sync,open,create,…)")
 			}
 			a.Disk.Kinds = append(a.Disk.Kinds, k)
 		}
-		t.next()
+		t.Next()
 		return nil
 	},
 }
@@ -141,13 +142,13 @@ var pPart = param{
 		}
 	},
 	parse: func(t *tokens, a *Action) error {
-		if !t.take("in") {
+		if !t.Take("in") {
 			return nil
 		}
-		if t.done() || t.peek() == "|" {
-			return t.want("a part of a file name (.wal, super, snap)")
+		if t.Done() || t.Peek() == "|" {
+			return t.Want("a part of a file name (.wal, super, snap)")
 		}
-		a.Disk.Part = t.next()
+		a.Disk.Part = t.Next()
 		return nil
 	},
 }
@@ -159,20 +160,20 @@ var pErrors = param{
 		for _, o := range a.Disk.options() {
 			if *o.value != 0 {
 				word(b, o.name)
-				word(b, decimal(*o.value, 1))
+				word(b, syntax.FormatDecimal(*o.value, 1))
 			}
 		}
 	},
 	parse: func(t *tokens, a *Action) (err error) {
 		for _, o := range a.Disk.options() {
-			if t.take(o.name) {
-				if *o.value, err = t.number(); err != nil {
+			if t.Take(o.name) {
+				if *o.value, err = t.Number(); err != nil {
 					return err
 				}
 			}
 		}
 		if a.Disk.Landing > 100 {
-			return t.fail("landing must be at most 100 percent")
+			return t.Fail("landing must be at most 100 percent")
 		}
 		return nil
 	},

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // TestRecordedScriptRepeatsRun: the recorded actions of a run give the same run
@@ -121,12 +123,12 @@ func TestActionMistakes(t *testing.T) {
 // TestDurations: any duration is read back as it was written.
 func TestDurations(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		want := rapid.Int64Range(0, microsMax).Draw(t, "µs")
-		if got, ok := parseDuration(durationText(want)); !ok || got != want {
-			t.Errorf("%d is %s, read as %d, %v", want, durationText(want), got, ok)
+		want := rapid.Int64Range(0, syntax.MicrosMax).Draw(t, "µs")
+		if got, ok := syntax.ParseDuration(syntax.FormatDuration(want)); !ok || got != want {
+			t.Errorf("%d is %s, read as %d, %v", want, syntax.FormatDuration(want), got, ok)
 		}
-		if got, ok := parseDecimal(secondsText(want), second); !ok || got != want {
-			t.Errorf("%d is %s, read as %d, %v", want, secondsText(want), got, ok)
+		if got, ok := syntax.ParseDecimal(syntax.FormatSeconds(want), second); !ok || got != want {
+			t.Errorf("%d is %s, read as %d, %v", want, syntax.FormatSeconds(want), got, ok)
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/sim/internal/measure"
 	"github.com/holdfast-db/holdfast/sim/internal/script"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // bridge shares the scenario language and the measurements with the driver of other protocols (sim/consensus).
@@ -19,7 +20,7 @@ func init() { script.Bridge = bridge{} }
 type foreignScenario struct {
 	text     string
 	settings []setting
-	faultsAt place
+	faultsAt syntax.Place
 }
 
 // Parse is ParseScenarioWith for the other driver.
@@ -48,12 +49,12 @@ func (bridge) Script(s *Scenario, do []string) (*script.Script, error) {
 	case s.foreign == nil:
 		return nil, errors.New("the scenario was parsed for Holdfast's member; parse it with harness.ParseScenario")
 	case e.stated.relay:
-		return nil, e.given["relay"].fail("relay needs Holdfast's member; remove this line")
+		return nil, publicError(e.given["relay"].Fail("relay needs Holdfast's member; remove this line"))
 	}
 	out := e.scriptSettings()
-	out.Text, out.FaultsAt = s.foreign.text, script.Place{Line: s.foreign.faultsAt.line, Column: s.foreign.faultsAt.column}
+	out.Text, out.FaultsAt = s.foreign.text, script.Place(s.foreign.faultsAt)
 	for _, set := range s.foreign.settings {
-		out.Settings = append(out.Settings, script.Setting{Place: script.Place{Line: set.line, Column: set.at.column}, Name: set.name, Value: set.value})
+		out.Settings = append(out.Settings, script.Setting{Place: script.Place(set.at), Name: set.name, Value: set.value})
 	}
 	for _, l := range e.loads {
 		st := l.statement
@@ -72,8 +73,8 @@ func (bridge) Script(s *Scenario, do []string) (*script.Script, error) {
 func (e *experiment) scriptSettings() *script.Script {
 	s := &e.stated
 	out := &script.Script{
-		Tick: s.tick, Heartbeat: cmp.Or(s.heartbeat, s.election.least/10), Jitter: s.jitter,
-		Election: script.Span{Least: s.election.least, Spread: s.election.spread},
+		Tick: s.tick, Heartbeat: cmp.Or(s.heartbeat, s.election.Least/10), Jitter: s.jitter,
+		Election: script.Span(s.election),
 		Ordered:  s.ordered, PreVoteOff: s.preVoteOff, CheckQuorumOff: s.checkQuorumOff, ClosingOff: e.closingOff,
 		RegionOf: func(member int) int { return s.regionOf(raft.NodeID(member)) }, RoundTrip: s.roundTrip,
 		Probes: func(members int, syncMean int64) *measure.Probes {
@@ -85,7 +86,7 @@ func (e *experiment) scriptSettings() *script.Script {
 		},
 	}
 	if s.syncStated {
-		out.Sync = &script.Span{Least: s.sync.least, Spread: s.sync.spread}
+		out.Sync = &script.Span{Least: s.sync.Least, Spread: s.sync.Spread}
 	}
 	return out
 }
@@ -110,7 +111,7 @@ func (e *experiment) scriptDo(do step) any {
 	case *waitStep:
 		return script.Wait{Least: d.micros}
 	case *randomWaitStep:
-		return script.Wait{Least: d.least, Spread: d.spread}
+		return script.Wait{Least: d.Least, Spread: d.Spread}
 	case *nameStep:
 		return script.Name{Name: d.name, Member: d.target.String()}
 	case *branchStep:
@@ -123,7 +124,7 @@ func (e *experiment) scriptDo(do step) any {
 		if d.kind == opPut || d.kind == opGet {
 			return script.Load{
 				Name: d.name, On: d.on.String(), Read: d.kind == opGet,
-				Rate: d.rate, Clients: d.clients, Size: d.size, Region: e.stated.regionNamed(d.from.text),
+				Rate: d.rate, Clients: d.clients, Size: d.size, Region: e.stated.regionNamed(d.from.Text),
 			}
 		}
 	case stopLoadsStep:
@@ -146,7 +147,7 @@ func (e *experiment) scriptDo(do step) any {
 func (e *expectation) complete(out script.Expect) script.Expect {
 	out.Not, out.Within, out.For = e.not, e.within, e.during
 	for _, word := range e.words {
-		out.Words = append(out.Words, word.text)
+		out.Words = append(out.Words, word.Text)
 	}
 	return out
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/member/reason"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // reasonRules explain the reasons of a member's decisions.
@@ -186,7 +187,7 @@ func (x *explainer) frame(s Subject) (*Explanation, error) {
 		return f.Sent == s.Began && f.From == s.Node && f.To == s.Peer && f.Text == s.Text
 	})
 	if i < 0 {
-		return nil, fmt.Errorf("n%d sent no such message to n%d at %s", s.Node, s.Peer, secondsText(s.Began))
+		return nil, fmt.Errorf("n%d sent no such message to n%d at %s", s.Node, s.Peer, syntax.FormatSeconds(s.Began))
 	}
 	f := &x.film.Frames[i]
 	e := &Explanation{Title: fmt.Sprintf("%s from n%d to n%d", f.Kind, f.From, f.To)}

@@ -7,13 +7,14 @@ import (
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // request explains the state of a client's request.
 func (x *explainer) request(s Subject) (*Explanation, error) {
 	i := slices.IndexFunc(x.film.Asked, func(a FilmedAsk) bool { return a.At == s.Began && a.Client == s.Client && a.Node == s.Node })
 	if i < 0 {
-		return nil, fmt.Errorf("client %d sent no request to n%d at %s", s.Client, s.Node, secondsText(s.Began))
+		return nil, fmt.Errorf("client %d sent no request to n%d at %s", s.Client, s.Node, syntax.FormatSeconds(s.Began))
 	}
 	ask := &x.film.Asked[i]
 	e := &Explanation{Title: cmp.Or(ask.By, "A client") + " " + ask.Text, Code: "server/replica/doc.go"}

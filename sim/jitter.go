@@ -1,6 +1,10 @@
 package sim
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
+)
 
 // The setting "jitter" replaces the simulator's timing, which is made to find bugs, with that of a
 // real machine. The difference matters for measurements, because a member has two feedback loops:
@@ -20,9 +24,9 @@ const (
 
 // readJitter reads what follows "jitter".
 func (s *stated) readJitter(t *tokens) (err error) {
-	at := t.place()
-	if s.jitter, err = t.duration(); err == nil && s.jitter > jitterMax {
-		return at.fail("the jitter exceeds %s; use a shorter time, or a pause", durationText(jitterMax))
+	at := t.Place()
+	if s.jitter, err = t.Duration(); err == nil && s.jitter > jitterMax {
+		return at.Fail("the jitter exceeds %s; use a shorter time, or a pause", syntax.FormatDuration(jitterMax))
 	}
 	s.ordered = s.ordered || s.jitter > 0
 	return err
@@ -34,7 +38,7 @@ func (s *Scenario) NeedsJitter() bool {
 	e := &s.experiment
 	_, chosen := e.given["jitter"]
 	loaded := len(e.loads) > 0 || slices.ContainsFunc(s.statements, func(st statement) bool { _, ok := st.do.(*loadStep); return ok })
-	return loaded && !chosen && e.stated.sync.least >= 5*millisecond
+	return loaded && !chosen && e.stated.sync.Least >= 5*millisecond
 }
 
 func (w *World) jitters() bool { return w.plan.stated != nil && w.plan.stated.jitter > 0 }

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // loadStep is a "load" line: requests of one kind, either at a rate (open loop) or from a
@@ -19,9 +20,9 @@ type loadStep struct {
 	kind      opKind
 	rate      int64 // per second; 0: closed loop
 	clients   int64
-	from      token  // the clients' region; no text: next to the member
-	on        Target // zero: the members in turn
-	size      int64  // of a put's value, bytes
+	from      syntax.Word // the clients' region; no text: next to the member
+	on        Target      // zero: the members in turn
+	size      int64       // of a put's value, bytes
 }
 
 // loadOperations are the words for the kinds of request.
@@ -42,31 +43,31 @@ const (
 // loadStep reads what follows "load".
 func (t *tokens) loadStep() (*loadStep, error) {
 	rest := *t
-	d := &loadStep{name: strings.Join(rest.left(), " "), kind: opKinds}
+	d := &loadStep{name: strings.Join(rest.Rest(), " "), kind: opKinds}
 	var words []string
 	for _, o := range loadOperations {
-		if words = append(words, o.word); o.word == t.peek() {
+		if words = append(words, o.word); o.word == t.Peek() {
 			d.kind = o.kind
 		}
 	}
 	if d.kind == opKinds {
-		return nil, t.wantOf("an operation, or off", words)
+		return nil, t.WantOf("an operation, or off", words)
 	}
-	t.next()
+	t.Next()
 	var err error
 	switch {
-	case t.take("rate"):
-		digits, ok := strings.CutSuffix(t.peek(), "/s")
+	case t.Take("rate"):
+		digits, ok := strings.CutSuffix(t.Peek(), "/s")
 		if d.rate, err = strconv.ParseInt(digits, 10, 64); !ok || err != nil || d.rate < 1 || d.rate > rateMax {
-			return nil, t.want(fmt.Sprintf("a rate from 1/s to %d/s", rateMax))
+			return nil, t.Want(fmt.Sprintf("a rate from 1/s to %d/s", rateMax))
 		}
-		t.next()
-	case t.take("clients"):
-		d.clients, err = t.numberTo(1, loadClientsMax, "clients")
+		t.Next()
+	case t.Take("clients"):
+		d.clients, err = t.NumberIn(1, loadClientsMax, "clients")
 	default:
-		err = t.want("a rate (rate 500/s) or a number of clients (clients 16)")
+		err = t.Want("a rate (rate 500/s) or a number of clients (clients 16)")
 	}
-	for err == nil && !t.done() {
+	for err == nil && !t.Done() {
 		err = d.option(t)
 	}
 	return d, err
@@ -74,14 +75,14 @@ func (t *tokens) loadStep() (*loadStep, error) {
 
 func (d *loadStep) option(t *tokens) (err error) {
 	switch {
-	case t.take("from"):
-		d.from, err = t.word("the name of a region")
-	case t.take("on"):
+	case t.Take("from"):
+		d.from, err = t.Word("the name of a region")
+	case t.Take("on"):
 		d.on, err = t.target()
-	case d.kind == opPut && t.take("size"):
-		d.size, err = t.numberTo(1, valueBytesMax, "bytes")
+	case d.kind == opPut && t.Take("size"):
+		d.size, err = t.NumberIn(1, valueBytesMax, "bytes")
 	default:
-		err = t.want("from REGION, on MEMBER, size BYTES (for put) or the end of the line")
+		err = t.Want("from REGION, on MEMBER, size BYTES (for put) or the end of the line")
 	}
 	return err
 }
@@ -107,7 +108,7 @@ func (d *loadStep) run(w *World, s *statement) {
 		return
 	}
 	l := &load{
-		loadStep: d, w: w, line: s, region: w.plan.stated.regionNamed(d.from.text), due: w.now * 1000,
+		loadStep: d, w: w, line: s, region: w.plan.stated.regionNamed(d.from.Text), due: w.now * 1000,
 		draw: newDraw(w.plan.Seed, "arrivals "+strconv.Itoa(len(w.meter.loads))), number: w.meter.AddLoad(d.name),
 	}
 	w.meter.loads = append(w.meter.loads, l)

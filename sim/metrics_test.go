@@ -308,9 +308,9 @@ func TestExperimentMistakes(t *testing.T) {
 // timeout exactly, and other values of the parameters parse or get an error with a place.
 func checkParsedExperiment(t *testing.T, text string, s *Scenario) {
 	p := planOf(Options{Scenario: s})
-	if e := p.stated.election; e.least > 0 {
+	if e := p.stated.election; e.Least > 0 {
 		spread := int64(p.stated.spreadTicks()) * p.Raft.TickMicros
-		if int64(p.Raft.ElectionTicks)*p.Raft.TickMicros != e.least || e.spread > 0 && spread != e.spread || p.problem() != "" {
+		if int64(p.Raft.ElectionTicks)*p.Raft.TickMicros != e.Least || e.Spread > 0 && spread != e.Spread || p.problem() != "" {
 			t.Errorf("%v became %+v: %s", e, p.Raft, p.problem())
 		}
 	}

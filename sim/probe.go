@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/sim/internal/measure"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // Measure is [Run], and also measures the outages of a scenario that has no probes.
@@ -59,7 +60,7 @@ func (m *Metrics) probeSeparately(run func(Options) Result, o Options) {
 			m.adoptOutages(r.Metrics)
 			return
 		case r.Failure.Check != scenarioCheck:
-			m.Probes.Missing = fmt.Sprintf("with the lines \"probe %s every %s\" and \"closing off\", the run fails: %v", operation, durationText(every), r.Failure)
+			m.Probes.Missing = fmt.Sprintf("with the lines \"probe %s every %s\" and \"closing off\", the run fails: %v", operation, syntax.FormatDuration(every), r.Failure)
 			return
 		}
 		m.Probes.Missing = fmt.Sprintf("line %d fails in a run with probes", r.failedLine)

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // Scenario is a story in a file: how the cluster is set up, what is done to it,
@@ -45,19 +46,19 @@ type Scenario struct {
 	Plots  []Plot
 
 	foreign    *foreignScenario // nil in a scenario for Holdfast's member
+	params     syntax.Params
 	experiment experiment
 	settings   []setting
 	statements []statement
-	inserted   []insertion // in order of their events
-	only       string      // while parsing: the variant of the current section
-	defined    []string    // while parsing: the names that name steps have defined
-	ruleAt     place       // of the rule's ID
+	inserted   []insertion  // in order of their events
+	only       string       // while parsing: the variant of the current section
+	defined    []string     // while parsing: the names that name steps have defined
+	ruleAt     syntax.Place // of the rule's ID
 }
 
 // setting overrides one field of the plan.
 type setting struct {
-	at          token
-	line        int
+	at          syntax.Place
 	name, value string
 }
 
@@ -85,10 +86,10 @@ type step interface {
 const scenarioMax = 1 << 20
 
 // ParseScenario reads a scenario, with the first value of each parameter. The error is a *ParseError.
-func ParseScenario(text string) (*Scenario, error) { return parseScenario(text, nil, nil) }
+func ParseScenario(text string) (*Scenario, error) { return ParseScenarioWith(text, nil) }
 
 func parseScenario(text string, values map[string]string, foreign *foreignScenario) (*Scenario, error) {
-	s := &Scenario{Seed: 1, foreign: foreign, experiment: experiment{values: values}}
+	s := &Scenario{Seed: 1, foreign: foreign, params: syntax.Params{Given: values}}
 	if len(text) > scenarioMax {
 		return nil, &ParseError{Line: 1, Column: 1, Text: "the scenario exceeds the limit of 1 MiB"}
 	}
@@ -96,14 +97,14 @@ func parseScenario(text string, values map[string]string, foreign *foreignScenar
 	if err != nil {
 		return nil, &ParseError{Line: 1, Column: 1, Text: err.Error()}
 	}
-	s.Title, s.About = aboutOf(text)
+	s.Title, s.About = syntax.Heading(text)
 	for i, line := range strings.Split(text, "\n") {
 		t := splitLine(i+1, line)
-		if t.done() {
+		if t.Done() {
 			continue
 		}
 		if err := s.line(t, strings.TrimSpace(line)); err != nil {
-			return nil, s.blameParam(err, splitLine(i+1, line))
+			return nil, s.params.Blame(err, syntax.Split(i+1, line))
 		}
 	}
 	if !s.Swarm && s.Nodes == 0 {
@@ -124,7 +125,7 @@ func parseScenario(text string, values map[string]string, foreign *foreignScenar
 
 // line reads one line that isn't empty.
 func (s *Scenario) line(t *tokens, text string) error {
-	text, err := s.expand(t, text)
+	text, err := s.params.Expand(&t.Line, text)
 	if err != nil {
 		return err
 	}
@@ -138,29 +139,29 @@ func (s *Scenario) line(t *tokens, text string) error {
 		return first(s.checkRule(), err)
 	}
 	begin := *t
-	st := statement{line: t.line, text: text, at: -1, only: s.only}
-	if t.take("at") {
-		if t.take("event") {
+	st := statement{line: t.LineNumber, text: text, at: -1, only: s.only}
+	if t.Take("at") {
+		if t.Take("event") {
 			return s.insertion(t, st)
 		}
-		at, ok := parseDecimal(t.peek(), second)
+		at, ok := syntax.ParseDecimal(t.Peek(), second)
 		if !ok {
-			return t.want("a time in seconds, or event and a number")
+			return t.Want("a time in seconds, or event and a number")
 		}
 		st.at = at
-		t.next()
+		t.Next()
 	}
-	st.cause = t.take("cause")
+	st.cause = t.Take("cause")
 	do, err := s.stepOf(t, text)
 	if err != nil {
 		// More words can begin a line than a step.
-		if words := slices.Concat(verbNames(), stepNames, experimentWords, setupWords, lineWords); !slices.Contains(words, begin.peek()) {
-			return begin.wantOf("an action or another step", words)
+		if words := slices.Concat(verbNames(), stepNames, experimentWords, setupWords, lineWords); !slices.Contains(words, begin.Peek()) {
+			return begin.WantOf("an action or another step", words)
 		}
 		return err
 	}
-	if !t.done() {
-		return t.want("the end of the line")
+	if !t.Done() {
+		return t.Want("the end of the line")
 	}
 	st.do, st.members, st.defined = do, t.members, s.defined
 	s.statements = append(s.statements, st)
@@ -188,52 +189,52 @@ var (
 
 // setup reads a line of the head; false: the line is a statement.
 func (s *Scenario) setup(t *tokens) (bool, error) {
-	if !slices.Contains(setupWords, t.peek()) {
+	if !slices.Contains(setupWords, t.Peek()) {
 		return false, nil
 	}
 	if len(s.statements) > 0 {
-		return true, t.fail("%s must precede the first step", t.peek())
+		return true, t.Fail("%s must precede the first step", t.Peek())
 	}
-	switch t.next() {
+	switch t.Next() {
 	case "lesson":
-		v, err := t.numberTo(1, 99, "lessons")
+		v, err := t.NumberIn(1, 99, "lessons")
 		s.Lesson = int(v)
-		return true, first(err, t.rest())
+		return true, first(err, t.End())
 	case "rule":
-		s.ruleAt = t.place()
-		s.Rule.Bug, s.Rule.Text = t.next(), strings.Join(t.left(), " ")
+		s.ruleAt = t.Place()
+		s.Rule.Bug, s.Rule.Text = t.Next(), strings.Join(t.Rest(), " ")
 		if s.Rule.Text == "" {
-			return true, t.want("a mutant ID and the text of the rule")
+			return true, t.Want("a mutant ID and the text of the rule")
 		}
 		return true, nil
 	case "seed":
-		v, err := strconv.ParseUint(t.peek(), 10, 64)
+		v, err := strconv.ParseUint(t.Peek(), 10, 64)
 		if err != nil {
-			return true, t.want("a number")
+			return true, t.Want("a number")
 		}
 		s.Seed = v
-		t.next()
-		return true, t.rest()
+		t.Next()
+		return true, t.End()
 	case "nodes":
-		v, err := t.numberTo(1, nodesMax, "members")
+		v, err := t.NumberIn(1, nodesMax, "members")
 		s.Nodes = int(v)
-		return true, first(err, t.rest())
+		return true, first(err, t.End())
 	case "clients":
-		v, err := t.numberTo(0, clientsMax, "clients")
+		v, err := t.NumberIn(0, clientsMax, "clients")
 		s.Clients = int(v)
-		return true, first(err, t.rest())
+		return true, first(err, t.End())
 	case "swarm":
 		s.Swarm = true
-		return true, t.rest()
+		return true, t.End()
 	case "faults":
 		before := *t
-		s.Faults = strings.Split(t.next(), ",")
+		s.Faults = strings.Split(t.Next(), ",")
 		if s.foreign != nil {
-			s.foreign.faultsAt = before.place()
+			s.foreign.faultsAt = before.Place()
 		} else if CheckFaults(s.Faults) != nil {
-			return true, before.want("a list of faults or groups (partition,crash)")
+			return true, before.Want("a list of faults or groups (partition,crash)")
 		}
-		return true, t.rest()
+		return true, t.End()
 	default:
 		return true, s.readSetting(t)
 	}
@@ -241,21 +242,21 @@ func (s *Scenario) setup(t *tokens) (bool, error) {
 
 // readSetting reads the rest of a line that begins with "set".
 func (s *Scenario) readSetting(t *tokens) error {
-	if t.done() {
-		return t.want("a setting (Raft.ElectionTicks 20)")
+	if t.Done() {
+		return t.Want("a setting (Raft.ElectionTicks 20)")
 	}
-	set := setting{at: t.words[0], line: t.line}
-	set.name = t.next()
-	if set.value = t.next(); set.value == "" {
-		return t.want("a value")
+	set := setting{at: t.Place()}
+	set.name = t.Next()
+	if set.value = t.Next(); set.value == "" {
+		return t.Want("a value")
 	}
 	switch i := slices.IndexFunc(s.settings, func(o setting) bool { return o.name == set.name }); {
 	case i < 0:
 		s.settings = append(s.settings, set)
 	case s.settings[i].value != set.value:
-		return set.wrong("line %d already sets %s to %s; remove one of the two lines", s.settings[i].line, set.name, s.settings[i].value)
+		return set.at.Fail("line %d already sets %s to %s; remove one of the two lines", s.settings[i].at.Line, set.name, s.settings[i].value)
 	}
-	return t.rest()
+	return t.End()
 }
 
 // Bounds of what a scenario may start with.
@@ -271,23 +272,6 @@ func first(errs ...error) error {
 		}
 	}
 	return nil
-}
-
-// rest is an error if the line goes on.
-func (t *tokens) rest() error {
-	if t.done() {
-		return nil
-	}
-	return t.want("the end of the line")
-}
-
-func (t *tokens) numberTo(lo, hi int64, what string) (int64, error) {
-	before := *t
-	v, err := t.number()
-	if err == nil && (v < lo || v > hi) {
-		return v, before.fail("expected %d to %d %s", lo, hi, what)
-	}
-	return v, err
 }
 
 // followScenario plays the story.
@@ -307,7 +291,7 @@ func (w *World) followScenario(s *Scenario) {
 		st := &w.unplayed[0]
 		if st.at >= 0 {
 			if st.at < w.now {
-				w.scenarioFails(st, "that time has passed: the run is already at %s", secondsText(w.now))
+				w.scenarioFails(st, "that time has passed: the run is already at %s", syntax.FormatSeconds(w.now))
 			}
 			w.runUntil(st.at, nil)
 		}
@@ -339,7 +323,7 @@ func Script(o Options, actions []Action) string {
 	b.WriteString("swarm\n")
 	b.WriteString("seed " + strconv.FormatUint(o.Seed, 10) + "\n")
 	if o.Nodes != 0 {
-		b.WriteString("nodes " + decimal(int64(o.Nodes), 1) + "\n")
+		b.WriteString("nodes " + syntax.FormatDecimal(int64(o.Nodes), 1) + "\n")
 	}
 	if len(o.Faults) > 0 {
 		b.WriteString("faults " + strings.Join(o.Faults, ",") + "\n")
@@ -386,7 +370,7 @@ func (s *Scenario) plan(program bool) (Plan, error) {
 	}
 	// Only the final values count, so that the order of the lines doesn't matter.
 	if why := p.problem(); why != "" && len(s.settings) > 0 {
-		return p, s.settingNamedIn(why).wrong("%s", why)
+		return p, s.settingNamedIn(why).at.Fail("%s", why)
 	}
 	return p, nil
 }
@@ -522,33 +506,33 @@ func quietLoad() LoadKnobs {
 func (s *setting) apply(p *Plan) error {
 	v := reflect.ValueOf(p).Elem()
 	if !strings.Contains(s.name, ".") && s.name != "DriftPPM" {
-		return s.wrong("settings have names like Raft.ElectionTicks, Net.DropPPM, Load.Keys, or DriftPPM")
+		return s.at.Fail("settings have names like Raft.ElectionTicks, Net.DropPPM, Load.Keys, or DriftPPM")
 	}
 	for _, name := range strings.Split(s.name, ".") {
 		if v.Kind() != reflect.Struct {
-			return s.wrong("unknown setting %q", s.name)
+			return s.at.Fail("unknown setting %q", s.name)
 		}
 		if v = v.FieldByName(name); !v.IsValid() {
-			return s.wrong("unknown setting %q%s", s.name, didYouMean(s.name, settingNames()))
+			return s.at.Fail("unknown setting %q%s", s.name, syntax.DidYouMean(s.name, settingNames()))
 		}
 	}
 	switch v.Kind() {
 	case reflect.Int, reflect.Int64:
 		n, err := strconv.ParseInt(s.value, 10, 64)
 		if err != nil || n < 0 {
-			return s.wrong("%s must be a non-negative integer, not %q", s.name, s.value)
+			return s.at.Fail("%s must be a non-negative integer, not %q", s.name, s.value)
 		}
 		v.SetInt(n)
 	case reflect.Bool:
 		b, err := strconv.ParseBool(s.value)
 		if err != nil {
-			return s.wrong("%s must be true or false, not %q", s.name, s.value)
+			return s.at.Fail("%s must be true or false, not %q", s.name, s.value)
 		}
 		v.SetBool(b)
 	case reflect.String:
 		v.SetString(s.value)
 	default:
-		return s.wrong("%s can't be set", s.name)
+		return s.at.Fail("%s can't be set", s.name)
 	}
 	return nil
 }
@@ -566,10 +550,6 @@ func settingNames() (names []string) {
 	return names
 }
 
-func (s *setting) wrong(format string, args ...any) error {
-	return &ParseError{Line: s.line, Column: s.at.column, Text: fmt.Sprintf(format, args...)}
-}
-
 // A line that begins with "at event N" is done right after the N-th event of the run,
 // whatever line the story has reached by then. So a click in the explorer, which is about
 // a moment, can be written down and played again.
@@ -583,9 +563,9 @@ type insertion struct {
 // insertion reads the rest of the line.
 func (s *Scenario) insertion(t *tokens, st statement) error {
 	if st.only != "" {
-		return t.fail("\"at event\" applies to both variants; put a line \"both:\" before it")
+		return t.Fail("\"at event\" applies to both variants; put a line \"both:\" before it")
 	}
-	event, err := t.number()
+	event, err := t.Number()
 	if err != nil {
 		return err
 	}
@@ -597,12 +577,12 @@ func (s *Scenario) insertion(t *tokens, st statement) error {
 	case *actionStep:
 	case *putStep:
 		if !do.send || do.on == (Target{}) {
-			return before.fail("after \"at event\", a request needs send and a member: send get x on 2")
+			return before.Fail("after \"at event\", a request needs send and a member: send get x on 2")
 		}
 	default:
-		return before.want("an action, send put or send get after \"at event\"")
+		return before.Want("an action, send put or send get after \"at event\"")
 	}
-	if err := t.rest(); err != nil {
+	if err := t.End(); err != nil {
 		return err
 	}
 	st.members, st.defined = t.members, s.defined
@@ -613,15 +593,15 @@ func (s *Scenario) insertion(t *tokens, st statement) error {
 // CheckDo says what is wrong with Options.Do.
 func CheckDo(lines []string) error {
 	_, err := readDo(lines)
-	return err
+	return publicError(err)
 }
 
 func readDo(lines []string) ([]insertion, error) {
 	s := &Scenario{}
 	for i, line := range lines {
 		t := splitLine(i+1, line)
-		if before := *t; !before.take("at") || !before.take("event") {
-			return nil, t.want("at event N and an action")
+		if before := *t; !before.Take("at") || !before.Take("event") {
+			return nil, t.Want("at event N and an action")
 		}
 		if err := s.line(t, line); err != nil {
 			return nil, err

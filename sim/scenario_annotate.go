@@ -34,42 +34,42 @@ var highlightKinds = []highlightKind{
 
 func wordArgument(t *tokens) (string, error) {
 	if t.endOfThing() {
-		return "", t.want("a name")
+		return "", t.Want("a name")
 	}
-	return t.next(), nil
+	return t.Next(), nil
 }
 
 func numberArgument(t *tokens) (string, error) {
-	n, err := t.number()
+	n, err := t.Number()
 	return strconv.FormatInt(n, 10), err
 }
 
 func memberArgument(t *tokens) (string, error) {
-	if m, ok := parseMember(t.peek()); !ok || m.ID == 0 {
-		return "", t.want("the number of a member")
+	if m, ok := parseMember(t.Peek()); !ok || m.ID == 0 {
+		return "", t.Want("the number of a member")
 	}
-	return t.next(), nil
+	return t.Next(), nil
 }
 
 // linkArgument reads "A-B", and returns the lower number first.
 func linkArgument(t *tokens) (string, error) {
-	from, to, _ := strings.Cut(t.peek(), "-")
+	from, to, _ := strings.Cut(t.Peek(), "-")
 	a, okA := parseMember(from)
 	b, okB := parseMember(to)
 	if !okA || !okB || a.ID == 0 || b.ID == 0 || a.ID == b.ID {
-		return "", t.want("a link between two members, such as 1-2")
+		return "", t.Want("a link between two members, such as 1-2")
 	}
-	t.next()
+	t.Next()
 	return min(a.ID, b.ID).String() + "-" + max(a.ID, b.ID).String(), nil
 }
 
-func (t *tokens) endOfThing() bool { return t.done() || t.peek() == "|" }
+func (t *tokens) endOfThing() bool { return t.Done() || t.Peek() == "|" }
 
 // highlight reads "highlight THING | THING …".
 func (t *tokens) highlight() (step, error) {
-	t.next()
+	t.Next()
 	a := &annotation{}
-	for more := true; more; more = t.take("|") {
+	for more := true; more; more = t.Take("|") {
 		names, err := t.thing()
 		if err != nil {
 			return nil, err
@@ -85,16 +85,16 @@ func (t *tokens) thing() (names []string, err error) {
 	for _, k := range highlightKinds {
 		kinds = append(kinds, k.name)
 	}
-	i := slices.Index(kinds, t.peek())
+	i := slices.Index(kinds, t.Peek())
 	if i < 0 {
-		return nil, t.wantOf("something to highlight", kinds)
+		return nil, t.WantOf("something to highlight", kinds)
 	}
-	kind, argument := t.next(), highlightKinds[i].argument
+	kind, argument := t.Next(), highlightKinds[i].argument
 	if argument == nil {
 		return []string{kind}, nil
 	}
 	for prefix := kind; len(names) == 0 || !t.endOfThing(); {
-		if prefix == "entry" && len(names) == 1 && t.take("on") {
+		if prefix == "entry" && len(names) == 1 && t.Take("on") {
 			prefix, names, argument = names[0]+" on", nil, memberArgument
 		}
 		word, err := argument(t)
@@ -108,19 +108,19 @@ func (t *tokens) thing() (names []string, err error) {
 
 // wrong reads "wrong N WORDS". As in a tell, the words are the rest of the line's text.
 func (t *tokens) wrong(text string) (step, error) {
-	word := t.next()
-	number := t.peek()
+	word := t.Next()
+	number := t.Peek()
 	answer, err := strconv.Atoi(number)
 	if err != nil || answer < 1 {
-		return nil, t.want("the number of a wrong answer, from 1")
+		return nil, t.Want("the number of a wrong answer, from 1")
 	}
-	t.next()
+	t.Next()
 	_, text, _ = strings.Cut(text, word)
 	_, text, _ = strings.Cut(text, number)
 	if text = strings.TrimSpace(text); text == "" {
-		return nil, t.want("the reason why the answer is wrong")
+		return nil, t.Want("the reason why the answer is wrong")
 	}
-	t.words = nil
+	t.Words = nil
 	return &annotation{answer: answer, correction: text}, nil
 }
 
@@ -129,15 +129,15 @@ func (s *Scenario) annotate(a *annotation, line *tokens) error {
 	note := s.annotated()
 	switch i := a.answer - 1; {
 	case note == nil:
-		return line.fail("this line annotates no text; move it directly below a tell or a question")
+		return line.Fail("this line annotates no text; move it directly below a tell or a question")
 	case a.answer == 0:
 		note.Highlights = append(note.Highlights, a.highlights...)
 	case note.Kind != NoteQuestion:
-		return line.fail("the text above has no answers; move this line directly below a question")
+		return line.Fail("the text above has no answers; move this line directly below a question")
 	case i >= len(note.Answers) || i == note.Right:
-		return line.fail("the question has %d answers, and answer %d is right; give the number of a wrong answer", len(note.Answers), note.Right+1)
+		return line.Fail("the question has %d answers, and answer %d is right; give the number of a wrong answer", len(note.Answers), note.Right+1)
 	case note.Corrections != nil && note.Corrections[i] != "":
-		return line.fail("answer %d already has an explanation; remove one of the two lines", a.answer)
+		return line.Fail("answer %d already has an explanation; remove one of the two lines", a.answer)
 	default:
 		if note.Corrections == nil {
 			note.Corrections = make([]string, len(note.Answers))

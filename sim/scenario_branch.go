@@ -1,6 +1,10 @@
 package sim
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
+)
 
 // A line "branch SECONDS" divides a scenario. The steps above it run until that time, and are then
 // abandoned, even in the middle of a wait or an expectation. The steps below it continue from there.
@@ -13,12 +17,12 @@ type branchStep struct{ at int64 } // µs
 type branched struct{}
 
 func (t *tokens) branchStep() (step, error) {
-	t.next()
-	at, ok := parseDecimal(t.peek(), second)
+	t.Next()
+	at, ok := syntax.ParseDecimal(t.Peek(), second)
 	if !ok {
-		return nil, t.want("a time in seconds")
+		return nil, t.Want("a time in seconds")
 	}
-	t.next()
+	t.Next()
 	return &branchStep{at}, nil
 }
 

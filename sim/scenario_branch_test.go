@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // TestBranch checks that the run is unchanged up to the branch, and that no step above the branch runs after it.
@@ -22,7 +24,7 @@ func TestBranch(t *testing.T) {
 		var done []string
 		for _, n := range r.Film.Notes {
 			if n.Kind == NoteAction {
-				done = append(done, secondsText(n.At)+" "+n.Text)
+				done = append(done, syntax.FormatSeconds(n.At)+" "+n.Text)
 			}
 		}
 		if got := strings.Join(done, ", "); got != want {

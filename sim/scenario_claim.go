@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // claim is an expectation that must hold at once. A lesson puts claims before each tell, so that
@@ -18,7 +19,7 @@ type claim struct {
 }
 
 func (t *tokens) claim() (step, error) {
-	t.next()
+	t.Next()
 	c := &claim{}
 	if err := t.condition(&c.expectation); err != nil {
 		return nil, err
@@ -99,7 +100,7 @@ func (n *Node) status() *raft.Status {
 // readState: "state 2 3 follower term 4 commit 7".
 func readState(t *tokens) (condition, error) {
 	var members []Target
-	for len(members) == 0 || !t.ends() && memberStates[t.peek()] == nil && memberNumbers[t.peek()] == nil {
+	for len(members) == 0 || !t.ends() && memberStates[t.Peek()] == nil && memberNumbers[t.Peek()] == nil {
 		m, err := t.target()
 		if err != nil {
 			return nil, err
@@ -109,7 +110,7 @@ func readState(t *tokens) (condition, error) {
 	var tests []func(*Node) bool
 	var words []string
 	for len(tests) == 0 || !t.ends() {
-		words = append(words, t.peek())
+		words = append(words, t.Peek())
 		test, err := t.stateTest()
 		if err != nil {
 			return nil, err
@@ -133,16 +134,16 @@ func readState(t *tokens) (condition, error) {
 }
 
 func (t *tokens) stateTest() (func(*Node) bool, error) {
-	if test := memberStates[t.peek()]; test != nil {
-		t.next()
+	if test := memberStates[t.Peek()]; test != nil {
+		t.Next()
 		return test, nil
 	}
-	field := memberNumbers[t.peek()]
+	field := memberNumbers[t.Peek()]
 	if field == nil {
-		return nil, t.want("one of " + stateWords + didYouMean(t.peek(), strings.Split(stateWords, ", ")))
+		return nil, t.Want("one of " + stateWords + syntax.DidYouMean(t.Peek(), strings.Split(stateWords, ", ")))
 	}
-	t.next()
-	want, err := t.number()
+	t.Next()
+	want, err := t.Number()
 	return func(n *Node) bool { return field(n.status()) == uint64(want) }, err
 }
 
@@ -159,29 +160,29 @@ const noOp = "no-op"
 
 // readEntry: "entry 5 term 2 [is LABEL] on 1 2", "entry 5 term 2 nowhere", "entry 5 term 2 committed".
 func readEntry(t *tokens) (condition, error) {
-	if t.peek() == "0" {
-		return nil, t.want("an index from 1")
+	if t.Peek() == "0" {
+		return nil, t.Want("an index from 1")
 	}
-	index, err := t.number()
+	index, err := t.Number()
 	if err != nil {
 		return nil, err
 	}
-	if !t.take("term") {
-		return nil, t.want("term")
+	if !t.Take("term") {
+		return nil, t.Want("term")
 	}
-	term, err := t.number()
+	term, err := t.Number()
 	c := &entryIs{id: raft.EntryID{Index: raft.Index(index), Term: raft.Term(term)}}
-	if err == nil && t.take("is") {
+	if err == nil && t.Take("is") {
 		c.label, err = t.label()
 	}
 	switch {
-	case err != nil, t.take("nowhere"):
-	case t.take("committed"):
+	case err != nil, t.Take("nowhere"):
+	case t.Take("committed"):
 		c.committed = true
-	case t.take("on"):
+	case t.Take("on"):
 		c.on, err = t.targets()
 	default:
-		err = t.want("on, nowhere or committed")
+		err = t.Want("on, nowhere or committed")
 	}
 	return c, err
 }
@@ -226,9 +227,9 @@ func (c *entryIs) found(w *World) string {
 
 // readRead: "read LABEL VALUE": the client has received this value.
 func readRead(t *tokens) (condition, error) {
-	label, value := t.next(), t.next()
+	label, value := t.Next(), t.Next()
 	if value == "" {
-		return nil, t.want("the label of a get and a value, or none")
+		return nil, t.Want("the label of a get and a value, or none")
 	}
 	return &aboutOp{label: label, describe: foundOutcome, is: func(_ *World, o *op) bool { return o.readResult() == value }}, nil
 }
@@ -239,10 +240,10 @@ func readTook(t *tokens) (condition, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !t.take("<") {
-		return nil, t.want("<")
+	if !t.Take("<") {
+		return nil, t.Want("<")
 	}
-	limit, err := t.duration()
+	limit, err := t.Duration()
 	return &aboutOp{label: label, describe: foundLatency, is: func(_ *World, o *op) bool { return o.answer != AnswerPending && o.ret-o.call < limit }}, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 	"github.com/holdfast-db/holdfast/transport"
 )
 
@@ -21,7 +22,7 @@ type expectation struct {
 	within int64
 	during int64
 	cond   condition
-	words  []token // of the condition
+	words  []syntax.Word // of the condition
 }
 
 // condition is one thing that can be expected. begin is called when the story
@@ -78,25 +79,25 @@ func (t *tokens) expectation() (step, error) {
 		return nil, err
 	}
 	switch {
-	case t.take("within"):
-		e.within, err = t.duration()
-	case t.take("for"):
-		e.during, err = t.duration()
+	case t.Take("within"):
+		e.within, err = t.Duration()
+	case t.Take("for"):
+		e.during, err = t.Duration()
 	}
 	return e, err
 }
 
 // condition reads the condition of an expectation.
 func (t *tokens) condition(e *expectation) (err error) {
-	e.not = t.take("no") || t.take("not")
-	read := conditions[t.peek()]
+	e.not = t.Take("no") || t.Take("not")
+	read := conditions[t.Peek()]
 	if read == nil {
-		return t.wantOf("a condition", slices.Concat(strings.Split(conditionNames, ", "), storageConditions(), figureNames()))
+		return t.WantOf("a condition", slices.Concat(strings.Split(conditionNames, ", "), storageConditions(), figureNames()))
 	}
-	words := t.words
-	t.next()
+	words := t.Words
+	t.Next()
 	e.cond, err = read(t)
-	e.words = words[:len(words)-len(t.words)]
+	e.words = words[:len(words)-len(t.Words)]
 	return err
 }
 
@@ -131,11 +132,11 @@ func (c stateless) holds(w *World) bool    { return c.is(w) }
 func (c stateless) found(w *World) string  { return c.describe(w) }
 
 // ends reports whether the condition is over.
-func (t *tokens) ends() bool { return t.done() || t.peek() == "for" || t.peek() == "within" }
+func (t *tokens) ends() bool { return t.Done() || t.Peek() == "for" || t.Peek() == "within" }
 
 // targets reads the members up to a word that ends them.
 func (t *tokens) targets() (list []Target, err error) {
-	for !t.ends() && t.peek() != "on" {
+	for !t.ends() && t.Peek() != "on" {
 		m, err := t.target()
 		if err != nil {
 			return nil, err
@@ -147,10 +148,10 @@ func (t *tokens) targets() (list []Target, err error) {
 
 // readLeader: any member leads, or one of these, or one that is not among them.
 func readLeader(t *tokens) (condition, error) {
-	not := t.take("not")
+	not := t.Take("not")
 	list, err := t.targets()
 	if err == nil && not && len(list) == 0 {
-		return nil, t.want("a member")
+		return nil, t.Want("a member")
 	}
 	return stateless{(*World).foundLeader, func(w *World) bool {
 		n := w.leader()
@@ -207,10 +208,10 @@ func (c *aboutOp) found(w *World) string {
 }
 
 func (t *tokens) label() (string, error) {
-	if t.done() {
-		return "", t.want("the label of a put")
+	if t.Done() {
+		return "", t.Want("the label of a put")
 	}
-	return t.next(), nil
+	return t.Next(), nil
 }
 
 // readLog: "log 3 has a" or "log 3 lacks a", as it lies on the member's disk.
@@ -219,9 +220,9 @@ func readLog(t *tokens) (condition, error) {
 	if err != nil {
 		return nil, err
 	}
-	lacks := t.peek() == "lacks"
-	if !t.take("has") && !t.take("lacks") {
-		return nil, t.want("has or lacks")
+	lacks := t.Peek() == "lacks"
+	if !t.Take("has") && !t.Take("lacks") {
+		return nil, t.Want("has or lacks")
 	}
 	label, err := t.label()
 	return &aboutOp{label: label, describe: (*World).foundCopies, is: func(w *World, o *op) bool {
@@ -234,7 +235,7 @@ func readLog(t *tokens) (condition, error) {
 // records on its disk if it is down.
 func readCommitted(t *tokens) (condition, error) {
 	label, err := t.label()
-	if err != nil || !t.take("on") {
+	if err != nil || !t.Take("on") {
 		return &aboutOp{label: label, describe: foundCommit(), is: (*World).committed}, err
 	}
 	target, err := t.target()
@@ -259,11 +260,11 @@ func readAnswer(t *tokens) (condition, error) {
 		return nil, err
 	}
 	for a := AnswerPending; a <= AnswerAmbiguous; a++ {
-		if t.take(a.String()) {
+		if t.Take(a.String()) {
 			return &aboutOp{label: label, describe: foundOutcome, is: func(_ *World, o *op) bool { return o.told() == a }}, nil
 		}
 	}
-	return nil, t.want("pending, ok, refused or ambiguous")
+	return nil, t.Want("pending, ok, refused or ambiguous")
 }
 
 // readMembers: exactly these, in the committed configuration, or in the one that a
@@ -272,7 +273,7 @@ func readMembers(voters bool) func(t *tokens) (condition, error) {
 	return func(t *tokens) (condition, error) {
 		list, err := t.targets()
 		on := Target{}
-		if err == nil && t.take("on") {
+		if err == nil && t.Take("on") {
 			on, err = t.target()
 		}
 		return stateless{foundConfiguration(on), func(w *World) bool {
@@ -317,11 +318,11 @@ func readTerm(t *tokens) (condition, error) {
 		return nil, err
 	}
 	sign := map[string]int{"<": -1, "=": 0, ">": 1}
-	want, ok := sign[t.peek()]
+	want, ok := sign[t.Peek()]
 	if !ok {
-		return nil, t.want("<, = or >")
+		return nil, t.Want("<, = or >")
 	}
-	t.next()
+	t.Next()
 	b, err := t.target()
 	return stateless{foundOf((*Node).foundTerm, a, b), func(w *World) bool {
 		n, o := w.target(a), w.target(b)
@@ -336,10 +337,10 @@ type termChanges struct {
 }
 
 func readTerms(t *tokens) (condition, error) {
-	if !t.take("<") {
-		return nil, t.want("<")
+	if !t.Take("<") {
+		return nil, t.Want("<")
 	}
-	v, err := t.number()
+	v, err := t.Number()
 	return &termChanges{below: raft.Term(v)}, err
 }
 
@@ -368,16 +369,16 @@ type countIs struct {
 
 // readCount: "count torn-tails >= 2", "count torn-tails >= 2 more".
 func readCount(t *tokens) (condition, error) {
-	if t.done() {
-		return nil, t.want("a counter (torn-tails)")
+	if t.Done() {
+		return nil, t.Want("a counter (torn-tails)")
 	}
-	c := &countIs{name: strings.ReplaceAll(t.next(), "-", " ")}
-	if !t.take(">=") {
-		return nil, t.want(">=")
+	c := &countIs{name: strings.ReplaceAll(t.Next(), "-", " ")}
+	if !t.Take(">=") {
+		return nil, t.Want(">=")
 	}
 	var err error
-	c.least, err = t.number()
-	c.more = t.take("more")
+	c.least, err = t.Number()
+	c.more = t.Take("more")
 	return c, err
 }
 
@@ -429,14 +430,14 @@ type valueIs struct {
 // readValue: "value x 1", "value x none", "value x 1 on 3".
 func readValue(t *tokens) (condition, error) {
 	c := &valueIs{}
-	if c.key = t.next(); c.key == "" {
-		return nil, t.want("a key")
+	if c.key = t.Next(); c.key == "" {
+		return nil, t.Want("a key")
 	}
-	if c.value = t.next(); c.value == "" {
-		return nil, t.want("a value, or none")
+	if c.value = t.Next(); c.value == "" {
+		return nil, t.Want("a value, or none")
 	}
 	var err error
-	if t.take("on") {
+	if t.Take("on") {
 		c.on, err = t.target()
 	}
 	return c, err
@@ -484,12 +485,12 @@ func valueOf(r *mvcc.RangeResult) string {
 
 // readLocal: "local x 1 on 3": what the member itself has applied, maybe stale.
 func readLocal(t *tokens) (condition, error) {
-	key, value := t.next(), t.next()
+	key, value := t.Next(), t.Next()
 	if value == "" {
-		return nil, t.want("a key and a value, or none")
+		return nil, t.Want("a key and a value, or none")
 	}
-	if !t.take("on") {
-		return nil, t.want("on and a member")
+	if !t.Take("on") {
+		return nil, t.Want("on and a member")
 	}
 	target, err := t.target()
 	found := func(n *Node) string {
@@ -533,10 +534,10 @@ func readDecides(t *tokens) (condition, error) {
 	known := slices.ContainsFunc(decisions(), func(name string) bool { return strings.HasPrefix(c.words, name) })
 	if !known {
 		decision, _, _ := strings.Cut(c.words, " (")
-		if near := didYouMean(decision, decisions()); near != "" {
-			return nil, before.fail("unexpected %q: expected a Raft decision%s", decision, near)
+		if near := syntax.DidYouMean(decision, decisions()); near != "" {
+			return nil, before.Fail("unexpected %q: expected a Raft decision%s", decision, near)
 		}
-		return nil, before.want("a Raft decision (" + strings.Join(decisions(), ", ") + ")")
+		return nil, before.Want("a Raft decision (" + strings.Join(decisions(), ", ") + ")")
 	}
 	return c, nil
 }
@@ -545,7 +546,7 @@ func readDecides(t *tokens) (condition, error) {
 func (t *tokens) phrase() string {
 	var words []string
 	for !t.ends() {
-		words = append(words, t.next())
+		words = append(words, t.Next())
 	}
 	return strings.Join(words, " ")
 }
@@ -591,11 +592,12 @@ type arrival struct {
 func readArrival(t *tokens) (condition, error) {
 	a := Action{}
 	before := *t
-	link := &tokens{line: t.line, words: t.words[:min(1, len(t.words))], end: t.end}
+	link := &tokens{Line: t.Line}
+	link.Words = t.Words[:min(1, len(t.Words))]
 	if err := parseLinks(link, &a); err != nil || len(a.Links) != 1 {
-		return nil, before.want("a link (1>2)")
+		return nil, before.Want("a link (1>2)")
 	}
-	t.next()
+	t.Next()
 	t.members = append(t.members, link.members...)
 	if err := t.checkMessageType(); err != nil {
 		return nil, err

@@ -6,33 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/base/suggest"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // The functions in this file tell the author of a scenario what a mistyped word should have been.
-
-// didYouMean is suggest.DidYouMean for a language with short words. That function proposes nothing for fewer than four
-// letters, where several words are often equally near, so this one lists all words that differ by one edit.
-func didYouMean(word string, words []string) string {
-	switch {
-	case len(word) < 2 || slices.Contains(words, word):
-		return ""
-	case len(word) >= 4:
-		return suggest.DidYouMean(word, words, "")
-	}
-	padding := strings.Repeat(".", 4-len(word))
-	var near []string
-	for _, w := range words {
-		if suggest.DidYouMean(word+padding, []string{w + padding}, "") != "" && !slices.Contains(near, w) {
-			near = append(near, w)
-		}
-	}
-	if len(near) == 0 {
-		return ""
-	}
-	return " (did you mean " + strings.Join(near, " or ") + "?)"
-}
 
 // drawnMember matches a member as the explorer and the messages write it.
 var drawnMember = regexp.MustCompile(`^[nN]([1-9][0-9]*)$`)
@@ -58,13 +36,13 @@ func (w *World) nameHint(st *statement) string {
 	if slices.Contains(strings.Fields(st.text), "state") { // the condition takes every other word for a member
 		known = append(known, strings.Split(stateWords, ", ")...)
 	}
-	return didYouMean(name, known)
+	return syntax.DidYouMean(name, known)
 }
 
 // checkMessageType refuses a capitalized word that is part of no message type. No frame could match the word, so a
 // negated condition would always hold.
 func (t *tokens) checkMessageType() error {
-	word := t.peek()
+	word := t.Peek()
 	if word == "" || word[0] < 'A' || word[0] > 'Z' {
 		return nil
 	}
@@ -74,7 +52,7 @@ func (t *tokens) checkMessageType() error {
 			return nil
 		}
 	}
-	return t.wantOf("a message type", types)
+	return t.WantOf("a message type", types)
 }
 
 // builtInRules are the keys of variants, in order.
@@ -88,7 +66,7 @@ func (s *Scenario) checkRule() error {
 	if r := s.Rule; r.Bug == "" || r.BuiltIn() || slices.Contains(mutantIDs, r.Bug) {
 		return nil
 	}
-	return s.ruleAt.fail("unknown rule %q; use a built-in rule (%s), or a mutant from \"holdfast sim --bug list\"",
+	return s.ruleAt.Fail("unknown rule %q; use a built-in rule (%s), or a mutant from \"holdfast sim --bug list\"",
 		s.Rule.Bug, strings.Join(builtInRules(), ", "))
 }
 

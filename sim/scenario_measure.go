@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/suggest"
 	"github.com/holdfast-db/holdfast/sim/internal/measure"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // windowName is the form of the names of windows and regions.
@@ -26,27 +27,27 @@ const windowsMax = 100
 // stepOf reads a step: one that serves measurements, or any other.
 func (s *Scenario) stepOf(t *tokens, text string) (step, error) {
 	e, before := &s.experiment, *t
-	switch word := t.next(); {
+	switch word := t.Next(); {
 	case word == "measure" && s.only != "":
-		return nil, before.fail("a window must begin in both variants; put a line \"both:\" before it")
+		return nil, before.Fail("a window must begin in both variants; put a line \"both:\" before it")
 	case word == "measure":
 		return e.beginWindow(t)
-	case word == "end" && !t.done():
+	case word == "end" && !t.Done():
 		return e.endWindow(t)
-	case word == "load" && t.take("off"):
-		return stopLoadsStep{drain: t.take("drain")}, nil
+	case word == "load" && t.Take("off"):
+		return stopLoadsStep{drain: t.Take("drain")}, nil
 	case word == "load":
 		l, err := t.loadStep()
 		if err == nil {
-			l.line, e.stated.ordered = t.line, true
+			l.line, e.stated.ordered = t.LineNumber, true
 		}
 		return l, err
-	case word == "expect" && figureNamed(t.peek()) != nil:
+	case word == "expect" && figureNamed(t.Peek()) != nil:
 		return e.figureExpectation(t)
-	case word == "wait" && t.take("until"):
+	case word == "wait" && t.Take("until"):
 		return t.untilStep()
-	case word == "wait" && strings.Contains(t.peek(), ".."):
-		d, err := t.span(0)
+	case word == "wait" && strings.Contains(t.Peek(), ".."):
+		d, err := t.Span(0)
 		return &randomWaitStep{d}, err
 	}
 	*t = before
@@ -61,7 +62,7 @@ func (e *experiment) window(name string) *declaredWindow {
 }
 
 // checkWindow requires that a window has begun.
-func (e *experiment) checkWindow(at place, name string) error {
+func (e *experiment) checkWindow(at syntax.Place, name string) error {
 	if name == WholeRun || e.window(name) != nil {
 		return nil
 	}
@@ -69,7 +70,7 @@ func (e *experiment) checkWindow(at place, name string) error {
 	for _, w := range e.windows {
 		names = append(names, w.name)
 	}
-	return at.fail("no window named %q has begun%s; begin it with: measure %s", name, suggest.DidYouMean(name, names, ""), name)
+	return at.Fail("no window named %q has begun%s; begin it with: measure %s", name, suggest.DidYouMean(name, names, ""), name)
 }
 
 // windowStep is "measure NAME" or "end NAME".
@@ -79,32 +80,32 @@ type windowStep struct {
 }
 
 func (e *experiment) beginWindow(t *tokens) (step, error) {
-	switch name := t.peek(); {
+	switch name := t.Peek(); {
 	case !windowName.MatchString(name):
-		return nil, t.want("a name of letters, digits and dashes (measure outage)")
+		return nil, t.Want("a name of letters, digits and dashes (measure outage)")
 	case slices.Contains([]string{WholeRun, "on", "by", "log"}, name):
-		return nil, t.fail("%q has another meaning where windows are named; choose another name", name)
+		return nil, t.Fail("%q has another meaning where windows are named; choose another name", name)
 	case e.window(name) != nil:
-		return nil, t.fail("line %d already begins the window %s; choose another name", e.window(name).begun, name)
+		return nil, t.Fail("line %d already begins the window %s; choose another name", e.window(name).begun, name)
 	case len(e.windows) == windowsMax:
-		return nil, t.fail("a scenario has at most %d windows; remove this line", windowsMax)
+		return nil, t.Fail("a scenario has at most %d windows; remove this line", windowsMax)
 	}
-	e.windows = append(e.windows, declaredWindow{name: t.peek(), begun: t.line})
-	return &windowStep{name: t.next()}, nil
+	e.windows = append(e.windows, declaredWindow{name: t.Peek(), begun: t.LineNumber})
+	return &windowStep{name: t.Next()}, nil
 }
 
 func (e *experiment) endWindow(t *tokens) (step, error) {
-	w := e.window(t.peek())
+	w := e.window(t.Peek())
 	switch {
-	case t.peek() == WholeRun:
-		return nil, t.fail("the window %s ends with the last line; remove this line", WholeRun)
+	case t.Peek() == WholeRun:
+		return nil, t.Fail("the window %s ends with the last line; remove this line", WholeRun)
 	case w == nil:
-		return nil, e.checkWindow(t.place(), t.peek())
+		return nil, e.checkWindow(t.Place(), t.Peek())
 	case w.ended != 0:
-		return nil, t.fail("line %d already ends the window %s; remove one of the two lines", w.ended, w.name)
+		return nil, t.Fail("line %d already ends the window %s; remove one of the two lines", w.ended, w.name)
 	}
-	w.ended = t.line
-	return &windowStep{name: t.next(), end: true}, nil
+	w.ended = t.LineNumber
+	return &windowStep{name: t.Next(), end: true}, nil
 }
 
 func (d *windowStep) run(w *World, s *statement) {
@@ -129,28 +130,28 @@ type figureExpectation struct {
 var relations = map[string][]int{"<": {-1}, "<=": {-1, 0}, "=": {0}, ">=": {0, 1}, ">": {1}}
 
 func (e *experiment) figureExpectation(t *tokens) (_ step, err error) {
-	at := t.place()
-	d := &figureExpectation{figure: figureNamed(t.next()), window: WholeRun}
+	at := t.Place()
+	d := &figureExpectation{figure: figureNamed(t.Next()), window: WholeRun}
 	probed := d.figure.needsProbes()
 	if probed && e.probe.off {
-		return nil, at.fail("%s needs probes; remove \"probe off\" from line %d", d.figure.Name, e.given["probe"].line)
+		return nil, at.Fail("%s needs probes; remove \"probe off\" from line %d", d.figure.Name, e.given["probe"].Line)
 	}
 	e.expectsOutages = e.expectsOutages || probed
-	if windowName.MatchString(t.peek()) && t.peek() != "on" {
-		if err := e.checkWindow(t.place(), t.peek()); err != nil {
+	if windowName.MatchString(t.Peek()) && t.Peek() != "on" {
+		if err := e.checkWindow(t.Place(), t.Peek()); err != nil {
 			return nil, err
 		}
-		d.window = t.next()
+		d.window = t.Next()
 	}
-	if probed && t.take("on") {
+	if probed && t.Take("on") {
 		if d.on, err = t.target(); err != nil {
 			return nil, err
 		}
 	}
-	if relations[t.peek()] == nil {
-		return nil, t.want("<, <=, =, >= or >, between spaces")
+	if relations[t.Peek()] == nil {
+		return nil, t.Want("<, <=, =, >= or >, between spaces")
 	}
-	d.relation = t.next()
+	d.relation = t.Next()
 	d.value, err = t.quantity(d.figure.Unit)
 	return d, err
 }
@@ -159,18 +160,18 @@ func (e *experiment) figureExpectation(t *tokens) (_ step, err error) {
 func (t *tokens) quantity(unit Unit) (float64, error) {
 	switch unit {
 	case UnitSeconds:
-		µs, err := t.duration()
+		µs, err := t.Duration()
 		return seconds(duration(µs)), err
 	case UnitPerSecond:
-		digits, ok := strings.CutSuffix(t.peek(), "/s")
-		thousandths, alsoOK := parseDecimal(digits, 1000)
+		digits, ok := strings.CutSuffix(t.Peek(), "/s")
+		thousandths, alsoOK := syntax.ParseDecimal(digits, 1000)
 		if !ok || !alsoOK {
-			return 0, t.want("a rate (500/s)")
+			return 0, t.Want("a rate (500/s)")
 		}
-		t.next()
+		t.Next()
 		return float64(thousandths) / 1000, nil
 	}
-	n, err := t.number()
+	n, err := t.Number()
 	return float64(n), err
 }
 
@@ -178,7 +179,7 @@ func (t *tokens) quantity(unit Unit) (float64, error) {
 func (u Unit) Format(v float64) string {
 	switch u {
 	case UnitSeconds:
-		return durationText(int64(float64(v*float64(second)) + 0.5))
+		return syntax.FormatDuration(int64(float64(v*float64(second)) + 0.5))
 	case UnitPerSecond:
 		return strconv.FormatFloat(v, 'f', 1, 64) + "/s"
 	}
@@ -223,10 +224,10 @@ func (d *figureExpectation) unmet(measured *measure.Window, member int) string {
 }
 
 // randomWaitStep is "wait 100ms..200ms".
-type randomWaitStep struct{ span }
+type randomWaitStep struct{ syntax.Span }
 
 func (d *randomWaitStep) run(w *World, _ *statement) {
-	w.runUntil(w.now+w.reactions.Between(d.least, d.least+d.spread), nil)
+	w.runUntil(w.now+w.reactions.Between(d.Least, d.Least+d.Spread), nil)
 }
 
 // untilStep is "wait until CONDITION [within DURATION]": an expectation that doesn't fail when
@@ -234,9 +235,9 @@ func (d *randomWaitStep) run(w *World, _ *statement) {
 type untilStep struct{ *expectation }
 
 func (t *tokens) untilStep() (step, error) {
-	at := t.place()
-	if figureNamed(t.peek()) != nil {
-		return nil, t.fail("\"wait until\" needs a condition, not a figure; use wait DURATION, then expect %s", t.peek())
+	at := t.Place()
+	if figureNamed(t.Peek()) != nil {
+		return nil, t.Fail("\"wait until\" needs a condition, not a figure; use wait DURATION, then expect %s", t.Peek())
 	}
 	do, err := t.expectation()
 	if err != nil {
@@ -245,7 +246,7 @@ func (t *tokens) untilStep() (step, error) {
 	if e := do.(*expectation); e.during == 0 {
 		return untilStep{e}, nil
 	}
-	return nil, at.fail("\"wait until\" can't be combined with \"for\"; use \"within\" to limit the wait")
+	return nil, at.Fail("\"wait until\" can't be combined with \"for\"; use \"within\" to limit the wait")
 }
 
 func (d untilStep) run(w *World, s *statement) {

@@ -1,6 +1,9 @@
 package sim
 
-import "github.com/holdfast-db/holdfast/internal/base/suggest"
+import (
+	"github.com/holdfast-db/holdfast/internal/base/suggest"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
+)
 
 // Plot is a "plot" line, which asks for a plot in the report of a sweep. It has no effect on a run.
 type Plot struct {
@@ -10,7 +13,7 @@ type Plot struct {
 	By     string // a parameter, for PlotMedians; "": one row for each combination
 	Log    bool   // the figure's axis is logarithmic
 
-	windowAt, byAt place
+	windowAt, byAt syntax.Place
 }
 
 // PlotKind is the second word of a "plot" line.
@@ -26,36 +29,36 @@ const (
 
 // readPlot reads what follows "plot".
 func (s *Scenario) readPlot(t *tokens) error {
-	p := Plot{Kind: PlotKind(t.peek()), Window: WholeRun}
+	p := Plot{Kind: PlotKind(t.Peek()), Window: WholeRun}
 	switch p.Kind {
 	case PlotLatency:
-		t.next()
+		t.Next()
 	case PlotDistribution, PlotMedians, PlotTimeline:
-		t.next()
-		f := figureNamed(t.peek())
-		if p.Kind == PlotTimeline && t.peek() != "throughput" && t.peek() != figureUnavailable {
-			return t.want("throughput or unavailable")
+		t.Next()
+		f := figureNamed(t.Peek())
+		if p.Kind == PlotTimeline && t.Peek() != "throughput" && t.Peek() != figureUnavailable {
+			return t.Want("throughput or unavailable")
 		}
 		if f == nil {
-			return t.wantOf("a figure", figureNames())
+			return t.WantOf("a figure", figureNames())
 		}
-		p.Figure, p.windowAt = *f, t.place()
-		t.next()
+		p.Figure, p.windowAt = *f, t.Place()
+		t.Next()
 	default:
-		return t.wantOf("a kind of plot", []string{string(PlotDistribution), string(PlotMedians), string(PlotTimeline), string(PlotLatency)})
+		return t.WantOf("a kind of plot", []string{string(PlotDistribution), string(PlotMedians), string(PlotTimeline), string(PlotLatency)})
 	}
 	if p.Kind != PlotTimeline {
-		if word := t.peek(); windowName.MatchString(word) && word != "by" && word != "log" {
-			p.windowAt, p.Window = t.place(), word
-			t.next()
+		if word := t.Peek(); windowName.MatchString(word) && word != "by" && word != "log" {
+			p.windowAt, p.Window = t.Place(), word
+			t.Next()
 		}
-		if p.Kind == PlotMedians && t.take("by") {
-			p.byAt = t.place()
-			if p.By = t.next(); p.By == "" {
-				return t.want("the name of a parameter")
+		if p.Kind == PlotMedians && t.Take("by") {
+			p.byAt = t.Place()
+			if p.By = t.Next(); p.By == "" {
+				return t.Want("the name of a parameter")
 			}
 		}
-		p.Log = t.take("log")
+		p.Log = t.Take("log")
 	}
 	s.Plots = append(s.Plots, p)
 	return nil
@@ -66,11 +69,11 @@ func (s *Scenario) checkPlots() error {
 		if err := s.experiment.checkWindow(p.windowAt, p.Window); err != nil {
 			return err
 		}
-		if p.By != "" && s.param(p.By) == nil {
-			return p.byAt.fail("there is no parameter %q%s; name one of the param lines, without $", p.By, suggest.DidYouMean(p.By, s.paramNames(), ""))
+		if p.By != "" && s.params.Find(p.By) == nil {
+			return p.byAt.Fail("there is no parameter %q%s; name one of the param lines, without $", p.By, suggest.DidYouMean(p.By, s.params.Names(), ""))
 		}
 		if s.experiment.probe.off && p.Figure.needsProbes() {
-			return p.windowAt.fail("%s needs probes; remove \"probe off\" from line %d", p.Figure.Name, s.experiment.given["probe"].line)
+			return p.windowAt.Fail("%s needs probes; remove \"probe off\" from line %d", p.Figure.Name, s.experiment.given["probe"].Line)
 		}
 	}
 	return nil

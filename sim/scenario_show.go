@@ -16,13 +16,13 @@ var partNames = []string{"roles", "clients", "logs", "messages", "commits", "ter
 type showStep struct{ parts []string }
 
 func (t *tokens) showStep() (step, error) {
-	t.next()
+	t.Next()
 	d := &showStep{}
-	for !t.done() {
-		if !slices.Contains(partNames, t.peek()) {
-			return nil, t.wantOf("a part of the picture", partNames)
+	for !t.Done() {
+		if !slices.Contains(partNames, t.Peek()) {
+			return nil, t.WantOf("a part of the picture", partNames)
 		}
-		d.parts = append(d.parts, t.next())
+		d.parts = append(d.parts, t.Next())
 	}
 	return d, nil
 }

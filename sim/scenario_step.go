@@ -15,10 +15,10 @@ import (
 
 // stepOf reads the step of a statement, whose text it gets for the words that it tells.
 func (t *tokens) stepOf(text string) (step, error) {
-	if w := t.peek(); w == "tell" || w == "question" {
+	if w := t.Peek(); w == "tell" || w == "question" {
 		return t.tell(text)
 	}
-	switch t.peek() {
+	switch t.Peek() {
 	case "highlight":
 		return t.highlight()
 	case "wrong":
@@ -34,13 +34,13 @@ var stepNames = []string{"put", "send", "expect", "claim", "wait", "name", "leas
 
 // step reads a step that does something.
 func (t *tokens) step() (step, error) {
-	switch t.peek() {
+	switch t.Peek() {
 	case "wait":
-		t.next()
-		d, err := t.duration()
+		t.Next()
+		d, err := t.Duration()
 		return &waitStep{d}, err
 	case "name":
-		t.next()
+		t.Next()
 		return t.nameStep()
 	case "put", "send":
 		return t.putStep()
@@ -59,13 +59,13 @@ func (t *tokens) step() (step, error) {
 	case "auth":
 		return t.authStep()
 	case "expect":
-		t.next()
+		t.Next()
 		return t.expectation()
 	case "claim":
 		return t.claim()
 	}
-	if verbNamed(t.peek()) == nil {
-		return nil, t.wantOf("an action or another step", slices.Concat(verbNames(), stepNames, experimentWords))
+	if verbNamed(t.Peek()) == nil {
+		return nil, t.WantOf("an action or another step", slices.Concat(verbNames(), stepNames, experimentWords))
 	}
 	a, err := t.action()
 	return &actionStep{a}, err
@@ -131,7 +131,7 @@ func (t *tokens) nameStep() (step, error) {
 	d := &nameStep{}
 	name, err := t.target()
 	if err == nil && (name.ID != 0 || name.Name == leaderName) {
-		return nil, t.fail("the name must be a word other than leader")
+		return nil, t.Fail("the name must be a word other than leader")
 	}
 	if err != nil {
 		return nil, err
@@ -164,17 +164,17 @@ type putStep struct {
 }
 
 func (t *tokens) putStep() (step, error) {
-	d := &putStep{send: t.take("send")}
-	put := t.take("put")
-	if !put && !(d.send && t.take("get")) {
-		return nil, t.want("put or get")
+	d := &putStep{send: t.Take("send")}
+	put := t.Take("put")
+	if !put && !(d.send && t.Take("get")) {
+		return nil, t.Want("put or get")
 	}
-	if d.key = t.next(); d.key == "" {
-		return nil, t.want("a key")
+	if d.key = t.Next(); d.key == "" {
+		return nil, t.Want("a key")
 	}
 	if put {
-		if d.value = t.next(); d.value == "" {
-			return nil, t.want("a value")
+		if d.value = t.Next(); d.value == "" {
+			return nil, t.Want("a value")
 		}
 	}
 	d.label = d.key
@@ -185,31 +185,31 @@ func (t *tokens) putStep() (step, error) {
 func (d *putStep) more(t *tokens) (err error) {
 	for {
 		switch {
-		case t.take("on"):
+		case t.Take("on"):
 			if d.on, err = t.target(); err != nil {
 				return err
 			}
-		case t.take("as"):
-			if d.label = t.next(); d.label == "" {
-				return t.want("a label")
+		case t.Take("as"):
+			if d.label = t.Next(); d.label == "" {
+				return t.Want("a label")
 			}
-		case t.take("by"):
-			if d.by = t.next(); d.by == "" {
-				return t.want("a client name")
+		case t.Take("by"):
+			if d.by = t.Next(); d.by == "" {
+				return t.Want("a client name")
 			}
-		case d.value == "" && t.take("locally"):
+		case d.value == "" && t.Take("locally"):
 			d.locally = true
-		case d.value == "" && t.take("revision"):
-			if d.revision, err = t.number(); err != nil {
+		case d.value == "" && t.Take("revision"):
+			if d.revision, err = t.Number(); err != nil {
 				return err
 			}
-		case d.key != "" && d.value != "" && t.take("repeat"):
+		case d.key != "" && d.value != "" && t.Take("repeat"):
 			if err := d.repeat(t); err != nil {
 				return err
 			}
-		case d.value != "" && t.take("lease"):
-			if d.lease = t.next(); d.lease == "" {
-				return t.want("the name of a lease")
+		case d.value != "" && t.Take("lease"):
+			if d.lease = t.Next(); d.lease == "" {
+				return t.Want("the name of a lease")
 			}
 		default:
 			return nil
@@ -347,18 +347,18 @@ type leaseStep struct {
 }
 
 func (t *tokens) leaseStep() (step, error) {
-	d := &leaseStep{verb: t.next()}
-	if d.name = t.next(); d.name == "" {
-		return nil, t.want("a name for the lease")
+	d := &leaseStep{verb: t.Next()}
+	if d.name = t.Next(); d.name == "" {
+		return nil, t.Want("a name for the lease")
 	}
 	if d.verb == "lease" {
 		before := *t
-		ttl, err := t.duration()
+		ttl, err := t.Duration()
 		if err != nil {
 			return nil, err
 		}
 		if d.ttl = ttl / second; d.ttl == 0 || ttl%second != 0 {
-			return nil, before.fail("a lease's TTL must be whole seconds")
+			return nil, before.Fail("a lease's TTL must be whole seconds")
 		}
 	}
 	d.ask.label, d.ask.value = d.name, d.verb
@@ -402,10 +402,10 @@ type watchStep struct {
 }
 
 func (t *tokens) watchStep() (step, error) {
-	t.next()
-	d := &watchStep{key: t.next()}
+	t.Next()
+	d := &watchStep{key: t.Next()}
 	if d.key == "" {
-		return nil, t.want("a key")
+		return nil, t.Want("a key")
 	}
 	d.ask.label, d.ask.value = d.key, "watch"
 	return d, d.ask.more(t)
@@ -466,11 +466,11 @@ type eventsAre struct {
 // readEvents: "events x 1 2 none".
 func readEvents(t *tokens) (condition, error) {
 	c := &eventsAre{}
-	if c.label = t.next(); c.label == "" {
-		return nil, t.want("the label of a watch")
+	if c.label = t.Next(); c.label == "" {
+		return nil, t.Want("the label of a watch")
 	}
 	for !t.ends() {
-		c.values = append(c.values, t.next())
+		c.values = append(c.values, t.Next())
 	}
 	return c, nil
 }
@@ -503,22 +503,22 @@ type authStep struct{ changes []state.Body }
 var accesses = map[string]auth.Access{"read": auth.Read, "write": auth.Write, "read-write": auth.ReadWrite}
 
 func (t *tokens) userStep() (step, error) {
-	t.next()
-	name := t.next()
+	t.Next()
+	name := t.Next()
 	if name == "" {
-		return nil, t.want("the name of a user")
+		return nil, t.Want("the name of a user")
 	}
-	if !t.take("may") {
-		return nil, t.want("may and a permission (user ann may read x)")
+	if !t.Take("may") {
+		return nil, t.Want("may and a permission (user ann may read x)")
 	}
-	access, ok := accesses[t.peek()]
+	access, ok := accesses[t.Peek()]
 	if !ok {
-		return nil, t.want("read, write or read-write")
+		return nil, t.Want("read, write or read-write")
 	}
-	t.next()
-	key := t.next()
+	t.Next()
+	key := t.Next()
 	if key == "" {
-		return nil, t.want("a key")
+		return nil, t.Want("a key")
 	}
 	return &authStep{[]state.Body{
 		&auth.UserAdd{Name: name, NoPassword: true}, &auth.RoleAdd{Name: name}, &auth.UserGrant{User: name, Role: name},
@@ -527,17 +527,17 @@ func (t *tokens) userStep() (step, error) {
 }
 
 func (t *tokens) authStep() (step, error) {
-	t.next()
+	t.Next()
 	switch {
-	case t.take("on"):
+	case t.Take("on"):
 		return &authStep{[]state.Body{
 			&auth.UserAdd{Name: auth.Root, NoPassword: true}, &auth.RoleAdd{Name: auth.Root},
 			&auth.UserGrant{User: auth.Root, Role: auth.Root}, &auth.Enable{},
 		}}, nil
-	case t.take("off"):
+	case t.Take("off"):
 		return &authStep{[]state.Body{&auth.Disable{}}}, nil
 	}
-	return nil, t.want("on or off")
+	return nil, t.Want("on or off")
 }
 
 func (d *authStep) run(w *World, s *statement) {
@@ -589,25 +589,25 @@ func (d *tellStep) run(w *World, s *statement) {
 
 // tell reads the rest of a line that begins with tell or question.
 func (t *tokens) tell(text string) (step, error) {
-	word := t.next()
+	word := t.Next()
 	text = strings.TrimSpace(strings.TrimPrefix(text[strings.Index(text, word):], word))
 	d := &tellStep{Note{Kind: NoteTell, Text: text}}
 	for _, rule := range []string{withRule, withoutRule} {
-		if t.peek() == rule {
+		if t.Peek() == rule {
 			d.note.Rule, d.note.Text = rule, strings.TrimSpace(strings.TrimPrefix(text, rule))
 		}
 	}
 	if d.note.Text == "" {
-		t.words = nil
-		return nil, t.want("the text to show")
+		t.Words = nil
+		return nil, t.Want("the text to show")
 	}
 	if word == "question" {
 		d.note.Kind = NoteQuestion
 		if !d.note.readAnswers() {
-			return nil, t.fail("a question needs at least two answers, exactly one of them marked right: question Is it safe? | [ ] yes | [x] no")
+			return nil, t.Fail("a question needs at least two answers, exactly one of them marked right: question Is it safe? | [ ] yes | [x] no")
 		}
 	}
-	t.words = nil
+	t.Words = nil
 	return d, nil
 }
 
@@ -630,20 +630,4 @@ func (n *Note) readAnswers() bool {
 		n.Answers = append(n.Answers, answer)
 	}
 	return n.Right >= 0 && len(n.Answers) > 1 && n.Text != ""
-}
-
-// aboutOf reads the comment that begins the file: its first line, and the others.
-func aboutOf(text string) (title, about string) {
-	var lines []string
-	for line := range strings.Lines(text) {
-		words, ok := strings.CutPrefix(strings.TrimSpace(line), "#")
-		if !ok {
-			break
-		}
-		lines = append(lines, strings.TrimSpace(words))
-	}
-	if len(lines) == 0 {
-		return "", ""
-	}
-	return lines[0], strings.TrimSpace(strings.Join(lines[1:], "\n"))
 }

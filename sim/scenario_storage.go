@@ -22,12 +22,12 @@ type viewStep struct {
 }
 
 func (t *tokens) viewStep() (step, error) {
-	t.next()
-	if !slices.Contains(viewNames, t.peek()) {
-		return nil, t.wantOf("a view", viewNames)
+	t.Next()
+	if !slices.Contains(viewNames, t.Peek()) {
+		return nil, t.WantOf("a view", viewNames)
 	}
-	d := &viewStep{name: t.next()}
-	if t.done() {
+	d := &viewStep{name: t.Next()}
+	if t.Done() {
 		return d, nil
 	}
 	var err error
@@ -68,26 +68,26 @@ var compactRefusals = map[string]error{"future": mvcc.ErrFutureRevision, "compac
 
 func (t *tokens) changeStep() (step, error) {
 	d := &changeStep{}
-	d.ask.value = t.next()
-	if d.ask.label = t.peek(); d.ask.value == "delete" {
-		if t.done() {
-			return nil, t.want("a key")
+	d.ask.value = t.Next()
+	if d.ask.label = t.Peek(); d.ask.value == "delete" {
+		if t.Done() {
+			return nil, t.Want("a key")
 		}
-		d.kind, d.body = opDelete, &mvcc.DeleteRangeRequest{Key: []byte(t.next())}
+		d.kind, d.body = opDelete, &mvcc.DeleteRangeRequest{Key: []byte(t.Next())}
 		return d, d.ask.more(t)
 	}
-	revision, err := t.number()
+	revision, err := t.Number()
 	if err != nil {
 		return nil, err
 	}
 	d.kind, d.body = opCompact, &state.CompactRequest{Revision: revision}
-	if err := d.ask.more(t); err != nil || !t.take("refused") {
+	if err := d.ask.more(t); err != nil || !t.Take("refused") {
 		return d, err
 	}
-	if d.refusal = compactRefusals[t.peek()]; d.refusal == nil {
-		return nil, t.wantOf("the reason for the refusal", []string{"future", "compacted"})
+	if d.refusal = compactRefusals[t.Peek()]; d.refusal == nil {
+		return nil, t.WantOf("the reason for the refusal", []string{"future", "compacted"})
 	}
-	t.next()
+	t.Next()
 	return d, d.ask.more(t)
 }
 
@@ -110,7 +110,7 @@ const repeatedValueMax = 1 << 20
 
 // repeat reads the N of "put KEY VALUE repeat N".
 func (d *putStep) repeat(t *tokens) error {
-	times, err := t.numberTo(1, int64(max(1, repeatedValueMax/len(d.value))), "repetitions")
+	times, err := t.NumberIn(1, int64(max(1, repeatedValueMax/len(d.value))), "repetitions")
 	if err == nil {
 		d.value = strings.Repeat(d.value, int(times))
 	}

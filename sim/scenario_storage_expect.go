@@ -77,17 +77,17 @@ func (s *storageSubject) read(t *tokens) (condition, error) {
 		}
 	}
 	if s.argument != "" {
-		if c.argument = t.next(); c.argument == "" {
-			return nil, t.want(s.argument)
+		if c.argument = t.Next(); c.argument == "" {
+			return nil, t.Want(s.argument)
 		}
 	}
 	switch {
-	case s.words != nil && !slices.Contains(s.words, t.peek()):
-		return nil, t.wantOf(strings.Join(s.words, " or "), s.words)
+	case s.words != nil && !slices.Contains(s.words, t.Peek()):
+		return nil, t.WantOf(strings.Join(s.words, " or "), s.words)
 	case s.words != nil:
-		c.want = t.next()
+		c.want = t.Next()
 	case t.ends():
-		return nil, t.want("a value, or none")
+		return nil, t.Want("a value, or none")
 	default:
 		c.want = t.phrase()
 	}

@@ -8,13 +8,14 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/suggest"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
 // stated are the timings that a scenario gives as durations: elections, syncs and distances.
 // Plan.stated is nil in a random run. The methods that a run calls accept nil.
 type stated struct {
 	// The election timeout, and the heartbeat interval and tick, µs; tick is 0 without "election".
-	election        span
+	election        syntax.Span
 	heartbeat, tick int64
 
 	preVoteStated, preVoteOff bool
@@ -22,7 +23,7 @@ type stated struct {
 	relay                     bool // see relay.go
 
 	syncStated bool
-	sync       span
+	sync       syntax.Span
 	jitter     int64 // mean, µs; see jitter.go
 
 	regions []region
@@ -37,11 +38,11 @@ type stated struct {
 type region struct {
 	name    string
 	members []raft.NodeID
-	at      place
+	at      syntax.Place
 }
 
 type roundTrip struct {
-	between [2]token
+	between [2]syntax.Word
 	micros  int64
 	line    int
 }
@@ -58,59 +59,59 @@ var tickChoices = []int64{10_000, 5000, 2000, 1000, 500, 250, 200, 100, 50}
 
 // readElection reads what follows "election": a span, and "heartbeat DURATION".
 func (s *stated) readElection(t *tokens) (err error) {
-	at := t.place()
-	if s.election, err = t.span(100); err != nil {
+	at := t.Place()
+	if s.election, err = t.Span(100); err != nil {
 		return err
 	}
 	e := s.election
-	if e.least < electionMin || e.least+e.spread > electionMax {
-		return at.fail("the election timeout %s is out of range; use %s to %s", e, durationText(electionMin), durationText(electionMax))
+	if e.Least < electionMin || e.Least+e.Spread > electionMax {
+		return at.Fail("the election timeout %s is out of range; use %s to %s", e, syntax.FormatDuration(electionMin), syntax.FormatDuration(electionMax))
 	}
-	if t.take("heartbeat") {
-		at := t.place()
-		if s.heartbeat, err = t.durationOrShareOf(e.least); err != nil {
+	if t.Take("heartbeat") {
+		at := t.Place()
+		if s.heartbeat, err = t.DurationOrShareOf(e.Least); err != nil {
 			return err
 		}
-		if s.heartbeat == 0 || s.heartbeat >= e.least {
-			return at.fail("the heartbeat interval must be above 0 and below the election timeout of %s", durationText(e.least))
+		if s.heartbeat == 0 || s.heartbeat >= e.Least {
+			return at.Fail("the heartbeat interval must be above 0 and below the election timeout of %s", syntax.FormatDuration(e.Least))
 		}
 	}
 	// Raft counts in ticks. The tick is the longest that represents all durations exactly, with at
 	// least four different timeouts in the range. Down to 1 ms, a timeout has 100 ticks, as in a server.
-	longest := min(max(millisecond, e.least/100), e.least/10)
-	if e.spread > 0 {
-		longest = min(longest, e.spread/4)
+	longest := min(max(millisecond, e.Least/100), e.Least/10)
+	if e.Spread > 0 {
+		longest = min(longest, e.Spread/4)
 	}
 	for _, tick := range tickChoices {
-		if tick <= longest && e.least%tick == 0 && e.spread%tick == 0 && s.heartbeat%tick == 0 {
+		if tick <= longest && e.Least%tick == 0 && e.Spread%tick == 0 && s.heartbeat%tick == 0 {
 			s.tick = tick
 			return nil
 		}
 	}
-	return at.fail("these durations need a tick below 50us; use multiples of 50us, and a spread of 0 or at least 200us")
+	return at.Fail("these durations need a tick below 50us; use multiples of 50us, and a spread of 0 or at least 200us")
 }
 
 // readRegion reads what follows "region": a name, and the members, if any.
 func (s *stated) readRegion(t *tokens) error {
-	r := region{name: t.peek(), at: t.place()}
+	r := region{name: t.Peek(), at: t.Place()}
 	switch i := s.regionNamed(r.name); {
 	case !windowName.MatchString(r.name):
-		return t.want("a name of letters, digits and dashes (region east 1 2)")
+		return t.Want("a name of letters, digits and dashes (region east 1 2)")
 	case i >= 0:
-		return t.fail("line %d already declares the region %s; list all of its members there", s.regions[i].at.line, r.name)
+		return t.Fail("line %d already declares the region %s; list all of its members there", s.regions[i].at.Line, r.name)
 	case len(s.regions) == regionsMax:
-		return t.fail("a scenario has at most %d regions; remove this line", regionsMax)
+		return t.Fail("a scenario has at most %d regions; remove this line", regionsMax)
 	}
 	s.regions = append(s.regions, r)
 	last := &s.regions[len(s.regions)-1]
-	for t.next(); !t.done(); {
-		at := t.place()
-		id, err := t.numberTo(1, maxMembers, "as a member's number")
+	for t.Next(); !t.Done(); {
+		at := t.Place()
+		id, err := t.NumberIn(1, maxMembers, "as a member's number")
 		if err != nil {
 			return err
 		}
 		if i := s.regionOf(raft.NodeID(id)); i >= 0 {
-			return at.fail("member %d is already in the region %s; list each member once", id, s.regions[i].name)
+			return at.Fail("member %d is already in the region %s; list each member once", id, s.regions[i].name)
 		}
 		last.members = append(last.members, raft.NodeID(id))
 	}
@@ -119,38 +120,38 @@ func (s *stated) readRegion(t *tokens) error {
 
 // readRoundTrip reads what follows "rtt": two regions or none, and a duration.
 func (s *stated) readRoundTrip(t *tokens) (err error) {
-	trip, start := roundTrip{line: t.line}, t.place()
-	named := windowName.MatchString(t.peek())
+	trip, start := roundTrip{line: t.LineNumber}, t.Place()
+	named := windowName.MatchString(t.Peek())
 	if named {
-		trip.between[0], _ = t.word("")
-		if !windowName.MatchString(t.peek()) {
-			return t.want("a second region (rtt east west 70ms)")
+		trip.between[0], _ = t.Word("")
+		if !windowName.MatchString(t.Peek()) {
+			return t.Want("a second region (rtt east west 70ms)")
 		}
-		trip.between[1], _ = t.word("")
+		trip.between[1], _ = t.Word("")
 	}
-	at := t.place()
-	if trip.micros, err = t.duration(); err != nil {
+	at := t.Place()
+	if trip.micros, err = t.Duration(); err != nil {
 		return err
 	}
 	if trip.micros > roundTripMax {
-		return at.fail("the round-trip time exceeds %s; use a shorter time, or a partition", durationText(roundTripMax))
+		return at.Fail("the round-trip time exceeds %s; use a shorter time, or a partition", syntax.FormatDuration(roundTripMax))
 	}
 	earlier := s.otherTrips
 	if named {
-		earlier = s.tripBetween(trip.between[0].text, trip.between[1].text)
+		earlier = s.tripBetween(trip.between[0].Text, trip.between[1].Text)
 		s.trips = append(s.trips, trip)
 	} else {
 		s.otherTrips = &trip
 	}
 	if s.ordered = true; earlier != nil {
-		return start.fail("line %d already gives this round-trip time; remove one of the two lines", earlier.line)
+		return start.Fail("line %d already gives this round-trip time; remove one of the two lines", earlier.line)
 	}
 	return nil
 }
 
 func (s *stated) tripBetween(a, b string) *roundTrip {
 	for i := range s.trips {
-		if x, y := s.trips[i].between[0].text, s.trips[i].between[1].text; x == a && y == b || x == b && y == a {
+		if x, y := s.trips[i].between[0].Text, s.trips[i].between[1].Text; x == a && y == b || x == b && y == a {
 			return &s.trips[i]
 		}
 	}
@@ -162,38 +163,38 @@ func (s *stated) tripBetween(a, b string) *roundTrip {
 func (s *stated) checkRegions(nodes int, grows bool) error {
 	for _, trip := range s.trips {
 		for _, name := range trip.between {
-			if s.regionNamed(name.text) < 0 {
-				return s.unknownRegion(place{trip.line, name.column}, name.text)
+			if s.regionNamed(name.Text) < 0 {
+				return s.unknownRegion(name.Place, name.Text)
 			}
 		}
 	}
 	for i, r := range s.regions {
 		if nodes == 0 {
-			return r.at.fail("regions need a fixed number of members; add a nodes line")
+			return r.at.Fail("regions need a fixed number of members; add a nodes line")
 		}
 		if len(r.members) > 0 && int(slices.Max(r.members)) > nodes && !grows {
-			return r.at.fail("the cluster has %d members, and none is added; remove member %d, or change the nodes line", nodes, slices.Max(r.members))
+			return r.at.Fail("the cluster has %d members, and none is added; remove member %d, or change the nodes line", nodes, slices.Max(r.members))
 		}
 		for _, o := range s.regions[:i] {
 			if len(r.members)+len(o.members) > 0 && s.otherTrips == nil && s.tripBetween(o.name, r.name) == nil {
-				return r.at.fail("there is no round-trip time between %s and %s; add a line such as: rtt %[1]s %[2]s 70ms", o.name, r.name)
+				return r.at.Fail("there is no round-trip time between %s and %s; add a line such as: rtt %[1]s %[2]s 70ms", o.name, r.name)
 			}
 		}
 	}
 	for id := 1; id <= nodes && len(s.regions) > 0; id++ {
 		if s.regionOf(raft.NodeID(id)) < 0 {
-			return s.regions[0].at.fail("member %d is in no region; add it to a region line", id)
+			return s.regions[0].at.Fail("member %d is in no region; add it to a region line", id)
 		}
 	}
 	return nil
 }
 
-func (s *stated) unknownRegion(at place, name string) error {
+func (s *stated) unknownRegion(at syntax.Place, name string) error {
 	var names []string
 	for _, r := range s.regions {
 		names = append(names, r.name)
 	}
-	return at.fail("there is no region %q%s; declare it: region %s MEMBER …", name, suggest.DidYouMean(name, names, ""), name)
+	return at.Fail("there is no region %q%s; declare it: region %s MEMBER …", name, suggest.DidYouMean(name, names, ""), name)
 }
 
 // regionNamed and regionOf return an index in regions, or -1.
@@ -226,7 +227,7 @@ func (s *stated) apply(p *Plan) {
 		p.Raft.DisablePreVote = s.preVoteOff
 	}
 	if s.syncStated {
-		p.Disk.SyncMean = s.sync.least + s.sync.spread/2
+		p.Disk.SyncMean = s.sync.Least + s.sync.Spread/2
 	}
 	if s.preVoteOff || s.checkQuorumOff {
 		p.Stable = false // V2 needs both
@@ -238,11 +239,11 @@ func (s *stated) apply(p *Plan) {
 	for _, ticks := range []*int{&r.PeerClosedTicks, &k.RequestTimeoutTicks, &k.ScrubTicks, &k.ScrubPauseTicks, &k.WatchProgressTicks, &k.CheckpointTicks} {
 		*ticks = int(int64(*ticks) * r.TickMicros / s.tick) // the same duration as before
 	}
-	r.TickMicros, r.ElectionTicks, r.HeartbeatTicks = s.tick, int(s.election.least/s.tick), int(s.heartbeat/s.tick)
+	r.TickMicros, r.ElectionTicks, r.HeartbeatTicks = s.tick, int(s.election.Least/s.tick), int(s.heartbeat/s.tick)
 	if s.heartbeat == 0 {
 		r.HeartbeatTicks = r.ElectionTicks / 10
 	}
-	p.Converge = max(p.Converge, 30*(s.election.least+s.election.spread))
+	p.Converge = max(p.Converge, 30*(s.election.Least+s.election.Spread))
 }
 
 // spreadTicks is the value of raft.Config.ElectionSpreadTicks.
@@ -250,7 +251,7 @@ func (s *stated) spreadTicks() int {
 	if s == nil || s.tick == 0 {
 		return 0
 	}
-	return int(max(1, s.election.spread/s.tick))
+	return int(max(1, s.election.Spread/s.tick))
 }
 
 func (s *stated) withoutCheckQuorum() bool { return s != nil && s.checkQuorumOff }
@@ -300,16 +301,16 @@ func (s *stated) print(w io.Writer) {
 		parts = append(parts, "fsync "+s.sync.String())
 	}
 	if s.jitter > 0 {
-		parts = append(parts, "jitter "+durationText(s.jitter))
+		parts = append(parts, "jitter "+syntax.FormatDuration(s.jitter))
 	}
 	for _, r := range s.regions {
 		parts = append(parts, fmt.Sprintf("region %s %v", r.name, r.members))
 	}
 	for _, t := range s.trips {
-		parts = append(parts, fmt.Sprintf("rtt %s %s %s", t.between[0].text, t.between[1].text, durationText(t.micros)))
+		parts = append(parts, fmt.Sprintf("rtt %s %s %s", t.between[0].Text, t.between[1].Text, syntax.FormatDuration(t.micros)))
 	}
 	if s.otherTrips != nil {
-		parts = append(parts, "rtt "+durationText(s.otherTrips.micros))
+		parts = append(parts, "rtt "+syntax.FormatDuration(s.otherTrips.micros))
 	}
 	if len(parts) > 0 {
 		fmt.Fprintf(w, "  stated   %s\n", strings.Join(parts, ", "))

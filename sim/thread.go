@@ -127,7 +127,7 @@ func (n *Node) syncMicros() int64 {
 		return n.w.diskDraw.Between(k.SyncMean, k.StallMax)
 	}
 	if s := n.w.plan.stated; s != nil && s.syncStated {
-		return n.disk.slow + n.w.diskDraw.Between(s.sync.least, s.sync.least+s.sync.spread)
+		return n.disk.slow + n.w.diskDraw.Between(s.sync.Least, s.sync.Least+s.sync.Spread)
 	}
 	return 20 + n.disk.slow + n.w.diskDraw.Around(k.SyncMean)
 }

@@ -136,19 +136,19 @@ func (f retryingFile) SyncData() error {
 
 // section reads a line that restricts the following steps to one variant, or ends the restriction.
 func (s *Scenario) section(t *tokens) (bool, error) {
-	switch t.peek() {
+	switch t.Peek() {
 	case withRule + ":", withoutRule + ":":
 		if !s.Rule.BuiltIn() {
-			return true, t.fail("%s needs a rule line with one of the built-in rules", t.peek())
+			return true, t.Fail("%s needs a rule line with one of the built-in rules", t.Peek())
 		}
-		s.only = strings.TrimSuffix(t.next(), ":")
+		s.only = strings.TrimSuffix(t.Next(), ":")
 	case "both:":
 		s.only = ""
-		t.next()
+		t.Next()
 	default:
 		return false, nil
 	}
-	return true, t.rest()
+	return true, t.End()
 }
 
 // variant returns the scenario with the steps of the run with its rule, or without it.
