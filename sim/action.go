@@ -123,8 +123,8 @@ func (w *World) perform(a Action) bool {
 	}
 	w.count.countAction(a.Verb)
 	w.trace.line(w.now, eventFault, uint8(a.Who.ID), "%s", a.Text())
-	w.film.note(Note{Kind: NoteAction, Node: uint8(a.Who.ID), Text: a.Text()})
-	w.film.survey()
+	w.observer.note(Note{Kind: NoteAction, Node: uint8(a.Who.ID), Text: a.Text()})
+	w.observer.faultsChanged()
 	return true
 }
 
@@ -136,7 +136,7 @@ func (w *World) target(name Target) *Node {
 	case name.Name == leaderName:
 		return w.leader()
 	default:
-		return w.node(w.names[name.Name])
+		return w.node(w.scenario.names[name.Name])
 	}
 }
 

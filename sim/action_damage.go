@@ -83,7 +83,7 @@ func doRot(w *World, a *Action) bool {
 	pick := a.Count % int64(len(spots))
 	s := spots[pick]
 	if a.Word == "payload" {
-		w.film.rots(n, int(pick))
+		w.observer.corrupting(n, int(pick))
 	}
 	if n.rot(s, a.How) != nil {
 		return false

@@ -52,9 +52,9 @@ func (w *World) requestChange(change raft.ConfigChange) bool {
 	w.trace.line(w.now, eventRequest, uint8(n.id), "asked for %+v", change)
 	known := len(w.oracle.configs)
 	r := &replica.Request{Kind: replica.Reconfigure, Change: &change}
-	filmed := w.film.asksChange(n, &change)
+	observed := w.observer.configChangeRequested(n, &change)
 	r.Done = func(rep replica.Reply) {
-		filmed.end(w.now, classify(rep.Err), rep.Err)
+		observed(rep.Err)
 		w.count.add("membership requests answered")
 		w.trace.line(w.now, eventReply, uint8(n.id), "membership: %v", rep.Err)
 		if rep.Err == nil {
@@ -132,13 +132,13 @@ func doAsk(w *World, a *Action) bool {
 	w.changeAskedAt = w.now
 	known := len(w.oracle.configs)
 	r := &replica.Request{Kind: replica.ChangeMember, Body: replica.AppendMemberChange(nil, change)}
-	filmed := w.film.asks(n, strings.TrimSuffix(a.Word, "-learner"), change.ID)
+	observed := w.observer.memberChangeRequested(n, strings.TrimSuffix(a.Word, "-learner"), change.ID)
 	r.Done = func(rep replica.Reply) {
 		err := rep.Err
 		if err == nil {
 			err = rep.Result.Err
 		}
-		filmed.end(w.now, classify(err), err)
+		observed(err)
 		w.count.add("membership requests answered")
 		w.trace.line(w.now, eventReply, uint8(n.id), "%s: %v", a.Text(), err)
 		if err == nil {

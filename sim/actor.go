@@ -334,7 +334,7 @@ func (n *Node) before(a *actor, t *turnInfo, batch []replica.Event) {
 			n.checkWrites(t.persist)
 			n.w.noteWrites(t.persist)
 			n.shadow.begin(t.persist)
-			n.w.film.look(n)
+			n.w.observer.memberChanged(n)
 		}
 	case replica.ToApply:
 		for i, ev := range batch {
@@ -368,7 +368,6 @@ func (n *Node) after(a *actor, t *turnInfo, out *replica.Output) bool {
 		n.checkPolicy(out)
 		n.afterCore(t, out)
 		n.w.meter.noteRoles()
-		n.w.ledger.afterCore(n, out.Events)
 	case replica.ToLog:
 		n.afterLog(out)
 		n.checkScrubbed()
@@ -376,7 +375,7 @@ func (n *Node) after(a *actor, t *turnInfo, out *replica.Output) bool {
 		n.afterApply()
 		n.countVoidEnds()
 	}
-	n.w.film.turned(n, a)
+	n.w.observer.turnEnded(n, a)
 	return true
 }
 
@@ -445,7 +444,7 @@ func (n *Node) afterCore(t *turnInfo, out *replica.Output) {
 	n.tailMax = max(n.tailMax, node.PersistedIndex()-min(node.PersistedIndex(), commit))
 	n.noteConfig(node)
 	n.noteDisowned(node)
-	w.film.wrote(out.Events)
+	w.observer.persisting(out.Events)
 	if out.HandOver != replica.HandOverNone {
 		w.count.add("hand-overs for a " + out.HandOver.String())
 	}
@@ -458,7 +457,7 @@ func (n *Node) afterCore(t *turnInfo, out *replica.Output) {
 		w.count.add("raft " + ev.Kind.String())
 		n.checkConflict(&ev)
 		w.decided(n, ev)
-		w.film.decision(n, ev)
+		w.observer.decided(n, ev)
 		if w.trace.verbose() {
 			w.trace.decision(w.now, uint8(n.id), ev)
 		}

@@ -148,7 +148,7 @@ func (n *Node) endRemoved(how string) {
 		n.w.unsafe("R12 only removed members end as removed", uint8(n.id), "the member is listed in %v, but exits as removed (%s)", n.w.oracle.config, how)
 	}
 	n.w.trace.line(n.w.now, eventFault, uint8(n.id), "ends (%s)", how)
-	n.w.film.ends(n, removalReasons[how])
+	n.w.observer.exiting(n, removalReasons[how])
 	n.removed = true
 	n.kill()
 	n.w.count.add(how)

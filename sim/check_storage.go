@@ -30,7 +30,7 @@ func (n *Node) checkStarted(s *recovery.Started) {
 	}
 	n.incarnation, n.waitedWith = found.Incarnation, nil
 	n.checkRecovered(repaired)
-	n.w.ledger.started(n)
+	n.w.observer.recovered(n)
 	if repaired {
 		n.w.count.add("damaged logs mended")
 	}

@@ -104,7 +104,7 @@ func (at *watcher) events(r *mvcc.WatchResponse) {
 			s.broken("W5 events are history", at, r, "event %s at %d, but nothing was committed there", model.KVText(&ev.KV), ev.KV.ModRevision)
 		}
 		at.checkEvent(r, ev, want)
-		s.w.film.told(at, ev)
+		s.w.observer.watchDelivered(at, ev)
 		at.next++
 		s.w.count.add("watch events")
 		if want.ModRevision > r.Revision {

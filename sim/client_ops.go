@@ -220,7 +220,7 @@ func (c *client) span() (key, end []byte) {
 // to read. A recorded run has none: its clients must do what they did when the seed drew its faults.
 func (c *client) deletedSpan() (key, end []byte) {
 	key, end = c.span()
-	if own := !c.w.plan.Drawn || len(c.w.labels) > 0; own && string(end) == "\x00" {
+	if own := !c.w.plan.Drawn || len(c.w.scenario.labels) > 0; own && string(end) == "\x00" {
 		end = []byte("l") // after the clients' last key
 		if string(key) == "\x00" {
 			key = keyName(0)

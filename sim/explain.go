@@ -72,6 +72,7 @@ func (r *Result) Explain(s Subject) (*Explanation, error) {
 // explainer replays a film up to a moment.
 type explainer struct {
 	film    *Film
+	changes []*filmedChange
 	ledger  *ledger
 	now     int64
 	next    int // the first look after now
@@ -88,13 +89,10 @@ type memberView struct {
 	log []uint64
 }
 
-func newExplainer(film *Film, l *ledger) *explainer {
-	if film == nil {
-		return nil
-	}
-	x := &explainer{film: film, ledger: l, labels: map[raft.EntryID]string{}}
-	x.failures = withFailure(l.w.film.failures, l.w.failure) // the check of the history fails outside the film
-	for _, e := range film.Entries {
+func newExplainer(c *camera) *explainer {
+	x := &explainer{film: &c.Film, ledger: c.ledger, changes: c.changes, labels: map[raft.EntryID]string{}}
+	x.failures = withFailure(c.failures, c.w.failure) // the check of the history fails outside the film
+	for _, e := range c.Entries {
 		x.labels[raft.EntryID{Index: raft.Index(e.Index), Term: raft.Term(e.Term)}] = e.Text
 	}
 	return x

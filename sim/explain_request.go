@@ -24,7 +24,7 @@ func (x *explainer) request(s Subject) (*Explanation, error) {
 	case x.now < ask.At:
 		e.say("The client has not sent this request yet.")
 	case ask.Client >= operatorIDs:
-		x.change(e, x.ledger.w.film.changes[ask.Client-operatorIDs])
+		x.change(e, x.changes[ask.Client-operatorIDs])
 	case k < 0:
 		e.quote(rule{"A watch delivers a change after its member has applied the entry.", "", "server/replica/apply_watch.go"})
 	default:

@@ -131,7 +131,7 @@ func (f *faultPlanner) retire(n *Node) {
 	}
 	n.removed = true
 	n.kill()
-	f.w.film.look(n) // kill films only a running member
+	f.w.observer.memberChanged(n) // kill films only a running member
 	f.w.count.add("members removed")
 }
 

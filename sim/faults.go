@@ -244,7 +244,7 @@ func (f *faultPlanner) mend(r *repair) {
 	}
 	r.done = true
 	r.undo()
-	f.w.film.survey()
+	f.w.observer.faultsChanged()
 }
 
 // heal ends the fault phase. Either all is repaired, or a minority stays broken

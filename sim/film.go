@@ -148,7 +148,7 @@ type FilmedAsk struct {
 // filmMax bounds each list of a film: some tens of megabytes as JSON.
 const filmMax = 200_000
 
-// camera makes a Film; nil does nothing.
+// camera is the observer that records a Film.
 type camera struct {
 	Film
 	scene
@@ -160,7 +160,8 @@ type camera struct {
 	known map[raft.EntryID]bool
 	// rotten entries of each member, until it starts again: then it has mended them.
 	rotten  map[raft.NodeID][]uint64
-	storage *storageCamera
+	storage *storageCamera // nil without a scenario
+	ledger  *ledger
 	changes []*filmedChange
 	// failures has the first failure of each check, except for the scenario's own expectations.
 	failures []Failure
@@ -175,17 +176,21 @@ type filmed struct {
 // nothingFilmed is before the first look.
 var nothingFilmed = &filmed{look: Look{First: 1}}
 
-func newCamera(w *World, from, to int64) *camera {
-	if to == 0 {
-		to = math.MaxInt64
+func newCamera(w *World, o *Options) *camera {
+	c := &camera{
+		w: w, from: o.FilmFrom, to: cmp.Or(o.FilmTo, math.MaxInt64), Film: Film{Begins: o.FilmFrom}, ledger: newLedger(w),
+		last: map[raft.NodeID]*filmed{}, known: map[raft.EntryID]bool{}, rotten: map[raft.NodeID][]uint64{},
 	}
-	return &camera{w: w, from: from, to: to, Film: Film{Begins: from}, last: map[raft.NodeID]*filmed{}, known: map[raft.EntryID]bool{}, rotten: map[raft.NodeID][]uint64{}}
+	if o.Scenario != nil {
+		c.storage = newStorageCamera(w)
+	}
+	return c
 }
 
 // rolls reports whether the film runs. That of a story ends with the story: the final
 // checks, which follow it, are the same in all runs.
 func (c *camera) rolls() bool {
-	if c == nil || c.w.now < c.from || c.w.now > c.to || c.Cut || c.w.placed != nil && c.w.phase > PhaseStable {
+	if c.w.now < c.from || c.w.now > c.to || c.Cut || c.w.scenario.placed != nil && c.w.phase > PhaseStable {
 		return false
 	}
 	c.Cut = len(c.Looks) >= filmMax || len(c.Frames) >= filmMax || len(c.Notes) >= filmMax
@@ -193,7 +198,7 @@ func (c *camera) rolls() bool {
 }
 
 // over reports whether nothing more is to be seen of a run that has failed.
-func (c *camera) over() bool { return c != nil && c.w.failure != nil && c.w.now > c.to }
+func (c *camera) over() bool { return c.w.failure != nil && c.w.now > c.to }
 
 // look records a member if it differs from its last look.
 func (c *camera) look(n *Node) {
@@ -212,8 +217,11 @@ func (c *camera) look(n *Node) {
 	c.network()
 }
 
-// turned follows the turn of an actor. In most turns only time passes, which changes nothing but the election timer.
-func (c *camera) turned(n *Node, a *actor) {
+// turnEnded follows the turn of an actor. In most turns only time passes, which changes nothing but the election timer.
+func (c *camera) turnEnded(n *Node, a *actor) {
+	if a.id == replica.ToCore {
+		c.ledger.afterCore(n, a.out.Events)
+	}
 	if !c.rolls() {
 		return
 	}
@@ -256,11 +264,8 @@ func (l *Look) same(b *Look) bool {
 		slices.Equal(l.Voters, b.Voters) && slices.Equal(l.Rotten, b.Rotten) && l.Standing.same(&b.Standing)
 }
 
-// rots marks the entries of a batch that is about to be damaged on a member's disk.
-func (c *camera) rots(n *Node, batch int) {
-	if c == nil {
-		return
-	}
+// corrupting marks the entries of a batch that is about to be damaged on a member's disk.
+func (c *camera) corrupting(n *Node, batch int) {
 	if list, _ := n.payloads(); batch < len(list) {
 		for i := list[batch].first; i <= list[batch].last; i++ {
 			c.rotten[n.id] = append(slices.Clone(c.rotten[n.id]), uint64(i))
@@ -271,11 +276,18 @@ func (c *camera) rots(n *Node, batch int) {
 
 // started shows a member whose process begins.
 func (c *camera) started(n *Node) {
-	if c != nil {
-		delete(c.rotten, n.id)
-		c.look(n)
-	}
+	delete(c.rotten, n.id)
+	c.look(n)
 }
+
+func (c *camera) stopped(n *Node) {
+	c.ledger.stopped(n)
+	c.look(n)
+}
+
+func (c *camera) memberChanged(n *Node) { c.look(n) }
+func (c *camera) recovered(n *Node)     { c.ledger.started(n) }
+func (c *camera) syncRetried(n *Node)   { c.ledger.syncRetried(n) }
 
 // end is the last index of the log.
 func (f *filmed) end() uint64 { return f.look.First + uint64(len(f.terms)) - 1 }
@@ -340,8 +352,8 @@ func appendTerms(terms []uint64, node *raft.Node, first, last raft.Index) []uint
 	return terms
 }
 
-// frame records a message; delay is -1 if it is lost.
-func (c *camera) frame(from, to raft.NodeID, frame []byte, delay int64) {
+// frameSent records a message; delay is -1 if it is lost.
+func (c *camera) frameSent(from, to raft.NodeID, frame []byte, delay int64) {
 	if !c.rolls() {
 		return
 	}
@@ -362,9 +374,9 @@ func (c *camera) frame(from, to raft.NodeID, frame []byte, delay int64) {
 	c.Frames = append(c.Frames, f)
 }
 
-// failure notes a failed check: the first time only, since most repeat themselves.
-func (c *camera) failure(f *Failure) {
-	if c == nil || f.Check != scenarioCheck && slices.ContainsFunc(c.Notes, func(n Note) bool { return n.What == f.Check }) {
+// checkFailed notes a failed check: the first time only, since most repeat themselves.
+func (c *camera) checkFailed(f *Failure) {
+	if f.Check != scenarioCheck && slices.ContainsFunc(c.Notes, func(n Note) bool { return n.What == f.Check }) {
 		return
 	}
 	c.failures = withFailure(c.failures, f)
@@ -387,14 +399,14 @@ func (c *camera) note(n Note) {
 	}
 }
 
-// ends notes why a member's process is about to end by itself.
-func (c *camera) ends(n *Node, reason string) {
+// exiting notes why a member's process is about to end by itself.
+func (c *camera) exiting(n *Node, reason string) {
 	c.note(Note{Kind: NoteEnd, Node: uint8(n.id), Text: "ends: " + reason, Reason: reason})
 }
 
-// decision records what a member's raft decided, and why.
-func (c *camera) decision(n *Node, ev raft.Event) {
-	if c == nil || ev.Kind == raft.EventMessageDropped {
+// decided records what a member's raft decided, and why.
+func (c *camera) decided(n *Node, ev raft.Event) {
+	if ev.Kind == raft.EventMessageDropped {
 		return
 	}
 	note := Note{
@@ -407,11 +419,8 @@ func (c *camera) decision(n *Node, ev raft.Event) {
 	c.note(note)
 }
 
-// wrote names the entries that a core hands to its log.
-func (c *camera) wrote(events []replica.Event) {
-	if c == nil {
-		return
-	}
+// persisting names the entries that a core hands to its log.
+func (c *camera) persisting(events []replica.Event) {
 	for _, ev := range events {
 		p := replica.PersistOf(ev)
 		if p == nil {
@@ -459,16 +468,17 @@ func shortened(text string, most int) string {
 	return text
 }
 
-// finish adds the clients' requests.
-func (c *camera) finish() *Film {
-	if c == nil {
-		return nil
-	}
+func (c *camera) finish(r *Result) {
 	c.Ends = min(c.w.now, c.to)
 	c.Storage = c.storage.finish()
-	if c.w.load == nil {
-		return &c.Film
+	if c.w.load != nil {
+		c.addRequests()
 	}
+	r.Film, r.explainer = &c.Film, newExplainer(c)
+}
+
+// addRequests merges the requests of clients and operators with the watch events, in order of time.
+func (c *camera) addRequests() {
 	events := c.Asked
 	c.Asked = nil
 	for _, o := range c.w.load.ops {
@@ -493,11 +503,10 @@ func (c *camera) finish() *Film {
 		c.Asked = append(c.Asked, f.FilmedAsk)
 	}
 	slices.SortStableFunc(c.Asked, func(a, b FilmedAsk) int { return cmp.Compare(a.At, b.At) })
-	return &c.Film
 }
 
-// told records an event that the watch of a story gets.
-func (c *camera) told(at *watcher, ev *mvcc.Event) {
+// watchDelivered records an event that the watch of a story gets.
+func (c *camera) watchDelivered(at *watcher, ev *mvcc.Event) {
 	s := at.stream
 	if s.story == nil || !c.rolls() {
 		return

@@ -16,13 +16,13 @@ type filmedChange struct {
 	err error
 }
 
-// asksChange records a request in Raft's terms.
-func (c *camera) asksChange(n *Node, change *raft.ConfigChange) *filmedChange {
+// configChangeRequested records a request in Raft's terms.
+func (c *camera) configChangeRequested(n *Node, change *raft.ConfigChange) func(error) {
 	switch {
 	case len(change.Set)+len(change.Remove) != 1:
-		return c.asks(n, "", 0)
+		return c.memberChangeRequested(n, "", 0)
 	case len(change.Remove) == 1:
-		return c.asks(n, "remove", change.Remove[0])
+		return c.memberChangeRequested(n, "remove", change.Remove[0])
 	}
 	m, verb := change.Set[0], "update"
 	switch old, listed := n.w.oracle.config.Find(m.ID); {
@@ -33,13 +33,13 @@ func (c *camera) asksChange(n *Node, change *raft.ConfigChange) *filmedChange {
 	case old.Voter && !m.Voter:
 		verb = "demote"
 	}
-	return c.asks(n, verb, m.ID)
+	return c.memberChangeRequested(n, verb, m.ID)
 }
 
-// asks records a request about one member, or with 0 about several. It returns nil if the film does not run.
-func (c *camera) asks(n *Node, verb string, about raft.NodeID) *filmedChange {
+// memberChangeRequested records a request about one member, or with 0 about several.
+func (c *camera) memberChangeRequested(n *Node, verb string, about raft.NodeID) func(error) {
 	if !c.rolls() {
-		return nil
+		return ignoreOutcome
 	}
 	text := "asks to change the membership"
 	if about != 0 {
@@ -49,12 +49,12 @@ func (c *camera) asks(n *Node, verb string, about raft.NodeID) *filmedChange {
 		At: c.w.now, Answered: -1, Client: operatorIDs + len(c.changes), By: "Operator", Node: uint8(n.id), Text: text, Answer: AnswerPending.String(),
 	}}
 	c.changes = append(c.changes, f)
-	return f
+	return func(err error) { f.end(c.w.now, classify(err), err) }
 }
 
 // end records the outcome of the request, unless the request already has an outcome.
 func (f *filmedChange) end(now int64, answer Answer, err error) {
-	if f != nil && f.Answered < 0 {
+	if f.Answered < 0 {
 		f.Answered, f.Answer, f.err = now, answer.String(), err
 	}
 }

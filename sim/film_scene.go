@@ -165,8 +165,8 @@ func (c *camera) network() {
 	}
 }
 
-// survey looks at all members after a fault or a repair, which can change them between their turns.
-func (c *camera) survey() {
+// faultsChanged looks at all members after a fault or a repair, which can change them between their turns.
+func (c *camera) faultsChanged() {
 	if !c.rolls() {
 		return
 	}

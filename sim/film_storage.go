@@ -63,9 +63,9 @@ func newStorageCamera(w *World) *storageCamera {
 	return &storageCamera{w: w, sectors: map[string]int{}, storageFilm: storageFilm{Sectors: []filmedSector{{}}}}
 }
 
-// lookAtStorage follows each event. A member's own work changes no other member, and no client's history.
-func (c *camera) lookAtStorage(kind EventKind, node uint8) {
-	if c == nil || c.storage == nil || !c.rolls() {
+// eventEnded follows each event. A member's own work changes no other member, and no client's history.
+func (c *camera) eventEnded(kind EventKind, node uint8) {
+	if c.storage == nil || !c.rolls() {
 		return
 	}
 	s := c.storage
@@ -84,7 +84,7 @@ func (c *camera) lookAtStorage(kind EventKind, node uint8) {
 // dense reports whether every change is filmed now.
 func (c *storageCamera) dense() bool {
 	w := c.w
-	if w.phase < PhaseChaos || len(w.unplayed) > lastStatements {
+	if w.phase < PhaseChaos || len(w.scenario.unplayed) > lastStatements {
 		c.early = c.looks
 		return w.plan.Load.Clients == 0 && c.looks < denseLooksMax
 	}

@@ -106,7 +106,7 @@ const (
 
 func (c *storageCamera) diskLook(n *Node, m *filmedMember) *diskLook {
 	im := n.image()
-	l := &diskLook{Off: im.version.off, Since: c.w.viewedAt, syncCount: n.syncsSinceView(), Writes: n.writesSinceView(), Files: im.files(), Recovery: im.filmedRecovery()}
+	l := &diskLook{Off: im.version.off, Since: c.w.scenario.viewedAt, syncCount: n.syncsSinceView(), Writes: n.writesSinceView(), Files: im.files(), Recovery: im.filmedRecovery()}
 	picks, damaged := 0, 0
 	for i := range im.batches {
 		b, pick := &im.batches[i], 0

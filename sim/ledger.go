@@ -10,7 +10,7 @@ import (
 )
 
 // ledger records, for Result.Explain, what is true of a filmed run although no single member may
-// know it: above all, when each entry became committed. A nil ledger records nothing.
+// know it: above all, when each entry became committed.
 type ledger struct {
 	w       *World
 	entries map[raft.EntryID]*entryRecord
@@ -90,9 +90,6 @@ func (l *ledger) entry(id raft.EntryID) *entryRecord {
 
 // afterCore records the results of a turn of a member's core.
 func (l *ledger) afterCore(n *Node, events []replica.Event) {
-	if l == nil {
-		return
-	}
 	for _, ev := range events {
 		if p := replica.PersistOf(ev); p != nil {
 			for i := range p.Entries {
@@ -112,9 +109,6 @@ func (l *ledger) afterCore(n *Node, events []replica.Event) {
 // started records the state that a member has recovered. Only a member that was started with
 // --force-new-cluster can know entries as committed that no leader has committed.
 func (l *ledger) started(n *Node) {
-	if l == nil {
-		return
-	}
 	for i := range l.phantoms {
 		if p := &l.phantoms[i]; p.member == n.id {
 			p.until = min(p.until, l.w.now)
@@ -140,7 +134,7 @@ func (l *ledger) started(n *Node) {
 
 // stopped records the entries whose sync ended too late for the process to see it.
 func (l *ledger) stopped(n *Node) {
-	if l == nil || n.last.term != n.shadow.hard.Term {
+	if n.last.term != n.shadow.hard.Term {
 		return
 	}
 	s := &n.shadow
@@ -246,9 +240,7 @@ func (l *ledger) backFrom(i raft.Index, termAt logTerms, decide func(*entryRecor
 
 // syncRetried records that a member continues after a failed sync of its WAL.
 func (l *ledger) syncRetried(n *Node) {
-	if l != nil {
-		l.phantoms = append(l.phantoms, phantom{member: n.id, from: n.shadow.last() + 1, at: l.w.now, until: never})
-	}
+	l.phantoms = append(l.phantoms, phantom{member: n.id, from: n.shadow.last() + 1, at: l.w.now, until: never})
 }
 
 func (l *ledger) isPhantom(member raft.NodeID, i raft.Index, at int64) bool {

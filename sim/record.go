@@ -115,7 +115,7 @@ func (r *recorder) stopped(n *Node) {
 // sent tells those who record the run of a message; delay is -1 if it is lost.
 func (w *World) sent(from, to raft.NodeID, frame []byte, delay int64) {
 	w.rec.frame(w, from, to, frame, delay)
-	w.film.frame(from, to, frame, delay)
+	w.observer.frameSent(from, to, frame, delay)
 }
 
 // frame notes a message; delay is -1 if it is lost.

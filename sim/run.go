@@ -182,14 +182,14 @@ func (w *World) result() Result {
 		Virtual: w.now, Count: w.count, Failure: w.failure, Fork: w.fork, Script: w.script, History: w.clientHistory,
 	}
 	w.stopMeter()
-	if r.Metrics = w.metrics; len(w.unplayed) > 0 {
-		r.failedLine = w.unplayed[0].line
+	if r.Metrics = w.metrics; len(w.scenario.unplayed) > 0 {
+		r.failedLine = w.scenario.unplayed[0].line
 	}
 	if w.clientHistory == nil { // the run stopped early
 		r.History = w.history()
 	}
-	r.Recording, r.Film = w.rec.finish(w), w.film.finish()
-	r.explainer = newExplainer(r.Film, w.ledger)
+	r.Recording = w.rec.finish(w)
+	w.observer.finish(&r)
 	if w.failure != nil {
 		if w.goOn && w.failed != nil {
 			r.Hash, r.Events, r.Virtual = w.failed.hash, w.failed.events, w.failure.At
@@ -245,7 +245,7 @@ type stopRun struct{}
 
 func (w *World) fail(class Class, check string, node uint8, format string, args ...any) {
 	f := Failure{Class: class, Check: check, At: w.now, Node: node, Text: fmt.Sprintf(format, args...)}
-	w.film.failure(&f)
+	w.observer.checkFailed(&f)
 	if w.goOn {
 		w.noteFailure(&f)
 		return

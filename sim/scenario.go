@@ -6,14 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
@@ -274,6 +273,35 @@ func first(errs ...error) error {
 	return nil
 }
 
+// scenarioState is the progress of a scenario in one run.
+type scenarioState struct {
+	unplayed []statement // the unfinished statements, the current statement first
+	inserted []insertion // the "at event" lines that have not run yet
+	branch   *branchStep // the line that will abandon the current statement, or nil
+	awaited  *decides    // the last Raft decision that the scenario waited for
+	expected *arrival    // the last frame that the scenario waited for
+	viewedAt int64       // the time of the first view statement
+
+	// The members, requests, leases and watches that the scenario has named.
+	names      map[string]raft.NodeID
+	labels     map[string]*op
+	leaseNames map[string]int64
+	watches    map[string]*watcher
+	// placed lists the entries that contain each request. It is nil in a run without a scenario.
+	placed map[state.RequestID][]raft.EntryID
+}
+
+func newScenarioState(o *Options) scenarioState {
+	s := scenarioState{
+		inserted: insertions(o),
+		names:    map[string]raft.NodeID{}, labels: map[string]*op{}, leaseNames: map[string]int64{}, watches: map[string]*watcher{},
+	}
+	if o.Scenario != nil {
+		s.placed = map[state.RequestID][]raft.EntryID{}
+	}
+	return s
+}
+
 // followScenario plays the story.
 func (w *World) followScenario(s *Scenario) {
 	w.startMeter(s)
@@ -286,9 +314,9 @@ func (w *World) followScenario(s *Scenario) {
 	}
 	w.beginChaos()
 	w.faults.running = true
-	for w.unplayed = s.statements; len(w.unplayed) > 0; w.unplayed = w.unplayed[1:] {
+	for w.scenario.unplayed = s.statements; len(w.scenario.unplayed) > 0; w.scenario.unplayed = w.scenario.unplayed[1:] {
 		w.standby.await()
-		st := &w.unplayed[0]
+		st := &w.scenario.unplayed[0]
 		if st.at >= 0 {
 			if st.at < w.now {
 				w.scenarioFails(st, "that time has passed: the run is already at %s", syntax.FormatSeconds(w.now))
@@ -296,11 +324,11 @@ func (w *World) followScenario(s *Scenario) {
 			w.runUntil(st.at, nil)
 		}
 		if _, told := st.do.(*tellStep); !told {
-			w.film.note(Note{Kind: NoteStep, Line: st.line, Text: st.text})
+			w.observer.note(Note{Kind: NoteStep, Line: st.line, Text: st.text})
 		}
 		w.runStep(st, false)
 	}
-	w.unplayed = nil
+	w.scenario.unplayed = nil
 	w.stopMeter()
 	if w.faults.running && (!s.experiment.closingOff || w.program != nil) {
 		w.perform(Action{Verb: "heal"})
@@ -342,212 +370,6 @@ func Script(o Options, actions []Action) string {
 		b.WriteString(a.String() + "\n")
 	}
 	return b.String()
-}
-
-// bind gives a member a name.
-func (w *World) bind(name string, id raft.NodeID) { w.names[name] = id }
-
-// plan returns the settings of the scenario's run.
-func (s *Scenario) plan(program bool) (Plan, error) {
-	p := quietPlan(s)
-	if s.Swarm {
-		p = newPlan(Options{Seed: s.Seed, Nodes: s.Nodes, Faults: s.Faults})
-	}
-	if program {
-		p.suitProgram()
-	}
-	if s.Clients > 0 {
-		p.Load.Clients = s.Clients
-	}
-	for kind := range faultKinds {
-		*p.interval(kind) = 0
-	}
-	s.experiment.stated.apply(&p)
-	for _, set := range s.settings {
-		if err := set.apply(&p); err != nil {
-			return p, err
-		}
-	}
-	// Only the final values count, so that the order of the lines doesn't matter.
-	if why := p.problem(); why != "" && len(s.settings) > 0 {
-		return p, s.settingNamedIn(why).at.Fail("%s", why)
-	}
-	return p, nil
-}
-
-// settingNamedIn returns the last setting that a message names, or else the last of all.
-func (s *Scenario) settingNamedIn(message string) *setting {
-	words := strings.Fields(message)
-	for i, set := range slices.Backward(s.settings) {
-		if slices.Contains(words, set.name) {
-			return &s.settings[i]
-		}
-	}
-	return &s.settings[len(s.settings)-1]
-}
-
-// problem says why no cluster can run with the plan, and names the settings; "" if one can.
-func (p *Plan) problem() string {
-	for _, c := range []struct {
-		name  string
-		value int64
-	}{
-		{"Raft.TickMicros", p.Raft.TickMicros},
-		{"Raft.HeartbeatTicks", int64(p.Raft.HeartbeatTicks)},
-		{"Raft.MessageEntriesMax", int64(p.Raft.MessageEntriesMax)},
-		{"Raft.MessageBytesMax", int64(p.Raft.MessageBytesMax)},
-		{"Raft.InflightMessagesMax", int64(p.Raft.InflightMessagesMax)},
-		{"Raft.InflightBytesMax", int64(p.Raft.InflightBytesMax)},
-		{"Raft.UncommittedBytesMax", int64(p.Raft.UncommittedBytesMax)},
-		{"Raft.TailBytesMax", int64(p.Raft.TailBytesMax)},
-		{"Raft.TailEntriesMax", int64(p.Raft.TailEntriesMax)},
-		{"Replica.RequestTimeoutTicks", int64(p.Replica.RequestTimeoutTicks)},
-		{"Replica.BatchCommandsMax", int64(p.Replica.BatchCommandsMax)},
-		{"Replica.BatchBytesMax", int64(p.Replica.BatchBytesMax)},
-		{"Replica.ApplyBytesMax", int64(p.Replica.ApplyBytesMax)},
-		{"Replica.ApplyGapMax", int64(p.Replica.ApplyGapMax)},
-		{"Replica.PendingMax", int64(p.Replica.PendingMax)},
-		{"Replica.SnapshotLogBytesMin", p.Replica.SnapshotLogBytesMin},
-		{"Replica.WatchFragmentBytes", int64(p.Replica.WatchFragmentBytes)},
-		{"Replica.WatchProgressTicks", int64(p.Replica.WatchProgressTicks)},
-		{"Replica.HistoryChunkBytes", int64(p.Replica.HistoryChunkBytes)}, {"Replica.WatchStepEvents", int64(p.Replica.WatchStepEvents)},
-		{"Replica.CompactStepKeys", int64(p.Replica.CompactStepKeys)},
-		{"Net.ChunkBytes", int64(p.Net.ChunkBytes)},
-		{"Net.ChunkMicros", p.Net.ChunkMicros},
-		{"Load.Keys", int64(p.Load.Keys)},
-		{"Load.ThinkMean", p.Load.ThinkMean},
-		{"Load.Timeout", p.Load.Timeout},
-		{"Load.LeaseTTLMax", p.Load.LeaseTTLMax},
-		{"Load.WatchCredit", int64(p.Load.WatchCredit)},
-	} {
-		if c.value < 1 {
-			return c.name + " must be at least 1"
-		}
-	}
-	switch err := CheckPolicy(p.Replica.Sync); {
-	case err != nil:
-		return "Replica.Sync is invalid: " + err.Error()
-	case p.Net.DelayShape != "" && !slices.Contains(delayShapes, p.Net.DelayShape):
-		return fmt.Sprintf("Net.DelayShape must be one of %s, not %q", strings.Join(delayShapes, ", "), p.Net.DelayShape)
-	case p.Raft.HeartbeatTicks >= p.Raft.ElectionTicks:
-		return "Raft.HeartbeatTicks must be below Raft.ElectionTicks"
-	case p.Replica.SnapshotLogBytes < 0 || p.Replica.DiskBudgetBytes < 0:
-		return "Replica.SnapshotLogBytes and Replica.DiskBudgetBytes must not be negative"
-	case p.Replica.SegmentBytes < 16<<10:
-		return "Replica.SegmentBytes must be at least 16384"
-	}
-	return p.excess()
-}
-
-// excess names a setting that exceeds its maximum; "" if none does.
-func (p *Plan) excess() string {
-	const million = 1_000_000
-	for _, c := range []struct {
-		name        string
-		value, most int64
-	}{
-		{"DriftPPM", p.DriftPPM, million / 2},
-		{"Replica.PendingMax", int64(p.Replica.PendingMax), int64(replica.DefaultConfig().PendingMax)},
-		{"Net.DropPPM", int64(p.Net.DropPPM), million},
-		{"Net.DupPPM", int64(p.Net.DupPPM), million},
-		{"Net.SlowPPM", int64(p.Net.SlowPPM), million},
-		{"Net.CorruptPPM", int64(p.Net.CorruptPPM), million},
-		{"Disk.StallPPM", int64(p.Disk.StallPPM), million},
-		{"Disk.TornPercent", int64(p.Disk.TornPercent), 100},
-		{"Load.LostPPM", int64(p.Load.LostPPM), million},
-		{"Load.SwitchPercent", int64(p.Load.SwitchPercent), 100},
-		{"Load.EagerPercent", int64(p.Load.EagerPercent), 100},
-		{"Load.Clients", int64(p.Load.Clients), clientsMax},
-		{"Load.Lockers", int64(p.Load.Lockers), clientsMax},
-		{"Load.Watchers", int64(p.Load.Watchers), clientsMax},
-	} {
-		if c.value > c.most {
-			return fmt.Sprintf("%s must be at most %d", c.name, c.most)
-		}
-	}
-	return ""
-}
-
-// quietPlan is a cluster as in production, only quicker to elect: a LAN, good
-// disks, the server's own limits.
-func quietPlan(s *Scenario) Plan {
-	c := replica.DefaultConfig()
-	return Plan{
-		Seed: s.Seed, Nodes: s.Nodes, Converge: 30 * second, OutageMean: second,
-		Raft: RaftKnobs{
-			TickMicros: c.TickMicros, ElectionTicks: 20, HeartbeatTicks: 2, PeerClosedTicks: c.PeerClosedTick,
-			MessageEntriesMax: c.MessageEntriesMax, MessageBytesMax: c.MessageBytesMax,
-			InflightMessagesMax: c.InflightMessagesMax, InflightBytesMax: c.InflightBytesMax,
-			UncommittedBytesMax: c.UncommittedBytesMax, TailBytesMax: c.TailBytesMax, TailEntriesMax: c.TailEntriesMax,
-		},
-		Replica: ReplicaKnobs{
-			RequestTimeoutTicks: 100, Sync: "group", SegmentBytes: 64 << 10,
-			BatchCommandsMax: c.BatchCommandsMax, BatchBytesMax: c.BatchBytesMax, ApplyBytesMax: c.ApplyBytesMax, ApplyGapMax: c.ApplyGapMax, PendingMax: c.PendingMax,
-			SnapshotLogBytesMin: 4 << 20, CatchUpEntries: c.CatchUpEntries,
-			HashEntries: c.HashEntries, ScrubTicks: c.ScrubTicks, ScrubPauseTicks: c.ScrubPauseTicks, WatchFragmentBytes: c.WatchFragmentBytes, WatchProgressTicks: 100,
-			HistoryChunkBytes: c.HistoryChunkBytes, WatchStepEvents: c.WatchStepEvents, CompactStepKeys: c.CompactStepKeys,
-		},
-		Net:  NetKnobs{DelayMin: 100, DelayMean: 100, ChunkBytes: 64 << 10, ChunkMicros: 100},
-		Disk: DiskKnobs{SyncMean: 200},
-		Load: quietLoad(),
-	}
-}
-
-// quietLoad has no clients, only the settings that clients would have.
-func quietLoad() LoadKnobs {
-	k := LoadKnobs{Keys: 20, ThinkMean: 20 * millisecond, Timeout: 2 * second, SwitchPercent: 5, LeaseTTLMax: 2, WatchCredit: 4, SlowWatcher: 50}
-	for i := range k.Weights {
-		k.Weights[i] = opTable[i].weight
-	}
-	return k
-}
-
-// apply sets a field of the plan, as its printed form names it: Raft.TickMicros.
-func (s *setting) apply(p *Plan) error {
-	v := reflect.ValueOf(p).Elem()
-	if !strings.Contains(s.name, ".") && s.name != "DriftPPM" {
-		return s.at.Fail("settings have names like Raft.ElectionTicks, Net.DropPPM, Load.Keys, or DriftPPM")
-	}
-	for _, name := range strings.Split(s.name, ".") {
-		if v.Kind() != reflect.Struct {
-			return s.at.Fail("unknown setting %q", s.name)
-		}
-		if v = v.FieldByName(name); !v.IsValid() {
-			return s.at.Fail("unknown setting %q%s", s.name, syntax.DidYouMean(s.name, settingNames()))
-		}
-	}
-	switch v.Kind() {
-	case reflect.Int, reflect.Int64:
-		n, err := strconv.ParseInt(s.value, 10, 64)
-		if err != nil || n < 0 {
-			return s.at.Fail("%s must be a non-negative integer, not %q", s.name, s.value)
-		}
-		v.SetInt(n)
-	case reflect.Bool:
-		b, err := strconv.ParseBool(s.value)
-		if err != nil {
-			return s.at.Fail("%s must be true or false, not %q", s.name, s.value)
-		}
-		v.SetBool(b)
-	case reflect.String:
-		v.SetString(s.value)
-	default:
-		return s.at.Fail("%s can't be set", s.name)
-	}
-	return nil
-}
-
-// settingNames lists the names that apply can resolve.
-func settingNames() (names []string) {
-	for _, group := range reflect.VisibleFields(reflect.TypeFor[Plan]()) {
-		if group.Type.Kind() != reflect.Struct || !group.IsExported() {
-			continue
-		}
-		for _, f := range reflect.VisibleFields(group.Type) {
-			names = append(names, group.Name+"."+f.Name)
-		}
-	}
-	return names
 }
 
 // A line that begins with "at event N" is done right after the N-th event of the run,
@@ -625,18 +447,18 @@ func insertions(o *Options) []insertion {
 
 // insert does what belongs to this moment. Steps wait until the world is built.
 func (w *World) insert() {
-	for len(w.inserted) > 0 && w.trace.events >= w.inserted[0].event && w.load != nil {
-		st := &w.inserted[0].statement
-		w.inserted = w.inserted[1:]
-		w.film.note(Note{Kind: NoteStep, Line: st.line, Text: st.text})
+	for len(w.scenario.inserted) > 0 && w.trace.events >= w.scenario.inserted[0].event && w.load != nil {
+		st := &w.scenario.inserted[0].statement
+		w.scenario.inserted = w.scenario.inserted[1:]
+		w.observer.note(Note{Kind: NoteStep, Line: st.line, Text: st.text})
 		w.runStep(st, true)
 	}
 }
 
 // checkInserted is for the end of a run: a line that no event has reached was typed in vain.
 func (w *World) checkInserted() {
-	if len(w.inserted) > 0 {
-		w.scenarioFails(&w.inserted[0].statement, "the run ended at event %d", w.trace.events)
+	if len(w.scenario.inserted) > 0 {
+		w.scenarioFails(&w.scenario.inserted[0].statement, "the run ended at event %d", w.trace.events)
 	}
 }
 

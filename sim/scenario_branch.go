@@ -35,8 +35,8 @@ func (w *World) followBranches(s *Scenario) {
 	for {
 		first := -1
 		for i, st := range slices.Backward(rest.statements) {
-			if b, ok := st.do.(*branchStep); ok && (first < 0 || b.at < w.branch.at) {
-				first, w.branch = i, b
+			if b, ok := st.do.(*branchStep); ok && (first < 0 || b.at < w.scenario.branch.at) {
+				first, w.scenario.branch = i, b
 			}
 		}
 		if first < 0 {
@@ -51,7 +51,7 @@ func (w *World) followBranches(s *Scenario) {
 
 func (w *World) followToBranch(s *Scenario) {
 	defer func() {
-		if w.branch == nil { // runToBranch has panicked; any other panic passes with its stack
+		if w.scenario.branch == nil { // runToBranch has panicked; any other panic passes with its stack
 			_ = recover().(branched)
 		}
 	}()
@@ -60,9 +60,9 @@ func (w *World) followToBranch(s *Scenario) {
 
 // runToBranch replaces runUntil for a time beyond the branch.
 func (w *World) runToBranch(done func() bool) bool {
-	if w.runUntil(w.branch.at, done) {
+	if w.runUntil(w.scenario.branch.at, done) {
 		return true
 	}
-	w.branch, w.awaited, w.expected = nil, nil, nil
+	w.scenario.branch, w.scenario.awaited, w.scenario.expected = nil, nil, nil
 	panic(branched{})
 }

@@ -207,7 +207,7 @@ func (c *entryIs) hasContent(w *World) bool {
 	if c.label == noOp {
 		return w.oracle.entries[c.id].kind == raft.EntryNoop
 	}
-	return c.op == nil || c.op.request != nil && slices.Contains(w.placed[replica.RequestIDOf(c.op.request)], c.id)
+	return c.op == nil || c.op.request != nil && slices.Contains(w.scenario.placed[replica.RequestIDOf(c.op.request)], c.id)
 }
 
 func (c *entryIs) isCommitted(w *World) bool {

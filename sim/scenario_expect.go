@@ -110,14 +110,14 @@ func (e *expectation) run(w *World, s *statement) {
 			w.scenarioFails(s, "the condition no longer held after %s: %s", micros(w.now-began), e.cond.found(w))
 			return
 		}
-		w.film.note(Note{Kind: NoteMet, Line: s.line, Text: s.text})
+		w.observer.note(Note{Kind: NoteMet, Line: s.line, Text: s.text})
 		return
 	}
 	if !met() && !w.runUntil(w.now+e.within, met) {
 		w.scenarioFails(s, "the condition does not hold after %s: %s", micros(w.now-began), e.cond.found(w))
 		return
 	}
-	w.film.note(Note{Kind: NoteMet, Line: s.line, Text: s.text})
+	w.observer.note(Note{Kind: NoteMet, Line: s.line, Text: s.text})
 	w.trace.line(w.now, eventPhase, 0, "line %d came true after %s: %s", s.line, micros(w.now-began), s.text)
 }
 
@@ -183,7 +183,7 @@ func (n *Node) caughtUp() bool { return n.up && n.last.applied == uint64(len(n.w
 
 // labelled finds an operation of the story.
 func (w *World) labelled(s *statement, label string) *op {
-	o := w.labels[label]
+	o := w.scenario.labels[label]
 	if o == nil {
 		w.scenarioFails(s, "no put or get has the label %s", label)
 		return &op{} // it is never answered
@@ -561,7 +561,7 @@ func decisions() (names []string) {
 
 func (c *decides) begin(w *World, _ *statement) {
 	c.by, c.done = w.target(c.who), false
-	w.awaited = c
+	w.scenario.awaited = c
 }
 
 func (c *decides) holds(*World) bool { return c.done }
@@ -575,7 +575,7 @@ func (c *decides) found(w *World) string {
 
 // decided tells the condition that the story waits for, if it waits for a decision.
 func (w *World) decided(n *Node, ev raft.Event) {
-	if c := w.awaited; c != nil && !c.done && c.by == n {
+	if c := w.scenario.awaited; c != nil && !c.done && c.by == n {
 		c.done = strings.Contains(ev.String(), c.words)
 	}
 }
@@ -607,7 +607,7 @@ func readArrival(t *tokens) (condition, error) {
 
 func (c *arrival) begin(w *World, _ *statement) {
 	c.from, c.to, c.done = w.target(c.link.From), w.target(c.link.To), false
-	w.expected = c
+	w.scenario.expected = c
 }
 
 func (c *arrival) holds(*World) bool { return c.done }
@@ -621,7 +621,7 @@ func (c *arrival) found(*World) string {
 
 // arrived tells the condition that the story waits for, if it waits for a frame.
 func (w *World) arrived(from raft.NodeID, to *Node, f transport.Frame) {
-	if c := w.expected; c != nil && !c.done && c.to == to && c.from == w.node(from) {
+	if c := w.scenario.expected; c != nil && !c.done && c.to == to && c.from == w.node(from) {
 		c.done = strings.Contains(frameText(f), c.words)
 	}
 }

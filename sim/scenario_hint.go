@@ -18,7 +18,7 @@ var drawnMember = regexp.MustCompile(`^[nN]([1-9][0-9]*)$`)
 // unknownName returns the first of a statement's names for members that no name step has defined, or "".
 func (w *World) unknownName(st *statement) string {
 	for _, m := range st.members {
-		if m.ID == 0 && m.Name != leaderName && w.names[m.Name] == 0 {
+		if m.ID == 0 && m.Name != leaderName && w.scenario.names[m.Name] == 0 {
 			return m.Name
 		}
 	}

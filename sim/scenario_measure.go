@@ -199,7 +199,7 @@ func (d *figureExpectation) run(w *World, s *statement) {
 		w.scenarioFails(s, "%s", why)
 		return
 	}
-	w.film.note(Note{Kind: NoteMet, Line: s.line, Text: s.text})
+	w.observer.note(Note{Kind: NoteMet, Line: s.line, Text: s.text})
 }
 
 // unmet returns the reason why the expectation doesn't hold, or "". member is the ID that d.on resolves to.

@@ -28,7 +28,7 @@ func (w *World) mustExist(st *statement, inserted bool) []Target {
 			return st.members
 		}
 	case *expectation, untilStep:
-		if len(w.inserted) > 0 { // a step at a later event may add the member
+		if len(w.scenario.inserted) > 0 { // a step at a later event may add the member
 			return slices.DeleteFunc(slices.Clone(st.members), func(m Target) bool { return m.ID != 0 })
 		}
 		return st.members

@@ -28,5 +28,5 @@ func (t *tokens) showStep() (step, error) {
 }
 
 func (d *showStep) run(w *World, s *statement) {
-	w.film.note(Note{Kind: noteShow, What: strings.Join(d.parts, " "), Line: s.line, Text: s.text})
+	w.observer.note(Note{Kind: noteShow, What: strings.Join(d.parts, " "), Line: s.line, Text: s.text})
 }

@@ -147,7 +147,7 @@ func (d *nameStep) run(w *World, s *statement) {
 		w.scenarioFails(s, "there is no %s now", d.target)
 		return
 	}
-	w.bind(d.name, n.id)
+	w.scenario.names[d.name] = n.id
 }
 
 // putStep writes a key, or with "send get" reads it: put waits for the
@@ -228,7 +228,7 @@ func (d *putStep) run(w *World, s *statement) {
 	} else {
 		o.kind, o.query = opGet, &mvcc.RangeRequest{Key: []byte(d.key), Serializable: d.locally, Revision: d.revision}
 	}
-	w.labels[d.label] = o
+	w.scenario.labels[d.label] = o
 	if d.send {
 		w.askMember(s, o, d.on)
 		return
@@ -300,7 +300,7 @@ const oneShotIDs = 1000
 
 // noteWrites records which entries hold the requests of a story.
 func (w *World) noteWrites(writes []*raft.Persist) {
-	if w.placed == nil {
+	if w.scenario.placed == nil {
 		return
 	}
 	for _, p := range writes {
@@ -310,7 +310,7 @@ func (w *World) noteWrites(writes []*raft.Persist) {
 				continue
 			}
 			for batch := state.OpenBatch(e.Data); batch.Next(); {
-				w.placed[batch.Command.ID] = append(w.placed[batch.Command.ID], e.ID())
+				w.scenario.placed[batch.Command.ID] = append(w.scenario.placed[batch.Command.ID], e.ID())
 			}
 		}
 	}
@@ -321,7 +321,7 @@ func (n *Node) holds(o *op) bool {
 	if o.request == nil {
 		return false
 	}
-	for _, id := range n.w.placed[replica.RequestIDOf(o.request)] {
+	for _, id := range n.w.scenario.placed[replica.RequestIDOf(o.request)] {
 		if n.shadow.holds(id) {
 			return true
 		}
@@ -368,7 +368,7 @@ func (t *tokens) leaseStep() (step, error) {
 func (d *leaseStep) run(w *World, s *statement) {
 	o := &op{given: true, by: d.ask.by}
 	if d.verb == "lease" {
-		w.leaseNames[d.name] = w.load.leases.newLease()
+		w.scenario.leaseNames[d.name] = w.load.leases.newLease()
 	}
 	if o.lease = w.leaseNamed(s, d.name); o.lease == 0 {
 		return
@@ -386,7 +386,7 @@ func (d *leaseStep) run(w *World, s *statement) {
 
 // leaseNamed finds a lease of the story; 0: there is none.
 func (w *World) leaseNamed(s *statement, name string) int64 {
-	id := w.leaseNames[name]
+	id := w.scenario.leaseNames[name]
 	if id == 0 {
 		w.scenarioFails(s, "no lease is named %s", name)
 	}
@@ -432,7 +432,7 @@ func (d *watchStep) run(w *World, s *statement) {
 		}
 	}
 	w.load.streams = append(w.load.streams, stream)
-	w.watches[d.ask.label] = at
+	w.scenario.watches[d.ask.label] = at
 	stream.open()
 	if !w.runUntil(w.now+stepTimeout, func() bool { return at.created }) {
 		w.scenarioFails(s, "the watch was not created in time")
@@ -476,7 +476,7 @@ func readEvents(t *tokens) (condition, error) {
 }
 
 func (c *eventsAre) begin(w *World, s *statement) {
-	if c.by = w.watches[c.label]; c.by == nil {
+	if c.by = w.scenario.watches[c.label]; c.by == nil {
 		w.scenarioFails(s, "no watch has the label %s", c.label)
 	}
 }
@@ -582,7 +582,7 @@ type tellStep struct{ note Note }
 
 func (d *tellStep) run(w *World, s *statement) {
 	d.note.Line = s.line
-	w.film.note(d.note)
+	w.observer.note(d.note)
 	w.trace.line(w.now, eventPhase, 0, "%s", d.note.Text)
 	w.runUntil(w.now+1, nil) // so that the next words belong to another moment
 }

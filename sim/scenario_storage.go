@@ -45,13 +45,13 @@ func (d *viewStep) run(w *World, s *statement) {
 		}
 		note.Node = uint8(n.id)
 	}
-	if w.viewedAt == 0 {
-		w.viewedAt = w.now
+	if w.scenario.viewedAt == 0 {
+		w.scenario.viewedAt = w.now
 		for _, n := range w.nodes {
 			n.disk.viewed = viewBase{n.disk.wal.syncCount, n.shadow.last()}
 		}
 	}
-	w.film.note(note)
+	w.observer.note(note)
 }
 
 // changeStep is "delete KEY" or "compact REVISION", with the options of a put. The scenario
@@ -93,7 +93,7 @@ func (t *tokens) changeStep() (step, error) {
 
 func (d *changeStep) run(w *World, s *statement) {
 	o := &op{kind: d.kind, given: true, by: d.ask.by, body: d.body}
-	w.labels[d.ask.label] = o
+	w.scenario.labels[d.ask.label] = o
 	if d.refusal == nil {
 		w.askAndWait(s, o, d.ask.on)
 		return

@@ -97,9 +97,9 @@ func (s *storageSubject) read(t *tokens) (condition, error) {
 func (c *describedAs) begin(w *World, s *statement) {
 	switch c.subject.argument {
 	case writeLabel:
-		c.unknown = w.labels[c.argument] == nil
+		c.unknown = w.scenario.labels[c.argument] == nil
 	case watchLabel:
-		c.unknown = w.watches[c.argument] == nil
+		c.unknown = w.scenario.watches[c.argument] == nil
 	}
 	if c.unknown {
 		w.scenarioFails(s, "%s is not %s", c.argument, c.subject.argument)
@@ -134,11 +134,11 @@ func (n *Node) batchOf(o *op) *imagedBatch {
 	if o.request == nil {
 		return nil
 	}
-	return n.image().holding(n.w.placed[replica.RequestIDOf(o.request)])
+	return n.image().holding(n.w.scenario.placed[replica.RequestIDOf(o.request)])
 }
 
 func describeBatch(w *World, n *Node, label string) string {
-	if b := n.batchOf(w.labels[label]); b != nil {
+	if b := n.batchOf(w.scenario.labels[label]); b != nil {
 		return string(b.state)
 	}
 	return string(batchAbsent)
@@ -146,7 +146,7 @@ func describeBatch(w *World, n *Node, label string) string {
 
 // describeSectors numbers the sectors of a write's batch that are not all zeros on the disk.
 func describeSectors(w *World, n *Node, label string) string {
-	b := n.batchOf(w.labels[label])
+	b := n.batchOf(w.scenario.labels[label])
 	if b == nil {
 		return "no such batch"
 	}
@@ -161,12 +161,12 @@ func describeSectors(w *World, n *Node, label string) string {
 
 // describeCompany lists the labels of the other writes in a write's batch, alphabetically.
 func describeCompany(w *World, n *Node, label string) string {
-	b := n.batchOf(w.labels[label])
+	b := n.batchOf(w.scenario.labels[label])
 	if b == nil {
 		return "no such batch"
 	}
 	var list []string
-	for other, o := range w.labels {
+	for other, o := range w.scenario.labels {
 		if other != label && n.batchOf(o) == b {
 			list = append(list, other)
 		}
@@ -243,7 +243,7 @@ func describeVersions(_ *World, n *Node, key string) string {
 // describeCancellations lists the compacted revisions with which a watch was cancelled.
 func describeCancellations(w *World, _ *Node, label string) string {
 	var list []string
-	w.watches[label].stream.eachResponse(func(r *linearizability.WatchResponse) {
+	w.scenario.watches[label].stream.eachResponse(func(r *linearizability.WatchResponse) {
 		if r.Compacted > 0 {
 			list = append(list, fmt.Sprint(r.Compacted))
 		}
@@ -261,7 +261,7 @@ func describeHistory(w *World, _ *Node, _ string) string {
 // describeOrder lists the labelled operations in the order of the history's linearization.
 func describeOrder(w *World, _ *Node, _ string) string {
 	labels := map[*op]string{}
-	for label, o := range w.labels {
+	for label, o := range w.scenario.labels {
 		labels[o] = label
 	}
 	var list []string

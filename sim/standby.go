@@ -43,14 +43,14 @@ func (s *Standby) Adopt(o Options) bool {
 		return false
 	}
 	old, now := s.o.Scenario.variant(s.o.WithoutRule).statements, o.Scenario.variant(o.WithoutRule).statements
-	played := len(old) - len(s.w.unplayed)
+	played := len(old) - len(s.w.scenario.unplayed)
 	same := func(a, b statement) bool { return a.line == b.line && a.at == b.at && a.text == b.text }
 	branches := func(st statement) bool { _, ok := st.do.(*branchStep); return ok }
 	if len(now) <= played || now[played].at <= s.w.now || !slices.EqualFunc(old[:played], now[:played], same) ||
 		slices.ContainsFunc(now[played:], branches) || publishes(o.Scenario) != s.w.publishes || !reflect.DeepEqual(setupOf(s.o), setupOf(o)) {
 		return false
 	}
-	s.o, s.w.unplayed = o, now[played:]
+	s.o, s.w.scenario.unplayed = o, now[played:]
 	return true
 }
 
@@ -85,7 +85,7 @@ func (s *Standby) Close() {
 
 // await suspends the run while the next step lies beyond the limit. Adopt may replace that step meanwhile.
 func (s *Standby) await() {
-	for s != nil && s.w.branch == nil && s.w.unplayed[0].at > max(s.limit, s.w.now) {
+	for s != nil && s.w.scenario.branch == nil && s.w.scenario.unplayed[0].at > max(s.limit, s.w.now) {
 		if s.limit > s.w.now {
 			s.w.runUntil(s.limit, nil)
 		}

@@ -90,8 +90,8 @@ func (w *World) countLostWrites(from raft.Index) string {
 // about a counter can be evaluated early, because the counters are final. Other conditions are evaluated only if
 // they are the current statement.
 func (w *World) checkNoOpenExpectation() {
-	for i := range w.unplayed {
-		st := &w.unplayed[i]
+	for i := range w.scenario.unplayed {
+		st := &w.scenario.unplayed[i]
 		if _, ok := st.do.(*figureExpectation); ok {
 			w.scenarioFails(st, "the run ended before this expectation was met: %s", w.fork)
 		}

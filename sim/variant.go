@@ -130,7 +130,7 @@ func (f retryingFile) SyncData() error {
 		return err
 	}
 	f.n.w.count.add("failed syncs retried")
-	f.n.w.ledger.syncRetried(f.n)
+	f.n.w.observer.syncRetried(f.n)
 	return f.File.SyncData()
 }
 
