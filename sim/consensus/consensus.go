@@ -30,6 +30,9 @@ type Protocol struct {
 	Quorum func(Config) int
 	// NotRaft turns off the checks of Raft's invariants, so that another protocol can implement [Viewer].
 	NotRaft bool
+	// Majorities states that this Raft elects and commits with majorities, and that its [View] has the vote. A run then
+	// fails as soon as a majority lacks a committed entry or the vote for a leader, before an election does the harm.
+	Majorities bool
 }
 
 // ID identifies a member. The members of a cluster are numbered from 1; 0 means no member.

@@ -19,8 +19,11 @@ type View struct {
 	SnapshotIndex, LastIndex uint64
 	// Entry returns an entry of that range. It may be nil if the range is empty.
 	Entry func(index uint64) Entry
-	// Vote is the member's vote in Term, and Leader is the leader that it follows. Both may be left 0.
-	Vote, Leader ID
+	// Vote is the member's vote in Term, or 0 if the member has not voted. The lab "raft" and [Protocol.Majorities]
+	// need the vote; any other protocol may leave Vote 0.
+	Vote ID
+	// Leader is the leader that the member follows. It may be left 0.
+	Leader ID
 }
 
 // Entry is an entry of the log.

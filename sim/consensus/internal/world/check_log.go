@@ -146,7 +146,7 @@ func (w *World) failAgreement(p *process, index uint64, command consensus.Comman
 		text += " Its client had received an acknowledgement."
 	}
 	w.film.disagree(p, command)
-	w.fail(check, p.member, "%s", text)
+	w.aboutEntry(index).fail(check, p.member, "%s", text)
 }
 
 // restore checks and performs Host.Restore.
@@ -173,7 +173,7 @@ func (w *World) serveRead(r *request, applied uint64) {
 		if f.isRead() {
 			verb = "returned"
 		}
-		w.fail(CheckLinearizability, r.target, "Member %d served a stale read of %s from its state at index %d. The read began at %s, after member %d had %s the write %s of index %d at %s.",
+		w.about(subject{index: f.version, read: r}).fail(CheckLinearizability, r.target, "Member %d served a stale read of %s from its state at index %d. The read began at %s, after member %d had %s the write %s of index %d at %s.",
 			r.target.id, r.key, applied, duration(r.began), f.target.id, verb, commandText(w.log.at(f.version).command), f.version, duration(f.finished))
 	}
 	w.respond(r, sim.AnswerOK)

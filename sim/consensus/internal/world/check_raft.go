@@ -83,6 +83,10 @@ func (p *process) observe(started bool) {
 			p.checkRemoval(changed, replaced, !moved)
 		}
 		p.checkAgainstOthers()
+		p.checkTermOrder(v.SnapshotIndex + 1)
+		if w.setup.Protocol.Majorities {
+			p.checkMajorities(&old, changed, started)
+		}
 	}
 }
 
@@ -159,7 +163,7 @@ func (p *process) checkTermAndVote(old *consensus.View) {
 	case p.raft.vote == 0:
 		p.raft.vote = v.Vote
 	case v.Vote != 0 && v.Vote != p.raft.vote:
-		p.w.fail(CheckTermAndVote, p.member, "Member %d voted twice in term %d: for member %d, and then for member %d.", p.id, v.Term, p.raft.vote, v.Vote)
+		p.w.aboutTerm(v.Term).fail(CheckTermAndVote, p.member, "Member %d voted twice in term %d: for member %d, and then for member %d.", p.id, v.Term, p.raft.vote, v.Vote)
 	}
 }
 
@@ -167,9 +171,9 @@ func (p *process) checkTermAndVote(old *consensus.View) {
 func (p *process) checkRemoval(index uint64, e consensus.Entry, sameRoleAndTerm bool) {
 	switch {
 	case sameRoleAndTerm && p.leads():
-		p.w.fail(CheckLeaderAppendOnly, p.member, "Member %d removed entry %d (%s) from its log while it was the leader of term %d.", p.id, index, entryText(e), p.view.Term)
+		p.w.aboutEntry(index).fail(CheckLeaderAppendOnly, p.member, "Member %d removed entry %d (%s) from its log while it was the leader of term %d.", p.id, index, entryText(e), p.view.Term)
 	case index <= p.raft.commit:
-		p.w.fail(CheckCommit, p.member, "Member %d removed entry %d (%s) from its log, although its commit index had reached %d.", p.id, index, entryText(e), p.raft.commit)
+		p.w.aboutEntry(index).fail(CheckCommit, p.member, "Member %d removed entry %d (%s) from its log, although its commit index had reached %d.", p.id, index, entryText(e), p.raft.commit)
 	}
 }
 
@@ -194,7 +198,7 @@ func (p *process) checkAgainstOthers() {
 func (p *process) checkNewLeader() {
 	h, term := &p.w.raft, p.view.Term
 	if other := h.leaders[term]; other != nil && other != p.member {
-		p.w.fail(CheckElectionSafety, p.member, "Members %d and %d both became the leader of term %d.", other.id, p.id, term)
+		p.w.aboutTerm(term).fail(CheckElectionSafety, p.member, "Members %d and %d both became the leader of term %d.", other.id, p.id, term)
 	}
 	h.leaders[term] = p.member
 	for i := p.view.SnapshotIndex + 1; i <= uint64(len(h.committed)); i++ {
@@ -209,7 +213,7 @@ func (m *member) checkCompleteness(index uint64) {
 		return
 	}
 	if e, ok := m.entry(index); !ok || e != c.Entry {
-		m.w.fail(CheckLeaderCompleteness, m, "Member %d is the leader of term %d without entry %d (%s), which member %d committed in term %d.", m.id, m.view.Term, index, entryText(c.Entry), c.by.id, c.inTerm)
+		m.w.aboutEntry(index).fail(CheckLeaderCompleteness, m, "Member %d is the leader of term %d without entry %d (%s), which member %d committed in term %d.", m.id, m.view.Term, index, entryText(c.Entry), c.by.id, c.inTerm)
 	}
 }
 
@@ -224,12 +228,25 @@ func (p *process) checkLogMatching() {
 		case !ok:
 			w.raft.entries[entryID{i, e.Term}] = seenEntry{e.Command, previous.Term, p.member}
 		case seen.command != e.Command:
-			w.fail(CheckLogMatching, p.member, "Member %d has %s as entry %d of term %d, but member %d had %s with the same index and term.", p.id, commandText(e.Command), i, e.Term, seen.by.id, commandText(seen.command))
+			w.aboutEntry(i).fail(CheckLogMatching, p.member, "Member %d has %s as entry %d of term %d, but member %d had %s with the same index and term.", p.id, commandText(e.Command), i, e.Term, seen.by.id, commandText(seen.command))
 		case seen.previousTerm != previous.Term && seen.previousTerm != 0 && previous.Term != 0:
-			w.fail(CheckLogMatching, p.member, "Entry %d of term %d follows an entry of term %d on member %d, but followed an entry of term %d on member %d.", i, e.Term, previous.Term, p.id, seen.previousTerm, seen.by.id)
+			w.aboutEntry(i-1).fail(CheckLogMatching, p.member, "Entry %d of term %d follows an entry of term %d on member %d, but followed an entry of term %d on member %d.", i, e.Term, previous.Term, p.id, seen.previousTerm, seen.by.id)
 		}
+		p.checkTermOrder(i)
 	}
 	p.raft.matched = p.view.LastIndex
+}
+
+// checkTermOrder requires an entry's term to be at least that of the preceding entry, which a snapshot may cover.
+func (p *process) checkTermOrder(index uint64) {
+	previous, inLog := p.entry(index - 1)
+	what := "an entry"
+	if committed := p.w.raft.committed; !inLog && index > 1 && index-1 <= uint64(len(committed)) {
+		previous, what = committed[index-2].Entry, "a snapshot that ends with an entry"
+	}
+	if e, ok := p.entry(index); ok && e.Term < previous.Term {
+		p.w.aboutEntry(index).fail(CheckLogMatching, p.member, "Member %d has entry %d (%s) after %s of term %d. The terms in a log never decrease, so the member has kept an entry of a conflicting log.", p.id, index, entryText(e), what, previous.Term)
+	}
 }
 
 func (p *process) checkCommit() {
@@ -251,7 +268,7 @@ func (p *process) checkCommit() {
 				}
 			}
 		} else if e != c.Entry {
-			w.fail(CheckCommit, p.member, "Member %d committed %s at index %d, where member %d had committed %s.", p.id, entryText(e), i, c.by.id, entryText(c.Entry))
+			w.aboutEntry(i).fail(CheckCommit, p.member, "Member %d committed %s at index %d, where member %d had committed %s.", p.id, entryText(e), i, c.by.id, entryText(c.Entry))
 		}
 	}
 	if e, ok := p.entry(v.Commit); ok && v.Commit > p.raft.commit && p.leads() && e.Term < v.Term {
@@ -276,7 +293,7 @@ func (p *process) checkOldTermCommit(committed consensus.Entry) {
 			}
 		}
 		if votes >= w.quorum() {
-			w.fail(CheckCommit, p.member, "Member %d, the leader of term %d, committed entry %d (%s), but member %d lacks that entry and can still win an election with its last entry of term %d (Figure 8 of the Raft paper).",
+			w.aboutEntry(index).fail(CheckCommit, p.member, "Member %d, the leader of term %d, committed entry %d (%s), but member %d lacks that entry and can still win an election with its last entry of term %d (Figure 8 of the Raft paper).",
 				p.id, p.view.Term, index, entryText(committed), rival.id, last.Term)
 		}
 	}
@@ -291,7 +308,7 @@ func (p *process) checkApplied() {
 	for ; p.raft.applied < p.applied; p.raft.applied++ {
 		index := p.raft.applied + 1
 		if e, ok := p.entry(index); ok && e.Command != w.log.at(index).command {
-			w.fail(CheckCommit, p.member, "Member %d applied %s at index %d, but its view has %s there.", p.id, commandText(w.log.at(index).command), index, entryText(e))
+			w.aboutEntry(index).fail(CheckCommit, p.member, "Member %d applied %s at index %d, but its view has %s there.", p.id, commandText(w.log.at(index).command), index, entryText(e))
 		}
 	}
 }

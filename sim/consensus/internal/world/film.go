@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/sim"
@@ -23,6 +24,7 @@ type camera struct {
 	w       *World
 	voters  []int
 	members []filmedMember // by ID-1
+	subject subject
 }
 
 type filmedMember struct {
@@ -177,29 +179,36 @@ func (c *camera) entry(m *member, index uint64) consensus.Entry {
 	return consensus.Entry{Term: 1, Command: c.w.log.at(index).command}
 }
 
-// finish adds the clients' requests.
+// finish adds the clients' requests, and the evidence of a failure.
 func (c *camera) finish() *sim.Film {
 	if c == nil {
 		return nil
 	}
 	c.Ends = min(c.w.now, cmp.Or(c.w.setup.FilmTo, never))
+	var marked []string
+	stale := c.subject.read
 	for _, r := range c.w.clients.requests {
-		if !c.covers(r.began) || len(c.Asked) == filmMax {
+		if stale != nil && (r == stale || r == stale.floor) {
+			marked = append(marked, "request "+strconv.Itoa(len(c.Asked)))
+		} else if !c.covers(r.began) || len(c.Asked) >= filmMax {
 			continue
 		}
 		a := sim.FilmedAsk{
 			At: r.began, Answered: r.finished, Arrived: r.arrived, Responded: r.responded, Client: r.client, By: r.by,
 			Node: r.target.number(), Answer: r.answer.String(), Text: value.Shorten("writes " + r.key + " = " + r.value),
 		}
-		if r.answer == sim.AnswerPending {
+		if r == stale { // the run ends before the response arrives
+			a.Answer, a.Answered, a.Responded = sim.AnswerOK.String(), c.w.now, 0
+		} else if r.answer == sim.AnswerPending {
 			a.Answered = -1
 		}
 		if r.isRead() {
-			if a.Text = value.Shorten("reads " + r.key); r.answer == sim.AnswerOK {
+			if a.Text = value.Shorten("reads " + r.key); r.answer == sim.AnswerOK || r == stale {
 				a.Value = value.Shorten(c.w.log.valueOf(r.version))
 			}
 		}
 		c.Asked = append(c.Asked, a)
 	}
+	c.addEvidence(marked)
 	return &c.Film
 }
