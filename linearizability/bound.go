@@ -31,7 +31,7 @@ func bound(h *History, initial cell, steps []*step) (all, lean []move[cell]) {
 				continue
 			}
 			if m.returned == Never {
-				m.optional, m.effect = true, fmt.Sprintf("%#v %v", s.guards, s.after)
+				m.optional, m.effect = true, s.effect()
 			}
 		}
 		all = append(all, m)
@@ -41,6 +41,9 @@ func bound(h *History, initial cell, steps []*step) (all, lean []move[cell]) {
 	}
 	return all, lean
 }
+
+// effect is equal for optional steps that are interchangeable.
+func (s *step) effect() string { return fmt.Sprintf("%#v %v", s.guards, s.after) }
 
 // observations of one key.
 type observations struct {

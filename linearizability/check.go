@@ -67,7 +67,7 @@ func Check(h *History, options Options) *Report {
 		report.Verdicts = nil
 	}
 	k, verdict := checkPerKey(h, &options)
-	if byValues && verdict.Result == Violated {
+	if byValues && verdict.Result == Violated && len(verdict.Operations) > 1 {
 		k.search(verdict.Key).locate(options.Context, h, &verdict)
 	}
 	report.Verdicts = append(report.Verdicts, verdict)

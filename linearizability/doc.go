@@ -50,7 +50,8 @@
 // with Porcupine. The per-key check covers the whole history. Its states are single
 // values, and a transaction is projected onto each key that it touches. An ambiguous
 // write is bounded by the first read of its value, or omitted if no client read it
-// (bound.go). The window check finds anomalies across keys, such as write skew, by
+// (bound.go). A read of a value that nobody wrote needs no search (unwritten.go).
+// The window check finds anomalies across keys, such as write skew, by
 // searching short windows with the full state, pruned by the responses' revisions.
 //
 // # Missing evidence

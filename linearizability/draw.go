@@ -42,7 +42,13 @@ func RenderKeys(w io.Writer, h *History) error {
 // drawViolation marks the first response that no order explains. A long history is drawn only up to that response.
 func drawViolation[S fmt.Stringer](w io.Writer, h *History, s *search[S], v *Verdict) error {
 	var notes []porcupine.Annotation
-	if first := s.firstUnexplained(context.Background(), h); first >= 0 {
+	first := -1
+	if len(v.Operations) == 1 { // the check has found the response
+		first = v.Operations[0]
+	} else if v.Check != versionsCheck {
+		first = s.firstUnexplained(context.Background(), h)
+	}
+	if first >= 0 {
 		op := &h.Operations[first]
 		notes = append(notes, porcupine.Annotation{
 			Tag: v.Check, Start: op.Call, End: op.Return,

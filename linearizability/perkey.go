@@ -24,7 +24,10 @@ const keysPerRangeMax = 64
 // (bound.go), which is quick, and only a key that needs them is searched with all.
 func checkPerKey(h *History, options *Options) (*keyedHistory, Verdict) {
 	k := projectKeys(h)
-	verdict := holds(perKeyCheck)
+	verdict := k.checkAllWritten(h)
+	if verdict.Failed() {
+		return k, verdict
+	}
 	for _, key := range k.keys {
 		s := k.search(key)
 		switch s.decide(options.Context, k.lean[key], options.PerKeyTimeout) {
@@ -99,6 +102,7 @@ func (t *test) holds(c cell) bool {
 type keyedHistory struct {
 	base  map[string]cell
 	keys  []string // sorted
+	steps map[string][]*step
 	byKey map[string][]move[cell]
 	// lean is byKey without what may never have happened and need not have.
 	lean map[string][]move[cell]

@@ -28,7 +28,7 @@ func projectKeys(h *History) *keyedHistory {
 	for key := range leasedKeys(h) {
 		delete(p.steps, key)
 	}
-	k := &keyedHistory{base: map[string]cell{}, keys: slices.Sorted(maps.Keys(p.steps)), byKey: map[string][]move[cell]{}, lean: map[string][]move[cell]{}}
+	k := &keyedHistory{steps: p.steps, base: map[string]cell{}, keys: slices.Sorted(maps.Keys(p.steps)), byKey: map[string][]move[cell]{}, lean: map[string][]move[cell]{}}
 	for _, kv := range h.Base {
 		k.base[kv.Key] = cell{true, kv.Value}
 	}

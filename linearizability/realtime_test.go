@@ -209,8 +209,8 @@ func TestWriteSkew(t *testing.T) {
 
 // TestPerKeyTimeout: a search that is cut short is no pass.
 func TestPerKeyTimeout(t *testing.T) {
-	var ops []Operation
-	for i := range 40 { // forty writes of one value, open for ever, and a read of nothing
+	ops := []Operation{put(0, -4, -3, "a", "d", 0), put(0, -2, -1, "a", "a", 0)}
+	for i := range 40 { // forty ambiguous writes, and then reads that include the overwritten value
 		ops = append(ops, put(i, 0, Never, "a", string(rune('a'+i%3)), 0).with(outcome(Ambiguous, "")))
 	}
 	for i := range 40 {

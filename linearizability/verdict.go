@@ -25,7 +25,7 @@ func (r Result) String() string { return nameOf(resultNames[:], uint8(r)) }
 
 // Verdict is the outcome of one check and, if it does not hold, why.
 type Verdict struct {
-	// Check is the name: witness, real-time, per-key, values, window or watch.
+	// Check is the name: witness, real-time, per-key, values, versions, window or watch.
 	Check  string
 	Result Result
 	// Reason is a sentence or a few.

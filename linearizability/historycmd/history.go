@@ -62,7 +62,7 @@ func NewCommand() *cobra.Command {
 	fs := check.Flags()
 	fs.StringVarP(&f.output, "output", "o", "text", "text or json")
 	fs.StringVar(&f.report, "report", ".", `directory for the visualization of a violation; if set, any other result is also drawn ("": draw nothing)`)
-	fs.BoolVar(&f.ignoreRevisions, "ignore-revisions", false, "check keys and values only, even if the history has revisions")
+	fs.BoolVar(&f.ignoreRevisions, "ignore-revisions", false, "check keys and values only, even if the history has revisions or versions")
 	fs.StringVar(&f.failedCAS, "failed-cas", "", "what a :fail :cas without an error means in a Jepsen history: no-effect, as in Knossos, or mismatch (the register held another value); unset: check both")
 	fs.StringVar(&f.initialValue, "initial-value", "nil", "the value with which each register of a Jepsen history starts: an integer, a string in double quotes, or nil")
 	fs.DurationVar(&f.limits.time, "timeout", time.Minute, "stop the check after this long")

@@ -62,6 +62,9 @@ func (f *historyFlags) searchReadings(ctx context.Context, file *historyfile.Fil
 }
 
 func (f *historyFlags) search(ctx context.Context, file *historyfile.File, h *lin.History) checkedHistory {
+	if len(file.Versions) > 0 && !f.ignoreRevisions {
+		return checkedHistory{file: file, history: h, report: &lin.Report{Verdicts: []lin.Verdict{lin.CheckVersions(ctx, h, file.Versions)}}}
+	}
 	// No windows: they only cross-check the witness, and don't finish with many concurrent clients.
 	report := lin.Check(h, lin.Options{
 		Context: ctx, PerKeyTimeout: math.MaxInt64, // ctx ends the search

@@ -38,6 +38,20 @@ const (
 	logger       = "INFO  jepsen.util - "
 	refusedCAS   = "2 :invoke :cas [1 2]\n2 :fail :cas [1 2]\n"
 	readsZero    = "{:process 0 :type :invoke :f :read :value [5 nil]}\n{:process 0 :type :ok :f :read :value [5 0]}"
+	etcdRegister = `{:index 0, :time 100, :type :invoke, :process 0, :f :write, :value [0 [nil 3]]}
+{:index 1, :time 200, :type :ok, :process 0, :f :write, :value [0 [1 3]]}
+{:index 2, :time 300, :type :invoke, :process 1, :f :read, :value [0 [nil nil]]}
+{:index 3, :time 400, :type :ok, :process 1, :f :read, :value [0 [1 3]]}`
+	versionedLog = `0 :invoke :write [7 [nil 3]]
+0 :ok :write [7 [1 3]]
+0 :invoke :cas [7 [nil [3 3]]]
+0 :ok :cas [7 [2 [3 3]]]
+0 :invoke :cas [7 [nil [0 1]]]
+0 :fail :cas [7 [nil [0 1]]]
+1 :invoke :write [7 [nil 4]]
+1 :info :write [7 [nil 4]] :timeout
+0 :invoke :read [7 [nil nil]]
+`
 	// No response shows revision 2.
 	incomplete = ndjsonHeader + `{"operation":{"call":1,"request":{"kind":"put","key":"a","value":"1"}}}
 {"operation":{"call":2,"return":3,"request":{"kind":"put","key":"a","value":"2"},"response":{"outcome":"ok","revision":3}}}`
@@ -51,7 +65,7 @@ func hardLog() string {
 			fmt.Fprintf(&b, "%d %s :write %d\n", i, kind, i)
 		}
 	}
-	return b.String() + "0 :invoke :read nil\n0 :ok :read 99\n"
+	return b.String() + "0 :invoke :read nil\n0 :ok :read nil\n"
 }
 
 func TestHistoryCheckExitCodes(t *testing.T) {
@@ -94,6 +108,15 @@ func TestHistoryCheckExitCodes(t *testing.T) {
 		{strings.TrimSpace(staleLog), "check - --report=", 11, "\nverdict: violated"},
 		{hardLog(), "check - --timeout 1ms", 12, "time limit of 1ms reached"},
 		{hardLog(), "check - --max-memory 1", 12, "memory limit of 1 MiB reached"},
+		{hardLog() + "0 :invoke :read nil\n0 :ok :read 99\n", "check - --report=", 11, `operation 61 found the value "99"`},
+		{hardLog() + "0 :invoke :cas [99 1]\n0 :ok :cas [99 1]\n0 :invoke :write 99\n", "check - --report=", 11, "no operation had written"},
+		{hardLog() + "0 :invoke :read [\"z\" nil]\n0 :ok :read [\"z\" 1]\n", "check - --report=", 11, `"1" in "z"`},
+		{etcdRegister, "check -", 0, "versions check: holds"},
+		{versionedLog + "0 :ok :read [7 [2 3]]\n", "check -", 0, "versions check: holds"},
+		{versionedLog + "0 :ok :read [7 [3 4]]\n", "check -", 0, "versions check: holds"},
+		{versionedLog + "0 :ok :read [7 [1 3]]\n", "check -", 11, "operation 4, which reports version 1"},
+		{versionedLog + "0 :ok :read [7 [1 3]]\n", "check - --ignore-revisions", 0, "values check: holds"},
+		{versionedLog + "0 :ok :read [7 [nil nil]]\n", "check -", 11, "versions check: violated"},
 		{"", "check -", 65, "stdin: the input is empty"},
 		{correctLog + "1 :ok", "check -", 65, "stdin: line 5: expected"},
 		{"", "check missing", 1, "missing: "},

@@ -32,6 +32,8 @@ type File struct {
 	// CutLine is the number of a log's last line if its event was left out because the line may be incomplete, or else 0.
 	// A violation stands without that event, but a linearizable history is not proven.
 	CutLine int
+	// Versions has the version of the register after each operation that reports a version, by the operation's index.
+	Versions map[int]int64
 
 	failedCAS []int // the operations that are a :cas and failed without an error
 }
@@ -71,7 +73,7 @@ func Parse(content []byte) (*File, error) {
 }
 
 func parseJepsen(text string, format Format) (file *File, err error) {
-	j := &jepsenHistory{File: File{History: &linearizability.History{}, Format: format}, open: map[int]invocation{}}
+	j := &jepsenHistory{File: File{History: &linearizability.History{}, Format: format, Versions: map[int]int64{}}, open: map[int]invocation{}}
 	switch format {
 	case JepsenEDN:
 		err = j.readRecords(text, readEDN)

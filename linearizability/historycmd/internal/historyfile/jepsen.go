@@ -67,6 +67,8 @@ func (j *jepsenHistory) invoke(process int, e event) error {
 		return err
 	case function != "read" && a.to == absent:
 		return errors.New("a register can't be set to nil")
+	case function != "read" && a.version >= 0: // probably a register whose values are pairs
+		return fmt.Errorf("in [KEY [VERSION VALUE]], the version of an invocation must be nil, got %s", excerpt(e.value.source))
 	}
 	if a.key == register {
 		j.unkeyed = cmp.Or(j.unkeyed, j.line)
@@ -91,7 +93,7 @@ func (j *jepsenHistory) complete(process int, e event) error {
 	}
 	a, err := parseArguments(function, e.key, e.value)
 	switch {
-	case err == nil && a.key == call.key && (function == "read" || a == call.arguments):
+	case err == nil && a.key == call.key && (function == "read" || a.from == call.from && a.to == call.to):
 	case kind != "ok" && e.value.kind == nilForm:
 	case kind != "ok" && e.value.name() != "": // an error in place of the value
 		e.failure = strings.TrimSpace(e.value.source + " " + e.failure)
@@ -102,6 +104,9 @@ func (j *jepsenHistory) complete(process int, e event) error {
 	}
 	if kind == "fail" && function == "cas" && e.failure == "" {
 		j.failedCAS = append(j.failedCAS, call.index)
+	}
+	if kind == "ok" && a.version >= 0 {
+		j.Versions[call.index] = a.version
 	}
 	op := &j.History.Operations[call.index]
 	op.Return, op.Response = int64(len(j.lines)), a.response(kind, function, e.failure)

@@ -18,11 +18,28 @@ const (
 )
 
 // arguments are the value of an event: to is the value read or written, and from is the value that a cas expects.
-type arguments struct{ key, from, to string }
+type arguments struct {
+	key, from, to string
+	version       int64 // -1 if the event has none
+}
+
+// cutVersion splits [VERSION VALUE], which Jepsen's test of etcd has in place of a value. The version is -1 if it is
+// nil, or if the value has another form.
+func cutVersion(function string, value form) (int64, form) {
+	first, second, paired := value.pair()
+	switch version, valid := first.integer(); {
+	case !paired || function == "cas" && second.kind != sequenceForm:
+	case first.kind == nilForm:
+		return -1, second
+	case valid && version >= 0:
+		return version, second
+	}
+	return -1, value
+}
 
 // parseArguments accepts a key either in its own field or, as in tests of independent registers, before the value.
 func parseArguments(function string, key, value form) (arguments, error) {
-	a, source := arguments{key: register}, value.source
+	a, source := arguments{key: register, version: -1}, value.source
 	ok := true
 	first, second, paired := value.pair()
 	if key.kind != nilForm {
@@ -30,11 +47,11 @@ func parseArguments(function string, key, value form) (arguments, error) {
 		a.key, ok = keyText(key)
 	} else if paired && (function != "cas" || second.kind == sequenceForm) {
 		a.key, ok = keyText(first)
-		value = second
+		a.version, value = cutVersion(function, second)
 	}
-	want := "VALUE or [KEY VALUE]"
+	want := "VALUE, [KEY VALUE] or [KEY [VERSION VALUE]]"
 	if function == "cas" {
-		want = "[FROM TO] or [KEY [FROM TO]]"
+		want = "[FROM TO], [KEY [FROM TO]] or [KEY [VERSION [FROM TO]]]"
 		from, to, paired := value.pair()
 		text, valid := valueText(from)
 		a.from, value, ok = text, to, ok && paired && valid
