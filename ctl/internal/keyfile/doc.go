@@ -1,5 +1,5 @@
-// Package keyfile writes keys as JSON or YAML, and reads them from such an export, from nested JSON, YAML or TOML,
-// from .properties and .env files, and from the output of "etcdctl get -w json" and "consul kv export".
+// Package keyfile writes and reads keys as an export in JSON or YAML, and as .env, .properties and TOML files. It also
+// reads nested JSON and YAML, and the output of "etcdctl get -w json" and "consul kv export".
 //
 // An export has this form in both syntaxes:
 //

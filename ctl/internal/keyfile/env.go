@@ -2,19 +2,24 @@ package keyfile
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 )
 
-// The .env format has no specification. parseEnv reads the rules that the common dotenv libraries share, and refuses
-// the rest. It is not one of those libraries because they change values: godotenv always expands $NAME, and
-// go-envparse cuts abc#1 to abc.
+// The .env format has no specification. parseEnv follows Docker Compose, but expands nothing and reads no environment;
+// docs/keys.md lists the other differences. It is not a library because the libraries change values: compose-go and
+// godotenv always expand $NAME, and go-envparse cuts abc#1 to abc.
 var (
-	envName    = regexp.MustCompile(`^(?:export[ \t]+)?([\pL\pN_./\[\]-]+(?::[\pL\pN_./\[\]-]+)*)(?:[ \t]*=|:[ \t])`)
-	envComment = regexp.MustCompile(`[ \t]#`)
-	envEscapes = strings.NewReplacer(`\n`, "\n", `\r`, "\r", `\t`, "\t", `\"`, `"`, `\\`, `\`, `\$`, `$`)
+	envName      = regexp.MustCompile(`^(?:export[ \t]+)?([\pL\pN_./\[\]-]+(?::[\pL\pN_./\[\]-]+)*)(?:[ \t]*=|:[ \t])`)
+	envColonName = regexp.MustCompile(`^(?:export[ \t]+)?(` + composeName + `)[ \t]*:`)
+	envBareName  = regexp.MustCompile(`^(?:export[ \t]+)?(` + composeName + `)(?:[ \t]+#.*|[ \t]*)$`)
+	envComment   = regexp.MustCompile(`[ \t]#`)
+	envEscapes   = strings.NewReplacer(`\n`, "\n", `\r`, "\r", `\t`, "\t", `\"`, `"`, `\\`, `\`, `\$`, `$`)
 )
+
+const composeName = `[\pL\pN_.\[\]-]+`
 
 // parseEnv returns the file's one document, which can have duplicate names.
 func (r *reader) parseEnv(text string) ([]*yaml.Node, error) {
@@ -31,12 +36,16 @@ func (r *reader) parseEnv(text string) ([]*yaml.Node, error) {
 		}
 		number, _ := lines.at(len(text) - len(rest))
 		at := &yaml.Node{Line: number}
-		m := envName.FindStringSubmatch(line)
-		switch {
-		case len(root.Content) == 2*KeysMax:
+		if len(root.Content)/2+len(r.Bare) == KeysMax {
 			return nil, errorAt(at, "%s", tooManyValues)
-		case m == nil:
-			return nil, errorAt(at, "expected NAME=value: correct the line, or pass --format if this is not a .env file")
+		}
+		m := matchEnvName(line, after)
+		if m == nil {
+			if m = envBareName.FindStringSubmatch(line); m == nil {
+				return nil, errorAt(at, "expected NAME=value: correct the line, or pass --format if this is not a .env file")
+			}
+			r.Bare, rest = append(r.Bare, BareName{m[1], number}), after
+			continue
 		}
 		value, after, fault := envValue(rest[len(m[0]):])
 		if fault != "" {
@@ -51,8 +60,47 @@ func (r *reader) parseEnv(text string) ([]*yaml.Node, error) {
 	}
 }
 
-// envAssignment finds a second assignment in an unquoted value. Text such as Server=x;UID=y is a single value.
-var envAssignment = regexp.MustCompile(`(?:^[^=]*[ \t]|[ \t;&]export[ \t]+)([A-Za-z_]\w*)=|^[^=]*;([A-Z_][A-Z\d_]*)=`)
+// matchEnvName returns the text before a line's value and the name in that text, or nil. after is the rest of the file.
+func matchEnvName(line, after string) []string {
+	if m := envName.FindStringSubmatch(line); m != nil {
+		return m
+	}
+	m := envColonName.FindStringSubmatch(line)
+	if m == nil || strings.HasPrefix(line[len(m[0]):], "//") || m[0] == line && startsIndented(strings.TrimLeft(after, "\n")) {
+		return nil // a URL and a section of YAML are not assignments
+	}
+	return m
+}
+
+// checkBareNames drops the bare names that another line assigns, and warns of the others.
+func (r *reader) checkBareNames() {
+	r.Bare = slices.DeleteFunc(r.Bare, func(b BareName) bool { return r.defined[b.Key] != nil })
+	for _, b := range r.Bare {
+		if at := (&yaml.Node{Line: b.Line}); b.Key == "---" || sectionHeader.MatchString(b.Key) {
+			r.warn(at, true, "%s is skipped, because a .env file has no sections: remove the line, or pass --format", shown(b.Key))
+		} else {
+			r.warn(at, false, "%s has no value, and none is taken from the environment, so its key is left as it is: to set the key, add = and a value", shown(b.Key))
+		}
+	}
+}
+
+// These patterns find a second assignment in an unquoted value. Text such as Server=x;UID=y is a single value.
+var (
+	envStatement  = regexp.MustCompile(`[ \t;&]export[ \t]+([A-Za-z_]\w*)=|^[^=]*;[ \t]*([A-Z_][A-Z\d_]*)=`)
+	envSecondWord = regexp.MustCompile(`^(?:-\d|[^-=\s])[^=\s]*[ \t]+(?:&&[ \t]+)?([A-Za-z_]\w*)=`)
+)
+
+// secondAssignment returns the name of another variable that a line seems to assign, as in A=1 B=2, or "". Options,
+// sentences and names in another case than the first name are ordinary values: FLAGS=--verbose level=2.
+func secondAssignment(name, value string) string {
+	if m := envStatement.FindStringSubmatch(value); m != nil {
+		return m[1] + m[2]
+	}
+	if m := envSecondWord.FindStringSubmatch(value); m != nil && (m[1] == strings.ToUpper(m[1])) == (name == strings.ToUpper(name)) {
+		return m[1]
+	}
+	return ""
+}
 
 // checkShellSyntax warns of a value that a shell reads differently. source is the value as the file spells it.
 func (r *reader) checkShellSyntax(at *yaml.Node, name, value, source string) {
@@ -63,10 +111,10 @@ func (r *reader) checkShellSyntax(at *yaml.Node, name, value, source string) {
 		r.warn(at, false, "the value of %s has a backslash at the end of a line, which is kept, although a shell would join the lines: "+
 			"join them, or put the value in single quotes", shown(name))
 	}
-	switch m := envAssignment.FindStringSubmatch(value); {
+	switch second := secondAssignment(name, value); {
 	case source[0] == '"':
-	case m != nil:
-		r.warn(at, true, "the value of %s includes the assignment to %s, unlike in a shell: put each assignment on its own line, or quote the value", shown(name), shown(m[1]+m[2]))
+	case second != "":
+		r.warn(at, true, "the value of %s includes the assignment to %s, unlike in a shell: put each assignment on its own line, or quote the value", shown(name), shown(second))
 	case source[0] == '`':
 		r.warn(at, false, "the value of %s keeps its backticks, which neither quote text nor run a command here: use single quotes", shown(name))
 	case inTypographicQuotes(value):
@@ -177,23 +225,32 @@ func envValue(text string) (value, rest, fault string) {
 	if end < 0 {
 		return "", "", "has no closing quote: add the quote"
 	}
-	tail, rest, _ := strings.Cut(quoted[end+1:], "\n")
-	if tail = strings.TrimLeft(tail, " \t"); tail != "" && tail[0] != '#' {
+	if _, rest, _ = strings.Cut(quoted[end+1:], "\n"); !endsLine(quoted[end+1:]) {
 		return "", "", `continues after its closing quote: put the whole value in double quotes, and write a quote inside it as \"`
 	}
 	if value = quoted[1:end]; quoted[0] == '"' {
-		value = envEscapes.Replace(value)
+		return envEscapes.Replace(value), rest, ""
 	}
-	return value, rest, ""
+	return strings.ReplaceAll(value, `\'`, `'`), rest, ""
 }
 
-// closingQuote returns the index of the quote that matches text[0], or -1. Only double quotes have escapes.
+// endsLine reports whether text has only spaces or a comment before its first line break.
+func endsLine(text string) bool {
+	text = strings.TrimLeft(text, " \t")
+	return text == "" || text[0] == '\n' || text[0] == '#'
+}
+
+// closingQuote returns the index of the quote that matches text[0], or -1. A backslash escapes a quote, except for
+// the first single quote if the line ends there: 'C:\dir\' is complete, as in a shell.
 func closingQuote(text string) int {
+	if i := 1 + strings.IndexByte(text[1:], text[0]); text[0] == '\'' && i > 0 && endsLine(text[i+1:]) {
+		return i
+	}
 	for i := 1; i < len(text); i++ {
 		if text[i] == text[0] {
 			return i
 		}
-		if text[i] == '\\' && text[0] == '"' {
+		if text[i] == '\\' {
 			i++
 		}
 	}

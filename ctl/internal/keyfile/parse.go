@@ -53,9 +53,16 @@ type File struct {
 	Prefix   string           // of an export
 	Entries  []keyspace.Entry // with distinct keys, in the file's order; only Key, Value and Lease are set
 	Lines    []int            // the line of each entry
+	Bare     []BareName       // of a .env file; no entry has one of their keys
 	Partial  bool             // etcdctl's --limit cut the list short
 	Flagged  int              // Consul entries with flags, which etcd's API can't store
 	Warnings []Warning        // in the order of their lines
+}
+
+// BareName is a name without a value. An import neither writes nor deletes its key.
+type BareName struct {
+	Key  string
+	Line int
 }
 
 // Warning is a place that is valid, but probably doesn't mean what its author intended.
@@ -141,6 +148,9 @@ func Parse(content []byte, o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(r.Entries) == 0 && len(r.Bare) > 0 {
+		return nil, &Error{Line: r.Bare[0].Line, Cause: "the file has only names, and no value is taken from the environment: write NAME=value"}
+	}
 	if len(r.Entries) == 0 && r.Format != Export {
 		return nil, errNoKeys
 	}
@@ -185,6 +195,7 @@ func (r *reader) flat(root *yaml.Node) error {
 			r.Entries[i], r.defined[e.Key] = e, at
 		}
 	}
+	r.checkBareNames()
 	return nil
 }
 
@@ -249,6 +260,10 @@ func duplicate(at, first *yaml.Node, name string) error {
 
 // Move replaces the prefix from by the prefix to in every key.
 func (f *File) Move(from, to string) error {
+	f.Bare = slices.DeleteFunc(f.Bare, func(b BareName) bool { return !strings.HasPrefix(b.Key, from) })
+	for i, b := range f.Bare {
+		f.Bare[i].Key = to + b.Key[len(from):]
+	}
 	for i, e := range f.Entries {
 		rest, ok := strings.CutPrefix(e.Key, from)
 		if !ok {

@@ -139,7 +139,7 @@ func (p *propertiesParser) add(document, at *yaml.Node, entry string) error {
 		return errorAt(at, `\u is not followed by four hexadecimal digits: write a backslash as \\`)
 	}
 	for name, value := range loaded.Map() {
-		if strings.ContainsAny(name, "：＝\u00a0") {
+		if signs := "：＝\u00a0"; strings.ContainsAny(name, signs) && strings.ContainsAny(entry, signs) { // an escaped sign is intended
 			p.warn(at, true, "the name %s has a full-width sign or a no-break space: separate the name and the value by =", shown(name))
 		}
 		if name == "export" && strings.HasPrefix(entry, "export ") && envEntry.MatchString(value) {

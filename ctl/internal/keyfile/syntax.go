@@ -25,7 +25,7 @@ func (r *reader) parseDocuments(content []byte, name string) ([]*yaml.Node, erro
 	if !strings.Contains(text, "\x00") && hasUTF8Tail(content) {
 		return nil, &Error{Line: strings.Count(text, "\n") + 1, Cause: "the file starts in UTF-16 but continues in UTF-8, as after appending with >>: save it as UTF-8, and add the last lines again"}
 	}
-	if named := formatOf(name); r.Format == Auto && named != Auto && !isStructured(text) {
+	if named := formatOf(name, text); r.Format == Auto && named != Auto && !isStructured(text) {
 		r.Format = named
 	}
 	if err := checkCharacters(text, r.Format == Properties); err != nil {
@@ -98,8 +98,9 @@ func isStructured(text string) bool {
 }
 
 // formatOf returns the format that a file's name implies, or Auto. The last known extension decides, so that
-// ".env.local" and "app.properties.bak" are recognized.
-func formatOf(name string) Format {
+// ".env.local" and "app.properties.bak" are recognized. A name such as "env.example" could also be YAML, so
+// its text must begin with an assignment.
+func formatOf(name, text string) Format {
 	extensions := strings.Split(strings.ToLower(filepath.Base(name)), ".")[1:]
 	for _, extension := range slices.Backward(extensions) {
 		switch extension {
@@ -113,8 +114,16 @@ func formatOf(name string) Format {
 			return Auto
 		}
 	}
+	if envInName.MatchString(filepath.Base(name)) && envStart.MatchString(text) {
+		return Env
+	}
 	return Auto
 }
+
+var (
+	envInName = regexp.MustCompile(`(?i)(^|[._-])(dot)?env($|[._ -])`)
+	envStart  = regexp.MustCompile(`^(\s*(#.*|\w+[ \t]*)\n)*\s*(export[ \t]+)?[\pL\pN_.-]+[ \t]*=`)
+)
 
 // textNode returns a scalar whose text has no further meaning in YAML.
 func textNode(text string, line, column int) *yaml.Node {

@@ -10,6 +10,8 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/holdfast-db/holdfast/internal/base/textfile"
 )
 
 // tomlParser builds the node tree from the library's syntax tree, in which numbers and dates are as typed. The
@@ -42,6 +44,15 @@ const (
 	byInnerHeader                   // [name.x]
 	byArrayHeader                   // [[name]]
 )
+
+// CheckTOML returns the first fault in a TOML document, or nil.
+func CheckTOML(content []byte) error {
+	text, err := textfile.Decode(content)
+	if err == nil {
+		_, err = new(reader).parseTOML(text)
+	}
+	return err
+}
 
 func (r *reader) parseTOML(text string) ([]*yaml.Node, error) {
 	if err := measureTOML(text); err != nil {

@@ -40,10 +40,14 @@ func checkRoundTrip(t interface{ Fatalf(string, ...any) }, prefix string, entrie
 	}
 }
 
-func TestRoundTripIsExact(t *testing.T) {
+func fixSeed() {
 	if seed := flag.Lookup("rapid.seed"); seed.Value.String() == "0" {
 		seed.Value.Set("1")
 	}
+}
+
+func TestRoundTripIsExact(t *testing.T) {
+	fixSeed()
 	pieces := rapid.SampledFrom([]string{
 		"a", "b c", "\n", "\n", "\n", " ", "\t", "\r", "#", ": ", "- ", "---", "...", `"`, "'", `\`, "010", "no", "null", "<<", "|",
 		"\x7f", "\x1b", "\u0085", "\u00a0", "\u2028", "\ufeff", "\ufffd", "\uffff", "😀", "\U000e0001",
