@@ -62,7 +62,7 @@ type request struct {
 	Values   bool   `json:"values"`   // search in values too
 	Locks    []key  `json:"locks"`    // that the page has shown recently
 	Value    value  `json:"value"`
-	Syntax   string `json:"syntax"` // of Value: "json", "yaml" or ""
+	Syntax   string `json:"syntax"` // of Value: "json", "toml", "yaml" or ""
 }
 
 // span returns the key or the prefix.

@@ -23,13 +23,20 @@ type syntaxError struct {
 	Text string `json:"text"`
 }
 
-// checkSyntax returns nil if data is valid in the syntax, or if the syntax is neither "json" nor "yaml".
+// checkSyntax returns nil if data is valid in the syntax, or if the syntax is not "json", "toml" or "yaml".
 func checkSyntax(syntax string, data []byte) *syntaxError {
 	switch syntax {
 	case "json":
 		var bad *json.SyntaxError
 		if err := json.Unmarshal(data, new(json.RawMessage)); errors.As(err, &bad) {
 			return &syntaxError{1 + bytes.Count(data[:max(bad.Offset-1, 0)], []byte("\n")), bad.Error()}
+		}
+	case "toml":
+		var bad *keyfile.Error
+		if err := keyfile.CheckTOML(data); errors.As(err, &bad) {
+			return &syntaxError{bad.Line, bad.Cause}
+		} else if err != nil {
+			return &syntaxError{0, err.Error()}
 		}
 	case "yaml":
 		bad, err := parseYAML(data)
@@ -112,20 +119,28 @@ func duplicateKey(n *yaml.Node) *syntaxError {
 	return nil
 }
 
-var jsonObject = regexp.MustCompile(`^\{\s*"`)
+var (
+	jsonObject = regexp.MustCompile(`^\{\s*"`)
+	tomlTable  = regexp.MustCompile(`(?ms)^\[.* = "`)
+)
 
-// guessSyntax returns "json", "yaml" or "". Nearly any line of text is valid YAML, so only a mapping of several lines
-// counts.
+// guessSyntax returns "json", "toml", "yaml" or "". Nearly any line of text is valid YAML, so only a mapping of
+// several lines counts. An INI or .env file can be valid TOML by chance, so TOML needs a table with a quoted string.
 func guessSyntax(k key, data []byte) string {
 	switch path.Ext(string(k)) {
 	case ".json":
 		return "json"
+	case ".toml":
+		return "toml"
 	case ".yaml", ".yml":
 		return "yaml"
 	}
 	data = bytes.TrimSpace(data)
 	if len(data) > 0 && (data[0] == '{' || data[0] == '[') && json.Valid(data) {
 		return "json"
+	}
+	if path.Ext(string(k)) != ".ini" && tomlTable.Match(data) && keyfile.CheckTOML(data) == nil {
+		return "toml"
 	}
 	var document yaml.Node
 	if bytes.ContainsRune(data, '\n') && yaml.Unmarshal(data, &document) == nil && len(document.Content) == 1 && document.Content[0].Kind == yaml.MappingNode {

@@ -32,6 +32,7 @@ func FuzzText(f *testing.F) {
 		_, _ = unescape(raw) // must not panic
 		checkSyntax("json", []byte(raw))
 		checkSyntax("yaml", []byte(raw))
+		checkSyntax("toml", []byte(raw))
 		guessSyntax("k", []byte(raw))
 	})
 }
@@ -76,6 +77,11 @@ func TestSyntax(t *testing.T) {
 		{"k", `{"a": 1}`, "json", "json", 0},
 		{"k", "{\n\"a\": 1,\n}", "json", "json", 3},
 		{"k.json", "", "json", "json", 1},
+		{"k.toml", "title = \"unclosed\n[db\n", "toml", "toml", 1},
+		{"k.toml", "a = 1\r\na = 2\r\n", "toml", "toml", 2},
+		{"k.toml", "", "toml", "toml", 0},
+		{"k", "[db]\r\nhost = \"a\"\r\n", "toml", "toml", 0},
+		{"k", "[db]\nport=1\n", "", "toml", 0},
 		{"k", "host: db", "", "yaml", 0},
 		{"k", "a: 1\r\nb: 2\r\n", "yaml", "yaml", 0},
 		{"k.yml", "a: 1\n---\nb:\n  c: 1\n  c: 2\n", "yaml", "yaml", 5},

@@ -46,6 +46,20 @@ func (c *consoleTest) highlighting() {
 	tokens("propertyName", "server|url|name|ports|banner")
 }
 
+func (c *consoleTest) brokenTOML() {
+	const key = "app/editor/service.toml"
+	c.cluster.put(key, "title = \"shop\"\n")
+	c.open("key", key)
+	c.shows("#verdict", "Valid TOML")
+	c.fill("#value", "title = \"unclosed\n[db\n")
+	c.shows("#verdict", "Line 1", "invalid TOML")
+	c.click("#save")
+	c.shows("#problem", "Not saved: invalid TOML")
+	c.screenshot("toml")
+	c.click("#discard")
+	c.shows("#verdict", "Valid TOML")
+}
+
 // wrapping checks that the numbers stay next to their lines.
 func (c *consoleTest) wrapping() {
 	const key = "app/editor/wrapped.json"

@@ -63,6 +63,7 @@ func TestConsole(t *testing.T) {
 	c.compaction()
 	c.pages()
 	c.highlighting()
+	c.brokenTOML()
 	c.wrapping()
 	c.diffBeforeSaving()
 	c.rollbackWithDeletions()

@@ -34,7 +34,7 @@ export class Editor {
   #text = h("textarea", {id: "value", "aria-label": "Value", "aria-describedby": "verdict", spellcheck: "false", autocapitalize: "off", autocomplete: "off"});
   #field = new CodeField(this.#text);
   #syntax = h("select", {id: "syntax", "aria-label": "Syntax check"},
-    h("option", {value: ""}, "No check"), h("option", {value: "json"}, "JSON"), h("option", {value: "yaml"}, "YAML"));
+    h("option", {value: ""}, "No check"), h("option", {value: "json"}, "JSON"), h("option", {value: "yaml"}, "YAML"), h("option", {value: "toml"}, "TOML"));
   #verdict = h("span", {id: "verdict", role: "status"});
   #notes = h("div", {id: "notes", class: "stack"});
   #problem = h("div", {id: "problem", role: "alert"});
