@@ -70,7 +70,7 @@ func diff(ctx context.Context, c *session, q *request) (any, error) {
 			return nil, failf(kindDenied, "This user may read only %s here, which is not a prefix. Compare a folder inside that range.", part)
 		}
 		scope := keyspace.Scope{Key: string(part.from), Prefix: part != only(part.from)}
-		result.Revision, err = c.store().Diff(ctx, scope, q.Since, result.Revision, func(c keyspace.Change) error {
+		result.Revision, err = c.store().Diff(ctx, keyspace.Selection{scope}, q.Since, result.Revision, func(c keyspace.Change) error {
 			result.add(c)
 			return nil
 		})

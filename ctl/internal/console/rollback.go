@@ -22,7 +22,7 @@ func (c *session) plan(ctx context.Context, q *request, at int64) (*keyspace.Pla
 	if err := c.mayChange(q.span()); err != nil {
 		return nil, err
 	}
-	scope, keys, size := keyspace.Scope{Key: string(q.Key), Prefix: q.Prefix}, 0, 0
+	scope, keys, size := keyspace.Selection{{Key: string(q.Key), Prefix: q.Prefix}}, 0, 0
 	at, err := c.store().Diff(ctx, scope, q.Revision, at, func(change keyspace.Change) error {
 		for _, e := range []*keyspace.Entry{change.Old, change.New} {
 			if e != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -37,17 +38,23 @@ type step struct {
 
 func (t step) changes() []Change { return t.plan.Changes[t.from:t.to] }
 
-// exclusive returns the step's share of the plan's exclusive prefix. The shares don't overlap, so no step conflicts
-// with the keys that an earlier step created, and the server scans the prefix only once.
-func (t step) exclusive() (key, end string) {
-	key, end = t.plan.Exclusive.Bounds()
-	if t.from > 0 {
-		key = t.plan.Changes[t.from].Key
+// exclusive yields the key and range end of the step's share of each exclusive prefix in which it changes a key. The
+// shares don't overlap, so no step conflicts with the keys that an earlier step created, and the server scans each
+// prefix only once.
+func (t step) exclusive(yield func(key, end string) bool) {
+	all := t.plan.Changes
+	for _, scope := range t.plan.Exclusive {
+		key, end := scope.Bounds()
+		if t.from > 0 && scope.Has(all[t.from-1].Key) {
+			key = all[t.from].Key
+		}
+		if t.to < len(all) && scope.Has(all[t.to].Key) {
+			end = all[t.to].Key
+		}
+		if slices.ContainsFunc(t.changes(), func(c Change) bool { return scope.Has(c.Key) }) && !yield(key, end) {
+			return
+		}
 	}
-	if t.to < len(t.plan.Changes) {
-		end = t.plan.Changes[t.to].Key
-	}
-	return key, end
 }
 
 func modOf(e *Entry) int64 {
@@ -68,8 +75,7 @@ func (t step) request() *pb.TxnRequest {
 		}
 		r.Success = append(r.Success, op)
 	}
-	if t.plan.Exclusive != nil {
-		key, end := t.exclusive()
+	for key, end := range t.exclusive {
 		r.Compare = append(r.Compare, &pb.Compare{
 			Key: []byte(key), RangeEnd: []byte(end), Target: pb.Compare_CREATE, Result: pb.Compare_LESS,
 			TargetUnion: &pb.Compare_CreateRevision{CreateRevision: t.plan.Revision + 1},
@@ -135,7 +141,7 @@ func (s Store) Apply(ctx context.Context, p *Plan, o ApplyOptions) (Result, erro
 // split divides a plan into steps that the server accepts. It sends each step with a comparison that can't hold, so
 // that an oversized value or a missing permission stops the plan before its first write.
 func (s Store) split(ctx context.Context, p *Plan) (steps []step, err error) {
-	most := opsDefault - 1 // one comparison is for the exclusive prefix
+	most := max(opsDefault-len(p.Exclusive), opsDefault/2) // each exclusive prefix of a step takes one comparison
 	for from, n := 0, most; from < len(p.Changes); {
 		t := step{p, from, min(from+n, len(p.Changes))}
 		trial := t.request()

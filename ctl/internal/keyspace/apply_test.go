@@ -47,14 +47,14 @@ func TestRollback(t *testing.T) {
 	f.put("p/held", "2", clientv3.WithLease(now))
 	must(f.Client.Revoke(ctx, old))
 
-	p := must(f.PlanRollback(ctx, Scope{"p/", true}, to, 0, false))
+	p := must(f.PlanRollback(ctx, Selection{{Key: "p/", Prefix: true}}, to, 0, false))
 	r := must(f.Apply(ctx, p, ApplyOptions{}))
 	if r != (Result{Applied: 4, Steps: 1, Revision: p.Revision + 1}) || p.Unchanged != 1 || !slices.Equal(p.Leased, []string{"p/expired", "p/held"}) {
 		t.Errorf("result %+v of plan %+v", r, p)
 	}
 	f.wantValues("p", map[string]string{"p/changed": "1", "p/empty": "", "p/same": "s", "p/\xff\x00": "\x00\xfe", "p/held": "2", "p0": "outside"})
 
-	must(f.Apply(ctx, must(f.PlanRollback(ctx, Scope{"p/", true}, to, 0, true)), ApplyOptions{}))
+	must(f.Apply(ctx, must(f.PlanRollback(ctx, Selection{{Key: "p/", Prefix: true}}, to, 0, true)), ApplyOptions{}))
 	f.wantValues("p/", f.values("p/", to))
 	for key, want := range map[string]clientv3.LeaseID{"p/held": now, "p/expired": 0} {
 		if got := must(f.Client.Get(ctx, key)).Kvs[0].Lease; got != int64(want) {
@@ -72,7 +72,7 @@ func TestConflictWritesNothing(t *testing.T) {
 		prefix := fmt.Sprint(i, "/")
 		f.put(prefix+"changed", "old")
 		f.put(prefix+"pruned", "old")
-		p := must(f.PlanImport(ctx, []Entry{{Key: prefix + "changed", Value: "new"}, {Key: prefix + "added"}}, &Scope{prefix, true}, false))
+		p := must(f.PlanImport(ctx, []Entry{{Key: prefix + "changed", Value: "new"}, {Key: prefix + "added"}}, &Scope{Key: prefix, Prefix: true}, false))
 		if c.delete {
 			f.del(prefix + c.key)
 		} else {
@@ -94,7 +94,7 @@ func TestLimitsOfATransaction(t *testing.T) {
 		"count/": numbered("count/", 300),
 		"bytes/": {{Key: "bytes/a", Value: megabyte}, {Key: "bytes/b", Value: megabyte}, {Key: "bytes/c", Value: megabyte}},
 	} {
-		p := must(f.PlanImport(ctx, entries, &Scope{prefix, true}, false))
+		p := must(f.PlanImport(ctx, entries, &Scope{Key: prefix, Prefix: true}, false))
 		var large *TooLargeError
 		if _, err := f.Apply(ctx, p, ApplyOptions{}); !errors.As(err, &large) || large.Key != "" || len(f.values(prefix, 0)) > 0 {
 			t.Fatalf("%s in one transaction: %v", prefix, err)
@@ -114,7 +114,7 @@ func TestLimitsOfATransaction(t *testing.T) {
 
 func TestConflictBetweenSteps(t *testing.T) {
 	f, ctx := start(t), t.Context()
-	p := must(f.PlanImport(ctx, numbered("p/", 200), &Scope{"p/", true}, false))
+	p := must(f.PlanImport(ctx, numbered("p/", 200), &Scope{Key: "p/", Prefix: true}, false))
 	r, err := f.Apply(ctx, p, ApplyOptions{Steps: true, Progress: func(int, int) { f.put("p/z", "theirs") }})
 	if !errors.As(err, new(*ConflictError)) || r.Steps != 1 || len(f.values("p/", 0)) != r.Applied+1 {
 		t.Errorf("got %+v, %v", r, err)
@@ -165,4 +165,34 @@ func TestResentTransactionIsNoConflict(t *testing.T) {
 	if r, err := f.Apply(t.Context(), must(f.PlanImport(t.Context(), numbered("", 1), nil, false)), ApplyOptions{}); err != nil || !r.Verified {
 		t.Errorf("got %+v, %v", r, err)
 	}
+}
+
+func TestRollbackOfASelectionDetectsNewKeysInItsPrefixes(t *testing.T) {
+	f, ctx := start(t), t.Context()
+	keys := Selection{{Key: "c/", Prefix: true}, {Key: "a/", Prefix: true}, must(ParsePattern("d/*/x"))}
+	for created, conflicts := range map[string]bool{"a/z": true, "c/0": true, "b/1": false, "d/1/y": false} {
+		for _, key := range []string{"a/1", "c/1", "d/1/x"} {
+			f.put(key, "v")
+		}
+		p := must(f.PlanRollback(ctx, keys, 1, 0, false))
+		f.put(created, "theirs")
+		if _, err := f.Apply(ctx, p, ApplyOptions{}); errors.As(err, new(*ConflictError)) != conflicts || !conflicts && err != nil {
+			t.Errorf("%s: %v", created, err)
+		}
+	}
+}
+
+func TestRollbackOfManyPrefixesInSteps(t *testing.T) {
+	f, ctx := start(t), t.Context()
+	var keys Selection
+	var entries []Entry
+	for _, e := range numbered("", 150) {
+		keys, entries = append(keys, Scope{Key: e.Key, Prefix: true}), append(entries, numbered(e.Key, 3)...)
+	}
+	must(f.Apply(ctx, must(f.PlanRestore(ctx, keys, entries, false)), ApplyOptions{Steps: true}))
+	if got := len(f.values("", 0)); got != len(entries) {
+		t.Errorf("%d keys, want %d", got, len(entries))
+	}
+	must(f.Apply(ctx, must(f.PlanRollback(ctx, keys, 1, 0, false)), ApplyOptions{Steps: true}))
+	f.wantValues("", map[string]string{})
 }

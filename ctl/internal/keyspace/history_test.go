@@ -64,7 +64,7 @@ func TestHistory(t *testing.T) {
 
 	for from, want := range map[int64]RevisionError{3: {Revision: 3, Oldest: 9}, 11: {Revision: 11, Latest: 10}} {
 		var got *RevisionError
-		if _, err := f.Diff(t.Context(), Scope{"k", true}, from, 0, nil); !errors.As(err, &got) || *got != want {
+		if _, err := f.Diff(t.Context(), Selection{{Key: "k", Prefix: true}}, from, 0, nil); !errors.As(err, &got) || *got != want {
 			t.Errorf("diff from %d: got %v, want %v", from, err, &want)
 		}
 	}
@@ -85,7 +85,7 @@ func TestUserOfOnePrefix(t *testing.T) {
 
 	f := connect(t, clientv3.Config{Endpoints: root.Client.Endpoints(), Username: "app", Password: "password"})
 	f.wantHistory("app/k", 0, 0, "3=deleted 2=a")
-	must(f.Apply(ctx, must(f.PlanRollback(ctx, Scope{"app/", true}, first, 0, false)), ApplyOptions{}))
+	must(f.Apply(ctx, must(f.PlanRollback(ctx, Selection{{Key: "app/", Prefix: true}}, first, 0, false)), ApplyOptions{}))
 	f.wantHistory("app/k", 0, 0, "5=a 3=deleted 2=a")
 	if _, err := f.History(ctx, "secret", 0, 0); !refused(err) || !strings.Contains(err.Error(), "reading secret:") {
 		t.Errorf("history of a forbidden key: %v", err)
@@ -101,7 +101,7 @@ func TestScanReadsOneRevision(t *testing.T) {
 	entries := append(numbered("", 100), Entry{Key: "\x00"}, Entry{Key: "031\x00"}, Entry{Key: "\xff\xff", Value: "\xff"})
 	must(f.Apply(t.Context(), must(f.PlanImport(t.Context(), entries, nil, false)), ApplyOptions{}))
 	want, got := f.values("", 0), map[string]string{}
-	must(f.Scan(t.Context(), Scope{"", true}, 0, func(e Entry) error {
+	must(f.Scan(t.Context(), Scope{Key: "", Prefix: true}, 0, func(e Entry) error {
 		if len(got) == 0 {
 			f.put("099", "late")
 			f.del("098")

@@ -97,8 +97,7 @@ func (s Store) conflict(ctx context.Context, t step) error {
 			keys = append(keys, c.Key)
 		}
 	}
-	if t.plan.Exclusive != nil {
-		key, end := t.exclusive()
+	for key, end := range t.exclusive {
 		resp, err := s.get(ctx, key, clientv3.WithRange(end), clientv3.WithKeysOnly(),
 			clientv3.WithMinCreateRev(t.plan.Revision+1), clientv3.WithLimit(keysNamedMax+1))
 		if err == nil {

@@ -9,16 +9,23 @@ import (
 
 // Plan is a set of changes, with the state that they expect.
 type Plan struct {
-	Revision  int64    // at which each Old was read
-	Changes   []Change // in key order; New has only the key, the value and the lease to write
-	Unchanged int      // keys that already have the wanted value
-	Leased    []string // keys that differ, but are left alone because of a lease
-	Exclusive *Scope   // if set, a key created in this prefix after Revision is a conflict
+	Revision    int64         // at which each Old was read
+	Changes     []Change      // in key order; New has only the key, the value and the lease to write
+	Unchanged   int           // keys that already have the wanted value
+	Leased      []string      // keys that differ, but are left alone because of a lease
+	Exclusive   []Scope       // disjoint prefixes with changes; a key created in such a prefix after Revision is a conflict
+	UnchangedIn map[Scope]int // Unchanged, for each scope of the plan's selection
 }
 
 // ManyChanges reports whether the plan has more operations than a server accepts in one transaction by default.
-func (p *Plan) ManyChanges() bool {
-	return len(p.Changes) > opsDefault || len(p.Changes) == opsDefault && p.Exclusive != nil
+func (p *Plan) ManyChanges() bool { return len(p.Changes)+len(p.Exclusive) > opsDefault }
+
+// Keep withdraws the changes of some keys in a scope, and counts these keys as unchanged.
+func (p *Plan) Keep(scope Scope, keys map[string]bool) {
+	before := len(p.Changes)
+	p.Changes = slices.DeleteFunc(p.Changes, func(c Change) bool { return keys[c.Key] })
+	p.Unchanged += before - len(p.Changes)
+	p.UnchangedIn[scope] += before - len(p.Changes)
 }
 
 // add records one key. A key with a lease on either side belongs to a running program, and is changed only if leased
@@ -40,24 +47,44 @@ func (p *Plan) add(c Change, leased bool) {
 	}
 }
 
-// planScope plans to make the scope, as of revision at, equal to wanted.
-func (s Store) planScope(ctx context.Context, scope Scope, at int64, wanted source, leased bool) (*Plan, error) {
-	p, current := &Plan{}, s.cursor(scope, at)
-	if err := join(ctx, current.next, wanted, func(c Change) error { p.add(c, leased); return nil }); err != nil {
+// plan plans to make the selection, as of revision at, equal to wanted.
+func (s Store) plan(ctx context.Context, keys Selection, at int64, wanted source, leased bool) (*Plan, error) {
+	p, current, unchanged := &Plan{UnchangedIn: map[Scope]int{}}, s.cursor(keys, at), make([]int, len(keys))
+	err := join(ctx, current.next, wanted, func(c Change) error {
+		p.add(c, leased)
+		for i, scope := range keys {
+			if scope.Has(c.Key) && sameValue(c.Old, c.New) {
+				unchanged[i]++
+			}
+		}
+		return nil
+	})
+	if err != nil {
 		return nil, err
 	}
-	if p.Revision = current.rev; scope.Prefix {
-		p.Exclusive = &scope
+	var exclusive Selection
+	for i, scope := range keys {
+		p.UnchangedIn[scope] = unchanged[i]
+		// A transaction can't compare a pattern, and the prefix before the wildcard may get unrelated keys all the time.
+		if scope.Prefix && scope.Pattern == "" && slices.ContainsFunc(p.Changes, func(c Change) bool { return scope.Has(c.Key) }) {
+			exclusive = append(exclusive, scope)
+		}
 	}
+	p.Revision, p.Exclusive = current.rev, exclusive.Ranges()
 	return p, nil
 }
 
-// PlanRollback plans to return the scope from its state at revision at (0: the latest) to its state at revision to.
-func (s Store) PlanRollback(ctx context.Context, scope Scope, to, at int64, leased bool) (*Plan, error) {
+// PlanRollback plans to return the selection from its state at revision at (0: the latest) to its state at revision to.
+func (s Store) PlanRollback(ctx context.Context, keys Selection, to, at int64, leased bool) (*Plan, error) {
 	if to < 1 {
 		return nil, fmt.Errorf("revision %d is invalid: revisions start at 1", to)
 	}
-	return s.planScope(ctx, scope, at, s.cursor(scope, to).next, leased)
+	return s.plan(ctx, keys, at, s.cursor(keys, to).next, leased)
+}
+
+// PlanRestore plans to make the selection equal to entries, which must be sorted and within the selection.
+func (s Store) PlanRestore(ctx context.Context, keys Selection, entries []Entry, leased bool) (*Plan, error) {
+	return s.plan(ctx, keys, 0, sourceOf(entries), leased)
 }
 
 // PlanImport plans to write entries, whose keys must be distinct. If prune is set, the entries must lie in that
@@ -71,7 +98,7 @@ func (s Store) PlanImport(ctx context.Context, entries []Entry, prune *Scope, le
 		}
 	}
 	if prune != nil {
-		return s.planScope(ctx, *prune, 0, sourceOf(entries), leased)
+		return s.PlanRestore(ctx, Selection{*prune}, entries, leased)
 	}
 	found, rev, err := s.lookUp(ctx, keys)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -16,28 +17,28 @@ const (
 	pageBytes     = 4 << 20
 )
 
-// cursor reads a scope in key order, page by page at one revision.
+// cursor reads a selection in key order, page by page at one revision.
 type cursor struct {
-	store    Store
-	scope    Scope
-	rev      int64 // 0 until the first page fixes it
-	from, to string
-	limit    int64
-	page     []*mvccpb.KeyValue
-	last     bool // no page follows
+	store  Store
+	keys   Selection
+	ranges []Scope // that have pages left
+	rev    int64   // 0 until the first page fixes it
+	from   string  // no unread key is lower
+	limit  int64
+	page   []*mvccpb.KeyValue
 }
 
-func (s Store) cursor(scope Scope, rev int64) *cursor {
-	from, to := scope.Bounds()
-	return &cursor{store: s, scope: scope, rev: rev, from: from, to: to, limit: pageKeysFirst}
+func (s Store) cursor(keys Selection, rev int64) *cursor {
+	return &cursor{store: s, keys: keys, ranges: keys.Ranges(), rev: rev, limit: pageKeysFirst}
 }
 
 // next returns the next entry, or nil at the end.
 func (c *cursor) next(ctx context.Context) (*Entry, error) {
-	if len(c.page) == 0 && !c.last {
+	for len(c.page) == 0 && len(c.ranges) > 0 {
 		if err := c.fill(ctx); err != nil {
 			return nil, err
 		}
+		c.page = slices.DeleteFunc(c.page, func(kv *mvccpb.KeyValue) bool { return !c.keys.Has(string(kv.Key)) })
 	}
 	e := firstOf(c.page)
 	if e != nil {
@@ -47,12 +48,14 @@ func (c *cursor) next(ctx context.Context) (*Entry, error) {
 }
 
 func (c *cursor) fill(ctx context.Context) error {
-	resp, err := c.store.get(ctx, c.from, clientv3.WithRange(c.to), clientv3.WithRev(c.rev), clientv3.WithLimit(c.limit))
+	key, end := c.ranges[0].Bounds()
+	resp, err := c.store.get(ctx, max(key, c.from), clientv3.WithRange(end), clientv3.WithRev(c.rev), clientv3.WithLimit(c.limit))
 	if err != nil {
-		return c.store.explain(ctx, err, c.scope, c.rev)
+		return c.store.explain(ctx, err, c.ranges[0], c.rev)
 	}
-	c.rev, c.page, c.last = cmp.Or(c.rev, resp.Header.Revision), resp.Kvs, !resp.More || len(resp.Kvs) == 0
-	if c.last {
+	c.rev, c.page = cmp.Or(c.rev, resp.Header.Revision), resp.Kvs
+	if !resp.More || len(resp.Kvs) == 0 {
+		c.ranges, c.limit = c.ranges[1:], pageKeysFirst
 		return nil
 	}
 	var size int64
@@ -66,7 +69,7 @@ func (c *cursor) fill(ctx context.Context) error {
 
 // Scan calls each for the scope's keys at rev (0: the latest) in key order, and returns the revision that it read.
 func (s Store) Scan(ctx context.Context, scope Scope, rev int64, each func(Entry) error) (int64, error) {
-	c := s.cursor(scope, rev)
+	c := s.cursor(Selection{scope}, rev)
 	for {
 		e, err := c.next(ctx)
 		if e == nil {
@@ -80,7 +83,7 @@ func (s Store) Scan(ctx context.Context, scope Scope, rev int64, each func(Entry
 
 // Empty reports whether the scope has no keys at rev.
 func (s Store) Empty(ctx context.Context, scope Scope, rev int64) (bool, error) {
-	first, err := s.cursor(scope, rev).next(ctx)
+	first, err := s.cursor(Selection{scope}, rev).next(ctx)
 	return first == nil, err
 }
 
@@ -154,15 +157,15 @@ func sameValue(a, b *Entry) bool {
 
 // Diff calls each, in key order, for the keys whose existence or value differs between two revisions. It returns the
 // second revision, which is the latest if to is 0.
-func (s Store) Diff(ctx context.Context, scope Scope, from, to int64, each func(Change) error) (int64, error) {
-	after := s.cursor(scope, to)
-	err := diff(ctx, s.cursor(scope, from).next, after.next, each)
+func (s Store) Diff(ctx context.Context, keys Selection, from, to int64, each func(Change) error) (int64, error) {
+	after := s.cursor(keys, to)
+	err := diff(ctx, s.cursor(keys, from).next, after.next, each)
 	return after.rev, err
 }
 
 // DiffSince is like Diff, from sorted entries to the latest revision.
-func (s Store) DiffSince(ctx context.Context, scope Scope, before []Entry, each func(Change) error) (int64, error) {
-	after := s.cursor(scope, 0)
+func (s Store) DiffSince(ctx context.Context, keys Selection, before []Entry, each func(Change) error) (int64, error) {
+	after := s.cursor(keys, 0)
 	err := diff(ctx, sourceOf(before), after.next, each)
 	return after.rev, err
 }

@@ -20,20 +20,6 @@ type Store struct {
 
 func (s Store) timeout() time.Duration { return cmp.Or(s.Timeout, 5*time.Second) }
 
-// Scope is one key, or all keys with a prefix. The empty prefix covers every key.
-type Scope struct {
-	Key    string
-	Prefix bool
-}
-
-// Bounds returns the scope as the key and range end of a request.
-func (s Scope) Bounds() (key, end string) {
-	if !s.Prefix {
-		return s.Key, ""
-	}
-	return cmp.Or(s.Key, "\x00"), clientv3.GetPrefixRangeEnd(s.Key)
-}
-
 // Entry is a key with its value, revisions and lease.
 type Entry struct {
 	Key, Value                  string

@@ -44,7 +44,7 @@ func isIndex(name string) bool { return strings.Trim(name, "0123456789") == "" }
 
 // path returns the names of a key below the prefix.
 func (t target) path(key string) []string {
-	key = strings.TrimPrefix(key, t.scope.Key)
+	key = strings.TrimPrefix(key, t.keys[0].Key)
 	if t.separator == "" {
 		return []string{key}
 	}
@@ -74,6 +74,11 @@ func (t target) absorbed(changes []keyspace.Change) (list []string) {
 		if lost != "" {
 			list = append(list, fmt.Sprintf("line %d: the entry for %s seems to have become a part of the %s of %s: check the punctuation and the indentation",
 				t.file.Lines[i], keyspace.Text(lost), part, keyspace.Text(e.Key)))
+		}
+	}
+	for _, b := range t.file.Bare {
+		if lost := r.joinedToName(keyspace.Change{Key: b.Key, New: &keyspace.Entry{}}); lost != "" && len(list) < warningsMax {
+			list = append(list, fmt.Sprintf("line %d: the entry for %s seems to have lost its =: check the line", b.Line, keyspace.Text(lost)))
 		}
 	}
 	return list

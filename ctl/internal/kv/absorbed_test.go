@@ -21,6 +21,7 @@ func TestPruneWarnsOfAbsorbedKeys(t *testing.T) {
 		{"a.properties", "dir=logs\nport=1", "dir=logs\\\n  port=1", "line 2: the entry for @port"},
 		{"a.properties", "db.port=1", "db.port8080", "line 2: the entry for @db.port"},
 		{"a.properties", "db.port=1", "db.port-8080", "line 2: the entry for @db.port"},
+		{"a.env", "PORT=1", "PORT8080", "line 2: the entry for @PORT"},
 		{"a.properties", "db.port=1", "db.ports=1", ""},
 		{"a.properties", "url=x?port=1\nport=2", "url=y?port=3", ""},
 		{"a.yaml", "l: [a, b c, c b]", "l: [b c, c b]", ""},

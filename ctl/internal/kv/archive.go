@@ -38,8 +38,8 @@ func (f *archiveFlags) open(cmd *cobra.Command) (err error) {
 	return nil
 }
 
-// read returns the keys of a scope at a target. If exact is set, read refuses a time whose revision is unknown.
-func (f *archiveFlags) read(scope keyspace.Scope, t archive.Target, exact bool) (entries []keyspace.Entry, at archive.Point, err error) {
+// read returns the keys of a selection at a target. If exact is set, read refuses a time whose revision is unknown.
+func (f *archiveFlags) read(keys keyspace.Selection, t archive.Target, exact bool) (entries []keyspace.Entry, at archive.Point, err error) {
 	t.History = f.history
 	restored, err := f.Restore(t)
 	if err != nil {
@@ -49,13 +49,17 @@ func (f *archiveFlags) read(scope keyspace.Scope, t archive.Target, exact bool) 
 		return nil, at, fmt.Errorf("the archive doesn't show which revision was current at %v, so the rollback could also undo earlier changes: find the revision with holdfast archive log, and pass --to %d or a later revision",
 			t.Time, restored.Revision)
 	}
-	key, end := scope.Bounds()
-	found, err := restored.View.KV.Range(&mvcc.RangeRequest{Key: []byte(key), End: []byte(end)})
-	if err != nil {
-		return nil, at, err
-	}
-	for _, kv := range found.KVs {
-		entries = append(entries, entryOf(kv))
+	for _, scope := range keys.Ranges() {
+		key, end := scope.Bounds()
+		found, err := restored.View.KV.Range(&mvcc.RangeRequest{Key: []byte(key), End: []byte(end)})
+		if err != nil {
+			return nil, at, err
+		}
+		for _, kv := range found.KVs {
+			if keys.Has(string(kv.Key)) {
+				entries = append(entries, entryOf(kv))
+			}
+		}
 	}
 	return entries, restored.Point, nil
 }
@@ -127,12 +131,13 @@ func (all authors) newest(changes []keyspace.Change) (newest *author) {
 	return newest
 }
 
-// authors returns the last changes in a scope after from, in the history of to and up to its revision (0: the end).
-func (f *archiveFlags) authors(scope keyspace.Scope, from, to archive.Point) (authors, error) {
+// authors returns the last changes in a selection after from, in the history of to and up to its revision (0: the end).
+func (f *archiveFlags) authors(keys keyspace.Selection, from, to archive.Point) (authors, error) {
 	found := authors{}
 	if to.History == "" {
 		return found, nil
 	}
+	scope := keys.Hull()
 	filter := archive.Filter{History: to.History, Key: scope.Key, Prefix: scope.Prefix, ToRevision: to.Revision}
 	if from.History == to.History {
 		filter.FromRevision = from.Revision + 1
@@ -140,7 +145,9 @@ func (f *archiveFlags) authors(scope keyspace.Scope, from, to archive.Point) (au
 	known := len(f.Damage())
 	err := f.Changes(filter, func(c *archive.Change) error {
 		for _, kv := range c.Keys {
-			found[string(kv.Key)] = &author{c.Point, c.User, kv.Version == 0}
+			if key := string(kv.Key); keys.Has(key) {
+				found[key] = &author{c.Point, c.User, kv.Version == 0}
+			}
 		}
 		return nil
 	})
@@ -150,11 +157,11 @@ func (f *archiveFlags) authors(scope keyspace.Scope, from, to archive.Point) (au
 	return found, err
 }
 
-// liveAuthors returns the last changes in a scope between a point and the cluster's current state.
-func (f *archiveFlags) liveAuthors(ctx context.Context, s keyspace.Store, scope keyspace.Scope, from archive.Point) (authors, error) {
+// liveAuthors returns the last changes in a selection between a point and the cluster's current state.
+func (f *archiveFlags) liveAuthors(ctx context.Context, s keyspace.Store, keys keyspace.Selection, from archive.Point) (authors, error) {
 	history, err := f.liveHistory(ctx, s, from)
 	if err != nil {
 		return nil, err
 	}
-	return f.authors(scope, from, archive.Point{History: history})
+	return f.authors(keys, from, archive.Point{History: history})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,7 +20,7 @@ All changes are one transaction, which writes nothing if another client has chan
 those keys in the meantime. A transaction that exceeds the server's --max-txn-ops (128 by
 default) or --max-request-bytes (1.5 MiB) is refused unless you pass --in-steps.
 
-The command names the keys and asks first if it would delete every current key under the
+The command names the keys and asks first if it would delete over half of the keys under a
 prefix, if the prefix is only "/", if the prefix ends inside a name, as /prod does in
 /production/x, or if an imported name or value includes the text of a deleted key.
 Without a terminal it warns and continues, so give scripts --max-deletes.
@@ -34,6 +35,7 @@ type changeFlags struct {
 	dryRun, steps, leased, all, yes bool
 	maxDeletes                      uint
 	archived                        archived // set by the time the plan is made
+	remarks                         []string // likewise; warnings that need no confirmation
 }
 
 func (f *changeFlags) bind(cmd *cobra.Command) {
@@ -59,10 +61,14 @@ func (f *changeFlags) run(cmd *cobra.Command, t target, plan func(context.Contex
 		if status.Clear(); err != nil {
 			return &applyError{err: err}
 		}
-		r := report{plan: p, archived: f.archived, dryRun: f.dryRun, steps: f.steps, warnings: t.hazards(p, f.all)}
-		if r.err = f.guard(cmd, t, p, r.warnings); r.err == nil && !f.dryRun {
+		hazards := t.hazards(p, f.all)
+		r := report{plan: p, archived: f.archived, dryRun: f.dryRun, steps: f.steps, warnings: slices.Concat(f.remarks, hazards)}
+		for _, warning := range r.warnings {
+			fmt.Fprintf(cmd.ErrOrStderr(), "Warning: %s\n", warning)
+		}
+		if r.err = f.guard(cmd, t, p, hazards); r.err == nil && !f.dryRun {
 			r.Result, r.err = f.apply(ctx, s, p, status)
-			r.undo = f.undoCommand(cmd, t.scope, r.sent(), r.before())
+			r.undo = f.undoCommand(cmd, t.keys, r.sent(), r.before())
 		}
 		if err := r.print(out); r.err == nil {
 			return err

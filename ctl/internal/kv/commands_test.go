@@ -161,3 +161,29 @@ func TestDiffWarnsOfAPrefixWithoutKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestPruneKeepsTheKeyOfABareName(t *testing.T) {
+	f := start(t)
+	t.Setenv("DEBUG", "from the environment")
+	f.check(f.Put(t.Context(), "p/DEBUG", "stored"))
+	f.check(f.Put(t.Context(), "p/OLD", "v"))
+	f.write("env.example", "PORT=1\nDEBUG\nHOME\nFLAGS=--verbose level=2\n")
+	if out, err := typed(t, "n\n", "import", "env.example", "--prefix", "p/", "--prune"); err != nil || !strings.Contains(out, "line 2: DEBUG has no value") {
+		t.Errorf("got %v:\n%s", err, out)
+	}
+	f.want("p/", map[string]string{"PORT": "1", "DEBUG": "stored", "FLAGS": "--verbose level=2"})
+}
+
+func TestExportSettings(t *testing.T) {
+	f := start(t)
+	f.check(f.Put(t.Context(), "a/db/HOST", "it's é\n"))
+	f.check(f.Put(t.Context(), "a/db/logo", "\xff"))
+	for _, format := range []string{"env", "properties", "toml"} {
+		f.write("a."+format, holdfast.Expect(t, "kv export a/db/ --revision 2 -o "+format, 0))
+		holdfast.Expect(t, "kv import a."+format+" --prefix "+format+"/", 0)
+		f.want(format+"/", map[string]string{"HOST": "it's é\n"})
+		if out := holdfast.Expect(t, "kv export a/db/ -o "+format, cli.ExitData, "a/db/logo", "-o yaml"); strings.Contains(out, "HOST") {
+			t.Errorf("a refused export prints:\n%s", out)
+		}
+	}
+}

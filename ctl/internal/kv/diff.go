@@ -3,6 +3,7 @@ package kv
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -17,31 +18,33 @@ import (
 type diff struct {
 	conn.ClientFlags
 	archive  archiveFlags
+	patterns patterns
 	from, to archive.Target
 
 	out     *cli.Printer
 	authors authors
 	changes tally
-	empty   bool // the prefix has no keys at the first revision; valid only if there are no changes
+	empty   keyspace.Selection // the scopes in which no key has been found
 }
 
 func newDiff() *cobra.Command {
 	d := diff{changes: tally{}}
 	cmd := &cobra.Command{
-		Use:   "diff PREFIX --from REV",
-		Short: "Compare the keys with a prefix at two revisions",
-		Long: `Compare the keys with a prefix at two revisions, and print a line diff of each value that
+		Use:   "diff PREFIX... --from REV",
+		Short: "Compare prefixes or a pattern at two revisions",
+		Long: `Compare prefixes or a pattern at two revisions, and print a line diff of each value that
 differs. A long line is shortened to its changes and the text around them. Binary values are
 compared as hex dumps. With -o json, each key is one line with both values in full.
 
 With --archive, each key also has the time and user of its last change. The cluster is then
-needed only to compare with the latest revision.`,
+needed only to compare with the latest revision.` + patternHelp,
 		Example: `  holdfast kv diff /app/ --from 41
-  holdfast kv diff /app/ --from 41 --to 57 -o json
+  holdfast kv diff /app/ /flags/ --from 41 --to 57 -o json
+  holdfast kv diff --pattern '/app/*/db/' --from 41
   holdfast kv diff /app/ --from-time "7d ago" --archive /var/backups/archive`,
-		Args: cli.ExactArgs(1),
 	}
 	d.Bind(cmd)
+	d.patterns.bind(cmd)
 	d.archive.bind(cmd)
 	cmd.Flags().Int64Var(&d.from.Revision, "from", 0, "the revision to compare from (required, or --from-time)")
 	cmd.Flags().Int64Var(&d.to.Revision, "to", 0, "the revision to compare to (0: the latest)")
@@ -61,48 +64,73 @@ func (d *diff) run(cmd *cobra.Command, args []string) (err error) {
 	case d.to.Revision < 0:
 		return usage("--to must not be negative")
 	}
+	keys, err := d.patterns.selection(args, true)
+	if err != nil {
+		return err
+	}
 	if err := d.archive.open(cmd); err != nil {
 		return err
 	}
-	scope, from, to := keyspace.Scope{Key: args[0], Prefix: true}, d.from.Revision, d.to.Revision
+	compare := d.compareLive
 	if d.archive.Reader != nil {
-		from, to, err = d.compareArchived(cmd, scope)
-	} else {
-		err = withStore(cmd, &d.Flags, func(ctx context.Context, s keyspace.Store) (err error) {
-			if to, err = s.Diff(ctx, scope, from, to, d.print); err == nil && len(d.changes) == 0 {
-				d.empty, err = s.Empty(ctx, scope, from)
-			}
-			return err
-		})
+		compare = d.compareArchived
 	}
-	if err == nil && d.empty && len(d.changes) == 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: no key has the prefix %s at revision %d or %d: check the prefix\n", keyspace.Text(scope.Key), from, to)
+	d.empty = slices.Clone(keys)
+	from, to, err := compare(cmd, keys)
+	if err != nil {
+		return err
 	}
-	if err == nil && !d.out.JSON {
+	for _, scope := range d.empty {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: no key has the %v at revision %d or %d: %s\n", scope, from, to, adviceForEmpty(scope))
+	}
+	if !d.out.JSON {
 		_, err = fmt.Fprintf(d.out.W, "From revision %d to %d: %v.\n", from, to, d.changes)
 	}
 	return err
 }
 
+// compareLive prints the changes between two revisions of the cluster, and returns these revisions.
+func (d *diff) compareLive(cmd *cobra.Command, keys keyspace.Selection) (from, to int64, err error) {
+	from = d.from.Revision
+	err = withStore(cmd, &d.Flags, func(ctx context.Context, s keyspace.Store) (err error) {
+		if to, err = s.Diff(ctx, keys, from, d.to.Revision, d.print); err != nil {
+			return err
+		}
+		unchanged := d.empty
+		d.empty = nil
+		for _, scope := range unchanged {
+			if empty, err := s.Empty(ctx, scope, from); err != nil {
+				return err
+			} else if empty {
+				d.empty = append(d.empty, scope)
+			}
+		}
+		return nil
+	})
+	return from, to, err
+}
+
 // compareArchived prints the changes since a point of the archive, and returns the two revisions.
-func (d *diff) compareArchived(cmd *cobra.Command, scope keyspace.Scope) (from, to int64, err error) {
-	before, start, err := d.archive.read(scope, d.from, false)
+func (d *diff) compareArchived(cmd *cobra.Command, keys keyspace.Selection) (from, to int64, err error) {
+	before, start, err := d.archive.read(keys, d.from, false)
 	if err != nil {
 		return 0, 0, err
 	}
-	d.empty = len(before) == 0
+	for _, e := range before {
+		d.found(e.Key)
+	}
 	if d.to == (archive.Target{}) {
 		err = withStore(cmd, &d.Flags, func(ctx context.Context, s keyspace.Store) (err error) {
-			if d.authors, err = d.archive.liveAuthors(ctx, s, scope, start); err == nil {
-				to, err = s.DiffSince(ctx, scope, before, d.print)
+			if d.authors, err = d.archive.liveAuthors(ctx, s, keys, start); err == nil {
+				to, err = s.DiffSince(ctx, keys, before, d.print)
 			}
 			return err
 		})
 		return start.Revision, to, err
 	}
-	after, end, err := d.archive.read(scope, d.to, false)
+	after, end, err := d.archive.read(keys, d.to, false)
 	if err == nil {
-		d.authors, err = d.archive.authors(scope, start, end)
+		d.authors, err = d.archive.authors(keys, start, end)
 	}
 	if err == nil {
 		err = keyspace.DiffEntries(before, after, d.print)
@@ -110,7 +138,12 @@ func (d *diff) compareArchived(cmd *cobra.Command, scope keyspace.Scope) (from, 
 	return start.Revision, end.Revision, err
 }
 
+func (d *diff) found(key string) {
+	d.empty = slices.DeleteFunc(d.empty, func(s keyspace.Scope) bool { return s.Has(key) })
+}
+
 func (d *diff) print(c keyspace.Change) error {
+	d.found(c.Key)
 	by := d.authors.of(c.Key, c.New)
 	if d.changes[c.Kind()]++; d.out.JSON {
 		return d.out.Print(changeObject(c, by), "")

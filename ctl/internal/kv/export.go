@@ -2,7 +2,9 @@ package kv
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -23,43 +25,63 @@ func newExport() *cobra.Command {
 	var f exportFlags
 	cmd := &cobra.Command{
 		Use:   "export PREFIX",
-		Short: "Print the keys with a prefix as JSON or YAML",
+		Short: "Print the keys with a prefix as JSON, YAML, TOML, .properties or .env",
 		Long: `Print the keys with a prefix, all at one revision, as JSON or YAML. "holdfast kv import"
 restores the keys and values exactly; binary data is in base64. An export has no history,
-leases or users: for a backup, use "holdfast backup".`,
+leases or users: for a backup, use "holdfast backup".
+
+The formats env, properties and toml are for applications: the names lack the prefix, and all
+values are strings. If the format can't hold a key exactly, nothing is printed.`,
 		Example: `  holdfast kv export /app/ -o yaml > app.yaml
+  holdfast kv export /app/env/ -o env > .env
   holdfast kv export "" --revision 41 > all.json`,
 		Args: cli.ExactArgs(1),
 	}
 	f.Bind(cmd)
-	cmd.Flags().StringVarP(&f.format, "output", "o", "json", "output format: json or yaml")
+	cmd.Flags().StringVarP(&f.format, "output", "o", "json", "output format: json, yaml, env, properties or toml")
 	cmd.Flags().Int64Var(&f.revision, "revision", 0, "read at this revision (0: the latest)")
 	cmd.Flags().BoolVar(&f.leased, "leased", false, "also export keys that have a lease")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
+		w := f.writer(cmd.OutOrStdout(), args[0])
 		switch {
-		case f.format != "json" && f.format != "yaml":
-			return usage("--output must be json or yaml (got %q)", f.format)
+		case w == nil:
+			return usage("--output must be json, yaml, env, properties or toml (got %q)", f.format)
 		case f.revision < 0:
 			return usage("--revision must not be negative")
 		}
-		return withStore(cmd, &f.Flags, func(ctx context.Context, s keyspace.Store) error { return f.export(ctx, cmd, s, args[0]) })
+		return withStore(cmd, &f.Flags, func(ctx context.Context, s keyspace.Store) error { return f.export(ctx, cmd, s, w, args[0]) })
 	})
 	return cmd
 }
 
-func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace.Store, prefix string) error {
-	w := keyfile.NewWriter(cmd.OutOrStdout(), f.format == "yaml", prefix)
+type exportWriter interface {
+	Add(keyspace.Entry) error
+	Finish(revision int64) error
+	Importable() bool
+}
+
+// writer returns nil for an unknown format.
+func (f *exportFlags) writer(to io.Writer, prefix string) exportWriter {
+	switch format := keyfile.Format(f.format); format {
+	case "json", "yaml":
+		return keyfile.NewWriter(to, format == "yaml", prefix)
+	case keyfile.Env, keyfile.Properties, keyfile.TOML:
+		return keyfile.NewSettingsWriter(to, format, prefix)
+	}
+	return nil
+}
+
+func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace.Store, w exportWriter, prefix string) error {
 	status, quiet := cli.NewStatusLine(cmd.ErrOrStderr()), cli.IsTerminal(cmd.OutOrStdout())
 	defer status.Clear()
-	source := target{scope: &keyspace.Scope{Key: prefix, Prefix: true}}
 	var keys, leased, outside int
 	var firstOutside []string
-	rev, err := s.Scan(ctx, *source.scope, f.revision, func(e keyspace.Entry) error {
+	rev, err := s.Scan(ctx, keyspace.Scope{Key: prefix, Prefix: true}, f.revision, func(e keyspace.Entry) error {
 		if e.Lease != 0 && !f.leased {
 			leased++
 			return nil
 		}
-		if source.splitsName(e.Key) {
+		if splitsName(prefix, e.Key, "") {
 			if outside++; outside <= keysListed {
 				firstOutside = append(firstOutside, e.Key)
 			}
@@ -69,6 +91,9 @@ func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace
 		}
 		return w.Add(e)
 	})
+	if errors.As(err, new(*keyfile.UnfitError)) {
+		return cli.ExitWith(cli.ExitData, err)
+	}
 	if err == nil {
 		err = w.Finish(rev)
 	}

@@ -18,12 +18,12 @@ import (
 
 // target describes the keys that a command can delete.
 type target struct {
-	scope     *keyspace.Scope // nil if the command deletes nothing
-	separator string          // between the parts of a key, besides /
-	rollback  bool            // the command also overwrites keys that the user didn't list
-	source    string          // the subject of "... has none of them"
-	piped     bool            // standard input is the file to import
-	file      *keyfile.File   // nil for a rollback
+	keys      keyspace.Selection // nil if the command deletes nothing; an import has at most one prefix
+	separator string             // between the parts of a key, besides /
+	rollback  bool               // the command also overwrites keys that the user didn't list
+	source    string             // the subject of "... has none of them"
+	piped     bool               // standard input is the file to import
+	file      *keyfile.File      // nil for a rollback
 }
 
 func deletions(changes []keyspace.Change) (keys []string) {
@@ -37,21 +37,32 @@ func deletions(changes []keyspace.Change) (keys []string) {
 
 // hazards describes the signs that a plan comes from a typing mistake, each with the keys that it affects.
 func (t target) hazards(p *keyspace.Plan, all bool) (list []string) {
-	if t.scope == nil || !t.scope.Prefix {
-		return nil
+	for _, scope := range t.keys {
+		if scope.Prefix {
+			list = append(list, t.hazardsIn(scope, p, all)...)
+		}
 	}
-	prefix, verb := t.scope.Key, "deletes"
+	return append(list, t.absorbed(p.Changes)...)
+}
+
+func (t target) hazardsIn(scope keyspace.Scope, p *keyspace.Plan, all bool) (list []string) {
+	verb := "deletes"
 	if t.rollback {
 		verb = "deletes or changes"
 	}
-	var affected, outside []string
-	kept := p.Unchanged
+	var deleted, affected, outside []string
+	kept := p.UnchangedIn[scope]
 	for _, c := range p.Changes {
-		if c.Old != nil && c.New != nil {
+		switch {
+		case c.Old == nil || !scope.Has(c.Key):
+			continue
+		case c.New == nil:
+			deleted = append(deleted, c.Key)
+		default:
 			kept++
 		}
-		if c.New == nil || c.Old != nil && t.rollback {
-			if affected = append(affected, c.Key); t.splitsName(c.Key) {
+		if c.New == nil || t.rollback {
+			if affected = append(affected, c.Key); scope.Pattern == "" && splitsName(scope.Key, c.Key, t.separator) {
 				outside = append(outside, c.Key)
 			}
 		}
@@ -62,23 +73,24 @@ func (t target) hazards(p *keyspace.Plan, all bool) (list []string) {
 		}
 	}
 	if kept == 0 {
-		add(affected, "%s has none of the current keys with the prefix %s, so the command deletes", t.source, keyspace.Text(prefix))
+		add(deleted, "%s has none of the current keys with the %v, so the command deletes", t.source, scope)
+	} else if len(deleted) > kept {
+		add(deleted, "%s has only %d of the %d current keys with the %v, so the command deletes", t.source, kept, kept+len(deleted), scope)
 	}
-	if isRoot(prefix) && !all {
-		add(affected, "the prefix %s can cover the whole store, and the command %s", keyspace.Text(prefix), verb)
+	if coversRoot(scope) && !all {
+		add(affected, "the %v can cover the whole store, and the command %s", scope, verb)
 	}
-	add(outside, "the prefix %s doesn't end with a separator, so the command also %s", keyspace.Text(prefix), verb)
-	return append(list, t.absorbed(p.Changes)...)
+	add(outside, "the %v doesn't end with a separator, so the command also %s", scope, verb)
+	return list
 }
 
 // isRoot reports whether a prefix names nothing: it is empty, or has only separators.
 func isRoot(prefix string) bool { return strings.Trim(prefix, `/\.:`) == "" }
 
 // splitsName reports whether the prefix ends inside a name of the key, as /prod does in /production/x and /prod-eu/x.
-func (t target) splitsName(key string) bool {
-	prefix := t.scope.Key
+func splitsName(prefix, key, separator string) bool {
 	rest := key[len(prefix):]
-	if rest == "" || !endsInWord(prefix) || rest[0] == '/' || t.separator != "" && (strings.HasPrefix(rest, t.separator) || strings.HasSuffix(prefix, t.separator)) {
+	if rest == "" || !endsInWord(prefix) || rest[0] == '/' || separator != "" && (strings.HasPrefix(rest, separator) || strings.HasSuffix(prefix, separator)) {
 		return false
 	}
 	return strings.Contains(key, "/") || rest[0] != '.' && rest[0] != ':'
@@ -104,11 +116,8 @@ func nameFirstKeys(keys []string, total int) string {
 // refusal means that a guard stopped a plan before its first write.
 type refusal struct{ error }
 
-// guard enforces --max-deletes, prints the hazards, and asks for confirmation if there are hazards and a terminal.
+// guard enforces --max-deletes, and asks for confirmation if there are hazards and a terminal.
 func (f *changeFlags) guard(cmd *cobra.Command, t target, p *keyspace.Plan, hazards []string) error {
-	for _, h := range hazards {
-		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: %s\n", h)
-	}
 	if keys := deletions(p.Changes); cmd.Flags().Changed("max-deletes") && uint(len(keys)) > f.maxDeletes {
 		return refusal{fmt.Errorf("the command would delete %s (%s), but --max-deletes is %d: check the source and the prefix, or raise the limit",
 			count(len(keys), "key"), nameKeys(keys), f.maxDeletes)}

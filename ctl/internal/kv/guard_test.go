@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"fmt"
 	"io"
 	"os/exec"
 	"strings"
@@ -170,6 +171,25 @@ func TestImportRefusesHeadlessExport(t *testing.T) {
 		}
 		if out, err := typed(t, "", "import", "cut", "--format", "nested", "--dry-run"); err != nil {
 			t.Errorf("%s as nested: %v\n%s", prefix, err, out)
+		}
+	}
+}
+
+func TestPruneAsksByTheShareDeleted(t *testing.T) {
+	f := start(t)
+	first := func(n int) (text string) {
+		for i := range n {
+			text += fmt.Sprintf("K%d=v%[1]d\n", i)
+		}
+		return text
+	}
+	f.write("before.env", first(100))
+	for text, warning := range map[string]string{"K0=other\nX=1\n": "only 1 of the 100", first(49): "only 49 of the 100", first(50): ""} {
+		holdfast.Expect(t, "kv import before.env --prefix /h/", 0)
+		f.write("after.env", text)
+		out, err := typed(t, "n\n", "import", "after.env", "--prefix", "/h/", "--prune")
+		if asks := warning != ""; !strings.Contains(out, warning) || strings.Contains(out, "[y/N]") != asks || (err != nil) != asks {
+			t.Errorf("want the warning %q, got %v:\n%s", warning, err, out)
 		}
 	}
 }

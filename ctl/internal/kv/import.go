@@ -31,7 +31,7 @@ Formats of JSON and YAML, recognized by their fields:
 
 Formats that are recognized by the file's name; standard input needs --format:
   properties  *.properties, as Java reads them
-  env         .env, .env.* and *.env
+  env         .env, .env.*, *.env and env.*, as Docker Compose reads them
   toml        *.toml, with names joined as in a nested file
 
 No variable is expanded. Of a file with several documents (--- in YAML, #--- in properties),
@@ -92,10 +92,25 @@ func (f *importFlags) importFile(cmd *cobra.Command, name string) error {
 	if file.Flagged > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Consul's flags are not imported; they are set on %s.\n", count(file.Flagged, "key"))
 	}
-	t := target{scope: prune, file: file, separator: f.separator, source: "the file", piped: name == "-" || name == "/dev/stdin"}
+	t := target{file: file, separator: f.separator, source: "the file", piped: name == "-" || name == "/dev/stdin"}
+	if prune != nil {
+		t.keys = keyspace.Selection{*prune}
+	}
 	return f.run(cmd, t, func(ctx context.Context, s keyspace.Store) (*keyspace.Plan, error) {
-		return s.PlanImport(ctx, file.Entries, prune, f.leased)
+		p, err := s.PlanImport(ctx, file.Entries, prune, f.leased)
+		if err == nil && prune != nil {
+			p.Keep(*prune, bareKeys(file))
+		}
+		return p, err
 	})
+}
+
+func bareKeys(file *keyfile.File) map[string]bool {
+	keys := map[string]bool{}
+	for _, b := range file.Bare {
+		keys[b.Key] = true
+	}
+	return keys
 }
 
 func (f *importFlags) check(cmd *cobra.Command) error {
@@ -197,7 +212,6 @@ func (f *importFlags) move(cmd *cobra.Command, file *keyfile.File) error {
 
 // warnOfMangledKeys names the moved keys in which the new prefix doesn't fit the rest of the key.
 func (f *importFlags) warnOfMangledKeys(w io.Writer, moved []keyspace.Entry) {
-	source := target{scope: &keyspace.Scope{Key: f.strip}, separator: f.separator}
 	var doubled, split []string
 	for _, e := range moved {
 		rest := e.Key[len(f.prefix):]
@@ -206,7 +220,7 @@ func (f *importFlags) warnOfMangledKeys(w io.Writer, moved []keyspace.Entry) {
 		}
 		if doubles("/") || doubles(f.separator) {
 			doubled = append(doubled, e.Key)
-		} else if source.splitsName(f.strip + rest) {
+		} else if splitsName(f.strip, f.strip+rest, f.separator) {
 			split = append(split, e.Key)
 		}
 	}

@@ -18,7 +18,7 @@ type report struct {
 	keyspace.Result
 	archived
 	err      error
-	warnings []string // the plan's hazards
+	warnings []string // the plan's remarks and hazards
 	undo     string   // the command that restores deleted keys, if any
 }
 

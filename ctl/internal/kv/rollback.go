@@ -2,7 +2,10 @@ package kv
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,67 +18,70 @@ import (
 func newRollback() *cobra.Command {
 	var f changeFlags
 	var prefix bool
+	var patterns patterns
 	var to archive.Target
 	var past archiveFlags
 	cmd := &cobra.Command{
-		Use:   "rollback KEY --to REV",
-		Short: "Return a key, or all keys with a prefix, to an earlier revision",
-		Long: `Return a key, or all keys with a prefix, to the state at an earlier revision. A key that
-didn't exist then is deleted. The rollback is a new revision, so it can be rolled back too.` + changeHelp,
+		Use:   "rollback KEY... --to REV",
+		Short: "Return keys, prefixes or a pattern to an earlier revision",
+		Long: `Return keys, prefixes or a pattern to the state at an earlier revision. A key that
+didn't exist then is deleted. The rollback is a new revision, so it can be rolled back too.` + patternHelp + changeHelp,
 		Example: `  holdfast kv rollback /app/db/host --to 41
   holdfast kv rollback /app/ --prefix --to 41 --dry-run
-  holdfast kv rollback /app/ --prefix --to 41 --max-deletes 5
+  holdfast kv rollback /app/ /flags/ --prefix --to 41 --max-deletes 5
+  holdfast kv rollback --pattern '/app/*/db/' --to 41
   holdfast kv rollback /app/ --prefix --to-time "7d ago" --archive /var/backups/archive`,
-		Args: cli.ExactArgs(1),
 	}
 	f.bind(cmd)
-	cmd.Flags().BoolVar(&prefix, "prefix", false, "roll back all keys that begin with KEY")
+	patterns.bind(cmd)
+	cmd.Flags().BoolVar(&prefix, "prefix", false, "roll back all keys that begin with a KEY")
 	cmd.Flags().Int64Var(&to.Revision, "to", 0, "the revision to return to (required, or --to-time)")
 	cmd.Flags().Var((*archiveflag.Time)(&to.Time), "to-time", "with --archive: the time to return to: "+archiveflag.TimeForms)
 	past.bind(cmd)
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
+		keys, err := patterns.selection(args, prefix)
 		switch {
 		case to.Revision < 1 && to.Time == 0:
 			return usage("--to needs a revision of 1 or more: holdfast kv history KEY lists revisions")
-		case args[0] == "" && !prefix:
-			return errEmptyKey
-		case args[0] == "" && !f.all:
-			return usage("the prefix is empty, so the rollback would cover every key in the store: pass a prefix, or --all")
+		case err != nil:
+			return err
+		case !f.all && slices.ContainsFunc(keys, func(s keyspace.Scope) bool { return fixedText(s) == "" }):
+			return usage("the prefix is empty or only a wildcard, so the rollback could cover every key in the store: pass a prefix, or --all")
 		}
 		if err := past.open(cmd); err != nil {
 			return err
 		}
-		return f.rollBack(cmd, keyspace.Scope{Key: args[0], Prefix: prefix}, to, &past)
+		return f.rollBack(cmd, keys, to, &past)
 	})
 	return cmd
 }
 
-func (f *changeFlags) rollBack(cmd *cobra.Command, scope keyspace.Scope, to archive.Target, past *archiveFlags) error {
+func (f *changeFlags) rollBack(cmd *cobra.Command, keys keyspace.Selection, to archive.Target, past *archiveFlags) error {
 	plan := func(ctx context.Context, s keyspace.Store) (*keyspace.Plan, error) {
-		return s.PlanRollback(ctx, scope, to.Revision, 0, f.leased)
+		return s.PlanRollback(ctx, keys, to.Revision, 0, f.leased)
 	}
 	if past.Reader != nil {
-		entries, point, err := past.read(scope, to, true)
+		entries, point, err := past.read(keys, to, true)
 		if err != nil {
 			return err
 		}
 		to.Revision, f.archived.point = point.Revision, &point
 		plan = func(ctx context.Context, s keyspace.Store) (_ *keyspace.Plan, err error) {
-			if f.archived.authors, err = past.liveAuthors(ctx, s, scope, point); err != nil {
+			if f.archived.authors, err = past.liveAuthors(ctx, s, keys, point); err != nil {
 				return nil, err
 			}
-			return s.PlanImport(ctx, entries, &scope, f.leased)
+			return s.PlanRestore(ctx, keys, entries, f.leased)
 		}
 	}
-	t := target{scope: &scope, rollback: true, source: fmt.Sprintf("revision %d", to.Revision)}
+	t := target{keys: keys, rollback: true, source: fmt.Sprintf("revision %d", to.Revision)}
 	return f.run(cmd, t, func(ctx context.Context, s keyspace.Store) (*keyspace.Plan, error) {
 		p, err := plan(ctx, s)
-		if err != nil || len(p.Changes)+len(p.Leased)+p.Unchanged > 0 {
-			return p, err
+		if err != nil {
+			return nil, err
 		}
-		if scope.Prefix {
-			return nil, fmt.Errorf("no key begins with %s, now or at revision %d: check the prefix", keyspace.Text(scope.Key), to.Revision)
+		if f.remarks = emptyScopes(keys, p, to.Revision); len(f.remarks) == len(keys) {
+			return nil, errors.New(strings.Join(f.remarks, "\n"))
 		}
-		return nil, fmt.Errorf("no such key, now or at revision %d: check the name, or pass --prefix", to.Revision)
+		return p, nil
 	})
 }

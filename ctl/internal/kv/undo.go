@@ -15,10 +15,10 @@ import (
 // undoBytesMax is the size of restored keys and values up to which one transaction is within the server's default limit.
 const undoBytesMax = 1 << 20
 
-// undoCommand returns the command that returns a scope to its state before the changes, at revision before. It
-// returns "" if the changes delete nothing, or if no argument can name the scope.
-func (f *changeFlags) undoCommand(cmd *cobra.Command, scope *keyspace.Scope, changes []keyspace.Change, before int64) string {
-	if len(deletions(changes)) == 0 || strings.Contains(scope.Key, "\x00") {
+// undoCommand returns the command that returns a selection to its state before the changes, at revision before. It
+// returns "" if the changes delete nothing, or if no argument can name a scope.
+func (f *changeFlags) undoCommand(cmd *cobra.Command, keys keyspace.Selection, changes []keyspace.Change, before int64) string {
+	if len(deletions(changes)) == 0 || slices.ContainsFunc(keys, func(s keyspace.Scope) bool { return strings.Contains(s.Key, "\x00") }) {
 		return ""
 	}
 	var bytes int
@@ -27,20 +27,25 @@ func (f *changeFlags) undoCommand(cmd *cobra.Command, scope *keyspace.Scope, cha
 			bytes += len(c.Old.Value)
 		}
 	}
-	var flags []string
+	var args, flags []string
 	add := func(needed bool, words ...string) {
 		if needed {
 			flags = append(flags, words...)
 		}
 	}
-	add(scope.Prefix, "--prefix")
+	for _, scope := range keys {
+		if add(scope.Pattern != "", "--pattern", scope.Pattern); scope.Pattern == "" {
+			add(scope.Prefix && args == nil, "--prefix") // the arguments are all keys or all prefixes
+			args = append(args, scope.Key)
+		}
+	}
 	add(true, "--to", strconv.FormatInt(before, 10))
-	add(scope.Prefix && isRoot(scope.Key), "--all")
+	add(slices.ContainsFunc(keys, coversRoot), "--all")
 	add(f.steps || bytes > undoBytesMax, "--in-steps")
 	add(slices.ContainsFunc(changes, func(c keyspace.Change) bool { return c.Old != nil && c.Old.Lease != 0 }), "--leased")
-	words := append([]string{scope.Key}, append(flags, f.connection(cmd)...)...)
-	if strings.HasPrefix(scope.Key, "-") {
-		words = append(words[1:], "--", scope.Key)
+	words := slices.Concat(args, flags, f.connection(cmd))
+	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
+		words = slices.Concat(words[len(args):], []string{"--"}, args)
 	}
 	for i, word := range words {
 		words[i] = shellWord(word)

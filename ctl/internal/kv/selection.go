@@ -1,0 +1,83 @@
+package kv
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+)
+
+const patternHelp = `
+
+A --pattern matches whole keys: * is any text without a slash, ** is any text, and a final
+slash includes every key below. In an argument, * is an ordinary character.`
+
+// patterns is the flag --pattern.
+type patterns []string
+
+// bind adds the flag, and makes the command require an argument or a pattern.
+func (p *patterns) bind(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar((*[]string)(p), "pattern", nil, "also select the keys that match `PATTERN`, such as '/app/*/db/'; can be repeated")
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args)+len(*p) == 0 {
+			return fmt.Errorf("wrong number of arguments (got 0, want 1 or more, or --pattern); usage: %s", cmd.UseLine())
+		}
+		return nil
+	}
+}
+
+// selection returns the arguments, as keys or prefixes, and the patterns.
+func (p patterns) selection(args []string, prefix bool) (keys keyspace.Selection, err error) {
+	for _, arg := range args {
+		if arg == "" && !prefix {
+			return nil, errEmptyKey
+		}
+		keys = append(keys, keyspace.Scope{Key: arg, Prefix: prefix})
+	}
+	for _, pattern := range p {
+		scope, err := keyspace.ParsePattern(pattern)
+		if err != nil {
+			return nil, usage("--pattern: %v", err)
+		}
+		keys = append(keys, scope)
+	}
+	return keys, nil
+}
+
+// fixedText returns a scope's key or prefix, or its pattern without the wildcards.
+func fixedText(scope keyspace.Scope) string {
+	if scope.Pattern == "" {
+		return scope.Key
+	}
+	return strings.ReplaceAll(scope.Pattern, "*", "")
+}
+
+// coversRoot reports whether a prefix or pattern names nothing.
+func coversRoot(scope keyspace.Scope) bool { return scope.Prefix && isRoot(fixedText(scope)) }
+
+// adviceForEmpty returns the next step for a scope without keys.
+func adviceForEmpty(scope keyspace.Scope) string {
+	switch {
+	case scope.Pattern != "":
+		return "a pattern must match whole keys, or end with a slash"
+	case strings.Contains(scope.Key, "*"):
+		return "to use * as a wildcard, pass --pattern " + shellWord(scope.Key)
+	case scope.Prefix:
+		return "check the prefix"
+	}
+	return "check the name, or pass --prefix"
+}
+
+// emptyScopes describes the scopes in which a rollback to a revision found no key.
+func emptyScopes(keys keyspace.Selection, p *keyspace.Plan, revision int64) (list []string) {
+	for _, scope := range keys {
+		changed := slices.ContainsFunc(p.Changes, func(c keyspace.Change) bool { return scope.Has(c.Key) })
+		if !changed && p.UnchangedIn[scope] == 0 && !slices.ContainsFunc(p.Leased, scope.Has) {
+			list = append(list, fmt.Sprintf("no key has the %v, now or at revision %d: %s", scope, revision, adviceForEmpty(scope)))
+		}
+	}
+	return list
+}
