@@ -104,6 +104,8 @@ func (e *experiment) scriptDo(do step) any {
 	switch d := do.(type) {
 	case *actionStep:
 		return d.Action
+	case manualStep:
+		return d.do
 	case *tellStep:
 		return d.note
 	case *annotation: // the parser has added it to the preceding note

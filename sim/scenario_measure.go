@@ -28,6 +28,9 @@ const windowsMax = 100
 func (s *Scenario) stepOf(t *tokens, text string) (step, error) {
 	e, before := &s.experiment, *t
 	switch word := t.Next(); {
+	case word == "manual" || word == "step":
+		*t = before
+		return s.manualStep(t)
 	case word == "measure" && s.only != "":
 		return nil, before.Fail("a window must begin in both variants; put a line \"both:\" before it")
 	case word == "measure":

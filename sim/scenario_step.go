@@ -30,7 +30,7 @@ func (t *tokens) stepOf(text string) (step, error) {
 }
 
 // stepNames are the words that begin a step, beside the actions.
-var stepNames = []string{"put", "send", "expect", "claim", "wait", "name", "lease", "keep", "revoke", "delete", "compact", "view", "show", "watch", "user", "auth", "tell", "question", "highlight", "wrong", "branch"}
+var stepNames = []string{"put", "send", "expect", "claim", "wait", "name", "lease", "keep", "revoke", "delete", "compact", "view", "show", "watch", "user", "auth", "tell", "question", "highlight", "wrong", "branch", "manual", "step"}
 
 // step reads a step that does something.
 func (t *tokens) step() (step, error) {

@@ -9,6 +9,7 @@ import (
 	"runtime/pprof"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-db/holdfast/sim"
@@ -32,12 +33,13 @@ func Run(p consensus.Protocol, o Options) sim.Result {
 	second, _ := runOnce(p, again)
 	if r.Recent = second.Recent; second.Hash != r.Hash || second.Class != r.Class {
 		lines, at := firstDifference(p, again)
-		setFailure(&r, CheckNondeterminism, "Two runs of the same seed differed, so the protocol is not deterministic. "+
-			"Look for a range over a map, a global variable, a real clock, a goroutine, or randomness that is not from Host.Rand."+lines)
+		setFailure(&r, CheckNondeterminism, "Two runs of the same seed differed, so the protocol is not deterministic. "+nondeterminismAdvice+lines)
 		r.Failure.At = at
 	}
 	return r
 }
+
+const nondeterminismAdvice = "Look for a range over a map, a global variable, a real clock, a goroutine, or randomness that is not from Host.Rand."
 
 // Measure is [Run], and also measures a scenario's outages, as [sim.Measure] does.
 func Measure(p consensus.Protocol, o Options) sim.Result {
@@ -86,20 +88,13 @@ func runOnce(p consensus.Protocol, o Options) (r sim.Result, line int) {
 
 // supervise runs a world on another goroutine. If a call hangs, supervise returns the call's number and its stack.
 func supervise(w *world.World, seed uint64, patience time.Duration) (hungCall uint64, stack string) {
-	var calls uint64
-	c := coroutine.New(func() {
+	outcome, calls := watch(func() {
 		// No code runs after a stack overflow, but the runtime's report can show this label; see showSeedsInCrashes.
 		pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels("seed", strconv.FormatUint(seed, 10))))
 		w.Run()
-	})
-	c.Busy = func() bool {
-		before := calls
-		calls = w.Calls.Load()
-		return calls != before || calls%2 == 0
-	}
-	switch outcome := c.Resume(max(cmp.Or(patience, 10*time.Second), time.Millisecond)); outcome.State {
+	}, &w.Calls, &w.Abandoned, patience)
+	switch outcome.State {
 	case coroutine.Hung:
-		w.Abandoned.Store(true)
 		return calls, protocolFrames(outcome.Details)
 	case coroutine.Panicked:
 		w.Interrupted(protocolFrames(outcome.Details))
@@ -107,6 +102,20 @@ func supervise(w *world.World, seed uint64, patience time.Duration) (hungCall ui
 		w.Interrupted("it called runtime.Goexit, as t.Fatal does\n" + protocolFrames(outcome.Details))
 	}
 	return 0, ""
+}
+
+// watch runs f on another goroutine, and abandons f if the counter of its calls stays at one odd value for too long.
+func watch(f func(), counter *atomic.Uint64, abandoned *atomic.Bool, patience time.Duration) (outcome coroutine.Outcome, calls uint64) {
+	c := coroutine.New(f)
+	c.Busy = func() bool {
+		before := calls
+		calls = counter.Load()
+		return calls != before || calls%2 == 0
+	}
+	if outcome = c.Resume(max(cmp.Or(patience, 10*time.Second), time.Millisecond)); outcome.State == coroutine.Hung {
+		abandoned.Store(true)
+	}
+	return outcome, calls
 }
 
 // driverFrames matches the end of a stack from the driver's call of the Node, and the frame of the panic itself.

@@ -37,6 +37,22 @@ func Test(t TB, p consensus.Protocol, s Search) {
 	}
 }
 
+// TestExhaustive is [Exhaust] for go test. It fails unless the search is complete, and saves a counterexample as
+// [Test] does.
+func TestExhaustive(t TB, p consensus.Protocol, s Space) {
+	t.Helper()
+	switch v, err := Exhaust(context.Background(), p, s); {
+	case err != nil:
+		t.Fatalf("%v", err)
+	case v.Complete:
+		t.Logf("%v", v)
+	case v.Failure == nil:
+		t.Fatalf("%v", v)
+	default:
+		t.Fatalf("%v\n\n%s", v, save(Report{Failure: v.Failure, Scenario: v.Scenario}))
+	}
+}
+
 // showSeedsInCrashes makes the runtime print goroutine labels. A setting that GODEBUG already has takes precedence.
 var showSeedsInCrashes = sync.OnceFunc(func() {
 	_ = os.Setenv("GODEBUG", "tracebacklabels=1,"+os.Getenv("GODEBUG")) // the name and the value are valid

@@ -12,8 +12,14 @@ import (
 	"github.com/holdfast-db/holdfast/sim/consensus"
 )
 
-// Protocol is package raft.
-var Protocol = consensus.Protocol{Name: "holdfast-raft", New: func() consensus.Node { return &node{} }}
+// Protocol is package raft. A positive parameter MessageEntries limits the entries in a message, so that a short log
+// can be replicated in parts as a long log is.
+var Protocol = consensus.Protocol{
+	Name:       "holdfast-raft",
+	New:        func() consensus.Node { return &node{} },
+	Params:     map[string]int{"MessageEntries": 0},
+	Majorities: true,
+}
 
 // incarnation identifies a member's disk. The host never replaces a disk, so one value suffices.
 const incarnation = 1
@@ -66,6 +72,9 @@ func (n *node) Start(host consensus.Host, config consensus.Config, records []any
 	c.Rand = host.Rand()
 	c.ElectionTicks, c.ElectionSpreadTicks, c.HeartbeatTicks = config.ElectionTicks, config.ElectionSpreadTicks, config.HeartbeatTicks
 	c.DisablePreVote, c.DisableCheckQuorum = !config.PreVote, !config.CheckQuorum
+	if entries := config.Params["MessageEntries"]; entries > 0 {
+		c.MessageEntriesMax = entries
+	}
 	var err error
 	if n.raft, err = raft.New(c, n.log.diskState()); err != nil {
 		panic(err)
@@ -91,6 +100,7 @@ func (n *node) Receive(_ consensus.ID, value any) {
 	n.received = m.state
 	n.raft.Receive(m.Message)
 	n.drain()
+	n.received = nil
 }
 
 func (n *node) Propose(command consensus.Command) bool {
@@ -150,11 +160,14 @@ func commandOf(e raft.Entry) consensus.Command {
 // credit allows any number of writes in flight, because the host groups them into syncs.
 var credit = raft.Credit{Persist: true, ApplyBytes: 1 << 20}
 
-// drain performs all work that raft has.
+// drain performs all work that raft has, and asserts its invariants.
 func (n *node) drain() {
 	n.compact()
 	for n.raft.HasReady(credit) {
 		n.handle(n.raft.Output(credit))
+	}
+	if err := raft.CheckState(n.raft); err != nil {
+		panic(err)
 	}
 	n.reads = slices.DeleteFunc(n.reads, func(r pendingRead) bool {
 		if r.index > n.applied {
@@ -220,6 +233,9 @@ func (n *node) completeWrites() {
 		p := n.writes[0].persist
 		n.send(p.After)
 		n.raft.Persisted(p.Write)
+	}
+	if len(n.writes) == 0 {
+		n.writes = nil // spare capacity would distinguish states in a search
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/sim"
-	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/internal/random"
 )
 
@@ -335,7 +334,7 @@ func doSlowDisk(w *World, a *sim.Action, m *member) bool {
 
 func doCampaign(w *World, _ *sim.Action, m *member) bool {
 	p := m.proc
-	w.after(0, func() { p.whenRunning(func() { p.call("Campaign", p.node.(consensus.Campaigner).Campaign) }) })
+	w.after(0, func() { p.whenRunning(func() { p.call(Call{Method: MethodCampaign}) }) })
 	return true
 }
 

@@ -157,7 +157,7 @@ func (w *World) restore(p *process, index uint64, state []byte) {
 	case index > w.log.last() || !bytes.Equal(state, w.log.state(index)):
 		w.fail(CheckSnapshot, p.member, "Member %d restored a snapshot at index %d with the state %q, which is not the state at that index.", p.id, index, value.Shorten(string(state)))
 	default:
-		if p.applied, p.snapshotAt = index, index; p.method != methodStart {
+		if p.applied, p.snapshotAt = index, index; p.method != MethodStart {
 			w.count[countInstalls]++
 		} else {
 			w.count[countRestores]++

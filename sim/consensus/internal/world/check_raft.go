@@ -61,7 +61,7 @@ func (p *process) observe(started bool) {
 		return
 	}
 	moved := v.Role != old.Role || v.Term != old.Term
-	changed := p.firstChange(&v, moved)
+	changed := p.firstChange(&v, moved || w.manual.on)
 	replaced, _ := p.entry(changed)
 	p.adopt(&v, changed)
 	if started || p.written == p.synced {

@@ -60,17 +60,30 @@ type request struct {
 
 func (r *request) isRead() bool { return r.value == "" }
 
-// submit sends a new request, and returns it.
-func (w *World) submit(r *request) *request {
-	c := &w.clients
-	c.requests = append(c.requests, r)
-	r.id, r.began, r.floor = uint64(len(c.requests)), w.now, w.log.key(r.key).floor
-	r.random = cmp.Or(r.random, c.random)
-	if number := " #" + strconv.Itoa(len(c.requests)); r.isRead() {
+// identify gives the request its number and its command.
+func (r *request) identify(id int) {
+	r.id = uint64(id)
+	if number := " #" + strconv.Itoa(id); r.isRead() {
 		r.command = consensus.Command("get " + r.key + number)
 	} else {
 		r.command = consensus.Command(r.key + "=" + r.value + number)
 	}
+}
+
+// call returns the call that passes the request to a Node.
+func (r *request) call(n consensus.Node) Call {
+	if _, ok := n.(consensus.Reader); ok && r.isRead() {
+		return Call{Method: MethodRead, Number: r.id}
+	}
+	return Call{Method: MethodPropose, Value: r.command}
+}
+
+// submit sends a new request, and returns it.
+func (w *World) submit(r *request) *request {
+	c := &w.clients
+	c.requests = append(c.requests, r)
+	r.identify(len(c.requests))
+	r.began, r.floor, r.random = w.now, w.log.key(r.key).floor, cmp.Or(r.random, c.random)
 	c.byCommand[r.command] = r
 	if c.bytes += len(r.command); len(c.requests) > requestsMax || c.bytes > requestBytesMax {
 		w.fail(CheckScenario, nil, "The load exceeds the limit of %d requests or %d MiB per run. Lower the load, or shorten the run.", requestsMax, requestBytesMax>>20)
@@ -131,16 +144,11 @@ func (p *process) offer(r *request) {
 	if r.answer != sim.AnswerPending {
 		return
 	}
-	w, accepted := p.w, false
+	w := p.w
 	if r.holder = p; w.tracing() {
 		w.tracef(p.number(), "gets the request %s", commandText(r.command))
 	}
-	if reader, ok := p.node.(consensus.Reader); ok && r.isRead() {
-		p.call("Read", func() { accepted = reader.Read(r.id) })
-	} else {
-		p.call("Propose", func() { accepted = p.node.Propose(r.command) })
-	}
-	if !accepted && r.holder == p {
+	if !p.call(r.call(p.node)) && r.holder == p {
 		w.tracef(p.number(), "refuses the request")
 		w.refuse(r)
 	}

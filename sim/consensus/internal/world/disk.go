@@ -9,35 +9,28 @@ import (
 // disk is a sequence of records. One sync runs at a time, and covers the writes that preceded its start.
 type disk struct {
 	records  []any // durable
-	unsynced []write
+	unsynced []Write
 	slow     int64 // added to each sync
 	random   random.Stream
 	// covered is the last index of the view that the current sync makes durable.
 	covered uint64
 }
 
-type write struct {
-	record   any
-	replaces bool
+// Write is a call of Host.Write or Host.Replace.
+type Write struct {
+	Record   any
+	Replaces bool
 }
 
 // persist makes the first n unsynced writes durable.
 func (d *disk) persist(n int) {
 	for _, w := range d.unsynced[:n] {
-		if w.replaces {
+		if w.Replaces {
 			d.records = nil
 		}
-		d.records = append(d.records, w.record)
+		d.records = append(d.records, w.Record)
 	}
 	d.unsynced = slices.Delete(d.unsynced, 0, n)
-}
-
-func (d *disk) read() []any {
-	records := make([]any, len(d.records))
-	for i, r := range d.records {
-		records[i] = copyOut(r)
-	}
-	return records
 }
 
 // cutPower stops a running member, which keeps a random prefix of its unsynced writes.
@@ -50,7 +43,7 @@ func (m *member) cutPower() {
 }
 
 func (p *process) beginSync() {
-	if p.syncing || p.written == p.synced {
+	if p.syncing || p.written == p.synced || slices.Contains(p.w.manual.slowDisks, p.id) {
 		return
 	}
 	w, d, upTo := p.w, &p.disk, p.written
@@ -59,7 +52,10 @@ func (p *process) beginSync() {
 	if s := w.script.Sync; s != nil {
 		took = max(1, d.random.Between(s.Least, s.Least+s.Spread))
 	}
-	w.after(took+d.slow+w.lateness(d.random), func() { p.whenRunning(func() { p.endSync(upTo) }) })
+	if took += d.slow + w.lateness(d.random); w.manual.on {
+		took = 0
+	}
+	w.after(took, func() { p.whenRunning(func() { p.endSync(upTo) }) })
 }
 
 func (p *process) endSync(upTo uint64) {
@@ -75,5 +71,5 @@ func (p *process) endSync(upTo uint64) {
 	if w.tracing() {
 		w.tracef(p.number(), "write %d is synced", upTo)
 	}
-	p.call("Synced", func() { p.node.Synced(upTo) })
+	p.call(Call{Method: MethodSynced, Number: upTo})
 }

@@ -8,11 +8,13 @@
 //
 //	world.go, trace.go, film.go   the event loop, failures, the trace, the explorer's data
 //	plan.go, validate.go          the settings of a run; the scenario lines that this driver accepts
-//	member.go, host.go            calls into a Node, and calls from a Node
+//	member.go, call.go, host.go   calls into a Node, and calls from a Node
 //	network.go, disk.go           messages and records
 //	client.go, load.go            requests, and their sources
 //	action.go, nemesis.go         faults, and their random choice
 //	scenario.go, condition.go     a scenario's steps
+//	manual.go                     steps that choose each event
+//	origin.go, monitor.go         the start and the checks of an exhaustive search
 //	check_log.go                  agreement, durability and linearizability
 //	check_raft.go                 Raft's invariants
 //	check_liveness.go             the closing phase

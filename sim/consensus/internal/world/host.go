@@ -67,7 +67,7 @@ func (p *process) write(method string, record any, replaces bool) uint64 {
 	if p.written++; replaces {
 		p.w.count[countReplacements]++
 	}
-	p.disk.unsynced = append(p.disk.unsynced, write{record, replaces})
+	p.disk.unsynced = append(p.disk.unsynced, Write{record, replaces})
 	p.w.trace.Add(p.written)
 	if p.w.tracing() {
 		p.w.tracef(p.number(), "write %d: %s %s", p.written, method, value.Text(record))

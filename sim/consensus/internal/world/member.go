@@ -106,8 +106,6 @@ func describe(members []*member) string {
 	return strings.Join(clauses, "; ")
 }
 
-const methodStart = "Start"
-
 // start starts a process, unless one runs.
 func (m *member) start() {
 	if m.up() {
@@ -116,12 +114,10 @@ func (m *member) start() {
 	w, p := m.w, &process{member: m}
 	m.proc, m.view, m.entries = p, consensus.View{}, nil
 	w.tracef(m.number(), "starts with %d records", len(m.disk.records))
-	p.call(methodStart, func() {
-		p.node = w.setup.Protocol.New()
-		p.viewer, w.hasViews = p.node.(consensus.Viewer)
-		p.node.Start(p, w.config(m.id), m.disk.read())
-	})
-	p.startClock()
+	p.call(Call{Method: MethodStart, Value: Boot{w.config(m.id), m.disk.records}})
+	if !w.manual.on {
+		p.startClock()
+	}
 }
 
 // stop ends the process. The first keep unsynced writes become durable, and the others are lost.
@@ -150,7 +146,7 @@ func (p *process) startClock() {
 		due += w.plan.tick * 1_000_000 / (1_000_000 + p.fastPPM)
 		w.after(max(0, due-w.now+w.lateness(p.clockRandom)), tick)
 		if p.frozen == 0 && !p.paused() {
-			p.call("Tick", p.node.Tick)
+			p.call(Call{Method: MethodTick})
 		}
 	}
 	w.after(due-w.now, tick)
@@ -183,19 +179,23 @@ func (p *process) resume() {
 	p.held = nil
 }
 
-// call runs f, which calls a method of the Node, and then checks the Node's view. All of a protocol's code runs here.
-func (p *process) call(method string, f func()) {
-	w := p.w
+// call calls a method of the Node, and then checks the Node's view. All of a protocol's code runs here.
+func (p *process) call(c Call) (accepted bool) {
+	w, method := p.w, c.Method
 	if w.Calls.Add(1) == w.setup.StopAtCall {
 		w.fail(CheckHang, p.member, "Member %d did not return from %s, or from the View after it. Look for an endless loop or a blocking operation.", p.id, method)
 		w.stopIfFailed()
 	}
 	w.calling.Store(p)
 	p.method, p.effects = method, 0
-	f()
+	if method == MethodStart {
+		p.node = w.setup.Protocol.New()
+		p.viewer, w.hasViews = p.node.(consensus.Viewer)
+	}
+	accepted = p.invoke(c)
 	if p.viewer != nil {
 		p.method = "View"
-		p.observe(method == methodStart)
+		p.observe(method == MethodStart)
 	}
 	w.calling.Store(nil)
 	w.Calls.Add(1)
@@ -205,18 +205,21 @@ func (p *process) call(method string, f func()) {
 	w.film.look(p.member)
 	w.stopIfFailed()
 	p.beginSync()
-	p.offerSnapshot()
+	if every := uint64(w.plan.snapshotEntries); every != 0 && p.applied >= p.snapshotAt+every {
+		p.takeSnapshot()
+	}
+	return accepted
 }
 
-func (p *process) offerSnapshot() {
-	w := p.w
-	if every := uint64(w.plan.snapshotEntries); every == 0 || p.applied < p.snapshotAt+every {
-		return
-	}
+func (p *process) takeSnapshot() {
 	p.snapshotAt = p.applied
-	if s, ok := p.node.(consensus.Snapshotter); ok {
-		w.count[countSnapshots]++
-		w.tracef(p.number(), "gets a snapshot at index %d", p.applied)
-		p.call("Snapshot", func() { s.Snapshot(p.applied, w.log.state(p.applied)) })
+	if _, ok := p.node.(consensus.Snapshotter); ok {
+		p.w.count[countSnapshots]++
+		p.w.tracef(p.number(), "gets a snapshot at index %d", p.applied)
+		p.call(p.snapshotCall())
 	}
+}
+
+func (p *process) snapshotCall() Call {
+	return Call{MethodSnapshot, p.applied, p.w.log.state(p.applied)}
 }

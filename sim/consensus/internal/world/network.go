@@ -15,6 +15,8 @@ type network struct {
 	healed bool
 	// effects counts the messages and writes since effectsFrom.
 	effects, effectsFrom int64
+	// toSelf counts the messages in flight from a member to itself.
+	toSelf int
 }
 
 // link is one direction between two members.
@@ -58,7 +60,7 @@ func (w *World) send(p *process, to *member, body any) {
 		w.tracef(p.number(), "sends to n%d: %s", to.id, m.text)
 	}
 	if to == p.member {
-		w.after(1, func() { p.receive(m) })
+		p.sendToSelf(m)
 		return
 	}
 	p.raft.sent = true
@@ -66,6 +68,10 @@ func (w *World) send(p *process, to *member, body any) {
 	w.meter.MessageBytes += digest.Size
 	l := w.link(m.from, to)
 	l.lastSent = w.now
+	if w.manual.on && l.cuts == 0 {
+		w.manual.track(m, w.film.frame(m, -1))
+		return
+	}
 	if l.cuts > 0 || l.random.Chance(int(min(l.lossPercent, 100))*10_000) || w.strikes(l, w.plan.dropPPM) {
 		w.film.frame(m, -1)
 		w.traceLoss(m)
@@ -79,6 +85,17 @@ func (w *World) send(p *process, to *member, body any) {
 		l.lastDuplicate = w.now
 		w.transmit(m, l, delay+l.random.Between(0, random.Pick(l.random, w.plan.delayMean, w.plan.slowMax)))
 	}
+}
+
+func (p *process) sendToSelf(m *message) {
+	w, delay := p.w, int64(1)
+	if w.net.toSelf++; w.manual.on {
+		delay = 0
+	}
+	w.after(delay, func() {
+		w.net.toSelf--
+		p.receive(m)
+	})
 }
 
 // strikes decides whether one of the plan's background faults affects a message.
@@ -103,7 +120,11 @@ func (w *World) travel(l *link) int64 {
 // transmit delivers a message after the delay, unless its receiver is down or l, which may be nil, is cut by then.
 func (w *World) transmit(m *message, l *link, delay int64) {
 	frame := w.film.frame(m, w.now+delay)
+	flight := w.manual.track(m, frame)
 	w.after(delay, func() {
+		if flight != nil {
+			flight.ended = true
+		}
 		if m.to.up() && (l == nil || l.cuts == 0) {
 			back := w.link(m.to, m.from)
 			back.answered = back.lastSent
@@ -126,7 +147,7 @@ func (p *process) receive(m *message) {
 		if w := p.w; w.tracing() {
 			w.tracef(p.number(), "receives from n%d after %s: %s", m.from.id, duration(w.now-m.sent), m.text)
 		}
-		p.call("Receive", func() { p.node.Receive(consensus.ID(m.from.id), copyOut(m.body)) })
+		p.call(Call{MethodReceive, uint64(m.from.id), m.body})
 	})
 }
 

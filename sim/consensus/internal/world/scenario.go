@@ -137,6 +137,10 @@ func (w *World) playStep(s *script.Step) {
 		if why := do.Unmet(w.window(s, do.Window, false), int(w.named(do.On).number())); why != "" {
 			w.failStep(s, "%s", why)
 		}
+	case script.Manual:
+		w.playManual(do)
+	case script.Move:
+		w.playMove(s, do)
 	case script.Expect:
 		w.playExpect(s, do)
 	}

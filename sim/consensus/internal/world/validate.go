@@ -87,7 +87,7 @@ const timesMax = 10_000
 func (w *World) validateStep(step *script.Step) error {
 	for _, name := range step.Members {
 		if id, err := strconv.Atoi(name); err == nil && id > w.plan.nodes && w.setup.Scenario.Nodes != 0 {
-			return fmt.Errorf("the cluster has no member %d; name another member, or change the nodes line", id)
+			return w.validateMembers(id)
 		}
 	}
 	switch do := step.Do.(type) {
@@ -97,6 +97,10 @@ func (w *World) validateStep(step *script.Step) error {
 		return w.validateAction(&do)
 	case script.Figure:
 		return w.validateFigure(do.Name)
+	case script.Manual:
+		return w.validateMembers(do.SlowDisks...)
+	case script.Move:
+		return w.validateMove(do)
 	case script.Expect:
 		return w.validateCondition(do.Words)
 	}

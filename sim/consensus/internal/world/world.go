@@ -129,6 +129,7 @@ type World struct {
 	log     commonLog
 	raft    raftHistory
 	player  player
+	manual  manual
 
 	actions []sim.Action
 	repairs []*repair
@@ -186,6 +187,7 @@ func (w *World) Run() {
 		w.members = append(w.members, newMember(w, i+1))
 	}
 	w.connect()
+	w.planManual()
 	for _, m := range w.members {
 		m.start()
 	}
@@ -198,7 +200,7 @@ func (w *World) Run() {
 	w.stopMeter()
 	w.clients.stopped = true
 	w.stopLoads()
-	if !w.script.ClosingOff {
+	if !w.script.ClosingOff && !w.manual.on {
 		w.closeRun()
 	}
 	if len(w.script.Inserted) > 0 {

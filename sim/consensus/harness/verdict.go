@@ -1,0 +1,104 @@
+package harness
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/consensus/internal/search"
+	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
+)
+
+// The values of [Verdict.Stopped].
+const (
+	StoppedByStates  = search.StoppedByStates  // Space.States
+	StoppedByMemory  = search.StoppedByMemory  // Space.Memory
+	StoppedByDepth   = search.StoppedByDepth   // a run reached 1000 steps
+	StoppedByContext = search.StoppedByContext // the context ended
+	// StoppedByNondeterminism means that a repeated step had another result, or that a counterexample did not replay.
+	StoppedByNondeterminism = search.StoppedByNondeterminism
+)
+
+// Verdict is the outcome of [Exhaust]. At the end of a search, exactly one of Complete, Stopped and Failure is set.
+type Verdict struct {
+	Protocol string `json:"protocol"`
+	Bounds   Bounds `json:"bounds"`
+	// Complete reports that every run within the bounds has passed.
+	Complete bool `json:"complete"`
+	// Stopped is the reason why the search is incomplete.
+	Stopped string `json:"stopped,omitempty"`
+	// Failure is the result of [Run] for Scenario, which is Space.Start followed by Steps. No failing run within the
+	// bounds has fewer steps. Steps is empty if Start itself fails.
+	Failure  *sim.Failure `json:"failure,omitempty"`
+	Scenario string       `json:"scenario,omitempty"`
+	Steps    []string     `json:"steps,omitempty"`
+	// States counts the distinct states. All runs of up to Depth steps have passed.
+	States int `json:"states"`
+	Depth  int `json:"depth"`
+	// Memory is the estimate that Space.Memory limits.
+	Memory int64 `json:"memory"`
+	// ByInputs reports that some Nodes could only be compared by their inputs, which makes the search larger.
+	ByInputs bool `json:"by_inputs"`
+	// Abstractions says, in sentences, what the search leaves out.
+	Abstractions []string `json:"abstractions,omitempty"`
+}
+
+func (v Verdict) with(r search.Result) Verdict {
+	v.Complete, v.Stopped, v.States, v.Depth, v.Memory, v.ByInputs = r.Complete, r.Stopped, r.States, r.Depth, r.Memory, r.ByInputs
+	return v
+}
+
+func (v Verdict) abstractions(origin *world.Origin) []string {
+	list := []string{
+		"Only safety is checked, without membership changes or leadership transfers.",
+		"There is no clock: a timeout or heartbeat is Campaign, or ticks until the member acts.",
+		"Random values are not enumerated, but differ between starts.",
+		"A member's messages to itself arrive at once, and so do requests and responses.",
+		"Two states of a member, or of the checks, count as equal if their 128-bit hashes are equal.",
+	}
+	var fast, down, cut []string
+	for i, m := range origin.Members {
+		if len(m.Inputs.Calls) == 0 {
+			down = append(down, fmt.Sprint(i+1))
+		} else if !slices.Contains(v.Bounds.SlowDisks, i+1) {
+			fast = append(fast, fmt.Sprint(i+1))
+		}
+		for j, isCut := range m.Cut {
+			if isCut {
+				cut = append(cut, fmt.Sprintf("%d>%d", i+1, j+1))
+			}
+		}
+	}
+	add := func(subject string, names []string) {
+		if len(names) > 0 {
+			list = append(list, subject+": "+strings.Join(names, ", ")+".")
+		}
+	}
+	add("These members sync at once, and so lose no write in a crash", fast)
+	add("These members stay down", down)
+	add("These links stay cut", cut)
+	if v.ByInputs {
+		list = append(list, "Nodes that hold a function, a channel or a map with references in its keys are compared by their inputs, which is slower.")
+	}
+	return list
+}
+
+func (v Verdict) String() string {
+	var text string
+	switch {
+	case v.Failure != nil && len(v.Steps) == 0:
+		return fmt.Sprintf("%s failed the check %q before the search began.\n%s", v.Protocol, v.Failure.Check, v.Failure.Text)
+	case v.Failure != nil:
+		return fmt.Sprintf("%s failed the check %q after %d states.\n%s\n\nA shortest counterexample within the bounds (%v):\n  %s",
+			v.Protocol, v.Failure.Check, v.States, v.Failure.Text, v.Bounds, strings.Join(v.Steps, "\n  "))
+	case v.Stopped == StoppedByNondeterminism:
+		return fmt.Sprintf("%s: incomplete, because the same inputs gave a Node different results. %s", v.Protocol, nondeterminismAdvice)
+	case v.Complete:
+		text = fmt.Sprintf("%s: complete within these bounds: %v\nNo check failed in %d states, up to depth %d.", v.Protocol, v.Bounds, v.States, v.Depth)
+	default:
+		text = fmt.Sprintf("%s: incomplete, stopped by %s. The bounds were: %v\nNo check failed in %d states, which include all runs of up to %d steps.",
+			v.Protocol, v.Stopped, v.Bounds, v.States, v.Depth)
+	}
+	return strings.Join(append([]string{text}, v.Abstractions...), "\n- ")
+}

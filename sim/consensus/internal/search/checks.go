@@ -1,0 +1,54 @@
+package search
+
+// history is a state of the checks.
+type history struct {
+	parent, report uint32 // 0 at the origin
+	requests       int
+	// snapshots holds, by ID-1, the number of the call that gives the member a snapshot, or 0 if none is due.
+	snapshots []uint32
+}
+
+// check returns the state of the checks after a report, or 0 if a check fails.
+func (s *Search) check(from, report uint32) uint32 {
+	if report == 0 {
+		return from
+	}
+	to := s.historyEdges[[2]uint32{from, report}]
+	if to == 0 {
+		if s.rebuildHistory(from); s.origin.Monitor.Check(s.reports.at(report)) {
+			to = s.addHistory(from, report)
+			s.historyEdges[[2]uint32{from, report}] = to
+			s.bytes += edgeBytes / 3
+		}
+	}
+	return to
+}
+
+func (s *Search) rebuildHistory(number uint32) {
+	h := s.histories.at(number)
+	if h.parent == 0 {
+		s.origin.Monitor.Reset()
+		return
+	}
+	if s.rebuildHistory(h.parent); !s.origin.Monitor.Check(s.reports.at(h.report)) {
+		panic("search: the checks refuse a history that they have accepted")
+	}
+}
+
+// addHistory returns the number of the Monitor's current state.
+func (s *Search) addHistory(parent, report uint32) uint32 {
+	monitor := s.origin.Monitor
+	h := &history{parent: parent, report: report, requests: monitor.Requests()}
+	number, added := s.histories.add(monitor.Key(), h)
+	if !added {
+		return number
+	}
+	s.bytes += itemBytes
+	h.snapshots = make([]uint32, len(s.origin.Members))
+	for i := 0; i < len(h.snapshots) && s.bounds.Snapshots > 0 && s.snapshotter; i++ {
+		if call, due := monitor.Snapshot(i + 1); due {
+			h.snapshots[i] = intern(s, &s.snapshots, call)
+		}
+	}
+	return number
+}

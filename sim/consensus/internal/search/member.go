@@ -1,0 +1,195 @@
+package search
+
+import (
+	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/consensus/internal/value"
+	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
+	"github.com/holdfast-db/holdfast/sim/internal/script"
+)
+
+// move is an input for a member: a verb, the member's ID and an argument. The argument is the number of a message, a
+// request or a snapshot, or a count of writes.
+type move uint32
+
+const argumentMax = 1<<24 - 1
+
+func newMove(verb script.Verb, member, argument int) move {
+	return move(argument)<<8 | move(member)<<4 | move(verb)
+}
+
+func (m move) verb() script.Verb { return script.Verb(m & 15) }
+func (m move) member() int       { return int(m >> 4 & 15) }
+func (m move) argument() uint32  { return uint32(m >> 8) }
+
+type message struct {
+	from, to int
+	body     any
+}
+
+// member is a state of a running member.
+type member struct {
+	machine
+	leads bool
+	term  uint64
+	view  uint32
+
+	// The step that first led to this state. parent is 0 at the origin.
+	parent uint32
+	move   move
+	inputs world.Inputs
+	// outcome identifies the results of that step, and verified is set once a repetition has had the same results.
+	outcome  outcome
+	verified bool
+}
+
+type outcome struct {
+	key     value.Key // zero if the Node is compared by its inputs
+	outputs value.Digest
+}
+
+// edge is the result of a move.
+type edge struct {
+	to     uint32 // 0 if the search ends here
+	report uint32 // 0 if the checks can't see the step
+	ticks  int32
+	idle   bool // the step changed nothing
+	sent   []uint32
+}
+
+// addOrigin returns the first state of a member, or 0 if the member is down.
+func (s *Search) addOrigin(o *world.OriginMember) uint32 {
+	if len(o.Inputs.Calls) == 0 {
+		return 0
+	}
+	h := s.host
+	s.replay(&member{inputs: o.Inputs})
+	h.step = step{inputs: o.Inputs, machine: machine{dice: o.Dice, written: o.Written, synced: o.Synced, termWrite: o.TermWrite}}
+	for _, w := range o.Disk {
+		h.disk = append(h.disk, intern(s, &s.writes, w))
+	}
+	_, s.campaigner = h.node.(consensus.Campaigner)
+	_, s.snapshotter = h.node.(consensus.Snapshotter)
+	if _, s.viewer = h.node.(consensus.Viewer); s.viewer {
+		h.guarded(func() { h.last.SetView(h.node.(consensus.Viewer).View()) })
+		h.last.TermUnsynced = h.last.View.Role == consensus.Leader && h.synced < h.termWrite
+	}
+	return s.addMember(0, 0)
+}
+
+// replay gives the host a new Node in this state.
+func (s *Search) replay(m *member) {
+	if m.inputs.Calls[0].Method != world.MethodStart {
+		s.replay(s.members.at(m.parent))
+	}
+	h := s.host
+	h.replaying, h.inputs = true, m.inputs
+	for _, c := range m.inputs.Calls {
+		h.invoke(c)
+	}
+}
+
+// perform runs the protocol's code for a move, and leaves the results in the host. It returns the number of ticks.
+func (s *Search) perform(from uint32, mv move) (ticks int32) {
+	h, m := s.host, s.members.at(from)
+	if s.live != from && mv.verb() != script.Crash {
+		s.replay(m)
+	}
+	s.live, h.step = 0, step{machine: m.machine, last: *s.views.at(m.view)}
+	switch argument := mv.argument(); mv.verb() {
+	case script.Deliver:
+		message := s.messages.at(argument)
+		h.call(world.Call{Method: world.MethodReceive, Number: uint64(message.from), Value: message.body}, false)
+	case script.Campaign:
+		h.call(world.Call{Method: world.MethodCampaign}, false)
+	case script.Tick:
+		for ; int(ticks) < s.ticksMax() && h.effects == 0 && len(h.observed) == 0; ticks++ {
+			s.ticks.Store(ticks + 1)
+			h.call(world.Call{Method: world.MethodTick}, false)
+		}
+	case script.Sync:
+		h.call(world.Call{Method: world.MethodSynced, Number: h.synced + uint64(argument)}, false)
+	case script.Crash:
+		h.restart(int(argument))
+	case script.Snapshot:
+		h.call(*s.snapshots.at(argument), true)
+	case script.Put, script.Get:
+		h.call(s.origin.Monitor.Request(mv.verb(), int(argument), h.node), true)
+	}
+	for i := 0; i < len(h.queue) && !h.misused; i++ {
+		h.call(h.queue[i], false)
+	}
+	return ticks
+}
+
+// ticksMax is the longest election timeout.
+func (s *Search) ticksMax() int {
+	c := &s.origin.Members[0].Config
+	return c.ElectionTicks + c.ElectionSpreadTicks
+}
+
+// outcome describes the host's Node and its last step.
+func (s *Search) outcome() (o outcome) {
+	h := s.host
+	h.normalize()
+	o.key, _ = s.keyer.Key(h.node, h.machine)
+	o.outputs = value.DigestOf(h.observed)
+	for _, number := range h.sent {
+		o.outputs.Add(value.DigestOf(s.messages.at(number)).Hash)
+	}
+	return o
+}
+
+// addMember returns the number of the host's current state.
+func (s *Search) addMember(parent uint32, mv move) uint32 {
+	h, o := s.host, s.outcome()
+	m := &member{
+		machine: h.machine, leads: h.last.View.Role == consensus.Leader, term: h.last.View.Term,
+		parent: parent, move: mv, inputs: h.inputs, outcome: o, verified: parent == 0,
+	}
+	number, added := s.members.add(o.key, m)
+	if s.live = number; added {
+		m.view = intern(s, &s.views, h.last)
+		s.result.ByInputs = s.result.ByInputs || o.key == value.Key{}
+		s.bytes += int64(memberBytes + callBytes*len(m.inputs.Calls) + 16*len(m.inputs.Draws) + 8*len(m.disk))
+	}
+	return number
+}
+
+// verify repeats the step that led to a state, once. Other steps have run in between, so a global variable shows too.
+func (s *Search) verify(number uint32) bool {
+	if m := s.members.at(number); !m.verified {
+		s.live = 0
+		s.perform(m.parent, m.move)
+		s.live, m.verified = number, s.outcome() == m.outcome
+	}
+	return s.members.at(number).verified
+}
+
+// edge returns the result of a move.
+func (s *Search) edge(from uint32, mv move) edge {
+	key := [2]uint32{from, uint32(mv)}
+	if e, ok := s.edges[key]; ok {
+		return e
+	}
+	if !s.verify(from) {
+		s.result.Stopped = StoppedByNondeterminism
+		return edge{}
+	}
+	h, e := s.host, edge{ticks: s.perform(from, mv)}
+	if h.misused {
+		s.result.Failed = true
+		return edge{}
+	}
+	e.to, e.sent = s.addMember(from, mv), h.sent
+	e.idle = e.to == from && h.effects == 0 && mv.verb() != script.Snapshot
+	if len(h.observed) > 0 {
+		r := world.Report{Member: mv.member(), Verb: mv.verb(), Calls: h.observed}
+		if r.Verb == script.Deliver || r.Verb == script.Campaign || r.Verb == script.Sync {
+			r.Verb = script.Tick
+		}
+		e.report = intern(s, &s.reports, r)
+	}
+	s.edges[key] = e
+	s.bytes += int64(edgeBytes + 8*len(e.sent))
+	return e
+}
