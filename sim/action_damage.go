@@ -9,8 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Silent damage: disks lose or change what was durable. A member must notice
-// and stop; it never goes on with less than it had.
+// damageVerbs silently corrupt or lose durable data. A member must detect the loss, and never serve without the data.
 var damageVerbs = []verb{
 	{"rot", []param{pTarget, pWord(false, rotClasses...), pHow("bit", "zeros", "garbage", "block"), pCount("pick"), pScattered}, doRot,
 		"corrupts one record of that class: a bit, a sector (zeros or garbage) or a block. `scattered`: the entries are intact on all other disks, so the member counts as undamaged once it starts"},
@@ -31,7 +30,7 @@ var (
 	lostFiles  = []string{"segment", "super", "snapshot"}
 )
 
-// pHow is the manner of the damage, a word of its own.
+// pHow returns a parameter for Action.How, which must be one of words.
 func pHow(words ...string) param {
 	return param{
 		usage: strings.Join(words, "|"),
@@ -48,7 +47,7 @@ func pHow(words ...string) param {
 	}
 }
 
-// pScattered says that the other disks make up for the damage.
+// pScattered is the parameter for Action.Scattered.
 var pScattered = param{
 	usage: "[scattered]",
 	format: func(b *strings.Builder, a *Action) {
@@ -112,8 +111,8 @@ func doMisplace(w *World, a *Action) bool {
 	return true
 }
 
-// fileToLose chooses a file whose loss can be noticed: of the log's, one that
-// the superblock or a link between segments names.
+// fileToLose returns the name and size of a file whose loss is detectable. A WAL segment qualifies if the superblock or
+// another segment refers to it.
 func (n *Node) fileToLose(class string, pick int64) (name string, keep int64) {
 	switch class {
 	case "super":
@@ -130,7 +129,7 @@ func (n *Node) fileToLose(class string, pick int64) (name string, keep int64) {
 	return name, size
 }
 
-// segmentToLose also returns the file's size.
+// segmentToLose is fileToLose for WAL segments.
 func (n *Node) segmentToLose(pick int64) (name string, keep int64) {
 	fs, report, ok := n.proven()
 	if !ok {
@@ -198,7 +197,7 @@ func doShorten(w *World, a *Action) bool {
 	return true
 }
 
-// doCutLog truncates the newest segment. Its header proves that there was more.
+// doCutLog truncates the newest segment. Recovery can detect the truncation from the segment's header.
 func doCutLog(w *World, a *Action) bool {
 	n := w.damageable(a)
 	if n == nil {
@@ -283,23 +282,20 @@ func (n *Node) rot(s spot, manner string) error {
 	}
 }
 
-// markDamaged records that a disk doesn't hold all that was written to it. From
-// now on the member may stop for good.
+// markDamaged records that the disk has lost durable data. The checks then allow the member to stop permanently.
 func (n *Node) markDamaged() {
 	n.damaged, n.scarred, n.rotten = true, true, nil
 	n.w.count.add("disks damaged")
 }
 
-// retireDamaged handles a member that reports its disk as damaged: it stays
-// down, and its operators remove it from the cluster and set up another.
+// retireDamaged leaves a member with a damaged disk down, and lets the operator replace it.
 func (n *Node) retireDamaged() {
 	n.w.count.add("members stopped for damage")
 	n.broken, n.clientUp = true, false
 	n.w.faults.replace(n)
 }
 
-// restartIfDamaged restarts a damaged member, so that it finds out what it has
-// lost.
+// restartIfDamaged kills a damaged member, so that its next recovery detects the damage. The caller starts the member.
 func (n *Node) restartIfDamaged() {
 	if n.up && n.damaged && !n.broken {
 		n.kill()

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
-// Faults of disks that keep what they hold.
+// diskVerbs make disk operations fail or stall, without corrupting durable data.
 var diskVerbs = []verb{
 	{"diskerror", []param{pTarget, pOps, pPart, pErrors, pFor}, doTrouble("disk error", disk.ErrIO, nil), "fails these disk operations with an I/O error"},
 	{"fsyncfail", []param{pTarget, pPart, pErrors, pFor}, doTrouble("failed sync", disk.ErrIO, []disk.OpKind{disk.OpSync}),
@@ -86,7 +86,7 @@ func doHangSync(w *World, a *Action) bool {
 	return true
 }
 
-// pOps are the kinds of operations, "read,sync"; none: all that change the disk.
+// pOps is the parameter for DiskErrors.Kinds, such as "read,sync".
 var pOps = param{
 	usage: "[OPERATION,…]",
 	format: func(b *strings.Builder, a *Action) {
@@ -153,7 +153,7 @@ var pPart = param{
 	},
 }
 
-// pErrors selects operations by their number.
+// pErrors is the parameter for After, Times and Landing of DiskErrors.
 var pErrors = param{
 	usage: "[after N] [times N] [landing PERCENT]",
 	format: func(b *strings.Builder, a *Action) {

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// Requests of operators to the leader.
+// memberVerbs are an operator's requests to the leader.
 var memberVerbs = []verb{
 	{"transfer", []param{pTarget, pAnyone}, doTransfer, "transfers leadership from the first member to the second, or to a member that the leader chooses; a transfer to the leader itself changes nothing"},
 	{"add", []param{pTarget}, doAdd, "adds a learner, whose machine starts once the change is committed"},
@@ -65,7 +65,7 @@ func (w *World) requestChange(change raft.ConfigChange) bool {
 	return true
 }
 
-// doAdd makes the machine and asks for the member.
+// doAdd creates a machine, and asks the leader to add it as a learner.
 func doAdd(w *World, a *Action) bool {
 	id := a.Who.ID
 	if w.leader() == nil || !w.newMachine(id) {
@@ -81,7 +81,7 @@ func (w *World) member(name Target) (m raft.Member, ok bool) {
 		return m, false
 	}
 	m, ok = w.oracle.config.Find(n.id)
-	m.OldVoter, m.Incarnation = false, 0 // it may be bound anew until the request is taken
+	m.OldVoter, m.Incarnation = false, 0 // the incarnation may change before the leader handles the request
 	return m, ok
 }
 
@@ -107,9 +107,8 @@ func doDemote(w *World, a *Action) bool {
 	return w.requestChange(raft.ConfigChange{Set: []raft.Member{m}})
 }
 
-// What operators ask through etcd's API (etcdctl member add …), at any member: it checks
-// the change, passes it on to the leader, and answers once it is in force. The verbs of
-// memberVerbs ask raft itself.
+// askVerbs use etcd's membership API (etcdctl member add …). Any member validates the change, forwards it to the
+// leader, and responds once it has taken effect. In contrast, memberVerbs propose a change directly to Raft.
 var askVerbs = []verb{
 	{"ask", []param{pTarget, pWord(false, "add", "add-learner", "promote", "update", "remove"), pPeer}, doAsk,
 		"sends the first member a membership request about the second, as etcdctl does"},
@@ -117,7 +116,7 @@ var askVerbs = []verb{
 		"requires a minimal quorum with this member to accept writes at the end of the run (V6)"},
 }
 
-// learnersMax is etcd's --max-learners, as operators with several newcomers set it.
+// learnersMax is the value of etcd's --max-learners. It allows several members to join at once.
 const learnersMax = 4
 
 func doAsk(w *World, a *Action) bool {
@@ -149,7 +148,7 @@ func doAsk(w *World, a *Action) bool {
 	return true
 }
 
-// memberChange is what an action asks for; false: its member can't be meant now.
+// memberChange converts an action to a request. It returns false if the action has no valid target.
 func (w *World) memberChange(a *Action) (m replica.MemberChange, ok bool) {
 	if a.Word == "add" || a.Word == "add-learner" {
 		id := a.Peer.ID
@@ -173,8 +172,8 @@ func (w *World) memberChange(a *Action) (m replica.MemberChange, ok bool) {
 	return m, true
 }
 
-// newMachine makes the machine of a member that is to be added. Ids are never used
-// again; a script from which another addition was cut leaves a gap.
+// newMachine creates the machine for a new member. IDs are never reused, so a script leaves a gap if shrinking has
+// removed an earlier addition.
 func (w *World) newMachine(id raft.NodeID) bool {
 	if id == 0 || id > maxMembers {
 		return false
@@ -188,15 +187,15 @@ func (w *World) newMachine(id raft.NodeID) bool {
 	return true
 }
 
-// newAddress chooses where a member is to listen from its next restart on.
+// newAddress chooses the address at which the member will listen after its next restart.
 func (n *Node) newAddress() string {
 	n.at.moves++
 	n.at.next = n.w.addressOf(n.id, n.at.moves)
 	return n.at.next
 }
 
-// checkAsked is R9 for the operator that asked through the API: a change that was
-// answered without an error is in force in a configuration that was committed since.
+// checkAsked checks that a change that the membership API acknowledged is reflected in a configuration that was
+// committed after the request (property R9).
 func (n *Node) checkAsked(m *replica.MemberChange, known int) {
 	for i := known; i < len(n.w.oracle.configs); i++ {
 		row, listed := n.w.oracle.configs[i].config.Find(m.ID)
@@ -218,7 +217,7 @@ func (n *Node) checkAsked(m *replica.MemberChange, known int) {
 	n.w.unsafe("R9 a change does what was asked", uint8(n.id), "%+v was acknowledged, but no later configuration reflects it: %v", *m, n.w.oracle.config)
 }
 
-// Members that are added and don't get on.
+// joinVerbs keep a new member from joining.
 var joinVerbs = []verb{
 	{"absent", []param{pTarget}, doAbsent, "keeps a member that will be added from starting until `start`"},
 	{"inherit", []param{pTarget, pPeer}, doInherit,
@@ -233,8 +232,8 @@ func doAbsent(w *World, a *Action) bool {
 	return true
 }
 
-// doInherit starts a process with the identity that its disk has, at the new member's
-// address: what an operator gets who forgets to empty a used directory.
+// doInherit starts a removed member's data directory at a new member's address, as when an operator forgets to empty
+// the directory.
 func doInherit(w *World, a *Action) bool {
 	n, former := w.target(a.Who), w.target(a.Peer)
 	if n == nil || !n.absent || !former.leftADisk() {
@@ -245,16 +244,14 @@ func doInherit(w *World, a *Action) bool {
 	return true
 }
 
-// returns starts a removed member on its old disk, as if nobody knew of the removal: it has
-// to learn of it, and end.
+// returns starts a removed member on its old disk. The member must learn of its removal and exit.
 func (n *Node) returns(address string) {
 	n.removed, n.staysOn, n.at.own = false, true, address
 	n.start()
 	n.w.count.add("removed members started again")
 }
 
-// leftADisk reports whether this is a removed member whose disk is as it was when its
-// machine was switched off.
+// leftADisk reports whether n is a removed, stopped member with an intact disk.
 func (n *Node) leftADisk() bool {
 	if n == nil || !n.removed || n.abandoned || n.up || n.damaged || n.life == 0 {
 		return false
@@ -263,7 +260,7 @@ func (n *Node) leftADisk() bool {
 	return !listed
 }
 
-// joinsLate lets an absent member begin, if it is still listed.
+// joinsLate allows an absent member to start, if it is still in the configuration.
 func (n *Node) joinsLate() bool {
 	if _, listed := n.w.oracle.config.Find(n.id); !n.absent || !listed {
 		return false
@@ -272,15 +269,14 @@ func (n *Node) joinsLate() bool {
 	return true
 }
 
-// A majority that is lost for good: operators make a cluster of one survivor.
+// aloneVerbs recover from the permanent loss of a majority by forcing a new cluster on one survivor.
 var aloneVerbs = []verb{
 	{"stand-alone", []param{pTarget}, doStandAlone,
 		"powers off all other machines permanently and restarts the member with `--force-new-cluster`, if it holds all acknowledged writes"},
 }
 
-// doStandAlone is done only if the survivor's disk holds everything that is committed,
-// and has seen every term: a write that it hadn't received would be lost, as the
-// documentation says, and the one log that all checks rest on would end there.
+// doStandAlone applies only if the survivor's disk has every committed entry and the latest term. Otherwise the new
+// cluster would legitimately lose writes, but the checks assume a single committed log.
 func doStandAlone(w *World, a *Action) bool {
 	n := w.target(a.Who)
 	if n == nil || n.life == 0 || n.force == forceAsked || !w.survives(n) {
@@ -294,7 +290,7 @@ func doStandAlone(w *World, a *Action) bool {
 		}
 	}
 	n.kill()
-	n.repairDisk()            // operators see to that first
+	n.repairDisk()            // an operator would repair the disk first
 	if n.force == forceLeft { // the flag acts again only after a start without it
 		n.force = forceUnset
 		n.start()
@@ -313,7 +309,7 @@ const (
 	forceLeft // the operator has not removed the flag, which must not act again
 )
 
-// survives reports whether a member can go on without the others and lose nothing.
+// survives reports whether a member can form a new cluster without losing committed entries.
 func (w *World) survives(n *Node) bool {
 	m, listed := w.oracle.config.Find(n.id)
 	if !listed || !m.Voter || n.damaged || n.broken || n.removed || len(w.oracle.log) == 0 || w.oracle.config.Joint() {
@@ -327,7 +323,7 @@ func (w *World) survives(n *Node) bool {
 	return knows && len(n.config0.Members) > 1 && !n.config0.Joint()
 }
 
-// forced follows a start that has carried out --force-new-cluster.
+// forced checks and records a start that has carried out --force-new-cluster.
 func (n *Node) forced(found raft.Status) {
 	w := n.w
 	if len(found.Config.Config.Members) != 1 {
@@ -384,7 +380,6 @@ func doTurnover(w *World, a *Action) bool {
 	return len(change.Set) > 0 && len(change.Remove) > 0 && w.requestChange(change)
 }
 
-// doRemove asks for the removal of a member.
 func doRemove(w *World, a *Action) bool {
 	m, ok := w.member(a.Who)
 	if !ok || !w.requestChange(raft.ConfigChange{Remove: []raft.NodeID{m.ID}}) {

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// Faults of the network.
+// networkVerbs drop, delay, duplicate and misdeliver frames.
 var networkVerbs = []verb{
 	{"partition", []param{pGroups, pFor}, doPartition,
 		"separates members that share no group. A member in several groups is a bridge; a member in none reaches all"},
@@ -34,7 +34,7 @@ var networkVerbs = []verb{
 	{"misroute", []param{pTarget, pPeer, pFor}, doMisroute, "delivers frames for the first member to the second"},
 }
 
-// links resolves the names in an action; pairs that aren't there are left out.
+// links resolves an action's links to member IDs. It omits links whose members don't exist.
 func (w *World) links(list []Link) (found [][2]raft.NodeID) {
 	for _, l := range list {
 		if from, to := w.target(l.From), w.target(l.To); from != nil && to != nil && from != to {
@@ -240,13 +240,11 @@ func doMisroute(w *World, a *Action) bool {
 	return true
 }
 
-// Answers that arrive late. The addressee led, or stood for election, when they were
-// sent; by the time they come it may have lost the leadership and a part of its log,
-// and lead again.
+// The rest of this file delivers stale responses. Their recipient was a leader or candidate when they were sent, and
+// may since have stepped down, truncated its log and been elected again.
 
-// answers is what a member has answered another: in the last term in which it did,
-// the highest index that it acknowledged and the highest heartbeat round that it
-// echoed; and the highest term for which it has granted a pre-vote.
+// answers summarizes one member's responses to another member: the highest index and heartbeat round that it
+// acknowledged in the latest term, and the highest term for which it granted a pre-vote.
 type answers struct {
 	term    raft.Term
 	match   raft.Index
@@ -254,7 +252,7 @@ type answers struct {
 	preVote raft.Term
 }
 
-// noteAnswer follows what a member sends.
+// noteAnswer records an outgoing response.
 func (n *Node) noteAnswer(m *raft.Message, to raft.NodeID, frame []byte) {
 	a := &n.answered[to]
 	switch m.Type {
@@ -279,7 +277,7 @@ func (n *Node) noteAnswer(m *raft.Message, to raft.NodeID, frame []byte) {
 	n.w.net.late.keep(to, m, pastFrame{n.id, to, frame, n.w.now})
 }
 
-// lateReplies are some of the answers that each member was sent, by type.
+// lateReplies holds recent responses, by recipient and message type.
 type lateReplies [maxMembers + 1][raft.HeartbeatReply + 1]*replyRing
 
 type replyRing struct {
@@ -288,8 +286,8 @@ type replyRing struct {
 	next   int
 }
 
-// lateKept answers of each type are remembered. Rounds are counted from 1 in each
-// term, so of the echoes only those of the first rounds can be mistaken for later ones.
+// lateKept is the number of responses kept per type. Heartbeat rounds restart at 1 in each term, so only responses to
+// the first lateRoundsMax rounds are likely to be mistaken for current responses.
 const (
 	lateKept      = 24
 	lateRoundsMax = 12
@@ -307,7 +305,7 @@ func (l *lateReplies) keep(to raft.NodeID, m *raft.Message, f pastFrame) {
 	r.next++
 }
 
-// before lists the answers that a member was sent in terms before one.
+// before returns the responses to a member from terms before term.
 func (l *lateReplies) before(to raft.NodeID, term raft.Term) (list []pastFrame) {
 	for _, r := range l[to] {
 		if r == nil {

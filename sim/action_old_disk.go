@@ -9,9 +9,8 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Disks that are exchanged for an older copy of themselves: an operator
-// restores last night's image of a virtual machine. The votes and
-// acknowledgements since then are gone, and nothing on the disk shows it.
+// oldDiskVerbs revert a disk to an older copy, as when an operator restores the image of a virtual machine. Later votes
+// and acknowledgements are lost, and the disk shows no sign of the loss.
 var oldDiskVerbs = []verb{
 	{"clone", []param{pTarget}, doClone, "copies the member's disk, replacing any earlier copy"},
 	{"restore", []param{pTarget, pFor}, doRestore,
@@ -41,7 +40,7 @@ func doClone(w *World, a *Action) bool {
 	return true
 }
 
-// doRestore exchanges a disk for its older copy, whether or not any member can notice.
+// doRestore reverts a disk to its copy, even if no member can detect the rollback.
 func doRestore(w *World, a *Action) bool {
 	n := w.damageable(a)
 	if n == nil || n.oldCopy == nil {
@@ -67,7 +66,7 @@ func (n *Node) replaceDisk(with *diskCopy, outage int64) {
 	n.w.faults.restartAfter(n, max(1, outage))
 }
 
-// oldDisk follows a copy that a member runs on.
+// oldDisk tracks a member that runs on a reverted disk.
 type oldDisk struct {
 	aloneAt raft.EntryID // World.aloneAt when the copy was taken
 	// nonce names the first process on the copy, and witnesses are the peers whose disks prove
@@ -94,7 +93,7 @@ func (n *Node) findWitnesses() {
 	}
 }
 
-// checkIgnoresOld is S1 for a witness: it drops the announcement of the process on the copy.
+// checkIgnoresOld checks that a witness drops the Announce message of the process on the reverted disk (property S1).
 func (n *Node) checkIgnoresOld(batch []replica.Event, trace []raft.Event) {
 	if !n.w.restored || n.scarred || n.disowned == n.life {
 		return
@@ -116,8 +115,8 @@ func (n *Node) checkIgnoresOld(batch []replica.Event, trace []raft.Event) {
 	}
 }
 
-// checkDisowned is S1 while faults last: a member that was told that it has
-// lost state ignores all further messages while it waits for its end.
+// checkDisowned checks that a member that has been told of its lost state ignores all messages until it exits (property
+// S1).
 func (n *Node) checkDisowned(events []raft.Event) {
 	for _, ev := range events {
 		if ev.Kind != raft.EventDisowned {
@@ -130,8 +129,7 @@ func (n *Node) checkDisowned(events []raft.Event) {
 	}
 }
 
-// restoreDisk takes a copy of a disk, or restores one that is old enough for
-// the cluster to have moved on.
+// restoreDisk copies a disk, or reverts the disk to an earlier copy.
 func (f *faultPlanner) restoreDisk() bool {
 	n := f.damageTarget()
 	switch {
@@ -147,10 +145,8 @@ func (f *faultPlanner) restoreDisk() bool {
 	return f.w.perform(Action{Verb: "restore", Who: byID(n.id), For: f.outage()})
 }
 
-// restoreAmongSlow restores a copy while the log actors of the other members
-// stand still and their cores don't: then the entries that the member has
-// acknowledged are not committed yet when its peers find out that it has lost
-// them.
+// restoreAmongSlow reverts a disk while the peers' log actors are stalled. The peers then learn of the rollback while
+// the entries that the member had acknowledged are still uncommitted.
 func (f *faultPlanner) restoreAmongSlow(n *Node) {
 	soon := f.d.Between(20*millisecond, 200*millisecond)
 	restore := Action{Verb: "restore", Who: byID(n.id), For: f.d.Between(millisecond, 20*millisecond)}

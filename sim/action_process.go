@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// Faults of processes and machines.
+// processVerbs stop, pause and start processes and machines, and disturb their clocks.
 var processVerbs = []verb{
 	{"kill", []param{pTarget, pFor}, doKill, "kills the process, and restarts it after the duration; unsynced writes stay in the page cache"},
 	{"crash", []param{pTarget, pAfter, pPart, pFor}, doCrash,
@@ -64,8 +64,7 @@ func (n *Node) arm(a *Action) {
 	}
 }
 
-// stopIn stops the disk at the k-th operation that changes a file whose name contains a
-// text: any file, if there is none.
+// stopIn stops the disk at the k-th operation that changes a file whose name contains part.
 func stopIn(part string, k int) disk.Injector {
 	if part == "" {
 		return disk.StopAt(k)
@@ -147,8 +146,7 @@ func doCampaign(w *World, a *Action) bool {
 
 func (n *Node) campaign() {
 	raftOf(n.rep).Campaign()
-	// A hint about itself means nothing, but it gives the core a turn, in which
-	// the requests for votes leave.
+	// The event has no effect, but gives the core a turn in which to send its vote requests.
 	n.enqueue(replica.PeerUnreachableEvent{Peer: n.id})
 }
 
@@ -170,8 +168,8 @@ func doStop(w *World, a *Action) bool {
 		return true
 	}
 	if n.disk.hung {
-		// The stop waits for a sync that never returns, until an operator ends the
-		// process. Nothing else happens in it, so that may be at once.
+		// The shutdown is blocked in a sync until an operator kills the process. The process does nothing meanwhile, so
+		// kill it now.
 		w.count.add("clean stops that hang")
 	} else if err != nil && !n.mayStopFor(err) {
 		w.fail(Crashed, "S1 a member stops cleanly", uint8(n.id), "%v", err)
@@ -183,8 +181,7 @@ func doStop(w *World, a *Action) bool {
 	return true
 }
 
-// closeCleanly ends a process as the server does: the log's jobs run to their
-// end, then the log is sealed.
+// closeCleanly shuts down as the server does: it finishes the log's jobs, and then seals the log.
 func (n *Node) closeCleanly() error {
 	var out replica.Output
 	for _, r := range n.jobs {
@@ -243,9 +240,8 @@ func doFreeze(w *World, a *Action) bool {
 	return true
 }
 
-// A process that is killed between a write and its sync leaves bytes that are
-// read back and yet not durable: they lie in the page cache, until the power
-// goes, too.
+// killVerbs kill a process between a write and its sync. The next process reads the bytes from the page cache, but a
+// power loss can still drop them.
 var killVerbs = []verb{
 	{"killsync", []param{pTarget, pMicros, pCount("sync"), pFor}, doKillSync,
 		"kills the process during its N-th WAL sync, restarts it after the `for` duration, and cuts the power the first duration after the restart"},
@@ -262,8 +258,7 @@ func doKillSync(w *World, a *Action) bool {
 	return true
 }
 
-// killAtDisk ends the process in the middle of its disk operations, lets it
-// recover, and takes the power before the writes of that recovery have aged.
+// killAtDisk kills the process during a disk operation, restarts it, and cuts the power shortly after its recovery.
 func (n *Node) killAtDisk(where string) {
 	w, a := n.w, n.killAt
 	n.killAt = nil
@@ -284,7 +279,7 @@ func (n *Node) killAtDisk(where string) {
 	})
 }
 
-// killSync draws such a kill.
+// killSync kills a random member during one of its next WAL syncs.
 func (f *faultPlanner) killSync() bool {
 	n := f.someNode()
 	if n == nil || n.armed() {
@@ -294,18 +289,15 @@ func (f *faultPlanner) killSync() bool {
 		Micros: f.d.Between(0, 8*millisecond), For: f.d.Between(1, 10*millisecond)})
 }
 
-// pausedLeader makes a leader that doesn't know that it was replaced: its
-// process stands still, with its clock, while the other members, which can't
-// reach it either, elect another leader; then it goes on, still alone, and has
-// clients.
+// pausedLeader creates a stale leader. The leader is paused and isolated while its peers elect a successor. It then
+// resumes, still isolated, and receives client requests.
 func (f *faultPlanner) pausedLeader() bool {
 	n := f.w.leader()
 	if n == nil || len(f.w.nodes) == 1 || !n.clientUp {
 		return false
 	}
 	if f.d.Percent(50) {
-		// Reads are under way there when it stops, and clients ask it for what they
-		// have written elsewhere meanwhile.
+		// Pause with reads in flight, and read the successor's writes back from the stale leader.
 		f.w.perform(Action{Verb: "read-back", Who: byID(n.id), For: 3 * second})
 		f.whileReading(n, 1000, func() { f.pauseAlone(n) })
 		return true
@@ -313,8 +305,8 @@ func (f *faultPlanner) pausedLeader() bool {
 	return f.pauseAlone(n)
 }
 
-// whileReading waits for a moment at which reads wait for the leader's quorum:
-// then the answers arrive while the leader stands still.
+// whileReading calls strike when reads are waiting for the leader's quorum, so that the heartbeat responses arrive
+// during the pause.
 func (f *faultPlanner) whileReading(n *Node, tries int, strike func()) {
 	f.w.strikeAfter(f.d.Between(50, 400), func() {
 		switch {
@@ -336,8 +328,7 @@ func (f *faultPlanner) pauseAlone(n *Node) bool {
 	alone := f.d.Between(0, 5*millisecond)
 	a := Action{Verb: "isolate", Who: byID(n.id), For: still + f.d.Between(millisecond, timeout)}
 	if f.d.Percent(40) {
-		// What its clients write there is still on the way to the disk when the
-		// new leader overwrites it.
+		// Keep the stale leader's entries unsynced until the new leader overwrites them.
 		f.w.perform(Action{Verb: "slowdisk", Who: byID(n.id), Micros: f.d.Between(timeout/2, 2*timeout), For: a.For})
 	}
 	f.w.strikeAfter(alone, func() {

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// Actions on the world as a whole.
+// worldVerbs end the faults, or direct the clients.
 var worldVerbs = []verb{
 	{"heal", nil, doHeal, "heals all faults, stops frame loss, and starts stopped members"},
 	{"end", nil, func(*World, *Action) bool { return true }, "marks the end of the faults and the start of the final checks, which otherwise follow the last line"},
@@ -116,13 +116,12 @@ func doAskProgress(w *World, a *Action) bool {
 	return asked
 }
 
-// What clients do at the request of a fault or a story, beside their own work.
+// loadVerbs send requests in addition to the workload.
 var loadVerbs = []verb{
 	{"burst", []param{pTarget, pCount("times"), pFor}, doBurst, "sends the member N puts from new clients, spread over the duration"},
 }
 
-// doBurst makes a log long before any of it is acknowledged. The clients of the run
-// can't: each waits for its answer.
+// doBurst builds a long uncommitted tail. The workload can't, because each client waits for its response.
 func doBurst(w *World, a *Action) bool {
 	n := w.target(a.Who)
 	if n == nil || !n.up || w.load == nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// errConnectionLost is a client's error when the process that it talks to ends.
+// errConnectionLost is a client's error when the member's process exits.
 var errConnectionLost = errors.New("sim: connection lost")
 
 // workload is all clients and watchers of a run.
@@ -21,15 +21,13 @@ type workload struct {
 	leases  *leaseBook
 	ops     []*op
 	watches []*linearizability.Watch
-	// revisionSeen is the largest revision in any answer that a client has
-	// received.
+	// revisionSeen is the largest revision in any response that a client has received.
 	revisionSeen int64
-	// answering is when the answers of the turn under way leave the member.
+	// answering is the time at which the current turn's responses leave the member.
 	answering int64
 	weights   int
 	eager     [2]*client // read back what others have written
-	// readBackFrom is the member from which every write is read back, until a
-	// time.
+	// Until readBackUntil, every write is read back from the member readBackFrom.
 	readBackFrom  raft.NodeID
 	readBackUntil int64
 	locks         lockBook
@@ -74,7 +72,7 @@ func (l *workload) kind() opKind {
 	panic("sim: weights don't add up")
 }
 
-// travel draws the time between a client and a member.
+// travel draws the one-way latency between a client and a member, µs.
 func (l *workload) travel() int64 {
 	if l.w.jitters() { // the same mean, with a LAN's spread
 		return 300 + l.w.loadDraw.Around(50)
@@ -82,8 +80,8 @@ func (l *workload) travel() int64 {
 	return 50 + l.w.loadDraw.Around(300)
 }
 
-// anyMember draws a member of the committed configuration; learners answer
-// only serializable reads, but clients don't know that.
+// anyMember draws a member of the committed configuration. That includes learners, although they serve only
+// serializable reads.
 func (l *workload) anyMember(d draw) raft.NodeID {
 	members := l.w.oracle.config.Members
 	for {
@@ -112,7 +110,7 @@ func (l *workload) connectionsLost(n *Node) {
 	}
 }
 
-// quiet stops the clients; operations under way still end.
+// quiet stops the clients from starting new operations.
 func (l *workload) quiet() {
 	for _, c := range l.clients {
 		c.stop = true
@@ -128,7 +126,7 @@ func (l *workload) idle() bool {
 	return true
 }
 
-// resume lets the clients go on after a quiet time.
+// resume restarts the clients after quiet.
 func (l *workload) resume() {
 	for _, c := range l.clients {
 		if c.stop {
@@ -144,30 +142,28 @@ func (l *workload) resume() {
 type client struct {
 	w      *World
 	id     int
-	user   string // "": the client has no name
+	user   string // "" for an anonymous client
 	node   raft.NodeID
 	seq    int
 	values int
-	nested int // inner writes of the transaction at hand
+	nested int // counts the nested keys of the transaction being generated
 	busy   *op
 	stop   bool
 	// role, if not nil, decides what this client does instead of the workload.
 	role clientRole
 	// measuring: the client belongs to a load or to the probes of a scenario.
 	measuring bool
-	// known is what this client read last of each key, for compares.
+	// known holds the last version that the client read of each key, for transaction comparisons.
 	known map[string]mvcc.KeyValue
-	// heard is the largest revision on the present connection, which is to
-	// heardNode in its life heardLife.
+	// heard is the highest revision received on the current connection, which leads to process heardLife of heardNode.
 	heard     int64
 	heardNode *Node
 	heardLife uint64
 }
 
-// clientRole is a client with a purpose of its own.
+// clientRole replaces a client's random operations with specific behavior.
 type clientRole interface {
-	// next is called when nothing is under way: at the start, and with every
-	// operation that has ended.
+	// next is called whenever the client becomes idle. ended is the completed operation, or nil at the start.
 	next(c *client, ended *op)
 }
 
@@ -224,11 +220,11 @@ func (c *client) chooseNode() {
 	}
 }
 
-// arrive hands the operation to the member, if it is there.
+// arrive submits the operation to the member, if the member is running and reachable.
 func (c *client) arrive(o *op) {
 	n := o.node
 	if o.answer != AnswerPending {
-		return // given up: the connection is gone
+		return // the client has timed out and closed the connection
 	}
 	if !n.up {
 		o.arrived = c.w.now
@@ -261,8 +257,7 @@ func (c *client) arrive(o *op) {
 	n.enqueue(replica.SubmitEvent{Requests: []*replica.Request{r}})
 }
 
-// replied is called on an actor's turn. The server's answer is checked now,
-// whether or not it reaches the client.
+// replied checks a response during the actor's turn, whether or not the response will reach the client.
 func (c *client) replied(o *op, rep replica.Reply) {
 	w, n := c.w, o.node
 	if o.kind == opKeepAlive && rep.Err == nil && rep.TTL > 0 && rep.GrantedTTL == 0 {
@@ -274,7 +269,7 @@ func (c *client) replied(o *op, rep replica.Reply) {
 	}
 	o.serverAnswer, o.err = classify(rep.Err), rep.Err
 	if n.memory == memorySpoilt {
-		return // it answers falsely, and reaches nobody
+		return // a corrupt member's responses are discarded
 	}
 	if rep.View != nil && o.query != nil {
 		c.readLater(o, rep)
@@ -284,8 +279,8 @@ func (c *client) replied(o *op, rep replica.Reply) {
 	c.respond(o, w.load.answering-w.now)
 }
 
-// clearCheckpoint does what a server does before it answers that a lease with a
-// checkpoint is renewed: it replicates that the checkpoint is void.
+// clearCheckpoint commits the removal of a lease's TTL checkpoint before a keep-alive is acknowledged, as the server
+// does.
 func (c *client) clearCheckpoint(o *op, renewed replica.Reply) {
 	n := o.node
 	r := &replica.Request{Kind: replica.Write, Body: state.AppendBody(nil, &state.LeaseCheckpointRequest{
@@ -319,7 +314,7 @@ func (c *client) readLater(o *op, rep replica.Reply) {
 	})
 }
 
-// respond sends the answer back.
+// respond sends the response to the client after delay µs.
 func (c *client) respond(o *op, delay int64) {
 	w, n := c.w, o.node
 	n.later(delay, eventReply, func() {
@@ -373,7 +368,7 @@ func (c *client) finish(o *op, a Answer, err error) {
 	c.next(o)
 }
 
-// learn remembers what an answer showed.
+// learn records the revision and the keys of a response.
 func (c *client) learn(o *op) {
 	c.w.load.revisionSeen = max(c.w.load.revisionSeen, o.revision)
 	if o.read != nil {
@@ -387,7 +382,7 @@ func (a Answer) String() string {
 	return [...]string{"pending", "ok", "refused", "ambiguous"}[a]
 }
 
-// classify reads a reply's error as api.go documents it.
+// classify maps a reply's error to an outcome, as documented in server/replica/api.go.
 func classify(err error) Answer {
 	switch {
 	case err == nil:
@@ -400,8 +395,8 @@ func classify(err error) Answer {
 	}
 }
 
-// eagerReader reads, at any member, as soon as another client was told of a
-// write: the moment at which a stale answer shows.
+// eagerReader reads from any member right after another client's write is acknowledged, when a stale read is most
+// likely.
 type eagerReader struct{}
 
 // next does nothing: readBack decides when to read.
@@ -414,8 +409,7 @@ func (l *workload) startEager() {
 	}
 }
 
-// reader is an eager reader that has nothing under way, or nil. The second one
-// is needed while the first waits for a leader that stands still.
+// reader returns an idle eager reader, or nil. There are two, because the first may be waiting for a paused leader.
 func (l *workload) reader() *client {
 	for _, c := range l.eager {
 		if !c.stop && c.busy == nil {
@@ -428,9 +422,8 @@ func (l *workload) reader() *client {
 // readingBack reports whether every write is read back from one member now.
 func (l *workload) readingBack() bool { return l.readBackFrom != 0 && l.w.now < l.readBackUntil }
 
-// readBack may send the eager reader after an acknowledged write. Half of the
-// time it asks a member that acts as the leader, which may have been replaced.
-// After a lease is revoked it tries to renew it.
+// readBack may follow an acknowledged write with a read, or a revocation with a keep-alive. Half of these requests go
+// to a member that considers itself the leader, and may be stale.
 func (l *workload) readBack(o *op) {
 	d := l.w.loadDraw
 	if !o.write() || !l.readingBack() && !d.Percent(l.w.plan.Load.EagerPercent) {
@@ -464,7 +457,7 @@ func (l *workload) readBack(o *op) {
 	})
 }
 
-// anyLeader draws among the members that lead in whatever term they are.
+// anyLeader draws a member that considers itself the leader, in any term.
 func (l *workload) anyLeader(d draw, otherwise raft.NodeID) raft.NodeID {
 	var list []raft.NodeID
 	for _, m := range l.w.oracle.config.Members {
@@ -478,8 +471,8 @@ func (l *workload) anyLeader(d draw, otherwise raft.NodeID) raft.NodeID {
 	return list[d.IntN(len(list))]
 }
 
-// renewLate tries to renew a lease at about the time at which its leader ends
-// it: the answer is either in time, or that the lease is gone.
+// renewLate sends keep-alives that race with a lease's expiry. Each must either extend the lease or report that the
+// lease is gone.
 func (l *workload) renewLate(o *op, ttl int64) {
 	c, d := l.eager[0], l.w.loadDraw
 	for range 3 {

@@ -12,10 +12,9 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/model"
 )
 
-// In some runs the clients have names: an administrator makes users and roles,
-// turns auth on, and goes on changing permissions while the clients work. The
-// gate that proves names (server/api, server/token) is not simulated; its result
-// is: a name, and the revision of the table that this member had then.
+// In some runs an administrator creates users and roles, enables authentication, and keeps changing permissions while
+// the clients work. Passwords and tokens (server/api, server/token) are not simulated. A request carries only their
+// result: a user name and the member's auth revision.
 
 // usersMax is the number of users besides root; each has a role of its own.
 const usersMax = 3
@@ -32,7 +31,7 @@ func roleName(i int) string { return fmt.Sprintf("r%d", i) }
 // administrator is the client that changes users and roles.
 type administrator struct {
 	w    *World
-	step int // of the beginning
+	step int // the next index in beginning()
 }
 
 func (l *workload) startUsers() {
@@ -68,17 +67,17 @@ func (a *administrator) next(c *client, ended *op) {
 	})
 }
 
-// done reports whether a change was made: an error shows that an earlier try,
-// whose answer was lost, has made it.
+// done reports whether a change has taken effect. "Already exists" means that an earlier attempt succeeded, and its
+// response was lost.
 func (a *administrator) done(err error) bool { return err == nil || alreadyThere(err) }
 
-// alreadyThere reports whether a user or a role could not be made because there is one.
+// alreadyThere reports whether err says that a user or role already exists.
 func alreadyThere(err error) bool {
 	return errors.Is(err, auth.ErrUserExists) || errors.Is(err, auth.ErrRoleExists)
 }
 
-// change is the next one; nil: none now. When the faults are over, auth is
-// turned off for good, so that all requests and watches can complete.
+// change returns the next request, or nil. After the faults it disables authentication, so that all requests and
+// watches can complete.
 func (a *administrator) change() state.Body {
 	switch begin := a.beginning(); {
 	case a.w.phase >= PhaseConverge && a.w.oracle.model.Auth.Now().Enabled():
@@ -104,8 +103,8 @@ func (a *administrator) beginning() []state.Body {
 	return append(list, &auth.Enable{})
 }
 
-// any draws a change: of a permission most often, now and then of a user, of
-// the password that sessions rest on, or of all.
+// any draws a change: usually of a permission, and sometimes of a user, a password, or whether authentication is
+// enabled.
 func (a *administrator) any() state.Body {
 	d := a.w.loadDraw
 	user, role := userName(1+d.IntN(usersMax)), roleName(1+d.IntN(usersMax))
@@ -142,7 +141,7 @@ func (a *administrator) revoke(role string) state.Body {
 	return &auth.RoleRevoke{Role: role, Key: p.Key, End: p.End}
 }
 
-// caller is a user as the gate of a member identifies it.
+// caller returns the identity that the member's authentication would give to a user.
 func (n *Node) caller(user string) auth.Caller {
 	v := stateOf(n.rep).Auth()
 	if user == "" || !v.Enabled() {
@@ -151,7 +150,7 @@ func (n *Node) caller(user string) auth.Caller {
 	return auth.Caller{Name: user, Revision: v.Revision()}
 }
 
-// authNow is the model's state of the table that the member has at this moment.
+// authNow returns the model's users and roles at the member's current auth revision.
 func (n *Node) authNow() *model.AuthState {
 	v := stateOf(n.rep).Auth()
 	a := n.w.oracle.model.Auth.At(v.Revision(), v.Enabled())
@@ -161,8 +160,7 @@ func (n *Node) authNow() *model.AuthState {
 	return a
 }
 
-// mayRead asks the view for the permission, as the gate does before it
-// evaluates a read, and compares the answer with the model (A1).
+// mayRead authorizes a read as the server does, and compares the decision with the model's (property A1).
 func (w *World) mayRead(o *op, view *state.View) error {
 	if o.client == 0 {
 		return nil

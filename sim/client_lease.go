@@ -19,13 +19,12 @@ type leaseBook struct {
 type leaseRecord struct {
 	id, ttl int64 // ttl in seconds
 	granted bool
-	// renewed is when the last successful renewal (or the grant) was asked for:
-	// the earliest moment from which a holder may count the TTL.
+	// renewed is when the last successful keep-alive, or the grant, was sent. The holder may count the TTL from then.
 	renewed int64
 	// touched is when a client last asked to renew it, or gave up waiting.
 	touched int64
 	gone    bool
-	expired bool // gone by the leader's own command
+	expired bool // revoked by the leader, not by a client
 	goneAt  int64
 	// program: Options.Program owns the lease, so the built-in clients leave it alone.
 	program bool
@@ -35,7 +34,7 @@ func newLeaseBook(w *World) *leaseBook {
 	return &leaseBook{w: w, byID: map[int64]*leaseRecord{}}
 }
 
-// newLease makes the id of a new lease.
+// newLease allocates a lease ID.
 func (b *leaseBook) newLease() int64 {
 	b.last++
 	r := &leaseRecord{id: b.last, renewed: b.w.now, touched: b.w.now}
@@ -44,7 +43,7 @@ func (b *leaseBook) newLease() int64 {
 	return r.id
 }
 
-// newProgramLease makes the id of a lease that pick never draws.
+// newProgramLease allocates a lease ID that pick never draws.
 func (b *leaseBook) newProgramLease() int64 {
 	id := b.newLease()
 	b.order = b.order[:len(b.order)-1]
@@ -72,7 +71,7 @@ func (b *leaseBook) pick(d draw) int64 {
 	return recent[d.IntN(len(recent))].id
 }
 
-// committed follows a client's command in the committed log.
+// committed records a client's committed grant or revocation.
 func (b *leaseBook) committed(body state.Body, r *state.Result) {
 	if r.Err != nil {
 		return
@@ -86,7 +85,7 @@ func (b *leaseBook) committed(body state.Body, r *state.Result) {
 	}
 }
 
-// internal follows the commands of term's leader itself: expiries and checkpoints.
+// internal checks and records a committed expiry or checkpoint, which the leader of term proposed.
 func (b *leaseBook) internal(term raft.Term, body state.Body, r *state.Result) {
 	if r.Err != nil {
 		return
@@ -111,21 +110,18 @@ func (b *leaseBook) end(id int64) {
 	l.gone, l.goneAt = true, b.w.now
 }
 
-// What the lockers contend for, and what the lock guards.
+// The lock's key, and the key that the lock protects.
 var (
 	lockKey    = []byte("a/lock")
 	guardedKey = []byte("a/guarded")
 )
 
-// locker takes a lock as etcd's recipe does: with a lease that it keeps alive,
-// and a transaction that creates the lock's key if there is none. The revision
-// that created the key is its fence: every write that the lock guards is a
-// transaction that compares it. So a holder that was paused beyond its lease
-// writes nothing, though it still assumes that it holds the lock (Jepsen 2020:
-// without the fence it does write).
+// locker acquires a lock by creating the lock's key with a lease, if the key doesn't exist. The key's create revision
+// is the fencing token, which every guarded write compares. A holder that was paused beyond its lease therefore can't
+// write. Without the token it could (Jepsen 2020).
 type locker struct {
 	lease int64
-	fence int64 // 0: it doesn't hold the lock, as far as it knows
+	fence int64 // 0 unless the client believes that it holds the lock
 	left  int   // operations until it releases the lock
 }
 
@@ -154,9 +150,8 @@ func (k *locker) next(c *client, ended *op) {
 	})
 }
 
-// learn takes note of an operation that ended. After any error the locker
-// begins again with another lease; a lock that it holds without knowing ends
-// with the old lease.
+// learn handles a completed operation. After any error the locker starts over with a new lease. If it unknowingly holds
+// the lock, the old lease's expiry releases the lock.
 func (k *locker) learn(c *client, o *op) {
 	switch {
 	case o == nil:
@@ -198,8 +193,8 @@ func (k *locker) compose(c *client) *op {
 	return &op{kind: opTxn, body: fenced(k.fence, mvcc.Op{Put: &mvcc.PutRequest{Key: guardedKey, Value: c.lockValue("writes")}})}
 }
 
-// fenced is a transaction that does something if the lock's key was created at
-// a revision (0: if it doesn't exist), and otherwise reads the holder.
+// fenced returns a transaction that runs then if the lock key's create revision is fence (0 for an absent key), and
+// otherwise reads the holder.
 func fenced(fence int64, then mvcc.Op) *mvcc.TxnRequest {
 	return &mvcc.TxnRequest{
 		Compare: []mvcc.Compare{{Key: lockKey, Op: mvcc.CompareEqual, Target: mvcc.CompareCreate, Number: fence}},

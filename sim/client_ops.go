@@ -28,12 +28,11 @@ const (
 	opRevoke
 	opKeepAlive
 	opTimeToLive
-	opAuth  // the administrator's
+	opAuth  // sent only by the administrator
 	opKinds // count
 )
 
-// opTable gives each kind its share of the load. Optional ones are missing
-// altogether in some runs.
+// opTable gives each kind's weight in the workload. Some runs omit the optional kinds.
 var opTable = [opKinds]struct {
 	name     string
 	weight   int
@@ -55,22 +54,21 @@ var opTable = [opKinds]struct {
 	opAuth:         {"change of users or roles", 0, false},
 }
 
-// Answer is how an operation ended for its client.
+// Answer is the outcome of an operation, as its client sees it.
 type Answer uint8
 
 const (
-	// AnswerPending: still under way.
+	// AnswerPending means that the operation is in progress.
 	AnswerPending Answer = iota
-	// AnswerOK: done, with a result (which may be an error of the data, such
-	// as a compacted revision).
+	// AnswerOK means that the operation was executed. Its result may be an error, such as a compacted revision.
 	AnswerOK
-	// AnswerRefused: it has not happened and will not.
+	// AnswerRefused means that the operation has had no effect, and never will.
 	AnswerRefused
-	// AnswerAmbiguous: it may have happened, or may still.
+	// AnswerAmbiguous means that the operation may have taken effect, or still may.
 	AnswerAmbiguous
 )
 
-// op is one operation of one client, and what became of it.
+// op is a client's operation and its outcome.
 type op struct {
 	kind      opKind
 	client    int
@@ -84,19 +82,19 @@ type op struct {
 	body  state.Body         // writes
 	query *mvcc.RangeRequest // reads
 	lease int64
-	// caller is the client as the member's gate identified it.
+	// caller is the client's authenticated identity.
 	caller auth.Caller
 
-	// floor is the largest revision that any client had been told of when
-	// this operation was called: a linearizable answer is at least as new.
+	// floor is the highest revision that any client had received when the operation began. A linearizable response must
+	// not be older.
 	floor        int64
 	staleAt      int64            // when a member served this linearizable read below its floor, µs; 0: it did not
 	request      *replica.Request // nil: it never arrived
-	given        bool             // by a scenario: its value may repeat
-	by           string           // who asks in the story
+	given        bool             // not from the random workload, so its value need not be unique
+	by           string           // the client's name in the scenario
 	unconfirmed  bool             // a variant served this linearizable read without ReadIndex
 	answer       Answer
-	serverAnswer Answer // by the server, even if it never reached the client
+	serverAnswer Answer // the member's response, even if it was lost
 	err          error
 
 	revision int64
@@ -105,8 +103,8 @@ type op struct {
 	ttl      int64
 }
 
-// told is the answer as a person would take it: a request that the state refuses, for want
-// of a permission for example, went through the log, and has not happened.
+// told returns the outcome to show to users. Unlike o.answer, it is AnswerRefused for a request that the state machine
+// rejected, for example for lack of a permission.
 func (o *op) told() Answer {
 	if o.answer == AnswerOK && o.why() != nil {
 		return AnswerRefused
@@ -114,7 +112,7 @@ func (o *op) told() Answer {
 	return o.answer
 }
 
-// why is the reason of a refusal.
+// why returns the operation's error, or nil.
 func (o *op) why() error {
 	if o.err == nil && o.result != nil {
 		return o.result.Err
@@ -128,7 +126,7 @@ func (o *op) text() string {
 	return fmt.Sprintf("c%d#%d %s", o.client, o.seq, opTable[o.kind].name)
 }
 
-// details prints the request too, for the report of a failure.
+// details is text with the full request, for failure reports.
 func (o *op) details() string {
 	request, err := json.Marshal(o.body)
 	if o.query != nil {
@@ -170,8 +168,8 @@ func (c *client) compose(o *op) {
 	}
 }
 
-// compactAt draws a revision to compact at: some way back, or at a delete, whose
-// event stays while that of every older one goes.
+// compactAt draws a recent revision to compact at. It favors deletions, because a tombstone at the compaction revision
+// must survive, while older tombstones are dropped.
 func (c *client) compactAt() int64 {
 	d, changes := c.w.loadDraw, c.w.oracle.model.Changes
 	if d.Percent(40) {
@@ -216,8 +214,8 @@ func (c *client) span() (key, end []byte) {
 	}
 }
 
-// deletedSpan draws the range of a deletion. It spares a story's own keys, which the story goes on
-// to read. A recorded run has none: its clients must do what they did when the seed drew its faults.
+// deletedSpan draws the range of a deletion. The range excludes the keys that a scenario writes and expects to read.
+// The replay of a random run has no such keys, and must use the original ranges.
 func (c *client) deletedSpan() (key, end []byte) {
 	key, end = c.span()
 	if own := !c.w.plan.Drawn || len(c.w.scenario.labels) > 0; own && string(end) == "\x00" {
@@ -229,8 +227,7 @@ func (c *client) deletedSpan() (key, end []byte) {
 	return key, end
 }
 
-// value is unique, so that any two effects can be told apart, and sometimes
-// large enough to fill segments.
+// value returns a unique value, so that the checks can tell writes apart. Some values are large, to fill WAL segments.
 func (c *client) value() []byte {
 	c.values++
 	v := fmt.Appendf(nil, "c%d-%d-", c.id, c.values)
@@ -266,7 +263,7 @@ func (c *client) rangeQuery() *mvcc.RangeRequest {
 		q.Limit = d.Between(1, 5)
 	}
 	if d.Percent(20) {
-		q.SortTarget = mvcc.SortTarget(d.IntN(4)) // not by value: ties are fine, but values are unique anyway
+		q.SortTarget = mvcc.SortTarget(d.IntN(4)) // any target but the value
 		q.SortOrder = mvcc.SortOrder(d.IntN(3))
 	}
 	q.KeysOnly, q.CountOnly = d.Percent(10), d.Percent(10)
@@ -276,9 +273,8 @@ func (c *client) rangeQuery() *mvcc.RangeRequest {
 	return q
 }
 
-// txn draws a transaction: compares on what the client has read, puts of
-// several keys that must show together or not at all, reads among the writes,
-// and sometimes a transaction inside.
+// txn draws a transaction with comparisons against the client's earlier reads, several writes and reads, and sometimes
+// a nested transaction.
 func (c *client) txn(depth int) *mvcc.TxnRequest {
 	d := c.w.loadDraw
 	t := &mvcc.TxnRequest{}
@@ -312,8 +308,8 @@ func (c *client) compare() mvcc.Compare {
 	return k
 }
 
-// innerRange draws a range for a transaction; those with an order or filters
-// stand alone, so that the history checkers can leave them out.
+// innerRange draws a range for a transaction. Sorting and filters occur only outside transactions, so that the history
+// checkers can omit such reads.
 func (c *client) innerRange() *mvcc.RangeRequest {
 	d := c.w.loadDraw
 	q := &mvcc.RangeRequest{KeysOnly: d.Percent(10), CountOnly: d.Percent(10)}
@@ -322,15 +318,14 @@ func (c *client) innerRange() *mvcc.RangeRequest {
 		q.Limit = d.Between(1, 5)
 	}
 	if d.Percent(8) {
-		// Now and then at a revision that is compacted, or yet to come: then the
-		// whole transaction has no effect, on every member (etcd #18667).
+		// The revision may be compacted or in the future. The whole transaction must then have no effect on any member
+		// (etcd #18667).
 		q.Revision = max(1, c.w.load.revisionSeen-d.Around(40)+2)
 	}
 	return q
 }
 
-// txnKey names a key for a write. Inside an inner transaction each is unique in
-// the whole tree: no key is written twice on one path.
+// txnKey returns a key to write. The keys of nested transactions are unique, so that no execution writes a key twice.
 func (c *client) txnKey(depth, i int) []byte {
 	if depth == 0 {
 		return keyName(i)

@@ -11,9 +11,8 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/model"
 )
 
-// watchStream is a client that watches: one stream to one member at a time,
-// with a few watchers on it. After a lost connection it goes on at any other
-// member, each watcher from the revision after the last one it has seen whole.
+// watchStream is a client with a few watchers on one stream. If the connection breaks, the client reconnects to any
+// member, and resumes each watcher after its last complete revision.
 type watchStream struct {
 	w        *World
 	index    int
@@ -21,16 +20,16 @@ type watchStream struct {
 	id       mvcc.StreamID
 	opened   uint64 // numbers the connections
 	watchers []*watcher
-	arrives  int64 // responses of a stream arrive in order
+	arrives  int64 // the last response's arrival time, which keeps responses in order
 	user     string
-	// asked are the watchers whose creation the member has not answered yet, denied
-	// those whose refusal is on its way; both in order.
+	// asked are the watchers with a pending create request, and denied are those whose refusal is in flight. Both are
+	// in request order.
 	asked, denied []*watcher
-	// room is how many more responses the member may send; fragment, if not 0, is 1
-	// more than the watcher whose revision is being sent in parts.
+	// room is the member's remaining credit, in responses. fragment is 1 + the ID of the watcher that is receiving a
+	// fragmented revision, or 0.
 	room     int
 	fragment mvcc.WatchID
-	story    *storyWatch // nil: it belongs to the load
+	story    *storyWatch // nil unless a scenario created the stream
 	// A program's stream has IDs from idBase on, and passes each checked response to deliver.
 	idBase  uint64
 	deliver func(*mvcc.WatchResponse)
@@ -41,21 +40,20 @@ type watcher struct {
 	stream  *watchStream
 	id      mvcc.WatchID
 	request mvcc.WatchRequest
-	// created on the present connection.
+	// created is set once the watch exists on the current connection.
 	created bool
 	// backingOff: the client waits before it asks again, so the member owes no response.
 	backingOff bool
-	// from is the first revision not seen whole yet; 0: not started, from now.
+	// from is the first revision that has not been received completely. 0 starts at the member's current revision.
 	from int64
-	// next is the first change of the model that is not delivered.
+	// next is the index of the first undelivered change in the model.
 	next int
 	// partial: a revision is being delivered in fragments.
 	partial bool
 	heard   int64 // largest revision in a response of this connection
 	record  *linearizability.Watch
 	session model.WatchSession
-	// waiting is the revision that the watcher waits for, since when and on
-	// which connection.
+	// The watcher has waited for the revision waiting since the time since, on the connection waitsOn.
 	waiting, since int64
 	waitsOn        uint64
 }
@@ -133,7 +131,7 @@ func (s *watchStream) open() {
 }
 
 func (s *watchStream) create(at *watcher) {
-	at.created, at.heard, at.waiting = false, 0, 0 // a refusal was an answer, too
+	at.created, at.heard, at.waiting = false, 0, 0 // a refusal also ends the wait
 	at.backingOff = false
 	q := at.request
 	q.StartRevision = at.from
@@ -154,7 +152,7 @@ func (s *watchStream) create(at *watcher) {
 	s.node.enqueue(create)
 }
 
-// rewind drops the fragments of a revision that was not delivered whole.
+// rewind discards the fragments of an incomplete revision.
 func (at *watcher) rewind() {
 	at.partial = false
 	changes := at.stream.w.oracle.model.Changes
@@ -195,8 +193,7 @@ func (s *watchStream) sink(opened uint64, responses []mvcc.WatchResponse) {
 	})
 }
 
-// receive takes responses in the order in which they were sent, and returns
-// credit as it digests them.
+// receive checks responses in order, and returns each response's credit after a processing delay.
 func (s *watchStream) receive(opened uint64, responses []mvcc.WatchResponse) {
 	w := s.w
 	for i := range responses {
@@ -235,7 +232,7 @@ func responseText(r *mvcc.WatchResponse) string {
 	return text
 }
 
-// createLater asks again, a while later, for a watch that was denied or ended.
+// createLater retries a denied or canceled watch after a delay. what names a counter.
 func (at *watcher) createLater(what string) {
 	s, opened := at.stream, at.stream.opened
 	at.created, at.backingOff = false, true

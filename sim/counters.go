@@ -10,11 +10,10 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// Counters count what a run has met. They are the evidence that a passed run
-// tested something: a campaign fails if a mark that it needs was never hit.
+// Counters count the situations that occurred in a run. A campaign uses them to measure its coverage (see [Marks]).
 type Counters map[string]int64
 
-// Names that campaigns ask for.
+// The counters that campaigns read.
 const (
 	CountOps           = "client operations"
 	CountAcked         = "operations acknowledged"
@@ -30,13 +29,13 @@ const (
 	CountKindsOn       = "fault kinds on"
 )
 
-// What power losses cost under the sync policy "none".
+// Counters of the data lost under the sync policy "none".
 const (
 	countEntriesLost = "unsynced entries lost"
 	countWritesLost  = "acknowledged writes lost"
 )
 
-// What the fault groups "connections" and "log" aim at.
+// Counters of the situations that the fault groups "connections" and "log" should cause.
 const (
 	countRelayed      = "frames relayed"
 	countInbound      = "frames on a connection that only the receiver can dial"
@@ -70,10 +69,8 @@ func (c Counters) Print(w io.Writer) {
 	}
 }
 
-// Marks name what a campaign has to meet, or it proves less than it seems:
-// every kind of fault struck, every class of record rotted, every way to
-// recover was taken, raft made every decision that it can report. A mark is a
-// counter; none of them costs the code under test a line.
+// Marks returns the counters that must be nonzero after a campaign: every kind of fault, class of corrupted record,
+// recovery path and Raft decision. The simulator counts them without instrumenting the code under test.
 func Marks() []string {
 	list := slices.Clone(marks)
 	for i := range faultTable {
@@ -92,7 +89,7 @@ func Marks() []string {
 	return list
 }
 
-// MarksNeed is how many seeds, drawn without restriction, have to hit every mark.
+// MarksNeed is the number of unrestricted seeds from which a campaign must hit every mark.
 const MarksNeed = 2000
 
 // Missing lists the marks that were never hit.
@@ -105,10 +102,10 @@ func Missing(total Counters) (list []string) {
 	return list
 }
 
-// FaultKinds is how many kinds of faults there are.
+// FaultKinds returns the number of kinds of faults.
 func FaultKinds() int { return int(faultKinds) }
 
-// marks besides those that tables give.
+// marks are the marks that Marks doesn't derive from a table.
 var marks = []string{
 	// Crashes and recovery.
 	"crashes inside a disk operation", CountTornTails, "unfinished writes found whole", "unfinished writes lost",
@@ -138,21 +135,20 @@ var marks = []string{
 	CountAcked, CountAmbiguous, "operations refused", "client timeouts", "requests lost on the way", "answers lost on the way",
 	"changes of users and roles", "writes denied", "reads denied", "watches denied", "watches ended by a permission", "secrets compared",
 	"leases expired", "checkpoints taken back", "watches cancelled by compaction", "watch progress", "locks acquired", "guarded writes",
-	// Late answers, and decisions of actors that lag.
+	// Stale responses and lagging actors.
 	"replies to an earlier leadership", "replies from before the leader's log was cut", "votes of an earlier election", "pre-votes compared",
 	"campaigns right after a leader's end", "pre-votes granted after a refusal", "votes granted after a refusal", "turns taken over from a shorter log",
 	"votes for a rival", "pre-votes for a rival", "queues of an actor that stood still", "watch streams without room",
 	"progress asked of a state machine that lags",
-	// Checks that are made where there is something to compare.
+	// Checks that run only in certain situations.
 	"model comparisons", "full-state windows checked", "versions of super compared", "snapshots compared with the disk",
 	"tables of leases compared", "deadlines of leases compared", "lease ends compared", "transfers in calm", "members relied on",
 	"leaders replaced for their disk in calm", "hand-overs for a full disk", "hand-overs for a slow disk", "votes kept apart from a full log",
 	"stable both ways", "stable bridge", "stable deaf", "stable mute", "stable one way",
 }
 
-// noteArrivals counts in which relation a peer's snapshot stands to the log that it
-// arrives at. Each row is another decision of the member: to ignore the snapshot, to
-// keep the log behind its end, or to replace the log.
+// noteArrivals counts received snapshots by their position relative to the member's log. The position determines
+// whether the member ignores the snapshot, keeps the entries after it, or replaces the log.
 func (n *Node) noteArrivals(before *raft.Checkpoint, batch []replica.Event) {
 	for _, ev := range batch {
 		if ev, ok := ev.(replica.SnapshotArrivedEvent); ok && ev.Term == before.Term {
@@ -176,16 +172,15 @@ func arrivalOf(log *raft.Checkpoint, last raft.EntryID, node *raft.Node) string 
 	return countOverTail
 }
 
-// Where a snapshot may end.
+// Counters for the position of a snapshot's last entry.
 const (
 	countBelowLog  = "snapshots that end below the log's start"
 	countWithinLog = "snapshots that end inside the log"
 	countOverTail  = "snapshots shorter than a log that differs"
 )
 
-// countVoidEnds counts the turns in which a member wants to end leases as the leader
-// that it no longer is: another one was elected while its core stood still, or while it
-// was cut off. Whether such an end takes effect, L1 sees.
+// countVoidEnds counts the turns in which a stale leader tries to expire leases. Property L1 checks that no lease
+// expires early as a result.
 func (n *Node) countVoidEnds() {
 	ended := n.rep.Apply.ExpiredLeases()
 	if ended > n.ended && n.last.term < n.w.elected.newest {

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// spot is a place on a disk that can be damaged.
+// spot is a byte range that a fault can corrupt.
 type spot struct {
 	file      string
 	off, size int64
@@ -19,10 +19,8 @@ type spot struct {
 
 const snapDir = dataDir + "/snap"
 
-// spots lists the places of a class on a member's disk, oldest first. Of the
-// log only what was proven to be durable counts: a lost batch that nothing
-// proves yet can't be told from a torn write (docs/log-format.md, recovery step
-// 6), so its loss need not be noticed.
+// spots lists the spots of a class on a member's disk, oldest first. It omits WAL batches that no later write proves
+// durable, because recovery can't distinguish their loss from a torn write (docs/log-format.md, recovery step 6).
 func (n *Node) spots(class string) []spot {
 	switch class {
 	case "super":
@@ -34,10 +32,10 @@ func (n *Node) spots(class string) []spot {
 	}
 }
 
-// superSpots are its four blocks.
+// superSpots returns the four blocks of the superblock file.
 func (n *Node) superSpots() []spot {
 	name := path.Join(dataDir, "super")
-	size, _ := n.fs.SizeOf(name) // 0: there is none
+	size, _ := n.fs.SizeOf(name) // 0 if the file is missing
 	var list []spot
 	for off := int64(0); off < size; off += 4096 {
 		list = append(list, spot{name, off, min(4096, size-off)})
@@ -45,11 +43,10 @@ func (n *Node) superSpots() []spot {
 	return list
 }
 
-// proven returns the log's files with the position up to which it was durable,
-// or false if they can't be read. What only the page cache holds proves
-// nothing: the power may go next.
+// proven returns a copy of the disk without its unsynced writes, the result of verifying that copy's WAL, and whether
+// the WAL is intact.
 func (n *Node) proven() (*disk.Mem, wal.Report, bool) {
-	fs := n.fs.Clone() // looking is no operation of the machine's
+	fs := n.fs.Clone() // reading a copy triggers no faults
 	fs.Kill()
 	fs = fs.Crash(n.w.diskDraw.Rand, disk.CrashOptions{DropAll: true})
 	report, err := wal.Verify(fs, dataDir)
@@ -85,7 +82,7 @@ func (n *Node) logSpots(class string) (list []spot) {
 	return slices.Compact(list) // the batches of a segment share its header
 }
 
-// batchSpot finds a class's place within one batch (wal/batch.go draws it).
+// batchSpot locates the bytes of a class in a batch. wal/batch.go shows the layout.
 func batchSpot(class string, r *wal.BatchRow) (spot, bool) {
 	const headerBytes, rowBytes = 128, 28
 	s := spot{file: segmentFile(r.At.Seq), off: r.At.Offset()}
@@ -110,7 +107,7 @@ func batchSpot(class string, r *wal.BatchRow) (spot, bool) {
 
 func segmentFile(seq uint64) string { return path.Join(dataDir, fmt.Sprintf("%016x.wal", seq)) }
 
-// snapshotSpots are in the newest snapshot file, or in one that is unfinished.
+// snapshotSpots returns spots in the newest snapshot, or for the class "temp" in an unfinished file.
 func (n *Node) snapshotSpots(class string) []spot {
 	name := n.newestSnapshot()
 	if class == "temp" {
@@ -131,7 +128,7 @@ func (n *Node) snapshotSpots(class string) []spot {
 	}
 }
 
-// names lists a directory as it is, without an operation.
+// names lists a directory without triggering faults.
 func (n *Node) names(dir string) []string {
 	list, err := n.fs.Clone().List(dir)
 	if err != nil {

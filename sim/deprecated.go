@@ -12,8 +12,8 @@ type What = EventKind
 // Deprecated: use Target.
 type Who = Target
 
-// formerVerbs maps the former names of actions to those that they have now. A
-// scenario may use either, and a run counts such an action under both.
+// formerVerbs maps the former names of actions to their current names. A scenario may use either, and a run counts such
+// an action under both.
 var formerVerbs = map[string]string{
 	"curtail": "cut-log",
 	"doubt":   "read-back",
@@ -21,7 +21,7 @@ var formerVerbs = map[string]string{
 	"twin":    "second-process",
 }
 
-// verbNamed finds an action by its name, or by its former one; nil: there is none.
+// verbNamed returns the verb with a current or former name, or nil.
 func verbNamed(name string) *verb {
 	if now, ok := formerVerbs[name]; ok {
 		name = now

@@ -9,6 +9,43 @@
 // README.md lists the faults, checks and limits. scenarios/README.md describes the
 // language that [ParseScenario] reads.
 //
+// # Where to change what
+//
+// A simulated fault has three parts. docs/extending.md lists the steps for a new fault.
+//
+//	how often it occurs     its row in faultTable (faults.go), which names its method
+//	its targets and timing  that method, usually in fault_*.go, which performs actions
+//	its effect              the action's row and function in action_*.go
+//
+// For example, "slow-disk" is slowDisk in fault_disk.go, and performs "slowdisk", which is
+// doSlowDisk in action_disk.go. The rates of background faults, such as lost frames, are in plan.go.
+//
+// To learn the package, read world.go, actor.go and action.go. The files by subject:
+//
+//	core       run.go, world.go, plan.go          a run, its events and phases, its settings
+//	           trace.go, counters.go              the trace and its hash, coverage
+//	machines   node.go, actor.go, start.go        a machine, its actors, process startup
+//	           disk.go, thread.go                 disk errors, blocking syncs
+//	           network.go, connection.go          frames and links, handshakes
+//	           relay.go, snapshot_stream.go       the server's connections, snapshot transfers
+//	faults     faults.go, fault_*.go              the random choice of faults
+//	           action*.go, operator.go            actions, operator procedures
+//	           shrink.go                          minimization of a failing run
+//	clients    client*.go, program*.go            the workload, a user's function as a client
+//	checks     check_*.go                         the checks, by family
+//	           shadow.go, oracle.go, history.go   the references that the checks compare with
+//	           fork.go, unsynced.go               unavoidable forks, losses without syncs
+//	scenarios  internal/syntax                    words, literals, parameters, error positions
+//	           scenario.go, scenario_*.go         settings, steps and conditions
+//	           stated.go, load.go                 timeouts, distances and loads
+//	           metrics.go, meter.go, probe.go     measurements; package sweep summarizes them
+//	           variant*.go                        members without a safety rule, for lessons
+//	           storage_*.go                       readings of disks and histories, also for films
+//	           bridge.go                          scenarios for other protocols (sim/consensus)
+//	film       observer.go                        the interface through which a film sees a run
+//	           film*.go, record.go                data for the explorer and the HTML report
+//	           explain*.go, ledger.go             explanations, and facts that no member knows
+//
 // # Your code as a client
 //
 // [Options.Program] runs a function of yours against the simulated cluster, through a [Client].
@@ -58,34 +95,6 @@
 //     verifies responses, their order and watches, but relies on the Raft checks for the log.
 //
 // Mutation testing (sim/mutants) measures whether the checks detect known bugs.
-//
-// # Files
-//
-// Start with world.go, then read actor.go and action.go.
-//
-//	run.go, world.go, plan.go            a run, its events and phases, its settings
-//	node.go, actor.go, start.go          a machine, its actors, process startup
-//	thread.go, disk.go                   blocking syncs, disk errors
-//	network.go, connection.go            frames and links, handshakes
-//	relay.go                             the server's connection rules, firewalls
-//	snapshot_stream.go                   snapshot transfers
-//	client*.go, operator.go              the workload, operator procedures
-//	program*.go                          a user's function as a client
-//	faults.go, fault_*.go                the random choice of faults
-//	action*.go                           the actions, and their text form
-//	scenario*.go, shrink.go              scenarios, minimization
-//	metrics.go, meter.go, probe.go       a scenario's measurements; package sweep summarizes them
-//	load.go, stated.go                   a scenario's loads, timeouts and distances
-//	check_*.go                           the checks, by family
-//	shadow.go, oracle.go, history.go     the three references
-//	fork.go, unsynced.go                 unavoidable forks, losses without syncs
-//	trace.go, counters.go                the trace and its hash, coverage
-//	record.go, film*.go                  data for the HTML report and the explorer
-//	explain*.go, ledger.go               explanations, and the facts that no single member knows
-//	schedule.go                          events; the queue, random streams, measuring and shrinking are in internal
-//	bridge.go                            scenarios and measurements for other protocols (sim/consensus)
-//	variant*.go                          variants without a safety rule, for lessons
-//	storage_*.go                         readings of disks and histories, for films and scenarios
 //
 // # Sources
 //

@@ -6,13 +6,10 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// Faults of disks that lose or change what they hold: the swarm draws them from
-// action_damage.go, within a damage budget: at any time a minority of the voters
-// has a damaged disk, each disk is damaged once, and no membership change would
-// let the damaged members outvote the others. So every committed entry has an
-// intact copy that a quorum finds. (The idea is the fault atlas of TigerBeetle's
-// simulator.) A run beyond the budget keeps none of these rules; then members may
-// stop, but never answer falsely.
+// This file chooses the actions of action_damage.go, within a damage budget: only a minority of the voters has a
+// damaged disk, a damaged disk is not damaged again, and no membership change gives the damaged members a majority.
+// Every committed entry therefore has an intact copy that a quorum finds. The idea is the fault atlas of TigerBeetle's
+// simulator. Plan.BeyondBudget lifts the budget: members may then stop, but must never return a wrong result.
 
 // damageTarget draws a member whose disk may be damaged now, or nil.
 func (f *faultPlanner) damageTarget() *Node {
@@ -28,8 +25,8 @@ func (f *faultPlanner) mayDamage(n *Node) bool {
 	return !n.damaged && !n.broken && !n.removed && n.life > 0 && (f.w.plan.BeyondBudget || f.withinBudget(n))
 }
 
-// withinBudget reports whether the cluster can lose one more voter, even if the
-// changes that are under way take effect.
+// withinBudget reports whether the cluster can tolerate damage to the voter n. It is false while a membership change
+// may be in progress.
 func (f *faultPlanner) withinBudget(n *Node) bool {
 	c := f.w.oracle.config
 	if !f.noChangePending() {
@@ -40,7 +37,7 @@ func (f *faultPlanner) withinBudget(n *Node) bool {
 	return m.Voter && damaged+1 <= (voters-1)/2
 }
 
-// noChangePending reports whether no change of the membership can be under way.
+// noChangePending reports whether it is certain that no membership change is in progress.
 func (f *faultPlanner) noChangePending() bool {
 	quiet := 3 * int64(f.w.plan.Replica.RequestTimeoutTicks) * f.w.plan.Raft.TickMicros
 	if f.w.oracle.config.Joint() || f.w.changeAskedAt > 0 && f.w.now < f.w.changeAskedAt+quiet {
@@ -117,8 +114,7 @@ func (f *faultPlanner) bitRot() bool {
 	return true
 }
 
-// coldRot damages what a running member doesn't look at by itself: scrubbing finds it, if
-// nothing ends the member before.
+// coldRot corrupts a snapshot or an old WAL segment, which a running member reads only when it scrubs.
 func (f *faultPlanner) coldRot() bool {
 	n := f.damageTarget()
 	if n == nil || !n.up {
@@ -129,7 +125,7 @@ func (f *faultPlanner) coldRot() bool {
 		How: pick(f.d, "bit", "zeros", "garbage", "block"),
 	}
 	cold := n.cold()
-	spots := slices.DeleteFunc(n.spots(a.Word), func(s spot) bool { return !cold(s.file) }) // the oldest ones
+	spots := slices.DeleteFunc(n.spots(a.Word), func(s spot) bool { return !cold(s.file) }) // the result is a prefix, so its indexes stay valid
 	if len(spots) == 0 {
 		return false
 	}
@@ -194,9 +190,8 @@ func (f *faultPlanner) wipe() bool {
 	return n != nil && f.w.perform(Action{Verb: "wipe", Who: byID(n.id), For: f.outage()})
 }
 
-// replace lets operators put a new member in the place of one that won't come
-// back: it joins as a learner in the same change that removes the other, and is
-// promoted when it has caught up. They try until they succeed, or the run ends.
+// replace lets the operator replace a permanently failed member. One change removes that member and adds a learner, and
+// a second change promotes the learner. The operator retries until the faults end.
 func (f *faultPlanner) replace(n *Node) {
 	if !f.w.plan.ReplaceDamaged {
 		return
@@ -228,13 +223,11 @@ func (f *faultPlanner) replacing(n, fresh *Node) {
 	f.w.at(500*millisecond, eventRequest, 0, func() { f.replacing(n, fresh) })
 }
 
-// Damage that is found at once. The superblock follows the log within seconds
-// (docs/log-format.md, "The superblock") and from then on proves what was lost, so
-// that a later start sees every loss in the same way. What the log itself proves,
-// by marks and by the batches behind, matters only at a start before that.
+// The following faults restart a member right after the damage. Within seconds the superblock records the log's durable
+// end (docs/log-format.md, "The superblock"), and then reveals any loss. Only an earlier restart tests detection by
+// marks and later batches.
 
-// crashSoon ends, in most cases, a member whose disk was just damaged: its
-// process or its machine.
+// crashSoon usually kills a member, or cuts its power, within a few milliseconds.
 func (f *faultPlanner) crashSoon(n *Node) {
 	if !f.d.Percent(60) {
 		return
@@ -247,16 +240,14 @@ func (f *faultPlanner) crashSoon(n *Node) {
 	})
 }
 
-// newest picks one of the last few spots of a class: the superblock doesn't
-// prove yet what was written last.
+// newest draws the index of one of the last spots of a class, which the superblock doesn't cover yet.
 func (f *faultPlanner) newest(n *Node, class string) int64 {
 	spots := len(n.spots(class))
 	return max(0, int64(spots)-1-f.d.Int64N(3))
 }
 
-// loseLogWrite loses a write of the log, and takes the power when one of the
-// next writes is waiting for its sync: one that proves the loss, or the last
-// proof of it.
+// loseLogWrite drops a WAL write, and cuts the power during one of the next syncs, when there is little evidence of the
+// loss.
 func (f *faultPlanner) loseLogWrite(n *Node) bool {
 	if l := f.w.leader(); l != nil && l != n && n.up && f.d.Percent(60) {
 		if f.d.Percent(40) {
@@ -276,22 +267,21 @@ func (f *faultPlanner) loseLogWrite(n *Node) bool {
 	return true
 }
 
-// loseVote ends the leader, and loses what a voter writes when another member
-// stands for election: a term and a vote, with few writes behind them.
+// loseVote kills the leader, drops the term and vote that n writes in the next election, and cuts n's power a few
+// writes later.
 func (f *faultPlanner) loseVote(n, leader *Node) {
 	f.w.perform(Action{Verb: "kill", Who: byID(leader.id), For: f.outage()})
 	lose := Action{Verb: "losewrite", Who: byID(n.id), Disk: DiskErrors{Part: ".wal"}}
 	crash := Action{Verb: "crash", Who: byID(n.id), Word: "sync", Count: f.d.Between(2, 3), For: f.outage()}
 	if f.d.Percent(60) {
-		crash.Word, crash.Count = "op", f.d.Between(3, 5) // before a byte of the next write is there
+		crash.Word, crash.Count = "op", f.d.Between(3, 5) // before the next write begins
 	}
 	f.strikeWhen(2000, f.w.someoneStands, func() { f.loseAndCrash(n, lose, crash) })
 }
 
-// loseMark isolates a member that has just written entries, loses the mark that
-// it then writes, and takes the power soon after it is connected again. The
-// superblock names the mark's end meanwhile: one batch was synced behind a
-// place that can't be read and that the superblock proves.
+// loseMark isolates a member that has just written entries, drops the mark that the member writes next, and cuts the
+// power soon after the member reconnects. Recovery then finds an unreadable block that the superblock proves durable,
+// followed by one synced batch.
 func (f *faultPlanner) loseMark(n *Node) {
 	alone := Action{Verb: "isolate", Who: byID(n.id), For: f.d.Between(1200*millisecond, 2*second)}
 	lose := Action{Verb: "losewrite", Who: byID(n.id), Disk: DiskErrors{Part: ".wal"}}
@@ -309,14 +299,13 @@ func (f *faultPlanner) loseAndCrash(n *Node, lose, crash Action) {
 	}
 }
 
-// strikeWhen strikes within a millisecond after a condition becomes true, if it
-// does so in time.
+// strikeWhen is strikeOnce with a step of one millisecond.
 func (f *faultPlanner) strikeWhen(millis int, something func() bool, strike func()) {
 	f.strikeOnce(millisecond, millis, something, strike)
 }
 
-// strikeOnce looks for a condition so many times, one step apart, and strikes when
-// it is true.
+// strikeOnce polls a condition every step µs, up to the given number of times, and calls strike once the condition
+// holds.
 func (f *faultPlanner) strikeOnce(step int64, times int, something func() bool, strike func()) {
 	var look func()
 	look = func() {
@@ -342,9 +331,8 @@ type run struct{ first, last raft.Index }
 
 func (r run) meets(o run) bool { return r.first <= o.last && o.first <= r.last }
 
-// scatteredDamage takes the power from all machines and damages the logs of all voters, each
-// at other entries. That is more than the damage budget, but each entry stays intact on all
-// other disks: nothing may be lost, and members mend their logs from each other.
+// scatteredDamage cuts the power of all voters, and corrupts different entries in each log. That exceeds the damage
+// budget, but each entry is intact on all other disks, so the members must repair their logs without any loss.
 func (f *faultPlanner) scatteredDamage() bool {
 	voters := f.soundVoters()
 	if len(voters) < 3 {
@@ -353,7 +341,7 @@ func (f *faultPlanner) scatteredDamage() bool {
 	for _, n := range voters {
 		f.w.perform(Action{Verb: "crash", Who: byID(n.id), For: f.outage()})
 	}
-	from := raft.Index(0) // all logs hold what was committed from here on
+	from := raft.Index(0) // the first index that no voter has compacted
 	batches := make([][]run, len(voters))
 	for i, n := range voters {
 		var first raft.Index
@@ -396,8 +384,7 @@ func (f *faultPlanner) soundVoters() (voters []*Node) {
 	return voters
 }
 
-// payloads lists the entries of the batches that rot can strike, in the order of
-// spots("payload"), and returns where the log starts.
+// payloads returns the range of entries for each of spots("payload"), and the log's first index.
 func (n *Node) payloads() (list []run, first raft.Index) {
 	batches, first := n.batches("payload")
 	for _, r := range batches {

@@ -2,7 +2,7 @@ package sim
 
 import "github.com/holdfast-db/holdfast/internal/disk"
 
-// Faults of disks that return errors or are slow. What they hold stays right.
+// These faults make disk operations fail or stall, without corrupting durable data.
 
 // diskError makes a few operations of one machine's disk fail, or all of some
 // kind for a while.
@@ -19,7 +19,7 @@ func (f *faultPlanner) diskError() bool {
 		Landing: f.d.Between(0, 100),
 	}}
 	if f.w.perform(a); f.d.Percent(30) {
-		// The fault hits the recovery, too: most files are opened and listed only there.
+		// Restart the member, because only recovery opens and lists most files.
 		return f.killNode(n)
 	}
 	return true
@@ -30,8 +30,7 @@ var troubleKinds = [...][]disk.OpKind{
 	{disk.OpRemove}, {disk.OpList}, {disk.OpSyncDir}, {disk.OpAllocate, disk.OpTruncate}, {disk.OpRead, disk.OpOpen, disk.OpList},
 }
 
-// syncError is fsyncgate: a sync fails, and the next one would succeed though
-// the data is not there.
+// syncError makes a sync fail. A retry would succeed without writing the data ("fsyncgate").
 func (f *faultPlanner) syncError() bool {
 	n := f.someNode()
 	if n == nil {
@@ -50,20 +49,20 @@ func (f *faultPlanner) diskFull() bool {
 		return false
 	}
 	if f.d.Percent(25) {
-		// A file system that allocates at every write has no room for any.
+		// On a file system that allocates at every write, even writes to preallocated space fail.
 		return f.w.perform(Action{Verb: "nospace", Who: byID(n.id), For: f.outage(), Disk: DiskErrors{
 			Part:  pick(f.d, "", ".new", "snap", ".wal"),
 			After: f.d.Int64N(4), Times: pick[int64](f.d, 1, 3, 0),
 		}})
 	}
-	// On the leader's disk: the others commit what it can't write itself.
+	// Prefer the leader: its followers can commit entries that it can't write.
 	if l := f.w.leader(); l != nil && !l.disk.full && f.d.Percent(30) {
 		n = l
 	}
 	return f.w.perform(Action{Verb: "diskfull", Who: byID(n.id), Count: f.d.Between(0, pick[int64](f.d, 0, 8<<10, 64<<10)), For: 2 * f.outage()})
 }
 
-// readOnly is what the kernel does to a file system that it no longer trusts.
+// readOnly makes a file system read-only, as the kernel does after I/O errors.
 func (f *faultPlanner) readOnly() bool {
 	n := f.someNode()
 	return n != nil && f.w.perform(Action{Verb: "readonly", Who: byID(n.id), For: f.outage()})
@@ -77,7 +76,7 @@ func (f *faultPlanner) slowDisk() bool {
 		return false
 	}
 	if l := f.w.leader(); l != nil && f.d.Percent(30) {
-		n = l // the others may commit what its own disk doesn't have yet
+		n = l // followers may then commit entries before the leader has synced them
 	}
 	slow := f.d.Between(1, 20) * pick(f.d, millisecond, 10*millisecond, 100*millisecond, 3*second)
 	nodes := []*Node{n}
@@ -92,8 +91,7 @@ func (f *faultPlanner) slowDisk() bool {
 	return true
 }
 
-// hungSync makes a sync of the log never return. Only an operator can end that
-// process.
+// hungSync blocks a WAL sync until the operator kills the process.
 func (f *faultPlanner) hungSync() bool {
 	n := f.someNode()
 	return n != nil && f.w.perform(Action{Verb: "hangsync", Who: byID(n.id), For: f.outage()})

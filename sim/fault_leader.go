@@ -6,11 +6,9 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// overtaken isolates a leader, with entries that only it has, until the log of
-// another member begins just there, makes that member the leader, and
-// reconnects the old one: both have the entry before the new leader's first,
-// with different terms, and the old leader needs a snapshot though its log
-// seems long enough.
+// overtaken gives a former leader a conflict at the new leader's compaction point. It isolates the leader with
+// uncommitted entries, waits until a peer has compacted its log into that range, transfers leadership to that peer, and
+// reconnects. The former leader then needs a snapshot, although its log is long enough.
 func (f *faultPlanner) overtaken() bool {
 	n := f.w.leader()
 	if n == nil || len(f.w.nodes) < 3 {
@@ -20,7 +18,7 @@ func (f *faultPlanner) overtaken() bool {
 	if !f.w.perform(Action{Verb: "isolate", Who: byID(n.id), For: 4 * second}) {
 		return false
 	}
-	// Its log goes on past those of the others while it still leads.
+	// Extend the isolated leader's log before it steps down.
 	timeout := int64(f.w.plan.Raft.ElectionTicks) * f.w.plan.Raft.TickMicros
 	f.w.perform(Action{Verb: "burst", Who: byID(n.id), Count: f.d.Between(1, 100), For: timeout / 2})
 	f.untilOvertaken(n, 800)
@@ -60,8 +58,7 @@ func (f *faultPlanner) whenLeading(m, n *Node, before raft.Term, tries int) {
 	})
 }
 
-// disagreesAt reports whether this member has the entry before m's first one
-// with another term.
+// disagreesAt reports whether n's log conflicts with m's last compacted entry.
 func (n *Node) disagreesAt(m *Node) bool {
 	node := raftOf(m.rep)
 	i := node.FirstIndex() - 1
@@ -70,11 +67,8 @@ func (n *Node) disagreesAt(m *Node) bool {
 	return ok && known && mine != theirs
 }
 
-// Faults that need a leadership which is lost and comes back.
-
-// returnedLeader cuts a leader off, with entries that only it has, until it follows
-// another one and has lost them; then it makes it the leader again, out of the
-// others' reach, and lets it have answers that were meant for its earlier terms.
+// returnedLeader isolates a leader with uncommitted entries, and waits until a successor has overwritten them. It then
+// transfers leadership back, and delivers responses from the member's earlier terms (see leadAgain).
 func (f *faultPlanner) returnedLeader() bool {
 	n := f.w.leader()
 	if n == nil || len(f.w.nodes) < 3 {
@@ -92,8 +86,8 @@ func (f *faultPlanner) returnedLeader() bool {
 	return true
 }
 
-// setAside isolates a leader until the others have elected another; in a larger
-// cluster one member goes with it, and acknowledges what will be lost.
+// setAside returns an action that isolates a leader for long enough to be replaced. In a larger cluster one follower
+// stays with the leader, and acknowledges entries that will be overwritten.
 func (f *faultPlanner) setAside(n *Node) Action {
 	timeout := int64(f.w.plan.Raft.ElectionTicks) * f.w.plan.Raft.TickMicros
 	length := f.d.Between(3*timeout, 5*timeout)
@@ -113,8 +107,8 @@ func (f *faultPlanner) setAside(n *Node) Action {
 	return Action{Verb: "partition", Groups: [][]Target{few, rest}, For: length}
 }
 
-// leadAgain hands the leadership back to a member. When it stands for election, or
-// has won it, the others stop hearing it, and late answers arrive.
+// leadAgain transfers leadership to n. Once n is a candidate or the leader, its outgoing links are cut, and stale
+// responses arrive.
 func (f *faultPlanner) leadAgain(n *Node) {
 	before, role := n.last.term, pick(f.d, raft.Leader, raft.Leader, raft.Candidate)
 	timeout := int64(f.w.plan.Raft.ElectionTicks) * f.w.plan.Raft.TickMicros
@@ -134,7 +128,7 @@ func (f *faultPlanner) leadAgain(n *Node) {
 	})
 }
 
-// linksFrom lists the directions from a member to all others.
+// linksFrom returns a member's outgoing links.
 func (f *faultPlanner) linksFrom(n *Node) (list []Link) {
 	for _, o := range f.w.nodes {
 		if o != n {
@@ -144,7 +138,7 @@ func (f *faultPlanner) linksFrom(n *Node) (list []Link) {
 	return list
 }
 
-// linksTo lists the directions from all other members to a member.
+// linksTo returns a member's incoming links.
 func (f *faultPlanner) linksTo(n *Node) (list []Link) {
 	for _, l := range f.linksFrom(n) {
 		list = append(list, Link{l.To, l.From})
@@ -152,9 +146,8 @@ func (f *faultPlanner) linksTo(n *Node) (list []Link) {
 	return list
 }
 
-// rivals restarts the leader, which then follows no one, and lets two others stand
-// for election at the same time, while frames to one of them arrive at the other:
-// it must not count answers that weren't meant for it.
+// rivals restarts the leader, so that it is free to vote, and makes two other members campaign at once. The frames for
+// one candidate are delivered to the other candidate, which must not count these votes.
 func (f *faultPlanner) rivals() bool {
 	l := f.w.leader()
 	others := slices.DeleteFunc(f.w.live(), func(n *Node) bool { return n == l })
@@ -167,7 +160,7 @@ func (f *faultPlanner) rivals() bool {
 		return false
 	}
 	wrong := Action{Verb: "misroute", Who: byID(a.id), Peer: byID(b.id), For: f.d.Between(20*millisecond, 200*millisecond)}
-	alone := f.d.Percent(40) // b's own questions don't get out
+	alone := f.d.Percent(40) // drop b's own vote requests
 	f.w.strikeAfter(f.d.Between(1100, 5*millisecond), func() {
 		if !f.running {
 			return
@@ -188,10 +181,9 @@ func (f *faultPlanner) rivals() bool {
 	return true
 }
 
-// awayAndBack hands the leadership to another member and back while the leader's
-// state machine stands still, too briefly to notice it, and a lease comes due that a
-// client renews meanwhile where the leadership is: what the state machine then
-// decides about that lease, it decides for a leadership that is over.
+// awayAndBack transfers leadership away and back while the leader's apply actor is stalled, too briefly to detect the
+// stall. Meanwhile a lease that is about to expire is renewed at the interim leader. The apply actor's decision to
+// expire the lease belongs to the old term, and must have no effect.
 func (f *faultPlanner) awayAndBack() bool {
 	l := f.w.leader()
 	other := f.w.successor(l)
@@ -214,8 +206,7 @@ func (f *faultPlanner) awayAndBack() bool {
 	return true
 }
 
-// dueAt returns a lease that a leader means to end within a heartbeat's time; nil if
-// there is none.
+// dueAt returns a lease that the leader n will expire within a heartbeat interval, or nil.
 func (b *leaseBook) dueAt(n *Node) *leaseRecord {
 	if !n.up || n.last.role != raft.Leader {
 		return nil
@@ -229,11 +220,10 @@ func (b *leaseBook) dueAt(n *Node) *leaseRecord {
 	return nil
 }
 
-// lateAcks makes a leader offer a snapshot to a member that has all of the log: the
-// acknowledgements are long under way, the leader's log lets go of what they are
-// about, and then a connection breaks, so that the leader begins again where it last
-// heard of the member. The member may know less to be committed than the snapshot
-// holds, and have acknowledged entries behind the snapshot's end.
+// lateAcks makes a leader send a snapshot to a follower that is up to date. It delays the follower's acknowledgements
+// until the leader has compacted those entries. It then reports a broken connection, so that the leader resumes from
+// the stale match index. The snapshot may end above the follower's commit index, and below entries that the follower
+// has acknowledged.
 func (f *faultPlanner) lateAcks() bool {
 	l := f.w.leader()
 	voter, ok := f.someVoter(f.w.oracle.config)
@@ -252,8 +242,8 @@ func (f *faultPlanner) lateAcks() bool {
 	return true
 }
 
-// suitLateAcks lets a leader send much that is not acknowledged, and its log let go of
-// entries soon, where the fault is on: else the member lags behind, as with any slow link.
+// suitLateAcks gives lateAcks a wide pipeline and early compaction. Otherwise the follower would merely lag, as on any
+// slow link.
 func (p *Plan) suitLateAcks() {
 	if *p.interval(faultLateAcks) == 0 {
 		return
@@ -263,8 +253,8 @@ func (p *Plan) suitLateAcks() {
 	p.Replica.CatchUpEntries = min(p.Replica.CatchUpEntries, 50)
 }
 
-// breakOff gives the member entries that it doesn't learn to be committed, and reports
-// the connection to it as broken when a snapshot ends among them.
+// breakOff replicates entries to m, but withholds their commit index. It reports m as unreachable once the leader's
+// snapshot ends among these entries.
 func (f *faultPlanner) breakOff(l, m *Node, timeout int64) {
 	var acks []Link
 	for _, o := range f.w.oracle.config.Members {
@@ -272,8 +262,7 @@ func (f *faultPlanner) breakOff(l, m *Node, timeout int64) {
 			acks = append(acks, Link{byID(o.ID), byID(l.id)})
 		}
 	}
-	// With acknowledgements of the others that take a while, too, each member knows of
-	// entries long before they are committed.
+	// Delay all acknowledgements, so that followers receive entries long before they commit.
 	f.w.perform(Action{Verb: "slow", Links: acks, Micros: timeout / 3, For: timeout})
 	f.w.perform(Action{Verb: "burst", Who: byID(l.id), Count: f.d.Between(50, 150), For: timeout})
 	f.w.strikeAfter(timeout/2, func() {
@@ -287,8 +276,7 @@ func (f *faultPlanner) breakOff(l, m *Node, timeout int64) {
 	})
 }
 
-// hasLetGo reports whether this leader's log begins behind what it knows a member to
-// have.
+// hasLetGo reports whether the leader n has compacted the entry after m's match index.
 func (n *Node) hasLetGo(m *Node) bool {
 	if !n.up || n.last.role != raft.Leader {
 		return false
@@ -302,8 +290,7 @@ func (n *Node) hasLetGo(m *Node) bool {
 	return false
 }
 
-// endsWithin reports whether a snapshot would end among the entries that this member
-// has and doesn't know to be committed.
+// endsWithin reports whether last is between the member's commit index and its last index.
 func (n *Node) endsWithin(last raft.EntryID) bool {
 	if !n.up {
 		return false

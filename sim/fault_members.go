@@ -6,12 +6,11 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// votersMax bounds the clusters that grow.
+// votersMax limits the growth of a cluster.
 const votersMax = 6
 
-// members asks the leader for one change of the membership: learners are added
-// and promoted, voters are demoted or removed, the leader too; members get another
-// address.
+// members requests a random membership change: it adds or promotes a learner, demotes or removes a member (possibly the
+// leader), or changes an address.
 func (f *faultPlanner) members() bool {
 	if f.w.leader() == nil {
 		return false
@@ -23,7 +22,7 @@ func (f *faultPlanner) members() bool {
 	return a.Verb != "" && f.changeWithinBudget(a) && f.w.perform(a)
 }
 
-// drawChange returns what to ask for; no verb: nothing.
+// drawChange returns a membership change, or the zero Action.
 func (f *faultPlanner) drawChange(c raft.Configuration) Action {
 	switch r := f.d.IntN(10); {
 	case r < 4:
@@ -82,7 +81,7 @@ func (f *faultPlanner) remove(c raft.Configuration) Action {
 	return a
 }
 
-// someVoter draws a voter that the cluster can do without.
+// someVoter draws a voter. It returns false if there is only one.
 func (f *faultPlanner) someVoter(c raft.Configuration) (raft.Member, bool) {
 	var voters []raft.Member
 	for _, m := range c.Members {
@@ -116,7 +115,7 @@ func (f *faultPlanner) configured(c raft.Configuration) {
 }
 
 func (f *faultPlanner) launch(n *Node) {
-	n.life = 1 // only one start is under way
+	n.life = 1 // prevents a second launch
 	f.w.at(f.w.reactions.Between(0, 300*millisecond), eventStart, uint8(n.id), func() {
 		if !n.up && !n.removed && n.life == 1 {
 			n.start()
@@ -124,14 +123,14 @@ func (f *faultPlanner) launch(n *Node) {
 	})
 }
 
-// retire stops, for ever, the machine of a removed member.
+// retire permanently stops a removed member's machine.
 func (f *faultPlanner) retire(n *Node) {
 	if _, again := f.w.oracle.config.Find(n.id); again || n.removed {
 		return
 	}
 	n.removed = true
 	n.kill()
-	f.w.observer.memberChanged(n) // kill films only a running member
+	f.w.observer.memberChanged(n) // kill notifies the observer only if the member was running
 	f.w.count.add("members removed")
 }
 
@@ -158,9 +157,8 @@ func transferAway(leader, to raft.NodeID) Action {
 	return a
 }
 
-// lateOrder makes a leader order a member to take over, delays the order until
-// the transfer is given up, and makes a learner of the member meanwhile: it
-// must not obey any more.
+// lateOrder delays a TimeoutNow message until the leader has aborted the transfer and demoted the target. As a learner,
+// the target must ignore the message.
 func (f *faultPlanner) lateOrder() bool {
 	l := f.w.leader()
 	m, ok := f.someVoter(f.w.oracle.config)
@@ -172,8 +170,7 @@ func (f *faultPlanner) lateOrder() bool {
 	if !f.changeWithinBudget(demote) {
 		return false
 	}
-	// The order is on its way for longer than the leader waits, and is not
-	// repeated; what follows once the link is quick again arrives before.
+	// Delay TimeoutNow beyond the transfer's timeout, and drop its retransmissions. Later frames overtake it.
 	links := []Link{{byID(l.id), byID(m.ID)}}
 	f.w.perform(Action{Verb: "slow", Links: links, Micros: f.d.Between(2*timeout, 3*timeout), For: timeout / 5})
 	if !f.w.perform(Action{Verb: "transfer", Who: byID(l.id), Peer: byID(m.ID)}) {
@@ -192,8 +189,7 @@ func (f *faultPlanner) lateOrder() bool {
 	return true
 }
 
-// resize brings the cluster to a size, one change at a time, then to another: 1
-// → 3 → 5 → 3 → 1, even sizes included, under whatever leader there is.
+// resize makes one membership change toward a random number of voters. Once that number is reached, it draws another.
 func (f *faultPlanner) resize() bool {
 	if f.w.leader() == nil {
 		return false
@@ -215,8 +211,7 @@ func (f *faultPlanner) resize() bool {
 	return a.Verb != "" && f.changeWithinBudget(a) && f.w.perform(a)
 }
 
-// removeReceiver removes a member while it receives a snapshot, or ends the
-// sender.
+// removeReceiver removes a member while it receives a snapshot, or kills the sender.
 func (f *faultPlanner) removeReceiver() bool {
 	for _, n := range f.w.live() {
 		s := n.receiving
@@ -250,8 +245,7 @@ func (f *faultPlanner) lameLearner() bool {
 	return a.Verb != "" && f.w.perform(a)
 }
 
-// changeAndCrash takes the leader's power while the entry of a new configuration
-// is the last one in its log, not yet synced.
+// changeAndCrash cuts the leader's power while it syncs a new configuration entry.
 func (f *faultPlanner) changeAndCrash() bool {
 	n := f.w.leader()
 	if n == nil || n.armed() || !f.members() {
@@ -260,8 +254,8 @@ func (f *faultPlanner) changeAndCrash() bool {
 	return f.w.perform(Action{Verb: "crash", Who: byID(n.id), Word: "sync", Count: 1 + f.d.Int64N(2), For: f.outage()})
 }
 
-// failedJoiner adds a member that doesn't get on, and soon another one, which must not
-// wait for it.
+// failedJoiner adds a member that fails to catch up, and then a second member, whose promotion must not wait for the
+// first.
 func (f *faultPlanner) failedJoiner() bool {
 	id := f.newcomer()
 	if id == 0 {
@@ -275,13 +269,13 @@ func (f *faultPlanner) failedJoiner() bool {
 		return false
 	}
 	switch kind {
-	case 0: // nobody starts it, or much later
+	case 0: // the member starts late or never
 		f.afterwards(8*f.outage(), id, pick(f.d, "start", "remove", ""))
-	case 1: // it starts with what the machine was used for before
+	case 1: // it starts on a removed member's disk
 		f.inherit(id)
-	case 2: // it is taken out again while it catches up
+	case 2: // it is removed while it catches up
 		f.afterwards(f.d.Between(0, second), id, "remove")
-	default: // it is there, and gets the log more slowly than that grows
+	default: // it receives entries more slowly than the log grows
 		links := []Link{{byID(f.w.leader().id), byID(id)}}
 		f.w.perform(Action{Verb: "throttle", Links: links, Count: 1 << 10, For: 10 * f.outage()})
 	}
@@ -293,13 +287,13 @@ func (f *faultPlanner) failedJoiner() bool {
 	return true
 }
 
-// join asks the leader for a member that is to vote.
+// join asks the leader to add a voter.
 func (f *faultPlanner) join(id raft.NodeID) bool {
 	ask := Action{Verb: "ask", Who: byID(f.w.leader().id), Word: "add", Peer: byID(id)}
 	return f.changeWithinBudget(Action{Verb: "add", Who: byID(id)}) && f.w.perform(ask)
 }
 
-// newcomer is the id of the next member that may join; 0: none may.
+// newcomer returns the ID for a new member, or 0 if no member may be added.
 func (f *faultPlanner) newcomer() raft.NodeID {
 	if a := f.addLearner(f.w.oracle.config); a.Verb != "" && f.w.leader() != nil {
 		return a.Who.ID
@@ -307,7 +301,7 @@ func (f *faultPlanner) newcomer() raft.NodeID {
 	return 0
 }
 
-// afterwards does something with a joiner, if it is still one.
+// afterwards performs verb on a member after delay µs, if the member is still joining.
 func (f *faultPlanner) afterwards(delay int64, id raft.NodeID, verb string) {
 	a := Action{Verb: verb, Who: byID(id)}
 	f.w.strikeAfter(delay, func() {
@@ -317,8 +311,8 @@ func (f *faultPlanner) afterwards(delay int64, id raft.NodeID, verb string) {
 	})
 }
 
-// inherit gives a joiner the machine of a removed member, with its data. When that has
-// ended, the operators empty the disk and start the member that they meant.
+// inherit starts a joining member on a removed member's disk. Once that process has exited, the operator starts the
+// member on an empty disk.
 func (f *faultPlanner) inherit(id raft.NodeID) {
 	n := f.w.node(id)
 	f.strikeWhen(2000, func() bool { m, _ := f.w.oracle.config.Find(id); return m.Joining }, func() {
@@ -336,11 +330,10 @@ func (f *faultPlanner) inherit(id raft.NodeID) {
 	})
 }
 
-// Large configurations: many voters, a table of members as large as the superblock can
-// hold, and changes that exchange most of the members at once. Most runs do without,
-// for each member costs as much as the whole run of a single one.
+// The rest of this file tests large configurations: many voters, a member table that fills the superblock, and changes
+// that replace most members at once. Few runs have them, because a run's cost is proportional to its members.
 
-// drawLarge makes few runs large: by their voters, or by the addresses of their members.
+// drawLarge gives a few runs many voters or long addresses.
 func drawLarge(d draw, p *Plan, sized bool) {
 	if d.Percent(3) && !sized {
 		p.Nodes = pick(d, 7, 9)
@@ -348,7 +341,7 @@ func drawLarge(d draw, p *Plan, sized bool) {
 	if !d.Percent(4) {
 		return
 	}
-	// With so many members the table is full, or nearly.
+	// Find the longest address with which this many members fit in the superblock.
 	for rows := p.Nodes + d.IntN(3); ; {
 		p.AddressBytes++
 		if p.AddressBytes > replica.MemberURLsBytesMax || !wal.ConfigurationFits(tableOf(rows, p.AddressBytes)) {
@@ -358,7 +351,7 @@ func drawLarge(d draw, p *Plan, sized bool) {
 	}
 }
 
-// tableOf is a configuration of so many members, each with an address of that length.
+// tableOf returns a configuration with the given number of members and address length.
 func tableOf(rows, addressBytes int) (c raft.Configuration) {
 	for i := range rows {
 		c.Members = append(c.Members, raft.Member{ID: raft.NodeID(i + 1), Address: string(make([]byte, addressBytes))})
@@ -366,8 +359,8 @@ func tableOf(rows, addressBytes int) (c raft.Configuration) {
 	return c
 }
 
-// turnover adds as many members as there are voters and, when they have caught up,
-// lets them take the place of the others at once.
+// turnover adds a learner for each voter, up to five. Once the learners have caught up, they replace the voters in one
+// change.
 func (f *faultPlanner) turnover() bool {
 	voters, _ := f.countVoters(f.w.oracle.config)
 	count := min(voters, 5)
@@ -389,7 +382,7 @@ func (f *faultPlanner) turnover() bool {
 	return true
 }
 
-// mayTurnOver reports whether no disk is damaged that the present voters make up for.
+// mayTurnOver reports whether all voters' disks are intact.
 func (f *faultPlanner) mayTurnOver() bool {
 	_, damaged := f.countVoters(f.w.oracle.config)
 	return damaged == 0
@@ -404,8 +397,8 @@ func (f *faultPlanner) learnersReady(count int) bool {
 	return count <= 0
 }
 
-// fullTable lists as many members as the superblock has room for, or asks for one more,
-// which has to be refused.
+// fullTable adds as many members as fit in the superblock. Sometimes it requests one more, which the leader must
+// refuse.
 func (f *faultPlanner) fullTable() bool {
 	c := f.w.oracle.config.Clone()
 	free := -1
@@ -420,7 +413,7 @@ func (f *faultPlanner) fullTable() bool {
 	return free > 0 && f.w.perform(Action{Verb: "enlist", Count: int64(free), Word: "absent"})
 }
 
-// noteTable counts what is large about a configuration that was committed.
+// noteTable updates the coverage counters for large configurations.
 func (w *World) noteTable(c *raft.Configuration) {
 	voters, former, leaving := 0, 0, 0
 	for _, m := range c.Members {

@@ -5,8 +5,6 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/wire"
 )
 
-// Faults of the network.
-
 // partition splits the members in two groups that can't reach each other.
 func (f *faultPlanner) partition() bool {
 	var sides [2][]Target
@@ -33,7 +31,7 @@ func (f *faultPlanner) isolateLeader() bool {
 	return n != nil && f.w.perform(Action{Verb: "isolate", Who: byID(n.id), For: f.outage()})
 }
 
-// oneWay blocks single directions.
+// oneWay cuts links in one direction.
 func (f *faultPlanner) oneWay() bool {
 	if len(f.w.nodes) < 2 {
 		return false
@@ -159,13 +157,12 @@ func (f *faultPlanner) clientCut() bool {
 	}
 	a := Action{Verb: "hide", Who: byID(n.id), For: f.outage()}
 	if f.d.Percent(50) {
-		a.Word = "noticed" // at once; else only by timeouts
+		a.Word = "noticed" // connections break, instead of timing out
 	}
 	return f.w.perform(a)
 }
 
-// resetLinks reports links as broken though no member is gone: raft must take
-// that as a hint, never as a fact.
+// resetLinks falsely reports a member's peers as exited or unreachable. Raft must treat such reports only as hints.
 func (f *faultPlanner) resetLinks() bool {
 	n, up := f.someNode(), f.w.live()
 	if n == nil || len(up) < 2 {
@@ -184,7 +181,7 @@ func (f *faultPlanner) resetLinks() bool {
 	return true
 }
 
-// burstLoss loses most of the frames of one member, or of one link, for a moment.
+// burstLoss briefly drops many frames of one member or one link.
 func (f *faultPlanner) burstLoss() bool {
 	if len(f.w.nodes) < 2 {
 		return false
@@ -208,7 +205,7 @@ func (f *faultPlanner) linksOf(n *Node) (list []Link) {
 	return list
 }
 
-// throttle bounds what one link carries, from 1 KiB/s to 10 MiB/s.
+// throttle limits the bandwidth of one link or one member, to between 1 KiB/s and 10 MiB/s.
 func (f *faultPlanner) throttle() bool {
 	if len(f.w.nodes) < 2 {
 		return false
@@ -222,8 +219,8 @@ func (f *faultPlanner) throttle() bool {
 	return f.w.perform(a)
 }
 
-// swizzle clogs some members one after the other and lets them go in another
-// order (FoundationDB's "swizzle-clogging").
+// swizzle clogs some members one after the other and releases them in another order (FoundationDB's
+// "swizzle-clogging").
 func (f *faultPlanner) swizzle() bool {
 	some := f.w.live()
 	if len(some) < 2 {
@@ -244,7 +241,7 @@ func (f *faultPlanner) swizzle() bool {
 	return true
 }
 
-// resetConnections breaks some connections in the middle of what they carry.
+// resetConnections resets a member's connections, which loses the frames in flight.
 func (f *faultPlanner) resetConnections() bool {
 	n := f.someNode()
 	if n == nil || len(f.w.nodes) < 2 {
@@ -253,7 +250,7 @@ func (f *faultPlanner) resetConnections() bool {
 	return f.w.perform(Action{Verb: "reset", Links: f.linksOf(n)})
 }
 
-// replayOld delivers frames again that are many heartbeats old.
+// replayOld redelivers frames that are many heartbeats old.
 func (f *faultPlanner) replayOld() bool {
 	n := f.someNode()
 	return n != nil && f.w.perform(Action{Verb: "replay", Who: byID(n.id), Count: f.d.Between(1, 40)})

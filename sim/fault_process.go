@@ -1,8 +1,6 @@
 package sim
 
-// Faults of processes and machines.
-
-// kill ends a process; its un-synced writes are still in the page cache.
+// kill kills a process. Its unsynced writes stay in the page cache.
 func (f *faultPlanner) kill() bool { return f.killNode(f.someNode()) }
 
 func (f *faultPlanner) killLeader() bool { return f.killNode(f.w.leader()) }
@@ -15,14 +13,13 @@ func (f *faultPlanner) killNode(n *Node) bool {
 	if !f.d.Percent(20) {
 		return f.w.perform(a)
 	}
-	// Then the machine goes too, before anything was synced again.
+	// Also cut the power, before a restart can sync the page cache.
 	a.For = 0
 	f.w.perform(a)
 	return f.w.perform(Action{Verb: "crash", Who: byID(n.id), For: f.outage()})
 }
 
-// power takes a machine's power, between two of its steps or while its next
-// write to the log waits for the sync.
+// power cuts a machine's power, either now or during its next WAL sync.
 func (f *faultPlanner) power() bool {
 	n := f.someNode()
 	if n == nil {
@@ -35,8 +32,7 @@ func (f *faultPlanner) power() bool {
 	return f.w.perform(a)
 }
 
-// torn takes the power inside one of the next disk operations, so that writes
-// are cut short: this is where torn tails come from.
+// torn cuts the power during one of the next disk operations, which can leave a torn tail.
 func (f *faultPlanner) torn() bool {
 	n := f.someNode()
 	if n == nil || n.armed() {
@@ -52,7 +48,7 @@ func (f *faultPlanner) torn() bool {
 	return f.w.perform(a)
 }
 
-// powerAll takes the power from all machines at once.
+// powerAll cuts the power of all machines at once.
 func (f *faultPlanner) powerAll() bool {
 	for _, n := range f.w.live() {
 		f.w.perform(Action{Verb: "crash", Who: byID(n.id), For: f.outage()})
@@ -60,7 +56,7 @@ func (f *faultPlanner) powerAll() bool {
 	return true
 }
 
-// restartStorm restarts one member again and again, also inside its recovery.
+// restartStorm restarts one member repeatedly, sometimes during its recovery.
 func (f *faultPlanner) restartStorm() bool {
 	n := f.someNode()
 	if n == nil {
@@ -70,8 +66,7 @@ func (f *faultPlanner) restartStorm() bool {
 	return true
 }
 
-// restartAgain ends the member; a little later it starts, and again later it is
-// ended once more. The last end is followed by an outage as any other.
+// restartAgain stops and starts the member left more times, in quick succession.
 func (f *faultPlanner) restartAgain(n *Node, left int) {
 	if n.removed || !f.running {
 		return
@@ -97,7 +92,7 @@ func (f *faultPlanner) restartAgain(n *Node, left int) {
 	f.w.strikeAfter(f.d.Between(21*millisecond, 80*millisecond), func() { f.restartAgain(n, left-1) })
 }
 
-// pause stops all of a process while time goes on (SIGSTOP, a long collection).
+// pause suspends a whole process, like SIGSTOP or a long garbage collection.
 func (f *faultPlanner) pause() bool {
 	n := f.someNode()
 	if n == nil {
@@ -106,9 +101,8 @@ func (f *faultPlanner) pause() bool {
 	return f.w.perform(Action{Verb: "pause", Who: byID(n.id), Micros: f.outage()})
 }
 
-// stallActor stops one of the three actors, as an unfair scheduler might. A
-// leader whose state lags behind its log must not answer from it, and a member
-// whose core has missed ticks that its other actors have seen may lead later.
+// stallActor stalls one of a member's three actors, as an unfair scheduler might. It tests that a leader doesn't serve
+// reads from a lagging state machine, and that a member can lead after its core has missed ticks.
 func (f *faultPlanner) stallActor() bool {
 	n := f.someNode()
 	if n == nil {
@@ -135,8 +129,7 @@ func (f *faultPlanner) stallActor() bool {
 	return f.w.perform(a)
 }
 
-// crowd sends clients to a member, again and again, while one of its actors stands
-// still.
+// crowd keeps directing clients to a member during a stall.
 func (f *faultPlanner) crowd(stall Action) {
 	for at := int64(0); at < stall.Micros; at += second / 2 {
 		f.w.strikeAfter(at, func() {
@@ -147,8 +140,8 @@ func (f *faultPlanner) crowd(stall Action) {
 	}
 }
 
-// askProgress lets clients ask how far their events have come while the state
-// machine stands still: the questions wait among the entries that make the events.
+// askProgress requests progress notifications during a stall of the apply actor, so that the requests are queued
+// between committed entries.
 func (f *faultPlanner) askProgress(stall Action) {
 	for range 1 + f.d.IntN(4) {
 		f.w.strikeAfter(f.d.Between(0, stall.Micros), func() {
@@ -159,7 +152,7 @@ func (f *faultPlanner) askProgress(stall Action) {
 	}
 }
 
-// longPause is a stop that outlasts every timeout: seconds to minutes.
+// longPause pauses a process for up to five minutes, which can outlast every timeout.
 func (f *faultPlanner) longPause() bool {
 	n := f.someNode()
 	return n != nil && f.w.perform(Action{Verb: "pause", Who: byID(n.id), Micros: f.d.Between(1, 60) * pick(f.d, 100*millisecond, second, 5*second)})
@@ -186,8 +179,7 @@ func (f *faultPlanner) wrongClock() bool {
 	})
 }
 
-// freezeClock stops one clock, more often the leader's: it can't notice that
-// its leadership has run out.
+// freezeClock stops a clock, usually the leader's. That leader can't time out, and so doesn't step down.
 func (f *faultPlanner) freezeClock() bool {
 	n := f.someNode()
 	if l := f.w.leader(); l != nil && f.d.Percent(60) {
@@ -196,10 +188,8 @@ func (f *faultPlanner) freezeClock() bool {
 	return n != nil && f.w.perform(Action{Verb: "freeze", Who: byID(n.id), For: f.outage()})
 }
 
-// staleLeader isolates the leader for so long that the other members elect
-// another, leaves it half of the clients, and replays frames of its term when
-// it is back: its answers must not be older than what the others have answered
-// meanwhile.
+// staleLeader isolates the leader with half of the clients while its peers elect a successor, and replays old frames
+// after it reconnects. The leader must not serve stale reads.
 func (f *faultPlanner) staleLeader() bool {
 	n := f.w.leader()
 	if n == nil || len(f.w.nodes) < 3 {

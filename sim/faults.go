@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// faultKind is a row of the table of faults.
+// faultKind is an index in faultTable.
 type faultKind uint8
 
 const (
@@ -85,13 +85,13 @@ const (
 	faultKinds // count
 )
 
-// fault is one row of the table: its chance to be on in a run, the range of its
-// mean interval, and the function that performs it.
+// fault describes a kind of random fault: the percentage of seeds that enable it, the range of its mean interval in µs,
+// and the method that chooses its targets and performs its actions.
 type fault struct {
 	name             string
 	percent          int
 	meanMin, meanMax int64
-	strike           func(*faultPlanner) bool // false: it found no target
+	strike           func(*faultPlanner) bool // returns false if there is no target
 }
 
 var faultTable [faultKinds]fault
@@ -157,7 +157,7 @@ func init() {
 	addNewerFaults()
 }
 
-// addNewerFaults fills in the kinds behind the first ones (Plan.NewerFaults, Plan.extraFaults).
+// addNewerFaults adds the kinds from firstFaults on (Plan.NewerFaults, Plan.extraFaults).
 func addNewerFaults() {
 	faultTable[faultOperator] = fault{"operator", 50, 300 * millisecond, 3 * second, (*faultPlanner).operate}
 	faultTable[faultLateAcks] = fault{"late-acks", 25, second, 3 * second, (*faultPlanner).lateAcks}
@@ -182,9 +182,9 @@ type faultPlanner struct {
 	w       *World
 	d       draw
 	running bool
-	// repairs are those of the present faults, in the order in which they began.
+	// repairs undo the faults, in the order in which the faults began.
 	repairs []*repair
-	// size is the number of voters that resize is bringing the cluster to.
+	// size is resize's target number of voters.
 	size int
 	// operators are those that have begun a procedure.
 	operators []*operator
@@ -193,13 +193,13 @@ type faultPlanner struct {
 // repair undoes one fault.
 type repair struct {
 	done bool
-	link bool // of the network between members
+	link bool // whether the action "reconnect" undoes the fault
 	undo func()
 }
 
 func newFaultPlanner(w *World) *faultPlanner { return &faultPlanner{w: w, d: w.faultDraw} }
 
-// start begins the fault phase: each kind strikes at its own interval.
+// start schedules each enabled kind of fault at its own interval.
 func (f *faultPlanner) start() {
 	f.running = true
 	for kind := range faultTable {
@@ -226,7 +226,7 @@ func (f *faultPlanner) schedule(kind faultKind) {
 // outage draws how long a fault lasts.
 func (f *faultPlanner) outage() int64 { return max(1, f.d.Around(f.w.plan.OutageMean)) }
 
-// undoAfter records a fault that ends after a while (0: with the next heal).
+// undoAfter calls undo after micros µs or at the next heal, whichever is first. With 0 it waits for the heal.
 func (f *faultPlanner) undoAfter(micros int64, undo func()) {
 	f.repairAfter(&repair{undo: undo}, micros)
 }
@@ -247,13 +247,11 @@ func (f *faultPlanner) mend(r *repair) {
 	f.w.observer.faultsChanged()
 }
 
-// heal ends the fault phase. Either all is repaired, or a minority stays broken
-// for good and the rest is repaired.
+// heal ends the fault phase, and repairs all faults. With Plan.LeaveBroken it then breaks a minority permanently.
 func (f *faultPlanner) heal() {
 	f.w.perform(Action{Verb: "heal"})
 	if f.w.plan.LeaveBroken {
-		// Membership changes end first: in the middle of one it isn't clear which
-		// members the cluster can spare.
+		// Let membership changes finish first, so that the quorum is known.
 		k, r := f.w.plan.Replica, f.w.plan.Raft
 		f.w.runUntil(f.w.now+2*int64(k.RequestTimeoutTicks)*r.TickMicros, nil)
 		if f.settled() {
@@ -273,8 +271,7 @@ func (f *faultPlanner) settled() bool {
 	return !last.config.Joint() && !slices.ContainsFunc(last.config.Members, func(m raft.Member) bool { return m.Joining })
 }
 
-// breakMinority breaks members for good, as many as the configuration can
-// spare.
+// breakMinority permanently breaks a random minority of the voters.
 func (f *faultPlanner) breakMinority() {
 	voters, damaged := f.countVoters(f.w.oracle.config)
 	spare := (voters-1)/2 - damaged
@@ -291,8 +288,7 @@ func (f *faultPlanner) breakMinority() {
 	}
 }
 
-// cutOff isolates a member for good; deaf: the others still receive its
-// messages.
+// cutOff isolates a member permanently. If deaf is set, only its incoming links are cut.
 func (f *faultPlanner) cutOff(n *Node, deaf bool) {
 	for _, o := range f.w.nodes {
 		f.w.net.block(o.id, n.id, 1)
@@ -302,7 +298,7 @@ func (f *faultPlanner) cutOff(n *Node, deaf bool) {
 	}
 }
 
-// blackout takes the power from all machines at once, at the end of every run.
+// blackout cuts the power of all machines at once, and restarts them.
 func (f *faultPlanner) blackout() {
 	for _, n := range f.w.nodes {
 		if n.host != nil {
@@ -326,7 +322,7 @@ func (f *faultPlanner) someNode() *Node {
 	return up[f.d.IntN(len(up))]
 }
 
-// restartAfter brings a crashed member back after an outage; 0: not.
+// restartAfter restarts a stopped member after outage µs. It does nothing if outage is 0.
 func (f *faultPlanner) restartAfter(n *Node, outage int64) {
 	if outage == 0 {
 		return
@@ -339,8 +335,7 @@ func (f *faultPlanner) restartAfter(n *Node, outage int64) {
 	})
 }
 
-// restartLater restarts a member after an outage that no action names: a
-// supervisor's, or the time until an operator comes.
+// restartLater restarts a member after a random delay, as a supervisor or an operator would.
 func (f *faultPlanner) restartLater(n *Node) {
 	f.restartAfter(n, max(1, f.w.reactions.Around(f.w.plan.OutageMean)))
 }
@@ -361,7 +356,7 @@ func (f *faultPlanner) notifyClosed(gone *Node) {
 	}
 }
 
-// answersAfterAll ends a false alarm, as a link does: the process was only slow.
+// answersAfterAll redials a peer that was falsely reported as exited, as the transport does.
 func (f *faultPlanner) answersAfterAll(n, peer *Node) {
 	n.later(f.w.reactions.Between(500, 20*millisecond), eventFrame, func() {
 		if n.canDial(peer) {
@@ -380,7 +375,7 @@ func (f *faultPlanner) isolate(n *Node) (undo func()) {
 	return f.cut(cuts)
 }
 
-// cut blocks links and returns how to open them again.
+// cut blocks links until undo is called.
 func (f *faultPlanner) cut(links [][2]raft.NodeID) (undo func()) {
 	uncuts := make([]int, len(links))
 	for i, l := range links {
@@ -457,10 +452,8 @@ func groupOf(kind string) string {
 	return ""
 }
 
-// restrict leaves only the faults that are named; those of them that the seed
-// has switched off are switched on. Faults without a schedule of their own, of
-// networks, disks, clocks and clients, happen only if the whole group is named.
-// The seed's other settings stay.
+// restrict enables exactly the named faults. Background faults, such as frame loss and clock drift, remain only if
+// their whole group is named. The seed's other settings are unchanged.
 func (p *Plan) restrict(names []string) {
 	if len(names) == 0 {
 		return

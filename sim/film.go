@@ -12,10 +12,8 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// Film is a run as it can be looked at, for package explore: whatever could be seen
-// of it, in order of time. It is made only if Options.Film asks for it, and changes
-// nothing about the run. Times are µs. An event is counted as Result.Events counts,
-// so that "at event N" in a scenario finds the moment again.
+// Film is a chronological record of a run's states and messages, for the explorer (see Options.Film). Recording doesn't
+// affect the run. Times are µs. Events are numbered as in Result.Events, and in a scenario's "at event N".
 type Film struct {
 	// Begins is the first moment of the film, Ends the last one.
 	Begins int64         `json:"begins"`
@@ -23,7 +21,7 @@ type Film struct {
 	Looks  []Look        `json:"looks"`
 	Frames []FilmedFrame `json:"frames"`
 	Notes  []Note        `json:"notes"`
-	// Entries names what the entries hold; one that isn't listed holds nothing of the clients'.
+	// Entries describes the log entries that contain commands or a configuration.
 	Entries []FilmedEntry `json:"entries"`
 	Asked   []FilmedAsk   `json:"asked"`
 	// Timers and Networks record each change of an election timer and of the links.
@@ -31,43 +29,42 @@ type Film struct {
 	Networks []FilmedNetwork `json:"networks"`
 	// Storage is for the explorer's storage views; only the run of a scenario has it.
 	Storage *storageFilm `json:"storage,omitempty"`
-	// Cut: the film was longer than it may be, and has its beginning only.
+	// Cut is set if the film reached its size limit, and lacks the end of the run.
 	Cut bool `json:"cut,omitempty"`
 }
 
-// Look is what a member is from one moment on.
+// Look is a member's state, from the time At until its next Look.
 type Look struct {
 	At    int64  `json:"at"`
 	Event uint64 `json:"event"`
 	Node  uint8  `json:"node"`
-	// Up: its process runs. Else the log is what its disk holds.
+	// Up is set if the process is running. Otherwise the Look describes the member's disk.
 	Up     bool   `json:"up"`
 	Role   string `json:"role,omitempty"`
 	Term   uint64 `json:"term"`
 	Vote   uint8  `json:"vote,omitempty"`
 	Leader uint8  `json:"leader,omitempty"`
-	Voters []int  `json:"voters,omitempty"` // by the configuration that it uses
-	// The log holds the entries from First on. Those up to Keep are the same as in the
-	// look before, and Terms has the terms of the others.
+	Voters []int  `json:"voters,omitempty"` // in the member's active configuration
+	// The log starts at index First. Entries up to Keep are unchanged since the previous Look, and Terms has the terms
+	// of the remaining entries.
 	First uint64   `json:"first"`
 	Keep  uint64   `json:"keep"`
 	Terms []uint64 `json:"terms,omitempty"`
 	// Commands has a text for each of Terms, in the run of a protocol of package consensus. It replaces Film.Entries,
 	// because an index and a term need not identify an entry there.
 	Commands []string `json:"commands,omitempty"`
-	// Up to which index the entries are being written, durable, committed and applied,
-	// as far as the member knows.
+	// The highest indexes that the member is writing, and knows to be durable, committed and applied.
 	Writing uint64 `json:"writing,omitempty"`
 	Durable uint64 `json:"durable"`
 	Commit  uint64 `json:"commit"`
 	Applied uint64 `json:"applied"`
-	// Rotten are entries that its disk no longer holds as they were written.
+	// Rotten lists the indexes of the entries that are corrupt on disk.
 	Rotten []uint64 `json:"rotten,omitempty"`
 	Standing
 }
 
-// FilmedFrame is a message between members. Arrives is -1 if it was lost. What is done
-// "at event Event" comes just before it is sent.
+// FilmedFrame is a message between members. Arrives is -1 if it was lost. A step "at event Event" runs just before the
+// message is sent.
 type FilmedFrame struct {
 	Sent    int64  `json:"sent"`
 	Arrives int64  `json:"arrives"`
@@ -76,65 +73,65 @@ type FilmedFrame struct {
 	To      uint8  `json:"to"`
 	Kind    string `json:"kind"`
 	Text    string `json:"text"`
-	Entries int    `json:"entries,omitempty"` // that it carries
+	Entries int    `json:"entries,omitempty"` // the number of log entries
 	Refuses bool   `json:"refuses,omitempty"`
 	// Entry is the FilmedEntry.Text of its entry, if it carries exactly one.
 	Entry string `json:"entry,omitempty"`
 }
 
-// NoteKind is what a Note is about.
+// NoteKind is the kind of a Note.
 type NoteKind string
 
-// What a film notes.
+// The kinds of notes.
 const (
-	NoteAction   NoteKind = "action"   // something was done to the cluster
-	NoteDecision NoteKind = "decision" // a member's raft decided, with its reason
-	NoteStep     NoteKind = "step"     // the story has reached a line
-	NoteMet      NoteKind = "met"      // what the line expects has come true
-	NoteTell     NoteKind = "tell"     // the story tells something
-	NoteQuestion NoteKind = "question" // the story asks its reader something
-	NoteFailure  NoteKind = "failure"  // a check failed, or the story went another way
-	NoteEnd      NoteKind = "end"      // a process ended by itself, with its reason
+	NoteAction   NoteKind = "action"   // an Action was performed
+	NoteDecision NoteKind = "decision" // a Raft node reported a decision
+	NoteStep     NoteKind = "step"     // the scenario reached a line
+	NoteMet      NoteKind = "met"      // an expectation was met
+	NoteTell     NoteKind = "tell"     // the scenario shows a text
+	NoteQuestion NoteKind = "question" // the scenario asks a question
+	NoteFailure  NoteKind = "failure"  // a check or an expectation failed
+	NoteEnd      NoteKind = "end"      // a process exited by itself
 	NotePhase    NoteKind = "phase"
 )
 
-// Note is something that happened at one moment.
+// Note is an event on a Film's timeline.
 type Note struct {
 	At     int64    `json:"at"`
 	Event  uint64   `json:"event"`
 	Kind   NoteKind `json:"kind"`
 	Node   uint8    `json:"node,omitempty"`
 	Text   string   `json:"text"`
-	Line   int      `json:"line,omitempty"` // of the story
-	What   string   `json:"what,omitempty"` // of a decision, without its reason; a failed check's name
+	Line   int      `json:"line,omitempty"` // in the scenario
+	What   string   `json:"what,omitempty"` // the kind of a decision, or the name of a failed check
 	Reason string   `json:"reason,omitempty"`
 	Term   uint64   `json:"term,omitempty"`
 	Peer   uint8    `json:"peer,omitempty"`
 	Index  uint64   `json:"index,omitempty"`
-	// Of a question: the possible answers, and which one is right.
+	// Answers are a question's choices, and Right is the index of the correct choice.
 	Answers []string `json:"answers,omitempty"`
 	Right   int      `json:"right,omitempty"`
 	// Corrections is empty, or says for each answer why it is wrong ("" if the scenario doesn't say).
 	Corrections []string `json:"corrections,omitempty"`
 	// Highlights names the parts of the picture that a text is about, such as "member 2" or "entry 4 on 1".
 	Highlights []string `json:"highlights,omitempty"`
-	// Rule restricts a text to runs with, or without, the story's rule.
+	// Rule restricts a text to runs with, or without, the scenario's rule.
 	Rule string `json:"rule,omitempty"`
 }
 
-// FilmedEntry says what an entry of the log holds.
+// FilmedEntry describes the content of a log entry.
 type FilmedEntry struct {
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
 	Text  string `json:"text"`
 }
 
-// FilmedAsk is a client's request. Answered is -1 while there is no answer.
+// FilmedAsk is a client's request. Answered is -1 if the request has not ended.
 type FilmedAsk struct {
 	At       int64  `json:"at"`
 	Answered int64  `json:"answered"`
 	Client   int    `json:"client"`
-	By       string `json:"by,omitempty"` // as the story calls the client
+	By       string `json:"by,omitempty"` // the client's name in the scenario
 	Node     uint8  `json:"node"`
 	Text     string `json:"text"`
 	Answer   string `json:"answer"`
@@ -158,7 +155,7 @@ type camera struct {
 	last  map[raft.NodeID]*filmed
 	next  filmed // the memory for the next look, most of which equal the last look
 	known map[raft.EntryID]bool
-	// rotten entries of each member, until it starts again: then it has mended them.
+	// rotten lists each member's corrupt entries, until its next start has repaired them.
 	rotten  map[raft.NodeID][]uint64
 	storage *storageCamera // nil without a scenario
 	ledger  *ledger
@@ -167,13 +164,13 @@ type camera struct {
 	failures []Failure
 }
 
-// filmed is what the last Look of a member showed.
+// filmed is a Look with the terms of the whole log.
 type filmed struct {
 	look  Look
 	terms []uint64
 }
 
-// nothingFilmed is before the first look.
+// nothingFilmed stands for the previous look of a member that has none.
 var nothingFilmed = &filmed{look: Look{First: 1}}
 
 func newCamera(w *World, o *Options) *camera {
@@ -187,8 +184,8 @@ func newCamera(w *World, o *Options) *camera {
 	return c
 }
 
-// rolls reports whether the film runs. That of a story ends with the story: the final
-// checks, which follow it, are the same in all runs.
+// rolls reports whether the camera is recording. A scenario's film omits the final phases, which are the same in all
+// runs.
 func (c *camera) rolls() bool {
 	if c.w.now < c.from || c.w.now > c.to || c.Cut || c.w.scenario.placed != nil && c.w.phase > PhaseStable {
 		return false
@@ -197,7 +194,7 @@ func (c *camera) rolls() bool {
 	return !c.Cut
 }
 
-// over reports whether nothing more is to be seen of a run that has failed.
+// over reports whether the run has failed, and has passed the end of the film.
 func (c *camera) over() bool { return c.w.failure != nil && c.w.now > c.to }
 
 // look records a member if it differs from its last look.
@@ -205,7 +202,7 @@ func (c *camera) look(n *Node) {
 	if !c.rolls() {
 		return
 	}
-	if len(c.last) == 0 { // the film begins: all others are as they have long been
+	if len(c.last) == 0 { // the first look also records the other members
 		c.last[n.id] = nothingFilmed
 		for _, o := range c.w.nodes {
 			if o != n && o.life > 0 {
@@ -217,7 +214,7 @@ func (c *camera) look(n *Node) {
 	c.network()
 }
 
-// turnEnded follows the turn of an actor. In most turns only time passes, which changes nothing but the election timer.
+// turnEnded records the turn of an actor. In most turns only time passes, which changes nothing but the election timer.
 func (c *camera) turnEnded(n *Node, a *actor) {
 	if a.id == replica.ToCore {
 		c.ledger.afterCore(n, a.out.Events)
@@ -274,7 +271,6 @@ func (c *camera) corrupting(n *Node, batch int) {
 	c.look(n)
 }
 
-// started shows a member whose process begins.
 func (c *camera) started(n *Node) {
 	delete(c.rotten, n.id)
 	c.look(n)
@@ -292,7 +288,7 @@ func (c *camera) syncRetried(n *Node)   { c.ledger.syncRetried(n) }
 // end is the last index of the log.
 func (f *filmed) end() uint64 { return f.look.First + uint64(len(f.terms)) - 1 }
 
-// sameUpTo is the last index up to which two logs are equal, or begin in snapshots.
+// sameUpTo returns the last index up to which two logs match. Compacted entries count as matching.
 func sameUpTo(a, b *filmed) uint64 {
 	i := max(a.look.First, b.look.First)
 	for i <= a.end() && i <= b.end() && a.terms[i-a.look.First] == b.terms[i-b.look.First] {
@@ -324,7 +320,7 @@ func (n *Node) film(f *filmed) {
 			f.look.Voters = append(f.look.Voters, int(m.ID))
 		}
 	}
-	// The core hears of a write only when its sync has taken its time.
+	// Raft's status omits the writes that wait for a sync.
 	writing := n.shadow.last()
 	for _, p := range n.shadow.inflight {
 		if len(p.Entries) > 0 {
@@ -374,7 +370,7 @@ func (c *camera) frameSent(from, to raft.NodeID, frame []byte, delay int64) {
 	c.Frames = append(c.Frames, f)
 }
 
-// checkFailed notes a failed check: the first time only, since most repeat themselves.
+// checkFailed records each check's first failure, and every failed expectation.
 func (c *camera) checkFailed(f *Failure) {
 	if f.Check != scenarioCheck && slices.ContainsFunc(c.Notes, func(n Note) bool { return n.What == f.Check }) {
 		return
@@ -399,12 +395,11 @@ func (c *camera) note(n Note) {
 	}
 }
 
-// exiting notes why a member's process is about to end by itself.
 func (c *camera) exiting(n *Node, reason string) {
 	c.note(Note{Kind: NoteEnd, Node: uint8(n.id), Text: "ends: " + reason, Reason: reason})
 }
 
-// decided records what a member's raft decided, and why.
+// decided records a Raft decision and its reason.
 func (c *camera) decided(n *Node, ev raft.Event) {
 	if ev.Kind == raft.EventMessageDropped {
 		return
@@ -419,7 +414,7 @@ func (c *camera) decided(n *Node, ev raft.Event) {
 	c.note(note)
 }
 
-// persisting names the entries that a core hands to its log.
+// persisting adds descriptions of new entries to the film.
 func (c *camera) persisting(events []replica.Event) {
 	for _, ev := range events {
 		p := replica.PersistOf(ev)
@@ -505,7 +500,7 @@ func (c *camera) addRequests() {
 	slices.SortStableFunc(c.Asked, func(a, b FilmedAsk) int { return cmp.Compare(a.At, b.At) })
 }
 
-// watchDelivered records an event that the watch of a story gets.
+// watchDelivered records an event of a watch that the scenario created.
 func (c *camera) watchDelivered(at *watcher, ev *mvcc.Event) {
 	s := at.stream
 	if s.story == nil || !c.rolls() {
@@ -518,7 +513,7 @@ func (c *camera) watchDelivered(at *watcher, ev *mvcc.Event) {
 	})
 }
 
-// short is the operation as a person would say it.
+// short describes the operation in a few words, such as "reads x".
 func (o *op) short() string {
 	switch {
 	case o.storageText() != "":

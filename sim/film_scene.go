@@ -55,7 +55,7 @@ type FilmedNetwork struct {
 	Degraded [][2]int `json:"degraded,omitempty"`
 }
 
-// scene is the camera's memory of the timers.
+// scene holds the last recorded state of the election timers.
 type scene struct {
 	timers [maxMembers + 1]FilmedTimer // the last record
 	ticks  [maxMembers + 1]int         // the elapsed ticks at the last look

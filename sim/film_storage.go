@@ -18,7 +18,7 @@ type storageFilm struct {
 	Watches    []filmedWatch     `json:"watches"`
 }
 
-// lookSpan says of which member, and from when on, a look is true.
+// lookSpan is the member and the period that a look describes.
 type lookSpan struct {
 	Node uint8 `json:"node"`
 	At   int64 `json:"at"`
@@ -26,10 +26,9 @@ type lookSpan struct {
 	Until int64 `json:"until,omitempty"`
 }
 
-// Each look at a disk decodes the member's whole WAL, so their number is bounded. Every change is
-// filmed for the first denseLooksMax looks, and for as many during the last statements, where
-// the explorer's user is at work. Otherwise, and in runs with background clients, the storage is
-// filmed only where the scenario speaks or acts.
+// Each look at a disk decodes the member's whole WAL, so their number is bounded. Every change is filmed for the first
+// denseLooksMax looks, and for as many during the last statements, where the explorer's user is at work. Otherwise, and
+// in runs with background clients, the storage is filmed only where the scenario shows a text or performs an action.
 const (
 	denseLooksMax  = 200
 	lastStatements = 3
@@ -63,7 +62,8 @@ func newStorageCamera(w *World) *storageCamera {
 	return &storageCamera{w: w, sectors: map[string]int{}, storageFilm: storageFilm{Sectors: []filmedSector{{}}}}
 }
 
-// eventEnded follows each event. A member's own work changes no other member, and no client's history.
+// eventEnded records changes to the storage. An event within one member can't change other members or the client
+// history.
 func (c *camera) eventEnded(kind EventKind, node uint8) {
 	if c.storage == nil || !c.rolls() {
 		return
@@ -91,7 +91,7 @@ func (c *storageCamera) dense() bool {
 	return w.plan.Load.Clients == 0 && c.looks-c.early < denseLooksMax
 }
 
-// noted films the moment of a note that a reader stops at.
+// noted records the storage at the notes where the explorer may pause.
 func (c *storageCamera) noted(n *Note) {
 	if c == nil {
 		return

@@ -230,7 +230,7 @@ func eachCommand(row *wal.BatchRow, data []byte, f func(index raft.Index, body [
 
 // commandText says in a few words what a command does.
 func commandText(encoded []byte) string {
-	body, _ := state.DecodeBody(encoded) // nil is just a command
+	body, _ := state.DecodeBody(encoded) // an undecodable body gets the generic text
 	if request, ok := requestOf(&op{body: body}); ok {
 		return requestText(&request)
 	}

@@ -134,7 +134,7 @@ func (l *load) scheduleArrival() {
 // retryPause keeps a closed-loop client from spinning while its requests are refused.
 const retryPause = 10 * millisecond
 
-// next takes the end of a request.
+// next handles a completed request.
 func (l *load) next(c *client, ended *op) {
 	l.pending--
 	switch {

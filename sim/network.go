@@ -12,15 +12,13 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// maxMembers bounds the ids of one run. machinesMax is for operators that add members
-// one by one; a table of members that nobody starts may be longer.
+// maxMembers is the highest member ID. machinesMax is a lower limit for faults that add running members.
 const (
 	maxMembers  = 96
 	machinesMax = 24
 )
 
-// network carries frames between members. What travels is the encoded bytes,
-// so codec and CRC are part of every run.
+// network carries frames between members as encoded bytes, so every run exercises the codec and its CRC.
 type network struct {
 	w     *World
 	knobs NetKnobs
@@ -31,15 +29,14 @@ type network struct {
 	slow [maxMembers + 1][maxMembers + 1]int64
 	// busy is when the last frame of an ordered link arrives.
 	busy [maxMembers + 1][maxMembers + 1]int64
-	// links is what else is wrong with each directed link.
+	// links holds the other faults of each directed link.
 	links [maxMembers + 1][maxMembers + 1]link
-	// misrouted is the member that receives the frames for another one, if not
-	// 0: the address was given to it.
+	// misrouted[id], if not 0, is the member that receives the frames addressed to id.
 	misrouted [maxMembers + 1]raft.NodeID
 	past      past
 	late      lateReplies
 	delivered []*delivery // free for reuse
-	// perfect: frames are no longer lost, only delayed.
+	// perfect is set after the heal. Frames are then only delayed.
 	perfect bool
 }
 
@@ -52,7 +49,7 @@ func newNetwork(w *World) *network {
 
 func (n *network) open(from, to raft.NodeID) bool { return n.cut[from][to] == 0 }
 
-// send takes one frame. It may lose, delay, repeat or damage it.
+// send transmits a frame, which may be dropped, delayed, duplicated or corrupted.
 func (n *network) send(from, to raft.NodeID, frame []byte) {
 	if to == 0 || int(to) > maxMembers || to == from {
 		n.w.unsafe("S2 frames go to members", uint8(from), "frame addressed to the unknown member %d", to)
@@ -178,12 +175,12 @@ func (n *network) delay(from, to raft.NodeID, size int) int64 {
 		n.w.count.add("frames delayed long")
 		d += n.draw.Between(0, n.knobs.SlowMax)
 	}
-	if n.slow[from][to] > 0 && n.w.now+d > n.busy[from][to] { // else the frame joins a late one
+	if n.slow[from][to] > 0 && n.w.now+d > n.busy[from][to] { // otherwise the frame queues behind a late frame
 		d += n.w.lateness()
 	}
 	if n.knobs.Ordered {
 		d = max(d, n.busy[from][to]-n.w.now)
-		if d <= backlogMax { // else it never arrives, and holds nothing up
+		if d <= backlogMax { // a frame that never arrives delays no other frame
 			n.busy[from][to] = n.w.now + d
 		}
 	}
@@ -232,8 +229,8 @@ func frameText(f transport.Frame) string {
 	return m.String()
 }
 
-// corrupt damages a copy: a bit, a byte, the length, the end is missing, or is
-// that of another frame.
+// corrupt returns a damaged copy of a frame: with a changed bit, byte or length, truncated, or spliced with an earlier
+// frame.
 func (n *network) corrupt(frame []byte) []byte {
 	c := bytes.Clone(frame)
 	switch at := n.draw.IntN(len(c)); n.draw.IntN(5) {
@@ -247,7 +244,7 @@ func (n *network) corrupt(frame []byte) []byte {
 		other := n.past.any(n.draw)
 		c = append(c[:at], other[min(at, len(other)):]...)
 		if bytes.HasPrefix(c, frame) || bytes.HasPrefix(c, other) {
-			c[0] ^= 1 // the two frames were equal behind the joint
+			c[0] ^= 1 // the splice left a valid frame
 		}
 	default:
 		c = c[:at]
@@ -255,8 +252,7 @@ func (n *network) corrupt(frame []byte) []byte {
 	return c
 }
 
-// arriveCorrupt checks that the frame's CRC reveals the damage; nothing of the
-// frame reaches raft.
+// arriveCorrupt checks that the decoder rejects a corrupted frame.
 func (n *network) arriveCorrupt(to raft.NodeID, frame []byte) {
 	if _, _, err := transport.DecodeFrame(frame); err == nil {
 		n.w.unsafe("S2 damaged frames are refused", uint8(to), "a corrupted frame of %d bytes passed its CRC check", len(frame))
@@ -270,18 +266,17 @@ func (n *network) block(from, to raft.NodeID, by int) {
 	}
 }
 
-// link is the state of one direction between two members, besides cuts and a
-// constant delay.
+// link holds the faults of one direction between two members, except for cuts and constant delays.
 type link struct {
 	lossPPM int
-	// rate is what the link carries, bytes a second; 0: no bound. free is when
-	// all earlier frames are through.
+	// rate is the bandwidth in bytes per second, or 0 for no limit. free is when the queued frames will have been
+	// transmitted.
 	rate, free int64
 	// clogged is the time until which the link holds all frames back.
 	clogged int64
-	// late is what the next frame takes longer.
+	// late is an extra delay for the next frame.
 	late int64
-	// resets counts the connections that broke: frames of an older one are lost.
+	// resets counts connection resets. A reset drops the frames in flight.
 	resets int
 	// uncuts counts the actions "uncut": each has ended all earlier cuts of this link.
 	uncuts int
@@ -289,18 +284,17 @@ type link struct {
 	firewalls int
 }
 
-// queueMax bounds what may wait for a link, as the time that it takes to get
-// through; further frames are dropped, as by a sender whose queue is full.
-// backlogMax is how long one frame may take.
+// queueMax limits a link's queue, measured in transmission time. Further frames are dropped. backlogMax limits the
+// delay of one frame.
 const (
 	queueMax   = 2 * second
 	backlogMax = 10 * second
 )
 
-// full reports whether what waits for the link leaves no room for more.
+// full reports whether the link's queue is full.
 func (l *link) full(now int64) bool { return l.rate > 0 && l.free-now > queueMax }
 
-// hold is how long a frame of that size waits for the link, µs.
+// hold queues size bytes on the link, and returns their delay, µs.
 func (l *link) hold(now int64, size int) int64 {
 	wait := max(0, l.clogged-now)
 	if l.rate > 0 {
@@ -310,7 +304,7 @@ func (l *link) hold(now int64, size int) int64 {
 	return wait
 }
 
-// The manners in which travel times are spread.
+// The distributions of frame latency.
 const (
 	delayExponential = "exponential"
 	delayFixed       = "fixed"
@@ -320,7 +314,7 @@ const (
 
 var delayShapes = []string{delayExponential, delayFixed, delayBimodal, delayHeavyTail}
 
-// travel draws how long a frame is on its way, without what links add.
+// travel draws a frame's latency, without the faults of its link.
 func (n *network) travel() int64 {
 	mean := n.knobs.DelayMean
 	switch n.knobs.DelayShape {
@@ -338,10 +332,8 @@ func (n *network) travel() int64 {
 	return n.draw.Around(mean)
 }
 
-// tail is the longest travel time that a heavy tail draws. Once the faults have
-// ended, that is what Raft takes for granted (§5.6): well below an election
-// timeout. A slower frame, on a link that keeps its order, would cost a leader
-// its quorum, and the members could not prevent the next term.
+// tail returns the maximum of the heavy-tailed distribution. After the faults it is well below an election timeout, as
+// Raft requires (§5.6). On an ordered link, one slower frame could depose a correct leader.
 func (n *network) tail(mean int64) float64 {
 	most := 100 * mean
 	if n.perfect {
@@ -350,8 +342,7 @@ func (n *network) tail(mean int64) float64 {
 	return float64(most)
 }
 
-// heal ends the faults that have not ended by themselves: links carry
-// everything again.
+// heal stops the random frame faults, and empties the links' queues.
 func (n *network) heal() {
 	n.perfect = true
 	for from := range n.links {
@@ -361,7 +352,7 @@ func (n *network) heal() {
 	}
 }
 
-// drawLinks makes some directions longer than others, for the whole run.
+// drawLinks gives each directed link a constant random delay.
 func (n *network) drawLinks() {
 	if n.knobs.Asymmetry == 0 {
 		return
@@ -373,10 +364,8 @@ func (n *network) drawLinks() {
 	}
 }
 
-// receiver is the member that gets a frame: an address may belong to another
-// member now. Only raft's messages name their receiver; other frames can't get
-// there, since a connection begins with the names of both ends
-// (transport.Hello).
+// receiver returns the member that receives a frame addressed to the member to, or 0. Only Raft messages are misrouted,
+// because they name their recipient. Other frames rely on the handshake (transport.Hello), which would fail.
 func (n *network) receiver(to raft.NodeID, frame []byte) raft.NodeID {
 	other := n.misrouted[to]
 	if other == 0 {
@@ -390,9 +379,8 @@ func (n *network) receiver(to raft.NodeID, frame []byte) raft.NodeID {
 	return other
 }
 
-// past remembers some of the frames that were sent, and more of those that
-// carry clients' requests to the leader: they are a small part of all frames,
-// and a request must not take effect twice, however late it is repeated.
+// past keeps a sample of the sent frames for replay. It keeps all recent forwarded requests, because they are rare, and
+// a late duplicate must not take effect twice.
 type past struct {
 	frames [512]pastFrame
 	kept   int
@@ -400,8 +388,8 @@ type past struct {
 	asked  []pastFrame // the last askedMax, oldest first
 }
 
-// askedMax bounds how many frames with clients' requests are remembered: those
-// of several seconds, so that snapshots were taken since.
+// askedMax limits the forwarded requests in past. They span several seconds, so a replayed request can predate a
+// snapshot.
 const askedMax = 2048
 
 type pastFrame struct {
@@ -410,8 +398,7 @@ type pastFrame struct {
 	sent     int64 // µs
 }
 
-// pastEvery of the frames one is kept, so that the memory reaches back for
-// several election timeouts.
+// One in pastEvery frames is kept, so that the sample spans several election timeouts.
 const pastEvery = 5
 
 func (p *past) note(f pastFrame) {
@@ -475,9 +462,8 @@ func (n *network) replay(id raft.NodeID, times int64) int {
 	return len(list)
 }
 
-// Data that is damaged in a sender's memory, before its frame is made, travels
-// under a correct CRC. Entries and snapshots carry checksums from where they were
-// created, so that the receiver still detects the damage.
+// Data that is corrupted in the sender's memory gets a valid frame CRC. The receiver must detect the corruption with
+// the end-to-end checksums of entries and snapshots.
 
 // misframe returns the frame of a message whose entries were damaged before it
 // was encoded; nil if it has none.
@@ -493,13 +479,12 @@ func (n *network) misframe(frame []byte) []byte {
 	m.Entries = slices.Clone(m.Entries)
 	n.corruptEntry(m.Entries)
 	for i := range m.Entries {
-		m.Entries[i].Index = m.Prev.Index + 1 + raft.Index(i) // which is where the receiver takes it to stand
+		m.Entries[i].Index = m.Prev.Index + 1 + raft.Index(i) // the receiver derives indexes from positions
 	}
 	return transport.AppendMessageFrame(nil, &m)
 }
 
-// corruptEntry changes a part of one entry: its payload, its term, what it is, or
-// where it stands.
+// corruptEntry changes the payload, term, type or position of one entry.
 func (n *network) corruptEntry(es []raft.Entry) {
 	e := &es[n.draw.IntN(len(es))]
 	switch k := n.draw.IntN(4); {
@@ -526,9 +511,8 @@ func (n *network) arriveMisframed(from, to raft.NodeID, frame []byte) {
 	}
 }
 
-// corruptChunk damages a chunk before its frame is made: a bit, or the buffer
-// still has its former content. The stream is then tainted: it must not be
-// completed.
+// corruptChunk corrupts a snapshot chunk before it is framed, with a flipped bit or the previous chunk's bytes. The
+// receiver must then reject the stream.
 func (s *outgoing) corruptChunk(chunk []byte) {
 	before, d := bytes.Clone(chunk), s.from.w.net.draw
 	if len(s.before) > 0 && d.Percent(50) {

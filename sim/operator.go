@@ -6,20 +6,18 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// An operator follows the documented procedures, one after another: to replace a member,
-// to move one, to restart all in turn, and so on (procedures). After each step an
-// operator waits for what the documentation says to wait for, and repeats a request that
-// had no effect; the faults go on meanwhile, and another operator may be at work.
+// operator runs the documented procedures, one at a time. After each step it waits for the documented condition, and
+// retries a request that had no effect. Faults and other operators run concurrently.
 type operator struct {
 	f       *faultPlanner
-	name    string // of the procedure; "": none is under way
+	name    string // the current procedure, or ""
 	steps   []operation
-	began   int64 // µs, of the procedure
-	tried   int64 // µs, of the present step
+	began   int64 // when the procedure began, µs
+	tried   int64 // when the current step was last attempted, µs
 	subject raft.NodeID
 }
 
-// operation is one step of a procedure: what is asked for, and what is then waited for.
+// operation is one step of a procedure: an action, and the condition that completes the step.
 type operation struct {
 	do   func()
 	done func() bool
@@ -27,13 +25,12 @@ type operation struct {
 
 const (
 	operatorsMax = 2
-	// patience is how long operators try to finish a procedure; retryAfter, how long they
-	// wait before they ask once more.
+	// patience limits the duration of a procedure. retryAfter is the interval between the attempts of a step.
 	patience   = 20 * second
 	retryAfter = 1500 * millisecond
 )
 
-// operate lets an operator who is free begin a procedure.
+// operate starts a random procedure, if an operator is idle.
 func (f *faultPlanner) operate() bool {
 	i := slices.IndexFunc(f.operators, func(o *operator) bool { return o.name == "" })
 	if i < 0 && len(f.operators) == operatorsMax {
@@ -53,14 +50,14 @@ func (f *faultPlanner) operate() bool {
 	return true
 }
 
-// begin takes the first step that is left.
+// begin attempts the current step.
 func (o *operator) begin() {
 	o.steps[0].do()
 	o.tried = o.f.w.now
 	o.look()
 }
 
-// look comes back a little later to see how far the present step is.
+// look polls the current step after a random delay.
 func (o *operator) look() {
 	f := o.f
 	f.w.strikeAfter(f.d.Between(20*millisecond, 300*millisecond), func() {
@@ -92,8 +89,7 @@ func (o *operator) next() {
 	o.name = ""
 }
 
-// ask sends a request to any member that runs, as a client with all endpoints does. It is
-// not sent while the cluster has too few whole disks for it.
+// ask sends a membership request to a random running member, unless the change would exceed the damage budget.
 func (o *operator) ask(word string, about raft.NodeID) {
 	f := o.f
 	n := f.someNode()
@@ -109,8 +105,6 @@ func (o *operator) ask(word string, about raft.NodeID) {
 	}
 }
 
-// What operators look at: the list of members, and the state of each.
-
 func (o *operator) listed(id raft.NodeID) bool {
 	_, ok := o.f.w.oracle.config.Find(id)
 	return ok
@@ -122,7 +116,7 @@ func (o *operator) votes(id raft.NodeID) bool {
 	return m.Voter && o.healthy(id)
 }
 
-// lagMax is by how many entries a member may be behind that operators take for healthy.
+// lagMax is the number of entries by which a healthy member may lag.
 const lagMax = 200
 
 func (o *operator) healthy(id raft.NodeID) bool {
@@ -130,7 +124,7 @@ func (o *operator) healthy(id raft.NodeID) bool {
 	return n != nil && n.up && n.last.applied+lagMax > uint64(len(o.f.w.oracle.log))
 }
 
-// otherVoter draws a voter that the cluster can do without; 0: there is none.
+// otherVoter draws a voter, or returns 0 if there is only one.
 func (o *operator) otherVoter() raft.NodeID {
 	c := o.f.w.oracle.config
 	m, ok := o.f.someVoter(c)
@@ -140,15 +134,14 @@ func (o *operator) otherVoter() raft.NodeID {
 	return m.ID
 }
 
-// procedure is what the documentation tells operators to do. plan chooses its subject and
-// lists the steps; none: there is nothing to do now.
+// procedure is a procedure from the manual. plan chooses its subject and returns its steps, or nil if it doesn't apply
+// now.
 type procedure struct {
 	name string
 	plan func(o *operator) []operation
 }
 
-// procedures that operators draw. What docs/ tells besides these is not for the members
-// of one cluster: a backup is restored into a new one.
+// procedures omits the restore of a backup, which creates a new cluster.
 var procedures = [...]procedure{
 	{"replace a member", (*operator).replaceOne},
 	{"add a learner and promote it", (*operator).addLearner},
@@ -160,13 +153,13 @@ var procedures = [...]procedure{
 	{"make a cluster of a survivor", (*operator).standAlone},
 }
 
-// replaceOne: a member with a bad disk is removed, and joins again under a new id with an
-// empty directory (docs/log-format.md, recovery steps 9 and 11).
+// replaceOne removes a member, and adds a member with a new ID and an empty directory (docs/log-format.md, recovery
+// steps 9 and 11).
 func (o *operator) replaceOne() []operation {
 	old := o.otherVoter()
 	for _, m := range o.f.w.oracle.config.Members {
 		if n := o.f.w.node(m.ID); n.damaged || n.broken {
-			old = m.ID // rather the one that needs it
+			old = m.ID // prefer a failed member
 		}
 	}
 	return o.replace(old)
@@ -186,9 +179,8 @@ func (o *operator) remove(id raft.NodeID) []operation {
 	}}
 }
 
-// add adds a member, which gets its id and machine with the first request. One that is
-// added as a voter is a learner in truth until it has caught up. One that is added as a
-// learner is promoted by the operator; the leader refuses that until it has caught up.
+// add adds a member, whose ID is chosen at the first attempt. With "add" the leader promotes the member once it has
+// caught up. With "add-learner" the operator retries the promotion until then.
 func (o *operator) add(word string) []operation {
 	id := raft.NodeID(0)
 	steps := []operation{{
@@ -220,7 +212,7 @@ func (o *operator) addIfFew(word string) []operation {
 	return o.add(word)
 }
 
-// removeOne: the process of a removed member ends.
+// removeOne removes a voter, and waits until its process has stopped.
 func (o *operator) removeOne() []operation {
 	id := o.otherVoter()
 	if id == 0 {
@@ -231,7 +223,7 @@ func (o *operator) removeOne() []operation {
 	return append(o.remove(id), gone)
 }
 
-// moveOne: first the new address is listed, then the member is restarted with it.
+// moveOne updates a member's address, and then restarts the member at that address.
 func (o *operator) moveOne() []operation {
 	c := o.f.w.oracle.config
 	id := c.Members[o.f.d.IntN(len(c.Members))].ID
@@ -252,8 +244,8 @@ func (o *operator) moveOne() []operation {
 	}}
 }
 
-// restartAll is what an upgrade does: the leader hands over before it stops, and the next
-// member waits until the one before it keeps up again.
+// restartAll is a rolling restart. A leader transfers leadership before it stops, and each member catches up before the
+// next member stops.
 func (o *operator) restartAll() (steps []operation) {
 	for _, m := range o.f.w.oracle.config.Members {
 		id, n := m.ID, o.f.w.node(m.ID)
@@ -292,7 +284,7 @@ func (o *operator) rebuildAll() (steps []operation) {
 	return steps
 }
 
-// standAlone: the majority is lost for good, and one survivor begins the cluster anew.
+// standAlone forces a new cluster on one survivor, and then adds two members.
 func (o *operator) standAlone() []operation {
 	var id raft.NodeID
 	for _, m := range o.f.w.oracle.config.Members {

@@ -6,17 +6,15 @@ import (
 	"strings"
 )
 
-// Plan is what a seed expands to: sizes, rates, and which faults this run has
-// at all. Runs of different seeds differ in kind, not only in luck ("swarm
-// testing": a run without partitions reaches states that one with partitions
-// doesn't).
+// Plan holds the settings of a run: sizes, rates and the enabled faults. Each seed enables a different subset of the
+// faults (swarm testing), because a fault can keep a run from reaching some states.
 type Plan struct {
 	Seed  uint64
 	Nodes int
 	// AddressBytes is the length of a member's peer URL; 0: a short one.
 	AddressBytes int
 
-	// Phases, µs: clients alone; faults; none again, until all agree.
+	// The durations of the warm-up and the fault phase, and the time limit for convergence, µs.
 	Warmup, Chaos, Converge int64
 
 	Raft    RaftKnobs
@@ -25,30 +23,26 @@ type Plan struct {
 	Disk    DiskKnobs
 	Load    LoadKnobs
 
-	// DriftPPM: each member's clock runs fast or slow by up to this.
+	// DriftPPM is the maximum constant drift of a member's clock.
 	DriftPPM int64
-	// ClockPPM: a clock may go wrong by up to so much more for a while.
+	// ClockPPM is the maximum additional drift during a clock fault.
 	ClockPPM int64
-	// Faults switched on, with the mean time between two of each, µs.
+	// Faults has the mean interval of each kind of fault in µs, or 0 if the kind is disabled.
 	Faults [firstFaults]int64
-	// NewerFaults are the same for the kinds behind the first ones: the type of Faults
-	// stays as it was released.
+	// NewerFaults continues Faults, whose length is part of the released API.
 	NewerFaults [exportedFaults - firstFaults]int64
 	// extraFaults continues NewerFaults, whose type is released too. See drawExtraFaults.
 	extraFaults [faultKinds - exportedFaults]int64
-	// OutageMean is how long a fault lasts.
+	// OutageMean is the mean duration of a fault, µs.
 	OutageMean int64
-	// ReplaceDamaged: operators put another member in the place of one whose
-	// disk was damaged. BeyondBudget: damage strikes any number of disks; then
-	// the cluster may stop, but must not answer falsely.
+	// ReplaceDamaged makes operators replace members with damaged disks. BeyondBudget allows damage to any number of
+	// disks; the cluster may then become unavailable, but must stay safe.
 	ReplaceDamaged, BeyondBudget bool
-	// LeaveBroken: instead of healing all, a minority stays down or cut off
-	// for good, and the rest must converge without it.
+	// LeaveBroken leaves a minority down or isolated after the fault phase. The other members must still converge.
 	LeaveBroken bool
-	// Stable: before all is mended, some links stay cut for good, and the
-	// leadership must settle in spite of that.
+	// Stable adds PhaseStable, in which the cluster must keep a leader despite a lasting partial partition.
 	Stable bool
-	// Drawn: from the seed; else a scenario's own.
+	// Drawn is set if the settings are random, and not a scenario's defaults.
 	Drawn bool
 
 	relay  bool    // members have the server's connections (relay.go)
@@ -100,8 +94,8 @@ type ReplicaKnobs struct {
 type NetKnobs struct {
 	DelayMin, DelayMean int64
 	DropPPM, DupPPM     int
-	// DelayShape is how travel times are spread around their mean; Asymmetry is
-	// by how much at most one direction is longer than another.
+	// DelayShape names the latency distribution. Asymmetry is the maximum constant delay that is added to a directed
+	// link, µs.
 	DelayShape string
 	Asymmetry  int64
 	// SlowPPM of the frames take up to SlowMax longer: they arrive out of
@@ -130,22 +124,21 @@ type DiskKnobs struct {
 type LoadKnobs struct {
 	Clients, Keys int
 	ThinkMean     int64
-	Timeout       int64 // a client gives up waiting
-	LostPPM       int   // requests or answers lost on the way
+	Timeout       int64 // the clients' request timeout, µs
+	LostPPM       int   // the rate of lost requests and responses
 	SwitchPercent int   // of operations go to another member
 	Lockers       int   // clients that contend for a lock
 	EagerPercent  int   // of acknowledged writes are read back at once, elsewhere
 	LeaseTTLMax   int64 // seconds
 	Watchers      int
 	WatchCredit   int
-	SlowWatcher   int64 // µs to digest a response
+	SlowWatcher   int64 // the mean time to process a watch response, µs
 	Weights       [opKinds]int
-	// Users: the clients have names, and what they may is changed under way.
+	// Users enables authentication, with permissions that change during the run.
 	Users bool
 }
 
-// newPlan draws a plan. The order of the draws is part of the promise that a
-// seed gives the same run.
+// newPlan draws a plan. Changing the order of the draws changes every seed's run.
 func newPlan(o Options) Plan {
 	d := newDraw(o.Seed, "plan")
 	p := Plan{Seed: o.Seed, Drawn: true}
@@ -170,14 +163,14 @@ func newPlan(o Options) Plan {
 	p.DriftPPM = pick[int64](d, 0, 500, 5_000, 50_000)
 	p.OutageMean = pick[int64](d, 200, 500, 1000, 2000) * millisecond
 	p.LeaveBroken = d.Percent(25)
-	p.Stable = !p.LeaveBroken && d.Percent(30) && !p.Raft.DisablePreVote // without it terms race
+	p.Stable = !p.LeaveBroken && d.Percent(30) && !p.Raft.DisablePreVote // without pre-vote, a partitioned member disrupts the leader
 	drawFaults(d, &p)
 	if p.Faults[faultClock] > 0 {
 		p.ClockPPM = pick[int64](d, 500, 10_000, 100_000)
 	}
 	p.ReplaceDamaged, p.BeyondBudget = d.Percent(60), d.Percent(6)
 	if p.Load.Users = d.Percent(30); p.Load.Users {
-		p.Load.Lockers = 0 // they need all their answers
+		p.Load.Lockers = 0 // lockers can't work with denied requests
 	}
 	drawLarge(d, &p, o.Nodes != 0)
 	if o.Program == nil {
@@ -189,9 +182,8 @@ func newPlan(o Options) Plan {
 	return p
 }
 
-// dropConflicts changes settings that can't be met together: a member that gets
-// one entry at a time over a long way never catches up with the clients, and
-// where the quorum needs it the log only grows.
+// dropConflicts shortens the links if the leader sends only one entry per round trip. A distant follower could
+// otherwise never catch up with the workload.
 func (p *Plan) dropConflicts() {
 	if p.Raft.MessageEntriesMax == 1 && p.Raft.InflightMessagesMax == 1 {
 		p.Net.Asymmetry = min(p.Net.Asymmetry, 2*millisecond)
@@ -239,8 +231,8 @@ func drawReplica(d draw) ReplicaKnobs {
 	}
 }
 
-// drawScrub draws how often members compare their states, and read their disks through: many
-// times in a run, since damage has to be found before the next fault ends the member.
+// drawScrub draws the intervals of state comparisons and disk scrubs. They are short, so that a member finds damage
+// before the next fault restarts it.
 func drawScrub(d draw, k *ReplicaKnobs) {
 	k.HashEntries = pick(d, 0, 8, 64, 64)
 	k.ScrubTicks, k.ScrubPauseTicks = pick(d, 0, 100, 100, 500), pick(d, 0, 1, 5)
@@ -255,9 +247,8 @@ func drawDeferral(d draw, k *ReplicaKnobs) {
 	}
 }
 
-// drawSnapshotBytes draws by how much the log may grow before the next
-// snapshot. The least is a block of the log: then each batch causes one, which
-// takes so much of a run that few runs are like that.
+// drawSnapshotBytes draws the log size between snapshots. The minimum, one WAL block, causes a snapshot per batch. That
+// is expensive, so few runs use it.
 func drawSnapshotBytes(d draw) int64 {
 	if d.Percent(5) {
 		return 4 << 10
@@ -305,7 +296,7 @@ func drawLoad(d draw) LoadKnobs {
 		WatchCredit:   pick(d, 1, 4, 100),
 		SlowWatcher:   pick[int64](d, 50, 5_000, 100_000, 1_000_000),
 	}
-	// So many operations a second, if each were answered at once.
+	// Choose the total rate, in operations per second at zero latency.
 	k.ThinkMean = int64(k.Clients) * second / pick[int64](d, 22, 35, 50, 80)
 	for i := range k.Weights {
 		k.Weights[i] = opTable[i].weight
@@ -316,12 +307,10 @@ func drawLoad(d draw) LoadKnobs {
 	return k
 }
 
-// faultsApart stretches the table's times between faults to the length of a
-// run: between faults a cluster must have the time to make progress.
+// faultsApart multiplies the intervals of faultTable, so that the cluster can make progress between faults.
 const faultsApart = 3
 
-// drawFaults switches each fault on with even odds, and gives it a rate. A run
-// without any would test little, so crash and partition stand in then.
+// drawFaults enables each kind of fault with its probability. If it has enabled none, it enables kills and partitions.
 func drawFaults(d draw, p *Plan) {
 	if !p.enableFaults(d, 0, exportedFaults) {
 		p.Faults[faultKill] = second

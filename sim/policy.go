@@ -42,7 +42,8 @@ func (n *Node) configurePolicy(c *replica.Config) {
 	c.Clock = func() int64 { return n.w.now * n.w.plan.Raft.TickMicros / n.tickMicros }
 }
 
-// checkPolicy is P1. The member has ignored the decision, so no data is at risk.
+// checkPolicy reports a batching policy's invalid decision (property P1). The member has ignored the decision, so no
+// data is at risk.
 func (n *Node) checkPolicy(out *replica.Output) {
 	if out.PolicyError != nil {
 		n.w.fail(Crashed, "P1 a policy's decisions are valid", uint8(n.id), "%v", out.PolicyError)

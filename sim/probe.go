@@ -151,7 +151,7 @@ func (p *prober) send(to raft.NodeID) {
 	c.send(&op{kind: opPut, body: &mvcc.PutRequest{Key: []byte(probeKey), Value: c.paddedValue(0)}})
 }
 
-// next takes the end of a probe.
+// next records a completed probe.
 func (p *prober) next(_ *client, o *op) {
 	if o.answer == AnswerOK && !p.stopped {
 		p.found.NoteAcknowledged(p.w.now, int(o.node.id))

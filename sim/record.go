@@ -7,27 +7,26 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// Recording has what is needed to draw a run (package sim/report). It is made
-// only if Options.Record asks for it, and changes nothing about the run. Times
-// are µs.
+// Recording is the data for a run's HTML report (see Options.Record and package sim/report). Recording doesn't affect
+// the run. Times are µs.
 type Recording struct {
 	Phases []PhaseMark
 	Roles  []RoleMark
 	Lives  []Life
-	// Frames are the last ones that were sent.
+	// Frames are the most recent messages.
 	Frames  []FrameMark
 	Logs    []LogView
 	Actions []Action
 	Ops     []OpMark
 }
 
-// PhaseMark: a phase begins.
+// PhaseMark records the start of a phase.
 type PhaseMark struct {
 	At   int64
 	Name string
 }
 
-// RoleMark: from now on a member has this role in this term.
+// RoleMark records a change of a member's role or term.
 type RoleMark struct {
 	At   int64
 	Node uint8
@@ -35,7 +34,7 @@ type RoleMark struct {
 	Term uint64
 }
 
-// Life is one process: To is -1 if it runs at the end.
+// Life is the lifetime of one process. To is -1 if the process was still running at the end.
 type Life struct {
 	Node     uint8
 	From, To int64
@@ -55,7 +54,7 @@ type LogView struct {
 	Up, Removed     bool
 	Role            string
 	Term            uint64
-	First           uint64   // index of Terms[0]; what is before is in a snapshot
+	First           uint64   // the index of Terms[0]; earlier entries are compacted
 	Terms           []uint64 // of each entry
 	Commit, Applied uint64
 }
@@ -64,7 +63,7 @@ type LogView struct {
 type OpMark struct {
 	Client    int
 	Node      uint8
-	Call, Ret int64 // Ret is -1 while the client has no answer
+	Call, Ret int64 // Ret is -1 if the operation has not ended
 	Text      string
 	Answer    string
 	Revision  int64
@@ -112,7 +111,7 @@ func (r *recorder) stopped(n *Node) {
 	}
 }
 
-// sent tells those who record the run of a message; delay is -1 if it is lost.
+// sent reports a frame to the recorder and the observer. delay is -1 if the frame is lost.
 func (w *World) sent(from, to raft.NodeID, frame []byte, delay int64) {
 	w.rec.frame(w, from, to, frame, delay)
 	w.observer.frameSent(from, to, frame, delay)

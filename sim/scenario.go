@@ -16,31 +16,27 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
-// Scenario is a story in a file: how the cluster is set up, what is done to it,
-// what clients ask, and what must then be true. The language is described in
-// scenarios/README.md. All checks of the simulator run beside it, and it ends
-// as every run does: all faults are repaired, the cluster must converge, lose
-// its power, and come back with everything.
+// Scenario is a scripted run: the cluster's settings, faults, client requests and expectations. scenarios/README.md
+// describes the language. All checks of the simulator apply. After the last line the faults are healed, and the cluster
+// must converge and survive a power loss.
 type Scenario struct {
-	// Seed decides what the file leaves open: timeouts, delays, the fate of what
-	// a crash finds un-synced. Nodes is the first size of the cluster
-	// (0, with Swarm: drawn from the seed).
+	// Seed determines timeouts, delays and the fate of unsynced writes. Nodes is the initial size of the cluster; with
+	// Swarm, 0 lets the seed choose.
 	Seed  uint64
 	Nodes int
-	// Swarm: all settings are drawn from the seed, as for holdfast sim --seed.
-	// Without it they are those of production on a quiet network.
+	// Swarm draws all settings from the seed, as holdfast sim --seed does. Otherwise the run has production settings
+	// and a reliable network.
 	Swarm bool
-	// Faults restricts what the settings of a swarm bring with them (Options).
+	// Faults restricts the background faults of Swarm, like Options.Faults.
 	Faults []string
-	// Clients is the number that work in the background; 0: those of the swarm, or none.
+	// Clients is the number of background clients. With Swarm, 0 lets the seed choose.
 	Clients int
 	// Title is the first line of the comment at the file's head, About the rest of it.
 	Title, About string
-	// Lesson is its place among the lessons, 0 if it is none; Rule is what it teaches, if
-	// it is about one.
+	// Lesson is the scenario's number among the lessons, or 0. Rule is the rule that it teaches, if any.
 	Lesson int
 	Rule   Rule
-	// Params are its parameters, and Plots the plots that it asks of a sweep.
+	// Params and Plots are the "param" and "plot" lines.
 	Params []Param
 	Plots  []Plot
 
@@ -61,13 +57,13 @@ type setting struct {
 	name, value string
 }
 
-// statement is one line of the story.
+// statement is a line with a step.
 type statement struct {
 	line int
 	text string
 	at   int64 // µs; -1: at once
 	do   step
-	// cause: it brings about what the story is named for.
+	// cause marks a step that creates the situation under test (see causes).
 	cause bool
 	// only is withRule or withoutRule if the statement belongs to one variant.
 	only string
@@ -76,12 +72,12 @@ type statement struct {
 	defined []string
 }
 
-// step is what a statement does: an Action, or one of scenario_step.go.
+// step is the executable part of a statement. Scenario.stepOf selects the parser for each kind of step.
 type step interface {
 	run(w *World, s *statement)
 }
 
-// scenarioMax bounds a file, in bytes and in lines.
+// scenarioMax limits the size of a file, in bytes.
 const scenarioMax = 1 << 20
 
 // ParseScenario reads a scenario, with the first value of each parameter. The error is a *ParseError.
@@ -180,13 +176,13 @@ func (s *Scenario) line(t *tokens, text string) error {
 	return nil
 }
 
-// setupWords begin the lines of the head, and lineWords a section or the prefix of a step.
+// setupWords begin the settings that precede the first step. lineWords begin a section or prefix a step.
 var (
 	setupWords = []string{"seed", "nodes", "clients", "swarm", "faults", "set", "rule", "lesson"}
 	lineWords  = []string{"at", "cause", withRule + ":", withoutRule + ":", "both:"}
 )
 
-// setup reads a line of the head; false: the line is a statement.
+// setup parses a line that begins with one of setupWords. It returns false for any other line.
 func (s *Scenario) setup(t *tokens) (bool, error) {
 	if !slices.Contains(setupWords, t.Peek()) {
 		return false, nil
@@ -258,7 +254,7 @@ func (s *Scenario) readSetting(t *tokens) error {
 	return t.End()
 }
 
-// Bounds of what a scenario may start with.
+// The limits of the "nodes" and "clients" settings.
 const (
 	nodesMax   = 9
 	clientsMax = 100
@@ -302,7 +298,7 @@ func newScenarioState(o *Options) scenarioState {
 	return s
 }
 
-// followScenario plays the story.
+// followScenario runs a scenario's statements in order, and then heals the faults.
 func (w *World) followScenario(s *Scenario) {
 	w.startMeter(s)
 	if s.Swarm {
@@ -335,17 +331,15 @@ func (w *World) followScenario(s *Scenario) {
 	}
 }
 
-// scenarioCheck is the name of the failure of a story that does not come true.
+// scenarioCheck is the Failure.Check of a failed statement.
 const scenarioCheck = "scenario"
 
-// scenarioFails ends a run in which a scenario's line did not come true, or notes it
-// if the run goes on after failures.
+// scenarioFails fails the run at a statement. It returns only with Options.GoOn.
 func (w *World) scenarioFails(st *statement, format string, args ...any) {
 	w.fail(Stuck, scenarioCheck, 0, "line %d, %q: %s%s", st.line, st.text, fmt.Sprintf(format, args...), w.nameHint(st))
 }
 
-// Script writes actions as a scenario that repeats them: the swarm's settings
-// of the seed, with these actions instead of the swarm's.
+// Script returns a scenario that replays actions with the settings of o's seed.
 func Script(o Options, actions []Action) string {
 	var b strings.Builder
 	b.WriteString("swarm\n")
@@ -372,17 +366,14 @@ func Script(o Options, actions []Action) string {
 	return b.String()
 }
 
-// A line that begins with "at event N" is done right after the N-th event of the run,
-// whatever line the story has reached by then. So a click in the explorer, which is about
-// a moment, can be written down and played again.
-
-// insertion is such a line.
+// insertion is a line that begins with "at event N". It runs right after the N-th event, whichever statement is
+// current. The explorer records its user's actions in this form.
 type insertion struct {
 	event uint64
 	statement
 }
 
-// insertion reads the rest of the line.
+// insertion parses the rest of a line after "at event".
 func (s *Scenario) insertion(t *tokens, st statement) error {
 	if st.only != "" {
 		return t.Fail("\"at event\" applies to both variants; put a line \"both:\" before it")
@@ -412,7 +403,7 @@ func (s *Scenario) insertion(t *tokens, st statement) error {
 	return nil
 }
 
-// CheckDo says what is wrong with Options.Do.
+// CheckDo validates lines for Options.Do.
 func CheckDo(lines []string) error {
 	_, err := readDo(lines)
 	return publicError(err)
@@ -432,7 +423,7 @@ func readDo(lines []string) ([]insertion, error) {
 	return s.inserted, nil
 }
 
-// insertions are those of a run, in order of their events.
+// insertions returns the insertions of the scenario and of Options.Do, sorted by event.
 func insertions(o *Options) []insertion {
 	list, err := readDo(o.Do)
 	if err != nil {
@@ -445,7 +436,7 @@ func insertions(o *Options) []insertion {
 	return list
 }
 
-// insert does what belongs to this moment. Steps wait until the world is built.
+// insert runs the insertions that are due, once the cluster and its clients exist.
 func (w *World) insert() {
 	for len(w.scenario.inserted) > 0 && w.trace.events >= w.scenario.inserted[0].event && w.load != nil {
 		st := &w.scenario.inserted[0].statement
@@ -455,18 +446,17 @@ func (w *World) insert() {
 	}
 }
 
-// checkInserted is for the end of a run: a line that no event has reached was typed in vain.
+// checkInserted fails a run that has ended before the event of an insertion.
 func (w *World) checkInserted() {
 	if len(w.scenario.inserted) > 0 {
 		w.scenarioFails(&w.scenario.inserted[0].statement, "the run ended at event %d", w.trace.events)
 	}
 }
 
-// A story that is named for a situation proves nothing if the situation doesn't come
-// about. So it marks the steps that bring it about with "cause", and the tests play it
-// without each of them: an expectation must fail then.
+// A scenario must fail if the situation that it tests never occurs. It marks the steps that create the situation with
+// "cause", and the tests verify that an expectation fails without each of these steps.
 
-// causes lists the statements that are marked.
+// causes returns the indexes of the marked statements.
 func (s *Scenario) causes() (list []int) {
 	for i := range s.statements {
 		if s.statements[i].cause {
@@ -476,7 +466,7 @@ func (s *Scenario) causes() (list []int) {
 	return list
 }
 
-// without is the story that leaves a statement out.
+// without returns a copy of the scenario without statement i.
 func (s *Scenario) without(i int) *Scenario {
 	c := *s
 	c.statements = slices.Delete(slices.Clone(s.statements), i, i+1)

@@ -97,7 +97,7 @@ func (n *Node) status() *raft.Status {
 	return &raft.Status{Term: s.hard.Term, Vote: s.hard.Vote, First: s.base.Index + 1, Last: s.last(), Persisted: s.last()}
 }
 
-// readState: "state 2 3 follower term 4 commit 7".
+// readState parses "state 2 3 follower term 4 commit 7".
 func readState(t *tokens) (condition, error) {
 	var members []Target
 	for len(members) == 0 || !t.ends() && memberStates[t.Peek()] == nil && memberNumbers[t.Peek()] == nil {
@@ -158,7 +158,7 @@ type entryIs struct {
 
 const noOp = "no-op"
 
-// readEntry: "entry 5 term 2 [is LABEL] on 1 2", "entry 5 term 2 nowhere", "entry 5 term 2 committed".
+// readEntry parses "entry 5 term 2 [is LABEL] on 1 2", "entry 5 term 2 nowhere", "entry 5 term 2 committed".
 func readEntry(t *tokens) (condition, error) {
 	if t.Peek() == "0" {
 		return nil, t.Want("an index from 1")
@@ -225,7 +225,7 @@ func (c *entryIs) found(w *World) string {
 	return text
 }
 
-// readRead: "read LABEL VALUE": the client has received this value.
+// readRead parses "read LABEL VALUE": the client has received this value.
 func readRead(t *tokens) (condition, error) {
 	label, value := t.Next(), t.Next()
 	if value == "" {
@@ -234,7 +234,7 @@ func readRead(t *tokens) (condition, error) {
 	return &aboutOp{label: label, describe: foundOutcome, is: func(_ *World, o *op) bool { return o.readResult() == value }}, nil
 }
 
-// readTook: "took LABEL < 20ms": the client has received a response in less than this time.
+// readTook parses "took LABEL < 20ms": the client has received a response in less than this time.
 func readTook(t *tokens) (condition, error) {
 	label, err := t.label()
 	if err != nil {
@@ -247,7 +247,7 @@ func readTook(t *tokens) (condition, error) {
 	return &aboutOp{label: label, describe: foundLatency, is: func(_ *World, o *op) bool { return o.answer != AnswerPending && o.ret-o.call < limit }}, err
 }
 
-// readLinked: "linked 1 2 3": member 1 has links in both directions to 2 and 3, and to no other member.
+// readLinked parses "linked 1 2 3": member 1 has links in both directions to 2 and 3, and to no other member.
 func readLinked(t *tokens) (condition, error) {
 	member, err := t.target()
 	if err != nil {

@@ -14,9 +14,8 @@ import (
 	"github.com/holdfast-db/holdfast/transport"
 )
 
-// expectation is a condition on the world. With "for" it must be true all that
-// time, otherwise it must come true before "within" is over. It is evaluated
-// after each event, so the story goes on at the very moment it comes true.
+// expectation is an "expect" step. With "for", the condition must hold throughout that duration. Otherwise it must
+// become true within a time limit. It is evaluated after each event, so the next step runs as soon as it holds.
 type expectation struct {
 	not    bool
 	within int64
@@ -25,8 +24,7 @@ type expectation struct {
 	words  []syntax.Word // of the condition
 }
 
-// condition is one thing that can be expected. begin is called when the story
-// reaches it.
+// condition is a predicate on the world. begin is called once, when the scenario reaches the condition's line.
 type condition interface {
 	begin(w *World, s *statement)
 	holds(w *World) bool
@@ -34,7 +32,7 @@ type condition interface {
 	found(w *World) string
 }
 
-// conditions by their first word, and how to read the rest.
+// conditions maps the first word of each condition to the parser for its other words.
 var conditions map[string]func(t *tokens) (condition, error)
 
 func init() {
@@ -69,7 +67,7 @@ func init() {
 	}
 }
 
-// conditionNames is for an error's text.
+// conditionNames lists the conditions in error messages.
 const conditionNames = "leader, leads, follower, up, stopped, caught-up, decides, frame, log, committed, answer, events, value, local, voters, learners, term, term-changes, count, state, entry, read, took, linked"
 
 func (t *tokens) expectation() (step, error) {
@@ -121,7 +119,7 @@ func (e *expectation) run(w *World, s *statement) {
 	w.trace.line(w.now, eventPhase, 0, "line %d came true after %s: %s", s.line, micros(w.now-began), s.text)
 }
 
-// stateless conditions need no beginning.
+// stateless is a condition that depends only on the current state of the world.
 type stateless struct {
 	describe func(w *World) string
 	is       func(w *World) bool
@@ -131,7 +129,7 @@ func (stateless) begin(*World, *statement) {}
 func (c stateless) holds(w *World) bool    { return c.is(w) }
 func (c stateless) found(w *World) string  { return c.describe(w) }
 
-// ends reports whether the condition is over.
+// ends reports whether all words of the condition have been read.
 func (t *tokens) ends() bool { return t.Done() || t.Peek() == "for" || t.Peek() == "within" }
 
 // targets reads the members up to a word that ends them.
@@ -146,7 +144,7 @@ func (t *tokens) targets() (list []Target, err error) {
 	return list, nil
 }
 
-// readLeader: any member leads, or one of these, or one that is not among them.
+// readLeader parses "leader [not] [MEMBER …]": there is a leader, and it is (or is not) among the members.
 func readLeader(t *tokens) (condition, error) {
 	not := t.Take("not")
 	list, err := t.targets()
@@ -178,15 +176,15 @@ func readRole(role raft.Role) func(t *tokens) (condition, error) {
 	return readMember(func(n *Node) bool { return n.up && n.last.role == role }, (*Node).foundRole)
 }
 
-// caughtUp reports whether a member has applied all that was ever committed.
+// caughtUp reports whether a member has applied all committed entries.
 func (n *Node) caughtUp() bool { return n.up && n.last.applied == uint64(len(n.w.oracle.log)) }
 
-// labelled finds an operation of the story.
+// labelled returns the operation with a label, or fails the scenario.
 func (w *World) labelled(s *statement, label string) *op {
 	o := w.scenario.labels[label]
 	if o == nil {
 		w.scenarioFails(s, "no put or get has the label %s", label)
-		return &op{} // it is never answered
+		return &op{} // stays pending
 	}
 	return o
 }
@@ -214,7 +212,7 @@ func (t *tokens) label() (string, error) {
 	return t.Next(), nil
 }
 
-// readLog: "log 3 has a" or "log 3 lacks a", as it lies on the member's disk.
+// readLog parses "log 3 has a" or "log 3 lacks a", which refer to the member's durable log.
 func readLog(t *tokens) (condition, error) {
 	target, err := t.target()
 	if err != nil {
@@ -231,8 +229,8 @@ func readLog(t *tokens) (condition, error) {
 	}}, err
 }
 
-// readCommitted: "committed a", or "committed a on 2": as far as that member knows, or
-// records on its disk if it is down.
+// readCommitted parses "committed a" or "committed a on 2". The second form also requires that the member knows of the
+// commit.
 func readCommitted(t *tokens) (condition, error) {
 	label, err := t.label()
 	if err != nil || !t.Take("on") {
@@ -245,7 +243,7 @@ func readCommitted(t *tokens) (condition, error) {
 	}}, err
 }
 
-// knownCommit is the commit index of a member, or what its disk records of it.
+// knownCommit returns a member's commit index, from its disk if it is down.
 func (n *Node) knownCommit() raft.Index {
 	if n.up {
 		return n.last.commit
@@ -253,7 +251,7 @@ func (n *Node) knownCommit() raft.Index {
 	return n.shadow.hard.Commit
 }
 
-// readAnswer: "answer a ok".
+// readAnswer parses "answer a ok".
 func readAnswer(t *tokens) (condition, error) {
 	label, err := t.label()
 	if err != nil {
@@ -267,8 +265,8 @@ func readAnswer(t *tokens) (condition, error) {
 	return nil, t.Want("pending, ok, refused or ambiguous")
 }
 
-// readMembers: exactly these, in the committed configuration, or in the one that a
-// member goes by, which may never be committed.
+// readMembers returns the parser for "voters" or "learners". The list must match the committed configuration exactly
+// or, with "on", a member's active configuration.
 func readMembers(voters bool) func(t *tokens) (condition, error) {
 	return func(t *tokens) (condition, error) {
 		list, err := t.targets()
@@ -330,7 +328,7 @@ func readTerm(t *tokens) (condition, error) {
 	}}, err
 }
 
-// termChanges: the highest term of all rose by less than so much since then.
+// termChanges holds while the highest term has grown by less than a limit since the step began.
 type termChanges struct {
 	below raft.Term
 	from  raft.Term
@@ -358,8 +356,7 @@ func (w *World) highestTerm() (t raft.Term) {
 	return t
 }
 
-// countIs: a counter of the run has reached a number; more: so many were added since
-// the story came here.
+// countIs holds once a counter has reached least. With more, it counts from the start of the step.
 type countIs struct {
 	name  string
 	least int64
@@ -367,7 +364,7 @@ type countIs struct {
 	from  int64
 }
 
-// readCount: "count torn-tails >= 2", "count torn-tails >= 2 more".
+// readCount parses "count torn-tails >= 2", "count torn-tails >= 2 more".
 func readCount(t *tokens) (condition, error) {
 	if t.Done() {
 		return nil, t.Want("a counter (torn-tails)")
@@ -417,8 +414,7 @@ func (c Counters) byDashedName(name string) int64 {
 	return 0
 }
 
-// valueIs asks for a key, linearizably, until a member answers; that answer must
-// then be right.
+// valueIs retries a linearizable read until it succeeds. The first result must be the expected value.
 type valueIs struct {
 	statement *statement
 	key       string
@@ -427,7 +423,7 @@ type valueIs struct {
 	asked     *op
 }
 
-// readValue: "value x 1", "value x none", "value x 1 on 3".
+// readValue parses "value x 1", "value x none", "value x 1 on 3".
 func readValue(t *tokens) (condition, error) {
 	c := &valueIs{}
 	if c.key = t.Next(); c.key == "" {
@@ -483,7 +479,7 @@ func valueOf(r *mvcc.RangeResult) string {
 	return string(r.KVs[0].Value)
 }
 
-// readLocal: "local x 1 on 3": what the member itself has applied, maybe stale.
+// readLocal parses "local x 1 on 3", which tests the member's applied state. That state may be stale.
 func readLocal(t *tokens) (condition, error) {
 	key, value := t.Next(), t.Next()
 	if value == "" {
@@ -514,9 +510,8 @@ func (n *Node) localValue(key string) (string, bool) {
 	return valueOf(r), err == nil
 }
 
-// decides: the raft of a member takes a decision, from here on. Its words are those
-// that a trace prints ("pre-vote refused (leader's lease held) peer=n2"), or as many
-// of them as matter.
+// decides holds once a member's Raft node reports a matching decision after the step has begun. words is a part of the
+// decision's trace line, such as "pre-vote refused (leader's lease held) peer=n2".
 type decides struct {
 	who   Target
 	words string
@@ -551,7 +546,7 @@ func (t *tokens) phrase() string {
 	return strings.Join(words, " ")
 }
 
-// decisions names those that raft can report.
+// decisions returns the names of Raft's event kinds.
 func decisions() (names []string) {
 	for kind := raft.EventKind(1); kind <= raft.EventDisowned; kind++ {
 		names = append(names, kind.String())
@@ -573,15 +568,15 @@ func (c *decides) found(w *World) string {
 	return foundOf(func(n *Node) string { return n.foundRole() + ", and has not made that decision since this line" }, c.who)(w)
 }
 
-// decided tells the condition that the story waits for, if it waits for a decision.
+// decided passes a Raft decision to the pending "decides" condition, if any.
 func (w *World) decided(n *Node, ev raft.Event) {
 	if c := w.scenario.awaited; c != nil && !c.done && c.by == n {
 		c.done = strings.Contains(ev.String(), c.words)
 	}
 }
 
-// arrival: a frame arrives, from here on. Its words are those that a trace prints
-// ("n1@2 → n3 ReadIndexReply read=3.b1#1 index=4"), or some of them.
+// arrival holds once a matching frame arrives after the step has begun. words is a part of the frame's trace line, such
+// as "n1@2 → n3 ReadIndexReply read=3.b1#1 index=4".
 type arrival struct {
 	link     Link
 	words    string
@@ -619,7 +614,7 @@ func (c *arrival) found(*World) string {
 	return "no such frame has arrived since this line"
 }
 
-// arrived tells the condition that the story waits for, if it waits for a frame.
+// arrived passes a frame to the pending "frame" condition, if any.
 func (w *World) arrived(from raft.NodeID, to *Node, f transport.Frame) {
 	if c := w.scenario.expected; c != nil && !c.done && c.to == to && c.from == w.node(from) {
 		c.done = strings.Contains(frameText(f), c.words)

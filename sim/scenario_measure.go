@@ -24,7 +24,7 @@ type declaredWindow struct {
 
 const windowsMax = 100
 
-// stepOf reads a step: one that serves measurements, or any other.
+// stepOf parses a step. It handles the steps of measurements, and leaves the others to tokens.stepOf.
 func (s *Scenario) stepOf(t *tokens, text string) (step, error) {
 	e, before := &s.experiment, *t
 	switch word := t.Next(); {

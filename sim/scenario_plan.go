@@ -50,7 +50,7 @@ func (s *Scenario) settingNamedIn(message string) *setting {
 	return &s.settings[len(s.settings)-1]
 }
 
-// problem says why no cluster can run with the plan, and names the settings; "" if one can.
+// problem describes an invalid setting, or returns "".
 func (p *Plan) problem() string {
 	for _, c := range []struct {
 		name  string
@@ -132,8 +132,8 @@ func (p *Plan) excess() string {
 	return ""
 }
 
-// quietPlan is a cluster as in production, only quicker to elect: a LAN, good
-// disks, the server's own limits.
+// quietPlan returns a scenario's defaults: a LAN, reliable disks and the server's limits, with a shorter election
+// timeout.
 func quietPlan(s *Scenario) Plan {
 	c := replica.DefaultConfig()
 	return Plan{

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// stepOf reads the step of a statement, whose text it gets for the words that it tells.
+// stepOf parses a step. text is the whole line, from which narration steps take their text verbatim.
 func (t *tokens) stepOf(text string) (step, error) {
 	if w := t.Peek(); w == "tell" || w == "question" {
 		return t.tell(text)
@@ -32,7 +32,7 @@ func (t *tokens) stepOf(text string) (step, error) {
 // stepNames are the words that begin a step, beside the actions.
 var stepNames = []string{"put", "send", "expect", "claim", "wait", "name", "lease", "keep", "revoke", "delete", "compact", "view", "show", "watch", "user", "auth", "tell", "question", "highlight", "wrong", "branch", "manual", "step"}
 
-// step reads a step that does something.
+// step parses the steps that need only the line's words.
 func (t *tokens) step() (step, error) {
 	switch t.Peek() {
 	case "wait":
@@ -71,9 +71,8 @@ func (t *tokens) step() (step, error) {
 	return &actionStep{a}, err
 }
 
-// actionStep performs an action. A story in which an action finds no target has
-// gone another way than its author meant; a script that was recorded, and maybe
-// cut, goes on.
+// actionStep performs an action. An action without a target fails a written scenario. A replayed script skips the
+// action, because shrinking may have removed the step that created the target.
 type actionStep struct{ Action }
 
 func (d *actionStep) run(w *World, s *statement) {
@@ -87,7 +86,7 @@ func (d *actionStep) run(w *World, s *statement) {
 	}
 }
 
-// missing says why an action has nothing to do, as far as that is about its members.
+// missing returns the reason why an action has no target, as the suffix of a message, or "".
 func (w *World) missing(a *Action) string {
 	named := append([]Target{a.Who, a.Peer}, slices.Concat(a.Groups...)...)
 	for _, l := range a.Links {
@@ -120,8 +119,7 @@ type waitStep struct{ micros int64 }
 
 func (d *waitStep) run(w *World, _ *statement) { w.runUntil(w.now+d.micros, nil) }
 
-// nameStep names a member for the rest of the story: the present leader, for
-// example.
+// nameStep gives a member, such as the current leader, a name for later steps.
 type nameStep struct {
 	name   string
 	target Target
@@ -156,7 +154,7 @@ type putStep struct {
 	key, value string
 	label      string // of the operation; the key if none is given
 	on         Target // zero: the leader
-	by         string // who asks, for the reader of the story
+	by         string // the client's name, which is also its user
 	locally    bool   // a serializable read
 	revision   int64  // to read at; 0: the current revision
 	lease      string // that the key belongs to
@@ -181,7 +179,7 @@ func (t *tokens) putStep() (step, error) {
 	return d, d.more(t)
 }
 
-// more reads what may follow: on MEMBER, as LABEL, by NAME, and of a read locally.
+// more parses a request's options, such as "on MEMBER", "as LABEL" and "by NAME".
 func (d *putStep) more(t *tokens) (err error) {
 	for {
 		switch {
@@ -236,7 +234,7 @@ func (d *putStep) run(w *World, s *statement) {
 	w.askAndWait(s, o, d.on)
 }
 
-// askAndWait sends an operation of the story, which must succeed.
+// askAndWait sends a request, and fails the scenario unless the request succeeds.
 func (w *World) askAndWait(s *statement, o *op, on Target) {
 	w.askMember(s, o, on)
 	w.runUntil(w.now+stepTimeout, func() bool { return o.answer != AnswerPending })
@@ -245,12 +243,10 @@ func (w *World) askAndWait(s *statement, o *op, on Target) {
 	}
 }
 
-// stepTimeout is how long a step waits for its condition or answer, if it names
-// no time.
+// stepTimeout is the default time limit of a step.
 const stepTimeout = 10 * second
 
-// probe writes again and again, in a run without clients, until a write
-// succeeds.
+// probe returns a condition for runUntil that sends puts to the leader until a put succeeds.
 func (w *World) probe() (done func() bool) {
 	var o *op
 	return func() bool {
@@ -272,12 +268,12 @@ func (w *World) oneShotClient(n *Node) *client {
 	w.oneShotClients++
 	c := &client{w: w, id: oneShotIDs + w.oneShotClients, node: n.id, known: map[string]mvcc.KeyValue{}, stop: true}
 	if !w.plan.Drawn {
-		c.user = auth.Root // who tells a story may do everything, unless it is somebody else who asks
+		c.user = auth.Root // a scenario's requests have all permissions, unless "by" names a user
 	}
 	return c
 }
 
-// askMember sends an operation of the story to a member, or to the leader.
+// askMember sends a request to a member. If on is zero, it waits for a leader.
 func (w *World) askMember(s *statement, o *op, on Target) {
 	if on == (Target{}) {
 		on = Target{Name: leaderName}
@@ -295,10 +291,10 @@ func (w *World) askMember(s *statement, o *op, on Target) {
 	c.send(o)
 }
 
-// oneShotIDs is where the ids of a story's clients begin.
+// oneShotIDs is the base for the IDs of clients outside the random workload.
 const oneShotIDs = 1000
 
-// noteWrites records which entries hold the requests of a story.
+// noteWrites records which entries contain each request, in the run of a scenario.
 func (w *World) noteWrites(writes []*raft.Persist) {
 	if w.scenario.placed == nil {
 		return
@@ -329,7 +325,7 @@ func (n *Node) holds(o *op) bool {
 	return false
 }
 
-// committed reports whether the operation is part of the one log.
+// committed reports whether the operation was committed and applied.
 func (w *World) committed(o *op) bool {
 	if o.request == nil {
 		return false
@@ -338,8 +334,8 @@ func (w *World) committed(o *op) bool {
 	return out != nil && out.applied
 }
 
-// leaseStep is a client that has a lease: "lease NAME DURATION", "keep NAME", "revoke NAME",
-// each with [on MEMBER] [by NAME]. The story goes on when it is answered.
+// leaseStep is "lease NAME DURATION", "keep NAME" or "revoke NAME", each with [on MEMBER] [by NAME]. It waits for the
+// response.
 type leaseStep struct {
 	verb, name string
 	ttl        int64 // seconds
@@ -384,7 +380,7 @@ func (d *leaseStep) run(w *World, s *statement) {
 	w.askAndWait(s, o, d.ask.on)
 }
 
-// leaseNamed finds a lease of the story; 0: there is none.
+// leaseNamed returns the ID of a named lease, or fails the scenario and returns 0.
 func (w *World) leaseNamed(s *statement, name string) int64 {
 	id := w.scenario.leaseNames[name]
 	if id == 0 {
@@ -393,9 +389,8 @@ func (w *World) leaseNamed(s *statement, name string) int64 {
 	return id
 }
 
-// watchStep is a client that watches a key from here on: "watch KEY [on MEMBER] [as LABEL]
-// [by NAME]". If its member fails, it goes on at any other one. The story goes on when the
-// watch is there. All checks of watches (check_watch.go) look at it, too.
+// watchStep is "watch KEY [on MEMBER] [as LABEL] [by NAME]". It waits until the watch is created. The watch resumes on
+// another member after a failure, and is subject to the checks of check_watch.go.
 type watchStep struct {
 	key string
 	ask putStep
@@ -411,10 +406,10 @@ func (t *tokens) watchStep() (step, error) {
 	return d, d.ask.more(t)
 }
 
-// storyWatch is what a story knows of a watch of its own.
+// storyWatch describes a watch that a scenario created.
 type storyWatch struct {
 	by string
-	on *Node // where it begins; nil: anywhere
+	on *Node // the first member to connect to, or nil for any
 	at int64 // when it was requested
 }
 
@@ -456,14 +451,14 @@ func eventValue(deleted bool, value []byte) string {
 	return string(value)
 }
 
-// eventsAre: a watch has told of exactly these values, in this order.
+// eventsAre holds if a watch has delivered exactly these values, in order.
 type eventsAre struct {
 	label  string
 	values []string
 	by     *watcher
 }
 
-// readEvents: "events x 1 2 none".
+// readEvents parses "events x 1 2 none".
 func readEvents(t *tokens) (condition, error) {
 	c := &eventsAre{}
 	if c.label = t.Next(); c.label == "" {
@@ -493,13 +488,11 @@ func (c *eventsAre) found(*World) string {
 	return "the watch delivered no events"
 }
 
-// authStep is an administrator at work: "user NAME may read|write|read-write KEY" makes the
-// user, if there is none, with a role of the same name, and adds the permission; "auth on"
-// and "auth off" switch the checks. Requests "by NAME" are that user's from then on, all
-// others the administrator's.
+// authStep is "auth on", "auth off" or "user NAME may read|write|read-write KEY". The last form creates a user and a
+// role with that name if necessary, and grants the permission. Requests run as root unless "by" names a user.
 type authStep struct{ changes []state.Body }
 
-// accesses are the words for what a user may.
+// accesses maps the words of the "user" step to permissions.
 var accesses = map[string]auth.Access{"read": auth.Read, "write": auth.Write, "read-write": auth.ReadWrite}
 
 func (t *tokens) userStep() (step, error) {
@@ -549,7 +542,7 @@ func (d *authStep) run(w *World, s *statement) {
 		o := &op{kind: opAuth, given: true, by: auth.Root, body: change}
 		w.askMember(s, o, Target{})
 		w.runUntil(w.now+stepTimeout, func() bool { return o.answer != AnswerPending })
-		// A user or a role that is there already is just as well.
+		// An earlier step may have created the user or the role.
 		if told := o.told(); told != AnswerOK && (o.result == nil || !alreadyThere(o.result.Err)) {
 			w.scenarioFails(s, "the outcome is %v (%v)", told, o.why())
 			return
@@ -557,34 +550,33 @@ func (d *authStep) run(w *World, s *statement) {
 	}
 }
 
-// A story may speak to its reader: the explorer shows the words when the run is at that
-// line, and a trace prints them. Since the story's expectations hold, so do its words.
+// A scenario can narrate its run. The explorer shows the text when the run reaches the line, and a trace prints it.
 //
 //	tell WORDS
-//	tell with-rule WORDS          only if the story's rule is in force
-//	tell without-rule WORDS       only in a run without it
+//	tell with-rule WORDS          only if the scenario's rule is in force
+//	tell without-rule WORDS       only in a run without the rule
 //	question WORDS | [ ] ANSWER | [x] THE RIGHT ANSWER
 
-// The words after tell that restrict it, and Note.Rule.
+// The values of Note.Rule.
 const (
 	withRule    = "with-rule"
 	withoutRule = "without-rule"
 )
 
-// Rule is what a story teaches: without it the story ends badly.
+// Rule is the rule that a lesson teaches. The lesson's run fails without the rule.
 type Rule struct {
 	Bug  string // the ID of the built-in variant or the mutant (sim/mutants) that removes the rule
 	Text string
 }
 
-// tellStep says something to the reader.
+// tellStep is "tell" or "question".
 type tellStep struct{ note Note }
 
 func (d *tellStep) run(w *World, s *statement) {
 	d.note.Line = s.line
 	w.observer.note(d.note)
 	w.trace.line(w.now, eventPhase, 0, "%s", d.note.Text)
-	w.runUntil(w.now+1, nil) // so that the next words belong to another moment
+	w.runUntil(w.now+1, nil) // give the next text a later timestamp
 }
 
 // tell reads the rest of a line that begins with tell or question.

@@ -6,18 +6,17 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/shrink"
 )
 
-// Shrinker cuts a failing run's script down until every line of it matters: the
-// delta debugging of "Simplifying and Isolating Failure-Inducing Input" (Zeller
-// and Hildebrandt, 2002), then shorter durations and fewer links. The result is
-// minimal for single steps: without any one action the failure is gone.
+// Shrinker minimizes the script of a failing run. It removes actions by delta debugging ("Simplifying and Isolating
+// Failure-Inducing Input", Zeller and Hildebrandt, 2002), and then shortens durations and removes links. Given enough
+// Runs, the result is 1-minimal: the failure needs every remaining action.
 type Shrinker struct {
 	// Fails reports whether a script still fails in the same way.
 	Fails func(script []Action) bool
-	// Runs is how many scripts may be tried.
+	// Runs is the maximum number of scripts to try.
 	Runs int
-	// Tried counts them.
+	// Tried is the number of scripts tried so far.
 	Tried int
-	// Progress, if not nil, is told of each smaller script.
+	// Progress, if not nil, is called with each smaller failing script.
 	Progress func(script []Action)
 }
 
@@ -69,7 +68,7 @@ func CountActions(script []Action) int {
 	return len(slices.DeleteFunc(slices.Clone(script), func(a Action) bool { return a.Verb == "end" }))
 }
 
-// try runs a candidate, if there may be one more run.
+// try reports whether a candidate fails. It returns false once Runs is exhausted.
 func (s *Shrinker) try(script []Action) bool {
 	if s.Tried >= s.Runs {
 		return false
@@ -111,7 +110,7 @@ func simplerThan(a Action) (list []Action) {
 	return list
 }
 
-// rounder keeps two digits of a duration: easier to read, and rarely less harmful.
+// rounder truncates a duration to two significant digits, for readability.
 func rounder(µs int64) int64 {
 	unit := int64(1)
 	for µs/unit >= 100 {
@@ -120,9 +119,8 @@ func rounder(µs int64) int64 {
 	return µs / unit * unit
 }
 
-// FailingScript is the list of actions that repeats a failed run. A run that
-// failed in the middle had no end of its faults, so its script gets one a
-// little later, or the faults would end with the last action.
+// FailingScript returns the actions that reproduce a failed run. If the run failed before its heal, FailingScript adds
+// a heal shortly after the failure. A replay would otherwise heal right after the last action.
 func (r *Result) FailingScript() []Action {
 	for _, a := range r.Script {
 		if a.Verb == "heal" {
@@ -136,8 +134,8 @@ func (r *Result) FailingScript() []Action {
 	return append(append([]Action{}, r.Script...), Action{At: at, Verb: "heal"})
 }
 
-// SameFailure reports whether a run failed as another did: the same check, of
-// the same class. Times and values differ once the script does.
+// SameFailure reports whether two failures have the same check and class. It ignores times and values, which depend on
+// the script.
 func SameFailure(a, b *Failure) bool {
 	return a != nil && b != nil && a.Class == b.Class && a.Check == b.Check
 }

@@ -83,7 +83,7 @@ func (s *Standby) Close() {
 	s.stop()
 }
 
-// await suspends the run while the next step lies beyond the limit. Adopt may replace that step meanwhile.
+// await suspends the run while the next step is beyond the limit. Adopt may replace that step meanwhile.
 func (s *Standby) await() {
 	for s != nil && s.w.scenario.branch == nil && s.w.scenario.unplayed[0].at > max(s.limit, s.w.now) {
 		if s.limit > s.w.now {

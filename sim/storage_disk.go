@@ -100,12 +100,12 @@ type imagedBatch struct {
 	state batchState
 }
 
-// batchState is how far a batch has come, or what has become of it.
+// batchState is the durability or damage of a batch.
 type batchState string
 
 const (
 	batchDirty     batchState = "dirty"     // in the page cache, and not synced yet
-	batchUnwritten batchState = "unwritten" // in the page cache, which takes it for written: its sync failed
+	batchUnwritten batchState = "unwritten" // its sync failed, and the page cache has marked it clean
 	batchStored    batchState = "stored"    // intact on the disk
 	batchProven    batchState = "proven"    // intact, and a later record says that it was synced
 	batchTorn      batchState = "torn"      // damaged or behind a damaged batch, and not proven

@@ -16,9 +16,8 @@ const (
 	concurrentMax = 8
 )
 
-// judgement is the checker's verdict on the clients' history up to one moment. Unlike the
-// check at the end of a run, it goes by keys and values alone, and it holds serializable reads
-// to linearizability too. So it can be Violated in a correct run.
+// judgement is the checker's verdict on the clients' history up to one moment. Unlike the check at the end of a run, it
+// ignores revisions, and requires serializable reads to be linearizable too. So it can be Violated in a correct run.
 type judgement struct {
 	// ops are the judged operations, in the order of their calls.
 	ops []*op

@@ -43,8 +43,7 @@ var eventKindNames = [eventKinds]string{"none", "tick", "actor", "output", "time
 
 func (w EventKind) String() string { return eventKindNames[w] }
 
-// trace is the record of a run. Every event goes into the hash; lines in words
-// are made only when they are read.
+// trace is the record of a run. Every event is hashed, but most text lines are produced only if the trace has a writer.
 type trace struct {
 	hash   *xxhash.Digest
 	buf    []byte // marks that are not hashed yet
@@ -83,7 +82,7 @@ func (t *trace) sum() uint64 {
 	return t.hash.Sum64()
 }
 
-// line writes one line in words. Callers guard costly arguments with verbose.
+// line writes a line of text. Callers guard costly arguments with verbose.
 func (t *trace) line(at int64, kind EventKind, node uint8, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	t.recent.add(at, kind, node, text)
@@ -97,8 +96,7 @@ func (t *trace) line(at int64, kind EventKind, node uint8, format string, args .
 	io.WriteString(t.out, formatLine(at, kind, node, text))
 }
 
-// traceLine is a line of a trace in JSON. A decision of raft has a kind, a
-// reason code and numbers; a number without a meaning is left out.
+// traceLine is a line of a JSON trace. The optional fields describe a Raft decision.
 type traceLine struct {
 	At     int64  `json:"at"` // µs
 	Kind   string `json:"what"`
@@ -114,7 +112,7 @@ type traceLine struct {
 func (t *trace) encode(l *traceLine) {
 	e := json.NewEncoder(t.out)
 	e.SetEscapeHTML(false)
-	_ = e.Encode(l) // a full disk ends the trace, not the run; the writer knows
+	_ = e.Encode(l) // a write error must not end the run; the writer's owner reports it
 }
 
 // decision writes a decision of raft, with its reason.

@@ -180,8 +180,8 @@ func (s *Service) RoleRevokePermission(ctx context.Context, r *pb.AuthRoleRevoke
 	return &pb.AuthRoleRevokePermissionResponse{Header: h}, nil
 }
 
-// inspect returns a view for a request that reads users or roles, if the caller
-// is an administrator or asks about itself.
+// inspect returns a view for a request that reads users or roles, if the caller is an administrator or aboutItself
+// permits the request.
 func (s *Service) inspect(ctx context.Context, aboutItself func(*auth.View, auth.Caller) bool) (*state.View, error) {
 	view, err := s.backend.View(ctx, true)
 	if err != nil {
@@ -222,8 +222,8 @@ func (s *Service) UserList(ctx context.Context, _ *pb.AuthUserListRequest) (*pb.
 	return resp, nil
 }
 
-// RoleGet lists a role's permissions, for users that have the role or an
-// administrator. Those of the role root aren't stored: it has all.
+// RoleGet lists a role's permissions, for users that have the role or an administrator. The root role implicitly has
+// all permissions.
 func (s *Service) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (*pb.AuthRoleGetResponse, error) {
 	view, err := s.inspect(ctx, func(v *auth.View, c auth.Caller) bool {
 		u := v.User(c.Name)

@@ -7,9 +7,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// authorizeRead checks a read's permission in the view that it reads from, so that
-// nothing can change in between. It returns the view to read: the given one, or a
-// newer one if that didn't know the caller's token or permission yet.
+// authorizeRead checks a read's permission in the same view that the read will use, and returns that view. If a
+// possibly stale view denies the read, authorizeRead retries with a linearizable view.
 func (s *Service) authorizeRead(ctx context.Context, view *state.View, linearizable bool,
 	check func(*state.View, auth.Caller) error) (*state.View, error) {
 	markChecked(ctx)
@@ -36,9 +35,8 @@ func (s *Service) authorizeAt(ctx context.Context, view *state.View, check func(
 	return check(view, c)
 }
 
-// authorizeWrite checks a command's permission before it is proposed, and returns
-// its caller. The check at apply decides; this one keeps commands that would be
-// refused out of the log.
+// authorizeWrite checks a command's permission before it is proposed, and returns its caller. The state machine makes
+// the authoritative check; this early check only keeps denied commands out of the log.
 func (s *Service) authorizeWrite(ctx context.Context, body state.Body) (auth.Caller, error) {
 	markChecked(ctx)
 	if !s.backend.Auth().Enabled() {

@@ -14,45 +14,39 @@ import (
 	"github.com/holdfast-db/holdfast/server/token"
 )
 
-// Backend is what the services need of a running member. The server implements
-// it over a Replica: type Member in server/internal/member. Tests implement it
-// over a bare state machine. It has no grpc-go and no protobuf types, so
+// Backend is the services' interface to a running member. The server implements it over a Replica: type Member in
+// server/internal/member. Tests implement it over a bare state machine. It has no grpc-go and no protobuf types, so
 // another front end can use it, too.
 //
-// All methods are safe for concurrent use. Errors are those of this package,
-// server/replica, server/state and mvcc, or ctx's; ToGRPC maps them to etcd's
-// codes and texts.
+// All methods are safe for concurrent use. Errors are those of this package, server/replica, server/state and mvcc, or
+// ctx's; ToGRPC maps them to etcd's codes and texts.
 type Backend interface {
 	// Propose replicates one request and returns its result once this member
 	// has applied it. Result.Err is the request's own error. The context
 	// carries the caller (CallerOf).
 	Propose(ctx context.Context, body state.Body) (*state.Result, error)
-	// View returns the state to read from. A linearizable one is at least as
-	// new as every write that any member acknowledged before the call.
+	// View returns the state to read from. A linearizable view includes every write that any member acknowledged before
+	// the call.
 	View(ctx context.Context, linearizable bool) (*state.View, error)
-	// KeepAlive renews a lease; ttl -1: there is no such lease.
+	// KeepAlive renews a lease. ttl is -1 if the lease doesn't exist.
 	KeepAlive(ctx context.Context, lease int64) (ttl int64, err error)
-	// TimeToLive returns the remaining time of a lease; ttl -1: there is no
-	// such lease.
+	// TimeToLive returns a lease's remaining and granted TTL. ttl is -1 if the lease doesn't exist.
 	TimeToLive(ctx context.Context, lease int64) (ttl, granted int64, err error)
 	// MoveLeader makes another voter the leader.
 	MoveLeader(ctx context.Context, to uint64) error
 
-	// Auth returns the users, roles and permissions that this member has
-	// applied. It costs an atomic load, and is never older than the reply to a
-	// change of them.
+	// Auth returns the users, roles and permissions that this member has applied. It costs an atomic load, and includes
+	// every change that this member has acknowledged.
 	Auth() *auth.View
-	// Tokens identifies callers by their tokens. It is always the same.
+	// Tokens identifies callers by their tokens. The result never changes.
 	Tokens() token.Keeper
 
-	// ChangeMember adds, removes, updates or promotes a member and returns once
-	// the change is in force here. Result.Members are the members at that
-	// moment.
+	// ChangeMember adds, removes, updates or promotes a member and returns once this member has applied the change.
+	// Result.Members are the members at that moment.
 	ChangeMember(ctx context.Context, change replica.MemberChange) (*state.Result, error)
-	// NewMemberID derives the id of a member that is added now.
+	// NewMemberID derives the ID for a new member.
 	NewMemberID(peerURLs []string) uint64
-	// Connected returns how long the link to a member has been up; false: it is
-	// down.
+	// Connected returns how long the connection to a member has been up, or false if it is down.
 	Connected(member uint64) (time.Duration, bool)
 
 	// Backup opens a database of the state that this member has applied. It
@@ -63,17 +57,15 @@ type Backend interface {
 	// after Close has returned.
 	OpenWatch(sink func([]mvcc.WatchResponse)) WatchStream
 
-	// RangeTook records how long a range took to be read, without waiting, and
-	// whether it succeeded.
+	// RangeTook records the outcome of a range and its duration, excluding waits.
 	RangeTook(ok bool, took time.Duration)
 
 	// Head returns the few values that every reply needs. It costs a few atomic
 	// loads.
 	Head() Head
-	// Status returns more, for people and metrics. It may be a few milliseconds
-	// old.
+	// Status returns details for operators and metrics. They may be a few milliseconds old.
 	Status() Status
-	// Limits are always the same.
+	// Limits returns the configuration, which never changes.
 	Limits() Limits
 	// Stopped is closed when the member stops.
 	Stopped() <-chan struct{}
@@ -81,9 +73,9 @@ type Backend interface {
 
 // Errors that only a Backend returns.
 var (
-	// ErrTooLarge: the encoded request exceeds Limits.RequestBytesMax.
+	// ErrTooLarge means that the encoded request exceeds Limits.RequestBytesMax.
 	ErrTooLarge = errors.New("api: request is too large")
-	// ErrBadTransferee: MoveLeader named a member that is no voter.
+	// ErrBadTransferee means that the target of MoveLeader is not a voter.
 	ErrBadTransferee = errors.New("api: bad leader transferee")
 )
 
@@ -100,18 +92,18 @@ type WatchStream interface {
 	Close()
 }
 
-// Head is the part of a member's state that replies and checks need. It is
-// published before the reply to the write that led to it.
+// Head is the part of a member's state that response headers and admission checks need. A write updates the Head before
+// it is acknowledged.
 type Head struct {
 	Cluster, Member uint64
 	Term            uint64
 	Revision        int64
 	// Bytes is the logical size that counts against the quota.
 	Bytes int64
-	// MemoryCapacity is the value of Bytes from which on memory allows no more data;
-	// 0: no bound, negative: no more data at any size.
+	// MemoryCapacity is the limit that the available memory sets for Bytes. 0 means no limit, and a negative value
+	// allows no new data.
 	MemoryCapacity int64
-	// NoSpace and Corrupt: an alarm of that kind is raised, for any member.
+	// NoSpace and Corrupt are set if any member has raised that alarm.
 	NoSpace, Corrupt bool
 	HasLeader        bool
 	Learner          bool
@@ -122,15 +114,14 @@ type Status struct {
 	Head
 	Name string
 	Raft raft.Status
-	// LeaderlessMS is for how many milliseconds the member has known no leader.
+	// LeaderlessMS is the time since the member last knew a leader, in milliseconds.
 	LeaderlessMS int64
 	Compact      int64
-	// InUse is what etcd's clients know as the size in use. History counts until it
-	// is compacted, and nothing else stays, so it equals Bytes.
+	// InUse is etcd's dbSizeInUse. It equals Bytes, because compaction leaves no unused space.
 	InUse   int64
 	Applied uint64
 	Alarms  []state.Alarm
-	// DiskFull: this member's disk has no room for another segment of its log.
+	// DiskFull is set if this member's disk has no room for another WAL segment.
 	DiskFull bool
 	// MemoryFull says why this member refuses writes for lack of memory; "": it doesn't.
 	MemoryFull string
@@ -140,8 +131,8 @@ type Status struct {
 	Lineage uint64
 }
 
-// AllAlarms are the alarms in the log, and NOSPACE for this member if its disk is full.
-// That one isn't in the log, where it would stop the members that have room.
+// AllAlarms returns the replicated alarms, plus NOSPACE if this member's disk is full. That alarm is not replicated,
+// because it would stop writes on the members that have space.
 func (s *Status) AllAlarms() []state.Alarm { return withOwnAlarm(s.Alarms, s) }
 
 func withOwnAlarm(alarms []state.Alarm, s *Status) []state.Alarm {
@@ -170,9 +161,8 @@ type Limits struct {
 	// quorum.
 	StrictReconfig bool
 	LearnersMax    uint64
-	// WatchersMax limits the watchers of one connection, RequestsMax the unary
-	// requests that one user (or, without a user, one machine) has under way;
-	// 0: no limit.
+	// WatchersMax limits the watchers per connection. RequestsMax limits the concurrent unary requests per user, or per
+	// host for anonymous clients. 0 means no limit.
 	WatchersMax, RequestsMax int
 	// LearnerWatch lets a learner serve watches, which may lag like its
 	// serializable reads.

@@ -21,9 +21,8 @@ type authorizer struct {
 	certUsers bool
 }
 
-// caller returns the request's caller, judged by a view of the users. It is the
-// zero Caller while auth is off, or if the request has neither token nor
-// certificate. An error means that the token is invalid.
+// caller authenticates a request against a view of the users. The result is the zero Caller while auth is off, or if
+// the request has neither token nor certificate. An error means that the token is invalid.
 func (a authorizer) caller(ctx context.Context, v *auth.View) (auth.Caller, error) {
 	if !v.Enabled() {
 		return auth.Caller{}, nil
@@ -45,8 +44,8 @@ func (a authorizer) caller(ctx context.Context, v *auth.View) (auth.Caller, erro
 	return auth.Caller{}, nil
 }
 
-// shownToken returns the token in a request's metadata, where either the Go
-// client or HTTP puts it. As in etcd an empty token counts as one.
+// shownToken returns the token from the metadata field of either the Go client or HTTP. As in etcd, an empty token
+// counts as present.
 func shownToken(md metadata.MD) (string, bool) {
 	for _, field := range [...]string{rpctypes.TokenFieldNameGRPC, rpctypes.TokenFieldNameSwagger} {
 		if v := md.Get(field); len(v) > 0 {
@@ -56,9 +55,8 @@ func shownToken(md metadata.MD) (string, bool) {
 	return "", false
 }
 
-// certName returns the common name of the client's certificate, if it was
-// verified. A request of the JSON gateway has none, since the connection is not
-// its client's.
+// certName returns the common name of the client's verified certificate. It returns "" for a request from the JSON
+// gateway, whose certificate is not the client's.
 func (a authorizer) certName(ctx context.Context, md metadata.MD) string {
 	p, ok := peer.FromContext(ctx)
 	if !a.certUsers || !ok || len(md.Get("grpcgateway-accept")) > 0 {
@@ -76,8 +74,7 @@ func (a authorizer) certName(ctx context.Context, md metadata.MD) string {
 	return ""
 }
 
-// boundedName returns "" for names that are too long for a user, and for the
-// log.
+// boundedName returns name, or "" if it is too long for a user name.
 func boundedName(name string) string {
 	if len(name) > auth.NameBytesMax {
 		return ""
@@ -85,11 +82,9 @@ func boundedName(name string) string {
 	return name
 }
 
-// require returns the caller if check lets it through. Before it refuses by the
-// state that this member has applied, it asks for the state that the cluster
-// has agreed on: the token, user or permission may be so new that this member
-// hasn't applied it yet. If that read fails, require returns the read's error,
-// because clients treat a refusal as final.
+// require returns the caller if check permits it. If the member's applied state denies the caller, require retries with
+// a linearizable view, because the token, user or permission may be new. If that read fails, require returns the read's
+// error, because clients treat a denial as final.
 func (a authorizer) require(ctx context.Context, check func(*auth.View, auth.Caller) error) (auth.Caller, error) {
 	v := a.backend.Auth()
 	c, err := a.caller(ctx, v)
@@ -139,9 +134,8 @@ func withCaller(ctx context.Context, c auth.Caller) context.Context {
 	return context.WithValue(ctx, callerKey{}, c)
 }
 
-// CallerOf returns the caller of the command that Backend.Propose is given. It
-// is the zero Caller for the member's own commands, and for all while auth is
-// off.
+// CallerOf returns the caller from the context of Backend.Propose. It is the zero Caller for the member's own commands,
+// and while auth is off.
 func CallerOf(ctx context.Context) auth.Caller {
 	c, _ := ctx.Value(callerKey{}).(auth.Caller)
 	return c

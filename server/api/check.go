@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// Validation of requests: those that pass are well-formed, and the packages
-// below may assert it. The rules, their order and their errors are etcd's.
+// This file validates requests, with etcd's rules and errors, in etcd's order. The packages below may assert that a
+// request is well-formed.
 
 func checkRange(r *pb.RangeRequest) error {
 	if len(r.GetKey()) == 0 {
@@ -56,11 +56,9 @@ func checkTxn(r *pb.TxnRequest, opsMax int) error {
 	return err
 }
 
-// checkTxnOps checks one level of a transaction. A nested transaction gets what
-// its parents leave of the number of operations, so width × depth is limited.
-// Nesting deeper than state.TxnDepthMax is refused too, since each level costs
-// stack on every replica. etcd has no such rule; the number of operations ends
-// the nesting earlier, unless --max-txn-ops was raised.
+// checkTxnOps checks one level of a transaction. A nested transaction's operations count toward the limit together with
+// those of its ancestors. The depth is limited to state.TxnDepthMax, because each level costs stack on every replica.
+// etcd has no depth limit, but the limit on operations is tighter unless --max-txn-ops was raised.
 func checkTxnOps(r *pb.TxnRequest, opsMax, depth int) error {
 	ops := max(len(r.GetCompare()), len(r.GetSuccess()), len(r.GetFailure()))
 	if ops > opsMax || depth > state.TxnDepthMax {

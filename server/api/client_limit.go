@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// perClientLimit limits how many of something each client may have at once.
-// Clients that have none take no memory.
+// perClientLimit limits each client's concurrent use of a resource. An idle client takes no memory.
 type perClientLimit struct {
 	max int // 0: no limit, and nothing is counted
 
@@ -42,8 +41,7 @@ type (
 	hostKey string
 )
 
-// requesterKey returns the client for which a unary request counts: its user,
-// or, without one, the machine that it comes from.
+// requesterKey identifies a request's client for perClientLimit: by user, or else by host.
 func (a authorizer) requesterKey(ctx context.Context) any {
 	if c, err := a.caller(ctx, a.backend.Auth()); err == nil && c.Name != "" {
 		return userKey(c.Name)
@@ -54,7 +52,7 @@ func (a authorizer) requesterKey(ctx context.Context) any {
 	}
 	host, _, err := net.SplitHostPort(p.Addr.String())
 	if err != nil {
-		host = p.Addr.String() // a socket in the file system
+		host = p.Addr.String() // a Unix socket
 	}
 	return hostKey(host)
 }
@@ -80,8 +78,8 @@ func (s *Service) countWatchers(conn WatchConn) *watcherCount {
 	return w
 }
 
-// take counts one more; false: that is too many. It counts nevertheless, until
-// its refusal has been sent.
+// take counts a new watcher, and reports whether it is within the limit. A refused watcher counts until its refusal has
+// been sent.
 func (w *watcherCount) take() bool { return w.add(1) }
 
 // sent subtracts the watchers that end with the responses.
@@ -103,7 +101,7 @@ func (w *watcherCount) add(n int) bool {
 	return w.limit.add(w.client, n)
 }
 
-// close subtracts all that are left.
+// close subtracts the stream's remaining watchers.
 func (w *watcherCount) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

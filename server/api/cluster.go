@@ -27,7 +27,7 @@ func (s *Service) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.
 	return &pb.MemberListResponse{Header: s.header(0), Members: membersPB(view.Members())}, nil
 }
 
-// MemberAdd adds a voter or a learner, with an id that is derived here.
+// MemberAdd adds a voter or a learner, and chooses its ID.
 func (s *Service) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (*pb.MemberAddResponse, error) {
 	urls, err := peerURLs(r.PeerURLs)
 	if err != nil {
@@ -47,7 +47,7 @@ func (s *Service) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (*pb.Me
 	return &pb.MemberAddResponse{Header: s.header(0), Member: added, Members: members}, nil
 }
 
-// MemberRemove removes a member, which stops by itself when it learns of that.
+// MemberRemove removes a member. That member exits when it learns of the removal.
 func (s *Service) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequest) (*pb.MemberRemoveResponse, error) {
 	if err := s.checkMemberRemove(ctx, r.ID); err != nil {
 		return nil, ToGRPC(err)
@@ -99,8 +99,8 @@ func (s *Service) changeMembers(ctx context.Context, m replica.MemberChange) ([]
 	return membersPB(res.Members), nil
 }
 
-// peerURLs validates peer URLs: every member can dial those that pass, and they
-// can be written as one text that fits wherever a member's address stands. It returns them sorted and in Go's spelling.
+// peerURLs validates, normalizes and sorts peer URLs. Each URL must be dialable, and the comma-separated list must fit
+// in replica.MemberURLsBytesMax.
 func peerURLs(raw []string) ([]string, error) {
 	urls := make([]string, 0, len(raw))
 	for _, text := range raw {

@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/bufferpool"
 )
 
-// Codec is grpc-go's protobuf codec, except that messages with an encoding of
-// their own use that.
+// Codec is grpc-go's protobuf codec, with specialized encoders and decoders for frequent messages.
 type Codec struct{ proto encoding.CodecV2 }
 
 // NewCodec returns the codec that the gRPC server must use.
@@ -35,7 +34,7 @@ func (c Codec) Marshal(v any) (mem.BufferSlice, error) {
 	}
 }
 
-// marshal does what grpc-go's codec does, with another pool.
+// marshal encodes a message into a buffer from the shared pool.
 func marshal(m proto.Message) (mem.BufferSlice, error) {
 	size, ours := answerSize(m)
 	if !ours {

@@ -8,9 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Decode decodes a request into an empty message. A put that has only a key and a value, a read of only a key or a range,
-// transactions of these, and the renewal of a lease take a third of the time that the protobuf library needs, which gets all
-// others.
+// Decode decodes a request into an empty message. It has a fast path for plain puts and ranges, transactions of these,
+// and keep-alives, which takes a third of the protobuf library's time. The library decodes all other messages.
 func Decode(encoded []byte, request proto.Message) error {
 	switch r := request.(type) {
 	case *pb.PutRequest:
@@ -33,7 +32,7 @@ func Decode(encoded []byte, request proto.Message) error {
 			}
 		}
 	}
-	return proto.Unmarshal(encoded, request) // clears what was begun above
+	return proto.Unmarshal(encoded, request) // resets a partly decoded message
 }
 
 // decodePair decodes a message that has at most the fields 1 and 2, both bytes. They share one copy.
@@ -130,7 +129,8 @@ func decodeCompare(encoded []byte, c *pb.Compare) bool {
 	return true
 }
 
-// consumeBytes returns a field of bytes below 16 and how long it is; 0 if there is none.
+// consumeBytes decodes a length-delimited field with a number below 16. size is the encoded length, or 0 if the input
+// doesn't begin with such a field.
 func consumeBytes(encoded []byte) (field byte, value []byte, size int) {
 	if len(encoded) == 0 || encoded[0]&0x87 != byte(protowire.BytesType) {
 		return 0, nil, 0

@@ -19,10 +19,8 @@ const clusterRelease = "3.7"
 
 var errUnknownMethod = status.Error(codes.Unknown, "etcdserver: unknown method")
 
-// Downgrade is always refused, with etcd's error for a version that it can't go
-// back to: no earlier release can read this one's data. Cancelling succeeds
-// although no downgrade is ever in progress, as with etcd, which only logs that
-// there was none.
+// Downgrade is always refused, with etcd's error for an invalid target version. Cancelling succeeds although no
+// downgrade is ever in progress, as with etcd, which only logs that there was none.
 func (s *Service) Downgrade(ctx context.Context, r *pb.DowngradeRequest) (*pb.DowngradeResponse, error) {
 	switch r.Action {
 	case pb.DowngradeRequest_VALIDATE, pb.DowngradeRequest_ENABLE:

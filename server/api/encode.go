@@ -9,10 +9,10 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// The answers to puts, reads, transactions of them, and renewals of leases are encoded here. For one key the protobuf library needs five times
-// as long, which was a twentieth of a put's whole processor time.
+// This file encodes the responses to puts, ranges, transactions of these, and keep-alives. For one key the protobuf
+// library takes five times as long, which is a twentieth of a put's CPU time.
 
-// answerSize returns how long an answer's encoding is; false leaves the message to the library.
+// answerSize returns the encoded size of a response, or false if only the protobuf library can encode it.
 func answerSize(m proto.Message) (size int, ok bool) {
 	switch m := m.(type) {
 	case *pb.PutResponse:
@@ -95,7 +95,7 @@ const (
 	opPut   protowire.Number = 2
 )
 
-// opSize returns an operation's field and size; -1 leaves it to the library.
+// opSize returns an operation's field number and size. The size is -1 for an unsupported operation.
 func opSize(op *pb.ResponseOp) (field protowire.Number, size int) {
 	switch r := op.Response.(type) {
 	case *pb.ResponseOp_ResponseRange:
@@ -106,7 +106,7 @@ func opSize(op *pb.ResponseOp) (field protowire.Number, size int) {
 	return 0, -1
 }
 
-// headSize is that of field 1, which every answer has.
+// headSize returns the size of the header, which is field 1 of every response.
 func headSize(h *pb.ResponseHeader) int {
 	if h == nil {
 		return 0
@@ -126,7 +126,7 @@ func headOf(h *pb.ResponseHeader) Head {
 	return Head{Cluster: h.ClusterId, Member: h.MemberId, Term: h.RaftTerm}
 }
 
-// rowSize is that of field 2, which is a key-value wherever there is one.
+// rowSize returns the size of a key-value, which is field 2 of put and range responses.
 func rowSize(kv *mvccpb.KeyValue) int {
 	if kv == nil {
 		return 0

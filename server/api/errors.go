@@ -53,8 +53,7 @@ var grpcErrors = map[error]error{
 	auth.ErrOldRevision:          rpctypes.ErrGRPCAuthOldRevision,
 	auth.ErrNameTooLong:          rpctypes.ErrGRPCRequestTooLarge,
 
-	// A request with one of these errors was repeated or interrupted, and the
-	// first answer is lost.
+	// The request was repeated or interrupted, and its result is unknown.
 	state.ErrDuplicate: rpctypes.ErrGRPCTimeout,
 	state.ErrAmbiguous: rpctypes.ErrGRPCTimeout,
 	// A revocation from an earlier term has no effect; the client may repeat
@@ -101,8 +100,8 @@ var errInternal = status.Error(codes.Internal, "etcdserver: internal error")
 // ErrBackupBehind is wrapped by the error of a Backup that the client reads too slowly. The client gets the whole text.
 var ErrBackupBehind = errors.New("holdfast: the backup fell behind compaction and cannot be moved to disk")
 
-// ToGRPC turns an error of a Backend into etcd's. Errors that are etcd's
-// already stay as they are; context errors keep their code.
+// ToGRPC maps a Backend's error to etcd's gRPC status. An error with a status is unchanged, and a context error keeps
+// its code.
 func ToGRPC(err error) error {
 	if err == nil {
 		return nil

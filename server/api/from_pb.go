@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// etcd's requests as mvcc's. Keys and values are shared with the message, which
-// isn't modified after it was decoded.
+// This file converts etcd's requests to mvcc's. The results share keys and values with the message, which is never
+// modified.
 
 func rangeFromPB(r *pb.RangeRequest) *mvcc.RangeRequest {
 	return &mvcc.RangeRequest{

@@ -9,7 +9,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 )
 
-// Unary is the interceptor that all unary requests pass.
+// Unary is the interceptor for all unary requests.
 func (g *Guard) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 	if g.backend.Head().Learner && !learnerServes(req) {
 		return nil, rpctypes.ErrGRPCNotSupportedForLearner
@@ -38,7 +38,7 @@ func (g *Guard) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, 
 	return resp, nil
 }
 
-// Stream is the interceptor that all streams pass.
+// Stream is the interceptor for all streams.
 func (g *Guard) Stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
 	if g.backend.Head().Learner && !g.learnerStreams(info.FullMethod) {
 		return rpctypes.ErrGRPCNotSupportedForLearner
@@ -93,9 +93,8 @@ func (s *guardedStream) SendMsg(m any) error {
 
 func (s *guardedStream) Context() context.Context { return s.ctx }
 
-// learnerServes reports whether a learner answers a unary request. Its log may
-// lag without limit, so it serves only requests that don't expect current data.
-// (The health service describes the process.)
+// learnerServes reports whether a learner serves a unary request. Its log may lag without limit, so it serves only
+// requests that don't expect current data. (The health service describes the process.)
 func learnerServes(req any) bool {
 	switch r := req.(type) {
 	case *pb.StatusRequest, *healthpb.HealthCheckRequest, *healthpb.HealthListRequest:

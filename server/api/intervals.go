@@ -72,8 +72,7 @@ func (w *writes) addTxn(t *pb.TxnRequest) error {
 	return nil
 }
 
-// addPut adds a key. A key that is there already is an error, unless it came
-// from the branch that excludes this one.
+// addPut adds a key. A duplicate is an error unless it is in excluded, the puts of the transaction's other branch.
 func (w *writes) addPut(key string, excluded map[string]struct{}) error {
 	if _, dup := w.puts[key]; dup {
 		if _, ok := excluded[key]; !ok {

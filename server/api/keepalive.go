@@ -11,9 +11,8 @@ import (
 	"google.golang.org/grpc"
 )
 
-// renewalsAhead is how many renewals of one stream are under way at a time, and
-// renewalsAheadMax those of all streams together. Beyond that each stream has
-// one, so that renewals leave room for other requests.
+// renewalsAhead limits the concurrent renewals of one stream, and renewalsAheadMax those of all streams. Above the
+// total limit each stream renews one lease at a time, which leaves room for other requests.
 const (
 	renewalsAhead    = 1024
 	renewalsAheadMax = 16384
@@ -27,11 +26,9 @@ type KeepAliveConn interface {
 	Send(*pb.LeaseKeepAliveResponse) error
 }
 
-// LeaseKeepAlive renews leases until the client ends the stream, and answers in
-// the order of the requests. Those that have come are under way at the same time,
-// so that one round of heartbeats confirms all of them. Another goroutine
-// receives, because Recv can't be interrupted, while the stream must end when its
-// context does.
+// LeaseKeepAlive renews leases until the client ends the stream, and responds in request order. Renewals are pipelined,
+// so that one heartbeat round confirms many. A second goroutine receives, because Recv can't be interrupted when the
+// context ends.
 func (s *Service) LeaseKeepAlive(conn KeepAliveConn) error {
 	ctx, cancel := context.WithCancel(conn.Context())
 	defer cancel()
@@ -60,8 +57,7 @@ func (s *Service) LeaseKeepAlive(conn KeepAliveConn) error {
 	}
 }
 
-// receiveKeepAlives begins the renewals that the client asks for. It returns nil
-// when the client has sent its last.
+// receiveKeepAlives starts a renewal for each request. It returns nil when the client closes its side of the stream.
 func (s *Service) receiveKeepAlives(ctx context.Context, conn KeepAliveConn, q *renewalQueue) error {
 	for q.awaitRoom(ctx) {
 		err := s.receiveKeepAlive(ctx, conn, q)
@@ -75,7 +71,7 @@ func (s *Service) receiveKeepAlives(ctx context.Context, conn KeepAliveConn, q *
 	return nil
 }
 
-// receiveKeepAlive begins the next renewal. It waits for nothing but the client.
+// receiveKeepAlive queues the next renewal. It blocks only in Recv.
 func (s *Service) receiveKeepAlive(ctx context.Context, conn KeepAliveConn, q *renewalQueue) error {
 	req, err := conn.Recv()
 	if err != nil {
@@ -92,8 +88,7 @@ func (s *Service) receiveKeepAlive(ctx context.Context, conn KeepAliveConn, q *r
 	return nil
 }
 
-// beginRenewal renews a lease ahead of the stream's earlier ones. It needs no goroutine if no
-// permission has to be checked.
+// beginRenewal starts a renewal without waiting for earlier renewals. While auth is off, it needs no goroutine.
 func (s *Service) beginRenewal(ctx context.Context, q *renewalQueue, r *renewal) {
 	end := func(ttl int64, err error, direct bool) {
 		s.renewalsAhead.Add(-1)
@@ -111,19 +106,19 @@ func (s *Service) beginRenewal(ctx context.Context, q *renewalQueue, r *renewal)
 	}()
 }
 
-// directStream is what this project's server for gRPC offers a stream's handler (server/internal/rpc,
-// direct_stream.go): others do the handler's work where that is quickly done, so that it needn't be woken.
+// directStream is implemented by the streams of server/internal/rpc (direct_stream.go). It lets other goroutines
+// receive and send for a handler, which avoids waking the handler for short work.
 type directStream interface {
 	TakeDirectly(take func() bool)
 	AnswerDirectly(answer func())
 	SendsAtOnce() bool
 }
 
-// directRenewalsMax is how many renewals of a stream others take and answer for the handler. It is far
-// below renewalsAhead, so that they never have to wait for room.
+// directRenewalsMax is the longest queue that is served through directStream. It is far below renewalsAhead, so that
+// those goroutines never block on a full queue.
 const directRenewalsMax = 16
 
-// answerDirectly sends the answers that are there for the handler, which sees to what is left.
+// answerDirectly sends the completed responses if it can do so without blocking, and leaves the rest to the handler.
 func answerDirectly(stream directStream, conn KeepAliveConn, q *renewalQueue) {
 	if stream.SendsAtOnce() {
 		for _, r := range q.takeFew(directRenewalsMax) {
@@ -133,7 +128,7 @@ func answerDirectly(stream directStream, conn KeepAliveConn, q *renewalQueue) {
 	q.handOver()
 }
 
-// answerRenewals sends the answers that are there. over: the client has asked for no more.
+// answerRenewals sends the responses that are due. over reports that the client's last request has been served.
 func (s *Service) answerRenewals(ctx context.Context, conn KeepAliveConn, q *renewalQueue) (over bool, err error) {
 	for {
 		first, over, err := q.take()

@@ -55,14 +55,11 @@ func (s *Service) rangeView(ctx context.Context, r *pb.RangeRequest) (*state.Vie
 	return s.authorizeRange(ctx, view, r)
 }
 
-// viewAt returns the state for reads whose highest revision is given.
+// viewAt returns a view for reads up to the given revision.
 //
-// A serializable read may name a revision that its client has seen at another
-// member and that this one has yet to apply: client/v3's transactions in memory
-// (concurrency.STM) do so all the time. Such a read is made linearizable, which
-// brings this member up to date; if the revision is still in the future then,
-// it doesn't exist yet. etcd answers "future revision" at once, and the client
-// fails.
+// A serializable read may name a revision that its client has seen at another member, as client/v3's concurrency.STM
+// often does. If this member has not applied that revision, viewAt waits for a linearizable view. etcd instead fails at
+// once with "future revision".
 func (s *Service) viewAt(ctx context.Context, serializable bool, revision int64) (*state.View, error) {
 	view, err := s.backend.View(ctx, !serializable)
 	if err != nil {
@@ -71,7 +68,7 @@ func (s *Service) viewAt(ctx context.Context, serializable bool, revision int64)
 	if serializable && revision > view.KV.Revision() {
 		wait, cancel := context.WithTimeout(ctx, catchUpMax)
 		defer cancel()
-		if newer, err := s.backend.View(wait, true); err == nil { // else the older view decides
+		if newer, err := s.backend.View(wait, true); err == nil { // on an error, use the stale view
 			view = newer
 		}
 	}
@@ -153,8 +150,7 @@ func (s *Service) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*p
 	return deletePB(s.header(res.Revision), res.Delete), nil
 }
 
-// Txn runs a transaction. One that can only read isn't logged: it runs on a
-// view, which is one moment, too.
+// Txn runs a transaction. A read-only transaction runs on one view, and bypasses the log.
 func (s *Service) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
 	if err := s.checkQuota(ctx, txnCost(r)); err != nil {
 		return nil, err
@@ -196,12 +192,12 @@ func (s *Service) readTxn(ctx context.Context, r *pb.TxnRequest, txn *mvcc.TxnRe
 	return txnPB(s.header(res.Revision), res), nil
 }
 
-// readsOfTxn is what decides how a transaction reads.
+// readsOfTxn holds the properties that select a transaction's read path.
 type readsOfTxn struct {
-	only         bool  // it can't write
-	nested       bool  // it has a transaction within, which etcd runs like a write
-	serializable bool  // all its reads are, and it isn't nested
-	revision     int64 // the highest that a read names
+	only         bool  // no branch writes
+	nested       bool  // etcd runs a nested transaction like a write
+	serializable bool  // all reads are serializable, and none is nested
+	revision     int64 // the highest requested revision
 }
 
 func txnReads(r *pb.TxnRequest) readsOfTxn {
@@ -223,9 +219,8 @@ func txnReads(r *pb.TxnRequest) readsOfTxn {
 	return reads
 }
 
-// Compact removes the history below a revision. No read can see it once this
-// returns; its memory is freed in small steps that no write waits for. So
-// physical and logical compaction return at the same time.
+// Compact removes the history below a revision. The history is unreadable when Compact returns, and its memory is freed
+// incrementally. The request's Physical flag therefore has no effect.
 func (s *Service) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
 	res, err := s.propose(ctx, &state.CompactRequest{Revision: r.Revision})
 	if err != nil {

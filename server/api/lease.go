@@ -13,11 +13,11 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// grantTries is how many random ids are tried if the ones before are taken.
+// grantTries limits the attempts to find an unused random lease ID.
 const grantTries = 4
 
-// LeaseGrant creates a lease. Its id and TTL are chosen before the request is
-// proposed, so that every replica applies the same ones.
+// LeaseGrant creates a lease. It chooses the ID and TTL before the proposal, so that applying the command is
+// deterministic.
 func (s *Service) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	if err := s.checkQuota(ctx, leaseCostBytes); err != nil {
 		return nil, err
@@ -69,8 +69,7 @@ func (s *Service) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequ
 	if ttl < 0 {
 		resp.TTL, resp.GrantedTTL = -1, 0
 	} else if r.Keys {
-		// The leader may be ahead of this member, and the keys must not be
-		// older than its answer.
+		// Read linearizably, so that the keys are at least as new as the leader's TTL.
 		view, err := s.backend.View(ctx, true)
 		if err != nil {
 			return nil, ToGRPC(err)
@@ -87,8 +86,7 @@ func (s *Service) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequ
 	return resp, nil
 }
 
-// allLeases lets only callers list the leases that may read the keys of all of
-// them.
+// allLeases permits a caller that may read the keys of every lease.
 func allLeases(v *state.View, c auth.Caller) error {
 	err := v.Auth().Login(c)
 	if err != nil || v.Auth().Admin(c) == nil {

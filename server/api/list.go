@@ -15,21 +15,18 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// A range may be most of the store. If its answer leaves as protobuf, it is encoded straight
-// from the view: rows and messages for a million keys would cost more than the encoding, most of
-// it in the garbage collector. The keys are gone through twice, since the encoding's size is
-// needed first.
+// This file encodes large ranges directly from the view. Intermediate rows and messages for a million keys would cost
+// more than the encoding, mostly in garbage collection. A first pass over the keys computes the size.
 
 const (
-	// yieldKeys is after how many keys other requests get the processor.
+	// yieldKeys is the number of keys between two calls of runtime.Gosched.
 	yieldKeys = 256
 	// A list of more than wholeBytesMax is sent in pieces of about pieceBytes, if the server can.
 	wholeBytesMax = 1 << 20
 	pieceBytes    = 256 << 10
 )
 
-// list answers a range whose encoding the reservation is to hold. The message that it returns
-// has no keys.
+// list serves a range by storing its encoding in the reservation. The returned message has no keys.
 func (s *Service) list(ctx context.Context, view *state.View, q *mvcc.RangeRequest, memory *reservation) (*pb.RangeResponse, error) {
 	began := time.Now()
 	l, err := view.KV.List(q)

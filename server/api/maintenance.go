@@ -17,8 +17,7 @@ import (
 // table). It does not count against the quota.
 const emptyBytes = 20 << 10
 
-// joiningText is for a member that was added as a voter and has yet to catch up. etcd, which lets it vote at once, has
-// no field for that.
+// joiningText is the status of a new voter that is still catching up. etcd's response has no field for that state.
 const joiningText = "[" + string(reason.Joining) + "] etcdserver: the member doesn't vote yet, it is catching up"
 
 // Status describes this member.
@@ -183,8 +182,8 @@ func (s *Status) Joining() bool {
 	return joins(&s.Raft.Config.Config, raft.NodeID(s.Member)) || s.HasLeader && !s.Learner && !founding && !s.Raft.Votes()
 }
 
-// joins reports whether a member is to vote and the others can't rely on that yet. In a joint
-// configuration a majority of the old voters must agree, too: without one of two, nothing would go on.
+// joins reports whether a member's promotion to voter is incomplete. That includes the joint configuration, in which
+// the new voter can't yet make up for a failed old voter.
 func joins(config *raft.Configuration, id raft.NodeID) bool {
 	m, listed := config.Find(id)
 	return listed && (m.Joining || m.Voter && !m.OldVoter && config.Joint())

@@ -30,8 +30,7 @@ type passwords struct {
 	cost     int
 	slots    chan struct{}
 	verified *passwordCache
-	// dummyHash is compared for users that don't exist, so that the time of an
-	// answer doesn't reveal whether they do.
+	// dummyHash is compared for unknown users, so that the response time doesn't reveal which users exist.
 	dummyHash   func() []byte
 	compareHash func(hash, password []byte) error // bcrypt, except in tests
 }
@@ -54,8 +53,7 @@ func newPasswords(cost int) *passwords {
 	}
 }
 
-// takeSlot waits until one of the concurrent operations is free; done must be
-// called if err is nil.
+// takeSlot waits for a free bcrypt slot. If err is nil, the caller must call done.
 func (p *passwords) takeSlot(ctx context.Context) (done func(), err error) {
 	select {
 	case p.slots <- struct{}{}:
@@ -82,7 +80,7 @@ func (p *passwords) hash(ctx context.Context, password string) ([]byte, error) {
 // password as for a wrong password.
 //
 // The cache is consulted only inside a slot, which a miss holds for a whole comparison even if ctx ends. Otherwise a
-// client could test guesses against the cache, and cancel each guess that isn't answered at once.
+// client could test guesses against the cache, and cancel each guess that doesn't succeed at once.
 func (p *passwords) compare(ctx context.Context, users *auth.View, name, password string) (bool, error) {
 	done, err := p.takeSlot(ctx)
 	if err != nil {

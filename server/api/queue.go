@@ -10,13 +10,11 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Lock and election are one recipe, that of etcd's client package concurrency:
-// each contender puts a key below a name, attached to its lease, and waits
-// until no older key is left there. The services do this for clients that have
-// no such library, with the same keys, so both kinds of client can share a name.
+// The lock and election services follow the recipe of etcd's client package concurrency: each contender creates a
+// leased key below a name, and waits until its key is the oldest. They use the same keys as that package, so both kinds
+// of client can share a name.
 
-// sessionTTL is that of a lease which the server creates for a request without
-// one.
+// sessionTTL is the TTL, in seconds, of the lease that the server grants for a request without a lease.
 const sessionTTL = 60
 
 // session returns the lease that a request names, or a new one.
@@ -77,7 +75,7 @@ func deleteOp(key []byte) *pb.RequestOp {
 	return &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: key}}}
 }
 
-// asRepeatable is asClient for a call that is safe to repeat. A passing condition keeps the code Unavailable, without
+// asRepeatable is asClient for a call that is safe to repeat. A transient error keeps the code Unavailable, without
 // which jetcd doesn't retry.
 func asRepeatable(err error) error {
 	if status.Code(err) == codes.Unavailable {

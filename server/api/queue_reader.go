@@ -53,7 +53,7 @@ func (r *queueReader) authorizedView(ctx context.Context) (*state.View, error) {
 	return view, ToGRPC(err)
 }
 
-// retry repeats an idempotent request to the backend until its result is not a passing condition.
+// retry repeats an idempotent request to the backend until its result is not a transient error.
 func (r *queueReader) retry(ctx context.Context, request func() error) error {
 	for {
 		err := ToGRPC(request())

@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// The space that a request takes, by etcd's estimate: bytes beside key and
-// value for a put, and bytes for a lease.
+// etcd's estimates for the quota: the overhead of a put, and the size of a lease.
 const (
 	putOverheadBytes = 256
 	leaseCostBytes   = 64
@@ -49,11 +48,9 @@ func (s *Service) overQuota(bytes int64) bool {
 	return s.limits.QuotaBytes > 0 && bytes >= s.limits.QuotaBytes
 }
 
-// linearizableView is the state after every write that any member has
-// acknowledged; nil if it can't be had. A member that lags must not refuse by its
-// own state: a client that compacted, or disarmed an alarm, through one member may
-// write through another. The view costs a round of heartbeats, which waiting
-// requests share; only requests that are about to be refused ask for it.
+// linearizableView returns a linearizable view, or nil if the read fails. A lagging member must not refuse a write
+// based on stale state, because the client may have compacted or disarmed an alarm through another member. The read
+// costs a heartbeat round, so only requests that are about to be refused use it.
 func (s *Service) linearizableView(ctx context.Context) *state.View {
 	view, err := s.backend.View(ctx, true)
 	if err != nil {
@@ -66,9 +63,8 @@ func raised(view *state.View, kind state.AlarmKind) bool {
 	return slices.ContainsFunc(view.Alarms(), func(a state.Alarm) bool { return a.Kind == kind })
 }
 
-// checkAlarms refuses a command that a raised alarm forbids. It looks at the alarms
-// applied here; every replica checks again at apply, so once an alarm is in the log
-// no write passes it, whichever member the write came through.
+// checkAlarms refuses a command that an alarm forbids, before it is proposed. The state machine checks again, so a
+// committed alarm also stops writes through members that have not applied it yet.
 func (s *Service) checkAlarms(ctx context.Context, body state.Body) error {
 	head := s.backend.Head()
 	if !head.NoSpace && !head.Corrupt {
@@ -96,8 +92,7 @@ func putCost(r *pb.PutRequest) int64 {
 	return putOverheadBytes + int64(len(r.GetKey())+len(r.GetValue()))
 }
 
-// txnCost is that of the more expensive branch: which one will run isn't known
-// yet.
+// txnCost returns the cost of the more expensive branch.
 func txnCost(r *pb.TxnRequest) int64 {
 	return max(opsCost(r.GetSuccess()), opsCost(r.GetFailure()))
 }

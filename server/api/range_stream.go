@@ -31,9 +31,8 @@ type RangeStreamConn interface {
 	Send(*pb.RangeStreamResponse) error
 }
 
-// RangeStream answers a range in chunks, all of one revision, in the order of
-// keys. The last chunk has the header, more and count, so the chunks joined
-// together are the answer of Range.
+// RangeStream sends a range in chunks, in key order and at one revision. The last chunk has the header, More and Count,
+// so the merged chunks equal the response of Range.
 func (s *Service) RangeStream(r *pb.RangeRequest, conn RangeStreamConn) error {
 	if err := checkRangeStream(r); err != nil {
 		return err
@@ -80,8 +79,7 @@ type chunker struct {
 	err      error
 }
 
-// add takes the next key, and sends the chunk that has no room for it. It returns false if the
-// client is gone.
+// add appends a key, and first sends the current chunk if it is full. It returns false after a failed send.
 func (c *chunker) add(kv *mvcc.KeyValue) bool {
 	size := sizeMessage(kvSize(kv))
 	if n := len(c.kvs); n > 0 && (c.bytes+size > c.bytesMax || n == c.keysMax) {
@@ -100,7 +98,7 @@ func (c *chunker) send(chunk *pb.RangeResponse) {
 	}
 }
 
-// end sends the last keys with what is known of the whole range.
+// end sends the remaining keys in last.
 func (c *chunker) end(last *pb.RangeResponse) error {
 	c.send(last)
 	return c.err

@@ -36,7 +36,7 @@ func (s *Service) roster(ctx context.Context) (roster, []state.Member, error) {
 
 func quorum(n int) int { return n/2 + 1 }
 
-// started counts the voters, except one, that have published their name.
+// started counts the voters that have published their name, excluding the member but.
 func (r *roster) started(but uint64) (n int) {
 	for _, m := range r.voters {
 		if m.ID != but && m.Name != "" {

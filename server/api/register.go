@@ -10,9 +10,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
 
-// Register offers the service on a grpc-go server, which must use NewCodec, or on a
-// connection within the process. The types below are all that ties the service to
-// grpc-go: they adapt the methods whose streams have a type of their own.
+// Register registers all services with an in-process connection or a grpc-go server, which must use NewCodec. The types
+// below adapt the streaming methods to grpc-go's stream types.
 func Register(s grpc.ServiceRegistrar, svc *Service) {
 	pb.RegisterKVServer(s, kvServer{Service: svc})
 	pb.RegisterWatchServer(s, watchServer{Service: svc})

@@ -9,11 +9,11 @@ import (
 
 // renewal is one request of a stream.
 type renewal struct {
-	// response has a header made before the renewal: its revision must not be newer,
-	// or a client could believe that a deleted key still exists.
+	// response gets its header before the renewal. With a later revision, a client could conclude that a deleted key
+	// still exists.
 	response *pb.LeaseKeepAliveResponse
 	err      error
-	begun    bool // else it begins when it is the stream's first
+	begun    bool // if false, the renewal starts at the head of the queue
 	ended    bool // response.TTL or err is set
 }
 
@@ -21,10 +21,10 @@ func (r *renewal) end(ttl int64, err error) {
 	r.response.TTL, r.err, r.ended = max(ttl, 0), ToGRPC(err), true
 }
 
-// renewalQueue has a stream's renewals in the order of their requests. One goroutine at a time adds
-// them, one takes them, and any ends them.
+// renewalQueue holds a stream's renewals in request order. It has one producer and one consumer at a time; any
+// goroutine may complete a renewal.
 //
-// Invariant: if something is due, answering is true. Then one goroutine takes, or was told to.
+// Invariant: if due() is true, answering is true, and exactly one consumer is running or has been woken.
 type renewalQueue struct {
 	user renewingUser
 
@@ -32,17 +32,17 @@ type renewalQueue struct {
 	renewals  []*renewal
 	taken     []*renewal
 	answering bool
-	ready     chan struct{} // a token tells the handler to take
-	// answerDirectly tells another goroutine to take; nil: only the handler does.
+	ready     chan struct{} // wakes the handler as the consumer
+	// answerDirectly, if not nil, schedules a consumer outside the handler.
 	answerDirectly func()
-	room           chan struct{} // closed when there are fewer than renewalsAhead; nil: nobody waits for that
-	closed         bool          // the client's requests have ended …
-	err            error         // … with this
+	room           chan struct{} // wakes a producer that waits for room; nil if none waits
+	closed         bool          // the client sends no more requests
+	err            error         // the receive error, if closed is set
 }
 
 func newRenewalQueue() *renewalQueue { return &renewalQueue{ready: make(chan struct{}, 1)} }
 
-// awaitRoom waits until fewer than renewalsAhead are queued; false: the stream is over.
+// awaitRoom waits until fewer than renewalsAhead renewals are queued. It returns false if the stream has ended.
 func (q *renewalQueue) awaitRoom(ctx context.Context) bool {
 	q.mu.Lock()
 	if len(q.renewals) < renewalsAhead {
@@ -60,7 +60,7 @@ func (q *renewalQueue) awaitRoom(ctx context.Context) bool {
 	}
 }
 
-// hasFew reports whether few are queued. Many are the handler's, which takes and answers them together.
+// hasFew reports whether the queue is short enough for directStream. The handler serves a longer queue in batches.
 func (q *renewalQueue) hasFew() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -74,7 +74,7 @@ func (q *renewalQueue) add(r *renewal) {
 	q.answer(false)
 }
 
-// end gives a renewal its outcome. It never waits. direct: it is called as Direct says.
+// end completes a renewal without blocking. direct is set in a callback of Direct.Renew.
 func (q *renewalQueue) end(r *renewal, ttl int64, err error, direct bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -82,7 +82,7 @@ func (q *renewalQueue) end(r *renewal, ttl int64, err error, direct bool) {
 	q.answer(direct)
 }
 
-// close notes that no more renewals come.
+// close records the end of the client's requests.
 func (q *renewalQueue) close(err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -90,7 +90,7 @@ func (q *renewalQueue) close(err error) {
 	q.answer(false)
 }
 
-// answer has somebody take what is due, unless somebody does.
+// answer wakes a consumer if work is due and no consumer is active. The caller holds q.mu.
 func (q *renewalQueue) answer(direct bool) {
 	if q.answering || !q.due() {
 		return
@@ -102,7 +102,7 @@ func (q *renewalQueue) answer(direct bool) {
 	}
 	select {
 	case q.ready <- struct{}{}:
-	default: // the handler has returned without taking the last one
+	default: // the handler has returned, and left a signal unread
 	}
 }
 
@@ -114,7 +114,7 @@ func (q *renewalQueue) due() bool {
 	return q.renewals[0].ended || !q.renewals[0].begun
 }
 
-// handOver ends the turn of a goroutine that isn't the handler's.
+// handOver ends a direct consumer's turn, and wakes the handler if work remains.
 func (q *renewalQueue) handOver() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -122,7 +122,7 @@ func (q *renewalQueue) handOver() {
 	q.answer(false)
 }
 
-// takeFew returns the first renewals that have ended well, and none if there are more than most.
+// takeFew removes the successful renewals at the head of the queue. It removes none if their number exceeds most.
 func (q *renewalQueue) takeFew(most int) []*renewal {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -135,8 +135,8 @@ func (q *renewalQueue) takeFew(most int) []*renewal {
 	return q.remove(n)
 }
 
-// take returns the first renewals that have ended, and after them one that has not begun. They are
-// valid until the next call. over: no renewal is left, and none will come.
+// take removes the completed renewals at the head of the queue, and the next renewal if it has not begun. The result is
+// valid until the next call. over reports that the queue is empty and closed.
 func (q *renewalQueue) take() (first []*renewal, over bool, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -25,13 +25,13 @@ const (
 	tinyBytes = 1 << 10
 	// keyBytes is the size of a key's row, first in mvcc's form, then in protobuf's.
 	keyBytes = 256
-	// jsonWeight is the ratio of a response of the JSON gateway to its encoding: it takes a copy of
-	// the message, and the text.
+	// jsonWeight is the memory of a JSON response relative to its protobuf encoding. The gateway holds a copy of the
+	// message, and the text.
 	jsonWeight = 3
 	// pooledBytesMax is the largest buffer that is reused. Allocating and clearing a new one for each
 	// response costs more than encoding the response.
 	pooledBytesMax = 1 << 20
-	// offHeapBytes is the size from which on an encoding isn't on the heap.
+	// offHeapBytes is the smallest encoding that is allocated outside the Go heap.
 	offHeapBytes = 8 << 20
 	// messageBytesMax is the largest message that protobuf and gRPC's libraries support.
 	messageBytesMax = math.MaxInt32
@@ -46,9 +46,9 @@ type reservation struct {
 	once        sync.Once
 
 	events   bool            // the response belongs to a watch
-	asText   bool            // the response leaves as JSON
-	encoding []byte          // of the response, if the method has made it itself
-	large    *offheap.Memory // that has it; nil: it is on the heap
+	asText   bool            // the response is sent as JSON
+	encoding []byte          // set if the method has encoded the response itself
+	large    *offheap.Memory // backs encoding, unless it is on the heap
 	pieces   *listPieces     // the response is a list that is encoded while it is sent
 
 	pool    mem.BufferPool  // of the buffer that is being sent; nil: none
@@ -63,7 +63,7 @@ func reservationOf(ctx context.Context) *reservation {
 	return r
 }
 
-// newEncoding returns room for an encoding of that size. Once that is sent, freeEncoding is to be called.
+// newEncoding returns an empty buffer for size bytes. The caller must call freeEncoding after the buffer was sent.
 func (r *reservation) newEncoding(size int) []byte {
 	if size < offHeapBytes || r.foreign() { // a buffer that grpc-go drops has to count towards the next collection
 		return *r.newBuffer(size)
@@ -87,7 +87,7 @@ func (r *reservation) take(ctx context.Context, kind budget.Kind, bytes int64) (
 	return h, ToGRPC(err)
 }
 
-// reserveRows reserves memory for the rows of so many keys, once for a request.
+// reserveRows reserves memory for the given number of rows. A request calls it at most once.
 func (r *reservation) reserveRows(ctx context.Context, keys int64) (err error) {
 	if r != nil && keys > fewKeys {
 		r.rows, err = r.take(ctx, budget.Rows, keys*keyBytes)
@@ -128,7 +128,7 @@ func capacity(bytes int64) int64 {
 	return 1 << bits.Len64(uint64(bytes-1))
 }
 
-// Release gives everything back; calls after the first do nothing.
+// Release returns the memory to the budget. It is idempotent.
 func (r *reservation) Release() {
 	r.once.Do(func() {
 		r.rows.Release()

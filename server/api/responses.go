@@ -16,15 +16,15 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/budget"
 )
 
-// A response holds memory in two ways: rows for its keys while it is put together (values are the
-// store's own until then), and its encoding until the client has received it. Clients decide how much
-// that is and for how long, so both are taken from a budget, of which each connection has a share.
+// A response holds two kinds of memory: a row for each key while it is built (values are shared with the store), and
+// its encoding until the client has received it. Clients control the size and the duration, so both kinds count against
+// a budget, of which each connection has a share.
 //
 //	read:   rows ─▶ result ─▶ bytes ─▶ encoded, rows released ─▶ sent, bytes released
 //	write:  rows ─▶ bytes, estimated ─▶ proposed, applied ─▶ bytes, corrected ─▶ encoded ─▶ sent
 //
-// "Too many requests" promises that a request had no effect. A write that finds no memory after it
-// was applied therefore fails with "request timed out".
+// "Too many requests" promises that a request had no effect. A write that finds no memory after it was applied
+// therefore fails with "request timed out".
 
 // Responses limits the memory of responses. All interceptors of a member share it.
 type Responses struct {
@@ -33,9 +33,8 @@ type Responses struct {
 	waitMax     time.Duration
 }
 
-// NewResponses divides so many bytes among all responses, half for rows and half for encodings. A
-// request fails if its connection gets no memory for waitMax. A response of more than responseMax
-// bytes is refused; 0: only one that exceeds the 2 GiB of a gRPC message.
+// NewResponses returns a budget of the given size, half for rows and half for encodings. A request fails if its
+// connection gets no memory within waitMax. responseMax limits one response; 0 means gRPC's limit of 2 GiB.
 func NewResponses(bytes, responseMax int64, waitMax time.Duration) *Responses {
 	if responseMax <= 0 {
 		responseMax = messageBytesMax
@@ -52,12 +51,11 @@ func (r *Responses) newReservation(ctx context.Context) *reservation {
 
 type textKey struct{}
 
-// AsText marks a request of this member's own JSON gateway: its method has to answer with a
-// whole message.
+// AsText marks a request from the member's JSON gateway, which needs a complete message instead of an encoding.
 func AsText(ctx context.Context) context.Context { return context.WithValue(ctx, textKey{}, true) }
 
-// leavesAsText reports whether the response goes to a JSON gateway. A client's header alone
-// doesn't tell: it may send none.
+// leavesAsText reports whether the response goes to a JSON gateway. The forwarded Accept header is not enough, because
+// a client may omit it.
 func leavesAsText(ctx context.Context) bool {
 	return ctx.Value(textKey{}) != nil || len(metadata.ValueFromIncomingContext(ctx, "grpcgateway-accept")) > 0
 }
@@ -69,7 +67,7 @@ type Response struct {
 	reservation *reservation
 }
 
-// Bytes is the size of its encoding.
+// Bytes returns the size of the response's encoding.
 func (r *Response) Bytes() int64 {
 	switch memory := r.reservation; {
 	case memory.pieces != nil:
@@ -143,8 +141,8 @@ func (r *Responses) Unary(next grpc.UnaryServerInterceptor) grpc.UnaryServerInte
 	}
 }
 
-// reserveEncoding reserves memory for a response's encoding. memory is what the request holds
-// already; nil: nothing. After an error the request holds nothing.
+// reserveEncoding reserves memory for a response's encoding. memory is the request's reservation, or nil. An error
+// releases the reservation.
 func (r *Responses) reserveEncoding(ctx context.Context, memory *reservation, response any) (any, error) {
 	bytes := payload(response)
 	if memory == nil {
@@ -183,8 +181,8 @@ func (r *Responses) withheld(response any, err error) error {
 	return rpctypes.ErrGRPCTimeout
 }
 
-// Reserve is Unary for the response of a direct request, whose rows are few. then is called with it
-// at once if it is small and there is room, else by another goroutine.
+// Reserve is Unary for the response of a direct request, which has few rows. It calls then synchronously if the
+// response is small and memory is available, and otherwise on a new goroutine.
 func (r *Responses) Reserve(ctx context.Context, response any, then func(any, error)) {
 	bytes := payload(response)
 	if bytes <= min(tinyBytes, r.responseMax) {

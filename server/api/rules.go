@@ -19,17 +19,16 @@ import (
 type rule uint8
 
 const (
-	// denied: no caller. It is the rule of a method without a row.
+	// denied permits no caller. It is the default for a method without a row.
 	denied rule = iota
-	// anyone: every caller, also without a name.
+	// anyone also permits anonymous callers.
 	anyone
-	// users: every caller that is a user.
+	// users permits authenticated callers.
 	users
-	// admins: users with the role root.
+	// admins permits users with the root role.
 	admins
-	// byRequest: the request decides. Its method must check the caller's permission
-	// (Service.authorizeRead, Service.propose or another function that calls
-	// markChecked), or its answer is withheld.
+	// byRequest leaves the decision to the method, which must call Service.authorizeRead, Service.propose or another
+	// function that calls markChecked. Otherwise its response is withheld.
 	byRequest
 )
 
@@ -98,8 +97,7 @@ var rules = map[string]rule{
 	healthpb.Health_Watch_FullMethodName: anyone,
 }
 
-// applyRule checks a method's rule before the method runs. While auth is off it
-// costs a look at the table and an atomic load.
+// applyRule checks a method's rule before the method runs. While auth is off it costs a map lookup and an atomic load.
 func (a authorizer) applyRule(ctx context.Context, method string) (context.Context, error) {
 	r := rules[method]
 	if r == denied {
@@ -120,9 +118,8 @@ func (a authorizer) applyRule(ctx context.Context, method string) (context.Conte
 	return ctx, ToGRPC(err)
 }
 
-// requireChecked withholds the response of a method that didn't check its
-// caller's permission. All methods do; if one is added that doesn't, its
-// callers get an error instead of data.
+// requireChecked returns an error if a byRequest method has not checked its caller's permission. A new method that
+// omits the check therefore leaks no data.
 func (a authorizer) requireChecked(ctx context.Context) error {
 	if l, ok := ctx.Value(checkedKey{}).(*atomic.Bool); ok && !l.Load() {
 		return ToGRPC(auth.ErrDenied)
@@ -130,7 +127,7 @@ func (a authorizer) requireChecked(ctx context.Context) error {
 	return nil
 }
 
-// errNoRule is the answer of a method without a row, whether auth is on or off.
+// errNoRule is the error of a method without a row, whether auth is on or off.
 var errNoRule = status.Error(codes.PermissionDenied, "etcdserver: permission denied")
 
 type checkedKey struct{}

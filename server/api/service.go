@@ -9,9 +9,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// Service answers etcd's requests with a Backend. Its methods take and return
-// protobuf messages and errors that have a gRPC code; how they travel is the
-// business of register.go.
+// Service implements etcd's RPCs on a Backend. Its methods take and return protobuf messages and gRPC status errors.
+// register.go connects them to a server.
 type Service struct {
 	backend    Backend
 	direct     Direct // nil: the backend has no direct requests
@@ -19,8 +18,7 @@ type Service struct {
 	authorizer authorizer
 	passwords  *passwords
 	watchers   *perClientLimit // by connection
-	// renewalsAhead is how many renewals of leases are under way besides the first
-	// of each stream.
+	// renewalsAhead counts the pipelined lease renewals of all streams.
 	renewalsAhead atomic.Int64
 	loginBytes    atomic.Int64 // counts against loginBytesMax
 	rejected      *rejectedTokens
@@ -36,8 +34,7 @@ func NewService(b Backend) *Service {
 		watchers: newPerClientLimit(limits.WatchersMax), rejected: new(rejectedTokens), queues: new(queueOrders)}
 }
 
-// proposeTries bounds how often a command is proposed again because users or
-// roles changed while it was on its way.
+// proposeTries limits the proposals of a command that races with changes to users or roles.
 const proposeTries = 4
 
 // propose replicates a command in its caller's name and returns its result, with

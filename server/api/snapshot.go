@@ -9,11 +9,11 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// snapshotChunkBytes is the size of a chunk. etcd sends 32 KiB, for each of which a busy machine has to wake both sides. With
-// 1 MiB the client waits for whole chunks, and both sides work in turn.
+// snapshotChunkBytes is a compromise. etcd's 32 KiB cause many wake-ups on both sides. With 1 MiB the client waits for
+// whole chunks, so the two sides alternate instead of overlapping.
 const snapshotChunkBytes = 256 << 10
 
-// Backup is a database in etcd's format with the state of one moment.
+// Backup is a point-in-time database in etcd's format.
 type Backup interface {
 	io.ReadCloser
 	// Size returns the size in bytes, a multiple of 512, which clients rely on.
@@ -48,7 +48,7 @@ func (s *Service) Snapshot(_ *pb.SnapshotRequest, conn SnapshotConn) (err error)
 			return ToGRPC(p.err)
 		}
 		hash.Write(p.chunk)
-		// Send encodes what it is given before it returns.
+		// Send encodes the chunk before it returns, so the buffer can be reused.
 		if err := conn.Send(&pb.SnapshotResponse{RemainingBytes: uint64(p.left), Blob: p.chunk, Version: StorageVersion}); err != nil {
 			return err
 		}
@@ -57,10 +57,10 @@ func (s *Service) Snapshot(_ *pb.SnapshotRequest, conn SnapshotConn) (err error)
 	return conn.Send(&pb.SnapshotResponse{Blob: hash.Sum(nil), Version: StorageVersion})
 }
 
-// piecesAhead is how many chunks of a backup are in memory: one is sent while the next ones are made.
+// piecesAhead is the number of chunk buffers, which lets reading overlap with sending.
 const piecesAhead = 3
 
-// pieces go round: a chunk is full, then free again.
+// pieces circulates buffers between the reader and the sender.
 type pieces struct {
 	full chan piece
 	free chan []byte
@@ -68,7 +68,7 @@ type pieces struct {
 
 type piece struct {
 	chunk []byte
-	left  int64 // bytes behind it
+	left  int64 // the bytes that follow this chunk
 	err   error
 }
 

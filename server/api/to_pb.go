@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// mvcc's results as etcd's responses. Keys and values are shared with the
-// store, which never modifies them.
+// This file converts mvcc's results to etcd's responses. They share keys and values with the store, which never
+// modifies them.
 
 // headerPB makes the header of a reply. The revision is the store's after the
 // request, not the one that a historical read asked for.

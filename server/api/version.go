@@ -1,9 +1,7 @@
 package api
 
-// Version is the release of etcd whose API this is, in digits and dots only:
-// clients parse it (Patroni splits at dots and converts to integers), and
-// Kubernetes derives features from Status.version. Holdfast's own version is
-// not among them.
+// Version is the etcd release whose API Holdfast implements, not Holdfast's own version. It must consist of digits and
+// dots: Patroni parses the parts as integers, and Kubernetes derives features from it.
 const (
 	Version        = "3.7.4"
 	ClusterVersion = "3.7.0"

@@ -16,12 +16,10 @@ import (
 	"github.com/holdfast-db/holdfast/mvcc"
 )
 
-// watchCredit is how much of a stream's responses may be on their way from the
-// hub to the network, beside one response for each watcher: so a change goes to
-// all watchers of a key at once. As many are granted again once they were sent: a
-// client that doesn't read stays behind, with a cursor in the history, and delays
-// no other client. The limit of bytes keeps such a client from holding large
-// events in memory that compaction has removed.
+// watchCredit limits a stream's responses between the hub and the network. Each watcher adds one more response, so that
+// a change reaches all watchers of a key at once. Sent responses return their credit. A client that stops reading keeps
+// only a cursor in the history, and delays no other client. The byte limit keeps it from pinning large compacted events
+// in memory.
 var watchCredit = mvcc.Credit{Responses: 128, Bytes: 8 << 20}
 
 // WatchConn is a client's watch stream. Its context ends when the stream must
@@ -76,10 +74,9 @@ func watchEnd(err error) error {
 	return ToGRPC(err)
 }
 
-// receiveWatch passes the client's requests to the hub. It returns nil when the
-// client has sent its last. It stops reading while too many responses are
-// queued, since answers to requests need no credit and a client might never
-// read them.
+// receiveWatch passes the client's requests to the hub, and returns nil when the client closes its side. It stops
+// reading while too many responses are queued, because responses to requests need no credit and could otherwise
+// accumulate without limit.
 func (s *Service) receiveWatch(conn WatchConn, stream WatchStream, q *watchQueue, watchers *watcherCount) error {
 	markChecked(conn.Context()) // by watchCreator, for each watch
 	creator := watchCreator{service: s, stream: stream, queue: q}
@@ -115,9 +112,8 @@ func (s *Service) receiveWatch(conn WatchConn, stream WatchStream, q *watchQueue
 	return nil
 }
 
-// watchQueue takes responses from the apply actor, which must not wait, to the
-// stream's sender. The hub's credit limits the events in it, waitUntilDrained
-// the answers to the client's requests.
+// watchQueue passes responses from the apply actor, which must not block, to the stream's sender. Credit bounds the
+// queued events, and waitUntilDrained bounds the responses to requests.
 type watchQueue struct {
 	mu      sync.Mutex
 	drained sync.Cond
@@ -137,8 +133,7 @@ func newWatchQueue() *watchQueue {
 	return q
 }
 
-// waitUntilDrained waits until fewer than watchBacklog responses are queued;
-// false: the stream is over.
+// waitUntilDrained waits until fewer than watchBacklog responses are queued. It returns false if the stream has ended.
 func (q *watchQueue) waitUntilDrained() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -222,9 +217,8 @@ func (w *watchSender) finish(q *watchQueue, end error) error {
 	return end
 }
 
-// creditOf adds up the credit that responses have used. Only events and periodic
-// progress use any. A watcher brings one response with it, and takes it away at its
-// end.
+// creditOf returns the credit to grant after responses were sent. Events and periodic progress return their cost. A new
+// watcher adds credit for one response, and a canceled watcher removes it.
 func creditOf(responses []mvcc.WatchResponse) (sum mvcc.Credit) {
 	for i := range responses {
 		switch r := &responses[i]; {
@@ -242,9 +236,7 @@ func creditOf(responses []mvcc.WatchResponse) (sum mvcc.Credit) {
 	return sum
 }
 
-// cancelReason returns etcd's text for the hub's reason: for a watch from an
-// impossible revision the client's text, with its prefix, otherwise the
-// store's.
+// cancelReason converts the hub's reason to etcd's text. Only the compaction error differs, by its prefix.
 func cancelReason(reason string) string {
 	if reason == mvcc.ErrCompacted.Error() {
 		return rpctypes.ErrCompacted.Error()

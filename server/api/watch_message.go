@@ -23,7 +23,7 @@ type WatchMessage struct {
 	stream *countedStream
 }
 
-// More reports that the stream's next message is sent at once.
+// More reports whether another message follows immediately.
 func (m *WatchMessage) More() bool { return m.more }
 
 // Events returns the number of events in the message.

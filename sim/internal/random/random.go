@@ -22,7 +22,7 @@ func New(seed uint64, stream string) Stream {
 // Chance is true with the given probability in parts per million.
 func (d Stream) Chance(ppm int) bool { return ppm > 0 && d.IntN(1_000_000) < ppm }
 
-// Percent is Chance in hundredths.
+// Percent is true with probability p/100.
 func (d Stream) Percent(p int) bool { return d.IntN(100) < p }
 
 // Between draws uniformly from [lo, hi].
@@ -33,8 +33,7 @@ func (d Stream) Between(lo, hi int64) int64 {
 	return lo + d.Int64N(hi-lo+1)
 }
 
-// Around Streams from an exponential distribution with the given mean, cut at
-// twenty times the mean so that no event falls out of the run.
+// Around draws from an exponential distribution with the given mean, truncated at twenty times the mean.
 func (d Stream) Around(mean int64) int64 {
 	x := -logarithm(1-d.Float64()) * float64(mean)
 	return int64(min(x, 20*float64(mean)))

@@ -22,11 +22,11 @@ func Minimize[T any](script []T, fails func([]T) bool, simplerThan func(T) []T) 
 	}
 }
 
-// fewer drops actions: halves first, then ever smaller parts, down to single ones.
+// fewer removes chunks of actions, and halves the chunk size down to one action.
 func (s shrinker[T]) fewer(script []T) []T {
 	for size := (len(script) + 1) / 2; size > 0; {
 		dropped := false
-		// From the end: what comes last is least likely to have caused anything.
+		// Start at the end, because late actions are the least likely causes.
 		for end := len(script); end > 0; end = min(end-size, len(script)) {
 			from := max(0, end-size)
 			if c := without(script, from, end); s.try(c) {
@@ -35,7 +35,7 @@ func (s shrinker[T]) fewer(script []T) []T {
 		}
 		switch {
 		case dropped && size == 1:
-			size = 1 // once more: what was dropped may have been another one's reason
+			size = 1 // repeat: a removal may make another action unnecessary
 		case dropped:
 			size = min(size, (len(script)+1)/2)
 		default:
@@ -52,7 +52,7 @@ func without[T any](script []T, from, to int) []T {
 	return append(append([]T{}, script[:from]...), script[to:]...)
 }
 
-// simpler makes single actions smaller.
+// simpler replaces each action with simpler actions while the script still fails.
 func (s shrinker[T]) simpler(script []T) (_ []T, changed bool) {
 	for i := range script {
 		for again := true; again; {
