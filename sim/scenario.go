@@ -118,6 +118,22 @@ func parseScenario(text string, values map[string]string, foreign *foreignScenar
 	return s, nil
 }
 
+// CheckNotEmpty returns an error if the scenario has no steps and no clients, so that it would pass without testing
+// anything. The parser accepts such a scenario, because it can supply the settings for Options.Program or Options.Do.
+func (s *Scenario) CheckNotEmpty() error {
+	settings := s.settings
+	if s.foreign != nil {
+		settings = s.foreign.settings
+	}
+	clients := s.Swarm || s.Clients > 0 || len(s.experiment.loads) > 0 || slices.ContainsFunc(settings, func(set setting) bool {
+		return isOneOf(set.name, "Load.Clients", "Load.Lockers", "Load.Watchers") && set.value != "0"
+	})
+	if !clients && len(s.statements)+len(s.inserted) == 0 {
+		return errors.New(`the scenario has nothing to run; add a step, such as "put x 1" or "expect leader"`)
+	}
+	return nil
+}
+
 // line reads one line that isn't empty.
 func (s *Scenario) line(t *tokens, text string) error {
 	text, err := s.params.Expand(&t.Line, text)

@@ -62,3 +62,20 @@ func TestInsertedActionsOfRandomRun(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckNotEmpty(t *testing.T) {
+	for text, empty := range map[string]bool{
+		"": true, "\n# crash 1\n": true, "nodes 5\nseed 2\nset Net.DropPPM 10\nboth:": true, "set Load.Clients 0": true,
+		"wait 1s": false, "at event 5 crash 1": false, "swarm": false, "clients 2": false, "set Load.Clients 2": false, "load put clients 1": false,
+	} {
+		for _, foreign := range []*foreignScenario{nil, {}} {
+			s, err := parseWithParams(text, nil, foreign)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := s.CheckNotEmpty(); (err != nil) != empty {
+				t.Errorf("%q: got %v, want an error: %v", text, err, empty)
+			}
+		}
+	}
+}
