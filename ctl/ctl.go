@@ -1,14 +1,17 @@
 // Package ctl provides the operators' commands, which are all that the program holdfastd has. The commands are in
 // the packages below ctl/internal:
 //
-//	serve    serve, local, config, gateway, grpc-proxy, version
-//	admin    put, get, del, watch, status, health, member, doctor, support, cert
-//	kv       kv history, diff, rollback, export, import
-//	console  console
-//	backup   backup, restore, archive, export, import, check, recover, salvage, set-aside, wal
+//	serve         serve, local, config, gateway, grpc-proxy, version
+//	keys          put, get, ls, del, watch
+//	kv            kv history, diff, rollback, export, import
+//	console       console
+//	coordination  lock, elect, lease
+//	admin         status, health, member, doctor, support, cert
+//	backup        backup, restore, archive, export, import, check, recover, salvage, set-aside, wal
 package ctl
 
 import (
+	"errors"
 	"fmt"
 	"os"
 
@@ -17,6 +20,8 @@ import (
 	"github.com/holdfast-db/holdfast/ctl/internal/admin"
 	"github.com/holdfast-db/holdfast/ctl/internal/backup"
 	"github.com/holdfast-db/holdfast/ctl/internal/console"
+	"github.com/holdfast-db/holdfast/ctl/internal/coordination"
+	"github.com/holdfast-db/holdfast/ctl/internal/keys"
 	"github.com/holdfast-db/holdfast/ctl/internal/kv"
 	"github.com/holdfast-db/holdfast/ctl/internal/serve"
 	"github.com/holdfast-db/holdfast/internal/base/logpipe"
@@ -43,11 +48,13 @@ Exit codes:
   69  the cluster is unreachable, has no leader or is unhealthy; for a server, the
       machine doesn't have the listen IP address, or a DNS lookup failed
   74  disk error; a server exits so that no data is lost
+  75  lock, elect: --no-wait found another holder
+  76  lock, elect: the lock, the leadership or the place in the queue was lost
   78  invalid configuration; for a server, also a listen port that is already in use`
 
 const rootExample = `  # a single member on localhost; then, in another terminal, write and read a key
   holdfast
-  etcdctl put greeting hello
+  holdfast put greeting hello
   holdfast get greeting
 
   # a three-member cluster on this machine; Ctrl-C stops all members
@@ -72,7 +79,8 @@ func NewCommand(more ...*cobra.Command) *cobra.Command {
 	root.CompletionOptions.HiddenDefaultCmd = true
 	cmdline.Assemble(root,
 		cmdline.Group("Server", serve.Commands()...),
-		cmdline.Group("Keys", append(admin.KeyCommands(), kv.NewCommand(), console.NewCommand())...),
+		cmdline.Group("Keys", append(keys.Commands(), kv.NewCommand(), console.NewCommand())...),
+		cmdline.Group("Coordination", coordination.Commands()...),
 		cmdline.Group("Cluster", admin.ClusterCommands()...),
 		cmdline.Group("Backup and recovery", backup.Commands()...),
 		more,
@@ -87,7 +95,9 @@ func Main(root *cobra.Command) {
 	serve.RedirectLibraryLogs()
 	if err := cmdline.Execute(root, os.Args[1:]); err != nil {
 		stderr := logpipe.New(os.Stderr, nil) // the process must exit even if the pipe is not read
-		fmt.Fprintln(stderr, "holdfast:", err)
+		if !errors.Is(err, cli.ErrSilent) {
+			fmt.Fprintln(stderr, "holdfast:", err)
+		}
 		stderr.Flush()
 		os.Exit(cli.ExitCode(err))
 	}

@@ -37,6 +37,17 @@ func ExitWith(code int, err error) error {
 	return &ExitError{code, err}
 }
 
+// ErrSilent marks an exit code that needs no message.
+var ErrSilent = errors.New("nonzero exit code")
+
+// ExitSilently passes on the exit code of a child process or a signal. It returns nil for 0.
+func ExitSilently(code int) error {
+	if code == 0 {
+		return nil
+	}
+	return ExitWith(code, ErrSilent)
+}
+
 // Run adapts f to cobra and gives each of its errors an exit code. Errors without
 // one come from cobra itself, and are about the command line.
 func Run(f func(cmd *cobra.Command, args []string) error) func(*cobra.Command, []string) error {

@@ -63,7 +63,8 @@ func TestAdviceForEtcdctlUsers(t *testing.T) {
 		"endpoint health":   `"holdfast health"`,
 		"endpoint nonsense": `"holdfast status"`,
 		"compact 5":         `"etcdctl compaction"`,
-		"lease grant 5":     `"etcdctl lease"`,
+		"user add ann":      `"etcdctl user"`,
+		"history /app/x":    `"holdfast kv history KEY"`,
 	} {
 		wantUsageError(t, args, want)
 	}

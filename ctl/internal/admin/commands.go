@@ -1,16 +1,10 @@
-// Package admin implements the commands for a running cluster: put, get, del, watch, status,
-// health, member, doctor, support and cert.
+// Package admin implements the commands for a running cluster: status, health, member, doctor, support and cert.
 //
 // status, doctor and "member replace" share one pipeline: survey.go queries every member, and
 // judge.go derives a state and the next step for each.
 package admin
 
 import "github.com/spf13/cobra"
-
-// KeyCommands returns the commands that read and write keys.
-func KeyCommands() []*cobra.Command {
-	return []*cobra.Command{newPut(), newGet(), newDel(), newWatch()}
-}
 
 // ClusterCommands returns the commands that inspect or change a cluster.
 func ClusterCommands() []*cobra.Command {

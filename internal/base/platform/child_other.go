@@ -9,3 +9,6 @@ import "syscall"
 func ChildAttributes(syscall.Signal) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true}
 }
+
+// adoptOrphans leaves orphaned descendants to init, which reaps them.
+func adoptOrphans() {}

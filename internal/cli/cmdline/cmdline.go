@@ -1,5 +1,5 @@
 // Package cmdline runs a command line on the command tree of holdfast or holdfastd. It supplies the default command,
-// explains unknown commands, and applies the conventions for help and for integer flags.
+// explains unknown commands and flags, and applies the conventions for help and for integer flags.
 package cmdline
 
 import (
@@ -32,6 +32,7 @@ func Execute(root *cobra.Command, args []string) error {
 	if err := CheckCommand(root, full); err != nil {
 		return err
 	}
+	warnOfSnapshot(root, full)
 	root.SetArgs(full)
 	err := root.Execute()
 	if err != nil && len(full) > len(args) && cli.ExitCode(err) == cli.ExitUsage {

@@ -29,6 +29,8 @@ func Assemble(root *cobra.Command, groups ...[]*cobra.Command) {
 	}
 	shortenBooleans(root)
 	readDecimal(root)
+	addAliases(root)
+	root.SetFlagErrorFunc(explainFlag)
 }
 
 // shortenBooleans makes the help of all commands print --help instead of --help[=true|false].

@@ -1,6 +1,7 @@
 package cmdline
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,7 +12,6 @@ import (
 
 // equivalents maps commands that users know from etcd's tools to the advice for each.
 var equivalents = map[string]string{
-	"delete":           `use "holdfast del"`,
 	"compact":          `use "etcdctl compaction", which works with Holdfast`,
 	"endpoint":         `use "holdfast status" or "holdfast health"`,
 	"endpoint health":  `use "holdfast health"`,
@@ -22,8 +22,11 @@ var equivalents = map[string]string{
 	"snapshot restore": `use "holdfast restore FILE"`,
 }
 
+// synonyms maps the names that other tools use to the commands for keys.
+var synonyms = map[string]string{"delete": "del", "rm": "del", "remove": "del", "set": "put", "cat": "get", "list": "ls"}
+
 // etcdctlOnly lists the commands of etcdctl that holdfast has no equivalent for.
-var etcdctlOnly = []string{"alarm", "auth", "compaction", "defrag", "elect", "lease", "lock", "make-mirror", "move-leader", "role", "txn", "user"}
+var etcdctlOnly = []string{"alarm", "auth", "compaction", "defrag", "make-mirror", "move-leader", "role", "txn", "user"}
 
 // laboratory lists the commands that holdfast has and holdfastd lacks.
 var laboratory = []string{"sim", "explore", "lab", "torture", "history", "bench"}
@@ -37,6 +40,8 @@ func CheckCommand(root *cobra.Command, args []string) error {
 	switch {
 	case len(words) == 0, !cmd.HasSubCommands(), subcommand(cmd, words[0]) != nil:
 		return nil
+	case misplaced(cmd, words) != "":
+		return fmt.Errorf("unknown command %q for %q; %s", words[0], cmd.CommandPath(), misplaced(cmd, words))
 	case cmd == root:
 		if advice := equivalent(words); advice != "" {
 			return fmt.Errorf("unknown command %q for %q; %s", words[0], cmd.CommandPath(), advice)
@@ -63,10 +68,28 @@ func explainFlagOrder(root *cobra.Command, args []string, err error) error {
 	if subcommand(root, words[0]) != nil {
 		return fmt.Errorf("%w; put the command before its flags: %s %s ... [flags]", err, root.Name(), words[0])
 	}
-	if advice := equivalent(words); advice != "" {
+	if advice := cmp.Or(misplaced(root, words), equivalent(words)); advice != "" {
 		return fmt.Errorf("%w; %s has no command %q: %s", err, root.Name(), words[0], advice)
 	}
 	return err
+}
+
+// misplaced returns the advice for a command for keys that has another name, or another parent than cmd, or "".
+func misplaced(cmd *cobra.Command, words []string) string {
+	root, name := cmd.Root(), cmp.Or(synonyms[words[0]], words[0])
+	kv := subcommand(root, "kv")
+	switch {
+	case cmd == subcommand(root, "history"):
+		return fmt.Sprintf(`use "%s history KEY" for the versions of a key, or "%s check FILE" to check linearizability`, kv.CommandPath(), cmd.CommandPath())
+	case cmd == root && name == "history": // holdfastd
+		return fmt.Sprintf(`use "%s history KEY" for the versions of a key; to check linearizability, %s`, kv.CommandPath(), equivalent(words))
+	case cmd != root && cmd != kv:
+		return ""
+	}
+	if meant := cmp.Or(subcommand(root, name), subcommand(kv, name)); meant != nil {
+		return fmt.Sprintf("use %q", meant.CommandPath())
+	}
+	return ""
 }
 
 // equivalent returns the advice for the unknown command that words begin with, or "".

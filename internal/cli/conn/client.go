@@ -192,7 +192,13 @@ func (s *Session) Close() {
 
 // Explain adds the cause and the next step to a request's error.
 func (s *Session) Explain(err error) error {
-	err = s.Login.Explain(s.EndpointCheck.Explain(err))
+	return explainAlarm(s.Login.Explain(s.EndpointCheck.Explain(err)))
+}
+
+// ExplainRefusal adds the next step to a member's refusal of a request that was sent without a Session.
+func (f *Flags) ExplainRefusal(err error) error { return explainAlarm(f.login.Explain(err)) }
+
+func explainAlarm(err error) error {
 	if errors.Is(err, rpctypes.ErrNoSpace) || errors.Is(err, rpctypes.ErrCorrupt) {
 		err = fmt.Errorf("%w: run holdfast status for the next step", err)
 	}
@@ -205,6 +211,11 @@ func (f *Flags) With(ctx context.Context, do func(context.Context, *clientv3.Cli
 	if err != nil {
 		return err
 	}
+	return f.WithConfig(ctx, config, do)
+}
+
+// WithConfig is With for a configuration from Config.
+func (f *Flags) WithConfig(ctx context.Context, config clientv3.Config, do func(context.Context, *clientv3.Client) error) error {
 	ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 	defer cancel()
 	s, err := f.OpenWith(ctx, config)
@@ -212,6 +223,11 @@ func (f *Flags) With(ctx context.Context, do func(context.Context, *clientv3.Cli
 		defer s.Close()
 		err = s.Explain(do(s.Context, s.Client))
 	}
+	return f.NameTimeout(err)
+}
+
+// NameTimeout adds the endpoints and the timeout to the error of a request that has timed out.
+func (f *Flags) NameTimeout(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("no response from %s within %v: %w", f.Endpoints, f.Timeout, err)
 	}

@@ -1,4 +1,4 @@
-package admin
+package keys
 
 import (
 	"fmt"
@@ -36,7 +36,7 @@ func TestCanceledWatchIsAnError(t *testing.T) {
 	pb.RegisterWatchServer(s, cancelingMember{})
 	go s.Serve(l)
 	defer s.Stop()
-	if _, err := holdfast(t, "watch", "k", "--endpoints", l.Addr().String()); !strings.Contains(fmt.Sprint(err), "server canceled the watch") {
+	if _, err := holdfast.Run(t, "watch", "k", "--endpoints", l.Addr().String()); !strings.Contains(fmt.Sprint(err), "server canceled the watch") {
 		t.Errorf("got %v", err)
 	}
 }

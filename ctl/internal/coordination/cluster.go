@@ -1,0 +1,216 @@
+package coordination
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+)
+
+const (
+	hedgeAfter = 250 * time.Millisecond // a request without a response is also sent to the next member
+	retryAfter = 200 * time.Millisecond // a member that failed a request gets the request again
+	pollEvery  = 3 * time.Second        // a watched condition is also read, because a watch can stall silently
+)
+
+// cluster has a separate client for each endpoint. A single client would keep sending a share of the requests to a
+// paused or partitioned member, for longer than a lease lasts.
+type cluster struct {
+	flags     *conn.Flags
+	config    clientv3.Config
+	members   []*member
+	preferred atomic.Int32 // index of the member that responded last
+	close     context.CancelFunc
+}
+
+// member is an endpoint, which is dialed on first use.
+type member struct {
+	config clientv3.Config
+	turn   chan struct{} // a mutex for client, for which a request waits only until its deadline
+	client *clientv3.Client
+}
+
+// newCluster checks the flags. The caller calls close.
+func newCluster(ctx context.Context, f *conn.Flags) (*cluster, error) {
+	config, err := f.Config(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := &cluster{flags: f, config: config}
+	config.Context, c.close = context.WithCancel(ctx)
+	config.TLS = conn.Transport(config.TLS, config.Endpoints)
+	config.DialOptions = []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{ // gRPC's own pauses outlast a lease
+		Backoff:           backoff.Config{BaseDelay: retryAfter, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
+		MinConnectTimeout: config.DialTimeout,
+	})}
+	for _, endpoint := range c.config.Endpoints {
+		config.Endpoints = []string{endpoint}
+		c.members = append(c.members, &member{config: config, turn: make(chan struct{}, 1)})
+	}
+	return c, nil
+}
+
+func (m *member) connect(ctx context.Context) (*clientv3.Client, error) {
+	select {
+	case m.turn <- struct{}{}:
+		defer func() { <-m.turn }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if m.client == nil {
+		client, err := clientv3.New(m.config)
+		if err != nil {
+			return nil, err
+		}
+		m.client = client
+		context.AfterFunc(m.config.Context, func() { client.Close() })
+	}
+	return m.client, nil
+}
+
+// request must be idempotent, and safe to run on several members at once.
+type request[T any] func(context.Context, *clientv3.Client) (T, error)
+
+// send repeats a request until a member responds or refuses, or ctx ends. It starts with the preferred member and
+// adds another after each hedgeAfter.
+func send[T any](ctx context.Context, c *cluster, do request[T]) (T, error) {
+	type result struct {
+		member int
+		value  T
+		err    error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results, first := make(chan result, len(c.members)), int(c.preferred.Load())
+	for n := range c.members {
+		go func() {
+			i := (first + n) % len(c.members)
+			for pause := time.Duration(n) * hedgeAfter; sleep(ctx, pause); pause = retryAfter {
+				if value, err := attempt(ctx, c.members[i], c.flags.Timeout, do); err == nil || c.refused(err) {
+					results <- result{i, value, err}
+					return
+				}
+			}
+		}()
+	}
+	select {
+	case r := <-results:
+		c.preferred.Store(int32(r.member))
+		return r.value, r.err
+	case <-ctx.Done():
+		var none T
+		return none, ctx.Err()
+	}
+}
+
+func attempt[T any](ctx context.Context, m *member, timeout time.Duration, do request[T]) (value T, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	client, err := m.connect(ctx)
+	if err == nil {
+		value, err = do(ctx, client)
+	}
+	return value, clientv3.ContextError(ctx, err)
+}
+
+// sendFirst is send for a command's first request, which fails within --timeout and explains unusable endpoints.
+func sendFirst[T any](ctx context.Context, c *cluster, do request[T]) (T, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.flags.Timeout)
+	defer cancel()
+	check := c.flags.CheckEndpoints(ctx, c.config.TLS, c.config.Endpoints, false)
+	defer check.Stop()
+	value, err := send(check.Context, c, do)
+	return value, c.flags.NameTimeout(check.Explain(err))
+}
+
+// refused reports whether repeating the request would give the same error.
+func (c *cluster) refused(err error) bool {
+	if errors.Is(err, rpctypes.ErrInvalidAuthToken) || errors.Is(err, rpctypes.ErrAuthOldRevision) {
+		return c.config.Username == "" // otherwise the client logs in again
+	}
+	code := status.Code(err)
+	if known, ok := errors.AsType[rpctypes.EtcdError](err); ok {
+		code = known.Code()
+	}
+	switch code {
+	case codes.InvalidArgument, codes.NotFound, codes.PermissionDenied, codes.OutOfRange, codes.DataLoss:
+		return true
+	case codes.ResourceExhausted:
+		return !errors.Is(err, rpctypes.ErrTooManyRequests)
+	}
+	return false
+}
+
+// await calls check after each change in scope and at least every pollEvery, until check is done or fails.
+func (c *cluster) await(ctx context.Context, scope keyspace.Scope, check func() (done bool, err error)) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	changed := make(chan struct{}, 1)
+	go func() {
+		for pause := time.Duration(0); sleep(ctx, pause); pause = time.Second {
+			c.watch(ctx, scope, changed)
+		}
+	}()
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-changed:
+		case <-time.After(pollEvery):
+		}
+		if done, err := check(); done || err != nil {
+			return err
+		}
+	}
+}
+
+// watch signals the start of a watch and each change, until the watch fails or another member is preferred.
+func (c *cluster) watch(ctx context.Context, scope keyspace.Scope, changed chan<- struct{}) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	i := c.preferred.Load()
+	go func() {
+		for sleep(ctx, time.Second) {
+			if c.preferred.Load() != i {
+				cancel()
+			}
+		}
+	}()
+	client, err := c.members[i].connect(ctx)
+	if err != nil {
+		return
+	}
+	watcher := clientv3.NewWatcher(client) // a new stream logs in; a shared stream would keep an expired token
+	defer watcher.Close()
+	key, end := scope.Bounds()
+	for range watcher.Watch(ctx, key, clientv3.WithRange(end), clientv3.WithCreatedNotify()) {
+		notify(changed)
+	}
+}
+
+// notify signals a channel of capacity 1 without blocking.
+func notify(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// sleep returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}

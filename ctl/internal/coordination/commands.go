@@ -1,0 +1,26 @@
+// Package coordination implements the commands lock, elect and lease.
+//
+// A lock or an election is a queue of leased keys NAME/LEASE, ordered by create revision, as in etcdctl, the client
+// libraries and the Lock and Election services. This package doesn't use client/v3's concurrency package, which fails
+// on a leader change, doesn't notice a deleted key, and counts a lease's TTL from the response to a renewal.
+//
+//	cluster.go    repeats idempotent requests on other members
+//	renewal.go    renews a lease, and knows the earliest time at which the lease can expire
+//	queue.go      joins the queue, waits for the turn, and watches the key
+//	holder.go     acquires, holds and releases, for lock and elect
+//	supervise.go  stops the user's command before the lease can expire
+package coordination
+
+import "github.com/spf13/cobra"
+
+// Commands returns the commands for locks, elections and leases.
+func Commands() []*cobra.Command { return []*cobra.Command{newLock(), newElect(), newLease()} }
+
+// Exit codes of lock and elect. From 126, the codes are those of a shell.
+const (
+	exitBusy          = 75
+	exitLost          = 76
+	exitNotExecutable = 126
+	exitNoCommand     = 127
+	exitSignal        = 128 // plus the number of the signal
+)

@@ -1,0 +1,90 @@
+package coordination
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+)
+
+const electHelp = `Campaign in the election NAME with VALUE, such as this machine's address. Once elected, run
+COMMAND, and resign after COMMAND has exited. Without COMMAND, print the key and VALUE, and
+lead until Ctrl-C. COMMAND's variables and signals, and the exit codes, are those of
+"holdfast lock". The election is the same as that of "etcdctl elect", the Election
+service and Go's concurrency package.
+
+--leader and --listen take only NAME, and don't campaign.`
+
+func newElect() *cobra.Command {
+	h := holder{election: true}
+	var leader, listen bool
+	cmd := &cobra.Command{
+		Use:   "elect NAME VALUE [flags] [-- COMMAND [ARG...]]",
+		Short: "Run a command while leading an election, or print the leader",
+		Long:  electHelp,
+		Example: `  holdfast elect elections/scheduler "$(hostname)" -- ./scheduler
+  holdfast elect elections/scheduler --leader
+  holdfast elect elections/scheduler --listen`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			switch observes := leader || listen; {
+			case observes && (len(args) != 1 || leader == listen):
+				return errors.New("an observer doesn't campaign: pass only NAME, and either --leader or --listen")
+			case observes:
+				return checkOperands(cmd, args, 1)
+			case len(args) == 1:
+				return errors.New("no VALUE was given: pass VALUE to campaign, or --leader or --listen to print the leader")
+			}
+			return checkOperands(cmd, args, 2)
+		},
+		RunE: cli.Run(func(cmd *cobra.Command, args []string) error {
+			if leader || listen {
+				return h.ExplainRefusal(observe(cmd, &h.ClientFlags, args[0], listen))
+			}
+			h.name, h.value = args[0], args[1]
+			return h.run(cmd, args[2:])
+		}),
+	}
+	h.bind(cmd)
+	cmd.Flags().BoolVar(&leader, "leader", false, "print the current leader's key and value; exit with code 1 if there is no leader")
+	cmd.Flags().BoolVarP(&listen, "listen", "l", false, "print the leader's key and value after each change, until Ctrl-C")
+	return cmd
+}
+
+// observe prints the current leader and, if listen is set, later leaders.
+func observe(cmd *cobra.Command, f *conn.ClientFlags, name string, listen bool) error {
+	out, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
+	if err != nil {
+		return err
+	}
+	ctx := cmd.Context()
+	c, err := newCluster(ctx, &f.Flags)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	var last *mvccpb.KeyValue
+	report := func(leader *mvccpb.KeyValue, err error) error {
+		if leader == nil || last != nil && leader.CreateRevision == last.CreateRevision && bytes.Equal(leader.Value, last.Value) {
+			return err
+		}
+		last = leader
+		return printHolder(out, leader.Key, leader.Value, leader.CreateRevision, true)
+	}
+	read := getFirst(name+"/", clientv3.WithFirstCreate()...)
+	switch err := report(sendFirst(ctx, c, read)); {
+	case err != nil:
+		return err
+	case listen:
+		return c.await(ctx, keyspace.Scope{Key: name + "/", Prefix: true}, func() (bool, error) { return false, report(send(ctx, c, read)) })
+	case last == nil:
+		return fmt.Errorf("the election %s has no leader: --listen waits for a leader", keyspace.Text(name))
+	}
+	return nil
+}

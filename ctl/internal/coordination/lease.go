@@ -1,0 +1,156 @@
+package coordination
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+)
+
+func newLease() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "lease <subcommand>",
+		Short: "Grant, renew, inspect and revoke leases",
+		Long: `A lease expires unless it is renewed within its time to live (TTL). Its keys are deleted
+when the lease expires or is revoked. Lease IDs are hexadecimal, as in etcdctl.`,
+		Example: `  lease=$(holdfast lease grant 10)
+  holdfast put services/web/a 10.0.0.1:80 --lease "$lease"
+  holdfast lease keep-alive "$lease"`,
+	}
+	var f leaseFlags
+	keepAlive := f.command("keep-alive ID", "Renew a lease until Ctrl-C, or until the lease is gone", f.id.Set, f.keepAlive)
+	keepAlive.Flags().BoolVar(&f.once, "once", false, "renew the lease once, and exit")
+	timeToLive := f.command("timetolive ID", "Print the remaining time of a lease", f.id.Set, f.connected(f.timeToLive))
+	timeToLive.Flags().BoolVar(&f.keys, "keys", false, "also print the lease's keys")
+	cmd.AddCommand(
+		f.command("grant TTL", "Create a lease with a TTL such as 30, 30s or 5m, and print its ID", f.ttl.Set, f.connected(f.grant)),
+		keepAlive,
+		timeToLive,
+		f.command("revoke ID", "End a lease, and delete its keys", f.id.Set, f.connected(f.revoke)),
+		f.command("list", "Print the IDs of all leases", nil, f.connected(f.list)),
+	)
+	return cmd
+}
+
+// leaseFlags holds the argument and the flags of the subcommand that runs.
+type leaseFlags struct {
+	id         cli.LeaseID
+	ttl        cli.TTL
+	once, keys bool
+	connection *conn.Flags
+	out        *cli.Printer
+}
+
+// leaseRow is a lease in JSON. Times are in seconds.
+type leaseRow struct {
+	ID        cli.LeaseID   `json:"lease_id"`
+	TTL       int64         `json:"ttl,omitempty"`
+	Remaining *int64        `json:"remaining,omitempty"`
+	Keys      []cli.JSONKey `json:"keys,omitempty"`
+}
+
+// command returns a subcommand. parse reads its only argument, or is nil if the subcommand takes none.
+func (f *leaseFlags) command(use, short string, parse func(string) error, run func(context.Context) error) *cobra.Command {
+	var flags conn.ClientFlags
+	cmd := &cobra.Command{Use: use, Short: short, Args: cli.ExactArgs(0)}
+	if parse != nil {
+		cmd.Args = cobra.MatchAll(cli.ExactArgs(1), func(_ *cobra.Command, args []string) error { return parse(args[0]) })
+	}
+	flags.Bind(cmd)
+	cmd.RunE = cli.Run(func(cmd *cobra.Command, _ []string) (err error) {
+		f.connection = &flags.Flags
+		if f.out, err = cli.NewPrinter(cmd.OutOrStdout(), flags.Output); err != nil {
+			return err
+		}
+		if err = run(cmd.Context()); errors.Is(err, rpctypes.ErrLeaseNotFound) {
+			return fmt.Errorf(`lease %v has expired, was revoked or never existed: "holdfast lease list" prints the current leases`, f.id)
+		}
+		return err
+	})
+	return cmd
+}
+
+func (f *leaseFlags) connected(do func(context.Context, *clientv3.Client) error) func(context.Context) error {
+	return func(ctx context.Context) error { return f.connection.With(ctx, do) }
+}
+
+func (f *leaseFlags) grant(ctx context.Context, c *clientv3.Client) error {
+	resp, err := c.Grant(ctx, int64(f.ttl))
+	if err != nil {
+		return err
+	}
+	row := leaseRow{ID: cli.LeaseID(resp.ID), TTL: resp.TTL}
+	return f.out.Print(row, "%v\n", row.ID)
+}
+
+func (f *leaseFlags) keepAlive(ctx context.Context) error {
+	c, err := newCluster(ctx, f.connection)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	l := &lease{id: clientv3.LeaseID(f.id)}
+	first, err := sendFirst(ctx, c, l.renew)
+	if err != nil {
+		return f.connection.ExplainRefusal(err)
+	}
+	l.last.Store(first)
+	row := leaseRow{ID: f.id, TTL: int64(first.ttl / time.Second)}
+	if err := f.out.Print(row, "lease %v renewed for %v\n", f.id, first.ttl); err != nil || f.once {
+		return err
+	}
+	return f.connection.ExplainRefusal(l.keepAlive(ctx, c))
+}
+
+func (f *leaseFlags) timeToLive(ctx context.Context, c *clientv3.Client) error {
+	var opts []clientv3.LeaseOption
+	if f.keys {
+		opts = append(opts, clientv3.WithAttachedKeys())
+	}
+	resp, err := c.TimeToLive(ctx, clientv3.LeaseID(f.id), opts...)
+	if err != nil {
+		return err
+	}
+	if resp.TTL < 0 {
+		return rpctypes.ErrLeaseNotFound
+	}
+	row := leaseRow{ID: f.id, TTL: resp.GrantedTTL, Remaining: &resp.TTL}
+	lines := []string{fmt.Sprintf("lease %v has %ds of %ds left", f.id, resp.TTL, resp.GrantedTTL)}
+	slices.SortFunc(resp.Keys, bytes.Compare)
+	for _, key := range resp.Keys {
+		row.Keys, lines = append(row.Keys, cli.KeyOf(key)), append(lines, keyspace.Text(string(key)))
+	}
+	return f.out.Print(row, "%s\n", strings.Join(lines, "\n"))
+}
+
+func (f *leaseFlags) revoke(ctx context.Context, c *clientv3.Client) error {
+	if _, err := c.Revoke(ctx, clientv3.LeaseID(f.id)); err != nil {
+		return err
+	}
+	return f.out.Print(leaseRow{ID: f.id}, "lease %v revoked\n", f.id)
+}
+
+func (f *leaseFlags) list(ctx context.Context, c *clientv3.Client) error {
+	resp, err := c.Leases(ctx)
+	if err != nil {
+		return err
+	}
+	for _, l := range resp.Leases {
+		row := leaseRow{ID: cli.LeaseID(l.ID)}
+		if err := f.out.Print(row, "%v\n", row.ID); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,57 @@
+package coordination
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+)
+
+const lockHelp = `Wait for the lock NAME, run COMMAND, and unlock after COMMAND has exited. Without COMMAND,
+print the lock's key and hold the lock until Ctrl-C. The lock is the same as that of
+"etcdctl lock", the Lock service and Go's concurrency package.
+
+COMMAND gets the standard streams, signals, the lock's key in $ETCD_LOCK_KEY, and a fencing
+token in $ETCD_LOCK_REV. If the lease can't be renewed, COMMAND's process group gets SIGTERM
+after 70% of the TTL and SIGKILL after 90%, before the lease can expire. If the key is
+deleted or the lease is revoked, the group gets SIGKILL at once. A lock process that is
+killed or paused can't stop the group: see docs/uses/lock.md.
+
+The exit code is that of COMMAND, 75 if --no-wait found the lock taken, or 76 if the lock
+was lost.`
+
+func newLock() *cobra.Command {
+	var h holder
+	cmd := &cobra.Command{
+		Use:   "lock NAME [flags] [-- COMMAND [ARG...]]",
+		Short: "Run a command while holding a distributed lock",
+		Long:  lockHelp,
+		Example: `  holdfast lock locks/migration -- ./migrate.sh
+  holdfast lock locks/report --no-wait --ttl 30 -- sh -c 'report > report.txt'`,
+		Args: func(cmd *cobra.Command, args []string) error { return checkOperands(cmd, args, 1) },
+		RunE: cli.Run(func(cmd *cobra.Command, args []string) error {
+			h.name = args[0]
+			return h.run(cmd, args[1:])
+		}),
+	}
+	h.bind(cmd)
+	return cmd
+}
+
+// checkOperands requires n arguments, optionally followed by "--" and a command. Without the "--", a flag of the
+// command, such as --user, would silently be taken as a flag of holdfast.
+func checkOperands(cmd *cobra.Command, args []string, n int) error {
+	switch dash := cmd.ArgsLenAtDash(); {
+	case dash < 0 && len(args) > n:
+		return fmt.Errorf(`unexpected argument %q: put "--" before a command; usage: %s`, args[n], cmd.UseLine())
+	case len(args) < n, dash >= 0 && dash != n:
+		return fmt.Errorf("wrong number of arguments; usage: %s", cmd.UseLine())
+	case dash == len(args): // a script's unset variable must not hold the lock forever
+		return errors.New(`no command follows "--": pass a command, or omit "--" to hold until Ctrl-C`)
+	case args[0] == "":
+		return errors.New("NAME is empty: pass a name such as locks/migration")
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+package coordination
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+)
+
+// renewal is an acknowledged grant or keep-alive. The leader restarted the TTL after the request was sent, so the lease
+// can't expire before sent+ttl, however late the response arrived.
+type renewal struct {
+	sent time.Time
+	ttl  time.Duration
+}
+
+// The schedule after a renewal, in tenths of the TTL. The last tenth allows for clock drift and for processes to exit.
+const (
+	renewAt     = 1 // the next renewal is sent
+	startBefore = 5 // a command may start
+	terminateAt = 7 // the command gets SIGTERM
+	killAt      = 9 // the command gets SIGKILL
+)
+
+// until returns the time that remains until a point of the schedule.
+func (r *renewal) until(tenths int) time.Duration {
+	return r.ttl/10*time.Duration(tenths) - time.Since(r.sent)
+}
+
+// lease is a lease that this process renews.
+type lease struct {
+	id      clientv3.LeaseID
+	last    atomic.Pointer[renewal]
+	renewed chan struct{} // signaled after last has changed
+	streams sync.Map      // from a *clientv3.Client to its idle *renewalStream; each new stream costs a login
+}
+
+type renewalStream struct {
+	pb.Lease_LeaseKeepAliveClient
+	ctx    context.Context
+	cancel context.CancelFunc
+}
+
+func grant(ctx context.Context, c *cluster, ttl cli.TTL) (*lease, error) {
+	return sendFirst(ctx, c, func(ctx context.Context, client *clientv3.Client) (*lease, error) {
+		sent := time.Now()
+		resp, err := client.Grant(ctx, int64(ttl)) // a duplicate lease has no key, and expires
+		if err != nil {
+			return nil, err
+		}
+		l := &lease{id: resp.ID, renewed: make(chan struct{}, 1)}
+		l.last.Store(&renewal{sent, time.Duration(resp.TTL) * time.Second})
+		return l, nil
+	})
+}
+
+// keepAlive renews the lease until a member refuses or ctx ends.
+func (l *lease) keepAlive(ctx context.Context, c *cluster) error {
+	for sleep(ctx, l.last.Load().until(renewAt)) {
+		r, err := send(ctx, c, l.renew)
+		if err != nil {
+			return err
+		}
+		l.last.Store(r)
+		notify(l.renewed)
+	}
+	return ctx.Err()
+}
+
+// renew sends one keep-alive. A stream is reused only after its response, so each response belongs to the last request.
+func (l *lease) renew(ctx context.Context, client *clientv3.Client) (_ *renewal, err error) {
+	idle, _ := l.streams.LoadAndDelete(client)
+	s, open := idle.(*renewalStream)
+	if !open {
+		s = &renewalStream{}
+		s.ctx, s.cancel = context.WithCancel(client.Ctx())
+	}
+	detach := context.AfterFunc(ctx, s.cancel)
+	defer func() {
+		if detach() && err == nil {
+			l.streams.Store(client, s)
+		} else {
+			s.cancel()
+		}
+	}()
+	if !open {
+		if s.Lease_LeaseKeepAliveClient, err = pb.NewLeaseClient(client.ActiveConnection()).LeaseKeepAlive(s.ctx); err != nil {
+			return nil, err
+		}
+	}
+	sent := time.Now()
+	_ = s.Send(&pb.LeaseKeepAliveRequest{ID: int64(l.id)}) // Recv returns the stream's error
+	resp, err := s.Recv()
+	switch {
+	case err != nil && open: // never a refusal, because a new stream logs in again
+		return nil, errors.New("the keep-alive stream has ended")
+	case err != nil:
+		return nil, err
+	case resp.TTL <= 0:
+		return nil, rpctypes.ErrLeaseNotFound
+	}
+	return &renewal{sent, time.Duration(resp.TTL) * time.Second}, nil
+}
+
+// revoke ends the lease, which deletes its keys. It gives up after --timeout.
+func (l *lease) revoke(c *cluster) error {
+	ctx, cancel := context.WithTimeout(context.Background(), c.flags.Timeout)
+	defer cancel()
+	_, err := send(ctx, c, func(ctx context.Context, client *clientv3.Client) (*clientv3.LeaseRevokeResponse, error) {
+		return client.Revoke(ctx, l.id)
+	})
+	if errors.Is(err, rpctypes.ErrLeaseNotFound) {
+		return nil
+	}
+	return c.flags.NameTimeout(err)
+}

@@ -1,0 +1,54 @@
+package guard
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+)
+
+// Confirm asks a question at a result of OpenTerminal, and closes the terminal. Without a terminal it returns true.
+func Confirm(cmd *cobra.Command, terminal io.ReadCloser, question string) bool {
+	if terminal == nil {
+		return true
+	}
+	defer terminal.Close()
+	fmt.Fprint(cmd.ErrOrStderr(), question, " [y/N] ")
+	line, err := bufio.NewReader(terminal).ReadString('\n')
+	if err != nil {
+		fmt.Fprintln(cmd.ErrOrStderr())
+	}
+	line = strings.ToLower(strings.TrimSpace(line))
+	return line == "y" || line == "yes"
+}
+
+// OpenTerminal returns the user's keyboard, or nil if the command runs unattended. Some CI services give their jobs a
+// terminal at which nobody responds; they set $CI. piped means that standard input has the command's data.
+func OpenTerminal(cmd *cobra.Command, piped bool) io.ReadCloser {
+	if ci := os.Getenv("CI"); ci != "" && ci != "false" || !isTerminal(cmd.ErrOrStderr()) || !piped && !isTerminal(cmd.InOrStdin()) {
+		return nil
+	}
+	if !piped {
+		return io.NopCloser(cmd.InOrStdin())
+	}
+	device := "/dev/tty"
+	if runtime.GOOS == "windows" {
+		device = "CONIN$"
+	}
+	terminal, err := os.Open(device)
+	if err != nil {
+		return nil
+	}
+	return terminal
+}
+
+// isTerminal differs from cli.IsTerminal, which also accepts /dev/null.
+func isTerminal(stream any) bool {
+	file, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(file.Fd()))
+}

@@ -1,0 +1,62 @@
+// Package keys implements the everyday commands for keys: put, get, ls, del and watch.
+package keys
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/guard"
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/internal/cli"
+)
+
+// Commands returns the commands that read and write keys.
+func Commands() []*cobra.Command {
+	return []*cobra.Command{newPut(), newGet(), newLs(), newDel(), newWatch()}
+}
+
+var errNotFound = errors.New("no such key")
+
+// notFound returns the error for a missing key. If the key names a directory, the error includes advice, which is a
+// format with the directory as its argument.
+func notFound(ctx context.Context, c *clientv3.Client, key, advice string) error {
+	dir := directory(key)
+	resp, err := c.Get(ctx, dir, clientv3.WithPrefix(), clientv3.WithCountOnly())
+	if err != nil || resp.Count == 0 {
+		return errNotFound
+	}
+	return fmt.Errorf("%w, but the prefix %s has %s: %s", errNotFound, keyspace.Text(dir), cli.Plural(resp.Count, "key"),
+		fmt.Sprintf(advice, guard.ShellWord(dir)))
+}
+
+// directory returns the prefix of the keys below name.
+func directory(name string) string {
+	if name == "" || strings.HasSuffix(name, "/") {
+		return name
+	}
+	return name + "/"
+}
+
+// row is a key-value pair or an event in JSON.
+type row struct {
+	cli.JSONKey
+	cli.JSONValue
+	Create  int64  `json:"create_revision"`
+	Mod     int64  `json:"mod_revision"`
+	Version int64  `json:"version"`
+	Lease   int64  `json:"lease,omitempty"`
+	Type    string `json:"type,omitempty"` // of an event
+}
+
+func rowOf(kv *mvccpb.KeyValue) row {
+	return row{
+		JSONKey: cli.KeyOf(kv.Key), JSONValue: cli.ValueOf(kv.Value), Create: kv.CreateRevision,
+		Mod: kv.ModRevision, Version: kv.Version, Lease: kv.Lease,
+	}
+}

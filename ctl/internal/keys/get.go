@@ -1,0 +1,79 @@
+package keys
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+)
+
+const binaryHelp = `
+
+In JSON, a key or value that isn't UTF-8 text also has the field key_base64 or value_base64,
+with the exact bytes.`
+
+func newGet() *cobra.Command {
+	var f conn.ClientFlags
+	var prefix, keys bool
+	var revision, limit int64
+	cmd := &cobra.Command{
+		Use:   "get KEY",
+		Short: "Print the value of a key, or of all keys with a prefix",
+		Long:  "Print the value of a key, or of all keys with a prefix." + binaryHelp,
+		Example: `  holdfast get greeting
+  holdfast get --prefix /services/ -o json
+  holdfast get greeting --revision 2   # the value at revision 2`,
+		Args: cli.ExactArgs(1),
+	}
+	f.Bind(cmd)
+	cmd.Flags().BoolVar(&prefix, "prefix", false, "print all keys that begin with KEY, with their values")
+	cmd.Flags().BoolVar(&keys, "keys-only", false, "print keys without values")
+	cmd.Flags().Int64Var(&revision, "revision", 0, "read at this revision (0: the latest)")
+	cmd.Flags().Int64Var(&limit, "limit", 0, "maximum number of keys to print (0: all)")
+	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
+		out, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
+		if err != nil {
+			return err
+		}
+		opts := []clientv3.OpOption{clientv3.WithRev(revision), clientv3.WithLimit(limit)}
+		if prefix {
+			opts = append(opts, clientv3.WithPrefix())
+		}
+		if keys {
+			opts = append(opts, clientv3.WithKeysOnly())
+		}
+		return f.With(cmd.Context(), func(ctx context.Context, c *clientv3.Client) error {
+			resp, err := c.Get(ctx, args[0], opts...)
+			if err != nil {
+				return err
+			}
+			if len(resp.Kvs) == 0 && !prefix && revision == 0 {
+				return notFound(ctx, c, args[0], "run holdfast ls %[1]s, or holdfast get --prefix %[1]s")
+			}
+			return printKVs(out, resp, prefix, keys)
+		})
+	})
+	return cmd
+}
+
+func printKVs(out *cli.Printer, resp *clientv3.GetResponse, names, keysOnly bool) error {
+	for _, kv := range resp.Kvs {
+		text := string(kv.Value)
+		switch {
+		case keysOnly:
+			text = string(kv.Key)
+		case names:
+			text = string(kv.Key) + "\t" + text
+		}
+		if err := out.Print(rowOf(kv), "%s\n", text); err != nil {
+			return err
+		}
+	}
+	if len(resp.Kvs) == 0 {
+		return errNotFound
+	}
+	return nil
+}

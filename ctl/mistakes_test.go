@@ -1,0 +1,71 @@
+package ctl
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/cmdline"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/server/servertest"
+)
+
+// runAsHoldfastd returns the output and the error text of a command line.
+func runAsHoldfastd(args string) (string, error) {
+	root := NewCommand()
+	root.Use = "holdfastd"
+	var out bytes.Buffer
+	root.SetOut(&out)
+	root.SetErr(&out)
+	err := cmdline.Execute(root, strings.Fields(args))
+	return fmt.Sprint(&out, err), err
+}
+
+func TestMistakesNameTheIntendedCommand(t *testing.T) {
+	t.Setenv("HOLDFAST_ENDPOINTS", proc.UnusedAddress(t))
+	for args, want := range map[string]string{
+		"history /app/x":        `"holdfastd kv history KEY"`,
+		"history check f":       "install the full program",
+		"rollback k --to 3":     `"holdfastd kv rollback"`,
+		"diff /app/":            `"holdfastd kv diff"`,
+		"kv get k":              `"holdfastd get"`,
+		"kv delete k":           `"holdfastd del"`,
+		"rm -r k":               `"holdfastd del"`,
+		"member rm n1":          "use one of",
+		"put n -5":              "holdfastd put [flags] -- KEY [VALUE]",
+		"put flags --verbose":   "-- KEY [VALUE]",
+		"del -r k":              "--prefix?",
+		"get k --prefx":         "--prefix?",
+		"kv rollback k --rev 3": "--to?",
+		"lock l sh -c true":     `put "--" before a command`,
+		"lock l true":           `put "--" before a command`,
+		"lock l --":             "no command follows",
+		"lock -- sleep 1":       "wrong number of arguments",
+		"elect e -- sleep 1":    "wrong number of arguments",
+		"elect e":               "--leader",
+		"lease grant soon":      "whole number of seconds",
+	} {
+		if out, err := runAsHoldfastd(args); err == nil || cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(out, want) {
+			t.Errorf("%s: %s; want a usage error with %q", args, out, want)
+		}
+	}
+}
+
+func TestNearMissesWork(t *testing.T) {
+	t.Setenv("HOLDFAST_ENDPOINTS", servertest.Start(t, 1).Addr(0))
+	t.Setenv("HOLDFAST_COMMAND_TIMEOUT", "1m")
+	t.Chdir(t.TempDir())
+	for _, c := range [][2]string{
+		{"put -- n -5", "revision 2"},
+		{"put n 6 --write-out=json --command-timeout 1m", `{"revision":3}`},
+		{"get n --rev 2 -w json", `"value":"-5"`},
+		{"export x.yaml", `"holdfastd kv export PREFIX`},
+		{"import x.yaml --data-dir d", `"holdfastd kv import FILE"`}, // succeeds, so the file is still a snapshot
+	} {
+		if out, err := runAsHoldfastd(c[0]); err != nil || !strings.Contains(out, c[1]) {
+			t.Errorf("%s: %s; want %q", c[0], out, c[1])
+		}
+	}
+}
