@@ -263,6 +263,9 @@ func (f *simFlags) readScenario() (err error) {
 		return err
 	}
 	s, err := f.parseScenario()
+	if err == nil && len(f.do) == 0 {
+		err = s.CheckNotEmpty()
+	}
 	if err != nil {
 		return cli.ExitWith(cli.ExitUsage, f.scenarioError(err))
 	}

@@ -98,3 +98,17 @@ func TestLessonVerdictIsBrief(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyScenarioIsRefused(t *testing.T) {
+	expect := expecter(t)
+	for _, text := range []string{"", "# crash 1\nnodes 3\n"} {
+		writeText(t, "empty.txt", text)
+		for _, line := range []string{"--scenario empty.txt", "replay empty.txt", "sweep empty.txt --seeds 1"} {
+			expect(line, cli.ExitUsage, "empty.txt: the scenario has nothing to run")
+			expect(line+" --protocol short-raft", cli.ExitUsage, "empty.txt: the scenario has nothing to run")
+		}
+	}
+	if _, err := sub(t, "--scenario", "empty.txt", "--do", "at event 50 crash 1 for 100ms"); err != nil {
+		t.Errorf("with --do: %v", err)
+	}
+}

@@ -72,10 +72,34 @@ func (f *simFlags) parseScenario() (*sim.Scenario, error) {
 	if err != nil {
 		return nil, err
 	}
+	return f.parseScenarioWith(values)
+}
+
+func (f *simFlags) parseScenarioWith(values map[string]string) (*sim.Scenario, error) {
 	if f.hasProtocol() {
 		return harness.ParseScenario(f.text, values, f.protocols...)
 	}
 	return sim.ParseScenarioWith(f.text, values)
+}
+
+// checkNotEmpty refuses a grid in which no combination has anything to run.
+func (f *sweepFlags) checkNotEmpty(g *sweep.Grid) (empty error) {
+	for _, point := range g.Points {
+		values := map[string]string{}
+		for i, p := range g.Params {
+			if i > 0 || !f.hasProtocol() { // the first parameter selects the protocol
+				values[p.Name] = point[i]
+			}
+		}
+		s, err := f.parseScenarioWith(values)
+		if err != nil {
+			return err
+		}
+		if empty = s.CheckNotEmpty(); empty == nil {
+			break
+		}
+	}
+	return empty
 }
 
 // prepare checks all input before the first run.
@@ -106,7 +130,10 @@ func (f *sweepFlags) prepare() (g *sweep.Grid, o sweep.Options, err error) {
 	if f.text, err = simflag.ScenarioText(f.scenario); err != nil {
 		return nil, o, err
 	}
-	if g, err = sweep.NewProtocolGrid(f.text, lists, f.protocols); err != nil {
+	if g, err = sweep.NewProtocolGrid(f.text, lists, f.protocols); err == nil {
+		err = f.checkNotEmpty(g)
+	}
+	if err != nil {
 		return nil, o, f.scenarioError(err)
 	}
 	if f.report != "" {
