@@ -12,9 +12,17 @@ import (
 
 // awaitRedials runs until members have had time to dial again on the links that were just restored.
 func (w *World) awaitRedials() {
-	if w.plan.relay && w.plan.Drawn {
-		w.runUntil(w.now+(wire.DialTimeout+2*wire.RedialPause).Microseconds(), nil)
+	if wait := w.plan.redialTime(); wait > 0 {
+		w.runUntil(w.now+wait, nil)
 	}
+}
+
+// redialTime is the duration of awaitRedials, which counts against the deadlines of property V1.
+func (p *Plan) redialTime() int64 {
+	if p.relay && p.Drawn {
+		return (wire.DialTimeout + 2*wire.RedialPause).Microseconds()
+	}
+	return 0
 }
 
 // awaitRelays runs until members have had time to replace the connections that were just blocked.

@@ -328,7 +328,7 @@ func (p *Plan) enableFaults(d draw, from, to faultKind) (enabled bool) {
 	return enabled
 }
 
-// plainSeeds is the number of initial seeds that have no extra faults. The manual's examples and the daily sample
+// plainSeeds is the number of initial seeds that have no extra faults. The manual's examples and the sample
 // of mutants use these seeds.
 const plainSeeds = 20
 
