@@ -10,10 +10,7 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
-	"fmt"
-	"io"
 
 	"github.com/holdfast-db/holdfast/internal/test/runner"
 )
@@ -36,14 +33,7 @@ func run(ctx context.Context, o runner.Options, selected []*library) error {
 	if err := install(ctx, selected); err != nil {
 		return err
 	}
-	pairs, err := runner.Run(ctx, o, func(t *runner.Trial, i int) *outcome { return perform(t, events[i], selected) })
-	results := []result{}
-	for _, pair := range pairs {
-		r := compare(events[pair.Index].name, pair.Holdfast, pair.Etcd)
-		results = append(results, r)
-		for _, failure := range r.Failures {
-			err = errors.Join(err, fmt.Errorf("%s: %s", r.Event, failure))
-		}
-	}
-	return errors.Join(err, o.Print(results, func(w io.Writer) { writeTable(w, results) }))
+	return runner.Compare(ctx, o,
+		func(t *runner.Trial, i int) *outcome { return perform(t, events[i], selected) },
+		func(i int, ours, theirs *outcome) runner.Comparison { return compare(events[i].name, ours, theirs) })
 }

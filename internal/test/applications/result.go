@@ -2,11 +2,8 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-
-	"github.com/holdfast-db/holdfast/internal/test/campaign"
 )
 
 // The states of an application after an event.
@@ -111,16 +108,4 @@ func (o *outcome) alsoFails(i identity) bool {
 	})
 }
 
-func writeTable(w io.Writer, results []result) {
-	var rows [][]string
-	for _, r := range results {
-		status := "ok"
-		if r.Failures != nil {
-			status = "FAIL"
-		} else if r.Excepted != nil {
-			status = "exception"
-		}
-		rows = append(rows, []string{r.Event, status, r.Holdfast.String(), r.Etcd.String()})
-	}
-	campaign.WriteTable(w, []string{"event", "result", "Holdfast", "etcd"}, rows)
-}
+func (r result) Judgment() (failures []string, excepted bool) { return r.Failures, r.Excepted != nil }

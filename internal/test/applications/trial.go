@@ -57,6 +57,7 @@ func perform(base *runner.Trial, e event, selected []*library) *outcome {
 		e.steps(t)
 		t.finish()
 		out.Applications = t.judge()
+		t.Must("check the members", runner.Failure(t.Verdict()...))
 	})
 	if err != nil {
 		out.FailedStep = err.Error()

@@ -4,11 +4,10 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 
-	"github.com/holdfast-db/holdfast/internal/test/campaign"
+	"github.com/holdfast-db/holdfast/internal/test/runner"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
@@ -39,17 +38,38 @@ func runMain(m *testing.M) (code int, err error) {
 	return m.Run(), nil
 }
 
+// newTrial returns a trial of Holdfast that ends with the test.
+func newTrial(t testing.TB) *runner.Trial {
+	trial := runner.NewTrial(t.Context(), runner.Holdfast, runner.Programs{Holdfast: serverBinary}, t.TempDir())
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(logTails(trial))
+		}
+		if err := trial.Close("", ""); err != nil {
+			t.Error(err)
+		}
+	})
+	return trial
+}
+
+func neverRejoining() *server {
+	s := holdfast()
+	s.flags["rejoin"] = "never"
+	return s
+}
+
 // try runs the trial with this title on a server of Holdfast's.
-func try(t *testing.T, title string, args ...string) result {
+func try(t *testing.T, s *server, title string) result {
 	t.Helper()
-	s := holdfast(serverBinary)
-	s.args = append(s.args, args...)
-	plan := newPlan(regexp.MustCompile("^"+regexp.QuoteMeta("Holdfast, "+title)+"$"), s, etcd(""))
-	results, err := runAll(t.Context(), plan, 1, t.TempDir(), &campaign.Progress{Output: t.Output()})
-	if err != nil || len(results) != 1 {
-		t.Fatalf("%d results: %v", len(results), err)
+	jobs := newPlan(func(name, _ string) bool { return name == "Holdfast, "+title }, s, etcd()).jobs
+	if len(jobs) != 1 {
+		t.Fatalf("%d trials have this title", len(jobs))
 	}
-	return results[0]
+	out := jobs[0].Perform(newTrial(t)).(*outcome)
+	if out.err != nil {
+		t.Fatal(out.err)
+	}
+	return out.results[0]
 }
 
 // TestMemberComesBack has a few of the faults that `make disk-faults` tries.
@@ -63,7 +83,7 @@ func TestMemberComesBack(t *testing.T) {
 	} {
 		t.Run(title, func(t *testing.T) {
 			t.Parallel()
-			if r := try(t, title); !r.good() || !r.Noticed {
+			if r := try(t, holdfast(), title); !r.good() || !r.Noticed {
 				t.Errorf("%+v", r)
 			}
 		})
@@ -74,10 +94,10 @@ func TestMemberComesBack(t *testing.T) {
 func TestTwoDisksAtFault(t *testing.T) {
 	t.Parallel()
 	for _, restored := range []bool{false, true} {
-		p := &pair{server: holdfast(serverBinary), restored: restored}
+		p := &pair{server: holdfast(), restored: restored}
 		t.Run(p.name(), func(t *testing.T) {
 			t.Parallel()
-			if r := try(t, strings.TrimPrefix(p.trial().title(), "Holdfast, ")); !r.good() || r.Acknowledged != 2*halfKeys {
+			if r := try(t, holdfast(), strings.TrimPrefix(p.trial().title(), "Holdfast, ")); !r.good() || r.Acknowledged != 2*halfKeys {
 				t.Errorf("%+v", r)
 			}
 		})
@@ -87,7 +107,7 @@ func TestTwoDisksAtFault(t *testing.T) {
 // TestDamagedUncommittedEntry: a former leader and one intact member serve again, without a readmission.
 func TestDamagedUncommittedEntry(t *testing.T) {
 	t.Parallel()
-	if r := try(t, "no quorum, killed: "+quorumFaults[1].Name); !r.good() {
+	if r := try(t, holdfast(), "no quorum, killed: "+quorumFaults[1].Name); !r.good() {
 		t.Errorf("%+v", r)
 	}
 }
@@ -95,8 +115,8 @@ func TestDamagedUncommittedEntry(t *testing.T) {
 // TestFailureIsSeen: a member that may not join again stays down, and the command's exit code says so.
 func TestFailureIsSeen(t *testing.T) {
 	t.Parallel()
-	r := try(t, "superblock, stopped: the file deleted", "--rejoin=never")
-	if err := failures([]result{r}); r.good() || err == nil || !strings.HasSuffix(err.Error(), "stays down") {
-		t.Errorf("%+v: %v", r, err)
+	r := try(t, neverRejoining(), "superblock, stopped: the file deleted")
+	if out := (&outcome{results: []result{r}}); !out.failed() || out.String() != "stays down" || r.Starts != 3 {
+		t.Errorf("%+v", r)
 	}
 }

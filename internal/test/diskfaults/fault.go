@@ -34,7 +34,7 @@ var logFaults = []fault{
 		return flip(s.file, s.start+s.server.lengthAt+s.server.lengthBytes-1, 7)
 	}},
 	{"a record length zeroed", func(s site) error { return zero(s.file, s.start+s.server.lengthAt, s.server.lengthBytes) }},
-	{"a sector zeroed (512 bytes)", func(s site) error { return zero(s.file, s.value/sectorBytes*sectorBytes, sectorBytes) }},
+	{"a sector zeroed (512 bytes)", zeroSector},
 	{"a block zeroed (4 KiB)", func(s site) error { return zero(s.file, s.value/blockBytes*blockBytes, blockBytes) }},
 	{"a sector of garbage", func(s site) error { return garbage(s.file, s.value/sectorBytes*sectorBytes) }},
 	{"a misdirected write: a block replaced by an older block", func(s site) error { return misdirect(s.file, s.value/blockBytes*blockBytes) }},
@@ -43,6 +43,8 @@ var logFaults = []fault{
 	{"the file truncated inside a record", func(s site) error { return os.Truncate(s.file, s.value) }},
 	{"the file deleted", func(s site) error { return os.Remove(s.file) }},
 }
+
+func zeroSector(s site) error { return zero(s.file, s.value/sectorBytes*sectorBytes, sectorBytes) }
 
 // formatFaults hit what Holdfast's log has besides (docs/log-format.md).
 var formatFaults = []fault{

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
-	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // TestLeaderWithFullDisk: leadership goes to a member that has space. Writes continue while the disk is full, and no
@@ -35,37 +34,19 @@ func BenchmarkLeaderWithFullDisk(b *testing.B) {
 
 // fillLeadersDisk fills the disk of a leader under load, frees the disk again, and returns the finished load.
 func fillLeadersDisk(t testing.TB) *load {
-	u := newUnderLoad(t, serverBinary, "--test-disk=control=disk.control")
-	if err := u.chooseVictim(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	leader := u.others[0]
-	if err := os.WriteFile(filepath.Join(leader.Dir, "disk.control"), []byte("full"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	// The log has up to two segments in reserve.
-	for written := int64(0); written <= 3*u.server.segmentBytes && must(leads(t.Context(), leader))(t); written += 1 << 20 {
-		if err := fill(t.Context(), []*proc.Member{u.victim}, 1<<20); err != nil {
-			t.Fatal(err)
+	return runUnderLoad(t, serverBinary, "control=disk.control", func(u *underLoad) int {
+		u.chooseVictim()
+		leader := u.others[0]
+		control := filepath.Join(u.Member(leader).Dir, "disk.control")
+		u.Must("fill the disk", os.WriteFile(control, []byte("full"), 0o600))
+		// The log has up to two segments in reserve.
+		for written := int64(0); written <= 3*u.server.segmentBytes && u.leads(leader); written += 1 << 20 {
+			u.fill(1<<20, u.victim)
 		}
-	}
-	// The followers commit without the leader's disk, so the leader may reach the end of its reserve later.
-	poll.Until(t, "the full member to give up leadership", func() bool { return !must(leads(t.Context(), leader))(t) })
-	u.load.awaitWrites(50)
-	if err := os.Remove(filepath.Join(leader.Dir, "disk.control")); err != nil {
-		t.Fatal(err)
-	}
-	u.end(leader)
-	return u.load
-}
-
-// must(f())(t) returns the value of f, or ends the test if f returned an error.
-func must[V any](v V, err error) func(testing.TB) V {
-	return func(t testing.TB) V {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return v
-	}
+		// The followers commit without the leader's disk, so the leader may reach the end of its reserve later.
+		poll.Until(t, "the full member to give up leadership", func() bool { return !u.leads(leader) })
+		u.load.awaitWrites(50)
+		u.Must("free the disk", os.Remove(control))
+		return leader
+	})
 }

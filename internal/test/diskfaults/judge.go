@@ -7,76 +7,65 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/internal/test/runner"
 )
 
-const (
-	// startsMax is how often a process that ends is started again, as a service manager does.
-	startsMax = 3
-	// recoveryTime is how long a member may take to have all keys again.
-	recoveryTime = time.Minute
-)
-
-// judge starts the damaged member, and sees from outside what becomes of it.
-func (s *series) judge(ctx context.Context) (r result, err error) {
-	before, err := os.Stat(s.victim.LogPath)
-	if err != nil {
-		return r, err
-	}
-	begin := time.Now()
-	limit, cancel := context.WithTimeout(ctx, recoveryTime)
+// judgeVictim starts the damaged member up to three times, and completes r with the outcome.
+func (c *cluster) judgeVictim(r result) result {
+	m := c.Member(c.victim)
+	before, err := os.Stat(m.LogPath)
+	c.Must("read a log", err)
+	began := time.Now()
+	limit, cancel := context.WithTimeout(c.Context, recoveryTime)
 	defer cancel()
-	r.Acknowledged = s.keys.next
-	back := false
-	for r.Missing = s.keys.next; !back && r.Starts < startsMax && limit.Err() == nil; {
-		r.Starts++
-		if err := s.victim.Restart(limit); err == nil {
-			back = s.awaitBack(limit, &r)
-		}
+	c.supervise(2, c.victim)
+	c.Start(c.victim)
+	for m.WaitReady(limit) != nil && limit.Err() == nil && m.Restarts < m.RestartLimit {
+		c.Supervise()
 	}
-	r.Seconds = time.Since(begin).Seconds()
-	if back {
-		if r.Voter, err = s.votes(ctx); err != nil {
-			return r, err
-		}
+	recovered := c.countKeys(&r, c.victim) == 1 && limit.Err() == nil
+	r.Starts, r.Seconds = 1+m.Restarts, time.Since(began).Seconds()
+	if recovered {
+		c.conclude(&r)
+		r.Voter = r.Failure == "" && c.victimVotes()
 	}
-	log, err := os.ReadFile(s.victim.LogPath)
-	if err != nil {
-		return r, err
-	}
+	log, err := os.ReadFile(m.LogPath)
+	c.Must("read a log", err)
 	r.Noticed, r.Line = tells(string(log[before.Size():]))
-	return r, ctx.Err()
+	return r
 }
 
-// awaitBack waits until the member has all keys, or its process has ended.
-func (s *series) awaitBack(ctx context.Context, r *result) bool {
-	for ; ctx.Err() == nil && s.victim.Running(); time.Sleep(20 * time.Millisecond) {
-		if missing, err := s.keys.missing(ctx, s.victim); err == nil {
-			if r.Missing = missing; missing == 0 {
-				return true
-			}
+// countKeys waits for these members, records the greatest loss among those that respond, and returns how many have all keys.
+func (c *cluster) countKeys(r *result, ns ...int) (complete int) {
+	r.Acknowledged, r.Missing = len(c.Member(ns[0]).Kept()), 0
+	for _, s := range c.Settle(ns...) {
+		r.Missing = max(r.Missing, s.Missing)
+		if s.State == runner.Serves {
+			complete++
 		}
 	}
-	return false
+	if complete == 0 && r.Missing == 0 {
+		r.Missing = r.Acknowledged
+	}
+	return complete
 }
 
-// votes kills the other follower, so that a write needs the member's vote. A member that was taken in again may have all
-// keys a moment before it votes; then the other one is still needed, and comes back.
-func (s *series) votes(ctx context.Context) (bool, error) {
-	for end := time.Now().Add(recoveryTime); ; time.Sleep(time.Second) {
-		if err := s.others[1].Kill(); err != nil {
-			return false, err
-		}
-		limit, cancel := context.WithTimeout(ctx, 5*time.Second)
-		err := s.keys.write(limit, []*proc.Member{s.others[0], s.victim}, 1)
-		cancel()
-		if err == nil || time.Now().After(end) {
-			return err == nil, ctx.Err()
-		}
-		if err := s.others[1].Restart(ctx); err != nil {
-			return false, err
-		}
+// verdict returns the runner's verdict on a recovered cluster, whose members must not exit any more.
+func (c *cluster) verdict() error {
+	c.supervise(0, all...)
+	return runner.Failure(c.Verdict()...)
+}
+
+func (c *cluster) conclude(r *result) {
+	if err := c.verdict(); err != nil {
+		r.Failure = err.Error()
 	}
+}
+
+// victimVotes kills another member, so that a write needs the victim.
+func (c *cluster) victimVotes() bool {
+	c.kill(c.others[1])
+	return c.retryWrite(recoveryTime, 1, c.others[0], c.victim) == nil
 }
 
 // Both servers write JSON; Go's runtime writes what it has to say of a panic.

@@ -17,66 +17,55 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
-	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/internal/test/runner"
 )
 
 // underLoad is a cluster of three while clients write.
 type underLoad struct {
-	series
-	t    testing.TB
+	*cluster
 	load *load
 }
 
-func newUnderLoad(t testing.TB, binary string, args ...string) *underLoad {
-	u := &underLoad{t: t, series: series{server: holdfast(binary)}}
-	u.cluster = proc.StartForTest(t, proc.Options{Binary: binary, Members: 3, Args: args, Env: []string{"HOLDFAST_ALLOW_TEST_DISK=yes"}})
-	if err := u.keys.write(t.Context(), u.cluster.Members, groupKeys); err != nil {
+// runUnderLoad performs steps on a cluster of this binary, with this value of --test-disk. The steps return the member
+// that had a fault. Each member must then have all acknowledged keys, and the faulty one must vote.
+func runUnderLoad(t testing.TB, binary, testDisk string, steps func(*underLoad) (faulty int)) *load {
+	u, trial, s := &underLoad{}, newTrial(t), holdfast()
+	trial.Bin.Holdfast, trial.Env = binary, []string{"HOLDFAST_ALLOW_TEST_DISK=yes"}
+	s.flags = map[string]string{"test-disk": testDisk}
+	err := trial.Try(func() {
+		u.cluster = newCluster(trial, s)
+		u.startReady(all...)
+		u.write(groupKeys, all...)
+		u.load = startLoad(t, trial)
+		faulty := steps(u)
+		u.load.end()
+		u.awaitBack(all...)
+		u.Must("check the members", u.verdict())
+		u.victim, u.others = faulty, []int{all[faulty%3], all[(faulty+1)%3]}
+		if !u.victimVotes() {
+			t.Error("two members are no majority")
+		}
+	})
+	if err != nil {
 		t.Fatal(err)
 	}
-	u.load = startLoad(t, u.cluster.Members)
-	return u
+	return u.load
 }
 
-func (u *underLoad) zeroSector(m *proc.Member) error {
-	place, err := u.server.locate(m.DataDir, keyName(groupKeys/2))
-	if err != nil {
-		return err
-	}
-	return zero(place.file, place.value/sectorBytes*sectorBytes, sectorBytes)
+// awaitBack waits until these members have logged that they serve, and have all keys.
+func (u *underLoad) awaitBack(ns ...int) {
+	u.awaitReady(recoveryTime, ns...)
+	u.Await(ns...)
 }
 
-func (u *underLoad) awaitBack(i int) {
-	u.t.Helper()
-	begin, members := time.Now(), u.cluster.Members
-	u.victim, u.others = members[i], []*proc.Member{members[(i+1)%3], members[(i+2)%3]}
-	ctx, cancel := context.WithTimeout(u.t.Context(), recoveryTime)
-	defer cancel()
-	if err := u.victim.WaitReady(ctx); err != nil {
-		u.t.Fatal(err)
-	}
-	if !u.series.awaitBack(ctx, &result{}) {
-		u.t.Fatalf("%s is not back", u.victim.Name)
-	}
-	u.t.Logf("%s is back after %v", u.victim.Name, time.Since(begin))
-}
-
-// end checks that each member has all that was acknowledged, and that the one which had a fault votes.
-func (u *underLoad) end(faulty *proc.Member) {
-	u.t.Helper()
-	u.load.end()
-	for i, m := range u.cluster.Members {
-		u.awaitBack(i)
-		u.load.mustBeOn(m)
-	}
-	u.awaitBack(slices.Index(u.cluster.Members, faulty))
-	if voter, err := u.votes(u.t.Context()); err != nil || !voter {
-		u.t.Errorf("two members are no majority: %v", err)
-	}
+func (u *underLoad) zeroSector(n int) {
+	u.Must("zero a sector", zeroSector(u.locate(n, keyName(groupKeys/2))))
 }
 
 // load is a few clients that write while members come and go.
 type load struct {
 	t        testing.TB
+	ledger   *runner.Ledger
 	cancel   context.CancelFunc
 	clients  sync.WaitGroup
 	written  [4]atomic.Int64 // acknowledged keys of each client
@@ -85,16 +74,14 @@ type load struct {
 	slowest  [4]time.Duration
 }
 
-func startLoad(t testing.TB, members []*proc.Member) *load {
+func startLoad(t testing.TB, trial *runner.Trial) *load {
 	ctx, cancel := context.WithCancel(t.Context())
-	l := &load{t: t, cancel: cancel}
+	l := &load{t: t, ledger: trial.Member(1).Ledger, cancel: cancel}
+	t.Cleanup(l.clients.Wait)
 	for i := range l.written {
+		c, err := trial.Connect(t.Context(), all...)
+		trial.Must("connect", err)
 		l.clients.Go(func() {
-			c, err := connect(members...)
-			if err != nil {
-				t.Error(err)
-				return
-			}
 			defer c.Close()
 			for ctx.Err() == nil {
 				if err := l.put(c, i); err != nil {
@@ -108,7 +95,9 @@ func startLoad(t testing.TB, members []*proc.Member) *load {
 	return l
 }
 
-func loadKey(client int, n int64) string { return fmt.Sprintf("load/%d/%06d", client, n) }
+func loadKey(client int, n int64) string {
+	return fmt.Sprintf("%sload/%d/%06d", runner.Kept, client, n)
+}
 
 // put writes a client's next key. "Unavailable" is what clients are told when the leader changes or their member ends;
 // they try again, and nothing else may go wrong.
@@ -117,8 +106,10 @@ func (l *load) put(c *clientv3.Client, client int) error {
 	ctx, cancel := context.WithTimeout(l.t.Context(), patience)
 	defer cancel()
 	for {
-		_, err := c.Put(ctx, loadKey(client, l.written[client].Load()), "v")
+		key := loadKey(client, l.written[client].Load())
+		_, err := c.Put(ctx, key, "v")
 		if err == nil {
+			l.ledger.Record(key, "v")
 			l.written[client].Add(1)
 			l.slowest[client] = max(l.slowest[client], time.Since(begin))
 			return nil
@@ -158,24 +149,7 @@ func (l *load) end() {
 	l.cancel()
 	l.clients.Wait()
 	l.t.Logf("acknowledged %v, tried again %v, the slowest took %v", l.acknowledged(), l.retries, l.slowest)
-}
-
-// mustBeOn checks that a member has every acknowledged key. It may ask the leader how far it must be, and answers from
-// its own data.
-func (l *load) mustBeOn(m *proc.Member) {
-	l.t.Helper()
-	c, err := connect(m)
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	defer c.Close()
-	for client, n := range l.acknowledged() {
-		got, err := c.Get(l.t.Context(), fmt.Sprintf("load/%d/", client), clientv3.WithPrefix(), clientv3.WithCountOnly())
-		if err != nil {
-			l.t.Fatal(err)
-		}
-		if got.Count < n || n == 0 {
-			l.t.Errorf("%s has %d of %d keys of client %d", m.Name, got.Count, n, client)
-		}
+	if keys := l.acknowledged(); slices.Contains(keys[:], 0) {
+		l.t.Error("a client has written nothing")
 	}
 }

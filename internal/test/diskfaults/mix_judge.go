@@ -6,19 +6,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/disk"
-	"github.com/holdfast-db/holdfast/internal/testbed/proc"
-	"github.com/holdfast-db/holdfast/wal"
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/test/runner"
 )
 
 // The rules:
@@ -37,43 +35,40 @@ import (
 // hopeless is how long nobody may serve before an operator steps in, if no quorum has sound disks.
 const hopeless = 8 * time.Second
 
-func (r *mixRound) judge(ctx context.Context) (outcome string, err error) {
-	expected := 0
+func (r *mixRound) violated(format string, args ...any) {
+	r.Must("check the rules", fmt.Errorf(format, args...))
+}
+
+func (r *mixRound) judge() string {
+	acknowledged, known, held := r.Member(1).Kept(), 0, 0
 	for _, d := range r.disks {
-		expected = max(expected, d.known)
+		known, held = max(known, d.known), max(held, d.held)
 	}
-	manager := serviceManager{starts: map[*proc.Member]int{}}
+	r.Separate(acknowledged[:known], slices.Concat(all, r.besideUnforced())...)
+	r.supervise(5, all...)
 	served := false
 	var state error
-	for now := time.Duration(0); now < r.allowed && ctx.Err() == nil; now = time.Since(r.began) {
-		if err := manager.keep(ctx, 100*time.Millisecond, func() bool { return true }, r.cluster.Members...); err != nil {
-			return "", err
-		}
-		_, lie := r.look(ctx, expected, r.besideUnforced())
-		if lie != nil {
-			return "", lie
-		}
-		if err := r.stopUsurpers(); err != nil {
-			return "", err
-		}
-		complete, lie := r.look(ctx, expected, r.cluster.Members)
-		if lie != nil {
-			return "", lie
-		}
+	for now := time.Duration(0); now < r.allowed; now = time.Since(r.began) {
+		r.Supervise()
+		r.look(r.besideUnforced())
+		r.stopUsurpers()
+		complete := r.look(all)
 		served = served || complete > 0
-		if state = r.allVote(ctx); complete == 3 && state == nil {
+		if state = r.allVote(); complete == 3 && state == nil {
 			took := time.Since(r.began)
-			return fmt.Sprintf("recovers in %.0f s", took.Seconds()), errors.Join(r.nobodyEnded(manager), r.goesOn(ctx, expected), r.keptData())
+			r.nobodyEnded()
+			r.goesOn()
+			r.keptData()
+			return fmt.Sprintf("recovers in %.0f s", took.Seconds())
 		}
 		if !served && !r.mustComeBack() && now > hopeless {
-			return r.recover(ctx)
+			r.Separate(acknowledged[:held], all...)
+			return r.recover()
 		}
-		time.Sleep(100 * time.Millisecond)
+		r.Pause(100 * time.Millisecond)
 	}
-	if ctx.Err() != nil {
-		return "", ctx.Err()
-	}
-	return "", fmt.Errorf("not all members recovered within %v: %w", r.allowed, state)
+	r.violated("not all members recovered within %v: %v", r.allowed, state)
+	return ""
 }
 
 // mustComeBack reports whether rule 2 holds for this round.
@@ -102,225 +97,145 @@ func (r *mixRound) mendable() bool {
 }
 
 // besideUnforced are the processes on copied disks that weren't forced. They may serve as long as they are right.
-func (r *mixRound) besideUnforced() (all []*proc.Member) {
-	for _, c := range r.draw.beside {
+func (r *mixRound) besideUnforced() (ns []int) {
+	for _, c := range r.beside {
 		if !c.forced {
-			all = append(all, r.beside.Members[c.member])
+			ns = append(ns, c.member+1+copyOffset)
 		}
 	}
-	return all
+	return ns
 }
 
 // usurped reports whether an unforced copy of a member has served in the member's place.
-func (r *mixRound) usurped(member int) bool {
-	duplicate := r.beside.Members[member]
-	return slices.Contains(r.besideUnforced(), duplicate) && logged(duplicate, "ready to serve client requests")
+func (r *mixRound) usurped(n int) bool {
+	return slices.Contains(r.besideUnforced(), n+copyOffset) && r.logged(n+copyOffset, "ready to serve client requests")
 }
 
 // stopUsurpers kills the copies that have taken over. A member that ran all along must not have lost its place.
-func (r *mixRound) stopUsurpers() error {
-	for i, duplicate := range r.beside.Members {
+func (r *mixRound) stopUsurpers() {
+	for i, n := range all {
 		switch {
-		case !r.usurped(i) || !duplicate.Running():
+		case !r.usurped(n) || !r.Member(n+copyOffset).Running():
 		case r.members[i].fate == runsOn:
-			return fmt.Errorf("a duplicate has served although %s was running", duplicate.Name)
+			r.violated("a duplicate has served although n%d was running", n)
 		default:
-			if err := duplicate.Kill(); err != nil {
-				return err
-			}
+			r.kill(n + copyOffset)
 		}
 	}
-	return nil
 }
 
-// look reads from each process alone, and returns how many serve. It is an error if one serves without a key.
-func (r *mixRound) look(ctx context.Context, expected int, processes []*proc.Member) (serving int, err error) {
-	known := keys{next: expected}
-	missing, errs := make([]int, len(processes)), make([]error, len(processes))
-	var reads sync.WaitGroup
-	for i, m := range processes {
-		reads.Go(func() { missing[i], errs[i] = known.read(ctx, m) })
-	}
-	reads.Wait()
-	for i, m := range processes {
-		switch {
-		case errs[i] != nil:
-		case missing[i] > 0:
-			err = errors.Join(err, fmt.Errorf("%s serves without %d of %d keys", m.DataDir, missing[i], expected))
-		default:
+// look checks rule 1 on these machines, and returns how many serve.
+func (r *mixRound) look(ns []int) (serving int) {
+	for _, s := range r.ProbeRead(ns) {
+		if s.WrongData() {
+			r.violated("%s serves without %d keys", s.Name, s.Missing)
+		} else if s.State == runner.Serves {
 			serving++
 		}
 	}
-	return serving, err
+	return serving
 }
 
-// allVote returns nil if each member says that three vote, and that it is one of them: a member that joins is listed as a
-// voter before it is one.
-func (r *mixRound) allVote(ctx context.Context) error {
-	for _, m := range r.cluster.Members {
-		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-		defer cancel()
-		c, err := connect(m)
-		if err != nil {
-			return err
-		}
-		defer c.Close()
-		list, err := c.MemberList(ctx)
-		if err != nil {
-			return fmt.Errorf("%s: %w", m.Name, err)
-		}
-		voters := 0
-		for _, listed := range list.Members {
-			if !listed.IsLearner {
-				voters++
+// allVote returns nil if each member votes, and lists exactly three members, all voters.
+func (r *mixRound) allVote() error {
+	for _, n := range all {
+		err := r.Request(n, func(ctx context.Context, c *clientv3.Client) error {
+			list, err := c.MemberList(ctx)
+			if err != nil {
+				return err
 			}
-		}
-		if voters != 3 || len(list.Members) != 3 {
-			return fmt.Errorf("%s counts %d voters among %d members", m.Name, voters, len(list.Members))
-		}
-		if err := ready(ctx, m); err != nil {
-			return fmt.Errorf("%s: %w", m.Name, err)
+			if len(list.Members) != 3 || slices.ContainsFunc(list.Members, (*etcdserverpb.Member).GetIsLearner) {
+				return fmt.Errorf("the members are not three voters: %v", list.Members)
+			}
+			return r.Votes(ctx, n)
+		})
+		if err != nil {
+			return fmt.Errorf("n%d: %w", n, err)
 		}
 	}
 	return nil
-}
-
-// ready asks /readyz, which passes only once the member votes.
-func ready(ctx context.Context, m *proc.Member) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, m.ClientURL+"/readyz", nil)
-	if err != nil {
-		return err
-	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("/readyz: %s", body)
-	}
-	return err
 }
 
 // keptData checks rule 4.
-func (r *mixRound) keptData() error {
-	for i, m := range r.cluster.Members {
-		now, err := wal.Identify(disk.ReadOnly{}, m.DataDir)
-		if err != nil {
-			return err
-		}
-		segments, _ := filepath.Glob(filepath.Join(m.DataDir, "set-aside", "*", "*.wal")) // the pattern is valid
-		if r.members[i].fate != emptied && now != r.disks[i].identity && len(segments) == 0 {
-			return fmt.Errorf("%s has rejoined, and its old data is gone", m.Name)
+func (r *mixRound) keptData() {
+	for i, n := range all {
+		segments, _ := filepath.Glob(filepath.Join(r.Member(n).DataDir, "set-aside", "*", "*.wal")) // the pattern is valid
+		if r.identity(n) != r.disks[i].identity && r.members[i].fate != emptied && len(segments) == 0 {
+			r.violated("n%d has rejoined, and its old data is gone", n)
 		}
 	}
-	return nil
 }
 
-// goesOn kills the member that ended first, and writes with the votes of the others.
-func (r *mixRound) goesOn(ctx context.Context, expected int) error {
-	if err := r.cluster.Members[r.ends[0]].Kill(); err != nil {
-		return err
-	}
-	r.keys.next = expected
-	if err := r.write(ctx); err != nil {
-		return fmt.Errorf("the other two members make no progress without n%d: %w", r.ends[0]+1, err)
-	}
-	return nil
+// goesOn requires the runner's verdict. It then kills the member that ended first, and writes through the others.
+func (r *mixRound) goesOn() {
+	r.Must("check the members", r.verdict())
+	r.kill(r.ends[0] + 1)
+	r.writeKeys()
 }
 
-// nobodyEnded checks the second half of rule 2. manager has started those again that had ended.
-func (r *mixRound) nobodyEnded(manager serviceManager) error {
-	for i, m := range r.cluster.Members {
-		f := r.members[i].fate
-		switch {
-		case r.usurped(i):
-		case logged(m, "another process runs as this member"):
-			return fmt.Errorf("%s exited because of a duplicate started from its disk copy", m.Name)
-		case r.mustComeBack() && (f == runsOn || f == kept) && manager.starts[m] > 0:
-			return fmt.Errorf("%s exited although its disk is intact", m.Name)
+// nobodyEnded checks the second half of rule 2.
+func (r *mixRound) nobodyEnded() {
+	for i, n := range all {
+		switch f := r.members[i].fate; {
+		case r.usurped(n):
+		case r.logged(n, "another process runs as this member"):
+			r.violated("n%d exited because of a duplicate started from its disk copy", n)
+		case r.mustComeBack() && (f == runsOn || f == kept) && r.Member(n).Restarts > 0:
+			r.violated("n%d exited although its disk is intact", n)
 		}
 	}
-	return nil
 }
 
-// recover does what docs/recovery.md says.
-func (r *mixRound) recover(ctx context.Context) (outcome string, err error) {
-	if err := r.named(); err != nil {
-		return "", err
+// recover follows "Loss of quorum" in docs/recovery.md.
+func (r *mixRound) recover() string {
+	if !slices.ContainsFunc(all, func(n int) bool { return r.logged(n, "holdfast recover") }) {
+		r.violated("no member is serving, and no log suggests holdfast recover")
 	}
-	if err := r.end(); err != nil {
-		return "", err
-	}
-	best, err := r.furthest(ctx)
-	if err != nil {
-		return "", err
-	}
-	m, loss := r.cluster.Members[best], ""
-	if out, err := r.command(ctx, "recover", m.DataDir); err != nil {
-		if !strings.Contains(out, "--accept-loss") {
-			return "", err
-		}
+	r.killAll()
+	best, err := r.furthest()
+	r.Must("choose a disk", err)
+	loss := ""
+	out, err := r.command("recover", r.Member(best).DataDir)
+	if err != nil && strings.Contains(out, "--accept-loss") {
 		loss = ", with --accept-loss"
-		if _, err := r.command(ctx, "recover", "--accept-loss", m.DataDir); err != nil {
-			return "", err
-		}
+		_, err = r.command("recover", "--accept-loss", r.Member(best).DataDir)
 	}
-	limit, cancel := context.WithTimeout(ctx, recoveryTime)
-	defer cancel()
-	if err := m.Restart(limit); err != nil {
-		return "", err
-	}
-	for i, other := range r.cluster.Members {
-		if i == best {
+	r.Must("recover", err)
+	deadline := time.Now().Add(recoveryTime)
+	r.startReady(best)
+	for i, n := range all {
+		if n == best {
 			continue
 		}
-		if _, err := r.command(ctx, "recover", "--set-aside", other.DataDir); err != nil && r.members[i].fate != emptied {
-			return "", err
+		if _, err := r.command("recover", "--set-aside", r.Member(n).DataDir); r.members[i].fate != emptied {
+			r.Must("recover", err)
 		}
-		if err := other.Start(); err != nil {
-			return "", err
+		r.Start(n)
+	}
+	for began := time.Now(); time.Now().Before(deadline); r.Pause(100 * time.Millisecond) {
+		complete := r.look(all)
+		if err = r.allVote(); complete == 3 && err == nil {
+			took := time.Since(began)
+			r.goesOn()
+			return fmt.Sprintf("recovered from n%d%s in %.0f s", best, loss, took.Seconds())
 		}
 	}
-	held := 0
-	for _, d := range r.disks {
-		held = max(held, d.held)
-	}
-	for begin := time.Now(); limit.Err() == nil; time.Sleep(100 * time.Millisecond) {
-		complete, lie := r.look(ctx, held, r.cluster.Members)
-		if lie != nil {
-			return "", lie
-		}
-		if err = r.allVote(ctx); complete == 3 && err == nil {
-			return fmt.Sprintf("recovered from n%d%s in %.0f s", best+1, loss, time.Since(begin).Seconds()), r.goesOn(ctx, held)
-		}
-	}
-	return "", fmt.Errorf("not all members recovered after holdfast recover: %w", err)
+	r.violated("not all members recovered after holdfast recover: %v", err)
+	return ""
 }
 
-// named checks that a log names the command.
-func (r *mixRound) named() error {
-	for _, m := range r.cluster.Members {
-		if logged(m, "holdfast recover") {
-			return nil
-		}
-	}
-	return errors.New("no member is serving, and no log suggests holdfast recover")
-}
-
-// logged reports whether any process of a member has said so.
-func logged(m *proc.Member, words string) bool {
-	log, err := os.ReadFile(m.LogPath)
+// logged reports whether any process of a machine has logged these words.
+func (c *cluster) logged(n int, words string) bool {
+	log, err := os.ReadFile(c.Member(n).LogPath)
 	return err == nil && bytes.Contains(log, []byte(words))
 }
 
-// furthest asks each disk how far it is.
-func (r *mixRound) furthest(ctx context.Context) (best int, err error) {
+// furthest returns the machine with the most advanced disk.
+func (r *mixRound) furthest() (best int, err error) {
 	var term, index uint64
 	best = -1
-	for i, m := range r.cluster.Members {
-		out, err := r.command(ctx, "recover", "--plan", "-o", "json", m.DataDir)
+	for i, n := range all {
+		out, err := r.command("recover", "--plan", "-o", "json", r.Member(n).DataDir)
 		if err != nil {
 			if r.members[i].fate == emptied {
 				continue
@@ -332,7 +247,7 @@ func (r *mixRound) furthest(ctx context.Context) (best int, err error) {
 			return 0, fmt.Errorf("%w: %s", err, out)
 		}
 		if best < 0 || plan.Term > term || plan.Term == term && plan.Index > index {
-			best, term, index = i, plan.Term, plan.Index
+			best, term, index = n, plan.Term, plan.Index
 		}
 	}
 	if best < 0 {
@@ -341,10 +256,10 @@ func (r *mixRound) furthest(ctx context.Context) (best int, err error) {
 	return best, nil
 }
 
-func (r *mixRound) command(ctx context.Context, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func (r *mixRound) command(args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(r.Context, patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, r.binary, args...)
+	cmd := exec.CommandContext(ctx, r.Bin.Holdfast, args...)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()

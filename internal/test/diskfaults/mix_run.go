@@ -5,69 +5,62 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"sync"
-	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/runner"
 )
 
-// runMix plays so many rounds, from a seed on, and prints a line for each.
-func runMix(ctx context.Context, w io.Writer, binary string, seed uint64, rounds, parallel int) error {
-	var (
-		workers sync.WaitGroup
-		mu      sync.Mutex
-		failed  []error
-		next    = make(chan uint64)
-	)
-	for range parallel {
-		workers.Go(func() {
-			for seed := range next {
-				begin := time.Now()
-				outcome, err := playMix(ctx, binary, seed)
-				mu.Lock()
-				if err != nil && ctx.Err() == nil {
-					outcome = "FAILED: " + err.Error()
-					failed = append(failed, fmt.Errorf("seed %d failed", seed))
-				}
-				fmt.Fprintf(w, "seed %d (%.0f s): %v: %s\n", seed, time.Since(begin).Seconds(), newDraw(seed), outcome)
-				mu.Unlock()
-			}
-		})
-	}
+// mixOutcome is the result of one round.
+type mixOutcome struct {
+	Seed    uint64 `json:"seed"`
+	Steps   string `json:"steps"`
+	Verdict string `json:"verdict"`
+	err     error  // with the last log lines of all processes
+}
+
+func (o *mixOutcome) String() string { return o.Verdict }
+
+func (o *mixOutcome) Details() []string { return []string{o.Steps} }
+
+// runMix plays the rounds of consecutive seeds, and prints a line for each.
+func runMix(ctx context.Context, o runner.Options, seed uint64, rounds int) error {
+	var jobs []*runner.Job
 	for i := range uint64(rounds) {
-		if ctx.Err() == nil {
-			next <- seed + i
+		r := &mixRound{draw: newDraw(seed + i), allowed: recoveryTime}
+		perform := func(t *runner.Trial) runner.Outcome { return r.play(t, holdfast()) }
+		jobs = append(jobs, &runner.Job{Name: fmt.Sprint("seed ", r.seed), Server: runner.Holdfast, Perform: perform})
+	}
+	results, err := []*mixOutcome{}, o.Run(ctx, jobs)
+	for _, job := range jobs {
+		if out, ok := job.Outcome.(*mixOutcome); ok {
+			results, err = append(results, out), errors.Join(err, out.err)
 		}
 	}
-	close(next)
-	workers.Wait()
-	return errors.Join(append(failed, ctx.Err())...)
+	return errors.Join(err, o.Print(results, func(w io.Writer) {
+		for _, r := range results {
+			fmt.Fprintf(w, "seed %d: %s: %s\n", r.Seed, r.Steps, r.Verdict)
+		}
+	}))
 }
 
-// logLines of each process are printed after a failure.
-const logLines = 100
-
-// playMix plays the round of a seed. An error has the last log lines of all processes.
-func playMix(ctx context.Context, binary string, seed uint64) (outcome string, err error) {
-	dir, err := os.MkdirTemp("", "holdfast-mix-")
+func (r *mixRound) play(t *runner.Trial, s *server) *mixOutcome {
+	out := &mixOutcome{Seed: r.seed, Steps: r.draw.String()}
+	err := t.Try(func() {
+		r.cluster = newCluster(t, s)
+		r.begin()
+		r.copyDisks()
+		r.endMembers()
+		r.startMembers()
+		out.Verdict = r.judge()
+	})
 	if err != nil {
-		return "", err
+		out.Verdict, out.err = "FAILED: "+err.Error(), fmt.Errorf("seed %d: %w\n%s", r.seed, err, logTails(t))
 	}
-	defer os.RemoveAll(dir)
-	r := &mixRound{draw: newDraw(seed), dir: dir, binary: binary, allowed: recoveryTime}
-	if outcome, err = r.run(ctx); err != nil {
-		err = fmt.Errorf("%w\n%s", err, r.logTails())
-	}
-	return outcome, err
+	return out
 }
 
-func (r *mixRound) logTails() string {
-	if r.cluster == nil || r.beside == nil {
-		return "" // nothing has started
+func logTails(t *runner.Trial) string {
+	if t.Pool == nil {
+		return ""
 	}
-	text := r.cluster.LogTails(logLines)
-	for _, c := range r.draw.beside {
-		m := r.beside.Members[c.member]
-		text += fmt.Sprintf("--- duplicate of %s\n%s\n", m.Name, m.LogTail(logLines))
-	}
-	return text
+	return t.Pool.LogTails(100)
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
 // firstDraw returns the first seed's draw that has what a test is about. Released members are left out, for
@@ -28,12 +28,12 @@ func TestMix(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			d := firstDraw(has)
-			outcome, err := playMix(t.Context(), serverBinary, d.seed)
-			if err != nil {
-				t.Fatalf("seed %d: %v: %v", d.seed, d, err)
+			r := &mixRound{draw: firstDraw(has), allowed: recoveryTime}
+			out := r.play(newTrial(t), holdfast())
+			t.Logf("seed %d: %s: %s", out.Seed, out.Steps, out)
+			if out.err != nil {
+				t.Fail()
 			}
-			t.Logf("seed %d: %v: %s", d.seed, d, outcome)
 		})
 	}
 }
@@ -43,24 +43,18 @@ func TestMixSeesFaults(t *testing.T) {
 	t.Parallel()
 	r := &mixRound{
 		draw:    firstDraw(func(d *draw) bool { return d.sound() && d.count(emptied) == 1 && len(d.beside) == 0 }),
-		dir:     t.TempDir(),
-		binary:  serverBinary,
-		args:    []string{"--rejoin=never"},
 		allowed: 5 * time.Second,
 	}
-	if _, err := r.run(t.Context()); err == nil || !strings.Contains(err.Error(), "not all members recovered") {
-		t.Errorf("a member that may not join again: %v", err)
+	if err := r.play(newTrial(t), neverRejoining()).err; err == nil || !strings.Contains(err.Error(), "not all members recovered") {
+		t.Fatalf("a member that may not join again: %v", err)
 	}
-	for _, m := range r.cluster.Members {
-		if err := m.Wipe(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	r.cluster.StartAllForTest(t)
-	if _, err := r.look(t.Context(), r.keys.next, []*proc.Member{r.cluster.Members[0]}); err == nil || !strings.Contains(err.Error(), "serves without") {
+	err := r.Try(func() {
+		r.killAll()
+		r.Wipe(all...)
+		r.startReady(all...)
+		poll.Until(t, "a read", func() bool { return r.look(all) > 0 })
+	})
+	if err == nil || !strings.Contains(err.Error(), "serves without") {
 		t.Errorf("an empty cluster: %v", err)
-	}
-	if err := r.end(); err != nil {
-		t.Error(err)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/internal/test/runner"
 )
 
 // quorumFault leaves a cluster with one running member whose disk is intact. No quorum can
@@ -17,7 +17,7 @@ type quorumFault struct {
 	Name  string
 	where where // selects how much data the cluster gets first
 	// harm returns the members that have to restore the service.
-	harm func(context.Context, *series) ([]*proc.Member, error)
+	harm func(*cluster) []int
 	// setAside is the number of members that must have kept damaged snapshots.
 	setAside int
 }
@@ -31,87 +31,55 @@ func (f quorumFault) trial(s *server) result {
 	return result{Server: s.Name, Where: noQuorum, Fault: f.Name, Killed: true}
 }
 
-func (f quorumFault) run(ctx context.Context, server *server, dir string, report func(result)) (err error) {
-	s := &series{server: server, where: f.where, killed: true}
-	defer func() { err = errors.Join(err, s.close()) }()
-	if err := s.prepare(ctx, dir); err != nil {
-		return err
-	}
-	limit, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	running, err := f.harm(limit, s)
-	if err != nil {
-		return err
-	}
-	r, manager := f.trial(server), serviceManager{starts: map[*proc.Member]int{}}
-	r.Acknowledged = s.keys.next
-	for _, members := range [][]*proc.Member{running, s.cluster.Members} {
-		err = manager.keep(ctx, recoveryTime, func() bool {
-			r.Missing, r.Complete = s.keys.lost(ctx, members)
-			return r.Missing == 0 && r.Complete == len(members)
-		}, members...)
-		if err != nil || r.Missing > 0 {
-			break
+func (f quorumFault) run(c *cluster, report func(result)) {
+	c.prepare(f.where, true)
+	r := f.trial(c.server)
+	for _, members := range [][]int{f.harm(c), all} {
+		c.supervise(systemdRestarts, members...) // the supervisor starts those that are down
+		if r.Complete = c.countKeys(&r, members...); r.Complete < len(members) {
+			report(r)
+			return
 		}
 	}
+	c.conclude(&r)
 	report(r)
-	kept, _ := filepath.Glob(filepath.Join(dir, "*", "data", "set-aside", "1", "snap")) // the pattern is valid
-	if r.good() && len(kept) != f.setAside {
-		err = errors.Join(err, fmt.Errorf("%d members have set snapshots aside, want %d", len(kept), f.setAside))
+	kept, _ := filepath.Glob(filepath.Join(c.Dir, "*", "data", "set-aside", "1", "snap")) // the pattern is valid
+	if len(kept) != f.setAside {
+		c.Must("check the old data", fmt.Errorf("%d members have set snapshots aside, want %d", len(kept), f.setAside))
 	}
-	return errors.Join(err, ctx.Err())
 }
 
-func damageSnapshots(_ context.Context, s *series) ([]*proc.Member, error) {
-	if err := s.cluster.KillAll(); err != nil {
-		return nil, err
-	}
-	for _, m := range s.others { // only these two have the last acknowledged keys
-		files, err := snapshots(m.DataDir)
-		if err != nil {
-			return nil, err
-		}
-		for _, file := range files {
+func damageSnapshots(c *cluster) []int {
+	c.killAll()
+	for _, n := range c.others { // only these two have the last acknowledged keys
+		for _, file := range c.snapshots(n) {
 			info, err := os.Stat(file)
-			if err == nil {
-				err = flip(file, info.Size()/2, 0)
-			}
-			if err != nil {
-				return nil, err
-			}
+			c.Must("flip a bit", err)
+			c.Must("flip a bit", flip(file, info.Size()/2, 0))
 		}
 	}
-	return s.cluster.Members, nil
+	return all
 }
 
 // damageUncommitted lets the leader append an entry alone, and the followers continue without it.
-func damageUncommitted(ctx context.Context, s *series) ([]*proc.Member, error) {
+func damageUncommitted(c *cluster) []int {
 	const key = "uncommitted"
-	leader, follower := s.others[0], s.others[1]
-	if moved, err := leads(ctx, follower); err != nil {
-		return nil, err
-	} else if moved {
+	leader, follower := c.others[0], c.others[1]
+	if c.leads(follower) {
 		leader, follower = follower, leader
 	}
-	c, err := connect(leader)
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	if err := follower.Kill(); err != nil {
-		return nil, err
-	}
-	attempt, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, client, done := c.connect(patience, leader)
+	defer done()
+	c.kill(follower)
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if _, err := c.Put(attempt, key, value(0)); err == nil {
-		return nil, errors.New("a put was acknowledged without a quorum")
+	if _, err := client.Put(ctx, key, runner.Value(key)); err == nil {
+		c.Must("put", errors.New("acknowledged without a quorum"))
 	}
-	if err := errors.Join(leader.Kill(), follower.Start(), s.victim.Restart(ctx), follower.WaitReady(ctx), s.victim.Kill()); err != nil {
-		return nil, err
-	}
-	place, err := s.server.locate(leader.DataDir, key)
-	if err != nil {
-		return nil, err
-	}
-	return []*proc.Member{leader, follower}, flip(place.file, place.value, 0)
+	c.kill(leader)
+	c.startReady(follower, c.victim)
+	c.kill(c.victim)
+	at := c.locate(leader, key)
+	c.Must("flip a bit", flip(at.file, at.value, 0))
+	return []int{leader, follower}
 }

@@ -1,14 +1,6 @@
 package main
 
-import (
-	"context"
-	"errors"
-	"os"
-	"path/filepath"
-	"time"
-
-	"github.com/holdfast-db/holdfast/internal/testbed/proc"
-)
+import "time"
 
 // pair is a cluster with two disks at fault. One member has a bad sector where the newer half of the keys begins, another
 // has the older half only. These two start first: together they are a majority, and neither has what was acknowledged. Then
@@ -21,6 +13,8 @@ type pair struct {
 
 const (
 	halfKeys = 275
+	// systemdRestarts gives five starts, the default limit of systemd.
+	systemdRestarts = 4
 	// alone is how long the two members have to do harm before the third comes.
 	alone = 5 * time.Second
 )
@@ -36,84 +30,35 @@ func (p *pair) trial() result {
 	return result{Server: p.server.Name, Where: twoDisks, Fault: p.name(), Killed: true}
 }
 
-func (p *pair) run(ctx context.Context, dir string, report func(result)) (err error) {
-	s := series{server: p.server, where: last}
-	defer func() { err = errors.Join(err, s.close()) }()
-	if err := p.prepare(ctx, &s, dir); err != nil {
-		return err
-	}
-	sound, damaged, behind := s.others[0], s.others[1], s.victim
-	place, err := p.server.locate(damaged.DataDir, keyName(halfKeys))
-	if err != nil {
-		return err
-	}
-	if err := zero(place.file, place.value/sectorBytes*sectorBytes, sectorBytes); err != nil {
-		return err
-	}
-	manager := serviceManager{starts: map[*proc.Member]int{}}
-	if err := manager.keep(ctx, alone, func() bool { return false }, damaged, behind); err != nil {
-		return err
-	}
-	r := p.trial()
-	r.Acknowledged = s.keys.next
-	err = manager.keep(ctx, recoveryTime, func() bool {
-		r.Missing, r.Complete = s.keys.lost(ctx, s.cluster.Members)
-		return r.good()
-	}, sound, damaged, behind)
-	report(r)
-	return errors.Join(err, ctx.Err())
-}
-
-// prepare writes all keys, leaves one follower behind and ends all members.
-func (p *pair) prepare(ctx context.Context, s *series, dir string) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	if s.cluster, err = proc.Start(ctx, proc.Options{Binary: p.server.binary, Members: 3, Dir: dir}); err != nil {
-		return err
-	}
-	if err := s.chooseVictim(ctx); err != nil {
-		return err
-	}
-	if err := s.keys.write(ctx, s.cluster.Members, halfKeys); err != nil {
-		return err
-	}
-	if err := s.victim.Stop(patience); err != nil {
-		return err
-	}
-	copied := filepath.Join(dir, "copy")
+func (p *pair) run(c *cluster, report func(result)) {
+	c.Set("snapshot-catchup-entries", "", all...) // both servers run with their defaults
+	c.startReady(all...)
+	c.chooseVictim()
+	sound, damaged, behind := c.others[0], c.others[1], c.victim
+	c.write(halfKeys, all...)
+	c.stop(behind)
 	if p.restored {
-		if err := errors.Join(os.CopyFS(copied, os.DirFS(s.victim.DataDir)), s.victim.Restart(ctx)); err != nil {
-			return err
-		}
+		c.saveDisk(behind)
+		c.startReady(behind)
 	}
-	if err := s.keys.write(ctx, s.others, halfKeys); err != nil {
-		return err
+	c.write(halfKeys, sound, damaged)
+	c.Pause(idle)
+	c.killAll()
+	if p.restored {
+		c.loadDisk(behind, behind)
 	}
-	time.Sleep(idle)
-	if err := s.cluster.KillAll(); err != nil || !p.restored {
-		return err
-	}
-	return errors.Join(s.victim.Wipe(), os.CopyFS(s.victim.DataDir, os.DirFS(copied)))
-}
+	c.Must("zero a sector", zeroSector(c.locate(damaged, keyName(halfKeys))))
 
-// serviceManager starts members that aren't running, each as often as systemd does by default.
-type serviceManager struct{ starts map[*proc.Member]int }
-
-// keep keeps the members running until done, at most for so long.
-func (s serviceManager) keep(ctx context.Context, atMost time.Duration, done func() bool, members ...*proc.Member) error {
-	for end := time.Now().Add(atMost); time.Now().Before(end) && ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
-		for _, m := range members {
-			if m.Running() || s.starts[m] == 5 {
-				continue
-			}
-			s.starts[m]++
-			if err := m.Start(); err != nil {
-				return err
-			}
-		}
-		if done() {
-			return nil
-		}
+	c.supervise(systemdRestarts, damaged, behind)
+	c.Start(damaged, behind)
+	for end := time.Now().Add(alone); time.Now().Before(end); c.Pause(100 * time.Millisecond) {
+		c.Supervise()
 	}
-	return nil
+	c.supervise(systemdRestarts, sound)
+	c.Start(sound)
+	r := p.trial()
+	if r.Complete = c.countKeys(&r, all...); r.good() {
+		c.conclude(&r)
+	}
+	report(r)
 }

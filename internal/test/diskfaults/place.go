@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/test/runner"
 	"github.com/holdfast-db/holdfast/wal"
 )
 
@@ -44,7 +45,7 @@ func (s *server) locate(dataDir, key string) (found place, err error) {
 			newest = r.file
 		}
 		if at := bytes.Index(content, []byte(key)); at >= 0 {
-			found = place{record: r, value: r.start + int64(at+valueBytes/2)}
+			found = place{record: r, value: r.start + int64(at+runner.ValueBytes/2)}
 		}
 	}
 	if found.file == "" {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"os"
 	"testing"
 
@@ -12,24 +11,16 @@ import (
 // since its memory may hold the last copy. After a restart it rejoins as a voter.
 func TestDirectoryRemovedUnderLoad(t *testing.T) {
 	t.Parallel()
-	u := newUnderLoad(t, serverBinary)
-	if err := u.chooseVictim(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	victim := u.victim
-	if err := os.RemoveAll(victim.DataDir); err != nil {
-		t.Fatal(err)
-	}
-	// The member would need new files for this much data.
-	if err := fill(t.Context(), u.others, 3*u.server.segmentBytes); err != nil {
-		t.Fatal(err)
-	}
-	poll.Until(t, "the member to fail /readyz", func() bool { return ready(t.Context(), victim) != nil })
-	if !victim.Running() {
-		t.Fatal("the member has exited, so no backup can be taken from its memory")
-	}
-	if err := errors.Join(victim.Stop(patience), victim.Start()); err != nil {
-		t.Fatal(err)
-	}
-	u.end(victim)
+	runUnderLoad(t, serverBinary, "", func(u *underLoad) int {
+		u.chooseVictim()
+		u.Must("remove the data", os.RemoveAll(u.Member(u.victim).DataDir))
+		u.fill(3*u.server.segmentBytes, u.others...) // the member would need new files for this much data
+		poll.Until(t, "the member to fail /readyz", func() bool { return u.Votes(t.Context(), u.victim) != nil })
+		if !u.Member(u.victim).Running() {
+			t.Fatal("the member has exited, so no backup can be taken from its memory")
+		}
+		u.stop(u.victim)
+		u.Start(u.victim)
+		return u.victim
+	})
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/test/campaign"
+	"github.com/holdfast-db/holdfast/internal/test/runner"
 )
 
 // writeTables prints, in Markdown, the faults that both servers can have beside each other, then the others.
@@ -33,10 +33,10 @@ func writeTables(w io.Writer, results []result) {
 	for _, f := range quorumFaults {
 		alone = append(alone, []string{f.Name, cell(results, oursName, noQuorum, f.Name)})
 	}
-	campaign.WriteTable(w, []string{"fault in the WAL", "Holdfast, last segment", "Holdfast, middle", "etcd, last segment", "etcd, middle"}, both)
-	campaign.WriteTable(w, []string{"fault in a Holdfast-specific structure", "Holdfast"}, own)
-	campaign.WriteTable(w, []string{"whole-disk or multi-member fault", "Holdfast", "etcd"}, beyond)
-	campaign.WriteTable(w, []string{"fault that leaves no quorum", "Holdfast"}, alone)
+	runner.WriteTable(w, []string{"fault in the WAL", "Holdfast, last segment", "Holdfast, middle", "etcd, last segment", "etcd, middle"}, both)
+	runner.WriteTable(w, []string{"fault in a Holdfast-specific structure", "Holdfast"}, own)
+	runner.WriteTable(w, []string{"whole-disk or multi-member fault", "Holdfast", "etcd"}, beyond)
+	runner.WriteTable(w, []string{"fault that leaves no quorum", "Holdfast"}, alone)
 }
 
 // cell has the verdicts after a stop and after a kill; if all is well after both, the slower one.

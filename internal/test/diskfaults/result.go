@@ -1,9 +1,10 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"math"
+	"slices"
+	"strings"
 )
 
 // result is what became of a cluster of three after a fault.
@@ -19,6 +20,7 @@ type result struct {
 	Acknowledged int     `json:"acknowledged"`
 	Missing      int     `json:"missing"`                    // acknowledged keys that the member doesn't serve; with two disks at fault: the cluster
 	Complete     int     `json:"complete_members,omitempty"` // with two disks at fault: those that serve all
+	Failure      string  `json:"failure,omitempty"`          // of the runner's verdict, after the recovery
 	Line         string  `json:"line,omitempty"`             // of its log: the first that tells of the damage, or else the last
 }
 
@@ -32,11 +34,13 @@ func (r result) title() string {
 
 // good: every acknowledged key is there, and all members are.
 func (r result) good() bool {
-	return r.Missing == 0 && (r.Voter || r.Complete == 3)
+	return r.Failure == "" && r.Missing == 0 && (r.Voter || r.Complete == 3)
 }
 
 func (r result) verdict() string {
 	switch {
+	case r.Failure != "":
+		return r.Failure
 	case r.Where == twoDisks, r.Where == noQuorum:
 		return fmt.Sprintf("%d of %d keys, %d of 3 members have all keys", r.Acknowledged-r.Missing, r.Acknowledged, r.Complete)
 	case r.Missing == r.Acknowledged:
@@ -51,13 +55,31 @@ func (r result) verdict() string {
 	return fmt.Sprintf("recovers in %.0f s", math.Ceil(r.Seconds))
 }
 
-// failures are the trials after which something of Holdfast's was missing.
-func failures(results []result) error {
-	var errs []error
-	for _, r := range results {
-		if r.Server == oursName && !r.good() {
-			errs = append(errs, fmt.Errorf("%s: %s", r.title(), r.verdict()))
-		}
+// outcome has the results of one cluster, and the error of the step that failed, if any.
+type outcome struct {
+	results []result
+	err     error
+}
+
+func (o *outcome) String() string {
+	if o.err != nil {
+		return o.err.Error()
 	}
-	return errors.Join(errs...)
+	var verdicts []string
+	for _, r := range o.results {
+		verdicts = append(verdicts, r.verdict())
+	}
+	return strings.Join(slices.Compact(verdicts), "; ")
+}
+
+func (o *outcome) Details() (lines []string) {
+	for _, r := range o.results {
+		lines = append(lines, r.Line)
+	}
+	return lines
+}
+
+// failed reports whether a step failed, or Holdfast didn't recover.
+func (o *outcome) failed() bool {
+	return o.err != nil || slices.ContainsFunc(o.results, func(r result) bool { return r.Server == oursName && !r.good() })
 }

@@ -1,14 +1,8 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
-
-	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // series is a cluster of three whose member gets one fault after the other, each on the data that it had when it ended.
@@ -20,12 +14,6 @@ type series struct {
 	// killed: the process was killed, after two seconds without writes; else it is asked to end.
 	killed bool
 	faults []fault
-
-	cluster *proc.Cluster
-	victim  *proc.Member   // a follower
-	others  []*proc.Member // the leader first
-	keys    keys
-	saved   string // what the victim had on its disk
 }
 
 // where says which part of the disk a fault is in.
@@ -41,36 +29,29 @@ const (
 	noQuorum where = "no quorum" // see quorumFault
 )
 
-const (
-	idle = 2 * time.Second
-	// patience is for what takes a moment on an idle machine.
-	patience = 2 * time.Minute
-)
-
-// run tries each fault, and gives report what became of the member.
-func (s *series) run(ctx context.Context, dir string, report func(result)) (err error) {
-	if err := s.prepare(ctx, dir); err != nil {
-		return errors.Join(err, s.close())
+// run injects each fault, and reports its result.
+func (s *series) run(c *cluster, report func(result)) {
+	c.prepare(s.where, s.killed)
+	if len(s.faults) > 1 {
+		c.saveDisk(c.victim)
 	}
-	defer func() { err = errors.Join(err, s.close()) }()
 	for i, f := range s.faults {
 		if i > 0 {
-			if err := s.putBack(ctx); err != nil {
-				return err
+			c.Kill(c.victim)
+			c.loadDisk(c.victim, c.victim)
+			if !c.Member(c.others[1]).Running() {
+				c.startReady(c.others[1])
 			}
 		}
-		if err := s.harm(f); err != nil {
-			return fmt.Errorf("%s, %s: %w", f.Name, s.where, err)
+		at := site{server: s.server, dataDir: c.Member(c.victim).DataDir}
+		if s.where == last || s.where == middle {
+			if at = c.locate(c.victim, keyName(groupKeys*3/2)); at.last != (s.where == last) {
+				c.Must(f.Name, fmt.Errorf("the key is in another segment: %s", at.file))
+			}
 		}
-		r, err := s.judge(ctx)
-		if err != nil {
-			return err
-		}
-		t := s.trial(f)
-		r.Server, r.Where, r.Fault, r.Killed = t.Server, t.Where, t.Fault, t.Killed
-		report(r)
+		c.Must(f.Name, f.harm(at))
+		report(c.judgeVictim(s.trial(f)))
 	}
-	return nil
 }
 
 // trial is the result of a fault before there is one.
@@ -78,121 +59,26 @@ func (s *series) trial(f fault) result {
 	return result{Server: s.server.Name, Where: s.where, Fault: f.Name, Killed: s.killed}
 }
 
-func (s *series) close() error {
-	if s.cluster == nil {
-		return nil
+// prepare starts the cluster and writes three groups of keys, with enough other data between them to put the second
+// group where the fault will be. It then stops or kills the victim, and writes more keys.
+func (c *cluster) prepare(where where, killed bool) {
+	c.startReady(all...)
+	c.chooseVictim()
+	c.write(groupKeys, all...)
+	for range 2 {
+		switch where {
+		case middle:
+			c.fill(c.server.segmentBytes, all...)
+		case snapshot:
+			c.fillSnapshots(c.victim, len(c.snapshots(c.victim))+1)
+		}
+		c.write(groupKeys, all...)
 	}
-	return s.cluster.KillAll()
-}
-
-// prepare starts a cluster, writes and ends one member.
-func (s *series) prepare(ctx context.Context, dir string) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	if s.cluster, err = proc.Start(ctx, proc.Options{Binary: s.server.binary, Members: 3, Dir: dir, Args: s.server.args}); err != nil {
-		return err
-	}
-	if err := s.chooseVictim(ctx); err != nil {
-		return err
-	}
-	if err := s.write(ctx); err != nil {
-		return err
-	}
-	if s.killed {
-		time.Sleep(idle)
-		err = s.victim.Kill()
+	if killed {
+		c.Pause(idle)
+		c.kill(c.victim)
 	} else {
-		err = s.victim.Stop(20 * time.Second)
+		c.Must("stop", c.Member(c.victim).Stop(20*time.Second))
 	}
-	if err == nil && len(s.faults) > 1 {
-		s.saved = filepath.Join(dir, "saved")
-		err = os.CopyFS(s.saved, os.DirFS(s.victim.DataDir))
-	}
-	return errors.Join(err, s.keys.write(ctx, s.others, 5))
-}
-
-// write writes three groups of keys, and between them what makes the second lie where the fault will be.
-func (s *series) write(ctx context.Context) error {
-	for group := range 3 {
-		if group > 0 {
-			if err := s.fill(ctx); err != nil {
-				return err
-			}
-		}
-		if err := s.keys.write(ctx, s.cluster.Members, groupKeys); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// fill fills a segment, or writes until there is one more snapshot.
-func (s *series) fill(ctx context.Context) error {
-	switch s.where {
-	case middle:
-		return fill(ctx, s.cluster.Members, s.server.segmentBytes)
-	case snapshot:
-		before, err := snapshots(s.victim.DataDir)
-		for now := before; err == nil && len(now) == len(before); now, err = snapshots(s.victim.DataDir) {
-			if err = fill(ctx, s.cluster.Members, 8<<20); err != nil {
-				return err
-			}
-		}
-		return err
-	}
-	return nil
-}
-
-func (s *series) harm(f fault) (err error) {
-	at := site{server: s.server, dataDir: s.victim.DataDir}
-	if s.where == last || s.where == middle {
-		if at.place, err = s.server.locate(at.dataDir, keyName(groupKeys*3/2)); err != nil {
-			return err
-		}
-		if at.last != (s.where == last) {
-			return fmt.Errorf("the key is in another segment: %s", at.file)
-		}
-	}
-	return f.harm(at)
-}
-
-// putBack gives the victim the data that it had when it ended.
-func (s *series) putBack(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	if s.victim.Running() {
-		if err := s.victim.Kill(); err != nil {
-			return err
-		}
-	}
-	if err := s.victim.Wipe(); err != nil {
-		return err
-	}
-	if err := os.CopyFS(s.victim.DataDir, os.DirFS(s.saved)); err != nil {
-		return err
-	}
-	if s.others[1].Running() {
-		return nil
-	}
-	return s.others[1].Restart(ctx)
-}
-
-func (s *series) chooseVictim(ctx context.Context) error {
-	for _, m := range s.cluster.Members {
-		leads, err := leads(ctx, m)
-		switch {
-		case err != nil:
-			return err
-		case leads:
-			s.others = append([]*proc.Member{m}, s.others...)
-		case s.victim == nil:
-			s.victim = m
-		default:
-			s.others = append(s.others, m)
-		}
-	}
-	if s.victim == nil || len(s.others) != 2 {
-		return errors.New("the members disagree on the leader")
-	}
-	return nil
+	c.write(5, c.others...)
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
@@ -22,44 +21,37 @@ func TestUpgradeWithFaultyDisk(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		name string
-		harm func(*underLoad, *proc.Member) error
+		harm func(*underLoad, int)
 		// heals: without the leader. One of the first release can't take a member in again, so that waits for another.
 		heals bool
 	}{
 		{"a sector zeroed", (*underLoad).zeroSector, true},
-		{"emptied", func(_ *underLoad, m *proc.Member) error { return m.Wipe() }, false},
+		{"emptied", func(u *underLoad, n int) { u.Wipe(n) }, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			u := newUnderLoad(t, old)
-			u.upgrade(0, nil)
-			u.awaitBack(0)
-			u.upgrade(1, tt.harm)
-			if tt.heals {
+			runUnderLoad(t, old, "", func(u *underLoad) int {
+				u.upgrade(1, nil)
 				u.awaitBack(1)
-			} else {
-				time.Sleep(idle)
-			}
-			u.upgrade(2, nil)
-			u.end(u.cluster.Members[1])
+				u.upgrade(2, tt.harm)
+				if tt.heals {
+					u.awaitBack(2)
+				} else {
+					u.Pause(idle)
+				}
+				u.upgrade(3, nil)
+				return 2
+			})
 		})
 	}
 }
 
 // upgrade stops a member, lets harm change its disk if there is any, and starts the member with the new binary.
-func (u *underLoad) upgrade(i int, harm func(*underLoad, *proc.Member) error) {
-	u.t.Helper()
-	m := u.cluster.Members[i]
-	if err := m.Stop(poll.Limit); err != nil {
-		u.t.Fatal(err)
-	}
+func (u *underLoad) upgrade(n int, harm func(*underLoad, int)) {
+	u.Must("stop", u.Member(n).Stop(poll.Limit))
 	if harm != nil {
-		if err := harm(u, m); err != nil {
-			u.t.Fatal(err)
-		}
+		harm(u, n)
 	}
-	m.SetBinary(serverBinary)
-	if err := m.Start(); err != nil {
-		u.t.Fatal(err)
-	}
+	u.Member(n).SetBinary(serverBinary)
+	u.Start(n)
 }

@@ -13,9 +13,6 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/test/runner"
@@ -25,7 +22,7 @@ import (
 const refusalPatience = 12 * time.Second
 
 func main() {
-	suite := runner.Suite{Command: "procedures", Noun: "procedure", Parallel: 6, Run: run}
+	suite := runner.Suite{Command: "procedures", Noun: "procedure", Parallel: 6, EtcdTools: true, Run: run}
 	for _, p := range procedures {
 		suite.Names = append(suite.Names, p.name)
 	}
@@ -33,15 +30,9 @@ func main() {
 }
 
 func run(ctx context.Context, o runner.Options) error {
-	pairs, err := runner.Run(ctx, o, func(t *runner.Trial, i int) *outcome { return follow(t, procedures[i]) })
-	results := []result{}
-	for _, pair := range pairs {
-		r := compare(procedures[pair.Index], pair.Holdfast, pair.Etcd)
-		if results = append(results, r); r.Failure != "" {
-			err = errors.Join(err, fmt.Errorf("%s: %s", r.Name, r.Failure))
-		}
-	}
-	return errors.Join(err, o.Print(results, func(w io.Writer) { writeTable(w, results) }))
+	return runner.Compare(ctx, o,
+		func(t *runner.Trial, i int) *outcome { return follow(t, procedures[i]) },
+		func(i int, ours, theirs *outcome) runner.Comparison { return compare(procedures[i], ours, theirs) })
 }
 
 // follow performs the procedure, and the way out if Holdfast refuses as its exception permits.

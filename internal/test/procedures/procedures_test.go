@@ -103,23 +103,34 @@ func TestFailure(t *testing.T) {
 	}
 }
 
-// TestVerdictDetectsLoss runs a real member that loses its disk, and so starts empty.
+// TestVerdictDetectsLoss runs real members that lack acknowledged keys.
 func TestVerdictDetectsLoss(t *testing.T) {
 	binary, err := proc.ServerUnderTest(t.Context(), t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	run := runner.NewTrial(t.Context(), runner.Holdfast, runner.Programs{Holdfast: binary}, t.TempDir())
-	got := follow(run, procedure{steps: func(t *runner.Trial) {
-		t.Boot(1)
-		t.Kill(1)
-		t.Wipe(1)
-		t.Start(1)
-	}})
-	if err := run.Close("", ""); err != nil {
-		t.Error(err)
-	}
-	if want := "n1 " + runner.LacksKeys; got.String() != want {
-		t.Errorf("got %q, want %q\n%s", got, want, strings.Join(got.Details(), "\n"))
+	for want, steps := range map[string]func(*runner.Trial){
+		"n1 lacks acknowledged keys": func(t *runner.Trial) {
+			t.Boot(1)
+			t.Kill(1)
+			t.Wipe(1)
+			t.Start(1)
+		},
+		// Only the verdict's own writes reveal that the members form two clusters.
+		"lacks acknowledged keys": func(t *runner.Trial) {
+			t.Configure(1)
+			t.Configure(2)
+			t.Start(1, 2)
+			t.Await(1, 2)
+		},
+	} {
+		run := runner.NewTrial(t.Context(), runner.Holdfast, runner.Programs{Holdfast: binary}, t.TempDir())
+		got := follow(run, procedure{steps: steps})
+		if err := run.Close("", ""); err != nil {
+			t.Error(err)
+		}
+		if got.FailedStep != "" || !strings.Contains(got.String(), want) {
+			t.Errorf("got %q, want %q\n%s", got, want, strings.Join(got.Details(), "\n"))
+		}
 	}
 }

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"io"
 	"slices"
 	"strings"
 
-	"github.com/holdfast-db/holdfast/internal/test/campaign"
 	"github.com/holdfast-db/holdfast/internal/test/runner"
 )
 
@@ -18,7 +16,7 @@ type outcome struct {
 }
 
 func (o *outcome) serves() bool {
-	return o.FailedStep == "" && len(o.Members) > 0 && runner.AllServe(o.Members)
+	return o.FailedStep == "" && len(o.Members) > 0 && runner.Failure(o.Members...) == nil
 }
 
 func (o *outcome) String() string {
@@ -101,16 +99,9 @@ func acceptable(p procedure, ours, theirs *outcome) bool {
 	return true
 }
 
-func writeTable(w io.Writer, results []result) {
-	var rows [][]string
-	for _, r := range results {
-		status := "ok"
-		if r.Failure != "" {
-			status = "FAIL"
-		} else if r.Holdfast != nil && r.Holdfast.WayOut != nil {
-			status = "exception"
-		}
-		rows = append(rows, []string{r.Name, status, r.Holdfast.String(), r.Etcd.String()})
+func (r result) Judgment() (failures []string, excepted bool) {
+	if r.Failure != "" {
+		failures = []string{r.Failure}
 	}
-	campaign.WriteTable(w, []string{"procedure", "result", "Holdfast", "etcd"}, rows)
+	return failures, r.Holdfast != nil && r.Holdfast.WayOut != nil
 }

@@ -22,11 +22,13 @@ const (
 	clientName     = "operator"
 )
 
-// Connect returns the operator's client for one member.
-func (t *Trial) Connect(ctx context.Context, n int) (*clientv3.Client, error) {
-	url := t.ClientURL(n)
-	config := clientv3.Config{Endpoints: []string{url}, Context: ctx, Logger: zap.NewNop()}
-	if strings.HasPrefix(url, "https:") {
+// Connect returns the operator's client for these members.
+func (t *Trial) Connect(ctx context.Context, ns ...int) (*clientv3.Client, error) {
+	config := clientv3.Config{Context: ctx, Logger: zap.NewNop()}
+	for _, n := range ns {
+		config.Endpoints = append(config.Endpoints, t.ClientURL(n))
+	}
+	if strings.HasPrefix(config.Endpoints[0], "https:") {
 		config.TLS = t.CA.Client(clientName)
 	}
 	if t.RootPassword != "" {
@@ -35,8 +37,8 @@ func (t *Trial) Connect(ctx context.Context, n int) (*clientv3.Client, error) {
 	return clientv3.New(config)
 }
 
-// request runs f with a new connection to one member.
-func (t *Trial) request(n int, f func(context.Context, *clientv3.Client) error) error {
+// Request runs f with a new connection to one member.
+func (t *Trial) Request(n int, f func(context.Context, *clientv3.Client) error) error {
 	ctx, cancel := context.WithTimeout(t.Context, requestTimeout)
 	defer cancel()
 	c, err := t.Connect(ctx, n)
@@ -50,8 +52,8 @@ func (t *Trial) request(n int, f func(context.Context, *clientv3.Client) error) 
 // Retry repeats a request to one member until it succeeds.
 func (t *Trial) Retry(step string, via int, f func(context.Context, *clientv3.Client) error) {
 	for deadline := time.Now().Add(t.Patience); ; t.Pause(retryInterval) {
-		t.supervise()
-		err := t.request(via, f)
+		t.Supervise()
+		err := t.Request(via, f)
 		if err == nil || time.Now().After(deadline) {
 			t.Must(fmt.Sprintf("%s through n%d", step, via), err)
 			return
@@ -68,7 +70,7 @@ func (t *Trial) MoveLeader(n int) {
 		}
 		for _, m := range t.members {
 			if m.expected && m.ID == status.Leader {
-				err = t.request(m.number, func(ctx context.Context, c *clientv3.Client) error {
+				err = t.Request(m.number, func(ctx context.Context, c *clientv3.Client) error {
 					_, err := c.MoveLeader(ctx, t.Member(n).ID)
 					return err
 				})
@@ -123,7 +125,7 @@ func (t *Trial) Add(n, via int, learner bool) {
 		return nil
 	})
 	t.Set("initial-cluster-state", "existing", n)
-	m.keys = t.Member(via).keys
+	m.Ledger = t.Member(via).Ledger
 }
 
 // Join adds one member after the other with an empty disk, and waits until each serves.

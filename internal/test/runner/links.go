@@ -22,7 +22,7 @@ func (t *Trial) BehindProxies(ns ...int) {
 	for _, n := range ns {
 		target := strings.TrimPrefix(t.Member(n).ListenPeerURL, "http://")
 		address, err := t.Network.Add(n, target, func(c *net.TCPConn) int {
-			return asDialer(faultnet.Dialer(c, t.pool.Members) + 1)
+			return asDialer(faultnet.Dialer(c, t.Pool.Members) + 1)
 		})
 		t.Must("start a proxy", err)
 		t.Network.Down(n)

@@ -1,8 +1,9 @@
-// Package runner performs the same steps on real clusters of Holdfast and of etcd, for the commands procedures and
-// applications. It needs Linux, but no privileges.
+// Package runner performs the same steps on real clusters of Holdfast and of etcd, for the commands diskfaults,
+// procedures and applications. It needs no privileges, and its proxies need Linux.
 //
-// suite.go has the command line and runs the trials. The steps of a trial are in trial.go (processes and files),
-// admin.go (requests), tls.go (certificates) and links.go (proxies). verdict.go decides which members serve.
+// suite.go has the command line, and run.go runs the trials. The steps of a trial are in trial.go (processes and files),
+// admin.go (requests), tls.go (certificates) and links.go (proxies). ledger.go records the acknowledged keys, and
+// verdict.go decides which members serve.
 package runner
 
 import (
@@ -18,9 +19,7 @@ import (
 	"regexp"
 	"slices"
 	"syscall"
-	"time"
 
-	"github.com/holdfast-db/holdfast/internal/test/campaign"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
@@ -32,17 +31,18 @@ type Programs struct{ Holdfast, Etcd, Etcdutl string }
 
 // Suite is a command that runs named cases.
 type Suite struct {
-	Command  string // also the name of the manual's page
-	Noun     string // for a case, in messages
-	Names    []string
-	Parallel int // the default of -parallel
-	Run      func(context.Context, Options) error
+	Command   string
+	Noun      string // for a case, in messages
+	Names     []string
+	Parallel  int  // the default of -parallel
+	EtcdTools bool // trials of Holdfast need etcd and etcdutl too
+	Run       func(context.Context, Options) error
 }
 
 // Options are the parsed flags.
 type Options struct {
-	names    []string
-	selected []int // indexes of names
+	suite    Suite
+	match    *regexp.Regexp
 	servers  []string
 	holdfast string // "" to build this checkout
 	etcdDir  string // "" to build the pinned version
@@ -78,20 +78,14 @@ func (s Suite) parseFlags() (o Options, err error) {
 	flag.IntVar(&o.parallel, "parallel", s.Parallel, "number of "+s.Noun+"s to run concurrently")
 	flag.BoolVar(&o.verbose, "v", false, "print the errors behind each result")
 	flag.Parse()
-	o.names, o.json = s.Names, *output == "json"
+	o.suite, o.json = s, *output == "json"
 	o.servers = map[string][]string{"both": {Holdfast, Etcd}, Holdfast: {Holdfast}, Etcd: {Etcd}}[*server]
-	match, err := regexp.Compile(*pattern)
-	if err != nil {
+	if o.match, err = regexp.Compile(*pattern); err != nil {
 		return o, fmt.Errorf("-run: %w", err)
 	}
-	for i, name := range s.Names {
-		if match.MatchString(name) {
-			o.selected = append(o.selected, i)
-		}
-	}
 	switch {
-	case o.selected == nil:
-		return o, fmt.Errorf("no %s matches %q; docs/%s.md lists the names", s.Noun, *pattern, s.Command)
+	case !slices.ContainsFunc(s.Names, o.match.MatchString):
+		return o, fmt.Errorf("no %s matches %q; use a name such as %q", s.Noun, *pattern, s.Names[0])
 	case o.servers == nil:
 		return o, errors.New("-server takes holdfast, etcd or both")
 	case !o.json && *output != "text":
@@ -115,50 +109,13 @@ func (o Options) Print(results any, table func(io.Writer)) error {
 	return encoder.Encode(results)
 }
 
-// Outcome is the result of a trial.
-type Outcome interface {
-	String() string
-	Details() []string // lines for -v
+// Selects reports whether the flags select a case on a server.
+func (o Options) Selects(name, server string) bool {
+	return o.match.MatchString(name) && slices.Contains(o.servers, server)
 }
 
-// Pair has the outcomes of one case. The outcome of a server that didn't run is zero.
-type Pair[O Outcome] struct {
-	Index          int // in Suite.Names
-	Holdfast, Etcd O
-}
-
-// Run calls perform for each selected case and server. It omits the cases that ctx interrupted.
-func Run[O Outcome](ctx context.Context, o Options, perform func(t *Trial, index int) O) ([]*Pair[O], error) {
-	dir, err := os.MkdirTemp("", "holdfast-trials-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	bin, err := findPrograms(ctx, o, dir)
-	if err != nil {
-		return nil, err
-	}
-	progress := &campaign.Progress{Output: os.Stderr, Verbose: o.verbose, Total: len(o.selected) * len(o.servers)}
-	pairs := make([]*Pair[O], len(o.selected))
-	err = campaign.Run(ctx, len(pairs), o.parallel, dir, func(i int, dir string) error {
-		index, outcomes := o.selected[i], map[string]O{}
-		for _, server := range o.servers {
-			t, began := NewTrial(ctx, server, bin, filepath.Join(dir, server)), time.Now()
-			out := perform(t, index)
-			if err := t.Close(o.logs, o.names[index]); err != nil || ctx.Err() != nil {
-				return err
-			}
-			outcomes[server] = out
-			progress.Add(o.names[index]+", "+server, fmt.Sprintf("%s (%.0f s)", out, time.Since(began).Seconds()), out.Details()...)
-		}
-		pairs[i] = &Pair[O]{index, outcomes[Holdfast], outcomes[Etcd]}
-		return nil
-	})
-	return slices.DeleteFunc(pairs, func(p *Pair[O]) bool { return p == nil }), err
-}
-
-// findPrograms builds the binaries that the flags don't name. Procedures need etcd's programs on either server.
-func findPrograms(ctx context.Context, o Options, dir string) (bin Programs, err error) {
+// findPrograms builds the binaries that the jobs need and the flags don't name.
+func (o Options) findPrograms(ctx context.Context, jobs []*Job, dir string) (bin Programs, err error) {
 	find := func(given string, build func() (string, error)) (path string) {
 		switch {
 		case err != nil:
@@ -178,9 +135,13 @@ func findPrograms(ctx context.Context, o Options, dir string) (bin Programs, err
 		}
 		return find(given, func() (string, error) { return proc.Peer(ctx, name) })
 	}
-	if slices.Contains(o.servers, Holdfast) {
+	if slices.ContainsFunc(jobs, func(j *Job) bool { return j.Server == Holdfast }) {
 		bin.Holdfast = find(o.holdfast, func() (string, error) { return proc.ServerUnderTest(ctx, dir) })
 	}
-	bin.Etcd, bin.Etcdutl = etcdTool("etcd"), etcdTool("etcdutl")
+	if o.suite.EtcdTools {
+		bin.Etcd, bin.Etcdutl = etcdTool("etcd"), etcdTool("etcdutl")
+	} else if slices.ContainsFunc(jobs, func(j *Job) bool { return j.Server == Etcd }) {
+		bin.Etcd = etcdTool("etcd")
+	}
 	return bin, err
 }

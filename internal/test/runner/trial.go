@@ -22,7 +22,7 @@ const (
 	machines = 6 // available to a procedure
 	// patience bounds the wait for a request or for service. It is 30 election timeouts.
 	patience = 30 * time.Second
-	// restartLimit is how often the supervisor restarts a member that exits.
+	// restartLimit is the default of Member.RestartLimit.
 	restartLimit = 3
 )
 
@@ -34,7 +34,8 @@ type Trial struct {
 	Bin          Programs
 	Dir          string
 	Patience     time.Duration
-	pool         *proc.Cluster
+	Env          []string      // of the members; set before the first step
+	Pool         *proc.Cluster // all machines; start them only with Start
 	members      []*Member
 	Network      *faultnet.Proxies
 	CA           *testca.CA // nil until InstallCertificates
@@ -47,12 +48,13 @@ type Trial struct {
 // Member is a machine with the flags of its next start.
 type Member struct {
 	*proc.Member
-	number   int
-	flags    map[string]string
-	ID       uint64
-	keys     *keys // of the cluster that the member belongs to
-	expected bool  // the member should run and serve
-	restarts int   // by the supervisor, since the last start
+	number       int
+	flags        map[string]string
+	ID           uint64
+	*Ledger           // of the cluster that the member belongs to
+	expected     bool // the member should run and serve
+	Restarts     int  // by the supervisor, since the last start
+	RestartLimit int  // bounds Restarts
 }
 
 type stepError struct{ error }
@@ -73,7 +75,7 @@ func (t *Trial) Try(steps func()) (err error) {
 			panic(failure)
 		}
 	}()
-	if t.pool == nil {
+	if t.Pool == nil {
 		t.provision()
 	}
 	steps()
@@ -89,13 +91,13 @@ func (t *Trial) Must(step string, err error) {
 
 func (t *Trial) provision() {
 	binary := map[string]string{Holdfast: t.Bin.Holdfast, Etcd: t.Bin.Etcd}[t.Server]
-	pool, err := proc.New(proc.Options{Binary: binary, Members: machines, Dir: t.Dir})
+	pool, err := proc.New(proc.Options{Binary: binary, Members: machines, Dir: t.Dir, Env: t.Env})
 	t.Must("provision", err)
-	t.pool = pool
-	shared := &keys{}
+	t.Pool = pool
+	shared := &Ledger{}
 	for i, m := range pool.Members {
 		t.Logs[m.Name] = m.LogPath
-		t.members = append(t.members, &Member{Member: m, number: i + 1, keys: shared, flags: map[string]string{
+		t.members = append(t.members, &Member{Member: m, number: i + 1, Ledger: shared, RestartLimit: restartLimit, flags: map[string]string{
 			"name": m.Name, "data-dir": m.DataDir, "initial-cluster-token": "first",
 			"listen-client-urls": m.ClientURL, "advertise-client-urls": m.ClientURL,
 			"listen-peer-urls": m.PeerURL, "initial-advertise-peer-urls": m.PeerURL,
@@ -105,9 +107,9 @@ func (t *Trial) provision() {
 
 // Close kills the members, and saves the logs below the directory logs unless that is empty.
 func (t *Trial) Close(logs, name string) (err error) {
-	if t.pool != nil {
-		err = t.pool.KillAll()
-		t.pool.ReleasePorts()
+	if t.Pool != nil {
+		err = t.Pool.KillAll()
+		t.Pool.ReleasePorts()
 	}
 	t.Network.Close()
 	t.CloseHTTPProxies()
@@ -196,7 +198,7 @@ func (t *Trial) Boot(ns ...int) {
 func (t *Trial) Start(ns ...int) {
 	for _, n := range ns {
 		m := t.Member(n)
-		m.expected, m.restarts = true, 0
+		m.expected, m.Restarts = true, 0
 		t.Must("start "+m.Name, errors.Join(m.launch(), t.Network.Up(n)))
 	}
 }

@@ -1,8 +1,12 @@
 package runner
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,64 +16,30 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// Fate is what a procedure should do to a key. It is also the key's prefix.
-type Fate string
-
-const (
-	Kept    Fate = "kept/"    // the key must survive
-	Losable Fate = "losable/" // the key may be lost
-	Undone  Fate = "undone/"  // the procedure is a rollback that must remove the key
-)
-
-// keys records the acknowledged writes of one cluster that must survive. Each key is its own value.
-type keys struct{ kept []string }
-
-// Write writes ten new keys through a member.
-func (t *Trial) Write(via int, f Fate) {
-	for range 10 {
-		key := t.newKey(f)
-		t.Retry("put", via, func(ctx context.Context, c *clientv3.Client) error {
-			_, err := c.Put(ctx, key, key)
-			return err
-		})
-		if k := t.Member(via).keys; f == Kept {
-			k.kept = append(k.kept, key)
-		}
-	}
-}
-
-func (t *Trial) newKey(f Fate) string {
-	t.written++
-	return fmt.Sprint(f, t.written)
-}
-
-// Kept returns the keys that a member must have.
-func (m *Member) Kept() []string { return m.keys.kept }
-
-// Separate declares that members form a cluster of their own from now on, which must have these keys.
-func (t *Trial) Separate(inherited []string, ns ...int) {
-	own := &keys{kept: slices.Clone(inherited)}
-	for _, n := range ns {
-		t.Member(n).keys = own
-	}
-}
-
 // The states of a member. Only the first is service.
 const (
 	Serves    = "serves"
 	Exits     = "exits"
 	NoWrite   = "accepts no write"
-	NoRead    = "serves no linearizable read"
+	NoRead    = "serves no read"
+	NoVote    = "doesn't vote"
 	LacksKeys = "lacks acknowledged keys"
 	NotUndone = "has keys that the rollback should remove"
 )
 
 // MemberState is the verdict on one member.
 type MemberState struct {
-	Name  string `json:"name"`
-	State string `json:"state"`
-	Error string `json:"error,omitempty"` // of the failed request
-	Log   string `json:"log,omitempty"`   // the last warning or error of a member that doesn't serve
+	Name    string `json:"name"`
+	State   string `json:"state"`
+	Missing int    `json:"missing,omitempty"` // keys that are absent or have another value
+	Error   string `json:"error,omitempty"`   // of the failed request
+	Log     string `json:"log,omitempty"`     // the last warning or error of a member that doesn't serve
+	id      uint64 // 0 if no read succeeded
+}
+
+func (s MemberState) failed(state string, err error) MemberState {
+	s.State, s.Error = state, err.Error()
+	return s
 }
 
 func (s MemberState) WrongData() bool { return s.State == LacksKeys || s.State == NotUndone }
@@ -81,29 +51,40 @@ const HoldTime = 2 * time.Second
 // the first one wrote, which detects members that serve different histories.
 func (t *Trial) Verdict() []MemberState {
 	states := t.poll(t.Expected(), t.probeWrite)
-	if AllServe(states) {
+	if Failure(states...) == nil {
 		t.Pause(HoldTime)
 		states = t.poll(t.Expected(), t.probeWrite)
 	}
 	return states
 }
 
-// Await waits until these members serve. It writes nothing.
+// Settle waits until these members serve reads, and returns their last states. It writes nothing.
+func (t *Trial) Settle(ns ...int) []MemberState { return t.poll(ns, t.ProbeRead) }
+
+// Await is Settle as a step, which fails unless all these members serve.
 func (t *Trial) Await(ns ...int) {
-	for _, s := range t.poll(ns, t.ProbeRead) {
+	for _, s := range t.Settle(ns...) {
+		t.Must("wait for "+s.Name, Failure(s))
+	}
+}
+
+// Failure describes the first member that doesn't serve. It returns nil if all serve.
+func Failure(states ...MemberState) error {
+	for _, s := range states {
 		if s.State != Serves {
-			t.Must("wait for "+s.Name, fmt.Errorf("the member %s", s.State))
+			return errors.New(strings.TrimSuffix(s.Name+" "+s.State+": "+s.Error, ": "))
 		}
 	}
+	return nil
 }
 
 // poll probes members until all serve, one has wrong data, the others exit persistently, or patience runs out.
 func (t *Trial) poll(ns []int, probe func([]int) []MemberState) []MemberState {
 	for deadline := time.Now().Add(t.Patience); ; t.Pause(retryInterval) {
-		t.supervise()
+		t.Supervise()
 		states, pending := probe(ns), false
 		for i, s := range states {
-			pending = pending || s.State != Serves && (s.State != Exits || t.Member(ns[i]).restarts < restartLimit)
+			pending = pending || s.State != Serves && (s.State != Exits || t.Member(ns[i]).Restarts < t.Member(ns[i]).RestartLimit)
 		}
 		if !pending || slices.ContainsFunc(states, MemberState.WrongData) || time.Now().After(deadline) {
 			return states
@@ -111,18 +92,14 @@ func (t *Trial) poll(ns []int, probe func([]int) []MemberState) []MemberState {
 	}
 }
 
-// supervise restarts the expected members that have exited, up to restartLimit times.
-func (t *Trial) supervise() {
+// Supervise restarts the expected members that have exited, each up to its RestartLimit.
+func (t *Trial) Supervise() {
 	for _, m := range t.members {
-		if m.expected && !m.Running() && m.restarts < restartLimit {
-			m.restarts++
+		if m.expected && !m.Running() && m.Restarts < m.RestartLimit {
+			m.Restarts++
 			t.Must("restart "+m.Name, m.launch())
 		}
 	}
-}
-
-func AllServe(states []MemberState) bool {
-	return !slices.ContainsFunc(states, func(s MemberState) bool { return s.State != Serves })
 }
 
 // ProbeRead is for the steps of a procedure, whose rollback may be still to come.
@@ -144,8 +121,8 @@ func (t *Trial) probeWrite(ns []int) []MemberState {
 	}
 	states := t.probe(ns, puts)
 	for i, s := range states {
-		if k := t.Member(ns[i]).keys; s.State == Serves {
-			k.kept = append(k.kept, puts[i])
+		if s.State == Serves || s.State == NoVote {
+			t.Member(ns[i]).Record(puts[i], Value(puts[i]))
 		}
 	}
 	return states
@@ -163,25 +140,17 @@ func (t *Trial) probe(ns []int, puts []string) []MemberState {
 }
 
 func (t *Trial) probeMember(m *Member, put string) MemberState {
-	s := MemberState{Name: m.Name, State: NoRead}
+	s := MemberState{State: NoRead}
 	if m.Running() {
-		err := t.request(m.number, func(ctx context.Context, c *clientv3.Client) error {
-			if put != "" {
-				if _, err := c.Put(ctx, put, put); err != nil {
-					s.State = NoWrite
-					return err
-				}
-			}
-			got, err := c.Get(ctx, "", clientv3.WithPrefix())
-			if err == nil {
-				m.ID, s.State = got.Header.MemberId, m.keys.check(got)
-			}
-			return err
+		err := t.Request(m.number, func(ctx context.Context, c *clientv3.Client) error {
+			s = examine(ctx, c, m.Ledger, put, func() error { return t.Votes(ctx, m.number) })
+			return nil
 		})
 		if err != nil {
-			s.Error = err.Error()
+			s = s.failed(NoRead, err)
 		}
 	}
+	s.Name, m.ID = m.Name, cmp.Or(s.id, m.ID)
 	if !m.Running() && !s.WrongData() {
 		s.State = Exits
 	}
@@ -192,19 +161,43 @@ func (t *Trial) probeMember(m *Member, put string) MemberState {
 	return s
 }
 
-// check returns the state of a member that responded with these keys.
-func (k *keys) check(got *clientv3.GetResponse) string {
-	values, state := map[string]string{}, Serves
-	for _, kv := range got.Kvs {
-		if strings.HasPrefix(string(kv.Key), string(Undone)) {
-			state = NotUndone
+// examine returns the state of a running member. Unless put is empty, the member must also accept that key, and vote.
+func examine(ctx context.Context, kv clientv3.KV, l *Ledger, put string, votes func() error) (s MemberState) {
+	if put == "" {
+		return l.audit(ctx, kv)
+	}
+	if _, err := kv.Put(ctx, put, Value(put)); err != nil {
+		return s.failed(NoWrite, err)
+	}
+	if s = l.audit(ctx, kv); s.State == Serves {
+		if err := votes(); err != nil {
+			return s.failed(NoVote, err)
 		}
-		values[string(kv.Key)] = string(kv.Value)
 	}
-	if slices.ContainsFunc(k.kept, func(key string) bool { return values[key] != key }) {
-		return LacksKeys
+	return s
+}
+
+// Votes queries /readyz, which passes only on a voter. Holdfast lists a joining member as a voter before it is one.
+// Members of etcd always pass, because each failure of etcd would excuse a failure of Holdfast.
+func (t *Trial) Votes(ctx context.Context, n int) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, t.ClientURL(n)+"/readyz", nil)
+	if err != nil || t.Server == Etcd {
+		return err
 	}
-	return state
+	transport := &http.Transport{DisableKeepAlives: true}
+	if request.URL.Scheme == "https" {
+		transport.TLSClientConfig = t.CA.Client(clientName)
+	}
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("/readyz: %q", body)
+	}
+	return err
 }
 
 // uninformative matches routine log lines, the warnings that the probes themselves cause, and stack frames.
