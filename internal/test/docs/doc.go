@@ -23,6 +23,9 @@
 // replaces /var. The bin directory is on the PATH, so a page can say "holdfast status", as it would for an installed
 // binary.
 //
+// The blocks of docs/tutorial.md and docs/recovery.md instead share one shell. There, a text block directly after an
+// sh block must match the output of the last command, apart from IDs, numbers and roles.
+//
 // Commands that need more than Go and curl run only with -languages, as in `make examples`:
 //
 //	go test -count=1 ./internal/test/docs -languages go,curl,python,node,java

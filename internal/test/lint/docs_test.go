@@ -24,7 +24,7 @@ var (
 var documents = []string{
 	"README.md", "CONTRIBUTING.md", "DESIGN.md", "SECURITY.md", "docs/benchmarks.md", "docs/log-format.md",
 	"docs/operate.md", "docs/tls.md", "docs/capacity.md", "docs/backup.md", "docs/upgrade.md", "docs/recovery.md",
-	"docs/troubleshooting.md", "docs/log-messages.md", "docs/guarantees.md", "docs/from-etcd.md",
+	"docs/README.md", "docs/tutorial.md", "docs/troubleshooting.md", "docs/log-messages.md", "docs/guarantees.md", "docs/from-etcd.md",
 	"docs/disk-faults.md", "docs/procedures.md", "docs/applications.md", "docs/platforms.md", "docs/kubeadm.md",
 }
 

@@ -47,6 +47,16 @@ func TestLinksNameSections(t *testing.T) {
 	}
 }
 
+func TestIndexListsEveryPage(t *testing.T) {
+	index := readProject(t, "docs/README.md")
+	for _, file := range readTree(t).files {
+		page, ok := strings.CutPrefix(file, "docs/")
+		if ok && path.Ext(page) == ".md" && page != "README.md" && !strings.Contains(index, "]("+page+")") {
+			t.Errorf("docs/README.md doesn't list %s; add a link to its table", page)
+		}
+	}
+}
+
 // TestManualQuotesExitReasons checks that the code contains every exit reason that operators look up in the manual.
 func TestManualQuotesExitReasons(t *testing.T) {
 	var code strings.Builder
