@@ -225,7 +225,12 @@ func (in *installation) prepareWithFloor() (r Restored, err error) {
 		r.Imported, err = in.prepare()
 		return r, err
 	}
-	earlier := DataDirs{Data: in.set.DataDir, Log: in.set.WALDir}.earlierRevision(in.fs)
+	dirs := DataDirs{Data: in.set.DataDir, Log: in.set.WALDir}
+	revision, floor := dirs.dataRevision(in.fs), dirs.storedFloor(in.fs)
+	if revision >= floor {
+		r.OldRevision = revision
+	}
+	earlier := max(revision, floor, dirs.setAsideRevision(in.fs))
 	if p := in.options.Point; p != nil {
 		earlier = max(earlier, p.RevisionMax)
 	}

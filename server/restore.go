@@ -17,6 +17,9 @@ type Restored struct {
 	DataDir string
 	// OldData is where the member's earlier data lies now; empty if there was none.
 	OldData []string
+	// OldRevision is the last revision of that data. It is 0 if the data is unreadable, or is an
+	// earlier restore that has never served.
+	OldRevision int64
 	// OtherOwner has the peer URLs of the earlier data's member, if they are not this member's.
 	OtherOwner string
 	// RevisionMin is the lowest revision at which the cluster continues, if this member runs when

@@ -59,16 +59,12 @@ func recoveryRaise(revision int64) int64 {
 	return revisionMargin
 }
 
-// earlierRevision returns the highest revision that a member's data or set-aside data shows, or 0.
-func (d DataDirs) earlierRevision(fs disk.FS) int64 {
-	return max(d.dataRevision(fs), d.setAsideRevision(fs))
-}
-
+// setAsideRevision returns the highest revision that a member's set-aside data shows, or 0.
 func (d DataDirs) setAsideRevision(fs disk.FS) (highest int64) {
 	copies, _ := setaside.List(d.Data, d.Log) // unreadable data shows no revision
 	for _, c := range copies {
 		dirs := DataDirs{Data: filepath.Join(d.Data, c.Name), Log: filepath.Join(d.log(), c.Name)}
-		highest = max(highest, dirs.dataRevision(fs))
+		highest = max(highest, dirs.dataRevision(fs), dirs.storedFloor(fs))
 	}
 	return highest
 }
@@ -80,9 +76,9 @@ func (d DataDirs) dataRevision(fs disk.FS) int64 {
 		found, err = replica.SalvageSnapshot(fs, d.Data)
 	}
 	if err != nil {
-		return d.storedFloor(fs)
+		return 0
 	}
-	return max(found.Revision, d.storedFloor(fs))
+	return found.Revision
 }
 
 // storedFloor returns the floor of an earlier restore. The floor exceeds the data's revision if

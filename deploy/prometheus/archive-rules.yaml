@@ -29,3 +29,31 @@ groups:
         annotations:
           summary: The continuous backup {{ $labels.instance }} has a gap or a new history
           description: Run holdfast archive list. Unless the cluster was restored on purpose, check that it has not lost its data.
+
+      # Retention also advances the oldest time, but leaves at least --keep-for. The comparison uses the setting of a day
+      # ago, so a shorter setting alerts once it deletes files, and a longer setting doesn't alert.
+      - alert: HoldfastArchiveShrank
+        expr: |
+          (time() - holdfast_archive_oldest_restorable_timestamp_seconds)
+            < (holdfast_archive_retention_seconds offset 1d or min_over_time(holdfast_archive_retention_seconds[1d]))
+          and holdfast_archive_oldest_restorable_timestamp_seconds > min_over_time(holdfast_archive_oldest_restorable_timestamp_seconds[1d])
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The continuous backup {{ $labels.instance }} now reaches back only {{ $value | humanizeDuration }}
+          description: Earlier points are gone. Stop any job that mirrors deletions to a copy, and check the follower's volume and --keep-for.
+
+      - alert: HoldfastArchiveDamaged
+        expr: holdfast_archive_damaged_files > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The continuous backup {{ $labels.instance }} has missing or truncated files
+          description: Some points may not be restorable. Run holdfast archive verify, and replace the named files from a copy.
+
+      - alert: HoldfastArchiveBaseFailed
+        expr: holdfast_archive_base_failed > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The continuous backup {{ $labels.instance }} has no space for a new base
+          description: Entries are archived only until the disk is full. Free space or enlarge the disk.

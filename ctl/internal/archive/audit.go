@@ -3,6 +3,7 @@ package archive
 import (
 	"bytes"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 
@@ -16,8 +17,25 @@ type Change struct {
 	User      string // "" without authentication, and for the cluster's own commands
 	Operation string // one of Operations, or FromBase
 	Detail    string // the lease, user, role or member; never a password, hash or token
-	// Keys has the new version of each changed key. Version is 0 for a deletion. The slices must not be modified.
-	Keys []mvcc.KeyValue
+	// Puts and Deletes count the keys.
+	Puts, Deletes int
+	// Keys yields the new version of each changed key. Version is 0 for a deletion. Keys may only be used while the change
+	// is visited, and the slices must not be modified.
+	Keys iter.Seq2[int, mvcc.KeyValue]
+}
+
+// KeyCount returns the number of changed keys.
+func (c *Change) KeyCount() int { return c.Puts + c.Deletes }
+
+func (c *Change) setKeys(keys iter.Seq2[int, mvcc.KeyValue]) {
+	c.Keys = keys
+	for _, kv := range keys {
+		if kv.Version == 0 {
+			c.Deletes++
+		} else {
+			c.Puts++
+		}
+	}
 }
 
 // FromBase is the operation of a key's version that is only known from a base, and so has no user or exact time.
@@ -116,6 +134,7 @@ type auditor struct {
 
 	replay *replayer
 	hub    *mvcc.Hub // has one watcher, of all keys
+	keys   int64     // the number of keys before the current command
 	tables tables    // before the current command
 }
 
@@ -155,13 +174,7 @@ func (a *Archive) filesUntil(files []*file, until Time) []*file {
 
 // isLater reports whether a segment is readable, and all its batches are later than t.
 func (a *Archive) isLater(f *file, t Time) bool {
-	a.progress(f, f.From.Revision)
-	in, h, err := a.open(f.ID, f.ext)
-	if err != nil {
-		return false
-	}
-	defer in.close()
-	_, err = in.eachBatch(h, func(b *batch) error {
+	err := a.eachBatch(f, func(b *batch) error {
 		if b.earliest <= t {
 			return errStop
 		}
@@ -172,18 +185,29 @@ func (a *Archive) isLater(f *file, t Time) bool {
 
 func (u *auditor) attach() {
 	r := u.replay
-	u.hub, u.tables = mvcc.NewHub(r.state.Store(), mvcc.HubOptions{}), tablesOf(r.state)
-	u.hub.Open(0)
-	u.hub.Grant(0, mvcc.Credit{Responses: math.MaxInt32, Bytes: math.MaxInt32})
-	u.hub.Create(0, &mvcc.WatchRequest{Key: []byte{0}, End: []byte{0}})
+	u.keys, u.tables = r.state.Store().Keys(), tablesOf(r.state)
+	u.watch()
 	r.afterCommand = u.afterCommand
 	r.afterConfig = func() {
 		for _, c := range memberChanges(u.tables.members, r.state.Members()) {
+			c.setKeys(slices.All([]mvcc.KeyValue{}))
 			u.report(&c)
 		}
 		u.tables = tablesOf(r.state)
 	}
 	r.stopBefore = func(*batch) bool { return u.err != nil || u.filter.endsBefore(r.state.Revision(), 0) }
+}
+
+// watch replaces the hub with a hub that delivers the changes after the current revision.
+func (u *auditor) watch() {
+	u.hub = mvcc.NewHub(u.replay.state.Store(), mvcc.HubOptions{})
+	u.hub.Open(0)
+	u.hub.Grant(0, mvcc.Credit{Responses: math.MaxInt32, Bytes: math.MaxInt32})
+	u.hub.Create(0, &mvcc.WatchRequest{Key: []byte{0}, End: []byte{0}})
+}
+
+func keyValueOf(v mvcc.Record) mvcc.KeyValue {
+	return mvcc.KeyValue{Key: v.Key, Value: v.Value, CreateRevision: v.CreateRevision, ModRevision: v.Revision.Main, Version: v.Version, Lease: v.Lease}
 }
 
 func (u *auditor) reportBase() {
@@ -193,8 +217,9 @@ func (u *auditor) reportBase() {
 		if !u.filter.hasKey(v.Key) || at.Revision <= u.done.Revision || u.filter.endsBefore(at.Revision, 0) {
 			return nil
 		}
-		return u.visit(&Change{Point: at, Operation: FromBase, Keys: []mvcc.KeyValue{{Key: v.Key, Value: v.Value,
-			CreateRevision: v.CreateRevision, ModRevision: at.Revision, Version: v.Version, Lease: v.Lease}}})
+		c := Change{Point: at, Operation: FromBase}
+		c.setKeys(slices.All([]mvcc.KeyValue{keyValueOf(v)}))
+		return u.visit(&c)
 	})
 }
 
@@ -202,13 +227,14 @@ func (u *auditor) afterCommand(command *state.Encoded, result *state.Result) {
 	if result.Err != nil {
 		return
 	}
-	c := Change{User: command.Caller.Name, Keys: u.changedKeys()}
-	if c.Keys == nil && u.filter.Key != "" {
+	c := Change{User: command.Caller.Name}
+	c.setKeys(u.changedKeys())
+	if c.KeyCount() == 0 && u.filter.Key != "" {
 		return
 	}
 	body, _ := state.DecodeBody(command.Body) // the state machine has just decoded the same bytes
 	before := u.tables
-	if c.Keys == nil {
+	if c.KeyCount() == 0 {
 		u.tables = tablesOf(u.replay.state)
 	}
 	if c.describe(body, before, u.tables) {
@@ -216,8 +242,35 @@ func (u *auditor) afterCommand(command *state.Encoded, result *state.Result) {
 	}
 }
 
+// A deletion is large if it has more than largeDeleteKeys keys, and more than one key for each largeDeleteBytes of the store.
+const largeDeleteKeys, largeDeleteBytes = 1024, 4096
+
 // changedKeys returns the versions that were written since the last call, if the filter selects their keys.
-func (u *auditor) changedKeys() (keys []mvcc.KeyValue) {
+//
+// The hub holds all events of a revision at once, which for a large deletion takes several times the store's memory.
+// Such a revision is read from an export instead, which needs little memory but visits the whole store.
+func (u *auditor) changedKeys() iter.Seq2[int, mvcc.KeyValue] {
+	store := u.replay.state.Store()
+	deleted := u.keys - store.Keys()
+	if u.keys = store.Keys(); deleted <= max(largeDeleteKeys, store.Bytes()/largeDeleteBytes) {
+		return slices.All(u.publishedKeys())
+	}
+	u.watch()
+	return func(yield func(int, mvcc.KeyValue) bool) {
+		export, n := store.View().Exporter(), 0
+		defer export.Close()
+		for v, ok := export.Next(); ok; v, ok = export.Next() {
+			if v.Revision.Main == store.Revision() && u.filter.hasKey(v.Key) {
+				if !yield(n, keyValueOf(v)) {
+					return
+				}
+				n++
+			}
+		}
+	}
+}
+
+func (u *auditor) publishedKeys() (keys []mvcc.KeyValue) {
 	var responses []mvcc.WatchResponse
 	u.hub.Publish(func(_ mvcc.StreamID, list []mvcc.WatchResponse) { responses = slices.Concat(responses, list) })
 	for _, response := range responses {
@@ -233,7 +286,7 @@ func (u *auditor) changedKeys() (keys []mvcc.KeyValue) {
 
 func (u *auditor) report(c *Change) {
 	c.Point = u.replay.point(u.history)
-	if f := u.filter; u.err == nil && c.Entry > u.done.Entry && (f.Key == "" || c.Keys != nil) &&
+	if f := u.filter; u.err == nil && c.Entry > u.done.Entry && (f.Key == "" || c.KeyCount() > 0) &&
 		c.Revision >= f.FromRevision && c.Time.Latest >= f.Since && !f.endsBefore(c.Revision, c.Time.Earliest) {
 		u.err = u.visit(c)
 	}

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -86,4 +87,39 @@ func TestUntilFindsChangesAfterTheClockWasAhead(t *testing.T) {
 	g.sync()
 	g.segment("later")
 	g.wantChanges(Filter{Until: until}, "2 put before@1", "4 put corrected@1")
+}
+
+func TestLargeDeleteIsListedWithoutACopyOfItsKeys(t *testing.T) {
+	const keys = 20_000
+	g := startRig(t)
+	g.fill(keys, 0)
+	g.wait(time.Hour)
+	g.sync()
+	g.commit(g.command(&mvcc.DeleteRangeRequest{Key: []byte("fill/"), End: []byte("fill0")}),
+		g.command(&mvcc.PutRequest{Key: []byte("fill/000007")}))
+	g.sync()
+	g.wantChanges(Filter{FromRevision: keys + 2, Key: "fill/000007"}, "20002 delete fill/000007@0", "20003 put fill/000007@1")
+	allocated := func(do func()) int64 {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		do()
+		runtime.ReadMemStats(&after)
+		return int64(after.TotalAlloc - before.TotalAlloc)
+	}
+	deletes := 0
+	replay := allocated(func() { must(g.open().Restore(Target{})) })
+	audit := allocated(func() {
+		g.ok(g.open().Changes(Filter{FromRevision: keys + 2}, func(c *Change) error { deletes += c.Deletes; return nil }))
+	})
+	if extra := (audit - replay) / keys; deletes != keys || extra > 80 { // the size of an mvcc.KeyValue
+		t.Errorf("%d deletions, with %d more bytes each than a replay", deletes, extra)
+	}
+}
+
+func TestAuditMasksPasswordsInPeerURLs(t *testing.T) {
+	urls := strings.Split("http://a:1,https://u:se@cret@b:2,http://u:se,cret@c:3", ",")
+	got := memberChanges(nil, []state.Member{{ID: 1, PeerURLs: urls}})[0].Detail
+	if want := `member 1 at ["http://a:1" "https://xxxxx@b:2" "http://xxxxx@c:3"]`; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
 }

@@ -25,6 +25,7 @@ import (
 const (
 	magic         = "HFARCHIV"
 	formatVersion = 1
+	versionMax    = 255 // of any release; a higher number is damage
 	trailer       = "HFARCEND"
 
 	prefixBytes    = int64(len(magic) + 4)
@@ -34,7 +35,7 @@ const (
 )
 
 var (
-	errVersion   = errors.New("unknown format version")
+	errVersion   = errors.New("written by a later release of Holdfast")
 	errTruncated = errors.New("the file is truncated")
 	errChecksum  = errors.New("checksum mismatch")
 
@@ -154,8 +155,11 @@ func (f *blockFile) readHeader() (h header, err error) {
 	if !bytes.HasPrefix(prefix, []byte(magic)) {
 		return h, errors.New("the file doesn't begin like an archive file")
 	}
-	if version := binary.LittleEndian.Uint32(prefix[len(magic):]); version != formatVersion {
-		return h, fmt.Errorf("%w %d (this release reads version %d)", errVersion, version, formatVersion)
+	switch version := binary.LittleEndian.Uint32(prefix[len(magic):]); {
+	case version == 0 || version > versionMax:
+		return h, fmt.Errorf("invalid format version %d", version)
+	case version != formatVersion:
+		return h, fmt.Errorf("%w (format version %d; this release reads version %d)", errVersion, version, formatVersion)
 	}
 	data, err := f.readBlock()
 	if err != nil {

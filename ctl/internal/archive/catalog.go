@@ -32,7 +32,10 @@ type History struct {
 	// Damage describes each file that is known to be damaged or missing.
 	Damage []string
 
-	files []*file // in the order of their names
+	newer    []string   // describes each file that only a later release can read
+	files    []*file    // in the order of their names
+	listed   []*file    // like files, but includes the files of the branches; nil in a branch
+	branches []*History // see branch.go
 }
 
 // Span is a range in which every point can be restored.
@@ -98,6 +101,9 @@ func scan(disk vfs.FS, dir string) (*Archive, error) {
 			a.add(f)
 		}
 	}
+	for _, h := range a.Histories {
+		a.findBranches(h)
+	}
 	a.findSpans()
 	return a, nil
 }
@@ -106,9 +112,24 @@ func scan(disk vfs.FS, dir string) (*Archive, error) {
 func (a *Archive) open(id fileID, ext string) (*blockFile, header, error) {
 	in, h, err := openFile(a.fs, a.Dir, id, ext)
 	if ext == journalExt && errors.Is(err, vfs.ErrNotExist) {
-		return openFile(a.fs, a.Dir, id, segmentExt)
+		names, _ := a.fs.List(a.Dir) // without a list, the journal counts as missing
+		if segment, found := segmentFrom(names, id); found {
+			return openFile(a.fs, a.Dir, segment, segmentExt)
+		}
 	}
 	return in, h, err
+}
+
+// eachBatch calls visit for the batches of a segment or journal, without replay.
+func (a *Archive) eachBatch(f *file, visit func(*batch) error) error {
+	a.progress(f, f.From.Revision)
+	in, h, err := a.open(f.ID, f.ext)
+	if err != nil {
+		return err
+	}
+	defer in.close()
+	_, err = in.eachBatch(h, visit)
+	return err
 }
 
 // describe reads a file's header. It reads all blocks too if whole is set, or if the file has no trailer.
@@ -146,12 +167,12 @@ func (a *Archive) progress(f *file, revision int64) {
 func (a *Archive) add(f *file) {
 	h := a.history(f.ID.history())
 	if h == nil {
-		a.Histories = append(a.Histories, &History{ID: f.ID.history(), files: []*file{f}})
+		a.Histories = append(a.Histories, &History{ID: f.ID.history(), listed: []*file{f}})
 		return
 	}
-	switch previous := last(h.files); {
+	switch previous := last(h.listed); {
 	case previous.ID != f.ID || previous.isBase():
-		h.files = append(h.files, f)
+		h.listed = append(h.listed, f)
 	case previous.err != nil && f.To.Index > previous.To.Index:
 		f.err = fmt.Errorf("used in place of %s: %w", previous.name(), previous.err)
 		*previous = *f
@@ -159,8 +180,10 @@ func (a *Archive) add(f *file) {
 }
 
 func (a *Archive) history(id string) *History {
-	if i := slices.IndexFunc(a.Histories, func(h *History) bool { return h.ID == id }); i >= 0 {
-		return a.Histories[i]
+	for _, h := range a.withBranches() {
+		if h.ID == id {
+			return h
+		}
 	}
 	return nil
 }
@@ -168,7 +191,7 @@ func (a *Archive) history(id string) *History {
 func last[T any](list []T) T { return list[len(list)-1] }
 
 func (a *Archive) findSpans() {
-	for _, h := range a.Histories {
+	for _, h := range a.withBranches() {
 		a.forgetExpired(h)
 		h.findSpans()
 		h.findDamage(a.Dir)
@@ -206,7 +229,7 @@ func (h *History) findSpans() {
 
 // findDamage ignores the segments before the first base, which an interrupted deletion of expired files leaves behind.
 func (h *History) findDamage(dir string) {
-	h.Damage = nil
+	h.Damage, h.newer = nil, nil
 	first := slices.IndexFunc(h.files, (*file).isBase)
 	if first < 0 {
 		h.Damage = []string{filepath.Join(dir, h.files[0].ID.name(baseExt)) + " or an earlier base is missing"}
@@ -218,7 +241,9 @@ func (h *History) findDamage(dir string) {
 			h.Damage = append(h.Damage, fmt.Sprintf("%s is missing or incomplete: %s doesn't continue %s",
 				filepath.Join(dir, missingBetween(previous, f)), f.name(), previous.name()))
 		}
-		if previous = f; f.err != nil {
+		if previous = f; errors.Is(f.err, errVersion) {
+			h.newer = append(h.newer, fmt.Sprintf("%s was %v", filepath.Join(dir, f.name()), f.err))
+		} else if f.err != nil {
 			h.Damage = append(h.Damage, fmt.Sprintf("%s is damaged: %v", filepath.Join(dir, f.name()), f.err))
 		}
 	}
@@ -233,16 +258,20 @@ func missingBetween(previous, next *file) string {
 	if id == next.ID {
 		return id.name(baseExt)
 	}
+	if next.ID.Number > id.Number+1 { // a follower skips numbers when it starts
+		return id.name(segmentExt) + " or a later file"
+	}
 	return id.name(segmentExt)
 }
 
 // missingEnd returns the path of the file that would continue h, if the next history's first base counts more entries
 // than h's end. That is not proof of damage, because the user may have deleted a history between the two.
 func (a *Archive) missingEnd(h *History) string {
-	if h == last(a.Histories) {
+	i := slices.Index(a.Histories, h)
+	if i < 0 || h == last(a.Histories) {
 		return ""
 	}
-	end, next := last(h.files), a.Histories[slices.Index(a.Histories, h)+1].files[0]
+	end, next := last(h.files), a.Histories[i+1].files[0]
 	if next.Continues || next.From.Bytes <= end.To.Bytes {
 		return ""
 	}
@@ -250,7 +279,7 @@ func (a *Archive) missingEnd(h *History) string {
 }
 
 // Suspicions describes the files that are missing unless they were deleted on purpose. Such a file is not Damage,
-// because an intact archive can look the same.
+// because an intact archive can look the same. Suspicions also describes the branches, and the files of a later release.
 func (a *Archive) Suspicions() (list []string) {
 	for _, h := range a.Histories {
 		if first := slices.IndexFunc(h.files, (*file).isBase); first > 0 {
@@ -260,8 +289,9 @@ func (a *Archive) Suspicions() (list []string) {
 		if missing := a.missingEnd(h); missing != "" {
 			list = append(list, fmt.Sprintf("%s is missing, unless a later history was deleted: the follower stored more changes of history %s. Copy the archive again", missing, h.ID))
 		}
+		list = append(list, h.branchWarnings()...)
 	}
-	return list
+	return append(list, a.newerFiles()...)
 }
 
 // endIsRestorable reports whether the last span reaches the end of the history's last file.
@@ -270,9 +300,9 @@ func (h *History) endIsRestorable() bool {
 	return len(h.Spans) > 0 && last(h.Spans).To.Position == f.To.Position && (f.err == nil || f.isBase())
 }
 
-// Spans returns the spans of all histories, oldest first.
+// Spans returns the spans of all histories and their branches, oldest history first.
 func (a *Archive) Spans() (spans []*Span) {
-	for _, h := range a.Histories {
+	for _, h := range a.withBranches() {
 		spans = append(spans, h.Spans...)
 	}
 	return spans
@@ -280,10 +310,15 @@ func (a *Archive) Spans() (spans []*Span) {
 
 // RevisionMax returns the highest revision that any file records.
 func (a *Archive) RevisionMax() (revision int64) {
-	for _, h := range a.Histories {
+	for _, h := range a.withBranches() {
 		revision = max(revision, h.revisionMax())
 	}
 	return revision
+}
+
+// EndRevision returns the last revision that is recorded for a history or for the newest history, whichever is higher.
+func (a *Archive) EndRevision(history string) int64 {
+	return max(a.history(history).revisionMax(), last(a.Histories).revisionMax())
 }
 
 func (h *History) revisionMax() int64 {
@@ -336,21 +371,37 @@ func (a *Archive) restorable() string {
 // Damage describes each file that is known to be damaged or missing.
 func (a *Archive) Damage() (list []string) {
 	for _, h := range a.Histories {
-		list = append(list, h.Damage...)
+		damage := slices.Clone(h.Damage)
+		for _, b := range h.branches {
+			damage = append(damage, b.Damage...)
+		}
+		slices.Sort(damage)
+		list = append(list, slices.Compact(damage)...) // branches share files
 	}
 	return list
+}
+
+// newerFiles describes each history's first file that only a later release can read.
+func (a *Archive) newerFiles() (list []string) {
+	for _, h := range a.withBranches() {
+		list = append(list, h.newer[:min(1, len(h.newer))]...)
+	}
+	return slices.Compact(list)
 }
 
 // ErrDamaged is wrapped by errors about damaged or missing files.
 var ErrDamaged = errors.New("the archive is damaged")
 
-// Err returns an error if any damage is known. It then verifies the checksums of all files, so that the error can list
-// the points that remain restorable.
+// Err returns an error if any file is known to be damaged, or to need a later release. After damage, it verifies the
+// checksums of all files, so that the error can list the points that remain restorable.
 func (a *Archive) Err() error {
 	if len(a.Damage()) == 0 {
+		if newer := a.newerFiles(); len(newer) > 0 {
+			return fmt.Errorf("%s: run the command with the release of the follower and the members.%s", newer[0], a.restorable())
+		}
 		return nil
 	}
-	for _, h := range a.Histories {
+	for _, h := range a.withBranches() {
 		for _, f := range h.files {
 			a.check(f)
 		}

@@ -55,8 +55,8 @@ func crashOnce(t *testing.T, operations int, crash func(*vfs.Mem)) (finished boo
 	disk.FailAfter(operations)
 	finished = !slices.ContainsFunc(crashScript(g, clusters[1]), func(step func() error) bool {
 		err := step()
-		if r := g.recorder; r != nil && r.stored.Index != 0 {
-			durable[r.stored.Lineage] = r.stored.Revision
+		if r := g.recorder; r != nil && r.durable().Index != 0 {
+			durable[r.durable().Lineage] = r.durable().Revision
 		}
 		if !errors.Is(err, vfs.ErrStopped) {
 			g.ok(err)

@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-db/holdfast/server/state"
 )
 
 func flipped(data []byte, at int) []byte {
@@ -39,11 +42,15 @@ func TestEveryFlippedOrMissingByteIsReported(t *testing.T) {
 				g.write(name, damaged)
 				a := g.open()
 				_, err := a.Verify()
-				if g.contains(fmt.Sprint(err), name+" is damaged", "Restorable points:"); at%8 != 0 {
+				verdict := " is damaged"
+				if at == len(magic) && len(damaged) > at {
+					verdict = " was written by a later release"
+				}
+				if g.contains(fmt.Sprint(err), name+verdict, "Restorable points:"); at%8 != 0 {
 					continue
 				}
 				g.restoresSpans(a, g.cluster)
-				if _, err := g.open().Restore(Target{}); i < 4 || !errors.Is(err, ErrDamaged) {
+				if _, err := g.open().Restore(Target{}); i < 4 || !strings.Contains(fmt.Sprint(err), name+verdict) {
 					g.restores(g.open(), Target{}, g.cluster, 6) // never an earlier point
 				}
 			}
@@ -109,10 +116,47 @@ func TestWrongStateHash(t *testing.T) {
 func TestNewerVersionIsRefused(t *testing.T) {
 	g, names := twoBases(t)
 	g.write(names[5], flipped(g.read(names[5]), len(magic)))
-	g.refuses(Target{}, "unknown format version 17")
+	g.refuses(Target{}, "written by a later release", "format version 17")
+	if a := g.open(); errors.Is(a.Err(), ErrDamaged) || a.Damage() != nil {
+		t.Errorf("reported as damage: %v", a.Err())
+	}
+	g.restores(g.open(), Target{Revision: 5}, g.cluster, 5)
 	if err := g.start(); !errors.Is(err, errVersion) {
 		t.Errorf("the follower: %v", err)
 	}
+}
+
+func TestCommandOfALaterReleaseIsNotDamage(t *testing.T) {
+	g := startRig(t)
+	g.put("a")
+	response := g.respond(g.recorder.request(g.now))
+	response.End.HashFormat++
+	response.Entries[0].Data = state.AppendBatch(nil, []state.Encoded{{Term: 1, Body: []byte{0x7f}}})
+	g.ok(g.recorder.record(&response, g.now, g.now))
+	g.refuses(Target{}, "written by a later release", "state format")
+}
+
+func TestMetricsShowLostFiles(t *testing.T) {
+	g, names := twoBases(t)
+	files := g.open().Histories[0].files
+	want := func(oldest Time, damaged int64) {
+		t.Helper()
+		if f := (Follower{recorder: g.recorder}); f.Oldest() != oldest || f.DamagedFiles() != damaged {
+			t.Errorf("oldest %v and %d damaged files, want %v and %d", f.Oldest(), f.DamagedFiles(), oldest, damaged)
+		}
+	}
+	want(files[0].From.Received, 0)
+	g.write(names[1], nil)
+	g.ok(g.recorder.maintain(g.now, false))
+	want(files[0].From.Received, 1)
+	g.recorder.KeepFor = time.Millisecond
+	g.ok(g.recorder.maintain(g.now, false))
+	want(files[3].From.Received, 0)
+	for _, name := range names {
+		g.write(name, nil)
+	}
+	g.ok(g.start())
+	want(0, 0)
 }
 
 func TestEmptiedDirectoryGetsANewBase(t *testing.T) {

@@ -7,7 +7,9 @@
 //
 //	format.go, blocks.go, segment.go   the files
 //	follow.go, recorder.go, journal.go the follower: choosing a member, and storing its responses
-//	retention.go                       deleting old files
+//	base.go                            storing a base while entries arrive
+//	retention.go                       checking the directory, and deleting old files
 //	catalog.go, target.go              the spans, and the span that has a requested point
+//	branch.go                          copies with files from before and after a revert of the follower's disk
 //	replay.go, restore.go, audit.go    replay, for a state or for a list of changes
 package archive

@@ -18,6 +18,8 @@ const (
 	pollEvery = 200 * time.Millisecond
 	// breakGrace is how long the follower waits for unreachable members before it accepts a gap or another history.
 	breakGrace = 10 * time.Second
+	// refusalPause is the time for which an endpoint is skipped after a RefusedError. Each login costs a member a bcrypt hash.
+	refusalPause = 30 * time.Second
 	// complainEvery is the time between two messages about one outage.
 	complainEvery = 30 * time.Second
 	// maintainEvery is the longest time between two checks for expired and missing files.
@@ -43,27 +45,40 @@ var (
 // Dial opens a stream to a member. The stream ends when ctx is canceled.
 type Dial func(ctx context.Context, endpoint string) (feed.Source, error)
 
-// Follower copies a cluster's committed entries to an archive. Lag, Revision and LastBreak are safe for concurrent use.
+// Follower copies a cluster's committed entries to an archive. All methods but Run and Close are safe for concurrent use.
 type Follower struct {
 	recorder *recorder
 	started  time.Time
 
 	current  atomic.Int64 // the time since started at which the archive last had every acknowledged write
 	revision atomic.Int64
+	followed atomic.Int64 // instant.running; it stands still during an outage, so that no file expires
 
-	complained time.Time // zero while a member responds
-	breakSeen  time.Time // when a member first failed to continue the archive; zero while a member responds
+	refusals   map[string]refusal // by endpoint; empty while a member responds
+	heard      time.Time          // when the stream was opened, or last had a response
+	complained time.Time          // zero while a member responds
+	breakSeen  time.Time          // when a member first failed to continue the archive; zero while a member responds
+}
+
+// refusal is an endpoint's last RefusedError.
+type refusal struct {
+	err error
+	at  time.Time
 }
 
 // NewFollower locks the directory, which it creates if necessary, and recovers from any crash. The caller must call Close.
 func NewFollower(o Options) (*Follower, error) {
 	r, err := openRecorder(o, TimeOf(time.Now()))
-	if errors.Is(err, ErrLocked) {
+	switch {
+	case errors.Is(err, ErrLocked):
 		return nil, err
-	} else if err != nil {
+	case errors.Is(err, errVersion):
+		return nil, fmt.Errorf("%w: use the release that wrote the file, or another directory", err)
+	case err != nil:
 		return nil, writeError(err)
 	}
-	f := &Follower{recorder: r, started: time.Now()}
+	r.reportRetention()
+	f := &Follower{recorder: r, started: time.Now(), refusals: map[string]refusal{}}
 	if r.stored.Index != 0 {
 		f.current.Store(min(0, int64(r.confirmed-TimeOf(f.started))) * int64(time.Millisecond))
 		f.revision.Store(r.stored.Revision)
@@ -92,9 +107,17 @@ func (f *Follower) Revision() int64 { return f.revision.Load() }
 // LastBreak returns the time of the archive's last gap or change of history, or 0.
 func (f *Follower) LastBreak() Time { return Time(f.recorder.lastBreak.Load()) }
 
+// Oldest returns the oldest restorable time, or 0.
+func (f *Follower) Oldest() Time { return Time(f.recorder.oldest.Load()) }
+
+// DamagedFiles returns the number of missing or truncated files that the last check has found.
+func (f *Follower) DamagedFiles() int64 { return f.recorder.damaged.Load() }
+
+// BaseFailed reports whether the last base was given up for lack of space.
+func (f *Follower) BaseFailed() bool { return f.recorder.baseFailed.Load() }
+
 func (f *Follower) now() instant {
-	now := time.Now()
-	return instant{TimeOf(now), now.Sub(f.started)}
+	return instant{TimeOf(time.Now()), time.Duration(f.followed.Load())}
 }
 
 // Run follows the cluster until ctx is canceled, the disk fails, or every endpoint returns a RefusedError.
@@ -138,8 +161,10 @@ func (f *Follower) round(ctx context.Context, endpoints []string, dial Dial) err
 	var refused, responded int
 	before := f.current.Load()
 	for _, endpoint := range endpoints {
-		err := f.follow(ctx, endpoint, dial, false)
+		err := f.followUnlessRefused(ctx, endpoint, dial)
 		switch {
+		case err == errBasePostponed:
+			return nil
 		case err == nil || errors.Is(err, ErrWrite):
 			return err
 		case err == errGap:
@@ -175,6 +200,20 @@ func (f *Follower) round(ctx context.Context, endpoints []string, dial Dial) err
 	return nil
 }
 
+// followUnlessRefused is like follow, but repeats a recent refusal without connecting. A refusal that ends a working
+// stream is not repeated, because a new login may succeed.
+func (f *Follower) followUnlessRefused(ctx context.Context, endpoint string, dial Dial) error {
+	if last, ok := f.refusals[endpoint]; ok && time.Since(last.at) < refusalPause {
+		return last.err
+	}
+	before := f.followed.Load()
+	err := f.follow(ctx, endpoint, dial, false)
+	if errors.As(err, new(*RefusedError)) && f.followed.Load() == before {
+		f.refusals[endpoint] = refusal{err, time.Now()}
+	}
+	return err
+}
+
 // follow stores one member's responses until the stream fails. If restart is set, the first response may begin a new
 // span. follow returns nil only after ctx is canceled.
 func (f *Follower) follow(ctx context.Context, endpoint string, dial Dial, restart bool) error {
@@ -186,6 +225,7 @@ func (f *Follower) follow(ctx context.Context, endpoint string, dial Dial, resta
 		defer source.Close()
 	}
 	responses := 0
+	f.heard = time.Now()
 	for stopping := false; err == nil && !stopping; {
 		stopping = ctx.Err() != nil // one more request fetches the writes before the signal
 		var wait time.Duration
@@ -194,6 +234,7 @@ func (f *Follower) follow(ctx context.Context, endpoint string, dial Dial, resta
 		}
 		if responses++; responses == 1 {
 			f.complained, f.breakSeen = time.Time{}, time.Time{}
+			clear(f.refusals)
 			f.recorder.report(Info, "following %s", endpoint)
 		}
 		sleep(ctx, wait)
@@ -204,7 +245,7 @@ func (f *Follower) follow(ctx context.Context, endpoint string, dial Dial, resta
 	if err := f.recorder.pause(); err != nil || ctx.Err() != nil {
 		return writeError(err)
 	}
-	if responses > 0 {
+	if responses > 0 && err != errBasePostponed {
 		f.recorder.report(Problem, "lost %s at revision %d: %v", endpoint, f.Revision(), err)
 	}
 	return err
@@ -212,27 +253,32 @@ func (f *Follower) follow(ctx context.Context, endpoint string, dial Dial, resta
 
 // poll sends one request and stores the response. It returns the time to wait before the next request.
 func (f *Follower) poll(ctx context.Context, source feed.Source, restart bool) (wait time.Duration, err error) {
-	r, sent := f.recorder, f.now()
+	r, sent, began := f.recorder, f.now(), time.Now()
 	request := r.request(sent)
 	request.Restart = request.Restart || restart
 	response, err := source.Next(ctx, request)
 	switch {
 	case err != nil:
 		return 0, err
-	case response.Relation == feed.Gap && !response.BaseBegins:
+	case response.Relation == feed.Gap && !response.BaseBegins && !r.restarting(): // a first base is finished even so
 		return 0, errGap
 	case response.Relation == feed.Foreign && !response.BaseBegins:
 		return 0, errForeign
 	}
-	if err := r.record(&response, sent, f.now()); err != nil {
+	received := time.Now()
+	f.followed.Add(int64(received.Sub(f.heard)))
+	f.heard = received
+	if err := r.record(&response, sent, f.now()); err == errBasePostponed {
+		return 0, err
+	} else if err != nil {
 		return 0, writeError(err)
 	}
-	f.revision.Store(r.stored.Revision)
-	if response.Current && !r.restarting() && !r.needsBase.Load() {
-		f.current.Store(int64(sent.running))
+	f.revision.Store(r.durable().Revision)
+	if response.Current && response.End.Index == r.stored.Index && !r.restarting() && !r.needsBase.Load() {
+		f.current.Store(int64(began.Sub(f.started)))
 	}
 	if !response.Current || r.base != nil {
 		return 0, nil
 	}
-	return pollEvery - (f.now().running - sent.running), nil
+	return pollEvery - time.Since(began), nil
 }

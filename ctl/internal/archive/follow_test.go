@@ -72,3 +72,70 @@ func TestFollowerPrefersTheMemberThatContinues(t *testing.T) {
 		g.contains(g.messages.String(), "no member can be followed", "new history")
 	})
 }
+
+// sourceFunc is a stream that a test scripts.
+type sourceFunc func(feed.Request) (feed.Response, error)
+
+func (s sourceFunc) Close() {}
+
+func (s sourceFunc) Next(_ context.Context, q feed.Request) (feed.Response, error) { return s(q) }
+
+// withVirtualTime runs a test of a Follower.
+func withVirtualTime(t *testing.T, test func(g *rig)) {
+	startRig(t).open() // creates the shared compressor and decompressor outside the bubble
+	synctest.Test(t, func(t *testing.T) { test(newRig(t)) })
+}
+
+// followFor runs a follower for a virtual duration. Of its two endpoints, one is always down.
+func (g *rig) followFor(d time.Duration, member sourceFunc) *Follower {
+	g.Helper()
+	var reporting sync.Mutex
+	options := g.options
+	options.Report = func(level Level, message string) {
+		reporting.Lock()
+		defer reporting.Unlock()
+		g.options.Report(level, message)
+	}
+	f := must(NewFollower(options))
+	defer f.Close()
+	ctx, cancel := context.WithTimeout(g.Context(), d)
+	defer cancel()
+	g.ok(f.Run(ctx, []string{"up", "down"}, func(_ context.Context, endpoint string) (feed.Source, error) {
+		if g.base = nil; endpoint == "down" {
+			return nil, errors.New("down")
+		}
+		return member, nil
+	}))
+	return f
+}
+
+func TestRefusedLoginIsRetriedAfterAPause(t *testing.T) {
+	withVirtualTime(t, func(g *rig) {
+		logins := 0
+		g.followFor(70*time.Second, func(feed.Request) (feed.Response, error) {
+			logins++
+			return feed.Response{}, &RefusedError{errors.New("wrong password")}
+		})
+		if g.contains(g.messages.String(), "wrong password"); logins != 3 {
+			g.Errorf("%d logins in 70 s, want 3", logins)
+		}
+	})
+}
+
+func TestRetentionPausesWhileNoMemberResponds(t *testing.T) {
+	withVirtualTime(t, func(g *rig) {
+		g.options.KeepFor, g.options.BaseEvery = 6*time.Minute, time.Minute
+		began := time.Now()
+		member := func(q feed.Request) (feed.Response, error) {
+			if age := time.Since(began); age > 3*time.Minute && age < 20*time.Minute {
+				return feed.Response{}, errors.New("no quorum")
+			}
+			return g.respond(q), nil
+		}
+		if oldest := g.followFor(22*time.Minute, member).Oldest(); oldest != TimeOf(began)+1 {
+			g.Errorf("after five minutes with a member, the archive begins at %v", oldest)
+		}
+		g.followFor(5*time.Minute, member)
+		g.contains(g.messages.String(), "keeping the last 6 minutes", "deleted the expired")
+	})
+}

@@ -26,6 +26,16 @@ type fileID struct {
 	History uint32 // chosen at random
 }
 
+// firstNumber returns the lowest file number for a follower that starts now, in hundredths of a second since 1970. The
+// directory alone can't show which numbers are unused, because its disk may have been reverted. An implausible clock is
+// ignored, so that numbers keep 12 digits.
+func firstNumber(now Time) uint64 {
+	if number := now / 10; 0 < number && number < 9e11 {
+		return uint64(number)
+	}
+	return 1
+}
+
 func (id fileID) name(ext string) string {
 	return fmt.Sprintf("%012d-%s%s", id.Number, id.history(), ext)
 }
@@ -86,7 +96,7 @@ type Mark struct {
 	feed.Position
 	Received  Time   // the entries up to the position were committed by then; never decreases within a history
 	Confirmed Time   // no later entry had been acknowledged by then
-	Uptime    int64  // milliseconds for which followers have run on this archive, by their monotonic clocks
+	Uptime    int64  // milliseconds for which members have responded, by the followers' monotonic clocks
 	Bytes     uint64 // total size of the entries that the archive has received
 }
 

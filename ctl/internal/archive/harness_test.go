@@ -67,6 +67,17 @@ func (c *cluster) put(keys ...string) {
 	c.commit(commands...)
 }
 
+// fill commits many keys with incompressible values. The oracle is invalid afterwards.
+func (c *cluster) fill(keys, valueBytes int) {
+	var commands []state.Encoded
+	for i := range keys {
+		put := randomPut(i, valueBytes)
+		put.Key = fmt.Appendf(nil, "fill/%06d", i)
+		commands = append(commands, c.command(put))
+	}
+	c.commit(commands...)
+}
+
 func (c *cluster) respond(q feed.Request) (r feed.Response) {
 	if !q.BaseOnly {
 		r.Current, r.End = true, feed.Position{Cluster: 7, Lineage: c.lineage, Index: c.state.AppliedIndex(), Term: 1, CRC: last(c.log).CRC,

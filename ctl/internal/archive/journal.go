@@ -13,15 +13,15 @@ import (
 // segmentBlockBytes is the uncompressed size at which a block of a finished segment is full.
 const segmentBlockBytes = 256 << 10
 
-// finishJournal rewrites a journal's batches, up to the mark to, as a segment. The segment has large blocks, which
-// compress better. The caller removes the journal.
-func finishJournal(fs vfs.FS, dir string, id fileID, to Mark) error {
+// finishJournal rewrites a journal's batches, up to the mark to, as the segment with the given number. The segment has
+// large blocks, which compress better. The caller removes the journal.
+func finishJournal(fs vfs.FS, dir string, id fileID, number uint64, to Mark) error {
 	in, h, err := openFile(fs, dir, id, journalExt)
 	if err != nil {
 		return err
 	}
 	defer in.close()
-	h.To = to
+	h.ID.Number, h.To = number, to
 	out, err := createFile(fs, dir, segmentExt, h)
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func finishJournal(fs vfs.FS, dir string, id fileID, to Mark) error {
 	return out.publish(fs)
 }
 
-// recoverFiles removes an earlier follower's temporary files, and finishes its journal.
+// recoverFiles removes an earlier follower's temporary files, finishes its journal, and skips the used numbers.
 func (r *recorder) recoverFiles() error {
 	// A killed follower may have renamed a file without syncing the directory.
 	if err := r.FS.SyncDir(r.Dir); err != nil {
@@ -55,37 +55,61 @@ func (r *recorder) recoverFiles() error {
 	if err != nil {
 		return err
 	}
-	for _, name := range names { // a segment's temporary file sorts before the journal
+	var journals []fileID
+	var newest fileID
+	for _, name := range names {
 		id, ext, ours := parseName(strings.TrimSuffix(strings.TrimSuffix(name, tempSuffix), damagedSuffix))
 		switch {
 		case !ours:
 		case strings.HasSuffix(name, tempSuffix):
-			err = r.FS.Remove(filepath.Join(r.Dir, name))
-		case strings.HasSuffix(name, damagedSuffix):
-			r.next.Number = id.Number + 1
-		case ext == journalExt:
-			_, finished := slices.BinarySearch(names, id.name(segmentExt))
-			r.next.Number, err = id.Number+1, r.recoverJournal(id, finished)
-		}
-		if err != nil {
-			return err
+			err = errors.Join(err, r.FS.Remove(filepath.Join(r.Dir, name)))
+		case ext == journalExt && IsFileName(name):
+			journals, newest = append(journals, id), id
+		default:
+			newest = id
 		}
 	}
-	return nil
+	r.next.Number = max(r.next.Number, newest.Number+1)
+	for _, id := range journals {
+		if err == nil {
+			err = r.recoverJournal(id, names, id == newest)
+		}
+	}
+	return err
+}
+
+// segmentFrom returns the first segment among the sorted names that has the history of id, and at least its number.
+func segmentFrom(names []string, id fileID) (segment fileID, found bool) {
+	first, _ := slices.BinarySearch(names, id.name(segmentExt))
+	for _, name := range names[first:] {
+		if segment, ext, _ := parseName(name); ext == segmentExt && segment.History == id.History {
+			return segment, true
+		}
+	}
+	return fileID{}, false
 }
 
 // recoverJournal replaces a journal with a segment. It keeps a journal that may have more data than the segment.
-func (r *recorder) recoverJournal(id fileID, finished bool) error {
+//
+// The segment gets a new number. If the disk was reverted, a copy of the archive may already have a longer segment with
+// the journal's number, which must not be overwritten.
+func (r *recorder) recoverJournal(id fileID, names []string, newest bool) error {
 	a := &Archive{fs: r.FS, Dir: r.Dir}
 	journal := a.describe(id, journalExt, true)
 	path := filepath.Join(r.Dir, journal.name())
-	switch {
+	switch next, found := segmentFrom(names, id); {
 	case unusable(journal.err):
 		return fmt.Errorf("%s: %w", path, journal.err)
-	case finished && a.describe(id, segmentExt, true).err != nil:
+	case journal.To.Index == 0: // the header is unreadable
+	case found:
+		if segment := a.describe(next, segmentExt, true); segment.err != nil || !a.replaces(segment, journal) {
+			return nil
+		}
+	case !newest: // a new number would put the entries after later files
 		return nil
-	case !finished && journal.To.Index != 0:
-		if err := finishJournal(r.FS, r.Dir, id, journal.To); err != nil {
+	default:
+		r.next.Number++
+		if err := finishJournal(r.FS, r.Dir, id, r.next.Number-1, journal.To); err != nil {
 			return err
 		}
 	}

@@ -2,7 +2,9 @@ package archive
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/auth"
@@ -33,10 +35,10 @@ func (c *Change) describe(body state.Body, before, after tables) bool {
 		c.Operation = "put"
 	case *mvcc.DeleteRangeRequest:
 		c.Operation = "delete"
-		return c.Keys != nil
+		return c.KeyCount() > 0
 	case *mvcc.TxnRequest:
 		c.Operation = "txn"
-		return c.Keys != nil
+		return c.KeyCount() > 0
 	case *state.CompactRequest:
 		c.Operation, c.Detail = "compact", fmt.Sprintf("revision %d", b.Revision)
 	case *state.LeaseGrantRequest:
@@ -95,6 +97,14 @@ func rangeText(key, end []byte) string {
 	return fmt.Sprintf("[%q, %q)", key, end)
 }
 
+var urlCredentials = regexp.MustCompile(`://[^/]*@`)
+
+// withoutCredentials masks the user and password in peer URLs. A configuration stores the URLs joined by commas, so a
+// password with a comma spans two elements.
+func withoutCredentials(urls []string) []string {
+	return strings.Split(urlCredentials.ReplaceAllString(strings.Join(urls, ","), "://xxxxx@"), ",")
+}
+
 // memberChanges compares two member lists. A configuration entry doesn't record its user.
 func memberChanges(before, after []state.Member) (list []Change) {
 	add := func(operation string, m state.Member) {
@@ -102,7 +112,7 @@ func memberChanges(before, after []state.Member) (list []Change) {
 		if m.Learner {
 			role = "learner"
 		}
-		list = append(list, Change{Operation: operation, Detail: fmt.Sprintf("%s %x at %q", role, m.ID, m.PeerURLs)})
+		list = append(list, Change{Operation: operation, Detail: fmt.Sprintf("%s %x at %q", role, m.ID, withoutCredentials(m.PeerURLs))})
 	}
 	find := func(members []state.Member, id uint64) int {
 		return slices.IndexFunc(members, func(m state.Member) bool { return m.ID == id })

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math/rand/v2"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -48,22 +48,31 @@ func (o *Options) report(level Level, format string, args ...any) {
 	o.Report(level, fmt.Sprintf(format, args...))
 }
 
+func (o *Options) basePeriod() time.Duration { return min(o.BaseEvery, cmp.Or(o.KeepFor, o.BaseEvery)) }
+
 // instant is a reading of both clocks.
 type instant struct {
 	wall    Time
-	running time.Duration // since the follower started, by the monotonic clock
+	running time.Duration // for which members have responded since the follower started, by the monotonic clock
 }
 
-// recorder stores a member's responses. It reads no clock and starts no goroutine. After an error, only release may be
-// called: a failed sync is never retried.
+// tail is the point at which the recorder appends.
+type tail struct {
+	next      fileID // of the next base or journal
+	stored    Mark   // the end of the newest history; zero if there is none
+	confirmed Time   // like stored.Confirmed, but includes the idle responses that were not stored
+}
+
+// recorder stores a member's responses. It reads no clock and starts no goroutine. After an error other than
+// errBasePostponed, only release may be called: a failed sync is never retried.
 type recorder struct {
 	Options
 	lock         io.Closer
 	uptimeBefore int64 // Mark.Uptime when this follower started
 
-	next        fileID // of the next base or journal
-	stored      Mark   // the durable end of the newest history; zero if there is none
-	confirmed   Time   // like stored.Confirmed, but includes the idle responses that were not stored
+	tail
+	previous    *tail // the tail of the published files while restarting, and otherwise nil
+	outrun      bool  // while restarting: the member has discarded the next entry, so only the base is fetched
 	clockBehind bool
 
 	journal       *blockFile // nil between segments
@@ -74,8 +83,14 @@ type recorder struct {
 	lastBase      Mark
 	lastBaseID    fileID
 	lastBaseBytes int64
-	needsBase     atomic.Bool  // damage has made the end unrestorable; also set by maintain
-	lastBreak     atomic.Int64 // the Time at which the last span began, unless that span is the first
+	baseNotBefore time.Duration // the instant.running at which a base that didn't fit is tried again
+	baseFailed    atomic.Bool   // the last base didn't fit
+	needsBase     atomic.Bool   // damage has made the end unrestorable; also set by maintain
+	lastBreak     atomic.Int64  // the Time at which the last span began, unless that span is the first
+
+	surveying sync.Mutex   // keeps an older survey from overwriting the results of a newer survey
+	oldest    atomic.Int64 // the oldest restorable Time, or 0
+	damaged   atomic.Int64 // the number of missing or truncated files
 }
 
 // ErrLocked means that another follower uses the directory.
@@ -88,7 +103,7 @@ func openRecorder(o Options, now Time) (r *recorder, err error) {
 	if err := o.FS.MkdirAll(o.Dir); err != nil {
 		return nil, err
 	}
-	r = &recorder{Options: o, next: fileID{Number: 1}}
+	r = &recorder{Options: o, tail: tail{next: fileID{Number: firstNumber(now)}}}
 	if r.lock, err = o.FS.Lock(filepath.Join(o.Dir, lockName)); errors.Is(err, vfs.ErrLocked) {
 		return nil, fmt.Errorf("%w %s: give each follower its own directory", ErrLocked, o.Dir)
 	} else if err != nil {
@@ -96,11 +111,11 @@ func openRecorder(o Options, now Time) (r *recorder, err error) {
 	}
 	err = r.recoverFiles()
 	// On a full disk, a shorter KeepFor must be able to make room for the recovery.
-	if errors.Is(err, vfs.ErrNoSpace) && r.resume() == nil && r.maintain(instant{wall: now}, false) == nil {
+	if errors.Is(err, vfs.ErrNoSpace) && r.load() == nil && r.maintain(instant{wall: now}, false) == nil {
 		err = r.recoverFiles()
 	}
 	if err == nil {
-		err = r.resume()
+		err = r.load()
 	}
 	if err != nil {
 		r.release()
@@ -109,85 +124,112 @@ func openRecorder(o Options, now Time) (r *recorder, err error) {
 	return r, nil
 }
 
-// resume finds the end of the newest history.
-func (r *recorder) resume() error {
-	a, err := scan(r.FS, r.Dir)
-	if err != nil || len(a.Histories) == 0 {
+// load continues the uptime and the newest history of the earlier followers.
+func (r *recorder) load() error {
+	a, err := r.survey()
+	if err != nil {
 		return err
-	}
-	newest := last(a.Histories)
-	if f := last(newest.files); unusable(f.err) {
-		return fmt.Errorf("%s: %w: use the release that wrote the file, or another directory", filepath.Join(r.Dir, f.name()), f.err)
 	}
 	for _, h := range a.Histories {
 		for _, f := range h.files {
 			r.uptimeBefore = max(r.uptimeBefore, f.To.Uptime)
-			if r.next.Number = max(r.next.Number, f.ID.Number+1); h != newest {
-				continue
-			}
-			// If the last header is unreadable, the end is unknown, and only a new history is safe.
-			r.next.History, r.stored, r.confirmed = f.ID.History, f.To, f.To.Confirmed
-			if f.isBase() && f.err == nil {
-				r.lastBase, r.lastBaseID, r.lastBaseBytes = f.From, f.ID, f.size
-			}
 		}
 	}
-	if f := last(newest.files); f.isBase() && f.err == nil && r.next.Number == f.ID.Number+1 {
-		r.next.Number = f.ID.Number // the base has no segment yet
-	}
-	if spans := a.Spans(); len(spans) > 1 {
+	if spans := a.spansOf(Filter{}); len(spans) > 1 {
 		r.lastBreak.Store(int64(last(spans).From.Received))
 	}
-	r.needsBase.Store(!newest.endIsRestorable())
+	return r.resume(a)
+}
+
+// resume finds the end of the newest history.
+func (r *recorder) resume(a *Archive) error {
+	if len(a.Histories) == 0 {
+		return nil
+	}
+	newest := last(a.Histories)
+	if f := last(newest.files); unusable(f.err) {
+		return fmt.Errorf("%s: %w", filepath.Join(r.Dir, f.name()), f.err)
+	}
+	for _, f := range newest.files {
+		// If the last header is unreadable, the end is unknown, and only a new history is safe.
+		r.next.History, r.stored, r.confirmed = f.ID.History, f.To, f.To.Confirmed
+		if f.isBase() && f.err == nil {
+			r.lastBase, r.lastBaseID, r.lastBaseBytes = f.From, f.ID, f.size
+		}
+	}
+	if !newest.endIsRestorable() {
+		r.needsBase.Store(true)
+	}
 	return nil
 }
 
-// release closes the files without finishing them.
-func (r *recorder) release() {
+// closeFiles closes the files without finishing them.
+func (r *recorder) closeFiles() {
 	for _, f := range []*blockFile{r.journal, r.base} {
 		if f != nil {
 			f.close()
 		}
 	}
+	r.journal, r.base = nil, nil
+}
+
+// release closes the files, and unlocks the directory.
+func (r *recorder) release() {
+	r.closeFiles()
 	_ = r.lock.Close() // the lock file has no data
 }
 
 func (r *recorder) uptime(now instant) int64 { return r.uptimeBefore + now.running.Milliseconds() }
 
-// restarting reports whether the first base of a span is in progress. Entries are not stored before that base is
-// complete, so every segment has a base.
-func (r *recorder) restarting() bool { return r.base != nil && !r.baseHeader.Continues }
+// durable returns the last mark that survives a crash.
+func (r *recorder) durable() Mark {
+	if r.restarting() {
+		return r.previous.stored
+	}
+	return r.stored
+}
 
 // request returns the next request to send.
 func (r *recorder) request(now instant) feed.Request {
-	every := min(r.BaseEvery, cmp.Or(r.KeepFor, r.BaseEvery))
-	due := r.needsBase.Load() || r.uptime(now)-r.lastBase.Uptime >= every.Milliseconds() ||
-		r.stored.Bytes-r.lastBase.Bytes >= uint64(max(baseBytesMin, 2*r.lastBaseBytes))
-	return feed.Request{After: r.stored.Position, WantBase: due && r.base == nil, Restart: r.stored.Index == 0, BaseOnly: r.restarting()}
+	return feed.Request{After: r.stored.Position, WantBase: r.baseDue(now), Restart: r.stored.Index == 0, BaseOnly: r.restarting() && r.outrun}
 }
 
 // record durably stores a response that either continues the archive or belongs to a base.
 func (r *recorder) record(response *feed.Response, sent, received instant) error {
-	if !r.restarting() {
-		b := r.batchOf(response, sent, received)
-		if response.Relation == feed.Continues {
-			if err := r.appendBatch(&b, response.BaseBegins); err != nil {
-				return err
-			}
-		}
-		if response.BaseBegins {
-			if err := r.beginBase(response.Relation, b.end); err != nil {
-				return err
-			}
+	err := r.recordEntries(response, sent, received)
+	if err == nil && r.base != nil && len(response.Base) > 0 {
+		err = r.base.writeSynced(response.Base)
+	}
+	if err == nil && r.base != nil && response.BaseEnds {
+		err = r.finishBase()
+	}
+	if doesNotFit(err) && !r.restarting() && (r.base != nil || response.BaseBegins) {
+		return r.postponeBase(err, received)
+	}
+	return err
+}
+
+// recordEntries stores a response's entries, and creates the base that the response begins, if any.
+func (r *recorder) recordEntries(response *feed.Response, sent, received instant) error {
+	if response.BaseBegins {
+		if err := r.abandonBase(); err != nil {
+			return err
 		}
 	}
-	if r.base == nil {
+	if r.restarting() && (r.outrun || response.Relation != feed.Continues) {
+		r.outrun = true
 		return nil
 	}
-	if err := r.base.writeSynced(response.Base); err != nil || !response.BaseEnds {
-		return err
+	b := r.batchOf(response, sent, received)
+	if response.Relation == feed.Continues {
+		if err := r.appendBatch(&b, response.BaseBegins); err != nil {
+			return err
+		}
 	}
-	return r.finishBase()
+	if response.BaseBegins {
+		return r.beginBase(response.Relation, b.end)
+	}
+	return nil
 }
 
 // batchOf adds the times to a response. A clock that has jumped back widens the interval at both ends.
@@ -213,7 +255,7 @@ func (r *recorder) batchOf(response *feed.Response, sent, received instant) batc
 }
 
 // appendBatch stores a batch. Unless force is set, it skips most batches of an idle cluster.
-func (r *recorder) appendBatch(b *batch, force bool) (err error) {
+func (r *recorder) appendBatch(b *batch, force bool) error {
 	if err := b.checkFollows(&r.stored); err != nil {
 		return fmt.Errorf("the member sent an invalid response: %w", err)
 	}
@@ -223,18 +265,16 @@ func (r *recorder) appendBatch(b *batch, force bool) (err error) {
 		return nil
 	}
 	if r.journal == nil {
-		r.checkBase()
-		r.journalHeader = header{ID: r.next, Continues: true, From: r.stored, To: r.stored}
-		r.next.Number++
-		if r.journal, err = createFile(r.FS, r.Dir, journalExt, r.journalHeader); err != nil {
-			return err
-		}
-		if err := r.journal.publish(r.FS); err != nil {
+		if err := r.beginJournal(); err != nil {
 			return err
 		}
 	}
 	if err := r.journal.writeSynced(b.append(nil)); err != nil {
 		return err
+	}
+	if r.restarting() {
+		r.stored = b.end
+		return nil
 	}
 	if err := r.checkJournal(); err != nil {
 		return err
@@ -244,6 +284,16 @@ func (r *recorder) appendBatch(b *batch, force bool) (err error) {
 		return r.finishSegment()
 	}
 	return nil
+}
+
+func (r *recorder) beginJournal() (err error) {
+	r.journalHeader = header{ID: r.next, Continues: true, From: r.stored, To: r.stored}
+	r.next.Number++
+	if r.journal, err = createFile(r.FS, r.Dir, journalExt, r.journalHeader); err != nil || r.restarting() {
+		return err
+	}
+	r.checkBase()
+	return r.journal.publish(r.FS)
 }
 
 // checkBase asks for a new base if the last base is gone, as after the directory was emptied between two journals.
@@ -277,69 +327,10 @@ func (r *recorder) finishSegment() error {
 	}
 	journal.close()
 	r.journal = nil
-	if err := finishJournal(r.FS, r.Dir, journal.id, r.stored); err != nil {
+	if err := finishJournal(r.FS, r.Dir, journal.id, journal.id.Number, r.stored); err != nil {
 		return err
 	}
 	return r.FS.Remove(journal.path)
-}
-
-// beginBase creates a base at a mark. The next segment begins at the same mark, and gets the same number.
-func (r *recorder) beginBase(relation feed.Relation, at Mark) (err error) {
-	if err := errors.Join(r.abandonBase(), r.finishSegment()); err != nil {
-		return err
-	}
-	id := r.next
-	if relation != feed.Continues && id == r.lastBaseID {
-		id.Number++ // the last base has no segment
-	}
-	if relation == feed.Foreign {
-		id.History = rand.Uint32()
-	}
-	r.baseHeader = header{ID: id, Continues: relation == feed.Continues, From: at, To: at}
-	r.base, err = createFile(r.FS, r.Dir, baseExt, r.baseHeader)
-	return err
-}
-
-func (r *recorder) finishBase() error {
-	base, h := r.base, &r.baseHeader
-	if err := base.publish(r.FS); err != nil {
-		return err
-	}
-	base.close()
-	r.base, r.lastBase, r.lastBaseID, r.lastBaseBytes = nil, h.From, h.ID, base.offset
-	if r.needsBase.Swap(false) || !h.Continues && r.stored.Index != 0 {
-		r.lastBreak.Store(int64(h.From.Received))
-	}
-	if !h.Continues {
-		r.reportBreak(h)
-		r.next, r.stored, r.confirmed = h.ID, h.From, h.From.Confirmed
-	}
-	r.report(Info, "saved a base at revision %d to %s", h.From.Revision, base.path)
-	return nil
-}
-
-// reportBreak says which changes are missing before the first base of a span.
-func (r *recorder) reportBreak(base *header) {
-	switch old, now := r.stored, base.From; {
-	case old.Index == 0:
-	case base.ID.History == r.next.History:
-		r.report(Problem, "gap: no reachable member still has the next entry, so the archive is missing %s", Missing(old, now))
-	default:
-		r.report(Problem, "new history: the cluster (ID %x, lineage %x) doesn't continue history %s (ID %x, lineage %x), which ends at revision %d and is kept. "+
-			"History %s begins at revision %d; any changes from %v to %v are missing. Unless the cluster was restored or recovered on purpose, check the members' volumes and --endpoints",
-			now.Cluster, now.Lineage, r.next.history(), old.Cluster, old.Lineage, old.Revision, base.ID.history(), now.Revision, r.confirmed, now.Received)
-	}
-}
-
-// abandonBase removes the base in progress, if there is one.
-func (r *recorder) abandonBase() error {
-	base := r.base
-	if base == nil {
-		return nil
-	}
-	base.close()
-	r.base = nil
-	return r.FS.Remove(base.path + tempSuffix)
 }
 
 // pause finishes all files when a stream has ended, so that a copy of only the finished files is complete.

@@ -51,6 +51,24 @@ func TestTimeNeverIncludesALaterChange(t *testing.T) {
 	}
 }
 
+func TestTimeNamesTheChangesThatItLeavesOut(t *testing.T) {
+	g := startRig(t)
+	g.segment("a")
+	within := g.now.wall + 100
+	g.segment("b", "c")
+	g.sync()
+	idle := g.now.wall - 100
+	g.segment("certainly later")
+	r := g.restores(g.open(), Target{Time: within}, g.cluster, 2)
+	if g.contains(fmt.Sprint(r.Warnings), "leaves out revisions 3 to 4,"); r.MayBeEarly {
+		t.Error("a short interval would prevent a rollback")
+	}
+	g.wantChanges(Filter{Since: within, Until: within}, "3 put b@1", "4 put c@1")
+	if r := g.restores(g.open(), Target{Time: idle}, g.cluster, 4); r.Warnings != nil {
+		t.Errorf("at an idle time: %q", r.Warnings)
+	}
+}
+
 func TestGapAndNewHistory(t *testing.T) {
 	g := startRig(t)
 	first := g.cluster
@@ -152,6 +170,15 @@ func TestReaderOutlivesTheJournal(t *testing.T) {
 	g.sync()
 	a := g.open()
 	g.segment("b")
+	g.restores(a, Target{}, g.cluster, 2)
+}
+
+func TestReaderOutlivesARestart(t *testing.T) {
+	g := startRig(t)
+	g.put("a")
+	g.sync()
+	a := g.open()
+	g.ok(g.start())
 	g.restores(a, Target{}, g.cluster, 2)
 }
 

@@ -56,6 +56,9 @@ func (a *Archive) load(base *file) (*replayer, error) {
 }
 
 func (a *Archive) foundDamage(f *file, usable Mark, err error) error {
+	if format := max(f.From.HashFormat, f.To.HashFormat); format > state.Format && a.describe(f.ID, f.ext, true).err == nil {
+		err = fmt.Errorf("%w (state format %d; this release reads format %d): %w", errVersion, format, state.Format, err)
+	}
 	f.To, f.err = usable, err
 	a.findSpans()
 	return errFoundDamage

@@ -45,7 +45,7 @@ func (a *Archive) Restore(t Target) (*Restored, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, damage := range a.Damage() {
+		for _, damage := range append(a.Damage(), a.newerFiles()...) {
 			restored.addWarning("%s; the point doesn't depend on that data", damage)
 		}
 		if missing := a.missingEnd(span.History); missing != "" && t.Revision == 0 && !t.within(span) {
@@ -54,6 +54,7 @@ func (a *Archive) Restore(t Target) (*Restored, error) {
 		if t.History == "" && len(a.Histories) > 1 {
 			restored.addWarning("the archive has %d histories, and history %s was chosen: see holdfast archive list, and --history", len(a.Histories), restored.History)
 		}
+		restored.Warnings = append(restored.Warnings, span.History.branchWarnings()...)
 		return restored, nil
 	}
 }
@@ -81,15 +82,7 @@ func (a *Archive) restoreIn(span *Span, t Target) (*Restored, error) {
 			capture()
 		}
 	}
-	r.stopBefore = func(b *batch) bool {
-		later := t.Time != 0 && b.end.Received > t.Time
-		if later && len(b.entries) > 0 && b.earliest < t.Time && b.interval().late() {
-			out.MayBeEarly = true
-			out.addWarning("the changes after revision %d are left out, because they may be later than %v: their time is only known to be within %v. Find the revision with holdfast archive log",
-				r.state.Revision(), t.Time, b.interval())
-		}
-		return later || out.View != nil
-	}
+	r.stopBefore = func(b *batch) bool { return t.Time != 0 && b.end.Received > t.Time || out.View != nil }
 	if err := r.run(files); err != nil {
 		return nil, err
 	}
@@ -101,11 +94,50 @@ func (a *Archive) restoreIn(span *Span, t Target) (*Restored, error) {
 	if t.Revision == 0 && t.Time == 0 && span.OpenEnded() {
 		out.addWarning("the follower had not caught up: some changes since %v are missing", span.To.Confirmed)
 	}
+	if t.Time != 0 {
+		a.warnOfUncertainChanges(out, files, t.Time)
+	}
 	if t.Time > span.To.Received {
 		out.MayBeEarly = true
 		out.addWarning("the archive is complete only up to %v: any changes from then until %v are missing", span.To.Confirmed, t.Time)
 	}
 	return out, nil
+}
+
+// warnOfUncertainChanges names the changes after the restored point whose intervals contain t. It doesn't replay them,
+// so that damage after the point can't prevent the restore.
+func (a *Archive) warnOfUncertainChanges(out *Restored, files []*file, t Time) {
+	var end Mark
+	earliest := t
+	visit := func(b *batch) error {
+		switch {
+		case b.end.Received <= t:
+		case b.earliest >= t:
+			return errStop
+		case len(b.entries) > 0:
+			end, earliest = b.end, min(earliest, b.earliest)
+			out.MayBeEarly = out.MayBeEarly || b.interval().late()
+		}
+		return nil
+	}
+	for _, f := range files {
+		if !f.isBase() && f.To.Received > t && a.eachBatch(f, visit) != nil {
+			break
+		}
+	}
+	changes := fmt.Sprintf("revisions %d to %d", out.Revision+1, end.Revision)
+	switch {
+	case end.Index == 0:
+		return
+	case end.HashFormat == 0:
+		changes = fmt.Sprintf("the changes after revision %d", out.Revision)
+	case end.Revision == out.Revision:
+		changes = fmt.Sprintf("entries %d to %d (no key changed)", out.Entry+1, end.Index)
+	case end.Revision == out.Revision+1:
+		changes = fmt.Sprintf("revision %d", end.Revision)
+	}
+	out.addWarning("the point leaves out %s, which may be later than %v: the time is only known to be within %v..%v. List the changes with holdfast archive log --since %[2]v --until %[2]v",
+		changes, t, earliest, end.Received)
 }
 
 // point returns the point after the last applied command.

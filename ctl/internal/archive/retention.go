@@ -2,16 +2,62 @@ package archive
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/holdfast-db/holdfast/vfs"
 )
 
+// survey scans the directory, and updates the metrics that describe its files. It may run concurrently with record.
+func (r *recorder) survey() (*Archive, error) {
+	r.surveying.Lock()
+	defer r.surveying.Unlock()
+	a, err := scan(r.FS, r.Dir)
+	if err != nil {
+		return nil, err
+	}
+	oldest, _ := a.Period(Filter{})
+	r.oldest.Store(int64(oldest))
+	r.damaged.Store(int64(len(a.Damage())))
+	return a, nil
+}
+
+// reportRetention says how far back the archive reaches, and which files will be deleted.
+func (r *recorder) reportRetention() {
+	reach, retention := "has no restorable point yet", "keeping everything"
+	if oldest := Time(r.oldest.Load()); oldest != 0 {
+		reach = "reaches back to " + oldest.String()
+	}
+	if r.KeepFor != 0 {
+		retention = "keeping the last " + durationText(r.KeepFor) + " and deleting older files"
+	}
+	r.report(Info, "%s %s; %s, with a new base after %s", r.Dir, reach, retention, durationText(r.basePeriod()))
+}
+
+// durationText spells out the units of a duration of at least a second, because "6m" can be mistaken for months.
+func durationText(d time.Duration) string {
+	var parts []string
+	for _, unit := range []struct {
+		name   string
+		length time.Duration
+	}{{"day", 24 * time.Hour}, {"hour", time.Hour}, {"minute", time.Minute}, {"second", time.Second}} {
+		if n := int64(d / unit.length); n == 1 {
+			parts = append(parts, "1 "+unit.name)
+		} else if n > 1 {
+			parts = append(parts, fmt.Sprintf("%d %ss", n, unit.name))
+		}
+		d %= unit.length
+	}
+	return strings.Join(parts, " ")
+}
+
 // maintain checks that the end of the archive is restorable, and deletes expired files. If scrub is set, it verifies
 // the checksums of the files that the end depends on. It may run concurrently with record.
 func (r *recorder) maintain(now instant, scrub bool) error {
-	a, err := scan(r.FS, r.Dir)
+	a, err := r.survey()
 	if err != nil || len(a.Histories) == 0 {
 		return err
 	}
@@ -47,7 +93,7 @@ func (r *recorder) expired(a *Archive, h *History, now instant) []*file {
 	for i, f := range slices.Backward(h.files) {
 		age := min(int64(now.wall-f.From.Received), r.uptime(now)-f.From.Uptime)
 		if i > 0 && f.isBase() && age > r.KeepFor.Milliseconds() && a.check(f) {
-			return h.files[:i]
+			return h.listed[:slices.Index(h.listed, f)]
 		}
 	}
 	return nil
@@ -71,5 +117,6 @@ func (r *recorder) remove(files []*file) error {
 		}
 	}
 	r.report(Info, "deleted the expired files of history %s before revision %d", files[0].ID.history(), last(files).To.Revision)
-	return nil
+	_, err := r.survey()
+	return err
 }

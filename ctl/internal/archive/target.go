@@ -36,7 +36,7 @@ func (t Target) reachableFrom(base *Mark) bool {
 	return (t.Revision == 0 || base.Revision < t.Revision) && (t.Time == 0 || base.Received <= t.Time)
 }
 
-// Select returns the history with the given ID, or all histories if the ID is empty.
+// Select returns the history or branch with the given ID, or all histories if the ID is empty.
 func (a *Archive) Select(id string) ([]*History, error) {
 	if id == "" {
 		return a.Histories, nil
@@ -59,7 +59,7 @@ func (a *Archive) find(t Target) (*Span, error) {
 		if span := h.spanOf(t); span != nil {
 			found, candidates = span, candidates+1
 		} else if h.passed(t.Revision) {
-			if len(h.Damage) > 0 {
+			if len(h.Damage)+len(h.newer) > 0 {
 				return nil, fmt.Errorf("cannot restore %v of history %s, because %w", t, h.ID, a.Err())
 			}
 			candidates++

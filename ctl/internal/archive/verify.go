@@ -11,13 +11,15 @@ type Verified struct {
 
 // Verify loads each base, replays the entries up to the next base, and compares the state with every recorded hash.
 func (a *Archive) Verify() (v Verified, err error) {
-	for _, h := range a.Histories {
+	replayed := map[[2]*file]bool{} // by first and last file, because branches share files
+	for _, h := range a.withBranches() {
 		// Newest first: the segments after a damaged base are then replayed from the base before it.
 		for _, f := range slices.Backward(h.files) {
 			files := h.filesOfBase(f)
-			if files == nil {
+			if files == nil || replayed[[2]*file{f, last(files)}] {
 				continue
 			}
+			replayed[[2]*file{f, last(files)}] = true
 			r, err := a.load(f)
 			if err != nil {
 				continue // Err reports all damage

@@ -1,4 +1,4 @@
-// Package archiveflag has the flags, progress line and exit codes that the commands which read an archive share.
+// Package archiveflag has the flags, output and exit codes that the commands which read an archive share.
 package archiveflag
 
 import (
@@ -86,6 +86,19 @@ func (r *Reader) Finish(err error) error {
 
 // futureMax is the amount by which the clocks of two machines may plausibly differ.
 const futureMax = time.Minute
+
+// CheckAge returns an error unless the archive has every write that is older than maxAge. A maxAge of 0 accepts any age.
+func (r *Reader) CheckAge(maxAge time.Duration, now time.Time) error {
+	_, end := r.Period(archive.Filter{})
+	switch {
+	case maxAge == 0 || end == 0: // Err reports an archive without a restorable point
+	case end < archive.TimeOf(now.Add(-maxAge)):
+		return fmt.Errorf("the archive is complete only up to %v, which is more than %v ago: check the follower, and any job that copies the archive", end, maxAge)
+	case end > archive.TimeOf(now.Add(futureMax)):
+		return fmt.Errorf("the archive ends in the future, at %v, so its age is unknown: check the clocks of the follower and this machine", end)
+	}
+	return nil
+}
 
 // Restore validates the target, replays the archive up to the target, and prints the warnings.
 func (r *Reader) Restore(t archive.Target) (*archive.Restored, error) {

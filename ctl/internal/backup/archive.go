@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -47,25 +48,35 @@ func readsArchive(cmd *cobra.Command, do func(a *archiveflag.Reader, out *cli.Pr
 }
 
 func newArchiveVerify() *cobra.Command {
-	return readsArchive(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "verify DIR",
 		Short: "Replay an archive, and compare it with the cluster's state hashes",
 		Long: `Verify every checksum, load every base, and replay all entries. The state is compared with
-each state hash that the members reported. The command needs as much memory as a member.`,
-		Example: `  holdfast archive verify /var/backups/archive`,
+each state hash that the members reported. The command needs as much memory as a member.
+
+An archive whose follower has stopped is still intact. With --max-age, the command exits with 1
+if the archive may lack a write that is older than that duration.`,
+		Example: `  holdfast archive verify /var/backups/archive --max-age 15m`,
 		Args:    cli.ExactArgs(1),
-	}, func(a *archiveflag.Reader, out *cli.Printer, _ []string) error {
+	}
+	var maxAge time.Duration
+	cmd.Flags().Var((*archiveflag.Duration)(&maxAge), "max-age", "fail if the archive's end is older than this, such as 15m (default: accept any age)")
+	return readsArchive(cmd, func(a *archiveflag.Reader, out *cli.Printer, _ []string) error {
+		opened := time.Now() // the replay can take long, and doesn't see later files
 		verified, err := a.Verify()
+		err = errors.Join(err, a.CheckAge(maxAge, opened))
+		_, end := a.Period(archive.Filter{})
 		if a.ClearProgress(); err != nil && !out.JSON {
 			return err
 		}
 		result := struct {
-			OK bool `json:"ok"`
+			OK            bool         `json:"ok"`
+			CompleteUntil archive.Time `json:"complete_until,omitempty"`
 			archive.Verified
 			archiveListing
-		}{err == nil, verified, listingOf(a.Archive)}
-		return errors.Join(err, out.Print(result, "%sok: replay matches the cluster (bases: %d, entries: %d, state hashes: %d)\n",
-			result.table(), verified.Bases, verified.Entries, verified.Hashes))
+		}{err == nil, end, verified, listingOf(a.Archive)}
+		return errors.Join(err, out.Print(result, "%sok: replay matches the cluster (bases: %d, entries: %d, state hashes: %d) up to %v\n",
+			result.table(), verified.Bases, verified.Entries, verified.Hashes, end))
 	})
 }
 

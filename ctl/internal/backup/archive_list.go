@@ -32,7 +32,7 @@ type archiveListing struct {
 	Spans  []listedSpan `json:"spans"`
 	Gaps   []string     `json:"gaps"`
 	Damage []string     `json:"damage"`
-	// Warnings name the files that are probably missing.
+	// Warnings name the files that are probably missing, belong to a branch, or need a later release.
 	Warnings []string `json:"warnings"`
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -85,7 +86,7 @@ func (l *auditLog) run(a *archiveflag.Reader, out *cli.Printer, _ []string) erro
 			return nil
 		}
 		if a.ClearProgress(); out.JSON {
-			return out.Print(changeJSON(c), "")
+			return writeChangeJSON(out.W, c)
 		}
 		return out.Print(nil, "%s%s", l.heading(c, len(a.Histories) > 1), changeLine(c))
 	})
@@ -101,7 +102,7 @@ func (l *auditLog) run(a *archiveflag.Reader, out *cli.Printer, _ []string) erro
 
 func (l *auditLog) matches(c *archive.Change) bool {
 	return (l.user == "" || c.User == l.user) && (len(l.operations) == 0 || slices.Contains(l.operations, c.Operation) ||
-		slices.ContainsFunc(c.Keys, func(kv mvcc.KeyValue) bool { return slices.Contains(l.operations, eventType(kv)) }))
+		c.Puts > 0 && slices.Contains(l.operations, "put") || c.Deletes > 0 && slices.Contains(l.operations, "delete"))
 }
 
 func eventType(kv mvcc.KeyValue) string {
@@ -133,30 +134,46 @@ func changeLine(c *archive.Change) string {
 	if c.Detail != "" {
 		subjects = append(subjects, c.Detail)
 	}
-	for _, kv := range c.Keys[:min(len(c.Keys), auditKeysMax)] {
+	for i, kv := range c.Keys {
+		if i == auditKeysMax {
+			break
+		}
 		subject := keyspace.Text(string(kv.Key))
 		if eventType(kv) != c.Operation {
 			subject = eventType(kv) + " " + subject
 		}
 		subjects = append(subjects, subject)
 	}
-	if more := len(c.Keys) - auditKeysMax; more > 0 {
+	if more := c.KeyCount() - auditKeysMax; more > 0 {
 		subjects = append(subjects, fmt.Sprintf("and %d more", more))
 	}
-	return fmt.Sprintf(auditColumns, c.Time, c.Revision, keyspace.Text(cmp.Or(c.User, "-")), c.Operation, strings.Join(subjects, ", "))
+	return fmt.Sprintf(auditColumns, c.Time, c.Revision, archiveflag.UserText(c.User), c.Operation, strings.Join(subjects, ", "))
 }
 
-func changeJSON(c *archive.Change) any {
-	keys := []map[string]any{}
+// writeChangeJSON writes one line. It streams the keys, because one change can have millions.
+func writeChangeJSON(w io.Writer, c *archive.Change) error {
+	user, exact := archiveflag.UserJSON(c.User)
+	head, err := json.Marshal(struct {
+		archive.Point
+		User      json.RawMessage `json:"user"`
+		ExactUser []byte          `json:"user_base64,omitempty"`
+		Operation string          `json:"operation"`
+		Detail    string          `json:"detail,omitempty"`
+	}{c.Point, user, exact, c.Operation, c.Detail})
+	if err != nil {
+		return err
+	}
+	if _, err := fmt.Fprintf(w, `%s,"keys":[`, head[:len(head)-1]); err != nil {
+		return err
+	}
+	separator := ""
 	for _, kv := range c.Keys {
 		name, key := keyfile.JSONField("key", string(kv.Key))
-		keys = append(keys, map[string]any{"type": eventType(kv), name: json.RawMessage(key)})
+		if _, err := fmt.Fprintf(w, `%s{"%s":%s,"type":"%s"}`, separator, name, key, eventType(kv)); err != nil {
+			return err
+		}
+		separator = ","
 	}
-	return struct {
-		archive.Point
-		User      string           `json:"user"`
-		Operation string           `json:"operation"`
-		Detail    string           `json:"detail,omitempty"`
-		Keys      []map[string]any `json:"keys"`
-	}{c.Point, c.User, c.Operation, c.Detail, keys}
+	_, err = io.WriteString(w, "]}\n")
+	return err
 }

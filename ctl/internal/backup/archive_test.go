@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,6 +27,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/clitest"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
@@ -177,8 +180,8 @@ func TestRevertedDiskBeginsANewHistory(t *testing.T) {
 	program.ExpectStderr(t, "archive log "+f.dir, "doesn't continue history", "The archive covers")
 	lost := must(filepath.Glob(filepath.Join(f.dir, "*.log")))[0]
 	must(0, os.Remove(lost))
-	program.ExpectStderr(t, "archive log "+f.dir, lost+" is missing")
-	kvProgram.ExpectStderr(t, "kv history k -o json --archive "+f.dir, lost+" is missing", "The archive covers")
+	program.ExpectStderr(t, "archive log "+f.dir, lost+" or a later file is missing")
+	kvProgram.ExpectStderr(t, "kv history k -o json --archive "+f.dir, lost+" or a later file is missing", "The archive covers")
 }
 
 func TestFollowerLeavesAPartitionedLeader(t *testing.T) {
@@ -292,8 +295,48 @@ func TestRollbackRefusesATimeAtWhichNoFollowerRan(t *testing.T) {
 	expectRun(t, "get /app/good --endpoints "+f.Addr(0), 0, "v")
 }
 
+func TestStaleArchiveIsReported(t *testing.T) {
+	f := startFollowed(t, 1)
+	f.put(0, "k", "archived")
+	f.follow()
+	f.await("2-2")
+	f.stop()
+	f.put(0, "k", "newer")
+	f.Stop(0)
+	old := filepath.Join(f.Config(0).DataDir, "before-recovery", "1")
+	program.ExpectStderr(t, f.restoreCommand(), "ends at revision 2", "reaches revision 3", "holdfast salvage "+cli.Quoted(old))
+	expectRun(t, "salvage "+old+" "+filepath.Join(t.TempDir(), "newer.db"), 0, "revision 3")
+	expectRun(t, "archive verify --max-age 1d "+f.dir, 0, "ok: ")
+	expectRun(t, "archive verify --max-age 1ns -o json "+f.dir, cli.ExitNo, `"ok":false`, "complete only up to")
+
+	root, stderr := program.Root(), new(strings.Builder)
+	root.SetOut(io.Discard)
+	root.SetErr(stderr)
+	root.SetArgs(strings.Fields(f.restoreCommand()))
+	if err := root.Execute(); err != nil || strings.Contains(stderr.String(), "set aside") {
+		t.Errorf("a repeated restore loses no write, but: %v, %s", err, stderr)
+	}
+}
+
+var noKeys = slices.All([]mvcc.KeyValue{})
+
+func TestLogShowsUsersUnambiguously(t *testing.T) {
+	for _, c := range []struct{ user, text, json string }{
+		{"", " - ", `"user":"","operation"`},
+		{"-", ` "-" `, `"user":"-","operation"`},
+		{"a\u009b\u202e\x7f", `"a\u009b\u202e\x7f"`, `"user":"a\u009b\u202e\u007f","operation"`},
+		{"\xff", `"\xff"`, `"user_base64":"/w=="`},
+	} {
+		change, line := &archive.Change{User: c.user, Keys: noKeys}, new(strings.Builder)
+		must(0, writeChangeJSON(line, change))
+		if !strings.Contains(changeLine(change), c.text) || !strings.Contains(line.String(), c.json) || !json.Valid([]byte(line.String())) {
+			t.Errorf("%q:\n%s%s", c.user, changeLine(change), line)
+		}
+	}
+}
+
 func TestLogColumnsFitTheRevisionsOfARestoredCluster(t *testing.T) {
-	c := &archive.Change{Point: archive.Point{History: "h", Revision: 1e12, Time: archive.Interval{Earliest: 1, Latest: 2}}, User: "alice"}
+	c := &archive.Change{Point: archive.Point{History: "h", Revision: 1e12, Time: archive.Interval{Earliest: 1, Latest: 2}}, User: "alice", Keys: noKeys}
 	if heading, line := new(auditLog).heading(c, false), changeLine(c); strings.Index(heading, "USER") != strings.Index(line, "alice") {
 		t.Errorf("misaligned:\n%s%s", heading, line)
 	}

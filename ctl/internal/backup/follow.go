@@ -1,11 +1,14 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/http"
-	"sync"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,6 +17,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
 	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
+	"github.com/holdfast-db/holdfast/internal/base/logpipe"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -66,7 +70,9 @@ func (f *followFlags) run(cmd *cobra.Command, client *conn.Flags, dir string, ou
 	}
 	ctx, stop := cli.UntilSignal(cli.CommandContext(cmd))
 	defer stop()
-	f.options.FS, f.options.Dir, f.options.Report = disk.OS{}, dir, followerLog(cmd, out)
+	report, flush := followerLog(cmd, out)
+	defer flush()
+	f.options.FS, f.options.Dir, f.options.Report = disk.OS{}, dir, report
 	follower, err := archive.NewFollower(f.options)
 	if err != nil {
 		return followExit(err)
@@ -77,7 +83,7 @@ func (f *followFlags) run(cmd *cobra.Command, client *conn.Flags, dir string, ou
 		if err != nil {
 			return cli.ExitWith(cli.ExitConfig, fmt.Errorf("--listen-metrics needs a free HOST:PORT of this machine: %w", err))
 		}
-		server := &http.Server{Handler: followerMetrics(follower), ReadHeaderTimeout: client.Timeout}
+		server := &http.Server{Handler: followerMetrics(follower, f.options.KeepFor), ReadHeaderTimeout: client.Timeout}
 		defer server.Close()
 		go server.Serve(listener)
 	}
@@ -92,30 +98,45 @@ func followExit(err error) error {
 }
 
 // followerLog prints the follower's messages. Problems go to standard error, unless the output is JSON.
-func followerLog(cmd *cobra.Command, out *cli.Printer) func(archive.Level, string) {
-	var mu sync.Mutex
-	return func(level archive.Level, message string) {
-		mu.Lock()
-		defer mu.Unlock()
-		p, now := *out, archive.TimeOf(time.Now())
+// An output that is closed or blocked must not stop the backup, so messages are dropped instead.
+func followerLog(cmd *cobra.Command, out *cli.Printer) (report func(archive.Level, string), flush func()) {
+	signal.Ignore(syscall.SIGPIPE)
+	dropped := func(n int) { report(archive.Problem, cli.Plural(n, "message")+" could not be written in time") }
+	stdout, stderr := logpipe.New(out.W, dropped), logpipe.New(cmd.ErrOrStderr(), dropped)
+	report = func(level archive.Level, message string) {
+		p, now := cli.Printer{W: stdout, JSON: out.JSON}, archive.TimeOf(time.Now())
 		if level == archive.Problem && !p.JSON {
-			p.W = cmd.ErrOrStderr()
+			p.W = stderr
 		}
-		// A log that can't be written must not stop the backup.
-		_ = p.Print(map[string]any{"time": now, "level": level, "message": message}, "%v %s: %s\n", now, level, cli.Visible(message))
+		message = cli.Visible(message)
+		_ = p.Print(map[string]any{"time": now, "level": level, "message": message}, "%v %s: %s\n", now, level, message) // a logpipe doesn't fail
 	}
+	return report, func() { stdout.Flush(); stderr.Flush() }
 }
 
-func followerMetrics(f *archive.Follower) http.Handler {
+func followerMetrics(f *archive.Follower, keepFor time.Duration) http.Handler {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "holdfast_archive_lag_seconds", Help: "Time since the archive last had every acknowledged write."},
-			func() float64 { return f.Lag().Seconds() }),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "holdfast_archive_revision", Help: "Last revision that is durable in the archive."},
-			func() float64 { return float64(f.Revision()) }),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "holdfast_archive_last_break_timestamp_seconds", Help: "Time of the archive's last gap or change of history, or 0."},
-			func() float64 { return float64(f.LastBreak()) / 1000 }),
-	)
+	gauge := func(name, help string, value func() float64) {
+		registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value))
+	}
+	gauge("holdfast_archive_lag_seconds", "Time since the archive last had every acknowledged write.",
+		func() float64 { return f.Lag().Seconds() })
+	gauge("holdfast_archive_revision", "Last revision that is durable in the archive.",
+		func() float64 { return float64(f.Revision()) })
+	gauge("holdfast_archive_last_break_timestamp_seconds", "Time of the archive's last gap or change of history, or 0.",
+		func() float64 { return float64(f.LastBreak()) / 1000 })
+	gauge("holdfast_archive_oldest_restorable_timestamp_seconds", "Oldest time that the archive can restore, or NaN.",
+		func() float64 { return cmp.Or(float64(f.Oldest())/1000, math.NaN()) })
+	gauge("holdfast_archive_retention_seconds", "The value of --keep-for, or +Inf.",
+		func() float64 { return cmp.Or(keepFor.Seconds(), math.Inf(1)) })
+	gauge("holdfast_archive_damaged_files", "Missing or truncated files at the last check.",
+		func() float64 { return float64(f.DamagedFiles()) })
+	gauge("holdfast_archive_base_failed", "1 if the last base didn't fit, and otherwise 0.", func() float64 {
+		if f.BaseFailed() {
+			return 1
+		}
+		return 0
+	})
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	return mux

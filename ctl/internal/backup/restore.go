@@ -64,6 +64,7 @@ func newRestore() *cobra.Command {
 			return cli.ExitWith(restoreCode(err), err)
 		}
 		f.warnFewerMembers(cmd, r.Imported)
+		warnNewerData(cmd, r, point)
 		warnRepeatedRevisions(cmd, r)
 		warnLongRevision(cmd, r.RevisionMin)
 		if r.OtherOwner != "" {
@@ -77,7 +78,7 @@ func newRestore() *cobra.Command {
 }
 
 // printRestored prints the result. point is nil unless the source is an archive.
-func printRestored(p *cli.Printer, r server.Restored, point *archive.Point) error {
+func printRestored(p *cli.Printer, r server.Restored, point *replayed) error {
 	old := "there was no earlier data"
 	if len(r.OldData) > 0 {
 		old = "the earlier data was moved to " + strings.Join(r.OldData, ", ")
@@ -88,7 +89,7 @@ func printRestored(p *cli.Printer, r server.Restored, point *archive.Point) erro
 	}
 	return p.Print(struct {
 		installed
-		Point *archive.Point `json:"point,omitempty"`
+		Point *replayed `json:"point,omitempty"`
 	}{installedOf(r), point}, `%smember %x of cluster %x in %s: %s; %s
 %s
 next: repeat this with the same %s for every other member, if any. Then start all members as before

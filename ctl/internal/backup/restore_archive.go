@@ -15,9 +15,28 @@ import (
 	"github.com/holdfast-db/holdfast/server/interchange"
 )
 
+// replayed is the point of an archive that a restore installs.
+type replayed struct {
+	archive.Point
+	end int64 // the archive's last revision
+}
+
+// warnNewerData warns if the data that a restore has set aside has writes that never reached the archive.
+func warnNewerData(cmd *cobra.Command, r server.Restored, point *replayed) {
+	if point == nil || r.OldRevision <= point.end || len(r.OldData) == 0 {
+		return
+	}
+	old := memberDirs{data: r.OldData[0]}
+	if len(r.OldData) > 1 {
+		old.wal = r.OldData[1]
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "warning: the archive ends at revision %d, but the data that was set aside reaches revision %d, so the later writes are not in the archive; "+
+		"to keep them, run `holdfast salvage %s newer.db`, and restore newer.db instead\n", point.end, r.OldRevision, old.args(""))
+}
+
 // replayForRestore sets o.Point if source is a directory, and returns the point. The replay precedes any change to the
 // data directory, so an error or an interruption leaves the member as it was.
-func replayForRestore(cmd *cobra.Command, source string, target archive.Target, o *server.ImportOptions) (*archive.Point, error) {
+func replayForRestore(cmd *cobra.Command, source string, target archive.Target, o *server.ImportOptions) (*replayed, error) {
 	if info, err := os.Stat(source); err != nil || !info.IsDir() {
 		if err == nil && archive.IsFileName(info.Name()) {
 			return nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s is one file of an archive: pass its directory, %s", source, filepath.Dir(source)))
@@ -38,6 +57,7 @@ func replayForRestore(cmd *cobra.Command, source string, target archive.Target, 
 	if err != nil {
 		return nil, err
 	}
+	point := &replayed{restored.Point, max(restored.Revision, a.EndRevision(restored.History))}
 	o.Point = &server.ArchivePoint{RevisionMax: a.RevisionMax(), Flags: "--history=" + restored.History}
 	o.Point.Write = func(database string) error {
 		defer func() { restored.View = nil }()
@@ -45,12 +65,12 @@ func replayForRestore(cmd *cobra.Command, source string, target archive.Target, 
 	}
 	if target.Revision != 0 {
 		o.Point.Flags += fmt.Sprintf(" --to-revision=%d", target.Revision)
-		return &restored.Point, nil
+		return point, nil
 	}
 	if target.Time != 0 {
 		o.Point.Flags += " --to-time=" + target.Time.String()
 	}
 	o.Point.OneMember = fmt.Errorf("all members must restore the same point, but a time or the end can differ between machines: run `holdfast archive export %s point.db %s` once, and restore point.db on every member",
 		cli.Quoted(source), o.Point.Flags)
-	return &restored.Point, nil
+	return point, nil
 }

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -77,4 +78,20 @@ func TestBackupAndRestore(t *testing.T) {
 	if got := must(connect(t, m.ClientURL).Get(patient(t), "k5"))(t); got.Count != 1 {
 		t.Error("the emptied member lacks a key")
 	}
+}
+
+func TestBackupFollowerOutlivesTheReaderOfItsLog(t *testing.T) {
+	t.Parallel()
+	c, dir := startCluster(t, 1), t.TempDir()
+	cmd := exec.Command(serverBinary, "backup", "--follow", dir, "--endpoints", c.Endpoints()[0])
+	must(cmd.StdoutPipe())(t).Close()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer proc.Watch(cmd).WaitOrKill(time.Now())
+	client := connect(t, c.Endpoints()...)
+	poll.Until(t, "a journal after the base", func() bool {
+		must(client.Put(patient(t), "k", "v"))(t)
+		return len(must(filepath.Glob(filepath.Join(dir, "*.open")))(t)) > 0
+	})
 }

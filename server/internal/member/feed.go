@@ -99,7 +99,8 @@ func (f *feedSource) Next(ctx context.Context, q feed.Request) (r feed.Response,
 			return r, err
 		}
 	}
-	if f.base == nil {
+	// On a slow link the entries go first: the WAL may discard them, whereas the base snapshot can wait.
+	if f.base == nil || !q.BaseOnly && !r.Current {
 		return r, nil
 	}
 	r.Base = make([]byte, feedBytes)

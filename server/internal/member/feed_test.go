@@ -2,7 +2,9 @@ package member
 
 import (
 	"context"
+	"io"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -71,5 +73,17 @@ func TestFeedSendsOnlyCommittedEntriesOfTheSameHistory(t *testing.T) {
 			slices.ContainsFunc(r.Entries, func(e raft.Entry) bool { return e.Term != 2 }) {
 			t.Errorf("%s: %+v, %v", c.name, r, err)
 		}
+	}
+}
+
+func TestFeedSendsABacklogBeforeTheBase(t *testing.T) {
+	member := &loggedMember{logs: [][]raft.Entry{{{Index: 4, Term: 2, Data: make([]byte, feedBytes)}, {Index: 6, Term: 2}}}}
+	source := feedSource{member: member, timeout: time.Minute, base: io.NopCloser(strings.NewReader("base"))}
+	r, err := source.Next(t.Context(), feed.Request{After: feed.Position{Cluster: 1, Lineage: 1, Index: 3, Term: 2, Stamp: 50}})
+	if err != nil || r.Current || len(r.Entries) != 1 || len(r.Base) != 0 {
+		t.Fatalf("with a backlog: %+v, base %q, %v", r.Status, r.Base, err)
+	}
+	if r, err = source.Next(t.Context(), feed.Request{After: r.End}); err != nil || r.Relation != feed.Gap || string(r.Base) != "base" {
+		t.Errorf("at a gap: %+v, base %q, %v", r.Status, r.Base, err)
 	}
 }

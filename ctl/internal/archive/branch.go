@@ -1,0 +1,96 @@
+package archive
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A follower whose disk was reverted continues from an earlier file. A copy of the archive also has the files that the
+// revert has erased, so its files form a tree:
+//
+//	1.base - 1.log - 70.log - 71.log     the history
+//	              \- 2.log - 3.base      a branch
+//
+// The path to the newest file is the history, as in the follower's own directory. The path to any other leaf is a
+// branch. A branch may have the only copy of some changes. It is never joined with the history, because the cluster may
+// have been reverted too, and is read only if the user selects it.
+
+// findBranches divides a history's listed files into its own files and branches.
+func (a *Archive) findBranches(h *History) {
+	files := a.withoutRecoveredJournals(h.listed)
+	seen := map[*file]bool{}
+	for leaf, f := range slices.Backward(files) {
+		if seen[f] {
+			continue
+		}
+		var path []*file
+		for i := leaf; i >= 0; i = parent(files, i) {
+			path, seen[files[i]] = append(path, files[i]), true
+		}
+		if slices.Reverse(path); h.files == nil {
+			h.files = path
+		} else {
+			h.branches = slices.Insert(h.branches, 0, &History{files: path})
+		}
+	}
+	for i, b := range h.branches {
+		b.ID = fmt.Sprintf("%s.%d", h.ID, i+1)
+	}
+}
+
+// parent returns the index of the file that precedes files[i] on its path, or -1.
+func parent(files []*file, i int) int {
+	f, forked := files[i], false
+	for j := i - 1; j >= 0 && f.Continues; j-- {
+		switch end := &files[j].To; {
+		case forked && *end == f.From:
+			return j
+		case !forked && end.Position == f.From.Position:
+			return i - 1
+		case end.Index != 0: // an unreadable header is no evidence of a fork
+			forked = true
+		}
+	}
+	return i - 1
+}
+
+// withoutRecoveredJournals omits each journal that a restarted follower has replaced with the next file.
+func (a *Archive) withoutRecoveredJournals(files []*file) (kept []*file) {
+	for i, f := range files {
+		if f.ext != journalExt || i == len(files)-1 || !a.replaces(files[i+1], f) {
+			kept = append(kept, f)
+		}
+	}
+	return kept
+}
+
+// replaces reports whether a segment has all usable batches of a journal.
+func (a *Archive) replaces(segment, journal *file) bool {
+	if segment.isBase() || journal.From.Index == 0 || segment.From != journal.From {
+		return false
+	}
+	return journal.To == journal.From || a.eachBatch(segment, func(b *batch) error {
+		if b.end == journal.To {
+			return errStop
+		}
+		return nil
+	}) == errStop
+}
+
+// withBranches returns all histories, each preceded by its branches.
+func (a *Archive) withBranches() (all []*History) {
+	for _, h := range a.Histories {
+		all = append(append(all, h.branches...), h)
+	}
+	return all
+}
+
+// branchWarnings describes the branches of a history.
+func (h *History) branchWarnings() (list []string) {
+	for _, b := range h.branches {
+		end := last(b.files).To
+		list = append(list, fmt.Sprintf("the follower of history %s went back to an earlier file, as after a revert of its disk. The abandoned files reach revision %d (%v): to read them, pass --history %s",
+			h.ID, end.Revision, end.Received, b.ID))
+	}
+	return list
+}

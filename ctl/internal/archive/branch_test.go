@@ -1,0 +1,117 @@
+package archive
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/holdfast-db/holdfast/vfs"
+)
+
+// image maps file names to contents.
+type image map[string][]byte
+
+// copyTo updates a copy as rsync does. It fails if that changes a finished file.
+func (g *rig) copyTo(files image) image {
+	g.Helper()
+	for _, name := range must(g.options.FS.List(testDir)) {
+		if _, ext, ok := parseName(name); ok {
+			if old := files[name]; old != nil && ext != journalExt && !bytes.Equal(old, g.read(name)) {
+				g.Fatalf("the name %s is used again", name)
+			}
+			files[name] = g.read(name)
+		}
+	}
+	return files
+}
+
+// useDisk replaces the rig's disk.
+func (g *rig) useDisk(files image) {
+	g.options.FS = vfs.NewMem()
+	g.ok(g.options.FS.MkdirAll(testDir))
+	for name, data := range files {
+		g.write(name, data)
+	}
+}
+
+// revertedRig archives revisions up to 5, and then restarts the follower on its disk as of revision 2.
+func revertedRig(t *testing.T, withJournal bool) (g *rig, vault image) {
+	g = startRig(t)
+	g.put("a")
+	if g.sync(); !withJournal {
+		g.ok(g.recorder.pause())
+	}
+	snapshot := g.copyTo(image{})
+	g.segment("b")
+	g.wait(time.Hour) // for a base
+	g.segment("c")
+	g.segment("d")
+	vault = g.copyTo(image{})
+	g.useDisk(snapshot)
+	g.ok(g.start())
+	return g, vault
+}
+
+func TestCopySurvivesARevertOfTheFollowersDisk(t *testing.T) {
+	for _, withJournal := range []bool{false, true} {
+		for _, gap := range []bool{false, true} {
+			t.Run(fmt.Sprint("journal=", withJournal, ",gap=", gap), func(t *testing.T) {
+				g, vault := revertedRig(t, withJournal)
+				if gap {
+					g.discarded = g.state.AppliedIndex()
+				}
+				for range 4 {
+					g.segment("e")
+				}
+				g.useDisk(g.copyTo(vault))
+				a := g.open()
+				must(a.Verify())
+				g.restores(a, Target{}, g.cluster, 9)
+				g.contains(a.restorable(), "revisions 1 to 5")
+				g.restoresSpans(a, g.cluster)
+
+				g.options.KeepFor = time.Minute // a follower can continue the copy, and deletes the branch in time
+				g.ok(g.start())
+				g.wait(time.Hour)
+				g.segment("f")
+				g.wait(time.Hour)
+				g.ok(g.recorder.maintain(g.now, true))
+				g.wantSpans("10-10")
+			})
+		}
+	}
+}
+
+func TestBranchOfARevertedClusterIsNotJoined(t *testing.T) {
+	g, vault := revertedRig(t, true)
+	abandoned := g.cluster
+	g.cluster = newCluster(1)
+	g.put("a")
+	g.segment("other")
+	g.useDisk(g.copyTo(vault))
+	a := g.open()
+	r := g.restores(a, Target{}, g.cluster, 3)
+	g.contains(fmt.Sprint(r.Warnings), "reach revision 5", "--history "+r.History+".1")
+	g.refuses(Target{Revision: 4}, "--history "+r.History+".1")
+	g.restores(a, Target{History: r.History + ".1", Revision: 3}, abandoned, 3)
+	if g.wantChanges(Filter{}, "2 put a@1", "3 put other@1"); a.RevisionMax() != 5 {
+		t.Errorf("a restored cluster would continue above revision %d", a.RevisionMax())
+	}
+}
+
+func TestCopiedJournalOfAKilledFollowerIsNoBranch(t *testing.T) {
+	g := startRig(t)
+	g.put("a")
+	g.sync()
+	vault := g.copyTo(image{})
+	g.put("b")
+	g.sync()
+	g.ok(g.start())
+	g.segment("c")
+	g.useDisk(g.copyTo(vault))
+	g.wantSpans("1-4")
+	g.ok(g.start())
+	g.segment("d")
+	g.wantSpans("1-5")
+}
