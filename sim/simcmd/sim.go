@@ -97,6 +97,7 @@ type simFlags struct {
 	set          []string             // NAME=VALUE
 	firstRun     sync.Once
 	setValues    map[string]string
+	tableBytes   int64 // the memory that a search may use for itself
 }
 
 // NewCommand returns "holdfast sim". The flags --bug and --protocol compile sources, the result of holdfast.Sources.
@@ -131,7 +132,7 @@ func newSim(sources *rebuild.Tree) *cobra.Command {
 	f.addHung(fs)
 	fs.BoolVar(&f.twice, "twice", false, "run each seed twice and compare the trace hashes")
 	fs.BoolVar(&f.keepGoing, "keep-going", false, "with --seeds or --for: continue after a failure")
-	c.AddCommand(newSimShrink(sources), newSimReplay(sources), newSimStories(), newSimSweep(sources), newSimOperators(), newSimInit(sources))
+	c.AddCommand(newSimShrink(sources), newSimReplay(sources), newSimStories(), newSimSweep(sources), newSimSearch(sources), newSimOperators(), newSimInit(sources))
 	f.addBug(c, sources, bugUsage+". Unless a flag selects the runs, simulate until a check fails (list: print all mutants)")
 	fs.BoolVar(&f.reveal, "reveal", false, "with --bug: print the injected bug instead of simulating it")
 	f.addProtocol(c, sources)

@@ -32,11 +32,12 @@ func steadyHeap(workers int) []byte {
 // allocates could otherwise exhaust the machine's memory before it is reported as a hang. A test lowers the limit.
 var protocolHeapMax int64 = 2 << 30
 
-// heapExceeded reports whether the last garbage collection found more live memory than the limit for a protocol.
-func heapExceeded(workers int) bool {
+// heapExceeded reports whether the last garbage collection found more live memory than the limit for a protocol,
+// plus the simulator's own allowance.
+func heapExceeded(allowance int64) bool {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
-	return int64(live[0].Value.Uint64()) > protocolHeapMax+int64(workers)*heapBytes
+	return int64(live[0].Value.Uint64()) > protocolHeapMax+allowance
 }
 
 var largePages sync.Once

@@ -85,9 +85,14 @@ func (f *simFlags) shrinkProtocol(c *cobra.Command, out io.Writer, seed uint64, 
 	if err != nil {
 		return cli.ExitWith(cli.ExitNo, err)
 	}
-	target := cli.Quoted(file) + repeatFlag("--protocol", f.protocolArgs)
-	fmt.Fprintf(out, "the shortest scenario found is in %s\n  %s explore %s\n  %[2]s sim replay %[3]s --verbose\n", cli.Visible(file), simflag.Program(), target)
+	fmt.Fprintf(out, "the shortest scenario found is in %s\n", f.scenarioCommands(file))
 	return nil
+}
+
+// scenarioCommands names a scenario file, and the commands that show and replay the scenario.
+func (f *simFlags) scenarioCommands(file string) string {
+	target := cli.Quoted(file) + repeatFlag("--protocol", f.protocolArgs)
+	return fmt.Sprintf("%s\n  %s explore %s\n  %[2]s sim replay %[3]s --verbose", cli.Visible(file), simflag.Program(), target)
 }
 
 // shortest shrinks a seed's failure. The later seeds of --seeds may fail the same check with fewer actions.

@@ -229,7 +229,7 @@ var rules = map[string]rule{
 		"renders a recorded run, and runs no simulation"},
 	"sim/simcmd": {[]string{"sim", "sim/consensus", "sim/consensus/harness", "sim/operator", "sim/report", "sim/sweep", "internal/base/platform",
 		"internal/base/suggest", "internal/cli", "internal/laboratory/protocols", "internal/laboratory/rebuild", "internal/laboratory/simflag",
-		"internal/web/page", cobra},
+		"internal/base/textfile", "internal/web/page", cobra},
 		"is compiled from the embedded sources on the user's machine, so it must not link the server"},
 	"sim/simcmd/internal/simulator": {[]string{"sim/simcmd", "internal/cli", "internal/laboratory/rebuild"},
 		"has only a main function"},

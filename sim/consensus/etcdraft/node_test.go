@@ -38,3 +38,9 @@ func TestEarlyVoteRequests(t *testing.T) {
 		t.Errorf("with requests after the sync: %v", r.Failure)
 	}
 }
+
+// The library's nodes hold functions, so the search compares them by their inputs.
+func TestExhaustive(t *testing.T) {
+	bounds := harness.Bounds{Messages: 1, Timeouts: 2, Crashes: 1, SlowDisks: []int{1}}
+	harness.TestExhaustive(t, Protocol, harness.Space{Bounds: bounds, Start: "prevote off"})
+}

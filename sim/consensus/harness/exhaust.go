@@ -135,9 +135,9 @@ func Exhaust(ctx context.Context, p consensus.Protocol, s Space) (Verdict, error
 		panic(outcome.Details) // outside the protocol's code
 	}
 	v = v.with(run.Result())
-	v.Abstractions = v.abstractions(origin)
+	v.Abstractions = v.abstractions(origin, run.Result().Served)
 	if outcome.State != coroutine.Returned || run.Result().Failed {
-		if err = s.confirm(p, run.Path(), &v); v.Failure == nil || v.Failure.Check == CheckScenario {
+		if err = s.confirm(p, run.Path(), &v); v.Failure == nil || v.Failure.Check == CheckScenario || v.Failure.Check == CheckNondeterminism {
 			v.Failure, v.Scenario, v.Steps, v.Stopped = nil, "", nil, StoppedByNondeterminism
 		}
 	}

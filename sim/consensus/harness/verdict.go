@@ -49,7 +49,7 @@ func (v Verdict) with(r search.Result) Verdict {
 	return v
 }
 
-func (v Verdict) abstractions(origin *world.Origin) []string {
+func (v Verdict) abstractions(origin *world.Origin, served bool) []string {
 	list := []string{
 		"Only safety is checked, without membership changes or leadership transfers.",
 		"There is no clock: a timeout or heartbeat is Campaign, or ticks until the member acts.",
@@ -78,6 +78,9 @@ func (v Verdict) abstractions(origin *world.Origin) []string {
 	add("These members sync at once, and so lose no write in a crash", fast)
 	add("These members stay down", down)
 	add("These links stay cut", cut)
+	if v.Complete && !served {
+		list = append(list, "No run applied a command or served a read; that may need more messages, timeouts, heartbeats or puts.")
+	}
 	if v.ByInputs {
 		list = append(list, "Nodes that hold a function, a channel or a map with references in its keys are compared by their inputs, which is slower.")
 	}

@@ -52,7 +52,7 @@ const effectsMax = 400_000
 
 func (h *host) id() int { return int(h.dice.Member) }
 
-// guarded runs a protocol's code under the eyes of the watchdog.
+// guarded runs a protocol's code, and counts the call for the watchdog.
 func (h *host) guarded(f func()) {
 	h.s.Calls.Add(1)
 	f()
@@ -179,6 +179,7 @@ func (h *host) ServeRead(id uint64)                           { h.effect(id, nil
 
 func (h *host) effect(number uint64, v any) {
 	if h.enter() {
+		h.s.result.Served = true
 		h.current.Effects = append(h.current.Effects, world.Effect{Number: number, Value: v})
 	}
 }

@@ -65,6 +65,8 @@ type Limits struct {
 type Result struct {
 	Complete, Failed, ByInputs bool
 	Stopped                    string
+	// Served reports that some step applied a command, restored a snapshot or served a read.
+	Served bool
 	// All runs of up to Depth steps have passed.
 	States, Depth int
 	Memory        int64

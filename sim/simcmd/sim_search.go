@@ -1,0 +1,202 @@
+package simcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"os"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/holdfast-db/holdfast/internal/base/platform"
+	"github.com/holdfast-db/holdfast/internal/base/textfile"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
+	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/consensus/harness"
+)
+
+const searchHelp = `Check a protocol's safety in every order of deliveries, losses, duplicates, timeouts,
+requests, syncs and crashes within bounds. Each bound is a total for the cluster, at
+most 15. The search is breadth first, and begins with new members or at the end of
+SCENARIO. Without --protocol, it checks holdfast-raft, the server's package raft.
+
+The result is "complete within these bounds", or a shortest counterexample as a scenario
+file, or the depth at which a limit or Ctrl-C stopped the search. docs/search.md says
+what the search leaves out.
+
+Exit codes: 0 complete, 1 incomplete, 10 the code panicked or is not deterministic, 11 a
+safety check failed, 12 the code hung or a line of SCENARIO failed.`
+
+const searchExample = `  holdfast sim search --timeouts 2 --crashes 1 --slow-disks 1,2,3
+  holdfast sim search --preset all
+  holdfast sim search start.txt --protocol ./paxos --messages 2 --puts 1`
+
+const searchedByDefault = "holdfast-raft"
+
+// searchFlags are the flags of "holdfast sim search".
+type searchFlags struct {
+	simFlags
+	bounds            harness.Bounds
+	spaceFlags        *pflag.FlagSet // those that a preset replaces
+	states, memoryMiB int
+	preset, file      string
+}
+
+func newSimSearch(sources *rebuild.Tree) *cobra.Command {
+	f := &searchFlags{}
+	c := &cobra.Command{
+		Use: "search [SCENARIO]", Short: "Check every order of events within bounds", Long: searchHelp, Example: searchExample,
+		Args: cobra.MaximumNArgs(1), RunE: f.run,
+	}
+	fs := c.Flags()
+	f.addSpace(fs)
+	fs.StringVar(&f.preset, "preset", "", "use a published start and bounds: "+presetNames())
+	fs.IntVar(&f.states, "states", 0, "stop after this many states (0: no limit)")
+	fs.IntVar(&f.memoryMiB, "memory-mib", 2048, "stop before the search needs more memory than this")
+	fs.StringVar(&f.file, "file", "", "file to write a counterexample to (default counterexample.txt)")
+	fs.StringVarP(&f.output, "output", "o", "text", "text or json")
+	f.addProtocol(c, sources)
+	c.PreRun = func(*cobra.Command, []string) {
+		if !f.hasProtocol() {
+			f.protocolArgs = []string{searchedByDefault}
+		}
+	}
+	return c
+}
+
+func (f *searchFlags) addSpace(to *pflag.FlagSet) {
+	fs, b := pflag.NewFlagSet("", pflag.ContinueOnError), &f.bounds
+	fs.IntVar(&f.nodes, "nodes", 3, "number of members, without SCENARIO")
+	fs.IntVar(&b.Messages, "messages", 1, "messages in flight at once; any others are lost")
+	fs.IntVar(&b.Timeouts, "timeouts", 2, "election timeouts")
+	fs.IntVar(&b.Heartbeats, "heartbeats", 0, "times that a leader gets ticks until it acts")
+	fs.IntVar(&b.Puts, "puts", 0, "writes by clients")
+	fs.IntVar(&b.Reads, "reads", 0, "reads by clients")
+	fs.IntVar(&b.Duplicates, "duplicates", 0, "deliveries that leave the message in flight")
+	fs.IntVar(&b.Crashes, "crashes", 0, "power cuts, each followed by a restart")
+	fs.IntVar(&b.Snapshots, "snapshots", 0, "snapshots that members take")
+	fs.IntSliceVar(&b.SlowDisks, "slow-disks", nil, "members whose syncs are separate steps, so that a crash can lose writes")
+	fs.IntVar(&b.Terms, "terms", 0, "new terms (0: no bound)")
+	fs.IntVar(&b.Steps, "steps", 0, "steps in a run, at most 1000 (0: no bound)")
+	to.AddFlagSet(fs)
+	f.spaceFlags = fs
+}
+
+func (f *searchFlags) run(c *cobra.Command, args []string) error {
+	const memoryMiBMin, memoryMiBMax = 64, min(1<<20, math.MaxInt>>20+1)
+	if f.output != "text" && f.output != "json" {
+		return cli.ExitWith(cli.ExitUsage, errors.New("--output must be text or json"))
+	}
+	if f.memoryMiB < memoryMiBMin || f.memoryMiB > memoryMiBMax {
+		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("--memory-mib must be %d to %d", memoryMiBMin, memoryMiBMax))
+	}
+	list, err := f.searches(args)
+	if err != nil {
+		return cli.ExitWith(cli.ExitUsage, err)
+	}
+	const programMiB = 40 // the code, which the runtime does not count
+	heap := int64(f.memoryMiB-programMiB) << 20
+	f.tableBytes = heap * 2 / 3 // the rest is room for garbage
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(heap))
+	ctx, cancel := cli.UntilSignal(cli.CommandContext(c))
+	defer cancel()
+	for _, p := range list {
+		if err := f.guarded(c, func(c *cobra.Command) error { return f.search(ctx, c, p) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// searches returns the presets that --preset names, or else one search without a name.
+func (f *searchFlags) searches(args []string) (_ []preset, err error) {
+	own := preset{bounds: f.bounds, start: fmt.Sprintf("nodes %d\n", f.nodes)}
+	described := len(args) > 0 || len(f.set) > 0
+	f.spaceFlags.VisitAll(func(flag *pflag.Flag) { described = described || flag.Changed })
+	switch {
+	case f.preset != "" && described:
+		return nil, errors.New("--preset has its own start and bounds; remove the scenario, --nodes, --set and the bounds, or remove --preset")
+	case f.preset != "":
+		return presetsNamed(f.preset, f.protocols[0])
+	case f.nodes < 1 || f.nodes > 9:
+		return nil, errors.New("--nodes must be 1 to 9")
+	case len(args) > 0 && f.spaceFlags.Changed("nodes"):
+		return nil, errors.New("a scenario has its own number of members; remove --nodes, and write a nodes line")
+	case len(args) > 0:
+		if own.start, err = simflag.ScenarioText(args[0]); err != nil {
+			return nil, err
+		}
+		if _, err := harness.ParseScenario(own.start, nil, f.protocols[0]); err != nil {
+			return nil, fmt.Errorf("%s: %w", args[0], err)
+		}
+		own.start, _ = textfile.Decode([]byte(own.start)) // the parser has decoded the same text
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.setValues)) {
+		own.start = "set " + name + " " + f.setValues[name] + "\n" + own.start
+	}
+	return []preset{own}, nil
+}
+
+// searchJSON is the output for one search.
+type searchJSON struct {
+	Preset string `json:"preset,omitempty"`
+	Start  string `json:"start,omitempty"`
+	harness.Verdict
+	CPUSeconds float64 `json:"cpu_seconds"`
+}
+
+func (f *searchFlags) search(ctx context.Context, c *cobra.Command, p preset) error {
+	status, shown, began := cli.NewStatusLine(c.ErrOrStderr()), time.Now(), platform.CPUTime()
+	v, err := harness.Exhaust(ctx, f.protocols[0], harness.Space{
+		Bounds: p.bounds, Start: p.start, States: f.states, Memory: f.tableBytes,
+		Progress: func(v harness.Verdict) {
+			if time.Since(shown) > time.Second/4 {
+				shown = time.Now()
+				status.Show(fmt.Sprintf("%s: depth %d, %d states, %s", cmp.Or(p.name, v.Protocol), v.Depth, v.States, cli.BytesText(v.Memory)), false)
+			}
+		},
+	})
+	if status.Clear(); err != nil {
+		return cli.ExitWith(cli.ExitUsage, err)
+	}
+	heading := ""
+	if p.name != "" {
+		heading = fmt.Sprintf("preset %s: %s\n", p.name, p.about)
+	}
+	row, out := searchJSON{p.name, p.about, v, (platform.CPUTime() - began).Seconds()}, cli.Printer{W: c.OutOrStdout(), JSON: f.output == "json"}
+	if err := out.Print(row, "%s%v\n%.1f s of CPU time\n", heading, v, row.CPUSeconds); err != nil {
+		return err
+	}
+	return f.searchError(c, &v)
+}
+
+// searchError saves a counterexample, and returns the command's error.
+func (f *searchFlags) searchError(c *cobra.Command, v *harness.Verdict) error {
+	switch {
+	case v.Complete:
+		return nil
+	case v.Stopped == harness.StoppedByNondeterminism:
+		return cli.ExitWith(sim.Crashed.ExitCode(), errors.New("the protocol is not deterministic, so the search is incomplete"))
+	case v.Failure == nil:
+		advice := map[string]string{harness.StoppedByStates: ", or raise --states", harness.StoppedByMemory: ", or raise --memory-mib", harness.StoppedByDepth: " with --steps"}
+		return cli.ExitWith(cli.ExitNo, fmt.Errorf("the search is incomplete; narrow the bounds%s", advice[v.Stopped]))
+	}
+	file := cmp.Or(f.file, "counterexample.txt")
+	if err := os.WriteFile(file, []byte(v.Scenario), 0o644); err != nil {
+		fmt.Fprintf(c.ErrOrStderr(), "no scenario was written: %v\n", err)
+	} else {
+		fmt.Fprintf(c.ErrOrStderr(), "the scenario is in %s\n", f.scenarioCommands(file))
+	}
+	sentence, _, _ := strings.Cut(reason(v.Failure), "\n")
+	return cli.ExitWith(v.Failure.Class.ExitCode(), errors.New(sentence))
+}

@@ -1,0 +1,53 @@
+package simcmd
+
+import (
+	"encoding/json"
+	"regexp"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/sim/consensus/harness"
+	"github.com/holdfast-db/holdfast/sim/consensus/holdfastraft"
+)
+
+// TestSearchPublishedBounds takes about a minute. With -short, it only begins each search.
+func TestSearchPublishedBounds(t *testing.T) {
+	list, _ := presetsNamed("all", holdfastraft.Protocol)
+	for _, p := range list {
+		t.Run(p.name, func(t *testing.T) {
+			if testing.Short() {
+				p.bounds.Steps = 3
+			}
+			if v, err := harness.Exhaust(t.Context(), holdfastraft.Protocol, harness.Space{Bounds: p.bounds, Start: p.start}); err != nil || !v.Complete {
+				t.Fatal(v, err)
+			}
+		})
+	}
+}
+
+func TestSearchCommand(t *testing.T) {
+	expect := expecter(t)
+	expect("search --timeouts 1", 0, `(?s)holdfast-raft: complete within these bounds: messages 1, timeouts 1\n.*Random values.*sync at once`)
+	expect("search --nodes 5 --timeouts 1", 0, "No run applied")
+	expect("search --preset reads --states 50", cli.ExitNo, `(?s)incomplete, stopped by the limit of states.* 50 states.*raise --states`)
+	var row searchJSON
+	if err := json.Unmarshal([]byte(expect("search --steps 2 -o json", 0, `\{.*`)), &row); err != nil || !row.Complete || row.Depth != 2 {
+		t.Errorf("%+v, %v", row, err)
+	}
+
+	writeText(t, "start.txt", "\ufeffcampaign 1\r\nwait 5ms")
+	sentence := expect("search start.txt --protocol flexible-raft --set Protocol.ElectionQuorum=2 --set Protocol.ReplicationQuorum=1 --puts 1", 11,
+		`(Member . is the leader.*)(?s:.*)step put 1(?s:.*)explore counterexample.txt --protocol flexible-raft`)
+	expect("replay counterexample.txt --protocol flexible-raft", 11, regexp.QuoteMeta(sentence))
+	expect("replay counterexample.txt", cli.ExitUsage, "name the protocol with --protocol")
+	writeText(t, "false.txt", "expect stopped 1 within 1ms")
+	expect("search false.txt", 12, "before the search began")
+
+	for line, message := range map[string]string{
+		"--messages 0": "use 1 to 15", "--puts 16": "use 0 to 15", "--slow-disks 4": "members 1 to 3", "--states=-1": "negative",
+		"--memory-mib 1": "must be 64", "--nodes 10": "1 to 9", "-o xml": "text or json", "--set Protocol.X=1": "no parameter",
+		"--preset x": "no preset", "--preset all --puts 1": "its own start", "start.txt --nodes 5": "nodes line", "missing.txt": "no file",
+	} {
+		expect("search "+line, cli.ExitUsage, message)
+	}
+}
