@@ -101,6 +101,10 @@ var figures = []figure{
 			done; done`,
 		blocks: []renderer{simSpeedTable},
 	}, {
+		name: "search", page: "docs/search.md", takes: "10 min",
+		command: searchCommand,
+		blocks:  []renderer{searchTable},
+	}, {
 		name: "networks", page: "sim/operator/README.md", takes: "10 min",
 		command: holdfast + "sim operators --networks -o json; bin/holdfast sim operators --networks --members 5 -o json",
 		blocks:  []renderer{networksResult},

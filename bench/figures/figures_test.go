@@ -28,6 +28,7 @@ var samples = map[string][]string{
 		"| chained | off | 1.33 s | 5 | 630 ms | 2 |", "| off | on | 806 ms | 1.08 s |", "| on | off | 0 | 5 s |"},
 	"quorums":   {"| 4 | linearizability (1) | **passed** |", "| 2 | election safety (1) |"},
 	"protocols": {"| `holdfast-raft` | 2000 | 0 | 78511 | 60330 | 22723 | 6056 |"},
+	"search":    {"timeouts 2, duplicates 1 | pre-vote | 285811 | 28 |", "were searched; 2b", "Another 29 safety"},
 	"zookeeper": {"| create | 0.73× | 2.23× | 6.13× |", "stale | 4.92× | 2.91× | 4.18× |", "ZooKeeper 3.10.0; medians of 1 rounds"},
 	"sim-speed": {"optimized` | 21 (18 to 23) |", "`go build` | 23 (18 to 27) |"},
 	"networks":  {"All 2 sequences of three members and all 3 of five"},
@@ -87,6 +88,7 @@ func TestRenderers(t *testing.T) {
 func TestRenderersRejectFailuresAndChangedFormats(t *testing.T) {
 	for _, c := range []struct{ figure, old, new string }{
 		{"sim", `"verdict":"passed"`, `"verdict":"unsafe"`},
+		{"search", ": complete within", ": incomplete within"},
 		{"torture", `"verdict":"passed"`, `"verdict":"did not come back"`},
 		{"operators", `"failures":[]`, `"failures":[{}]`},
 		{"networks", `{"sequences":3`, `{"runs":3`},
