@@ -128,6 +128,8 @@ func (f *exploreFlags) fragment(args []string) (string, error) {
 		return "", nil
 	case args[0] == "sandbox":
 		return "#sandbox=5", nil
+	case args[0] == explore.SearchLesson:
+		return "#story=" + args[0], nil
 	}
 	text, err := simflag.ScenarioText(args[0])
 	if err != nil {

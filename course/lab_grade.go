@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/url"
 	"os"
+	"path"
 	"slices"
 	"strings"
 
@@ -28,7 +29,7 @@ explorer.
 
 The lab "raft" compiles all Go files in DIR/myraft, and scores each stage separately. A stage
 scores 0 if its first check fails, or if any of its checks finds the code unsafe. The limits
-below apply to each stage. Each value of --seed selects different runs.
+below apply to each stage. --seed changes only the checks random-*.
 
 A run fails if it takes 20 s of CPU time or 1 GiB of memory, or stalls for 5 s. After two
 such runs, the remaining checks are skipped. The code runs with your permissions.
@@ -61,7 +62,7 @@ func newLabGrade(sources *rebuild.Tree) *cobra.Command {
 	f := &labGradeFlags{exploreFlags: exploreFlags{sources: sources}}
 	c := &cobra.Command{Use: "grade DIR", Short: "Test a solution in the simulator, and print its score", Long: labGradeHelp, Args: cli.ExactArgs(1)}
 	printer := addLabOutput(c)
-	c.Flags().StringVar(&f.check, "check", "", "run only this check; the others count as not passed")
+	c.Flags().StringVar(&f.check, "check", "", "run only this check, or the checks that match a pattern such as 'random-*'; the others count as not passed")
 	c.Flags().StringVar(&f.stage, "stage", "", "lab raft: run only this stage ("+strings.Join(lab.Raft.Stages, ", ")+")")
 	addLabSeed(c, &f.seed)
 	c.Flags().BoolVar(&f.explore, "explore", true, "on a terminal, show the shortest failure in the explorer")
@@ -85,7 +86,7 @@ func newLabGrade(sources *rebuild.Tree) *cobra.Command {
 	return c
 }
 
-// openLab returns a workspace with one of its checks, or with all if the name is empty.
+// openLab returns a workspace with the checks that match a name or a pattern, or with all if the name is empty.
 func openLab(dir, name string, seed uint32) (*lab.Workspace, []lab.Check, error) {
 	w, err := lab.Open(dir)
 	if err != nil {
@@ -94,8 +95,12 @@ func openLab(dir, name string, seed uint32) (*lab.Workspace, []lab.Check, error)
 	if w.Seed = seed; seed != 0 && w.Lab != lab.Raft {
 		return nil, nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("lab %s has fixed seeds; omit --seed, which is for the lab raft", w.Lab.Name))
 	}
-	if name == "" {
-		return w, w.Lab.Checks(), nil
+	matching := slices.DeleteFunc(w.Lab.Checks(), func(c lab.Check) bool {
+		matches, _ := path.Match(cmp.Or(name, "*"), c.Name) // a malformed pattern is reported as an unknown name
+		return !matches
+	})
+	if len(matching) > 0 {
+		return w, matching, nil
 	}
 	check, err := w.Lab.Check(name)
 	return w, []lab.Check{check}, cli.ExitWith(cli.ExitUsage, err)
@@ -164,7 +169,7 @@ func labProgress(c *cobra.Command, p *cli.Printer, total int) func(lab.Result) {
 		if stage != "" && r.Verdict == lab.Skipped {
 			return // the summary counts these checks
 		}
-		line := fmt.Sprintf("%2d/%d  %-20s %-9s %s", count, total, r.Name, r.Verdict, cli.Visible(r.Reason))
+		line := fmt.Sprintf("%*d/%d  %-21s %-9s %s", max(2, len(fmt.Sprint(total))), count, total, r.Name, r.Verdict, cli.Visible(r.Reason))
 		status.Say(strings.TrimRight(line, " "), r.Verdict != lab.Passed)
 	}
 }

@@ -24,16 +24,24 @@ import (
 // This file has the parts of "holdfast lab" that only the lab "raft" uses.
 
 func addLabSeed(c *cobra.Command, seed *uint32) {
-	c.Flags().Uint32Var(seed, "seed", 0, "lab raft: use set `N` of seeds; no two sets share a seed")
+	c.Flags().Uint32Var(seed, "seed", 0, "lab raft: use set `N` of seeds for the random runs; no two sets share a seed")
 }
+
+// traceAfterSteps is the number of lines that show the last call, after the steps of a failure.
+const traceAfterSteps = 5
 
 // stageSummary describes the failure to fix first, and gives the score of each stage.
 func (g labGrade) stageSummary() string {
 	var text strings.Builder
 	if f := g.StageFailure(); f != nil {
 		describeStageFailure(&text, f)
-		writeIndented(&text, "\nThe shortest scenario found:\n", withoutHarms(f.Scenario))
-		writeIndented(&text, "\nThe end of its trace:\n", strings.Join(f.Trace, "\n"))
+		trace := f.Trace
+		if len(f.Steps) == 0 {
+			writeIndented(&text, "\nThe shortest scenario found:\n", withoutHarms(f.Scenario))
+		} else {
+			trace = trace[max(0, len(trace)-traceAfterSteps):]
+		}
+		writeIndented(&text, "\nThe end of the trace:\n", strings.Join(trace, "\n"))
 	}
 	if g.Explore != "" {
 		fmt.Fprintf(&text, "\nstep through this run:  %s\nprint its whole trace:  %s\n", g.Explore, g.trace)
@@ -61,6 +69,7 @@ var memberState = regexp.MustCompile(`(?:;|(:| [Nn]ow)) (member \d is )`)
 func describeStageFailure(w io.Writer, f *lab.Result) {
 	describeFailure(w, f)
 	writeIndented(w, "", memberState.ReplaceAllString(f.Detail, "$1\n  $2"))
+	writeIndented(w, "\nThe steps that matter:\n", strings.Join(f.Steps, "\n"))
 }
 
 // withoutHarms removes the comments that follow a scenario's statements, which describe failures that did not occur.

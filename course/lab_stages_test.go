@@ -26,6 +26,23 @@ func TestStageSummary(t *testing.T) {
 	}
 }
 
+func TestStepsReplaceScenario(t *testing.T) {
+	text := labGrade{Report: lab.Raft.Report([]lab.Result{
+		{Name: "random-reads", Stage: "reads", Verdict: lab.Unsafe, Scenario: "swarm\n", Steps: []string{"n5 accepts the read"}},
+	})}.summary()
+	if !strings.Contains(text, "n5 accepts the read") || strings.Contains(text, "swarm") {
+		t.Error(text)
+	}
+}
+
+func TestCheckPattern(t *testing.T) {
+	t.Chdir(t.TempDir())
+	labProgram.Succeeds(t, "lab", "start", "raft", "whole")
+	if _, checks, err := openLab("whole", "random-*", 1); err != nil || len(checks) != len(lab.Raft.Stages) {
+		t.Errorf("got %v, %v; want one check of each stage", checks, err)
+	}
+}
+
 func TestRaftLabErrors(t *testing.T) {
 	t.Chdir(t.TempDir())
 	labProgram.Succeeds(t, "lab", "start", "raft", "whole")
@@ -34,6 +51,7 @@ func TestRaftLabErrors(t *testing.T) {
 	for args, want := range map[string]string{
 		"grade whole --stage 6":                  "choose one of election",
 		"grade whole --stage 1 --check figure-8": "belongs to the stage replication",
+		"grade whole --check [":                  "no check",
 		"grade whole/myraft":                     "name the workspace itself",
 		"grade short --stage election":           "has no stages",
 		"grade short --seed 4":                   "has fixed seeds",
@@ -88,10 +106,11 @@ func TestRaftLabEndToEnd(t *testing.T) {
 		t.Errorf("election: %+v", g.Report)
 	}
 	g := gradeLab(t, cli.ExitNo, dir, "--stage", "3", "--seed", "4294967295")
-	if !g.Unsafe || g.Score != 0 || !strings.HasSuffix(g.Explore, " lab explore 'my raft' unsynced-vote --seed 4294967295") {
+	if !g.Unsafe || g.Score != 0 || !strings.HasSuffix(g.Explore, " lab explore 'my raft' search-durable-votes --seed 4294967295") {
 		t.Fatalf("persistence: %+v: %+v", g, g.Report)
 	}
-	failure := *g.Report.ShortestFailure()
+	exploreLab(t, dir, *g.Report.ShortestFailure())
+	failure := *g.first(func(r lab.Result) bool { return r.Name == "unsynced-vote" })
 	failure.Name = "failure.txt"
 	writeLabFile(t, failure.Name, failure.Scenario)
 	if out, err := labProgram.Run(t, "lab", "trace", dir, failure.Name); err == nil || !strings.Contains(out, failure.Reason) || !strings.Contains(out, failure.Trace[0]) {

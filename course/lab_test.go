@@ -250,7 +250,11 @@ func exploreLab(t *testing.T, dir string, failure lab.Result) {
 	if a.Failure != nil && place.Get("t") != strconv.FormatInt(a.Failure.At, 10) {
 		t.Errorf("the page opens at %q, but the run fails at %d", place.Get("t"), a.Failure.At)
 	}
-	if failure.Stage != "" { // the page of a whole protocol has no links to code
+	if len(failure.Steps) > 0 {
+		if steps, _ := json.Marshal(strings.Join(failure.Steps, "\n")); a.Summary != failure.Detail || !strings.Contains(string(text), string(steps)) {
+			t.Errorf("the grader says %q after %s, and the explorer %q", failure.Detail, steps, a.Summary)
+		}
+	} else if failure.Stage != "" { // the page of a whole protocol has no links to code
 		if shown := a.Film.Notes[len(a.Film.Notes)-1].Text; !strings.EqualFold(shown, failure.Reason+".") {
 			t.Errorf("the grader says %q, and the explorer %q", failure.Reason, shown)
 		}

@@ -53,7 +53,7 @@ func TestCrashInLesson(t *testing.T) {
 		return slices.DeleteFunc(slices.Clone(a.Film.Notes), func(n sim.Note) bool { return n.Kind != sim.NoteTell && n.Kind != sim.NoteQuestion })
 	}
 	for _, tale := range Tales() {
-		if tale.Lesson == 0 {
+		if tale.Lesson == 0 || tale.Name == SearchLesson { // that lesson refuses actions
 			continue
 		}
 		whole, err := Play(&Request{Story: tale.Name})

@@ -33,6 +33,8 @@ type Request struct {
 	From int64 `json:"from,omitempty"`
 	// Why asks for an explanation of something in the run. The Answer then has only its Why.
 	Why *sim.Subject `json:"why,omitempty"`
+	// States is a budget for the search of SearchLesson. The Answer then has only its Searched.
+	States int `json:"states,omitempty"`
 }
 
 // Answer is a run, as far as it can be looked at.
@@ -60,6 +62,7 @@ type Answer struct {
 	// NarrationOff is the first action of Request.Do in a scenario. The film has no narration from then on.
 	NarrationOff *Moment          `json:"narrationOff,omitempty"`
 	Why          *sim.Explanation `json:"why,omitempty"`
+	Searched     *Searched        `json:"searched,omitempty"`
 
 	// Kept is set by Abridge. Up to the time unchanged, the film equals that of the previous Answer with a film.
 	Kept      *Kept `json:"kept,omitempty"`
@@ -94,6 +97,9 @@ const (
 func Play(q *Request) (*Answer, error) {
 	lastRun.Lock()
 	defer lastRun.Unlock()
+	if q.Story == SearchLesson {
+		return playSearchLesson(q)
+	}
 	if q.Why != nil {
 		return explain(q)
 	}
@@ -107,6 +113,9 @@ func (q *Request) NeedsBuild() bool { return q.Bug != "" && !q.withoutRule() }
 func (q *Request) withoutRule() bool {
 	if q.Bug == "" || q.Seed != 0 {
 		return false
+	}
+	if q.Story == SearchLesson {
+		return q.Bug == searchRule.Bug
 	}
 	s, err := q.scenario()
 	return err == nil && s.Rule.Bug == q.Bug && s.Rule.BuiltIn()
@@ -235,7 +244,7 @@ type Tale struct {
 	Rule   string `json:"rule,omitempty"`
 }
 
-// Tales lists the library.
+// Tales lists the library and SearchLesson.
 func Tales() (list []Tale) {
 	for _, name := range sim.Stories() {
 		text, _ := sim.Story(name)
@@ -245,5 +254,5 @@ func Tales() (list []Tale) {
 		}
 		list = append(list, Tale{Name: name, Title: s.Title, Lesson: s.Lesson, Rule: s.Rule.Text})
 	}
-	return list
+	return append(list, searchTale)
 }

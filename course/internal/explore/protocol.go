@@ -14,7 +14,6 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/laboratory/protocols"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
-	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
 )
@@ -153,26 +152,4 @@ func assignments(flag string, values map[string]string) (text string) {
 		text += " " + flag + " " + quoted(name+"="+values[name])
 	}
 	return text
-}
-
-func implementationOf(p consensus.Protocol) *Implementation {
-	node := p.New()
-	_, view := node.(consensus.Viewer)
-	_, campaign := node.(consensus.Campaigner)
-	return &Implementation{Name: p.Name, View: view, Campaign: campaign}
-}
-
-// describe adds the result of a protocol's run. The first line of a failure's text is a sentence, and further lines are a stack.
-func (a *Answer) describe(r *sim.Result) {
-	a.setResult(r)
-	a.Summary = allPassed
-	if a.Failure != nil {
-		a.Summary, _, _ = strings.Cut(a.Failure.Text, "\n")
-		a.Failure.Sentence = a.Summary
-	}
-	for i := range a.Film.Notes {
-		if n := &a.Film.Notes[i]; n.Kind == sim.NoteFailure {
-			n.Text, _, _ = strings.Cut(n.Text, "\n")
-		}
-	}
 }

@@ -23,6 +23,8 @@ type Build struct {
 	// Changed has the files that differ from the embedded sources.
 	Changed map[string][]byte
 	temp    string
+	// cause is the result of suspect.
+	cause string
 }
 
 // CompileError has the compiler's messages about a student's file, with paths in the workspace.
@@ -49,6 +51,9 @@ func (w *Workspace) Build(ctx context.Context, tree *rebuild.Tree) (*Build, erro
 	}
 	if b.Runner, err = tree.Build(ctx, changed, b.temp); err != nil {
 		return nil, errors.Join(w.explain(err), b.Close())
+	}
+	if w.Lab == Raft {
+		b.cause = w.suspect(changed)
 	}
 	return b, nil
 }

@@ -36,7 +36,8 @@ type Result struct {
 	Verdict string `json:"verdict"`
 	// Invariant is the simulator's check that failed (sim/README.md).
 	Invariant string `json:"invariant,omitempty"`
-	// Reason is one sentence about the harm.
+	// Reason is one sentence about the harm, or about the likely cause if the code breaks a rule of determinism. For a
+	// search that passes, Reason says how far the search got.
 	Reason string `json:"reason,omitempty"`
 	// Detail is the simulator's own message, or the value of a panic.
 	Detail string `json:"detail,omitempty"`
@@ -49,6 +50,8 @@ type Result struct {
 	// Scenario is the shortest scenario found that fails a check of a stage, and Trace is the end of its trace.
 	Scenario string   `json:"scenario,omitempty"`
 	Trace    []string `json:"trace,omitempty"`
+	// Steps has the events of Scenario that concern the entry, the election or the read of the failure.
+	Steps []string `json:"steps,omitempty"`
 	// At is the simulated time at which Scenario fails, in µs.
 	At int64 `json:"at_us,omitempty"`
 }

@@ -30,7 +30,7 @@ func raftMistakes() (list []variant) {
 	return list
 }
 
-// The correct solutions: edits of the short Raft, and of testdata/otherraft.
+// The correct solutions: edits of the short Raft, and of testdata/otherraft. paperDesigns has more.
 var (
 	shortDesigns = []variant{
 		edit("the short Raft"),
@@ -72,12 +72,19 @@ func shortRaft(t *testing.T) string {
 
 // raftSolutions returns the code of every solution, by name.
 func raftSolutions(t *testing.T) map[string]string {
-	other, err := os.ReadFile("testdata/otherraft/lab_raft.go")
-	if err != nil {
-		t.Fatal(err)
+	read := func(dir string) string {
+		code, err := os.ReadFile("testdata/" + dir + "/lab_raft.go")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(code)
 	}
 	solutions := map[string]string{"empty": embedded("handouts/empty-raft.txt")}
-	for original, variants := range map[string][]variant{shortRaft(t): slices.Concat(shortDesigns, unfinished, raftMistakes()), string(other): otherDesigns} {
+	for original, variants := range map[string][]variant{
+		shortRaft(t):      slices.Concat(shortDesigns, unfinished, raftMistakes()),
+		read("otherraft"): slices.Concat(otherDesigns, preVoteMistakes),
+		read("paperraft"): slices.Concat(paperDesigns, paperMistakes, slices.Collect(maps.Values(accidents))),
+	} {
 		for _, v := range variants {
 			code := strings.ReplaceAll(original, "\r\n", "\n")
 			for pair := range slices.Chunk(v.edits, 2) {
@@ -115,38 +122,60 @@ func TestRaftSolutions(t *testing.T) {
 	if !*matrix {
 		t.Skip("takes minutes; run make labs")
 	}
-	runner := buildRaftSolutions(t)
+	runner, solutions := buildRaftSolutions(t), raftSolutions(t)
 	run := func(kind, name string, sets uint, test func(*testing.T, *Build)) {
 		t.Run(kind+"/"+name, func(t *testing.T) {
 			t.Setenv(variantVariable, name)
 			for set := range uint32(sets) {
-				test(t, &Build{Workspace: &Workspace{Lab: Raft, Seed: set * 7919}, Runner: runner})
+				test(t, &Build{Workspace: &Workspace{Lab: Raft, Seed: set * 7919}, Runner: runner, cause: suspectIn(solutions[name])})
 			}
 		})
 	}
-	for _, v := range slices.Concat(shortDesigns, otherDesigns) {
+	for _, v := range slices.Concat(shortDesigns, otherDesigns, paperDesigns) {
 		run("correct", v.name, *seedSets, func(t *testing.T, b *Build) { requireStages(t, b, len(stage.Stages)) })
 	}
 	for i, v := range append([]variant{edit("empty")}, unfinished...) {
 		run("unfinished", v.name, 1, func(t *testing.T, b *Build) { requireStages(t, b, i) })
 	}
-	for _, v := range raftMistakes() {
-		run("wrong", v.name, *seedSets, func(t *testing.T, b *Build) { requireCaught(t, b, v) })
+	wrong := slices.Concat(raftMistakes(), paperMistakes, preVoteMistakes)
+	for _, v := range wrong {
+		sets := uint(1)
+		if isRandom(v.name) {
+			sets = *seedSets
+		}
+		run("wrong", v.name, sets, func(t *testing.T, b *Build) { requireCaught(t, b, v) })
 	}
-	t.Logf("%d wrong solutions", len(raftMistakes()))
+	for cause, v := range accidents {
+		run("accident", v.name, 1, func(t *testing.T, b *Build) {
+			name, _, _ := strings.Cut(v.name, ":")
+			check, _ := Raft.Check(name)
+			if r, err := b.run(t.Context(), check); err != nil || !strings.Contains(r.Reason, cause) {
+				t.Errorf("%s: %q doesn't name %q (%v)", r.Verdict, r.Reason, cause, err)
+			}
+		})
+	}
+	t.Logf("%d wrong solutions", len(wrong))
 }
 
-// requireStages requires full marks for the first stages, and no points for the others.
+// isRandom reports whether a check depends on the set of seeds.
+func isRandom(check string) bool { return strings.HasPrefix(check, "random-") }
+
+// requireStages requires full marks for the first stages, and no points for the others. Further sets of seeds repeat
+// only the random runs.
 func requireStages(t *testing.T, b *Build, solved int) {
 	for i, name := range Raft.Stages {
 		began := time.Now()
-		r, err := b.Grade(t.Context(), inStage(name, Raft.Checks()), func(r Result) {
+		checks := slices.DeleteFunc(inStage(name, Raft.Checks()), func(c Check) bool { return b.Seed != 0 && !isRandom(c.Name) })
+		r, err := b.Grade(t.Context(), checks, func(r Result) {
 			if i < solved && r.Verdict != Passed && r.Verdict != Skipped {
 				t.Errorf("seeds %d: %s is %s: %s\n%s", b.Seed, r.Name, r.Verdict, r.Reason, r.Detail)
 			}
 		})
 		if err != nil {
 			t.Fatal(err)
+		}
+		if b.Seed != 0 {
+			continue
 		}
 		if i < solved && r.Score != r.Stages[i].MaxScore || i >= solved && r.Score != 0 {
 			t.Errorf("the stage %s scores %d", name, r.Score)

@@ -114,7 +114,7 @@ func (b *Build) runStages(ctx context.Context, checks []Check, done func(Result)
 		if err != nil {
 			return nil, err
 		}
-		if first[0].Verdict != Passed {
+		if first[0].Verdict != Passed && own[0].Name == inStage(name, stageChecks())[0].Name {
 			for _, c := range own[1:] {
 				record(Result{Name: c.Name, Stage: name, Verdict: Skipped, Reason: "the stage's first check failed"})
 			}
@@ -131,7 +131,7 @@ const traceLinesMax = 12
 func (b *Build) judgeStageCheck(ctx context.Context, c Check) (Result, error) {
 	o, output, err := b.search(ctx, c)
 	if err != nil || o.Verdict == Passed {
-		return Result{Name: c.Name, Verdict: Passed, Events: o.Events}, err
+		return Result{Name: c.Name, Verdict: Passed, Reason: o.Reason, Events: o.Events}, err
 	}
 	r := b.stageResult(c, o, output)
 	r.Trace = r.Trace[max(0, len(r.Trace)-traceLinesMax):]
@@ -139,16 +139,19 @@ func (b *Build) judgeStageCheck(ctx context.Context, c Check) (Result, error) {
 }
 
 func (b *Build) stageResult(c Check, o stage.Outcome, output string) Result {
+	if b.cause != "" && o.Verdict != Passed && o.Verdict != Unwritten {
+		o.Reason = "the likely cause: " + b.cause
+	}
 	return Result{
 		Name: c.Name, Stage: c.Stage, Verdict: o.Verdict, Invariant: o.Invariant, Reason: o.Reason, Detail: o.Detail, Events: o.Events,
-		Stack: b.stack(o.Stack), Output: lastLines(output), Scenario: o.Scenario, Trace: o.Trace, At: o.At,
+		Stack: b.stack(o.Stack), Output: lastLines(output), Scenario: o.Scenario, Trace: o.Trace, Steps: o.Steps, At: o.At,
 	}
 }
 
 // search runs a check's seeds. A second process shrinks a failure, so that a limit during shrinking can't change the verdict.
 func (b *Build) search(ctx context.Context, c Check) (o stage.Outcome, output string, err error) {
 	output, err = b.Runner.Stage(ctx, stage.Job{Check: c.Name, Seeds: b.Seed}, &o)
-	if err != nil || o.Verdict == Passed || o.Verdict == Limit || o.Scenario == "" {
+	if err != nil || o.Verdict == Passed || o.Verdict == Limit || o.Scenario == "" || o.Steps != nil {
 		return o, output, err
 	}
 	var short stage.Outcome

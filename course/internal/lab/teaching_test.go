@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-db/holdfast/course/internal/explore"
 	"github.com/holdfast-db/holdfast/sim"
 )
 
@@ -22,7 +23,7 @@ func TestSyllabus(t *testing.T) {
 	names, labs := regexp.MustCompile("`([^`]+)`"), map[string]bool{}
 	for _, row := range regexp.MustCompile(`(?m)^\| \d+ \|.*\|(.*)\|(.*)\|$`).FindAllStringSubmatch(teachingPage(t), -1) {
 		for _, m := range names.FindAllStringSubmatch(row[1], -1) {
-			if text, _ := sim.Story(m[1]); !strings.Contains(text, "\nlesson ") {
+			if text, _ := sim.Story(m[1]); !strings.Contains(text, "\nlesson ") && m[1] != explore.SearchLesson {
 				t.Errorf("%s is not a lesson", m[1])
 			}
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-db/holdfast/sim/consensus/shortraft"
 )
 
-var builtIn = []consensus.Protocol{shortraft.Protocol, holdfastraft.Protocol, flexibleraft.Protocol}
+var builtIn = []consensus.Protocol{shortraft.Protocol, holdfastraft.Protocol, flexibleraft.Protocol, shortraft.Figure8}
 
 // linked holds users' protocols, by their directories as the command line spells them.
 var linked = map[string]consensus.Protocol{}

@@ -127,14 +127,16 @@ func TestLessonActions(t *testing.T) {
 }
 
 // save downloads the scenario into a new directory.
-func (p tab) save() (dir string) {
+func (p tab) save() (dir string) { return p.saveEndingIn(" heal\n") }
+
+func (p tab) saveEndingIn(suffix string) (dir string) {
 	p.Helper()
 	dir = p.TempDir()
 	p.do(cdpbrowser.SetDownloadBehavior(cdpbrowser.SetDownloadBehaviorBehaviorAllow).WithDownloadPath(dir))
 	p.click("#save")
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
 		text, err := os.ReadFile(filepath.Join(dir, "scenario.txt"))
-		if strings.HasSuffix(string(text), " heal\n") {
+		if strings.HasSuffix(string(text), suffix) {
 			return dir
 		}
 		if time.Now().After(deadline) {

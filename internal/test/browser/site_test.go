@@ -43,5 +43,7 @@ func TestSite(t *testing.T) {
 		if clock := p.text("#clock"); !strings.HasPrefix(clock, "0.0") || p.count(".member") == 0 {
 			t.Errorf("%s: the run begins at %s", address, clock)
 		}
+		p.show("#story=search&bug=6")
+		p.search("A check fails")
 	}
 }

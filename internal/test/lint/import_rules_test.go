@@ -302,7 +302,7 @@ var rules = map[string]rule{
 	"course": {[]string{"course/internal/...", "sim", "sim/consensus/harness", "internal/base/platform", "internal/base/textfile", "internal/cli",
 		"internal/laboratory/...", cobra, xterm},
 		"has the flags and output of explore and lab"},
-	"course/internal/explore": {[]string{"sim", "sim/consensus", "sim/consensus/harness", "internal/base/platform", "internal/laboratory/protocols",
+	"course/internal/explore": {[]string{"sim", "sim/consensus", "sim/consensus/harness", "sim/consensus/shortraft", "internal/base/platform", "internal/laboratory/protocols",
 		"internal/laboratory/rebuild", "internal/web/look"},
 		"shows simulated runs to a local user, and uses no real server"},
 	"course/internal/explore/site": {[]string{"course/internal/explore", "sim", "internal/web/look"},

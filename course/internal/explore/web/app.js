@@ -13,6 +13,7 @@ import {Inspector} from "./inspector.js";
 import {Ring} from "./network.js";
 import {Panels} from "./panels.js";
 import {Player, elastic, steady} from "./player.js";
+import {Searching} from "./search.js";
 import {findSource} from "./source.js";
 import {Story} from "./story.js";
 
@@ -63,6 +64,7 @@ const still = matchMedia("(prefers-reduced-motion: reduce)");
 const player = new Player(draw, remember);
 const ring = new Ring(actions), story = new Story(actions), hand = new Hand(actions);
 const panels = new Panels(actions, Boolean(source.hunt)), inspector = new Inspector(source);
+const searching = new Searching(source, actions, still);
 const hunting = source.hunt && new Hunting(source.hunt, (run) => {
   loading = undefined;
   document.body.classList.remove("busy");
@@ -134,7 +136,7 @@ function load(wanted, run, push) {
   tales.value = place.story || "";
   paper.checked = Boolean(place.paper);
   $("paper-switch").hidden = !place.sandbox || Boolean(run.protocol);
-  tales.hidden = Boolean(run.protocol); // the lessons describe Holdfast's member
+  tales.hidden = Boolean(run.protocol) && !run.lesson; // the lessons describe Holdfast's member
   hunting?.load(run);
   const f = new Film(run, requestOf(place));
   const atEvent = place.event ? f.moments[upTo(f.moments, place.event, (t) => f.event(t)) - 1] : undefined;
@@ -150,6 +152,8 @@ function project(f, time) {
   ring.reset();
   $("clients").replaceChildren();
   $("all-switch").hidden = !f.shows.length;
+  $("hand").hidden = f.manual;
+  searching.load(f);
   story.load(f);
   panels.load(f);
   const pace = place.sandbox ? steady : place.acts?.length ? (/** @type {number} */ µs) => Math.max(steady(µs) / 4, elastic(µs)) : elastic;
@@ -200,7 +204,7 @@ function select(thing, keep = false) {
  * @param {Frame} [frame]
  */
 function act(steps, frame) {
-  if (!film) return;
+  if (!film || film.manual) return;
   const base = loading?.acts || loading?.do ? loading : here(), selection = frame ? undefined : place.select, play = player.playing || resumes;
   const t = frame ? frame.sent : Math.floor(player.time);
   if (film.random) {
@@ -247,7 +251,7 @@ function draw() {
   const {time} = player, moment = upTo(film.moments, time, (t) => t);
   // A user who selects something, chooses a view or acts sees the whole picture.
   const thing = thingOf(film, place.select), hidden = allPanels.checked || thing || marked || place.view || time >= story.changedAt ? [] : film.hidden(time);
-  const highlights = time > story.changedAt ? [] : film.highlights(time);
+  const highlights = time > story.changedAt && !film.evidence(time) ? [] : film.highlights(time);
   /** @type {Scene} */
   const scene = {film, time, cluster: film.cluster(time), thing, selected: place.select || "", marked, hidden, highlights};
   if (moment !== drawn) {
@@ -308,6 +312,7 @@ $("previous").addEventListener("click", () => player.jump(-1));
 $("back").addEventListener("click", () => player.step(-1));
 $("forth").addEventListener("click", () => player.step(1));
 $("play").addEventListener("click", () => player.toggle());
+$("search-begin").addEventListener("click", () => player.rest(film?.ends)); // the search starts from the last moment
 $("close").addEventListener("click", () => say(""));
 $("sandbox").addEventListener("click", () => show(readAddress("#sandbox"), {play: !still.matches}));
 $("speed").addEventListener("change", (e) => { player.speed = Number(/** @type {HTMLSelectElement} */ (e.target).value); });

@@ -51,6 +51,8 @@ export class Film {
     this.random = Boolean(request.seed) || /^\s*swarm\b/m.test(run.text || "");
     /** The run is of a protocol without a view. The logs then hold the applied commands, and there are no terms or roles. */
     this.viewless = run.protocol?.view === false;
+    /** The scenario performs every delivery and timeout itself, as a search's counterexample does, so the user can't act. */
+    this.manual = /^\s*manual\b/m.test(run.text || "");
     this.timers = Map.groupBy(film.timers || [], (t) => t.node);
     /** @type {Map<number, Member[]>} by member, in order of time */
     this.lives = new Map();
@@ -136,7 +138,7 @@ export class Film {
   #last() {
     const {film, lesson, failure} = this.run;
     if (this.freeFrom < Infinity) return Math.min((this.request.until || 0) - 1, film.ends);
-    if (this.run.protocol) return film.ends;
+    if (this.run.protocol && (failure || !lesson)) return film.ends;
     const narrated = lesson && !this.request.do?.length && (!failure || this.withoutRule);
     return (narrated ? this.beats : this.notes).at(-1)?.at ?? film.ends;
   }
@@ -201,11 +203,14 @@ export class Film {
     return this.shows.length && !shown.includes("all") ? PARTS.filter((part) => !shown.includes(part)) : [];
   }
 
-  /** The names of the things that the text of a moment is about. @param {number} time */
+  /** The names of the things that the text or the failure of a moment is about. @param {number} time */
   highlights(time) {
     const beat = this.beats[upTo(this.beats, time, at) - 1];
-    return beat?.at === time && beat.highlights || [];
+    return this.evidence(time)?.highlights || beat?.at === time && beat.highlights || [];
   }
+
+  /** The failure up to a time that names its entry, election or read. Its reason lists the steps that matter. @param {number} time */
+  evidence(time) { return this.violations.find((n) => n.at <= time && n.highlights); }
 
   /** The duration of the latest trip if that trip is under way at a time, or else Infinity. @param {number} time */
   tripAt(time) {

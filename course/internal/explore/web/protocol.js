@@ -20,6 +20,12 @@ function recent(film, time, node) {
     ...events.sort((a, b) => b.at - a.at).slice(0, RECENT).map((e) => el("div", {}, el("span", {class: "hint"}, clock(e.at)), ` ${e.text}`))];
 }
 
+/** The steps that concern the subject of a failure, oldest first. @param {Film} film @param {number} time */
+function steps(film, time) {
+  return (film.evidence(time)?.reason?.split("\n") || []).map((line) =>
+    el("div", {class: "milestone"}, el("span", {class: "hint"}, clock(parseFloat(line) * 1e6)), line.slice(line.indexOf(" "))));
+}
+
 /** @param {Film} film @param {Member | undefined} m */
 function memberText(film, m) {
   if (!m?.up) return "The member is down.";
@@ -50,5 +56,5 @@ export function observations(scene) {
   }
   if (!failure || time < failure.at) return [el("p", {class: "hint"}, "Select an entry, member, message or request for its details."), ...recent(film, time)];
   const stack = failure.text.split("\n").slice(1).join("\n");
-  return [el("h2", {class: "wrong"}, `Failed check: ${failure.check}`), ...stack ? [el("pre", {}, stack)] : [], ...recent(film, time, failure.node)];
+  return [el("h2", {class: "wrong"}, `Failed check: ${failure.check}`), ...stack ? [el("pre", {}, stack)] : [], ...steps(film, time), ...recent(film, time, failure.node)];
 }

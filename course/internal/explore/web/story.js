@@ -35,10 +35,10 @@ export class Story {
     this.changedAt = changedAt(film);
     $("answers").replaceChildren();
     $("story").classList.toggle("brief", !film.beats.length);
-    $("story").classList.toggle("large", film.beats.length > 0 && film.beats.every((b) => b.text.length <= SHORT));
+    $("story").classList.toggle("large", !film.manual && film.beats.length > 0 && film.beats.every((b) => b.text.length <= SHORT));
     $("rule").hidden = !rule;
     $("rule").textContent = film.withoutRule ? "Restore the rule" : "Remove the rule";
-    $("rule").onclick = () => this.actions.change({bug: film.withoutRule ? undefined : rule?.Bug, acts: undefined, do: undefined, t: undefined, select: undefined});
+    $("rule").onclick = () => this.actions.change({bug: film.withoutRule ? undefined : rule?.Bug, ...film.request.story ? {text: undefined} : {}, acts: undefined, do: undefined, t: undefined, select: undefined});
     $("removed").hidden = !film.withoutRule;
     $("removed").textContent = `Rule removed: ${rule?.Text}`;
     $("story").classList.toggle("without", film.withoutRule);
@@ -107,7 +107,7 @@ function introduction({run, request}) {
 /** The line below the narration, and whether it reports a failure. @param {Film} film @param {number} time @param {boolean} changed @returns {[string, boolean]} */
 function verdictAt(film, time, changed) {
   const {run} = film, over = time >= film.ends;
-  const narratesFailure = film.withoutRule && !changed;
+  const narratesFailure = film.withoutRule && !changed && !film.evidence(time);
   const failure = narratesFailure ? undefined : film.notes.find((n) => n.kind === "failure" && (n.what !== "scenario" || n.at < film.freeFrom && !changed) && n.at <= time);
   if (failure) return [failure.what === "scenario" ? failure.text : `A check failed. ${failure.text}`, true];
   if (time >= film.freeFrom) return [freeVerdict(film, time), false];

@@ -119,7 +119,10 @@
  * @property {{at: number, node?: number, check: string, text: string}} [failure]
  * @property {string} command
  * @property {Film} film
+ * @property {Searched} [searched] the only property of the response to Request.states
  */
+
+/** @typedef {{states: number[], complete: boolean, counterexample?: string}} Searched the result of a search; states has the total up to each depth */
 
 /** @typedef {Run & {suspects: string[], right: number}} Catch the run of a bug hunt: one of the suspects is the bug */
 
@@ -136,6 +139,7 @@
  * @property {string} [bug]
  * @property {string} [faults]
  * @property {number} [from]
+ * @property {number} [states]
  */
 
 /**

@@ -35,10 +35,10 @@ var checkHarms = map[string]string{
 	harness.CheckSnapshot:           "a member restored an outdated or wrong snapshot, so its state machine lost writes",
 	harness.CheckElectionSafety:     "two members were leaders of the same term, so they can commit different entries at one index",
 	harness.CheckLeaderAppendOnly:   "a leader removed entries from its own log, so committed writes can be lost",
-	harness.CheckLogMatching:        "two logs share an index and a term but differ up to that entry, so the members can apply different writes",
+	harness.CheckLogMatching:        "a log has an entry without the entries that its leader wrote before that entry, so the members can apply different writes",
 	harness.CheckLeaderCompleteness: "a member that lacks a committed entry is the leader, so an acknowledged write is lost",
 	harness.CheckCommit:             "an entry that counts as committed is missing or can be replaced, so an acknowledged write can be lost",
-	harness.CheckTermAndVote:        "a member voted twice in a term or returned to an earlier term, so a term can have two leaders",
+	harness.CheckTermAndVote:        "a vote was miscounted, repeated or forgotten, or a member returned to an earlier term, so a term can have two leaders",
 	harness.CheckLiveness:           "the cluster did not return to service, although a majority was running and connected",
 	harness.CheckScenario:           "the cluster was not in the state that the scenario's next line needs",
 	harness.CheckHang:               "a call never returned, which stops the member",
@@ -60,8 +60,10 @@ var stepHarms = []struct{ prefix, sentence string }{
 	{"name ", "a connected majority lost its leader without a fault, which interrupts all writes"},
 }
 
+const optionalComment = "# optional: "
+
 var (
-	failedLine  = regexp.MustCompile(`^line (\d+), `)
+	lineNumber  = regexp.MustCompile(`^line (\d+), `)
 	harmComment = regexp.MustCompile(`# (else|unsafe): (.*)`)
 	placeholder = regexp.MustCompile(`not written yet: \w+`)
 )
@@ -80,14 +82,25 @@ func Explain(failure *sim.Failure, scenario string) Feedback {
 			return Feedback{Verdict: Unwritten, Reason: words, Stack: f.Stack}
 		}
 	case harness.CheckScenario:
-		lines := strings.Split(scenario, "\n")
-		if m := failedLine.FindStringSubmatch(f.Detail); m != nil {
-			if n, _ := strconv.Atoi(m[1]); n >= 1 && n <= len(lines) {
-				f.explainLine(lines[n-1])
-			}
+		if lines, n := failedLine(failure, scenario); n >= 0 {
+			f.explainLine(lines[n])
 		}
 	}
 	return f
+}
+
+// failedLine returns the scenario's lines, and the index of the line that failed, or -1. The failure may be nil.
+func failedLine(failure *sim.Failure, scenario string) ([]string, int) {
+	if failure == nil || failure.Check != harness.CheckScenario {
+		return nil, -1
+	}
+	lines := strings.Split(scenario, "\n")
+	if m := lineNumber.FindStringSubmatch(failure.Text); m != nil {
+		if n, _ := strconv.Atoi(m[1]); n <= len(lines) {
+			return lines, n - 1
+		}
+	}
+	return nil, -1
 }
 
 func (f *Feedback) explainLine(line string) {

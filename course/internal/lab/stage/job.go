@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -16,14 +17,14 @@ import (
 // ProtocolName is the name under which a runner has the student's code.
 const ProtocolName = "myraft"
 
-// Graded returns a student's protocol without the fields that would weaken the checks.
+// Graded returns a student's protocol with the strictest checks, whatever its other fields say.
 func Graded(p consensus.Protocol) consensus.Protocol {
-	return consensus.Protocol{Name: ProtocolName, New: p.New}
+	return consensus.Protocol{Name: ProtocolName, New: p.New, Majorities: true}
 }
 
 // Job is the work of one process that has the student's code.
 type Job struct {
-	// Check runs with the seeds of the set Seeds. If Shrink is not 0, the job shortens the failure of that seed instead.
+	// Seeds is the set of seeds for a Check of random runs. If Shrink is not 0, the job shortens the failure of that seed instead.
 	Check  string
 	Seeds  uint32
 	Shrink uint64
@@ -38,13 +39,15 @@ type Outcome struct {
 	At           int64  // the simulated time of the failure, µs
 	Scenario     string // repeats the run; "" if no run can be repeated
 	Trace        []string
+	// Steps has the events that concern the entry, the election or the read of a failure. A run that is yet to be shrunk has none.
+	Steps []string
 }
 
 // Perform does the job.
 func (j Job) Perform(p consensus.Protocol) (Outcome, error) {
 	if j.Check == "" {
 		var trace strings.Builder
-		o, err := play(p, j.Scenario, harness.Options{Trace: &trace})
+		o, err := play(p, j.Scenario, harness.Options{Trace: &trace, Film: true})
 		o.Trace = beforeFailure(strings.Split(strings.TrimSuffix(trace.String(), "\n"), "\n"))
 		return o, err
 	}
@@ -56,12 +59,32 @@ func (j Job) Perform(p consensus.Protocol) (Outcome, error) {
 		if method := s.missingMethod(p.New()); method != "" {
 			return Outcome{Feedback: Feedback{Verdict: Unwritten, Reason: "the node has no method " + method}}, nil
 		}
-		if j.Shrink != 0 {
-			return s.Checks[i].shrink(p, j.Shrink)
+		o, err := j.check(p, s.Checks[i])
+		if (o.Invariant == harness.CheckTermAndVote || o.Invariant == harness.CheckScenario) && hidesVote(p) {
+			o = Outcome{Feedback: Feedback{Verdict: Unwritten, Reason: "View leaves Vote 0, so the grader can't check the votes; report the member's vote in its current term"}}
 		}
-		return s.Checks[i].search(p, uint64(j.Seeds)*seedsPerSet+1)
+		return o, err
 	}
 	return Outcome{}, fmt.Errorf("no stage has the check %q", j.Check)
+}
+
+func (j Job) check(p consensus.Protocol, c Check) (Outcome, error) {
+	switch {
+	case c.bounds != nil:
+		return c.exhaust(p)
+	case j.Shrink != 0:
+		return c.shrink(p, j.Shrink)
+	case c.Script != "":
+		return c.runSeeds(p, 1)
+	}
+	return c.runSeeds(p, uint64(j.Seeds)*seedsPerSet+1)
+}
+
+// hidesVote reports whether no view shows a vote, before or after a successful election.
+func hidesVote(p consensus.Protocol) bool {
+	p.Majorities = false
+	o, err := play(p, "nodes 3\nclosing off\ncampaign 1\nexpect state 1 2 3 vote 0 for 100ms\nexpect leads 1 within 1ms\n", harness.Options{})
+	return err == nil && o.Verdict == passed
 }
 
 // missingMethod returns a method that the stage needs, but that the harness would silently do without.
@@ -87,14 +110,14 @@ func is[T any](n consensus.Node) bool {
 const (
 	// The first repeatedSeeds of a check run twice, to detect nondeterminism.
 	repeatedSeeds = 10
-	// A search continues after a failure, so that a stuck run can't hide an unsafe run. Stuck runs are long, so the
-	// search ends once its failed runs have failedEventsMax events.
+	// A check continues after a failure, so that a stuck run can't hide an unsafe run. Stuck runs are long, so the
+	// check ends once its failed runs have failedEventsMax events.
 	failedEventsMax = 300_000
 	// shrinkRuns keeps shrinking well within the CPU limit of a process.
 	shrinkRuns = 600
 )
 
-func (c Check) search(p consensus.Protocol, first uint64) (worst Outcome, err error) {
+func (c Check) runSeeds(p consensus.Protocol, first uint64) (worst Outcome, err error) {
 	var failedEvents uint64
 	for i := 0; i < c.seeds && failedEvents < failedEventsMax; i++ {
 		o, err := c.run(p, first+uint64(i), i < repeatedSeeds)
@@ -126,6 +149,9 @@ func play(p consensus.Protocol, scenario string, o harness.Options) (_ Outcome, 
 		return Outcome{}, err
 	}
 	r := harness.Run(p, o)
+	if lines, n := failedLine(r.Failure, scenario); n >= 0 && strings.Contains(lines[n], optionalComment) {
+		r.Failure, scenario = nil, strings.Join(lines[:n], "\n")+"\n"
+	}
 	return outcomeOf(&r, scenario), nil
 }
 
@@ -133,11 +159,25 @@ func outcomeOf(r *sim.Result, scenario string) Outcome {
 	o := Outcome{Feedback: Feedback{Verdict: passed}, Seed: r.Seed, Events: r.Events, Scenario: scenario}
 	if f := r.Failure; f != nil {
 		o.Feedback, o.At, o.Trace = Explain(f, scenario), f.At, beforeFailure(r.Recent)
+		o.Steps = stepsOf(r.Film)
 		if f.Check == harness.CheckNondeterminism || o.Verdict == Unwritten {
 			o.Scenario, o.Trace = "", nil
 		}
 	}
 	return o
+}
+
+// stepsOf returns the steps that the failure's note lists. The film may be nil.
+func stepsOf(film *sim.Film) []string {
+	if film == nil {
+		return nil
+	}
+	for _, n := range film.Notes {
+		if n.Kind == sim.NoteFailure && n.Reason != "" {
+			return strings.Split(n.Reason, "\n")
+		}
+	}
+	return nil
 }
 
 var failureLine = regexp.MustCompile(`^ *[\d.]+ +(n\d )?failure: `)
@@ -164,13 +204,13 @@ func (c Check) shrink(p consensus.Protocol, seed uint64) (Outcome, error) {
 			o, err := play(p, strings.Join(lines[:n], ""), harness.Options{})
 			return n > settings && err == nil && o.Detail == whole.Detail && o.At == whole.At
 		})
-		return play(p, strings.Join(lines[:needed], ""), harness.Options{})
+		return play(p, strings.Join(lines[:needed], ""), harness.Options{Film: true})
 	}
 	s := harness.Search{Options: c.random, Seeds: c.seeds, Workers: 1, ShrinkRuns: shrinkRuns}
 	s.Seed = seed
 	report, err := harness.Check(context.Background(), p, s)
-	if err != nil || report.Scenario == "" {
+	if err != nil {
 		return whole, err
 	}
-	return play(p, report.Scenario, harness.Options{})
+	return play(p, cmp.Or(report.Scenario, whole.Scenario), harness.Options{Film: true})
 }

@@ -2,6 +2,7 @@ package stage
 
 import (
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -10,17 +11,19 @@ import (
 	"github.com/holdfast-db/holdfast/sim/consensus/shortraft"
 )
 
-// TestShortRaftPasses runs two seeds of each check. "make labs" runs all seeds, other designs and the mistakes.
+// TestShortRaftPasses runs two seeds of each check, and only the start of a search. "make labs" runs the rest, other designs and the mistakes.
 func TestShortRaftPasses(t *testing.T) {
 	unused, _ := fs.Glob(scenarios, "scenarios/*")
 	for _, s := range Stages {
 		for _, c := range s.Checks {
-			unused = slices.DeleteFunc(unused, func(file string) bool { return file == "scenarios/"+c.Name+".txt" })
+			unused = slices.DeleteFunc(unused, func(file string) bool {
+				return script(strings.TrimSuffix(path.Base(file), ".txt"), 0).Script == c.Script
+			})
 			if 2*c.seeds > seedsPerSet { // shrinking tries as many seeds again
 				t.Errorf("%s uses seeds of the next set", c.Name)
 			}
 			c.seeds = 2
-			o, err := c.search(Graded(shortraft.Protocol), 5)
+			o, err := c.runSeeds(Graded(shortraft.Protocol), 5)
 			if o.Seed < 5 {
 				t.Errorf(`%s ignores the seed; add the line "seed 1"`, c.Name)
 			}
@@ -42,7 +45,7 @@ func TestExpectationsHaveSentences(t *testing.T) {
 		for _, c := range s.Checks {
 			for line := range strings.Lines(c.Script) {
 				var f Feedback
-				if f.explainLine(line); strings.HasPrefix(line, "expect") && f.Reason == "" {
+				if f.explainLine(line); strings.HasPrefix(line, "expect") && f.Reason == "" && !strings.Contains(line, optionalComment) {
 					t.Errorf("%s has no sentence for %q", c.Name, line)
 				}
 			}
@@ -69,7 +72,7 @@ func (n *hasty) Synced(uint64) {}
 func TestFailureEndsItsScenario(t *testing.T) {
 	p := Graded(consensus.Protocol{New: func() consensus.Node { return new(hasty) }})
 	found, err := Job{Check: "unsynced-vote", Seeds: 7}.Perform(p)
-	if err != nil || found.Verdict != unsafe || found.Seed != 7001 || !strings.HasPrefix(found.Reason, "a vote counted before") ||
+	if err != nil || found.Verdict != unsafe || found.Seed != 1 || !strings.HasPrefix(found.Reason, "a vote counted before") ||
 		strings.Contains(found.Detail+strings.Join(found.Trace, ""), found.Reason) {
 		t.Fatalf("%+v, %v", found.Feedback, err)
 	}
@@ -84,5 +87,13 @@ func TestOptionalMethodsAreRequired(t *testing.T) {
 		if o, err := (Job{Check: check}).Perform(shortraft.Figure2); err != nil || o.Verdict != Unwritten {
 			t.Errorf("%s without its method: %s, %v", check, o.Verdict, err)
 		}
+	}
+}
+
+func TestSearchShowsItsSteps(t *testing.T) {
+	p := Graded(consensus.Protocol{New: func() consensus.Node { return new(hasty) }})
+	o, err := Job{Check: "search-durable-votes"}.Perform(p)
+	if steps := strings.Join(o.Steps, "\n"); err != nil || o.Verdict != unsafe || !strings.Contains(steps, "n2 votes for") || !strings.Contains(steps, "n2 restarts") {
+		t.Errorf("%+v, %v\n%s", o.Feedback, err, steps)
 	}
 }

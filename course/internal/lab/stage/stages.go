@@ -1,13 +1,16 @@
-// Package stage has the checks of the lab "raft". A check is a script or a kind of random run, and runs with many seeds.
+// Package stage has the checks of the lab "raft". A check is a script, a search or a kind of random run. A script runs with
+// fixed seeds, so only the random runs depend on the set of seeds that a lecturer chooses.
 // The checks see a solution only through package consensus, so they know none of its messages or records.
 //
 // A script must pass with every seed and every design that the handout allows. Most scripts therefore set a long
 // election timeout, and choose each leader with "campaign". A comment at the end of an expectation describes the harm
-// if that expectation fails: "# else: SENTENCE", or "# unsafe: SENTENCE" for a safety check.
+// if that expectation fails: "# else: SENTENCE", or "# unsafe: SENTENCE" for a safety check. If a line with
+// "# optional: TEXT" fails, the rest of the script doesn't apply to the design, and the run passes.
 package stage
 
 import (
 	"embed"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
@@ -23,13 +26,14 @@ type Stage struct {
 	Checks []Check
 }
 
-// Check is a script, or else random runs.
+// Check is a script, a search from the end of a script, or else random runs.
 type Check struct {
 	Name, About string
 	Script      string
 
 	seeds  int
 	random harness.Options
+	bounds *bounds // nil except in a search
 }
 
 // seedsPerSet separates the sets of seeds. No check has more seeds.
@@ -44,27 +48,32 @@ const (
 
 // Stages lists the stages in order.
 var Stages = []Stage{
-	{"election", append(
-		scripts("first-leader lone-candidate no-majority one-vote two-candidates late-votes timeouts patient-voter stale-leader"),
-		script("tied-votes", 300), // a timeout that is chosen only once ties in one run of 20
+	{"election", slices.Concat(
+		scripts("first-leader lone-candidate no-majority one-vote two-candidates late-votes timeouts patient-voter stale-leader silent-leader stale-heartbeats stale-candidate refused-candidate newer-term"),
+		[]Check{script("tied-votes", 300)}, // a timeout that is chosen only once ties in one run of 20
+		electionSearches,
 		random("random-elections", "Random partitions, lost, late and duplicated messages, pauses and wrong clocks.", networkFaults, noSnapshots+"Load.Clients=0"),
 	)},
-	{"replication", append(
-		scripts("agreement lone-leader no-quorum half-quorum prompt-commit outdated-candidates hopeless-candidate long-repair stale-tail late-append unanswered-entry longer-follower late-replies figure-8"),
-		longFigure8(),
+	{"replication", slices.Concat(
+		scripts("agreement lone-leader no-quorum half-quorum prompt-commit outdated-candidates hopeless-candidate long-repair stale-tail late-append unanswered-entry longer-follower late-replies lost-replies rejecting-follower outdated-rival hasty-candidate returning-candidate stale-commit first-conflict figure-7 figure-8"),
+		[]Check{longFigure8()},
+		replicationSearches,
 		random("random-network", "Clients write during the faults of `random-elections`.", networkFaults, noReads+noSnapshots),
 	)},
-	{"persistence", append(
-		scripts("power-loss durable-vote durable-term unsynced-vote unsynced-follower unsynced-leader unsynced-alone replaced-entries"),
+	{"persistence", slices.Concat(
+		scripts("power-loss durable-vote durable-term unsynced-vote unsynced-follower unsynced-leader unsynced-alone unsynced-term unsynced-conflict replaced-entries returning-leader idle-restart"),
+		persistenceSearches,
 		random("random-crashes", "Clients write during all faults, including power cuts and slow disks.", allFaults, noReads+noSnapshots),
 	)},
-	{"snapshots", append(
-		scripts("compaction empty-log busy-snapshots late-snapshot lost-snapshot unsynced-snapshot prefix-snapshot"),
-		script("repeated-snapshot", 100), // the snapshot must be the last of the repeated messages
+	{"snapshots", slices.Concat(
+		scripts("compaction empty-log busy-snapshots late-snapshot lost-snapshot unsynced-snapshot prefix-snapshot conflicting-suffix compacted-figure-7 compacted-follower snapshot-boundary snapshot-heartbeat slow-snapshot overtaken-snapshot snapshot-term snapshot-last-term stale-snapshot relayed-snapshot"),
+		[]Check{script("repeated-snapshot", 100)}, // the snapshot must be the last of the repeated messages
+		snapshotSearches,
 		random("random-snapshots", "Clients write during all faults, with a snapshot after every five entries.", allFaults, noReads+"Host.SnapshotEntries=5"),
 	)},
-	{"reads", append(
-		scripts("read-only lone-reader deposed-reader new-leader-read late-confirmation restarted-reader forgotten-reads late-requests"),
+	{"reads", slices.Concat(
+		scripts("read-only lone-reader deposed-reader new-leader-read late-confirmation restarted-reader forgotten-reads late-requests refused-reader returning-reader lagging-reader busy-reader"),
+		readSearches,
 		random("random-reads", "Clients read and write during all faults, with snapshots in some runs.", allFaults, "Load.ReadPercent=50"),
 	)},
 }
@@ -96,11 +105,11 @@ func longFigure8() Check {
 	return c
 }
 
-func random(name, about, faults, settings string) Check {
+func random(name, about, faults, settings string) []Check {
 	o := harness.Options{Faults: strings.Fields(faults), Set: map[string]string{}}
 	for _, setting := range strings.Fields(settings) {
 		key, value, _ := strings.Cut(setting, "=")
 		o.Set[key] = value
 	}
-	return Check{Name: name, About: about, seeds: 300, random: o}
+	return []Check{{Name: name, About: about, seeds: 300, random: o}}
 }
