@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyfile"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -81,8 +82,8 @@ func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace
 			leased++
 			return nil
 		}
-		if splitsName(prefix, e.Key, "") {
-			if outside++; outside <= keysListed {
+		if guard.SplitsName(prefix, e.Key, "") {
+			if outside++; outside <= guard.KeysListed {
 				firstOutside = append(firstOutside, e.Key)
 			}
 		}
@@ -103,7 +104,7 @@ func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace
 	status.Say(fmt.Sprintf("Exported %s at revision %d.", count(keys, "key"), rev), false)
 	if outside > 0 {
 		status.Say(fmt.Sprintf("Warning: the prefix %s doesn't end with a separator, so the export also includes %s: %s",
-			keyspace.Text(prefix), count(outside, "key"), nameFirstKeys(firstOutside, outside)), false)
+			keyspace.Text(prefix), count(outside, "key"), guard.NameKeys(firstOutside, outside)), false)
 	}
 	if leased > 0 {
 		status.Say(fmt.Sprintf("Left out: %s with a lease. Pass --leased to include such keys.", count(leased, "key")), false)

@@ -1,17 +1,12 @@
 package kv
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"runtime"
-	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyfile"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 )
@@ -62,7 +57,7 @@ func (t target) hazardsIn(scope keyspace.Scope, p *keyspace.Plan, all bool) (lis
 			kept++
 		}
 		if c.New == nil || t.rollback {
-			if affected = append(affected, c.Key); scope.Pattern == "" && splitsName(scope.Key, c.Key, t.separator) {
+			if affected = append(affected, c.Key); scope.Pattern == "" && guard.SplitsName(scope.Key, c.Key, t.separator) {
 				outside = append(outside, c.Key)
 			}
 		}
@@ -84,34 +79,7 @@ func (t target) hazardsIn(scope keyspace.Scope, p *keyspace.Plan, all bool) (lis
 	return list
 }
 
-// isRoot reports whether a prefix names nothing: it is empty, or has only separators.
-func isRoot(prefix string) bool { return strings.Trim(prefix, `/\.:`) == "" }
-
-// splitsName reports whether the prefix ends inside a name of the key, as /prod does in /production/x and /prod-eu/x.
-func splitsName(prefix, key, separator string) bool {
-	rest := key[len(prefix):]
-	if rest == "" || !endsInWord(prefix) || rest[0] == '/' || separator != "" && (strings.HasPrefix(rest, separator) || strings.HasSuffix(prefix, separator)) {
-		return false
-	}
-	return strings.Contains(key, "/") || rest[0] != '.' && rest[0] != ':'
-}
-
-// keysListed bounds the keys in a warning.
-const keysListed = 20
-
-func nameKeys(keys []string) string { return nameFirstKeys(keys, len(keys)) }
-
-// nameFirstKeys names the start of a list of total keys.
-func nameFirstKeys(keys []string, total int) string {
-	var names []string
-	for _, key := range keys[:min(len(keys), keysListed)] {
-		names = append(names, keyspace.Text(key))
-	}
-	if total > keysListed {
-		names = append(names, fmt.Sprintf("and %d more", total-keysListed))
-	}
-	return strings.Join(names, ", ")
-}
+func nameKeys(keys []string) string { return guard.NameKeys(keys, len(keys)) }
 
 // refusal means that a guard stopped a plan before its first write.
 type refusal struct{ error }
@@ -125,44 +93,11 @@ func (f *changeFlags) guard(cmd *cobra.Command, t target, p *keyspace.Plan, haza
 	if len(hazards) == 0 || f.dryRun || f.yes {
 		return nil
 	}
-	terminal := openTerminal(cmd, t.piped)
-	if terminal == nil {
-		return nil
-	}
-	defer terminal.Close()
-	fmt.Fprintf(cmd.ErrOrStderr(), "Write %v? [y/N] ", tallyOf(p.Changes))
-	line, err := bufio.NewReader(terminal).ReadString('\n')
-	if err != nil {
-		fmt.Fprintln(cmd.ErrOrStderr())
-	}
-	if line = strings.ToLower(strings.TrimSpace(line)); line != "y" && line != "yes" {
+	if !guard.Confirm(cmd, openTerminal(cmd, t.piped), fmt.Sprintf("Write %v?", tallyOf(p.Changes))) {
 		return refusal{errors.New("not confirmed: --dry-run prints all changes, and --yes skips the question")}
 	}
 	return nil
 }
 
-// openTerminal returns the user's keyboard, or nil if the command runs unattended. Some CI services give their jobs a
-// terminal at which nobody responds; they set $CI. Tests replace this function.
-var openTerminal = func(cmd *cobra.Command, piped bool) io.ReadCloser {
-	if ci := os.Getenv("CI"); ci != "" && ci != "false" || !isTerminal(cmd.ErrOrStderr()) || !piped && !isTerminal(cmd.InOrStdin()) {
-		return nil
-	}
-	if !piped {
-		return io.NopCloser(cmd.InOrStdin())
-	}
-	device := "/dev/tty"
-	if runtime.GOOS == "windows" {
-		device = "CONIN$"
-	}
-	terminal, err := os.Open(device)
-	if err != nil {
-		return nil
-	}
-	return terminal
-}
-
-// isTerminal differs from cli.IsTerminal, which also accepts /dev/null.
-func isTerminal(stream any) bool {
-	file, ok := stream.(*os.File)
-	return ok && term.IsTerminal(int(file.Fd()))
-}
+// openTerminal is replaced by tests.
+var openTerminal = guard.OpenTerminal

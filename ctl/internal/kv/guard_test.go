@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
@@ -114,7 +115,7 @@ func TestUndoCommandHasNoPassword(t *testing.T) {
 	if err := cmd.ParseFlags([]string{"--endpoints=a:1", "--user=bob:secret", "--cacert=ca.pem", "--auth-jwt-token=secret"}); err != nil {
 		t.Fatal(err)
 	}
-	if got := strings.Join(f.connection(cmd), " "); got != "--endpoints a:1 --cacert ca.pem --user bob" {
+	if got := strings.TrimPrefix(guard.RollbackCommand(cmd, &f.Flags, nil, nil), cmd.Name()+" kv rollback "); got != "--endpoints a:1 --cacert ca.pem --user bob" {
 		t.Errorf("got %s", got)
 	}
 }

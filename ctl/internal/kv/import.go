@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyfile"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
@@ -197,7 +198,7 @@ func (f *importFlags) move(cmd *cobra.Command, file *keyfile.File) error {
 		if f.strip == "" && strings.HasPrefix(e.Key, f.prefix) {
 			return fmt.Errorf(`key %s already begins with --prefix: pass the same prefix as --strip-prefix to keep the key, or --strip-prefix "" to write %s`, key, moved)
 		}
-		if first, _ := utf8.DecodeRuneInString(rest); endsInWord(f.prefix) && !endsInWord(f.strip) && inWord(first) {
+		if first, _ := utf8.DecodeRuneInString(rest); guard.EndsInWord(f.prefix) && !guard.EndsInWord(f.strip) && inWord(first) {
 			return fmt.Errorf("--prefix doesn't end with a separator, so key %s would become %s: add the separator, or confirm with --strip-prefix %q", key, moved, f.strip)
 		}
 	}
@@ -220,7 +221,7 @@ func (f *importFlags) warnOfMangledKeys(w io.Writer, moved []keyspace.Entry) {
 		}
 		if doubles("/") || doubles(f.separator) {
 			doubled = append(doubled, e.Key)
-		} else if splitsName(f.strip, f.strip+rest, f.separator) {
+		} else if guard.SplitsName(f.strip, f.strip+rest, f.separator) {
 			split = append(split, e.Key)
 		}
 	}
@@ -234,11 +235,6 @@ func (f *importFlags) warnOfMangledKeys(w io.Writer, moved []keyspace.Entry) {
 }
 
 func inWord(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
-
-func endsInWord(s string) bool {
-	last, _ := utf8.DecodeLastRuneInString(s)
-	return inWord(last)
-}
 
 // pruned returns the scope in which other keys are deleted, or nil.
 func (f *importFlags) pruned(file *keyfile.File) (*keyspace.Scope, error) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 )
 
@@ -56,7 +57,7 @@ func fixedText(scope keyspace.Scope) string {
 }
 
 // coversRoot reports whether a prefix or pattern names nothing.
-func coversRoot(scope keyspace.Scope) bool { return scope.Prefix && isRoot(fixedText(scope)) }
+func coversRoot(scope keyspace.Scope) bool { return scope.Prefix && guard.IsRoot(fixedText(scope)) }
 
 // adviceForEmpty returns the next step for a scope without keys.
 func adviceForEmpty(scope keyspace.Scope) string {
@@ -64,7 +65,7 @@ func adviceForEmpty(scope keyspace.Scope) string {
 	case scope.Pattern != "":
 		return "a pattern must match whole keys, or end with a slash"
 	case strings.Contains(scope.Key, "*"):
-		return "to use * as a wildcard, pass --pattern " + shellWord(scope.Key)
+		return "to use * as a wildcard, pass --pattern " + guard.ShellWord(scope.Key)
 	case scope.Prefix:
 		return "check the prefix"
 	}

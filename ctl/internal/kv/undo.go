@@ -1,15 +1,14 @@
 package kv
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/guard"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
-	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
 // undoBytesMax is the size of restored keys and values up to which one transaction is within the server's default limit.
@@ -43,46 +42,5 @@ func (f *changeFlags) undoCommand(cmd *cobra.Command, keys keyspace.Selection, c
 	add(slices.ContainsFunc(keys, coversRoot), "--all")
 	add(f.steps || bytes > undoBytesMax, "--in-steps")
 	add(slices.ContainsFunc(changes, func(c keyspace.Change) bool { return c.Old != nil && c.Old.Lease != 0 }), "--leased")
-	words := slices.Concat(args, flags, f.connection(cmd))
-	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
-		words = slices.Concat(words[len(args):], []string{"--"}, args)
-	}
-	for i, word := range words {
-		words[i] = shellWord(word)
-	}
-	return "holdfast kv rollback " + strings.Join(words, " ")
-}
-
-// connection returns the flags that reach the same cluster, without any password or token. The flags include values
-// from the environment, because a variable may have been set for this command only.
-func (f *changeFlags) connection(cmd *cobra.Command) (words []string) {
-	words = []string{"--endpoints", f.Endpoints}
-	for _, name := range []string{"cacert", "cert", "key"} {
-		if value := cmd.Flag(name).Value.String(); value != "" {
-			words = append(words, "--"+name, value)
-		}
-	}
-	if f.TLS.Insecure {
-		words = append(words, "--insecure-skip-tls-verify")
-	}
-	if user, _, _ := strings.Cut(cmd.Flag("user").Value.String(), ":"); user != "" {
-		words = append(words, "--user", user)
-	}
-	return words
-}
-
-// shellWord quotes an argument. Bytes that could control a terminal are written as $'\xNN', which bash and zsh read.
-func shellWord(word string) string {
-	if keyspace.Printable(word) {
-		return cli.Quoted(word)
-	}
-	var b strings.Builder
-	for _, c := range []byte(word) {
-		if c < ' ' || c > '~' || c == '\'' || c == '\\' {
-			fmt.Fprintf(&b, `\x%02x`, c)
-		} else {
-			b.WriteByte(c)
-		}
-	}
-	return "$'" + b.String() + "'"
+	return guard.RollbackCommand(cmd, &f.Flags, args, flags)
 }
