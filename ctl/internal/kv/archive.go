@@ -99,14 +99,18 @@ type author struct {
 func (a *author) String() string {
 	text := fmt.Sprintf("revision %d, %v", a.Revision, a.Time)
 	if a.user != "" {
-		text += ", by " + keyspace.Text(a.user)
+		text += ", by " + archiveflag.UserText(a.user)
 	}
 	return text
 }
 
 // addTo adds the author's fields to a JSON object.
 func (a *author) addTo(o object) object {
-	o["history"], o["revision"], o["time"], o["user"] = a.History, a.Revision, a.Time, a.user
+	user, exact := archiveflag.UserJSON(a.user)
+	o["history"], o["revision"], o["time"], o["user"] = a.History, a.Revision, a.Time, user
+	if exact != nil {
+		o["user_base64"] = exact
+	}
 	return o
 }
 

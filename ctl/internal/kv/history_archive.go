@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
+	"github.com/holdfast-db/holdfast/ctl/internal/archiveflag"
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
@@ -75,7 +76,7 @@ func (h *archivedHistory) table(withHistories bool) string {
 	row("HISTORY", "REVISION", "TIME", "USER", "EVENT", "VALUE")
 	for i, a := range h.authors {
 		event, value := eventCells(h.Events, i)
-		row(a.History, fmt.Sprint(a.Revision), a.Time.String(), keyspace.Text(cmp.Or(a.user, "-")), event, value)
+		row(a.History, fmt.Sprint(a.Revision), a.Time.String(), archiveflag.UserText(a.user), event, value)
 	}
 	if table.Flush(); h.More {
 		b.WriteString("Older changes exist: pass a higher --limit.\n")
