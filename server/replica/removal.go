@@ -56,17 +56,20 @@ func (r *removal) refuses(id raft.NodeID) bool {
 
 // checkRemoval shuts this member down if it knows no leader and refused connections show that it has been removed
 // from the cluster. At least one peer must refuse. In addition, either the members that don't refuse must be too few
-// for a quorum, or no peer must have been reachable for Config.RemovalTicks.
+// for a quorum, or no listed peer must have been reachable for Config.RemovalTicks.
 func (c *Core) checkRemoval(out *Output) {
 	r := &c.removal
 	refused := slices.ContainsFunc(r.peers, func(p peerStatus) bool { return p.refuses })
-	reached := slices.ContainsFunc(r.peers, func(p peerStatus) bool { return p.reached })
 	if !refused || c.leader != 0 {
 		r.counted = c.now
 		return
 	}
 	config := c.node.Status().Config.Config
 	rest := func(id raft.NodeID) bool { return !r.refuses(id) }
+	reached := slices.ContainsFunc(r.peers, func(p peerStatus) bool {
+		_, listed := config.Find(p.id) // the driver doesn't report the end of an unlisted peer's connection
+		return p.reached && (listed || len(config.Members) == 0)
+	})
 	if reached {
 		r.counted = c.now
 	}

@@ -23,6 +23,7 @@ func TestRemovalNeedsMoreThanOneVoice(t *testing.T) {
 		{"one refuses it, one counts it", 3, []raft.NodeID{2}, []raft.NodeID{3}, 1000, false},
 		{"one refuses it, one is being restarted", 3, []raft.NodeID{2}, nil, 50, false},
 		{"one refuses it, one is gone", 3, []raft.NodeID{2}, nil, 1000, true},
+		{"one refuses it, an unlisted peer has connected once", 3, []raft.NodeID{2}, []raft.NodeID{9}, 1000, true},
 		{"nobody answers", 3, nil, nil, 1000, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
