@@ -19,6 +19,10 @@ func EndSignals() []os.Signal {
 	return signals
 }
 
+// SurviveClosedOutput keeps a service running after the reader of its standard output or error has exited. Writes
+// then fail instead.
+func SurviveClosedOutput() { signal.Ignore(syscall.SIGPIPE) }
+
 // UntilSignal returns a context that is canceled by any of EndSignals.
 func UntilSignal(parent context.Context) (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(parent, EndSignals()...)

@@ -7,8 +7,6 @@ import (
 	"math"
 	"net"
 	"net/http"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -100,7 +98,7 @@ func followExit(err error) error {
 // followerLog prints the follower's messages. Problems go to standard error, unless the output is JSON.
 // An output that is closed or blocked must not stop the backup, so messages are dropped instead.
 func followerLog(cmd *cobra.Command, out *cli.Printer) (report func(archive.Level, string), flush func()) {
-	signal.Ignore(syscall.SIGPIPE)
+	cli.SurviveClosedOutput()
 	dropped := func(n int) { report(archive.Problem, cli.Plural(n, "message")+" could not be written in time") }
 	stdout, stderr := logpipe.New(out.W, dropped), logpipe.New(cmd.ErrOrStderr(), dropped)
 	report = func(level archive.Level, message string) {

@@ -76,6 +76,7 @@ func startProxy(debug bool) (ctx context.Context, log *slog.Logger, done func())
 	if debug {
 		level = slog.LevelDebug
 	}
+	cli.SurviveClosedOutput()
 	lines := logpipe.New(os.Stderr, func(dropped int) {
 		log.Warn("dropped log lines because stderr was blocked", "lines", dropped)
 	})

@@ -76,6 +76,7 @@ func newServe() *cobra.Command {
 
 // serve runs a member until a signal or a failure.
 func serve(cfg server.Config) error {
+	cli.SurviveClosedOutput()
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, cli.EndSignals()...)
 	defer signal.Stop(signals)

@@ -19,6 +19,7 @@ var equivalents = map[syscall.Errno][]syscall.Errno{
 
 	syscall.ENOSPC: {windows.ERROR_DISK_FULL, windows.ERROR_HANDLE_DISK_FULL},
 	syscall.EDQUOT: {windows.ERROR_DISK_QUOTA_EXCEEDED},
+	syscall.EFBIG:  {windows.ERROR_FILE_TOO_LARGE},
 	syscall.EROFS:  {windows.ERROR_WRITE_PROTECT},
 	syscall.EIO:    {windows.ERROR_IO_DEVICE, windows.ERROR_CRC, windows.ERROR_READ_FAULT, windows.ERROR_WRITE_FAULT},
 	syscall.EINVAL: {windows.ERROR_INVALID_PARAMETER, windows.WSAEINVAL},

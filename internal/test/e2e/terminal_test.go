@@ -110,3 +110,18 @@ func TestStderrIsNotRead(t *testing.T) {
 		t.Errorf("exit code %d after SIGTERM", code)
 	}
 }
+
+// TestStderrIsClosed checks that a member outlives the process that reads its log.
+func TestStderrIsClosed(t *testing.T) {
+	t.Parallel()
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd, _ := startAlone(t, "", w)
+	w.Close()
+	r.Close()
+	if code := endsOn(cmd, syscall.SIGTERM); code != 0 { // the member logs its shutdown
+		t.Errorf("exit code %d after SIGTERM", code)
+	}
+}
