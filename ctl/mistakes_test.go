@@ -46,6 +46,15 @@ func TestMistakesNameTheIntendedCommand(t *testing.T) {
 		"elect e -- sleep 1":    "wrong number of arguments",
 		"elect e":               "--leader",
 		"lease grant soon":      "whole number of seconds",
+
+		"get k --print-value-only": "only the value",
+		"get k --count-only":       "wc -l",
+		"get k --from-key":         "use --prefix",
+		"del k --from-key":         "use --prefix",
+		"get a z":                  "use --prefix",
+		"del a z":                  "use --prefix",
+		"watch a z":                "use --prefix",
+		"watch a -- echo hi":       "| while read",
 	} {
 		if out, err := runAsHoldfastd(args); err == nil || cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(out, want) {
 			t.Errorf("%s: %s; want a usage error with %q", args, out, want)
@@ -61,6 +70,10 @@ func TestNearMissesWork(t *testing.T) {
 		{"put -- n -5", "revision 2"},
 		{"put n 6 --write-out=json --command-timeout 1m", `{"revision":3}`},
 		{"get n --rev 2 -w json", `"value":"-5"`},
+		{"member list -w table", "  PEER URLS  "},
+		{"put /env/A 1", "revision 4"},
+		{"elect /env --leader", "/env/A, which has no lease"},
+		{"kv export /env -o properties", "export the prefix /env/"},
 		{"export x.yaml", `"holdfastd kv export PREFIX`},
 		{"import x.yaml --data-dir d", `"holdfastd kv import FILE"`}, // succeeds, so the file is still a snapshot
 	} {

@@ -19,9 +19,9 @@ func (t *TTL) Set(text string) error {
 	if strings.Trim(text, "0123456789") == "" {
 		text += "s"
 	}
-	d, err := time.ParseDuration(text)
+	d, err := ParseDuration(text)
 	if err != nil || d < time.Second || d > ttlMax || d%time.Second != 0 {
-		return fmt.Errorf("a TTL must be a whole number of seconds from 1 to %d: write 30, 30s or 5m", int64(ttlMax/time.Second))
+		return fmt.Errorf("a TTL must be a whole number of seconds from 1 to %d: write 30, 30s, 5m or 2d", int64(ttlMax/time.Second))
 	}
 	*t = TTL(d / time.Second)
 	return nil

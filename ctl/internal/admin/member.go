@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -61,6 +62,7 @@ func newMemberList() *cobra.Command {
 		Use:   "list",
 		Short: "List the members: ID, status, name, peer URLs, client URLs, learner",
 		Example: `  holdfast member list
+  holdfast member list -o table
   holdfast member list -o json`,
 		Args: cobra.NoArgs,
 	}
@@ -71,26 +73,34 @@ func newMemberList() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rows := []memberRow{}
-			for _, m := range list.Members {
-				row := memberRowOf(m)
-				rows = append(rows, row)
-				if out.JSON {
-					continue
-				}
-				started := "unstarted"
-				if row.Started {
-					started = "started"
-				}
-				fmt.Fprintf(out.W, "%s, %s, %s, %s, %s, %t\n", row.ID, started, cli.Visible(m.Name), strings.Join(m.PeerURLs, ","), strings.Join(m.ClientURLs, ","), m.IsLearner)
-			}
-			if out.JSON {
-				return json.NewEncoder(out.W).Encode(rows)
-			}
-			return nil
+			return printMembers(out, list.Members, f.Output == "table")
 		})
 	})
 	return cmd
+}
+
+// printMembers prints JSON, a table, or etcdctl's comma-separated lines.
+func printMembers(out *cli.Printer, members []*pb.Member, table bool) error {
+	rows := []memberRow{}
+	for _, m := range members {
+		rows = append(rows, memberRowOf(m))
+	}
+	if out.JSON {
+		return json.NewEncoder(out.W).Encode(rows)
+	}
+	w, format := tabwriter.NewWriter(out.W, 0, 0, 2, ' ', 0), "%s, %s, %s, %s, %s, %t\n"
+	if table {
+		format = strings.ReplaceAll(format, ", ", "\t")
+		fmt.Fprintln(w, "ID\tSTATUS\tNAME\tPEER URLS\tCLIENT URLS\tLEARNER")
+	}
+	for i, m := range members {
+		started := "unstarted"
+		if rows[i].Started {
+			started = "started"
+		}
+		fmt.Fprintf(w, format, rows[i].ID, started, cli.Visible(m.Name), strings.Join(m.PeerURLs, ","), strings.Join(m.ClientURLs, ","), m.IsLearner)
+	}
+	return w.Flush()
 }
 
 // change runs do with a client, a deadline and where to print.

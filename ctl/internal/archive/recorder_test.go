@@ -85,7 +85,7 @@ func TestGapAndNewHistory(t *testing.T) {
 	g.sync()
 	g.segment("x")
 	g.wantSpans("1-2 4-4 1-2")
-	g.refuses(Target{}, "may have started without its data", "--history")
+	g.refuses(Target{}, "may have started without its data", "a follower began a new archive", "--history")
 	g.refuses(Target{Revision: 2}, "several histories")
 	g.restores(g.open(), Target{History: g.open().Histories[0].ID}, first, 4)
 	g.restoresSpans(g.open(), first, g.cluster)

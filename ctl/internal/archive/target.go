@@ -123,7 +123,8 @@ func (a *Archive) checkSupersedes(histories []*History) error {
 	if rivals == nil {
 		return nil
 	}
-	return fmt.Errorf("the newest history, %s, begins at revision %d and not with a restore, but %s, so the cluster may have started without its data: choose one with --history.%s",
+	return fmt.Errorf("the newest history, %s, begins at revision %d and not with a restore, but %s. The cluster may have started without its data, "+
+		"or a follower began a new archive that was then copied into this directory: choose a history with --history.%s",
 		newest.ID, begin.Revision, strings.Join(rivals, ", and before it "), a.restorable())
 }
 

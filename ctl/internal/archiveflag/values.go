@@ -2,27 +2,20 @@ package archiveflag
 
 import (
 	"errors"
-	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/archive"
+	"github.com/holdfast-db/holdfast/internal/cli"
 )
 
 // Duration is a flag for a duration that may begin with days, as in 7d or 1d12h.
 type Duration time.Duration
 
-var leadingDays = regexp.MustCompile(`^(\d{1,5})d`)
-
 // Set implements pflag.Value.
 func (d *Duration) Set(text string) error {
-	if days := leadingDays.FindStringSubmatch(text); days != nil {
-		n, _ := strconv.Atoi(days[1]) // the pattern admits only small numbers
-		text = fmt.Sprintf("%dh%s", 24*n, text[len(days[0]):])
-	}
-	v, err := time.ParseDuration(text)
+	v, err := cli.ParseDuration(text)
 	if err != nil || v < 0 {
 		return errors.New("write a duration such as 90s, 12h or 7d")
 	}

@@ -62,6 +62,9 @@ if the archive may lack a write that is older than that duration.`,
 	var maxAge time.Duration
 	cmd.Flags().Var((*archiveflag.Duration)(&maxAge), "max-age", "fail if the archive's end is older than this, such as 15m (default: accept any age)")
 	return readsArchive(cmd, func(a *archiveflag.Reader, out *cli.Printer, _ []string) error {
+		if maxAge == 0 && cmd.Flags().Changed("max-age") {
+			return cli.ExitWith(cli.ExitUsage, errors.New("--max-age must be more than 0: to accept any age, omit the flag"))
+		}
 		opened := time.Now() // the replay can take long, and doesn't see later files
 		verified, err := a.Verify()
 		err = errors.Join(err, a.CheckAge(maxAge, opened))

@@ -75,6 +75,9 @@ func observe(cmd *cobra.Command, f *conn.ClientFlags, name string, listen bool) 
 			return err
 		}
 		last = leader
+		if leader.Lease == 0 {
+			fmt.Fprintln(cmd.ErrOrStderr(), "Warning: the leader is "+keyspace.Text(string(leader.Key))+unleasedAdvice)
+		}
 		return printHolder(out, leader.Key, leader.Value, leader.CreateRevision, true)
 	}
 	read := getFirst(name+"/", clientv3.WithFirstCreate()...)

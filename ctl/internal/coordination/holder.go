@@ -140,10 +140,13 @@ func (h *holder) acquire(ctx context.Context, c *cluster, lose context.CancelCau
 	return nil
 }
 
+// unleasedAdvice follows the name of an ordinary key that is in the queue of a lock or an election.
+const unleasedAdvice = ", which has no lease and never expires: choose a name without other keys below it"
+
 func (h *holder) blocked(ahead *mvccpb.KeyValue) error {
 	key := keyspace.Text(string(ahead.Key))
 	if ahead.Lease == 0 {
-		key += ", which has no lease and never expires: choose a name without other keys below it"
+		key += unleasedAdvice
 	}
 	if h.noWait {
 		return cli.ExitWith(exitBusy, fmt.Errorf("%s is taken: not waiting behind %s", keyspace.Text(h.name), key))

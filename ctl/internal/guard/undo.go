@@ -14,17 +14,14 @@ import (
 
 // RollbackCommand returns a "holdfast kv rollback" command line for the cluster that cmd has used.
 func RollbackCommand(cmd *cobra.Command, f *conn.Flags, keys, flags []string) string {
-	words := slices.Concat(keys, flags, connection(cmd, f))
+	words := append(shellWords(slices.Concat(keys, flags, connection(cmd, f))), login(cmd)...)
 	if slices.ContainsFunc(keys, func(key string) bool { return strings.HasPrefix(key, "-") }) {
-		words = slices.Concat(words[len(keys):], []string{"--"}, keys)
-	}
-	for i, word := range words {
-		words[i] = ShellWord(word)
+		words = slices.Concat(words[len(keys):], []string{"--"}, words[:len(keys)])
 	}
 	return cmd.Root().Name() + " kv rollback " + strings.Join(words, " ")
 }
 
-// connection returns the flags that reach the same cluster, without any password or token. The flags include values
+// connection returns the flags that reach the same cluster. The flags include values
 // from the environment, because a variable may have been set for this command only.
 func connection(cmd *cobra.Command, f *conn.Flags) (words []string) {
 	words = []string{"--endpoints", f.Endpoints}
@@ -36,10 +33,28 @@ func connection(cmd *cobra.Command, f *conn.Flags) (words []string) {
 	if f.TLS.Insecure {
 		words = append(words, "--insecure-skip-tls-verify")
 	}
-	if user, _, _ := strings.Cut(cmd.Flag("user").Value.String(), ":"); user != "" {
-		words = append(words, "--user", user)
-	}
 	return words
+}
+
+// login returns the quoted flags that name the same user, without any password or token.
+func login(cmd *cobra.Command) []string {
+	user := cmd.Flag("user").Value.String()
+	name, _, colon := strings.Cut(user, ":")
+	switch {
+	case colon && cmd.Flag("password").Value.String() != "" && cmd.Flag("auth-jwt-token").Value.String() == "":
+		// Only --password makes the colon a part of the name.
+		return []string{"--user", ShellWord(user), "--password", `"${HOLDFAST_PASSWORD:?}"`}
+	case name != "":
+		return []string{"--user", ShellWord(name)}
+	}
+	return nil
+}
+
+func shellWords(words []string) (quoted []string) {
+	for _, word := range words {
+		quoted = append(quoted, ShellWord(word))
+	}
+	return quoted
 }
 
 // ShellWord quotes an argument. Bytes that could control a terminal are written as $'\xNN', which bash and zsh read.

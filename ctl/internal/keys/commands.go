@@ -21,6 +21,15 @@ func Commands() []*cobra.Command {
 	return []*cobra.Command{newPut(), newGet(), newLs(), newDel(), newWatch()}
 }
 
+// oneKey requires one argument. In etcdctl, a second argument is the end of a range.
+func oneKey(cmd *cobra.Command, args []string) error {
+	err := cli.ExactArgs(1)(cmd, args)
+	if len(args) == 2 {
+		return fmt.Errorf("%w; for several keys use --prefix, or etcdctl for any other range", err)
+	}
+	return err
+}
+
 var errNotFound = errors.New("no such key")
 
 // notFound returns the error for a missing key. If the key names a directory, the error includes advice, which is a

@@ -22,8 +22,8 @@ ends inside a name, as /prod does in /production/x. Without a terminal it warns 
 continues, so give scripts --max-deletes, which needs the permission to read the keys.
 
 The command that undoes the deletion is printed on standard error, and works until the
-history is compacted. Keys that had a lease are restored only if you add --leased, and
-then never expire.`
+history is compacted. That command keeps any newer value. Keys that had a lease are restored
+only if you add --leased, and then never expire.`
 
 type delFlags struct {
 	conn.ClientFlags
@@ -41,7 +41,7 @@ func newDel() *cobra.Command {
 		Long:  delHelp,
 		Example: `  holdfast del greeting
   holdfast del --prefix /services/ --max-deletes 20`,
-		Args: cli.ExactArgs(1),
+		Args: oneKey,
 		RunE: cli.Run(f.run),
 	}
 	f.Bind(cmd)
@@ -85,7 +85,7 @@ func (f *delFlags) run(cmd *cobra.Command, args []string) error {
 		case d.Deleted == 0:
 			return notFound(ctx, c, f.scope.Key, "to delete them all, run holdfast del --prefix %s")
 		case !out.JSON:
-			fmt.Fprintln(cmd.ErrOrStderr(), "To undo:", d.Undo)
+			fmt.Fprintln(cmd.ErrOrStderr(), "To undo (add --leased for keys that had a lease):", d.Undo)
 		}
 		return nil
 	})
@@ -121,10 +121,9 @@ func (f *delFlags) delete(ctx context.Context, c clientv3.KV) (deletion, error) 
 }
 
 func (f *delFlags) undoCommand(cmd *cobra.Command, before int64) string {
-	flags := []string{"--to", strconv.FormatInt(before, 10)}
+	flags := []string{"--to", strconv.FormatInt(before, 10), "--only-missing"}
 	if f.scope.Prefix {
-		// The size of the deleted values is unknown. The limit protects keys that are created after the deletion.
-		flags = append(flags, "--prefix", "--in-steps", "--max-deletes", "0")
+		flags = append(flags, "--prefix", "--in-steps") // the size of the deleted values is unknown
 		if guard.IsRoot(f.scope.Key) {
 			flags = append(flags, "--all")
 		}

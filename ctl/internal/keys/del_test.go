@@ -42,7 +42,7 @@ func TestDelAsksAtATerminal(t *testing.T) {
 		holdfast.Expect(t, "del --prefix "+args, 0, "deleted 2")
 	}
 	reply(t, "y\n")
-	holdfast.ExpectStderr(t, "del --prefix /prod", "such as /production/x\n", "Delete 31 keys? [y/N]", "To undo: holdfast kv rollback /prod --to")
+	holdfast.ExpectStderr(t, "del --prefix /prod", "such as /production/x\n", "Delete 31 keys? [y/N]", "(add --leased for keys that had a lease): holdfast kv rollback /prod --to")
 	wantKeys(t, c, 0)
 }
 
@@ -58,10 +58,13 @@ func TestDelIsAtomicAndCanBeUndone(t *testing.T) {
 	}
 	undo := strings.TrimPrefix(d.Undo, "holdfast ")
 	must(c.Put(ctx, "/new", "v"))
-	holdfast.Expect(t, undo, cli.ExitNo, "/new")
-	must(c.Delete(ctx, "/new"))
-	holdfast.Expect(t, undo, 0, "--leased")
-	wantKeys(t, c, 200)
+	rewritten := numbered("/a/", 200)[7]
+	must(c.Put(ctx, rewritten, "newer"))
+	holdfast.Expect(t, undo, 0, "199 additions", "--leased")
+	wantKeys(t, c, 201)
+	holdfast.ExpectStderr(t, undo+" --leased", "keeps the newer value of 1 key: "+rewritten)
+	wantKeys(t, c, 202)
+	holdfast.Expect(t, "get "+rewritten, 0, "newer")
 }
 
 // racingKV creates a key before each transaction.

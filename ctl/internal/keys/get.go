@@ -22,11 +22,11 @@ func newGet() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get KEY",
 		Short: "Print the value of a key, or of all keys with a prefix",
-		Long:  "Print the value of a key, or of all keys with a prefix." + binaryHelp,
+		Long:  "Print the value of a key, or of all keys with a prefix. A newline is added after each value." + binaryHelp,
 		Example: `  holdfast get greeting
   holdfast get --prefix /services/ -o json
   holdfast get greeting --revision 2   # the value at revision 2`,
-		Args: cli.ExactArgs(1),
+		Args: oneKey,
 	}
 	f.Bind(cmd)
 	cmd.Flags().BoolVar(&prefix, "prefix", false, "print all keys that begin with KEY, with their values")

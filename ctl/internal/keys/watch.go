@@ -26,11 +26,17 @@ func newWatch() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch KEY",
 		Short: "Print changes as they happen, until Ctrl-C",
-		Long:  "Print changes as they happen, until Ctrl-C: the revision, PUT or DELETE, the key and the value." + binaryHelp,
+		Long: `Print changes as they happen, until Ctrl-C: the revision, PUT or DELETE, the key and the value.
+The command fails if its member has no leader, because that member may be missing changes.` + binaryHelp,
 		Example: `  holdfast watch greeting
   holdfast watch --prefix /services/ --initial      # the current keys, then each change
   holdfast watch --prefix /services/ --revision 1   # from the beginning`,
-		Args: cli.ExactArgs(1),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if dash := cmd.ArgsLenAtDash(); dash > 0 && dash < len(args) {
+				return fmt.Errorf("watch doesn't run commands: use %s KEY -o json | while read -r change; do COMMAND; done", cmd.CommandPath())
+			}
+			return oneKey(cmd, args)
+		},
 		RunE: cli.Run(f.run),
 	}
 	f.Bind(cmd)

@@ -28,6 +28,21 @@ func (p *Plan) Keep(scope Scope, keys map[string]bool) {
 	p.UnchangedIn[scope] += before - len(p.Changes)
 }
 
+// OnlyMissing withdraws every change of an existing key, and lets other clients create keys in the plan's prefixes. It
+// returns the keys that would have been overwritten.
+func (p *Plan) OnlyMissing() (kept []string) {
+	var additions []Change
+	for _, c := range p.Changes {
+		if c.Old == nil {
+			additions = append(additions, c)
+		} else if c.New != nil {
+			kept = append(kept, c.Key)
+		}
+	}
+	p.Changes, p.Exclusive = additions, nil
+	return kept
+}
+
 // add records one key. A key with a lease on either side belongs to a running program, and is changed only if leased
 // is set. Such a key keeps its current lease and never gets another, which may have expired or be of another cluster.
 func (p *Plan) add(c Change, leased bool) {

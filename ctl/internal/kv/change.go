@@ -33,6 +33,7 @@ current lease, and a created key gets none.`
 type changeFlags struct {
 	conn.ClientFlags
 	dryRun, steps, leased, all, yes bool
+	onlyMissing                     bool // of a rollback
 	maxDeletes                      uint
 	archived                        archived // set by the time the plan is made
 	remarks                         []string // likewise; warnings that need no confirmation

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -75,7 +76,7 @@ func (f *exportFlags) writer(to io.Writer, prefix string) exportWriter {
 func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace.Store, w exportWriter, prefix string) error {
 	status, quiet := cli.NewStatusLine(cmd.ErrOrStderr()), cli.IsTerminal(cmd.OutOrStdout())
 	defer status.Clear()
-	var keys, leased, outside int
+	var keys, leased, outside, slashed int
 	var firstOutside []string
 	rev, err := s.Scan(ctx, keyspace.Scope{Key: prefix, Prefix: true}, f.revision, func(e keyspace.Entry) error {
 		if e.Lease != 0 && !f.leased {
@@ -86,6 +87,9 @@ func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace
 			if outside++; outside <= guard.KeysListed {
 				firstOutside = append(firstOutside, e.Key)
 			}
+		}
+		if strings.HasPrefix(e.Key[len(prefix):], "/") {
+			slashed++
 		}
 		if keys++; keys%10_000 == 0 && !quiet {
 			status.Show("exported "+count(keys, "key"), false)
@@ -105,6 +109,10 @@ func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace
 	if outside > 0 {
 		status.Say(fmt.Sprintf("Warning: the prefix %s doesn't end with a separator, so the export also includes %s: %s",
 			keyspace.Text(prefix), count(outside, "key"), guard.NameKeys(firstOutside, outside)), false)
+	}
+	if slashed > 0 && f.format != "json" && f.format != "yaml" {
+		status.Say(fmt.Sprintf("Warning: the file has %s with a leading slash: to omit the slash, export the prefix %s",
+			count(slashed, "name"), keyspace.Text(prefix+"/")), false)
 	}
 	if leased > 0 {
 		status.Say(fmt.Sprintf("Left out: %s with a lease. Pass --leased to include such keys.", count(leased, "key")), false)

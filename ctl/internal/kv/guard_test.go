@@ -118,6 +118,12 @@ func TestUndoCommandHasNoPassword(t *testing.T) {
 	if got := strings.TrimPrefix(guard.RollbackCommand(cmd, &f.Flags, nil, nil), cmd.Name()+" kv rollback "); got != "--endpoints a:1 --cacert ca.pem --user bob" {
 		t.Errorf("got %s", got)
 	}
+	if err := cmd.ParseFlags([]string{"--user=a:b c", "--password=secret", "--auth-jwt-token="}); err != nil {
+		t.Fatal(err)
+	}
+	if got := guard.RollbackCommand(cmd, &f.Flags, []string{"-k"}, nil); !strings.HasSuffix(got, `--user 'a:b c' --password "${HOLDFAST_PASSWORD:?}" -- -k`) {
+		t.Errorf("got %s", got)
+	}
 }
 
 func TestImportWarnsOfMangledKeys(t *testing.T) {

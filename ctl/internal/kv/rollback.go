@@ -35,6 +35,7 @@ didn't exist then is deleted. The rollback is a new revision, so it can be rolle
 	f.bind(cmd)
 	patterns.bind(cmd)
 	cmd.Flags().BoolVar(&prefix, "prefix", false, "roll back all keys that begin with a KEY")
+	cmd.Flags().BoolVar(&f.onlyMissing, "only-missing", false, "only restore deleted keys; don't change or delete any existing key")
 	cmd.Flags().Int64Var(&to.Revision, "to", 0, "the revision to return to (required, or --to-time)")
 	cmd.Flags().Var((*archiveflag.Time)(&to.Time), "to-time", "with --archive: the time to return to: "+archiveflag.TimeForms)
 	past.bind(cmd)
@@ -81,6 +82,11 @@ func (f *changeFlags) rollBack(cmd *cobra.Command, keys keyspace.Selection, to a
 		}
 		if f.remarks = emptyScopes(keys, p, to.Revision); len(f.remarks) == len(keys) {
 			return nil, errors.New(strings.Join(f.remarks, "\n"))
+		}
+		if f.onlyMissing {
+			if kept := p.OnlyMissing(); len(kept) > 0 {
+				f.remarks = append(f.remarks, "--only-missing keeps the newer value of "+count(len(kept), "key")+": "+nameKeys(kept))
+			}
 		}
 		return p, nil
 	})

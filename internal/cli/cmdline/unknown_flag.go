@@ -48,6 +48,16 @@ var intendedFlags = map[string][]string{
 	"f": {"yes"}, "force": {"yes"},
 }
 
+// etcdctlFlags maps a command and a flag that only etcdctl has to the alternative.
+var etcdctlFlags = map[string]string{
+	"get --print-value-only": "without --prefix, get prints only the value; with --prefix, use -o json | jq -r .value",
+	"get --count-only":       "to count keys, use --prefix --keys-only -o json | wc -l",
+	"get --from-key":         rangeAdvice,
+	"del --from-key":         rangeAdvice,
+}
+
+const rangeAdvice = "use --prefix, or etcdctl for any other range"
+
 // explainFlag adds the likely correction to the error for an unknown flag.
 func explainFlag(cmd *cobra.Command, err error) error {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
@@ -55,6 +65,9 @@ func explainFlag(cmd *cobra.Command, err error) error {
 		return err
 	}
 	name, short := unknown.GetSpecifiedName(), unknown.GetSpecifiedShortnames()
+	if advice, ok := etcdctlFlags[cmd.Name()+" --"+name]; ok {
+		return fmt.Errorf("%w; %s", err, advice)
+	}
 	for _, meant := range intendedFlags[name] {
 		if cmd.Flags().Lookup(meant) != nil {
 			return fmt.Errorf("%w (did you mean --%s?)", err, meant)
