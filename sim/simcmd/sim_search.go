@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -19,6 +20,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/laboratory/protocols"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
 	"github.com/holdfast-db/holdfast/sim"
@@ -62,7 +64,7 @@ func newSimSearch(sources *rebuild.Tree) *cobra.Command {
 	f.addSpace(fs)
 	fs.StringVar(&f.preset, "preset", "", "use a published start and bounds: "+presetNames())
 	fs.IntVar(&f.states, "states", 0, "stop after this many states (0: no limit)")
-	fs.IntVar(&f.memoryMiB, "memory-mib", 2048, "stop before the search needs more memory than this")
+	fs.IntVar(&f.memoryMiB, "memory-mib", 2048, "stop before the search needs more memory than this; at least 64")
 	fs.StringVar(&f.file, "file", "", "file to write a counterexample to (default counterexample.txt)")
 	fs.StringVarP(&f.output, "output", "o", "text", "text or json")
 	f.addProtocol(c, sources)
@@ -100,8 +102,9 @@ func (f *searchFlags) run(c *cobra.Command, args []string) error {
 	if f.memoryMiB < memoryMiBMin || f.memoryMiB > memoryMiBMax {
 		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("--memory-mib must be %d to %d", memoryMiBMin, memoryMiBMax))
 	}
+	f.file = cmp.Or(f.file, "counterexample.txt")
 	list, err := f.searches(args)
-	if err != nil {
+	if err = cmp.Or(err, f.checkFile(args)); err != nil {
 		return cli.ExitWith(cli.ExitUsage, err)
 	}
 	const programMiB = 40 // the code, which the runtime does not count
@@ -110,9 +113,37 @@ func (f *searchFlags) run(c *cobra.Command, args []string) error {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(heap))
 	ctx, cancel := cli.UntilSignal(cli.CommandContext(c))
 	defer cancel()
-	for _, p := range list {
-		if err := f.guarded(c, func(c *cobra.Command) error { return f.search(ctx, c, p) }); err != nil {
+	return f.searchAll(ctx, c, list)
+}
+
+// searchAll continues after a search that reached a limit. Any other error skips the remaining presets.
+func (f *searchFlags) searchAll(ctx context.Context, c *cobra.Command, list []preset) (incomplete error) {
+	for i, p := range list {
+		err := f.guarded(c, func(c *cobra.Command) error { return f.search(ctx, c, p) })
+		if errors.Is(err, errIncomplete) && ctx.Err() == nil {
+			incomplete = err
+		} else if err != nil {
+			for _, skipped := range list[i+1:] {
+				fmt.Fprintf(c.ErrOrStderr(), "preset %s: skipped\n", skipped.name)
+			}
 			return err
+		}
+	}
+	return incomplete
+}
+
+// checkFile refuses a --file that has no directory, or that would replace the start scenario.
+func (f *searchFlags) checkFile(args []string) error {
+	if dir, err := os.Stat(filepath.Dir(f.file)); err != nil || !dir.IsDir() {
+		return fmt.Errorf("--file: there is no directory %s; create the directory, or name another file", filepath.Dir(f.file))
+	}
+	file, err := os.Stat(filepath.Clean(f.file))
+	if err == nil && file.IsDir() {
+		return fmt.Errorf("--file: %q is a directory; name a file", f.file)
+	}
+	for _, name := range args {
+		if start, err := os.Stat(name); err == nil && os.SameFile(file, start) {
+			return fmt.Errorf("a counterexample would overwrite the start scenario %s; name another file with --file", name)
 		}
 	}
 	return nil
@@ -144,6 +175,10 @@ func (f *searchFlags) searches(args []string) (_ []preset, err error) {
 	for _, name := range slices.Sorted(maps.Keys(f.setValues)) {
 		own.start = "set " + name + " " + f.setValues[name] + "\n" + own.start
 	}
+	var invalid *sim.ParseError
+	if _, err := harness.ParseScenario(own.start, nil, f.protocols[0]); errors.As(err, &invalid) && invalid.Line <= len(f.setValues) {
+		return nil, fmt.Errorf("--set: %s", invalid.Text)
+	}
 	return []preset{own}, nil
 }
 
@@ -152,17 +187,34 @@ type searchJSON struct {
 	Preset string `json:"preset,omitempty"`
 	Start  string `json:"start,omitempty"`
 	harness.Verdict
-	CPUSeconds float64 `json:"cpu_seconds"`
+	Failure    *searchFailureJSON `json:"failure,omitempty"` // replaces the verdict's field
+	File       string             `json:"file,omitempty"`
+	CPUSeconds float64            `json:"cpu_seconds"`
+}
+
+type searchFailureJSON struct {
+	Class  string `json:"class"`
+	Check  string `json:"check"`
+	Member uint8  `json:"member,omitempty"`
+	Text   string `json:"text"`
+}
+
+// protocolDir returns "" for a built-in protocol.
+func (f *searchFlags) protocolDir() string {
+	if slices.Contains(protocols.Names(), f.protocolArgs[0]) {
+		return ""
+	}
+	return f.protocolArgs[0]
 }
 
 func (f *searchFlags) search(ctx context.Context, c *cobra.Command, p preset) error {
 	status, shown, began := cli.NewStatusLine(c.ErrOrStderr()), time.Now(), platform.CPUTime()
 	v, err := harness.Exhaust(ctx, f.protocols[0], harness.Space{
-		Bounds: p.bounds, Start: p.start, States: f.states, Memory: f.tableBytes,
+		Bounds: p.bounds, Start: p.start, Sources: f.protocolDir(), States: f.states, Memory: f.tableBytes,
 		Progress: func(v harness.Verdict) {
 			if time.Since(shown) > time.Second/4 {
 				shown = time.Now()
-				status.Show(fmt.Sprintf("%s: depth %d, %d states, %s", cmp.Or(p.name, v.Protocol), v.Depth, v.States, cli.BytesText(v.Memory)), false)
+				status.Show(fmt.Sprintf("%s: depth %d, %s, %s", cmp.Or(p.name, v.Protocol), v.Depth, cli.Plural(v.States, "state"), cli.BytesText(v.Memory)), false)
 			}
 		},
 	})
@@ -173,29 +225,39 @@ func (f *searchFlags) search(ctx context.Context, c *cobra.Command, p preset) er
 	if p.name != "" {
 		heading = fmt.Sprintf("preset %s: %s\n", p.name, p.about)
 	}
-	row, out := searchJSON{p.name, p.about, v, (platform.CPUTime() - began).Seconds()}, cli.Printer{W: c.OutOrStdout(), JSON: f.output == "json"}
+	row := searchJSON{Preset: p.name, Start: p.about, Verdict: v, CPUSeconds: (platform.CPUTime() - began).Seconds()}
+	if failure := v.Failure; failure != nil {
+		row.Failure = &searchFailureJSON{failure.Class.String(), failure.Check, failure.Node, failure.Text}
+		if err := os.WriteFile(f.file, []byte(v.Scenario), 0o644); err != nil {
+			fmt.Fprintf(c.ErrOrStderr(), "no scenario was written: %v\n", err)
+		} else {
+			row.File = f.file
+		}
+	}
+	out := cli.Printer{W: c.OutOrStdout(), JSON: f.output == "json"}
 	if err := out.Print(row, "%s%v\n%.1f s of CPU time\n", heading, v, row.CPUSeconds); err != nil {
 		return err
 	}
-	return f.searchError(c, &v)
+	if row.File != "" {
+		fmt.Fprintf(c.ErrOrStderr(), "the scenario is in %s\n", f.scenarioCommands(row.File))
+	}
+	return searchError(&v)
 }
 
-// searchError saves a counterexample, and returns the command's error.
-func (f *searchFlags) searchError(c *cobra.Command, v *harness.Verdict) error {
+var errIncomplete = errors.New("the search is incomplete")
+
+// searchError returns the command's error.
+func searchError(v *harness.Verdict) error {
 	switch {
 	case v.Complete:
 		return nil
 	case v.Stopped == harness.StoppedByNondeterminism:
 		return cli.ExitWith(sim.Crashed.ExitCode(), errors.New("the protocol is not deterministic, so the search is incomplete"))
+	case v.Stopped == harness.StoppedBySources:
+		return cli.ExitWith(sim.Crashed.ExitCode(), errors.New("the protocol has state outside its Node, so the search is incomplete"))
 	case v.Failure == nil:
 		advice := map[string]string{harness.StoppedByStates: ", or raise --states", harness.StoppedByMemory: ", or raise --memory-mib", harness.StoppedByDepth: " with --steps"}
-		return cli.ExitWith(cli.ExitNo, fmt.Errorf("the search is incomplete; narrow the bounds%s", advice[v.Stopped]))
-	}
-	file := cmp.Or(f.file, "counterexample.txt")
-	if err := os.WriteFile(file, []byte(v.Scenario), 0o644); err != nil {
-		fmt.Fprintf(c.ErrOrStderr(), "no scenario was written: %v\n", err)
-	} else {
-		fmt.Fprintf(c.ErrOrStderr(), "the scenario is in %s\n", f.scenarioCommands(file))
+		return cli.ExitWith(cli.ExitNo, fmt.Errorf("%w; narrow the bounds%s", errIncomplete, advice[v.Stopped]))
 	}
 	sentence, _, _ := strings.Cut(reason(v.Failure), "\n")
 	return cli.ExitWith(v.Failure.Class.ExitCode(), errors.New(sentence))

@@ -42,11 +42,15 @@ func TestSearchCommand(t *testing.T) {
 	expect("replay counterexample.txt", cli.ExitUsage, "name the protocol with --protocol")
 	writeText(t, "false.txt", "expect stopped 1 within 1ms")
 	expect("search false.txt", 12, "before the search began")
+	expect("search false.txt -o json", 12, `(?s)"failure": ?\{\s*"class".*"file": ?"counterexample.txt"`)
+	expect("search --preset all --states 1", cli.ExitNo, `(?s)preset elections.* 1 state,.*preset snapshot-crashes: a deposed`)
 
 	for line, message := range map[string]string{
 		"--messages 0": "use 1 to 15", "--puts 16": "use 0 to 15", "--slow-disks 4": "members 1 to 3", "--states=-1": "negative",
 		"--memory-mib 1": "must be 64", "--nodes 10": "1 to 9", "-o xml": "text or json", "--set Protocol.X=1": "no parameter",
 		"--preset x": "no preset", "--preset all --puts 1": "its own start", "start.txt --nodes 5": "nodes line", "missing.txt": "no file",
+		"--file missing/c.txt": "no directory missing", "--file .": "is a directory", "start.txt --file ./start.txt": "would overwrite",
+		"counterexample.txt --protocol flexible-raft": "would overwrite", "--set Foo=1": "--set: a protocol's run has no setting",
 	} {
 		expect("search "+line, cli.ExitUsage, message)
 	}

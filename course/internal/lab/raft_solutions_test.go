@@ -157,6 +157,10 @@ func TestRaftSolutions(t *testing.T) {
 	t.Logf("%d wrong solutions", len(wrong))
 }
 
+func suspectIn(code string) string {
+	return (&Workspace{Lab: Raft}).suspect(map[string][]byte{Raft.File(): []byte(code)})
+}
+
 // isRandom reports whether a check depends on the set of seeds.
 func isRandom(check string) bool { return strings.HasPrefix(check, "random-") }
 

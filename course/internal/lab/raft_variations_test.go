@@ -16,6 +16,7 @@ const (
 
 var paperDesigns = []variant{
 	edit("pipelining, backtracking by terms, and read indexes"),
+	withFollowerReads("reads at followers"),
 	edit("no pipelining, and no refusals of votes", pipelines, "", skipsSnapshot, "", "if n.next[from] <= n.last() {", "if moved && n.next[from] <= n.last() {",
 		"if m.Success {", "if moved := m.Match > n.match[from]; m.Success {", "n.sendDurable(from, VoteReply{n.term, grant})", "if grant { n.sendDurable(from, VoteReply{n.term, true}) }"),
 	edit("one record for each entry, and early refusals", saveSuffix, "n.host.Write(appended{i, nil})\nfor j, e := range m.Entries[k:] { n.written = n.host.Write(appended{i + uint64(j), []Entry{e}}) }",
@@ -107,6 +108,33 @@ var paperMistakes = []variant{
 	unsafe("lagging-reader: a candidate serves reads", "Read(id uint64) bool {", "Read(id uint64) bool {\nif n.role == consensus.Candidate { n.host.ServeRead(id); return true }"),
 	edit("lone-reader: a sync serves no reads", "n.advanceCommit()\n\t\tn.serveReads()", "n.advanceCommit()"),
 	edit("busy-reader: only the latest round confirms", "n.reads[0].round <= confirmed", "n.round <= confirmed"),
+	withFollowerReads("quiet-reads: a follower keeps only one waiting read", "append(n.granted, m)", "append(n.granted[:0], m)"),
+	withFollowerReads("quiet-reads: a snapshot releases no reads", "r.index > n.applied", "r.index > n.applied || r.index < n.snapIndex"),
+	withFollowerReads("quiet-reads: a follower ignores the read index", "r.index > n.applied", "false"),
+	withFollowerReads("handover-reads: a forwarded read doesn't wait for the no-op", "n.Read(m)", "n.Read(m); n.reads[len(n.reads)-1].index = n.commit"),
+	withFollowerReads("replayed-reads: a follower's numbers for reads repeat after a restart", spareFields, spareFields+"\nasked []uint64",
+		"n.host.Send(n.leader, id)", "n.host.Send(n.leader, uint64(n.cfg.ID)<<32+uint64(len(n.asked))); n.asked = append(n.asked, id)",
+		"n.host.ServeRead(r.id)", "if i := int(uint32(r.id)); i < len(n.asked) { n.host.ServeRead(n.asked[i]) }"),
+
+	// Progress without further requests
+	edit("quiet-network: a follower accepts commands and ignores them", "return false\n\t}\n\te := ", "return n.leader != 0\n}\ne := "),
+	edit("quiet-crashes: a restarted follower acknowledges nothing until it writes", "true, lastNew", "true, lastNew*min(n.written, 1)"),
+	edit("quiet-snapshots: the durable index after a restart omits the snapshot", "true, lastNew", "true, lastNew\nif n.written == 0 { reply.Match = min(lastNew, uint64(len(n.log))) }"),
+}
+
+// withFollowerReads lets a follower of testdata/paperraft ask its leader for a read index (thesis §6.4).
+func withFollowerReads(name string, edits ...string) variant {
+	return edit(name, append([]string{
+		spareFields, spareFields + "\norigin map[uint64]ID\ngranted []read",
+		"n.host, n.cfg = host, config", "n.host, n.cfg, n.origin = host, config, map[uint64]ID{}",
+		"return false\n\t}\n\tn.round++", "if n.leader != 0 { n.host.Send(n.leader, id) }\nreturn n.leader != 0\n}\nn.round++",
+		"n.host.ServeRead(n.reads[0].id)", "if to := n.origin[n.reads[0].id]; to != 0 { n.host.Send(to, n.reads[0]) } else { n.host.ServeRead(n.reads[0].id) }",
+		"n.onAppendReply(from, m)\n\t}", `n.onAppendReply(from, m)
+			case uint64: if n.role == consensus.Leader { n.origin[m] = from; n.Read(m) }
+			case read: n.granted = append(n.granted, m)
+			}
+			n.granted = slices.DeleteFunc(n.granted, func(r read) bool { if r.index > n.applied { return false }; n.host.ServeRead(r.id); return true })`,
+	}, edits...)...)
 }
 
 // preVoteMistakes are edits of testdata/otherraft with PreVote and CheckQuorum.

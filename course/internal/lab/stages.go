@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
+	"github.com/holdfast-db/holdfast/internal/laboratory/suspect"
 )
 
 func stageNames() (names []string) {
@@ -138,6 +141,18 @@ func (b *Build) judgeStageCheck(ctx context.Context, c Check) (Result, error) {
 	return r, nil
 }
 
+// suspect describes the first place at which a solution breaks the rules of determinism, or returns "". A suspect
+// rewords a result, and never causes a failure.
+func (w *Workspace) suspect(code map[string][]byte) string {
+	own := map[string][]byte{}
+	for name, text := range code {
+		if path.Dir(name) == w.Lab.Package {
+			own[filepath.Join(w.Dir, name)] = text
+		}
+	}
+	return suspect.In(own)
+}
+
 func (b *Build) stageResult(c Check, o stage.Outcome, output string) Result {
 	if b.cause != "" && o.Verdict != Passed && o.Verdict != Unwritten {
 		o.Reason = "the likely cause: " + b.cause
@@ -150,7 +165,7 @@ func (b *Build) stageResult(c Check, o stage.Outcome, output string) Result {
 
 // search runs a check's seeds. A second process shrinks a failure, so that a limit during shrinking can't change the verdict.
 func (b *Build) search(ctx context.Context, c Check) (o stage.Outcome, output string, err error) {
-	output, err = b.Runner.Stage(ctx, stage.Job{Check: c.Name, Seeds: b.Seed}, &o)
+	output, err = b.Runner.Stage(ctx, stage.Job{Check: c.Name, Seeds: b.Seed, Suspect: b.cause != ""}, &o)
 	if err != nil || o.Verdict == Passed || o.Verdict == Limit || o.Scenario == "" || o.Steps != nil {
 		return o, output, err
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/laboratory/suspect"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/search"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
@@ -74,6 +75,9 @@ type Space struct {
 	Bounds
 	// Start is the text of a scenario, at whose end the search begins. "" means three new members.
 	Start string
+	// Sources, if not "", is the directory of the protocol's package. If its code changes a global variable, or breaks
+	// another rule of determinism, the search can find a failure but is never complete.
+	Sources string
 	// States, if not 0, limits the number of states.
 	States int
 	// Memory limits the estimated size of the search's tables, in bytes; 0 means 1 GiB. Garbage is not included.
@@ -119,6 +123,12 @@ func (s *Space) scenario(p consensus.Protocol, steps []string) (text string, o O
 // always gives the same Verdict, unless ctx ends the search. An error means that the Space is invalid.
 func Exhaust(ctx context.Context, p consensus.Protocol, s Space) (Verdict, error) {
 	v := Verdict{Protocol: nameOf(p), Bounds: s.Bounds}
+	if s.Sources != "" {
+		var err error
+		if v.Suspect, err = suspect.InDir(s.Sources); err != nil {
+			return v, fmt.Errorf("the protocol's sources can't be read: %w", err)
+		}
+	}
 	origin, err := s.origin(p, &v)
 	if origin == nil {
 		return v, err

@@ -2,6 +2,8 @@ package harness_test
 
 import (
 	"context"
+	"errors"
+	"os"
 	"path/filepath"
 	"reflect"
 	"runtime"
@@ -163,5 +165,43 @@ func TestManualStepsAreFilmed(t *testing.T) {
 	frames := harness.Run(shortraft.Protocol, harness.Options{Scenario: s, Film: true}).Film.Frames
 	if !slices.EqualFunc(frames, []int64{-1, 2000, -1}, func(f sim.FilmedFrame, arrives int64) bool { return f.Arrives == arrives }) {
 		t.Errorf("got %+v", frames)
+	}
+}
+
+func TestExhaustReadsSources(t *testing.T) {
+	dir := t.TempDir()
+	for body, complete := range map[string]bool{"_ = votes": true, "votes++": false} {
+		if err := os.WriteFile(filepath.Join(dir, "p.go"), []byte("package p\nvar votes int\nfunc f() {"+body+"}"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		v := exhaust(t, shortraft.Protocol, harness.Space{Sources: dir})
+		if v.Complete != complete || strings.Contains(v.String(), "p.go:3 changes the global variable votes") == complete {
+			t.Errorf("%s: %v", body, v)
+		}
+	}
+}
+
+var errFirst, errSecond = errors.New("equal"), errors.New("equal")
+
+// sentinel has two states that differ only in the address of an error.
+type sentinel struct {
+	node
+	err error
+}
+
+func (n *sentinel) Campaign() {
+	if errors.Is(n.err, errSecond) {
+		panic("third campaign")
+	} else if n.err == nil {
+		n.err = errFirst
+	} else {
+		n.err = errSecond
+	}
+}
+
+func TestExhaustTellsSentinelsApart(t *testing.T) {
+	p := consensus.Protocol{New: func() consensus.Node { return new(sentinel) }}
+	if v := exhaust(t, p, harness.Space{Bounds: harness.Bounds{Timeouts: 3}}); v.Failure == nil || len(v.Steps) != 3 {
+		t.Error(v)
 	}
 }

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"hash/crc32"
 	"os"
+	"path/filepath"
+	"reflect"
+	"runtime"
 	"strings"
 	"sync"
 
@@ -38,9 +41,10 @@ func Test(t TB, p consensus.Protocol, s Search) {
 }
 
 // TestExhaustive is [Exhaust] for go test. It fails unless the search is complete, and saves a counterexample as
-// [Test] does.
+// [Test] does. [Space.Sources] defaults to the directory of the function p.New, unless that function is in a test.
 func TestExhaustive(t TB, p consensus.Protocol, s Space) {
 	t.Helper()
+	s.Sources = cmp.Or(s.Sources, sourcesOf(p))
 	switch v, err := Exhaust(context.Background(), p, s); {
 	case err != nil:
 		t.Fatalf("%v", err)
@@ -51,6 +55,22 @@ func TestExhaustive(t TB, p consensus.Protocol, s Space) {
 	default:
 		t.Fatalf("%v\n\n%s", v, save(Report{Failure: v.Failure, Scenario: v.Scenario}))
 	}
+}
+
+// sourcesOf returns the directory of a protocol's constructor, or "".
+func sourcesOf(p consensus.Protocol) string {
+	f := runtime.FuncForPC(reflect.ValueOf(p.New).Pointer())
+	if f == nil {
+		return ""
+	}
+	file, _ := f.FileLine(f.Entry())
+	if !filepath.IsAbs(file) { // with -trimpath, only the package under test can be found
+		file = filepath.Base(file)
+	}
+	if _, err := os.Stat(file); err != nil || strings.HasSuffix(file, "_test.go") {
+		return ""
+	}
+	return filepath.Dir(file)
 }
 
 // showSeedsInCrashes makes the runtime print goroutine labels. A setting that GODEBUG already has takes precedence.

@@ -18,6 +18,8 @@ const (
 	StoppedByContext = search.StoppedByContext // the context ended
 	// StoppedByNondeterminism means that a repeated step had another result, or that a counterexample did not replay.
 	StoppedByNondeterminism = search.StoppedByNondeterminism
+	// StoppedBySources means that no state was left to search, but that [Verdict.Suspect] may have hidden states.
+	StoppedBySources = "state outside the Node"
 )
 
 // Verdict is the outcome of [Exhaust]. At the end of a search, exactly one of Complete, Stopped and Failure is set.
@@ -28,6 +30,8 @@ type Verdict struct {
 	Complete bool `json:"complete"`
 	// Stopped is the reason why the search is incomplete.
 	Stopped string `json:"stopped,omitempty"`
+	// Suspect describes the first place at which [Space.Sources] breaks a rule of determinism.
+	Suspect string `json:"suspect,omitempty"`
 	// Failure is the result of [Run] for Scenario, which is Space.Start followed by Steps. No failing run within the
 	// bounds has fewer steps. Steps is empty if Start itself fails.
 	Failure  *sim.Failure `json:"failure,omitempty"`
@@ -46,6 +50,9 @@ type Verdict struct {
 
 func (v Verdict) with(r search.Result) Verdict {
 	v.Complete, v.Stopped, v.States, v.Depth, v.Memory, v.ByInputs = r.Complete, r.Stopped, r.States, r.Depth, r.Memory, r.ByInputs
+	if v.Complete && v.Suspect != "" {
+		v.Complete, v.Stopped = false, StoppedBySources
+	}
 	return v
 }
 
@@ -55,6 +62,7 @@ func (v Verdict) abstractions(origin *world.Origin, served bool) []string {
 		"There is no clock: a timeout or heartbeat is Campaign, or ticks until the member acts.",
 		"Random values are not enumerated, but differ between starts.",
 		"A member's messages to itself arrive at once, and so do requests and responses.",
+		"Global variables and their addresses are not part of a state, so code that depends on either can have runs that the search misses.",
 		"Two states of a member, or of the checks, count as equal if their 128-bit hashes are equal.",
 	}
 	var fast, down, cut []string
@@ -82,26 +90,42 @@ func (v Verdict) abstractions(origin *world.Origin, served bool) []string {
 		list = append(list, "No run applied a command or served a read; that may need more messages, timeouts, heartbeats or puts.")
 	}
 	if v.ByInputs {
-		list = append(list, "Nodes that hold a function, a channel or a map with references in its keys are compared by their inputs, which is slower.")
+		list = append(list, "Nodes that hold a function, a channel, an error or a map with references in its keys are compared by their inputs, which is slower.")
 	}
 	return list
 }
 
 func (v Verdict) String() string {
+	if v.Suspect != "" {
+		return v.result() + "\n" + v.Suspect + "."
+	}
+	return v.result()
+}
+
+func (v Verdict) result() string {
 	var text string
 	switch {
 	case v.Failure != nil && len(v.Steps) == 0:
 		return fmt.Sprintf("%s failed the check %q before the search began.\n%s", v.Protocol, v.Failure.Check, v.Failure.Text)
 	case v.Failure != nil:
-		return fmt.Sprintf("%s failed the check %q after %d states.\n%s\n\nA shortest counterexample within the bounds (%v):\n  %s",
-			v.Protocol, v.Failure.Check, v.States, v.Failure.Text, v.Bounds, strings.Join(v.Steps, "\n  "))
+		return fmt.Sprintf("%s failed the check %q after %s.\n%s\n\nA shortest counterexample within the bounds (%v):\n  %s",
+			v.Protocol, v.Failure.Check, counted(v.States, "state"), v.Failure.Text, v.Bounds, strings.Join(v.Steps, "\n  "))
 	case v.Stopped == StoppedByNondeterminism:
 		return fmt.Sprintf("%s: incomplete, because the same inputs gave a Node different results. %s", v.Protocol, nondeterminismAdvice)
 	case v.Complete:
-		text = fmt.Sprintf("%s: complete within these bounds: %v\nNo check failed in %d states, up to depth %d.", v.Protocol, v.Bounds, v.States, v.Depth)
+		text = fmt.Sprintf("%s: complete within these bounds: %v\nNo check failed in %s, up to depth %d.", v.Protocol, v.Bounds, counted(v.States, "state"), v.Depth)
+	case v.Stopped == StoppedBySources:
+		text = fmt.Sprintf("%s: incomplete, because the code has %s. The bounds were: %v\nNo check failed in %s.", v.Protocol, v.Stopped, v.Bounds, counted(v.States, "state"))
 	default:
-		text = fmt.Sprintf("%s: incomplete, stopped by %s. The bounds were: %v\nNo check failed in %d states, which include all runs of up to %d steps.",
-			v.Protocol, v.Stopped, v.Bounds, v.States, v.Depth)
+		text = fmt.Sprintf("%s: incomplete, stopped by %s. The bounds were: %v\nNo check failed in %s, including all runs of up to %s.",
+			v.Protocol, v.Stopped, v.Bounds, counted(v.States, "state"), counted(v.Depth, "step"))
 	}
 	return strings.Join(append([]string{text}, v.Abstractions...), "\n- ")
+}
+
+func counted(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprint(n, " ", noun)
 }

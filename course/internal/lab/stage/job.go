@@ -28,6 +28,8 @@ type Job struct {
 	Check  string
 	Seeds  uint32
 	Shrink uint64
+	// Suspect reports that the sources break a rule of determinism, so that no search is complete.
+	Suspect bool
 	// Without a Check, the job runs Scenario once, and returns its whole trace.
 	Scenario string
 }
@@ -71,7 +73,7 @@ func (j Job) Perform(p consensus.Protocol) (Outcome, error) {
 func (j Job) check(p consensus.Protocol, c Check) (Outcome, error) {
 	switch {
 	case c.bounds != nil:
-		return c.exhaust(p)
+		return c.exhaust(p, j.Suspect)
 	case j.Shrink != 0:
 		return c.shrink(p, j.Shrink)
 	case c.Script != "":
@@ -135,6 +137,9 @@ func (c Check) runSeeds(p consensus.Protocol, first uint64) (worst Outcome, err 
 }
 
 func (c Check) run(p consensus.Protocol, seed uint64, twice bool) (Outcome, error) {
+	if c.write != nil {
+		c.Script = c.write(seed)
+	}
 	if c.Script != "" {
 		return play(p, strings.Replace(c.Script, "\nseed 1\n", fmt.Sprintf("\nseed %d\n", seed), 1), harness.Options{Twice: twice})
 	}

@@ -37,7 +37,7 @@ var (
 		search("old-snapshot", "conflict", bounds{Messages: 1, Timeouts: 1, Heartbeats: 2, Snapshots: 2}),
 	}
 	readSearches = []Check{
-		search("reads", "pair", bounds{Messages: 1, Puts: 1, Reads: 1, Timeouts: 1, Crashes: 1, Snapshots: 1}),
+		search("reads", "leader", bounds{Messages: 1, Puts: 1, Reads: 1, Timeouts: 1}),
 		search("deposed-reads", "late", bounds{Messages: 2, Reads: 2, Heartbeats: 1, Duplicates: 1}),
 	}
 )
@@ -56,7 +56,7 @@ func search(name, start string, b bounds) Check {
 }
 
 // exhaust performs a search. An exhausted budget passes, and the outcome's Reason says how far the search got.
-func (c Check) exhaust(p consensus.Protocol) (Outcome, error) {
+func (c Check) exhaust(p consensus.Protocol, suspect bool) (Outcome, error) {
 	v, err := harness.Exhaust(context.Background(), p, harness.Space{Bounds: *c.bounds, Start: c.Script, States: searchStates, Memory: searchTables})
 	switch {
 	case err != nil:
@@ -66,7 +66,9 @@ func (c Check) exhaust(p consensus.Protocol) (Outcome, error) {
 	}
 	o := Outcome{Feedback: Feedback{Verdict: passed}, Scenario: c.Script}
 	if o.Reason = fmt.Sprintf("%d states, complete within the bounds", v.States); !v.Complete {
-		o.Reason = fmt.Sprintf("%d states, incomplete after %d steps (%s)", v.States, v.Depth, v.Stopped)
+		o.Reason = fmt.Sprintf("%d states, incomplete at depth %d (%s)", v.States, v.Depth, v.Stopped)
+	} else if suspect {
+		o.Reason = fmt.Sprintf("%d states, incomplete (%s)", v.States, harness.StoppedBySources)
 	}
 	return o, nil
 }

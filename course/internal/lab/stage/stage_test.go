@@ -97,3 +97,12 @@ func TestSearchShowsItsSteps(t *testing.T) {
 		t.Errorf("%+v, %v\n%s", o.Feedback, err, steps)
 	}
 }
+
+func TestSearchOfSuspectCodeIsIncomplete(t *testing.T) {
+	for _, suspect := range []bool{false, true} {
+		o, err := Job{Check: "search-reads", Suspect: suspect}.Perform(Graded(shortraft.Protocol))
+		if err != nil || o.Verdict != passed || strings.Contains(o.Reason, "incomplete") != suspect {
+			t.Errorf("suspect %v: %+v, %v", suspect, o.Feedback, err)
+		}
+	}
+}

@@ -32,6 +32,7 @@ type Check struct {
 	Script      string
 
 	seeds  int
+	write  func(seed uint64) string // nil except in a family, whose Script is that of seed 1
 	random harness.Options
 	bounds *bounds // nil except in a search
 }
@@ -57,22 +58,30 @@ var Stages = []Stage{
 	{"replication", slices.Concat(
 		scripts("agreement lone-leader no-quorum half-quorum prompt-commit outdated-candidates hopeless-candidate long-repair stale-tail late-append unanswered-entry longer-follower late-replies lost-replies rejecting-follower outdated-rival hasty-candidate returning-candidate stale-commit first-conflict figure-7 figure-8"),
 		[]Check{longFigure8()},
+		[]Check{family("quiet-network", "A write needs one follower, and messages are lost or late. No write follows until it commits. Followers then receive writes.", withLog, (*author).stalls)},
 		replicationSearches,
 		random("random-network", "Clients write during the faults of `random-elections`.", networkFaults, noReads+noSnapshots),
 	)},
 	{"persistence", slices.Concat(
 		scripts("power-loss durable-vote durable-term unsynced-vote unsynced-follower unsynced-leader unsynced-alone unsynced-term unsynced-conflict replaced-entries returning-leader idle-restart"),
+		[]Check{family("quiet-crashes", "Like `quiet-network`, with restarts and slow disks.", withDisk, (*author).stalls)},
 		persistenceSearches,
 		random("random-crashes", "Clients write during all faults, including power cuts and slow disks.", allFaults, noReads+noSnapshots),
 	)},
 	{"snapshots", slices.Concat(
 		scripts("compaction empty-log busy-snapshots late-snapshot lost-snapshot unsynced-snapshot prefix-snapshot conflicting-suffix compacted-figure-7 compacted-follower snapshot-boundary snapshot-heartbeat slow-snapshot overtaken-snapshot snapshot-term snapshot-last-term stale-snapshot relayed-snapshot"),
 		[]Check{script("repeated-snapshot", 100)}, // the snapshot must be the last of the repeated messages
+		[]Check{family("quiet-snapshots", "Like `quiet-crashes`, with snapshots.", withSnapshots, (*author).stalls)},
 		snapshotSearches,
 		random("random-snapshots", "Clients write during all faults, with a snapshot after every five entries.", allFaults, noReads+"Host.SnapshotEntries=5"),
 	)},
 	{"reads", slices.Concat(
 		scripts("read-only lone-reader deposed-reader new-leader-read late-confirmation restarted-reader forgotten-reads late-requests refused-reader returning-reader lagging-reader busy-reader"),
+		[]Check{
+			family("quiet-reads", "Like `quiet-snapshots`, with concurrent reads at all members during and after the faults.", withReads, (*author).stalls),
+			family("replayed-reads", "An outdated leader or follower receives reads, and copies of the messages of earlier reads.", withReads, (*author).echoes),
+			family("handover-reads", "A new leader and its follower receive reads while the first commit of the term is delayed.", withReads, (*author).handover),
+		},
 		readSearches,
 		random("random-reads", "Clients read and write during all faults, with snapshots in some runs.", allFaults, "Load.ReadPercent=50"),
 	)},

@@ -131,7 +131,9 @@ func (s *Search) ticksMax() int {
 func (s *Search) outcome() (o outcome) {
 	h := s.host
 	h.normalize()
-	o.key, _ = s.keyer.Key(h.node, h.machine)
+	if key, _ := s.keyer.Key(h.node, h.machine); !s.keyer.HasError() {
+		o.key = key
+	}
 	o.outputs = value.DigestOf(h.observed)
 	for _, number := range h.sent {
 		o.outputs.Add(value.DigestOf(s.messages.at(number)).Hash)

@@ -15,7 +15,7 @@ type Key [16]byte
 
 // Keyer computes keys. Only the keys of one Keyer are comparable.
 //
-// Unlike a [Digest], a key covers everything that code without package unsafe can observe: dynamic types, cycles, nil
+// Unlike a [Digest], a key covers all that safe code can observe, except addresses: dynamic types, cycles, nil
 // against empty, the capacity of a slice and the elements beyond its length, and which references share memory.
 type Keyer struct {
 	// External lists pointers that stand for themselves, and are not followed.
@@ -23,11 +23,12 @@ type Keyer struct {
 	// IgnoreCapacity ends each slice at its length, for values whose code is known not to depend on the rest.
 	IgnoreCapacity bool
 
-	buffer  []byte
-	opaque  bool
-	types   map[reflect.Type]uint64
-	seen    map[reference]int // indexes of regions
-	regions []region          // in the order of their first visits
+	buffer   []byte
+	opaque   bool
+	hasError bool
+	types    map[reflect.Type]uint64
+	seen     map[reference]int // indexes of regions
+	regions  []region          // in the order of their first visits
 }
 
 type reference struct {
@@ -49,7 +50,7 @@ func (k *Keyer) Key(values ...any) (Key, bool) {
 		k.types, k.seen = map[reflect.Type]uint64{}, map[reference]int{}
 	}
 	clear(k.seen)
-	k.buffer, k.regions, k.opaque = k.buffer[:0], k.regions[:0], false
+	k.buffer, k.regions, k.opaque, k.hasError = k.buffer[:0], k.regions[:0], false, false
 	k.add(uint64(len(values)))
 	for _, v := range values {
 		k.addTyped(reflect.ValueOf(v))
@@ -64,6 +65,10 @@ func (k *Keyer) Key(values ...any) (Key, bool) {
 
 // Size returns the length of the last key's encoding.
 func (k *Keyer) Size() int { return len(k.buffer) }
+
+// HasError reports whether the last key covers an error that is a pointer. Code compares such errors with global
+// sentinels by their addresses, which a key omits.
+func (k *Keyer) HasError() bool { return k.hasError }
 
 func (k *Keyer) add(n uint64) { k.buffer = binary.AppendUvarint(k.buffer, n) }
 
@@ -104,6 +109,7 @@ func (k *Keyer) addValue(v reflect.Value) {
 	case kind == reflect.Array:
 		k.addElements(v)
 	case kind == reflect.Interface:
+		k.hasError = k.hasError || v.Elem().Kind() == reflect.Pointer && v.Elem().Type().Implements(reflect.TypeFor[error]())
 		k.addTyped(v.Elem())
 	case v.CanFloat():
 		k.add(math.Float64bits(v.Float()))

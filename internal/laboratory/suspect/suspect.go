@@ -1,4 +1,8 @@
-package lab
+// Package suspect finds code that breaks the rules of determinism in a protocol's sources. Repeating a run doesn't reveal
+// all such code: with votes in a global variable, for example, a term has two leaders in every repetition.
+//
+// The package reads one Go package without its imports, and misses changes through a method or a copied reference.
+package suspect
 
 import (
 	"fmt"
@@ -7,29 +11,45 @@ import (
 	"go/token"
 	"go/types"
 	"maps"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 )
 
-// suspect describes the first place at which a solution of the lab "raft" breaks the rules of determinism, or returns "".
-// Such code often fails the same way in every run: with shared votes, for example, a term has two leaders. A suspect only
-// rewords a failure, and never causes a failure.
-func (w *Workspace) suspect(code map[string][]byte) string {
+// InDir is [In] for the Go files of a directory, except tests.
+func InDir(dir string) (string, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return "", err
+	}
+	code := map[string][]byte{}
+	for _, e := range entries {
+		name := e.Name()
+		if e.IsDir() || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") || name[0] == '.' || name[0] == '_' {
+			continue
+		}
+		name = filepath.Join(dir, name)
+		if code[name], err = os.ReadFile(name); err != nil {
+			return "", err
+		}
+	}
+	return In(code), nil
+}
+
+// In describes the first offense in a package's files, which are given by name, or returns "".
+func In(code map[string][]byte) string {
 	positions := token.NewFileSet()
 	var files []*ast.File
 	for _, name := range slices.Sorted(maps.Keys(code)) {
-		if path.Dir(name) != w.Lab.Package {
-			continue
-		}
-		if file, err := parser.ParseFile(positions, filepath.Join(w.Dir, name), code[name], 0); err == nil {
+		if file, err := parser.ParseFile(positions, name, code[name], 0); err == nil {
 			files = append(files, file)
 		}
 	}
 	s := resolvedNames{}
 	config := types.Config{Importer: emptyImports{}, Error: func(error) {}}
-	_, _ = config.Check(w.Lab.Package, positions, files, &types.Info{Uses: s}) // every imported name is an error
+	_, _ = config.Check("protocol", positions, files, &types.Info{Uses: s}) // every imported name is an error
 	for _, file := range files {
 		for _, declaration := range file.Decls {
 			if f, ok := declaration.(*ast.FuncDecl); ok && f.Recv == nil && f.Name.Name == "init" {
@@ -103,6 +123,8 @@ func (s resolvedNames) global(target ast.Expr) string {
 	case *ast.IndexExpr:
 		return s.global(e.X)
 	case *ast.SelectorExpr:
+		return s.global(e.X)
+	case *ast.SliceExpr:
 		return s.global(e.X)
 	case *ast.StarExpr:
 		return s.global(e.X)

@@ -1,13 +1,9 @@
-package lab
+package suspect
 
 import (
 	"strings"
 	"testing"
 )
-
-func suspectIn(code string) string {
-	return (&Workspace{Lab: Raft}).suspect(map[string][]byte{Raft.File(): []byte(code)})
-}
 
 func TestSuspect(t *testing.T) {
 	const head = "package myraft\nimport (clock \"time\"; \"math/rand/v2\"; \"x/consensus\")\nvar votes map[consensus.ID]bool; var all struct{ n int }\n"
@@ -23,7 +19,7 @@ func TestSuspect(t *testing.T) {
 		"func f(n struct{ all int }) { n.all = all.n }":                "",
 		"func f(rand *rand.Rand) { _ = clock.Duration(rand.IntN(2)) }": "",
 	} {
-		if got := suspectIn(head + code); !strings.Contains(got, want) || want == "" && got != "" {
+		if got := In(map[string][]byte{"lab_raft.go": []byte(head + code)}); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", code, got, want)
 		}
 	}
