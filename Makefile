@@ -24,7 +24,8 @@ TOOLS_RACE = $(addprefix ./bench/internal/,fsync grpcclient harness load local p
 # FRESH: tests that build the server or read sources. The go command doesn't see those inputs, so it must not use its cache.
 FRESH  = $(filter-out $(SPLIT),$(call packages,./internal/test/... ./sim/torturecmd/internal/torture/...))
 
-TEST   = $(GO) test -vet=off -timeout 40m $(TEST_FLAGS)
+# Fewer collections in the compiler and the linker save CPU time. The tests keep the default GOGC.
+TEST   = $(GO) test -vet=off -timeout 40m '-toolexec=env GOGC=400' $(TEST_FLAGS)
 # By default the race detector maps the shadow memory of each large allocation again, which costs a page fault per page.
 TEST_RACE = GORACE='atexit_sleep_ms=0 clear_shadow_mmap_threshold=1073741824' $(TEST) -race
 named    = '^Test($(1))$$'
