@@ -18,9 +18,9 @@ CONCURRENT = ViewsBesideWriter|OpenReadsAhead
 # SPLIT: make test runs the FIRST_TIER tests of these packages, and make test-full runs the others.
 SPLIT  = ./sim ./sim/operator ./internal/test/e2e
 FIRST_TIER = Scenarios|RecoveryScenarios|SameSeedSameHash|Named|ScenariosOnThreeMembers|KillKeepsAcknowledged|WatchAndLeaseSurviveLeaderKill
-# TOOLS: the laboratory's commands, the benchmarks and the course. TOOLS_RACE start goroutines.
-TOOLS  = $(filter-out $(PLAIN) $(SPLIT) $(FRESH),$(call packages,./sim/... ./course/... ./bench/... ./linearizability/historycmd/... ./internal/laboratory/...))
-TOOLS_RACE = $(addprefix ./bench/internal/,fsync grpcclient harness load local policybench replbench walbench) ./internal/laboratory/runlimit
+# TOOLS: the laboratory's commands, the benchmarks, the course and the proxy. TOOLS_RACE start goroutines.
+TOOLS  = $(filter-out $(PLAIN) $(SPLIT) $(FRESH),$(call packages,./sim/... ./course/... ./bench/... ./linearizability/historycmd/... ./internal/laboratory/... ./server/grpcproxy))
+TOOLS_RACE = $(addprefix ./bench/internal/,fsync grpcclient harness load local policybench replbench walbench) ./internal/laboratory/runlimit ./server/grpcproxy
 # FRESH: tests that build the server or read sources. The go command doesn't see those inputs, so it must not use its cache.
 FRESH  = $(filter-out $(SPLIT),$(call packages,./internal/test/... ./sim/torturecmd/internal/torture/...))
 
@@ -118,9 +118,9 @@ test-quick: ## the part of make test that needs no race detector and no server p
 	$(TEST) -skip $(call named,$(CONCURRENT)) $(PLAIN)
 	nice -n 7 $(TEST) -run $(call named,$(FIRST_TIER)) ./sim ./sim/operator
 
-# The longest package goes first, so that it doesn't run alone at the end.
 test-race:
-	$(TEST_RACE) ./server $(filter-out ./server,$(RACE))
+	$(TEST_RACE) -skip $(not_rpc) ./server
+	$(TEST_RACE) $(filter-out ./server,$(RACE))
 	$(TEST_RACE) -run $(call named,$(CONCURRENT)) $(MIXED)
 
 test-simulator: test-grpc-go
@@ -131,6 +131,7 @@ test-simulator: test-grpc-go
 test-others:
 	$(TEST) -count=1 -skip $(call named,$(FIRST_TIER)) ./internal/test/e2e
 	HOLDFAST_CLIENTS=available $(TEST) -count=1 -p 3 $(FRESH)
+	$(TEST_RACE) -run $(not_rpc) ./server
 	$(TEST_RACE) $(TOOLS_RACE)
 	$(TEST) $(filter-out $(TOOLS_RACE),$(TOOLS))
 	cd internal/test/conformance && $(TEST) .
@@ -156,14 +157,15 @@ lint-sources:
 check: lint test ## make lint and make test
 
 # Every test of package server also runs under grpc-go, unless NOT_RPC lists its file. List a file only if none of its
-# tests depends on how client requests are served, and put a test of RPC behavior in a file that isn't listed.
+# tests depends on how client requests are served, and put a test of RPC behavior in a file that isn't listed. The listed
+# files wait for restarts and elections, and run only in make test-full.
 NOT_RPC = auto_compaction batch_policy clone config config_fields copies corruption data_dir discovery discovery_srv disk \
 	election install lease_checkpoint member_folder memory_freed mend move newest_snapshot no_room paths publish readmit \
 	rebind revision wal_metrics wrong_state
+not_rpc = '^($(shell grep -ho '^func Test[A-Za-z0-9_]*' $(NOT_RPC:%=server/%_test.go) | cut -c 6- | paste -s -d '|' -))$$'
 
 test-grpc-go: ## the server's tests of RPC behavior with --rpc-server=grpc-go (part of make test-full)
-	set -e -o pipefail; others=$$(grep -ho '^func Test[A-Za-z0-9_]*' $(NOT_RPC:%=server/%_test.go) | cut -c 6- | paste -s -d '|' -); \
-	ETCD_RPC_SERVER=grpc-go $(TEST) -skip "^($$others)$$" ./server
+	ETCD_RPC_SERVER=grpc-go $(TEST) -skip $(not_rpc) ./server
 
 test-browser: ## the explorer and the console in Chromium, and eslint and tsc on their scripts (needs Node)
 	npm --prefix internal/test/browser ci
