@@ -50,10 +50,10 @@ var intendedFlags = map[string][]string{
 
 // etcdctlFlags maps a command and a flag that only etcdctl has to the alternative.
 var etcdctlFlags = map[string]string{
-	"get --print-value-only": "without --prefix, get prints only the value; with --prefix, use -o json | jq -r .value",
-	"get --count-only":       "to count keys, use --prefix --keys-only -o json | wc -l",
-	"get --from-key":         rangeAdvice,
-	"del --from-key":         rangeAdvice,
+	"etcdctl get --print-value-only": "without --prefix, get prints only the value; with --prefix, use -o json | jq -r .value",
+	"etcdctl get --count-only":       "to count keys, use --prefix --keys-only -o json | wc -l",
+	"etcdctl get --from-key":         rangeAdvice,
+	"etcdctl del --from-key":         rangeAdvice,
 }
 
 const rangeAdvice = "use --prefix, or etcdctl for any other range"
@@ -65,7 +65,7 @@ func explainFlag(cmd *cobra.Command, err error) error {
 		return err
 	}
 	name, short := unknown.GetSpecifiedName(), unknown.GetSpecifiedShortnames()
-	if advice, ok := etcdctlFlags[cmd.Name()+" --"+name]; ok {
+	if advice, ok := etcdctlFlags["etcdctl "+cmd.Name()+" --"+name]; ok {
 		return fmt.Errorf("%w; %s", err, advice)
 	}
 	for _, meant := range intendedFlags[name] {
