@@ -3,8 +3,8 @@
 SHELL  := /bin/bash
 GO     ?= go
 BIN    := bin
-# A build with this profile simulates faster, but shares no build cache with the tests.
-PROFILE := cmd/holdfast/sim.pgo
+# A build with this profile is faster, but shares no build cache with the tests.
+PROFILE := cmd/holdfast/cpu.pgo
 
 # Each package is in one of five groups. A new package is in RACE unless it is listed here. make test runs the first three.
 # RACE: packages that start goroutines, with the race detector.
@@ -59,7 +59,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential clients grpc-check
 .PHONY: applications kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
-.PHONY: build-optimized sim-profile calibration console-etcd figures figures-list labs protocols peers pages secure
+.PHONY: build-optimized profile sim-profile calibration console-etcd figures figures-list labs protocols peers pages secure
 
 help:
 	@awk -F ':.*## ' '/^##@/ {print "\n" substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -296,9 +296,8 @@ bench-zookeeper: ## ZooKeeper from Maven Central, etcd and Holdfast: create, set
 
 ##@ Generated files
 
-sim-profile: ## record the simulator's CPU profile, with which make sim, install and package optimize the binary
-	@mkdir -p $(BIN)
-	$(GO) test -trimpath -vet=off -run '^$$' -bench '^BenchmarkProfile$$' -benchtime 200x -o $(BIN)/sim.test -cpuprofile $(PROFILE) ./sim
+profile: ## record the CPU profile of the server and the simulator, with which the compiler optimizes releases (needs curl)
+	bench/profile.sh $(PROFILE)
 
 reference: ## generate docs/commands.md and docs/configuration.md from the help texts, and the list of embedded sources
 	$(GO) test -vet=off -count=1 -run '^TestEmbeddedSources$$' ./internal/test/lint -rewrite
@@ -317,3 +316,4 @@ proto: ## generate the Go code of the lock and election services
 peers: etcd-tools
 pages: test-browser
 secure: torture-tls
+sim-profile: profile

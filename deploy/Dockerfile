@@ -17,11 +17,11 @@ RUN mkdir -p /tree/var/lib /tree/etc/ssl/certs /tree/tmp \
  && chmod 1777 /tree/tmp
 
 FROM source AS build
-RUN CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o /tree/usr/bin/holdfast ./cmd/holdfast
+RUN CGO_ENABLED=0 go build -trimpath -pgo=cmd/holdfast/cpu.pgo -ldflags='-s -w' -o /tree/usr/bin/holdfast ./cmd/holdfast
 
 # Messages and the manual name the command "holdfast", so that name must work too.
 FROM source AS build-kubeadm
-RUN CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o /tree/usr/bin/holdfastd ./cmd/holdfastd
+RUN CGO_ENABLED=0 go build -trimpath -pgo=cmd/holdfast/cpu.pgo -ldflags='-s -w' -o /tree/usr/bin/holdfastd ./cmd/holdfastd
 RUN ln -s holdfastd /tree/usr/bin/etcd && ln -s holdfastd /tree/usr/bin/holdfast
 
 # --target kubeadm replaces etcd's image in kubeadm's static pod (docs/kubeadm.md). That pod runs the command "etcd" with

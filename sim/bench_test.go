@@ -6,7 +6,7 @@ import "testing"
 // simulated seconds and operations a second of one core: of two, twice that.
 func BenchmarkRun(b *testing.B) { benchmarkSeeds(b, 1) }
 
-// BenchmarkProfile is the workload of make sim-profile. Its seeds differ from those on which the
+// BenchmarkProfile is the simulator's part of make profile. Its seeds differ from those on which the
 // speed is measured.
 func BenchmarkProfile(b *testing.B) { benchmarkSeeds(b, 1_000_001) }
 

@@ -25,6 +25,7 @@ var (
 	rows    = flag.String("rows", "", "quick, all, or row numbers separated by commas; with -results, numbers only")
 	rounds  = flag.Int("rounds", 0, "rounds per row; the median is reported (0: each row's default, usually 3)")
 	file    = flag.String("json", "bin/compare.json", "file for the values of every round; not used with -results")
+	against = flag.String("against", "", "compare with this commit of Holdfast instead of etcd")
 	divide  = flag.Int("divide", 1, "divide sizes and durations by this, for a smoke test")
 	flags   = flag.String("holdfast-flags", "", "additional flags for Holdfast's members, separated by spaces")
 
@@ -41,6 +42,9 @@ func run(ctx context.Context) error {
 		return compare.Publish()
 	}
 	p, err := plan()
+	if err == nil && *against != "" {
+		err = p.Against(*against)
+	}
 	if err != nil {
 		return err
 	}

@@ -141,7 +141,7 @@ func startEtcd(ctx context.Context, _, dir string) (*server, error) {
 }
 
 func startHoldfast(ctx context.Context, _, dir string) (*server, error) {
-	binary, err := proc.ServerUnderTest(ctx, dir)
+	binary, err := proc.Optimized(ctx, dir)
 	if err != nil {
 		return nil, err
 	}

@@ -77,7 +77,7 @@ func checkout(to string) error {
 func compile(source, binary, system, arch string) error {
 	fmt.Fprintf(os.Stderr, "building for %s on %s …\n", system, arch)
 	env := []string{"CGO_ENABLED=0", "GOOS=" + system, "GOARCH=" + arch, "GOFLAGS=", "GOEXPERIMENT=", "GOAMD64=v1", "GOARM64=v8.0", "GOARM=7", "GOWORK=off"}
-	return command(source, env, "go", "build", "-trimpath", "-pgo=cmd/holdfast/sim.pgo", "-buildvcs=true", "-ldflags=-s -w", "-o", binary, "./cmd/holdfast")
+	return command(source, env, "go", "build", "-trimpath", "-pgo=cmd/holdfast/cpu.pgo", "-buildvcs=true", "-ldflags=-s -w", "-o", binary, "./cmd/holdfast")
 }
 
 func command(dir string, env []string, name string, args ...string) error {

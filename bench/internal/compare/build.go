@@ -26,7 +26,7 @@ type programs struct {
 	rivals    func() (string, error) // bench/rivals
 }
 
-func build(ctx context.Context, dir string, list []row) (*programs, error) {
+func build(ctx context.Context, dir string, plan *Plan) (*programs, error) {
 	root, err := checkout.Root()
 	if err != nil {
 		return nil, err
@@ -39,16 +39,19 @@ func build(ctx context.Context, dir string, list []row) (*programs, error) {
 		return path, rivals.Build(ctx, root, path)
 	})
 	uses := func(program string) bool {
-		return slices.ContainsFunc(list, func(r row) bool { return slices.Contains(r.stage.programs, program) })
+		return slices.ContainsFunc(plan.rows, func(r row) bool { return slices.Contains(r.stage.programs, program) })
 	}
-	say("building the servers; the first build downloads etcd")
+	say("building the servers; the first build takes minutes, and downloads etcd")
 	if uses(ours) {
-		p.servers[ours], err = proc.ServerUnderTest(ctx, dir)
+		p.servers[ours], err = proc.Optimized(ctx, dir)
+	}
+	if err == nil && plan.baseline != "" {
+		p.servers[plan.baseline], err = proc.OptimizedAt(ctx, plan.baseline)
 	}
 	if err == nil && uses("etcd") {
 		p.servers["etcd"], err = proc.Peer(ctx, "etcd")
 	}
-	if slices.ContainsFunc(list, func(r row) bool { return r.stage == logs || r.stage == replicas }) {
+	if slices.ContainsFunc(plan.rows, func(r row) bool { return r.stage == logs || r.stage == replicas }) {
 		_, _ = p.rivals() // builds outside the timeout of a measurement; only its rows fail with the error
 	}
 	return p, err
@@ -65,6 +68,9 @@ func describe(ctx context.Context, plan *Plan, p *programs, dir string) (origin,
 	notes := append([]string{commit(p.root)}, plan.HoldfastFlags...)
 	if plan.published && strings.HasSuffix(notes[0], dirty) {
 		return origin{}, errors.New("the Go code has uncommitted changes, but published results must name a commit; commit them first")
+	}
+	if plan.baseline != "" {
+		notes = append(notes, "against "+plan.baseline)
 	}
 	if plan.Divide > 1 {
 		notes = append(notes, fmt.Sprintf("with sizes divided by %d", plan.Divide))
@@ -91,7 +97,7 @@ const dirty = "-dirty"
 // documents don't count, so that a run can resume after it has written them.
 func commit(root string) string {
 	git := func(args ...string) (string, error) {
-		cmd := exec.Command("git", append(args, "--", "*.go", "*go.mod")...)
+		cmd := exec.Command("git", append(args, "--", "*.go", "*go.mod", "*.pgo")...)
 		cmd.Dir = root
 		out, err := cmd.Output()
 		return strings.TrimSpace(string(out)), err

@@ -25,6 +25,7 @@ type Plan struct {
 	HoldfastFlags []string // additional flags for Holdfast's members
 
 	rows      []row
+	baseline  string        // the commit that replaces etcd; "" for none
 	keep      bool          // keep the rows that File already has, until they are measured again
 	resume    bool          // skip the rows that File has from this commit and machine
 	quick     bool          // drop rounds when a stage is behind schedule

@@ -48,7 +48,7 @@ func (p *Plan) Run(ctx context.Context, out io.Writer) (err error) {
 		return err
 	}
 	defer os.RemoveAll(r.dir)
-	if r.programs, err = build(ctx, r.dir, p.rows); err != nil {
+	if r.programs, err = build(ctx, r.dir, p); err != nil {
 		return err
 	}
 	if r.origin, err = describe(ctx, p, r.programs, r.dir); err != nil {

@@ -38,10 +38,10 @@ func withData(dataMiB int, run func(context.Context, *subject, *local.Cluster) (
 		}
 		defer os.RemoveAll(dir)
 		args := []string{"--quota-backend-bytes=4294967296"}
+		if s.program != "etcd" && s.runner.Divide > 1 {
+			args = append(args, fmt.Sprint("--snapshot-wal-bytes=", s.scaled(256*mib, mib)))
+		}
 		if s.program == ours {
-			if s.runner.Divide > 1 {
-				args = append(args, fmt.Sprint("--snapshot-wal-bytes=", s.scaled(256*mib, mib)))
-			}
 			args = append(args, s.runner.HoldfastFlags...)
 		}
 		keys := load.Keys{Count: s.scaled(dataMiB*256, hotKeys), ValueBytes: 4096}

@@ -76,11 +76,19 @@ var Releases = []string{"7d82ccf", "7399a92", "916dbc68", "406f07d2"}
 
 // Released returns the path of Holdfast as it was at a commit, which must be given by its hash.
 func Released(ctx context.Context, commit string) (string, error) {
+	return cachedCommit(ctx, "releases", commit, func(source, out string) error {
+		// Without inlining, the release's own packages compile in about half the time.
+		return goBuild(ctx, source, out, "-race=false", "-gcflags=./...=-l -dwarf=false", "./cmd/holdfast")
+	})
+}
+
+// cachedCommit is like cached, and gives build a directory with the commit's files.
+func cachedCommit(ctx context.Context, group, commit string, build func(source, out string) error) (string, error) {
 	root, err := checkout.Root()
 	if err != nil {
 		return "", err
 	}
-	return cached("releases", "holdfast-"+commit, func(out string) error {
+	return cached(group, "holdfast-"+commit, func(out string) error {
 		if err := run(ctx, root, "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
 			return fmt.Errorf("%w: %w", ErrNoCommit, err)
 		}
@@ -96,8 +104,7 @@ func Released(ctx context.Context, commit string) (string, error) {
 		if err := run(ctx, dir, "tar", "-xf", archive); err != nil {
 			return err
 		}
-		// Without inlining, the release's own packages compile in about half the time.
-		return goBuild(ctx, dir, out, "-race=false", "-gcflags=./...=-l -dwarf=false", "./cmd/holdfast")
+		return build(dir, out)
 	})
 }
 
