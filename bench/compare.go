@@ -123,6 +123,9 @@ func (b *benchCompare) run(cmd *cobra.Command) (err error) {
 	}
 	table := ratioTable(ratios, b.clusters[0].name)
 	report.Verdict = ratios
+	if slices.ContainsFunc(ratios, func(c comparison) bool { return c.Estimate.Outcome == versus.Inconclusive }) {
+		report.Words = versus.InconclusiveNote + "\n\n" + report.Words
+	}
 	report.Plots = []page.Part{page.Words{Text: report.Words}, table, report.SpeedPlot(), report.LatencyPlot()}
 	report.Words = table.Title + ":\n\n" + table.Text() + "\n" + report.Words
 	return errors.Join(err, b.out.write(cmd, report))

@@ -109,6 +109,7 @@ func (v *Verdict) choosePolicy(one, batch *harness.Result) {
 // chooseWay looks for another durable method or layout that is provably faster under the same conditions.
 func (v *Verdict) chooseWay(one *harness.Result, results []harness.Result) {
 	best, gain := one, versus.Estimate{Ratio: 1}
+	others := "no durable method is faster"
 	for i := range results {
 		r := &results[i]
 		if r == one || r.Case.Note != "" || !slices.Equal(r.Case.Params[2:], one.Case.Params[2:]) {
@@ -116,11 +117,13 @@ func (v *Verdict) chooseWay(one *harness.Result, results []harness.Result) {
 		}
 		if e := harness.Compare(r, one).P50; e.Outcome == versus.Lower && e.Ratio < gain.Ratio {
 			best, gain = r, e
+		} else if e.Outcome == versus.Inconclusive {
+			others = "the comparison with other durable methods is inconclusive (raise --rounds)"
 		}
 	}
 	v.Method, v.Layout = best.Case.Params[0].Value, best.Case.Params[1].Value
 	if best == one {
-		v.Advice = append(v.Advice, fmt.Sprintf("Write method: %s with %s blocks, as Holdfast uses; no durable method is faster with 95%% confidence.", v.Method, v.Layout))
+		v.Advice = append(v.Advice, fmt.Sprintf("Write method: %s with %s blocks, as Holdfast uses; %s.", v.Method, v.Layout, others))
 		return
 	}
 	v.Advice = append(v.Advice, fmt.Sprintf("Write method: %s with layout %s is fastest. Against Holdfast's method (%s, %s), it has %s.",

@@ -179,3 +179,17 @@ func TestPolicy(t *testing.T) {
 		t.Error("a verdict on nothing")
 	}
 }
+
+// TestNoisyRoundsAreInconclusive: a wide interval proves neither that a batch gains nothing, nor that no method is faster.
+func TestNoisyRoundsAreInconclusive(t *testing.T) {
+	results := measured(t, func(s setting) sleeper {
+		d := time.Duration(s.records) * time.Millisecond
+		return sleeper{d, d}
+	})
+	round := &find(results, usual).Rounds[0]
+	round.P50, round.PerSecond = 2*round.P50, 1.12*round.PerSecond
+	v, err := Judge(harness.Machine{}, results)
+	if err != nil || v.Policy != "group" || strings.Count(v.String(), "inconclusive") != 2 {
+		t.Errorf("%v %v", v, err)
+	}
+}

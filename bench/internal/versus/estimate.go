@@ -12,6 +12,8 @@ const (
 	roundsMin  = 3
 	// negligible is the factor below which a difference is not worth a verdict, however certain it is.
 	negligible = 1.02
+	// Two figures count as equal only if the whole interval of their ratio is within these bounds.
+	equalLow, equalHigh = 0.9, 1.1
 )
 
 // Outcome is what the rounds prove about a ratio.
@@ -21,7 +23,7 @@ const (
 	Higher       Outcome = "higher"
 	Lower        Outcome = "lower"
 	NoDifference Outcome = "no difference"
-	Inconclusive Outcome = "inconclusive" // too few rounds for an interval
+	Inconclusive Outcome = "inconclusive" // the interval is too wide, or there are too few rounds for an interval
 )
 
 // Estimate is a ratio with its 95% confidence interval.
@@ -59,7 +61,7 @@ func Compare(values, baseline []float64) Estimate {
 		e.Outcome = Higher
 	case e.High < 1 && e.Ratio <= 1/negligible:
 		e.Outcome = Lower
-	default:
+	case e.Low >= equalLow && e.High <= equalHigh:
 		e.Outcome = NoDifference
 	}
 	return e
@@ -70,21 +72,28 @@ func Compare(values, baseline []float64) Estimate {
 func (e Estimate) Of(figure string) string {
 	switch e.Outcome {
 	case Inconclusive:
-		return fmt.Sprintf("%s inconclusive (fewer than %d rounds)", figure, roundsMin)
+		reason := e.interval()
+		if e.Rounds < roundsMin {
+			reason = fmt.Sprintf("fewer than %d rounds", roundsMin)
+		}
+		return fmt.Sprintf("%s inconclusive (%s; raise --rounds)", figure, reason)
 	case NoDifference:
 		return fmt.Sprintf("no difference in %s (%s)", figure, e.interval())
 	}
 	return fmt.Sprintf("%s× the %s (%s)", number(e.Ratio), figure, e.interval())
 }
 
+// InconclusiveNote belongs below a table that has an inconclusive estimate.
+const InconclusiveNote = "inconclusive: the rounds neither prove a difference nor rule out one of 10%. Raise --rounds, or measure on an idle machine."
+
 // String is the short form, for a table.
 func (e Estimate) String() string {
 	ratio := number(e.Ratio) + "×"
-	switch e.Outcome {
-	case Inconclusive:
+	switch {
+	case e.Rounds < roundsMin:
 		return ratio + " (inconclusive)"
-	case NoDifference:
-		ratio = string(NoDifference)
+	case e.Outcome == NoDifference, e.Outcome == Inconclusive:
+		ratio = string(e.Outcome)
 	}
 	return fmt.Sprintf("%s (%s to %s)", ratio, number(e.Low), number(e.High))
 }

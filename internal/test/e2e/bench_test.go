@@ -118,7 +118,8 @@ func TestBenchCompare(t *testing.T) {
 	if len(got) != 8 || got[0].Params["server"] != "a" || got[1].Params["server"] != "b" || got[7].Params["operation"] != "count" {
 		t.Errorf("%+v", got)
 	}
-	if out, err := holdfast(t, "bench", "compare", "--rounds=1", "--for=100ms", "--clients=1", "a="+url, "b="+url); err != nil || !strings.Contains(out, "Compared with a:") {
+	if out, err := holdfast(t, "bench", "compare", "--rounds=1", "--for=100ms", "--clients=1", "a="+url, "b="+url); err != nil || !strings.Contains(out, "Compared with a:") ||
+		!strings.Contains(out, "Raise --rounds") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
