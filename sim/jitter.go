@@ -38,7 +38,11 @@ func (s *Scenario) NeedsJitter() bool {
 	e := &s.experiment
 	_, chosen := e.given["jitter"]
 	loaded := len(e.loads) > 0 || slices.ContainsFunc(s.statements, func(st statement) bool { _, ok := st.do.(*loadStep); return ok })
-	return loaded && !chosen && e.stated.sync.Least >= 5*millisecond
+	sync := e.stated.sync.Least
+	if p := e.disk.profile; p != nil {
+		sync = p.Sustained().Microseconds()
+	}
+	return loaded && !chosen && sync >= 5*millisecond
 }
 
 func (w *World) jitters() bool { return w.plan.stated != nil && w.plan.stated.jitter > 0 }

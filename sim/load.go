@@ -107,6 +107,9 @@ func (d *loadStep) run(w *World, s *statement) {
 		w.scenarioFails(s, "there is no member %s to send the load to", d.on)
 		return
 	}
+	if len(w.meter.loads) == 0 {
+		w.resetCredits()
+	}
 	l := &load{
 		loadStep: d, w: w, line: s, region: w.plan.stated.regionNamed(d.from.Text), due: w.now * 1000,
 		draw: newDraw(w.plan.Seed, "arrivals "+strconv.Itoa(len(w.meter.loads))), number: w.meter.AddLoad(d.name),

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 )
 
 // Plan holds the settings of a run: sizes, rates and the enabled faults. Each seed enables a different subset of the
@@ -47,6 +49,8 @@ type Plan struct {
 
 	relay  bool    // members have the server's connections (relay.go)
 	stated *stated // nil without a scenario
+	// diskProfile, if not nil, determines the duration of each sync.
+	diskProfile *diskmodel.Profile
 }
 
 // RaftKnobs are raft's timing and limits.
@@ -350,6 +354,9 @@ func (p *Plan) Print(w io.Writer) {
 	}
 	fmt.Fprintf(w, "  raft     %+v\n  replica  %+v\n  net      %+v\n  disk     %+v\n", p.Raft, p.Replica, p.Net, p.Disk)
 	fmt.Fprintf(w, "  load     %+v\n  faults   %s\n", p.Load, p.faultList())
+	if p.diskProfile != nil {
+		fmt.Fprintf(w, "  profile  %v\n", p.diskProfile)
+	}
 	p.stated.print(w)
 }
 

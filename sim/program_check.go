@@ -58,7 +58,8 @@ func (o *Options) validate() error {
 			return err
 		}
 	}
-	return first(CheckFaults(o.Faults), CheckDo(o.Do))
+	_, err := o.diskProfile()
+	return first(err, CheckFaults(o.Faults), CheckDo(o.Do))
 }
 
 func (r *Report) shrink(o Options) {

@@ -376,6 +376,9 @@ func Script(o Options, actions []Action) string {
 	if o.BatchPolicy != "" {
 		b.WriteString("set Replica.Sync " + o.BatchPolicy + "\n")
 	}
+	if profile := o.mustDiskProfile(); profile != nil {
+		b.WriteString("disk " + strings.Join(profile.Lines(), "\ndisk ") + "\n")
+	}
 	for _, a := range actions {
 		b.WriteString(a.String() + "\n")
 	}

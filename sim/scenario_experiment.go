@@ -9,6 +9,7 @@ import (
 // experiment holds the settings of a scenario that serve measurements.
 type experiment struct {
 	stated     stated
+	disk       diskLines
 	given      map[string]syntax.Place // the settings that may appear only once
 	loads      []*loadStep             // those among the settings, which start with the run
 	probe      probeSpec
@@ -19,7 +20,7 @@ type experiment struct {
 }
 
 // experimentSettings are the first words of these settings.
-var experimentSettings = []string{"param", "region", "rtt", "plot", "election", "prevote", "checkquorum", "relay", "fsync", "jitter", "probe", "closing"}
+var experimentSettings = []string{"param", "region", "rtt", "plot", "election", "prevote", "checkquorum", "relay", "fsync", "disk", "jitter", "probe", "closing"}
 
 // experimentWords adds the first words of the steps, for suggestions.
 var experimentWords = append([]string{"load", "measure", "end"}, experimentSettings...)
@@ -52,6 +53,8 @@ func (s *Scenario) experimentSetting(t *tokens, text string) (bool, error) {
 		err = e.stated.readRegion(t)
 	case "rtt":
 		err = e.stated.readRoundTrip(t)
+	case "disk":
+		err = e.disk.read(t)
 	case "plot":
 		err = s.readPlot(t)
 	default:
@@ -152,5 +155,5 @@ func (s *Scenario) checkExperiment() error {
 			return e.stated.unknownRegion(l.from.Place, l.from.Text)
 		}
 	}
-	return first(s.params.CheckUsed(), e.stated.checkRegions(s.Nodes, grows), s.checkPlots())
+	return first(s.params.CheckUsed(), e.disk.finish(s), e.stated.checkRegions(s.Nodes, grows), s.checkPlots())
 }

@@ -27,6 +27,7 @@ func (s *Scenario) plan(program bool) (Plan, error) {
 		*p.interval(kind) = 0
 	}
 	s.experiment.stated.apply(&p)
+	p.useDisk(s.experiment.disk.profile)
 	for _, set := range s.settings {
 		if err := set.apply(&p); err != nil {
 			return p, err

@@ -119,6 +119,9 @@ func (t *thread) awaitSync() error {
 	return nil
 }
 
+// syncMicrosMin is the shortest sync, unless a scenario states the duration.
+const syncMicrosMin = 20
+
 // syncMicros draws the duration of one sync.
 func (n *Node) syncMicros() int64 {
 	k := n.w.plan.Disk
@@ -126,10 +129,13 @@ func (n *Node) syncMicros() int64 {
 		n.w.count.add("disk stalls")
 		return n.w.diskDraw.Between(k.SyncMean, k.StallMax)
 	}
+	if n.w.plan.diskProfile != nil {
+		return n.disk.slow + n.modelledSyncMicros()
+	}
 	if s := n.w.plan.stated; s != nil && s.syncStated {
 		return n.disk.slow + n.w.diskDraw.Between(s.sync.Least, s.sync.Least+s.sync.Spread)
 	}
-	return 20 + n.disk.slow + n.w.diskDraw.Around(k.SyncMean)
+	return syncMicrosMin + n.disk.slow + n.w.diskDraw.Around(k.SyncMean)
 }
 
 // finishTasks completes the blocked tasks at once, for an orderly stop. The caller must

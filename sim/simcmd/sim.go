@@ -81,6 +81,7 @@ type simFlags struct {
 	do        []string
 	faults    []string
 	policy    string
+	disk      diskFlag
 	measure   bool // also the outages of a scenario without probes, in a second run
 	verbose   bool
 	narrated  bool   // the scenario is a lesson
@@ -146,6 +147,7 @@ func (f *simFlags) addWorld(fs *pflag.FlagSet) {
 	fs.StringSliceVar(&f.faults, "faults", nil, "inject only these faults or groups of faults:\n"+strings.TrimSpace(sim.FaultNames())+
 		"\nwith --protocol: "+strings.Join(harness.FaultNames(), ", ")+", or none")
 	fs.StringVar(&f.policy, "batch-policy", "", "batching policy of all members, as for \"holdfast serve\" (default: chosen by the seed or the scenario)")
+	f.disk.add(fs)
 	fs.BoolVar(&f.porcupine, "porcupine", true, "also check linearizability with Porcupine, per key and in time windows; the witness-order check always runs")
 }
 
@@ -167,6 +169,9 @@ func (f *simFlags) check() error {
 	}
 	if err := sim.CheckPolicy(f.policy); err != nil {
 		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("--batch-policy: %w", err))
+	}
+	if err := f.disk.load(); err != nil {
+		return cli.ExitWith(cli.ExitUsage, err)
 	}
 	if err := f.readScenario(); err != nil {
 		return err
@@ -234,7 +239,7 @@ func (f *simFlags) span() (first, last uint64, err error) {
 }
 
 func (f *simFlags) options(seed uint64) sim.Options {
-	o := sim.Options{Do: f.do, WithoutRule: f.noRule, Seed: seed, Nodes: f.nodes, Chaos: f.chaos.Microseconds(), Faults: f.faults, BatchPolicy: f.policy, Porcupine: f.porcupine}
+	o := sim.Options{Do: f.do, WithoutRule: f.noRule, Seed: seed, Nodes: f.nodes, Chaos: f.chaos.Microseconds(), Faults: f.faults, BatchPolicy: f.policy, DiskProfile: f.disk.text, Porcupine: f.porcupine}
 	if f.scenario != "" {
 		// Each run gets its own: a story's conditions remember what they have seen.
 		s, err := f.parseScenario()
@@ -249,7 +254,7 @@ func (f *simFlags) options(seed uint64) sim.Options {
 // settings are those that all runs of a campaign share.
 func (f *simFlags) settings() simSettings {
 	return simSettings{Nodes: f.nodes, Chaos: f.chaos.Seconds(), Faults: strings.Join(f.faults, ","), Porcupine: f.porcupine, Twice: f.twice, Scenario: f.scenario + f.paramFlags(), BatchPolicy: f.policy, Bug: f.bug,
-		Protocol: strings.TrimSpace(f.protocolFlags())}
+		DiskProfile: f.disk.text, Protocol: strings.TrimSpace(f.protocolFlags())}
 }
 
 // readScenario reads the file of --scenario, or the story of the library that it names.
@@ -292,7 +297,7 @@ func (f *simFlags) checkRule(s *sim.Scenario) error {
 // replay is the command that repeats a run.
 func (f *simFlags) replay(seed uint64) string {
 	command := fmt.Sprintf("%s sim --seed %d", simflag.Program(), seed)
-	if f.scenario != "" && !f.reseeded && len(f.do) == 0 && len(f.params) == 0 && !f.noRule && f.policy == "" {
+	if f.scenario != "" && !f.reseeded && len(f.do) == 0 && len(f.params) == 0 && !f.noRule && f.policy == "" && f.disk.name == "" {
 		command = simflag.Program() + " sim replay " + cli.Quoted(f.scenario)
 	} else if f.scenario != "" {
 		command = simflag.Program() + " sim --scenario " + cli.Quoted(f.scenario)
@@ -308,7 +313,7 @@ func (f *simFlags) runFlags() (command string) {
 	if f.noRule {
 		command += " --without-rule"
 	}
-	command += f.bugFlag() + f.protocolFlags() + f.paramFlags()
+	command += f.bugFlag() + f.protocolFlags() + f.paramFlags() + f.disk.repeat()
 	for _, line := range f.do {
 		command += " --do " + cli.Quoted(line)
 	}

@@ -20,7 +20,7 @@ import (
 // user's package, the command first compiles itself with that package, and passes its command line to that build.
 
 // memberFlags are the flags that need Holdfast's member.
-var memberFlags = []string{"bug", "reveal", "without-rule", "batch-policy", "chaos", "porcupine"}
+var memberFlags = []string{"bug", "reveal", "without-rule", "batch-policy", "disk-profile", "chaos", "porcupine"}
 
 // addProtocol adds --protocol to a command whose RunE is set. Only a sweep takes several protocols.
 func (f *simFlags) addProtocol(c *cobra.Command, sources *rebuild.Tree) {

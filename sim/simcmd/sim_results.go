@@ -30,6 +30,7 @@ type simSettings struct {
 	Scenario  string  `json:"scenario,omitempty"`
 
 	BatchPolicy string `json:"batch_policy,omitempty"`
+	DiskProfile string `json:"disk_profile,omitempty"`
 	Bug         string `json:"bug,omitempty"`
 	Protocol    string `json:"protocol,omitempty"`
 }

@@ -61,6 +61,7 @@ func newSimSweep(sources *rebuild.Tree) *cobra.Command {
 	fs.StringVar(&f.report, "report", "", "write an HTML report, and its plots as SVG files, to this directory")
 	fs.IntVar(&f.workers, "workers", runtime.NumCPU(), "number of concurrent runs")
 	fs.Lookup("workers").DefValue = "one for each core"
+	f.disk.add(fs)
 	f.addHung(fs)
 	f.addProtocol(c, sources)
 	return c
@@ -123,6 +124,9 @@ func (f *sweepFlags) prepare() (g *sweep.Grid, o sweep.Options, err error) {
 	if err != nil {
 		return nil, o, err
 	}
+	if err := f.disk.load(); err != nil {
+		return nil, o, err
+	}
 	lists := map[string][]string{}
 	for name, list := range values {
 		lists[name] = strings.Split(list, ",")
@@ -162,6 +166,7 @@ func (f *sweepFlags) sweep(c *cobra.Command) error {
 	}
 	o.Measure = func(p sweep.Point, run sim.Options) sim.Result {
 		defer f.dog.watch(f.at(g, p).nameOf(run.Seed))()
+		run.DiskProfile = f.disk.text
 		r := g.Measure(p, run)
 		if callHung(r.Failure) {
 			release()
@@ -189,7 +194,7 @@ func (f *sweepFlags) sweep(c *cobra.Command) error {
 
 // at returns the flags of "holdfast sim" for one point.
 func (f *sweepFlags) at(g *sweep.Grid, p sweep.Point) *simFlags {
-	one := &simFlags{scenario: f.scenario, reseeded: true, params: g.Assignments(p)}
+	one := &simFlags{scenario: f.scenario, reseeded: true, disk: f.disk, params: g.Assignments(p)}
 	if f.hasProtocol() { // the first parameter is the protocol's name
 		one.protocolArgs, one.params = []string{f.protocolArgs[slices.Index(g.Params[0].Values, p[0])]}, one.params[1:]
 	}
@@ -206,7 +211,7 @@ func (f *sweepFlags) present(c *cobra.Command, s *sweep.Summary) error {
 	if f.report == "" {
 		return nil
 	}
-	command := fmt.Sprintf("holdfast sim sweep %s --seeds %s%s", cli.Quoted(f.scenario), f.seeds, f.protocolFlags()+f.paramFlags())
+	command := fmt.Sprintf("holdfast sim sweep %s --seeds %s%s", cli.Quoted(f.scenario), f.seeds, f.protocolFlags()+f.paramFlags()+f.disk.repeat())
 	file, err := s.Report(f.report, strings.TrimSuffix(filepath.Base(f.scenario), ".txt"), command)
 	if err == nil {
 		fmt.Fprintf(c.ErrOrStderr(), "report: %s\n", file)
