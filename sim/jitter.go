@@ -55,5 +55,14 @@ func (w *World) lateness() int64 {
 	return w.nodeDraw.Around(w.plan.stated.jitter)
 }
 
+// syncLateness returns how late a sync ends. A stated duration stands for a timer, as in "holdfast bench replication
+// --sync-delay". A disk profile has its own distribution, so only the thread's wake-up is added.
+func (w *World) syncLateness() int64 {
+	if w.plan.diskProfile != nil {
+		return w.lateness() / wakeDivisor
+	}
+	return w.lateness()
+}
+
 // wakeMicros returns the time that an actor takes to begin its turn.
 func (w *World) wakeMicros() int64 { return w.nodeDraw.Between(1, 30) + w.lateness()/wakeDivisor }

@@ -109,7 +109,7 @@ func (t *thread) proceed() {
 // awaitSync blocks the thread until its sync completes or its process ends.
 func (t *thread) awaitSync() error {
 	n, d := t.node, &t.node.disk
-	t.until = n.w.now + n.syncMicros() + n.w.lateness()
+	t.until = n.w.now + n.syncMicros() + n.w.syncLateness()
 	logging := d.logging
 	d.logging = false
 	if !t.yield(true) || d.hit {

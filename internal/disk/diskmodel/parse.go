@@ -15,7 +15,7 @@ import (
 // Limits of a profile's text.
 const (
 	textMax      = 64 << 10 // bytes
-	SizesMax     = 32
+	sizesMax     = 32
 	quantilesMax = 32
 )
 
@@ -129,8 +129,8 @@ func (b *Builder) addLatency(w *words) (err error) {
 	switch {
 	case found:
 		return fmt.Errorf("the latency of %s is set twice; remove one of the two lines", sizes.format(l.Bytes))
-	case len(list) == SizesMax:
-		return fmt.Errorf("a profile has at most %d sizes; remove this line", SizesMax)
+	case len(list) == sizesMax:
+		return fmt.Errorf("a profile has at most %d sizes; remove this line", sizesMax)
 	}
 	b.profile.Latencies = slices.Insert(list, i, l)
 	return nil

@@ -43,11 +43,6 @@ type Limit struct {
 	For   time.Duration
 }
 
-// Fixed returns the profile of a disk without limits, on which every sync takes d.
-func Fixed(d time.Duration) *Profile {
-	return &Profile{Latencies: []Latency{{blockBytes, []Quantile{{RankMax / 2, d}}}}}
-}
-
 func (p *Profile) ioBytes() int64 { return cmp.Or(p.IOBytes, 256<<10) }
 
 // latency interpolates linearly between the two nearest sizes. Beyond the largest size, it continues the line through
@@ -83,7 +78,8 @@ func (p *Profile) Sustained() time.Duration {
 	return max(p.latency(blockBytes, RankMax/2), iops.take(0, 1), bandwidth.take(0, blockBytes))
 }
 
-func (p *Profile) bursts() bool { return p.IOPS.Burst > 0 || p.Bandwidth.Burst > 0 }
+// Bursts reports whether the disk has burst credits.
+func (p *Profile) Bursts() bool { return p.IOPS.Burst > 0 || p.Bandwidth.Burst > 0 }
 
 // String returns the profile on one line, which Parse accepts.
 func (p *Profile) String() string { return strings.Join(p.Lines(), "; ") }
@@ -106,7 +102,7 @@ func (p *Profile) Lines() (lines []string) {
 	if p.IOBytes > 0 {
 		lines = append(lines, "io-size "+ioSizes.format(p.IOBytes))
 	}
-	if p.bursts() || p.Credits > 0 {
+	if p.Bursts() || p.Credits > 0 {
 		lines = append(lines, "credits "+shares.format(p.Credits))
 	}
 	return lines

@@ -1,5 +1,5 @@
 // Package testdisk injects disk faults on top of a real file system, for tests that run the server as a process. It has
-// two wrappers for any [disk.FS].
+// three wrappers for any [disk.FS].
 //
 // [Volatile] simulates power loss. SIGKILL leaves the kernel's page cache intact, so even a server that never syncs
 // survives it. Volatile buffers unsynced changes in the process's own memory and writes them to the real file on sync,
@@ -12,6 +12,8 @@
 //
 // [Faulty] delays or stalls syncs, and fails writes and syncs with EIO or ENOSPC. It polls a small control file, which
 // a test rewrites while the server runs.
+//
+// [Modelled] gives syncs the durations of a disk profile, for benchmarks.
 //
 // # Files without a durable name
 //

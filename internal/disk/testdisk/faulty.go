@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 )
 
 // ErrInjected is the error of failing writes and syncs. It wraps EIO, so that errors.Is takes it for the kernel's
@@ -30,9 +31,11 @@ type Condition struct {
 	WriteError error
 	// SyncError is the error of syncs, of files and of folders.
 	SyncError error
+	// profile is the valid text of a disk profile, or "".
+	profile string
 }
 
-// conditionWords are the words of a condition, besides "slow=DURATION".
+// conditionWords are the words of a condition, besides "slow=DURATION" and "profile=TEXT".
 var conditionWords = map[string]func(*Condition){
 	"stall":     func(c *Condition) { c.Stall = true },
 	"write-eio": func(c *Condition) { c.WriteError = ErrInjected },
@@ -53,9 +56,16 @@ func (c *Condition) set(word string) error {
 		c.SyncDelay = d
 		return nil
 	}
+	if text, ok := strings.CutPrefix(word, "profile="); ok {
+		if _, err := diskmodel.Parse(text); err != nil {
+			return fmt.Errorf("testdisk: profile: %w", err)
+		}
+		c.profile = text
+		return nil
+	}
 	set := conditionWords[word]
 	if set == nil {
-		return fmt.Errorf("testdisk: unknown condition %q: want slow=DURATION, stall, write-eio, sync-eio, eio, full or healthy", word)
+		return fmt.Errorf("testdisk: unknown condition %q: want slow=DURATION, profile=TEXT, stall, write-eio, sync-eio, eio, full or healthy", word)
 	}
 	set(c)
 	return nil
@@ -74,9 +84,10 @@ func ParseCondition(text string) (c Condition, err error) {
 // Faulty is a disk that is slow, full or broken as its control file says. Methods may be called from several
 // goroutines.
 type Faulty struct {
-	base    disk.FS
-	preset  Condition
-	control string // path of the file; "" for none
+	base     disk.FS
+	preset   Condition
+	control  string    // path of the file; "" for none
+	modelled *Modelled // a layer of base that follows the condition's profile, or nil
 
 	mu      sync.Mutex
 	now     Condition
@@ -97,13 +108,20 @@ func (f *Faulty) condition() Condition {
 		return f.now
 	}
 	f.checked = time.Now()
-	text, err := os.ReadFile(f.control)
-	if err != nil {
-		f.now = f.preset
-		return f.now
+	before := f.now.profile
+	f.now = f.preset
+	if text, err := os.ReadFile(f.control); err == nil {
+		f.now, _ = ParseCondition(string(text))
 	}
-	f.now, _ = ParseCondition(string(text))
+	if f.modelled != nil && f.now.profile != before {
+		f.useProfile()
+	}
 	return f.now
+}
+
+func (f *Faulty) useProfile() {
+	profile, _ := diskmodel.Parse(f.now.profile) // nil for ""
+	f.modelled.Use(profile)
 }
 
 // change runs an operation that changes the disk.

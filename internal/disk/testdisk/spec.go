@@ -1,6 +1,7 @@
 package testdisk
 
 import (
+	"context"
 	crand "crypto/rand"
 	"encoding/binary"
 	"math/rand/v2"
@@ -22,6 +23,8 @@ const (
 //
 //	powerloss       what was not synced is lost with the process (Volatile)
 //	slow=20ms       each sync takes this much longer
+//	profile=TEXT    a disk profile on one line, such as aws-gp3, replaces the real syncs (Modelled);
+//	                each change of the text restores the initial credits
 //	stall           syncs don't return
 //	write-eio, sync-eio, eio, full
 //	                writes fail, syncs fail, both, or the disk is full
@@ -43,12 +46,17 @@ func Parse(spec string, base disk.FS) (disk.FS, error) {
 			return nil, err
 		}
 	}
+	modelled := NewModelled(context.Background(), base)
+	base = modelled
 	if powerloss {
 		base = NewVolatile(base, VolatileOptions{
 			Rand: newRand(), WriteBack: writeBackThousandths, Tear: tearThousandths, TearPause: tearPause,
 		})
 	}
-	return NewFaulty(base, preset, control), nil
+	f := NewFaulty(base, preset, control)
+	f.modelled = modelled
+	f.useProfile()
+	return f, nil
 }
 
 // newRand returns a source with a random seed, since the moment of a kill can't be repeated anyway.

@@ -360,7 +360,7 @@ var rules = map[string]rule{
 		"implements file systems, and is independent of their users"},
 	"internal/disk/diskmodel": {[]string{"internal/base/suggest", "internal/base/textfile"},
 		"computes the durations of syncs for virtual and real time, and does no I/O"},
-	"internal/disk/testdisk": {[]string{"internal/disk"},
+	"internal/disk/testdisk": {[]string{"internal/disk", "internal/disk/diskmodel", xsys},
 		"wraps any file system, and is independent of file formats"},
 
 	// Member logic that the server shares with the simulator or the commands.
