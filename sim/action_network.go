@@ -191,11 +191,11 @@ func doLoss(w *World, a *Action) bool {
 func doThrottle(w *World, a *Action) bool {
 	links := w.links(a.Links)
 	for _, l := range links {
-		w.net.links[l[0]][l[1]].rate = a.Count
+		w.net.links[l[0]][l[1]].throttle.Rate = a.Count
 	}
 	w.faults.undoAfter(a.For, func() {
 		for _, l := range links {
-			w.net.links[l[0]][l[1]].rate = 0
+			w.net.links[l[0]][l[1]].throttle.Rate = 0
 		}
 	})
 	return len(links) > 0 && a.Count > 0

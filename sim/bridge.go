@@ -74,8 +74,8 @@ func (e *experiment) scriptSettings() *script.Script {
 	s := &e.stated
 	out := &script.Script{
 		Tick: s.tick, Heartbeat: cmp.Or(s.heartbeat, s.election.Least/10), Jitter: s.jitter,
-		Election: script.Span(s.election),
-		Ordered:  s.ordered, PreVoteOff: s.preVoteOff, CheckQuorumOff: s.checkQuorumOff, ClosingOff: e.closingOff,
+		Election: script.Span(s.election), Limits: s.limits,
+		Ordered: s.ordered || s.limits.Any(), PreVoteOff: s.preVoteOff, CheckQuorumOff: s.checkQuorumOff, ClosingOff: e.closingOff,
 		RegionOf: func(member int) int { return s.regionOf(raft.NodeID(member)) }, RoundTrip: s.roundTrip,
 		Probes: func(members int, syncMean int64) *measure.Probes {
 			spec := e.probes(&Plan{Nodes: members, Disk: DiskKnobs{SyncMean: syncMean}})

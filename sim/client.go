@@ -210,7 +210,7 @@ func (c *client) send(o *op) {
 		w.count.add("requests lost on the way")
 		return
 	}
-	w.at(w.load.travel()+c.distance(o.node), eventRequest, uint8(c.node), func() { c.arrive(o) })
+	w.at(w.load.travel()+c.distance(o.node), eventRequest, uint8(c.node), func() { c.reach(o) })
 }
 
 func (c *client) chooseNode() {
@@ -317,7 +317,7 @@ func (c *client) readLater(o *op, rep replica.Reply) {
 // respond sends the response to the client after delay µs.
 func (c *client) respond(o *op, delay int64) {
 	w, n := c.w, o.node
-	n.later(delay, eventReply, func() {
+	leave := func() {
 		if !n.reachable() || w.phase == PhaseChaos && w.loadDraw.Chance(w.plan.Load.LostPPM) {
 			w.count.add("answers lost on the way")
 			return
@@ -329,7 +329,8 @@ func (c *client) respond(o *op, delay int64) {
 				c.finish(o, o.serverAnswer, o.err)
 			}
 		})
-	})
+	}
+	n.later(delay, eventReply, func() { n.capacity.Send(o.responseBytes(), leave) })
 }
 
 func (c *client) giveUp(o *op) {

@@ -38,6 +38,7 @@
 //	scenarios  internal/syntax                    words, literals, parameters, error positions
 //	           scenario.go, scenario_*.go         settings, steps and conditions
 //	           stated.go, load.go                 timeouts, distances and loads
+//	           capacity.go                        bandwidth and CPU time
 //	           metrics.go, meter.go, probe.go     measurements; package sweep summarizes them
 //	           variant*.go                        members without a safety rule, for lessons
 //	           storage_*.go                       readings of disks and histories, also for films

@@ -151,7 +151,7 @@ func (c *camera) network() {
 			case from == to:
 			case !net.open(from.id, to.id):
 				now.Cut = append(now.Cut, pair)
-			case l.lossPPM > 0 || l.rate > 0 || l.clogged > now.At || net.slow[from.id][to.id] > net.knobs.Asymmetry:
+			case l.lossPPM > 0 || l.throttle.Rate > 0 || l.clogged > now.At || net.slow[from.id][to.id] > net.knobs.Asymmetry:
 				now.Degraded = append(now.Degraded, pair)
 			}
 		}

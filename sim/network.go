@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/sim/internal/capacity"
 	"github.com/holdfast-db/holdfast/sim/internal/random"
 	"github.com/holdfast-db/holdfast/transport"
 )
@@ -38,6 +39,8 @@ type network struct {
 	delivered []*delivery // free for reuse
 	// perfect is set after the heal. Frames are then only delayed.
 	perfect bool
+	// unlimited is set once the settings "bandwidth" and "cpu" have ended.
+	unlimited bool
 }
 
 func newNetwork(w *World) *network {
@@ -49,12 +52,21 @@ func newNetwork(w *World) *network {
 
 func (n *network) open(from, to raft.NodeID) bool { return n.cut[from][to] == 0 }
 
-// send transmits a frame, which may be dropped, delayed, duplicated or corrupted.
+// send passes a frame through the sender's CPU and network interface, and transmits the frame.
 func (n *network) send(from, to raft.NodeID, frame []byte) {
 	if to == 0 || int(to) > maxMembers || to == from {
 		n.w.unsafe("S2 frames go to members", uint8(from), "frame addressed to the unknown member %d", to)
 	}
 	n.w.meter.noteMessage(frame)
+	if sender := n.w.node(from); sender == nil || sender.capacity == nil { // spares random runs an allocation
+		n.transmit(from, to, frame)
+	} else if !sender.capacity.Send(int64(len(frame)), func() { n.transmit(from, to, frame) }) {
+		n.w.sent(from, to, frame, -1)
+	}
+}
+
+// transmit puts a frame on its link, where the frame may be dropped, delayed, duplicated or corrupted.
+func (n *network) transmit(from, to raft.NodeID, frame []byte) {
 	if n.w.plan.relay && !n.route(from, to, frame) {
 		return
 	}
@@ -194,6 +206,16 @@ func (n *network) arrive(from, to raft.NodeID, frame []byte, sent int64) {
 	if node == nil || !node.up || sent < node.disks.changedAt {
 		return
 	}
+	if node.capacity == nil { // spares random runs an allocation
+		n.accept(from, node, frame)
+		return
+	}
+	node.capacity.Receive(int64(len(frame)), func() { n.accept(from, node, frame) })
+}
+
+// accept decodes a frame, and passes its event to the receiver.
+func (n *network) accept(from raft.NodeID, node *Node, frame []byte) {
+	to := node.id
 	f, rest, err := transport.DecodeFrame(frame)
 	if err != nil || len(rest) != 0 {
 		n.w.unsafe("S2 frames decode", uint8(from), "an intact frame fails to decode: %v, %d bytes left", err, len(rest))
@@ -268,10 +290,8 @@ func (n *network) block(from, to raft.NodeID, by int) {
 
 // link holds the faults of one direction between two members, except for cuts and constant delays.
 type link struct {
-	lossPPM int
-	// rate is the bandwidth in bytes per second, or 0 for no limit. free is when the queued frames will have been
-	// transmitted.
-	rate, free int64
+	lossPPM  int
+	throttle capacity.Throttle
 	// clogged is the time until which the link holds all frames back.
 	clogged int64
 	// late is an extra delay for the next frame.
@@ -284,24 +304,15 @@ type link struct {
 	firewalls int
 }
 
-// queueMax limits a link's queue, measured in transmission time. Further frames are dropped. backlogMax limits the
-// delay of one frame.
-const (
-	queueMax   = 2 * second
-	backlogMax = 10 * second
-)
+// backlogMax limits the delay of one frame.
+const backlogMax = capacity.DelayMax
 
 // full reports whether the link's queue is full.
-func (l *link) full(now int64) bool { return l.rate > 0 && l.free-now > queueMax }
+func (l *link) full(now int64) bool { return l.throttle.Full(now) }
 
 // hold queues size bytes on the link, and returns their delay, µs.
 func (l *link) hold(now int64, size int) int64 {
-	wait := max(0, l.clogged-now)
-	if l.rate > 0 {
-		l.free = max(l.free, now) + int64(size)*second/l.rate
-		wait = max(wait, l.free-now)
-	}
-	return wait
+	return max(l.clogged-now, l.throttle.Hold(now, int64(size)))
 }
 
 // The distributions of frame latency.
@@ -347,7 +358,8 @@ func (n *network) heal() {
 	n.perfect = true
 	for from := range n.links {
 		for to := range n.links[from] {
-			n.links[from][to].clogged, n.links[from][to].free = 0, 0
+			n.links[from][to].clogged = 0
+			n.links[from][to].throttle.Clear()
 		}
 	}
 }

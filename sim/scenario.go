@@ -342,6 +342,7 @@ func (w *World) followScenario(s *Scenario) {
 	}
 	w.scenario.unplayed = nil
 	w.stopMeter()
+	w.liftCapacityLimits()
 	if w.faults.running && (!s.experiment.closingOff || w.program != nil) {
 		w.perform(Action{Verb: "heal"})
 	}

@@ -20,7 +20,7 @@ type experiment struct {
 }
 
 // experimentSettings are the first words of these settings.
-var experimentSettings = []string{"param", "region", "rtt", "plot", "election", "prevote", "checkquorum", "relay", "fsync", "disk", "jitter", "probe", "closing"}
+var experimentSettings = []string{"param", "region", "rtt", "plot", "election", "prevote", "checkquorum", "relay", "fsync", "disk", "jitter", "bandwidth", "cpu", "probe", "closing"}
 
 // experimentWords adds the first words of the steps, for suggestions.
 var experimentWords = append([]string{"load", "measure", "end"}, experimentSettings...)
@@ -80,6 +80,10 @@ func (e *experiment) readOnce(word string, at syntax.Place, t *tokens) (err erro
 		e.stated.sync, err = t.Span(0)
 	case "jitter":
 		err = e.stated.readJitter(t)
+	case "bandwidth":
+		err = e.stated.limits.ReadBandwidth(&t.Line)
+	case "cpu":
+		err = e.stated.limits.ReadCPU(&t.Line)
 	case "probe":
 		err = e.probe.read(t)
 	case "prevote":

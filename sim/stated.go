@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/suggest"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/sim/internal/capacity"
 	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
@@ -25,6 +26,8 @@ type stated struct {
 	syncStated bool
 	sync       syntax.Span
 	jitter     int64 // mean, µs; see jitter.go
+
+	limits capacity.Limits
 
 	regions []region
 	trips   []roundTrip
@@ -222,7 +225,7 @@ func (s *stated) roundTrip(a, b int) int64 {
 // apply puts the timings into a plan, before the "set" lines.
 func (s *stated) apply(p *Plan) {
 	p.stated, p.relay = s, s.relay // even with "swarm", the seed doesn't choose the network
-	p.Net.Ordered = p.Net.Ordered || s.ordered
+	p.Net.Ordered = p.Net.Ordered || s.ordered || s.limits.Any()
 	if s.preVoteStated {
 		p.Raft.DisablePreVote = s.preVoteOff
 	}
@@ -231,6 +234,9 @@ func (s *stated) apply(p *Plan) {
 	}
 	if s.preVoteOff || s.checkQuorumOff {
 		p.Stable = false // V2 needs both
+	}
+	if s.limits.Any() {
+		p.Stable = false // a queue can delay heartbeats
 	}
 	if s.tick == 0 {
 		return
@@ -303,6 +309,7 @@ func (s *stated) print(w io.Writer) {
 	if s.jitter > 0 {
 		parts = append(parts, "jitter "+syntax.FormatDuration(s.jitter))
 	}
+	parts = append(parts, s.limits.Lines()...)
 	for _, r := range s.regions {
 		parts = append(parts, fmt.Sprintf("region %s %v", r.name, r.members))
 	}

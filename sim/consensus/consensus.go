@@ -6,7 +6,9 @@
 // no simulated time passes during a call. A Node must not start goroutines, read a clock, use a global random source or
 // a global variable, or act in the iteration order of a map.
 //
-// [Snapshotter], [Reader], [Viewer] and [Campaigner] are optional.
+// A scenario's settings "bandwidth" and "cpu" charge time for each message, before and after the calls.
+//
+// [Snapshotter], [Reader], [Viewer], [Campaigner] and [Sizer] are optional.
 package consensus
 
 import (
@@ -127,6 +129,14 @@ type Reader interface {
 	// member. Otherwise the member calls [Host.ServeRead] once it has applied every command that was committed
 	// before this call. An accepted read may be dropped during a fault.
 	Read(id uint64) bool
+}
+
+// Sizer is a message or a record that states its size, for example to account for signatures or erasure coding. The
+// host estimates the size of any other value: strings and byte slices by their lengths, and integers as varints.
+type Sizer interface {
+	// SimulatedSize returns the bytes of the whole value, from 0 to 1 GiB. The host calls the method only on the
+	// value that the Node passes, not on its fields.
+	SimulatedSize() int
 }
 
 // Campaigner is a Node that supports the scenario action "campaign". Random runs don't use that action.

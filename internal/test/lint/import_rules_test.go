@@ -197,7 +197,7 @@ var rules = map[string]rule{
 		"starts servers and proxies; it imports no other group of commands"},
 
 	// The laboratory: simulation and fault injection.
-	"sim": {[]string{"linearizability", "mvcc", "raft", "server/auth", "server/replica", "server/state", "sim/internal/coroutine", "sim/internal/host",
+	"sim": {[]string{"linearizability", "mvcc", "raft", "server/auth", "server/replica", "server/state", "sim/internal/capacity", "sim/internal/coroutine", "sim/internal/host",
 		"sim/internal/measure", "sim/internal/model", "sim/internal/omit", "sim/internal/random", "sim/internal/schedule", "sim/internal/script",
 		"sim/internal/shrink", "sim/internal/syntax", "sim/internal/wire", "snapshot", "transport", "wal", "internal/base/suggest", "internal/base/textfile", "internal/disk",
 		"internal/disk/diskmodel", "internal/member/batching", "internal/member/peering", "internal/member/reason", "internal/member/recovery", "internal/testbed/authmodel",
@@ -208,6 +208,8 @@ var rules = map[string]rule{
 	"sim/consensus/harness": {[]string{"sim", "sim/consensus", "sim/consensus/internal/search", "sim/consensus/internal/world", "sim/internal/coroutine",
 		"sim/internal/script", "internal/laboratory/suspect"},
 		"adds goroutines, a watchdog and files to the deterministic world"},
+	"sim/internal/capacity": {[]string{"sim/internal/syntax"},
+		"bandwidth and CPU time mean the same for Holdfast's members and for other protocols"},
 	"sim/internal/measure": {nil,
 		"serves both simulation drivers, so it is independent of the member"},
 	"sim/internal/model": {[]string{"mvcc", "server/auth", "server/state", "internal/testbed/authmodel", "internal/testbed/mvccmodel"},

@@ -21,6 +21,7 @@ var effects = []string{
 	"cut 2>1 3>1 for 100ms\nsend put b 2\nexpect not committed b for 90ms\nexpect committed b on 2\nexpect answer b ok",
 	"loss 1>2 percent 100\nput b 2\nexpect not caught-up 2 for 100ms\nheal\nexpect caught-up 2",
 	"slow 1>2 1>3 30ms\nput b 2\nexpect not took b < 30ms\nexpect took b < 40ms",
+	"throttle 1>2 1>3 bytes 500\nput b 2\nexpect not took b < 20ms\nheal\nwait 1s\nput c 3\nexpect took c < 9ms",
 	"clog 1 for 30ms\nput b 2\nexpect not took b < 30ms",
 	"delay 1>2 1>3 9ms\nsend get a\nexpect read a 1\nexpect not took a < 9ms",
 	"flap 1 2 50ms times 2\nwait 101ms\nput b 2\nexpect log 2 lacks b for 40ms",
@@ -110,6 +111,12 @@ func TestScenariosAreRefused(t *testing.T) {
 		"step put 1 2":            "the end of the line",
 		"step jump":               "one of deliver",
 		"manual disks":            "the number of a member",
+		"cpu byte 1ns\nmanual":    "remove the settings bandwidth and cpu",
+		"cpu 20us":                "per message, per byte or both",
+		"cpu message 1s":          "at most 100ms",
+		"cpu byte 0.0001ns":       "at most 100us",
+		"bandwidth 0MB/s":         "from 10kB/s",
+		"bandwidth 100000":        "from 10kB/s",
 		"faults rot":              "no fault",
 		"set Protocol.Q 1":        "no parameter",
 		"set Net.DropPM 1":        "no setting",
@@ -140,6 +147,7 @@ func FuzzScenario(f *testing.F) {
 	for _, steps := range effects {
 		f.Add(led + steps)
 	}
+	f.Add("bandwidth 1.5Mbit/s\ncpu message 20us byte 0.5ns\n" + led + "burst 1 times 50\nwait 1ms\ncrash 1 for 1ms")
 	f.Fuzz(func(t *testing.T, text string) {
 		s, err := harness.ParseScenario(text+"\nbranch 0.5", nil, shortraft.Protocol)
 		if err != nil {

@@ -2,7 +2,10 @@
 // parser of the scenario language, and produces this form for the driver of other protocols. Times are µs.
 package script
 
-import "github.com/holdfast-db/holdfast/sim/internal/measure"
+import (
+	"github.com/holdfast-db/holdfast/sim/internal/capacity"
+	"github.com/holdfast-db/holdfast/sim/internal/measure"
+)
 
 // Bridge gives the other driver access to package sim's parser and measurements without adding to sim's public API.
 // Package sim sets Bridge during initialization; sim/bridge.go has the methods.
@@ -18,6 +21,7 @@ type Script struct {
 	Election        Span
 	Sync            *Span // nil without an "fsync" line
 	Jitter          int64
+	Limits          capacity.Limits
 
 	Ordered, PreVoteOff, CheckQuorumOff, ClosingOff bool
 	// RegionOf returns a member's region, and RoundTrip the time that is added between two regions. -1 is no region.

@@ -27,6 +27,7 @@ var verbs = map[string]verb{
 	"loss":         {faultLoss, false, doLoss},
 	"slow":         {faultDelay, false, doSlow},
 	"delay":        {faultDelay, false, doDelay},
+	"throttle":     {faultDelay, false, doThrottle},
 	"clog":         {faultDelay, false, doClog},
 	"replay":       {faultDuplicate, false, doReplay},
 	"late-replies": {faultDuplicate, true, doLateReplies},
@@ -108,6 +109,7 @@ func (w *World) heal() {
 	for _, m := range w.members {
 		for _, l := range w.linksOf(m) {
 			l.late, l.cloggedUntil = 0, 0
+			l.throttle.Clear()
 			l.lastArrival = min(l.lastArrival, w.now+l.distance+w.plan.electionMax())
 		}
 	}
@@ -197,6 +199,13 @@ func doSlow(w *World, a *sim.Action, _ *member) bool {
 
 func doDelay(w *World, a *sim.Action, _ *member) bool {
 	return w.eachLink(a, func(l *link) { l.late += a.Micros })
+}
+
+func doThrottle(w *World, a *sim.Action, _ *member) bool {
+	return a.Count > 0 && w.eachLink(a, func(l *link) {
+		l.throttle.Rate = a.Count
+		w.undoAfter(a.For, func() { l.throttle.Rate = 0 })
+	})
 }
 
 func doFlap(w *World, a *sim.Action, _ *member) bool {

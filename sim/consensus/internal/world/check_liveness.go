@@ -14,6 +14,7 @@ import (
 // closeRun is the closing phase. The cluster must make progress after the faults, with only a quorum, and after a
 // power cut of all members. Every member then applies the log again, which exposes any lost command.
 func (w *World) closeRun() {
+	w.liftCapacityLimits()
 	w.heal()
 	w.requireProgress(w.members, "all faults were healed")
 	if spare := len(w.members) - w.quorum(); spare > 0 && w.setup.Scenario.Swarm && w.plan.allows(faultPartition) {

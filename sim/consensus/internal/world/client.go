@@ -133,7 +133,7 @@ func (w *World) clientTravel(r *request) int64 {
 func (w *World) arrive(r *request) {
 	r.arrived = w.now
 	if p := r.target.proc; p != nil {
-		p.whenRunning(func() { p.offer(r) })
+		p.capacity.Request(int64(len(r.command)), func() { p.whenRunning(func() { p.offer(r) }) })
 	} else {
 		w.refuse(r)
 	}
@@ -160,14 +160,19 @@ func (w *World) refuse(r *request) {
 		w.respond(r, sim.AnswerRefused)
 		return
 	}
-	back := w.clientTravel(r)
-	r.target = w.members[r.target.id%len(w.members)]
-	w.after(back+w.clientTravel(r), func() { w.arrive(r) })
+	r.target.capacity.Send(0, func() {
+		back := w.clientTravel(r)
+		r.target = w.members[r.target.id%len(w.members)]
+		w.after(back+w.clientTravel(r), func() { w.arrive(r) })
+	})
 }
 
 func (w *World) respond(r *request, answer sim.Answer) {
-	r.holder, r.responded = nil, w.now
-	w.after(w.clientTravel(r), func() { w.finish(r, answer) })
+	r.holder = nil
+	r.target.capacity.Send(w.responseBytes(r), func() {
+		r.responded = w.now
+		w.after(w.clientTravel(r), func() { w.finish(r, answer) })
+	})
 }
 
 // finish ends a request at its client, unless the request has ended.

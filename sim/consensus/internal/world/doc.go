@@ -10,6 +10,7 @@
 //	plan.go, validate.go          the settings of a run; the scenario lines that this driver accepts
 //	member.go, call.go, host.go   calls into a Node, and calls from a Node
 //	network.go, disk.go           messages and records
+//	capacity.go                   their sizes; a member's bandwidth and CPU
 //	client.go, load.go            requests, and their sources
 //	action.go, nemesis.go         faults, and their random choice
 //	scenario.go, condition.go     a scenario's steps

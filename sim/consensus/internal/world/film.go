@@ -117,7 +117,7 @@ func (c *camera) survey() {
 		for _, to := range c.w.members {
 			if l, pair := c.w.link(from, to), [2]int{from.id, to.id}; l.cuts > 0 {
 				now.Cut = append(now.Cut, pair)
-			} else if l.slow+l.lossPercent > 0 {
+			} else if l.slow+l.lossPercent > 0 || l.throttle.Rate > 0 {
 				now.Degraded = append(now.Degraded, pair)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/internal/capacity"
 	"github.com/holdfast-db/holdfast/sim/internal/random"
 )
 
@@ -16,6 +17,8 @@ type member struct {
 	proc   *process // nil while the member is down
 	stops  int      // voids the pending restart of an earlier stop
 	disk   disk
+	// capacity is the process's CPU and network interface; nil without a process, or without limits.
+	capacity *capacity.Machine
 	// nodeRandom belongs to the Node, and clockRandom to the ticks.
 	nodeRandom, clockRandom random.Stream
 
@@ -113,6 +116,7 @@ func (m *member) start() {
 	}
 	w, p := m.w, &process{member: m}
 	m.proc, m.view, m.entries = p, consensus.View{}, nil
+	p.limitCapacity()
 	w.tracef(m.number(), "starts with %d records", len(m.disk.records))
 	p.call(Call{Method: MethodStart, Value: Boot{w.config(m.id), m.disk.records}})
 	if !w.manual.on {
@@ -128,7 +132,7 @@ func (m *member) stop(keep int) {
 	w.count[countRestarts]++
 	m.disk.persist(keep)
 	m.proc.node, m.proc.viewer, m.proc.held = nil, nil, nil
-	m.proc, m.disk.unsynced = nil, nil
+	m.proc, m.capacity, m.disk.unsynced = nil, nil, nil
 	w.meter.NoteLeader(w.now, w.leader() != nil)
 	w.film.look(m)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/value"
+	"github.com/holdfast-db/holdfast/sim/internal/capacity"
 	"github.com/holdfast-db/holdfast/sim/internal/random"
 )
 
@@ -23,6 +24,7 @@ type network struct {
 type link struct {
 	random   random.Stream
 	distance int64
+	throttle capacity.Throttle
 	// cuts counts the active faults that cut the link. uncuts counts the "uncut" actions, which void earlier cuts.
 	cuts, uncuts int
 	// slow is added to every message, and late to the next message.
@@ -36,7 +38,7 @@ type link struct {
 type message struct {
 	from, to   *member
 	body       any
-	sent       int64
+	sent, size int64
 	kind, text string // only with a trace or a film
 }
 
@@ -65,26 +67,43 @@ func (w *World) send(p *process, to *member, body any) {
 	}
 	p.raft.sent = true
 	w.meter.Messages++
-	w.meter.MessageBytes += digest.Size
-	l := w.link(m.from, to)
+	m.size = p.sizeOf(body, digest.Size)
+	w.meter.MessageBytes += m.size
+	if !p.capacity.Send(m.size, func() { w.depart(m) }) {
+		w.drop(m)
+	}
+}
+
+// depart puts a message on its link.
+func (w *World) depart(m *message) {
+	l := w.link(m.from, m.to)
 	l.lastSent = w.now
 	if w.manual.on && l.cuts == 0 {
 		w.manual.track(m, w.film.frame(m, -1))
 		return
 	}
-	if l.cuts > 0 || l.random.Chance(int(min(l.lossPercent, 100))*10_000) || w.strikes(l, w.plan.dropPPM) {
-		w.film.frame(m, -1)
-		w.traceLoss(m)
+	if l.cuts > 0 || l.random.Chance(int(min(l.lossPercent, 100))*10_000) || w.strikes(l, w.plan.dropPPM) || l.throttle.Full(w.now) {
+		w.drop(m)
 		return
 	}
-	to.history.keep(m)
-	delay := w.travel(l)
+	held := l.throttle.Hold(w.now, m.size)
+	if held > capacity.DelayMax {
+		w.drop(m)
+		return
+	}
+	m.to.history.keep(m)
+	delay := w.travel(l, held)
 	w.transmit(m, l, delay)
 	// Without the limit of one duplicate per tick, a long exchange of requests and replies would grow exponentially.
 	if w.strikes(l, w.plan.dupPPM) && w.now >= l.lastDuplicate+w.plan.tick {
 		l.lastDuplicate = w.now
 		w.transmit(m, l, delay+l.random.Between(0, random.Pick(l.random, w.plan.delayMean, w.plan.slowMax)))
 	}
+}
+
+func (w *World) drop(m *message) {
+	w.film.frame(m, -1)
+	w.traceLoss(m)
 }
 
 func (p *process) sendToSelf(m *message) {
@@ -101,9 +120,9 @@ func (p *process) sendToSelf(m *message) {
 // strikes decides whether one of the plan's background faults affects a message.
 func (w *World) strikes(l *link, ppm int64) bool { return !w.net.healed && l.random.Chance(int(ppm)) }
 
-// travel returns the delay of the link's next message.
-func (w *World) travel(l *link) int64 {
-	delay := w.plan.delayMin + l.random.Around(w.plan.delayMean) + l.distance + l.slow + l.late + max(0, l.cloggedUntil-w.now)
+// travel returns the delay of the link's next message, which a throttle holds for the given time.
+func (w *World) travel(l *link, held int64) int64 {
+	delay := w.plan.delayMin + l.random.Around(w.plan.delayMean) + l.distance + l.slow + l.late + max(held, l.cloggedUntil-w.now)
 	if l.late = 0; l.distance+l.slow > 0 {
 		delay += w.lateness(l.random)
 	}
@@ -128,7 +147,7 @@ func (w *World) transmit(m *message, l *link, delay int64) {
 		if m.to.up() && (l == nil || l.cuts == 0) {
 			back := w.link(m.to, m.from)
 			back.answered = back.lastSent
-			m.to.proc.receive(m)
+			m.to.capacity.Receive(m.size, func() { m.to.proc.receive(m) })
 			return
 		}
 		w.film.lose(frame)

@@ -98,6 +98,9 @@ func (w *World) validateStep(step *script.Step) error {
 	case script.Figure:
 		return w.validateFigure(do.Name)
 	case script.Manual:
+		if w.script.Limits.Any() {
+			return errors.New("manual steps and searches don't model time; remove the settings bandwidth and cpu")
+		}
 		return w.validateMembers(do.SlowDisks...)
 	case script.Move:
 		return w.validateMove(do)
@@ -115,7 +118,7 @@ func (w *World) validateAction(a *sim.Action) error {
 		return errors.New("a protocol's disk has no files and no operations at a start; use crash MEMBER [torn|sync N], or start MEMBER")
 	case a.Verb == "clock" && a.Count > 900_000:
 		return errors.New("the clock's error exceeds 900000 ppm; use a smaller error, or freeze")
-	case a.Verb != "clock" && a.Count > timesMax:
+	case a.Verb != "clock" && a.Verb != "throttle" && a.Count > timesMax:
 		return fmt.Errorf("the number %d exceeds the limit of %d; use a smaller number", a.Count, timesMax)
 	case a.Verb == "campaign" && !implements[consensus.Campaigner](p):
 		return fmt.Errorf("campaign needs the method Campaign, which %s lacks; implement consensus.Campaigner, or remove this line", p.Name)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
+	"github.com/holdfast-db/holdfast/sim/internal/capacity"
 	"github.com/holdfast-db/holdfast/sim/internal/measure"
 	"github.com/holdfast-db/holdfast/sim/internal/random"
 	"github.com/holdfast-db/holdfast/sim/internal/schedule"
@@ -70,7 +71,7 @@ const (
 
 var counterNames = []string{
 	countWrites, countReads, countSnapshots, countInstalls, countRestores, countCompactions, countReplacements,
-	countElections, countLeaders, countMessages, countRestarts, countLostWrites, sim.CountFaults, sim.CountOps,
+	countElections, countLeaders, countMessages, countRestarts, countLostWrites, capacity.CountDropped, sim.CountFaults, sim.CountOps,
 }
 
 const (
