@@ -31,30 +31,33 @@ func headOf(b []byte) uint32 {
 	return binary.BigEndian.Uint32(head[:])
 }
 
-// narrow returns the positions [lo, hi) of the keys that a search for key must still compare in full. Keys before lo
-// are smaller than key, and keys from hi on are larger. The sample may be any key of the node, and supplies the
-// common prefix; count is the number of keys in the node.
-func (h *heads) narrow(key, sample []byte, count int) (lo, hi int) {
-	common := sample[:h.common]
-	switch bytes.Compare(key[:min(len(key), len(common))], common) {
-	case -1:
-		return 0, 0
-	case 1:
-		return count, count
+// narrow returns the positions [lo, hi) of the keys whose head equals that of key; count is the number of keys in the
+// node. If key has the common prefix, the keys before lo are smaller than key, and the keys from hi on are larger.
+func (h *heads) narrow(key []byte, count int) (lo, hi int) {
+	head := headOf(key[min(len(key), int(h.common)):])
+	// This binary search has no branch that depends on the key, because the CPU would mispredict half of them.
+	for left := count; left > 0; left /= 2 {
+		smaller := int((int64(h.of[lo+left/2]) - int64(head)) >> 63) // all bits set if true
+		lo += (left - left/2) & smaller
 	}
-	head := headOf(key[len(common):])
-	for hi = count; lo < hi; {
-		mid := int(uint(lo+hi) >> 1)
-		if h.of[mid] < head {
-			lo = mid + 1
-		} else {
-			hi = mid
-		}
-	}
+	hi = lo
 	for hi < count && h.of[hi] == head {
 		hi++
 	}
 	return lo, hi
+}
+
+// place corrects the position at, which a search has found on the assumption that key has the common prefix. A key
+// without that prefix is before or after all count keys of the node. The sample may be any of those keys.
+func (h *heads) place(key, sample []byte, at, count int) int {
+	common := sample[:h.common]
+	switch bytes.Compare(key[:min(len(key), len(common))], common) {
+	case -1:
+		return 0
+	case 1:
+		return count
+	}
+	return at
 }
 
 // keyCount returns the number of keys that a search in n compares: the items of a leaf, or the separators of an

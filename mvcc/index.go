@@ -90,8 +90,9 @@ func cloneItems(items []item) []item {
 // whether it was found.
 func (n *node) slot(key []byte) (int, bool) {
 	lo, hi := 0, len(n.items)
-	if n.heads.known && hi > 0 {
-		lo, hi = n.heads.narrow(key, n.items[0].key(), hi)
+	narrowed := n.heads.known && hi > 0
+	if narrowed {
+		lo, hi = n.heads.narrow(key, hi)
 	}
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)
@@ -104,6 +105,9 @@ func (n *node) slot(key []byte) (int, bool) {
 			hi = mid
 		}
 	}
+	if narrowed { // checked last, because reading another key is likely to miss the CPU cache
+		lo = n.heads.place(key, n.items[0].key(), lo, len(n.items))
+	}
 	return lo, false
 }
 
@@ -112,7 +116,7 @@ func (n *node) child(key []byte) int {
 	if len(n.keys) == 0 {
 		return 0
 	}
-	lo, hi := n.heads.narrow(key, n.keys[0], len(n.keys))
+	lo, hi := n.heads.narrow(key, len(n.keys))
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)
 		if bytes.Compare(n.keys[mid], key) <= 0 {
@@ -121,16 +125,22 @@ func (n *node) child(key []byte) int {
 			hi = mid
 		}
 	}
-	return lo
+	return n.heads.place(key, n.keys[0], lo, len(n.keys))
+}
+
+// leafOf returns the leaf that would contain key.
+func (t *tree) leafOf(key []byte) *node {
+	n := t.root
+	for !n.leaf() {
+		n = n.children[n.child(key)]
+	}
+	return n
 }
 
 // get returns the item for key, or nil. The result points into the tree, so it is valid only until the
 // tree is next modified.
 func (t *tree) get(key []byte) *item {
-	n := t.root
-	for !n.leaf() {
-		n = n.children[n.child(key)]
-	}
+	n := t.leafOf(key)
 	if i, ok := n.slot(key); ok {
 		return &n.items[i]
 	}
@@ -138,35 +148,40 @@ func (t *tree) get(key []byte) *item {
 }
 
 // set inserts a copy of the item, replacing any item with the same key.
-func (t *tree) set(it *item) {
+func (t *tree) set(it *item) { t.update(it.key(), func(*item) item { return *it }) }
+
+// update looks up and replaces the item for key in one descent. It calls next with the current item, or with nil if
+// there is none, and stores the result. next must not use the tree.
+func (t *tree) update(key []byte, next func(*item) item) {
 	t.root = t.root.mutable(t.own)
-	if right, key := t.root.set(it, t.own); right != nil {
+	if right, separator := t.root.update(key, next, t.own); right != nil {
 		left := t.root
 		t.root = &node{own: t.own, children: append(make([]*node, 0, nodeMax+1), left, right),
-			keys: append(make([][]byte, 0, nodeMax), key)}
+			keys: append(make([][]byte, 0, nodeMax), separator)}
 		t.root.refresh()
 	}
 }
 
-// set inserts or replaces the item in n's subtree. If n overflows and splits, set returns the new right sibling
+// update implements tree.update for n's subtree. If n overflows and splits, update returns the new right sibling
 // and the separator key for the parent. Otherwise it returns nil.
-func (n *node) set(it *item, own *cowOwner) (*node, []byte) {
+func (n *node) update(key []byte, next func(*item) item, own *cowOwner) (*node, []byte) {
 	if n.leaf() {
-		return n.setItem(it, own)
+		return n.updateItem(key, next, own)
 	}
-	i := n.child(it.key())
+	i := n.child(key)
 	child := n.children[i].mutable(own)
 	n.children[i] = child
 	before := child.live
-	right, key := child.set(it, own)
-	n.newest = max(n.newest, it.main)
+	right, separator := child.update(key, next, own)
+	n.newest = max(n.newest, child.newest)
 	n.live += child.live - before
 	if right == nil {
 		return nil, nil
 	}
+	n.newest = max(n.newest, right.newest)
 	n.live += right.live
 	n.children = insertAt(n.children, i+1, right)
-	n.keys = insertAt(n.keys, i, key)
+	n.keys = insertAt(n.keys, i, separator)
 	n.addHead(i)
 	if len(n.children) <= nodeMax {
 		return nil, nil
@@ -174,23 +189,27 @@ func (n *node) set(it *item, own *cowOwner) (*node, []byte) {
 	return n.splitInner(own, i+1 == len(n.children)-1)
 }
 
-func (n *node) setItem(it *item, own *cowOwner) (*node, []byte) {
+func (n *node) updateItem(key []byte, next func(*item) item, own *cowOwner) (*node, []byte) {
 	if !n.heads.known {
 		n.rehead()
 	}
-	key := it.key()
+	var old *item
 	i, found := n.slot(key)
-	n.newest = max(n.newest, it.main)
-	n.live += liveCount(it)
 	if found {
-		n.live -= liveCount(&n.items[i])
-		n.items[i] = *it
+		old = &n.items[i]
+	}
+	it := next(old)
+	n.newest = max(n.newest, it.main)
+	n.live += liveCount(&it)
+	if found {
+		n.live -= liveCount(old)
+		*old = it
 		return nil, nil
 	}
 	if len(n.items) == cap(n.items) && len(n.items) < nodeMax {
 		n.items = cloneItems(n.items)
 	}
-	n.items = insertAt(n.items, i, *it)
+	n.items = insertAt(n.items, i, it)
 	n.addHead(i)
 	if len(n.items) <= nodeMax {
 		return nil, nil
@@ -199,7 +218,7 @@ func (n *node) setItem(it *item, own *cowOwner) (*node, []byte) {
 	// leave every leaf half empty.
 	at, right := len(n.items)/2, &node{own: own}
 	if i == len(n.items)-1 {
-		at, right.items = i, append(make([]item, 0, nodeMax), *it)
+		at, right.items = i, append(make([]item, 0, nodeMax), it)
 	} else {
 		right.items = cloneItems(n.items[at:])
 	}

@@ -125,8 +125,10 @@ func (it *item) history(buf *[1]version) []version {
 	return buf[:]
 }
 
-// with returns a copy of the item with v added as its newest version. The receiver may be nil.
-func (it *item) with(v version) item {
+// with returns a copy of the item with v added as its newest version. The receiver may be nil, and the
+// result must replace it. viewed is the revision of the newest view, or 0. No view can see an item that was written
+// after that revision, so such an item's list is extended in place.
+func (it *item) with(v version, viewed int64) item {
 	switch {
 	case it == nil:
 		return item{version: v}
@@ -134,6 +136,9 @@ func (it *item) with(v version) item {
 		return item{version: v, older: pastOfOne(it.version)}
 	case it.older.list == nil:
 		return item{version: v, older: pastOf([]version{it.older.only(), it.version})}
+	case it.main > viewed:
+		*it.older.list = append(*it.older.list, it.version)
+		return item{version: v, older: it.older}
 	}
 	return item{version: v, older: pastOf(append(*it.older.list, it.version))}
 }

@@ -106,7 +106,7 @@ func (l *Loader) place(slot *item, in *Record, prev *record) {
 	if v := s.log.append(&r, s.dead); slot.at == nil {
 		slot.version = v
 	} else {
-		*slot = slot.with(v)
+		*slot = slot.with(v, 0)
 	}
 	s.written += r.quota()
 	s.dead += r.dead

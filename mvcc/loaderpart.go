@@ -128,6 +128,6 @@ func (l *Loader) appendVersion(slot *item, v *version) error {
 	if err := l.checkSuccession(&in, false, &prev); err != nil {
 		return err
 	}
-	*slot = slot.with(*v)
+	*slot = slot.with(*v, 0)
 	return nil
 }

@@ -92,6 +92,7 @@ func same(t *rapid.T, what any, store, replica, want any, errs ...error) {
 
 func (m *machine) put(t *rapid.T) {
 	q := drawPut(t)
+	m.store.Prefetch([][]byte{q.Key, nil, []byte("not there")})
 	got, err := m.store.Put(q, m.leases)
 	rep, err2 := m.replica.Put(q, m.replicaLeases)
 	want, wantErr := m.o.Put(q)

@@ -43,7 +43,11 @@ type Store struct {
 	compactor compactor
 	hashes    []CompactionHash // HashKV results of the last ten compactions, oldest first; shared with views
 
-	view *View // cached view; nil after a change
+	view   *View // cached view; nil after a change
+	viewed int64 // revision of the newest view, or 0
+
+	putResults []PutResult // allocated, but not yet returned to a caller
+	fetched    int         // sum of the values that Prefetch has read, so that the compiler can't remove the reads
 
 	// published returns the last revision whose events the store's Hub has published to watchers. It is nil if the
 	// store has no Hub. CompactStep doesn't start a compaction above that revision, so that no unpublished event
@@ -164,26 +168,37 @@ func (s *Store) commit() {
 
 // put writes a new version of req.Key. The caller has validated the request.
 func (s *Store) put(req *PutRequest, leases Leases) *PutResult {
-	it := s.tree.get(req.Key)
 	r := record{key: req.Key, value: req.Value, lease: req.Lease, version: 1}
 	var prev record
-	if it != nil && !it.tombstone() {
-		prev = it.load()
-		r.create, r.version = prev.create, prev.version+1
-		if req.IgnoreValue {
-			r.value = prev.value
+	s.tree.update(req.Key, func(it *item) item {
+		if it != nil && !it.tombstone() {
+			prev = it.load()
+			r.create, r.version = prev.create, prev.version+1
+			if req.IgnoreValue {
+				r.value = prev.value
+			}
+			if req.IgnoreLease {
+				r.lease = prev.lease
+			}
 		}
-		if req.IgnoreLease {
-			r.lease = prev.lease
-		}
-	}
-	s.write(it, &r, &prev)
+		return s.write(it, &r, &prev)
+	})
 	moveLease(leases, r.key, prev.lease, r.lease)
-	res := &PutResult{Revision: s.writing()}
 	if req.PrevKV && prev.version > 0 {
 		kv := prev.kv()
-		res.Prev = &kv
+		return &PutResult{Revision: s.writing(), Prev: &kv}
 	}
+	return s.newPutResult()
+}
+
+// newPutResult returns a result without a previous value. Such results refer to no data, so they are allocated
+// together: a caller that keeps a result retains only the small array.
+func (s *Store) newPutResult() *PutResult {
+	if len(s.putResults) == 0 {
+		s.putResults = make([]PutResult, 32)
+	}
+	res := &s.putResults[0]
+	res.Revision, s.putResults = s.writing(), s.putResults[1:]
 	return res
 }
 
@@ -226,15 +241,16 @@ func (s *Store) existing(in span, victims []item) []item {
 // writeTombstone deletes an existing key and returns its last version.
 func (s *Store) writeTombstone(it *item, leases Leases) record {
 	prev := it.load()
-	s.write(it, &record{key: prev.key}, &prev)
+	next := s.write(it, &record{key: prev.key}, &prev)
+	s.tree.set(&next)
 	moveLease(leases, prev.key, prev.lease, 0)
 	return prev
 }
 
 // write appends r as the newest version of a key. The argument `it` is the key's index item, or nil if the key has
 // none. prev is the key's current version, or zero if the key doesn't exist. write sets r's revision and, for a new
-// key, its create revision.
-func (s *Store) write(it *item, r, prev *record) {
+// key, its create revision. It returns the key's new item, which the caller must store in the index.
+func (s *Store) write(it *item, r, prev *record) item {
 	r.rev = Revision{Main: s.rev + 1, Sub: s.changes}
 	if r.version == 1 {
 		r.create = r.rev.Main
@@ -245,13 +261,13 @@ func (s *Store) write(it *item, r, prev *record) {
 	if r.tombstone() {
 		r.dead += r.quota()
 	}
-	next := it.with(s.log.append(r, s.dead))
-	s.tree.set(&next)
+	next := it.with(s.log.append(r, s.dead), s.viewed)
 	s.changes++
 	s.written += r.quota()
 	s.dead += r.dead
 	s.state.write(r, prev)
 	s.view = nil
+	return next
 }
 
 // moveLease detaches key from its old lease and attaches it to the new one, if the two differ. An ID of 0 means no

@@ -16,7 +16,7 @@ import (
 // transaction that writes a key twice, as etcd does; otherwise the last write wins.
 func (s *Store) Txn(req *TxnRequest, leases Leases) (*TxnResult, error) {
 	r := s.reader()
-	path := r.choose(req, nil)
+	path := r.choose(req, make([]bool, 0, 8))
 	if _, err := r.checkTxn(req, path, leases); err != nil {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func (s *Store) Txn(req *TxnRequest, leases Leases) (*TxnResult, error) {
 // ReadTxn executes a read-only transaction on the view. It panics if the chosen branch contains a write.
 func (v *View) ReadTxn(req *TxnRequest) (*TxnResult, error) {
 	r := v.reader()
-	path := r.choose(req, nil)
+	path := r.choose(req, make([]bool, 0, 8))
 	if _, err := r.checkTxn(req, path, nil); err != nil {
 		return nil, err
 	}

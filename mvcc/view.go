@@ -22,6 +22,7 @@ func (s *Store) View() *View {
 		panic("mvcc: View called inside a transaction")
 	}
 	if s.view == nil {
+		s.viewed = s.rev
 		s.view = &View{tree: s.tree.clone(), log: s.log.extent(), rev: s.rev, compacted: s.compacted, raised: s.raised,
 			unindexed: s.unindexedAt(), state: s.state, bytes: s.Bytes(), hashes: s.hashes}
 	}

@@ -240,10 +240,14 @@ func splitURLs(address string) []string {
 	return strings.Split(address, ",")
 }
 
-// reply delivers the result of an applied command to the waiting client. It does nothing unless id shows that the
-// request was submitted to this member since its last start.
+// awaited reports whether a request was submitted to this member since its last start.
+func (a *Apply) awaited(id state.RequestID) bool {
+	return id.Member == a.origin.Member && id.Incarnation == a.origin.Incarnation && id.Boot == a.origin.Boot
+}
+
+// reply delivers the result of an applied command to the waiting client, if there is one.
 func (a *Apply) reply(id state.RequestID, r *state.Result) {
-	if id.Member != a.origin.Member || id.Incarnation != a.origin.Incarnation || id.Boot != a.origin.Boot {
+	if !a.awaited(id) {
 		return
 	}
 	if r.Err == state.ErrDuplicate {

@@ -229,7 +229,7 @@ func logContains(rec *wal.Recovered, id raft.EntryID) bool {
 func (r *Replica) stateOptions(config raft.Configuration) state.Options {
 	return state.Options{
 		Members: membership(config).Members, LeaseChanged: r.Apply.leaseChanged,
-		AuthChanged: r.Apply.authChanged, TokenAssigned: r.Apply.cfg.TokenAssigned,
+		AuthChanged: r.Apply.authChanged, TokenAssigned: r.Apply.cfg.TokenAssigned, Awaited: r.Apply.awaited,
 		Store: mvcc.Options{ChunkBytes: r.Apply.cfg.HistoryChunkBytes},
 	}
 }

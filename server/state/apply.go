@@ -9,28 +9,20 @@ import (
 
 // Apply applies the log entry with the given index and term. data is an encoded batch of commands, which are
 // executed in order and each atomically; empty data is a leader's no-op entry. Unless reply is nil, Apply calls it
-// for each command that has a request ID, passing a result that reply may keep.
+// for each command that has a request ID (but see Options.Awaited), passing a result that reply may keep.
 //
 // An error means that this release cannot decode the data. Commands are validated before they are
 // proposed, so the cause is corruption or a newer format. The commands before the error have been
 // applied; the caller must stop using the State.
 func (s *State) Apply(index, term uint64, data []byte, reply func(RequestID, *Result)) error {
-	s.begin(index, term)
-	if len(data) == 0 {
-		return nil
-	}
-	batch := OpenBatch(data)
-	for batch.Next() {
-		c := &batch.Command
-		result, err := s.applyCommand(c)
-		if err != nil {
-			return fmt.Errorf("state: entry %d@%d: %w", index, term, err)
+	err := s.eachCommand(index, term, data, func(c *Encoded, body Body) {
+		result := s.applyCommand(c, body)
+		if reply != nil && c.ID.Seq != 0 && (s.options.Awaited == nil || s.options.Awaited(c.ID)) {
+			kept := result // only this copy is allocated on the heap
+			reply(c.ID, &kept)
 		}
-		if reply != nil && c.ID.Seq != 0 {
-			reply(c.ID, result)
-		}
-	}
-	if err := batch.Err(); err != nil {
+	})
+	if err != nil {
 		return fmt.Errorf("state: entry %d@%d: %w", index, term, err)
 	}
 	return nil
@@ -39,36 +31,46 @@ func (s *State) Apply(index, term uint64, data []byte, reply func(RequestID, *Re
 // Replay is like [State.Apply], but invokes the callback after every command, even one without a request ID. A View
 // taken inside the callback shows the state just after that command, even in the middle of an entry.
 func (s *State) Replay(index, term uint64, data []byte, after func(*Encoded, *Result)) error {
+	return s.eachCommand(index, term, data, func(c *Encoded, body Body) {
+		command, result := *c, s.applyCommand(c, body)
+		s.view = nil
+		after(&command, &result)
+	})
+}
+
+// eachCommand begins an entry, and calls apply for each of its commands up to the first that can't be decoded. The
+// arguments of apply are valid only during the call.
+func (s *State) eachCommand(index, term uint64, data []byte, apply func(*Encoded, Body)) error {
 	s.begin(index, term)
 	if len(data) == 0 {
 		return nil
 	}
 	batch := OpenBatch(data)
-	for batch.Next() {
-		result, err := s.applyCommand(&batch.Command)
-		if err != nil {
+	for {
+		err := s.ahead.fill(&batch)
+		if len(s.ahead.keys) > 1 {
+			s.store.Prefetch(s.ahead.keys)
+		}
+		commands := s.ahead.commands
+		for i := range commands {
+			apply(&commands[i].Encoded, commands[i].body)
+		}
+		s.ahead.reset()
+		if len(commands) < lookaheadMax { // the entry has ended, or err is set
 			return err
 		}
-		s.view = nil
-		after(&batch.Command, result)
 	}
-	return batch.Err()
 }
 
-// applyCommand decodes and runs one command, unless the command is a duplicate, is blocked by an alarm, or lacks
-// permission. Those rejections are reported in Result.Err; the error result is only for a command that can't be
-// decoded. Even a rejected command's request ID is recorded as applied, so that a duplicate can't succeed later.
-func (s *State) applyCommand(c *Encoded) (*Result, error) {
-	body, err := DecodeBody(c.Body)
-	if err != nil {
-		return nil, err
-	}
-	result := &Result{}
+// applyCommand runs one command, unless the command is a duplicate, is blocked by an alarm, or lacks permission.
+// Those rejections are reported in Result.Err. Even a rejected command's request ID is recorded as applied, so that a
+// duplicate can't succeed later.
+func (s *State) applyCommand(c *Encoded, body Body) (result Result) {
 	if result.Err = s.checkCommand(c, body); result.Err == nil {
-		s.run(c, body, result)
+		s.run(c, body, &result)
 	}
 	result.Revision = s.store.Revision()
-	return result, nil
+	return result
 }
 
 // checkCommand returns the reason why a command must not run, or nil. It also records the command's

@@ -132,18 +132,10 @@ func appendCheckpoints(dst []byte, list []LeaseCheckpoint) []byte {
 // DecodeBody decodes the output of [AppendBody]. Keys and values in the result alias data. The result
 // always passes [CheckBody]. Errors wrap [ErrMalformed], [ErrUnknownFormat] or [ErrInvalidBody].
 func DecodeBody(data []byte) (Body, error) {
-	r := reader{b: data}
-	body := r.body()
-	if err := r.close(); err != nil {
-		return nil, err
-	}
-	if err := CheckBody(body); err != nil {
-		return nil, err
-	}
-	return body, nil
+	return new(decoder).decode(data)
 }
 
-func (r *reader) body() Body {
+func (r *decoder) body() Body {
 	switch kind := bodyKind(r.byte()); kind {
 	case kindPut:
 		return r.put()
@@ -172,20 +164,20 @@ func (r *reader) body() Body {
 	}
 }
 
-func (r *reader) put() *mvcc.PutRequest {
+func (r *decoder) put() *mvcc.PutRequest {
 	flags := r.flags(putFlags)
-	return &mvcc.PutRequest{
+	return r.putArena.add(mvcc.PutRequest{
 		PrevKV:      flags&putPrevKV != 0,
 		IgnoreValue: flags&putIgnoreValue != 0,
 		IgnoreLease: flags&putIgnoreLease != 0,
 		Lease:       r.varint(),
 		Key:         r.bytes(),
 		Value:       r.bytes(),
-	}
+	})
 }
 
-func (r *reader) delete() *mvcc.DeleteRangeRequest {
-	return &mvcc.DeleteRangeRequest{PrevKV: r.bool(), Key: r.bytes(), End: r.bytes()}
+func (r *decoder) delete() *mvcc.DeleteRangeRequest {
+	return r.deleteArena.add(mvcc.DeleteRangeRequest{PrevKV: r.bool(), Key: r.bytes(), End: r.bytes()})
 }
 
 func (r *reader) checkpoints() []LeaseCheckpoint {

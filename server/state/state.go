@@ -19,6 +19,9 @@ type Options struct {
 	AuthChanged func(*auth.View)
 	// TokenAssigned, if set, is called with the authentication token that each successful [LoginRequest] creates.
 	TokenAssigned func(Token)
+	// Awaited, if set, reports whether a client of this replica may be waiting for a request's result. [State.Apply]
+	// runs the other commands in the same way, but doesn't pass their results to its callback.
+	Awaited func(RequestID) bool
 	// Run, if set, lets a [Loader] run tasks in parallel; see [mvcc.Loader.SetRun].
 	Run func(task func()) (wait func())
 	// Store configures the key-value store.
@@ -42,7 +45,8 @@ type State struct {
 	members       memberTable
 	auth          *auth.Table
 
-	view *View // cached view of the current state, or nil
+	view  *View // cached view of the current state, or nil
+	ahead lookahead
 }
 
 // New returns the state before the first entry.

@@ -111,14 +111,14 @@ func rangeFlagsOf(q *mvcc.RangeRequest) (flags byte) {
 	return flags
 }
 
-func (r *reader) txn(depth int) *mvcc.TxnRequest {
+func (r *decoder) txn(depth int) *mvcc.TxnRequest {
 	if depth > TxnDepthMax {
 		r.fail("transaction nested too deeply")
 		return nil
 	}
-	t := &mvcc.TxnRequest{}
+	t := r.txnArena.add(mvcc.TxnRequest{})
 	if n := r.count(compareSizeMin); n > 0 {
-		t.Compare = make([]mvcc.Compare, n)
+		t.Compare = r.compareArena.take(n)
 		for i := range t.Compare {
 			r.compare(&t.Compare[i])
 		}
@@ -132,7 +132,7 @@ func (r *reader) txn(depth int) *mvcc.TxnRequest {
 // one-byte operand.
 const compareSizeMin = 6
 
-func (r *reader) compare(c *mvcc.Compare) {
+func (r *decoder) compare(c *mvcc.Compare) {
 	c.Op = mvcc.CompareOp(r.enum("compare op", byte(mvcc.CompareUnknown)))
 	c.Target = mvcc.CompareTarget(r.enum("compare target", byte(mvcc.CompareLease)))
 	c.Key, c.End = r.bytes(), r.bytes()
@@ -143,19 +143,19 @@ func (r *reader) compare(c *mvcc.Compare) {
 	}
 }
 
-func (r *reader) ops(depth int) []mvcc.Op {
+func (r *decoder) ops(depth int) []mvcc.Op {
 	n := r.count(1)
 	if n == 0 {
 		return nil
 	}
-	ops := make([]mvcc.Op, n)
+	ops := r.opArena.take(n)
 	for i := range ops {
 		r.op(&ops[i], depth)
 	}
 	return ops
 }
 
-func (r *reader) op(op *mvcc.Op, depth int) {
+func (r *decoder) op(op *mvcc.Op, depth int) {
 	switch tag := r.byte(); tag {
 	case opNone:
 	case opRange:
@@ -171,9 +171,9 @@ func (r *reader) op(op *mvcc.Op, depth int) {
 	}
 }
 
-func (r *reader) rangeRequest() *mvcc.RangeRequest {
+func (r *decoder) rangeRequest() *mvcc.RangeRequest {
 	flags := r.flags(rangeFlags)
-	q := &mvcc.RangeRequest{
+	q := r.rangeArena.add(mvcc.RangeRequest{
 		Serializable: flags&rangeSerializable != 0,
 		KeysOnly:     flags&rangeKeysOnly != 0,
 		CountOnly:    flags&rangeCountOnly != 0,
@@ -181,7 +181,7 @@ func (r *reader) rangeRequest() *mvcc.RangeRequest {
 		End:          r.bytes(),
 		Limit:        r.varint(),
 		Revision:     r.varint(),
-	}
+	})
 	if flags&rangeSorted != 0 {
 		q.SortOrder = mvcc.SortOrder(r.enum("sort order", byte(mvcc.SortDescend)))
 		q.SortTarget = mvcc.SortTarget(r.enum("sort target", byte(mvcc.SortByValue)))

@@ -1,0 +1,67 @@
+package mvcc
+
+import "slices"
+
+const (
+	prefetchKeys = 32 // keys whose cache misses overlap
+	// prefetchBytes is how much of a record is loaded. The CPU's own prefetcher follows a longer value.
+	prefetchBytes = 6 * cacheLine
+	cacheLine     = 64
+)
+
+// Prefetch loads the memory that writes to the given keys will read into the CPU cache. It affects only speed.
+//
+// A write follows a chain of pointers from the leaf to the key's record and older versions, and waits for a cache miss
+// at each pointer. Prefetch takes each step for many keys in one short loop, so that the CPU overlaps the misses.
+func (s *Store) Prefetch(keys [][]byte) {
+	for group := range slices.Chunk(keys, prefetchKeys) {
+		var leaves [prefetchKeys]*node
+		for i, key := range group {
+			leaves[i] = s.tree.leafOf(key)
+		}
+		s.fetched += touchLeaves(leaves[:len(group)])
+		items := make([]*item, 0, prefetchKeys)
+		for i, key := range group {
+			if n := leaves[i]; n.heads.known {
+				if lo, hi := n.heads.narrow(key, len(n.items)); lo < hi {
+					items = append(items, &n.items[(lo+hi)/2]) // the first item that node.slot compares
+				}
+			}
+		}
+		s.fetched += touchItems(items)
+	}
+}
+
+// touchLeaves reads each cache line of the leaves' heads, and returns a meaningless sum.
+func touchLeaves(leaves []*node) (sum int) {
+	for _, n := range leaves {
+		of := &n.heads.of
+		sum += int(of[0] + of[nodeMax/4] + of[nodeMax/2] + of[nodeMax*3/4] + of[nodeMax])
+	}
+	return sum
+}
+
+// touchItems reads each item's newest record and the version before that record, and returns a meaningless sum.
+func touchItems(items []*item) (sum int) {
+	for _, it := range items {
+		sum += int(it.keyAt)
+	}
+	for _, it := range items {
+		sum += len(it.at.data) + it.count()
+	}
+	for _, it := range items {
+		sum += int(it.at.data[it.keyAt])
+		if count := it.count(); count > 2 {
+			sum += int((*it.older.list)[count-2].meta)
+		} else if count == 2 {
+			sum += int(it.older.at.data[it.older.keyAt])
+		}
+	}
+	for _, it := range items {
+		record := it.at.data[it.keyAt:]
+		for at := cacheLine; at < min(len(record), prefetchBytes); at += cacheLine {
+			sum += int(record[at])
+		}
+	}
+	return sum
+}
