@@ -122,10 +122,11 @@ func (c *cluster) propose(p *proposal) bool {
 	}
 }
 
-// fill writes as much as a segment holds.
+// fill writes two segments, after which a WAL starts to recycle its files. The commands are small enough that the WAL
+// fills new segments with zeros.
 func (c *cluster) fill(ctx context.Context) error {
-	p := newProposal(256 << 10)
-	for written := 0; written < segmentBytes && ctx.Err() == nil && c.propose(p); written += len(p.data) {
+	p := newProposal(128 << 10)
+	for written := 0; written < 2*segmentBytes && ctx.Err() == nil && c.propose(p); written += len(p.data) {
 	}
 	return ctx.Err()
 }

@@ -10,6 +10,6 @@
 // equivalent in a server: a leader that syncs before it replicates. Package policybench runs whole members instead, which
 // costs too much CPU time for a comparison with other Raft libraries.
 //
-// Segments have 4 MiB, and measurement starts once every WAL has left its first segment. All measured writes therefore go
-// to blocks that were written before, as in a long-running member.
+// Segments have 4 MiB, and each member discards the entries that are no longer needed. Measurement starts once the WALs
+// recycle their segments, as in a long-running member. A growing WAL would also write a byte of zeros for each byte.
 package replbench

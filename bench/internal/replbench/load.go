@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,7 +15,10 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 )
 
-const commandBytes = 256
+const (
+	commandBytes = 256
+	warmUp       = 100 * time.Millisecond
+)
 
 // Disk is a folder for the logs of members. Close removes it.
 type Disk struct{ dir string }
@@ -44,8 +48,19 @@ func (d *Disk) Cases(settings []setting) (cases []harness.Case) {
 	return cases
 }
 
-// measure starts members, lets them leave their first segments, and proposes for a slice.
+// addProcessors raises GOMAXPROCS by one for each member, and returns a function that restores the value.
+//
+// A goroutine that is blocked in a sync keeps its processor until the runtime notices, which can take longer than the
+// sync. With two processors, two syncing members would stop the third, and the leader could not read a response.
+// Members in separate processes don't compete in this way.
+func addProcessors(members int) (restore func()) {
+	before := runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + members)
+	return func() { runtime.GOMAXPROCS(before) }
+}
+
+// measure starts members, warms them up, and proposes for a slice.
 func (d *Disk) measure(ctx context.Context, s setting, slice time.Duration, to *harness.Result) (err error) {
+	defer addProcessors(s.members)()
 	c, err := start(ctx, filepath.Join(d.dir, "members"), s)
 	if err != nil {
 		return err
@@ -96,11 +111,12 @@ func (l *load) steps() (took []time.Duration) {
 	}
 }
 
-// measure runs the load and adds a round. Without syncs, which counts the leader's, they aren't known.
+// measure warms up, runs the load and adds a round. syncs counts the leader's syncs, and may be nil.
 func (l *load) measure(ctx context.Context, slice time.Duration, syncs func() uint64, to *harness.Result) {
 	if syncs == nil {
 		syncs = func() uint64 { return 0 }
 	}
+	newLoad(len(l.took), l.propose).run(ctx, min(slice, warmUp))
 	synced, cpu, began := syncs(), platform.CPUTime(), time.Now()
 	l.run(ctx, slice)
 	elapsed := time.Since(began)

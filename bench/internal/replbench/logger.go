@@ -1,6 +1,7 @@
 package replbench
 
 import (
+	"cmp"
 	"sync/atomic"
 
 	"github.com/holdfast-db/holdfast/bench/internal/walbench"
@@ -16,13 +17,16 @@ type logger struct {
 	load   chan raft.LoadRequest
 	worker walbench.Worker
 	syncs  atomic.Uint64
-	err    error // why it has ended, once it has
+	// grown is set once half a segment has been written since the last compaction.
+	grown atomic.Bool
+	err   error // why it has ended, once it has
 }
 
 // write is a request, and the most entries that the policy allows in one sync.
 type write struct {
 	*raft.Persist
 	entriesMax int
+	compact    raft.EntryID // the last entry to discard; zero for no compaction
 }
 
 func newLogger(log *wal.Log, members int) *logger {
@@ -38,16 +42,24 @@ func (l *logger) run(over <-chan struct{}, answer func(event)) {
 			l.err = l.worker.Stop(l.log)
 			return
 		case p := <-l.writes:
-			if l.err = l.write(p); l.err == nil {
+			for len(l.load) > 0 && l.err == nil { // an earlier request may need entries that p discards
+				l.err = l.read(<-l.load, answer)
+			}
+			if l.err = cmp.Or(l.err, l.write(p)); l.err == nil {
 				answer(event{persisted: p.Write})
 			}
 		case r := <-l.load:
-			entries, err := l.log.Read(r.From, r.To, r.BytesMax)
-			if l.err = err; err == nil {
-				answer(event{loaded: &raft.Loaded{Request: r, Entries: entries}})
-			}
+			l.err = l.read(r, answer)
 		}
 	}
+}
+
+func (l *logger) read(r raft.LoadRequest, answer func(event)) error {
+	entries, err := l.log.Read(r.From, r.To, r.BytesMax)
+	if err == nil {
+		answer(event{loaded: &raft.Loaded{Request: r, Entries: entries}})
+	}
+	return err
 }
 
 func (l *logger) write(w write) error {
@@ -56,6 +68,13 @@ func (l *logger) write(w write) error {
 			return err
 		}
 	}
-	l.syncs.Store(l.log.Stats().Syncs)
+	if w.compact.Index > 0 {
+		if err := l.log.Compact(raft.SnapshotMeta{Last: w.compact}, w.compact.Index+1); err != nil {
+			return err
+		}
+	}
+	stats := l.log.Stats()
+	l.syncs.Store(stats.Syncs)
+	l.grown.Store(stats.BytesSinceSnapshot > segmentBytes/2)
 	return l.worker.Exchange(l.log)
 }

@@ -187,10 +187,25 @@ func (m *member) carryOut() {
 		}
 		if out.Persist != nil {
 			m.writing, m.after = true, out.Persist.After
-			m.log.writes <- write{out.Persist, m.gate.Writing(len(out.Persist.Entries))}
+			m.log.writes <- write{out.Persist, m.gate.Writing(len(out.Persist.Entries)), m.compaction()}
 		}
 		m.apply(out.Apply)
 	}
+}
+
+// compaction returns the last entry that the WAL should discard now, or zero. The benchmark has no snapshots, so the
+// leader keeps every entry that a follower lacks.
+func (m *member) compaction() raft.EntryID {
+	if !m.log.grown.Load() {
+		return raft.EntryID{}
+	}
+	status := m.node.Status()
+	last := min(status.Applied, status.Persisted)
+	for _, p := range status.Progress {
+		last = min(last, p.Match)
+	}
+	term, _ := m.node.TermAt(last) // the node's own log is never compacted
+	return raft.EntryID{Index: last, Term: term}
 }
 
 func (m *member) sendAll(messages []raft.Message) {

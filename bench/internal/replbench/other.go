@@ -39,6 +39,7 @@ func (d *Disk) Others(o Other) (cases []harness.Case) {
 		cases = append(cases, harness.Case{
 			Params: s.params(o.Name), Workers: s.proposers, Records: 1,
 			Measure: func(ctx context.Context, slice time.Duration, to *harness.Result) (err error) {
+				defer addProcessors(s.members)()
 				c, err := o.Start(filepath.Join(d.dir, "others"), s.members)
 				if err != nil {
 					return err
@@ -52,8 +53,6 @@ func (d *Disk) Others(o Other) (cases []harness.Case) {
 					}
 					return err == nil
 				}
-				warmUp := newLoad(s.proposers, propose)
-				warmUp.run(ctx, 100*time.Millisecond)
 				newLoad(s.proposers, propose).measure(ctx, slice, nil, to)
 				return errors.Join(failed, ctx.Err())
 			},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -73,6 +74,37 @@ func TestEachCommandIsDurable(t *testing.T) {
 	}
 	if holders < 2 {
 		t.Errorf("%d of 3 logs hold the commands", holders)
+	}
+}
+
+// TestWALIsCompacted: every member discards old entries, without which its WAL could not recycle segments.
+func TestWALIsCompacted(t *testing.T) {
+	s := usual
+	s.members = 2 // the follower is part of every quorum, so it cannot lag
+	c, err := start(t.Context(), t.TempDir()+"/members", s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(c.fill(t.Context()), c.close()); err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range c.members {
+		if stats := m.log.log.Stats(); stats.First < stats.Last/2 {
+			t.Errorf("member %v keeps entries %d to %d", m.id, stats.First, stats.Last)
+		}
+	}
+}
+
+// TestOthersGetProcessors: other libraries get the additional processors too, for the measurement only.
+func TestOthersGetProcessors(t *testing.T) {
+	before, during := runtime.GOMAXPROCS(0), 0
+	other := Other{Start: func(string, int) (Cluster, error) {
+		during = runtime.GOMAXPROCS(0)
+		return nil, errors.ErrUnsupported
+	}}
+	plan := harness.Plan{Cases: (&Disk{}).Others(other), Rounds: 1}
+	if _, err := plan.Run(t.Context()); err != nil || during != before+3 || runtime.GOMAXPROCS(0) != before {
+		t.Errorf("GOMAXPROCS was %d, then %d, then %d (%v)", before, during, runtime.GOMAXPROCS(0), err)
 	}
 }
 
