@@ -26,15 +26,20 @@ const benchStorageHelp = `Measure bytes written, disk space and restart time for
 
 For each value, a new member is filled with incompressible data. A load then overwrites
 some of its keys at a constant rate, and compacts their history. Once the WAL has stopped
-growing, the command counts the bytes written until --cycles more snapshots are complete.
-It kills the member shortly before the next, when a restart takes longest. Each value
-therefore needs about five intervals, and at least 150 MiB of puts, which takes long at a
-low rate.
+growing, the command counts the bytes written during --cycles snapshot intervals, and at
+least 32 MiB of puts. It kills the member shortly before the next snapshot, when a restart
+takes longest. Each value therefore needs about five intervals, and at least 150 MiB of
+puts, which takes long at a low rate.
 
-  written/put  bytes written per byte of keys and values (Linux only)
-  GiB/day      bytes written in a day at the rate that was reached
-  disk-MiB     peak size of the data directory
-  restart-ms   time from process start to the first linearizable read
+  written/put   bytes written per byte of keys and values (Linux only)
+  GiB/day       bytes written in a day at the rate that was reached
+  disk-MiB      peak size of the data directory
+  restart-ms    time from process start to the first linearizable read
+  snapshot-MiB  mean size of a snapshot: the data, and the history since the last compaction
+  interval-MiB  mean size of the keys and values put between two snapshots
+
+A result is marked "overloaded" if the server reached less than 90% of --rate, or if its
+snapshots were more than 1.25 times --wal-mib apart.
 
 --binary adds another server that takes etcd's flags, such as etcd, with its default
 settings. The members listen on 127.0.0.1, and their data is removed at the end.
@@ -81,6 +86,9 @@ func newBenchStorage() *cobra.Command {
 	fs.StringVar(&b.dir, "dir", "", "parent directory for the members' data (default: the system's temporary directory)")
 	b.out.addFlags(cmd)
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, _ []string) error {
+		if !fs.Changed("hot-keys") && b.valueBytes >= 0 {
+			b.churn.HotKeys = int(min(int64(b.churn.HotKeys), b.keys()))
+		}
 		if err := b.check(); err != nil {
 			return cli.ExitWith(cli.ExitUsage, err)
 		}
@@ -111,6 +119,8 @@ func (b *benchStorage) check() error {
 		return fmt.Errorf("%d MiB of data, with 64 bytes per key and some history, exceed the quota; raise --quota-mib", b.data)
 	case b.keys() > load.KeysMax:
 		return fmt.Errorf("the data would have more than %d keys; raise --value-size", load.KeysMax)
+	case b.keys() < int64(b.churn.Batch):
+		return fmt.Errorf("the data has only %d keys, fewer than one request writes; raise --data-mib or lower --batch", b.keys())
 	case b.churn.HotKeys < b.churn.Batch || int64(b.churn.HotKeys) > b.keys():
 		return fmt.Errorf("--hot-keys must be at least --batch, and at most the number of keys, %d", b.keys())
 	}
@@ -214,17 +224,38 @@ func (b *benchStorage) measure(ctx context.Context, parent string, c storageCase
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
+	b.addRound(c, cost, result)
+	return nil
+}
+
+// overloaded begins the note of a result whose server did not keep up in some round, and labels the result in plots.
+const overloaded = "overloaded"
+
+// addRound adds the cost to the result of a case.
+func (b *benchStorage) addRound(c storageCase, cost local.StorageCost, result *harness.Result) {
 	requests := float64(cost.Load.Sent) / cost.Load.Took.Seconds()
-	puts := requests * float64(churn.Batch)
-	if puts < 0.9*churn.Rate {
-		result.Case.Note = "the server did not sustain the rate, and latencies omit the waiting; lower --rate"
+	puts := requests * float64(b.churn.Batch)
+	switch {
+	case puts < 0.9*float64(b.rate):
+		result.Case.Note = overloaded + ": the server did not sustain the rate, and latencies omit the waiting; lower --rate"
+	case c.interval > 0 && cost.Interval > 1.25*float64(c.interval<<20):
+		result.Case.Note = overloaded + ": snapshots did not keep up, so the costs are those of a longer interval; lower --rate"
 	}
 	result.AddRound(cost.Load.Latency, requests,
 		harness.Metric{Unit: "written/put", Value: cost.Amplification},
-		harness.Metric{Unit: "GiB/day", Value: cost.Amplification * puts * float64(cluster.Keys.PutBytes()) * 86400 / (1 << 30)},
+		harness.Metric{Unit: "GiB/day", Value: cost.Amplification * puts * float64(storageKeyBytes+b.valueBytes) * 86400 / (1 << 30)},
 		harness.Metric{Unit: "disk-MiB", Value: float64(cost.PeakDisk) / (1 << 20)},
-		harness.Metric{Unit: "restart-ms", Value: ms(cost.Restart)})
-	return nil
+		harness.Metric{Unit: "restart-ms", Value: ms(cost.Restart)},
+		harness.Metric{Unit: "snapshot-MiB", Value: cost.Snapshot / (1 << 20)},
+		harness.Metric{Unit: "interval-MiB", Value: cost.Interval / (1 << 20)})
+}
+
+// overloadLabel returns the label of an overloaded result, or "".
+func overloadLabel(r *harness.Result) string {
+	if strings.HasPrefix(r.Case.Note, overloaded) {
+		return overloaded
+	}
+	return ""
 }
 
 // storagePlots plots each cost against the snapshot interval. A server with default settings is a horizontal line.
@@ -243,7 +274,7 @@ func storagePlots(cases []storageCase, results []harness.Result) (plots []page.P
 		if len(intervals) == 0 {
 			bars := &page.Bars{Title: cost.title, Axis: page.Axis{Name: cost.axis}, Series: []string{""}}
 			for i, c := range cases {
-				bars.Rows = append(bars.Rows, page.Row{Label: c.server, Values: []float64{metricOf(&results[i], cost.unit)}})
+				bars.Rows = append(bars.Rows, page.Row{Label: page.WithNote(c.server, overloadLabel(&results[i])), Values: []float64{metricOf(&results[i], cost.unit)}})
 			}
 			plots = append(plots, bars)
 			continue
@@ -251,12 +282,12 @@ func storagePlots(cases []storageCase, results []harness.Result) (plots []page.P
 		plot := &page.Lines{Title: cost.title, X: page.Axis{Name: "--snapshot-wal-bytes in MiB", Log: true}, Y: page.Axis{Name: cost.axis}}
 		plot.Series = []page.Series{{Name: "holdfast"}}
 		for i, c := range cases {
-			y := metricOf(&results[i], cost.unit)
+			y, note := metricOf(&results[i], cost.unit), overloadLabel(&results[i])
 			if c.interval > 0 {
-				plot.Series[0].Points = append(plot.Series[0].Points, page.Point{X: float64(c.interval), Y: y})
+				plot.Series[0].Points = append(plot.Series[0].Points, page.Point{X: float64(c.interval), Y: y, Note: note})
 				continue
 			}
-			line := []page.Point{{X: intervals[0], Y: y}, {X: intervals[len(intervals)-1], Y: y}}
+			line := []page.Point{{X: intervals[0], Y: y, Note: note}, {X: intervals[len(intervals)-1], Y: y}}
 			plot.Series = append(plot.Series, page.Series{Name: c.server + " (default)", Points: line})
 		}
 		plots = append(plots, plot)

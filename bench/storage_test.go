@@ -2,11 +2,14 @@ package bench
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
+	"github.com/holdfast-db/holdfast/bench/internal/load"
+	"github.com/holdfast-db/holdfast/bench/internal/local"
 	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/web/page"
 )
@@ -15,7 +18,8 @@ func TestBenchStorageRefuses(t *testing.T) {
 	for args, want := range map[string]string{
 		"--data-mib 0": "1 or more", "--rate 0": "1 or more", "--wal-mib 4,-1": "--wal-mib", "--batch 0": "1 to 128", "--value-size -32": "negative",
 		"--value-size 100000": "1 MiB", "--data-mib 2048": "--quota-mib", "--data-mib 1000 --value-size 1": "--quota-mib",
-		"--hot-keys 8": "--hot-keys", "--data-mib 1": "--hot-keys", "-o xml": "--output",
+		"--hot-keys 8": "--hot-keys", "--data-mib 1 --hot-keys 256": "--hot-keys", "-o xml": "--output",
+		"--data-mib 1 --value-size 65536": "lower --batch", "--data-mib 1 -o xml": "--output", // the default of --hot-keys shrinks
 	} {
 		err := execute(append([]string{"storage"}, strings.Fields(args)...))
 		if err == nil || cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), want) {
@@ -37,5 +41,35 @@ func TestStoragePlots(t *testing.T) {
 	got := fmt.Sprint(storagePlots(cases, results)[0].(*page.Lines).Series)
 	if want := "[{holdfast [{16 5 } {64 2 } {256 NaN }]} {etcd (default) [{16 3 } {256 3 }]}]"; got != want {
 		t.Errorf("%s, want %s", got, want)
+	}
+}
+
+func TestStorageMarksOverload(t *testing.T) {
+	for _, c := range []struct {
+		walMiB, requests int64
+		intervalMiB      float64
+		marks            int
+	}{{4, 100, 4, 0}, {4, 80, 4, 1}, {1, 100, 4, 1}, {0, 100, 256, 0}, {0, 80, 256, 1}} {
+		b := &benchStorage{rate: 1600, churn: local.Churn{Batch: 16}}
+		cases := []storageCase{{server: "holdfast", interval: c.walMiB}}
+		report := &harness.Report{Results: []harness.Result{harness.NewResult(&harness.Case{Params: cases[0].params()})}}
+		outcome := &load.Outcome{Latency: harness.NewHistogram(), Sent: c.requests, Took: time.Second}
+		harness.Record(outcome.Latency, time.Millisecond)
+		b.addRound(cases[0], local.StorageCost{Amplification: 2, Interval: c.intervalMiB * (1 << 20), Load: outcome}, &report.Results[0])
+		for _, format := range harness.Formats {
+			var out strings.Builder
+			if err := report.Write(&out, format); err != nil || strings.Count(out.String(), "overloaded") != c.marks {
+				t.Errorf("%+v as %s: %v\n%s", c, format, err, &out)
+			}
+		}
+		for i, plot := range storagePlots(cases, report.Results) {
+			name, err := (&page.Page{Parts: []page.Part{plot}}).Save(t.TempDir(), "plot")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if html, err := os.ReadFile(name); err != nil || strings.Contains(string(html), "overloaded") != (c.marks > 0) {
+				t.Errorf("%+v: plot %d is marked wrongly (%v)", c, i, err)
+			}
+		}
 	}
 }

@@ -170,7 +170,7 @@ func (r *Report) csv(w io.Writer) error {
 }
 
 // gobench writes a line for each round, as `go test -bench -count` does, for benchstat. That puts results with different
-// settings into different tables, where they aren't compared; so disk and build stand in comments.
+// settings into different tables, where they aren't compared; so disk, build and notes are comments.
 func (r *Report) gobench(w io.Writer) error {
 	for line := range strings.Lines(r.Machine.String()) {
 		fmt.Fprintf(w, "# %s\n", strings.TrimSpace(line))
@@ -178,6 +178,9 @@ func (r *Report) gobench(w io.Writer) error {
 	fmt.Fprintf(w, "goos: %s\ngoarch: %s\ncpu: %s\n", runtime.GOOS, runtime.GOARCH, cmp.Or(r.Machine.CPU, "unknown"))
 	for i := range r.Results {
 		result := &r.Results[i]
+		if note := result.note(); note != "" {
+			fmt.Fprintf(w, "# %s: %s\n", result.Case.Name(), strings.ReplaceAll(note, "\n", " "))
+		}
 		for _, round := range result.Rounds {
 			fmt.Fprintf(w, "Benchmark%s/%s-%d\t%d\t%.0f ns/op\t%d p50-ns\t%d p99-ns\t%d max-ns\t%.0f records/s",
 				r.Name, result.Case.Name(), runtime.GOMAXPROCS(0), round.Steps, 1e9/round.PerSecond,

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/holdfast-db/holdfast/bench/internal/load"
 	"github.com/holdfast-db/holdfast/wal"
 )
@@ -21,7 +23,7 @@ type Churn struct {
 	Rate    float64 // puts per second
 	Batch   int     // puts per request
 	HotKeys int
-	Cycles  int // snapshot intervals to measure
+	Cycles  int // minimum number of snapshot intervals to measure
 	// CycleBytes of keys and values count as one interval for a server that has no snapshot files like Holdfast's.
 	CycleBytes int64
 	// Progress is called with the bytes put so far, and the number of intervals that have ended and that are needed.
@@ -32,7 +34,10 @@ type Churn struct {
 type StorageCost struct {
 	// Amplification is the bytes written per byte of keys and values put. It is NaN if the system doesn't count them.
 	Amplification float64
-	PeakDisk      int64 // the largest size of the data directory
+	// Snapshot is the mean size of a snapshot, and Interval the mean bytes of keys and values put between two snapshots.
+	// Both are NaN for a server without Holdfast's snapshot files.
+	Snapshot, Interval float64
+	PeakDisk           int64 // the largest size of the data directory
 	// Restart is the time to the first linearizable read after a SIGKILL shortly before an interval ends.
 	Restart time.Duration
 	Load    *load.Outcome
@@ -42,9 +47,11 @@ const (
 	// The warm-up takes at least warmUpCycles intervals, and until steadyBytes were put without a growth of the WAL.
 	warmUpCycles = 2
 	steadyBytes  = 48 << 20
-	// compactEvery is the number of bytes put between compactions. Each compaction keeps as much history.
-	compactEvery = 4 << 20
-	samplePause  = 10 * time.Millisecond
+	// The measurement covers at least measuredBytes of puts, because the end of a short interval is not sampled precisely.
+	measuredBytes = 32 << 20
+	// historyMax limits the bytes put between compactions, and the bytes that await a response.
+	historyMax  = 4 << 20
+	samplePause = 10 * time.Millisecond
 )
 
 // churning is a Churn in progress.
@@ -88,7 +95,7 @@ func (r *churning) send(ctx context.Context) error {
 		return op(buf)
 	}
 	rate := r.Rate / float64(r.Batch)
-	run := load.Run{Sender: r.Calls(counted), Rate: rate, For: 365 * 24 * time.Hour, Patience: time.Minute, Backlog: max(16, min(int(rate), int(compactEvery/bytes)))}
+	run := load.Run{Sender: r.Calls(counted), Rate: rate, For: 365 * 24 * time.Hour, Patience: time.Minute, Backlog: max(16, min(int(rate), int(historyMax/bytes)))}
 	for ctx.Err() == nil {
 		o, err := run.Do(ctx)
 		if err != nil {
@@ -107,23 +114,34 @@ func (r *churning) send(ctx context.Context) error {
 	return nil
 }
 
-// compact compacts the history until ctx ends.
+// compact discards all history at short intervals, until ctx ends. A snapshot includes the history, which must
+// therefore stay small beside the data.
 func (r *churning) compact(ctx context.Context) error {
+	every := min(historyMax, int64(r.Keys.Count)*r.Keys.PutBytes()/16)
 	for revision, next := int64(0), int64(0); pause(ctx, samplePause) == nil; {
 		if r.put.Load() < next {
 			continue
 		}
-		next = r.put.Load() + compactEvery
-		now, err := r.Client.Get(ctx, "any")
-		if err == nil && revision > 0 && now.Header.Revision > revision {
+		next = r.put.Load() + every
+		now, err := r.Client.Get(ctx, "any", clientv3.WithSerializable())
+		if err == nil && now.Header.Revision > revision {
+			revision = now.Header.Revision
 			_, err = r.Client.Compact(ctx, revision)
 		}
 		if err != nil {
 			return fmt.Errorf("compact: %w", err)
 		}
-		revision = now.Header.Revision
 	}
 	return nil
+}
+
+// written returns the bytes that the member has written, or NaN if the system doesn't count them.
+func (r *churning) written() (float64, error) {
+	bytes, err := r.Members[0].BytesWritten()
+	if errors.Is(err, errors.ErrUnsupported) {
+		return math.NaN(), nil
+	}
+	return float64(bytes), err
 }
 
 // observe measures the bytes written and the disk space. It returns shortly before a further interval would end, when
@@ -132,27 +150,31 @@ func (r *churning) observe(ctx context.Context) error {
 	if err := r.warmUp(ctx); err != nil {
 		return err
 	}
-	var put, written [2]int64 // at the start and the end of the measured intervals
-	counted, done := true, warmUpCycles
-	for i, cycles := range []int{0, r.Cycles} {
-		for range cycles {
-			if _, err := r.awaitCycle(ctx, math.MaxInt64, done); err != nil {
-				return err
-			}
-			done++
-		}
-		bytes, err := r.Members[0].BytesWritten()
-		if counted = err == nil; !counted && !errors.Is(err, errors.ErrUnsupported) {
+	before, err := r.written()
+	if err != nil {
+		return err
+	}
+	began, cycles, snapshotBytes := r.put.Load(), 0, int64(0)
+	for ; cycles < r.Cycles || r.put.Load()-began < measuredBytes; cycles++ {
+		if _, err := r.awaitCycle(ctx, math.MaxInt64, warmUpCycles+min(cycles, r.Cycles-1)); err != nil {
 			return err
 		}
-		put[i], written[i] = r.put.Load(), bytes
+		_, size, _ := r.newestSnapshot()
+		snapshotBytes += size
 	}
-	if r.cost.Amplification = math.NaN(); counted {
-		r.cost.Amplification = float64(written[1]-written[0]) / float64(put[1]-put[0])
+	after, err := r.written()
+	if err != nil {
+		return err
+	}
+	put := r.put.Load() - began
+	r.cost.Amplification = (after - before) / float64(put)
+	r.cost.Snapshot, r.cost.Interval = math.NaN(), math.NaN()
+	if snapshotBytes > 0 {
+		r.cost.Snapshot, r.cost.Interval = float64(snapshotBytes)/float64(cycles), float64(put)/float64(cycles)
 	}
 	// Intervals vary. If one ends before the chosen moment, aim earlier in the next.
-	for most := (put[1] - put[0]) / int64(r.Cycles) * 95 / 100; ; most = most * 9 / 10 {
-		if ended, err := r.awaitCycle(ctx, most, done); err != nil || !ended {
+	for most := put / int64(cycles) * 95 / 100; ; most = most * 9 / 10 {
+		if ended, err := r.awaitCycle(ctx, most, warmUpCycles+r.Cycles); err != nil || !ended {
 			return err
 		}
 	}
@@ -189,7 +211,7 @@ func (c *Cluster) segmentFiles() (files int) {
 // has ended.
 func (r *churning) awaitCycle(ctx context.Context, most int64, done int) (ended bool, err error) {
 	began := r.put.Load()
-	first, _ := r.newestSnapshot()
+	first, _, _ := r.newestSnapshot()
 	for {
 		if err := pause(ctx, samplePause); err != nil {
 			return false, err
@@ -203,23 +225,23 @@ func (r *churning) awaitCycle(ctx context.Context, most int64, done int) (ended 
 		if r.Progress != nil {
 			r.Progress(put, done, warmUpCycles+r.Cycles+1)
 		}
-		newest, snapshots := r.newestSnapshot()
+		newest, _, snapshots := r.newestSnapshot()
 		if ended := newest != first || !snapshots && put-began >= r.CycleBytes; ended || put-began >= most {
 			return ended, nil
 		}
 	}
 }
 
-// newestSnapshot returns the name of the member's newest complete snapshot, if it has one. snapshots is false for a
-// server without Holdfast's snapshot directory.
-func (c *Cluster) newestSnapshot() (name string, snapshots bool) {
+// newestSnapshot returns the name and size of the member's newest complete snapshot, if it has one. snapshots is false
+// for a server without Holdfast's snapshot directory.
+func (c *Cluster) newestSnapshot() (name string, size int64, snapshots bool) {
 	entries, err := os.ReadDir(filepath.Join(c.Members[0].DataDir, "snap"))
 	for _, entry := range entries {
-		if strings.HasSuffix(entry.Name(), ".snap") {
-			name = entry.Name()
+		if info, err := entry.Info(); err == nil && strings.HasSuffix(entry.Name(), ".snap") {
+			name, size = entry.Name(), info.Size()
 		}
 	}
-	return name, err == nil
+	return name, size, err == nil
 }
 
 func pause(ctx context.Context, d time.Duration) error {

@@ -151,7 +151,7 @@ func TestBenchStorage(t *testing.T) {
 	t.Parallel()
 	needsHoldfast(t)
 	cmd := exec.CommandContext(timeout(t, 10*poll.Limit), serverBinary, "bench", "storage", "--dir=.",
-		"--data-mib=2", "--wal-mib=8,32", "--cycles=4", "--batch=4", "--rate=8000", "-o", "json")
+		"--data-mib=4", "--wal-mib=4,32", "--cycles=4", "--batch=4", "--rate=8000", "-o", "json")
 	cmd.Dir = t.TempDir() // --dir may be relative
 	out, err := cmd.Output()
 	var report struct{ Results []benchResult }
@@ -160,10 +160,13 @@ func TestBenchStorage(t *testing.T) {
 	}
 	short, long := report.Results[0].Metrics, report.Results[1].Metrics
 	if short["restart-ms"] <= 0 || long["disk-MiB"] < 2*32 {
-		t.Errorf("8 MiB: %v; 32 MiB: %v", short, long)
+		t.Errorf("4 MiB: %v; 32 MiB: %v", short, long)
 	}
-	// A snapshot has 2 MiB of keys and at most about 12 MiB of history, and padding adds a quarter.
+	if size, interval := long["snapshot-MiB"], long["interval-MiB"]; size < 3.9 || size > 32 || interval < 16 || interval > 64 {
+		t.Errorf("snapshots of %.1f MiB after every %.1f MiB, want about 4 and 32", size, interval)
+	}
+	// A snapshot has 4 MiB of keys and, on a busy machine, several MiB of history, and padding adds a quarter.
 	if got := long["written/put"]; runtime.GOOS == "linux" && (got < 1.1 || got > 2.2 || short["written/put"] <= got) {
-		t.Errorf("8 MiB: %v; 32 MiB: %v", short, long)
+		t.Errorf("4 MiB: %v; 32 MiB: %v", short, long)
 	}
 }
