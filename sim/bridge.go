@@ -74,7 +74,7 @@ func (e *experiment) scriptSettings() *script.Script {
 	s := &e.stated
 	out := &script.Script{
 		Tick: s.tick, Heartbeat: cmp.Or(s.heartbeat, s.election.Least/10), Jitter: s.jitter,
-		Election: script.Span(s.election), Limits: s.limits,
+		Election: script.Span(s.election), Limits: s.limits, Disk: e.disk.profile, WakeDivisor: wakeDivisor,
 		Ordered: s.ordered || s.limits.Any(), PreVoteOff: s.preVoteOff, CheckQuorumOff: s.checkQuorumOff, ClosingOff: e.closingOff,
 		RegionOf: func(member int) int { return s.regionOf(raft.NodeID(member)) }, RoundTrip: s.roundTrip,
 		Probes: func(members int, syncMean int64) *measure.Probes {

@@ -33,9 +33,6 @@ func (d *diskLines) finish(s *Scenario) (err error) {
 	if d.first.Line == 0 {
 		return nil
 	}
-	if s.foreign != nil {
-		return d.first.Fail("a disk profile needs Holdfast's member; use an fsync line instead")
-	}
 	other, conflict := s.experiment.given["fsync"]
 	for _, set := range s.settings {
 		if set.name == "Disk.SyncMean" {

@@ -20,7 +20,7 @@ import (
 // user's package, the command first compiles itself with that package, and passes its command line to that build.
 
 // memberFlags are the flags that need Holdfast's member.
-var memberFlags = []string{"bug", "reveal", "without-rule", "batch-policy", "disk-profile", "chaos", "porcupine"}
+var memberFlags = []string{"bug", "reveal", "without-rule", "batch-policy", "chaos", "porcupine"}
 
 // addProtocol adds --protocol to a command whose RunE is set. Only a sweep takes several protocols.
 func (f *simFlags) addProtocol(c *cobra.Command, sources *rebuild.Tree) {
@@ -114,7 +114,7 @@ func (f *simFlags) scenarioError(err error) error {
 
 // protocolOptions converts the options of a run.
 func (f *simFlags) protocolOptions(o sim.Options) harness.Options {
-	h := harness.Options{Seed: o.Seed, Set: f.setValues, Scenario: o.Scenario, Do: o.Do, Trace: o.Trace}
+	h := harness.Options{Seed: o.Seed, Set: f.setValues, Scenario: o.Scenario, Do: o.Do, DiskProfile: o.DiskProfile, Trace: o.Trace}
 	if o.Scenario == nil {
 		h.Nodes, h.Faults = o.Nodes, o.Faults
 	}

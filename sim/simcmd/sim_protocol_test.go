@@ -46,6 +46,15 @@ func writeText(t *testing.T, name, text string) {
 	}
 }
 
+func TestProtocolDiskProfile(t *testing.T) {
+	expect := expecter(t)
+	writeText(t, "slow.txt", "latency 4KiB p50 40ms")
+	writeText(t, "put.txt", "fsync 1ms\nprobe off\nput a 1\nput b 2\nexpect not took b < 40ms")
+	expect("--protocol short-raft --scenario put.txt", 12, "took b")
+	expect("--protocol short-raft --scenario put.txt --disk-profile slow.txt", 0, "passed")
+	expect("sweep put.txt --protocol short-raft --seeds 1 --disk-profile slow.txt", 0, "short-raft")
+}
+
 func TestProtocolSeed(t *testing.T) {
 	expect := expecter(t)
 	hash := expect("--protocol short-raft --seed 3 --trace run.txt", 0, `(?s)[1-9]\d* writes acknowledged.*trace hash (\w+)\nseed 3 passed`)

@@ -51,5 +51,5 @@ func (g *Grid) Measure(p Point, o sim.Options) sim.Result {
 	if len(g.protocols) == 0 {
 		return sim.Measure(o)
 	}
-	return harness.Measure(g.protocol(p), harness.Options{Seed: o.Seed, Scenario: o.Scenario, Twice: o.Seed%repeatEvery == 1})
+	return harness.Measure(g.protocol(p), harness.Options{Seed: o.Seed, Scenario: o.Scenario, DiskProfile: o.DiskProfile, Twice: o.Seed%repeatEvery == 1})
 }

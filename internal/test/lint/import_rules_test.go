@@ -206,7 +206,7 @@ var rules = map[string]rule{
 	"sim/consensus": {nil,
 		"is the only package that a user's protocol depends on"},
 	"sim/consensus/harness": {[]string{"sim", "sim/consensus", "sim/consensus/internal/search", "sim/consensus/internal/world", "sim/internal/coroutine",
-		"sim/internal/script", "internal/laboratory/suspect"},
+		"sim/internal/script", "internal/disk/diskmodel", "internal/laboratory/suspect"},
 		"adds goroutines, a watchdog and files to the deterministic world"},
 	"sim/internal/capacity": {[]string{"sim/internal/syntax"},
 		"bandwidth and CPU time mean the same for Holdfast's members and for other protocols"},

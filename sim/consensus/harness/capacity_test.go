@@ -54,7 +54,7 @@ func TestBottleneckBoundsThroughput(t *testing.T) {
 	}{
 		{"the leader sends two copies", "bandwidth 1MB/s", puts, 1e6 / (2 * size)},
 		{"the leader sends four copies", "nodes 5\nbandwidth 16Mbit/s", puts, 2e6 / (4 * size)},
-		{"requests", "nodes 1\nbandwidth 500kB/s", puts, 5e5 / size},
+		{"requests", "nodes 1\nbandwidth 0.5MiB/s", puts, 524288.0 / size},
 		{"responses", "set Load.Keys 1\nbandwidth 1MB/s", puts + "\nload off drain\nload get clients 8 on 1", 1e6 / size},
 		{"the CPU handles three copies", "cpu byte 500ns", puts, 1 / (3 * size * 500e-9)},
 		{"a request and a response", "nodes 1\ncpu message 5ms", "load put clients 4", 1 / (2 * 5e-3)},

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
@@ -21,6 +22,8 @@ type Options struct {
 	Faults []string
 	// Set holds settings such as "Protocol.Quorum" or "Net.DropPPM". They override a scenario's "set" lines.
 	Set map[string]string
+	// DiskProfile, if not empty, replaces the sync times that the seed or the scenario chooses, as in [sim.Options].
+	DiskProfile string
 	// Scenario, if not nil, replaces Seed, Nodes, Faults and the random faults. It comes from [ParseScenario].
 	Scenario *sim.Scenario
 	// Do lists additional statements that begin with "at event N".
@@ -52,11 +55,27 @@ func (o Options) world(p consensus.Protocol, stopAtCall uint64) (*world.World, e
 	if err != nil {
 		return nil, err
 	}
+	disk, err := o.disk()
+	if err != nil {
+		return nil, err
+	}
 	p.Name = nameOf(p)
 	return world.New(world.Setup{
-		Protocol: p, Scenario: s, Random: o.Scenario == nil, Set: o.Set, Do: o.Do, Trace: o.Trace,
+		Protocol: p, Scenario: s, Random: o.Scenario == nil, Set: o.Set, Disk: disk, Do: o.Do, Trace: o.Trace,
 		Film: o.Film, FilmFrom: o.FilmFrom, FilmTo: o.FilmTo, ActionsMax: o.actionsMax, StopAtCall: stopAtCall,
 	})
+}
+
+// disk returns nil if DiskProfile is empty.
+func (o Options) disk() (*diskmodel.Profile, error) {
+	if o.DiskProfile == "" {
+		return nil, nil
+	}
+	profile, err := diskmodel.Parse(o.DiskProfile)
+	if err != nil {
+		return nil, fmt.Errorf("the disk profile is invalid: %w", err)
+	}
+	return profile, nil
 }
 
 func nameOf(p consensus.Protocol) string { return cmp.Or(p.Name, "protocol") }

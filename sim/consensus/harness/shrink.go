@@ -147,8 +147,17 @@ func settingsOf(o Options) (candidate, bool) {
 			return c, false
 		}
 	}
+	disk, err := o.disk()
+	if err != nil {
+		return c, false
+	}
+	omitted := []string{"at", "seed", "set"}
+	if disk != nil {
+		omitted = append(omitted, "fsync", "disk")
+		c.head += "disk " + strings.Join(disk.Lines(), "\ndisk ") + "\n"
+	}
 	for line := range strings.Lines(parsed.Text) {
-		if words := strings.Fields(line); len(words) > 0 && words[0][0] != '#' && !slices.Contains([]string{"at", "seed", "set"}, words[0]) {
+		if words := strings.Fields(line); len(words) > 0 && words[0][0] != '#' && !slices.Contains(omitted, words[0]) {
 			c.head += strings.TrimSpace(line) + "\n"
 		}
 	}
@@ -156,6 +165,9 @@ func settingsOf(o Options) (candidate, bool) {
 		c.set[set.Name] = set.Value
 	}
 	maps.Copy(c.set, o.Set)
+	if disk != nil {
+		delete(c.set, "Disk.SyncMean")
+	}
 	return c, true
 }
 

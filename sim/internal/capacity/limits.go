@@ -30,25 +30,28 @@ func (l Limits) wireNanos(size int64) int64 {
 	return size * 1e9 / l.bytesPerSecond
 }
 
-// unit is a suffix that multiplies a number by scale, a power of ten, and divides the product by divisor.
+// unit is a suffix, with its value in bytes per second or in picoseconds.
 type unit struct {
-	suffix         string
-	scale, divisor int64
+	suffix string
+	value  int64
 }
 
 var (
-	rateUnits = []unit{{"kB/s", 1e3, 1}, {"MB/s", 1e6, 1}, {"GB/s", 1e9, 1}, {"kbit/s", 1e3, 8}, {"Mbit/s", 1e6, 8}, {"Gbit/s", 1e9, 8}}
-	timeUnits = []unit{{"ns", 1e3, 1}, {"us", 1e6, 1}, {"µs", 1e6, 1}, {"ms", 1e9, 1}, {"s", 1e12, 1}}
+	rateUnits = []unit{
+		{"kB/s", 1e3}, {"MB/s", 1e6}, {"GB/s", 1e9}, {"KiB/s", 1 << 10}, {"MiB/s", 1 << 20}, {"GiB/s", 1 << 30},
+		{"kbit/s", 1e3 / 8}, {"Mbit/s", 1e6 / 8}, {"Gbit/s", 1e9 / 8},
+	}
+	timeUnits = []unit{{"ns", 1e3}, {"us", 1e6}, {"µs", 1e6}, {"ms", 1e9}, {"s", 1e12}}
 )
 
-// readQuantity reads a number with one of the units. want describes the valid values.
+// readQuantity reads a number with up to three decimals and one of the units. want describes the valid values.
 func readQuantity(t *syntax.Line, units []unit, least, most int64, want string) (int64, error) {
 	for _, u := range units {
 		digits, hasUnit := strings.CutSuffix(t.Peek(), u.suffix)
-		n, ok := syntax.ParseDecimal(digits, u.scale)
-		if n /= u.divisor; hasUnit && ok && least <= n && n <= most {
+		thousandths, ok := syntax.ParseDecimal(digits, 1000)
+		if hasUnit && ok && thousandths <= most*1000/u.value && thousandths*u.value >= least*1000 {
 			t.Next()
-			return n, nil
+			return thousandths * u.value / 1000, nil
 		}
 	}
 	return 0, t.Want(want)

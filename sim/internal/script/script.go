@@ -3,6 +3,7 @@
 package script
 
 import (
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 	"github.com/holdfast-db/holdfast/sim/internal/capacity"
 	"github.com/holdfast-db/holdfast/sim/internal/measure"
 )
@@ -21,6 +22,8 @@ type Script struct {
 	Election        Span
 	Sync            *Span // nil without an "fsync" line
 	Jitter          int64
+	WakeDivisor     int64              // a thread wakes this many times less late than a timer
+	Disk            *diskmodel.Profile // nil without "disk" lines
 	Limits          capacity.Limits
 
 	Ordered, PreVoteOff, CheckQuorumOff, ClosingOff bool

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 )
@@ -57,6 +58,9 @@ func (w *World) patience() int64 {
 	round := 2 * (distance + p.delayMin + p.delayMean + p.syncMean)
 	entries := min(int64(len(w.clients.requests)), 2000)
 	limit := 50*(p.electionMax()+round) + 2*entries*(p.heartbeatTicks*p.tick+round)
+	if p.disk != nil { // a member may have to write all commands, and to repeat that after an election
+		limit += 2 * diskmodel.New(p.disk, w.stream("patience", 0).Rand, 0).Sync(0, int64(w.clients.bytes)).Microseconds()
+	}
 	return (limit/second + 1) * second
 }
 

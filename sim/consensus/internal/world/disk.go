@@ -3,6 +3,7 @@ package world
 import (
 	"slices"
 
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 	"github.com/holdfast-db/holdfast/sim/internal/random"
 )
 
@@ -12,6 +13,7 @@ type disk struct {
 	unsynced []Write
 	slow     int64 // added to each sync
 	random   random.Stream
+	model    *diskmodel.Disk // holds the credits of a disk profile; nil before the first sync
 	// covered is the last index of the view that the current sync makes durable.
 	covered uint64
 }
@@ -48,14 +50,36 @@ func (p *process) beginSync() {
 	}
 	w, d, upTo := p.w, &p.disk, p.written
 	p.syncing, d.covered = true, p.view.LastIndex
-	took := 20 + d.random.Around(w.plan.syncMean)
-	if s := w.script.Sync; s != nil {
-		took = max(1, d.random.Between(s.Least, s.Least+s.Spread))
-	}
-	if took += d.slow + w.lateness(d.random); w.manual.on {
+	took := p.syncMicros() + d.slow
+	if p.unsyncedBytes = 0; w.manual.on {
 		took = 0
 	}
 	w.after(took, func() { p.whenRunning(func() { p.endSync(upTo) }) })
+}
+
+// syncMicros draws the duration of the sync that begins now, as package sim does.
+func (p *process) syncMicros() int64 {
+	const least = 20
+	w, d := p.w, &p.disk
+	if w.plan.disk != nil {
+		if d.model == nil {
+			d.model = diskmodel.New(w.plan.disk, d.random.Rand, duration(w.now))
+		}
+		took := d.model.Sync(duration(w.now), p.unsyncedBytes).Microseconds()
+		return max(least, took) + w.lateness(d.random)/w.script.WakeDivisor
+	}
+	took := least + d.random.Around(w.plan.syncMean)
+	if s := w.script.Sync; s != nil {
+		took = max(1, d.random.Between(s.Least, s.Least+s.Spread))
+	}
+	return took + w.lateness(d.random)
+}
+
+// resetCredits returns all disks to the profile's initial balance, so that idle time doesn't inflate a measurement.
+func (w *World) resetCredits() {
+	for _, m := range w.members {
+		m.disk.model = nil
+	}
 }
 
 func (p *process) endSync(upTo uint64) {

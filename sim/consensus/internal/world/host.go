@@ -68,6 +68,9 @@ func (p *process) write(method string, record any, replaces bool) uint64 {
 		p.w.count[countReplacements]++
 	}
 	p.disk.unsynced = append(p.disk.unsynced, Write{record, replaces})
+	if p.w.plan.disk != nil {
+		p.unsyncedBytes += p.sizeOf(record, value.DigestOf(record).Size)
+	}
 	p.w.trace.Add(p.written)
 	if p.w.tracing() {
 		p.w.tracef(p.number(), "write %d: %s %s", p.written, method, value.Text(record))

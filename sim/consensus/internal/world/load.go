@@ -110,6 +110,9 @@ func (l *load) meterNumber() int {
 }
 
 func (w *World) startLoad(line script.Load) {
+	if len(w.clients.loads) == 0 {
+		w.resetCredits()
+	}
 	n := w.meter.AddLoad(line.Name)
 	l := &load{Load: line, w: w, number: n, arrivals: w.stream("arrivals", n), travel: w.stream("load", n), due: w.now * 1000}
 	w.clients.loads = append(w.clients.loads, l)

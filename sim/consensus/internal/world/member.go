@@ -44,6 +44,7 @@ type process struct {
 	applied, snapshotAt uint64
 	written, synced     uint64 // numbers of writes
 	syncing             bool
+	unsyncedBytes       int64 // written since the last sync began; only with a disk profile
 	// crashAtSync counts down the syncs until a power cut, which then lasts for crashFor.
 	crashAtSync, crashFor int64
 	pausedUntil           int64

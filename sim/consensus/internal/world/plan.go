@@ -2,6 +2,7 @@ package world
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/base/suggest"
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/internal/random"
 	"github.com/holdfast-db/holdfast/sim/internal/script"
@@ -40,6 +42,7 @@ type plan struct {
 	nodes  int
 	faults []string // empty: all kinds
 	params map[string]int
+	disk   *diskmodel.Profile // if not nil, determines the duration of each sync
 
 	tick, electionTicks, spreadTicks, heartbeatTicks             int64
 	delayMin, delayMean, dropPPM, dupPPM, slowPPM, slowMax       int64
@@ -108,6 +111,12 @@ func newPlan(setup *Setup, s *script.Script) (plan, error) {
 		if err := cmp.Or(CheckParam(name, setup.Protocol), p.set(name, setup.Set[name])); err != nil {
 			return p, err
 		}
+	}
+	if p.disk = cmp.Or(setup.Disk, s.Disk); p.disk != nil {
+		if _, given := setup.Set["Disk.SyncMean"]; given {
+			return p, errors.New("the disk profile already determines the duration of a sync; remove the profile, or the setting Disk.SyncMean")
+		}
+		p.syncMean = p.disk.Sustained().Microseconds()
 	}
 	p.spreadTicks = cmp.Or(p.spreadTicks, p.electionTicks)
 	if p.heartbeatTicks >= p.electionTicks {
@@ -194,6 +203,9 @@ func (p *plan) text(setup *Setup) string {
 			b.WriteString("\n ")
 		}
 		fmt.Fprintf(&b, " %s=%d", s.name, *s.field)
+	}
+	if p.disk != nil {
+		fmt.Fprintf(&b, "\n  disk %v", p.disk)
 	}
 	return b.String() + "\n"
 }

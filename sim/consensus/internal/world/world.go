@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/internal/capacity"
@@ -95,6 +96,7 @@ type Setup struct {
 	Scenario *sim.Scenario
 	Random   bool
 	Set      map[string]string
+	Disk     *diskmodel.Profile // if not nil, replaces the scenario's sync times
 	Do       []string
 	Trace    io.Writer
 
