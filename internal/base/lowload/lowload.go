@@ -11,32 +11,45 @@ import (
 )
 
 const (
-	// fewEvents at once for a core, and so many bytes in a frame, are still calm.
+	// A batch of up to fewEvents events, or a frame of up to fewBytes, doesn't count as load.
 	fewEvents = 3
 	fewBytes  = 2 << 10
-	// after is how long there must have been no more than that.
+	// unitCost is what a larger batch or frame adds to the level, per fewEvents or fewBytes.
+	unitCost = 2 * time.Millisecond
+	// lowLevel is the highest level of low load.
+	lowLevel = 30 * time.Millisecond
+	// after is the longest time for which the load counts as high after the last large batch or frame.
 	after = 10 * time.Millisecond
 )
 
 var began = time.Now() // has a monotonic clock
 
-// Meter is told of all that comes, by any goroutine.
-type Meter struct{ from atomic.Int64 } // when it is calm, since began
+// Meter is a leaky bucket, whose level is the time that it needs to drain. Occasional large values and
+// coinciding requests thus leave the load low. The load is high above 1 MB of large frames or 1,500 events in large
+// batches per second, and immediately after 30 KiB or 45 events at once. A Meter is safe for concurrent use.
+type Meter struct{ emptyAt atomic.Int64 } // since began
 
-// Process is the one to tell: goroutines and threads are the process's, so its members share it.
+// Process is the meter that all members in a process share, as they share its threads.
 var Process Meter
 
 // Events notes how many events the core has found at once.
-func (m *Meter) Events(n int) { m.note(n > fewEvents) }
+func (m *Meter) Events(n int) { m.note(n, fewEvents) }
 
 // Frame notes the size of a frame from another member.
-func (m *Meter) Frame(bytes int) { m.note(bytes > fewBytes) }
+func (m *Meter) Frame(bytes int) { m.note(bytes, fewBytes) }
 
-func (m *Meter) note(much bool) {
-	if much {
-		m.from.Store(int64(time.Since(began) + after))
+// note may lose one of two concurrent updates, which only delays the detection of high load.
+func (m *Meter) note(n, few int) {
+	if n <= few {
+		return
 	}
+	now := time.Since(began)
+	level := max(time.Duration(m.emptyAt.Load())-now, 0) + unitCost*time.Duration(n)/time.Duration(few)
+	m.emptyAt.Store(int64(now + min(level, lowLevel+after)))
 }
 
-// Now reports whether there is little to do.
-func (m *Meter) Now() bool { return int64(time.Since(began)) >= m.from.Load() }
+// Now reports whether the load is low.
+func (m *Meter) Now() bool {
+	emptyAt := time.Duration(m.emptyAt.Load())
+	return emptyAt == 0 || emptyAt-time.Since(began) <= lowLevel
+}
