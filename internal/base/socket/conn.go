@@ -120,10 +120,14 @@ func (c *Conn) WriteNow(b []byte) (written int) {
 }
 
 // WriteNowThrough writes b without blocking to a layer above c that allows no partial write, such as TLS. It writes
-// all of b or, while another goroutine writes to c, nothing. If held is true, c keeps bytes that the socket didn't
-// accept, and sends them first in the next Write, which may be empty. Calls must not overlap.
+// all of b or, while another goroutine writes to c or c holds bytes, nothing. If held is true, c holds bytes that the
+// socket didn't accept, and sends them first in the next Write, which may be empty. Calls must not overlap.
 func (c *Conn) WriteNowThrough(layer io.Writer, b []byte) (written int, held bool) {
 	if !c.out.mu.TryLock() {
+		return 0, false
+	}
+	if len(c.held) > 0 {
+		c.out.mu.Unlock()
 		return 0, false
 	}
 	c.holding = true

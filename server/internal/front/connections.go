@@ -1,6 +1,7 @@
 package front
 
 import (
+	"crypto/tls"
 	"errors"
 	"net"
 	"os"
@@ -120,6 +121,27 @@ const writeBytesMax = 256 << 10
 // WriteNow is socket.WriteNow. It writes nothing once the deadline of the last Write is over; the
 // next Write renews that.
 func (c *clientConn) WriteNow(p []byte) int { return socket.WriteNow(c.Conn, p) }
+
+// tlsWriteNowMax limits how much writeNowThrough encrypts, and so the memory that it holds for a slow client.
+const tlsWriteNowMax = 16 << 10
+
+// writeNowThrough is WriteNow for the TLS layer above c. It writes all of p or nothing. A new goroutine sends any
+// encrypted bytes that the socket doesn't accept at once, under the deadline that Write has just renewed.
+func (c *clientConn) writeNowThrough(layer *tls.Conn, p []byte) int {
+	raw, ok := c.Conn.(*socket.Conn)
+	if !ok || len(p) == 0 || len(p) > tlsWriteNowMax {
+		return 0
+	}
+	n, held := raw.WriteNowThrough(layer, p)
+	if held {
+		go func() {
+			if _, err := raw.Write(nil); err != nil {
+				c.Close()
+			}
+		}()
+	}
+	return n
+}
 
 // CloseWrite is socket.CloseWrite.
 func (c *clientConn) CloseWrite() error { return socket.CloseWrite(c.Conn) }

@@ -317,8 +317,12 @@ func (c *countedConn) Write(p []byte) (int, error) {
 }
 
 // WriteNow is socket.WriteNow.
-func (c *countedConn) WriteNow(p []byte) int {
-	n := socket.WriteNow(c.Conn, p)
+func (c *countedConn) WriteNow(p []byte) (n int) {
+	if secured := tlsUnder(c); secured == nil {
+		n = socket.WriteNow(c.Conn, p)
+	} else if client, ok := rawConn(c).(*clientConn); ok {
+		n = client.writeNowThrough(secured, p)
+	}
 	c.metrics.ClientSent.Add(float64(n))
 	return n
 }
