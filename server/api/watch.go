@@ -179,6 +179,7 @@ type watchSender struct {
 	watchers *watcherCount
 	memo     eventMemo
 	message  WatchMessage // that is being sent
+	owed     mvcc.Credit  // not granted yet
 }
 
 func (w *watchSender) send(responses []mvcc.WatchResponse) error {
@@ -193,10 +194,18 @@ func (w *watchSender) send(responses []mvcc.WatchResponse) error {
 			return err
 		}
 	}
-	if c := creditOf(responses); c != (mvcc.Credit{}) {
-		w.stream.Grant(c)
-	}
+	w.returnCredit(creditOf(responses))
 	return nil
+}
+
+// returnCredit grants credit once it amounts to an eighth of watchCredit, because each grant wakes the apply actor.
+func (w *watchSender) returnCredit(c mvcc.Credit) {
+	w.owed.Responses += c.Responses
+	w.owed.Bytes += c.Bytes
+	if w.owed.Responses < 0 || w.owed.Responses >= watchCredit.Responses/8 || w.owed.Bytes >= watchCredit.Bytes/8 {
+		w.stream.Grant(w.owed)
+		w.owed = mvcc.Credit{}
+	}
 }
 
 // finish returns the status with which the stream ends. Clients resume their watches after Unavailable, so finish

@@ -268,6 +268,37 @@ func TestWatchCredit(t *testing.T) {
 	}
 }
 
+// grantCounter is a WatchStream that only counts grants.
+type grantCounter struct {
+	WatchStream
+	grants int
+	sum    mvcc.Credit
+}
+
+func (g *grantCounter) Grant(c mvcc.Credit) {
+	g.grants++
+	g.sum.Responses += c.Responses
+	g.sum.Bytes += c.Bytes
+}
+
+// Few responses cause a grant, and yet the hub always has most of the stream's credit.
+func TestWatchCreditReturnsInBatches(t *testing.T) {
+	for _, size := range []int{100, 200_000} {
+		var g grantCounter
+		w := watchSender{stream: &g}
+		for sent := 1; sent <= 1000; sent++ {
+			w.returnCredit(mvcc.Credit{Responses: 1, Bytes: size})
+			responses, bytes := sent-g.sum.Responses, sent*size-g.sum.Bytes
+			if responses < 0 || responses > watchCredit.Responses/4 || bytes < 0 || bytes > watchCredit.Bytes/4 {
+				t.Fatalf("after %d responses of %d bytes, %+v was granted", sent, size, g.sum)
+			}
+		}
+		if g.grants > 200 {
+			t.Errorf("1000 responses of %d bytes caused %d grants", size, g.grants)
+		}
+	}
+}
+
 // TestWatchRequestsWaitForReader: the requests of a client that doesn't read
 // the answers are limited, too.
 func TestWatchRequestsWaitForReader(t *testing.T) {
