@@ -31,7 +31,7 @@ type Policy interface {
 // error, and the simulator fails the run.
 type Decision struct {
 	// Wait, from 0 to [WaitMax], holds the queue so that more can join it. The first Wait above 0
-	// sets the deadline. Later decisions can end the wait early with 0, but cannot extend it.
+	// sets the deadline. Later decisions can shorten the wait, or end it with 0, but cannot extend it.
 	Wait time.Duration
 	// Max is the most commands in one entry, or entries in one sync; 0 means no limit. The rest
 	// of the queue follows immediately, in further entries or syncs.

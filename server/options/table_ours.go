@@ -47,7 +47,7 @@ func ourEngineFlags() []Option {
 				"but each sync first waits this long (at most 1s) for more writes. 'holdfast bench wal' compares the policies.",
 			bind: syncPolicy(func(c *server.Config) *wal.Policy { return &c.Sync })},
 		{Name: "batch-policy", Default: "gathered",
-			Help: "Batching policy; no policy loses an acknowledged write. 'gathered': commands share an entry, which may wait up to 4ms for more. " +
+			Help: "Batching policy; no policy loses an acknowledged write. 'gathered': commands share an entry, which may wait for more: up to 4ms, or about one commit on a slow disk. " +
 				"'at-once': commands share an entry without waiting. 'each': one entry per command. 'adaptive': commands wait until the previous entry is committed. " +
 				"'16k': like adaptive, but only until 16 KiB are waiting. Also accepts a value of --wal-sync, one of each joined by '+', " +
 				"or a policy that this program has registered. 'holdfast bench replication --batch-policy' compares policies.",

@@ -70,8 +70,8 @@ type Config struct {
 	// BatchPolicy names the policy (package batch) that decides how long commands wait to share a log entry or a
 	// sync. "" selects the default policy. The WAL's sync policy, Sync, applies in addition.
 	BatchPolicy string
-	// Clock returns the member's monotonic time in microseconds. Only a BatchPolicy other than the
-	// default reads it. If Clock is nil, that policy's time advances in ticks.
+	// Clock returns the member's monotonic time in microseconds. The core and the log actor both call it,
+	// possibly at the same time. If Clock is nil, the batching policy's time advances in ticks.
 	Clock func() int64
 
 	// BatchCommandsMax and BatchBytesMax bound the size of one log entry.

@@ -21,8 +21,7 @@ type Log struct {
 	low     bool // the WAL's reserved space is low, as last reported to the core
 	// promising is the term and vote being written to the superblock while the disk is full.
 	promising raft.HardState
-	// idle is true if there has been no write since the last tick.
-	idle bool
+	markTimer markTimer
 	// marked is true if the WAL is known not to need a mark: an empty batch that proves that the preceding batch was
 	// synced. Log.tick sets the flag, and the next event clears it.
 	marked bool
@@ -107,9 +106,13 @@ func (l *Log) job(j *wal.Job) Job {
 
 // write makes p durable. The core issues no other write until it receives PersistedEvent.
 func (l *Log) write(p *raft.Persist, entriesMax int, out *Output) error {
-	l.idle = false
 	l.writing, l.waiting = p.Write, SplitWrite(p, entriesMax)
+	began := l.micros()
 	err := l.append(out)
+	l.markTimer.restart()
+	if p.MustSync {
+		l.markTimer.synced(began, l.micros(), l.cfg.TickMicros)
+	}
 	if len(l.waiting) > 0 && err == nil {
 		l.low = true
 		out.Events = append(out.Events, stuckEvent{})
@@ -218,7 +221,7 @@ func (l *Log) compact(ev compactEvent, out *Output) error {
 	return nil
 }
 
-// tick runs the log actor's periodic work. After the first tick without a write, it appends a mark to the WAL: a
+// tick runs the log actor's periodic work. When the markTimer expires, it appends a mark to the WAL: a
 // batch without entries, which proves to recovery that the preceding batch was durable (docs/log-format.md, "Marks").
 // Once per second it may also update the superblock.
 func (l *Log) tick(passed int64, out *Output) error {
@@ -230,11 +233,7 @@ func (l *Log) tick(passed int64, out *Output) error {
 		}
 	}
 	l.scrubNext(out)
-	if !l.idle {
-		l.idle = true
-		return nil
-	}
-	if len(l.waiting) > 0 {
+	if !l.markTimer.due(l.micros, l.cfg.TickMicros) || len(l.waiting) > 0 {
 		return nil
 	}
 	err := l.wal.Idle()

@@ -19,7 +19,7 @@ import (
 type Gate struct {
 	policy batch.Policy
 	name   string
-	// clock returns microseconds. It is nil for the default policy, which needs neither times nor sizes.
+	// clock returns microseconds. If it is nil, the policy's time stands still.
 	clock func() int64
 	// interval is the wait of --wal-sync interval, which precedes the policy's wait. It starts with
 	// any output of Raft, such as a heartbeat, and also applies to terms and votes.
@@ -44,10 +44,11 @@ type proposal struct {
 
 // queue is the state of one queue's wait.
 type queue struct {
-	waiting bool
-	over    bool   // the wait has reached its deadline
-	timer   uint64 // ID of the newest timer: odd for commands, even for entries, above pauseTimers for the interval
-	max     int    // of the newest decision
+	waiting  bool
+	deadline time.Duration
+	over     bool   // the wait has reached its deadline
+	timer    uint64 // ID of the newest timer: odd for commands, even for entries, above pauseTimers for the interval
+	max      int    // of the newest decision
 }
 
 // pauseTimers separates the IDs of the interval's timers from those of the policy's timers.
@@ -65,12 +66,9 @@ func NewGate(c Choice, clock func() int64) (*Gate, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &Gate{policy: policy, name: c.Batch, pause: queue{timer: pauseTimers}}
+	g := &Gate{policy: policy, name: c.Batch, clock: clock, pause: queue{timer: pauseTimers}}
 	if c.Sync.Mode == wal.SyncInterval {
 		g.interval = c.Sync.Interval
-	}
-	if c.Batch != "" && c.Batch != "gathered" {
-		g.clock = clock
 	}
 	g.Lead(0)
 	return g, nil
@@ -84,7 +82,7 @@ func (g *Gate) now() time.Duration {
 }
 
 // NeedsBytes reports whether the policy may read the size that is passed to HoldCommands.
-func (g *Gate) NeedsBytes() bool { return g.clock != nil }
+func (g *Gate) NeedsBytes() bool { return g.name != "" && g.name != "gathered" }
 
 // Lead begins a term as the leader. Commands of earlier terms may never be committed.
 func (g *Gate) Lead(term uint64) {
@@ -104,7 +102,7 @@ func (g *Gate) HoldCommands(count, bytes int, commit uint64) (bool, Timer) {
 	}
 	g.inFlight = slices.Delete(g.inFlight, 0, done)
 	c.Now, c.Count, c.Bytes = g.now(), count, bytes
-	return g.propose.hold(g.checked("Propose", g.policy.Propose(*c)), count == 0)
+	return g.propose.hold(g.checked("Propose", g.policy.Propose(*c)), c.Now, count == 0)
 }
 
 // CommandsMax returns the most commands for one entry, given the caller's own limit.
@@ -134,12 +132,12 @@ func (g *Gate) HoldWrite(node *raft.Node) (bool, Timer) {
 
 // HoldEntries is HoldWrite for a WAL without Raft. An urgent write waits only for the interval.
 func (g *Gate) HoldEntries(count, bytes int, urgent bool) (bool, Timer) {
-	if hold, timer := g.pause.hold(batch.Decision{Wait: g.interval}, false); hold || count == 0 {
+	if hold, timer := g.pause.hold(batch.Decision{Wait: g.interval}, 0, false); hold || count == 0 {
 		return hold, timer
 	}
 	e := &g.entries
 	e.Now, e.Count, e.Bytes = g.now(), count, bytes
-	return g.write.hold(g.checked("Sync", g.policy.Sync(*e)), urgent)
+	return g.write.hold(g.checked("Sync", g.policy.Sync(*e)), e.Now, urgent)
 }
 
 // Writing records that a write begins. It returns the most entries for one sync; 0 means no limit.
@@ -167,16 +165,16 @@ func (g *Gate) TimerEnded(id uint64) {
 
 func (q *queue) expired() bool { return q.waiting && q.over }
 
-// hold applies a decision. Only the first decision of a wait starts a timer.
-func (q *queue) hold(d batch.Decision, neverWait bool) (bool, Timer) {
+// hold applies a decision. A timer starts with the first decision of a wait, and with each that shortens the wait.
+func (q *queue) hold(d batch.Decision, now time.Duration, neverWait bool) (bool, Timer) {
 	q.max = d.Max
 	switch {
 	case d.Wait == 0 || neverWait || q.expired():
 		return false, Timer{}
-	case q.waiting:
+	case q.waiting && now+d.Wait >= q.deadline:
 		return true, Timer{}
 	}
-	q.waiting, q.over = true, false
+	q.waiting, q.over, q.deadline = true, false, now+d.Wait
 	q.timer += 2
 	return true, Timer{d.Wait, q.timer}
 }

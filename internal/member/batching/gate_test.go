@@ -66,6 +66,22 @@ func TestWaitCannotBeExtended(t *testing.T) {
 	}
 }
 
+func TestWaitCanBeShortened(t *testing.T) {
+	var now int64
+	g, s := scriptedGate(t, batch.Decision{Wait: time.Second}, &now)
+	g.HoldCommands(1, 1, 0)
+	now, s.decision.Wait = 400_000, 600*time.Millisecond
+	if hold, timer := g.HoldCommands(1, 1, 0); !hold || timer.Wait != 0 {
+		t.Fatalf("the same deadline: hold %v, timer %v; want a hold without a new timer", hold, timer)
+	}
+	s.decision.Wait = time.Millisecond
+	_, timer := g.HoldCommands(1, 1, 0)
+	g.TimerEnded(timer.ID)
+	if hold, _ := g.HoldCommands(1, 1, 0); hold || timer.Wait != time.Millisecond {
+		t.Fatalf("an earlier deadline: hold %v after the timer %v", hold, timer)
+	}
+}
+
 func TestInvalidDecisionsAreIgnored(t *testing.T) {
 	for _, d := range []batch.Decision{{Wait: batch.WaitMax + 1}, {Wait: -1}, {Wait: 1, Max: -1}} {
 		g, _ := scriptedGate(t, d, new(int64))
@@ -104,8 +120,9 @@ func TestPolicySeesCountsAndTimes(t *testing.T) {
 	}
 }
 
-func TestDefaultReadsNoClockAndDoesNotAllocate(t *testing.T) {
-	g, index := gateFor(t, "", func() int64 { panic("the clock was read") }), uint64(0)
+func TestDefaultDoesNotAllocate(t *testing.T) {
+	var now int64
+	g, index := gateFor(t, "", func() int64 { now += 5000; return now }), uint64(0)
 	if n := testing.AllocsPerRun(100, func() {
 		g.HoldCommands(1, 0, index)
 		index++
