@@ -35,18 +35,27 @@ func (r reader) rangeKeys(req *RangeRequest) (*RangeResult, error) {
 		return nil, err
 	}
 	s := spanOf(req.Key, req.End)
-	res := &RangeResult{Revision: r.rev}
+	both := new(struct { // most results have one key, and then need one allocation
+		result RangeResult
+		first  [1]KeyValue
+	})
+	res := &both.result
+	res.Revision = r.rev
 	if req.CountOnly {
 		res.Count = r.tree.count(s, rev)
 		return res, nil
 	}
 	limit := req.fetchLimit()
-	res.KVs = r.collect(s, rev, limit)
+	if kvs := r.collect(both.first[:0], s, rev, limit); len(kvs) > 0 {
+		res.KVs = kvs
+	}
 	res.Count = int64(len(res.KVs))
 	if limit > 0 && res.Count == limit {
 		res.Count = r.tree.count(s, rev) // count the whole range without decoding its records
 	}
-	res.KVs = slices.DeleteFunc(res.KVs, req.filtered)
+	if req.filters() {
+		res.KVs = slices.DeleteFunc(res.KVs, req.filtered)
+	}
 	req.sort(res.KVs)
 	if req.Limit > 0 && int64(len(res.KVs)) > req.Limit {
 		res.KVs, res.More = res.KVs[:req.Limit], true
@@ -60,9 +69,8 @@ func (r reader) rangeKeys(req *RangeRequest) (*RangeResult, error) {
 }
 
 // collect returns the keys in s that exist at rev, in key order. If limit is positive, it returns at
-// most that many.
-func (r reader) collect(s span, rev, limit int64) []KeyValue {
-	var kvs []KeyValue
+// most that many. kvs is an empty slice whose memory the result may use.
+func (r reader) collect(kvs []KeyValue, s span, rev, limit int64) []KeyValue {
 	r.tree.ascendLive(s, rev, func(it *item) bool {
 		if v, ok := it.versionAt(rev); ok && !v.tombstone() {
 			rec := v.load()

@@ -27,16 +27,16 @@ func (a authorizer) caller(ctx context.Context, v *auth.View) (auth.Caller, erro
 	if !v.Enabled() {
 		return auth.Caller{}, nil
 	}
-	md, ok := metadata.FromIncomingContext(ctx)
-	if !ok {
-		return auth.Caller{}, nil
-	}
-	if text, shown := shownToken(md); shown {
+	if text, shown := shownToken(ctx); shown {
 		c, err := a.backend.Tokens().Who(text, v)
 		if err != nil || c.Name == "" || c.Revision == 0 {
 			return auth.Caller{}, err
 		}
 		return c, nil
+	}
+	md, ok := metadata.FromIncomingContext(ctx)
+	if !ok {
+		return auth.Caller{}, nil
 	}
 	if name := a.certName(ctx, md); name != "" {
 		return auth.Caller{Name: name, Revision: v.Revision()}, nil
@@ -46,9 +46,9 @@ func (a authorizer) caller(ctx context.Context, v *auth.View) (auth.Caller, erro
 
 // shownToken returns the token from the metadata field of either the Go client or HTTP. As in etcd, an empty token
 // counts as present.
-func shownToken(md metadata.MD) (string, bool) {
+func shownToken(ctx context.Context) (string, bool) {
 	for _, field := range [...]string{rpctypes.TokenFieldNameGRPC, rpctypes.TokenFieldNameSwagger} {
-		if v := md.Get(field); len(v) > 0 {
+		if v := metadata.ValueFromIncomingContext(ctx, field); len(v) > 0 {
 			return strings.TrimPrefix(v[0], "Bearer "), true
 		}
 	}
@@ -113,7 +113,7 @@ func (a authorizer) readSession(ctx context.Context, key, end []byte) (session a
 	})
 	if a.certUsers {
 		md, _ := metadata.FromIncomingContext(ctx)
-		if _, hasToken := shownToken(md); !hasToken {
+		if _, hasToken := shownToken(ctx); !hasToken {
 			session = auth.Session{Name: a.certName(ctx, md), Certified: true}
 		}
 	}

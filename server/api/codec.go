@@ -34,6 +34,12 @@ func (c Codec) Marshal(v any) (mem.BufferSlice, error) {
 	}
 }
 
+// Size returns the size of a message's encoding, or false if Append doesn't support the message.
+func (Codec) Size(v any) (int, bool) { return answerSize(v) }
+
+// Append appends the encoding of a message that Size has accepted.
+func (Codec) Append(dst []byte, v any) []byte { return appendAnswer(dst, v) }
+
 // marshal encodes a message into a buffer from the shared pool.
 func marshal(m proto.Message) (mem.BufferSlice, error) {
 	size, ours := answerSize(m)

@@ -8,16 +8,25 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Decode decodes a request into an empty message. It has a fast path for plain puts and ranges, transactions of these,
+// Decode decodes a request into an empty message. It has a fast path for common puts and ranges, transactions of these,
 // and keep-alives, which takes a third of the protobuf library's time. The library decodes all other messages.
 func Decode(encoded []byte, request proto.Message) error {
+	switch request.(type) {
+	case *pb.PutRequest, *pb.RangeRequest, *pb.TxnRequest:
+		encoded = bytes.Clone(encoded)
+	}
+	return DecodeShared(encoded, request)
+}
+
+// DecodeShared is like Decode, but the keys and values of a put, range or transaction may point into encoded.
+func DecodeShared(encoded []byte, request proto.Message) error {
 	switch r := request.(type) {
 	case *pb.PutRequest:
-		if decodePair(encoded, &r.Key, &r.Value) {
+		if decodePut(encoded, r) {
 			return nil
 		}
 	case *pb.RangeRequest:
-		if decodePair(encoded, &r.Key, &r.RangeEnd) {
+		if decodeRange(encoded, r) {
 			return nil
 		}
 	case *pb.TxnRequest:
@@ -35,23 +44,42 @@ func Decode(encoded []byte, request proto.Message) error {
 	return proto.Unmarshal(encoded, request) // resets a partly decoded message
 }
 
-// decodePair decodes a message that has at most the fields 1 and 2, both bytes. They share one copy.
-func decodePair(encoded []byte, first, second *[]byte) bool {
-	rest := bytes.Clone(encoded)
-	for len(rest) > 0 {
-		field := first
-		switch rest[0] {
-		case 1<<3 | byte(protowire.BytesType):
-		case 2<<3 | byte(protowire.BytesType):
-			field = second
+func decodePut(encoded []byte, r *pb.PutRequest) bool {
+	var numbers [5]uint64
+	ok := decodeFields(encoded, &r.Key, &r.Value, numbers[:])
+	r.Lease, r.PrevKv = int64(numbers[3]), numbers[4] != 0
+	return ok
+}
+
+func decodeRange(encoded []byte, r *pb.RangeRequest) bool {
+	var numbers [10]uint64
+	ok := decodeFields(encoded, &r.Key, &r.RangeEnd, numbers[:])
+	r.Limit, r.Revision = int64(numbers[3]), int64(numbers[4])
+	r.SortOrder, r.SortTarget = pb.RangeRequest_SortOrder(numbers[5]), pb.RangeRequest_SortTarget(numbers[6])
+	r.Serializable, r.KeysOnly, r.CountOnly = numbers[7] != 0, numbers[8] != 0, numbers[9] != 0
+	return ok
+}
+
+// decodeFields decodes a message whose fields 1 and 2 are bytes, and whose other fields are varints. numbers receives
+// the varints by field number, and has at most 16 elements.
+func decodeFields(encoded []byte, first, second *[]byte, numbers []uint64) bool {
+	for len(encoded) > 0 {
+		field, kind := int(encoded[0]>>3), protowire.Type(encoded[0]&7)
+		_, value, n := consumeBytes(encoded)
+		switch {
+		case field == 1 && len(value) > 0:
+			*first = value
+		case field == 2 && len(value) > 0:
+			*second = value
+		case field > 2 && field < len(numbers) && kind == protowire.VarintType:
+			if numbers[field], n = protowire.ConsumeVarint(encoded[1:]); n < 0 {
+				return false
+			}
+			n++
 		default:
 			return false
 		}
-		value, n := protowire.ConsumeBytes(rest[1:])
-		if n < 0 || len(value) == 0 {
-			return false
-		}
-		*field, rest = value[:len(value):len(value)], rest[1+n:]
+		encoded = encoded[n:]
 	}
 	return true
 }
@@ -91,11 +119,11 @@ func decodeOp(encoded []byte, op *pb.RequestOp) bool {
 	case 1:
 		r := &pb.RangeRequest{}
 		op.Request = &pb.RequestOp_RequestRange{RequestRange: r}
-		return decodePair(part, &r.Key, &r.RangeEnd)
+		return decodeRange(part, r)
 	case 2:
 		r := &pb.PutRequest{}
 		op.Request = &pb.RequestOp_RequestPut{RequestPut: r}
-		return decodePair(part, &r.Key, &r.Value)
+		return decodePut(part, r)
 	}
 	return false
 }
@@ -103,7 +131,7 @@ func decodeOp(encoded []byte, op *pb.RequestOp) bool {
 func decodeCompare(encoded []byte, c *pb.Compare) bool {
 	for len(encoded) > 0 {
 		if field, part, n := consumeBytes(encoded); field == 3 && n > 0 && len(part) > 0 {
-			c.Key, encoded = bytes.Clone(part), encoded[n:]
+			c.Key, encoded = part, encoded[n:]
 			continue
 		}
 		number, n := protowire.ConsumeVarint(encoded[1:])
@@ -139,5 +167,5 @@ func consumeBytes(encoded []byte) (field byte, value []byte, size int) {
 	if n < 0 {
 		return 0, nil, 0
 	}
-	return encoded[0] >> 3, value, 1 + n
+	return encoded[0] >> 3, value[:len(value):len(value)], 1 + n
 }

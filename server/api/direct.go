@@ -6,6 +6,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
@@ -33,8 +34,15 @@ type Direct interface {
 	Renew(lease int64, ready func(ttl int64, err error)) bool
 }
 
-// Outcome holds the state and the result of one direct request.
+// Outcome holds the state and the result of one direct request. It must not be copied after Begin.
 type Outcome struct {
+	outcomeState
+	// The methods applied and seen, which are bound once because binding allocates.
+	onApplied func(*state.Result, error)
+	onSeen    func(*state.View, error)
+}
+
+type outcomeState struct {
 	service *Service
 	ctx     context.Context
 	request any
@@ -42,6 +50,17 @@ type Outcome struct {
 	result  *state.Result
 	view    *state.View
 	err     error
+	space   *responseSpace
+	put     mvcc.PutRequest // the command, if the request is a put
+}
+
+// Reset drops the references to a completed request, and lets another request reuse the memory of the response. The
+// response must no longer be in use. Calling Reset is optional.
+func (o *Outcome) Reset() {
+	if o.space != nil {
+		o.space.free()
+	}
+	o.outcomeState = outcomeState{}
 }
 
 // Begin starts a request on the fast path. If it returns false, it has had no effect and the caller
@@ -51,12 +70,16 @@ func (s *Service) Begin(ctx context.Context, request any, o *Outcome, ready func
 	if head := s.backend.Head(); s.direct == nil || head.Learner || !head.HasLeader || !short(request) {
 		return false
 	}
-	*o = Outcome{service: s, ctx: ctx, request: request, ready: ready}
+	if o.onSeen == nil {
+		o.onApplied, o.onSeen = o.applied, o.seen
+	}
+	o.outcomeState = outcomeState{service: s, ctx: ctx, request: request, ready: ready}
 	switch r := request.(type) {
 	case *pb.RangeRequest:
-		return checkRange(r) == nil && s.direct.Look(!r.Serializable, o.seen)
+		return checkRange(r) == nil && s.direct.Look(!r.Serializable, o.onSeen)
 	case *pb.PutRequest:
-		return checkPut(r) == nil && o.write(putCost(r), putFromPB(r))
+		o.put = *putFromPB(r)
+		return checkPut(r) == nil && o.write(putCost(r), &o.put)
 	case *pb.DeleteRangeRequest:
 		return checkDelete(r) == nil && o.write(0, deleteFromPB(r))
 	case *pb.TxnRequest:
@@ -64,7 +87,7 @@ func (s *Service) Begin(ctx context.Context, request any, o *Outcome, ready func
 			return false
 		}
 		if reads := txnReads(r); reads.only {
-			return s.direct.Look(!reads.serializable, o.seen)
+			return s.direct.Look(!reads.serializable, o.onSeen)
 		}
 		return o.write(txnCost(r), txnFromPB(r))
 	}
@@ -122,7 +145,7 @@ func (o *Outcome) write(cost int64, body state.Body) bool {
 			return false
 		}
 	}
-	return s.direct.Submit(caller, body, o.applied)
+	return s.direct.Submit(caller, body, o.onApplied)
 }
 
 func (o *Outcome) applied(result *state.Result, err error) {
@@ -149,14 +172,21 @@ func (o *Outcome) Response() (response any, decided bool, err error) {
 	case o.view != nil:
 		return o.read()
 	}
-	header := o.service.header(o.result.Revision)
+	space := o.newSpace(o.result.Revision)
 	switch o.request.(type) {
 	case *pb.PutRequest:
-		return putPB(header, o.result.Put), true, nil
+		return space.putPB(o.result.Put), true, nil
 	case *pb.DeleteRangeRequest:
-		return deletePB(header, o.result.Delete), true, nil
+		return deletePB(&space.header, o.result.Delete), true, nil
 	}
-	return txnPB(header, o.result.Txn), true, nil
+	return txnPB(&space.header, o.result.Txn), true, nil
+}
+
+// newSpace returns the memory for the response, with the header filled in.
+func (o *Outcome) newSpace(revision int64) *responseSpace {
+	o.space = responseSpaces.Get().(*responseSpace)
+	fillHeader(&o.space.header, o.service.backend.Head(), revision)
+	return o.space
 }
 
 // read executes a read-only request on the view.
@@ -172,7 +202,7 @@ func (o *Outcome) read() (response any, decided bool, err error) {
 		if err != nil {
 			return nil, true, ToGRPC(err)
 		}
-		return rangePB(s.header(res.Revision), res), true, nil
+		return o.newSpace(res.Revision).rangePB(res), true, nil
 	case *pb.TxnRequest:
 		txn, reads := txnFromPB(r), txnReads(r)
 		permit := func(v *state.View, c auth.Caller) error { return v.Permit(c, txn) }

@@ -4,7 +4,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-db/holdfast/mvcc"
 )
@@ -13,7 +12,7 @@ import (
 // library takes five times as long, which is a twentieth of a put's CPU time.
 
 // answerSize returns the encoded size of a response, or false if only the protobuf library can encode it.
-func answerSize(m proto.Message) (size int, ok bool) {
+func answerSize(m any) (size int, ok bool) {
 	switch m := m.(type) {
 	case *pb.PutResponse:
 		return putSize(m), true
@@ -27,7 +26,7 @@ func answerSize(m proto.Message) (size int, ok bool) {
 	return 0, false
 }
 
-func appendAnswer(dst []byte, m proto.Message) []byte {
+func appendAnswer(dst []byte, m any) []byte {
 	switch m := m.(type) {
 	case *pb.PutResponse:
 		return appendPut(dst, m)

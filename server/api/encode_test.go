@@ -155,6 +155,9 @@ func TestDecodeDecodesAsTheLibrary(t *testing.T) {
 			&pb.PutRequest{Key: m.bytes(), Value: m.bytes(), Lease: m.number(), PrevKv: m.IntN(2) == 0},
 			&pb.RangeRequest{Key: m.bytes(), RangeEnd: m.bytes()},
 			&pb.RangeRequest{Key: m.bytes(), Limit: m.number(), Serializable: m.IntN(2) == 0},
+			&pb.RangeRequest{Key: m.bytes(), Revision: m.number(), KeysOnly: m.IntN(2) == 0, CountOnly: m.IntN(2) == 0, MinModRevision: m.Int64N(2),
+				SortOrder: pb.RangeRequest_SortOrder(m.number()), SortTarget: pb.RangeRequest_SortTarget(m.number())},
+			&pb.PutRequest{Key: m.bytes(), IgnoreValue: m.IntN(2) == 0, IgnoreLease: m.IntN(2) == 0},
 			&pb.LeaseKeepAliveRequest{ID: m.number()},
 			m.txnRequest(),
 		}

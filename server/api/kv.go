@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
@@ -37,9 +38,9 @@ func (s *Service) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespo
 
 // readRange reads a range and records how long that took.
 func (s *Service) readRange(view *state.View, r *pb.RangeRequest) (*mvcc.RangeResult, error) {
-	began := time.Now()
+	began := stopwatch.Start()
 	res, err := view.KV.Range(rangeFromPB(r))
-	s.backend.RangeTook(err == nil, time.Since(began))
+	s.backend.RangeTook(err == nil, began.Elapsed())
 	return res, err
 }
 

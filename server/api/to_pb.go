@@ -1,6 +1,8 @@
 package api
 
 import (
+	"sync"
+
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
@@ -14,12 +16,13 @@ import (
 // headerPB makes the header of a reply. The revision is the store's after the
 // request, not the one that a historical read asked for.
 func headerPB(h Head, revision int64) *pb.ResponseHeader {
-	return &pb.ResponseHeader{
-		ClusterId: h.Cluster,
-		MemberId:  h.Member,
-		Revision:  revision,
-		RaftTerm:  h.Term,
-	}
+	out := new(pb.ResponseHeader)
+	fillHeader(out, h, revision)
+	return out
+}
+
+func fillHeader(dst *pb.ResponseHeader, h Head, revision int64) {
+	dst.ClusterId, dst.MemberId, dst.Revision, dst.RaftTerm = h.Cluster, h.Member, revision, h.Term
 }
 
 // innerHeaderPB makes a header inside a transaction's response: etcd sets only
@@ -66,6 +69,37 @@ func rangePB(h *pb.ResponseHeader, r *mvcc.RangeResult) *pb.RangeResponse {
 
 func putPB(h *pb.ResponseHeader, r *mvcc.PutResult) *pb.PutResponse {
 	return &pb.PutResponse{Header: h, PrevKv: kvPB(r.Prev)}
+}
+
+// responseSpace is reusable memory for the response to one direct request.
+type responseSpace struct {
+	header pb.ResponseHeader
+	put    pb.PutResponse
+	get    pb.RangeResponse
+	kv     mvccpb.KeyValue
+	kvs    [1]*mvccpb.KeyValue
+}
+
+var responseSpaces = sync.Pool{New: func() any { return new(responseSpace) }}
+
+func (s *responseSpace) free() {
+	*s = responseSpace{}
+	responseSpaces.Put(s)
+}
+
+func (s *responseSpace) rangePB(r *mvcc.RangeResult) *pb.RangeResponse {
+	if len(r.KVs) != 1 {
+		return rangePB(&s.header, r)
+	}
+	fillKV(&s.kv, &r.KVs[0])
+	s.kvs[0] = &s.kv
+	s.get.Header, s.get.Kvs, s.get.More, s.get.Count = &s.header, s.kvs[:], r.More, r.Count
+	return &s.get
+}
+
+func (s *responseSpace) putPB(r *mvcc.PutResult) *pb.PutResponse {
+	s.put.Header, s.put.PrevKv = &s.header, kvPB(r.Prev)
+	return &s.put
 }
 
 func deletePB(h *pb.ResponseHeader, r *mvcc.DeleteRangeResult) *pb.DeleteRangeResponse {

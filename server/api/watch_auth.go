@@ -87,8 +87,7 @@ type rejectedTokens struct {
 
 // add records the caller's token, and reports whether this rejection is the first.
 func (r *rejectedTokens) add(ctx context.Context) (first bool) {
-	md, _ := metadata.FromIncomingContext(ctx)
-	token, _ := shownToken(md)
+	token, _ := shownToken(ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.hashes == nil || len(r.hashes) >= rejectedTokensMax {

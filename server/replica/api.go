@@ -460,7 +460,8 @@ type Request struct {
 	Lease  int64
 	Change *raft.ConfigChange
 	Member raft.NodeID
-	// Done receives the reply. It is called by an actor and must not block.
+	// Done receives the reply. It is called by an actor and must not block. The replica never accesses a Read after
+	// calling its Done, so Done may reuse such a Request.
 	Done func(Reply)
 	// Client, if set, returns an error once the client has canceled a Write. If the Write is still waiting
 	// for a leader, it fails with that error and is never proposed.

@@ -2,6 +2,7 @@ package front
 
 import (
 	"log/slog"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -10,6 +11,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/internal/rpc"
+	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 )
 
 // serveDirectly registers the fast path for KV requests, which needs no goroutine per request. The
@@ -34,31 +36,67 @@ func (f *Front) serveDirectly(s *rpc.Server, svc *api.Service) {
 		pb.KV_DeleteRange_FullMethodName: func() proto.Message { return new(pb.DeleteRangeRequest) },
 		pb.KV_Txn_FullMethodName:         func() proto.Message { return new(pb.TxnRequest) },
 	} {
-		counts := f.metrics.Method(method)
-		s.Direct(method, func(call rpc.DirectCall) bool {
-			ctx := call.Context()
-			if f.log.Enabled(ctx, slog.LevelDebug) || !api.KnownClient(ctx) {
-				return false
-			}
-			r := &directRequest{front: f, call: call, method: method, counts: counts, began: time.Now(), request: newRequest()}
-			if api.Decode(call.Message(), r.request) != nil || !svc.Begin(ctx, r.request, &r.outcome, r.ready) {
-				return false
-			}
-			f.metrics.Began(ctx, counts)
-			return true
-		})
+		m := &directMethod{front: f, service: svc, path: method, counts: f.metrics.Method(method)}
+		m.requests.New = func() any {
+			r := &directRequest{method: m, request: newRequest()}
+			r.onReady, r.onReserved = r.ready, r.answer
+			return r
+		}
+		s.Direct(method, m.begin)
 	}
 }
 
-// directRequest is one on its way.
+// directMethod is a method that has a fast path.
+type directMethod struct {
+	front    *Front
+	service  *api.Service
+	path     string
+	counts   *metrics.Method
+	requests sync.Pool // of *directRequest
+}
+
+// begin implements rpc.Begin.
+func (m *directMethod) begin(call rpc.DirectCall) bool {
+	ctx, memo := call.Context(), call.Memo()
+	if *memo == nil && api.KnownClient(ctx) {
+		*memo = m.front.metrics.Client(ctx)
+	}
+	client, known := (*memo).(metrics.Client)
+	if !known || m.front.log.Enabled(ctx, slog.LevelDebug) {
+		return false
+	}
+	r := m.requests.Get().(*directRequest)
+	r.call, r.began = call, stopwatch.Start()
+	if api.DecodeShared(call.Message(), r.request) != nil || !m.service.Begin(ctx, r.request, &r.outcome, r.onReady) {
+		r.recycle()
+		return false
+	}
+	m.counts.Began(client) // r and call may already belong to another request
+	return true
+}
+
+// directRequest is a request on the fast path. It has one owner at a time, which passes it on with its last access:
+//
+//	begin ─▶ the member ─▶ ready ─▶ the connection ─▶ Finish ─▶ Responses.Reserve ─▶ answer
+//
+// Cancellation, a deadline or a closed connection skips none of the steps up to Finish. The member therefore never
+// completes a request that has been recycled.
 type directRequest struct {
-	front   *Front
+	method  *directMethod
 	call    rpc.DirectCall
-	method  string
-	counts  *metrics.Method
-	began   time.Time
-	request proto.Message
-	outcome api.Outcome
+	began   stopwatch.Watch
+	request proto.Message // points into call.Message
+	// The methods ready and answer, which are bound once because binding allocates.
+	onReady    func()
+	onReserved func(any, error)
+	outcome    api.Outcome
+}
+
+func (r *directRequest) recycle() {
+	r.call = nil
+	proto.Reset(r.request)
+	r.outcome.Reset()
+	r.method.requests.Put(r)
 }
 
 func (r *directRequest) ready() { r.call.Ready(r) }
@@ -73,21 +111,23 @@ func (r *directRequest) Finish() {
 	switch {
 	case !decided:
 		r.call.Handle(metrics.WithBegan(r.call.Context(), r.began))
+		r.recycle()
 	case err != nil:
 		r.answer(nil, err)
 	default:
-		r.front.responses.Reserve(r.call.Context(), response, r.answer)
+		r.method.front.responses.Reserve(r.call.Context(), response, r.onReserved)
 	}
 }
 
 func (r *directRequest) answer(response any, err error) {
-	f := r.front
+	m, ctx, took := r.method, r.call.Context(), r.began.Elapsed()
 	if err != nil {
-		err = retryable(r.call.Context(), r.method, err)
+		err = retryable(ctx, m.path, err)
 	}
-	r.counts.Ended(r.call.Context(), err, r.began)
-	if took := time.Since(r.began); took > f.set.WarningUnary {
-		f.logSlow(r.call.Context(), r.began, took, r.method, r.request, response)
+	m.counts.Ended(ctx, err, took)
+	if took > m.front.set.WarningUnary {
+		m.front.logSlow(ctx, time.Now().Add(-took), took, m.path, r.request, response)
 	}
 	r.call.Answer(response, err)
+	r.recycle()
 }

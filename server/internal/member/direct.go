@@ -2,10 +2,11 @@ package member
 
 import (
 	"context"
-	"time"
+	"sync"
 
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
 )
@@ -34,7 +35,7 @@ type directWrite struct {
 	request replica.Request
 	member  *Member
 	body    state.Body
-	began   time.Time
+	began   stopwatch.Watch
 	ready   func(*state.Result, error)
 }
 
@@ -46,7 +47,7 @@ func (m *Member) Submit(caller auth.Caller, body state.Body, ready func(*state.R
 	if err != nil || len(encoded) > m.set.RequestBytesMax() || m.unavailable() {
 		return false
 	}
-	w := &directWrite{member: m, body: body, began: time.Now(), ready: ready}
+	w := &directWrite{member: m, body: body, began: stopwatch.Start(), ready: ready}
 	w.request = replica.Request{Kind: replica.Write, Body: encoded, Caller: caller, Done: w.done}
 	m.metrics.Pending.Add(1)
 	m.driver.enqueue(&w.request)
@@ -59,7 +60,7 @@ func (w *directWrite) done(r replica.Reply) {
 	m := w.member
 	m.publishReply(r)
 	m.metrics.Pending.Add(-1)
-	m.metrics.Proposed(w.body, r.Result, r.Err, w.began)
+	m.metrics.Proposed(w.body, r.Result, r.Err, w.began.Elapsed())
 	if r.Err != nil {
 		m.metrics.ProposalsFailed.Inc()
 	}
@@ -71,10 +72,15 @@ func (w *directWrite) done(r replica.Reply) {
 type directRead struct {
 	request      replica.Request
 	member       *Member
-	began        time.Time
+	began        stopwatch.Watch
 	ready        func(*state.View, error)
 	linearizable bool
 }
+
+// directReads holds reads that are zero, except for request.Done. A read is in one of the replica's queues at a time,
+// and is removed when it completes, so the read can be reused from then on. A write can't: both the core and the
+// apply actor refer to it.
+var directReads = sync.Pool{New: func() any { return new(directRead) }}
 
 // Look implements api.Direct. It queues a request for a view of the state, which is later passed to the ready
 // callback. If Look returns false, nothing was queued, and the caller must use View instead.
@@ -82,8 +88,12 @@ func (m *Member) Look(linearizable bool, ready func(*state.View, error)) bool {
 	if m.unavailable() {
 		return false
 	}
-	r := &directRead{member: m, began: time.Now(), ready: ready, linearizable: linearizable}
-	r.request = replica.Request{Kind: replica.Read, Done: r.done}
+	r := directReads.Get().(*directRead)
+	if r.request.Done == nil {
+		r.request.Done = r.done
+	}
+	r.request.Kind = replica.Read
+	r.member, r.began, r.ready, r.linearizable = m, stopwatch.Start(), ready, linearizable
 	if linearizable {
 		m.driver.enqueue(&r.request)
 	} else if m.driver.mailboxes[replica.ToApply].add(replica.ReadLocalEvent{Request: &r.request}) {
@@ -94,13 +104,13 @@ func (m *Member) Look(linearizable bool, ready func(*state.View, error)) bool {
 
 func (r *directRead) done(reply replica.Reply) {
 	r.member.publishReply(reply)
-	if r.linearizable && time.Since(r.began) > slowRead {
+	if r.linearizable && r.began.Elapsed() > slowRead {
 		r.member.metrics.SlowReads.Inc()
 	}
-	ready := r.ready
-	// A queue may still reference the request. Clear the callback, through which the request could keep the view
-	// in memory.
-	r.ready = nil
+	ready, done := r.ready, r.request.Done
+	*r = directRead{}
+	r.request.Done = done
+	directReads.Put(r)
 	ready(reply.View, reply.Err)
 }
 

@@ -54,11 +54,11 @@ type roster struct {
 // list has changed. The caller must be running the apply actor, which owns s.
 func (p *published) setMembers(s *state.State) bool {
 	old := p.roster.Load()
-	now := roster{members: s.Members(), removed: s.RemovedMembers()}
-	if old != nil && sameSlice(old.members, now.members) && sameSlice(old.removed, now.removed) {
+	members, removed := s.Members(), s.RemovedMembers()
+	if old != nil && sameSlice(old.members, members) && sameSlice(old.removed, removed) {
 		return false
 	}
-	p.roster.Store(&now)
+	p.roster.Store(&roster{members: members, removed: removed})
 	return true
 }
 

@@ -35,7 +35,7 @@ func (m *Member) Propose(ctx context.Context, body state.Body) (*state.Result, e
 	m.tracer.Event(ctx, "Send raft proposal")
 	reply, err := c.submit(ctx)
 	m.metrics.Pending.Add(-1)
-	m.metrics.Proposed(body, reply.Result, err, began)
+	m.metrics.Proposed(body, reply.Result, err, time.Since(began))
 	if err != nil {
 		if err != ctx.Err() || time.Since(began) > slowWrite {
 			m.metrics.ProposalsFailed.Inc()

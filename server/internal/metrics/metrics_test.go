@@ -20,13 +20,13 @@ func TestClientVersionLabelsAreBounded(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(c.vec)
 	request := func(version string) {
-		c.inc(metadata.NewIncomingContext(t.Context(), metadata.Pairs("client-api-version", version)), "unary")
+		c.counter(metadata.NewIncomingContext(t.Context(), metadata.Pairs("client-api-version", version)), "unary").Inc()
 	}
 	for i := range 1000 {
 		request(fmt.Sprintf("3.%d", i))
 		request(fmt.Sprintf("nonsense %d", i))
 	}
-	c.inc(t.Context(), "unary")
+	c.counter(t.Context(), "unary").Inc()
 	list, err := registry.Gather()
 	if err != nil || len(list[0].Metric) > clientVersionsMax+1 {
 		t.Errorf("%d versions, %v", len(list[0].Metric), err)
@@ -40,9 +40,9 @@ func TestRequestTimer(t *testing.T) {
 	timer := requestTimer{vec: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "x"}, []string{"type", "success"})}
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(timer.vec)
-	timer.observe(&state.CompactRequest{}, true, time.Now())
-	timer.observe(&state.CompactRequest{}, false, time.Now())
-	timer.observe(&state.LeaseGrantRequest{}, true, time.Now())
+	timer.observe(&state.CompactRequest{}, true, time.Millisecond)
+	timer.observe(&state.CompactRequest{}, false, time.Millisecond)
+	timer.observe(&state.LeaseGrantRequest{}, true, time.Millisecond)
 	list, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -28,7 +28,7 @@ type requestTimer struct {
 	kinds sync.Map // reflect.Type → *[2]prometheus.Observer, failure and success
 }
 
-func (t *requestTimer) observe(body state.Body, ok bool, began time.Time) {
+func (t *requestTimer) observe(body state.Body, ok bool, took time.Duration) {
 	kind := reflect.TypeOf(body)
 	found, known := t.kinds.Load(kind)
 	if !known {
@@ -46,13 +46,13 @@ func (t *requestTimer) observe(body state.Body, ok bool, began time.Time) {
 	if ok {
 		i = 1
 	}
-	found.(*[2]prometheus.Observer)[i].Observe(time.Since(began).Seconds())
+	found.(*[2]prometheus.Observer)[i].Observe(took.Seconds())
 }
 
 // Proposed counts a replicated request.
-func (m *Metrics) Proposed(body state.Body, res *state.Result, err error, began time.Time) {
+func (m *Metrics) Proposed(body state.Body, res *state.Result, err error, took time.Duration) {
 	ok := err == nil && res.Err == nil
-	m.requestTimes.observe(body, ok, began)
+	m.requestTimes.observe(body, ok, took)
 	if !ok {
 		return
 	}
@@ -79,14 +79,13 @@ const clientVersionsMax = 50
 
 var versionLike = regexp.MustCompile(`^[0-9]{1,3}\.[0-9]{1,3}(\.[0-9]{1,3})?$`)
 
-func (c *clientVersions) inc(ctx context.Context, kind string) {
+func (c *clientVersions) counter(ctx context.Context, kind string) prometheus.Counter {
 	version := "unknown"
 	if v := metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataClientAPIVersionKey); len(v) > 0 {
 		version = v[0]
 	}
 	if counter, ok := c.known.Load([2]string{kind, version}); ok {
-		counter.(prometheus.Counter).Inc()
-		return
+		return counter.(prometheus.Counter)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,7 +96,7 @@ func (c *clientVersions) inc(ctx context.Context, kind string) {
 	if _, known := c.known.LoadOrStore([2]string{kind, version}, counter); !known {
 		c.count++
 	}
-	counter.Inc()
+	return counter
 }
 
 // Ranged records how long a range took, by its success.

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/holdfast-db/holdfast/server/api"
+	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 )
 
 // Method has the counters of one method. They are looked up once, so that a
@@ -85,11 +86,10 @@ func rpcType(m grpc.MethodInfo) string {
 }
 
 // done counts the end of a request.
-func (r *Method) done(ctx context.Context, err error, began time.Time) {
-	took := time.Since(began).Seconds()
-	r.handling.Observe(took)
+func (r *Method) done(ctx context.Context, err error, took time.Duration) {
+	r.handling.Observe(took.Seconds())
 	if r.operationTime != nil && err == nil {
-		r.operationTime.Observe(took)
+		r.operationTime.Observe(took.Seconds())
 	}
 	r.handled[r.countedCode(ctx, err)].Inc()
 }
@@ -98,17 +98,17 @@ func (r *Method) done(ctx context.Context, err error, began time.Time) {
 func (m *Metrics) Unary(next grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 		r := m.rpcs[info.FullMethod]
-		began, counted := ctx.Value(beganKey{}).(time.Time)
+		began, counted := ctx.Value(beganKey{}).(stopwatch.Watch)
 		if !counted {
-			began = time.Now()
-			m.Began(ctx, r)
+			began = stopwatch.Start()
+			r.Began(m.Client(ctx))
 		}
 		if r.inflight != nil {
 			r.inflight.Inc()
 			defer r.inflight.Dec()
 		}
 		resp, err := next(ctx, req, info, handler)
-		r.Ended(ctx, err, began)
+		r.Ended(ctx, err, began.Elapsed())
 		return resp, err
 	}
 }
@@ -116,46 +116,54 @@ func (m *Metrics) Unary(next grpc.UnaryServerInterceptor) grpc.UnaryServerInterc
 // Method returns the counters of a method.
 func (m *Metrics) Method(path string) *Method { return m.rpcs[path] }
 
+// Client counts the unary requests of all clients with the same API version.
+type Client struct{ requests prometheus.Counter }
+
+// Client returns the counter for a request's client. The result depends only on the request's metadata.
+func (m *Metrics) Client(ctx context.Context) Client {
+	return Client{m.clientVersions.counter(ctx, "unary")}
+}
+
 // Began counts a unary request that has come.
-func (m *Metrics) Began(ctx context.Context, r *Method) {
+func (r *Method) Began(client Client) {
 	r.started.Inc()
 	r.received.Inc()
-	m.clientVersions.inc(ctx, "unary")
+	client.requests.Inc()
 }
 
 type beganKey struct{}
 
 // WithBegan returns a context for a request that was counted when it began, so that Unary doesn't
 // count it again.
-func WithBegan(ctx context.Context, began time.Time) context.Context {
+func WithBegan(ctx context.Context, began stopwatch.Watch) context.Context {
 	return context.WithValue(ctx, beganKey{}, began)
 }
 
 // Ended counts its end.
-func (r *Method) Ended(ctx context.Context, err error, began time.Time) {
+func (r *Method) Ended(ctx context.Context, err error, took time.Duration) {
 	if err == nil {
 		r.sent.Inc()
 		if r.operation != nil {
 			r.operation.Inc()
 		}
 	}
-	r.done(ctx, err, began)
+	r.done(ctx, err, took)
 }
 
 // Stream counts streams and their messages around the next interceptor.
 func (m *Metrics) Stream(next grpc.StreamServerInterceptor) grpc.StreamServerInterceptor {
 	return func(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
 		r := m.rpcs[info.FullMethod]
-		began := time.Now()
+		began := stopwatch.Start()
 		r.started.Inc()
-		m.clientVersions.inc(ss.Context(), "stream")
+		m.clientVersions.counter(ss.Context(), "stream").Inc()
 		watch := strings.HasSuffix(info.FullMethod, "Watch/Watch")
 		if watch {
 			m.watchStreams.Inc()
 			defer m.watchStreams.Dec()
 		}
 		err := next(srv, &countedStream{ServerStream: ss, rpc: r, events: m.eventsSent}, info, handler)
-		r.done(ss.Context(), err, began)
+		r.done(ss.Context(), err, began.Elapsed())
 		return err
 	}
 }

@@ -56,7 +56,7 @@ var _ grpc.ServerStream = (*call)(nil)
 
 // openCall begins a call. conn.mu is held, as in all that the reader calls.
 func (c *conn) openCall(f *http2.MetaHeadersFrame, h *header, subtype string) error {
-	k := &call{}
+	k := calls.Get().(*call)
 	k.messages = k.first[:0]
 	k.request, k.length = k, h.length
 	if h.method != http.MethodPost {
@@ -76,6 +76,7 @@ func (c *conn) openCall(f *http2.MetaHeadersFrame, h *header, subtype string) er
 			return k.refuse(err, f.StreamEnded())
 		}
 		k.header.ctx = metadata.NewIncomingContext(c.ctx, k.header.metadata)
+		k.header.memo = new(any)
 		c.headers.keep(h, k.header)
 	}
 	if name := k.header.encoding; k.compresses() && encoding.GetCompressor(name) == nil {
@@ -360,15 +361,21 @@ func (k *call) appendPart(m Part) (sent, due bool) {
 	if c.server.Stats != nil || k.compresses() || !k.fits(sizeMax) {
 		return false, false
 	}
+	k.appendMessage(m.Append)
+	return true, !c.writing && (!m.More() || len(c.ready) >= readyMax)
+}
+
+// appendMessage encodes a message directly into a DATA frame. The caller has checked that the message fits.
+func (k *call) appendMessage(encode func(to []byte) []byte) {
+	c := k.conn
 	k.sendHeader()
 	c.beginData(k.id, 0, false)
 	from := len(c.ready)
-	c.ready = m.Append(append(c.ready, make([]byte, prefixBytes)...))
+	c.ready = encode(append(c.ready, make([]byte, prefixBytes)...))
 	size := len(c.ready) - from
 	binary.BigEndian.PutUint32(c.ready[from+1:], uint32(size-prefixBytes))
 	c.endData(from, size)
 	k.spend(size)
-	return true, !c.writing && (!m.More() || len(c.ready) >= readyMax)
 }
 
 // sendMessage puts a message into a frame of its own, or queues it if that isn't possible.

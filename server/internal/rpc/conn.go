@@ -37,11 +37,11 @@ type conn struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	in       *bufio.Reader // the reader's own, like the next four
-	frames   *http2.Framer
-	repeated repeatedHeader
-	whole    *call // can begin directly once conn.mu is free
-	begun    bool  // a direct call has begun since server.Begun was called
+	in     *bufio.Reader // the reader's own, like the next four
+	frames *http2.Framer
+	short  shortHeader
+	whole  *call // can begin directly once conn.mu is free
+	begun  bool  // a direct call has begun since server.Begun was called
 
 	mu sync.Mutex // guards what follows, and the streams
 	sender
@@ -284,7 +284,7 @@ func (c *conn) onHeaders(f *http2.MetaHeadersFrame) error {
 	switch {
 	case id%2 == 0:
 		return connError(http2.ErrCodeProtocol, "client stream IDs must be odd") // §5.1.1
-	case c.wasCut(id):
+	case id <= c.lastStream && c.wasCut(id):
 		return nil
 	case c.wasSkipped(id):
 		return connError(http2.ErrCodeProtocol, "stream IDs must increase") // §5.1.1

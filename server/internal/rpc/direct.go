@@ -3,7 +3,9 @@ package rpc
 import (
 	"context"
 	"slices"
+	"sync"
 
+	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 )
 
@@ -16,12 +18,17 @@ import (
 // The reader begins all that has come with one read, and then calls Server.Begun. The writer
 // finishes all that is ready, and sends their answers with one write.
 
-// DirectCall is a method's call that was begun on the connection's reader.
+// DirectCall is a method's call that was begun on the connection's reader. Its owner ends it with exactly one call
+// of Answer or Handle, and must not use it afterwards, because it may then represent another client's call. Until
+// then it stays valid, even after a reset, a deadline or the end of the connection.
 type DirectCall interface {
 	// Context has the client's metadata and address. It doesn't end with the call.
 	Context() context.Context
-	// Message is the request, encoded. It is valid until Begin returns.
+	// Message is the request, encoded. It is valid for as long as the call is.
 	Message() []byte
+	// Memo is a place for values that Begin derives from Context. Consecutive calls of a connection share the place if
+	// their metadata is equal. Only Begin may use it.
+	Memo() *any
 	// Ready is called when the outcome is known, on any goroutine. It never waits. f is called soon
 	// after Server.FinishReady, where it may compute but mustn't wait. It calls Answer or Handle, or
 	// another goroutine does so later.
@@ -29,11 +36,18 @@ type DirectCall interface {
 	// Left is nil while the client waits. Else it is the status of a call that was given up, or
 	// whose deadline has passed.
 	Left() error
-	// Answer ends the call.
+	// Answer ends the call. It keeps no reference to the response.
 	Answer(response any, err error)
 	// Handle gives the call to the method's handler after all, as if nothing had happened. The
 	// handler's context derives from ctx, which is Context or derives from it.
 	Handle(ctx context.Context)
+}
+
+// Appender is an optional interface of a codec. It encodes the responses of direct calls into their frames.
+type Appender interface {
+	// Size returns the size of a message's encoding, or false if Append doesn't support the message.
+	Size(message any) (int, bool)
+	Append(to []byte, message any) []byte
 }
 
 // Finisher makes the answer of a direct call.
@@ -79,7 +93,7 @@ func (s *Server) EndDirect(err error) {
 		c.mu.Lock()
 		for _, st := range c.streams {
 			if k, ok := st.request.(*call); ok && k.direct {
-				k.messages = nil // and not freed: the reader may be in Begin
+				k.messages = nil // and not freed: the call's owner may still read the message
 				k.endDirect(nil, err)
 			}
 		}
@@ -136,6 +150,7 @@ func (c *conn) allBegun() {
 type directCall call
 
 func (d *directCall) Context() context.Context { return d.ctx }
+func (d *directCall) Memo() *any               { return d.header.memo }
 func (d *directCall) Message() []byte          { return d.first[0].body } // messages is others', too
 
 // Ready queues the call on its connection. The response is built and sent after the next
@@ -169,6 +184,10 @@ func (d *directCall) Left() error {
 
 func (d *directCall) Answer(message any, err error) {
 	k, c := (*call)(d), d.conn
+	if err == nil && k.answerAtOnce(message) {
+		k.recycle()
+		return
+	}
 	var last *response
 	if err == nil {
 		last, err = k.encode(message)
@@ -177,6 +196,50 @@ func (d *directCall) Answer(message any, err error) {
 	k.endDirect(last, err)
 	c.mu.Unlock()
 	c.flushSoon() // nothing, if this is the writer
+}
+
+// answerAtOnce ends an open direct call whose response fits into one frame that may leave now. If it returns false,
+// it has done nothing.
+func (k *call) answerAtOnce(message any) bool {
+	c := k.conn
+	codec, ok := c.server.Codec.(Appender)
+	if !ok {
+		return false
+	}
+	size, ok := codec.Size(message)
+	c.mu.Lock()
+	if !ok || !k.direct || !k.fits(prefixBytes+size) {
+		c.mu.Unlock()
+		return false
+	}
+	k.appendMessage(func(to []byte) []byte { return codec.Append(to, message) })
+	k.endDirect(nil, nil)
+	writing := c.writing
+	c.mu.Unlock()
+	if !writing {
+		c.flushSoon()
+	}
+	return true
+}
+
+// calls holds calls that are zero, except for an empty buffer in the assembler.
+var calls = sync.Pool{New: func() any { return new(call) }}
+
+// recycle makes a call available for reuse after answerAtOnce has ended it. No reference to such a call remains:
+//
+//   - The owner has given up its reference by calling Answer, and no handler was started.
+//   - The reader clears conn.whole before Begin, and doesn't use the call after Begin has accepted it.
+//   - Later frames, the sweep and EndDirect find calls in conn.streams, which the call has left.
+//   - sender.waiting and the sweep's stalled streams have only streams that have queued data at some time.
+//
+// A call that ends in any other way is left to the garbage collector.
+func (k *call) recycle() {
+	body := k.first[0].body
+	*k = call{}
+	if mem.IsBelowBufferPoolingThreshold(cap(body)) { // conclude has freed a larger buffer
+		k.part.body = body[:0]
+	}
+	calls.Put(k)
 }
 
 func (d *directCall) Handle(ctx context.Context) {
@@ -212,9 +275,16 @@ func (k *call) endDirect(last *response, err error) {
 func (c *conn) finishReady() {
 	c.mu.Lock()
 	ready := c.finishers
-	c.finishers = nil
+	c.finishers, c.spareFinishers = c.spareFinishers, nil
 	c.mu.Unlock()
 	for _, f := range ready {
 		f.Finish()
 	}
+	if cap(ready) <= spareFinishersMax {
+		clear(ready)
+		c.spareFinishers = ready[:0]
+	}
 }
+
+// spareFinishersMax bounds the memory that an idle connection keeps for finishers.
+const spareFinishersMax = 256

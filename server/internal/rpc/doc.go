@@ -24,7 +24,7 @@
 //	stream.go     one request and its response, and their windows
 //	sender.go     the queue of outgoing frames, and which goroutine writes them
 //	header.go     request validation and routing: gRPC to call.go, other requests to web.go
-//	repeated.go   a cache that avoids decoding repeated headers
+//	short.go      cheap decoding of short headers, which mostly repeat the previous header
 //	call.go       a call, as its handler sees it
 //	direct.go     short calls without a handler goroutine; direct_stream.go does this for streams
 //	message.go    messages in DATA frames: length prefix, buffers and compression
@@ -42,7 +42,7 @@
 // is bounded: outgoing frames by readyMax (or by one of a few bulk buffers, see bulk.go), and a
 // stream's messages by queuedMax plus the message that its handler is sending.
 //
-// An incomplete request holds only the bytes received. The server
+// An incomplete request holds only the bytes received, or a reused buffer of at most 1 KiB. The server
 // stops reading from a client that doesn't read its responses, or that resets streams faster than
 // their handlers return, until the client has caught up. A stream is canceled at its deadline, or
 // when its client has read none of its data for StallTimeout, unless KeepStalled objects.

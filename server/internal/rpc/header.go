@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"net/http"
-	"slices"
 	"strconv"
 
 	"golang.org/x/net/http2"
@@ -18,8 +17,10 @@ type header struct {
 	fields                          []hpack.HeaderField
 }
 
-// perConnection are fields of HTTP/1.1 that a request over HTTP/2 must not have (§8.2.2).
-var perConnection = []string{"connection", "proxy-connection", "keep-alive", "transfer-encoding", "upgrade"}
+// perConnection reports whether a field belongs to HTTP/1.1 and is forbidden in HTTP/2 (§8.2.2).
+func perConnection(name string) bool {
+	return name == "connection" || name == "proxy-connection" || name == "keep-alive" || name == "transfer-encoding" || name == "upgrade"
+}
 
 // readHeader checks what the framer can't know: that this is a request. A malformed one
 // ends its stream (§8.1.1).
@@ -58,7 +59,7 @@ func readHeader(f *http2.MetaHeadersFrame) (h header, err error) {
 				return malformed()
 			}
 		default:
-			if slices.Contains(perConnection, field.Name) {
+			if perConnection(field.Name) {
 				return malformed()
 			}
 		}

@@ -39,6 +39,7 @@ type callHeader struct {
 	deadline time.Time // zero: none
 	metadata metadata.MD
 	ctx      context.Context // the connection's, with the metadata
+	memo     *any            // see DirectCall.Memo
 }
 
 // readCallHeader reads the fields of a call. Those that no handler needs are left out of
@@ -113,7 +114,7 @@ func (k *callHeader) setTimeout(text string) error {
 }
 
 // timeoutUnits are those of grpc-timeout: "100m" is a tenth of a second.
-var timeoutUnits = map[byte]time.Duration{
+var timeoutUnits = [256]time.Duration{
 	'H': time.Hour, 'M': time.Minute, 'S': time.Second, 'm': time.Millisecond, 'u': time.Microsecond, 'n': time.Nanosecond,
 }
 
@@ -122,8 +123,8 @@ func readTimeout(text string) (time.Duration, error) {
 	if len(text) < 2 || len(text) > 9 {
 		return 0, fmt.Errorf("%q must be one to eight digits and a unit", text)
 	}
-	unit, ok := timeoutUnits[text[len(text)-1]]
-	if !ok {
+	unit := timeoutUnits[text[len(text)-1]]
+	if unit == 0 {
 		return 0, fmt.Errorf("%q must end in one of the units H, M, S, m, u and n", text)
 	}
 	n, err := strconv.ParseUint(text[:len(text)-1], 10, 32)
@@ -150,6 +151,9 @@ func decodeField(f hpack.HeaderField) (string, error) {
 // appendMetadata adds a handler's metadata to a header. Fields of the protocol itself are
 // left out.
 func appendMetadata(fields []hpack.HeaderField, md metadata.MD) []hpack.HeaderField {
+	if len(md) == 0 {
+		return fields
+	}
 	for name, values := range md {
 		if reserved(name) {
 			continue

@@ -35,6 +35,8 @@ type sender struct {
 	bulk    *[unreadMax]byte // holds ready, or the frames that are being written
 	// finishers are direct calls whose answers the next writer makes.
 	finishers []Finisher
+	// spareFinishers is an empty slice for the next batch. Only the writing goroutine uses it.
+	spareFinishers []Finisher
 
 	// What the client allows (§6.5.2, §6.9).
 	sendWindow   int64     // bytes of data on all streams together
@@ -94,15 +96,18 @@ func (o *sender) reserve() {
 
 // writeHeaders adds a header, in as many frames as it needs (§6.2, §6.10).
 func (o *sender) writeHeaders(id uint32, fields []hpack.HeaderField, last bool) {
-	rest := o.compress(fields)
-	part := rest[:min(len(rest), frameBytes)]
-	rest = rest[len(part):]
-	o.control.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: part, EndStream: last, EndHeaders: len(rest) == 0})
-	for len(rest) > 0 {
-		part = rest[:min(len(rest), frameBytes)]
-		rest = rest[len(part):]
-		o.control.WriteContinuation(id, len(rest) == 0, part)
+	kind, flags := http2.FrameHeaders, http2.Flags(0)
+	if last {
+		flags = http2.FlagHeadersEndStream
 	}
+	rest := o.compress(fields)
+	for len(rest) > frameBytes {
+		o.beginFrame(kind, flags, id, frameBytes)
+		o.ready = append(o.ready, rest[:frameBytes]...)
+		kind, flags, rest = http2.FrameContinuation, 0, rest[frameBytes:]
+	}
+	o.beginFrame(kind, flags|http2.FlagHeadersEndHeaders, id, len(rest)) // CONTINUATION has the same flag
+	o.ready = append(o.ready, rest...)
 }
 
 // numbered is a header or trailer that most answers have, compressed: a byte for each field,
@@ -134,12 +139,17 @@ func (o *sender) compress(fields []hpack.HeaderField) []byte {
 // beginData adds the header of a DATA frame (§6.1), whose payload the caller appends.
 // With the framer a message would be copied once more.
 func (o *sender) beginData(id uint32, size int, last bool) {
-	o.reserve()
 	flags := http2.Flags(0)
 	if last {
 		flags = http2.FlagDataEndStream
 	}
-	o.ready = append(o.ready, byte(size>>16), byte(size>>8), byte(size), byte(http2.FrameData), byte(flags),
+	o.beginFrame(http2.FrameData, flags, id, size)
+}
+
+// beginFrame adds a frame header (§4.1).
+func (o *sender) beginFrame(kind http2.FrameType, flags http2.Flags, id uint32, size int) {
+	o.reserve()
+	o.ready = append(o.ready, byte(size>>16), byte(size>>8), byte(size), byte(kind), byte(flags),
 		byte(id>>24), byte(id>>16), byte(id>>8), byte(id))
 }
 

@@ -20,6 +20,7 @@ import (
 // Options are a server's settings. All must be set, except where a zero value has
 // a meaning.
 type Options struct {
+	// Codec may also implement Appender.
 	Codec encoding.CodecV2
 	// Unary and Stream are around every handler; nil: none.
 	Unary  grpc.UnaryServerInterceptor

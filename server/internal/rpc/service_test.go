@@ -129,6 +129,16 @@ func (c partCodec) Marshal(m any) (mem.BufferSlice, error) {
 	return c.CodecV2.Marshal(m)
 }
 
+// Size and Append implement Appender.
+func (partCodec) Size(m any) (int, bool) {
+	response, ok := m.(*testpb.SimpleResponse)
+	return proto.Size(response), ok
+}
+
+func (partCodec) Append(to []byte, m any) []byte {
+	return (&part{Message: m.(proto.Message)}).Append(to)
+}
+
 // StreamingInputCall adds up what it gets.
 func (*testService) StreamingInputCall(s grpc.ClientStreamingServer[testpb.StreamingInputCallRequest, testpb.StreamingInputCallResponse]) error {
 	var total int32

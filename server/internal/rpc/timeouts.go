@@ -122,7 +122,7 @@ func (k *call) expire() {
 		k.conn.resetStream(k.id, http2.ErrCodeCancel) // a trailer cannot follow half a message
 		return
 	}
-	k.messages = nil // and not freed: the reader may be in Begin
+	k.messages = nil // and not freed: the owner of a direct call may still read the message
 	k.conclude(nil, errDeadline)
 	k.abort()
 }

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/url"
 	"runtime/debug"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -220,7 +219,7 @@ func (r *webResponse) sendHeader(status int, header http.Header, last bool) {
 	fields := []hpack.HeaderField{{Name: ":status", Value: strconv.Itoa(status)}}
 	for name, values := range header {
 		name = strings.ToLower(name) // §8.2.1
-		if slices.Contains(perConnection, name) {
+		if perConnection(name) {
 			continue
 		}
 		for _, v := range values {
