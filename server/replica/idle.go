@@ -1,6 +1,10 @@
 package replica
 
-import "github.com/holdfast-db/holdfast/raft"
+import (
+	"math"
+
+	"github.com/holdfast-db/holdfast/raft"
+)
 
 // This file lets a driver sleep through the ticks at which an actor has nothing to do. The idleTicks methods must
 // account for all tick-driven work, or the server will oversleep and start that work late. The simulator delivers every
@@ -36,26 +40,49 @@ func (c *Config) ticksPerSecond() uint64 { return uint64(max(1_000_000/c.TickMic
 func (c *Core) idleTicks() int {
 	w := &c.writes
 	requests := len(w.own) + len(w.later) + len(w.foreign) + len(w.internal) + len(w.reconfigure) +
-		len(c.reads.waiting) + c.reads.inFlight + len(c.leaseRequests.order) + len(c.transfers)
-	if requests > 0 || c.log.writing || c.log.low || len(c.joining) > 0 || c.outvoted.at != 0 {
+		len(c.reads.waiting) + len(c.leaseRequests.order) + len(c.transfers)
+	if requests > 0 || c.log.low || len(c.joining) > 0 || c.outvoted.at != 0 {
 		return 0
 	}
 	if c.role == raft.Leader && c.handOver.shortOfRoom != c.node.ShortOfRoom() {
 		return 0
 	}
-	idle := c.node.IdleTicks()
+	idle := min(c.node.IdleTicks(), c.readIdleTicks())
+	if c.log.writing || c.handOver.late != 0 {
+		// A slow disk needs every tick, for Core.WriteTicks and for checkDisk, which acts after half an election timeout.
+		since := c.log.since
+		if c.handOver.late != 0 {
+			since = min(since, c.handOver.lateSince)
+		}
+		idle = min(idle, ticksBefore(since+uint64(c.cfg.ElectionTicks/2), c.now))
+	}
 	if _, changes := c.node.MarksMoved(); changes != c.marks.changes {
 		idle = min(idle, ticksBefore(c.marks.due, c.now))
 	}
 	return idle
 }
 
+// readIdleTicks returns the number of ticks before a read in flight is retried or times out. It doesn't search among
+// several reads, and returns 0 for them.
+func (c *Core) readIdleTicks() int {
+	switch q := &c.reads; {
+	case len(q.rounds) == 0:
+		return math.MaxInt
+	case len(q.rounds) == 1 && len(q.rounds[0].requests) == 1:
+		return ticksBefore(min(q.start+c.readRetryTicks(), q.rounds[0].requests[0].deadline), c.now)
+	}
+	return 0
+}
+
 func (l *Log) idleTicks() int {
-	if !l.marked {
+	if !l.marked && l.markTimer.events > 0 {
 		return 0
 	}
 	now := uint64(l.ticks)
 	due := nextMultiple(l.cfg.ticksPerSecond(), now)
+	if !l.marked {
+		due = min(due, now+2) // the first tick after a write never writes the mark
+	}
 	if l.cfg.ScrubTicks != 0 && !l.scrub.pass.jobRunning {
 		due = min(due, uint64(l.scrub.due))
 	}
@@ -63,12 +90,15 @@ func (l *Log) idleTicks() int {
 }
 
 func (a *Apply) idleTicks() int {
-	if a.discarded || a.pending.low < a.pending.high || len(a.ready) > 0 {
+	if a.discarded || len(a.ready) > 0 {
 		return 0
 	}
 	// Wake up every second, together with the log actor. The driver must deliver every skipped tick before the next
 	// event, so a longer sleep would delay that event.
 	due := nextMultiple(a.cfg.ticksPerSecond(), a.now)
+	if p := &a.pending; p.low < p.high {
+		due = min(due, (*p.slot(p.low)).deadline)
+	}
 	if a.readUntil > a.now {
 		due = min(due, a.readUntil)
 	}

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/member/recovery"
-	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
@@ -63,18 +62,18 @@ func (d *driver) deliverTicks(id replica.ActorID, passed int, out *replica.Outpu
 }
 
 // scheduleTick sets the actor's timer at the end of a turn (one batch of events). ticked is true if the turn included
-// a tick. active is true if the turn included a request, or an event other than a heartbeat.
+// a tick.
 //
-// After an active turn the actor must run at the next tick, because some of its state is published only on ticks. An
-// idle actor may sleep for several ticks. Any turn may move the timer earlier. Only a turn with a tick may move it
-// later, so that alternating active and idle turns don't reset the timer many times per tick.
-func (d *driver) scheduleTick(id replica.ActorID, ticked, active bool) {
+// Any turn may move the timer earlier. Only a turn with a tick may move it later, so that alternating busy and idle
+// turns don't reset the timer many times per tick. Under high load no actor sleeps.
+func (d *driver) scheduleTick(id replica.ActorID, ticked bool) {
 	c := &d.turns[id].clock
 	due := c.reported + 1
 	if c.timer == nil || due == c.due {
 		return
 	}
-	if !active {
+	// Ticks that passed during this turn were not slept through, and must reach the actor as a stall.
+	if d.lowLoad.Now() && d.untilTick(due) > 0 {
 		due += d.idleTicks(id)
 	}
 	if ticked && due != c.due || due < c.due {
@@ -93,14 +92,4 @@ func (d *driver) idleTicks(id replica.ActorID) int {
 		return 0
 	}
 	return idle
-}
-
-// onlyHeartbeats reports whether all events are Raft heartbeats or responses to heartbeats.
-func onlyHeartbeats(events []replica.Event) bool {
-	for _, ev := range events {
-		if m := replica.MessageOf(ev); m == nil || m.Type != raft.Heartbeat && m.Type != raft.HeartbeatReply {
-			return false
-		}
-	}
-	return true
 }

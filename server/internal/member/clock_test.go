@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/lowload"
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/internal/metrics"
@@ -43,7 +44,7 @@ func startRestedMember(t *testing.T) *soleMember {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.guard = &fileGuard{}
+	m.guard, m.lowLoad = &fileGuard{}, new(lowload.Meter)
 	m.afterFlush = func(id replica.ActorID, _ bool, _ *replica.Output) {
 		m.turns[id].Add(1)
 		switch id {
@@ -112,6 +113,24 @@ func TestSleepingActorsKeepDeadlines(t *testing.T) {
 		time.Sleep(2 * tickInterval)
 		if m.leases.Load() != 1 {
 			t.Error("the lease expired late")
+		}
+	})
+}
+
+// The apply actor has no work after a write, and the log actor only has to write the idle mark.
+func TestActorsSleepAfterWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := startRestedMember(t)
+		m.grant(t, 600)
+		synctest.Wait()
+		for id := range m.turns {
+			m.turns[id].Store(0)
+		}
+		time.Sleep(5 * tickInterval)
+		for id, want := range map[replica.ActorID]int64{replica.ToLog: 1, replica.ToApply: 0} {
+			if got := m.turns[id].Load(); got != want {
+				t.Errorf("actor %d had %d turns in the five ticks after a write, want %d", id, got, want)
+			}
 		}
 	})
 }

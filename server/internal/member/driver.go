@@ -180,7 +180,7 @@ func (d *driver) step(id replica.ActorID, owner bool) (next actorSet) {
 		return 0
 	}
 	next = d.carryOut(id, out)
-	d.scheduleTick(id, passed > 0, len(requests) > 0 || !onlyHeartbeats(events))
+	d.scheduleTick(id, passed > 0)
 	if id == replica.ToCore && passed > 0 {
 		d.expirePeers()
 	}

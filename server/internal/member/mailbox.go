@@ -27,7 +27,7 @@ type mailbox struct {
 	requests  []*replica.Request
 	scheduled bool // some goroutine is responsible for draining the mailbox
 	ownerOnly bool // a queued event may be slow, so only the actor's own goroutine may take it
-	sleeping  bool // the actor may not run at the next tick, so addLazy must wake it
+	sleeping  bool // the actor may not run at the next tick, so an event of addLazy can't wait
 	closed    bool
 	wake      chan struct{}
 
@@ -72,20 +72,17 @@ func (m *mailbox) schedule() bool {
 	return !before
 }
 
-// addLazy adds an event that can wait until the actor next runs, at the next clock tick at the latest. It wakes the
-// actor only if the actor is sleeping through ticks.
-func (m *mailbox) addLazy(ev replica.Event) {
+// addLazy adds an event that can wait until the actor next runs, at the next clock tick at the latest. If the actor is
+// sleeping through ticks, addLazy is the same as add.
+func (m *mailbox) addLazy(ev replica.Event) bool {
 	m.mu.Lock()
+	defer m.mu.Unlock()
 	m.events = append(m.events, ev)
-	sleeping := m.sleeping
-	m.mu.Unlock()
-	if sleeping {
-		m.signal()
-	}
+	return m.sleeping && m.schedule()
 }
 
-// sleep marks the actor as sleeping through ticks if no event is queued, and reports whether it did. While the mark
-// is set, addLazy wakes the actor. Taking a non-empty batch from the mailbox clears the mark.
+// sleep marks the actor as sleeping through ticks if no event is queued, and reports whether it did. Taking
+// a non-empty batch from the mailbox clears the mark.
 func (m *mailbox) sleep() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

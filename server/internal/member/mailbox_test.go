@@ -59,19 +59,18 @@ func TestMailboxKeepsLongEvents(t *testing.T) {
 func TestLazyEventWakesSleepingActor(t *testing.T) {
 	m := newMailbox()
 	ev := replica.TickEvent{}
-	if m.addLazy(ev); m.sleep() || len(m.wake) > 0 {
+	if m.addLazy(ev) || m.sleep() {
 		t.Error("an actor that is awake was signaled, or may sleep although an event is queued")
 	}
 	if m.take(true); !m.sleep() {
 		t.Error("an actor may not sleep although its mailbox is empty")
 	}
 	m.take(true) // a turn without events doesn't end the sleep
-	if m.addLazy(ev); len(m.wake) == 0 {
+	if !m.addLazy(ev) {
 		t.Fatal("the sleeping actor was not signaled")
 	}
-	<-m.wake
 	m.take(true)
-	if m.addLazy(ev); len(m.wake) > 0 {
+	if m.addLazy(ev) {
 		t.Error("the actor was signaled although its sleep had ended")
 	}
 }

@@ -91,7 +91,6 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	m.published.setRaft(m.replica.Core.Status())
 	m.publishSnapshot()
 	m.published.setState(recovered)
-	m.published.authRevision.Store(recovered.Auth().Revision())
 	return nil
 }
 

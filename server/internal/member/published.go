@@ -23,10 +23,8 @@ type published struct {
 	backupBytes      atomic.Uint64 // written to the temporary files of backups
 	watchers         atomic.Int64
 	watchersBehind   atomic.Int64
-	compactedAt      atomic.Int64 // Unix time of the last compaction, or 0 if none since the start
-	authRevision     atomic.Uint64
+	compactedAt      atomic.Int64  // Unix time of the last compaction, or 0 if none since the start
 	leasesExpired    atomic.Uint64 // leases that expired while this member was the leader
-	tickApplied      uint64        // applied index when authRevision was last stored; apply actor only
 	compactionLogged int64         // revision of the last compaction logged as finished; apply actor only
 	noSpace          atomic.Bool
 	corrupt          atomic.Bool

@@ -19,11 +19,12 @@ import (
 func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 	switch id {
 	case replica.ToCore:
-		if ticked || len(out.Trace) > 0 {
+		// Under low load the core may sleep through the next ticks, so changes of the log can't wait for a tick.
+		if ticked || len(out.Trace) > 0 || m.logMoved() && m.driver.lowLoad.Now() {
 			m.published.setRaft(m.replica.Core.Status())
 		}
+		m.publishSnapshot()
 		if ticked {
-			m.publishSnapshot()
 			m.tickMonitor(time.Now())
 		}
 		if out.Removed {
@@ -56,7 +57,6 @@ func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 		m.published.watchersBehind.Store(int64(behind))
 		m.published.leasesExpired.Store(m.replica.Apply.ExpiredLeases())
 		m.publishHashes()
-		before := m.published.tickApplied
 		if m.published.setState(s) {
 			m.driver.network.Review()
 		}
@@ -64,11 +64,13 @@ func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 		if s.Removed(m.set.Member) {
 			m.removed()
 		}
-		if ticked && s.AppliedIndex() != before {
-			m.published.tickApplied = s.AppliedIndex()
-			m.published.authRevision.Store(s.Auth().Revision())
-		}
 	}
+}
+
+// logMoved reports whether Raft's commit index or last index differs from the published status.
+func (m *Member) logMoved() bool {
+	node, known := m.replica.Core.Raft(), m.published.raft.Load()
+	return node.Commit() != known.Commit || node.Checkpoint().End.Index != known.Last
 }
 
 // logCompaction logs a message, once per compaction, when the store has finished removing the old versions from
@@ -129,7 +131,7 @@ func (m *Member) Figures() metrics.Figures {
 	p := &m.published
 	return metrics.Figures{
 		Keys: p.keys.Load(), LogBytes: p.logBytes.Load(), Watchers: p.watchers.Load(), WatchersBehind: p.watchersBehind.Load(),
-		CompactedAt: p.compactedAt.Load(), AuthRevision: p.authRevision.Load(), LeasesExpired: p.leasesExpired.Load(),
+		CompactedAt: p.compactedAt.Load(), AuthRevision: m.auth.view.Load().Revision(), LeasesExpired: p.leasesExpired.Load(),
 		WriteSeconds:  float64(p.writeTicks.Load()*settings.TickMS) / 1000,
 		ScrubbedBytes: p.scrubbedBytes.Load(), ScrubPasses: p.scrubPasses.Load(), LogMarks: p.logMarks.Load(),
 		StateAgreed: p.stateAgreed.Load(), StateDiffers: p.stateDiffers.Load(),

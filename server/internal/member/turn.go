@@ -38,7 +38,9 @@ func (d *driver) deliver(from replica.ActorID, events []replica.Event) (next act
 		bit := actorSet(1) << to
 		switch {
 		case replica.CanWait(ev):
-			d.mailboxes[to].addLazy(ev)
+			if d.mailboxes[to].addLazy(ev) {
+				next |= bit
+			}
 		case to == from || to == replica.ToLog || !d.lowLoad.Now() || !replica.Short(ev):
 			next &^= bit
 			d.mailboxes[to].put(ev)
