@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,10 +29,17 @@ Settings:
 Without --full, one setting is varied at a time. The files are written to a temporary
 directory in DIR, which is removed at the end, also after Ctrl-C.
 
+--save-profile writes the latencies to a new text file, to which you can add the volume's
+limits. "holdfast sim" and "holdfast bench wal", "replication" and "calibrate" take that
+file as --disk-profile (docs/disk-profiles.md).
+
 Exit codes: 0 fit for a leader, 1 not fit, 74 measurement failed.`
 
 const benchFsyncExample = `  # the disk that will hold a member's WAL
   holdfast bench fsync /var/lib/holdfast
+
+  # a profile, to model this disk on another machine
+  holdfast bench fsync --save-profile disk.txt /var/lib/holdfast
 
   # all combinations, for a spreadsheet
   holdfast bench fsync --full -o csv /var/lib/holdfast > fsync.csv
@@ -47,7 +53,7 @@ const benchFsyncExample = `  # the disk that will hold a member's WAL
   benchstat a.txt b.txt`
 
 func newBenchFsync() *cobra.Command {
-	p := &benchPlan{}
+	p, profileFile := &benchPlan{}, ""
 	cmd := &cobra.Command{
 		Use:     "fsync [DIR]",
 		Short:   "Measure fsync latency and check whether a disk is fit for a leader",
@@ -56,24 +62,46 @@ func newBenchFsync() *cobra.Command {
 		Args:    cobra.MaximumNArgs(1),
 	}
 	p.addFlags(cmd, 400*time.Millisecond)
+	cmd.Flags().StringVar(&profileFile, "save-profile", "", "also save the latencies as a disk profile in this new file")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
 		if err := p.check(args); err != nil {
 			return err
 		}
-		var unfit error
-		err := p.measureAndReport(cmd, diskBench{
-			name: "Fsync", step: "sync", space: fsync.Space(), measure: p.benchFsync,
-			judge: func(r *harness.Report) (fmt.Stringer, error) {
-				verdict, err := fsync.Judge(r.Machine, r.Results)
-				if err == nil && !verdict.Fit {
-					unfit = cli.ExitWith(cli.ExitNo, fmt.Errorf("%s is not fit for a leader", r.Machine.Dir))
-				}
-				return verdict, err
-			},
-		})
-		return cmp.Or(err, unfit)
+		if cmd.Flags().Changed("save-profile") {
+			if err := checkSaveProfile(profileFile); err != nil {
+				return cli.ExitWith(cli.ExitUsage, err)
+			}
+		}
+		return p.runFsync(cmd, profileFile)
 	})
 	return cmd
+}
+
+// runFsync measures, reports, and saves a profile unless profileFile is empty. An unfit disk gets a profile too.
+func (p *benchPlan) runFsync(cmd *cobra.Command, profileFile string) error {
+	var report *harness.Report
+	var verdict fsync.Verdict
+	err := p.measureAndReport(cmd, diskBench{
+		name: "Fsync", step: "sync", space: fsync.Space(), measure: p.benchFsync,
+		judge: func(r *harness.Report) (_ fmt.Stringer, err error) {
+			report = r
+			verdict, err = fsync.Judge(r.Machine, r.Results)
+			return verdict, err
+		},
+	})
+	if err != nil {
+		return err
+	}
+	if profileFile != "" {
+		if err := saveProfile(profileFile, fsync.Profile(report.Machine, report.Results)); err != nil {
+			return cli.ExitWith(cli.ExitDisk, err)
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "profile: %s\n", profileFile)
+	}
+	if !verdict.Fit {
+		return cli.ExitWith(cli.ExitNo, fmt.Errorf("%s is not fit for a leader", report.Machine.Dir))
+	}
+	return nil
 }
 
 // benchFsync runs the settings on files that it removes again.

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/bench/internal/policybench"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 	"github.com/holdfast-db/holdfast/internal/member/batching"
 )
 
@@ -19,6 +21,7 @@ import (
 type policyFlags struct {
 	experiment       policybench.Experiment
 	rates, proposers []int
+	diskProfile      string
 }
 
 // policyHelp continues a sentence that lists the flags.
@@ -39,6 +42,7 @@ func (f *policyFlags) add(cmd *cobra.Command, members int) {
 	fs.IntSliceVar(&f.rates, "rate", nil, "arrival rates in commands per second (open loop), instead of --proposers")
 	fs.IntSliceVar(&f.proposers, "proposers", []int{1, 8, 64}, "numbers of proposers that each wait for their response (closed loop)")
 	fs.DurationVar(&e.SyncDelay, "sync-delay", 0, "time added to each sync, at most 1s")
+	fs.StringVar(&f.diskProfile, "disk-profile", "", "replace the real syncs with a disk profile: "+diskmodel.Usage())
 	if members > 1 {
 		fs.DurationVar(&e.RTT, "rtt", 0, "round-trip time between members, at most 1s")
 	}
@@ -46,10 +50,10 @@ func (f *policyFlags) add(cmd *cobra.Command, members int) {
 
 // given reports whether the command line asks for a comparison of policies.
 func (f *policyFlags) given(cmd *cobra.Command) bool {
-	return slices.ContainsFunc([]string{"batch-policy", "rate", "proposers", "sync-delay", "rtt"}, cmd.Flags().Changed)
+	return slices.ContainsFunc([]string{"batch-policy", "rate", "proposers", "sync-delay", "disk-profile", "rtt"}, cmd.Flags().Changed)
 }
 
-// check validates the flags, and sets the experiment's loads.
+// check validates the flags, and sets the experiment's loads and disk.
 func (f *policyFlags) check(cmd *cobra.Command) error {
 	fs, e := cmd.Flags(), &f.experiment
 	outside := func(values []int, most int) bool { return slices.Min(values) < 1 || slices.Max(values) > most }
@@ -75,7 +79,9 @@ func (f *policyFlags) check(cmd *cobra.Command) error {
 			e.Loads = append(e.Loads, policybench.Load{Proposers: n})
 		}
 	}
-	return checkPolicies(e.Policies)
+	var err error
+	e.Disk, err = loadDiskProfile(fs, f.diskProfile)
+	return cmp.Or(err, checkPolicies(e.Policies))
 }
 
 func checkPolicies(names []string) error {
@@ -101,7 +107,10 @@ func (p *benchPlan) comparePolicies(cmd *cobra.Command, args []string, name stri
 	e := &f.experiment
 	e.Dir = p.dir
 	if !cmd.Flags().Changed("slice") {
-		p.slice = max(p.slice, 20*(e.RTT+e.SyncDelay))
+		p.slice = max(p.slice, 20*(e.RTT+e.Sync()), e.Settling())
+		if e.Disk != nil {
+			p.slice = max(p.slice, time.Second) // an idle disk admits the I/O of 50 ms at once
+		}
 		if len(f.rates) > 0 {
 			p.slice = max(p.slice, 10*time.Second/time.Duration(slices.Min(f.rates)))
 		}
@@ -113,7 +122,7 @@ func (p *benchPlan) comparePolicies(cmd *cobra.Command, args []string, name stri
 			if err != nil {
 				return nil, err
 			}
-			start := 100*time.Millisecond + 6*e.RTT + 3*e.SyncDelay // of the members, for each slice
+			start := 100*time.Millisecond + 6*e.RTT + 3*e.Sync() + e.WarmUp(e.Loads[0], p.slice) // of the members, for each slice
 			return p.run(ctx, status, cases, time.Duration(p.rounds*len(cases))*(p.slice+start))
 		},
 		judge: func(r *harness.Report) (fmt.Stringer, error) {

@@ -43,7 +43,7 @@ other, not with a cluster of several machines.
 rounds. It builds bench/rivals, so it needs Go and a checkout of Holdfast, and it measures
 the checkout's code.
 
-With --batch-policy, --rate, --proposers, --rtt or --sync-delay,
+With --batch-policy, --rate, --proposers, --rtt, --sync-delay or --disk-profile,
 ` + policyHelp + ` The cluster has three members.
 
 Exit codes: 0 measured, 74 measurement failed.`
@@ -58,7 +58,10 @@ func newBenchReplication() *cobra.Command {
   holdfast bench replication --report . /var/lib/holdfast
 
   # two policies, with a round-trip time of 20 ms and syncs that take 5 ms longer
-  holdfast bench replication --batch-policy gathered,adaptive --rtt 20ms --sync-delay 5ms`,
+  holdfast bench replication --batch-policy gathered,adaptive --rtt 20ms --sync-delay 5ms
+
+  # two policies on a model of a cloud volume
+  holdfast bench replication --batch-policy gathered,at-once --rtt 2ms --disk-profile azure-p4`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	p.addFlags(cmd, 500*time.Millisecond)

@@ -30,7 +30,7 @@ directory in DIR, which is removed at the end, also after Ctrl-C.
 same rounds. It builds bench/rivals, so it needs Go and a checkout of Holdfast, and it
 measures the checkout's code.
 
-With --batch-policy, --rate, --proposers or --sync-delay,
+With --batch-policy, --rate, --proposers, --sync-delay or --disk-profile,
 ` + policyHelp + ` The cluster has one member.
 
 Exit codes: 0 measured, 74 measurement failed.`
@@ -40,6 +40,9 @@ const benchWALExample = `  # what does each --wal-sync policy cost on this disk?
 
   # group commit against arrival rate, on a disk whose syncs take 10 ms longer
   holdfast bench wal --batch-policy group,always --rate 50,500,5000 --sync-delay 10ms
+
+  # the same on a model of a cloud volume with 100 IOPS
+  holdfast bench wal --batch-policy group,always --rate 50,500,5000 --disk-profile aws-gp2
 
   # compare with other WAL libraries, and write an HTML page with plots
   holdfast bench wal --rivals --report . /var/lib/holdfast`

@@ -65,9 +65,9 @@ var figures = []figure{
 		blocks:  []renderer{archiveTable},
 	}, {
 		// Exit code 1 means that the simulator missed some rows. The table publishes those misses.
-		name: "calibration", page: "docs/batching.md", takes: "3 min", needs: idle, disk: memoryDir(),
+		name: "calibration", page: "docs/batching.md", takes: "6 min", needs: idle, disk: memoryDir(),
 		command: `go build -o "$OUT/policy" ./examples/policy
-			"$OUT/policy" bench calibrate --seed 1 --conditions 5 -o markdown ` + memoryDir() + ` || [ $? = 1 ]`,
+			"$OUT/policy" bench calibrate --seed 1 --conditions 8 -o markdown ` + memoryDir() + ` || [ $? = 1 ]`,
 		blocks: []renderer{calibrationTable},
 	}, {
 		name: "experiments", page: "docs/experiments.md", takes: "2 min",

@@ -22,7 +22,7 @@ var samples = map[string][]string{
 	"grpc":        {"30 µs of CPU time and 25 allocations, against 43 µs and 62"},
 	"console":     {"| 10,000 | 24.1 ms | 165 ms | 1.7 MB |"},
 	"archive":     {"132.0 → 135.8 µs (+2.9 %)", "| 11.4 MiB |", "| 236,712 |", "74 → 83 MiB"},
-	"calibration": {"| disk | always | 43 | 46 | +7% |", "in 2 of 2 rows.", "The machine was busy"},
+	"calibration": {"| disk | always | 390 | 47 | +1% (-1 to +2) |", "The benchmark's throughput", "in 2 of 2 rows. Both intervals"},
 	"experiments": {"| 150–155 ms | median 287 ms | 620 ms | 686 ms | 752 ms |", "152 ms | 73.4 ms | 73.8 ms | 74.3 ms |",
 		"| quorum loss | off | 1.06 s | 4 | 1.38 s | 5 |", "| constrained election | on | 10 s | 0 | 5.23 s | 1 |",
 		"| chained | off | 1.33 s | 5 | 630 ms | 2 |", "| off | on | 806 ms | 1.08 s |", "| on | off | 0 | 5 s |"},

@@ -18,22 +18,23 @@ import (
 
 const (
 	valueBytes = 256
-	// warmUp exceeds the time that a member takes to notice a change of its disk's control file.
-	warmUp   = 300 * time.Millisecond
-	patience = 10 * time.Second
+	// controlDelay exceeds the time that a member takes to notice a change of its disk's control file.
+	controlDelay = 20 * time.Millisecond
+	patience     = 10 * time.Second
 )
 
 // servers are real processes, with a delaying proxy before each peer port and --test-disk for slow syncs.
 type servers struct {
-	dir     string
-	cluster *local.Cluster
-	network *faultnet.Proxies
+	condition Condition
+	dir       string
+	cluster   *local.Cluster
+	network   *faultnet.Proxies
 }
 
 // anyMember stands for the dialing end of every connection, because all links have the same delay.
 const anyMember = members
 
-func startServers(ctx context.Context, binary, parent, policy string) (*servers, error) {
+func startServers(ctx context.Context, binary, parent, policy string, c Condition) (*servers, error) {
 	parent, err := filepath.Abs(parent) // members run in their own directories
 	if err != nil {
 		return nil, err
@@ -42,7 +43,7 @@ func startServers(ctx context.Context, binary, parent, policy string) (*servers,
 	if err != nil {
 		return nil, err
 	}
-	s, next := &servers{dir: dir, network: faultnet.NewProxies()}, 0
+	s, next := &servers{condition: c, dir: dir, network: faultnet.NewProxies()}, 0
 	o := proc.Options{
 		Binary: binary, Members: members, Dir: dir, Env: []string{"HOLDFAST_ALLOW_TEST_DISK=yes"},
 		Args: []string{"--batch-policy=" + policy, "--test-disk=control=../" + controlFile},
@@ -52,38 +53,60 @@ func startServers(ctx context.Context, binary, parent, policy string) (*servers,
 			return "http://" + address, err
 		},
 	}
-	if s.cluster, err = local.Start(ctx, o, load.Keys{Count: 1000, ValueBytes: valueBytes}, 1); err != nil {
+	if s.cluster, err = local.Start(ctx, o, load.Keys{Count: 1000, ValueBytes: valueBytes}, c.Load.Connections()); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
-	return s, nil
-}
-
-const controlFile = "disk.control"
-
-func (s *servers) measure(ctx context.Context, c Condition, slice time.Duration) (Figures, error) {
 	for i := range members {
 		d := faultnet.Direction{From: anyMember, To: i}
 		s.network.SetDelay(c.RTT/2, d, d.Reverse())
 	}
-	if err := os.WriteFile(filepath.Join(s.dir, controlFile), []byte("slow="+c.Sync.String()), 0o600); err != nil {
+	for began := time.Now(); s.preallocating() && time.Since(began) < patience; {
+		time.Sleep(controlDelay)
+	}
+	return s, nil
+}
+
+// preallocating reports whether a member is still filling a WAL segment with zeros, as it does after its start.
+func (s *servers) preallocating() (found bool) {
+	_ = filepath.WalkDir(s.dir, func(name string, _ os.DirEntry, _ error) error {
+		found = found || filepath.Ext(name) == ".new"
+		return nil
+	})
+	return found
+}
+
+const controlFile = "disk.control"
+
+// setDisks gives the disks the condition's syncs. A profile's text differs in each round, which resets the credits.
+func (s *servers) setDisks(round int) error {
+	text := "slow=" + s.condition.Sync.String()
+	if p := s.condition.Disk; p != nil {
+		text = fmt.Sprintf("profile=%v # round %d", p, round)
+	}
+	err := os.WriteFile(filepath.Join(s.dir, controlFile), []byte(text), 0o600)
+	time.Sleep(controlDelay)
+	return err
+}
+
+// measure runs one round.
+func (s *servers) measure(ctx context.Context, round int, slice time.Duration) (Figures, error) {
+	if err := errors.Join(s.cluster.Follow(ctx), s.setDisks(round)); err != nil {
 		return Figures{}, err
 	}
-	if err := s.cluster.Connect(ctx, max(c.Load.Proposers, 1), false); err != nil { // clients are independent, as in the simulator
-		return Figures{}, err
+	c, puts := s.condition, s.cluster.Calls(s.cluster.Keys.Put())
+	if warmUp := c.warmUp(slice); warmUp > 0 {
+		if _, err := c.Load.Run(puts, warmUp, patience).Do(ctx); err != nil {
+			return Figures{}, err
+		}
 	}
-	run := c.Load.Run(s.cluster.Calls(s.cluster.Keys.Put()), warmUp, patience)
-	if _, err := run.Do(ctx); err != nil {
-		return Figures{}, err
-	}
-	run.For = slice
-	o, err := run.Do(ctx)
+	o, err := c.Load.Run(puts, slice, patience).Do(ctx)
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return Figures{}, err
 	}
 	if o.Answered() == 0 {
 		return Figures{}, fmt.Errorf("none of %d puts to the server succeeded: %v", o.Sent, o.Errors)
 	}
-	return Figures{c.Load.Throughput(o, slice), time.Duration(o.Latency.ValueAtPercentile(50)), float64(o.Failed) / float64(o.Sent)}, nil
+	return Figures{c.Load.Throughput(o, slice), time.Duration(o.Latency.ValueAtPercentile(50)), float64(o.Failed) / float64(o.Sent), o.Sent}, nil
 }
 
 func (s *servers) close() (err error) {

@@ -2,74 +2,81 @@ package calibrate
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 	"github.com/holdfast-db/holdfast/sim"
 )
+
+const segmentBytes = 16 << 20
 
 // settings are a server's timeouts and segment size, in place of the simulator's smaller values.
 const settings = `nodes %d
 election 1s heartbeat 100ms
 set Replica.RequestTimeoutTicks 700
-set Replica.SegmentBytes 16777216
+set Replica.SegmentBytes %d
 set Replica.SnapshotLogBytesMin 268435456
 set Load.Timeout %d
 closing off
 probe off
 `
 
-// seeds is the number of simulated runs behind each figure.
-const seeds = 5
-
-// Simulate measures a policy in the simulator as servers.measure does on real processes: the load
-// warms up, ends, starts again for slice, and ends. The figures cover the second load of all seeds.
-func Simulate(policy string, c Condition, jitter, slice time.Duration) (Figures, error) {
-	var latencies []time.Duration
-	var took time.Duration
-	var failed int64
-	for seed := range uint64(seeds) {
-		s, err := sim.ParseScenario(scenario(c, jitter, slice))
-		if err != nil {
-			return Figures{}, err
-		}
-		s.Seed = seed + 1
-		r := sim.Run(sim.Options{Seed: s.Seed, Scenario: s, BatchPolicy: policy})
-		if r.Failure != nil {
-			return Figures{}, fmt.Errorf("the simulation failed: %w", r.Failure)
-		}
-		w := r.Metrics.Window("window")
-		for _, response := range r.Metrics.Responses {
-			if response.At > w.From {
-				latencies = append(latencies, response.Latency)
-			}
-		}
-		failed, took = failed+w.Failed, took+c.Load.Elapsed(slice, w.Duration(), fastest(latencies))
+// simulate measures one round in the simulator, as servers.measure does on real processes: the load
+// warms up, ends, starts again for slice, and ends. The figures cover the second load.
+func simulate(policy string, c Condition, seed uint64, jitter, slice time.Duration) (Figures, error) {
+	s, err := sim.ParseScenario(scenario(c, jitter, slice))
+	if err != nil {
+		return Figures{}, err
 	}
-	if len(latencies) == 0 {
-		return Figures{Failed: 1}, nil
+	s.Seed = seed
+	r := sim.Run(sim.Options{Seed: seed, Scenario: s, BatchPolicy: policy})
+	if r.Failure != nil {
+		return Figures{}, fmt.Errorf("the simulation failed: %w", r.Failure)
+	}
+	w := r.Metrics.Window("window")
+	var latencies []time.Duration
+	for _, response := range r.Metrics.Responses {
+		if response.At > w.From {
+			latencies = append(latencies, response.Latency)
+		}
+	}
+	n := len(latencies)
+	if n == 0 {
+		return Figures{Failed: 1, Puts: w.Failed}, nil
 	}
 	slices.Sort(latencies)
-	n := len(latencies)
-	return Figures{float64(n) / took.Seconds(), latencies[(n-1)/2], float64(failed) / float64(failed+int64(n))}, nil
-}
-
-func fastest(latencies []time.Duration) time.Duration {
-	if len(latencies) == 0 {
-		return 0
+	took, puts := c.Load.Elapsed(slice, w.Duration(), latencies[0]), w.Failed+int64(n)
+	perSecond := float64(n) / took.Seconds()
+	if c.Load.Rate > 0 { // the number of arrivals is random only in the simulator, which is no error of its model
+		perSecond *= float64(c.Load.Rate) * slice.Seconds() / float64(puts)
 	}
-	return slices.Min(latencies)
+	return Figures{perSecond, latencies[(n-1)/2], float64(w.Failed) / float64(puts), puts}, nil
 }
 
 func scenario(c Condition, jitter, slice time.Duration) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, settings, members, patience.Microseconds())
-	fmt.Fprintf(&b, "fsync %dus\njitter %dus\n", c.Sync.Microseconds(), jitter.Microseconds())
+	fmt.Fprintf(&b, settings, members, segmentBytes, patience.Microseconds())
+	fmt.Fprintf(&b, "jitter %dus\n", jitter.Microseconds())
+	if c.Disk != nil {
+		fmt.Fprintf(&b, "disk %s\n", strings.Join(c.Disk.Lines(), "\ndisk "))
+	} else {
+		fmt.Fprintf(&b, "fsync %dus\n", c.Sync.Microseconds())
+	}
 	if c.RTT > 0 {
 		fmt.Fprintf(&b, "rtt %dus\n", c.RTT.Microseconds())
 	}
-	fmt.Fprintf(&b, "expect leader\n%smeasure window\n%send window\n", loadSteps(c, warmUp), loadSteps(c, slice))
+	if c.Disk != nil { // a new member fills its next segment with zeros, which the real members do without the profile
+		filling := diskmodel.New(c.Disk, rand.New(rand.NewPCG(1, 1)), 0).Sync(0, segmentBytes)
+		fmt.Fprintf(&b, "wait %dus\n", filling.Microseconds())
+	}
+	b.WriteString("expect leader within 1m\nwait 1s\n")
+	if warmUp := c.warmUp(slice); warmUp > 0 {
+		b.WriteString(loadSteps(c, warmUp))
+	}
+	fmt.Fprintf(&b, "measure window\n%send window\n", loadSteps(c, slice))
 	return b.String()
 }
 

@@ -7,57 +7,46 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
+	"github.com/holdfast-db/holdfast/bench/internal/versus"
 	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
-// Tolerance is the largest relative error of the simulator that counts as agreement.
-const Tolerance = 0.2
-
-// errors returns the simulator's errors relative to the server's figures.
-func (r *Row) errors() (throughput, p50 float64) {
-	return r.Simulator.PerSecond/r.Server.PerSecond - 1, float64(r.Simulator.P50)/float64(r.Server.P50) - 1
-}
-
-// Misses names the rows in which the simulator's throughput or p50 is outside the Tolerance. A row
-// with failed puts is a miss too, because its latencies describe only some of the puts.
-func Misses(rows []Row) (names []string) {
+// Table has the server's figures, and the errors of both predictions.
+func Table(rows []Row) *page.Table {
+	t := &page.Table{Left: 2, Head: []string{"condition", "policy", "puts", "server puts/s", "simulator", "benchmark", "server p50", "simulator", "benchmark", "jitter"}}
+	latency := func(p Prediction) string { return page.WithFailed(errorText(p.P50Ratio), p.Failed) }
 	for _, r := range rows {
-		if throughput, p50 := r.errors(); !(math.Abs(throughput) <= Tolerance && math.Abs(p50) <= Tolerance) || r.Server.Failed+r.Simulator.Failed > 0 {
-			names = append(names, fmt.Sprintf("%s (%s)", r.Policy, r.Condition))
-		}
-	}
-	return names
-}
-
-// Table groups the rows by condition.
-func Table(conditions []Condition, rows []Row) *page.Table {
-	t := &page.Table{Left: 2, Head: []string{"condition", "policy", "server puts/s", "simulator", "error", "benchmark", "server p50", "simulator", "error", "benchmark", "jitter"}}
-	rate := func(f Figures) string { return fmt.Sprintf("%.0f", f.PerSecond) }
-	latency := func(f Figures) string { return page.WithFailed(harness.Short(f.P50), f.Failed) }
-	percent := func(e float64) string { return fmt.Sprintf("%+d%%", int(math.Round(100*e))) }
-	for _, c := range conditions {
-		for _, r := range rows {
-			if throughput, p50 := r.errors(); r.Condition == c.Name {
-				t.Rows = append(t.Rows, []string{
-					c.Name, r.Policy, rate(r.Server), rate(r.Simulator), percent(throughput), rate(r.Benchmark),
-					latency(r.Server), latency(r.Simulator), percent(p50), latency(r.Benchmark), harness.Short(r.Jitter),
-				})
-			}
-		}
+		t.Rows = append(t.Rows, []string{
+			r.Condition, r.Policy, fmt.Sprint(r.Server.Puts),
+			fmt.Sprintf("%.0f", r.Server.PerSecond), errorText(r.Simulator.PerSecondRatio), errorText(r.Benchmark.PerSecondRatio),
+			page.WithFailed(harness.Short(r.Server.P50), r.Server.Failed), latency(r.Simulator), latency(r.Benchmark), harness.Short(r.Jitter),
+		})
 	}
 	return t
 }
 
-// Summary lists the conditions, and says where the simulator agrees with the server.
+// errorText formats a ratio and its interval as relative errors.
+func errorText(e versus.Estimate) string {
+	if e.High == 0 {
+		return string(versus.Inconclusive)
+	}
+	percent := func(ratio float64) int { return int(math.Round(100 * (ratio - 1))) }
+	return fmt.Sprintf("%+d%% (%+d to %+d)", percent(e.Ratio), percent(e.Low), percent(e.High))
+}
+
+// Summary lists the conditions, and says where the simulator and the benchmark agree with the server.
 func Summary(conditions []Condition, rows []Row) string {
 	var b strings.Builder
 	for _, c := range conditions {
 		fmt.Fprintf(&b, "- %v\n", c)
 	}
-	misses := Misses(rows)
-	fmt.Fprintf(&b, "\nThe simulator's throughput and p50 latency are within %.0f%% of the server's in %d of %d rows.", 100*Tolerance, len(rows)-len(misses), len(rows))
-	if len(misses) > 0 {
-		fmt.Fprintf(&b, " Misses: %s.", strings.Join(misses, ", "))
+	b.WriteString("\nThe columns simulator and benchmark are errors relative to the server, with 95% confidence intervals.")
+	for _, a := range Agreements(rows) {
+		fmt.Fprintf(&b, "\nThe %s's throughput and p50 latency are within %.0f%% of the server's in %d of %d rows. Both intervals are within that range in %d.",
+			a.Name, 100*Tolerance, len(rows)-len(a.Misses), len(rows), a.Certain)
+		if len(a.Misses) > 0 {
+			fmt.Fprintf(&b, " Misses: %s.", strings.Join(a.Misses, ", "))
+		}
 	}
 	if busy := len(slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.Jitter <= busyJitter })); busy > 0 {
 		fmt.Fprintf(&b, "\nThe machine was busy: the jitter exceeds %s in %d of %d rows. The simulator doesn't model competition for cores.", harness.Short(busyJitter), busy, len(rows))

@@ -127,8 +127,7 @@ func (d *Disk) writer(s setting, worker int) (harness.Worker, error) {
 	if err != nil {
 		return nil, err
 	}
-	size := (s.records*recordBytes + blockBytes - 1) / blockBytes * blockBytes
-	w := &writer{file: f, method: s.method, batch: d.content[:size], end: d.size, remove: s.layout != recycled}
+	w := &writer{file: f, method: s.method, batch: d.content[:s.writeBytes()], end: d.size, remove: s.layout != recycled}
 	if s.busy && worker == 0 {
 		w.load = newLoad()
 	}

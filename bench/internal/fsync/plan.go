@@ -82,6 +82,11 @@ func (d *Disk) Cases(settings []setting) []harness.Case {
 	return cases
 }
 
+// writeBytes is the size of one write: the records, in whole blocks.
+func (s setting) writeBytes() int {
+	return (s.records*recordBytes + blockBytes - 1) / blockBytes * blockBytes
+}
+
 func (s setting) params() []harness.Param {
 	load := "none"
 	if s.busy {

@@ -11,9 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-db/holdfast/bench/internal/grpcclient"
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
+	"github.com/holdfast-db/holdfast/internal/disk/testdisk"
 	"github.com/holdfast-db/holdfast/internal/member/batching"
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
@@ -34,18 +35,20 @@ const (
 type cluster struct {
 	dir       string
 	members   []*member
+	clients   []*connection
 	command   []byte
 	syncDelay atomic.Int64 // nanoseconds; 0 while the members start
 
 	ctx     context.Context // its cause is the first failure
 	stop    context.CancelCauseFunc
 	running sync.WaitGroup
+	jobs    atomic.Int32 // background jobs in progress
 }
 
 var errClosed = errors.New("the benchmark has ended")
 
 // start starts members in a new directory, and waits for their first commit.
-func start(ctx context.Context, e *Experiment, policy batching.Choice) (*cluster, error) {
+func start(ctx context.Context, e *Experiment, policy batching.Choice, connections int) (*cluster, error) {
 	dir, err := os.MkdirTemp(e.Dir, "holdfast-bench-")
 	if err != nil {
 		return nil, err
@@ -60,9 +63,16 @@ func start(ctx context.Context, e *Experiment, policy batching.Choice) (*cluster
 		err = c.add(raft.NodeID(id), e.Members, policy)
 	}
 	if err == nil {
+		err = c.connectClients(connections)
+	}
+	if err == nil {
 		c.connect(e.RTT / 2)
 		c.members[0].campaign()
 		c.run()
+		err = c.commit()
+	}
+	for err == nil && c.jobs.Load() > 0 { // preallocating the first segments must not count against a disk's limits
+		time.Sleep(tick)
 		err = c.commit()
 	}
 	if err != nil {
@@ -75,7 +85,8 @@ func start(ctx context.Context, e *Experiment, policy batching.Choice) (*cluster
 
 func (c *cluster) add(id raft.NodeID, members int, policy batching.Choice) (err error) {
 	cfg, began := replica.DefaultConfig(), time.Now()
-	cfg.FS, cfg.Dir, cfg.SegmentBytes = slowDisk{disk.OS{}, c}, filepath.Join(c.dir, id.String()), segmentBytes
+	m := &member{cluster: c, disk: testdisk.NewModelled(c.ctx, slowDisk{disk.OS{}, c}), links: map[raft.NodeID]*link{}}
+	cfg.FS, cfg.Dir, cfg.SegmentBytes = m.disk, filepath.Join(c.dir, id.String()), segmentBytes
 	cfg.Member, cfg.Cluster, cfg.Rand = id, 1, rand.New(rand.NewPCG(uint64(id), 1))
 	cfg.TickMicros, cfg.ElectionTicks, cfg.RequestTimeoutTicks = tick.Microseconds(), electionTicks, requestTicks
 	cfg.Sync, cfg.BatchPolicy = policy.Sync, policy.Batch
@@ -83,7 +94,6 @@ func (c *cluster) add(id raft.NodeID, members int, policy batching.Choice) (err 
 	for other := range raft.NodeID(members) {
 		cfg.Initial.Members = append(cfg.Initial.Members, raft.Member{ID: other + 1, Voter: true, Address: fmt.Sprint("member-", other+1)})
 	}
-	m := &member{cluster: c, links: map[raft.NodeID]*link{}}
 	for i := range m.boxes {
 		m.boxes[i] = harness.NewMailbox[input]()
 	}
@@ -106,30 +116,29 @@ func (c *cluster) connect(delay time.Duration) {
 	}
 }
 
-// run starts the actors and the clock.
+// run starts the actors and the clocks. Each member's ticks have their own phase, as on separate machines.
 func (c *cluster) run() {
 	for _, m := range c.members {
+		m.began = time.Now().Add(-rand.N(tick))
 		for id := range m.boxes {
 			c.running.Go(func() { m.run(replica.ActorID(id)) })
 		}
+		c.running.Go(m.runClock)
 	}
-	c.running.Go(func() {
-		clock := time.NewTicker(tick)
-		defer clock.Stop()
-		for ; c.ctx.Err() == nil; <-clock.C {
-			for _, m := range c.members {
-				for id := range m.boxes {
-					m.boxes[id].Signal()
-				}
-			}
-		}
-	})
+}
+
+// useProfile gives each member's disk the profile, with its initial credits. The profile may be nil.
+func (c *cluster) useProfile(p *diskmodel.Profile) {
+	for _, m := range c.members {
+		m.disk.Use(p)
+	}
 }
 
 // commit sends one command and waits for its response.
 func (c *cluster) commit() error {
 	done := make(chan error, 1)
-	c.send(func(err error) { done <- err })
+	c.enqueue(func(err error) { done <- err })
+	c.wakeLeader()
 	select {
 	case err := <-done:
 		return err
@@ -138,26 +147,26 @@ func (c *cluster) commit() error {
 	}
 }
 
-func (c *cluster) send(done func(error)) {
-	c.members[0].submit(&replica.Request{Kind: replica.Write, Body: c.command, Done: func(r replica.Reply) {
+// enqueue queues a command, which the leader sees after wakeLeader.
+func (c *cluster) enqueue(done func(error)) {
+	request := &replica.Request{Kind: replica.Write, Body: c.command, Done: func(r replica.Reply) {
 		if r.Err == nil {
 			r.Err = r.Result.Err
 		}
 		done(r.Err)
-	}})
+	}}
+	c.members[0].boxes[replica.ToCore].Add(input{request: request})
 }
 
-func (c *cluster) Connections() int { return 1 }
-func (c *cluster) Flush(int)        {}
-
-func (c *cluster) Start(_ int, buf []byte, done grpcclient.Receiver) ([]byte, error) {
-	c.send(done.End)
-	return buf, nil
-}
+func (c *cluster) wakeLeader() { c.members[0].boxes[replica.ToCore].Signal() }
 
 // close stops the members and removes their files. It returns the failure that stopped them earlier, if any.
 func (c *cluster) close() error {
 	c.stop(errClosed)
+	for _, conn := range c.clients {
+		conn.requests.from.Close()
+		conn.requests.to.Close()
+	}
 	c.running.Wait()
 	for _, m := range c.members {
 		m.close()

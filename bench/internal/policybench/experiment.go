@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
 	"github.com/holdfast-db/holdfast/bench/internal/load"
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 	"github.com/holdfast-db/holdfast/internal/member/batching"
 	"github.com/holdfast-db/holdfast/server/batch"
 )
@@ -21,6 +22,35 @@ type Experiment struct {
 	Loads    []Load
 	// RTT is the round-trip time between members. SyncDelay is added to each sync.
 	RTT, SyncDelay time.Duration
+	// Disk, if not nil, replaces the real syncs and SyncDelay. Each member has its own disk.
+	Disk *diskmodel.Profile
+}
+
+// Sync returns the typical duration of a sync under load, without the real disk's time.
+func (e *Experiment) Sync() time.Duration {
+	if e.Disk != nil {
+		return e.Disk.Sustained()
+	}
+	return e.SyncDelay
+}
+
+// Settling returns the time that a policy gets to adapt to a closed loop.
+func (e *Experiment) Settling() time.Duration { return max(100*time.Millisecond, 30*e.Sync()+5*e.RTT) }
+
+// WarmUp returns how long a load runs before it is measured for slice. An open loop has no warm-up, because an
+// overloaded policy would begin the measurement with a backlog.
+func (e *Experiment) WarmUp(l Load, slice time.Duration) time.Duration {
+	if l.Rate > 0 {
+		return 0
+	}
+	return min(slice, e.Settling())
+}
+
+func (e *Experiment) diskParam() harness.Param {
+	if e.Disk != nil {
+		return harness.Param{Name: "disk", Value: "model"}
+	}
+	return harness.Param{Name: "sync-delay", Value: e.SyncDelay.String()}
 }
 
 // Load is an open loop if Rate is set, and otherwise a closed loop.
@@ -64,7 +94,7 @@ func (e *Experiment) Cases() (cases []harness.Case, err error) {
 			c := harness.Case{
 				Params: []harness.Param{
 					{Name: "policy", Value: name}, l.param(), {Name: "members", Value: strconv.Itoa(e.Members)},
-					{Name: "rtt", Value: e.RTT.String()}, {Name: "sync-delay", Value: e.SyncDelay.String()},
+					{Name: "rtt", Value: e.RTT.String()}, e.diskParam(),
 				},
 				Workers: l.Proposers, Records: 1,
 				Measure: func(ctx context.Context, slice time.Duration, to *harness.Result) error {
@@ -88,11 +118,12 @@ const (
 
 // measure runs one load on new members, and adds a round.
 func (e *Experiment) measure(ctx context.Context, policy batching.Choice, l Load, slice time.Duration, to *harness.Result) (err error) {
-	c, err := start(ctx, e, policy)
+	c, err := start(ctx, e, policy, l.Connections())
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.close()) }()
+	c.useProfile(e.Disk)
 	// One command brings the policy into its rhythm, and shows how long a response can take without a queue.
 	began := time.Now()
 	if err := c.commit(); err != nil {
@@ -101,6 +132,12 @@ func (e *Experiment) measure(ctx context.Context, policy batching.Choice, l Load
 	run := l.Run(c, slice, requestTicks*tick)
 	if l.Rate > 0 {
 		run.Patience = batch.WaitMax + 4*time.Since(began)
+	}
+	c.useProfile(e.Disk) // drops the credits that accrued during that command
+	if warmUp := e.WarmUp(l, slice); warmUp > 0 {
+		if _, err := l.Run(c, warmUp, run.Patience).Do(c.ctx); err != nil {
+			return err
+		}
 	}
 	leader := c.members[0]
 	syncs, marks := leader.syncs.Load(), leader.marks.Load()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
+	"github.com/holdfast-db/holdfast/internal/disk/testdisk"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
 )
@@ -13,6 +14,8 @@ import (
 type member struct {
 	cluster *cluster
 	replica *replica.Replica
+	disk    *testdisk.Modelled
+	began   time.Time                  // the time of tick 0
 	boxes   [3]*harness.Mailbox[input] // by replica.ActorID
 	links   map[raft.NodeID]*link
 	// syncs and marks are the WAL's counters after the log actor's last turn.
@@ -25,8 +28,7 @@ type input struct {
 	request *replica.Request
 }
 
-func (m *member) post(ev replica.Event)     { m.boxes[replica.ActorOf(ev)].Put(input{event: ev}) }
-func (m *member) submit(r *replica.Request) { m.boxes[replica.ToCore].Put(input{request: r}) }
+func (m *member) post(ev replica.Event) { m.boxes[replica.ActorOf(ev)].Put(input{event: ev}) }
 
 // campaign advances the core's time until the election timeout, before the actors run.
 func (m *member) campaign() {
@@ -38,9 +40,18 @@ func (m *member) campaign() {
 	m.carryOut(&out)
 }
 
+// runClock wakes the actors at each tick, until the cluster stops.
+func (m *member) runClock() {
+	for sleep(m.cluster.ctx, tick-time.Since(m.began)%tick) {
+		for _, box := range m.boxes {
+			box.Signal()
+		}
+	}
+}
+
 // run steps an actor until the cluster stops.
 func (m *member) run(id replica.ActorID) {
-	actor, began, told := m.replica.Actor(id), time.Now(), 0
+	actor, told := m.replica.Actor(id), 0
 	var out replica.Output
 	var inputs []input
 	for {
@@ -50,7 +61,7 @@ func (m *member) run(id replica.ActorID) {
 			return
 		}
 		inputs = m.boxes[id].Take(inputs)
-		if passed := int(time.Since(began)/tick) - told; passed > 0 {
+		if passed := int(time.Since(m.began)/tick) - told; passed > 0 {
 			told += passed
 			actor.Step(replica.TickEvent{To: id, Ticks: passed}, &out)
 		}
@@ -86,10 +97,14 @@ func (m *member) carryOut(out *replica.Output) {
 	for _, f := range out.Frames {
 		m.links[f.To].send(f.Frame)
 	}
+	if m == c.members[0] {
+		c.flushResponses()
+	}
 	for _, ev := range out.Events {
 		m.post(ev)
 	}
 	for _, job := range out.Jobs {
+		c.jobs.Add(1)
 		c.running.Go(func() { m.runJob(job) })
 	}
 	for _, t := range out.Timers {
@@ -102,6 +117,7 @@ func (m *member) carryOut(out *replica.Output) {
 }
 
 func (m *member) runJob(job replica.Job) {
+	defer m.cluster.jobs.Add(-1)
 	for {
 		if done, err := job.Step(); done || err != nil {
 			m.post(replica.JobDoneEvent{Job: job, Err: err})

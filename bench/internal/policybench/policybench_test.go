@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 	"github.com/holdfast-db/holdfast/internal/member/batching"
 	"github.com/holdfast-db/holdfast/internal/web/page"
 	"github.com/holdfast-db/holdfast/server/batch"
@@ -62,6 +63,31 @@ func TestDelaysAddUp(t *testing.T) {
 	}
 }
 
+// TestDiskProfileLimitsThroughput holds on a machine of any speed: after the first 50 ms, a disk admits 20 syncs per second.
+func TestDiskProfileLimitsThroughput(t *testing.T) {
+	profile, err := diskmodel.Parse("aws-gp2; iops 20 burst 3000 for 30m")
+	if err != nil {
+		t.Fatal(err)
+	}
+	e := &Experiment{Members: 3, Policies: []string{"always"}, Loads: []Load{{Proposers: 5}}, Disk: profile}
+	began := time.Now()
+	results, err := run(t, e)
+	if took := time.Since(began); err != nil || took < 450*time.Millisecond {
+		t.Fatalf("ten commands, with the warm-up, took %v (%v)", took, err)
+	}
+	if text := e.Judge(harness.Machine{FileSystem: "tmpfs"}, results).String(); !strings.Contains(text, "without burst credits") || strings.Contains(text, "tmpfs") {
+		t.Errorf("verdict: %s", text)
+	}
+}
+
+// TestProposersShareConnections requires a response for each of more proposers than there are connections.
+func TestProposersShareConnections(t *testing.T) {
+	results, err := run(t, &Experiment{Members: 1, Policies: []string{"group"}, Loads: []Load{{Proposers: 3 * connectionsMax}}})
+	if err != nil || results[0].Failed > 0 || results[0].Latency.TotalCount() < 3*connectionsMax {
+		t.Errorf("%d of %d commands failed (%v)", results[0].Failed, results[0].Sent, err)
+	}
+}
+
 func TestInvalidDecisionEndsRun(t *testing.T) {
 	_, err := run(t, &Experiment{Members: 1, Policies: []string{"wait=1h"}, Loads: []Load{{Rate: 10}}})
 	if err == nil || !strings.Contains(err.Error(), "Sync returned Wait 1h") {
@@ -71,7 +97,7 @@ func TestInvalidDecisionEndsRun(t *testing.T) {
 
 // TestIdleMarksAreCounted: each command that is followed by silence costs two syncs.
 func TestIdleMarksAreCounted(t *testing.T) {
-	c, err := start(t.Context(), &Experiment{Dir: t.TempDir(), Members: 1}, batching.Choice{})
+	c, err := start(t.Context(), &Experiment{Dir: t.TempDir(), Members: 1}, batching.Choice{}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

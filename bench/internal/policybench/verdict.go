@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
@@ -17,7 +18,7 @@ const sustained = 0.8
 // Judge takes the results of e.Cases, in their order.
 func (e *Experiment) Judge(m harness.Machine, results []harness.Result) *Verdict {
 	problem := ""
-	if e.SyncDelay == 0 {
+	if e.Sync() == 0 {
 		problem = m.Pointless(results[0].Percentile(50))
 	}
 	v := &Verdict{harness.NewFindings(problem)}
@@ -30,7 +31,20 @@ func (e *Experiment) Judge(m harness.Machine, results []harness.Result) *Verdict
 	if slices.ContainsFunc(results, func(r harness.Result) bool { return len(r.Rounds) > 0 && r.Metrics()[marksMetric].Value >= 0.1 }) {
 		v.Say("syncs/op counts the leader's WAL syncs, including marks/op: within 20 ms of becoming idle, a WAL syncs a mark, which proves that its last batch was durable.")
 	}
+	if e.Disk != nil {
+		v.describeDisk(e.Disk)
+	}
 	return v
+}
+
+func (v *Verdict) describeDisk(p *diskmodel.Profile) {
+	v.Say("A model replaced the real disk's syncs: %v.", p)
+	switch {
+	case p.Bursts() && p.Credits == 0:
+		v.Say(`Each round began without burst credits, so the disks can sustain these results. To measure a burst, add "credits 100%%" to the profile.`)
+	case p.Bursts():
+		v.Say(`Each round began with burst credits, so these results hold only while credits last. For sustained results, set "credits 0%%" in the profile.`)
+	}
 }
 
 func (v *Verdict) describe(l Load, r, baseline *harness.Result) string {
@@ -63,7 +77,11 @@ func (v *Verdict) String() string {
 func (e *Experiment) Plots(results []harness.Result) (plots []page.Part) {
 	x := page.Counts("commands completed per second, logarithmic")
 	x.Log = true
-	note := fmt.Sprintf("Members: %d. Round-trip time: %v. Added sync delay: %v.", e.Members, e.RTT, e.SyncDelay)
+	disk := fmt.Sprintf("Added sync delay: %v", e.SyncDelay)
+	if e.Disk != nil {
+		disk = "The disks are a model"
+	}
+	note := fmt.Sprintf("Members: %d. Round-trip time: %v. %s.", e.Members, e.RTT, disk)
 	for _, percentile := range []float64{50, 99} {
 		plot := &page.Lines{Title: fmt.Sprintf("p%v latency against throughput", percentile), Note: note, X: x, Y: page.Durations("logarithmic")}
 		for j, name := range e.Policies {

@@ -1,0 +1,54 @@
+package bench
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"github.com/spf13/pflag"
+
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
+)
+
+// loadDiskProfile returns the profile of --disk-profile, or nil without that flag.
+func loadDiskProfile(flags *pflag.FlagSet, name string) (*diskmodel.Profile, error) {
+	if !flags.Changed("disk-profile") {
+		return nil, nil
+	}
+	if flags.Changed("sync-delay") {
+		return nil, errors.New("--disk-profile and --sync-delay both set the duration of a sync; use one of them")
+	}
+	p, err := diskmodel.Load(name, os.Open)
+	if err != nil {
+		return nil, fmt.Errorf("--disk-profile: %w", err)
+	}
+	if p.Sustained() > delayMax {
+		return nil, fmt.Errorf("--disk-profile: a sync of %v is too long for a benchmark; use a median of at most %v", p.Sustained(), delayMax)
+	}
+	return p, nil
+}
+
+// saveProfile writes a new file. An existing profile may hold limits that were added by hand, so it is never replaced.
+func saveProfile(name, text string) error {
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("--save-profile: %s exists; choose another file name, or remove the file", name)
+	}
+	if err != nil {
+		return fmt.Errorf("--save-profile: %w; choose a file in a writable directory", err)
+	}
+	_, err = file.WriteString(text)
+	if err = errors.Join(err, file.Close()); err != nil {
+		return fmt.Errorf("--save-profile: %w", errors.Join(err, os.Remove(name)))
+	}
+	return nil
+}
+
+// checkSaveProfile fails before the measurement if saveProfile would fail after it.
+func checkSaveProfile(name string) error {
+	if err := saveProfile(name, ""); err != nil {
+		return err
+	}
+	return os.Remove(name)
+}

@@ -1,0 +1,37 @@
+package fsync
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-db/holdfast/bench/internal/harness"
+	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
+)
+
+// TestProfileReproducesTheDisk measures a disk that takes 100 µs and 1 µs per record, and 1 ms for every tenth sync.
+func TestProfileReproducesTheDisk(t *testing.T) {
+	const µs = time.Microsecond
+	results := measured(t, func(s setting) sleeper { return sleeper{time.Duration(100+s.records) * µs, 1000 * µs} })
+	text := Profile(harness.Machine{Dir: "two\nlines"}, results)
+	p, err := diskmodel.Parse(text)
+	if err != nil {
+		t.Fatalf("%v in\n%s", err, text)
+	}
+	d := diskmodel.New(p, rand.New(rand.NewPCG(1, 1)), 0)
+	for kib, want := range map[int64]time.Duration{4: 101 * µs, 64: 164 * µs, 200: 300 * µs} {
+		took := make([]time.Duration, 1000)
+		for i := range took {
+			took[i] = d.Sync(0, kib<<10)
+		}
+		if slices.Sort(took); (took[0]-want).Abs() > µs || (took[800]-want).Abs() > µs || (took[980]-1000*µs).Abs() > µs {
+			t.Errorf("%d KiB: min %v, p80 %v, p98 %v from\n%s", kib, took[0], took[800], took[980], text)
+		}
+	}
+	edited := strings.NewReplacer("# io", "io", "# bandwidth", "bandwidth", "# credits", "credits").Replace(text)
+	if p, err := diskmodel.Parse(edited); err != nil || !p.Bursts() {
+		t.Errorf("with the suggested limits: %v (%v)", p, err)
+	}
+}
