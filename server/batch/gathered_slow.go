@@ -6,7 +6,8 @@ const (
 	// A sample lasts at least sampleSyncs syncs and sampleCommands commands.
 	sampleSyncs    = 8
 	sampleCommands = 32
-	// samplesTogether is the number of samples after which the latency apart is measured again.
+	// The first samplesTrial samples together are a trial. After samplesTogether, the latency apart is measured again.
+	samplesTrial    = 2
 	samplesTogether = 50
 	// pauseMax keeps the WALs' idle time below the 10 ms after which members write idle marks.
 	pauseMax = 9 * time.Millisecond
@@ -21,7 +22,7 @@ const (
 //
 // Such long waits would harm an open loop, so the leader first samples the load without waiting. It
 // gathers only if commands arrive soon after commits, and only while gathering lowers the mean latency
-// by an eighth.
+// by an eighth and leaves no time for idle marks.
 type slowDisk struct {
 	last       Commands      // of the previous call
 	lastCommit time.Duration // the time of the last commit
@@ -112,6 +113,7 @@ func (d *slowDisk) observe(c *Commands, sync time.Duration) {
 func (d *slowDisk) choose(now, sync time.Duration) {
 	s := &d.sample
 	latency := s.latencies / time.Duration(s.done)
+	idle := s.length/time.Duration(s.commits) - sync // of each WAL between two entries, if together
 	d.pause = min(3*s.promptDelays/time.Duration(max(s.prompt, 1))+sync/16, pauseMax)
 	switch {
 	case d.together == 0:
@@ -122,12 +124,15 @@ func (d *slowDisk) choose(now, sync time.Duration) {
 		if s.closedLoop() && shared && queued && now >= d.nextTrial {
 			d.together, d.apart = 1, latency
 		}
-	case s.closedLoop() && latency < d.apart-d.apart/8:
-		d.together, d.backoff = (d.together+1)%samplesTogether, 0
-	case d.together == 1: // the trial has failed
+	case s.closedLoop() && latency < d.apart-d.apart/8 && idle <= pauseMax:
+		d.together = (d.together + 1) % samplesTogether
+	case d.together <= samplesTrial:
 		d.backoff = min(max(4*d.backoff, backoffMin), backoffMax)
 		d.together, d.nextTrial = 0, now+d.backoff
 	default: // the load or the disk has changed
 		d.together = 0
+	}
+	if d.together > samplesTrial {
+		d.backoff = 0
 	}
 }
