@@ -9,7 +9,7 @@ import (
 // The setting "jitter" replaces the simulator's timing, which is made to find bugs, with that of a
 // real machine. The difference matters for measurements, because a member has two feedback loops:
 //
-//   - A pause between two writes that includes a tick starts an idle mark. The mark delays that
+//   - A pause between two writes that includes a tick can start an idle mark. The mark delays that
 //     member's next write, so the others pause and write marks too. Exact syncs keep one phase to
 //     the ticks, and can avoid or enter this cycle for a whole run.
 //   - Closed-loop clients that get their responses together send their next commands together.
