@@ -26,7 +26,7 @@ with a real server's, for each batching policy. Three members of this program ru
 loopback, with their data in a temporary directory in DIR (default: the current directory).
 Their syncs and their peer connections are delayed, and the simulator and the benchmark get
 the same disks, delays and loads. Each error has a 95% confidence interval over the rounds.
-Four policies take about 20 seconds per condition. Run the command on an idle machine.
+A condition takes 30 to 120 seconds with all policies. Run the command on an idle machine.
 
 By default, the conditions are generated from --seed; the sixth to eighth use disk profiles.
 With --disk-profile, --sync-delay, --rtt, --proposers, --rate or --stagger, the command

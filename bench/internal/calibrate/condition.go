@@ -45,17 +45,17 @@ func (c Condition) slice() time.Duration {
 	return max(sliceMin, putsMin*sync, putsMin*2*(sync+c.RTT)/time.Duration(c.Load.Proposers))
 }
 
-// parallel returns the number of rows that can share the machine: up to four, if they leave the cores mostly idle.
+// parallel returns the number of rows that can share the machine: up to four, if they leave the cores mostly idle. A row's
+// CPU time depends mostly on its members' syncs per second.
 func (c Condition) parallel() int {
-	const putsPerCore = 3000 // per second
-	rate := c.Load.Rate
-	if rate == 0 {
-		rate = int(time.Duration(c.Load.Proposers) * time.Second / max(c.experiment().Sync()+c.RTT, time.Millisecond))
+	const syncsPerCore, putsPerSync = 170, 30 // rough estimates
+	if c.Disk != nil && c.Disk.Credits > 0 {
+		return 1
 	}
-	if c.Disk != nil && c.Disk.Credits > 0 || c.experiment().Sync() < 5*time.Millisecond {
-		return 1 // the members may sync too often
-	}
-	return min(max(runtime.GOMAXPROCS(0)*putsPerCore/max(rate, 1), 1), 4)
+	sync := c.experiment().Sync().Seconds()
+	puts := float64(c.Load.Rate) + float64(c.Load.Proposers)/(sync+c.RTT.Seconds())
+	rows := float64(runtime.GOMAXPROCS(0)) * syncsPerCore / (1/sync + puts/putsPerSync)
+	return min(max(int(rows), 1), 4)
 }
 
 func (c Condition) String() string {

@@ -12,12 +12,13 @@ import (
 
 	"github.com/holdfast-db/holdfast/bench/internal/load"
 	"github.com/holdfast-db/holdfast/bench/internal/local"
+	"github.com/holdfast-db/holdfast/bench/internal/policybench"
 	"github.com/holdfast-db/holdfast/internal/testbed/faultnet"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 const (
-	valueBytes = 256
+	keyDigits = 8 // after the prefix of package load's keys
 	// controlDelay exceeds the time that a member takes to notice a change of its disk's control file.
 	controlDelay = 20 * time.Millisecond
 	patience     = 10 * time.Second
@@ -53,9 +54,10 @@ func startServers(ctx context.Context, binary, parent, policy string, c Conditio
 			return "http://" + address, err
 		},
 	}
-	if s.cluster, err = local.Start(ctx, o, load.Keys{Count: 1000, ValueBytes: valueBytes}, c.Load.Connections()); err != nil {
+	if s.cluster, err = local.Start(ctx, o, load.Keys{Count: 1000}, c.Load.Connections()); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
+	s.cluster.Keys.ValueBytes = policybench.CommandBytes - len(s.cluster.Keys.Prefix) - keyDigits
 	for i := range members {
 		d := faultnet.Direction{From: anyMember, To: i}
 		s.network.SetDelay(c.RTT/2, d, d.Reverse())

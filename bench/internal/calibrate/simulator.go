@@ -7,11 +7,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/bench/internal/policybench"
 	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 	"github.com/holdfast-db/holdfast/sim"
 )
 
-const segmentBytes = 16 << 20
+const (
+	segmentBytes = 16 << 20
+	valueBytes   = policybench.CommandBytes - len("k000")
+)
 
 // settings are a server's timeouts and segment size, in place of the simulator's smaller values.
 const settings = `nodes %d

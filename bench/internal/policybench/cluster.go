@@ -25,11 +25,14 @@ import (
 const (
 	tick         = 10 * time.Millisecond // as in a server
 	segmentBytes = 4 << 20
-	commandBytes = 256
 	// The timeouts are long, so that neither a busy machine nor a slow policy causes an election.
 	electionTicks = 3000
 	requestTicks  = 6000
 )
+
+// CommandBytes is the size of a command's key and value together. A calibration must use the same size everywhere, because
+// under a bandwidth limit a few bytes decide whether a batch takes one block or two.
+const CommandBytes = 256
 
 // cluster is a set of running members. The first is the leader. It implements load.Sender.
 type cluster struct {
@@ -53,7 +56,7 @@ func start(ctx context.Context, e *Experiment, policy batching.Choice, connectio
 	if err != nil {
 		return nil, err
 	}
-	key := make([]byte, commandBytes)
+	key := make([]byte, CommandBytes)
 	for i := range key {
 		key[i] = byte(rand.Uint32()) // so that no layer can compress it
 	}
