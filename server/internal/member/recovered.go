@@ -26,7 +26,8 @@ func (m *Member) reportRecovery() {
 func (m *Member) publishSnapshot() {
 	last := m.replica.Core.Snapshot()
 	if known := m.published.snapshot.Load(); known == nil || *known != last {
-		m.published.snapshot.Store(&last)
+		changed := last // a copy, so that only this branch allocates
+		m.published.snapshot.Store(&changed)
 	}
 }
 
