@@ -70,9 +70,12 @@ type Config struct {
 	// BatchPolicy names the policy (package batch) that decides how long commands wait to share a log entry or a
 	// sync. "" selects the default policy. The WAL's sync policy, Sync, applies in addition.
 	BatchPolicy string
-	// Clock returns the member's monotonic time in microseconds. The core and the log actor both call it,
-	// possibly at the same time. If Clock is nil, the batching policy's time advances in ticks.
+	// Clock returns the member's monotonic time in microseconds. Only the core calls it, for the batching
+	// policy. If Clock is nil, the policy's time advances in ticks.
 	Clock func() int64
+	// LogClock is the log actor's clock, and may be Clock if that function is safe for concurrent use. If LogClock is
+	// nil, the WAL's idle marks may delay a steady stream of writes on a slow disk.
+	LogClock func() int64
 
 	// BatchCommandsMax and BatchBytesMax bound the size of one log entry.
 	BatchCommandsMax int

@@ -35,10 +35,10 @@ func (m *markTimer) due(now func() int64, tick int64) bool {
 	return m.events == 3 || m.events == 2 && (m.steady < steadyStream || now()-m.ended >= tick)
 }
 
-// micros returns the time of Config.Clock, or 0 without a clock.
+// micros returns the time of Config.LogClock, or 0 without a clock.
 func (l *Log) micros() int64 {
-	if l.cfg.Clock == nil {
+	if l.cfg.LogClock == nil {
 		return 0
 	}
-	return l.cfg.Clock()
+	return l.cfg.LogClock()
 }

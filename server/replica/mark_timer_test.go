@@ -28,3 +28,19 @@ func TestMarkTime(t *testing.T) {
 		}
 	}
 }
+
+// Config.Clock need not be safe for concurrent use, so the log actor must not call it.
+func TestOnlyCoreCallsClock(t *testing.T) {
+	running, calls := ToCore, map[ActorID]int{}
+	c := newCluster(t, 1, func(cfg *Config) {
+		cfg.Clock = func() int64 { calls[running]++; return 0 }
+	})
+	m := c.leader()
+	m.alter = func(ev Event) Event { running = ActorOf(ev); return ev }
+	clear(calls)
+	m.mustPut("k", "v")
+	c.tick(3)
+	if calls[ToCore] == 0 || len(calls) != 1 {
+		t.Errorf("calls by actor: %v; want calls only by actor %v", calls, ToCore)
+	}
+}

@@ -94,6 +94,7 @@ func (c *cluster) add(id raft.NodeID, members int, policy batching.Choice) (err 
 	cfg.TickMicros, cfg.ElectionTicks, cfg.RequestTimeoutTicks = tick.Microseconds(), electionTicks, requestTicks
 	cfg.Sync, cfg.BatchPolicy = policy.Sync, policy.Batch
 	cfg.Clock = func() int64 { return time.Since(began).Microseconds() }
+	cfg.LogClock = cfg.Clock
 	for other := range raft.NodeID(members) {
 		cfg.Initial.Members = append(cfg.Initial.Members, raft.Member{ID: other + 1, Voter: true, Address: fmt.Sprint("member-", other+1)})
 	}
