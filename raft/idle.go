@@ -8,15 +8,20 @@ package raft
 // timeout after the leader's last message. With this margin, a driver that wakes up late still
 // processes the queued heartbeats before the election timeout expires.
 func (n *Node) IdleTicks() int {
-	switch {
-	case n.leader == 0 || !n.announced || n.halted():
+	if n.leader == 0 || !n.announced || n.halted() || n.needsPersist() {
 		return 0
-	case len(n.reads.forwarded) > 0 || n.needsPersist() || n.log.commit > n.writer.issuedState.Commit:
-		return 0
-	case n.role == Leader:
-		return max(n.leaderIdleTicks(), 0)
 	}
-	return max(min(n.cfg.ElectionTicks/2, n.electionTimeout)-n.electionElapsed-1, 0)
+	next := min(n.cfg.ElectionTicks/2, n.electionTimeout) - n.electionElapsed
+	if n.role == Leader {
+		next = n.leaderIdleTicks() + 1
+	}
+	if n.log.commit > n.writer.issuedState.Commit { // see tickCommit
+		next = min(next, n.cfg.HeartbeatTicks-n.writer.idleTicks)
+	}
+	if reads := n.reads.forwarded; len(reads) > 0 { // see tickReads
+		next = min(next, n.cfg.ElectionTicks-reads[0].ticks)
+	}
+	return max(next-1, 0)
 }
 
 // leaderIdleTicks returns the number of upcoming ticks during which tickLeader has nothing to do.

@@ -51,6 +51,20 @@ func TestRestingMembersAreIdle(t *testing.T) {
 	}
 }
 
+// With ten writes and ten reads per second, a follower's core needs few ticks.
+func TestFollowerIsIdleBetweenRequests(t *testing.T) {
+	c := restingCluster(t)
+	f, busy := c.follower(), 0
+	for range 10 {
+		f.mustPut("k", "v")
+		f.begin(&Request{Kind: Read})
+		busy += c.busyTicks(f, 10)[ToCore]
+	}
+	if busy > 25 {
+		t.Errorf("the follower's core needs %d of 100 ticks", busy)
+	}
+}
+
 // A follower that wakes up late must not reach its election timeout before it has processed queued heartbeats.
 func TestFollowerIsIdleForHalfAnElectionTimeout(t *testing.T) {
 	c := restingCluster(t)
