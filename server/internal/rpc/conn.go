@@ -171,7 +171,9 @@ func (i *input) Read(p []byte) (int, error) {
 	c := (*conn)(i)
 	if !c.begun {
 		c.mu.Lock()
-		c.acknowledgeProbe()
+		if !c.pings.probeCanWait() {
+			c.acknowledgeProbe()
+		}
 		c.mu.Unlock()
 	}
 	c.allBegun()

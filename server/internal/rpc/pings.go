@@ -20,8 +20,9 @@ type pings struct {
 	// The client's.
 	last    time.Time
 	strikes int
-	excused bool // data or a header was sent since: clients measure the line after those
-	probed  bool // a bandwidthProbe has not been acknowledged yet
+	excused bool  // data or a header was sent since: clients measure the line after those
+	probed  bool  // a bandwidthProbe has not been acknowledged yet
+	sample  int64 // bytes of data sent since the last acknowledgement of a probe
 }
 
 // strikesMax is how many pings may come too early until the client is disconnected.
@@ -54,13 +55,17 @@ func (c *conn) onPing(f *http2.PingFrame) error {
 // sequential client sends one with nearly every request, and immediate acknowledgements would double
 // the writes to its socket. A probe has no timeout. If it arrives together with a direct call, its
 // acknowledgement therefore waits for the next write, which is at the latest the call's response.
-// Every other PING is acknowledged at once.
+// So does that of a probe that follows little data (probeCanWait). Every other PING is acknowledged at once.
 var bandwidthProbe = [8]byte{2, 4, 16, 16, 9, 14, 7, 7}
+
+// probeCanWait reports whether the data that caused a probe is too little to enlarge the client's windows. grpc-go
+// enlarges them only if it receives two thirds of a window before the acknowledgement.
+func (p *pings) probeCanWait() bool { return p.sample > 0 && p.sample < initialWindow/2 }
 
 // acknowledgeProbe queues the acknowledgement of a waiting bandwidth probe. conn.mu is held.
 func (c *conn) acknowledgeProbe() {
 	if c.pings.probed {
-		c.pings.probed = false
+		c.pings.probed, c.pings.sample = false, 0
 		c.control.WritePing(true, bandwidthProbe)
 	}
 }

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"bytes"
+	"net"
 	"slices"
 	"testing"
 
@@ -52,6 +53,28 @@ func TestBandwidthProbeIsAcknowledgedWithTheResponse(t *testing.T) {
 	r.pingAndCall(bandwidthProbe, 1)
 	if ended := r.untilAcknowledged(bandwidthProbe); !slices.Equal(ended, []uint32{1}) {
 		t.Errorf("the streams %v ended before the acknowledgement, want stream 1", ended)
+	}
+}
+
+// A probe that follows a short response costs no write of its own. After a long response, the client may need a
+// larger window.
+func TestBandwidthProbeWaitsAfterLittleData(t *testing.T) {
+	for size, want := range map[int]bool{100: false, 40_000: true} {
+		near, far := net.Pipe()
+		far.Close()
+		c := &conn{socket: near}
+		c.sender.init()
+		c.writing = true // the frames stay in c.ready
+		(&stream{conn: c}).spend(size)
+		c.pings.probed = true
+		(*input)(c).Read(make([]byte, 1))
+		if got := bytes.Contains(c.ready, bandwidthProbe[:]); got != want {
+			t.Errorf("after %d bytes, immediate acknowledgement is %v, want %v", size, got, want)
+		}
+		c.control.WriteWindowUpdate(0, 1)
+		if n := bytes.Count(c.takeReady(), bandwidthProbe[:]); n != 1 {
+			t.Errorf("after %d bytes, the next write has %d acknowledgements", size, n)
+		}
 	}
 }
 

@@ -127,6 +127,7 @@ func (s *stream) fits(size int) bool {
 func (s *stream) spend(size int) {
 	s.sendWindow -= int64(size)
 	s.conn.sendWindow -= int64(size)
+	s.conn.pings.sample += int64(size)
 	s.conn.pings.excused = true
 }
 
