@@ -83,6 +83,7 @@ func decode[T any](o *output) (values []T) {
 // benchResult is a row of `holdfast bench -o json`.
 type benchResult struct {
 	Params    map[string]string
+	Note      string
 	PerSecond float64                    `json:"steps_per_second"`
 	Latency   struct{ P50, P99 float64 } `json:"latency_ns"`
 	Metrics   map[string]float64

@@ -49,7 +49,8 @@ func storageTable(o *output) string {
 	for _, r := range decode[struct{ Results []benchResult }](o)[0].Results {
 		written, disk, restart := r.Metrics["written/put"], r.Metrics["disk-MiB"], r.Metrics["restart-ms"]
 		o.require(min(written, disk, restart) > 0, "a cost is missing for %v", r.Params)
-		t.Rows = append(t.Rows, []string{r.Params["server"], r.Params["wal-mib"], fmt.Sprintf("%.2f", written), fmt.Sprintf("%.0f", disk), duration(restart * 1e6)})
+		mark, _, _ := strings.Cut(r.Note, ":") // "overloaded"
+		t.Rows = append(t.Rows, []string{page.WithNote(r.Params["server"], mark), r.Params["wal-mib"], fmt.Sprintf("%.2f", written), fmt.Sprintf("%.0f", disk), duration(restart * 1e6)})
 	}
 	o.require(len(t.Rows) > 0, "no results")
 	return t.Markdown() + "\n" + image("Bytes written per byte put, by snapshot interval", "storage-1.svg")(o)

@@ -3,6 +3,7 @@ package compare
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/holdfast-db/holdfast/bench/internal/load"
 	"github.com/holdfast-db/holdfast/bench/internal/local"
@@ -11,6 +12,9 @@ import (
 )
 
 // startMutualTLS starts a cluster whose members require a certificate from every client and peer.
+//
+// The members serve HTTP on a separate port. On a TLS port that also serves HTTP, etcd passes gRPC through net/http
+// (embed/serve.go), which costs far more than the encryption.
 func startMutualTLS(ctx context.Context, o proc.Options, keys load.Keys, connections int) (*local.Cluster, error) {
 	const client = "bench"
 	ca, err := testca.New()
@@ -20,16 +24,18 @@ func startMutualTLS(ctx context.Context, o proc.Options, keys load.Keys, connect
 	if _, err := ca.IssueClient(client); err != nil {
 		return nil, err
 	}
-	var written error
+	var prepared error
 	o.Scheme, o.Args = "https", append(o.Args, testca.Args()...)
 	o.Prepare = func(members []*proc.Member) {
 		for _, m := range members {
-			written = errors.Join(written, ca.Write(m.Dir, m.Host(), true))
+			port, err := proc.FreePort()
+			m.SetExtra(fmt.Sprintf("--listen-client-http-urls=https://%s:%d", m.Host(), port))
+			prepared = errors.Join(prepared, err, ca.Write(m.Dir, m.Host(), true))
 		}
 	}
 	c, err := local.StartTLS(ctx, o, keys, connections, ca.Client(client))
 	if err != nil {
-		return nil, errors.Join(written, err) // a member without its certificate doesn't start
+		return nil, errors.Join(prepared, err) // a member without its certificate doesn't start
 	}
 	return c, nil
 }
