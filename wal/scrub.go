@@ -179,7 +179,7 @@ func (l *Log) CoverTo(f Fault) raft.Index {
 	if seq == l.current().seq {
 		return f.Last
 	}
-	return l.lastNeededIndex(seq)
+	return max(l.lastNeededIndex(seq), 1) // even a segment before the first entry is dropped only by a compaction
 }
 
 // lastNeededIndex returns the index through which the log must be compacted before segment seq can be recycled.

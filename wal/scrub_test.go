@@ -200,3 +200,26 @@ func TestScrubSegmentBeforeLostSegment(t *testing.T) {
 		t.Errorf("the last block of %s is damaged; found %v", segmentName(before.seq), found)
 	}
 }
+
+// Votes alone can fill a segment. Only a compaction drops that segment, and index 0 would ask for none.
+func TestCoverSegmentWithoutEntries(t *testing.T) {
+	fs := disk.NewMem()
+	o := testOptions(fs)
+	mustCreate(t, o)
+	l, _ := mustOpen(t, o)
+	var state raft.HardState
+	for len(l.segments) < 3 {
+		state.Term++
+		must(t, l.Append(&raft.Persist{HardState: state, MustSync: true}))
+		must(t, l.RunJobs())
+	}
+	must(t, l.Append(&raft.Persist{HardState: state, Entries: entries(1, 3, state.Term, 10), MustSync: true}))
+	must(t, fs.Zero(path.Join(testDir, segmentName(l.segments[0].seq)), blockBytes, blockBytes))
+	_, found := scrubAll(t, l)
+	if found == nil {
+		t.Fatal("the scrubber found no corruption")
+	}
+	if to := l.CoverTo(found.Faults[0]); to != 1 {
+		t.Errorf("the snapshot must reach index %d, want 1", to)
+	}
+}
