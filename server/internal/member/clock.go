@@ -14,6 +14,9 @@ const tickInterval = settings.TickMS * time.Millisecond
 // the recovery.Monitor, which must run once per recovery.TickEvery.
 const coreIdleTicksMax = int(recovery.TickEvery/tickInterval) - 1
 
+// busyTurns is the number of turns per tick from which checking for idleness in each turn costs more than a wake-up.
+const busyTurns = 12
+
 // actorClock delivers ticks to one actor. Ticks are not queued: each turn (one batch of the actor's events) begins
 // with the ticks that have passed since the previous turn. A timer starts a turn at the next tick. An idle actor
 // sleeps until the next tick that has work instead (replica.Replica.IdleTicks), because waking at every tick would
@@ -24,7 +27,11 @@ type actorClock struct {
 	reported int         // ticks delivered to the actor so far
 	due      int         // the tick for which timer is set; the ticks before it are idle
 	timer    *time.Timer // nil before the driver starts
+	turns    int         // since the last turn with a tick
 }
+
+// sleeping reports whether the actor may not run at the next tick.
+func (c *actorClock) sleeping() bool { return c.due > c.reported+1 }
 
 // startClock schedules the first tick of actor id.
 func (d *driver) startClock(id replica.ActorID) {
@@ -49,7 +56,7 @@ func (d *driver) untilTick(tick int) time.Duration {
 func (d *driver) deliverTicks(id replica.ActorID, passed int, out *replica.Output) {
 	c, actor := &d.turns[id].clock, d.replica.Actor(id)
 	var oneTick replica.Event = replica.TickEvent{To: id, Ticks: 1}
-	for ; passed > 1 && c.reported+1 < c.due; passed-- {
+	for ; passed > 1 && c.sleeping(); passed-- {
 		actor.Step(oneTick, out)
 		c.reported++
 	}
@@ -68,12 +75,15 @@ func (d *driver) deliverTicks(id replica.ActorID, passed int, out *replica.Outpu
 // turns don't reset the timer many times per tick. Under high load no actor sleeps.
 func (d *driver) scheduleTick(id replica.ActorID, ticked bool) {
 	c := &d.turns[id].clock
-	due := c.reported + 1
+	due, busy := c.reported+1, ticked && c.turns >= busyTurns
+	if c.turns++; ticked {
+		c.turns = 0
+	}
 	if c.timer == nil || due == c.due {
 		return
 	}
 	// Ticks that passed during this turn were not slept through, and must reach the actor as a stall.
-	if d.lowLoad.Now() && d.untilTick(due) > 0 {
+	if !busy && d.lowLoad.Now() && d.untilTick(due) > 0 {
 		due += d.idleTicks(id)
 	}
 	if ticked && due != c.due || due < c.due {

@@ -19,8 +19,8 @@ import (
 func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 	switch id {
 	case replica.ToCore:
-		// Under low load the core may sleep through the next ticks, so changes of the log can't wait for a tick.
-		if ticked || len(out.Trace) > 0 || m.logMoved() && m.driver.lowLoad.Now() {
+		// While the core sleeps through ticks, changes of the log can't wait for a tick.
+		if ticked || len(out.Trace) > 0 || m.driver.turns[id].clock.sleeping() && m.logMoved() {
 			m.published.setRaft(m.replica.Core.Status())
 		}
 		m.publishSnapshot()
