@@ -92,6 +92,6 @@ func (p *benchPlan) benchReplication(ctx context.Context, status *cli.StatusLine
 	if p.full {
 		settings = replbench.Full()
 	}
-	const start = 200 * time.Millisecond // of the members, for each slice
+	const start = 300 * time.Millisecond // of the members, for each slice
 	return p.run(ctx, status, disk.Cases(settings), time.Duration(p.rounds*len(settings))*(p.slice+start))
 }

@@ -111,7 +111,7 @@ func (m *measurement) runReal(ctx context.Context) error {
 	defer func() { m.jitter = stopTimers() }()
 	for round := range m.run.Rounds {
 		benchmarked := make(chan error, 1)
-		go func() { benchmarked <- m.runBenchmark(ctx) }()
+		go func() { benchmarked <- m.runBenchmark(ctx, round) }()
 		f, err := m.servers.measure(ctx, round, m.slice)
 		if err := errors.Join(err, <-benchmarked); err != nil {
 			return err
@@ -122,8 +122,10 @@ func (m *measurement) runReal(ctx context.Context) error {
 }
 
 // runBenchmark adds one round of "holdfast bench replication".
-func (m *measurement) runBenchmark(ctx context.Context) error {
-	e := m.condition.experiment()
+func (m *measurement) runBenchmark(ctx context.Context, round int) error {
+	c := m.condition
+	c.Load.Seed = uint64(round)
+	e := c.experiment()
 	e.Dir, e.Policies = m.run.Dir, []string{m.policy}
 	cases, err := e.Cases()
 	if err != nil {

@@ -96,6 +96,7 @@ func (s *servers) measure(ctx context.Context, round int, slice time.Duration) (
 		return Figures{}, err
 	}
 	c, puts := s.condition, s.cluster.Calls(s.cluster.Keys.Put())
+	c.Load.Seed = uint64(round)
 	if warmUp := c.warmUp(slice); warmUp > 0 {
 		if _, err := c.Load.Run(puts, warmUp, patience).Do(ctx); err != nil {
 			return Figures{}, err

@@ -29,7 +29,8 @@ type Sender interface {
 type Run struct {
 	Sender   Sender
 	Rate     float64         // requests a second, in an open loop; 0 for a closed one
-	Poisson  bool            // the open loop's arrivals are random, with a fixed seed, instead of evenly spaced
+	Poisson  bool            // the open loop's arrivals are random instead of evenly spaced
+	Seed     uint64          // selects the random arrivals
 	Clients  int             // of a closed loop
 	Stagger  time.Duration   // between the first requests of two such clients
 	For      time.Duration   // how long requests are sent
@@ -121,7 +122,7 @@ func (r *running) open(ctx context.Context) error {
 	next, connections := 0, r.Sender.Connections()
 	gap := func() time.Duration { return every }
 	if r.Poisson {
-		gap = randomGaps(r.For, every)
+		gap = randomGaps(r.Seed, r.For, every)
 	}
 	for due := time.Duration(0); due < r.For && ctx.Err() == nil && !closed(r.Until); due += gap() {
 		if early := due - time.Since(r.began); early > 0 {
@@ -143,8 +144,8 @@ func (r *running) open(ctx context.Context) error {
 
 // randomGaps returns the gaps of a Poisson process, given that it has exactly one arrival per mean gap
 // in total. A short run would otherwise miss its rate by chance. The last gap ends at total.
-func randomGaps(total, mean time.Duration) func() time.Duration {
-	random, left := rand.New(rand.NewPCG(1, 1)), int64((total+mean/2)/mean)
+func randomGaps(seed uint64, total, mean time.Duration) func() time.Duration {
+	random, left := rand.New(rand.NewPCG(seed+1, 1)), int64((total+mean/2)/mean)
 	return func() time.Duration {
 		gap := total
 		if left--; left > 0 { // the earliest of the remaining arrivals, which are uniform in the remaining time

@@ -7,7 +7,7 @@ import (
 
 // TestRandomGapsKeepTheRate: a run has exactly its rate, and about 1/e of the gaps exceed the mean.
 func TestRandomGapsKeepTheRate(t *testing.T) {
-	gap, arrivals, long := randomGaps(time.Second, time.Millisecond), 0, 0
+	gap, arrivals, long := randomGaps(0, time.Second, time.Millisecond), 0, 0
 	for due := time.Duration(0); due < time.Second; arrivals++ {
 		d := gap()
 		if due += d; d > time.Millisecond {

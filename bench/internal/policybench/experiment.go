@@ -57,6 +57,7 @@ func (e *Experiment) diskParam() harness.Param {
 type Load struct {
 	Rate      int           // commands per second
 	Poisson   bool          // arrivals are random instead of evenly spaced
+	Seed      uint64        // selects the random arrivals
 	Proposers int           // each waits for its response before it sends again
 	Stagger   time.Duration // between the starts of two proposers
 }
@@ -164,7 +165,7 @@ func ignoreStop(c *cluster, err error) error {
 
 // Run returns the load as a run that lasts for slice, and then waits up to patience for the responses.
 func (l Load) Run(to load.Sender, slice, patience time.Duration) *load.Run {
-	return &load.Run{Sender: to, Rate: float64(l.Rate), Poisson: l.Poisson, Clients: l.Proposers, Stagger: l.Stagger, For: slice, Patience: patience}
+	return &load.Run{Sender: to, Rate: float64(l.Rate), Poisson: l.Poisson, Seed: l.Seed, Clients: l.Proposers, Stagger: l.Stagger, For: slice, Patience: patience}
 }
 
 // Throughput is responses per second.
