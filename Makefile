@@ -303,7 +303,7 @@ reference: ## generate docs/commands.md and docs/configuration.md from the help 
 	$(GO) test -vet=off -count=1 -run '^TestEmbeddedSources$$' ./internal/test/lint -rewrite
 	$(GO) test -vet=off -count=1 -run '^TestReference$$' ./cmd/holdfast/app ./server/options -rewrite
 
-calibration: ## compare the simulator with real servers for each batching policy, and update docs/batching.md (needs an idle machine; three minutes)
+calibration: ## compare the simulator with real servers for each batching policy, and update docs/batching.md (needs an idle machine; six minutes)
 	$(GO) run ./bench/figures -again -only calibration
 
 results-page: ## generate the results in docs/benchmarks.md and README.md from bench/results.json, without measuring
