@@ -170,6 +170,9 @@ func (l Load) Run(to load.Sender, slice, patience time.Duration) *load.Run {
 
 // Throughput is responses per second.
 func (l Load) Throughput(o *load.Outcome, slice time.Duration) float64 {
+	if l.Rate > 0 && !l.Poisson { // the slice can end just after an arrival, whose whole interval counts
+		slice = max(slice, time.Duration(o.Sent)*time.Second/time.Duration(l.Rate))
+	}
 	return float64(o.Answered()) / l.Elapsed(slice, o.Took, time.Duration(o.Latency.Min())).Seconds()
 }
 

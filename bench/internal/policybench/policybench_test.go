@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
+	"github.com/holdfast-db/holdfast/bench/internal/load"
 	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 	"github.com/holdfast-db/holdfast/internal/member/batching"
 	"github.com/holdfast-db/holdfast/internal/web/page"
@@ -127,5 +128,18 @@ func TestFailedCommandsAreShown(t *testing.T) {
 	v, note := e.Judge(harness.Machine{}, results), e.Plots(results)[0].(*page.Lines).Series[1].Points[0].Note
 	if text := v.String(); len(v.Comparisons) > 0 || !strings.Contains(text, "(90% failed)") || !strings.Contains(text, "no command succeeded") || note != "90% failed" {
 		t.Errorf("note %q, verdict:\n%s", note, text)
+	}
+}
+
+// TestThroughputOfSustainedRate uses slices that end between two arrivals.
+func TestThroughputOfSustainedRate(t *testing.T) {
+	for slice, sent := range map[time.Duration]int64{100 * time.Millisecond: 1, 1100 * time.Millisecond: 3} {
+		o := &load.Outcome{Latency: harness.NewHistogram(), Sent: sent, Took: slice}
+		if err := o.Latency.RecordValues(int64(time.Millisecond), sent); err != nil {
+			t.Fatal(err)
+		}
+		if got := (Load{Rate: 2}).Throughput(o, slice); got != 2 {
+			t.Errorf("slice %v: %v commands/s, want 2", slice, got)
+		}
 	}
 }
