@@ -13,15 +13,17 @@ import (
 // diskFlag is --disk-profile.
 type diskFlag struct {
 	name string
-	text string // the profile's settings, after load
+	text string      // the profile's settings, after load
+	flag *pflag.Flag // nil before add
 }
 
 func (d *diskFlag) add(fs *pflag.FlagSet) {
 	fs.StringVar(&d.name, "disk-profile", "", "latencies and limits of all disks, instead of the seed's or the scenario's: "+diskmodel.Usage())
+	d.flag = fs.Lookup("disk-profile")
 }
 
 func (d *diskFlag) load() error {
-	if d.name == "" {
+	if d.name == "" && (d.flag == nil || !d.flag.Changed) {
 		return nil
 	}
 	profile, err := diskmodel.Load(d.name, os.Open)

@@ -34,3 +34,21 @@ func TestDiskProfileFlag(t *testing.T) {
 		t.Errorf("replay: %s", command)
 	}
 }
+
+// TestEmptyDiskProfile: an unset shell variable must not select the default disk.
+func TestEmptyDiskProfile(t *testing.T) {
+	if _, _, err := runSim(t, "--seed", "5", "--disk-profile", ""); err == nil || !strings.Contains(err.Error(), `no profile ""`) {
+		t.Errorf("error: %v", err)
+	}
+}
+
+func TestSweepNamesDiskProfile(t *testing.T) {
+	var out strings.Builder
+	c := newSim(nil)
+	c.SetOut(&out)
+	c.SetErr(&out)
+	c.SetArgs(strings.Fields("sweep waiting-closed --seeds 1 --disk-profile aws-gp2 --param policy=at-once --param fsync=1ms"))
+	if err := c.Execute(); err != nil || !strings.Contains(out.String(), "--disk-profile aws-gp2 replaces") {
+		t.Errorf("%v\n%s", err, &out)
+	}
+}

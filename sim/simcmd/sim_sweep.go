@@ -159,6 +159,9 @@ func (f *sweepFlags) sweep(c *cobra.Command) error {
 			noteSkippedClaims(c, s.Seed, o.First, o.Last)
 		}
 	}
+	if f.disk.name != "" {
+		fmt.Fprintf(c.ErrOrStderr(), "--disk-profile %s replaces the scenario's fsync and disk settings, including those from parameters\n", cli.Visible(f.disk.name))
+	}
 	ctx, release := cli.UntilSignal(cli.CommandContext(c))
 	defer release()
 	if !f.hasProtocol() { // a child process gets each interrupt twice: from the terminal and from its parent
