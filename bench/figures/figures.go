@@ -78,7 +78,7 @@ var figures = []figure{
 		name: "waiting", page: "docs/waiting.md", takes: "30 s",
 		command: waitingCommand,
 		blocks:  []renderer{waitingClosed, waitingOpen},
-		plots: map[string]string{"waiting-sync.svg": "sync/waiting-closed-1.svg", "waiting-rtt.svg": "rtt/waiting-closed-5.svg",
+		plots: map[string]string{"waiting-sync.svg": "sync/waiting-closed-1.svg", "waiting-rtt.svg": "rtt/waiting-closed-1.svg",
 			"waiting-rate.svg": "limited/waiting-open-1.svg"},
 	}, {
 		name: "quorums", page: "docs/experiments.md", takes: "30 s",

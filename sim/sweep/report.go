@@ -38,7 +38,9 @@ func (s *Summary) page(name, command string) *page.Page {
 	}
 	p := &page.Page{Title: cmp.Or(scenario.Title, name), Parts: []page.Part{page.Words{Text: intro}}}
 	for _, plot := range scenario.Plots {
-		p.Parts = append(p.Parts, s.draw(plot)...)
+		if !s.redundant(plot) {
+			p.Parts = append(p.Parts, s.draw(plot)...)
+		}
 	}
 	for _, t := range s.tables() {
 		p.Parts = append(p.Parts, t)
@@ -52,6 +54,17 @@ func (s *Summary) page(name, command string) *page.Page {
 		}
 	}
 	return p
+}
+
+// redundant reports whether p is against a parameter with one value, while another plot of the scenario shows the
+// same medians against a parameter that varies.
+func (s *Summary) redundant(p sim.Plot) bool {
+	varies := func(name string) bool {
+		return slices.ContainsFunc(s.grid.Params, func(o sim.Param) bool { return o.Name == name && len(o.Values) > 1 })
+	}
+	return p.By != "" && !varies(p.By) && slices.ContainsFunc(s.grid.scenario.Plots, func(o sim.Plot) bool {
+		return o.Figure.Name == p.Figure.Name && o.Window == p.Window && varies(o.By)
+	})
 }
 
 // defaultPlots are the distributions and timelines of the main figures that were ever above 0.

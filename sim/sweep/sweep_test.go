@@ -225,3 +225,16 @@ func TestExperiments(t *testing.T) {
 		})
 	}
 }
+
+func TestReportBeginsWithVariedParameter(t *testing.T) {
+	const text = "param a 1s\nparam b 1s\nplot median throughput by a\nplot median throughput by b\nwait $a\nwait $b"
+	for _, c := range []struct {
+		values map[string][]string
+		want   string
+	}{{nil, "a"}, {map[string][]string{"a": {"1s", "2s"}}, "a"}, {map[string][]string{"b": {"1s", "2s"}}, "b"}} {
+		s := summarize(t, grid(t, text, c.values), Options{First: 1, Last: 1, Workers: 1, Measure: invented})
+		if got := s.page("", "").Parts[1].(*page.Lines).X.Name; got != c.want {
+			t.Errorf("%v: the first plot is against %s, want %s", c.values, got, c.want)
+		}
+	}
+}
