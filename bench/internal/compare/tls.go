@@ -13,8 +13,8 @@ import (
 
 // startMutualTLS starts a cluster whose members require a certificate from every client and peer.
 //
-// The members serve HTTP on a separate port. On a TLS port that also serves HTTP, etcd passes gRPC through net/http
-// (embed/serve.go), which costs far more than the encryption.
+// The members serve HTTP on a separate port. On a TLS port that also serves HTTP, etcd passes gRPC through net/http,
+// which costs far more than the encryption.
 func startMutualTLS(ctx context.Context, o proc.Options, keys load.Keys, connections int) (*local.Cluster, error) {
 	const client = "bench"
 	ca, err := testca.New()
