@@ -181,24 +181,29 @@ func (s *Store) put(req *PutRequest, leases Leases) *PutResult {
 				r.lease = prev.lease
 			}
 		}
-		return s.write(it, &r, &prev)
+		return s.addVersion(it, &r, &prev)
 	})
 	moveLease(leases, r.key, prev.lease, r.lease)
+	res := s.newPutResult(req)
+	*res = PutResult{Revision: s.writing()}
 	if req.PrevKV && prev.version > 0 {
 		kv := prev.kv()
-		return &PutResult{Revision: s.writing(), Prev: &kv}
+		res.Prev = &kv
 	}
-	return s.newPutResult()
+	return res
 }
 
-// newPutResult returns a result without a previous value. Such results refer to no data, so they are allocated
-// together: a caller that keeps a result retains only the small array.
-func (s *Store) newPutResult() *PutResult {
+// newPutResult allocates a result. Results without a previous value refer to no data, so they are allocated
+// together: a caller that keeps such a result retains only the small array.
+func (s *Store) newPutResult(req *PutRequest) *PutResult {
+	if req.PrevKV {
+		return new(PutResult)
+	}
 	if len(s.putResults) == 0 {
 		s.putResults = make([]PutResult, 32)
 	}
 	res := &s.putResults[0]
-	res.Revision, s.putResults = s.writing(), s.putResults[1:]
+	s.putResults = s.putResults[1:]
 	return res
 }
 
@@ -241,16 +246,21 @@ func (s *Store) existing(in span, victims []item) []item {
 // writeTombstone deletes an existing key and returns its last version.
 func (s *Store) writeTombstone(it *item, leases Leases) record {
 	prev := it.load()
-	next := s.write(it, &record{key: prev.key}, &prev)
-	s.tree.set(&next)
+	s.write(it, &record{key: prev.key}, &prev)
 	moveLease(leases, prev.key, prev.lease, 0)
 	return prev
 }
 
 // write appends r as the newest version of a key. The argument `it` is the key's index item, or nil if the key has
 // none. prev is the key's current version, or zero if the key doesn't exist. write sets r's revision and, for a new
-// key, its create revision. It returns the key's new item, which the caller must store in the index.
-func (s *Store) write(it *item, r, prev *record) item {
+// key, its create revision.
+func (s *Store) write(it *item, r, prev *record) {
+	next := s.addVersion(it, r, prev)
+	s.tree.set(&next)
+}
+
+// addVersion is like write, but returns the key's new item, which the caller must store in the index.
+func (s *Store) addVersion(it *item, r, prev *record) item {
 	r.rev = Revision{Main: s.rev + 1, Sub: s.changes}
 	if r.version == 1 {
 		r.create = r.rev.Main

@@ -71,7 +71,8 @@ var right = map[string]variant{
 	// A leader has a record of every other member of its configuration, so quorum never asks about a member without one.
 	"reads": edit("the queue is copied and reused", "remote: l.reads.waiting", "remote: slices.Clone(l.reads.waiting)", "= ReadID{}, nil", "= ReadID{}, l.reads.waiting[:0]",
 		"range f.remote", "range slices.Backward(f.remote)", "p != nil && p.ackedRound", "p == nil || p.ackedRound"),
-	"revisions": edit("a linear search", "if it.main <= rev {",
+	"revisions": edit("a linear search, and the handout's two lookups", "s.tree.update(req.Key, func(it *item) item {", "func(it *item) {",
+		"return s.addVersion(it, &r, &prev)\n\t})", "s.write(it, &r, &prev)\n}(s.tree.get(req.Key))", "if it.main <= rev {",
 		"for i := it.count() - 1; i >= 0; i-- { if v := it.nth(i); v.main <= rev { return v, true } }\nif false {"),
 	"compaction": edit("a linear search, and the other error first", "if rev <= s.compacted {", "if rev > s.rev { return ErrFutureRevision }\nif rev <= s.compacted {",
 		"if i == 0 {", "for i = 0; i < it.count() && it.nth(i).main <= rev; i++ {}\nif i == 0 {"),
