@@ -290,8 +290,9 @@ func doStandAlone(w *World, a *Action) bool {
 		}
 	}
 	n.kill()
-	n.repairDisk()            // an operator would repair the disk first
-	if n.force == forceLeft { // the flag acts again only after a start without it
+	n.repairDisk() // an operator would repair the disk first
+	// The flag acts again only after a successful start without it. Earlier starts without the flag may have failed.
+	if n.forcedURL != "" {
 		n.force = forceUnset
 		n.start()
 	}
