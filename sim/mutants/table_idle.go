@@ -9,6 +9,6 @@ var idleMutants = []mutant{
 		{"server/replica/idle.go", "a.lessor.queue.Min(); ok {", "a.lessor.queue.Min(); ok && false {"},
 	}},
 	{id: "160c", name: "the ticks through which an actor slept count as a stall", tests: "./server/internal/member", run: "TestIdleActorsSleepThroughTicks", edits: []edit{
-		{"server/internal/member/clock.go", "passed > 1 && c.reported+1 < c.due;", "false;"},
+		{"server/internal/member/clock.go", "passed > 1 && c.sleeping();", "false;"},
 	}},
 }
