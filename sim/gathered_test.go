@@ -60,6 +60,8 @@ func TestGatheredSpeedsUpClosedLoops(t *testing.T) {
 		{"11 clients", "20ms", "0s", "load put clients 11 on leader"},
 		{"3 clients", "17ms", "0s", "load put clients 3 on leader"},
 		{"50 clients", "40ms", "0s", "load put clients 50 on leader"},
+		{"a fast disk", "4ms", "0s", eightClients},
+		{"a fast disk after an open loop", "4ms", "0s", "load put rate 1000/s\nwait 1s\nload off\nwait 200ms\n" + eightClients},
 		{"varying syncs", "12ms..22ms", "0s", eightClients},
 		{"three zones", "17ms", "2ms", eightClients},
 		{"at all members", "17ms", "1ms", "load put clients 8"},
@@ -95,6 +97,8 @@ func TestGatheredSparesOtherLoads(t *testing.T) {
 	const stall = "slowdisk 1 400ms for 400ms\nslowdisk 2 400ms for 400ms\nwait 450ms\n"
 	cases := []gatherCase{
 		{"a lone client on a fast disk", "1ms", "0s", lone},
+		{"a light open loop on a fast disk", "1ms", "0s", "load put rate 300/s on leader\nwait 1s\nmeasure w\nwait 15s"},
+		{"a heavy open loop on a fast disk", "1ms", "0s", "load put rate 1000/s on leader\nwait 1s\nmeasure w\nwait 15s"},
 		{"a lone client after a closed loop and a stall", "17ms", "0s", eightClients + "wait 1s\n" + stall + "load off drain\n" + lone + "\nwait 7s"},
 		{"an open loop after a closed loop", "17ms", "0s", eightClients + "wait 1s\nload off\nload put rate 200/s\nwait 500ms\nmeasure w\nwait 4s"},
 	}

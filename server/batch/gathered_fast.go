@@ -3,38 +3,48 @@ package batch
 import "time"
 
 const (
-	// patience is how long a command waits for others at most.
+	// patience is the longest time for which a command waits for other commands.
 	patience = 4 * time.Millisecond
-	// few commands under way don't wait for each other: that would cost more than it saves.
+	// Fewer than few uncommitted commands don't wait for each other, which would cost more than it saves.
 	few = 3
-	// trialTicks is how long either way is tried, and the others how long the better one is kept. A
-	// busy machine can make either look worse; with commands apart more may be lost by that.
+	// Each mode is measured for trialTicks. The better mode is then kept for apartTicks or togetherTicks. A busy
+	// machine can make either mode look worse, and a wrong choice of "apart" costs more.
 	trialTicks    = 10
 	apartTicks    = 100
 	togetherTicks = 300
+	// While trials find an open loop, the time between them grows to openTicks. Trials then delay under 1 % of the commands.
+	openTicks = 1600
 )
 
 // fastDisk gathers commands when syncs are short, which mainly saves CPU time.
 //
 // Whether the delay raises throughput depends on the clients, the disks and the CPUs. The leader
 // therefore measures both modes briefly, uses the mode with the higher throughput, and measures
-// again one to three seconds later.
+// again later. A trial delays an open loop's commands for no gain, so there is no trial while few
+// commands overlap, and trials are rare while commands arrive regardless of commits.
 type fastDisk struct {
 	// The fields of Commands at the previous call.
 	term                 uint64
 	committed, ticksSeen int64
 
-	known int // commands that were in flight or waiting when the last entry was committed
+	known   int // commands that were in flight or waiting when the last entry was committed
+	idle    int // ticks since a command was committed
+	apart   int // commands that the last tryApart committed
+	backoff int // ticks for which to keep apart, if the last trial found an open loop; otherwise 0
 
-	phase  phase
-	ticks  int // of this phase
-	done   int // commands committed in it
-	apart  int // in the phase before
-	strays int // commands that came while others were under way together
-	idle   int // ticks since a command was committed
+	phase phase
+	tally tally
 }
 
-// phase is what the leader does at present.
+// tally describes the current phase.
+type tally struct {
+	ticks, commits int
+	done           int // commands committed
+	known          int // the sum of fastDisk.known over the commits
+	strays         int // commands that arrived while an entry was in flight, and waited for its commit
+}
+
+// phase is the leader's current mode, and whether the leader is measuring that mode.
 type phase int
 
 const (
@@ -65,33 +75,46 @@ func (d *fastDisk) observe(c *Commands) {
 	for ; d.ticksSeen < c.Ticks; d.ticksSeen++ {
 		d.tick()
 	}
-	if done := int(c.Committed - d.committed); done > 0 {
+	if done, t := int(c.Committed-d.committed), &d.tally; done > 0 {
 		d.committed, d.known, d.idle = c.Committed, c.InFlight+done+c.Count, 0
-		d.done += done
-		d.strays += c.Count
+		t.commits, t.done, t.known, t.strays = t.commits+1, t.done+done, t.known+d.known, t.strays+c.Count
 	}
 }
 
-// tick lets time pass.
+// tick ends the phase if its time is over.
 func (d *fastDisk) tick() {
-	d.ticks++
+	t := &d.tally
+	t.ticks++
 	d.idle++
 	switch {
-	case d.idle >= trialTicks: // there is nothing to try
+	case d.idle >= trialTicks: // the next load may be different
+		d.backoff = 0
 		d.begin(tryApart)
-	case d.phase == tryApart && d.ticks >= trialTicks:
-		d.apart = d.done
-		d.begin(tryTogether)
-	case d.phase == tryTogether && d.ticks >= trialTicks:
-		// Clients that don't wait for answers get no more done, whatever the chance of a moment says.
-		if 6*d.strays <= d.done && 20*d.done > 21*d.apart {
-			d.begin(keepTogether)
+	case d.phase == tryApart && t.ticks >= trialTicks:
+		if d.apart = t.done; 2*t.known > (2*few-1)*t.commits { // the mean rounds to few or more
+			d.begin(tryTogether)
 		} else {
-			d.begin(keepApart)
+			d.begin(tryApart)
 		}
-	case d.phase == keepApart && d.ticks >= apartTicks, d.ticks >= togetherTicks:
+	case d.phase == tryTogether && t.ticks >= trialTicks:
+		d.endTrial()
+	case d.phase == keepApart && t.ticks >= max(d.backoff, apartTicks), d.phase == keepTogether && t.ticks >= togetherTicks:
 		d.begin(tryApart)
 	}
 }
 
-func (d *fastDisk) begin(p phase) { d.phase, d.ticks, d.done, d.strays = p, 0, 0, 0 }
+// endTrial keeps the better mode. An open loop has many strays, and its throughput is higher only by chance. A closed
+// loop on a busy machine also has many strays, but gains more.
+func (d *fastDisk) endTrial() {
+	next, backoff := keepApart, 0
+	switch t := d.tally; {
+	case 6*t.strays <= t.done && 20*t.done > 21*d.apart:
+		next = keepTogether
+	case 4*t.strays > t.done && 4*t.done < 5*d.apart:
+		backoff = min(4*max(d.backoff, apartTicks), openTicks)
+	}
+	d.backoff = backoff
+	d.begin(next)
+}
+
+func (d *fastDisk) begin(p phase) { d.phase, d.tally = p, tally{} }
