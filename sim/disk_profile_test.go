@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestDiskProfileBoundsThroughput uses one client of one member, so that each put is one sync.
@@ -21,6 +22,17 @@ func TestDiskProfileBoundsThroughput(t *testing.T) {
 		m := measured(t, "nodes 1\nset Replica.SegmentBytes 4194304\ndisk latency 4KiB p50 1ms\ndisk %s\nexpect leader\nwait 20s\nload put clients 1 size %d\nwait 1s", c.settings, c.size)
 		within(t, c.settings+": the number of puts", int64(len(m.Responses)), c.least, c.most)
 	}
+}
+
+// The load fills a segment, so the member writes 16 MiB of zeros for another. That takes 670 ms at 25 MB/s.
+func TestPreallocationYieldsToWrites(t *testing.T) {
+	m := measured(t, "nodes 1\nset Replica.SegmentBytes 16777216\nset Replica.SnapshotLogBytesMin 268435456\ndisk azure-p4\n"+
+		"expect leader\nwait 2s\nload put clients 2 size 100000\nwait 2s")
+	var slowest time.Duration
+	for _, r := range m.Responses {
+		slowest = max(slowest, r.Latency)
+	}
+	within(t, "the slowest put in ms", slowest.Milliseconds(), 100, 200)
 }
 
 func TestScriptKeepsDiskProfile(t *testing.T) {

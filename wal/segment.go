@@ -128,6 +128,10 @@ type segmentDir struct {
 // zeroStepBytes is the number of bytes of a new segment that one job step fills with zeros.
 const zeroStepBytes = 256 << 10
 
+// zeroSyncBytes is the number of zeros between two syncs. On a disk with a bandwidth limit, the log's own syncs wait
+// behind each of these syncs. It is a multiple of zeroStepBytes.
+const zeroSyncBytes = 4 << 20
+
 // preparation creates one segment, in steps. The file gets its final name only after it is fully allocated
 // and its header is synced.
 type preparation struct {
@@ -195,6 +199,9 @@ func (p *preparation) step() (done bool, err error) {
 		n := min(zeroStepBytes, p.size-p.next)
 		written, err := p.file.WriteAt(zeros[:n], p.next)
 		p.next, p.written = p.next+n, p.written+uint64(written)
+		if err == nil && p.next%zeroSyncBytes == 0 && p.next < p.size {
+			err = p.file.SyncData()
+		}
 		return false, err
 	}
 	return true, p.finish()
