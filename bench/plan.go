@@ -93,7 +93,7 @@ func (p *benchPlan) needs(space int64) error {
 
 // run measures the cases and shows how far it is.
 func (p *benchPlan) run(ctx context.Context, status *cli.StatusLine, cases []harness.Case, expected time.Duration) ([]harness.Result, error) {
-	status.Say(fmt.Sprintf("%d settings in %d rounds take about %v", len(cases), p.rounds, expected.Round(time.Second)), false)
+	status.Say(fmt.Sprintf("measuring %s in %s takes about %v", cli.Plural(len(cases), "setting"), cli.Plural(p.rounds, "round"), expected.Round(time.Second)), false)
 	plan := harness.Plan{Cases: cases, Rounds: p.rounds, Slice: p.slice, Progress: showProgress(status)}
 	defer status.Clear()
 	return plan.Run(ctx)

@@ -41,14 +41,14 @@ func Profile(m harness.Machine, results []harness.Result) string {
 }
 
 // quantiles are dense in the tail, because the model interpolates linearly up to the slowest sync. A percentile needs at
-// least one sync above it.
+// least one sync above it. Waits for a CPU are left out, because they don't describe the disk.
 func quantiles(r *harness.Result) (list []diskmodel.Quantile) {
 	const all = diskmodel.RankMax
 	for _, above := range []int64{all, all * 9 / 10, all * 3 / 4, all / 2, all / 4, all / 10, all / 20, all / 50, all / 100, all / 1000, all / 10_000, 0} {
 		if above > 0 && above*r.Latency.TotalCount() < all {
 			continue
 		}
-		took := max(r.Percentile(100*float64(all-above)/all), time.Duration(r.Latency.Min())).Round(time.Microsecond)
+		took := max(r.UndisturbedPercentile(100*float64(all-above)/all), time.Duration(r.Undisturbed.Min())).Round(time.Microsecond)
 		list = append(list, diskmodel.Quantile{Rank: all - above, Time: min(max(took, diskmodel.LatencyMin), diskmodel.LatencyMax)})
 	}
 	return list

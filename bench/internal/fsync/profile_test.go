@@ -35,3 +35,18 @@ func TestProfileReproducesTheDisk(t *testing.T) {
 		t.Errorf("with the suggested limits: %v (%v)", p, err)
 	}
 }
+
+func TestProfileOmitsWaitsForCPU(t *testing.T) {
+	results := measured(t, even(200*time.Microsecond))
+	want := Profile(harness.Machine{}, results)
+	for i := range results {
+		waited, count := results[i].Latency, results[i].Latency.TotalCount()
+		waited.Reset()
+		if err := waited.RecordValues(int64(5*time.Millisecond), count); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := Profile(harness.Machine{}, results); got != want {
+		t.Errorf("with busy CPUs:\n%s\nwant:\n%s", got, want)
+	}
+}

@@ -41,7 +41,7 @@ func (v *Verdict) describeDisk(p *diskmodel.Profile) {
 	v.Say("A model replaced the real disk's syncs: %v.", p)
 	switch {
 	case p.Bursts() && p.Credits == 0:
-		v.Say(`Each round began without burst credits, so the disks can sustain these results. To measure a burst, add "credits 100%%" to the profile.`)
+		v.Say(`Each round began without burst credits, so these results don't depend on credits. To measure a burst, add "credits 100%%" to the profile.`)
 	case p.Bursts():
 		v.Say(`Each round began with burst credits, so these results hold only while credits last. For sustained results, set "credits 0%%" in the profile.`)
 	}
