@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -9,7 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/sim/internal/syntax"
 )
 
-// diskLines are a scenario's "disk" lines. Each holds one setting of a disk profile, so a scenario needs no other file.
+// diskLines are a scenario's "disk" lines. Each holds one line of a disk profile, so a scenario needs no other file.
 type diskLines struct {
 	first   syntax.Place // zero without such lines
 	builder diskmodel.Builder
@@ -22,7 +23,14 @@ func (d *diskLines) read(t *tokens) error {
 	if d.first.Line == 0 {
 		d.first = at
 	}
-	if err := d.builder.Add(t.Rest()); err != nil {
+	words := t.Rest()
+	switch {
+	case len(words) == 0:
+		return at.Fail("expected a setting of a disk profile, or a built-in profile (%s)", strings.Join(diskmodel.Names(), ", "))
+	case strings.ContainsAny(words[0], `./\`):
+		return at.Fail(`a scenario reads no files; pass %q with --disk-profile, or copy each of its lines after the word "disk"`, words[0])
+	}
+	if err := d.builder.AddLine(strings.Join(words, " ")); err != nil {
 		return at.Fail("%v", err)
 	}
 	return nil

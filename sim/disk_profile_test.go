@@ -15,7 +15,7 @@ func TestDiskProfileBoundsThroughput(t *testing.T) {
 		least, most int64
 	}{
 		{"iops 100 burst 200 for 30m", 10, 90, 106}, // the idle time before the load earns nothing
-		{"iops 100 burst 200 for 30m\ndisk credits 100%", 10, 180, 211},
+		{"iops 100 burst 200 for 30m; credits 100%", 10, 180, 211},
 		{"bandwidth 1MiB/s", 30_000, 30, 35},
 		{"latency 60KiB p50 39ms", 30_000, 45, 51},
 	} {
@@ -52,7 +52,7 @@ func TestScriptKeepsDiskProfile(t *testing.T) {
 func TestInvalidDiskProfile(t *testing.T) {
 	for text, want := range map[string]string{
 		"disk":                              "expected a setting",
-		"disk ./mine.txt":                   "aws-gp3",
+		"disk ./mine.txt":                   "--disk-profile",
 		"seed 1\ndisk iops 100":             "line 2, column 6: the profile has no latency",
 		"fsync 1ms\ndisk aws-gp3":           "remove one of the two",
 		"disk aws-gp3\nset Disk.SyncMean 5": "remove one of the two",

@@ -41,3 +41,8 @@ func (d *diskFlag) repeat() string {
 	}
 	return " --disk-profile " + cli.Quoted(d.name)
 }
+
+// notice explains results that are labelled with a parameter which the flag has overridden.
+func (d *diskFlag) notice() string {
+	return "--disk-profile " + cli.Visible(d.name) + " replaces the scenario's fsync and disk settings, including those from parameters"
+}

@@ -160,7 +160,7 @@ func (f *sweepFlags) sweep(c *cobra.Command) error {
 		}
 	}
 	if f.disk.name != "" {
-		fmt.Fprintf(c.ErrOrStderr(), "--disk-profile %s replaces the scenario's fsync and disk settings, including those from parameters\n", cli.Visible(f.disk.name))
+		fmt.Fprintln(c.ErrOrStderr(), f.disk.notice())
 	}
 	ctx, release := cli.UntilSignal(cli.CommandContext(c))
 	defer release()
@@ -215,6 +215,9 @@ func (f *sweepFlags) present(c *cobra.Command, s *sweep.Summary) error {
 		return nil
 	}
 	command := fmt.Sprintf("holdfast sim sweep %s --seeds %s%s", cli.Quoted(f.scenario), f.seeds, f.protocolFlags()+f.paramFlags()+f.disk.repeat())
+	if f.disk.name != "" {
+		command += "\n" + f.disk.notice()
+	}
 	file, err := s.Report(f.report, strings.TrimSuffix(filepath.Base(f.scenario), ".txt"), command)
 	if err == nil {
 		fmt.Fprintf(c.ErrOrStderr(), "report: %s\n", file)

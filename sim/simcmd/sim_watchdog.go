@@ -101,7 +101,7 @@ func (f *simFlags) guard(c *cobra.Command, work func(*cobra.Command) error, tick
 				return f.giveUp(c.ErrOrStderr(), hung, fmt.Sprintf("hangs: it has not finished after %v", f.hung))
 			}
 			if f.hasProtocol() && heapExceeded(int64(f.workers)*heapBytes+f.tableBytes) {
-				return f.giveUp(c.ErrOrStderr(), "the protocol", "uses more than "+cli.BytesText(protocolHeapMax)+" of memory; look for an endless loop that allocates")
+				return f.giveUp(c.ErrOrStderr(), "the protocol", "uses more than "+cli.BytesText(protocolHeapMax)+" of memory; look for an endless loop that allocates, or lower the size or the duration of the load")
 			}
 		}
 	}

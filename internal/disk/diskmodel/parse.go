@@ -31,18 +31,14 @@ func Parse(text string) (*Profile, error) {
 	var b Builder
 	for i, line := range strings.Split(text, "\n") {
 		line, _, _ = strings.Cut(line, "#")
-		for setting := range strings.SplitSeq(line, ";") {
-			if words := strings.Fields(setting); len(words) > 0 {
-				if err := b.Add(words); err != nil {
-					return nil, fmt.Errorf("line %d: %w", i+1, err)
-				}
-			}
+		if err := b.AddLine(line); err != nil {
+			return nil, fmt.Errorf("line %d: %w", i+1, err)
 		}
 	}
 	return b.Profile()
 }
 
-// Builder reads a profile one setting at a time. The zero value is ready for use.
+// Builder reads a profile one line at a time. The zero value is ready for use.
 type Builder struct {
 	profile Profile
 	given   []string // the first word of each setting so far
@@ -61,8 +57,20 @@ func (w *words) next() (word string) {
 	return word
 }
 
-// Add reads the words of one setting. After an error, the Builder is unusable.
-func (b *Builder) Add(setting []string) (err error) {
+// AddLine reads settings that are separated by semicolons. After an error, the Builder is unusable.
+func (b *Builder) AddLine(line string) error {
+	for setting := range strings.SplitSeq(line, ";") {
+		if words := strings.Fields(setting); len(words) > 0 {
+			if err := b.add(words); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// add reads the words of one setting.
+func (b *Builder) add(setting []string) (err error) {
 	w, p := words(setting), &b.profile
 	key := w.next()
 	if key != "latency" && slices.Contains(b.given, key) {
