@@ -14,7 +14,7 @@ const waitingCommand = build + `sweep() { echo "experiment $1"; mkdir "$OUT/$1";
 	sweep sync waiting-closed
 	sweep rtt waiting-closed --param fsync=17ms --param rtt=0s,2ms,4ms,6ms,8ms,15ms,30ms
 	for disk in ` + waitingDisks + `; do
-		sweep $disk waiting-closed --disk-profile $disk --param fsync=1ms --param clients=1,2,8,32 --param policy=at-once,gathered
+		sweep $disk waiting-closed --disk-profile $disk --param fsync=1ms --param clients=1,2,8,32
 	done
 	sweep limited waiting-open
 	sweep unlimited waiting-open --disk-profile aws-gp3 --param policy=at-once,gathered`
@@ -22,16 +22,15 @@ const waitingCommand = build + `sweep() { echo "experiment $1"; mkdir "$OUT/$1";
 const steadyMedians = "steady: medians over the seeds"
 
 func waitingClosed(o *output) string {
-	t := page.Table{Left: 1, Head: []string{"puts/s, `at-once` → `gathered`", "1 client", "2 clients", "8 clients", "32 clients"}}
+	t := page.Table{Left: 2, Head: []string{"puts/s", "policy", "1 client", "2 clients", "8 clients", "32 clients"}}
 	for disk := range strings.FieldsSeq(waitingDisks) {
-		row := []string{"`" + disk + "`"}
-		for _, clients := range []string{"1", "2", "8", "32"} {
-			rate := func(policy string) string {
-				return strings.TrimSuffix(o.sweepCell(disk, steadyMedians, "throughput", policy, "1ms", "0s", clients), "/s")
+		for _, policy := range []string{"at-once", "at-once+interval=2ms", "gathered"} {
+			row := []string{"`" + disk + "`", "`" + policy + "`"}
+			for _, clients := range []string{"1", "2", "8", "32"} {
+				row = append(row, strings.TrimSuffix(o.sweepCell(disk, steadyMedians, "throughput", policy, "1ms", "0s", clients), "/s"))
 			}
-			row = append(row, rate("at-once")+" → "+rate("gathered"))
+			t.Rows = append(t.Rows, row)
 		}
-		t.Rows = append(t.Rows, row)
 	}
 	return image("Throughput of 8 clients against the duration of a sync", "waiting-sync.svg")(o) + "\n\n" +
 		image("Throughput of 8 clients with syncs of 17 ms, against the round-trip time", "waiting-rtt.svg")(o) + "\n\n" + t.Markdown()
@@ -39,7 +38,7 @@ func waitingClosed(o *output) string {
 
 func waitingOpen(o *output) string {
 	const members, seconds = 3, 10 // of the experiment's window
-	t := page.Table{Head: []string{"puts/s", "100 IOPS: syncs/s", "syncs per put", "p99", "3,000 IOPS: p99", "p99 with `at-once`"}}
+	t := page.Table{Head: []string{"puts/s", "100 IOPS: syncs/s", "syncs per put", "p99", "p99 with a wait of 10 ms", "3,000 IOPS: p99", "p99 with `at-once`"}}
 	for _, rate := range []string{"10", "25", "50", "70", "100", "200", "400"} {
 		cell := func(experiment, column, policy string) string {
 			return strings.TrimSuffix(o.sweepCell(experiment, steadyMedians, column, policy, rate+"/s"), "/s")
@@ -47,7 +46,8 @@ func waitingOpen(o *output) string {
 		syncs := o.number(cell("limited", "fsyncs", "gathered")) / members / seconds
 		puts := o.number(cell("limited", "throughput", "gathered"))
 		t.Rows = append(t.Rows, []string{rate, fmt.Sprintf("%.0f", syncs), fmt.Sprintf("%.1f", syncs/puts),
-			cell("limited", "p99", "gathered"), cell("unlimited", "p99", "gathered"), cell("unlimited", "p99", "at-once")})
+			cell("limited", "p99", "gathered"), cell("limited", "p99", "at-once+interval=10ms"),
+			cell("unlimited", "p99", "gathered"), cell("unlimited", "p99", "at-once")})
 	}
 	return image("Mean latency against the arrival rate, on a disk with 100 IOPS", "waiting-rate.svg")(o) + "\n\n" + t.Markdown()
 }
