@@ -91,7 +91,8 @@ func evenPuts(gap string) string {
 	return b.String()
 }
 
-// A lone client and open loops lose at most 5 % in p50 and p99 against immediate group commit.
+// A lone client and open loops lose at most 5 % in p50 and p99 against immediate group commit. The runs are long,
+// because one trial changes all later timing, and the p99 latency of a few hundred puts then varies by 10 %.
 func TestGatheredSparesOtherLoads(t *testing.T) {
 	const lone = "measure w\nload put clients 1 on leader\nwait 3s"
 	const stall = "slowdisk 1 400ms for 400ms\nslowdisk 2 400ms for 400ms\nwait 450ms\n"
@@ -106,7 +107,7 @@ func TestGatheredSparesOtherLoads(t *testing.T) {
 		add := func(name, steps string) { cases = append(cases, gatherCase{name, disk[0], disk[1], steps}) }
 		add("a lone client", lone)
 		for _, rate := range []int{20, 100, 500} {
-			add(fmt.Sprintf("%d/s at random", rate), fmt.Sprintf("measure w\nload put rate %d/s on leader\nwait %ds", rate, 500/rate))
+			add(fmt.Sprintf("%d/s at random", rate), fmt.Sprintf("measure w\nload put rate %d/s on leader\nwait %ds", rate, min(2000/rate, 25)))
 		}
 		for _, gap := range []string{"3ms", "8750us", "17500us", "30ms"} { // 17.5 ms is a sync with its jitter
 			add("a put every "+gap, "measure w\n"+evenPuts(gap))
