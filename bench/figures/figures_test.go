@@ -26,7 +26,7 @@ var samples = map[string][]string{
 	"experiments": {"| 150–155 ms | median 287 ms | 620 ms | 686 ms | 752 ms |", "152 ms | 73.4 ms | 73.8 ms | 74.3 ms |",
 		"| quorum loss | off | 1.06 s | 4 | 1.38 s | 5 |", "| constrained election | on | 10 s | 0 | 5.23 s | 1 |",
 		"| chained | off | 1.33 s | 5 | 630 ms | 2 |", "| off | on | 806 ms | 1.08 s |", "| on | off | 0 | 5 s |"},
-	"waiting":   {"| `aws-gp2` | 96 → 96 | 96.7 → 96.7 | 387 → 755 |", "| 50 | 77 | 1.5 | 4.02 ms | 4 ms | 3.8 ms |"},
+	"waiting":   {"| `aws-gp2` | `gathered` | 96 | 96.3 | 755 | 3021 |", "| 50 | 76 | 1.5 | 3.78 ms | 14.4 ms | 4.02 ms | 4.02 ms |"},
 	"quorums":   {"| 4 | linearizability (1) | **passed** |", "| 2 | election safety (1) |"},
 	"protocols": {"| `holdfast-raft` | 2000 | 0 | 78511 | 60330 | 22723 | 6056 |"},
 	"search":    {"timeouts 2, duplicates 1 | pre-vote | 285811 | 28 |", "were searched; 2b", "Another 29 safety"},
