@@ -41,7 +41,7 @@ func TestBenchFsync(t *testing.T) {
 	if report.Verdict.Fit != (err == nil) || (err != nil && cli.ExitCode(err) != cli.ExitNo) {
 		t.Errorf("fit: %v, but the command ends with %v", report.Verdict.Fit, err)
 	}
-	if text := progress.String(); !strings.Contains(text, "take about") || !strings.Contains(text, "FIT for a leader") {
+	if text := progress.String(); !strings.Contains(text, "in 1 round takes about") || !strings.Contains(text, "FIT for a leader") {
 		t.Errorf("%s", text)
 	}
 	if page, err := os.ReadFile(filepath.Join(reports, "fsync.html")); err != nil || !strings.Contains(string(page), "</html>") {
