@@ -180,20 +180,24 @@ func (w *World) checkIdle() {
 	ticks := int64(2*w.plan.Replica.RequestTimeoutTicks + 4*w.plan.Raft.ElectionTicks)
 	w.runUntil(w.now+ticks*w.plan.Raft.TickMicros*(1_000_000+w.plan.DriftPPM)/1_000_000, nil)
 	for _, n := range w.survivors() {
-		if !n.up {
-			continue // a power loss that was scheduled earlier has stopped the member
-		}
-		got, want := n.rep.Waiting(), replica.Waiting{}
-		for _, s := range w.load.streams {
-			if s.node == n {
-				want.Streams, want.Sinks = want.Streams+1, want.Sinks+1
-			}
-		}
-		if w.program != nil { // a user-supplied client program's leases may outlive the run
-			want.Deadlines = min(got.Deadlines, len(w.oracle.model.Granted))
-		}
-		if got != want {
-			w.fail(Stuck, "V5 no request waits at the end", uint8(n.id), "n%d holds %+v, but its clients have only %+v open", n.id, got, want)
+		// A power loss that was scheduled earlier may have stopped the member.
+		idle := func() bool { return !n.up || n.rep.Waiting() == w.openAt(n) }
+		// Watch streams keep moving between members, so the member may have yet to process an open or a close.
+		if !idle() && !w.runUntil(w.now+w.plan.Raft.TickMicros, idle) {
+			w.fail(Stuck, "V5 no request waits at the end", uint8(n.id), "n%d holds %+v, but its clients have only %+v open", n.id, n.rep.Waiting(), w.openAt(n))
 		}
 	}
+}
+
+// openAt returns the streams and leases that clients still have at a running member.
+func (w *World) openAt(n *Node) (open replica.Waiting) {
+	for _, s := range w.load.streams {
+		if s.node == n {
+			open.Streams, open.Sinks = open.Streams+1, open.Sinks+1
+		}
+	}
+	if w.program != nil { // a user-supplied client program's leases may outlive the run
+		open.Deadlines = min(n.rep.Waiting().Deadlines, len(w.oracle.model.Granted))
+	}
+	return open
 }

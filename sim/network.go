@@ -353,7 +353,16 @@ func (n *network) tail(mean int64) float64 {
 	return float64(most)
 }
 
-// heal stops the random frame faults, and empties the links' queues.
+// lastArrival returns when the last frame in flight on any ordered link arrives.
+func (n *network) lastArrival() (at int64) {
+	for from := range n.busy {
+		at = max(at, slices.Max(n.busy[from][:]))
+	}
+	return at
+}
+
+// heal stops the random frame faults, clogs and throttles. Frames in flight keep their delays, and on an ordered link
+// they still delay later frames.
 func (n *network) heal() {
 	n.perfect = true
 	for from := range n.links {
