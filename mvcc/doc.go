@@ -66,6 +66,13 @@
 // below it, so counting a range at the current revision is O(log n).
 // BenchmarkIndex compares the tree with google/btree.
 //
+// # Ranges
+//
+// A range in key order, ascending or descending, stops at its limit, so the first or
+// last key of a prefix costs O(log n). Filters add the keys that they reject. A sort
+// by another field reads every key in the range, but its memory is proportional to
+// the limit.
+//
 // # Transactions
 //
 // [Store.Txn] has three phases. It evaluates the comparisons, including those of

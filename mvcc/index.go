@@ -410,6 +410,45 @@ func (n *node) ascendLeaves(s span, rev int64, bounded bool, f func([]item) bool
 	return true
 }
 
+// descendLive is like ascendLive, in reverse key order.
+func (t *tree) descendLive(s span, rev int64, f func(*item) bool) {
+	switch {
+	case s.single:
+		t.ascend(s, f)
+	case !s.empty():
+		t.root.descendLive(s, rev, !s.open, f)
+	}
+}
+
+// descendLive implements tree.descendLive for n's subtree, and returns false when the walk is over. bounded means
+// that the subtree may hold keys from s.hi on.
+func (n *node) descendLive(s span, rev int64, bounded bool, f func(*item) bool) bool {
+	if n.live == 0 && n.newest <= rev {
+		return true
+	}
+	end := n.size()
+	if n.leaf() {
+		if bounded {
+			end, _ = n.slot(s.hi)
+		}
+		for i := end - 1; i >= 0; i-- {
+			if it := &n.items[i]; bytes.Compare(it.key(), s.lo) < 0 || !f(it) {
+				return false
+			}
+		}
+		return true
+	}
+	if bounded {
+		end = n.child(s.hi) + 1
+	}
+	for i := end - 1; i >= 0; i-- {
+		if !n.children[i].descendLive(s, rev, bounded && i == end-1, f) {
+			return false
+		}
+	}
+	return true
+}
+
 // count returns the number of keys in s that exist at revision rev. For a subtree that is entirely
 // within s and unchanged since rev, it uses the stored count. At the current revision, it therefore
 // visits only the paths to the two ends of s.

@@ -95,20 +95,28 @@ func (w *treePair) compare(t *rapid.T) {
 		if !slices.Equal(got, want) {
 			t.Fatalf("%+v: got %v, want %v", s, got, want)
 		}
-		var live int64
-		w.tree.ascendLive(s, rev, func(it *item) bool {
-			if it.liveAt(rev) {
-				live++
-			}
-			return true
-		})
-		if n := w.tree.count(s, rev); n != count || live != count {
-			t.Fatalf("%+v at %d: count %d, found %d, want %d", s, rev, n, live, count)
+		up, down := liveItems(w.tree.ascendLive, s, rev), liveItems(w.tree.descendLive, s, rev)
+		if n := w.tree.count(s, rev); n != count || int64(len(up)) != count {
+			t.Fatalf("%+v at %d: count %d, found %d, want %d", s, rev, n, len(up), count)
+		}
+		if slices.Reverse(down); !slices.Equal(down, up) {
+			t.Fatalf("%+v at %d: descending finds %d keys, want the %d ascending keys in reverse", s, rev, len(down), len(up))
 		}
 	}
 	if it := w.tree.get(lo); (it != nil) != w.oracle.Has(entry{key: string(lo)}) {
 		t.Fatalf("get(%x): %v", lo, it)
 	}
+}
+
+// liveItems returns the items that a walk visits and that exist at rev.
+func liveItems(walk func(span, int64, func(*item) bool), s span, rev int64) (items []*item) {
+	walk(s, rev, func(it *item) bool {
+		if it.liveAt(rev) {
+			items = append(items, it)
+		}
+		return true
+	})
+	return items
 }
 
 func newOracleTree() *btree.BTreeG[entry] {

@@ -3,6 +3,8 @@ package mvcc_test
 import (
 	"errors"
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"sort"
 	"testing"
 
@@ -334,4 +336,36 @@ func (m *machine) actions() (all []action) {
 		}
 	}
 	return all
+}
+
+// TestRangesOfManyKeys compares limited, sorted and filtered ranges with the model. TestModel has too few keys to
+// fill a leaf of the index, or to exceed a limit many times over.
+func TestRangesOfManyKeys(t *testing.T) {
+	m, random := newMachine(), rand.New(rand.NewPCG(1, 2))
+	key := func(i int) []byte { return fmt.Appendf(nil, "%03d", i) }
+	const keys = 200
+	for range 300 {
+		q, first := &mvcc.TxnRequest{}, random.IntN(keys)
+		for i := range 3 { // keys that are written together tie in a sort by revision
+			put := &mvcc.PutRequest{Key: key((first + 37*i) % keys), Value: key(random.IntN(5))}
+			q.Success = append(q.Success, mvcc.Op{Put: put})
+		}
+		if random.IntN(4) == 0 {
+			q.Success = []mvcc.Op{{Delete: &mvcc.DeleteRangeRequest{Key: key(first), End: key(first + 3)}}}
+		}
+		_, err := m.store.Txn(q, nil)
+		if _, modelErr := m.o.Txn(q); err != nil || modelErr != nil {
+			t.Fatal(err, modelErr)
+		}
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		for range 5 {
+			q := drawRange(t, m.o.View())
+			q.Key, q.End = key(rapid.IntRange(0, keys).Draw(t, "from")), key(keys-rapid.IntRange(0, keys).Draw(t, "to"))
+			q.Limit, q.CountOnly = rapid.SampledFrom([]int64{1, 2, 7, 40, 0, math.MaxInt64 - 1}).Draw(t, "limit"), false
+			got, err := m.store.Range(q)
+			want, wantErr := m.o.View().Range(q)
+			same(t, fmt.Sprintf("%+v", q), got, got, want, wantErr, err)
+		}
+	})
 }

@@ -45,18 +45,15 @@ func (r reader) rangeKeys(req *RangeRequest) (*RangeResult, error) {
 		res.Count = r.tree.count(s, rev)
 		return res, nil
 	}
-	limit := req.fetchLimit()
-	if kvs := r.collect(both.first[:0], s, rev, limit); len(kvs) > 0 {
+	var kvs []KeyValue
+	if req.ranks() {
+		kvs, res.Count = r.rank(req, s, rev)
+	} else {
+		kvs, res.Count = r.collect(both.first[:0], req, s, rev)
+	}
+	if len(kvs) > 0 {
 		res.KVs = kvs
 	}
-	res.Count = int64(len(res.KVs))
-	if limit > 0 && res.Count == limit {
-		res.Count = r.tree.count(s, rev) // count the whole range without decoding its records
-	}
-	if req.filters() {
-		res.KVs = slices.DeleteFunc(res.KVs, req.filtered)
-	}
-	req.sort(res.KVs)
 	if req.Limit > 0 && int64(len(res.KVs)) > req.Limit {
 		res.KVs, res.More = res.KVs[:req.Limit], true
 	}
@@ -68,31 +65,76 @@ func (r reader) rangeKeys(req *RangeRequest) (*RangeResult, error) {
 	return res, nil
 }
 
-// collect returns the keys in s that exist at rev, in key order. If limit is positive, it returns at
-// most that many. kvs is an empty slice whose memory the result may use.
-func (r reader) collect(kvs []KeyValue, s span, rev, limit int64) []KeyValue {
-	r.tree.ascendLive(s, rev, func(it *item) bool {
+// collect walks the keys in s that exist at rev, until q.fetchLimit of them have passed the request's filters. It
+// returns those keys in the requested order, and the number of keys in s. kvs is an empty slice whose memory the
+// result may use.
+func (r reader) collect(kvs []KeyValue, q *RangeRequest, s span, rev int64) (_ []KeyValue, count int64) {
+	limit, filters := q.fetchLimit(), q.filters()
+	visit := func(it *item) bool {
 		if v, ok := it.versionAt(rev); ok && !v.tombstone() {
-			rec := v.load()
-			kvs = append(kvs, rec.kv())
+			count++
+			if rec := v.load(); !filters || !q.filtered(&rec) {
+				kvs = append(kvs, rec.kv())
+			}
 		}
 		return limit <= 0 || int64(len(kvs)) < limit
+	}
+	if q.SortTarget == SortByKey && q.SortOrder == SortDescend {
+		r.tree.descendLive(s, rev, visit)
+	} else {
+		r.tree.ascendLive(s, rev, visit)
+	}
+	if limit > 0 && int64(len(kvs)) == limit {
+		count = r.tree.count(s, rev) // count the whole range without decoding its records
+	}
+	if q.SortTarget != SortByKey {
+		q.sort(kvs)
+	}
+	return kvs, count
+}
+
+// rank is like collect for a request that ranks. It reads every key in s, but returns only the first q.fetchLimit
+// keys in the requested order, and holds at most twice as many at any time.
+func (r reader) rank(q *RangeRequest, s span, rev int64) (kvs []KeyValue, count int64) {
+	limit := q.fetchLimit()
+	cut := false // kvs[:limit] is sorted, so a key that doesn't precede kvs[limit-1] can't be in the result
+	r.tree.ascendLive(s, rev, func(it *item) bool {
+		v, ok := it.versionAt(rev)
+		if !ok || v.tombstone() {
+			return true
+		}
+		count++
+		rec := v.load()
+		if q.filtered(&rec) {
+			return true
+		}
+		if kv := rec.kv(); !cut || q.compare(&kv, &kvs[limit-1]) < 0 {
+			kvs = append(kvs, kv)
+		}
+		if int64(len(kvs)/2) == limit {
+			q.sort(kvs)
+			kvs, cut = kvs[:limit], true
+		}
+		return true
 	})
-	return kvs
+	q.sort(kvs)
+	return kvs[:min(int64(len(kvs)), limit)], count
 }
 
 // Reads returns the maximum number of keys that executing the request reads, or 0 if it may read the
 // whole range. With sorting or filtering, this can be many more keys than the result contains.
-func (q *RangeRequest) Reads() int64 { return q.fetchLimit() }
+func (q *RangeRequest) Reads() int64 {
+	if q.filters() || q.SortOrder != SortNone && (q.SortOrder != SortAscend || q.SortTarget != SortByKey) {
+		return 0
+	}
+	return q.fetchLimit()
+}
 
-// fetchLimit returns the number of keys that the request must read from the index, or 0 for the whole range.
-// Normally that is Limit+1, where the extra key determines RangeResult.More. A request that sorts or filters needs
-// the whole range. The exception, as in etcd, is a sort target without a sort order: only the first Limit+1 keys
-// are read and sorted.
+// fetchLimit returns the number of keys that the request needs, or 0 for all. That is Limit+1, where the extra key
+// determines RangeResult.More.
 func (q *RangeRequest) fetchLimit() int64 {
-	ordered := q.SortOrder == SortNone || q.SortOrder == SortAscend && q.SortTarget == SortByKey
 	switch {
-	case q.Limit <= 0 || !ordered || q.filters():
+	case q.Limit <= 0:
 		return 0
 	case q.Limit == 1<<63-1:
 		return q.Limit
@@ -100,38 +142,38 @@ func (q *RangeRequest) fetchLimit() int64 {
 	return q.Limit + 1
 }
 
+// ranks reports whether the request selects a limited number of keys from the whole range by a field other than the
+// key. As in etcd, a sort target without a sort order or filter doesn't: only the first Limit+1 keys are read and
+// sorted.
+func (q *RangeRequest) ranks() bool {
+	return q.SortTarget != SortByKey && q.Limit > 0 && (q.SortOrder != SortNone || q.filters())
+}
+
 // filters reports whether the request filters keys by revision.
 func (q *RangeRequest) filters() bool {
 	return q.MinModRevision != 0 || q.MaxModRevision != 0 || q.MinCreateRevision != 0 || q.MaxCreateRevision != 0
 }
 
-// filtered reports whether the request's minimum and maximum revisions exclude kv from the result.
-func (q *RangeRequest) filtered(kv KeyValue) bool {
-	return q.MaxModRevision != 0 && kv.ModRevision > q.MaxModRevision ||
-		q.MinModRevision != 0 && kv.ModRevision < q.MinModRevision ||
-		q.MaxCreateRevision != 0 && kv.CreateRevision > q.MaxCreateRevision ||
-		q.MinCreateRevision != 0 && kv.CreateRevision < q.MinCreateRevision
+// filtered reports whether the request's minimum and maximum revisions exclude r from the result.
+func (q *RangeRequest) filtered(r *record) bool {
+	return q.MaxModRevision != 0 && r.rev.Main > q.MaxModRevision ||
+		q.MinModRevision != 0 && r.rev.Main < q.MinModRevision ||
+		q.MaxCreateRevision != 0 && r.create > q.MaxCreateRevision ||
+		q.MinCreateRevision != 0 && r.create < q.MinCreateRevision
 }
 
-// sort sorts kvs, which must be in key order, as the request specifies. Ties stay in key order so that
-// the result is deterministic; etcd leaves their order unspecified.
+// sort sorts kvs as the request specifies. Ties must be in key order, and stay in key order so that the result is
+// deterministic; etcd leaves their order unspecified.
 func (q *RangeRequest) sort(kvs []KeyValue) {
-	if q.SortTarget == SortByKey {
-		if q.SortOrder == SortDescend {
-			slices.Reverse(kvs)
-		}
-		return
-	}
-	compare := q.SortTarget.compare
-	if q.SortOrder == SortDescend {
-		compare = func(a, b KeyValue) int { return q.SortTarget.compare(b, a) }
-	}
-	slices.SortStableFunc(kvs, compare)
+	slices.SortStableFunc(kvs, func(a, b KeyValue) int { return q.compare(&a, &b) })
 }
 
-// compare compares the field of a and b that t names.
-func (t SortTarget) compare(a, b KeyValue) int {
-	switch t {
+// compare compares a and b by the request's sort target, in the request's direction.
+func (q *RangeRequest) compare(a, b *KeyValue) int {
+	if q.SortOrder == SortDescend {
+		a, b = b, a
+	}
+	switch q.SortTarget {
 	case SortByVersion:
 		return cmp.Compare(a.Version, b.Version)
 	case SortByCreate:

@@ -1,0 +1,93 @@
+package mvcc
+
+import (
+	"fmt"
+	"runtime"
+	"testing"
+)
+
+// The tests in this file check how work grows, at one size and at ten times that size. They count allocated bytes,
+// steps or the keys read, never time.
+
+// allocated returns the bytes that f allocates.
+func allocated(f func()) int64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	f()
+	runtime.ReadMemStats(&after)
+	return int64(after.TotalAlloc - before.TotalAlloc)
+}
+
+func numberedKey(i int) []byte { return fmt.Appendf(nil, "k/%07d", i) }
+
+func mustPut(t testing.TB, s *Store, key, value []byte) {
+	if _, err := s.Put(&PutRequest{Key: key, Value: value}, nil); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// numberedStore returns a store of n keys, created in key order at the revisions from 2.
+func numberedStore(t testing.TB, n int) *Store {
+	s := NewStore(Options{})
+	for i := range n {
+		mustPut(t, s, numberedKey(i), nil)
+	}
+	return s
+}
+
+// leaves returns the leaves below n in key order.
+func (n *node) leaves() (all []*node) {
+	if n.leaf() {
+		return []*node{n}
+	}
+	for _, c := range n.children {
+		all = append(all, c.leaves()...)
+	}
+	return all
+}
+
+// A descending range reads only the leaves at its ends. The test erases the other leaves, so that reading one of
+// their keys panics.
+func TestCostOfLastKey(t *testing.T) {
+	for _, n := range []int{1000, 10_000} {
+		s := numberedStore(t, n)
+		leaves := s.tree.root.leaves()
+		for _, leaf := range leaves[1 : len(leaves)-2] {
+			clear(leaf.items)
+		}
+		for _, q := range []RangeRequest{{}, {MaxCreateRevision: s.rev}} {
+			q.Key, q.End, q.Limit, q.SortOrder = []byte("k/"), []byte("k0"), 1, SortDescend
+			res, err := s.Range(&q)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := fmt.Sprintf("%s, more %v, count %d", res.KVs[0].Key, res.More, res.Count)
+			if want := fmt.Sprintf("%s, more true, count %d", numberedKey(n-1), n); got != want {
+				t.Errorf("%+v: got %s, want %s", q, got, want)
+			}
+		}
+	}
+}
+
+func TestCostOfSortsAndFilters(t *testing.T) {
+	small, large := numberedStore(t, 1000), numberedStore(t, 10_000)
+	for target := SortByKey; target <= SortByValue; target++ {
+		for order := SortNone; order <= SortDescend; order++ {
+			for _, minMod := range []int64{0, 500} {
+				q := &RangeRequest{Key: []byte("k/"), End: []byte("k0"), Limit: 3, SortTarget: target, SortOrder: order, MinModRevision: minMod}
+				txn := &TxnRequest{Success: []Op{{Range: q}, {Put: &PutRequest{Key: []byte("other")}}}}
+				cost := func(s *Store) int64 {
+					run := func() {
+						if _, err := s.Txn(txn, nil); err != nil {
+							t.Fatal(err)
+						}
+					}
+					return min(allocated(run), allocated(run), allocated(run)) // a put sometimes allocates a chunk
+				}
+				if a, b := cost(small), cost(large); b > 2*a {
+					t.Errorf("%+v allocates %d bytes among N keys and %d among 10 N, want at most twice as much", *q, a, b)
+				}
+			}
+		}
+	}
+}
