@@ -7,31 +7,72 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// TestArchiveOfRelease verifies, lists and restores a continuous backup that release 406f07d2 wrote. The follower was
-// killed, so the last segment is still open.
-func TestArchiveOfRelease(t *testing.T) {
+// TestArchivesOfReleases verifies, lists and restores continuous backups that releases wrote. Each follower was
+// killed, so the last segment is still open. Release 302dcab5 continued the archive of 406f07d2.
+func TestArchivesOfReleases(t *testing.T) {
 	t.Parallel()
-	name, dir := filepath.Join("testdata", "archives", "406f07d2"), t.TempDir()
-	must(t, unpack(name+".tar.zst", dir))
-	run(t, nil, "archive", "verify", dir)
-	changes, err := os.ReadFile(name + ".txt")
-	must(t, err)
-	if diff := cmp.Diff(string(changes), run(t, []string{"TZ=UTC"}, "archive", "log", dir)); diff != "" {
-		t.Errorf("the release listed (-), this build lists (+)\n%s", diff)
-	}
+	for _, c := range []struct {
+		commit, revision string
+		want             numberedKeys
+	}{
+		{"406f07d2", "31081054822972", numberedKeys{298, "six", "by-alice"}},
+		{"302dcab5", "31081054822980", keysOf302dcab5},
+	} {
+		t.Run(c.commit, func(t *testing.T) {
+			name, dir := filepath.Join("testdata", "archives", c.commit), t.TempDir()
+			must(t, unpack(name+".tar.zst", dir))
+			run(t, nil, "archive", "verify", dir)
+			changes, err := os.ReadFile(name + ".txt")
+			must(t, err)
+			if diff := cmp.Diff(string(changes), run(t, []string{"TZ=UTC"}, "archive", "log", dir)); diff != "" {
+				t.Errorf("the release listed (-), this build lists (+)\n%s", diff)
+			}
 
+			member := newMember(t)
+			run(t, nil, "restore", dir, "--to-revision="+c.revision, "--data-dir", member.DataDir, "--name=n1", "--initial-advertise-peer-urls="+advertised)
+			start(t, member)
+			wantNumberedKeys(t, member, c.want)
+		})
+	}
+}
+
+// TestDataUpgradedByReleases opens the member whose writes the archives hold. Every release from 7399a92 to 302dcab5
+// has written to that directory.
+func TestDataUpgradedByReleases(t *testing.T) {
+	t.Parallel()
+	const revision, hash = 31081054822980, 1997121444 // as 302dcab5 reported them
 	member := newMember(t)
-	run(t, nil, "restore", dir, "--to-revision=31081054822972", "--data-dir", member.DataDir, "--name=n1", "--initial-advertise-peer-urls="+advertised)
+	must(t, unpack(filepath.Join("testdata", "data", "302dcab5-upgraded.tar.zst"), member.DataDir))
 	start(t, member)
-	got, err := connect(t, member.ClientURL, "root", "rootpw").Get(t.Context(), "keys/", clientv3.WithPrefix())
+	wantNumberedKeys(t, member, keysOf302dcab5)
+	got, err := connect(t, member.ClientURL, "root", "rootpw").HashKV(t.Context(), member.ClientURL, 0)
+	must(t, err)
+	if got.HashRevision != revision || got.Hash != hash {
+		t.Errorf("hash %d at revision %d, want %d at %d", got.Hash, got.HashRevision, hash, int64(revision))
+	}
+}
+
+// numberedKeys summarizes the keys under "keys/".
+type numberedKeys struct {
+	count        int
+	key1, key150 string
+}
+
+var keysOf302dcab5 = numberedKeys{297, "c5", "written-by-0.5"}
+
+func wantNumberedKeys(t *testing.T, member *proc.Member, want numberedKeys) {
+	t.Helper()
+	r, err := connect(t, member.ClientURL, "root", "rootpw").Get(t.Context(), "keys/", clientv3.WithPrefix())
 	must(t, err)
 	values := map[string]string{}
-	for _, kv := range got.Kvs {
+	for _, kv := range r.Kvs {
 		values[string(kv.Key)] = string(kv.Value)
 	}
-	if len(values) != 298 || values["keys/000001"] != "six" || values["keys/000150"] != "by-alice" {
-		t.Errorf("restored %d keys: %v", len(values), values)
+	if got := (numberedKeys{len(values), values[numberedKey("keys", 1)], values[numberedKey("keys", 150)]}); got != want {
+		t.Errorf("the member has %+v, want %+v", got, want)
 	}
 }

@@ -13,8 +13,8 @@
 //	methods.txt           gRPC methods
 //	metrics.txt           metrics with types and labels
 //	data/                 a member's data directory from each release, and its expected contents;
-//	                      also a directory that 916dbc68 restored
-//	archives/             a continuous backup whose follower was killed, and its list of changes
+//	                      also a directory that 916dbc68 restored, and one that four releases wrote in turn
+//	archives/             continuous backups whose follower was killed, and their lists of changes
 //	scenarios/            the simulator's scenario files
 //	program/              a program that uses the packages, and is never adapted to them
 //

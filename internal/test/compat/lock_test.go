@@ -12,10 +12,10 @@ import (
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
 
-// A call that waits at a released member doesn't signal that it relies on its key. A current member must keep the
-// key when it abandons a call with the same lease.
+// A call that waits at a member of release 0.3 or 0.4 doesn't signal that it relies on its key. A current member must
+// keep the key when it abandons a call with the same lease.
 func TestLockWaiterAtReleasedMember(t *testing.T) {
-	forEachRelease(t, reversible, func(t *testing.T, cluster *proc.Cluster, _ string) {
+	forEachRelease(t, proc.Releases[2:4], func(t *testing.T, cluster *proc.Cluster, _ string) {
 		current := cluster.Members[0]
 		restartWith(t, current, serverBinary)
 		released := connect(t, cluster.Members[1].ClientURL, "", "")
