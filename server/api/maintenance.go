@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -133,13 +134,25 @@ func (s *Service) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmRespo
 	}
 }
 
+// alarms lists the alarms linearizably. A member whose disk is full may be unable to catch up, and is the only member
+// that lists its own alarm. It waits for one election timeout, and then adds that alarm to its last state.
 func (s *Service) alarms(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
-	view, err := s.backend.View(ctx, false)
+	st := s.backend.Status()
+	listsOwn := st.DiskFull && (r.Alarm == pb.AlarmType_NONE || r.Alarm == pb.AlarmType_NOSPACE)
+	confirming := ctx
+	if listsOwn {
+		var cancel context.CancelFunc
+		confirming, cancel = context.WithTimeout(ctx, time.Duration(s.limits.ElectionMS)*time.Millisecond)
+		defer cancel()
+	}
+	view, err := s.backend.View(confirming, true)
+	if err != nil && listsOwn {
+		view, err = s.backend.View(ctx, false)
+	}
 	if err != nil {
 		return nil, ToGRPC(err)
 	}
 	resp := &pb.AlarmResponse{Header: s.header(view.Revision())}
-	st := s.backend.Status()
 	for _, a := range withOwnAlarm(view.Alarms(), &st) {
 		if r.Alarm == pb.AlarmType_NONE || pb.AlarmType(a.Kind) == r.Alarm {
 			resp.Alarms = append(resp.Alarms, alarmPB(a))
