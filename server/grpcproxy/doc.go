@@ -54,7 +54,8 @@
 // The keep-alives of one caller share a stream. While a keep-alive for a lease is in flight,
 // further requests for that lease are coalesced into the next keep-alive. The proxy renews a lease
 // only at a client's request, so the lease of a dead client expires at the same time as without a
-// proxy.
+// proxy. A client's stream ends with etcd's timeout if a keep-alive gets no response in time
+// (renewalTimeout).
 //
 // # Other services
 //

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 )
@@ -13,6 +15,11 @@ import (
 // renewalBacklog is the number of a client's requests without a sent answer at which
 // the proxy stops reading more.
 const renewalBacklog = 1024
+
+// renewalTimeout is the members' default request timeout. A client that waits this long for a response gets etcd's
+// timeout, because the proxy repeats a failed renewal without a limit, and a holder must learn of the failure before
+// its lease ends.
+const renewalTimeout = 7 * time.Second
 
 // renewalStream is one client's stream.
 type renewalStream struct {
@@ -70,7 +77,9 @@ func (s *renewalStream) waitForRoom() bool {
 func (s *renewalStream) addUnanswered() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.unanswered++
+	if s.unanswered++; s.unanswered == 1 {
+		s.wake() // to start the timeout
+	}
 }
 
 // drain empties the queue of answers. settled means that no request is unanswered after
@@ -101,13 +110,22 @@ func (h *renewalHub) serve(conn keepAliveServer) error {
 	defer h.detach(u, s)
 	received := make(chan error, 1)
 	go func() { received <- s.receive(conn, u) }()
-	over := false // the client sends no more requests
+	over := false                // the client sends no more requests
+	var overdue <-chan time.Time // nil while no request is unanswered
 	for {
 		select {
 		case <-s.ready:
-			if done, err := s.flush(conn); err != nil || over && done {
+			sent, done, err := s.flush(conn)
+			switch {
+			case err != nil || over && done:
 				return err
+			case done:
+				overdue = nil
+			case sent > 0 || overdue == nil:
+				overdue = time.After(renewalTimeout)
 			}
+		case <-overdue:
+			return rpctypes.ErrGRPCTimeout
 		case err := <-received:
 			if err != nil {
 				return err
@@ -128,14 +146,14 @@ func (s *renewalStream) nudge() {
 	s.wake()
 }
 
-func (s *renewalStream) flush(conn keepAliveServer) (settled bool, err error) {
+func (s *renewalStream) flush(conn keepAliveServer) (sent int, settled bool, err error) {
 	items, settled, end := s.drain()
 	for _, item := range items {
 		if err := conn.Send(item); err != nil {
-			return false, err
+			return 0, false, err
 		}
 	}
-	return settled, end
+	return len(items), settled, end
 }
 
 func (s *renewalStream) receive(conn keepAliveServer, u *renewalUpstream) error {
