@@ -11,6 +11,13 @@ import (
 
 // Unary is the interceptor for all unary requests.
 func (g *Guard) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+	if info.FullMethod == pb.Auth_Authenticate_FullMethodName && logsInPerStream(ctx) {
+		return g.waits.limitLogin(ctx, func(ctx context.Context) (any, error) { return g.unary(ctx, req, info, handler) })
+	}
+	return g.unary(ctx, req, info, handler)
+}
+
+func (g *Guard) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 	if g.backend.Head().Learner && !learnerServes(req) {
 		return nil, rpctypes.ErrGRPCNotSupportedForLearner
 	}
@@ -40,6 +47,14 @@ func (g *Guard) Unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, 
 
 // Stream is the interceptor for all streams.
 func (g *Guard) Stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+	if info.FullMethod == pb.Lease_LeaseKeepAlive_FullMethodName {
+		limited := &limitedRenewals{ServerStream: ss, attempt: g.waits.newAttempt(ss.Context())}
+		return limited.end(g.stream(srv, limited, info, handler), g.backend.Head().HasLeader)
+	}
+	return g.stream(srv, ss, info, handler)
+}
+
+func (g *Guard) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
 	if g.backend.Head().Learner && !g.learnerStreams(info.FullMethod) {
 		return rpctypes.ErrGRPCNotSupportedForLearner
 	}

@@ -23,7 +23,7 @@ const (
 	loginBytesMax      = 256 << 20
 	loginOverheadBytes = 16 << 10
 	// A login is repeated every loginPause, for loginPatience after its first transient error. The limit lets a
-	// client without a deadline leave a partitioned member.
+	// client without a deadline leave a partitioned member. The Go client has a shorter limit (wait_limit.go).
 	loginPause    = 100 * time.Millisecond
 	loginPatience = 30 * time.Second
 )
@@ -37,6 +37,9 @@ func (s *Service) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (
 	bytes := int64(loginOverheadBytes + proto.Size(r))
 	defer s.loginBytes.Add(-bytes)
 	if s.loginBytes.Add(bytes) > loginBytesMax {
+		if s.backend.Head().HasLeader {
+			restartLoginWait(ctx)
+		}
 		return nil, rpctypes.ErrGRPCRequestTooManyRequests
 	}
 	resp, err := s.login(ctx, r)
@@ -71,7 +74,10 @@ func (s *Service) login(ctx context.Context, r *pb.AuthenticateRequest) (*pb.Aut
 	if !users.Enabled() {
 		return nil, auth.ErrNotEnabled
 	}
-	if ok, err := s.passwords.compare(ctx, users, r.Name, r.Password); err != nil || !ok {
+	resume := pauseLoginWait(ctx)
+	ok, err := s.passwords.compare(ctx, users, r.Name, r.Password)
+	resume()
+	if err != nil || !ok {
 		return nil, cmp.Or(err, auth.ErrFailed)
 	}
 	// The wait may have been long, and a JWT is valid only with the current auth revision.

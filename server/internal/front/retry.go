@@ -20,6 +20,9 @@ import (
 //   - Both clients close a watch after the exact text "etcdserver: no leader".
 //   - client/v3 converts each of etcd's exact texts to an error without a gRPC status, whatever its code. Such an error
 //     is final in KeepAliveOnce, and in the login that precedes each watch stream.
+//
+// Those two retry loops have no limit, so package api marks an error as final once the client has waited for the request
+// timeout (wait_limit.go).
 
 // repeatable lists the methods that a client can safely repeat.
 var repeatable = []string{
@@ -34,6 +37,9 @@ var repeatable = []string{
 
 // wronglyFinal reports whether err is transient, but would make a client give up.
 func wronglyFinal(ctx context.Context, method string, err error) bool {
+	if _, final := err.(interface{ Final() }); final {
+		return false
+	}
 	textDecides := method == pb.Auth_Authenticate_FullMethodName || method == pb.Lease_LeaseKeepAlive_FullMethodName
 	switch err {
 	case nil:

@@ -1,0 +1,212 @@
+package api
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+)
+
+// This file limits how long a client waits for a lease renewal, and the Go client for the login that precedes each of
+// its streams. A holder must learn that its renewal fails before its lease ends, but KeepAliveOnce of client/v3 repeats
+// the login and the renewal without a limit after every transient error. The member therefore adds up the attempts,
+// whatever delays or refuses them, and returns a final error after the request timeout.
+//
+// The time counts for each connection, not for the member. A client that meets an old condition for the first time
+// still gets a transient error, and can use its next endpoint.
+
+const (
+	// retryGap is the longest time after a refusal in which the next attempt continues the same wait.
+	retryGap = time.Second
+	// retryPause delays each refusal after the first, because KeepAliveOnce retries without backoff.
+	retryPause = 100 * time.Millisecond
+	// attemptMin is the least time that an attempt gets. A later refusal is held until the deadline, and is final.
+	attemptMin = 500 * time.Millisecond
+	// openWaitsMax bounds the memory of waitLimit. A refusal that can't be recorded is final.
+	openWaitsMax = 1 << 16
+)
+
+// waitKey identifies the attempts that belong to one wait.
+type waitKey struct {
+	conn  string
+	kind  waitKind
+	lease int64 // only for afterRenewal
+}
+
+type waitKind uint8
+
+const (
+	afterRefusal waitKind = iota // of any attempt; continued by a login, or by a stream that has no request yet
+	afterRenewal                 // that was refused; continued by a renewal of the same lease
+	afterLogin                   // that succeeded late; continued by any renewal
+)
+
+// waitLimit holds the waits whose clients are between two attempts.
+type waitLimit struct {
+	timeout time.Duration
+
+	mu    sync.Mutex
+	open  map[waitKey]openWait
+	swept time.Time
+}
+
+type openWait struct{ began, lastAttempt time.Time }
+
+// newWaitLimit derives the request timeout as the server's settings do.
+func newWaitLimit(election time.Duration) *waitLimit {
+	return &waitLimit{timeout: 5*time.Second + 2*election, open: map[waitKey]openWait{}}
+}
+
+// began returns the start of the oldest wait that an attempt continues, or now.
+func (l *waitLimit) began(now time.Time, keys ...waitKey) time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	began := now
+	for _, key := range keys {
+		if w, ok := l.open[key]; ok && now.Sub(w.lastAttempt) <= retryGap && w.began.Before(began) {
+			began = w.began
+		}
+	}
+	return began
+}
+
+// record keeps a wait open for the next attempt. It returns false if too many waits are open.
+func (l *waitLimit) record(began time.Time, keys ...waitKey) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := time.Now()
+	if now.Sub(l.swept) > retryGap {
+		l.swept = now
+		maps.DeleteFunc(l.open, func(_ waitKey, w openWait) bool { return now.Sub(w.lastAttempt) > retryGap })
+	}
+	if len(l.open) >= openWaitsMax {
+		return false
+	}
+	for _, key := range keys {
+		l.open[key] = openWait{began: began, lastAttempt: now}
+	}
+	return true
+}
+
+func (l *waitLimit) forget(keys ...waitKey) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, key := range keys {
+		delete(l.open, key)
+	}
+}
+
+// attempt is one login, or the unanswered renewals of one stream. Its methods are not safe for concurrent use.
+type attempt struct {
+	limit  *waitLimit
+	conn   string
+	parent context.Context
+	ctx    context.Context // ends at the deadline, with the cause errWaitedTooLong
+	cancel context.CancelCauseFunc
+	timer  *time.Timer // nil until start
+
+	began   time.Time // of the wait
+	retried bool      // the wait began before this attempt
+}
+
+// errWaitedTooLong equals etcd's timeout, but is a distinct value.
+var errWaitedTooLong = status.Error(codes.Unavailable, rpctypes.ErrorDesc(rpctypes.ErrGRPCTimeout))
+
+// newAttempt returns an attempt whose clock is stopped. The caller must call close.
+func (l *waitLimit) newAttempt(ctx context.Context) *attempt {
+	a := &attempt{limit: l, parent: ctx}
+	if p, ok := peer.FromContext(ctx); ok && p.Addr != nil {
+		a.conn = p.Addr.String()
+	}
+	a.ctx, a.cancel = context.WithCancelCause(ctx)
+	return a
+}
+
+func (a *attempt) key(kind waitKind, lease int64) waitKey { return waitKey{a.conn, kind, lease} }
+
+// start starts the clock, which continues the oldest of the given waits.
+func (a *attempt) start(continues ...waitKey) {
+	now := time.Now()
+	a.began = now
+	if len(continues) > 0 {
+		a.began = a.limit.began(now, continues...)
+	}
+	a.retried = a.began.Before(now)
+	a.setTimer(now)
+}
+
+func (a *attempt) setTimer(now time.Time) {
+	left := max(a.limit.timeout-now.Sub(a.began), attemptMin)
+	if a.timer == nil {
+		a.timer = time.AfterFunc(left, func() { a.cancel(errWaitedTooLong) })
+	} else {
+		a.timer.Reset(left)
+	}
+}
+
+func (a *attempt) stop() {
+	if a.timer != nil {
+		a.timer.Stop()
+	}
+}
+
+func (a *attempt) close() {
+	a.stop()
+	a.cancel(nil)
+}
+
+// expired reports whether the attempt failed with err because of its deadline.
+func (a *attempt) expired(err error) bool {
+	return context.Cause(a.ctx) == errWaitedTooLong && (err == errWaitedTooLong || status.Code(err) == codes.Canceled)
+}
+
+// refused returns the error for a transient refusal. Before the deadline that is err, and the wait stays open under the
+// given keys.
+func (a *attempt) refused(err error, keys ...waitKey) error {
+	a.stop()
+	if a.retried {
+		a.sleep(min(retryPause, a.left()))
+	}
+	if left := a.left(); left < attemptMin {
+		a.sleep(left)
+	} else if a.limit.record(a.began, keys...) {
+		return err
+	}
+	a.limit.forget(keys...)
+	if err == rpctypes.ErrGRPCNoLeader {
+		return finalError{err}
+	}
+	return finalError{rpctypes.ErrGRPCTimeout}
+}
+
+func (a *attempt) left() time.Duration { return a.limit.timeout - time.Since(a.began) }
+
+func (a *attempt) sleep(d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-a.parent.Done():
+	}
+}
+
+// transient reports whether KeepAliveOnce retries after err, as package front words it.
+func transient(err error) bool {
+	code := status.Code(err)
+	return code == codes.Unavailable || code == codes.Internal ||
+		err == rpctypes.ErrGRPCRequestTooManyRequests || err == rpctypes.ErrGRPCNoSpace
+}
+
+// finalError has one of etcd's exact texts, after which client/v3 retries neither a renewal nor a login. Its code
+// is Unavailable whatever the cause, so that clients and proxies that decide by the code still try another member.
+type finalError struct{ error }
+
+// Final tells package front to leave the text unchanged.
+func (finalError) Final() {}
+
+func (e finalError) Unwrap() error { return e.error }
+
+func (e finalError) GRPCStatus() *status.Status { return status.Convert(e.error) }
