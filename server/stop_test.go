@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"runtime/pprof"
@@ -202,8 +203,8 @@ func TestStopEndsStreams(t *testing.T) {
 	})
 }
 
-// A stop keeps the keys of waiting calls, unless the member created their leases: no client could repeat such a call.
-func TestStopKeepsWaiters(t *testing.T) {
+// A stop deletes the keys of waiting calls, whose clients may give up and keep their leases. Holders keep their keys.
+func TestStopDeletesWaiters(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, slowTimeouts)
 	cli, ctx := c.client(), within(t, 3*poll.Limit)
@@ -236,8 +237,17 @@ func TestStopKeepsWaiters(t *testing.T) {
 	}
 	c.startAgain(0)
 	cli = c.client()
-	if left := keys(); left != 4 || count[codes.OK] != 2 || count[codes.Unavailable] != 4 {
-		t.Errorf("%d keys are left, want 4; results: %v", left, count)
+	if want := map[codes.Code]int{codes.OK: 2, codes.Unavailable: 4}; !maps.Equal(count, want) {
+		t.Errorf("results: got %v, want %v", count, want)
+	}
+	left, err := cli.Get(ctx, "queue-", clientv3.WithPrefix())
+	noError(t, err)
+	var names []string
+	for _, kv := range left.Kvs {
+		names = append(names, string(kv.Key))
+	}
+	if got, want := strings.Join(names, " "), "queue-e/1 queue-l/1"; got != want {
+		t.Errorf("keys after the stop: got %q, want %q", got, want)
 	}
 }
 
@@ -287,7 +297,7 @@ func TestStopWithStalledClient(t *testing.T) {
 	})
 }
 
-// Without a quorum a member fails the waiting requests before their timeout.
+// Without a quorum a member fails the waiting requests before their timeout, and gives up deleting a waiter's key.
 func TestStopWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	var logs syncBuffer
@@ -300,6 +310,18 @@ func TestStopWithoutQuorum(t *testing.T) {
 	if _, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{}); err != nil {
 		t.Fatal(err)
 	}
+	locks := make(chan error, 2)
+	for range cap(locks) {
+		go func() {
+			_, err := v3lockpb.NewLockClient(conn).Lock(ctx, &v3lockpb.LockRequest{Name: []byte("lock")}, grpc.WaitForReady(false))
+			locks <- err
+		}()
+	}
+	noError(t, <-locks)
+	poll.Until(t, "the holder and the waiter of the lock", func() bool {
+		r, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("lock/"), RangeEnd: []byte("lock0")})
+		return err == nil && r.Count == 2
+	})
 	for i, s := range c.members {
 		if i != last {
 			s.Stop()
@@ -314,6 +336,9 @@ func TestStopWithoutQuorum(t *testing.T) {
 	awaitStop(t, c.members[last], poll.Limit)
 	if err := put.RecvMsg(new(pb.PutResponse)); rpctypes.Error(err) != rpctypes.ErrStopped {
 		t.Errorf("put: %v", err)
+	}
+	if err := <-locks; rpctypes.Error(err) != rpctypes.ErrStopped {
+		t.Errorf("the waiter of the lock: got %v, want %v", err, rpctypes.ErrStopped)
 	}
 	if !strings.Contains(logs.String(), `still in use","reason":"no leader"`) {
 		t.Errorf("the lack of a leader did not end the drain:\n%s", logs.String())

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-db/holdfast/server/replica"
@@ -84,6 +85,20 @@ func (c *faultyCluster) restart() {
 	}
 	close(old.stopped)
 }
+
+// restartGracefully stops a member as a server does: after its calls and their clean-ups, or after the request timeout.
+func (c *faultyCluster) restartGracefully(i int) {
+	old := c.start(i)
+	stop := sync.OnceFunc(func() { close(old.stopped) })
+	defer time.AfterFunc(7*time.Second, stop).Stop()
+	close(old.draining)
+	synctest.Wait() // each call that has chosen the old process has begun
+	old.svc.AwaitCleanup()
+	stop()
+}
+
+// pause lets a random simulated time pass.
+func (c *faultyCluster) pause(limit time.Duration) { <-time.After(c.upTo(limit)) }
 
 func (m *faultyMember) Draining() <-chan struct{} { return m.draining }
 func (m *faultyMember) Stopped() <-chan struct{}  { return m.stopped }

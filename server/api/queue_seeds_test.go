@@ -167,8 +167,42 @@ func TestQueueSeedsOneHolder(t *testing.T) {
 	})
 }
 
-// TestQueueSeedsAbandonedKeysGo: once all waiting calls of a lease have timed out, their key is deleted, however
-// the calls overlapped.
+// TestQueueSeedsStopsBlockNobody: after a graceful stop, an application repeats its call, or gives up and keeps its
+// lease. Every holder releases the name within a minute, so a call that waits for an hour is behind nobody's key.
+func TestQueueSeedsStopsBlockNobody(t *testing.T) {
+	forQueueSeeds(t, func(cluster *faultyCluster) {
+		c := &contenders{faultyCluster: cluster}
+		takeTurns := func(turns int) {
+			lease := c.grant()
+			for range turns {
+				err := c.contend(lease, time.Hour)
+				switch c.judge(lease, err); {
+				case err == nil:
+					c.pause(time.Minute)
+					c.release(lease)
+				case status.Code(err) != codes.Unavailable:
+					c.Errorf("lease %d: got %v; want the name, which no application holds", lease, err)
+					return
+				case c.intN(2) == 0:
+					return
+				}
+			}
+		}
+		var running sync.WaitGroup
+		for range 3 + c.intN(4) {
+			running.Go(func() { takeTurns(5) })
+		}
+		for range 10 {
+			c.pause(30 * time.Second)
+			c.restartGracefully(c.intN(len(c.members)))
+		}
+		running.Wait()
+		takeTurns(1)
+	})
+}
+
+// TestQueueSeedsAbandonedKeysGo: once all waiting calls of a lease have timed out or were ended by graceful stops,
+// their key is deleted, however the calls overlapped.
 func TestQueueSeedsAbandonedKeysGo(t *testing.T) {
 	forQueueSeeds(t, func(c *faultyCluster) {
 		c.leases(1, 2, 3)
@@ -179,11 +213,16 @@ func TestQueueSeedsAbandonedKeysGo(t *testing.T) {
 		for _, lease := range []int64{2, 3, 3, 3} {
 			threads.Go(func() {
 				for range 1 + c.intN(4) {
-					if err := c.contend(lease, c.upTo(5*time.Second)); status.Code(err) != codes.DeadlineExceeded {
-						c.Errorf("lease %d: %v", lease, err)
+					err := c.contend(lease, c.upTo(5*time.Second))
+					if code := status.Code(err); code != codes.DeadlineExceeded && code != codes.Unavailable {
+						c.Errorf("lease %d: got %v; want DeadlineExceeded or Unavailable", lease, err)
 					}
 				}
 			})
+		}
+		for range c.intN(4) {
+			c.pause(5 * time.Second)
+			c.restartGracefully(c.intN(len(c.members)))
 		}
 		threads.Wait()
 		time.Sleep(time.Minute)

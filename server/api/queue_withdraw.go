@@ -5,8 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 )
 
 // Other calls have graceMax election timeouts to show that they rely on an abandoned key, but only graceMin once the
@@ -17,24 +16,33 @@ const (
 )
 
 // abandon starts the clean-up of a call that ends with err. The call is repeatable if its client receives err and
-// knows the lease. The key then keeps its place for the next call: after Unavailable until the lease ends, because
-// the client may need long to reach a member, and otherwise for the grace period.
+// knows the lease. The key then keeps its place for the grace period, unless the member is stopping.
 func (c *contender) abandon(err error, repeatable bool) {
-	if errors.Is(err, errSessionExpired) || repeatable && status.Code(err) == codes.Unavailable {
+	if errors.Is(err, errSessionExpired) {
 		return
 	}
+	ctx := context.Background()
 	c.stop = c.service.backend.Stopped()
+	// No other member could tell a key that a stop has left from a holder's key. The deletion precedes the response,
+	// so that a repeated call doesn't find the key.
+	if errors.Is(err, rpctypes.ErrGRPCStopped) && c.deleteUnshared(ctx) {
+		return
+	}
 	c.service.queues.acquire(c.name)
 	go func() {
 		defer c.service.queues.release(c.order)
-		ctx := context.Background()
-		if !repeatable && c.unclaimed == c.created && c.deleteUnclaimed(ctx) {
+		if !repeatable && c.deleteUnshared(ctx) {
 			return
 		}
 		if c.ask(ctx) && c.awaitSilence(ctx) && c.service.peersClaimLocks() {
 			c.deleteUnclaimed(ctx)
 		}
 	}()
+}
+
+// deleteUnshared deletes the key if this call created it, and no call has written it since.
+func (c *contender) deleteUnshared(ctx context.Context) (deleted bool) {
+	return c.unclaimed == c.created && c.deleteUnclaimed(ctx)
 }
 
 // deleteUnclaimed deletes the key unless a call has written it since revision unclaimed.

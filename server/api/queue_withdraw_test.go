@@ -54,6 +54,26 @@ func (s queueScript) leaves(key string, want bool) {
 	}
 }
 
+// drainable is a member that can begin a graceful stop.
+type drainable struct {
+	Backend
+	draining chan struct{}
+}
+
+func (d drainable) Draining() <-chan struct{} { return d.draining }
+
+// otherMember returns the same lock at a second member, and a function that begins that member's stop.
+func (s queueScript) otherMember() (other queueScript, drain func()) {
+	member, copied := drainable{s.b, make(chan struct{})}, *s.tester
+	copied.svc = NewService(member)
+	s.Cleanup(copied.svc.AwaitCleanup)
+	return queueScript{&copied}, func() { close(member.draining) }
+}
+
+func (s queueScript) raiseNoSpace() {
+	s.do(&state.AlarmRequest{Activate: true, Member: fakeMember, Kind: state.AlarmNoSpace})
+}
+
 type withOlderPeers struct{ *fakeBackend }
 
 func (withOlderPeers) PeersClaimLocks() bool { return false }
@@ -88,6 +108,33 @@ var queueScripts = map[string]func(queueScript){
 		cancelLater()
 		s.unlock()
 		s.ends(next, "")
+	},
+	"a stop deletes a waiter's key before the response": func(s queueScript) {
+		stopping, drain := s.otherMember()
+		waiter, _ := stopping.call("", 2)
+		drain()
+		s.ends(waiter, "etcdserver: server stopped")
+		s.equal(s.has("l/2"), false)
+	},
+	"a stop keeps the key of a call at another member": func(s queueScript) {
+		stopping, drain := s.otherMember()
+		first, _ := stopping.call("", 2)
+		second, _ := s.call("", 2)
+		drain()
+		s.ends(first, "etcdserver: server stopped")
+		s.leaves("l/2", true)
+		s.unlock()
+		s.ends(second, "")
+	},
+	"under NOSPACE, a stop deletes only an unshared key": func(s queueScript) {
+		stopping, drain := s.otherMember()
+		stopping.call("", 2)
+		s.call("", 2)
+		stopping.call("", 3)
+		s.raiseNoSpace()
+		drain()
+		s.leaves("l/2", true)
+		s.leaves("l/3", false)
 	},
 	"beside older members, only an unshared key is deleted": func(s queueScript) {
 		s.svc.backend = withOlderPeers{s.b}
