@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/holdfast-db/holdfast/mvcc"
 )
 
 // Other calls have graceMax election timeouts to show that they rely on an abandoned key, but only graceMin once the
@@ -34,15 +36,44 @@ func (c *contender) abandon(err error, repeatable bool) {
 		if !repeatable && c.deleteUnshared(ctx) {
 			return
 		}
-		if c.ask(ctx) && c.awaitSilence(ctx) && c.service.peersClaimLocks() {
+		// An older member may be upgraded during the grace period, after one of its calls has succeeded.
+		if c.ask(ctx) && c.service.peersClaimLocks() && c.awaitSilence(ctx) && c.service.peersClaimLocks() {
 			c.deleteUnclaimed(ctx)
 		}
 	}()
 }
 
 // deleteUnshared deletes the key if this call created it, and no call has written it since.
+//
+// A call at an older member shares a key without writing it. Its Lock fails if the key is gone when its turn comes,
+// so the key can be deleted until then. Its Campaign would succeed without the key.
 func (c *contender) deleteUnshared(ctx context.Context) (deleted bool) {
-	return c.unclaimed == c.created && c.deleteUnclaimed(ctx)
+	switch {
+	case c.unclaimed != c.created:
+		return false
+	case c.service.peersClaimLocks():
+		return c.deleteUnclaimed(ctx)
+	}
+	return !c.campaigns && c.deleteBeforeTurn(ctx)
+}
+
+// deleteBeforeTurn deletes the key if it has its first version, and an older key still exists.
+func (c *contender) deleteBeforeTurn(ctx context.Context) (deleted bool) {
+	for {
+		view, err := c.view(ctx)
+		if err != nil {
+			return false
+		}
+		own, ahead := c.locate(view)
+		if ahead == nil || own.Version != 1 {
+			return false
+		}
+		older := firstKey(view, &mvcc.RangeRequest{Key: ahead})
+		condition := append(modified(c.key, c.created), created(ahead, older.CreateRevision)...)
+		if result, err := c.write(ctx, condition, deleteOp(c.key)); err != nil || result.Txn.Succeeded {
+			return err == nil
+		}
+	}
 }
 
 // deleteUnclaimed deletes the key unless a call has written it since revision unclaimed.

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -74,9 +75,24 @@ func (s queueScript) raiseNoSpace() {
 	s.do(&state.AlarmRequest{Activate: true, Member: fakeMember, Kind: state.AlarmNoSpace})
 }
 
-type withOlderPeers struct{ *fakeBackend }
+// withOlderPeers has a peer of release 0.4 until upgraded is set.
+type withOlderPeers struct {
+	Backend
+	upgraded atomic.Bool
+}
 
-func (withOlderPeers) PeersClaimLocks() bool { return false }
+func (b *withOlderPeers) PeersClaimLocks() bool { return b.upgraded.Load() }
+
+// beforeWrites calls a function before each proposal.
+type beforeWrites struct {
+	Backend
+	call func()
+}
+
+func (b beforeWrites) Propose(ctx context.Context, body state.Body) (*state.Result, error) {
+	b.call()
+	return b.Backend.Propose(ctx, body)
+}
 
 var queueScripts = map[string]func(queueScript){
 	"a waiter fails as soon as its lease ends": func(s queueScript) {
@@ -126,6 +142,19 @@ var queueScripts = map[string]func(queueScript){
 		s.unlock()
 		s.ends(second, "")
 	},
+	"a call that overtakes the clean-up of a stop keeps the key": func(s queueScript) {
+		stopping, drain := s.otherMember()
+		delayed := make(chan struct{})
+		first, _ := stopping.call("", 2)
+		stopping.svc.backend = beforeWrites{stopping.svc.backend, func() { <-delayed }}
+		drain()
+		synctest.Wait()
+		s.unlock()
+		s.ends(s.lockLater(bg, "l", 2), "")
+		close(delayed)
+		s.ends(first, "etcdserver: server stopped")
+		s.leaves("l/2", true)
+	},
 	"under NOSPACE, a stop deletes only an unshared key": func(s queueScript) {
 		stopping, drain := s.otherMember()
 		stopping.call("", 2)
@@ -137,7 +166,7 @@ var queueScripts = map[string]func(queueScript){
 		s.leaves("l/3", false)
 	},
 	"beside older members, only an unshared key is deleted": func(s queueScript) {
-		s.svc.backend = withOlderPeers{s.b}
+		s.svc.backend = &withOlderPeers{Backend: s.b}
 		_, cancelEarlier := s.call("", 2)
 		_, cancelLater := s.call("", 2)
 		_, cancelOnly := s.call("", 3)
@@ -146,6 +175,32 @@ var queueScripts = map[string]func(queueScript){
 		cancelOnly()
 		s.leaves("l/2", true)
 		s.leaves("l/3", false)
+	},
+	"beside older members, a candidate's key stays": func(s queueScript) {
+		s.svc.backend = &withOlderPeers{Backend: s.b}
+		ctx, cancel := context.WithCancel(bg)
+		go s.svc.Campaign(ctx, &v3electionpb.CampaignRequest{Name: []byte("l"), Lease: 2})
+		synctest.Wait()
+		cancel()
+		s.leaves("l/2", true)
+	},
+	"beside older members, a key that becomes the oldest during the clean-up stays": func(s queueScript) {
+		_, cancel := s.call("", 2)
+		unlock := func() { s.apply(&mvcc.DeleteRangeRequest{Key: []byte("l/1")}) }
+		s.svc.backend = &withOlderPeers{Backend: beforeWrites{s.b, unlock}}
+		cancel()
+		s.leaves("l/2", true)
+	},
+	"a key stays if an older member is upgraded during the grace period": func(s queueScript) {
+		backend := &withOlderPeers{Backend: s.b}
+		s.svc.backend = backend
+		_, cancelEarlier := s.call("", 2)
+		_, cancelLater := s.call("", 2)
+		cancelEarlier()
+		cancelLater()
+		s.unlock() // a call at the older member succeeds without a claim
+		backend.upgraded.Store(true)
+		s.leaves("l/2", true)
 	},
 	"waiting and clean-up outlive the token": func(s queueScript) {
 		s.authOn()
