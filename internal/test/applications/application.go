@@ -50,6 +50,7 @@ type application struct {
 	ended       string // "lost" or "stopped"
 	reason      string // for the end
 	revoked     bool   // the event has revoked the lease
+	mayRequeue  bool   // a graceful stop may have ended its call of the Lock service
 	lease       int64
 	from        int64 // 0 without a watch
 	responses   []response

@@ -153,7 +153,7 @@ func (h history) checkTurns(a *application) error {
 		if !held {
 			return fmt.Errorf("acquired %s without the oldest key, by revision %d", a.key, t.revision)
 		}
-		if a.Role != busy && h.keysOf(t.lease) > 1 {
+		if a.Role != busy && !a.mayRequeue && h.keysOf(t.lease) > 1 {
 			return fmt.Errorf("lost its place in the queue of %s", a.key)
 		}
 	}

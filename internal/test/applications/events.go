@@ -142,7 +142,7 @@ var events = []event{{
 			}
 			t.start(batch)
 		}
-		t.Restart(3)
+		t.restart(3)
 	},
 }, {
 	name:    "bulk-load",
@@ -168,9 +168,21 @@ func (t *trial) boot() { t.Boot(1, 2, 3) }
 func (t *trial) roll(prepare func(n int)) {
 	for n := 1; n <= 3; n++ {
 		prepare(n)
-		t.Restart(n)
+		t.restart(n)
 		t.Pause(2 * time.Second)
 	}
+}
+
+// restart restarts a member gracefully. Calls that wait in its Lock service leave the queue, and jetcd repeats them.
+func (t *trial) restart(n int) {
+	t.mu.Lock()
+	for _, a := range t.applications {
+		if a.Library == "jetcd" && a.Use == lock && (a.Role == balanced || a.Role == fmt.Sprint("n", n)) {
+			a.mayRequeue = true
+		}
+	}
+	t.mu.Unlock()
+	t.Restart(n)
 }
 
 func (t *trial) compact(n int) {
