@@ -102,7 +102,8 @@ type Config struct {
 	MaxConcurrentStreams uint32
 
 	// KeepAliveMinTime is the shortest time between a client's pings; a client
-	// that pings more often is disconnected.
+	// that pings more often is disconnected. A TLS port that also serves HTTP
+	// accepts 100 pings a second instead.
 	KeepAliveMinTime time.Duration
 	// The server pings an idle client every KeepAliveInterval and closes its
 	// connection if no answer comes within KeepAliveTimeout.

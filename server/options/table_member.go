@@ -63,7 +63,7 @@ func memberLimits() []Option {
 			bind: natural(func(c *server.Config) *uint { return &c.MaxRequestBytes })},
 		{Name: "max-concurrent-streams", Default: "math.MaxUint32", Help: "Maximum number of streams that a client can open on one connection.",
 			bind: natural32(func(c *server.Config) *uint32 { return &c.MaxConcurrentStreams })},
-		{Name: "grpc-keepalive-min-time", Help: "Minimum interval between a client's keepalive pings. A client that pings more often is disconnected.",
+		{Name: "grpc-keepalive-min-time", Help: "Minimum interval between a client's keepalive pings. A client that pings more often is disconnected. A TLS port that also serves HTTP accepts 100 pings a second instead.",
 			bind: span(func(c *server.Config) *time.Duration { return &c.KeepAliveMinTime })},
 		{Name: "grpc-keepalive-interval", Help: "Interval between the server's keepalive pings on an idle connection, at least 1s; 0 disables them.",
 			bind: span(func(c *server.Config) *time.Duration { return &c.KeepAliveInterval })},

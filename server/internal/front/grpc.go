@@ -75,7 +75,7 @@ func (f *Front) serveHTTP2(s *rpc.Server, conn net.Conn, e *endpoint) {
 	if e.only == "grpc" {
 		web = nil
 	}
-	s.Serve(conn, rpc.Client{Auth: authInfo(conn), Web: web})
+	s.Serve(conn, rpc.Client{Auth: authInfo(conn), Web: web, FrequentPings: e.allowsFrequentPings() && tlsUnder(conn) != nil})
 }
 
 func (f *Front) newGoServer(workers uint32) *grpc.Server {
@@ -88,7 +88,7 @@ func (f *Front) newGoServer(workers uint32) *grpc.Server {
 		grpc.MaxRecvMsgSize(f.set.MessageBytesMax()),
 		grpc.MaxSendMsgSize(math.MaxInt32),
 		grpc.MaxConcurrentStreams(c.MaxConcurrentStreams),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: c.KeepAliveMinTime, PermitWithoutStream: true}),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: f.goPingMinTime(), PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: c.KeepAliveInterval, Timeout: pingTime(c.KeepAliveTimeout)}),
 		grpc.ReadBufferSize(grpcBufferBytes),
 		grpc.WriteBufferSize(grpcBufferBytes),

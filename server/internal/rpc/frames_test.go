@@ -266,6 +266,32 @@ func TestTooManyPings(t *testing.T) {
 	}
 }
 
+// With FrequentPings, early pings don't add up over time; only a flood ends the connection.
+func TestFrequentPings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startPipeServer(t, func(s *testServer) { s.frequentPings = true }).raw(t)
+		outcome := make(chan string, 1)
+		go func() { outcome <- r.outcome(0) }()
+		ping := func(n int) {
+			for range n {
+				r.framer.WritePing(false, [8]byte{})
+			}
+			synctest.Wait()
+		}
+		for range 3 {
+			ping(100)
+			time.Sleep(time.Second)
+		}
+		if len(outcome) > 0 {
+			t.Fatalf("100 pings a second: %s, want an open connection", <-outcome)
+		}
+		ping(101)
+		if got, want := <-outcome, "goaway ENHANCE_YOUR_CALM too_many_pings"; got != want {
+			t.Errorf("101 pings in a second: %s, want %s", got, want)
+		}
+	})
+}
+
 // A client that has vanished is found out by a ping without an answer; one that answers stays.
 func TestSilentClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -20,9 +20,10 @@ import (
 // testServer serves testService, and a web handler, on a listener of its own.
 type testServer struct {
 	*Server
-	address string
-	web     http.Handler
-	pipes   bool // clients connect in memory, see startPipeServer
+	address       string
+	web           http.Handler
+	frequentPings bool
+	pipes         bool // clients connect in memory, see startPipeServer
 }
 
 // hangLimit ends a test that hangs. Some tests compute for seconds under the race detector.
@@ -60,7 +61,7 @@ func (s *testServer) connect(context.Context, string) (net.Conn, error) {
 		return net.Dial("tcp", s.address)
 	}
 	client, server := net.Pipe()
-	go s.Serve(addressed{server}, Client{Web: s.web})
+	go s.Serve(addressed{server}, Client{Web: s.web, FrequentPings: s.frequentPings})
 	return client, nil
 }
 

@@ -18,15 +18,20 @@ type pings struct {
 	asked time.Time // when the last one was sent
 
 	// The client's.
-	last    time.Time
-	strikes int
-	excused bool  // data or a header was sent since: clients measure the line after those
-	probed  bool  // a bandwidthProbe has not been acknowledged yet
-	sample  int64 // bytes of data sent since the last acknowledgement of a probe
+	last     time.Time
+	strikes  int
+	second   time.Time // when the current counting period of a second began
+	inSecond int       // strikes in that period
+	excused  bool      // data or a header was sent since: clients measure the line after those
+	probed   bool      // a bandwidthProbe has not been acknowledged yet
+	sample   int64     // bytes of data sent since the last acknowledgement of a probe
 }
 
 // strikesMax is how many pings may come too early until the client is disconnected.
 const strikesMax = 2
+
+// FloodPings is the highest number of pings in a second that is accepted from a client with Client.FrequentPings.
+const FloodPings = 100
 
 func (p *pings) hear() { p.heard.Store(int64(time.Since(p.began))) }
 
@@ -74,13 +79,17 @@ func (c *conn) countPing(now time.Time) error {
 	p := &c.pings
 	early := now.Sub(p.last) < c.server.PingMinTime
 	p.last = now
+	if now.Sub(p.second) >= time.Second {
+		p.second, p.inSecond = now, 0
+	}
 	switch {
 	case p.excused:
 		p.excused, p.strikes = false, 0
 	case early:
 		p.strikes++
+		p.inSecond++
 	}
-	if p.strikes > strikesMax {
+	if p.strikes > strikesMax && (!c.client.FrequentPings || p.inSecond > FloodPings) {
 		return connError(http2.ErrCodeEnhanceYourCalm, "too_many_pings") // clients know this text, and ping less often
 	}
 	return nil

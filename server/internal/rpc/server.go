@@ -94,6 +94,8 @@ type Client struct {
 	Auth credentials.AuthInfo
 	// Web serves the streams that aren't gRPC's; nil: they are refused.
 	Web http.Handler
+	// FrequentPings lets the client ping more often than Options.PingMinTime, up to FloodPings times a second.
+	FrequentPings bool
 }
 
 // Serve serves a connection until it ends, and closes it.
