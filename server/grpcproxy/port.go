@@ -8,10 +8,12 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"sync"
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
+	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
 // handshakeTimeout is how long a client may take to send its first bytes, a TLS
@@ -20,17 +22,21 @@ const handshakeTimeout = 10 * time.Second
 
 // port shares one listener between gRPC and HTTP/1.1.
 type port struct {
-	listener   net.Listener
-	tls        *tls.Config // nil: no TLS
-	grpc, http *portmux.Handoff
-	log        *slog.Logger
+	listener    net.Listener
+	tls         *tls.Config // nil: no TLS
+	grpc, http  *portmux.Handoff
+	config      *Config
+	disconnects logging.Disconnects
 
 	work sync.WaitGroup
 	open portmux.Conns // whose protocol isn't known yet
 }
 
-func newPort(l net.Listener, config *tls.Config, log *slog.Logger) *port {
-	return &port{listener: l, tls: config, grpc: portmux.NewHandoff(), http: portmux.NewHandoff(), log: log}
+func newPort(l net.Listener, secure *tls.Config, config *Config) *port {
+	return &port{
+		listener: l, tls: secure, grpc: portmux.NewHandoff(), http: portmux.NewHandoff(),
+		config: config, disconnects: logging.Disconnects{Log: config.Log},
+	}
 }
 
 // serve accepts until close; the error is the listener's.
@@ -43,7 +49,7 @@ func (p *port) serve() error {
 		case errors.Is(err, net.ErrClosed):
 			return err
 		default:
-			p.log.Warn("cannot accept a connection", "error", err.Error())
+			p.config.Log.Warn("cannot accept a connection", "error", err.Error())
 			time.Sleep(10 * time.Millisecond) // out of descriptors: other connections must close first
 		}
 	}
@@ -60,9 +66,16 @@ func (p *port) route(conn net.Conn) {
 		err = ready.SetDeadline(time.Time{})
 	}
 	p.open.Remove(conn)
+	report := func(reason string) { p.disconnects.Add(conn.RemoteAddr(), reason) }
 	if err != nil {
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			report(logging.ReadTimeout)
+		}
 		conn.Close()
 		return
+	}
+	if to == p.grpc {
+		ready = logging.GRPCConn(ready, p.config.KeepAliveInterval, p.config.KeepAliveTimeout, report)
 	}
 	to.Give(ready)
 }
@@ -79,7 +92,7 @@ func (p *port) identify(conn net.Conn) (to *portmux.Handoff, ready net.Conn, err
 			if errors.Is(err, io.EOF) {
 				level = slog.LevelDebug // a client that only connects and closes is a probe
 			}
-			p.log.Log(context.Background(), level, "rejected connection on client endpoint", "remote-addr", conn.RemoteAddr().String(), "error", err.Error())
+			p.config.Log.Log(context.Background(), level, "rejected connection on client endpoint", "remote-addr", conn.RemoteAddr().String(), "error", err.Error())
 			return nil, nil, err
 		}
 		if secured.ConnectionState().NegotiatedProtocol == "h2" {

@@ -65,7 +65,7 @@ func Start(ctx context.Context, config Config) (*Proxy, error) {
 		return nil, err
 	}
 	config.Log.Info("listening for gRPC proxy client requests", "address", config.ListenAddr)
-	p.port = newPort(l, secure, config.Log)
+	p.port = newPort(l, secure, &p.config)
 	stopped := context.AfterFunc(ctx, p.cancel) // while Start waits for members
 	err = p.open(secure != nil)
 	if !stopped() && err == nil {

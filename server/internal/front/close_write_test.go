@@ -2,6 +2,7 @@ package front
 
 import (
 	"io"
+	"log/slog"
 	"net"
 	"testing"
 	"time"
@@ -17,7 +18,7 @@ func TestCloseWriteReachesClient(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	limited := newConnectionLimit(1000, time.Minute).listener(listener)
+	limited := newConnectionLimit(1000, time.Minute, slog.New(slog.DiscardHandler)).listener(listener)
 	defer limited.Close()
 	client, err := net.Dial("tcp", listener.Addr().String())
 	if err != nil {

@@ -3,6 +3,7 @@ package front
 import (
 	"crypto/tls"
 	"errors"
+	"log/slog"
 	"net"
 	"os"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/base/socket"
 	"github.com/holdfast-db/holdfast/server/internal/budget"
+	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
 // descriptorsReserved is the number of file descriptors that clients'
@@ -21,14 +23,15 @@ const descriptorsReserved = 150
 // connectionLimit bounds the number of clients' connections over all listeners.
 // Further ones wait in the listeners' backlogs.
 type connectionLimit struct {
-	slots chan struct{} // a token for each connection; nil: no bound
-	stall time.Duration // a write that takes longer fails
+	slots       chan struct{} // a token for each connection; nil: no bound
+	stall       time.Duration // a write that takes longer fails
+	disconnects logging.Disconnects
 }
 
 // newConnectionLimit returns a limit that leaves descriptorsReserved of the
 // process's descriptors. There is no limit if their number is unknown (0).
-func newConnectionLimit(descriptors uint64, stall time.Duration) *connectionLimit {
-	r := &connectionLimit{stall: stall}
+func newConnectionLimit(descriptors uint64, stall time.Duration, log *slog.Logger) *connectionLimit {
+	r := &connectionLimit{stall: stall, disconnects: logging.Disconnects{Log: log}}
 	if descriptors > descriptorsReserved {
 		r.slots = make(chan struct{}, min(descriptors-descriptorsReserved, 1<<20))
 	}
@@ -81,10 +84,12 @@ func (r *connectionLimit) release() {
 // clientConn is a client's socket, which holds a slot until it is closed.
 type clientConn struct {
 	net.Conn
-	limit    *connectionLimit
-	served   atomic.Bool // past the handshake, which has a deadline of its own
-	httpOnly bool        // its address doesn't serve gRPC; set before it is served
-	released atomic.Bool
+	limit       *connectionLimit
+	served      atomic.Bool // past the handshake, which has a deadline of its own
+	httpOnly    bool        // its address doesn't serve gRPC; set before it is served
+	released    atomic.Bool
+	reported    atomic.Bool // see disconnected
+	interrupted atomic.Bool // see SetReadDeadline
 
 	memory  budget.Conn // its share of the memory for responses
 	local   budget.Addr
@@ -108,10 +113,17 @@ func (c *clientConn) Write(p []byte) (total int, err error) {
 		total += n
 		c.written.Add(int64(n))
 	}
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		c.Close() // after a failed write, grpc-go waits for a read to fail too
-	}
+	c.closeIfStalled(err)
 	return total, err
+}
+
+// closeIfStalled closes the connection if err is the timeout of a write. After a failed write, grpc-go waits for a
+// read to fail too.
+func (c *clientConn) closeIfStalled(err error) {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		c.disconnected(stoppedReading)
+		c.Close()
+	}
 }
 
 // writeBytesMax is how much a client has to take within the stall limit. The gateway writes a
@@ -136,6 +148,7 @@ func (c *clientConn) writeNowThrough(layer *tls.Conn, p []byte) int {
 	if held {
 		go func() {
 			if _, err := raw.Write(nil); err != nil {
+				c.closeIfStalled(err)
 				c.Close()
 			}
 		}()

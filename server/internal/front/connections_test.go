@@ -1,6 +1,7 @@
 package front
 
 import (
+	"log/slog"
 	"net"
 	"testing"
 	"time"
@@ -14,7 +15,7 @@ func TestConnectionLimitReservesDescriptors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := newConnectionLimit(descriptorsReserved+2, time.Minute)
+	r := newConnectionLimit(descriptorsReserved+2, time.Minute, slog.New(slog.DiscardHandler))
 	l := r.listener(inner)
 	accepted := make(chan net.Conn, 3)
 	ended := make(chan error, 1)
@@ -66,7 +67,7 @@ func TestStalledClientIsDisconnected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := newConnectionLimit(0, 100*time.Millisecond).listener(inner)
+	l := newConnectionLimit(0, 100*time.Millisecond, slog.New(slog.DiscardHandler)).listener(inner)
 	defer l.Close()
 	client, err := net.Dial("tcp", inner.Addr().String())
 	if err != nil {

@@ -4,19 +4,22 @@ import (
 	"context"
 	"errors"
 	"net"
+	"time"
 
 	"google.golang.org/grpc/credentials"
+
+	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
 // splitterCredentials pass the client's certificate to the services. The
 // splitter has done the TLS handshake already, or the connection has no TLS.
-type splitterCredentials struct{}
+type splitterCredentials struct{ pingInterval, pingTimeout time.Duration }
 
 var _ credentials.TransportCredentials = splitterCredentials{}
 
 // ServerHandshake implements credentials.TransportCredentials.
-func (splitterCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return conn, authInfo(conn), nil
+func (s splitterCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return logging.GRPCConn(conn, s.pingInterval, s.pingTimeout, reporter(conn)), authInfo(conn), nil
 }
 
 // authInfo says what is known of a connection's client.
@@ -47,7 +50,7 @@ func (splitterCredentials) Info() credentials.ProtocolInfo {
 }
 
 // Clone implements credentials.TransportCredentials.
-func (splitterCredentials) Clone() credentials.TransportCredentials { return splitterCredentials{} }
+func (s splitterCredentials) Clone() credentials.TransportCredentials { return s }
 
 // OverrideServerName implements credentials.TransportCredentials.
 func (splitterCredentials) OverrideServerName(string) error { return nil }

@@ -75,13 +75,15 @@ func (f *Front) serveHTTP2(s *rpc.Server, conn net.Conn, e *endpoint) {
 	if e.only == "grpc" {
 		web = nil
 	}
-	s.Serve(conn, rpc.Client{Auth: authInfo(conn), Web: web, FrequentPings: e.allowsFrequentPings() && tlsUnder(conn) != nil})
+	s.Serve(conn, rpc.Client{
+		Auth: authInfo(conn), Web: web, FrequentPings: e.allowsFrequentPings() && tlsUnder(conn) != nil, Disconnected: reporter(conn),
+	})
 }
 
 func (f *Front) newGoServer(workers uint32) *grpc.Server {
 	c := &f.set.Config
 	return grpc.NewServer(append(f.tracer.Options(),
-		grpc.Creds(splitterCredentials{}),
+		grpc.Creds(splitterCredentials{c.KeepAliveInterval, pingTime(c.KeepAliveTimeout)}),
 		grpc.ForceServerCodecV2(api.NewCodec()),
 		grpc.UnaryInterceptor(f.unary(f.guard)),
 		grpc.StreamInterceptor(f.stream(f.guard)),

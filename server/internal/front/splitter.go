@@ -50,7 +50,7 @@ func newSplitter(m *metrics.Metrics, source *tlsconf.Source, log *slog.Logger, s
 	s := &splitter{metrics: m, log: log, firstByteTimeout: set.Limits.FirstByte, handshakeTimeout: set.HandshakeTimeout(), grpc: portmux.NewHandoff(), http: portmux.NewHandoff(),
 		serving: make(chan struct{}), closed: make(chan struct{})}
 	_, descriptors := machine.Descriptors()
-	s.limit = newConnectionLimit(descriptors-capacity.SegmentDescriptors(descriptors), set.Limits.WriteStall)
+	s.limit = newConnectionLimit(descriptors-capacity.SegmentDescriptors(descriptors), set.Limits.WriteStall, log)
 	if source != nil {
 		s.tls = source.Server()
 		noteOffers(s.tls)
@@ -165,7 +165,7 @@ func (s *splitter) servesGRPC() bool {
 const heldMax = 30 * time.Second
 
 // hold returns when clients of gRPC are served, or an error if this one has waited enough.
-func (s *splitter) hold() error {
+func (s *splitter) hold(conn net.Conn) error {
 	if s.servesGRPC() {
 		return nil
 	}
@@ -174,6 +174,7 @@ func (s *splitter) hold() error {
 		return nil
 	case <-s.closed:
 	case <-time.After(heldMax):
+		reporter(conn)(notReady)
 	}
 	return errNotYet
 }
@@ -188,7 +189,7 @@ func (s *splitter) giveGRPC(conn net.Conn, e *endpoint) error {
 	if e.only == "http" {
 		return errNotServed
 	}
-	if err := s.hold(); err != nil {
+	if err := s.hold(conn); err != nil {
 		return err
 	}
 	if s.http2 != nil {

@@ -35,6 +35,7 @@ func (s *splitter) watchStalls(c *clientConn) {
 			written, stalled, paused = now, 0, 0
 		}
 		if stalled > stallSamples || paused > stallSamples && !s.keepPaused(&c.memory, c.RemoteAddr()) {
+			c.disconnected(stoppedReading)
 			c.Close()
 		}
 		if !c.released.Load() {

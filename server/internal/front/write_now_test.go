@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"io"
+	"log/slog"
 	"net"
 	"testing"
 	"time"
@@ -33,7 +34,7 @@ func tlsPair(t *testing.T, stall time.Duration) (server *countedConn, client *tl
 	defer inner.Close()
 	dialed, err := net.Dial("tcp", inner.Addr().String())
 	check(err)
-	accepted, err := newConnectionLimit(0, stall).listener(inner).Accept()
+	accepted, err := newConnectionLimit(0, stall, slog.New(slog.DiscardHandler)).listener(inner).Accept()
 	check(err)
 	t.Cleanup(func() { dialed.Close(); accepted.Close() })
 	check(dialed.SetDeadline(time.Now().Add(poll.Limit)))

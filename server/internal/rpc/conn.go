@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +16,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/stats"
+
+	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
 // conn is a client's connection. This file is its life: it greets, takes one frame
@@ -126,6 +129,9 @@ func streamError(id uint32, code http2.ErrCode) error {
 
 func (c *conn) serve() {
 	err := c.greet()
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		c.report(logging.ReadTimeout)
+	}
 	for err == nil {
 		err = c.takeFrame()
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
 // A server that stops asks its clients to leave, in two steps (§6.8):
@@ -97,6 +99,11 @@ func (c *conn) sayGoodbye(err error) {
 	if !errors.As(err, &broken) {
 		return
 	}
+	if err == errTooManyPings {
+		c.report(logging.TooManyPings)
+	} else {
+		c.report("HTTP/2 error " + broken.code.String() + "; --log-level=debug shows details")
+	}
 	c.server.Log.Debug("disconnected a client after an HTTP/2 protocol error", "remote-addr", c.peer.Addr.String(), "reason", broken.Error())
 	c.mu.Lock()
 	for _, s := range c.streams {
@@ -109,4 +116,11 @@ func (c *conn) sayGoodbye(err error) {
 	}
 	c.flushSoon()
 	_, _ = io.CopyN(io.Discard, c.socket, lingerBytesMax) // until the client closes it, or the deadline
+}
+
+// report tells the server's owner why the client is disconnected.
+func (c *conn) report(reason string) {
+	if c.client.Disconnected != nil {
+		c.client.Disconnected(reason)
+	}
 }

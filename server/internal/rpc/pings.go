@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
 // pings finds out whether a client is still there, and stops one that asks the same too
@@ -32,6 +34,9 @@ const strikesMax = 2
 
 // FloodPings is the highest number of pings in a second that is accepted from a client with Client.FrequentPings.
 const FloodPings = 100
+
+// errTooManyPings has the text that makes clients ping less often.
+var errTooManyPings = connError(http2.ErrCodeEnhanceYourCalm, "too_many_pings")
 
 func (p *pings) hear() { p.heard.Store(int64(time.Since(p.began))) }
 
@@ -90,7 +95,7 @@ func (c *conn) countPing(now time.Time) error {
 		p.inSecond++
 	}
 	if p.strikes > strikesMax && (!c.client.FrequentPings || p.inSecond > FloodPings) {
-		return connError(http2.ErrCodeEnhanceYourCalm, "too_many_pings") // clients know this text, and ping less often
+		return errTooManyPings
 	}
 	return nil
 }
@@ -116,6 +121,7 @@ func (c *conn) checkSilence() {
 	case now.Sub(heard) < s.PingInterval:
 		p.timer.Reset(s.PingInterval - now.Sub(heard))
 	case p.asked.After(heard) && s.PingTimeout > 0:
+		c.report(logging.PingUnanswered)
 		c.socket.Close() // the reader ends the connection
 	default:
 		p.asked = now

@@ -96,6 +96,9 @@ type Client struct {
 	Web http.Handler
 	// FrequentPings lets the client ping more often than Options.PingMinTime, up to FloodPings times a second.
 	FrequentPings bool
+	// Disconnected, if set, is called before the server closes the connection because the client has exceeded a
+	// limit or violated the protocol. The reason contains no text of the client's.
+	Disconnected func(reason string)
 }
 
 // Serve serves a connection until it ends, and closes it.
