@@ -140,6 +140,8 @@ type Config struct {
 	// the effect of any later command is visible. TokenAssigned, if set, is called for each login.
 	AuthChanged   func(*auth.View)
 	TokenAssigned func(state.Token)
+	// AuthAudit is passed to [state.Options]. The apply actor calls it, also while it replays the WAL.
+	AuthAudit func(index uint64, by auth.Caller, change auth.Change)
 
 	// LoadRunner, if set, decodes a snapshot's blocks in parallel. If it is nil, they are decoded
 	// sequentially, with the same result.

@@ -230,7 +230,7 @@ func (r *Replica) stateOptions(config raft.Configuration) state.Options {
 	return state.Options{
 		Members: membership(config).Members, LeaseChanged: r.Apply.leaseChanged,
 		AuthChanged: r.Apply.authChanged, TokenAssigned: r.Apply.cfg.TokenAssigned, Awaited: r.Apply.awaited,
-		Store: mvcc.Options{ChunkBytes: r.Apply.cfg.HistoryChunkBytes},
+		AuthAudit: r.Apply.cfg.AuthAudit, Store: mvcc.Options{ChunkBytes: r.Apply.cfg.HistoryChunkBytes},
 	}
 }
 

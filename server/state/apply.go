@@ -112,7 +112,7 @@ func (s *State) run(c *Encoded, body Body, r *Result) {
 	case *LoginRequest:
 		r.Token, r.Err = s.login(b)
 	case auth.Change:
-		r.Err = s.changeAuth(b)
+		r.Err = s.changeAuth(c.Caller, b)
 	default:
 		panic(fmt.Sprintf("state: decoded an unknown body %T", body))
 	}

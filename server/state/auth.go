@@ -67,9 +67,13 @@ func (s *State) login(q *LoginRequest) (string, error) {
 	return t.Text, nil
 }
 
-func (s *State) changeAuth(c auth.Change) error {
+func (s *State) changeAuth(by auth.Caller, c auth.Change) error {
+	revision, enabled := s.auth.Revision(), s.auth.Enabled()
 	if err := s.auth.Apply(c); err != nil {
 		return err
+	}
+	if s.options.AuthAudit != nil && (revision != s.auth.Revision() || enabled != s.auth.Enabled()) {
+		s.options.AuthAudit(s.applied, by, c)
 	}
 	if s.options.AuthChanged != nil {
 		s.options.AuthChanged(s.auth.Share())

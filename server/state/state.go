@@ -17,6 +17,9 @@ type Options struct {
 	LeaseChanged func(LeaseChange)
 	// AuthChanged, if set, is called when a change to users, roles or permissions is applied, before the next command.
 	AuthChanged func(*auth.View)
+	// AuthAudit, if set, is called for each command that has changed users, roles, permissions or whether
+	// authentication is enabled. index is that of the command's log entry.
+	AuthAudit func(index uint64, by auth.Caller, change auth.Change)
 	// TokenAssigned, if set, is called with the authentication token that each successful [LoginRequest] creates.
 	TokenAssigned func(Token)
 	// Awaited, if set, reports whether a client of this replica may be waiting for a request's result. [State.Apply]
