@@ -26,7 +26,7 @@ type Front struct {
 	tracer    *tracing.Tracer // nil: off
 	member    Member
 	responses *api.Responses
-	slow      slowLines
+	slow      logging.Rate
 	readiness readiness
 
 	addresses *Addresses
@@ -39,6 +39,7 @@ type Front struct {
 
 	webSockets     webSockets
 	droppedWatches logging.Repeats
+	failedLogins   logging.Repeats
 }
 
 // Member is what clients reach through a Front.

@@ -3,7 +3,6 @@ package front
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -30,6 +29,7 @@ func (f *Front) logUnary(next grpc.UnaryServerInterceptor) grpc.UnaryServerInter
 		began := time.Now()
 		response, err := next(ctx, request, info, handler)
 		took := time.Since(began)
+		f.logFailedLogin(ctx, request, err)
 		switch {
 		case f.log.Enabled(ctx, slog.LevelDebug):
 			f.logRequest(ctx, slog.LevelDebug, began, took, info.FullMethod, request, response)
@@ -44,37 +44,9 @@ func (f *Front) logUnary(next grpc.UnaryServerInterceptor) grpc.UnaryServerInter
 // thousands, and the lines would cost it more than the requests.
 const slowLinesMax = 10
 
-// slowLines counts what is logged, and what isn't.
-type slowLines struct {
-	mu      sync.Mutex
-	since   time.Time // the second that is counted began then
-	lines   int
-	leftOut int       // requests, since first
-	first   time.Time // of them
-}
-
-// take reports whether another line may be written, and what was left out before it.
-func (s *slowLines) take(now time.Time) (ok bool, leftOut int, first time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if now.Sub(s.since) >= time.Second {
-		s.since, s.lines = now, 0
-	}
-	if s.lines == slowLinesMax {
-		if s.leftOut == 0 {
-			s.first = now
-		}
-		s.leftOut++
-		return false, 0, first
-	}
-	s.lines++
-	leftOut, s.leftOut = s.leftOut, 0
-	return true, leftOut, s.first
-}
-
 // logSlow logs a request that took long.
 func (f *Front) logSlow(ctx context.Context, began time.Time, took time.Duration, method string, request, response any) {
-	ok, leftOut, first := f.slow.take(time.Now())
+	ok, leftOut, first := f.slow.Take(time.Now(), slowLinesMax)
 	if !ok {
 		return
 	}

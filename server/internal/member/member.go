@@ -29,6 +29,7 @@ type Member struct {
 	removed func()          // called, possibly more than once, when this member learns of its removal
 
 	auth      *authState
+	audit     *audit
 	replica   *replica.Replica // set by Open
 	driver    *driver          // set by Open
 	published published
@@ -54,7 +55,7 @@ func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, trac
 		return nil, err
 	}
 	return &Member{
-		set: set, log: log, metrics: counts, tracer: tracer, removed: removed, auth: auth,
+		set: set, log: log, metrics: counts, tracer: tracer, removed: removed, auth: auth, audit: newAudit(log),
 		backups: make(chan struct{}, 1), stopped: make(chan struct{}), draining: make(chan struct{}),
 		published: published{leaderLost: make(chan struct{}, 1)},
 	}, nil
@@ -87,6 +88,8 @@ func (m *Member) Open(fs disk.FS, start func(replica.Config) (*recovery.Started,
 	m.driver.peers.removed = m.published.removed
 	recovered := m.replica.Apply.State()
 	m.auth.view.Store(recovered.Auth())
+	stored := m.replica.Core.Status()
+	m.audit.commit, m.audit.last = uint64(stored.Commit), uint64(stored.Last)
 	m.published.compactionLogged = recovered.Store().CompactRevision()
 	m.published.setRaft(m.replica.Core.Status())
 	m.publishSnapshot()

@@ -61,6 +61,7 @@ func (m *Member) publish(id replica.ActorID, ticked bool, out *replica.Output) {
 			m.driver.network.Review()
 		}
 		m.logCompaction(s)
+		m.audit.logAlarms(s)
 		if s.Removed(m.set.Member) {
 			m.removed()
 		}

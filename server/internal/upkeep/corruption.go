@@ -71,7 +71,7 @@ func newCorruptionCheck(set *settings.Settings, log *slog.Logger, member Member,
 }
 
 func raiseCorrupt(set *settings.Settings, log *slog.Logger, member Member, culprit uint64) {
-	log.Error("alarm raised", "alarm", state.AlarmCorrupt.String(), "from", settings.Hex(culprit))
+	log.Error("raising an alarm", "alarm", state.AlarmCorrupt.String(), "from", settings.Hex(culprit))
 	ctx, cancel := context.WithTimeout(context.Background(), set.RequestTimeout())
 	defer cancel()
 	// After an error the next check finds the same difference and tries again.

@@ -57,7 +57,7 @@ func (u *Upkeep) autoDisarm(d *disarmer) {
 			return
 		case <-periodic.Next(spaceCheckInterval):
 			if bytes := u.member.Status().Bytes; d.shouldDisarm(u.hasNoSpace(), bytes) && u.disarm() {
-				u.log.Info("alarm disarmed", "alarm", state.AlarmNoSpace.String(), "from", settings.Hex(u.set.Member), "bytes", bytes, "below", d.below)
+				u.log.Info("disarmed an alarm because the store has room again", "alarm", state.AlarmNoSpace.String(), "from", settings.Hex(u.set.Member), "bytes", bytes, "below", d.below)
 				d.checksBelow = 0
 			}
 		}
