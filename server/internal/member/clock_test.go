@@ -3,6 +3,8 @@ package member
 import (
 	"log/slog"
 	"math/rand/v2"
+	"runtime"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -25,6 +27,7 @@ type soleMember struct {
 	turns  [3]atomic.Int64
 	leases atomic.Int64 // leases that have expired
 	marks  atomic.Uint64
+	inTurn atomic.Pointer[func(replica.ActorID)] // if set, called in each turn after the actor's events
 }
 
 // startRestedMember returns a member that has been the leader for several seconds, without a request.
@@ -47,6 +50,9 @@ func startRestedMember(t *testing.T) *soleMember {
 	m.guard, m.lowLoad = &fileGuard{}, new(lowload.Meter)
 	m.afterFlush = func(id replica.ActorID, _ bool, _ *replica.Output) {
 		m.turns[id].Add(1)
+		if f := m.inTurn.Load(); f != nil {
+			(*f)(id)
+		}
 		switch id {
 		case replica.ToApply:
 			m.leases.Store(int64(r.Apply.ExpiredLeases()))
@@ -119,18 +125,43 @@ func TestSleepingActorsKeepDeadlines(t *testing.T) {
 
 // The apply actor has no work after a write, and the log actor only has to write the idle mark.
 func TestActorsSleepAfterWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { startRestedMember(t).wantSleepAfterWrite(t) })
+}
+
+// The apply actor first runs to register the request. With a fast disk, the committed entry arrives during that turn.
+func TestActorsSleepAfterOverlappingTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := startRestedMember(t)
-		m.grant(t, 600)
-		synctest.Wait()
-		for id := range m.turns {
-			m.turns[id].Store(0)
-		}
-		time.Sleep(5 * tickInterval)
-		for id, want := range map[replica.ActorID]int64{replica.ToLog: 1, replica.ToApply: 0} {
-			if got := m.turns[id].Load(); got != want {
-				t.Errorf("actor %d had %d turns in the five ticks after a write, want %d", id, got, want)
+		m, registering := startRestedMember(t), make(chan struct{})
+		awaitEntry := sync.OnceFunc(func() {
+			close(registering)
+			for mailbox, queued := m.mailboxes[replica.ToApply], 0; queued == 0; runtime.Gosched() {
+				mailbox.mu.Lock()
+				queued = len(mailbox.events)
+				mailbox.mu.Unlock()
 			}
-		}
+		})
+		m.inTurn.Store(new(func(id replica.ActorID) {
+			switch id {
+			case replica.ToLog:
+				<-registering
+			case replica.ToApply:
+				awaitEntry()
+			}
+		}))
+		m.wantSleepAfterWrite(t)
 	})
+}
+
+func (m *soleMember) wantSleepAfterWrite(t *testing.T) {
+	m.grant(t, 600)
+	synctest.Wait()
+	for id := range m.turns {
+		m.turns[id].Store(0)
+	}
+	time.Sleep(5 * tickInterval)
+	for id, want := range map[replica.ActorID]int64{replica.ToLog: 1, replica.ToApply: 0} {
+		if got := m.turns[id].Load(); got != want {
+			t.Errorf("actor %d had %d turns in the five ticks after a write, want %d", id, got, want)
+		}
+	}
 }

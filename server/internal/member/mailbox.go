@@ -81,12 +81,13 @@ func (m *mailbox) addLazy(ev replica.Event) bool {
 	return m.sleeping && m.schedule()
 }
 
-// sleep marks the actor as sleeping through ticks if no event is queued, and reports whether it did. Taking
-// a non-empty batch from the mailbox clears the mark.
+// sleep marks the actor as sleeping through ticks unless a queued event relies on the next tick, and reports whether
+// it did. If the mailbox is scheduled, another turn follows without a tick, and moves the timer earlier if necessary.
+// Taking a non-empty batch from the mailbox clears the mark.
 func (m *mailbox) sleep() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.sleeping = len(m.events) == 0
+	m.sleeping = len(m.events) == 0 || m.scheduled
 	return m.sleeping
 }
 
