@@ -162,6 +162,43 @@ func TestPollsShareOneHandshake(t *testing.T) {
 	pollTenTimes("after the peer's restart", 3)
 }
 
+// All members lose power after their URLs were updated, start at the new URLs, and follow the advice that they report.
+func TestVouchAfterAllMoved(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	urls := []string{freeURL(t), freeURL(t), freeURL(t)}
+	for i, url := range urls {
+		c.update(i, url)
+		c.put("updated")
+	}
+	for i, url := range urls {
+		record := filepath.Join(c.configs[i].DataDir, "home.json")
+		running, err := os.ReadFile(record)
+		noError(t, err)
+		c.halt(i)
+		noError(t, os.WriteFile(record, running, 0o600)) // only a clean stop passes the home on
+		c.configs[i].ListenPeerURLs, c.configs[i].InitialAdvertisePeerURLs = url, url
+	}
+	for i := range urls {
+		c.start(i)
+	}
+	for i, url := range urls {
+		advice := "vouch for all but one of the unconfirmed members, each with its own URL: restart this member with --vouch-peer-url=" + url
+		c.await(advice, func() bool {
+			return slices.ContainsFunc(c.members[i].member.Report().Conditions, func(found reason.Condition) bool { return strings.Contains(found.Text, advice) })
+		})
+	}
+	for i, url := range urls[:2] {
+		c.halt(i)
+		c.configs[i].VouchPeerURL = url
+		c.start(i)
+	}
+	for i := range urls {
+		c.ready(i)
+	}
+	c.put("moved")
+}
+
 // A member starts at its updated URL while another member is down. Its record of the last URL predates the clean
 // stop, as in a copy of a running member, so the original could be running together with the missing member.
 func TestVouchAtUpdatedURL(t *testing.T) {

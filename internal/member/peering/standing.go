@@ -308,6 +308,10 @@ func (p *peer) reports(condition func(Standing) bool) bool {
 // disk.
 const SawLaterState = "has seen a later state of this data directory"
 
+// AlsoUnconfirmed is the suffix of the Table.Unconfirmed message for a process whose peer is unconfirmed too.
+// Connecting the two doesn't help: they are connected already.
+const AlsoUnconfirmed = "is not confirmed either, so both processes may be copies whose originals run elsewhere"
+
 // obstacle returns the reason why this process can't claim its member's identity yet, or "" if it
 // can.
 func (t *Table) obstacle(required []*peer) string {
@@ -337,7 +341,7 @@ func (t *Table) obstacle(required []*peer) string {
 	// no process is running at the configured address of either member.
 	for _, p := range required {
 		if !p.reports(func(s Standing) bool { return s.State == Confirmed }) && !(vacant && p.address == addressVacant) {
-			return fmt.Sprintf("member %v is not confirmed either, and the originals may be running at addresses that don't respond", p.id)
+			return fmt.Sprintf("member %v %s", p.id, AlsoUnconfirmed)
 		}
 	}
 	return ""

@@ -141,9 +141,12 @@ func (m *Member) unconfirmed() string {
 	case newURL && outdated:
 		return obstacle + ". Stop this process if it runs on a copy. Otherwise the member must rejoin: let all voters dial its listed peer URL"
 	case newURL:
+		action := "connect all voters, or restart this member"
+		if strings.HasSuffix(obstacle, peering.AlsoUnconfirmed) {
+			action = "vouch for all but one of the unconfirmed members, each with its own URL: restart this member"
+		}
 		return fmt.Sprintf("%s. Make sure that no other process runs as this member. If the data directory was copied "+
-			"before the original stopped, copy it again. Then connect all voters, "+
-			"or restart this member with --vouch-peer-url=%s", obstacle, m.set.AdvertisePeer[0])
+			"before the original stopped, copy it again. Then %s with --vouch-peer-url=%s", obstacle, action, m.set.AdvertisePeer[0])
 	case outdated:
 		return fmt.Sprintf("no peer has reached this member at its listed peer URL, and %s. Stop this process if it runs on a copy. "+
 			"Otherwise the member must rejoin: make that URL reachable, or run `holdfast member update` through a member that has a quorum", obstacle)
@@ -168,7 +171,7 @@ func describeWait(st raft.Status, links []tcp.PeerStats) (waits string, peers []
 			how = "connected"
 			connected++
 		case l.Unconfirmed:
-			how = strings.TrimSuffix("connected to a process that has moved or can't be dialed, and doesn't count yet without all voters or --vouch-peer-url: "+how, ": ")
+			how = strings.TrimSuffix("connected to a process that has moved or can't be dialed, and isn't confirmed yet: "+how, ": ")
 		case how == "":
 			how = "connected, but the peer doesn't count this process yet"
 		case l.Refusal != nil:
