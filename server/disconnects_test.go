@@ -3,12 +3,14 @@ package server
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/coder/websocket"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/net/http2"
 
@@ -87,4 +89,17 @@ func TestUnreadSocketIsLogged(t *testing.T) {
 		r.calls(8, pb.KV_Range_FullMethodName, allKeys)
 		awaitDisconnection(t, log, r.conn, "the client stopped reading")
 	})
+}
+
+func TestLargeWebSocketMessageIsLogged(t *testing.T) {
+	t.Parallel()
+	log, ctx := new(syncBuffer), within(t, poll.Limit)
+	c := newCluster(t, 1, func(cfg *Config) { cfg.Logger, cfg.MaxRequestBytes = NewLogger(log, slog.LevelInfo), 1000 })
+	conn, _, err := websocket.Dial(ctx, c.configs[0].AdvertiseClientURLs+"/v3/kv/put", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.CloseNow()
+	_ = conn.Write(ctx, websocket.MessageText, make([]byte, 4*mib)) // the member may close the connection first
+	awaitLog(t, log, disconnectedLine, "a WebSocket message exceeds")
 }

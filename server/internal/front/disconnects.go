@@ -11,8 +11,9 @@ import (
 
 // Reasons for a disconnection, besides those of package logging.
 const (
-	stoppedReading = "the client stopped reading its responses"
-	notReady       = "the member is not ready to serve clients"
+	stoppedReading  = "the client stopped reading its responses"
+	notReady        = "the member is not ready to serve clients"
+	messageTooLarge = "a WebSocket message exceeds the limit that follows from --max-request-bytes"
 )
 
 // disconnected logs why the member closes the connection. Only the first reason is logged, because one exceeded

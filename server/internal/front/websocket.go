@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -105,7 +106,9 @@ func (s *webSockets) serve(conn *websocket.Conn, socket net.Conn, post *http.Req
 	var reader sync.WaitGroup
 	defer reader.Wait()
 	reader.Go(func() {
-		readMessages(conn, messages, many)
+		if errors.Is(readMessages(conn, messages, many), websocket.ErrMessageTooBig) {
+			reporter(socket)(messageTooLarge)
+		}
 		cancel()
 		messages.CloseWithError(io.ErrUnexpectedEOF) // after io.EOF the gateway would run an empty request
 	})
@@ -117,11 +120,11 @@ func (s *webSockets) serve(conn *websocket.Conn, socket net.Conn, post *http.Req
 
 // readMessages passes complete messages to the request's body until the connection ends. It keeps
 // reading after the body is closed, because only a read answers pings and notices the end.
-func readMessages(conn *websocket.Conn, body *io.PipeWriter, many bool) {
+func readMessages(conn *websocket.Conn, body *io.PipeWriter, many bool) error {
 	for {
 		_, message, err := conn.Read(context.Background())
 		if err != nil {
-			return
+			return err
 		}
 		if len(message) > 0 {
 			_, _ = body.Write(message) // fails only if the body is closed
