@@ -110,6 +110,7 @@ test: ## unit tests, scenarios, some seeds, the race detector and a real cluster
 test-full: test ## make test, then all other tests: 200 seeds, mutants, real processes, releases, the manual, etcd's clients, a browser
 	$(MAKE) -j 2 test-simulator test-others
 	$(MAKE) conformance CONFORMANCE="-minimal -run '^(TestKVPut|TestKVDelete|TestTxnSucc|TestLeaseGrantTimeToLive|TestUserList|TestAuthEnable|TestMemberList)'"
+	$(GO) run -C internal/test/conformance . -suite integration
 	$(MAKE) test-browser
 	$(MAKE) test-applications
 

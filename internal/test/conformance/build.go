@@ -48,11 +48,19 @@ func (s *suite) build() error {
 	if s.proxy {
 		tags += ",cluster_proxy"
 	}
+	tests := []string{"test", "-c", "-tags", tags, "-o", s.binary(), suitePackages + s.suite}
+	if s.suite == "integration" {
+		overlay, err := s.integrationOverlay()
+		if err != nil {
+			return err
+		}
+		tests = append(tests[:len(tests)-1], "-vet=off", "-overlay", overlay, "./integration")
+	}
 	for _, args := range [][]string{
 		server,
 		{"build", "-o", s.path("bin", "etcdctl"), "go.etcd.io/etcd/etcdctl/v3"},
 		{"build", "-o", s.path("bin", "etcdutl"), "go.etcd.io/etcd/etcdutl/v3"},
-		{"test", "-c", "-tags", tags, "-o", s.binary(), suitePackages + s.suite},
+		tests,
 	} {
 		if _, err := run("go", slices.Insert(args, len(args)-1, "-ldflags=-w")...); err != nil { // linking DWARF is slow
 			return err
@@ -84,14 +92,20 @@ func (s *suite) copySample() error {
 	return os.WriteFile(s.path(name), content, 0o644)
 }
 
+// sourceDir returns the suite's directory in the module cache.
+func (s *suite) sourceDir() (string, error) {
+	dir, err := run("go", "list", "-find", "-f", "{{.Dir}}", suitePackages+s.suite)
+	return strings.TrimSpace(dir), err
+}
+
 // copyFixtures copies certificates and keys, since the suite writes beside them and the module
 // cache is read-only.
 func (s *suite) copyFixtures() error {
-	dir, err := run("go", "list", "-f", "{{.Dir}}", suitePackages+s.suite)
+	dir, err := s.sourceDir()
 	if err != nil {
 		return err
 	}
-	from, to := filepath.Join(filepath.Dir(strings.TrimSpace(dir)), "fixtures"), s.path("work", "fixtures")
+	from, to := filepath.Join(filepath.Dir(dir), "fixtures"), s.path("work", "fixtures")
 	if err := os.MkdirAll(to, 0o755); err != nil {
 		return err
 	}

@@ -17,5 +17,6 @@ import (
 	_ "go.etcd.io/etcd/tests/v3/framework/e2e"
 	_ "go.etcd.io/etcd/tests/v3/robustness/model"
 	_ "go.etcd.io/etcd/tests/v3/robustness/report"
+	_ "go.etcd.io/gofail/runtime"
 	_ "golang.org/x/sync/errgroup"
 )

@@ -5,6 +5,7 @@
 //
 //	make conformance                                  # the client suite, about 15 minutes
 //	make conformance CONFORMANCE='-suite e2e'         # the process suite: flags, TLS, HTTP, logs, files
+//	make conformance CONFORMANCE='-suite integration' # selected tests of the in-process suite (integration.go)
 //	make conformance CONFORMANCE='-run TestKV -v'     # selected tests
 //	make conformance CONFORMANCE='-etcd'              # against etcd itself, for comparison
 //	make conformance CONFORMANCE='-proxy'             # clients reach each member through a grpc-proxy

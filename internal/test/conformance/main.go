@@ -12,7 +12,7 @@ import (
 
 // options are the command's flags.
 type options struct {
-	suite   string        // common or e2e
+	suite   string        // common, e2e or integration
 	dir     string        // for binaries and the suite's working folder
 	pattern string        // top-level tests to run
 	minimal bool          // the suite's smaller matrix
@@ -25,7 +25,7 @@ type options struct {
 
 func main() {
 	var o options
-	flag.StringVar(&o.suite, "suite", "common", "common: tests of clients; e2e: tests of the process and its tools")
+	flag.StringVar(&o.suite, "suite", "common", "common: tests of clients; e2e: tests of the process and its tools; integration: selected tests of etcd's server")
 	flag.StringVar(&o.dir, "dir", "", "directory for binaries and files (default: ../../../bin/conformance)")
 	flag.StringVar(&o.pattern, "run", ".", "top-level tests to run, a regular expression")
 	flag.BoolVar(&o.minimal, "minimal", false, "the suite's smaller matrix: no TLS on one member, TLS on three")
@@ -48,7 +48,7 @@ func conform(o options) error {
 	}
 	text, ok := knownTexts[o.suite]
 	if !ok {
-		return fmt.Errorf("-suite must be common or e2e (set to %q)", o.suite)
+		return fmt.Errorf("-suite must be common, e2e or integration (set to %q)", o.suite)
 	}
 	if o.proxy {
 		text += "\n" + knownProxy

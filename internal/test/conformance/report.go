@@ -22,7 +22,7 @@ var knownE2E string
 var knownProxy string
 
 // knownTexts are the known differences, by suite.
-var knownTexts = map[string]string{"common": knownCommon, "e2e": knownE2E}
+var knownTexts = map[string]string{"common": knownCommon, "e2e": knownE2E, "integration": ""}
 
 // difference is a known difference between Holdfast and etcd, and the cases that fail because of
 // it.
