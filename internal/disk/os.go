@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"sync/atomic"
 	"syscall"
 
 	"github.com/holdfast-db/holdfast/internal/base/platform"
@@ -153,10 +152,9 @@ func (l *osLock) Close() error {
 	return l.f.Close()
 }
 
-type osFile struct {
-	f        *os.File
-	unsynced atomic.Int64 // bytes written since the last sync
-}
+// osFile makes only ordinary system calls, which Go's scheduler knows about. A raw system call is cheaper,
+// but if the disk hangs, that call blocks the next garbage collection and with it the whole process.
+type osFile struct{ f *os.File }
 
 func (f *osFile) ReadAt(p []byte, off int64) (int, error) {
 	n, err := f.f.ReadAt(p, off)
@@ -164,18 +162,8 @@ func (f *osFile) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (f *osFile) WriteAt(p []byte, off int64) (int, error) {
-	written := 0
-	if unsynced := f.unsynced.Add(int64(len(p))); rawPossible && unsynced <= rawBytes && len(p) > 0 {
-		if begin, ok := raw.begin(); ok {
-			written = rawWrite(f.f, p, off)
-			raw.end(begin)
-		}
-	}
-	if written == len(p) {
-		return written, nil
-	}
-	n, err := f.f.WriteAt(p[written:], off+int64(written))
-	return written + n, translate(err)
+	n, err := f.f.WriteAt(p, off)
+	return n, translate(err)
 }
 
 func (f *osFile) Truncate(size int64) error { return translate(f.f.Truncate(size)) }
@@ -206,15 +194,7 @@ func (f *osFile) Allocate(size int64) error {
 	return nil
 }
 
-func (f *osFile) SyncData() error {
-	if unsynced := f.unsynced.Swap(0); rawPossible && unsynced <= rawBytes {
-		if begin, ok := raw.begin(); ok {
-			defer raw.end(begin)
-			return translate(syncData(f.f, rawSync))
-		}
-	}
-	return translate(syncData(f.f, fdatasync))
-}
+func (f *osFile) SyncData() error { return translate(syncData(f.f)) }
 
 func (f *osFile) Close() error { return f.f.Close() }
 

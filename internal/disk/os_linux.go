@@ -18,11 +18,9 @@ func retry(call func() error) error {
 
 // syncData uses fdatasync: it skips the inode's times, which are not needed,
 // but not its size.
-func syncData(f *os.File, call func(*os.File) error) error {
-	return wrapPath("fdatasync", f, retry(func() error { return call(f) }))
+func syncData(f *os.File) error {
+	return wrapPath("fdatasync", f, retry(func() error { return unix.Fdatasync(int(f.Fd())) }))
 }
-
-func fdatasync(f *os.File) error { return unix.Fdatasync(int(f.Fd())) }
 
 func allocate(f *os.File, size int64) error {
 	err := retry(func() error { return unix.Fallocate(int(f.Fd()), 0, 0, size) })

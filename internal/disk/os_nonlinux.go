@@ -7,11 +7,9 @@ import (
 	"os"
 )
 
-// fdatasync falls back to a full sync (on macOS Go's Sync asks the drive to
+// syncData falls back to a full sync (on macOS Go's Sync asks the drive to
 // flush its cache, F_FULLFSYNC; on Windows it is FlushFileBuffers).
-func fdatasync(f *os.File) error { return f.Sync() }
-
-func syncData(f *os.File, call func(*os.File) error) error { return call(f) }
+func syncData(f *os.File) error { return f.Sync() }
 
 // allocate is not offered; the caller grows a sparse file.
 func allocate(*os.File, int64) error { return errors.ErrUnsupported }

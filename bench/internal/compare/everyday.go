@@ -46,7 +46,7 @@ var everyday = &stage{name: "three members at everyday load", programs: servers,
 
 var everydayRows = []row{
 	{41, everydayLoad, "50 transactions/s, 50 reads/s, 100 watchers", everyday, 3,
-		[]figure{{cpuPerSecond, atMost(0.5)}, {metric: txnP50}, {metric: readP50}, {metric: eventP50}, {metric: p99}}, everydayCost},
+		[]figure{{cpuPerSecond, atMost(0.7)}, {metric: txnP50}, {metric: readP50}, {metric: eventP50}, {metric: p99}}, everydayCost},
 }
 
 // everydayCost measures latencies, and the CPU time per second of a member as the mean over all members.

@@ -2,7 +2,7 @@
 // processed and each frame is written inline, which is cheaper than waking a goroutine. Under high
 // load the wake-up delay is useful, because it lets batches form.
 //
-// The server, its socket and disk code, and the replication benchmark use this package.
+// The server, its socket code, and the replication benchmark use this package.
 package lowload
 
 import (

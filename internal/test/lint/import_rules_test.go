@@ -360,7 +360,7 @@ var rules = map[string]rule{
 		"only compares strings"},
 	"internal/base/textfile": {nil,
 		"decodes text, and parses no format"},
-	"internal/disk": {[]string{"internal/base/lowload", "internal/base/platform", xsys},
+	"internal/disk": {[]string{"internal/base/platform", xsys},
 		"implements file systems, and is independent of their users"},
 	"internal/disk/diskmodel": {[]string{"internal/base/suggest", "internal/base/textfile"},
 		"computes the durations of syncs for virtual and real time, and does no I/O"},
