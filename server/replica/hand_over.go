@@ -13,7 +13,7 @@ import (
 // Leadership must not circulate endlessly when all disks are bad. A leader with a full disk therefore
 // transfers only if the other members form a quorum that has space, and only to a member with space. A
 // leader with a slow disk transfers only if its disk takes several times as long as the followers need
-// to commit, and not soon after its election.
+// to commit, and soon after its election only if its disk blocks all writes.
 type handOver struct {
 	ledSince uint64 // tick at which this member became leader; 0 if it isn't the leader
 	// shortOfRoom is true if so many disks are full that no quorum can keep accepting entries.
@@ -146,8 +146,13 @@ func (h *handOver) reason(c *Core) HandOverReason {
 		return HandOverOutvoted
 	case c.log.low:
 		return HandOverFull
-	case h.late != 0 && c.now-h.lateSince >= max(election/2, 1)+slowerBy*h.pace.ticks(c.now) && c.now-h.ledSince >= handOverPause*election:
+	case h.late != 0 && c.now-h.lateSince >= max(election/2, 1)+slowerBy*h.pace.ticks(c.now) && (c.now-h.ledSince >= handOverPause*election || c.blockedByOwnDisk()):
 		return HandOverSlow
 	}
 	return HandOverNone
+}
+
+// blockedByOwnDisk reports whether this leader accepts no proposals although all of its entries are committed.
+func (c *Core) blockedByOwnDisk() bool {
+	return c.node.ProposalRoom() == 0 && c.node.Commit() == c.node.Checkpoint().End.Index
 }
