@@ -251,8 +251,17 @@ func (c *cluster) persist(m *member) {
 	m.writes = m.writes[1:]
 	m.disk.write(p)
 	c.fail(c.checks.durable(m))
+	m.node.SetStalled(false)
 	m.node.Persisted(p.Write)
 	c.post(p.After)
+}
+
+// stall tells the member that its write is overdue, until the next write completes.
+func (c *cluster) stall(m *member) {
+	for _, peer := range c.members {
+		m.node.Report(raft.PeerReport{ID: peer.id, ReadsUnsynced: true})
+	}
+	m.node.SetStalled(true)
 }
 
 // promise makes term and vote durable apart from the writes that wait.

@@ -64,14 +64,14 @@ func (n *Node) Receive(m Message) {
 }
 
 // receive validates a message, applies the paper's rules for terms (Raft Figure 2, "Rules for Servers"), and
-// calls the handler for this member's role and the message type. The checks in screenSender and screenLeader
-// are not in the paper. They guard against disks that have lost data, and against divergent histories.
+// calls the handler for this member's role and the message type. The checks in screenSender, screenStall and
+// screenLeader are not in the paper. They deal with disks that have lost data or hang, and with divergent histories.
 func (n *Node) receive(m *Message) {
 	if why := n.checkMessage(m); why != ReasonNone {
 		n.drop(m, why)
 		return
 	}
-	if !n.screenSender(m) {
+	if !n.screenSender(m) || !n.screenStall(m) {
 		return
 	}
 	if m.Term < n.term {
@@ -215,6 +215,7 @@ func (n *Node) checkMessage(m *Message) Reason {
 		return ReasonMisrouted
 	case m.From == 0 || m.From == n.cfg.ID || m.Incarnation == 0,
 		m.Type == MessageNone || m.Type >= messageTypes,
+		m.Unsynced && !m.Type.mayBeUnsynced(),
 		m.Term > termMax || m.LogEnd.Term > m.Term,
 		max(m.LogEnd.Index, m.Prev.Index, m.Commit, m.Match, m.RejectedPrev.Index, m.Hint.Index) > indexMax,
 		m.Life.Term > termMax || m.Life.Last > indexMax:

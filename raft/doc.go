@@ -233,11 +233,15 @@
 //
 // After startup, [Node.ShortenFirstWait] shortens the first election timeout.
 //
-// # Extension: slow and full disks (slow_disk.go, full_disk_vote.go, disk_space.go)
+// # Extension: slow, hung and full disks (slow_disk.go, stalled_disk.go, full_disk_vote.go, disk_space.go)
 //
 // A disk sync may take longer than the election timeout. A member that is still
 // persisting its term or vote neither campaigns nor grants pre-votes, and a vote
 // that arrives after the candidate's timeout still counts.
+//
+// While a write hangs ([Node.SetStalled]), a follower sends the leader unsynced
+// responses. They count toward no quorum, but keep entries and read indexes coming, so
+// that the follower can serve its clients from memory.
 //
 // While a full disk blocks the log, the driver can persist the term and vote
 // separately ([Node.Promise]), so that the member can still vote. Followers report a

@@ -90,11 +90,16 @@ func (n *Node) onHeartbeatReply(m *Message) {
 	if m.Round > p.ackedRound {
 		p.ackedRound, p.ackOrder = m.Round, l.countAcks(m.Round)
 	}
+	n.resumeProbe(p)
+	n.confirmReadRounds()
+}
+
+// resumeProbe lets the leader repeat a probing AppendEntries to the follower p.
+func (n *Node) resumeProbe(p *progress) {
 	if p.state == Probe && p.paused {
 		p.paused = false
-		l.dirty = true
+		n.leaderState.dirty = true
 	}
-	n.confirmReadRounds()
 }
 
 // countAcks returns the number of followers that have acknowledged the given round or a later one.

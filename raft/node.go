@@ -13,7 +13,7 @@ import (
 // Invariants (see [CheckState] and [CheckStep]):
 //  1. The term never decreases, and the member votes for at most one candidate per term.
 //  2. A message that depends on the term, the vote or acknowledged entries is sent only after that
-//     state is durable.
+//     state is durable, unless the message is marked as Unsynced.
 //  3. applier.delivered ≤ commit index ≤ last index. The first two never decrease, and the last
 //     index decreases only when the log is truncated or replaced by a snapshot.
 //  4. leaderState is non-nil exactly if the role is Leader. ballot is empty unless the role is
@@ -49,6 +49,7 @@ type Node struct {
 	electionElapsed int // ticks since the timer was reset
 	electionTimeout int // a non-leader campaigns when electionElapsed reaches this value
 	slow            slowVotes
+	stall           stall
 
 	// ids generates the random IDs of leaders ([Stamp]) and of the cluster's history ([Lineage]). If
 	// Config.Nonce is set, ids is a separate source from Config.Rand, so that generating these IDs does not

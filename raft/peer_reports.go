@@ -19,6 +19,8 @@ type PeerReport struct {
 	// ReadsLineage is true if the peer's release can decode log entries that contain a [Lineage] or a
 	// [Stamp].
 	ReadsLineage bool
+	// ReadsUnsynced is true if the peer's release understands Message.Unsynced.
+	ReadsUnsynced bool
 	// RevisionFloor is the lowest revision at which the peer's state machine may continue (see
 	// Lineage.RevisionFloor). It is set only by a peer that was restored from a backup and has had no leader
 	// since.

@@ -216,8 +216,10 @@ func (n *Node) sendDurable(m Message) {
 	w := &n.writer
 	switch m = n.fillHeader(m); {
 	case n.mustPersist():
+		n.sendUnsynced(m)
 		w.after = coalesce(w.after, m)
 	case len(w.inflight) > 0:
+		n.sendUnsynced(m)
 		w.hold(m)
 	default:
 		n.out.Send = append(n.out.Send, m)
@@ -232,6 +234,7 @@ func (n *Node) sendInTerm(m Message) {
 	switch m = n.fillHeader(m); {
 	case w.durable.Term == n.term && w.durable.Vote == n.vote:
 		n.out.Send = append(n.out.Send, m)
+	case n.sendUnsynced(m):
 	case w.issuedState.Term == n.term && w.issuedState.Vote == n.vote:
 		w.hold(m)
 	default:

@@ -60,7 +60,8 @@ type progress struct {
 
 	state         ProgressState
 	match, next   Index
-	paused        bool // in state Probe: send no probe until the follower responds
+	received      Index // highest index that a stalled follower has reported in memory (stalled_disk.go), or 0
+	paused        bool  // in state Probe: send no probe until the follower responds
 	loading       LoadRequest
 	commitSent    Index // highest commit index sent with AppendEntries
 	lazyCommit    bool  // the follower accepts delayed commit index updates (lazy_commit.go)
@@ -94,7 +95,7 @@ func (p *progress) tick(electionTicks int) {
 	} else {
 		p.activeTicks++
 	}
-	if len(p.inflight) > 0 {
+	if len(p.inflight) > 0 || p.received > p.match {
 		p.stalledTicks++
 	}
 }
@@ -112,9 +113,12 @@ func (p *progress) probe(next Index) {
 	p.inflight, p.inflightBytes, p.stalledTicks, p.snapshot = nil, 0, 0, 0
 }
 
-// startPipeline switches to state Replicate, starting with the entry after match.
+// held returns the index up to which the follower is known to have the leader's log, on disk or only in memory.
+func (p *progress) held() Index { return max(p.match, p.received) }
+
+// startPipeline switches to state Replicate, starting with the first entry that the follower may lack.
 func (p *progress) startPipeline() {
-	p.probe(p.match + 1)
+	p.probe(p.held() + 1)
 	p.state = Replicate
 }
 
@@ -140,9 +144,23 @@ func (p *progress) acknowledge(match Index) {
 		p.stalledTicks = 0
 	}
 	p.match = max(p.match, match)
-	p.next = max(p.next, p.match+1)
+	p.release(p.match)
+}
+
+// receive records that the follower has the leader's log up to the given index, although not durably, and resumes
+// pipelining.
+func (p *progress) receive(last Index) {
+	p.received = max(p.received, last)
+	if p.release(last); p.state == Probe {
+		p.startPipeline()
+	}
+}
+
+// release forgets the messages in flight up to the given index, which the follower has received.
+func (p *progress) release(last Index) {
+	p.next = max(p.next, last+1)
 	k := 0
-	for k < len(p.inflight) && p.inflight[k].last <= match {
+	for k < len(p.inflight) && p.inflight[k].last <= last {
 		p.inflightBytes -= p.inflight[k].bytes
 		k++
 	}

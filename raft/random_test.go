@@ -31,7 +31,7 @@ func TestRandomFaultsKeepInvariants(t *testing.T) {
 	}
 	t.Log(marks)
 	for _, mark := range []string{"became leader", "crash", "snapshot installed", "config committed", "config rolled back", "truncated",
-		"transfer started", "write superseded", "read", "append rejected", "vote refused", "wiped"} {
+		"transfer started", "write superseded", "read", "append rejected", "vote refused", "wiped", "unsynced"} {
 		if marks[mark] < runs/80 {
 			t.Errorf("%q happened only %d times in %d runs", mark, marks[mark], runs)
 		}
@@ -100,6 +100,9 @@ func (w *world) chaos(steps int) {
 func (w *world) step() {
 	m := w.pick()
 	m.hold = w.rnd.IntN(100) < w.holdRate
+	if w.seed%2 == 1 && len(m.writes) > 0 {
+		w.stall(m)
+	}
 	switch k := w.rnd.IntN(100); {
 	case k < 50:
 		w.someMessage()
@@ -241,6 +244,9 @@ func (w *world) someMessage() {
 	}
 	k := w.rnd.IntN(min(len(w.net), 20))
 	m := w.net[k]
+	if m.Unsynced {
+		w.marks["unsynced"]++
+	}
 	switch w.rnd.IntN(12) {
 	case 0: // repeat it later
 	case 1:

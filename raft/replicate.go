@@ -262,6 +262,7 @@ func (n *Node) onRejected(p *progress, m *Message) {
 		n.drop(m, ReasonStale)
 		return
 	}
+	p.received = 0 // a restart may have erased the entries that the follower had only in memory
 	below := min(m.Hint.Index, prev-1)
 	agree := n.log.terms.highest(below, m.Hint.Term)
 	// If the logs diverge in the compacted prefix, p.next falls below the log's first index, and the follower
@@ -273,7 +274,7 @@ func (n *Node) onRejected(p *progress, m *Message) {
 }
 
 // PeerUnreachable reports that messages to a member were lost. The leader stops pipelining to that
-// member, and probes from its match index.
+// member, and probes from the last entry that the member is known to have.
 func (n *Node) PeerUnreachable(id NodeID) {
 	if r, ok := n.peerReports.find(id); ok {
 		r.stale = true
@@ -282,8 +283,8 @@ func (n *Node) PeerUnreachable(id NodeID) {
 		return
 	}
 	if p := n.leaderState.find(id); p != nil && p.state == Replicate {
-		p.probe(p.match + 1)
-		n.event(EventMatchLost, ReasonUnreachable, id, p.match)
+		p.probe(p.held() + 1)
+		n.event(EventMatchLost, ReasonUnreachable, id, p.held())
 		n.leaderState.dirty = true
 	}
 }

@@ -142,12 +142,13 @@ func (n *Node) checkLife(m *Message) bool {
 // observe updates p, the record of the sender's durable state, with the term and log index that the message m
 // proves to be durable on the sender.
 //
-// Pre-vote requests and grants prove nothing, because their term is only proposed. A follower's
+// Unsynced messages prove nothing. Nor do pre-vote requests and grants, whose term is only proposed. A follower's
 // acknowledgement proves its match index. A leader sends no acknowledgements, so it reports its own
 // durable index in m.Match. The entries that a leader sends prove nothing, because it sends them
 // before they are durable.
 func (s *peerMarks) observe(p *PeerMark, m *Message) {
 	switch {
+	case m.Unsynced:
 	case m.Type == RequestPreVote, m.Type == RequestPreVoteReply && !m.Reject:
 	case m.Type == AppendEntriesReply && !m.Reject, m.Type == AppendEntries, m.Type == Heartbeat:
 		s.raise(p, m.Term, m.Match)

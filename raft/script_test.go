@@ -79,6 +79,7 @@ var commands = map[string]func(*script, *datadriven.TestData) error{
 	"promise":     (*script).cmdPromise,     // promise n1: term and vote are durable, though its writes wait
 	"lazy":        (*script).cmdLazy,        // lazy n2: no client waits there for commits
 	"noroom":      (*script).cmdNoRoom,      // noroom n1: its disk is nearly full
+	"stall":       (*script).cmdStall,       // stall n1: hold, and the member knows that its writes are overdue
 	"crash":       (*script).cmdCrash,       // crash n1: what is not durable is lost
 	"restart":     (*script).cmdRestart,     // restart n1
 	"wipe":        (*script).cmdWipe,        // wipe n1: it comes back with an empty disk
@@ -350,6 +351,10 @@ func (s *script) cmdPromise(d *datadriven.TestData) error {
 
 func (s *script) cmdNoRoom(d *datadriven.TestData) error {
 	return s.on(d, func(m *member) error { m.node.SetNoRoom(true); return nil })
+}
+
+func (s *script) cmdStall(d *datadriven.TestData) error {
+	return s.on(d, func(m *member) error { m.hold = true; s.stall(m); return nil })
 }
 
 func (s *script) cmdLazy(d *datadriven.TestData) error {

@@ -46,6 +46,9 @@ func (m Message) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "n%s@%d → n%s %s", m.From, m.Term, m.To, m.Type)
 	m.describe(&b)
+	if m.Unsynced {
+		b.WriteString(" unsynced")
+	}
 	return b.String()
 }
 

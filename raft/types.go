@@ -232,6 +232,10 @@ type Message struct {
 	Round uint64
 	Read  ReadID
 
+	// Unsynced marks a message whose term or entries may not be durable on the sender, and which therefore counts toward
+	// no quorum. Only an AppendEntriesReply, HeartbeatReply or ReadIndex can be unsynced (stalled_disk.go).
+	Unsynced bool
+
 	// Snapshot describes a snapshot file that the receiver's driver has already stored.
 	Snapshot *SnapshotMeta
 

@@ -138,6 +138,11 @@ func (n *Node) checkPromise(to raft.NodeID, frame []byte) {
 	if err != nil {
 		n.w.unsafe("S2 members speak the protocol", uint8(n.id), "undecodable message: %v", err)
 	}
+	if m.Unsynced {
+		// The message promises nothing. It stays out of noteAnswer's record, so checkAnswers fails if the leader counts it.
+		n.w.count.add("unsynced messages")
+		return
+	}
 	n.noteAnswer(&m, to, frame)
 	prospective := m.Type == raft.RequestPreVote || m.Type == raft.RequestPreVoteReply
 	if !prospective && m.Term > n.shadow.hard.Term {
@@ -489,6 +494,9 @@ func (n *Node) termOfLeaderHeard(batch []replica.Event) raft.Term {
 		m := replica.MessageOf(ev)
 		if m == nil || m.To != n.id || m.Term != node.Term() || n.w.elected.leaders[m.Term] != m.From {
 			continue
+		}
+		if n.w.node(m.From).forgetful() {
+			continue // the candidate rightly ignores a leader whose disk it knows to be reverted
 		}
 		if (m.Type == raft.AppendEntries || m.Type == raft.Heartbeat) && !senderRestarted(m, node, batch) && !n.heardOfCommitAfter(m.Term) {
 			return m.Term

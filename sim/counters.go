@@ -144,6 +144,7 @@ var marks = []string{
 	"model comparisons", "full-state windows checked", "versions of super compared", "snapshots compared with the disk",
 	"tables of leases compared", "deadlines of leases compared", "lease ends compared", "transfers in calm", "members relied on",
 	"leaders replaced for their disk in calm", "hand-overs for a full disk", "hand-overs for a slow disk", "votes kept apart from a full log",
+	"unsynced messages", "requests served beside a hung disk", "requests refused for a hung disk",
 	"stable both ways", "stable bridge", "stable deaf", "stable mute", "stable one way",
 }
 

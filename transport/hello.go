@@ -26,7 +26,7 @@ import (
 //	80       82        82+length
 //
 // Starting at the lowest bit, the flags encode these fields of [Hello]: Snapshot, EndOnly, EndsEarly,
-// TakesAnswers, whether History is present, Duplex, Unlisted, ClaimsLocks, and whether Dialed is present.
+// TakesAnswers, whether History is present, Duplex, Unlisted, ClaimsLocks, whether Dialed is present, and ReadsUnsynced.
 // History follows config, with a u16 length, and Dialed (u64) follows History.
 // Release 0.1 knows only the Snapshot flag, and its Hello ends after the URLs. Unknown flags and
 // trailing bytes are reserved for later versions and are ignored, so that an old member can still
@@ -49,6 +49,7 @@ const (
 	helloUnlisted
 	helloClaimsLocks
 	helloDialed
+	helloReadsUnsynced
 )
 
 // AppendHello appends the encoding of h. It panics if h.URLs exceeds HelloURLsBytesMax, which the
@@ -109,6 +110,9 @@ func (h *Hello) flags() (flags uint32) {
 	if h.Dialed != 0 {
 		flags |= helloDialed
 	}
+	if h.ReadsUnsynced {
+		flags |= helloReadsUnsynced
+	}
 	return flags
 }
 
@@ -123,7 +127,7 @@ func DecodeHello(b []byte) (Hello, error) {
 	flags := c.u32("flags")
 	h.Snapshot, h.EndOnly, h.EndsEarly = flags&helloSnapshot != 0, flags&helloEndOnly != 0, flags&helloEndsEarly != 0
 	h.TakesAnswers, h.Duplex, h.Unlisted = flags&helloTakesAnswers != 0, flags&helloDuplex != 0, flags&helloUnlisted != 0
-	h.ClaimsLocks = flags&helloClaimsLocks != 0
+	h.ClaimsLocks, h.ReadsUnsynced = flags&helloClaimsLocks != 0, flags&helloReadsUnsynced != 0
 	h.Cluster = c.u64("cluster")
 	h.From = raft.NodeID(c.u64("from"))
 	h.To = raft.NodeID(c.u64("to"))

@@ -13,7 +13,7 @@ import (
 //
 //	 0      1      2        4       12      20            28       36
 //	 ├──────┼──────┼────────┼───────┼───────┼─────────────┼────────┼─────────┐
-//	 │ type │ 0    │ fields │ from  │ to    │ incarnation │ term   │ fields… │
+//	 │ type │ flag │ fields │ from  │ to    │ incarnation │ term   │ fields… │
 //	 │ u8   │ u8   │ u16    │ u64   │ u64   │ u64         │ u64    │         │
 //	 └──────┴──────┴────────┴───────┴───────┴─────────────┴────────┴─────────┘
 //
@@ -35,10 +35,15 @@ import (
 //	14   Lineage        u64; sent only in a cluster that has a lineage, as is Stamp
 //	15   Stamp          u64
 //
+// The flag byte is 1 if the message is Unsynced, and otherwise 0. Releases 0.5 and older reject any other value than 0
+// (see Hello.ReadsUnsynced).
+//
 // A presence bit is set exactly if its field is non-zero, so the encoding is canonical. The codec
 // deliberately does not know which fields each message type uses (see the table at
 // raft.MessageNone). If it did, it could silently drop a field that raft later starts to use.
 const envelopeBytes = 36
+
+const flagUnsynced = 1
 
 type fields uint16
 
@@ -73,7 +78,11 @@ func AppendMessage(dst []byte, m *raft.Message) []byte {
 	}
 	f := fieldsOf(m)
 	le := binary.LittleEndian
-	dst = append(dst, byte(m.Type), 0)
+	flag := byte(0)
+	if m.Unsynced {
+		flag = flagUnsynced
+	}
+	dst = append(dst, byte(m.Type), flag)
 	dst = le.AppendUint16(dst, uint16(f))
 	dst = le.AppendUint64(dst, uint64(m.From))
 	dst = le.AppendUint64(dst, uint64(m.To))

@@ -14,8 +14,9 @@ func DecodeMessage(b []byte) (raft.Message, error) {
 	c := cursor{rest: b}
 	var m raft.Message
 	m.Type = raft.MessageType(c.u8("type"))
-	if reserved := c.u8("reserved"); reserved != 0 {
-		c.fail("reserved byte %d", reserved)
+	flag := c.u8("flag")
+	if m.Unsynced = flag == flagUnsynced; flag > flagUnsynced {
+		c.fail("flag byte %d", flag)
 	}
 	f := fields(c.u16("fields"))
 	m.From = raft.NodeID(c.u64("from"))

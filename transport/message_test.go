@@ -43,7 +43,7 @@ func full() raft.Message {
 		RejectedPrev: raft.EntryID{Term: 11, Index: 12}, Hint: raft.EntryID{Term: 13, Index: 14},
 		Round: 15, Read: raft.ReadID{Node: 16, Incarnation: 17, Boot: 18, Seq: 19},
 		Life:    raft.Life{Boot: 22, Nonce: 23, Term: 24, Last: 25},
-		Lineage: 33, Stamp: 34,
+		Lineage: 33, Stamp: 34, Unsynced: true,
 		Fence: &raft.Fence{Nonce: 26, Mark: raft.PeerMark{ID: 27, Incarnation: 28, Boot: 29, Nonce: 30, Term: 31, Match: 32}},
 		Snapshot: &raft.SnapshotMeta{
 			Last: raft.EntryID{Term: 20, Index: 21}, Stamps: raft.Stamps{{Index: 2, Value: 35}},
@@ -156,7 +156,7 @@ func TestMessageDamage(t *testing.T) {
 		{"empty", "type", nil},
 		{"type 0", "unknown type 0", damage(encode(example()), 0, 0)},
 		{"type unheard of", "unknown type 200", damage(encode(example()), 0, 200)},
-		{"reserved", "reserved", damage(encode(example()), 1, 1)},
+		{"unknown flag", "flag byte 2", damage(encode(example()), 1, 2)},
 		{"announced field is missing", "lineage", damage(encode(example()), 3, 0x48)},
 		{"marked present but is zero", "marked present", damage(encode(example()), envelopeBytes+16, 0)},
 		{"one byte too many", "trailing bytes", append(encode(example()), 0)},

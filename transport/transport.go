@@ -134,6 +134,8 @@ type Hello struct {
 	// ClaimsLocks means that the sender's Lock and Campaign calls rewrite a key that they share with other calls.
 	// Releases 0.4 and older don't set the flag.
 	ClaimsLocks bool
+	// ReadsUnsynced means that the sender understands raft.Message.Unsynced. Releases 0.5 and older don't set the flag.
+	ReadsUnsynced bool
 	// History summarizes the sender's log, so that the receiver can detect whether the two members'
 	// histories have diverged. It has at most HelloHistoryBytesMax bytes, and is opaque to this package.
 	// It is empty if the sender's release predates raft.Lineage.

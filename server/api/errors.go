@@ -68,6 +68,7 @@ var grpcErrors = map[error]error{
 	replica.ErrTimeoutConnLost:     rpctypes.ErrGRPCTimeoutDueToConnectionLost,
 	replica.ErrTimeoutApplied:      rpctypes.ErrGRPCTimeoutWaitAppliedIndex,
 	replica.ErrTooManyRequests:     rpctypes.ErrGRPCRequestTooManyRequests,
+	replica.ErrDiskStalled:         errDiskStalled,
 	replica.ErrStopped:             rpctypes.ErrGRPCStopped,
 	replica.ErrUnhealthy:           rpctypes.ErrGRPCUnhealthy,
 

@@ -161,17 +161,24 @@ func (c *contender) rewrite(ctx context.Context, condition []*pb.Compare) (int64
 	return result.Revision, nil
 }
 
-// write rewrites or deletes the key. The caller proved its permission for the key in join, and its token may have
-// expired since. The command therefore runs as root, a user that exists whenever auth is enabled.
+// write rewrites or deletes the key.
 func (c *contender) write(ctx context.Context, condition []*pb.Compare, op *pb.RequestOp) (result *state.Result, err error) {
-	backend := c.service.backend
-	txn := txnFromPB(&pb.TxnRequest{Compare: condition, Success: []*pb.RequestOp{op}})
+	txn := keyTxn(condition, op)
 	err = c.retry(ctx, func() error {
-		root := auth.Caller{Name: auth.Root, Revision: backend.Auth().Revision()}
-		if result, err = backend.Propose(withCaller(context.WithoutCancel(ctx), root), txn); err != nil {
+		if result, err = c.service.backend.Propose(withCaller(context.WithoutCancel(ctx), c.root()), txn); err != nil {
 			return err
 		}
 		return result.Err
 	})
 	return result, err
+}
+
+func keyTxn(condition []*pb.Compare, op *pb.RequestOp) state.Body {
+	return txnFromPB(&pb.TxnRequest{Compare: condition, Success: []*pb.RequestOp{op}})
+}
+
+// root returns the caller of the commands on the key. The client proved its permission for the key in join, and its
+// token may have expired since. The commands therefore run as root, a user that exists whenever auth is enabled.
+func (c *contender) root() auth.Caller {
+	return auth.Caller{Name: auth.Root, Revision: c.service.backend.Auth().Revision()}
 }

@@ -22,13 +22,15 @@ type queueReader struct {
 	session auth.Session
 	// stop ends every wait with "server stopped".
 	stop <-chan struct{}
+	// stranded ends every wait with errDiskStalled.
+	stranded <-chan struct{}
 }
 
 // readQueue returns a reader, if the caller may read the keys below name.
 func (s *Service) readQueue(ctx context.Context, name []byte) (*queueReader, error) {
 	markChecked(ctx)
 	session, err := s.authorizer.readSession(ctx, queuePrefix(name), queueEnd(name))
-	return &queueReader{service: s, name: name, session: session, stop: s.draining()}, ToGRPC(err)
+	return &queueReader{service: s, name: name, session: session, stop: s.draining(), stranded: s.stranded()}, ToGRPC(err)
 }
 
 // view returns a linearizable view. It waits through elections and overload.
@@ -80,6 +82,8 @@ func (r *queueReader) sleep(ctx context.Context, d time.Duration) error {
 		return ctx.Err()
 	case <-r.stop:
 		return rpctypes.ErrGRPCStopped
+	case <-r.stranded:
+		return errDiskStalled
 	}
 }
 
@@ -106,6 +110,8 @@ func (r *queueReader) watch(ctx context.Context, after int64, visit func(*mvcc.E
 			return ctx.Err()
 		case <-r.stop:
 			return rpctypes.ErrGRPCStopped
+		case <-r.stranded:
+			return errDiskStalled
 		}
 	}
 }

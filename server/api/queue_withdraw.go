@@ -24,7 +24,10 @@ func (c *contender) abandon(err error, repeatable bool) {
 		return
 	}
 	ctx := context.Background()
-	c.stop = c.service.backend.Stopped()
+	c.stop, c.stranded = c.service.backend.Stopped(), nil
+	if errors.Is(err, errDiskStalled) {
+		c.deleteUnawaited()
+	}
 	// No other member could tell a key that a stop has left from a holder's key. The deletion precedes the response,
 	// so that a repeated call doesn't find the key.
 	if errors.Is(err, rpctypes.ErrGRPCStopped) && c.deleteUnshared(ctx) {
@@ -55,6 +58,14 @@ func (c *contender) deleteUnshared(ctx context.Context) (deleted bool) {
 		return c.deleteUnclaimed(ctx)
 	}
 	return !c.campaigns && c.deleteBeforeTurn(ctx)
+}
+
+// deleteUnawaited is deleteUnshared for a member that can still forward a command, but won't learn its outcome. The
+// ordinary clean-up must wait for the member's disk.
+func (c *contender) deleteUnawaited() {
+	if b, ok := c.service.backend.(strandable); ok && c.unclaimed == c.created && c.service.peersClaimLocks() {
+		b.ProposeUnawaited(c.root(), keyTxn(modified(c.key, c.unclaimed), deleteOp(c.key)))
+	}
 }
 
 // deleteBeforeTurn deletes the key if it has its first version, and an older key still exists.

@@ -46,7 +46,7 @@ func (s *Service) Watch(conn WatchConn) error {
 	received := make(chan error, 1)
 	go func() { received <- s.receiveWatch(conn, stream, q, watchers) }()
 	sender := watchSender{service: s, conn: conn, stream: stream, watchers: watchers}
-	draining := s.draining()
+	draining, stranded := s.draining(), s.stranded()
 	for {
 		select {
 		case <-q.ready:
@@ -62,6 +62,8 @@ func (s *Service) Watch(conn WatchConn) error {
 			return watchEnd(context.Cause(conn.Context()))
 		case <-draining:
 			return sender.finish(q, rpctypes.ErrGRPCStopped)
+		case <-stranded:
+			return sender.finish(q, errDiskStalled)
 		}
 	}
 }

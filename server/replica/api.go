@@ -471,6 +471,9 @@ type Request struct {
 	// Client, if set, returns an error once the client has canceled a Write. If the Write is still waiting
 	// for a leader, it fails with that error and is never proposed.
 	Client interface{ Err() error }
+	// Unawaited marks a Write whose outcome nobody needs. A member forwards such a Write even if its own disk keeps it
+	// from learning the outcome.
+	Unawaited bool
 
 	id       state.RequestID
 	deadline uint64 // tick
@@ -513,6 +516,7 @@ var (
 	ErrTimeoutConnLost     = errors.New("replica: request timed out, possibly due to connection lost")             // ambiguous
 	ErrTimeoutApplied      = errors.New("replica: request timed out, waiting for the applied index took too long") // reads only
 	ErrTooManyRequests     = errors.New("replica: too many requests")
+	ErrDiskStalled         = errors.New("replica: this member can't catch up until its disk responds")
 	ErrStopped             = errors.New("replica: stopped") // ambiguous
 	ErrUnhealthy           = errors.New("replica: cluster is unhealthy")
 )

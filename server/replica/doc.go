@@ -88,7 +88,8 @@
 //
 // A leader whose disk is several times slower than the quorum's also transfers
 // leadership. While the leader's limit on uncommitted entries is reached, commands
-// wait in a bounded backlog (backlog.go).
+// wait in a bounded backlog (backlog.go). A follower whose write hangs keeps serving from
+// memory, and rejects requests once it can't catch up without its disk (stalled_disk.go).
 //
 // # Disk corruption
 //

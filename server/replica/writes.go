@@ -40,12 +40,12 @@ func (c *Core) submit(r *Request) {
 		r.Done(Reply{Err: err})
 		return
 	}
+	if err := c.checkDisks(r); err != nil {
+		r.Done(Reply{Err: err})
+		return
+	}
 	switch r.Kind {
 	case Write:
-		if c.refusesForRoom(r.Body) {
-			r.Done(Reply{Err: state.ErrNoSpace})
-			return
-		}
 		r.term = c.term
 		c.writes.own = append(c.writes.own, r)
 	case Read, KeepAlive, TimeToLive:
@@ -56,6 +56,18 @@ func (c *Core) submit(r *Request) {
 	default:
 		panic("replica: unknown request kind")
 	}
+}
+
+// checkDisks rejects a request because disks are full, or because this member's disk is stalled.
+func (c *Core) checkDisks(r *Request) error {
+	switch {
+	case r.Unawaited:
+	case r.Kind == Write && c.refusesForRoom(r.Body):
+		return state.ErrNoSpace
+	case c.Stranded():
+		return ErrDiskStalled
+	}
+	return nil
 }
 
 // assignIDs gives each new request its ID, just before it is proposed or forwarded. The state machine detects

@@ -52,6 +52,7 @@ func (m *Monitor) Hello(self Self) transport.Hello {
 	return transport.Hello{
 		Cluster: m.cfg.Cluster, From: st.ID, Incarnation: st.Incarnation, Boot: m.boot, Nonce: m.nonce,
 		Term: st.Term, Durable: raft.EntryID{Index: st.Persisted}, Config: st.Config.At.Index, History: HistoryOf(st).Encode(),
+		ReadsUnsynced: true,
 	}
 }
 
@@ -83,7 +84,7 @@ func (m *Monitor) CheckPeer(self Self, peer transport.Hello) (*transport.Refusal
 func (m *Monitor) compareHistory(self *Self, peer transport.Hello, history *History) (contact, raft.PeerReport) {
 	own := HistoryOf(&self.Raft)
 	c := contact{hello: peer, history: history, relation: Relate(own, history), seen: self.Now}
-	report := raft.PeerReport{ID: peer.From, ReadsLineage: history != nil}
+	report := raft.PeerReport{ID: peer.From, ReadsLineage: history != nil, ReadsUnsynced: peer.ReadsUnsynced}
 	if c.relation != Same {
 		m.foreignPeers = remember(m.foreignPeers, c)
 		return c, report

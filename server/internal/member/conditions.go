@@ -81,6 +81,9 @@ func (m *Member) diskConditions(st *api.Status) []reason.Condition {
 	switch {
 	case st.DataDirRemoved != "":
 		return []reason.Condition{reason.Parse(st.DataDirProblem())}
+	case writing > 0 && m.stranded():
+		return newCondition(reason.DiskStalled, "the disk hangs or is slow: a WAL write in %s has been in progress for %v; "+
+			"the member can't catch up without it, and rejects requests", m.logDir(), writing)
 	case writing >= time.Duration(m.set.ElectionMS)*time.Millisecond:
 		return newCondition(reason.DiskStalled, "the disk hangs or is slow: a WAL write in %s has been in progress for %v", m.logDir(), writing)
 	case st.DiskFull:

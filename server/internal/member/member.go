@@ -54,11 +54,13 @@ func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, trac
 	if err != nil {
 		return nil, err
 	}
-	return &Member{
+	m := &Member{
 		set: set, log: log, metrics: counts, tracer: tracer, removed: removed, auth: auth, audit: newAudit(log),
 		backups: make(chan struct{}, 1), stopped: make(chan struct{}), draining: make(chan struct{}),
 		published: published{leaderLost: make(chan struct{}, 1)},
-	}, nil
+	}
+	m.published.stranding.Store(newStranding())
+	return m, nil
 }
 
 // Open loads the member's data from fs. It builds the replica's configuration, and calls the start function to

@@ -35,7 +35,8 @@ type published struct {
 	scrubbedBytes    atomic.Int64
 	scrubPasses      atomic.Int64
 	logMarks         atomic.Uint64
-	writeTicks       atomic.Uint64                // duration of the WAL write in progress, in ticks
+	writeTicks       atomic.Uint64 // duration of the WAL write in progress, in ticks
+	stranding        atomic.Pointer[stranding]
 	snapshot         atomic.Pointer[raft.EntryID] // last entry that the newest snapshot covers
 	raft             atomic.Pointer[raft.Status]
 	alarms           atomic.Pointer[[]state.Alarm]

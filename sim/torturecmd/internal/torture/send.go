@@ -68,7 +68,8 @@ var refused = []error{rpctypes.ErrTooManyRequests, rpctypes.ErrNoSpace, rpctypes
 // kind: the client sends a write once only, after it has dialled.
 func failure(err error) lin.Response {
 	out := lin.Response{Outcome: lin.Ambiguous, Error: err.Error()}
-	if slices.ContainsFunc(refused, func(one error) bool { return errors.Is(err, one) }) || strings.Contains(err.Error(), noConnection) {
+	if slices.ContainsFunc(refused, func(one error) bool { return errors.Is(err, one) }) ||
+		strings.Contains(err.Error(), noConnection) || strings.Contains(err.Error(), "the request had no effect") {
 		out.Outcome = lin.Failed
 	}
 	return out

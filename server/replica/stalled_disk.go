@@ -1,0 +1,24 @@
+package replica
+
+// A member whose WAL write hangs keeps serving its clients from memory (raft/stalled_disk.go). If it can't catch up
+// without its disk, its clients' requests could only time out, with an unknown outcome. The member is then stranded: it
+// rejects new requests before they have any effect, so that clients can use another member.
+
+// checkStall tells Raft whether the write in flight has taken half an election timeout, and notes since when this member
+// has needed that write to catch up. It is called at every tick, and when a write completes.
+func (c *Core) checkStall() {
+	c.node.SetStalled(c.log.writing && c.now-c.log.since >= uint64(max(c.cfg.ElectionTicks/2, 1)))
+	switch {
+	case !c.node.NeedsDisk():
+		c.log.neededSince = 0
+	case c.log.neededSince == 0:
+		c.log.neededSince = c.now
+	}
+}
+
+// Stranded reports whether this member rejects requests with [ErrDiskStalled], because it has needed the same WAL write
+// for an election timeout. A disk that is merely slow completes its writes sooner. The driver should end the watches of
+// a stranded member, which would receive no further events. Only the core's goroutine may call Stranded.
+func (c *Core) Stranded() bool {
+	return c.log.neededSince != 0 && c.now-c.log.neededSince >= uint64(c.cfg.ElectionTicks)
+}
