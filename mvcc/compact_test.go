@@ -2,6 +2,7 @@ package mvcc_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -57,4 +58,46 @@ func TestWatchPublishAfterMerge(t *testing.T) {
 	x.put("a", "2")
 	x.publish()
 	x.expect("0: put a=2@7")
+}
+
+// During a merge, the index points to the new chunk for some keys and to the old chunks for others. Snapshots, backups
+// and hashes must be the same after every step.
+func TestReadsDuringMerge(t *testing.T) {
+	x := newScript(t)
+	x.s = mvcc.NewStore(mvcc.Options{ChunkBytes: 1000})
+	for range 15 {
+		x.put("discarded", strings.Repeat("v", 20))
+	}
+	compacted := x.s.Revision()
+	for i := range 60 {
+		x.put("hot", "v")
+		x.put(fmt.Sprint("cold", i/2), "v")
+	}
+	x.compact(compacted)
+	read := func() string {
+		var b strings.Builder
+		v := x.s.View()
+		err := v.Export(func(r mvcc.Record) error { _, err := fmt.Fprintln(&b, r); return err })
+		for rows := v.Rows(); ; {
+			key, value, ok := rows.Next()
+			if !ok {
+				break
+			}
+			fmt.Fprintln(&b, key, value)
+		}
+		hash, _, _, hashErr := v.HashKV(0)
+		return fmt.Sprint(b.String(), hash, err, hashErr)
+	}
+	want, merging := read(), 0
+	for step := 1; !x.s.CompactStep(1); step++ {
+		if x.s.DropViewIfMerging() {
+			merging++
+			if got := read(); got != want {
+				t.Fatalf("after step %d:\n%s\nwant:\n%s", step, got, want)
+			}
+		}
+	}
+	if merging < 10 {
+		t.Errorf("%d steps ended during a merge, want at least 10", merging)
+	}
 }

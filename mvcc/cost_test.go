@@ -91,3 +91,56 @@ func TestCostOfSortsAndFilters(t *testing.T) {
 		}
 	}
 }
+
+// finishCompactions runs all pending compaction work, and returns the bytes that the work allocates. As in a server,
+// a view is taken between steps.
+func finishCompactions(t *testing.T, s *Store) int64 {
+	generation := s.log.generation
+	bytes := allocated(func() {
+		for !s.CompactStep(100) {
+			s.View()
+		}
+	})
+	if s.log.generation == generation {
+		t.Fatal("no chunks were merged, want a merge")
+	}
+	if err := s.CheckInvariants(); err != nil {
+		t.Fatal(err)
+	}
+	return bytes
+}
+
+// A merge copies a key's list of versions once. The chunks grow with n, so that ten times the versions are moved in
+// the same number of merges.
+func TestCostOfMovingHotKey(t *testing.T) {
+	hot := []byte("hot")
+	for name, prepare := range map[string]func(s *Store, n int){
+		"compaction": func(s *Store, n int) {
+			for range n {
+				mustPut(t, s, hot, nil)
+			}
+			first := s.log.chunks[0]
+			if err := s.Compact(first.last.Main / 2); err != nil {
+				t.Fatal(err)
+			}
+		},
+		"chunk left half empty": func(s *Store, n int) {
+			for range n / 8 {
+				mustPut(t, s, hot, nil)
+			}
+			for s.log.opened < tidyChunks {
+				mustPut(t, s, []byte("large"), make([]byte, s.log.chunkBytes))
+			}
+		},
+	} {
+		cost := func(n int) int64 {
+			s := NewStore(Options{ChunkBytes: 4 * n})
+			s.log.chunks = []*chunk{newChunk(s.log.chunkBytes, Revision{Main: 2})} // a store's first chunks are smaller
+			prepare(s, n)
+			return finishCompactions(t, s)
+		}
+		if a, b := cost(1000), cost(10_000); b > 15*a {
+			t.Errorf("%s: %d bytes allocated for N versions and %d for 10 N, want at most 15 times as much", name, a, b)
+		}
+	}
+}

@@ -131,8 +131,9 @@
 //
 //   - A tombstone contains a copy of its key. Deleting keys that are much longer
 //     than their values nearly doubles their memory until the next compaction.
-//   - When compaction moves a version, it copies the key's list of versions, at 24
-//     bytes per version. The copy counts toward the budget of a compaction step.
+//   - A merge of chunks copies the list of versions of each key that it moves, once
+//     and at 24 bytes per version. So does a compaction that discards some of a
+//     key's versions. The copy counts toward the budget of a compaction step.
 //   - The caller must reject a transaction that writes a key twice, as the server
 //     does ("duplicate key given in txn request"). Otherwise the last write wins.
 //

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+	"sort"
 )
 
 // SnapshotMeta describes an exported store. A [Loader] checks the records against it.
@@ -72,7 +73,7 @@ type exportedChunk struct {
 func (v *View) Exporter() *Exporter {
 	e := &Exporter{meta: SnapshotMeta{Revision: v.rev, CompactRevision: v.compacted, Raised: v.raised,
 		Chain: v.state.chain, Live: v.state.live}}
-	c, kept := &refCollector{byChunk: map[*chunk]*exportedChunk{}}, v.tombstones()
+	c, kept := &refCollector{byChunk: map[*chunk]*exportedChunk{}, copies: v.mergedCopies()}, v.tombstones()
 	var leaves [][]item
 	v.tree.ascendLeaves(span{open: true}, 0, func(items []item) bool { leaves = append(leaves, items); return true })
 	// v is not used after this point, so it no longer pins the tree. Clearing leaves[i] then lets the garbage
@@ -84,8 +85,8 @@ func (v *View) Exporter() *Exporter {
 		leaves[i] = nil
 	}
 	e.collectBelow(nil, kept, c)
-	// Sort the chunks into revision order. Comparing any one version from each chunk is enough: the indexed versions
-	// of two chunks never interleave, even while compaction is merging chunks.
+	// Sort the chunks into revision order. Comparing any one version from each chunk is enough: the exported versions
+	// of two chunks never interleave, even while compaction is merging chunks (see refCollector.copies).
 	slices.SortFunc(c.found, func(a, b *exportedChunk) int {
 		if a.any.less(&b.any) {
 			return -1
@@ -144,11 +145,38 @@ type refCollector struct {
 	found   []*exportedChunk
 	byChunk map[*chunk]*exportedChunk // for lookup; never ranged over
 	last    *exportedChunk
+	// copies has the records that a merge in progress has copied. They are all exported from the merge's new chunk,
+	// although the index may still point to some originals, which would interleave with the other copies.
+	copies copies
+}
+
+// copies lists versions in revision order.
+type copies []version
+
+// mergedCopies returns the records that a merge in progress had copied when the view was taken.
+func (v *View) mergedCopies() (list copies) {
+	for off := 0; off < v.merged; {
+		_, at, next := v.merging.read(off)
+		list, off = append(list, at), next
+	}
+	return list
+}
+
+// of returns the copy of v, or v if there is none.
+func (c copies) of(v version) version {
+	if len(c) == 0 || v.main < c[0].main || v.main > c[len(c)-1].main {
+		return v
+	}
+	if i := sort.Search(len(c), func(i int) bool { return !c[i].less(&v) }); i < len(c) && !v.less(&c[i]) {
+		return c[i]
+	}
+	return v
 }
 
 // add adds v to the records to export. Keys are visited in order, so the position of v's key (Record.Rank) is
 // e.meta.Keys, the number of keys completed so far.
 func (e *Exporter) add(v version, c *refCollector) {
+	v = c.copies.of(v)
 	if c.last == nil || c.last.any.at != v.at {
 		if c.last = c.byChunk[v.at]; c.last == nil {
 			c.last = &exportedChunk{any: v}

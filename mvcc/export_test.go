@@ -134,5 +134,14 @@ func (n *node) check(lo, hi []byte, root bool) (depth int, err error) {
 	return depth + 1, nil
 }
 
+// DropViewIfMerging reports whether a merge is in progress. If so, the next view is a new one, as after a write.
+func (s *Store) DropViewIfMerging() bool {
+	if s.compactor.merge.sources == 0 {
+		return false
+	}
+	s.view = nil
+	return true
+}
+
 // LiveHash is the part of the state hash that Finish compares.
 func (l *Loader) LiveHash() uint64 { return l.store.state.live }

@@ -228,17 +228,29 @@ func (it *item) from(n int) item {
 	return item{version: it.version, older: pastOf(slices.Clone((*it.older.list)[n:]))}
 }
 
-// moved returns a copy of the item with its i-th version replaced by v.
-func (it *item) moved(i int, v version) item {
-	switch {
-	case i+1 == it.count():
-		return item{version: v, older: it.older}
-	case it.older.list == nil:
-		return item{version: it.version, older: pastOfOne(v)}
+// moved returns a copy of the item with its i-th version replaced by v, and the versions just before the i-th
+// replaced by earlier. It copies the list of older versions, unless only the newest version changes.
+func (it *item) moved(i int, v version, earlier []version) item {
+	next, first := *it, i-len(earlier)
+	newest := i+1 == it.count()
+	if newest {
+		next.version = v
 	}
-	versions := slices.Clone(*it.older.list)
-	versions[i] = v
-	return item{version: it.version, older: pastOf(versions)}
+	switch {
+	case newest && len(earlier) == 0:
+	case it.older.list != nil:
+		versions := slices.Clone(*it.older.list)
+		copy(versions[first:], earlier)
+		if !newest {
+			versions[i] = v
+		}
+		next.older = pastOf(versions)
+	case newest:
+		next.older = pastOfOne(earlier[0])
+	default:
+		next.older = pastOfOne(v)
+	}
+	return next
 }
 
 // span is the set of keys that a request's key and range end select.

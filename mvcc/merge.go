@@ -2,9 +2,9 @@ package mvcc
 
 // merge is the state of compaction's last phase, the rewrite, which frees the memory of discarded records. The
 // phase walks the list of chunks and looks for runs of adjacent chunks with much wasted space. It replaces each
-// run with one new chunk that holds only the live records, those that the index still references. Index items are
-// redirected to the new chunk as their records are copied. The source chunks stay in the history until the last
-// record has been copied, so readers of the history are unaffected.
+// run with one new chunk that holds only the live records, those that the index still references. A key's index item
+// is redirected to the new chunk when the key's last record in the run is copied. The source chunks stay in the
+// history until the run's last record has been copied, so readers of the history are unaffected.
 type merge struct {
 	next int // index of the next chunk to examine, or of the first chunk of the run being copied
 	// The remaining fields are set while a run of adjacent chunks is being copied into one new chunk.
@@ -12,6 +12,10 @@ type merge struct {
 	out     *chunk // the new chunk
 	chunk   int    // position within the run of the chunk being copied
 	off     int    // offset of the next record in that chunk
+	// copied holds the copies to which the index doesn't point yet, because their key has another version in the run.
+	// The map's key is the revision of that next version. Redirecting each version separately would copy the key's
+	// whole list of versions each time.
+	copied map[Revision][]version
 }
 
 // sparse reports whether c wastes enough space for compaction to rewrite it. Normally a chunk is sparse if less than
@@ -86,7 +90,7 @@ func (s *Store) beginMerge() {
 		s.install() // no live records to copy
 		return
 	}
-	m.out = newChunk(total, chunks[first].first)
+	m.out, m.copied = newChunk(total, chunks[first].first), map[Revision][]version{}
 }
 
 // copyRecords continues the current merge, copying to the new chunk each record that the index still references.
@@ -110,8 +114,9 @@ func (s *Store) copyRecords(left int) int {
 	return left
 }
 
-// move copies r to the merge's new chunk and points the index at the copy. It skips a record that the index no longer
-// references. It returns the cost of that work in units of CompactStep's budget, not counting the lookup of the key.
+// move copies r to the merge's new chunk. If r is its key's last record in the run, move points the index at all of
+// the key's copies. It skips a record that the index no longer references. It returns the cost of that work in units
+// of CompactStep's budget, not counting the lookup of the key.
 func (s *Store) move(r *record) int {
 	it := s.tree.get(r.key)
 	if it == nil {
@@ -121,11 +126,21 @@ func (s *Store) move(r *record) int {
 	if i < 0 {
 		return 0
 	}
-	v, ok := s.compactor.merge.out.add(r)
+	m := &s.compactor.merge
+	v, ok := m.out.add(r)
 	if !ok {
 		panic("mvcc: chunks contain more live bytes than recorded")
 	}
-	moved := it.moved(i, v)
+	earlier := m.copied[r.rev]
+	delete(m.copied, r.rev)
+	if i+1 < it.count() {
+		next, last := it.nth(i+1), s.log.chunks[m.next+m.sources-1].last
+		if next.main <= last.Main && !last.Less(next.revision()) {
+			m.copied[next.revision()] = append(earlier, v)
+			return keysPerChange
+		}
+	}
+	moved := it.moved(i, v, earlier)
 	s.tree.set(&moved)
 	return keysPerChange + moved.count()/versionsPerKey
 }
@@ -134,6 +149,9 @@ func (s *Store) move(r *record) int {
 // if they had no live records. It builds a new list of chunks, because views share the old list.
 func (s *Store) install() {
 	m := &s.compactor.merge
+	if len(m.copied) > 0 {
+		panic("mvcc: the index still points into merged chunks")
+	}
 	old := s.log.chunks
 	end := m.next + m.sources
 	chunks := make([]*chunk, 0, len(old)-m.sources+1)

@@ -178,6 +178,9 @@ func (m *machine) compactStep(t *rapid.T) {
 	if m.store.CompactStep(budget) && m.hub.published == m.o.Revision && m.store.Compacting() {
 		t.Fatalf("a compaction doesn't end")
 	}
+	if m.store.DropViewIfMerging() {
+		m.export(t, m.store.View())
+	}
 }
 
 // view is the present, as it must go on to look.
@@ -234,10 +237,8 @@ func checkHashKV(t *rapid.T, old oldView) {
 	}
 }
 
-// reload replaces the store by one that was exported and loaded again, as a
-// snapshot does to a member that lags.
-func (m *machine) reload(t *rapid.T) {
-	v := m.store.View()
+// export returns the records of the store's current view, which must equal the replica's.
+func (m *machine) export(t *rapid.T, v *mvcc.View) []mvcc.Record {
 	var recs, reps []mvcc.Record
 	collect := func(to *[]mvcc.Record) func(mvcc.Record) error {
 		return func(r mvcc.Record) error { *to = append(*to, r); return nil }
@@ -248,6 +249,14 @@ func (m *machine) reload(t *rapid.T) {
 	if fmt.Sprint(recs) != fmt.Sprint(reps) {
 		t.Fatalf("equal states export differently:\n%v\n%v", recs, reps)
 	}
+	return recs
+}
+
+// reload replaces the store by one that was exported and loaded again, as a
+// snapshot does to a member that lags.
+func (m *machine) reload(t *rapid.T) {
+	v := m.store.View()
+	recs := m.export(t, v)
 	store, err := loadBy(rapid.IntRange(1, 9).Draw(t, "records at a time"), v.Exporter().Meta(), recs, smallChunks)
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,10 @@ type View struct {
 	state     stateHash
 	bytes     int64
 	hashes    []CompactionHash
+
+	// merging is the new chunk of a merge in progress, or nil. Its first merged bytes had been written.
+	merging *chunk
+	merged  int
 }
 
 // View returns a snapshot of the store. It must not be called within a transaction. After a view is
@@ -25,6 +29,9 @@ func (s *Store) View() *View {
 		s.viewed = s.rev
 		s.view = &View{tree: s.tree.clone(), log: s.log.extent(), rev: s.rev, compacted: s.compacted, raised: s.raised,
 			unindexed: s.unindexedAt(), state: s.state, bytes: s.Bytes(), hashes: s.hashes}
+		if out := s.compactor.merge.out; out != nil {
+			s.view.merging, s.view.merged = out, out.used
+		}
 	}
 	return s.view
 }
