@@ -144,3 +144,94 @@ func TestCostOfMovingHotKey(t *testing.T) {
 		}
 	}
 }
+
+// catchUp is a hub on a store of numbered keys. It counts the events that each stream receives.
+type catchUp struct {
+	*Hub
+	events map[StreamID]int
+}
+
+const stepBudget = 100
+
+func newCatchUp(t *testing.T, keys int) catchUp {
+	// Each step seeks from the start of a chunk, so small chunks keep the tests short.
+	s := NewStore(Options{ChunkBytes: 1000})
+	for i := range keys {
+		mustPut(t, s, numberedKey(i), nil)
+	}
+	return catchUp{NewHub(s, HubOptions{}), map[StreamID]int{}}
+}
+
+func (c catchUp) watch(id StreamID, credit int, key, end string, from int64) {
+	if c.streams[id] == nil {
+		c.Open(id)
+		c.Grant(id, Credit{Responses: credit, Bytes: 1 << 30})
+	}
+	c.Create(id, &WatchRequest{Key: []byte(key), End: []byte(end), StartRevision: from, ID: AutoWatchID})
+}
+
+func (c catchUp) step() bool {
+	return c.Step(stepBudget, func(id StreamID, responses []WatchResponse) {
+		for _, r := range responses {
+			c.events[id] += len(r.Events)
+		}
+	})
+}
+
+// finish returns the number of steps until no watcher with credit lags.
+func (c catchUp) finish() (steps int) {
+	for steps = 1; c.step(); steps++ {
+	}
+	return steps
+}
+
+func TestCostOfCatchUpBesidePausedWatchers(t *testing.T) {
+	const keys = 1000
+	cost := func(paused int) int {
+		c := newCatchUp(t, keys)
+		for range paused {
+			c.watch(1, 1, "k/", "k0", 2)
+		}
+		c.finish()
+		c.step() // finds that the stream has run out of credit
+		for _, w := range c.behind {
+			w.stream = nil // examining a paused watcher panics
+		}
+		c.watch(2, 1<<30, "k/", "k0", 2)
+		steps := c.finish()
+		if c.events[2] != keys {
+			t.Fatalf("got %d events, want %d", c.events[2], keys)
+		}
+		return steps
+	}
+	if alone, a, b := cost(0), cost(100), cost(1000); a != alone || b != alone {
+		t.Errorf("%d steps beside N paused watchers and %d beside 10 N, want %d as without them", a, b, alone)
+	}
+}
+
+func TestCostOfResumingFromScatteredRevisions(t *testing.T) {
+	for _, keys := range []int{2000, 20_000} {
+		c, watchers := newCatchUp(t, keys), keys/100
+		for i := range watchers {
+			c.watch(StreamID(i), 1<<30, fmt.Sprint("idle/", i), "", int64(2+i*7919%keys))
+		}
+		if steps, pass := c.finish(), keys/stepBudget; steps > 2*pass || c.Behind() > 0 {
+			t.Errorf("%d watchers took %d steps and %d still lag, want all to catch up in twice the %d steps of one pass",
+				watchers, steps, c.Behind(), pass)
+		}
+	}
+}
+
+func TestLongCatchUpDoesNotDelayShortOne(t *testing.T) {
+	c := newCatchUp(t, 2000)
+	for range 10 {
+		c.watch(1, 1<<30, "k/", "k0", 2)
+	}
+	c.watch(2, 1<<30, "k/", "k0", c.published)
+	for range 3 {
+		c.step()
+	}
+	if c.events[2] != 1 {
+		t.Errorf("a watcher that is one revision behind has %d events after three steps, want 1", c.events[2])
+	}
+}

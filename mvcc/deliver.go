@@ -20,7 +20,6 @@ func (h *Hub) Publish(emit Emit) {
 		h.published, h.liveGen = to, -1
 		return
 	}
-	h.pass++
 	h.gather(h.liveCursor(from), to, 0, func(g *group) int { return len(g.watchers) - g.behind })
 	// Drop the cursor's list of chunks, which would keep compacted chunks in memory until the next call.
 	h.published, h.live.ext = to, extent{}
@@ -47,48 +46,59 @@ func (h *Hub) liveCursor(from int64) *cursor {
 	return &h.live
 }
 
-// Step sends past events to watchers that have fallen behind. In round-robin order, it picks a lagging watcher
-// whose stream has [Credit], and reads the history from the next revision that the watcher needs. It stops at the
-// end of a revision, once the records read plus the events to send reach about budget. Other lagging watchers
-// whose next revision is in the range that was read receive their events too. Step reports whether any watcher
-// with credit is still behind.
+// Step sends past events to watchers that have fallen behind. It picks a lagging watcher whose stream has [Credit],
+// and reads the history from the next revision that the watcher needs. It stops at the end of a revision, once the
+// records read plus the events to send reach about budget. Other lagging watchers with credit receive their events
+// too, if their next revision is in the range that was read. Step reports whether any watcher with credit is still
+// behind.
 func (h *Hub) Step(budget int, emit Emit) (more bool) {
 	h.cancelCompacted()
 	if w := h.next(); w != nil {
-		h.pass++
 		from := w.cursor
 		cur := h.store.log.extent().seek(from)
-		end := h.gather(&cur, h.published, max(budget, 1), func(g *group) int { return g.behind })
-		for _, g := range h.groups {
-			for _, w := range g.watchers {
-				if w.behind && from <= w.cursor && w.cursor <= end {
-					h.deliver(w, end)
-				}
-			}
-		}
-		h.advance(from, end)
+		budget = max(budget, h.ready.len/watchersPerRecord, 1)
+		end := h.gather(&cur, h.published, budget, func(g *group) int { return g.ready })
+		h.serve(from, end)
 		h.endPass(nil)
 	}
 	h.flush(emit)
-	return h.next() != nil
-}
-
-// next returns the next lagging watcher, in round-robin order, whose stream has flow-control credit to accept
-// events. It returns nil if there is none.
-func (h *Hub) next() *watcher {
-	if h.blocked {
-		return nil
-	}
-	n := len(h.behind)
-	for i := range n {
-		at := (h.turn + i) % n
-		if h.behind[at].stream.credit.available() {
-			h.turn = at
-			return h.behind[at]
+	for w := h.ready.first; w != nil; w = w.next {
+		if w.stream.credit.available() {
+			return true
 		}
 	}
-	h.blocked = true
-	return nil
+	return false
+}
+
+// watchersPerRecord is the number of ready watchers that Step examines in about the time in which it reads one record.
+// Step examines all of them, so with very many it raises its budget, or examining would dominate a catch-up.
+const watchersPerRecord = 4
+
+// next pauses the ready watchers whose stream has no flow-control credit, and returns the remaining watcher from
+// whose cursor Step should read, or nil.
+//
+// Two choices alternate. The lowest cursor collects the other watchers as it advances, so that one pass over the
+// history serves any number of them. The watcher that has waited longest keeps a long pass from delaying those that
+// are only a little behind.
+func (h *Hub) next() *watcher {
+	var lowest *watcher
+	for w := h.ready.first; w != nil; {
+		next := w.next
+		if !w.stream.credit.available() {
+			h.dequeue(w)
+			h.enqueue(w)
+		} else if lowest == nil || w.cursor < lowest.cursor {
+			lowest = w
+		}
+		w = next
+	}
+	if lowest == nil {
+		return nil
+	}
+	if h.lowestTurn = !h.lowestTurn; h.lowestTurn {
+		return lowest
+	}
+	return h.ready.first
 }
 
 // cancelCompacted cancels the watchers whose next revision has been compacted, because events that they
@@ -107,21 +117,29 @@ func (h *Hub) cancelCompacted() {
 	}
 }
 
-// advance updates the lagging watchers after Step has delivered the revisions [from, end]. Each watcher whose
-// cursor was in that range moves to end+1, unless its stream ran out of flow-control credit during the delivery.
-// advance also moves the round-robin position, so that the next Step starts with another watcher.
-func (h *Hub) advance(from, end int64) {
-	h.turn++
-	for i := len(h.behind) - 1; i >= 0; i-- {
-		w := h.behind[i]
-		if w.cursor < from || w.cursor > end || w.stalled == h.pass {
-			continue
+// serve delivers the events that gather has collected for the revisions [from, end] to each ready watcher whose
+// cursor is in that range.
+func (h *Hub) serve(from, end int64) {
+	w := h.ready.first
+	for range h.ready.len { // advance moves watchers to the end of the queue
+		next := w.next
+		if from <= w.cursor && w.cursor <= end && (len(w.group.hits) == 0 || h.deliver(w, end)) {
+			h.advance(w, end)
 		}
-		w.cursor = end + 1
-		if w.cursor > h.published {
-			h.markCaughtUp(w)
-		}
+		w = next
 	}
+}
+
+// advance updates a ready watcher that has received all events through the revision end. If the watcher still lags,
+// its next turn comes after those of the other ready watchers.
+func (h *Hub) advance(w *watcher, end int64) {
+	w.cursor = end + 1
+	if w.cursor > h.published {
+		h.markCaughtUp(w)
+		return
+	}
+	h.ready.remove(w)
+	h.ready.push(w)
 }
 
 // gather reads records from c through revision `to`, and matches them against the watcher groups (one per watched key
@@ -187,19 +205,19 @@ func reusable[T any](list []T) []T {
 }
 
 // deliver queues responses for w with the events that gather has collected through the revision end. If w's
-// stream runs out of flow-control credit, w is marked as lagging at the first undelivered revision.
-func (h *Hub) deliver(w *watcher, end int64) {
+// stream runs out of flow-control credit, w is marked as lagging at the first undelivered revision, and deliver
+// returns false.
+func (h *Hub) deliver(w *watcher, end int64) (complete bool) {
 	parts := h.partsOf(w, w.cursor)
 	for _, p := range parts {
 		// Stop if the stream has no credit, but never between the fragments of one revision.
 		if !w.inFragment && !w.stream.credit.available() {
-			w.stalled = h.pass
 			if w.behind {
 				w.cursor = p.rev
 			} else {
 				h.fallBehind(w, p.rev)
 			}
-			return
+			return false
 		}
 		w.stream.credit.Responses--
 		w.stream.credit.Bytes -= p.bytes
@@ -211,6 +229,7 @@ func (h *Hub) deliver(w *watcher, end int64) {
 		}
 		h.respond(w.stream, WatchResponse{ID: w.id, Events: p.events, Fragment: p.fragment, Revision: header})
 	}
+	return true
 }
 
 // partsOf returns the events that gather has collected for w, starting at the given revision and divided into one

@@ -104,9 +104,10 @@
 // The [Hub] has no per-watcher queues. Each watcher has a cursor, a revision in the shared history. Publish sends
 // new events to each up-to-date watcher whose stream has credit, the flow-control allowance of responses and bytes
 // that the client can still accept. A watcher without credit keeps its cursor and falls behind. Step lets lagging
-// watchers catch up from the history in bounded batches. Watchers with nearby cursors share a batch. A slow client
-// thus costs only a cursor and loses no events (etcd #17529). After a snapshot is installed, each watcher resumes
-// from its cursor in the new history (etcd #15271).
+// watchers catch up from the history in bounded batches. Every other batch starts at the lowest cursor and serves
+// all watchers that it reaches, so any number of watchers resume in at most two passes' worth of batches. Step
+// skips the watchers of a stream without credit. A slow client thus costs only a cursor and loses no events (etcd
+// #17529). After a snapshot is installed, each watcher resumes from its cursor in the new history (etcd #15271).
 //
 // # Hashes
 //

@@ -143,5 +143,37 @@ func (s *Store) DropViewIfMerging() bool {
 	return true
 }
 
+// CheckInvariants checks that each lagging watcher is in the right queue, and that the groups count the queues.
+func (h *Hub) CheckInvariants() error {
+	queued, ready := 0, map[*group]int{}
+	for w := h.ready.first; w != nil; w = w.next {
+		if !w.behind || w.paused {
+			return fmt.Errorf("ready watcher %d: behind %v, paused %v", w.id, w.behind, w.paused)
+		}
+		ready[w.group]++
+		queued++
+	}
+	if queued != h.ready.len {
+		return fmt.Errorf("the queue counts %d ready watchers of %d", h.ready.len, queued)
+	}
+	for _, s := range h.order {
+		for w := s.paused.first; w != nil; w = w.next {
+			if !w.behind || !w.paused || s.credit.available() {
+				return fmt.Errorf("paused watcher %d: behind %v, paused %v, credit %v", w.id, w.behind, w.paused, s.credit)
+			}
+			queued++
+		}
+		for _, w := range s.list {
+			if w.group.ready != ready[w.group] {
+				return fmt.Errorf("a group counts %d ready watchers of %d", w.group.ready, ready[w.group])
+			}
+		}
+	}
+	if queued != len(h.behind) {
+		return fmt.Errorf("%d watchers are queued, but %d lag", queued, len(h.behind))
+	}
+	return nil
+}
+
 // LiveHash is the part of the state hash that Finish compares.
 func (l *Loader) LiveHash() uint64 { return l.store.state.live }

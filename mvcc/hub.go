@@ -35,18 +35,19 @@ type Hub struct {
 	index   watchIndex
 	count   int
 	behind  []*watcher
-	turn    int // index in Hub.behind at which Step looks for the next watcher to serve
 
-	// These fields spare Step a scan of Hub.behind after every batch, while a client pauses.
-	blocked   bool  // no lagging watcher's stream has credit
-	cursorMin int64 // no lagging watcher has a lower cursor
+	// Each lagging watcher is either in ready or in its stream's queue of paused watchers. Step examines only the
+	// ready watchers, so a client that has stopped reading costs Step nothing. A stream with credit has no paused
+	// watchers; a stream without credit may have ready watchers until the next Step.
+	ready      watcherQueue
+	lowestTurn bool  // the last Step read from the lowest cursor; see Hub.next
+	cursorMin  int64 // no lagging watcher has a lower cursor; spares Step a scan of Hub.behind
 
 	live    cursor // position after the last published record
 	liveGen int    // history.generation for which Hub.live is valid, or -1
 
 	// The remaining fields describe the current pass. A pass is one call of Publish or Step, which reads a range
 	// of the history and delivers the matching events.
-	pass       uint64
 	hits       []hit
 	groups     []*group
 	responding []*stream
@@ -111,14 +112,11 @@ func (h *Hub) Grant(id StreamID, more Credit) {
 	if s := h.streams[id]; s != nil {
 		s.credit.Responses += more.Responses
 		s.credit.Bytes += more.Bytes
-		h.unblock(s)
-	}
-}
-
-// unblock makes Step search for lagging watchers again, if s has such a watcher and can accept events.
-func (h *Hub) unblock(s *stream) {
-	if s.behind > 0 && s.credit.available() {
-		h.blocked = false
+		for s.credit.available() && s.paused.first != nil {
+			w := s.paused.first
+			h.dequeue(w)
+			h.enqueue(w)
+		}
 	}
 }
 
@@ -299,9 +297,8 @@ func (h *Hub) fallBehind(w *watcher, rev int64) {
 	w.behind, w.cursor, w.inBehind = true, rev, len(h.behind)
 	h.behind = append(h.behind, w)
 	w.group.behind++
-	w.stream.behind++
 	h.cursorMin = min(h.cursorMin, rev)
-	h.unblock(w.stream)
+	h.enqueue(w)
 }
 
 // markCaughtUp removes w from the lagging watchers.
@@ -311,7 +308,27 @@ func (h *Hub) markCaughtUp(w *watcher) {
 	h.behind = pop(h.behind)
 	w.behind = false
 	w.group.behind--
-	w.stream.behind--
+	h.dequeue(w)
+}
+
+// enqueue adds a lagging watcher to the ready watchers if its stream has credit, and otherwise to the paused watchers.
+func (h *Hub) enqueue(w *watcher) {
+	if w.paused = !w.stream.credit.available(); w.paused {
+		w.stream.paused.push(w)
+		return
+	}
+	h.ready.push(w)
+	w.group.ready++
+}
+
+// dequeue undoes enqueue.
+func (h *Hub) dequeue(w *watcher) {
+	if w.paused {
+		w.stream.paused.remove(w)
+		return
+	}
+	h.ready.remove(w)
+	w.group.ready--
 }
 
 // respond queues a response until the next flush.

@@ -268,7 +268,7 @@ func (m *machine) reload(t *rapid.T) {
 // check compares what can be compared after every step.
 func (m *machine) check(t *rapid.T) {
 	s, r, o := m.store, m.replica, m.o
-	if err := s.CheckInvariants(); err != nil {
+	if err := errors.Join(s.CheckInvariants(), m.hub.hub.CheckInvariants()); err != nil {
 		t.Fatal(err)
 	}
 	present := o.Find([]byte{0}, []byte{0}, o.Revision)

@@ -257,7 +257,7 @@ func TestWatchSlices(t *testing.T) {
 	for x.h.Step(1, x.emit) {
 		steps++
 	}
-	x.expect("0: put a=1@2", "0: put b=1@3", "1: put b=1@3", "0: del a=@4 del b=@4", "1: del a=@4 del b=@4")
+	x.expect("0: put a=1@2", "1: put b=1@3", "0: put b=1@3", "1: del a=@4 del b=@4", "0: del a=@4 del b=@4")
 	if steps != 3 {
 		t.Errorf("%d steps", steps)
 	}
@@ -411,7 +411,7 @@ func TestWatchReset(t *testing.T) {
 	x.publish()
 	x.expect()
 	x.catchUp()
-	x.expect("20: canceled compacted=3", "1: put d=1@6", "0: put b=1@3 put c=1@4 del b=@5 put d=1@6")
+	x.expect("20: canceled compacted=3", "0: put b=1@3 put c=1@4 del b=@5 put d=1@6", "1: put d=1@6")
 }
 
 // A watcher that the snapshot has left behind is cancelled, not fed with gaps.

@@ -20,12 +20,45 @@ type watcher struct {
 	progress   bool // the watcher requested periodic progress notifications
 	sent       bool // events were sent since the last ProgressTick
 	behind     bool
+	paused     bool // if behind: the watcher is in stream.paused rather than in Hub.ready
 	inFragment bool // the last response was a fragment, and more must follow
 
-	stalled  uint64 // value of Hub.pass when the stream last ran out of credit for this watcher
-	inGroup  int    // position in group.watchers
-	inStream int    // position in stream.list
-	inBehind int    // position in Hub.behind
+	inGroup    int      // position in group.watchers
+	inStream   int      // position in stream.list
+	inBehind   int      // position in Hub.behind
+	prev, next *watcher // neighbors in Hub.ready or stream.paused
+}
+
+// watcherQueue is a doubly linked list of lagging watchers. A watcher is in at most one queue.
+type watcherQueue struct {
+	first, last *watcher
+	len         int
+}
+
+// push adds w at the end.
+func (q *watcherQueue) push(w *watcher) {
+	if w.prev = q.last; w.prev == nil {
+		q.first = w
+	} else {
+		w.prev.next = w
+	}
+	q.last = w
+	q.len++
+}
+
+func (q *watcherQueue) remove(w *watcher) {
+	if w.prev == nil {
+		q.first = w.next
+	} else {
+		w.prev.next = w.next
+	}
+	if w.next == nil {
+		q.last = w.prev
+	} else {
+		w.next.prev = w.prev
+	}
+	w.prev, w.next = nil, nil
+	q.len--
 }
 
 // variant is a bit set of the watch options that affect the content of responses.
@@ -59,7 +92,7 @@ type stream struct {
 	id       StreamID
 	watchers map[WatchID]*watcher // for lookup; never ranged over
 	list     []*watcher
-	behind   int // number of lagging watchers
+	paused   watcherQueue // lagging watchers that wait for credit
 	nextID   WatchID
 	credit   Credit
 	out      []WatchResponse // responses queued for the next flush

@@ -16,6 +16,7 @@ type group struct {
 	span     span
 	watchers []*watcher
 	behind   int   // number of lagging watchers
+	ready    int   // number of lagging watchers in Hub.ready
 	hits     []int // indexes in Hub.hits of the changes that the current Publish or Step matched
 	parts    [variants][]part
 	built    [variants]bool

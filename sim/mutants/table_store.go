@@ -49,10 +49,10 @@ var watchMutants = []mutant{
 		{"mvcc/deliver.go", "			} else {\n				h.fallBehind(w, p.rev)\n			}\n", "			}\n"},
 	}},
 	{id: "61a", name: "a watcher that has caught up skips a revision", edits: []edit{
-		{"mvcc/deliver.go", "		w.cursor = end + 1\n", "		w.cursor = end + 2\n"},
+		{"mvcc/deliver.go", "	w.cursor = end + 1\n", "	w.cursor = end + 2\n"},
 	}},
 	{id: "61b", name: "a watcher that has caught up gets a revision twice", edits: []edit{
-		{"mvcc/deliver.go", "		w.cursor = end + 1\n		if w.cursor > h.published {", "		w.cursor = end\n		if w.cursor >= h.published {"},
+		{"mvcc/deliver.go", "	w.cursor = end + 1\n	if w.cursor > h.published {", "	w.cursor = end\n	if w.cursor >= h.published {"},
 	}},
 	{id: "62a", name: "after a snapshot a watcher starts again from the first revision", edits: []edit{
 		{"mvcc/hub.go", "			w.cursor = max(w.cursor, before+1)\n", "			w.cursor = max(s.compacted, 1)\n"},
