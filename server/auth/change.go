@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 )
 
@@ -233,6 +234,7 @@ func (c *RoleDelete) change(t *Table) (bool, error) {
 		return false, ErrRoleNotFound
 	}
 	t.sum -= r.hash()
+	t.rolesID = new(rolesID)
 	var holders []*User
 	t.users.Ascend(func(u *User) bool {
 		if u.Has(c.Name) {
@@ -252,12 +254,12 @@ func (c *RoleGrant) change(t *Table) (bool, error) {
 		return false, ErrRoleNotFound
 	}
 	p := Permission{Access: c.Permission.Access, Key: bytes.Clone(c.Permission.Key), End: bytes.Clone(c.Permission.End)}
-	list := slices.Clone(old.Permissions)
+	list := append(make([]Permission, 0, len(old.Permissions)+1), old.Permissions...)
 	if at := slices.IndexFunc(list, func(q Permission) bool { return q.coversExactly(p.Key, p.End) }); at >= 0 {
 		list[at] = p
 	} else {
-		list = append(list, p)
-		slices.SortStableFunc(list, func(a, b Permission) int { return bytes.Compare(a.Key, b.Key) })
+		at = sort.Search(len(list), func(i int) bool { return bytes.Compare(list[i].Key, p.Key) > 0 })
+		list = slices.Insert(list, at, p)
 	}
 	t.setRole(&Role{Name: old.Name, Permissions: list})
 	return true, nil

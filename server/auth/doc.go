@@ -34,8 +34,12 @@
 // A check starts at the first key of the requested range. Among the user's spans that
 // contain the current key, it picks the span that extends furthest and continues from
 // its end, until the range is covered or no span contains the key. Each step is one
-// binary search per role. There is no per-user cache, so a change touches only one
-// role or user.
+// binary search per role. For a user with more than 16 roles, the first check after a
+// change to the user or to any role merges the roles of up to 16 spans into one list,
+// which later checks search instead.
+//
+// A change touches only one role or user, and takes time linear in its permissions or
+// roles, because the row is copied and hashed.
 //
 // # Revisions
 //

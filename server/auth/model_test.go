@@ -122,8 +122,29 @@ func TestModel(t *testing.T) { rapid.Check(t, tableModel) }
 
 func FuzzModel(f *testing.F) { fuzz.Model(f, tableModel) }
 
-func tableModel(t *rapid.T) {
+// TestModelWithManyRoles starts with a user who has just enough roles for checks to merge them, and with a role that
+// is too large to be merged.
+func TestModelWithManyRoles(t *testing.T) {
+	start := []auth.Change{&auth.UserAdd{Name: "root"}, &auth.UserGrant{User: "root", Role: "root"}, &auth.Enable{}, &auth.UserAdd{Name: "ann"}}
+	for i := range 18 {
+		role := fmt.Sprint("r", i)
+		start = append(start, &auth.RoleAdd{Name: role}, &auth.UserGrant{User: "ann", Role: role},
+			&auth.RoleGrant{Role: "r0", Permission: auth.Permission{Access: auth.ReadWrite, Key: []byte("e" + role)}})
+	}
+	start = append(start, &auth.RoleGrant{Role: "r0", Permission: auth.Permission{Access: auth.ReadWrite, Key: []byte("b"), End: []byte("c")}})
+	rapid.Check(t, func(t *rapid.T) { modelFrom(t, start) })
+}
+
+func tableModel(t *rapid.T) { modelFrom(t, nil) }
+
+func modelFrom(t *rapid.T, start []auth.Change) {
 	table, model := auth.NewTable(), authmodel.New()
+	for _, c := range start {
+		var err error
+		if model, err = model.Apply(c); errors.Join(err, table.Apply(c)) != nil {
+			t.Fatalf("%+v failed, want it applied", c)
+		}
+	}
 	old, said := table.Share(), describe(table.Share())
 	change := func(t *rapid.T) {
 		c := drawChange(t)

@@ -24,15 +24,32 @@ func spanOf(key, end []byte) span {
 	return span{lo: string(key), hi: string(end)}
 }
 
+// spanIn is like spanOf, but appends the span's strings to text, so that many spans need one allocation.
+func spanIn(text *strings.Builder, key, end []byte) span {
+	start := text.Len()
+	text.Write(key)
+	if len(end) == 0 {
+		text.WriteByte(0)
+		hi := text.String()[start:]
+		return span{lo: hi[:len(key)], hi: hi}
+	}
+	if len(end) == 1 && end[0] == 0 {
+		return span{lo: text.String()[start:], open: true}
+	}
+	text.Write(end)
+	both := text.String()[start:]
+	return span{lo: both[:len(key)], hi: both[len(key):]}
+}
+
 func (s span) empty() bool { return !s.open && s.hi <= s.lo }
 
 // spans are sorted and disjoint, with gaps between them.
 type spans []span
 
-// merge makes spans from any list, which it sorts.
+// merge makes spans from any list, which it overwrites. The result has memory of its own.
 func merge(list []span) spans {
 	slices.SortFunc(list, func(a, b span) int { return strings.Compare(a.lo, b.lo) })
-	var out spans
+	out := list[:0]
 	for _, s := range list {
 		if s.empty() {
 			continue
@@ -44,7 +61,7 @@ func merge(list []span) spans {
 		}
 		out = append(out, s)
 	}
-	return out
+	return append(spans(nil), out...)
 }
 
 // at returns the span that holds key.

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/google/btree"
 
@@ -52,6 +53,9 @@ func (t *Table) Hash() uint64 {
 }
 
 func (t *Table) setUser(u *User) {
+	if u.merged = nil; len(u.Roles) > fewRoles {
+		u.merged = new(grantCache)
+	}
 	if old, had := t.users.ReplaceOrInsert(u); had {
 		t.sum -= old.hash()
 	}
@@ -60,6 +64,7 @@ func (t *Table) setUser(u *User) {
 
 func (t *Table) setRole(r *Role) {
 	r.index()
+	t.rolesID = new(rolesID)
 	if old, had := t.roles.ReplaceOrInsert(r); had {
 		t.sum -= old.hash()
 	}
@@ -68,9 +73,15 @@ func (t *Table) setRole(r *Role) {
 
 // index computes the spans that the permissions cover.
 func (r *Role) index() {
-	var read, write []span
+	size := 0
 	for _, p := range r.Permissions {
-		s := spanOf(p.Key, p.End)
+		size += len(p.Key) + max(len(p.End), 1)
+	}
+	var text strings.Builder
+	text.Grow(size)
+	read, write := make([]span, 0, len(r.Permissions)), make([]span, 0, len(r.Permissions))
+	for _, p := range r.Permissions {
+		s := spanIn(&text, p.Key, p.End)
 		if p.Access != Write {
 			read = append(read, s)
 		}

@@ -37,6 +37,8 @@ type User struct {
 	Roles []string
 	// Since is the revision at which the user got its present password.
 	Since uint64
+
+	merged *grantCache // nil if the user has at most fewRoles roles
 }
 
 // Role is a row of the table. It is replaced, never modified.

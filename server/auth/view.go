@@ -2,6 +2,7 @@ package auth
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/google/btree"
 )
@@ -14,7 +15,11 @@ type View struct {
 	enabledAt uint64
 	users     *btree.BTreeG[*User]
 	roles     *btree.BTreeG[*Role]
+	rolesID   *rolesID
 }
+
+// rolesID identifies one state of all roles. Every change to a role gives the table a new one.
+type rolesID struct{ _ byte }
 
 // Revision returns the number that every change increments; an untouched table
 // has 1.
@@ -106,8 +111,47 @@ func (v *View) Keys(c Caller, access Access, key, end []byte) error {
 	return ErrDenied
 }
 
-// grants returns the spans that each of a user's roles gives.
+const (
+	// fewRoles is the number of roles up to which a check searches each of a user's roles.
+	fewRoles = 16
+	// fewSpans is the size up to which a role is merged with a user's other roles. Larger roles are searched
+	// separately, because a copy for each of their users would take too much memory and time.
+	fewSpans = 16
+)
+
+// grantCache holds a user's merged grants, for Read and for Write. Checks fill it from any goroutine.
+type grantCache [2]atomic.Pointer[mergedGrants]
+
+// mergedGrants is the result of View.grants for one state of the roles. It never changes.
+type mergedGrants struct {
+	rolesID *rolesID
+	lists   []spans
+}
+
+// grants returns lists of spans whose union is the keys to which a user's roles give access. Shared: don't modify.
 func (v *View) grants(u *User, access Access) []spans {
+	if u.merged == nil {
+		return v.roleGrants(u, access)
+	}
+	if m := u.merged[access].Load(); m != nil && m.rolesID == v.rolesID {
+		return m.lists
+	}
+	var lists []spans
+	var small []span
+	for _, l := range v.roleGrants(u, access) {
+		if len(l) > fewSpans {
+			lists = append(lists, l)
+		} else {
+			small = append(small, l...)
+		}
+	}
+	lists = append(lists, merge(small))
+	u.merged[access].Store(&mergedGrants{v.rolesID, lists})
+	return lists
+}
+
+// roleGrants returns the spans that each of a user's roles gives.
+func (v *View) roleGrants(u *User, access Access) []spans {
 	lists := make([]spans, 0, len(u.Roles))
 	for _, name := range u.Roles {
 		r := v.Role(name)
