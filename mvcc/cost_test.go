@@ -235,3 +235,60 @@ func TestLongCatchUpDoesNotDelayShortOne(t *testing.T) {
 		t.Errorf("a watcher that is one revision behind has %d events after three steps, want 1", c.events[2])
 	}
 }
+
+// changeEveryHundredth updates, deletes or creates one key beside each hundredth of n numbered keys.
+func changeEveryHundredth(t testing.TB, s *Store, n int) {
+	for i := 0; i < n; i += 100 {
+		switch key := numberedKey(i); i / 100 % 3 {
+		case 0:
+			mustPut(t, s, key, nil)
+		case 1:
+			s.DeleteKeys([][]byte{key}, nil)
+		case 2:
+			mustPut(t, s, append(key, '+'), nil)
+		}
+	}
+}
+
+// After the first page of a list at a fixed revision, a page reads only the leaves near the ends of its range, even if
+// writes continue. The test empties the other leaves, so that reading one of them gives a wrong count.
+func TestCostOfPageAtPastRevision(t *testing.T) {
+	for _, n := range []int{20_000, 200_000} {
+		s := numberedStore(t, n)
+		rev := s.rev
+		page := func(first int) {
+			q := &RangeRequest{Key: numberedKey(first), End: []byte("k0"), Limit: 500, Revision: rev}
+			if res, err := s.View().Range(q); err != nil || res.Count != int64(n-first) {
+				t.Fatalf("the page from key %d of %d counts %d keys (error %v), want %d", first, n, res.Count, err, n-first)
+			}
+		}
+		changeEveryHundredth(t, s, n)
+		page(0)
+		for i := 1; i < n; i += 1000 {
+			mustPut(t, s, numberedKey(i), nil)
+		}
+		leaves := s.tree.root.leaves()
+		for _, leaf := range leaves[nodeMax : len(leaves)-nodeMax] {
+			leaf.items = nil
+		}
+		page(500)
+	}
+}
+
+// BenchmarkPageAtPastRevision lists a million keys in pages of 500, after 1 % of the keys have changed.
+func BenchmarkPageAtPastRevision(b *testing.B) {
+	n := 1_000_000
+	if testing.Short() {
+		n = 10_000
+	}
+	s := numberedStore(b, n)
+	q := &RangeRequest{End: []byte("k0"), Limit: 500, Revision: s.rev}
+	changeEveryHundredth(b, s, n)
+	v := s.View()
+	for first := 0; b.Loop(); first = (first + 500) % n {
+		q.Key = numberedKey(first)
+		if _, err := v.Range(q); err != nil {
+			b.Fatal(err)
+		}
+	}
+}

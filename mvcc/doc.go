@@ -73,6 +73,10 @@
 // by another field reads every key in the range, but its memory is proportional to
 // the limit.
 //
+// Every response has the count of the whole range. At a past revision, that count
+// reads the leaves that have changed since. Inner nodes remember their counts at four
+// past revisions, so only the first page of a list at a fixed revision has this cost.
+//
 // # Transactions
 //
 // [Store.Txn] has three phases. It evaluates the comparisons, including those of

@@ -3,6 +3,7 @@ package mvcc
 import (
 	"bytes"
 	"slices"
+	"sync/atomic"
 )
 
 // nodeMax is the maximum number of items or children in a node; a node briefly holds one more before it
@@ -32,6 +33,7 @@ type cowOwner struct{ _ byte }
 //  4. live counts the items in the subtree whose newest version is not a tombstone.
 //  5. No version in the subtree has a main revision above node.newest.
 //  6. heads, if known, matches the node's keys (heads.go).
+//  7. Each entry of an inner node's pastCounts is correct, unless its revision has been compacted.
 type tree struct {
 	root *node
 	own  *cowOwner
@@ -45,7 +47,15 @@ type node struct {
 	live     int64
 	newest   int64
 	heads    heads
+
+	// pastCounts spares each page of a list at a fixed revision from counting the changed subtrees again. Readers
+	// replace it, also in a node that views share. Later writes don't outdate it, because they have higher revisions.
+	pastCounts atomic.Pointer[pastCounts]
 }
+
+// pastCounts has a subtree's numbers of keys at the last few past revisions that were counted, the most recent first.
+// It never changes. An unused entry has the revision 0, at which no key exists.
+type pastCounts [4]struct{ rev, keys int64 }
 
 func newTree() tree {
 	own := new(cowOwner)
@@ -73,6 +83,9 @@ func (n *node) mutable(own *cowOwner) *node {
 	}
 	c.children = append(make([]*node, 0, nodeMax+1), n.children...)
 	c.keys = append(make([][]byte, 0, nodeMax), n.keys...)
+	if counts := n.pastCounts.Load(); counts != nil {
+		c.pastCounts.Store(counts)
+	}
 	return c
 }
 
@@ -245,8 +258,9 @@ func (n *node) splitInner(own *cowOwner, atEnd bool) (*node, []byte) {
 	return right, key
 }
 
-// refresh recomputes the fields that summarize n's contents: live, newest and heads.
+// refresh recomputes the fields that summarize n's contents: live, newest and heads. It drops pastCounts.
 func (n *node) refresh() {
+	n.pastCounts.Store(nil)
 	n.recount()
 	n.rehead()
 }
@@ -451,7 +465,8 @@ func (n *node) descendLive(s span, rev int64, bounded bool, f func(*item) bool) 
 
 // count returns the number of keys in s that exist at revision rev. For a subtree that is entirely
 // within s and unchanged since rev, it uses the stored count. At the current revision, it therefore
-// visits only the paths to the two ends of s.
+// visits only the paths to the two ends of s. At a past revision, the first count also visits the
+// leaves that have changed since, and later counts visit only those near the ends of s.
 func (t *tree) count(s span, rev int64) int64 {
 	if s.single {
 		if it := t.get(s.lo); it != nil && it.liveAt(rev) {
@@ -467,13 +482,36 @@ func (t *tree) count(s span, rev int64) int64 {
 
 // count implements tree.count for n's subtree. If low is true, the subtree may hold keys before the range s. If high
 // is true, it may hold keys after s.
-func (n *node) count(s span, rev int64, low, high bool) (total int64) {
-	if !low && !high && n.newest <= rev {
+func (n *node) count(s span, rev int64, low, high bool) int64 {
+	switch whole := !low && !high; {
+	case whole && n.newest <= rev:
 		return n.live
-	}
-	if n.leaf() {
+	case n.leaf():
 		return n.countItems(s, rev, low, high)
+	case whole:
+		return n.countPast(rev)
 	}
+	return n.countChildren(s, rev, low, high)
+}
+
+// countPast returns the number of keys below an inner node at rev, which is below n.newest, and remembers the number.
+func (n *node) countPast(rev int64) int64 {
+	var known pastCounts
+	if counts := n.pastCounts.Load(); counts != nil {
+		known = *counts
+	}
+	for _, c := range known {
+		if c.rev == rev {
+			return c.keys
+		}
+	}
+	counts := &pastCounts{{rev, n.countChildren(span{}, rev, false, false)}}
+	copy(counts[1:], known[:])
+	n.pastCounts.Store(counts) // may replace another reader's entry, which is then counted again
+	return counts[0].keys
+}
+
+func (n *node) countChildren(s span, rev int64, low, high bool) (total int64) {
 	first, last := 0, len(n.children)-1
 	if low {
 		first = n.child(s.lo)

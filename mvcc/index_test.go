@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -57,13 +58,29 @@ func (w *treePair) draw(t *rapid.T) []byte {
 	return w.key(rapid.IntRange(0, w.keys).Draw(t, "key"))
 }
 
+// forgetPast drops the past counts of the nodes that have changed since the last clone. Unlike a store, this test
+// rewrites the past. TestCountsAtPastRevisions covers counts that outlive a write.
+func (n *node) forgetPast(own *cowOwner) {
+	if n.own != own || n.leaf() {
+		return
+	}
+	n.pastCounts.Store(nil)
+	if !n.children[0].leaf() {
+		for _, c := range n.children {
+			c.forgetPast(own)
+		}
+	}
+}
+
 func (w *treePair) set(key []byte, main int64, tombstone bool) {
 	w.tree.set(fakeItem(key, main, tombstone))
+	w.tree.root.forgetPast(w.tree.own)
 	w.oracle.ReplaceOrInsert(entry{string(key), main, tombstone})
 }
 
 func (w *treePair) delete(key []byte) {
 	w.tree.delete(key)
+	w.tree.root.forgetPast(w.tree.own)
 	w.oracle.Delete(entry{key: string(key)})
 }
 
@@ -250,6 +267,64 @@ func watchIndexModel(t *rapid.T) {
 		}
 		if len(seen) != 0 {
 			t.Fatalf("%q: removed groups seen", k)
+		}
+	}
+}
+
+// TestCountsAtPastRevisions counts at a few fixed revisions, again and again, while writes and compactions split and
+// join the inner nodes that remember the counts. The oracle is a table of the keys that existed at each revision.
+func TestCountsAtPastRevisions(t *testing.T) {
+	const keys = 20_000
+	type pinned struct {
+		view   *View
+		exists []bool
+	}
+	s, random := NewStore(Options{}), rand.New(rand.NewPCG(1, 2))
+	exists := make([]bool, keys)
+	var pins []pinned
+	for round := range 60 {
+		from, n := random.IntN(keys), random.IntN(keys/2)
+		switch {
+		case round%10 < 6: // grow
+			for i := from; i < from+n; i += 1 + random.IntN(3) {
+				mustPut(t, s, numberedKey(i%keys), nil)
+				exists[i%keys] = true
+			}
+		case round%10 < 9: // shrink, but leave a few keys, so that nodes are joined rather than removed
+			for i := from; i < from+n; i++ {
+				if i%50 != 0 {
+					s.DeleteKeys([][]byte{numberedKey(i % keys)}, nil)
+					exists[i%keys] = false
+				}
+			}
+		}
+		if pins = append(pins, pinned{s.View(), slices.Clone(exists)}); len(pins) > 3+round/30*3 {
+			pins = pins[1:]
+			if rev := pins[0].view.rev; rev > s.compacted {
+				if err := s.Compact(rev); err != nil {
+					t.Fatal(err)
+				}
+			}
+			for !s.CompactStep(1000) {
+			}
+		}
+		for i, pin := range pins {
+			lo, hi := random.IntN(keys/4), keys-random.IntN(keys/4)
+			var want int64
+			for _, e := range pin.exists[lo:hi] {
+				if e {
+					want++
+				}
+			}
+			q := &RangeRequest{Key: numberedKey(lo), End: numberedKey(hi), Revision: pin.view.rev, CountOnly: true}
+			for _, later := range pins[i:] {
+				if res, err := later.view.Range(q); err != nil || res.Count != want {
+					t.Fatalf("round %d: the view of %d counts %+v, %v at %d, want %d", round, later.view.rev, res, err, q.Revision, want)
+				}
+			}
+			if res, err := s.Range(q); err != nil || res.Count != want {
+				t.Fatalf("round %d: the store counts %+v, %v at %d, want %d", round, res, err, q.Revision, want)
+			}
 		}
 	}
 }
