@@ -292,3 +292,18 @@ func BenchmarkPageAtPastRevision(b *testing.B) {
 		}
 	}
 }
+
+// BenchmarkOldestAndNewestKey makes the two reads of a waiter of client/v3's Mutex, among 2,000 waiters.
+func BenchmarkOldestAndNewestKey(b *testing.B) {
+	s := numberedStore(b, 2000)
+	for _, order := range []SortOrder{SortAscend, SortDescend} {
+		q := &RangeRequest{Key: []byte("k/"), End: []byte("k0"), Limit: 1, SortTarget: SortByCreate, SortOrder: order}
+		b.Run(fmt.Sprint("descend=", order == SortDescend), func(b *testing.B) {
+			for b.Loop() {
+				if _, err := s.Range(q); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}

@@ -93,11 +93,10 @@ func (r reader) collect(kvs []KeyValue, q *RangeRequest, s span, rev int64) (_ [
 	return kvs, count
 }
 
-// rank is like collect for a request that ranks. It reads every key in s, but returns only the first q.fetchLimit
-// keys in the requested order, and holds at most twice as many at any time.
+// rank is like collect for a request that ranks. It reads every key in s, but keeps only the first q.fetchLimit keys
+// in the requested order.
 func (r reader) rank(q *RangeRequest, s span, rev int64) (kvs []KeyValue, count int64) {
-	limit := q.fetchLimit()
-	cut := false // kvs[:limit] is sorted, so a key that doesn't precede kvs[limit-1] can't be in the result
+	limit, filters := q.fetchLimit(), q.filters()
 	r.tree.ascendLive(s, rev, func(it *item) bool {
 		v, ok := it.versionAt(rev)
 		if !ok || v.tombstone() {
@@ -105,20 +104,36 @@ func (r reader) rank(q *RangeRequest, s span, rev int64) (kvs []KeyValue, count 
 		}
 		count++
 		rec := v.load()
-		if q.filtered(&rec) {
+		if filters && q.filtered(&rec) {
 			return true
 		}
-		if kv := rec.kv(); !cut || q.compare(&kv, &kvs[limit-1]) < 0 {
-			kvs = append(kvs, kv)
-		}
-		if int64(len(kvs)/2) == limit {
-			q.sort(kvs)
-			kvs, cut = kvs[:limit], true
+		if kv := rec.kv(); int64(len(kvs)) < limit {
+			if kvs = append(kvs, kv); int64(len(kvs)) == limit {
+				q.sort(kvs)
+				slices.Reverse(kvs) // from here on, kvs is a heap
+			}
+		} else if q.compare(&kv, &kvs[0]) < 0 {
+			q.replaceLast(kvs, &kv)
 		}
 		return true
 	})
 	q.sort(kvs)
-	return kvs[:min(int64(len(kvs)), limit)], count
+	return kvs, count
+}
+
+// replaceLast replaces the root of a binary heap by kv. In the heap, each key sorts after its children.
+func (q *RangeRequest) replaceLast(heap []KeyValue, kv *KeyValue) {
+	at := 0
+	for child := 1; child < len(heap); child = 2*at + 1 {
+		if child+1 < len(heap) && q.compare(&heap[child+1], &heap[child]) > 0 {
+			child++
+		}
+		if q.compare(&heap[child], kv) < 0 {
+			break
+		}
+		heap[at], at = heap[child], child
+	}
+	heap[at] = *kv
 }
 
 // Reads returns the maximum number of keys that executing the request reads, or 0 if it may read the
@@ -162,28 +177,33 @@ func (q *RangeRequest) filtered(r *record) bool {
 		q.MinCreateRevision != 0 && r.create < q.MinCreateRevision
 }
 
-// sort sorts kvs as the request specifies. Ties must be in key order, and stay in key order so that the result is
-// deterministic; etcd leaves their order unspecified.
+// sort sorts kvs as the request specifies.
 func (q *RangeRequest) sort(kvs []KeyValue) {
-	slices.SortStableFunc(kvs, func(a, b KeyValue) int { return q.compare(&a, &b) })
+	slices.SortFunc(kvs, func(a, b KeyValue) int { return q.compare(&a, &b) })
 }
 
-// compare compares a and b by the request's sort target, in the request's direction.
-func (q *RangeRequest) compare(a, b *KeyValue) int {
-	if q.SortOrder == SortDescend {
-		a, b = b, a
-	}
+// compare compares a and b by the request's sort target, in the request's direction. Ties are in ascending key order,
+// so that the result is deterministic; etcd leaves their order unspecified.
+func (q *RangeRequest) compare(a, b *KeyValue) (order int) {
 	switch q.SortTarget {
 	case SortByVersion:
-		return cmp.Compare(a.Version, b.Version)
+		order = cmp.Compare(a.Version, b.Version)
 	case SortByCreate:
-		return cmp.Compare(a.CreateRevision, b.CreateRevision)
+		order = cmp.Compare(a.CreateRevision, b.CreateRevision)
 	case SortByMod:
-		return cmp.Compare(a.ModRevision, b.ModRevision)
+		order = cmp.Compare(a.ModRevision, b.ModRevision)
 	case SortByValue:
-		return bytes.Compare(a.Value, b.Value)
+		order = bytes.Compare(a.Value, b.Value)
+	default:
+		order = bytes.Compare(a.Key, b.Key)
 	}
-	return bytes.Compare(a.Key, b.Key)
+	switch {
+	case order == 0:
+		return bytes.Compare(a.Key, b.Key)
+	case q.SortOrder == SortDescend:
+		return -order
+	}
+	return order
 }
 
 // checkIgnore returns ErrKeyNotFound if a put asks to keep the value or lease of a key that doesn't exist.
