@@ -27,7 +27,7 @@
 //
 // # Other faults
 //
-// This package only kills and pauses processes. For partitions, put the proxies of internal/testbed/faultnet between the
-// members. SIGKILL leaves the page cache intact, so it doesn't detect a missing fsync; internal/disk/testdisk simulates
-// power loss.
+// This package only kills and pauses processes, and makes their syncs hang. For partitions, put the proxies of
+// internal/testbed/faultnet between the members. SIGKILL leaves the page cache intact, so it doesn't detect a missing
+// fsync; internal/disk/testdisk simulates power loss.
 package proc
