@@ -24,6 +24,11 @@ const (
 
 // Connect returns the operator's client for these members.
 func (t *Trial) Connect(ctx context.Context, ns ...int) (*clientv3.Client, error) {
+	return clientv3.New(t.ClientConfig(ctx, ns...))
+}
+
+// ClientConfig returns the configuration that Connect uses.
+func (t *Trial) ClientConfig(ctx context.Context, ns ...int) clientv3.Config {
 	config := clientv3.Config{Context: ctx, Logger: zap.NewNop()}
 	for _, n := range ns {
 		config.Endpoints = append(config.Endpoints, t.ClientURL(n))
@@ -34,7 +39,7 @@ func (t *Trial) Connect(ctx context.Context, ns ...int) (*clientv3.Client, error
 	if t.RootPassword != "" {
 		config.Username, config.Password = "root", t.RootPassword
 	}
-	return clientv3.New(config)
+	return config
 }
 
 // Request runs f with a new connection to one member.

@@ -1,5 +1,5 @@
 // Package runner performs the same steps on real clusters of Holdfast and of etcd, for the commands diskfaults,
-// procedures and applications. It needs no privileges, and its proxies need Linux.
+// procedures, applications and failures. It needs no privileges, and its proxies need Linux.
 //
 // suite.go has the command line, and run.go runs the trials. The steps of a trial are in trial.go (processes and files),
 // admin.go (requests), tls.go (certificates) and links.go (proxies). ledger.go records the acknowledged keys, and
@@ -23,11 +23,11 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// The servers.
-const Holdfast, Etcd = "holdfast", "etcd"
+// The servers. Previous is the last release of Holdfast.
+const Holdfast, Etcd, Previous = "holdfast", "etcd", "previous"
 
 // Programs are the absolute paths of the binaries.
-type Programs struct{ Holdfast, Etcd, Etcdutl string }
+type Programs struct{ Holdfast, Previous, Etcd, Etcdutl string }
 
 // Suite is a command that runs named cases.
 type Suite struct {
@@ -36,6 +36,7 @@ type Suite struct {
 	Names     []string
 	Parallel  int  // the default of -parallel
 	EtcdTools bool // trials of Holdfast need etcd and etcdutl too
+	Previous  bool // the previous release runs whenever both other servers do
 	Run       func(context.Context, Options) error
 }
 
@@ -45,6 +46,7 @@ type Options struct {
 	match    *regexp.Regexp
 	servers  []string
 	holdfast string // "" to build this checkout
+	previous string // "" to build the last release
 	etcdDir  string // "" to build the pinned version
 	logs     string // "" to keep no logs
 	parallel int
@@ -77,9 +79,15 @@ func (s Suite) parseFlags() (o Options, err error) {
 	flag.StringVar(&o.logs, "logs", "", "directory in which to save the logs")
 	flag.IntVar(&o.parallel, "parallel", s.Parallel, "number of "+s.Noun+"s to run concurrently")
 	flag.BoolVar(&o.verbose, "v", false, "print the errors behind each result")
+	if s.Previous {
+		flag.StringVar(&o.previous, "previous", "", "binary of the previous release (default: build the last release)")
+	}
 	flag.Parse()
 	o.suite, o.json = s, *output == "json"
 	o.servers = map[string][]string{"both": {Holdfast, Etcd}, Holdfast: {Holdfast}, Etcd: {Etcd}}[*server]
+	if s.Previous && *server == "both" {
+		o.servers = append(o.servers, Previous)
+	}
 	if o.match, err = regexp.Compile(*pattern); err != nil {
 		return o, fmt.Errorf("-run: %w", err)
 	}
@@ -137,6 +145,9 @@ func (o Options) findPrograms(ctx context.Context, jobs []*Job, dir string) (bin
 	}
 	if slices.ContainsFunc(jobs, func(j *Job) bool { return j.Server == Holdfast }) {
 		bin.Holdfast = find(o.holdfast, func() (string, error) { return proc.ServerUnderTest(ctx, dir) })
+	}
+	if slices.ContainsFunc(jobs, func(j *Job) bool { return j.Server == Previous }) {
+		bin.Previous = find(o.previous, func() (string, error) { return proc.Released(ctx, proc.Releases[len(proc.Releases)-1]) })
 	}
 	if o.suite.EtcdTools {
 		bin.Etcd, bin.Etcdutl = etcdTool("etcd"), etcdTool("etcdutl")

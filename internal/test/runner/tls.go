@@ -32,13 +32,18 @@ func (t *Trial) InstallCertificates(newPairs bool, ns ...int) {
 
 func HTTPS(url string) string { return strings.Replace(url, "http:", "https:", 1) }
 
-// BootWithTLS is Boot with mutual TLS for peers and clients.
-func (t *Trial) BootWithTLS(ns ...int) {
+// UseTLS configures new members with mutual TLS for peers and clients.
+func (t *Trial) UseTLS(ns ...int) {
 	t.InstallCertificates(true, ns...)
 	for _, n := range ns {
-		t.SetPeerURL(n, HTTPS(t.PeerURL(n)))
-		t.Set("listen-client-urls", HTTPS(t.Member(n).ClientURL), n)
-		t.Set("advertise-client-urls", HTTPS(t.Member(n).ClientURL), n)
+		for _, flag := range []string{"listen-peer-urls", "initial-advertise-peer-urls", "listen-client-urls", "advertise-client-urls"} {
+			t.Set(flag, HTTPS(t.Member(n).flags[flag]), n)
+		}
 	}
+}
+
+// BootWithTLS is UseTLS followed by Boot.
+func (t *Trial) BootWithTLS(ns ...int) {
+	t.UseTLS(ns...)
 	t.Boot(ns...)
 }
