@@ -38,12 +38,14 @@ TORTURE_ARGS ?=
 DISK_FAULTS_ARGS ?=
 PROCEDURES_ARGS ?=
 APPLICATIONS_ARGS ?=
+FAILURES_ARGS ?=
 MIX        ?=
 LOCAL_ARGS ?=
 SEEDS      ?= 1..5000
 FUZZTIME   ?= 10s
 REQUESTS   ?= 100000
 SEED       ?= 1
+TLS        ?=
 CLIENTS    ?= required
 BENCH_ARGS ?=
 CONFORMANCE ?=
@@ -58,7 +60,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .PHONY: test-simulator test-others test-applications
 .PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential clients grpc-check
-.PHONY: applications kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
+.PHONY: applications failures kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
 .PHONY: build-optimized profile sim-profile calibration console-etcd figures figures-list labs protocols peers pages secure
 
 help:
@@ -247,12 +249,15 @@ procedures: ## operators' procedures on Holdfast and etcd; PROCEDURES_ARGS='-run
 applications: ## client libraries through restarts and other events, on Holdfast and etcd (needs Maven, Node, Python); APPLICATIONS_ARGS='-run pause -v'
 	$(GO) run ./internal/test/applications $(APPLICATIONS_ARGS)
 
+failures: ## every RPC without a quorum, with a hung disk and so on, on Holdfast, its last release and etcd (needs strace); FAILURES_ARGS='-run stop'
+	$(GO) run ./internal/test/failures $(FAILURES_ARGS)
+
 conformance: ## etcd's client test suite; CONFORMANCE='-run TestKV -v'
 	$(GO) test -C internal/test/conformance/embedding -count=1 .
 	$(GO) run -C internal/test/conformance . $(CONFORMANCE)
 
-differential: ## send REQUESTS=100000 random requests to Holdfast and etcd, and compare every response
-	$(GO) test -count=1 -timeout 0 -v ./internal/test/differential -seeds $(REQUESTS) -steps 1500 -requests $(REQUESTS) -seed $(SEED)
+differential: ## send REQUESTS=100000 random requests to Holdfast and etcd, and compare every response; TLS=1 uses TLS
+	$(GO) test -count=1 -timeout 0 -v ./internal/test/differential -seeds $(REQUESTS) -steps 1500 -requests $(REQUESTS) -seed $(SEED) $(if $(TLS),-tls)
 
 clients: ## client libraries for Go, Python, Node and Java
 	HOLDFAST_CLIENTS=$(CLIENTS) $(GO) test -count=1 -v ./internal/test/clients/...

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/base/pki/testca"
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
@@ -20,9 +21,13 @@ var (
 	requests  = flag.Int("requests", 0, "begin runs until this many requests were sent, then print the coverage; 0: as many runs as -seeds says")
 	least     = flag.Int("least", 100, "with -requests: how often each RPC, field and error must have occurred")
 	duration  = flag.Duration("duration", 0, "begin no run after this time; 0: no limit")
+	overTLS   = flag.Bool("tls", false, "connect to both servers over TLS")
 )
 
 var etcdBinary, holdfastBinary string
+
+// authority issues the servers' certificates. It is nil without -tls.
+var authority *testca.CA
 
 // unusedPort belongs to this process, and has no listener.
 var unusedPort int
@@ -45,6 +50,11 @@ func runMain(m *testing.M) (int, error) {
 	defer os.RemoveAll(dir)
 	if unusedPort, err = proc.FreePort(); err != nil {
 		return 1, err
+	}
+	if *overTLS {
+		if authority, err = testca.New(); err != nil {
+			return 1, err
+		}
 	}
 	ctx := context.Background()
 	if holdfastBinary, err = proc.ServerUnderTest(ctx, dir); err != nil {
@@ -155,7 +165,7 @@ func startPair(t *testing.T) *Pair {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
 	defer cancel()
-	p, err := Start(ctx, etcdBinary, holdfastBinary, t.TempDir())
+	p, err := Start(ctx, etcdBinary, holdfastBinary, t.TempDir(), authority)
 	if err != nil {
 		t.Fatal(err)
 	}

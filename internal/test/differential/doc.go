@@ -43,7 +43,7 @@
 //	go test -count=1 ./internal/test/differential -run TestRandomStepsAgree/auth -seed 7 -seeds 1 -steps 1500 -v
 //
 // The first command is the long run; the second runs one seed of one generator. A plain `go test` runs the scripted
-// steps and short random runs.
+// steps and short random runs. `make differential TLS=1`, or the flag -tls, sends every request over TLS.
 //
 // # Coverage
 //
@@ -54,5 +54,6 @@
 // # Not covered
 //
 // Multi-member clusters, leader changes, restarts and lease expiry depend on timing, which differs between two
-// clusters. internal/test/e2e, the torture command and the simulator check those against invariants instead.
+// clusters. internal/test/e2e, the torture command and the simulator check those against invariants instead, and
+// internal/test/failures compares the results of calls during lasting failures.
 package differential

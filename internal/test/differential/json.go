@@ -65,7 +65,7 @@ func (t *target) post(ctx context.Context, path string, body []byte) (*http.Resp
 	if md, _ := metadata.FromOutgoingContext(ctx); len(md.Get("token")) > 0 {
 		r.Header.Set("Authorization", md.Get("token")[0])
 	}
-	reply, err := http.DefaultClient.Do(r)
+	reply, err := t.web.Do(r)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -2,6 +2,7 @@ package differential
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -12,6 +13,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-db/holdfast/internal/base/pki/testca"
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
@@ -32,18 +34,17 @@ type Pair struct {
 	slowest    time.Duration // the longest time that a step took on both servers: remaining TTLs may differ by as much
 }
 
-// Start starts both servers in folders below dir.
-func Start(ctx context.Context, etcdBinary, holdfastBinary, dir string) (*Pair, error) {
+// Start starts both servers in folders below dir. With a CA, they serve only TLS.
+func Start(ctx context.Context, etcdBinary, holdfastBinary, dir string, ca *testca.CA) (*Pair, error) {
 	p := &Pair{revision: 1}
 	for i, binary := range []string{etcdBinary, holdfastBinary} {
-		c, err := proc.Start(ctx, proc.Options{Binary: binary, Members: 1, Dir: fmt.Sprintf("%s/%d", dir, i),
-			Args: []string{"--unsafe-no-fsync", "--max-txn-ops=16", "--bcrypt-cost=4"}})
+		c, err := startServer(ctx, binary, fmt.Sprintf("%s/%d", dir, i), ca)
 		if err != nil {
 			p.Stop()
 			return nil, err
 		}
 		p.clusters[i] = c
-		t, err := dial(ctx, []string{"etcd", "holdfast"}[i], c.Endpoints()[0])
+		t, err := dial(ctx, []string{"etcd", "holdfast"}[i], c.Endpoints()[0], ca)
 		if err != nil {
 			p.Stop()
 			return nil, err
@@ -55,6 +56,23 @@ func Start(ctx context.Context, etcdBinary, holdfastBinary, dir string) (*Pair, 
 		return nil, err
 	}
 	return p, nil
+}
+
+// startServer demands no client certificate, whose name would replace the user of a request without a token.
+func startServer(ctx context.Context, binary, dir string, ca *testca.CA) (*proc.Cluster, error) {
+	o := proc.Options{Binary: binary, Members: 1, Dir: dir, Args: []string{"--unsafe-no-fsync", "--max-txn-ops=16", "--bcrypt-cost=4"}}
+	var unwritten error
+	if ca != nil {
+		o.Scheme = "https"
+		o.Args = append(o.Args, "--cert-file="+testca.PeerCert, "--key-file="+testca.PeerKey,
+			"--peer-cert-file="+testca.PeerCert, "--peer-key-file="+testca.PeerKey)
+		o.Prepare = func(ms []*proc.Member) { unwritten = ca.Write(ms[0].Dir, ms[0].Host(), true) }
+	}
+	c, err := proc.Start(ctx, o)
+	if err != nil {
+		return nil, errors.Join(unwritten, err)
+	}
+	return c, nil
 }
 
 // awaitStorageVersion waits until a new etcd has raised its storage version to its own minor version.

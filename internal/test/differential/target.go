@@ -13,9 +13,12 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-db/holdfast/internal/base/pki/testca"
 )
 
 // stepTimeout bounds one step on one server; a step that takes longer is a difference by itself.
@@ -26,6 +29,7 @@ type target struct {
 	name    string
 	url     string
 	conn    *grpc.ClientConn
+	web     *http.Client
 	member  uint64 // its id
 	peerURL string // the member's own
 	learner uint64 // the member that was added last, 0 for none
@@ -53,9 +57,13 @@ func (o outcome) String() string {
 	return o.text
 }
 
-func dial(ctx context.Context, name, url string) (*target, error) {
-	endpoint := strings.TrimPrefix(url, "http://")
-	conn, err := grpc.NewClient(endpoint, grpc.WithTransportCredentials(insecure.NewCredentials()),
+func dial(ctx context.Context, name, url string, ca *testca.CA) (*target, error) {
+	security, transport := insecure.NewCredentials(), &http.Transport{}
+	if ca != nil {
+		security, transport.TLSClientConfig = credentials.NewTLS(ca.ClientWith(nil)), ca.ClientWith(nil)
+	}
+	_, endpoint, _ := strings.Cut(url, "://")
+	conn, err := grpc.NewClient(endpoint, grpc.WithTransportCredentials(security),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32), grpc.MaxCallSendMsgSize(math.MaxInt32)))
 	if err != nil {
 		return nil, err
@@ -64,13 +72,15 @@ func dial(ctx context.Context, name, url string) (*target, error) {
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	return &target{name: name, url: url, conn: conn, member: r.Header.MemberId, peerURL: r.Members[0].PeerURLs[0], streams: map[int]*watchLog{}, tokens: map[string]string{}, cancels: map[string]int{}}, nil
+	return &target{name: name, url: url, conn: conn, web: &http.Client{Transport: transport}, member: r.Header.MemberId,
+		peerURL: r.Members[0].PeerURLs[0], streams: map[int]*watchLog{}, tokens: map[string]string{}, cancels: map[string]int{}}, nil
 }
 
 func (t *target) close() error {
 	for _, w := range t.streams {
 		w.cancel()
 	}
+	t.web.CloseIdleConnections()
 	return t.conn.Close()
 }
 
@@ -146,7 +156,7 @@ func (t *target) http(ctx context.Context, s HTTP) outcome {
 	if err != nil {
 		return outcome{err: err}
 	}
-	reply, err := http.DefaultClient.Do(r)
+	reply, err := t.web.Do(r)
 	if err != nil {
 		return outcome{err: err}
 	}
