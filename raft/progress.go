@@ -111,6 +111,7 @@ func (p *progress) heardFrom() { p.silentTicks, p.heard = 0, true }
 func (p *progress) probe(next Index) {
 	p.state, p.next, p.paused = Probe, max(next, p.match+1), false
 	p.inflight, p.inflightBytes, p.stalledTicks, p.snapshot = nil, 0, 0, 0
+	p.received = min(p.received, p.next-1) // a restart may have erased the entries that the follower had only in memory
 }
 
 // held returns the index up to which the follower is known to have the leader's log, on disk or only in memory.

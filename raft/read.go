@@ -177,12 +177,6 @@ func (n *Node) onReadIndex(m *Message) {
 		n.respondToRead(remoteRead{m.From, m.Read}, n.log.commit)
 		return
 	}
-	n.queueRead(m)
-}
-
-// queueRead makes a peer's read wait for the next round of heartbeats.
-func (n *Node) queueRead(m *Message) {
-	l := n.leaderState
 	if len(l.reads.waiting) >= remoteReadsMax {
 		n.drop(m, ReasonOverloaded)
 		n.send(Message{Type: ReadIndexReply, To: m.From, Read: m.Read, Reject: true})

@@ -262,7 +262,6 @@ func (n *Node) onRejected(p *progress, m *Message) {
 		n.drop(m, ReasonStale)
 		return
 	}
-	p.received = 0 // a restart may have erased the entries that the follower had only in memory
 	below := min(m.Hint.Index, prev-1)
 	agree := n.log.terms.highest(below, m.Hint.Term)
 	// If the logs diverge in the compacted prefix, p.next falls below the log's first index, and the follower

@@ -96,7 +96,7 @@ func (n *Node) onUnsynced(m *Message) {
 	case m.Match > n.log.last():
 		n.drop(m, ReasonMalformed)
 	case m.Type == ReadIndex:
-		n.queueRead(m)
+		n.queueUnsyncedRead(m)
 	case m.Type == HeartbeatReply:
 		n.resumeProbe(p)
 	case m.Reject:
@@ -105,4 +105,15 @@ func (n *Node) onUnsynced(m *Message) {
 		p.receive(m.Match)
 		p.lazyCommit, n.leaderState.dirty = m.Commit > 0, true
 	}
+}
+
+// queueUnsyncedRead makes a read wait for a round of heartbeats, which the other members must confirm. The sender
+// repeats a request that is dropped.
+func (n *Node) queueUnsyncedRead(m *Message) {
+	r := &n.leaderState.reads
+	if len(r.waiting) >= remoteReadsMax {
+		n.drop(m, ReasonOverloaded)
+		return
+	}
+	r.waiting = append(r.waiting, remoteRead{m.From, m.Read})
 }
