@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/cli/conn"
 )
 
@@ -29,7 +30,8 @@ type cluster struct {
 	flags     *conn.Flags
 	config    clientv3.Config
 	members   []*member
-	preferred atomic.Int32 // index of the member that responded last
+	preferred atomic.Int32           // index of the member that responded last
+	rejection atomic.Pointer[string] // the text of the last conn.RefusedByMember
 	close     context.CancelFunc
 }
 
@@ -52,12 +54,22 @@ func newCluster(ctx context.Context, f *conn.Flags) (*cluster, error) {
 	config.DialOptions = []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{ // gRPC's own pauses outlast a lease
 		Backoff:           backoff.Config{BaseDelay: retryAfter, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 		MinConnectTimeout: config.DialTimeout,
-	})}
+	}), grpc.WithChainUnaryInterceptor(c.noteRejection)}
 	for _, endpoint := range c.config.Endpoints {
 		config.Endpoints = []string{endpoint}
 		c.members = append(c.members, &member{config: config, turn: make(chan struct{}, 1)})
 	}
 	return c, nil
+}
+
+// noteRejection records why a member rejects requests. The client repeats them, and then reports only its deadline.
+func (c *cluster) noteRejection(ctx context.Context, method string, request, response any, cc *grpc.ClientConn, send grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	err := send(ctx, method, request, response, cc, opts...)
+	if conn.RefusedByMember(err) {
+		text := status.Convert(err).Message()
+		c.rejection.Store(&text)
+	}
+	return err
 }
 
 func (m *member) connect(ctx context.Context) (*clientv3.Client, error) {
@@ -130,6 +142,9 @@ func sendFirst[T any](ctx context.Context, c *cluster, do request[T]) (T, error)
 	check := c.flags.CheckEndpoints(ctx, c.config.TLS, c.config.Endpoints, false)
 	defer check.Stop()
 	value, err := send(check.Context, c, do)
+	if text := c.rejection.Load(); text != nil && errors.Is(err, context.DeadlineExceeded) {
+		return value, cli.ExitWith(cli.ExitUnavailable, errors.New(*text))
+	}
 	return value, c.flags.NameTimeout(check.Explain(err))
 }
 

@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 
 	"github.com/holdfast-db/holdfast/internal/cli"
 )
@@ -144,7 +145,8 @@ func (f *Flags) Config(ctx context.Context) (clientv3.Config, error) {
 		TLS: secure, Endpoints: f.Members(), DialTimeout: cmp.Or(f.dialTimeout, f.Timeout),
 		Username: user, Password: password, Token: f.login.token,
 		DialKeepAliveTime: f.keepAlive.every, DialKeepAliveTimeout: f.keepAlive.within,
-		Logger: zap.NewNop(), // the returned error says what went wrong
+		DialOptions: []grpc.DialOption{tryOtherMembers(len(f.Members()))},
+		Logger:      zap.NewNop(), // the returned error says what went wrong
 	}, err
 }
 
