@@ -30,7 +30,7 @@ func judge(rows []memberStatus) {
 			r.judgeSilent(rows, majority && hasQuorum(rows))
 		}
 		for _, c := range r.conditions {
-			// A member that is ok may still report a stalled disk, or a code of a later version.
+			// A member that is ok may still report a code of a later version.
 			if c.Code.Warning() || r.State == "ok" && c.Code != reason.CatchingUp {
 				r.Notices = append(r.Notices, notice{c, advice.For(c.Code)})
 			}
@@ -77,10 +77,10 @@ func (r *memberStatus) judgeServing(rows []memberStatus, majority bool) {
 		r.judgeStalled()
 	case r.setIf("joining", reason.Joining):
 	case r.judgeClusterAlarm(rows):
+	case r.setIf("behind", reason.DiskStalled): // the member serves from memory, but completes no quorum
 	case newest > r.Applied+behindMax:
 		r.set("behind", reason.Condition{Code: reason.CatchingUp, Text: fmt.Sprintf("%d entries behind", newest-r.Applied)})
 		r.Next = "the member catches up automatically; if the lag persists, its disk or network is too slow"
-		r.setIf("behind", reason.DiskStalled)
 	}
 }
 
@@ -106,7 +106,8 @@ func (r *memberStatus) judgeStalled() {
 	r.Next = "check that this member and the leader can reach each other's peer URLs, and that the leader's disk responds"
 	if cause, found := reason.FirstProblem(r.conditions); found && cause.Code != "" {
 		r.Reason, r.Next = cause.Code, advice.For(cause.Code)
-		if !strings.Contains(r.Note, cause.Text) {
+		// The text of a stalled disk has a duration, which differs between two reports.
+		if !strings.Contains(r.Note, cause.Text) && (cause.Code != reason.DiskStalled || conditionOf(r.Note).Code != cause.Code) {
 			r.Note += "; " + cause.Text
 		}
 	}

@@ -47,7 +47,7 @@ var ByCode = map[reason.Code]string{
 	reason.PeerTLS:      "fix the errors shown in parentheses: check the --peer-… certificates and CAs, and the scheme (http or https) of the peer URLs, on this member and its peers",
 	reason.OtherCluster: "check --endpoints and this member's --data-dir. If the others' cluster was restored or recovered, stop this member and run " + SetAside + "\n" + finishRestore,
 	reason.Refused:      "fix what the member reports, and start more of the other members",
-	reason.DiskStalled:  "check the disk: holdfast bench fsync measures its latency",
+	reason.DiskStalled:  "stop no other member, because this one completes no quorum; check the disk: holdfast bench fsync measures its latency",
 	reason.DiskFull:     "free space on that disk; holdfast set-aside list DIR shows old data that the member keeps",
 	reason.MemoryFull: "delete keys and run etcdctl compact, or raise the memory limit of the members that are full; writes resume automatically" +
 		"\nif a member with enough memory is down: start it, so that a quorum has memory",
