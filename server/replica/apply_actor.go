@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -90,6 +91,8 @@ func (a *Apply) Step(ev Event, out *Output) {
 			r.deadline = a.fromCore(r.deadline, ev.Now)
 		}
 		a.ready = append(a.ready, ev)
+	case strandedEvent:
+		a.expireReady(math.MaxUint64, ErrDiskStalled)
 	case leadEvent:
 		a.leadTerm = ev.Term
 		a.lessor.follow()
@@ -334,7 +337,7 @@ func (a *Apply) tick(passed uint64, out *Output) {
 	for r := a.pending.expired(a.now); r != nil; r = a.pending.expired(a.now) {
 		r.Done(Reply{Err: a.timeoutOf(r)})
 	}
-	a.expireReady()
+	a.expireReady(a.now, ErrTimeoutApplied)
 	a.now = before + passed
 	a.stalls.tick(before, passed, &a.cfg)
 	a.expireLeases(out)
@@ -351,16 +354,16 @@ func (a *Apply) timeoutOf(r *Request) error {
 	return ErrTimeout
 }
 
-// expireReady fails the reads whose index was not applied before their deadline.
-func (a *Apply) expireReady() {
+// expireReady fails the reads that wait for their index and whose deadline is at most now.
+func (a *Apply) expireReady(now uint64, err error) {
 	for i := range a.ready {
 		keep := a.ready[i].Requests[:0]
 		for _, r := range a.ready[i].Requests {
 			switch {
-			case r.deadline > a.now:
+			case r.deadline > now:
 				keep = append(keep, r)
 			case r.forwardedBy == 0:
-				r.Done(Reply{Err: ErrTimeoutApplied})
+				r.Done(Reply{Err: err})
 			}
 		}
 		a.answered += uint64(len(a.ready[i].Requests) - len(keep))

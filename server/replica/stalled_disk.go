@@ -16,6 +16,30 @@ func (c *Core) checkStall() {
 	}
 }
 
+// strandedEvent (core → apply) fails the reads that wait for entries, which a stranded member won't apply.
+type strandedEvent struct{}
+
+func (strandedEvent) actor() ActorID { return ToApply }
+
+// failStrandedReads fails the pending reads and lease requests once this member is stranded, rather than at their
+// deadlines. It is called at every tick.
+func (c *Core) failStrandedReads(out *Output) {
+	was := c.log.stranded
+	if c.log.stranded = c.Stranded(); was || !c.log.stranded {
+		return
+	}
+	c.reads.requeue()
+	for _, r := range c.reads.waiting {
+		if r.forwardedBy == 0 {
+			r.Done(Reply{Err: ErrDiskStalled})
+		} else {
+			c.refuse(r.id, replyLeaderChanged)
+		}
+	}
+	c.reads.waiting = nil
+	out.Events = append(out.Events, strandedEvent{})
+}
+
 // Stranded reports whether this member rejects requests with [ErrDiskStalled], because it has needed the same WAL write
 // for an election timeout. A disk that is merely slow completes its writes sooner. The driver should end the watches of
 // a stranded member, which would receive no further events. Only the core's goroutine may call Stranded.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -57,6 +58,7 @@ func TestHungDisk(t *testing.T) {
 		t.Parallel()
 		m := hangDisk(t, false)
 		m.keepUsing(t)
+		m.expectStatus(t, "behind")
 		other := connect(t, leaderOf(t, m.cluster).ClientURL)
 		waiter := m.queueForLock(t, other)
 		for range 40 { // past the memory bound
@@ -67,6 +69,7 @@ func TestHungDisk(t *testing.T) {
 			t.Errorf("the waiting Lock ended with %v, want Unavailable", err)
 		}
 		awaitLockKeys(t, other, 1)
+		m.expectCommands(t)
 
 		m.setDisk(t, "healthy")
 		m.completeQuorum(t)
@@ -161,6 +164,35 @@ func awaitLockKeys(t *testing.T, c *clientv3.Client, want int64) {
 	poll.Until(t, fmt.Sprint(want, " keys in the lock's queue"), func() bool {
 		return must(c.Get(patient(t), "lock/", clientv3.WithPrefix(), clientv3.WithCountOnly()))(t).Count == want
 	})
+}
+
+func (m *hungMember) command(t *testing.T, endpoints []string, args ...string) (string, error) {
+	cmd := exec.CommandContext(patient(t), serverBinary, append([]string{args[0], "--endpoints", strings.Join(endpoints, ",")}, args[1:]...)...)
+	cmd.Env = toolEnv
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func (m *hungMember) expectStatus(t *testing.T, state string) {
+	poll.Within(t, poll.Limit, func() error {
+		if out, _ := m.command(t, m.cluster.Endpoints(), "status"); !strings.Contains(out, state) || !strings.Contains(out, "stop no other member") {
+			return fmt.Errorf("want the state %q and a warning, got:\n%s", state, out)
+		}
+		return nil
+	})
+}
+
+// expectCommands checks that a command with all endpoints avoids the rejecting member, and that a command without
+// another endpoint names the cause.
+func (m *hungMember) expectCommands(t *testing.T) {
+	for range 12 {
+		if out, err := m.command(t, m.cluster.Endpoints(), "put", "elsewhere", "v"); err != nil {
+			t.Fatalf("put with all endpoints: %v, want success:\n%s", err, out)
+		}
+	}
+	if out, _ := m.command(t, []string{m.ClientURL}, "lock", "--timeout=2s", "other", "--", "true"); !strings.Contains(out, "disk is stalled") {
+		t.Errorf("lock at the member: want the disk as the cause, got:\n%s", out)
+	}
 }
 
 // completeQuorum kills the other follower, and returns when a put is durable on this member.

@@ -140,7 +140,12 @@ func (m *Member) EndRequests() {
 }
 
 // Halt stops the goroutines that run the replica, and waits for them and for their background jobs.
-func (m *Member) Halt() { m.driver.halt() }
+func (m *Member) Halt() {
+	if m.published.writeTicks.Load() >= uint64(settings.Ticks(m.set.ElectionMS)) && !m.dataDirRemoved() {
+		m.log.Warn("waiting for a slow WAL write before exiting; killing the process loses no acknowledged write", "dir", m.logDir())
+	}
+	m.driver.halt()
+}
 
 // Close closes the WAL cleanly.
 func (m *Member) Close() error { return m.replica.Close() }
