@@ -38,13 +38,14 @@ const shortTTL = 10 * time.Second
 var calls = []call{
 	{"KV.Range", atOnce, func(c *caller) error { return errOf(c.Get(c.ctx, c.key)) }},
 	{"KV.Range serializable", atOnce, func(c *caller) error { return errOf(c.Get(c.ctx, c.key, clientv3.WithSerializable())) }},
-	{"KV.Range require-leader", atOnce, func(c *caller) error { return errOf(c.Get(c.ctx, c.key)) }},
 	{"KV.RangeStream", atOnce, rangeStream},
 	{"KV.Put", atOnce, func(c *caller) error { return errOf(c.Put(c.ctx, c.key, "new")) }},
 	{"KV.Put require-leader", atOnce, func(c *caller) error { return errOf(c.Put(c.ctx, c.key, "new")) }},
 	{"KV.DeleteRange", atOnce, func(c *caller) error { return errOf(c.Delete(c.ctx, c.key)) }},
 	{"KV.Txn", atOnce, func(c *caller) error { return errOf(c.Txn(c.ctx).Then(clientv3.OpPut(c.key, "new")).Commit()) }},
 	{"KV.Txn read-only", atOnce, func(c *caller) error { return errOf(c.Txn(c.ctx).Then(clientv3.OpGet(c.key)).Commit()) }},
+	// The client would repeat a Range after "no leader" 100 times, and the duration of that measures only the machine.
+	{"KV.Txn read-only require-leader", atOnce, func(c *caller) error { return errOf(c.Txn(c.ctx).Then(clientv3.OpGet(c.key)).Commit()) }},
 	{"KV.Compact", atOnce, func(c *caller) error { return errOf(c.Compact(c.ctx, compactedRevision)) }},
 
 	{"Watch.Watch", atOnce, newWatch},

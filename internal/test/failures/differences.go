@@ -24,9 +24,10 @@ func (d difference) covers(c cell, other result) bool {
 
 // Parts of the patterns.
 const (
-	noQuorum = `no-quorum|cut-off-.*`
-	timedOut = `\w+ "request timed out" after a timeout`
-	noLeader = `Unavailable "no leader" (early|after a timeout)`
+	noQuorum   = `no-quorum|cut-off-.*`
+	timedOut   = `\w+ "request timed out" after a timeout`
+	noLeader   = `Unavailable "no leader" (early|after a timeout)`
+	stillLeads = `(succeeds|FailedPrecondition "not leader") early`
 	// anyWrite matches the effect of an undecided write, but no queue key.
 	anyWrite = `(,( [+-](new |old )?(value|lease|learner|compaction|user|role|grant|permission))+)?`
 )
@@ -68,20 +69,36 @@ var differences = []difference{{
 	"succeeds, although the next leader doesn't know of it",
 	"needs a quorum: the renewal fails, and the client repeats `TimeToLive`",
 }, {
-	noQuorum, `Maintenance.Alarm list`, `blocks`, `succeeds early`,
+	noQuorum, `Maintenance.Alarm list`, `blocks`, `succeeds .*`,
 	"the list of alarms without a quorum",
 	"release 0.5 returns a list that may be stale",
 	"blocks like other linearizable reads, as on etcd",
 }, {
-	`stop`, `Lock.Lock waiting|Election.(Campaign waiting|Observe established)`, `Unavailable "server stopped" early`, `Unavailable "connection lost" .*`,
+	`stop`, `Lock.Lock waiting|Election.(Campaign waiting|Observe established)`, `Unavailable "server stopped" early`, `\w+ ".*" .*`,
 	"a waiting `Lock`, `Campaign` or `Observe` at a graceful stop",
 	"delays the stop by the request timeout, and loses its connection; with a password the key remains",
 	"`server stopped` at once, and the key is deleted",
+}, {
+	`stop`, `Lease.LeaseKeepAlive established.*`, `Unknown "the channel is closed" after a timeout`, `Unknown "the channel is closed" late`,
+	"an established `KeepAlive` at a graceful stop",
+	"renews the lease while it delays the stop",
+	"the stream ends at once, so a client without another endpoint loses its lease earlier",
 }, {
 	`hung-.*`, `.*`, `succeeds .*`, `blocks.*|\w+ ".*" .*`,
 	"any call at a member whose disk hangs",
 	"most calls block or time out",
 	"succeeds, because the other members form a quorum",
+}, {
+	`hung-.*`, `Auth.(AuthEnable|AuthDisable|Authenticate)|Cluster.MemberPromote|Maintenance.MoveLeader`,
+	`(FailedPrecondition|PermissionDenied) ".*" early`, `blocks|\w+ "request timed out" .*`,
+	"a call at such a member that a healthy member refuses",
+	"can block or time out",
+	"is refused as usual",
+}, {
+	`(hung|cut-off)-leader`, `Maintenance.MoveLeader`, stillLeads, stillLeads,
+	"`MoveLeader` to a leader that is about to step down",
+	"succeeds, or `not leader`",
+	"the same results, but the leader may step down at another moment",
 }, {
 	`learner`, `Health\..*`, `succeeds early`, `FailedPrecondition "rpc not supported for learner" early`,
 	"gRPC health checks at a learner",

@@ -53,6 +53,7 @@ func TestJudge(t *testing.T) {
 		{"one more timeout", "KV.Put", result{timeout, 14, ""}, expired, expired, undocumented},
 		{"another error", "KV.Put", result{`Unavailable "no leader"`, 7, ""}, expired, expired, undocumented},
 		{"a success without an effect", "KV.Put", ok, ok, result{succeeds, 0, "+new value"}, undocumented},
+		{"another effect than the release's", "KV.Put", ok, result{succeeds, 0, "+new value"}, ok, undocumented},
 		{"an undecided write", "KV.Put", result{timeout, 7, "+new value"}, expired, expired, same},
 		{"an abandoned key", "Lock.Lock", result{timeout, 7, "+" + queueKey}, expired, expired, undocumented},
 		{"corrected to etcd's result", renewal, expired, blocked, expired, same},

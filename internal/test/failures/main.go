@@ -29,7 +29,7 @@ var servers = []string{runner.Holdfast, runner.Previous, runner.Etcd}
 func trialName(c condition, v variant) string { return c.name + "." + v.name }
 
 func main() {
-	suite := runner.Suite{Command: "failures", Noun: "trial", Parallel: len(variants) * len(servers), Previous: true, Run: run}
+	suite := runner.Suite{Command: "failures", Noun: "trial", Parallel: 2 * len(servers), Previous: true, Run: run}
 	for _, c := range conditions {
 		for _, v := range variants {
 			suite.Names = append(suite.Names, trialName(c, v))

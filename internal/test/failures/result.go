@@ -107,7 +107,7 @@ func (c cell) String() string {
 }
 
 // judge compares Holdfast with etcd and with the previous release. Holdfast may differ from the previous release without
-// a further reason, unless the call now ends much later or no longer succeeds.
+// a further reason, unless the call now ends much later or no longer succeeds with the same effect.
 func (c cell) judge() string {
 	if len(c.Results) < len(servers) {
 		return "" // the flags selected one server, or a trial failed
@@ -122,7 +122,7 @@ func (c cell) judge() string {
 	if !ours.equal(etcd) {
 		others = append(others, etcd)
 	}
-	if ours.Seconds > previous.Seconds+tolerance || previous.Outcome == succeeds && ours.Outcome != succeeds {
+	if ours.Seconds > previous.Seconds+tolerance || previous.Outcome == succeeds && !ours.equal(previous) {
 		others = append(others, previous)
 	}
 	verdict := same
