@@ -57,7 +57,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 
 .DEFAULT_GOAL := help
 .PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-full test-race
-.PHONY: test-simulator test-others test-applications
+.PHONY: test-simulator test-others test-applications test-failures
 .PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential clients grpc-check
 .PHONY: applications failures kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
@@ -115,6 +115,7 @@ test-full: test ## make test, then all other tests: 200 seeds, mutants, real pro
 	$(GO) run -C internal/test/conformance . -suite integration
 	$(MAKE) test-browser
 	$(MAKE) test-applications
+	$(MAKE) test-failures
 
 # Tests of servers often wait, and the simulator only computes, so the simulator runs beside them at a lower priority.
 test-quick: ## the part of make test that needs no race detector and no server process
@@ -144,6 +145,10 @@ installed = $(shell command -v $(1) >/dev/null && echo ,$(2))
 test-applications:
 	$(GO) run ./internal/test/applications -v -run '^(enable-auth|bulk-load|revoke-leases)$$' \
 	  -libraries go$(call installed,mvn,jetcd)$(call installed,python3,python)$(call installed,npm,node)
+
+test-failures:
+	@if [ "$$(git rev-parse --is-shallow-repository)" = false ]; then $(MAKE) failures FAILURES_ARGS='-run "no-quorum.(plain|password-tls)"'; \
+	else echo "test-failures: skipped, because this clone lacks the previous release"; fi
 
 test-packages:
 	@echo $(RACE) $(PLAIN) $(SPLIT) $(TOOLS) $(FRESH)
