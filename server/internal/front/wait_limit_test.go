@@ -36,10 +36,12 @@ const always = 1000 * time.Hour
 // login finds out with its read.
 type troubledMember struct {
 	api.Backend
+	state      *state.State
+	leaderless bool
+
+	mu               sync.Mutex // for a test that changes the phases while the client runs
 	began            time.Time
-	state            *state.State
 	logins, renewals []phase
-	leaderless       bool
 }
 
 func (m *troubledMember) Limits() api.Limits       { return api.Limits{ElectionMS: 1000} }
@@ -48,19 +50,22 @@ func (m *troubledMember) Auth() *auth.View         { return m.state.Auth() }
 func (m *troubledMember) Stopped() <-chan struct{} { return nil }
 
 func (m *troubledMember) View(ctx context.Context, _ bool) (*state.View, error) {
-	return m.state.View(), m.pass(ctx, m.logins)
+	return m.state.View(), m.pass(ctx, &m.logins)
 }
 
 func (m *troubledMember) KeepAlive(ctx context.Context, lease int64) (int64, error) {
 	if lease != 1 {
 		return 60, nil
 	}
-	return 60, m.pass(ctx, m.renewals)
+	return 60, m.pass(ctx, &m.renewals)
 }
 
-func (m *troubledMember) pass(ctx context.Context, phases []phase) error {
+func (m *troubledMember) pass(ctx context.Context, of *[]phase) error {
+	m.mu.Lock()
+	began, phases := m.began, *of
+	m.mu.Unlock()
 	for _, p := range phases {
-		left := p.until - time.Since(m.began)
+		left := p.until - time.Since(began)
 		if left <= 0 {
 			continue
 		}
@@ -201,7 +206,9 @@ func TestKeepAliveSurvivesFinalErrors(t *testing.T) {
 			t.Fatalf("no first renewal: %v", err)
 		}
 		synctest.Wait()
+		m.mu.Lock()
 		m.began, m.renewals, m.logins = time.Now().Add(15*time.Second), outage, outage // the next renewal is due in 20 s
+		m.mu.Unlock()
 		if r, took := <-responses, time.Since(m.began); r == nil || took < 40*time.Second || took > 41*time.Second {
 			t.Errorf("got %v after %v, want a renewal when the outage of 40 s ends", r, took)
 		}
