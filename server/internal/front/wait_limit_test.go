@@ -121,31 +121,31 @@ func TestSingleRenewalEndsInTime(t *testing.T) {
 	const s = time.Second
 	overloaded := replica.ErrTooManyRequests
 	for name, c := range map[string]struct {
-		member troubledMember
+		member *troubledMember
 		want   error
 		after  time.Duration // to half a second later
 	}{
-		"no leader":              {troubledMember{renewals: []phase{{always, nil}}, leaderless: true}, rpctypes.ErrNoLeader, 7 * s},
-		"no response":            {troubledMember{renewals: []phase{{always, nil}}}, rpctypes.ErrTimeout, 7 * s},
-		"full disk":              {troubledMember{renewals: []phase{{always, state.ErrNoSpace}}}, rpctypes.ErrTimeout, 7 * s},
-		"removed directory":      {troubledMember{renewals: []phase{{always, api.ErrDataDirRemoved}}}, rpctypes.ErrTimeout, 7 * s},
-		"other refusal":          {troubledMember{renewals: []phase{{always, errUnforeseen}}}, rpctypes.ErrTimeout, 7 * s},
-		"internal error":         {troubledMember{renewals: []phase{{always, net.ErrClosed}}}, rpctypes.ErrTimeout, 7 * s},
-		"lasting overload":       {troubledMember{renewals: []phase{{always, overloaded}}}, rpctypes.ErrTimeout, 7 * s},
-		"refused, then waits":    {troubledMember{renewals: []phase{{5 * s, overloaded}, {always, nil}}}, rpctypes.ErrTimeout, 7 * s},
-		"waits, then refused":    {troubledMember{renewals: []phase{{5 * s, nil}, {always, errUnforeseen}}}, rpctypes.ErrTimeout, 7 * s},
-		"short overload":         {troubledMember{renewals: []phase{{6 * s, overloaded}}}, nil, 6 * s},
-		"restart":                {troubledMember{renewals: []phase{{s, replica.ErrStopped}, {6 * s, nil}}}, nil, 6 * s},
-		"login waits":            {troubledMember{logins: []phase{{always, nil}}}, rpctypes.ErrTimeout, 7 * s},
-		"login refused":          {troubledMember{logins: []phase{{always, errUnforeseen}}}, rpctypes.ErrTimeout, 7 * s},
-		"login overloaded":       {troubledMember{logins: []phase{{always, overloaded}}}, rpctypes.ErrTimeout, 7 * s},
-		"login during a restart": {troubledMember{logins: []phase{{6 * s, replica.ErrStopped}}}, nil, 6 * s},
+		"no leader":              {&troubledMember{renewals: []phase{{always, nil}}, leaderless: true}, rpctypes.ErrNoLeader, 7 * s},
+		"no response":            {&troubledMember{renewals: []phase{{always, nil}}}, rpctypes.ErrTimeout, 7 * s},
+		"full disk":              {&troubledMember{renewals: []phase{{always, state.ErrNoSpace}}}, rpctypes.ErrTimeout, 7 * s},
+		"removed directory":      {&troubledMember{renewals: []phase{{always, api.ErrDataDirRemoved}}}, rpctypes.ErrTimeout, 7 * s},
+		"other refusal":          {&troubledMember{renewals: []phase{{always, errUnforeseen}}}, rpctypes.ErrTimeout, 7 * s},
+		"internal error":         {&troubledMember{renewals: []phase{{always, net.ErrClosed}}}, rpctypes.ErrTimeout, 7 * s},
+		"lasting overload":       {&troubledMember{renewals: []phase{{always, overloaded}}}, rpctypes.ErrTimeout, 7 * s},
+		"refused, then waits":    {&troubledMember{renewals: []phase{{5 * s, overloaded}, {always, nil}}}, rpctypes.ErrTimeout, 7 * s},
+		"waits, then refused":    {&troubledMember{renewals: []phase{{5 * s, nil}, {always, errUnforeseen}}}, rpctypes.ErrTimeout, 7 * s},
+		"short overload":         {&troubledMember{renewals: []phase{{6 * s, overloaded}}}, nil, 6 * s},
+		"restart":                {&troubledMember{renewals: []phase{{s, replica.ErrStopped}, {6 * s, nil}}}, nil, 6 * s},
+		"login waits":            {&troubledMember{logins: []phase{{always, nil}}}, rpctypes.ErrTimeout, 7 * s},
+		"login refused":          {&troubledMember{logins: []phase{{always, errUnforeseen}}}, rpctypes.ErrTimeout, 7 * s},
+		"login overloaded":       {&troubledMember{logins: []phase{{always, overloaded}}}, rpctypes.ErrTimeout, 7 * s},
+		"login during a restart": {&troubledMember{logins: []phase{{6 * s, replica.ErrStopped}}}, nil, 6 * s},
 		"late login, then renewal waits": {
-			troubledMember{logins: []phase{{5 * s, nil}}, renewals: []phase{{always, nil}}}, rpctypes.ErrTimeout, 7 * s},
+			&troubledMember{logins: []phase{{5 * s, nil}}, renewals: []phase{{always, nil}}}, rpctypes.ErrTimeout, 7 * s},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				client := connectTo(t, &c.member)
+				client := connectTo(t, c.member)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				_, err := client.KeepAliveOnce(ctx, 1)
