@@ -74,10 +74,11 @@ func doAdd(w *World, a *Action) bool {
 	return w.requestChange(raft.ConfigChange{Set: []raft.Member{{ID: id, Address: w.addressOf(id, 0)}}})
 }
 
-// member finds an action's member in the committed configuration.
+// member finds an action's member in the committed configuration. That configuration lists the members that a forced
+// new cluster has left out until the survivor applies the change. An action on such a member would add it again.
 func (w *World) member(name Target) (m raft.Member, ok bool) {
 	n := w.target(name)
-	if n == nil {
+	if n == nil || n.abandoned {
 		return m, false
 	}
 	m, ok = w.oracle.config.Find(n.id)
