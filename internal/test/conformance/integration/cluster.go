@@ -1,6 +1,6 @@
 //go:build e2e
 
-// Package integration stands in for the framework of etcd's integration tests, whose members run inside the test
+// Package integration replaces the framework of etcd's integration tests, whose members run inside the test
 // process. Its members are processes, so the tests that use only their clients and metrics can run against Holdfast.
 package integration
 
