@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/vfs"
 )
@@ -216,6 +217,10 @@ func (p *preparation) finish() error {
 	p.written += blockBytes
 	if err := p.file.SyncData(); err != nil {
 		return err
+	}
+	if p.zero && p.spare == "" {
+		// The kernel may cache the zeros in large folios, and would count a whole folio as written for each small batch.
+		disk.Uncache(p.file)
 	}
 	if err := p.dir.fs.Rename(p.name, path.Join(p.dir.path, segmentName(p.seq))); err != nil {
 		return err
