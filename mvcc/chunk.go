@@ -55,6 +55,7 @@ type chunk struct {
 	live      int
 	last      Revision
 	deadAfter int64 // running total of record.dead, from the start of the history to the end of this chunk
+	crcs      chunkCRCs
 }
 
 // record is one version of one key, decoded from a chunk. The key and value slices point into the chunk's memory.

@@ -1,9 +1,5 @@
 package mvcc
 
-import (
-	"hash/crc32"
-)
-
 // Compact discards the versions that are visible only at revisions below rev. Those revisions become
 // unreadable immediately, while rev itself stays readable. [Store.CompactStep] frees the memory later.
 //
@@ -28,6 +24,9 @@ func (s *Store) Compact(rev int64) error {
 // Compacting reports whether [Store.CompactStep] has a compaction to finish.
 func (s *Store) Compacting() bool { return len(s.compactor.queue) > 0 }
 
+// Compactions returns the number of compactions that [Store.CompactStep] has yet to finish.
+func (s *Store) Compactions() int { return len(s.compactor.queue) }
+
 // Unfreed returns the bytes that compactions have already subtracted from [Store.Bytes], but that may still be in
 // memory because [Store.CompactStep] hasn't finished those compactions. Unlike Bytes, the result can differ
 // between replicas.
@@ -48,9 +47,9 @@ type compaction struct {
 // has made unreadable. Compactions run oldest first, in small steps. Each goes through the following phases, where
 // `at` is the compaction's revision and `prev` the previous compaction's:
 //
-//	hash     compute HashKV at the compaction's revision, before any record is dropped
 //	sweep    walk the records in [prev, at], and drop the versions that they supersede
-//	         from the index
+//	         from the index; their records stay in the history
+//	hash     compute HashKV at the compaction's revision (compact_hash.go)
 //	inspect  check whether the compacted revision consists only of tombstones
 //	unindex  if so, drop those tombstones from the index (unindex.go)
 //	rewrite  merge chunks that are less than three quarters live (merge.go)
@@ -77,8 +76,8 @@ type phase uint8
 
 const (
 	phaseBegin phase = iota
-	phaseHash
 	phaseSweep
+	phaseHash
 	phaseInspect
 	phaseUnindex
 	phaseRewrite
@@ -98,12 +97,13 @@ func (s *Store) CompactStep(budget int) (done bool) {
 	for left := max(budget, 1); left > 0 && s.compactionReady(); {
 		switch s.compactor.phase {
 		case phaseBegin:
+			s.work += int64(len(s.log.chunks) + s.log.chunkBytes/searchedBytesPerKey)
 			s.compactor.hash = newKVHash(s.raised)
-			s.enterPhase(phaseHash, 0)
-		case phaseHash:
-			left = s.hashStep(s.compactor.queue[0], left)
+			s.enterPhase(phaseSweep, s.compactor.queue[0].prev)
 		case phaseSweep:
 			left = s.sweepStep(s.compactor.queue[0], left)
+		case phaseHash:
+			left = s.hashStep(s.compactor.queue[0], left)
 		case phaseInspect:
 			left = s.inspectStep(left)
 		case phaseUnindex:
@@ -127,60 +127,6 @@ func (s *Store) enterPhase(p phase, from int64) {
 	s.compactor.phase, s.compactor.cursor = p, s.log.extent().seek(from)
 }
 
-// hashStep adds more records to the HashKV result for compaction c. When the hash is complete, hashStep caches it and
-// starts the sweep phase. It takes a work budget, in records, and returns the unused part.
-func (s *Store) hashStep(c compaction, left int) int {
-	k := &s.compactor
-	for ; left > 0; left-- {
-		r, _, ok := k.cursor.next()
-		if !ok || r.rev.Main > c.at {
-			s.addHash(CompactionHash{Revision: c.at, CompactRevision: c.prev, Hash: k.hash.finish()})
-			s.enterPhase(phaseSweep, c.prev)
-			return left
-		}
-		if r.rev.Main > c.prev || s.hashedOld(&r, c) {
-			k.hash.add(&r)
-		}
-	}
-	return 0
-}
-
-// hashedOld reports whether r, a record at or below the previous compacted revision, belongs in the HashKV result
-// for compaction c. The record belongs there if it is still in the index, is not a tombstone, and is kept by c.
-//
-// etcd has a special case: if a compaction would keep no version of any key, etcd hashes all of these old records.
-// The case can't arise here, because a compaction always keeps the put or tombstone at its own revision.
-// View.hashedOld does need the special case, because it doesn't count such a tombstone as kept.
-func (s *Store) hashedOld(r *record, c compaction) bool {
-	it := s.tree.get(r.key)
-	if it == nil || r.tombstone() {
-		return false
-	}
-	i := it.find(r.rev)
-	return i >= 0 && (i+1 == it.count() || it.nth(i+1).main > c.at)
-}
-
-// hashesMax is the number of recent compactions whose HashKV result is cached.
-const hashesMax = 10
-
-// CompactionHash is the result of [View.HashKV] for the exact revision of a compaction.
-type CompactionHash struct {
-	Revision        int64
-	CompactRevision int64 // revision of the previous compaction, or -1
-	Hash            uint32
-}
-
-// addHash adds h to the cached hashes of recent compactions, evicting the oldest if the cache is full. It builds a
-// new slice, because existing views share the old slice.
-func (s *Store) addHash(h CompactionHash) {
-	old := s.hashes
-	if len(old) == hashesMax {
-		old = old[1:]
-	}
-	s.hashes = append(append(make([]CompactionHash, 0, len(old)+1), old...), h)
-	s.view = nil
-}
-
 // sweepStep continues the sweep phase of compaction c. For each key that was written in revisions [c.prev, c.at], it
 // removes from the index the versions that c discards. The range includes c.prev because the previous compaction had
 // to keep the tombstones at that revision. sweepStep takes a work budget and returns the unused part.
@@ -189,7 +135,7 @@ func (s *Store) sweepStep(c compaction, left int) int {
 	for left > 0 {
 		r, _, ok := k.cursor.next()
 		if !ok || r.rev.Main > c.at {
-			s.beginInspect(c.at)
+			s.enterPhase(phaseHash, 0)
 			return left
 		}
 		left -= 1 + s.trim(r.key, c.at)
@@ -217,6 +163,7 @@ func (s *Store) dropOldest(it *item, n int) int {
 	for i := range n {
 		v := it.nth(i)
 		v.at.live -= v.encodedBytes()
+		v.at.crcs.forget(v.keyAt)
 	}
 	count := it.count()
 	if n == count {
@@ -226,6 +173,7 @@ func (s *Store) dropOldest(it *item, n int) int {
 		s.tree.set(&rest)
 	}
 	s.view = nil
+	s.work += int64((count - n) / versionsPerKey)
 	return keysPerChange + count/versionsPerKey
 }
 
@@ -237,6 +185,9 @@ const (
 	// than a lookup because it copies the tree nodes that are shared with views. The copies are especially slow
 	// during garbage collection, when a goroutine that allocates must assist the collector.
 	keysPerChange = 4
+	// searchedBytesPerKey converts a chunk's size to the cost of the three searches for a revision with which every
+	// compaction reads part of a chunk.
+	searchedBytesPerKey = 128
 )
 
 // finishCompaction resets the compactor after its last phase. It removes the completed compaction from the queue,
@@ -251,5 +202,3 @@ func (s *Store) finishCompaction() {
 		k.queue = nil
 	}
 }
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -20,13 +20,14 @@ func (h *Hub) Publish(emit Emit) {
 		h.published, h.liveGen = to, -1
 		return
 	}
-	h.gather(h.liveCursor(from), to, 0, func(g *group) int { return len(g.watchers) - g.behind })
+	h.gather(h.liveCursor(from), to, 0, (*group).current)
 	// Drop the cursor's list of chunks, which would keep compacted chunks in memory until the next call.
 	h.published, h.live.ext = to, extent{}
 	for _, g := range h.groups {
-		for _, w := range g.watchers {
-			if !w.behind {
-				h.deliver(w, to)
+		for i := 0; i < g.current(); {
+			w := g.watchers[i]
+			if h.deliver(w, to); !w.behind {
+				i++ // otherwise another watcher has taken w's place
 			}
 		}
 	}

@@ -94,10 +94,10 @@
 //
 // [Store.Compact] is logical compaction: it immediately makes older revisions
 // unreadable. [Store.CompactStep] performs physical compaction incrementally. It
-// hashes the history before discarding it (for later HashKV requests), removes
-// superseded versions from the index, and merges chunks that are less than three
-// quarters live. The hash reads every record up to the compaction's revision. The
-// removal visits only the changes since the last compaction, not the whole index.
+// removes superseded versions from the index, hashes the history before discarding
+// it (for later HashKV requests), and merges chunks that are less than three quarters
+// live. The removal visits only the changes since the last compaction, and the hash
+// reuses the CRCs of the records that haven't changed (compact_hash.go).
 //
 // An older View keeps its items and chunks in memory until it is dropped. Snapshots
 // and backups, which are long-running, therefore use a scan (scan.go) that releases

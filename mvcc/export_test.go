@@ -164,6 +164,9 @@ func (h *Hub) CheckInvariants() error {
 			queued++
 		}
 		for _, w := range s.list {
+			if g := w.group; g.watchers[w.inGroup] != w || w.behind != (w.inGroup >= g.current()) {
+				return fmt.Errorf("watcher %d, behind %v, is at %d in a group with %d current watchers", w.id, w.behind, w.inGroup, g.current())
+			}
 			if w.group.ready != ready[w.group] {
 				return fmt.Errorf("a group counts %d ready watchers of %d", w.group.ready, ready[w.group])
 			}

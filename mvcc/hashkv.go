@@ -42,12 +42,26 @@ func (h *kvHash) add(r *record) {
 	if r.rev.Main > h.raised {
 		h.finish()
 	}
+	h.sum = crc32.Update(h.sum, castagnoli, h.encode(r))
+}
+
+// addCRC adds consecutive records to the hash, given their CRC. first is a lower bound on their revisions, on the same
+// side of a revision bump as all the records.
+func (h *kvHash) addCRC(first Revision, crc partCRC) {
+	if first.Main > h.raised {
+		h.finish()
+	}
+	h.sum = crc.after(h.sum)
+}
+
+// encode returns the bytes that are hashed for r. They are valid until the next call.
+func (h *kvHash) encode(r *record) []byte {
 	b := appendRevision(h.buf[:0], r.rev)
 	if r.tombstone() {
 		b = append(b, 't')
 	}
 	h.buf = appendKeyValue(b, r)
-	h.sum = crc32.Update(h.sum, castagnoli, h.buf)
+	return h.buf
 }
 
 // finish returns the hash. If the store's revision was bumped during a restore, finish first hashes the empty

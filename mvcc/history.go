@@ -45,12 +45,25 @@ type cursor struct {
 	chunk, off int
 }
 
-// next returns the next record and its location, or false at the end.
-func (c *cursor) next() (record, version, bool) {
+// more moves the cursor past the chunks that it has read, and reports whether a record remains.
+func (c *cursor) more() bool {
 	for c.chunk < len(c.ext.chunks) && c.off >= c.ext.end(c.chunk) {
 		c.chunk, c.off = c.chunk+1, 0
 	}
-	if c.chunk >= len(c.ext.chunks) {
+	return c.chunk < len(c.ext.chunks)
+}
+
+// atChunk returns the chunk whose first record is next, or nil.
+func (c *cursor) atChunk() *chunk {
+	if c.more() && c.off == 0 {
+		return c.ext.chunks[c.chunk]
+	}
+	return nil
+}
+
+// next returns the next record and its location, or false at the end.
+func (c *cursor) next() (record, version, bool) {
+	if !c.more() {
 		return record{}, version{}, false
 	}
 	r, v, next := c.ext.chunks[c.chunk].read(c.off)

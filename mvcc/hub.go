@@ -270,6 +270,7 @@ func (h *Hub) insert(w *watcher, at span) {
 	w.group = h.index.join(at)
 	w.inGroup, w.inStream = len(w.group.watchers), len(s.list)
 	w.group.watchers = append(w.group.watchers, w)
+	w.group.swap(w, w.group.current()-1)
 	s.list = append(s.list, w)
 	s.watchers[w.id] = w
 	h.count++
@@ -281,9 +282,10 @@ func (h *Hub) remove(w *watcher) {
 		h.markCaughtUp(w)
 	}
 	s, g := w.stream, w.group
-	lastInStream, lastInGroup := s.list[len(s.list)-1], g.watchers[len(g.watchers)-1]
+	lastInStream := s.list[len(s.list)-1]
 	s.list[w.inStream], lastInStream.inStream = lastInStream, w.inStream
-	g.watchers[w.inGroup], lastInGroup.inGroup = lastInGroup, w.inGroup
+	g.swap(w, g.current()-1)
+	g.swap(w, len(g.watchers)-1)
 	s.list, g.watchers = pop(s.list), pop(g.watchers)
 	delete(s.watchers, w.id)
 	if len(g.watchers) == 0 {
@@ -296,6 +298,7 @@ func (h *Hub) remove(w *watcher) {
 func (h *Hub) fallBehind(w *watcher, rev int64) {
 	w.behind, w.cursor, w.inBehind = true, rev, len(h.behind)
 	h.behind = append(h.behind, w)
+	w.group.swap(w, w.group.current()-1)
 	w.group.behind++
 	h.cursorMin = min(h.cursorMin, rev)
 	h.enqueue(w)
@@ -307,6 +310,7 @@ func (h *Hub) markCaughtUp(w *watcher) {
 	h.behind[w.inBehind], last.inBehind = last, w.inBehind
 	h.behind = pop(h.behind)
 	w.behind = false
+	w.group.swap(w, w.group.current())
 	w.group.behind--
 	h.dequeue(w)
 }

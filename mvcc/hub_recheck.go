@@ -8,21 +8,33 @@ package mvcc
 // are then published first, and a canceled watcher receives no event from after it.
 func (h *Hub) Recheck(reason func(stream StreamID, key, end []byte) string, emit Emit) {
 	for _, s := range h.order {
-		for i := len(s.list) - 1; i >= 0; i-- {
-			w := s.list[i]
-			key, end := w.group.span.ends()
-			if why := reason(s.id, key, end); why != "" {
-				if len(s.out) == 0 {
-					for _, progress := range h.FinalProgress(s.id) {
-						h.respond(s, progress)
-					}
-				}
-				h.remove(w)
-				h.respond(s, WatchResponse{ID: w.id, Canceled: true, CancelReason: why, Revision: h.store.rev})
-			}
-		}
+		h.recheck(s, reason)
 	}
 	h.flush(emit)
+}
+
+// RecheckStream is like [Hub.Recheck] for the watchers of one stream. It ignores an unknown stream.
+func (h *Hub) RecheckStream(id StreamID, reason func(stream StreamID, key, end []byte) string, emit Emit) {
+	if s := h.streams[id]; s != nil {
+		h.recheck(s, reason)
+		h.flush(emit)
+	}
+}
+
+func (h *Hub) recheck(s *stream, reason func(stream StreamID, key, end []byte) string) {
+	for i := len(s.list) - 1; i >= 0; i-- {
+		w := s.list[i]
+		key, end := w.group.span.ends()
+		if why := reason(s.id, key, end); why != "" {
+			if len(s.out) == 0 {
+				for _, progress := range h.FinalProgress(s.id) {
+					h.respond(s, progress)
+				}
+			}
+			h.remove(w)
+			h.respond(s, WatchResponse{ID: w.id, Canceled: true, CancelReason: why, Revision: h.store.rev})
+		}
+	}
 }
 
 // ends returns the key and range end with which a request would select the keys in s. It is the inverse of spanOf.

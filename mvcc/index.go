@@ -381,9 +381,13 @@ func (t *tree) ascendLive(s span, rev int64, f func(*item) bool) {
 	t.ascendLeaves(s, rev, func(items []item) bool { return ascendItems(s, items, f) })
 }
 
+// fewItems is the number of items above which a walk compares only a leaf's last key with the end of the range.
+const fewItems = 4
+
 func ascendItems(s span, items []item, f func(*item) bool) bool {
+	within := len(items) > fewItems && s.below(items[len(items)-1].key())
 	for i := range items {
-		if it := &items[i]; !s.below(it.key()) || !f(it) {
+		if it := &items[i]; !within && !s.below(it.key()) || !f(it) {
 			return false
 		}
 	}

@@ -127,7 +127,12 @@ func (m *machine) revoke(t *rapid.T) {
 func (m *machine) txn(t *rapid.T) {
 	q := drawTxn(t, m.o.View(), 2, &written{})
 	got, err := m.store.Txn(q, m.leases)
-	rep, err2 := m.replica.Txn(q, m.replicaLeases)
+	rep, err2 := got, error(nil)
+	if drawBool(t, "without ranges") {
+		err2 = m.replica.TxnWithoutRanges(q, m.replicaLeases)
+	} else {
+		rep, err2 = m.replica.Txn(q, m.replicaLeases)
+	}
 	want, wantErr := m.o.Txn(q)
 	same(t, fmt.Sprintf("%+v", q), got, rep, want, wantErr, err, err2)
 }

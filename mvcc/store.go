@@ -34,14 +34,19 @@ type Store struct {
 	unindexed int64 // a revision whose tombstones were removed from the index; see unindexedAt
 
 	changes int64 // number of writes in the current transaction; also the next write's sub-revision
+	writes  int64 // see Changes
 	state   stateHash
 
 	written   int64 // bytes of all versions ever stored, as counted for the quota
 	dead      int64 // bytes of the versions that were overwritten or deleted, and of tombstones
 	reclaimed int64 // dead bytes that compactions have subtracted from Bytes
+	work      int64 // see Work
 
 	compactor compactor
 	hashes    []CompactionHash // HashKV results of the last ten compactions, oldest first; shared with views
+	// If hashAll is true, the compactions above hashAllAbove reuse no CRCs; see HashAllRecords.
+	hashAll      bool
+	hashAllAbove int64
 
 	view   *View // cached view; nil after a change
 	viewed int64 // revision of the newest view, or 0
@@ -84,6 +89,14 @@ func (s *Store) Bytes() int64 { return s.written - s.reclaimed }
 // Written returns the total size of all versions that this Store has loaded or written, counted as for Bytes. It
 // never decreases.
 func (s *Store) Written() int64 { return s.written }
+
+// Changes returns the number of puts and tombstones that this Store's commands have written.
+func (s *Store) Changes() int64 { return s.writes }
+
+// Work measures the cost of this Store's commands that is not in proportion to [Store.Written], and that executing
+// the same commands again would repeat. The unit is a key that a comparison or delete has examined. Each compaction
+// adds its overhead in that unit. The result never decreases, and can differ between replicas.
+func (s *Store) Work() int64 { return s.work }
 
 // Keys returns the number of existing keys.
 func (s *Store) Keys() int64 { return s.tree.root.live }
@@ -148,7 +161,7 @@ func (s *Store) Range(req *RangeRequest) (*RangeResult, error) {
 
 // reader returns a reader of the current state, including the writes of a transaction in progress.
 func (s *Store) reader() reader {
-	return reader{tree: &s.tree, rev: s.writing(), compacted: s.compacted}
+	return reader{tree: &s.tree, rev: s.writing(), compacted: s.compacted, work: &s.work}
 }
 
 // writing returns the revision that reads see: the next revision if the current transaction has written
@@ -235,6 +248,7 @@ func (s *Store) deleteRange(req *DeleteRangeRequest, leases Leases) *DeleteRange
 // It stops when the slice has deleteBatch elements.
 func (s *Store) existing(in span, victims []item) []item {
 	s.tree.ascendLive(in, math.MaxInt64, func(it *item) bool {
+		s.work++
 		if !it.tombstone() {
 			victims = append(victims, *it)
 		}
@@ -273,6 +287,7 @@ func (s *Store) addVersion(it *item, r, prev *record) item {
 	}
 	next := it.with(s.log.append(r, s.dead), s.viewed)
 	s.changes++
+	s.writes++
 	s.written += r.quota()
 	s.dead += r.dead
 	s.state.write(r, prev)

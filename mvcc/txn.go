@@ -15,12 +15,23 @@ import (
 // A transaction that changes nothing doesn't increment the revision. The caller must reject a
 // transaction that writes a key twice, as etcd does; otherwise the last write wins.
 func (s *Store) Txn(req *TxnRequest, leases Leases) (*TxnResult, error) {
+	return s.txn(req, leases, true)
+}
+
+// TxnWithoutRanges is like [Store.Txn], for a caller that doesn't need the result. It validates the transaction's
+// ranges, but doesn't execute them. The error and the effect on the store are those of Txn.
+func (s *Store) TxnWithoutRanges(req *TxnRequest, leases Leases) error {
+	_, err := s.txn(req, leases, false)
+	return err
+}
+
+func (s *Store) txn(req *TxnRequest, leases Leases, ranges bool) (*TxnResult, error) {
 	r := s.reader()
 	path := r.choose(req, make([]bool, 0, 8))
 	if _, err := r.checkTxn(req, path, leases); err != nil {
 		return nil, err
 	}
-	res, _ := s.runTxn(req, path, leases)
+	res, _ := s.runTxn(req, path, leases, ranges)
 	s.commit()
 	res.Revision = s.rev
 	return res, nil
@@ -64,11 +75,15 @@ func (q *TxnRequest) branch(ok bool) []Op {
 	return q.Failure
 }
 
+// comparedBytesPerKey is the length of a value whose comparison costs as much as examining a key.
+const comparedBytesPerKey = 1024
+
 // holds reports whether the comparison is true for every existing key in its range. If there is no such key, a
 // comparison of values is false, and any other comparison is made against zero.
 func (r reader) holds(c *Compare) bool {
-	found, ok := false, true
+	found, ok, keys := false, true, int64(0)
 	r.tree.ascendLive(spanOf(c.Key, c.End), math.MaxInt64, func(it *item) bool {
+		keys++
 		if it.tombstone() {
 			return true
 		}
@@ -76,6 +91,9 @@ func (r reader) holds(c *Compare) bool {
 		found, ok = true, c.match(&rec)
 		return ok
 	})
+	if r.work != nil {
+		*r.work += keys * int64(1+len(c.Value)/comparedBytesPerKey)
+	}
 	if !found {
 		return c.Target != CompareValue && c.match(&record{})
 	}
@@ -155,21 +173,21 @@ func (r reader) checkRange(req *RangeRequest) error {
 // runTxn executes a validated transaction. path lists the outcomes of the comparisons of req and its nested
 // transactions, as computed by choose; runTxn returns the result and the outcomes that it didn't consume. Each
 // operation's result carries the store's revision after that operation, except that a nested transaction's
-// revision is 0, as in etcd.
-func (s *Store) runTxn(req *TxnRequest, path []bool, leases Leases) (*TxnResult, []bool) {
+// revision is 0, as in etcd. Unless ranges is true, a range has an empty result.
+func (s *Store) runTxn(req *TxnRequest, path []bool, leases Leases, ranges bool) (*TxnResult, []bool) {
 	ok, rest := path[0], path[1:]
 	res := &TxnResult{Succeeded: ok}
 	for _, op := range req.branch(ok) {
 		var out OpResult
 		switch {
-		case op.Range != nil:
+		case op.Range != nil && ranges:
 			out.Range = s.reader().mustRange(op.Range)
 		case op.Put != nil:
 			out.Put = s.put(op.Put, leases)
 		case op.Delete != nil:
 			out.Delete = s.deleteRange(op.Delete, leases)
 		case op.Txn != nil:
-			out.Txn, rest = s.runTxn(op.Txn, rest, leases)
+			out.Txn, rest = s.runTxn(op.Txn, rest, leases, ranges)
 		}
 		res.Ops = append(res.Ops, out)
 	}

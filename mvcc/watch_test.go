@@ -108,7 +108,7 @@ func TestWatchStartsNowPastAndFuture(t *testing.T) {
 	x.expect("0: put a=2@3", "1: put a=2@3")
 	x.put("a", "3")
 	x.publish()
-	x.expect("0: put a=3@4", "1: put a=3@4", "2: put a=3@4")
+	x.expect("0: put a=3@4", "2: put a=3@4", "1: put a=3@4") // the order between watchers is unspecified
 }
 
 // One batch carries a watcher across its future start (#20221), while its

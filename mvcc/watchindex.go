@@ -14,10 +14,10 @@ type watchIndex struct {
 // group holds the watchers of one key or range.
 type group struct {
 	span     span
-	watchers []*watcher
-	behind   int   // number of lagging watchers
-	ready    int   // number of lagging watchers in Hub.ready
-	hits     []int // indexes in Hub.hits of the changes that the current Publish or Step matched
+	watchers []*watcher // the lagging watchers are last, so that Publish doesn't visit them
+	behind   int        // number of lagging watchers
+	ready    int        // number of lagging watchers in Hub.ready
+	hits     []int      // indexes in Hub.hits of the changes that the current Publish or Step matched
 	parts    [variants][]part
 	built    [variants]bool
 
@@ -26,6 +26,16 @@ type group struct {
 	priority    uint64
 	maxHi       []byte // largest range end in the subtree
 	maxOpen     bool   // some range in the subtree has no end
+}
+
+// current returns the number of watchers that don't lag.
+func (g *group) current() int { return len(g.watchers) - g.behind }
+
+// swap moves w to position i of g.watchers, and the watcher from there to w's position.
+func (g *group) swap(w *watcher, i int) {
+	other := g.watchers[i]
+	g.watchers[i], g.watchers[w.inGroup] = w, other
+	other.inGroup, w.inGroup = w.inGroup, i
 }
 
 func newWatchIndex() watchIndex { return watchIndex{single: map[string]*group{}} }

@@ -2,7 +2,7 @@ package main
 
 var storeMutants = []mutant{
 	{id: "53", name: "a read-only transaction creates a revision", edits: []edit{
-		{"mvcc/txn.go", "	res, _ := s.runTxn(req, path, leases)\n	s.commit()\n", "	res, _ := s.runTxn(req, path, leases)\n	if s.changes == 0 {\n		s.rev++\n		s.view = nil\n	}\n	s.commit()\n"},
+		{"mvcc/txn.go", "	res, _ := s.runTxn(req, path, leases, ranges)\n	s.commit()\n", "	res, _ := s.runTxn(req, path, leases, ranges)\n	if s.changes == 0 {\n		s.rev++\n		s.view = nil\n	}\n	s.commit()\n"},
 	}},
 	{id: "54", name: "each write of a transaction gets its own revision", edits: []edit{
 		{"mvcc/store.go", "	r.rev = Revision{Main: s.rev + 1, Sub: s.changes}", "	r.rev = Revision{Main: s.rev + 1 + s.changes}"},
