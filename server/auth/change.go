@@ -235,6 +235,7 @@ func (c *RoleDelete) change(t *Table) (bool, error) {
 	}
 	t.sum -= r.hash()
 	t.rolesID = new(rolesID)
+	t.count(t.users.Len())
 	var holders []*User
 	t.users.Ascend(func(u *User) bool {
 		if u.Has(c.Name) {
@@ -270,6 +271,7 @@ func (c *RoleRevoke) change(t *Table) (bool, error) {
 	if old == nil {
 		return false, ErrRoleNotFound
 	}
+	t.count(len(old.Permissions))
 	gone := func(p Permission) bool { return p.coversExactly(c.Key, c.End) }
 	if !slices.ContainsFunc(old.Permissions, gone) {
 		return false, ErrPermissionNotGranted

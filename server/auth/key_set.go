@@ -13,6 +13,7 @@ func (v *View) KeySet(c Caller, access Access, seek func(from string) (key strin
 	}
 	grants := v.grants(v.User(c.Name), access)
 	for found {
+		v.count(1)
 		granted, ok := furthest(grants, key)
 		if !ok {
 			return ErrDenied

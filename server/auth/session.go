@@ -1,6 +1,9 @@
 package auth
 
-import "errors"
+import (
+	"errors"
+	"slices"
+)
 
 // ErrInvalidToken: the caller's token is unknown, or no longer valid.
 var ErrInvalidToken = errors.New("auth: invalid auth token")
@@ -43,4 +46,34 @@ func (v *View) CheckSession(s Session, key, end []byte) error {
 		return ErrInvalidToken
 	}
 	return v.Keys(Caller{Name: s.Name, Revision: v.revision}, Read, key, end)
+}
+
+// Endangered returns a function that reports whether the change c, applied to v, may make [View.CheckSession] fail for a
+// session of the given user that passes in v. It returns nil if c can't do that to any user.
+func (v *View) Endangered(c Change) func(user string) bool {
+	named := func(name string) func(string) bool { return func(user string) bool { return user == name } }
+	holds := func(role string) func(string) bool {
+		return func(user string) bool { u := v.User(user); return u != nil && u.Has(role) }
+	}
+	switch c := c.(type) {
+	case *Disable, *UserAdd, *UserGrant, *RoleAdd:
+		return nil
+	case *UserDelete:
+		return named(c.Name)
+	case *UserPassword:
+		return named(c.Name)
+	case *UserRevoke:
+		return named(c.User)
+	case *RoleDelete:
+		return holds(c.Name)
+	case *RoleRevoke:
+		return holds(c.Role)
+	case *RoleGrant: // replaces a permission on the same range
+		replaced := func(p Permission) bool { return p.coversExactly(c.Permission.Key, c.Permission.End) }
+		if r := v.Role(c.Role); c.Permission.Access != Write || r == nil || !slices.ContainsFunc(r.Permissions, replaced) {
+			return nil
+		}
+		return holds(c.Role)
+	}
+	return func(string) bool { return true }
 }

@@ -31,6 +31,7 @@ const degree = 16
 func NewTable() *Table {
 	return &Table{View: View{
 		revision: 1,
+		work:     new(int64),
 		users:    btree.NewG(degree, func(a, b *User) bool { return a.Name < b.Name }),
 		roles:    btree.NewG(degree, func(a, b *Role) bool { return a.Name < b.Name }),
 	}}
@@ -41,11 +42,15 @@ func NewTable() *Table {
 func (t *Table) Share() *View {
 	if t.shared == nil {
 		v := t.View
-		v.users, v.roles = t.users.Clone(), t.roles.Clone()
+		v.users, v.roles, v.work = t.users.Clone(), t.roles.Clone(), nil
 		t.shared = &v
 	}
 	return t.shared
 }
+
+// Work returns the number of users, roles and permissions that the table's changes and checks have examined, where
+// that number has no small bound. It never decreases. Checks on the result of Share don't count.
+func (t *Table) Work() int64 { return *t.work }
 
 // Hash returns a hash of the whole table: equal tables have equal hashes.
 func (t *Table) Hash() uint64 {
@@ -53,6 +58,7 @@ func (t *Table) Hash() uint64 {
 }
 
 func (t *Table) setUser(u *User) {
+	t.count(len(u.Roles))
 	if u.merged = nil; len(u.Roles) > fewRoles {
 		u.merged = new(grantCache)
 	}
@@ -63,6 +69,7 @@ func (t *Table) setUser(u *User) {
 }
 
 func (t *Table) setRole(r *Role) {
+	t.count(len(r.Permissions))
 	r.index()
 	t.rolesID = new(rolesID)
 	if old, had := t.roles.ReplaceOrInsert(r); had {

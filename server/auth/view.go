@@ -16,6 +16,14 @@ type View struct {
 	users     *btree.BTreeG[*User]
 	roles     *btree.BTreeG[*Role]
 	rolesID   *rolesID
+	// work is nil, except in the Table's own View, which is never shared. See Table.Work.
+	work *int64
+}
+
+func (v *View) count(work int) {
+	if v.work != nil {
+		*v.work += int64(work)
+	}
 }
 
 // rolesID identifies one state of all roles. Every change to a role gives the table a new one.
@@ -134,6 +142,7 @@ func (v *View) grants(u *User, access Access) []spans {
 		return v.roleGrants(u, access)
 	}
 	if m := u.merged[access].Load(); m != nil && m.rolesID == v.rolesID {
+		v.count(len(m.lists))
 		return m.lists
 	}
 	var lists []spans
@@ -145,6 +154,7 @@ func (v *View) grants(u *User, access Access) []spans {
 			small = append(small, l...)
 		}
 	}
+	v.count(len(u.Roles) + len(small))
 	lists = append(lists, merge(small))
 	u.merged[access].Store(&mergedGrants{v.rolesID, lists})
 	return lists

@@ -103,7 +103,8 @@ type Config struct {
 	//
 	// If a [DiskSpaceEvent] has shown that there is room, the snapshot is deferred until the log or the changes are as
 	// large as the last snapshot, and the WAL keeps enough spare segments for that much log. Under light load, a
-	// member occasionally takes a snapshot much earlier (see snapshot_schedule.go).
+	// member occasionally takes a snapshot much earlier, and so it does after commands that are slow to replay
+	// (see snapshot_schedule.go).
 	SnapshotLogBytesMin int64
 	// SnapshotLogBytes, if positive, makes a snapshot due after this many bytes of log or changes, regardless of the
 	// snapshot's size. If the value exceeds the thresholds described at SnapshotLogBytesMin, the snapshot is deferred
@@ -163,6 +164,9 @@ type Config struct {
 	// WatchStepEvents and CompactStepKeys bound the background work that the apply actor does before it
 	// checks its queue again: the events read for lagging watchers, and the keys visited by compaction.
 	WatchStepEvents, CompactStepKeys int
+	// HashAllRecords makes a compaction read all data for its hash ([mvcc.Store.HashAllRecords]), unless the compaction
+	// was in the WAL at startup.
+	HashAllRecords bool
 	// QuotaBytes is the storage quota, or 0 for no limit. This package doesn't enforce the quota. It uses the value to
 	// set aside disk space for a snapshot, and to speed up MVCC compactions and snapshots that hold too much memory
 	// (see memory.go).
@@ -304,7 +308,7 @@ type (
 		// Index is the applied index.
 		Index raft.Index
 		// Bytes is the size of the entries applied since the last AppliedEvent. The core may now send that many more
-		// bytes to the apply actor (see Config.ApplyBytesMax).
+		// bytes to the apply actor (see Config.ApplyBytesMax). Bytes are reported late while compaction lags.
 		Bytes int
 		// PendingFrom is the lowest sequence number that a pending request from this member's clients may have. All
 		// requests with lower numbers have completed.
@@ -321,6 +325,8 @@ type (
 		// changes is the number of bytes written to the store since the last snapshot began, and stateBytes is the size
 		// of the state. Both are measured as for the storage quota.
 		changes, stateBytes int64
+		// work is the growth of [state.State.Work] since the last snapshot began.
+		work int64
 	}
 	// DiskSpaceEvent reports how much disk space this member can use: the free space of the WAL's file system, plus the
 	// size of the member's WAL and snapshots. Bytes is 0 if that is unknown. A driver may send the event every few

@@ -8,7 +8,6 @@ import (
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
@@ -21,8 +20,7 @@ type Apply struct {
 	// expiries counts the lease expirations that this member has proposed as leader.
 	expiries uint64
 	sinks    map[mvcc.StreamID]func([]mvcc.WatchResponse)
-	// sessions holds the login of each watch stream. A stream without a login is anonymous.
-	sessions map[mvcc.StreamID]auth.Session
+	sessions watchSessions
 	// origin holds the member ID, incarnation and boot number that appear in the ID of every request submitted to
 	// this process.
 	origin state.RequestID
@@ -51,11 +49,14 @@ type Apply struct {
 	continuing bool   // a continueEvent is queued
 	compacting bool
 	snapshotAt int64 // the store's Written counter when the last snapshot began
+	workAt     int64 // the state's Work counter at that time
+	replay     replay
 	open       func(raft.EntryID) (*state.State, raft.SnapshotMeta, error)
 	snapshot   func(*state.State, raft.SnapshotMeta) Job
 
 	// These fields limit memory use; see memory.go.
-	slicedAt int64            // the store's Written counter (bytes written so far) at the last compaction step
+	slicedAt int64 // the store's Written counter (bytes written so far) at the last compaction step
+	debt     compactionDebt
 	signals  *snapshotSignals // shared with the latest snapshot job
 	// discarded is true if the state was freed to make room for a peer's snapshot, and loading that snapshot failed.
 	// The actor then has no state and ignores all events.
@@ -147,7 +148,9 @@ func (a *Apply) workSlice(out *Output) {
 		return
 	}
 	if a.compacting {
-		a.compacting = !a.state.CompactStep(a.compactionBudget())
+		budget := a.compactionBudget()
+		a.compacting = !a.state.CompactStep(budget)
+		a.unreported += a.repay(budget)
 	}
 	if behind := a.hub.Step(a.cfg.WatchStepEvents, a.emit); a.compacting || behind {
 		a.continuing = true
@@ -161,7 +164,7 @@ func (a *Apply) workSlice(out *Output) {
 func (a *Apply) report(out *Output) {
 	ev := AppliedEvent{Index: raft.Index(a.state.AppliedIndex()), Bytes: a.unreported, PendingFrom: a.pendingFrom(),
 		Answered: a.reported.Answered, Watched: len(a.sinks) > 0 || a.now < a.readUntil, ManyChanges: a.manyChanges(),
-		changes: a.changes(), stateBytes: a.state.Bytes()}
+		changes: a.changes(), work: a.state.Work() - a.workAt, stateBytes: a.state.Bytes()}
 	if ev.Bytes == 0 && ev == a.reported && a.answered-ev.Answered <= uint64(a.cfg.PendingMax/4) {
 		return
 	}
@@ -185,13 +188,15 @@ func (a *Apply) pendingFrom() uint64 { return a.pending.low }
 
 // apply applies committed entries in order. An error is fatal to the member.
 func (a *Apply) apply(ev applyEvent, out *Output) {
+	before := a.state.Store().Changes()
 	for i := range ev.Entries {
+		a.noteReplay(ev.Entries[i].Index)
 		if err := a.applyEntry(&ev.Entries[i]); err != nil {
 			out.Fatal = err
 			return
 		}
 	}
-	a.unreported += ev.Bytes
+	a.unreported += a.withhold(ev.Bytes, a.state.Store().Changes()-before)
 	a.signalLate()
 	a.compacting = true // checking is cheap when there is nothing to compact
 }
@@ -380,16 +385,19 @@ func (a *Apply) restore(ev restoreEvent, out *Output) {
 		return
 	}
 	a.state, a.config, a.hashes, a.snapshotAt = s, meta.Config, nil, s.Store().Written()
-	a.stamps, a.slicedAt, a.discarded = meta.Stamps, a.snapshotAt, false
+	a.stamps, a.slicedAt, a.workAt, a.discarded = meta.Stamps, a.snapshotAt, s.Work(), false
 	a.hub.Reset(s.Store())
-	a.authChanged(s.Auth())
+	if a.cfg.AuthChanged != nil {
+		a.cfg.AuthChanged(s.Auth())
+	}
+	a.recheckAll()
 	a.compacting = true
 	a.checkLead()
 }
 
 // beginSnapshot starts a job that writes the currently applied state to a snapshot file.
 func (a *Apply) beginSnapshot(out *Output) {
-	a.snapshotAt = a.state.Store().Written()
+	a.snapshotAt, a.workAt = a.state.Store().Written(), a.state.Work()
 	out.Jobs = append(out.Jobs, a.snapshot(a.state, a.snapshotMeta()))
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/auth"
 )
 
 // watchEvent passes a client's watch request to the watch hub.
@@ -30,7 +29,7 @@ func (a *Apply) watchEvent(ev Event) {
 	case WatchCloseEvent:
 		a.hub.Close(ev.Stream)
 		delete(a.sinks, ev.Stream)
-		delete(a.sessions, ev.Stream)
+		a.sessions.remove(ev.Stream)
 	default:
 		panic(fmt.Sprintf("replica: unexpected event %T for the apply actor", ev))
 	}
@@ -46,25 +45,9 @@ func (a *Apply) createWatch(ev *WatchCreateEvent) []mvcc.WatchResponse {
 			CancelReason: err.Error(), Revision: a.state.Revision()})
 	}
 	if err == nil {
-		a.sessions[ev.Stream] = ev.Session
+		a.sessions.set(ev.Stream, ev.Session)
 	}
 	return a.hub.Create(ev.Stream, &ev.Request)
-}
-
-// authChanged cancels the watchers that have lost their read permission. The state machine calls it while an entry is
-// being applied, directly after a command that changed users or permissions. Earlier events are published first, so a
-// canceled watcher receives the events before the change, unless it is lagging, and no event after the change.
-func (a *Apply) authChanged(v *auth.View) {
-	if a.cfg.AuthChanged != nil {
-		a.cfg.AuthChanged(v)
-	}
-	a.hub.Publish(a.emit)
-	a.hub.Recheck(func(stream mvcc.StreamID, key, end []byte) string {
-		if err := v.CheckSession(a.sessions[stream], key, end); err != nil {
-			return err.Error()
-		}
-		return ""
-	}, a.emit)
 }
 
 // emit delivers watch responses to the client, through the callback that was registered when the stream was opened.

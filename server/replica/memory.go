@@ -36,6 +36,44 @@ func (a *Apply) compactionBudget() int {
 	return a.cfg.CompactStepKeys + int(min(written/compactionPaceBytes, compactionBudgetMax))
 }
 
+// compactionDebt slows the writers down while compactions are requested faster than they finish, which can happen far
+// below the quota. Each change then owes compaction some work, and the core gets the credit for the change's entry
+// (Config.ApplyBytesMax) back only as that work is done. The steps stay short, and the actor serves other events
+// between them. A replay is exempt: the snapshot interval bounds its backlog, and clients wait for its end.
+type compactionDebt struct {
+	keys  int64 // in units of the compaction's budget
+	bytes int   // the credit that is withheld
+}
+
+// keysOwed is the work that a change owes. Compacting a change usually costs 10 to 30 units. A higher value would gain
+// little, because compaction then already has most of the actor's time.
+const keysOwed = 48
+
+// compactionLags reports whether a compaction was requested before the previous compaction had finished.
+func (a *Apply) compactionLags() bool { return a.state.Store().Compactions() > 1 }
+
+// withhold takes the size of applied entries and the number of their changes, and returns the credit to report now.
+func (a *Apply) withhold(bytes int, changes int64) int {
+	if !a.compactionLags() || !a.replay.over {
+		return bytes
+	}
+	a.debt.keys += changes * keysOwed
+	a.debt.bytes += bytes
+	return 0
+}
+
+// repay returns the credit that a compaction step with the given budget releases.
+func (a *Apply) repay(budget int) (bytes int) {
+	d := &a.debt
+	if !a.compacting || !a.compactionLags() || int64(budget) >= d.keys {
+		bytes, *d = d.bytes, compactionDebt{}
+		return bytes
+	}
+	bytes = int(int64(d.bytes) * int64(budget) / d.keys)
+	d.keys, d.bytes = d.keys-int64(budget), d.bytes-bytes
+	return bytes
+}
+
 // snapshotSignals holds the flags that the apply actor sets for a running snapshot job.
 type snapshotSignals struct {
 	// late is set once clients have written half of the storage quota since the snapshot began. The job then becomes

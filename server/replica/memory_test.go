@@ -3,11 +3,13 @@ package replica
 import (
 	"encoding/binary"
 	"errors"
+	"math"
 	"runtime"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
@@ -31,17 +33,21 @@ func newFeeder(t *testing.T, quota int64) *feeder {
 	return &feeder{t: t, r: r, a: r.Apply}
 }
 
-// apply is one turn of the actor with one entry.
-func (f *feeder) apply(bodies ...state.Body) {
+// entry returns the next entry, with the given commands.
+func (f *feeder) entry(bodies []state.Body) raft.Entry {
 	var commands []state.Encoded
 	for _, b := range bodies {
-		commands = append(commands, state.Encoded{Body: state.AppendBody(nil, b)})
+		commands = append(commands, state.Encoded{Caller: auth.Caller{Name: auth.Root, Revision: math.MaxInt64}, Body: state.AppendBody(nil, b)})
 	}
 	s := f.a.state
-	e := raft.Entry{Type: raft.EntryCommand, Index: raft.Index(s.AppliedIndex() + 1), Term: raft.Term(s.AppliedTerm()), Data: state.AppendBatch(nil, commands)}
+	return raft.Entry{Type: raft.EntryCommand, Index: raft.Index(s.AppliedIndex() + 1), Term: raft.Term(s.AppliedTerm()), Data: state.AppendBatch(nil, commands)}
+}
+
+// apply is one turn of the actor with one entry.
+func (f *feeder) apply(bodies ...state.Body) {
 	var out Output
 	f.a.Step(continueEvent{}, &out)
-	f.a.Step(applyEvent{Entries: []raft.Entry{e}}, &out)
+	f.a.Step(applyEvent{Entries: []raft.Entry{f.entry(bodies)}}, &out)
 	if f.a.Flush(&out); out.Fatal != nil {
 		f.t.Fatal(out.Fatal)
 	}
@@ -116,6 +122,43 @@ func TestCompactionKeepsPaceWithRefill(t *testing.T) {
 		if f.put(2000, 1, 0); f.a.state.Bytes() > quota/3 {
 			t.Fatalf("%d bytes were written, and %d are not freed yet", f.a.state.Bytes(), f.a.state.Store().Unfreed())
 		}
+	}
+}
+
+// Far below the quota, writers that use all their credit don't outrun compaction, whose steps keep their size.
+func TestCompactionBacklogIsBounded(t *testing.T) {
+	const keys, batch, window = 20_000, 1000, 4
+	f := newFeeder(t, 0)
+	f.put(keys, 1, 0)
+	credit, longest := window*batch, 0
+	for written := 0; written < 10*keys; {
+		var out Output
+		f.a.Step(continueEvent{}, &out)
+		if credit > 0 {
+			var bodies []state.Body
+			for range batch {
+				written++
+				bodies = append(bodies, &mvcc.PutRequest{Key: binary.BigEndian.AppendUint64(nil, uint64(written*7919%keys))})
+			}
+			if written%(5*batch) == 0 {
+				bodies = append(bodies, &state.CompactRequest{Revision: f.a.state.Revision()})
+			}
+			credit -= batch
+			f.a.Step(applyEvent{Entries: []raft.Entry{f.entry(bodies)}, Bytes: batch}, &out)
+		}
+		f.a.Flush(&out)
+		for _, ev := range out.Events {
+			if applied, ok := ev.(AppliedEvent); ok {
+				credit += applied.Bytes
+			}
+		}
+		if credit <= 0 && !f.a.continuing {
+			t.Fatal("the actor is idle, but still withholds credit")
+		}
+		longest = max(longest, f.a.state.Store().Compactions())
+	}
+	if longest > 3 {
+		t.Errorf("%d compactions were pending, want at most 3", longest)
 	}
 }
 

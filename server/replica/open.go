@@ -11,7 +11,6 @@ import (
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
-	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/snapshot"
 	"github.com/holdfast-db/holdfast/wal"
@@ -120,14 +119,14 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 	origin := state.RequestID{Member: uint64(cfg.Member), Incarnation: uint64(rec.Incarnation), Boot: rec.Boot}
 	r.Apply = &Apply{
 		cfg: cfg, origin: origin, sinks: map[mvcc.StreamID]func([]mvcc.WatchResponse){},
-		sessions: map[mvcc.StreamID]auth.Session{}, pending: newPending(),
+		sessions: newWatchSessions(), pending: newPending(), replay: replay{last: rec.Last},
 		open: r.loadState, snapshot: r.snapshotJob,
 	}
 	meta, bytes, err := r.restoreNewest(rec)
 	if err != nil {
 		return nil, err
 	}
-	r.Apply.snapshotAt = r.Apply.state.Store().Written()
+	r.Apply.snapshotAt, r.Apply.workAt = r.Apply.state.Store().Written(), r.Apply.state.Work()
 	r.Apply.hub = mvcc.NewHub(r.Apply.state.Store(), hubOptions(&cfg))
 	r.Apply.stamps = meta.Stamps
 	stored := rec.DiskState(meta)
@@ -229,8 +228,9 @@ func logContains(rec *wal.Recovered, id raft.EntryID) bool {
 func (r *Replica) stateOptions(config raft.Configuration) state.Options {
 	return state.Options{
 		Members: membership(config).Members, LeaseChanged: r.Apply.leaseChanged,
-		AuthChanged: r.Apply.authChanged, TokenAssigned: r.Apply.cfg.TokenAssigned, Awaited: r.Apply.awaited,
-		AuthAudit: r.Apply.cfg.AuthAudit, Store: mvcc.Options{ChunkBytes: r.Apply.cfg.HistoryChunkBytes},
+		AuthChanged: r.Apply.cfg.AuthChanged, AuthApplied: r.Apply.authApplied, AuthAudit: r.Apply.cfg.AuthAudit,
+		TokenAssigned: r.Apply.cfg.TokenAssigned, Awaited: r.Apply.awaited, Progress: r.Apply.replay.countCommand,
+		Store: mvcc.Options{ChunkBytes: r.Apply.cfg.HistoryChunkBytes},
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // A member that has little to do takes a snapshot early, so that a start has little to replay. One that goes on writing
@@ -141,5 +142,62 @@ func TestReplayBeforeSnapshot(t *testing.T) {
 		if s.Last.Index < end {
 			t.Errorf("a snapshot at %d, before the log's end at %d", s.Last.Index, end)
 		}
+	}
+}
+
+// Small entries whose comparisons read many keys make a snapshot due, so that a restart repeats no more work than an
+// interval of ordinary puts. Those snapshots write at most bytesPerWork bytes for each key that was read.
+func TestSnapshotAfterMuchWork(t *testing.T) {
+	const logMin, keys, txns = 1 << 20, 5000, 100
+	for _, valueBytes := range []int{10, 400} { // the state is smaller, then larger than logMin
+		c := newCluster(t, 1, func(cfg *Config) { cfg.SnapshotLogBytesMin = logMin })
+		m := c.leader()
+		fill := &mvcc.TxnRequest{}
+		for i := range keys {
+			value := make([]byte, valueBytes)
+			for j := range value {
+				value[j] = byte(m.rng.Uint32()) // incompressible
+			}
+			fill.Success = append(fill.Success, mvcc.Op{Put: &mvcc.PutRequest{Key: fmt.Append(nil, "k", i), Value: value}})
+		}
+		m.ask(write(fill))
+		before, restarts := m.r.SnapshotBytesWritten(), uint64(0)
+		for i := range txns {
+			m.ask(write(&mvcc.TxnRequest{
+				Compare: []mvcc.Compare{{Key: []byte("k"), End: []byte("l"), Op: mvcc.CompareGreater}},
+				Success: []mvcc.Op{{Put: &mvcc.PutRequest{Key: []byte("x")}}},
+			}))
+			if i%33 != 32 {
+				continue
+			}
+			restarts += m.r.SnapshotBytesWritten()
+			m.crash()
+			m.start()
+			loaded, interval := m.r.Apply.state.Revision(), max(logMin, m.r.Core.snaps.bytes)
+			c.leader()
+			if reads := (m.r.Apply.state.Revision() - loaded) * keys; reads > interval/bytesPerWork+2*keys {
+				t.Errorf("values of %d bytes: a restart read %d keys, want at most about %d", valueBytes, reads, interval/bytesPerWork)
+			}
+		}
+		if written := restarts + m.r.SnapshotBytesWritten() - before; written > txns*keys*bytesPerWork {
+			t.Errorf("values of %d bytes: snapshots wrote %d bytes, want at most %d", valueBytes, written, txns*keys*bytesPerWork)
+		}
+	}
+}
+
+// The smallest ordinary writes add less work than changes, so their snapshots follow the bytes.
+func TestOrdinaryWritesAddLittleWork(t *testing.T) {
+	f := newFeeder(t, 0)
+	for i := range 20_000 {
+		key := []byte{1 + byte(i%200)}
+		put := &mvcc.PutRequest{Key: key}
+		f.apply(put, &mvcc.TxnRequest{Compare: []mvcc.Compare{{Key: key, Op: mvcc.CompareGreater}}, Success: []mvcc.Op{{Put: put}}},
+			&mvcc.DeleteRangeRequest{Key: key})
+		if i%1000 == 0 {
+			f.apply(&state.CompactRequest{Revision: f.a.state.Revision()})
+		}
+	}
+	if work, changes := f.a.state.Work()*bytesPerWork, f.a.changes(); work > changes/2 {
+		t.Errorf("the work counts as %d bytes, want at most half of the %d bytes of changes", work, changes)
 	}
 }

@@ -27,9 +27,9 @@ type schedule struct {
 	noSpace bool
 	// retained describes the WAL before the newest snapshot.
 	retained retainedLog
-	// These three fields are copied from the last AppliedEvent.
-	changes, stateBytes int64
-	manyChanges         bool
+	// These four fields are copied from the last AppliedEvent.
+	changes, work, stateBytes int64
+	manyChanges               bool
 	// calm is true under light load (see measureLoad).
 	calm bool
 	// window is the start of the period over which the load is being measured.
@@ -65,12 +65,25 @@ func (s *snapshots) due(c *Core) bool {
 	if (s.manyChanges || bytes >= s.intervalMin(c)) && max(bytes, s.changes) >= s.deferral(c) {
 		return true
 	}
+	if s.work >= s.workMax(c) {
+		return true
+	}
 	// Deferring the last snapshot left a long WAL behind. If there is no longer room for that WAL, for example
 	// because another program has taken the space, release it by taking a snapshot while one still fits.
 	if s.diskBytes > 0 && s.retained.afterOlder > max(s.walRoom(c), s.intervalMin(c)*3/2) {
 		return true
 	}
 	return s.dueEarly(c)
+}
+
+// bytesPerWork is the size of ordinary puts that take at least as long to replay as one unit of [state.State.Work].
+const bytesPerWork = 16
+
+// workMax returns the work after which a snapshot is due although the log is short: that of a full interval of ordinary
+// puts. A lack of disk space doesn't shorten this interval, so by default such snapshots write at most bytesPerWork
+// bytes for each unit of work.
+func (s *snapshots) workMax(c *Core) int64 {
+	return max(cmp.Or(c.cfg.SnapshotLogBytes, max(c.cfg.SnapshotLogBytesMin, s.bytes))/bytesPerWork, 1)
 }
 
 // dueEarly reports whether to take a snapshot because the load is light, so that a restart in a quiet period has

@@ -16,8 +16,8 @@ import (
 // applied; the caller must stop using the State.
 func (s *State) Apply(index, term uint64, data []byte, reply func(RequestID, *Result)) error {
 	err := s.eachCommand(index, term, data, func(c *Encoded, body Body) {
-		result := s.applyCommand(c, body)
-		if reply != nil && c.ID.Seq != 0 && (s.options.Awaited == nil || s.options.Awaited(c.ID)) {
+		awaited := reply != nil && c.ID.Seq != 0 && (s.options.Awaited == nil || s.options.Awaited(c.ID))
+		if result := s.applyCommand(c, body, awaited); awaited {
 			kept := result // only this copy is allocated on the heap
 			reply(c.ID, &kept)
 		}
@@ -32,7 +32,7 @@ func (s *State) Apply(index, term uint64, data []byte, reply func(RequestID, *Re
 // taken inside the callback shows the state just after that command, even in the middle of an entry.
 func (s *State) Replay(index, term uint64, data []byte, after func(*Encoded, *Result)) error {
 	return s.eachCommand(index, term, data, func(c *Encoded, body Body) {
-		command, result := *c, s.applyCommand(c, body)
+		command, result := *c, s.applyCommand(c, body, true)
 		s.view = nil
 		after(&command, &result)
 	})
@@ -64,12 +64,15 @@ func (s *State) eachCommand(index, term uint64, data []byte, apply func(*Encoded
 
 // applyCommand runs one command, unless the command is a duplicate, is blocked by an alarm, or lacks permission.
 // Those rejections are reported in Result.Err. Even a rejected command's request ID is recorded as applied, so that a
-// duplicate can't succeed later.
-func (s *State) applyCommand(c *Encoded, body Body) (result Result) {
+// duplicate can't succeed later. Unless the result is awaited, it may be incomplete.
+func (s *State) applyCommand(c *Encoded, body Body, awaited bool) (result Result) {
 	if result.Err = s.checkCommand(c, body); result.Err == nil {
-		s.run(c, body, &result)
+		s.run(c, body, awaited, &result)
 	}
 	result.Revision = s.store.Revision()
+	if s.options.Progress != nil {
+		s.options.Progress()
+	}
 	return result
 }
 
@@ -89,14 +92,18 @@ func (s *State) checkCommand(c *Encoded, body Body) error {
 
 // run executes a command. If the command fails, the error is stored in the result and the state is
 // unchanged.
-func (s *State) run(c *Encoded, body Body, r *Result) {
+func (s *State) run(c *Encoded, body Body, awaited bool, r *Result) {
 	switch b := body.(type) {
 	case *mvcc.PutRequest:
 		r.Put, r.Err = s.store.Put(b, &s.leases)
 	case *mvcc.DeleteRangeRequest:
 		r.Delete, r.Err = s.store.DeleteRange(b, &s.leases)
 	case *mvcc.TxnRequest:
-		r.Txn, r.Err = s.store.Txn(b, &s.leases)
+		if awaited {
+			r.Txn, r.Err = s.store.Txn(b, &s.leases)
+		} else {
+			r.Err = s.store.TxnWithoutRanges(b, &s.leases)
+		}
 	case *CompactRequest:
 		r.Err = s.store.Compact(b.Revision)
 	case *LeaseGrantRequest:

@@ -68,15 +68,18 @@ func (s *State) login(q *LoginRequest) (string, error) {
 }
 
 func (s *State) changeAuth(by auth.Caller, c auth.Change) error {
-	revision, enabled := s.auth.Revision(), s.auth.Enabled()
+	before := s.auth.Share()
 	if err := s.auth.Apply(c); err != nil {
 		return err
 	}
-	if s.options.AuthAudit != nil && (revision != s.auth.Revision() || enabled != s.auth.Enabled()) {
+	if s.options.AuthAudit != nil && (before.Revision() != s.auth.Revision() || before.Enabled() != s.auth.Enabled()) {
 		s.options.AuthAudit(s.applied, by, c)
 	}
 	if s.options.AuthChanged != nil {
 		s.options.AuthChanged(s.auth.Share())
+	}
+	if s.options.AuthApplied != nil {
+		s.options.AuthApplied(before, c)
 	}
 	return nil
 }

@@ -17,14 +17,18 @@ type Options struct {
 	LeaseChanged func(LeaseChange)
 	// AuthChanged, if set, is called when a change to users, roles or permissions is applied, before the next command.
 	AuthChanged func(*auth.View)
+	// AuthApplied, if set, is called directly after AuthChanged, with the change and the table as it was before.
+	AuthApplied func(before *auth.View, change auth.Change)
 	// AuthAudit, if set, is called for each command that has changed users, roles, permissions or whether
 	// authentication is enabled. index is that of the command's log entry.
 	AuthAudit func(index uint64, by auth.Caller, change auth.Change)
 	// TokenAssigned, if set, is called with the authentication token that each successful [LoginRequest] creates.
 	TokenAssigned func(Token)
 	// Awaited, if set, reports whether a client of this replica may be waiting for a request's result. [State.Apply]
-	// runs the other commands in the same way, but doesn't pass their results to its callback.
+	// gives the other commands the same effect, but doesn't execute their ranges or pass their results to its callback.
 	Awaited func(RequestID) bool
+	// Progress, if set, is called after each command.
+	Progress func()
 	// Run, if set, lets a [Loader] run tasks in parallel; see [mvcc.Loader.SetRun].
 	Run func(task func()) (wait func())
 	// Store configures the key-value store.
@@ -80,6 +84,10 @@ const leaseBytes = 64
 func (s *State) Bytes() int64 { return s.store.Bytes() + s.leaseBytes() }
 
 func (s *State) leaseBytes() int64 { return int64(s.leases.byID.Len()) * leaseBytes }
+
+// Work measures the cost of the applied commands that is not in proportion to their size or to their changes: the
+// keys, users, roles and permissions that they have examined (see [mvcc.Store.Work]). A replay repeats that work.
+func (s *State) Work() int64 { return s.store.Work() + s.auth.Work() }
 
 // Members returns the members, sorted by ID. The caller must not modify the result.
 func (s *State) Members() []Member { return s.members.list() }

@@ -49,7 +49,7 @@ var addressMutants = []mutant{
 // secretMutants show keys to users without the permission to read them.
 var secretMutants = []mutant{
 	{id: "69c", name: "a watch continues after its permission is revoked", edits: []edit{
-		{"server/replica/apply_watch.go", "		if err := v.CheckSession(a.sessions[stream], key, end); err != nil {\n			return err.Error()\n		}\n", ""},
+		{"server/replica/watch_sessions.go", "	if err := a.state.Auth().CheckSession(a.sessions.byStream[stream], key, end); err != nil {\n		return err.Error()\n	}\n", ""},
 	}},
 	{id: "69d", name: "permissions are checked by user name, ignoring the request's auth revision", edits: []edit{
 		{"server/auth/view.go", "	if c.Revision < v.revision {\n		return ErrOldRevision\n	}\n", ""},
