@@ -89,10 +89,36 @@ func (h *healthHandler) unhealthy(ctx context.Context, excluded []string, serial
 	if !serializable && !st.HasLeader {
 		return "RAFT NO LEADER"
 	}
+	if serializable {
+		var stop func()
+		ctx, stop = h.untilReplayAdvances(ctx)
+		defer stop()
+	}
 	if err := h.read(ctx, serializable); err != nil {
 		return "RANGE ERROR:" + etcdhttp.ErrorText(err)
 	}
 	return ""
+}
+
+// errReplaying ends the read of a liveness probe, which then succeeds.
+var errReplaying = errors.New("the member is replaying its WAL")
+
+// untilReplayAdvances returns the context for a liveness probe, which ends with errReplaying once the member applies a
+// command from its WAL. Reads wait behind the replay, and a failed probe would only make the replay start again.
+func (h *healthHandler) untilReplayAdvances(ctx context.Context) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	before := h.member.ReplayedCommands()
+	go func() {
+		for h.member.ReplayedCommands() == before {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(leaderPause):
+			}
+		}
+		cancel(errReplaying)
+	}()
+	return ctx, func() { cancel(nil) }
 }
 
 // read requests a view, the only part of a range that can fail. It skips
@@ -106,8 +132,11 @@ func (h *healthHandler) read(ctx context.Context, serializable bool) error {
 		defer stop()
 	}
 	_, err := h.member.View(ctx, !serializable)
-	if cause := context.Cause(ctx); cause == errNoLeader || cause == errNoRoom {
+	switch cause := context.Cause(ctx); cause {
+	case errNoLeader, errNoRoom:
 		return cause
+	case errReplaying:
+		return nil
 	}
 	return api.ToGRPC(err)
 }
@@ -182,7 +211,13 @@ func (h *healthHandler) probe(w http.ResponseWriter, r *http.Request, p probe, o
 	if only == "" {
 		checks = slices.DeleteFunc(slices.Clone(checks), func(name string) bool { return slices.Contains(query["exclude"], name) })
 	}
-	report, failed := h.run(r.Context(), checks)
+	ctx := r.Context()
+	if p.name == livez.name {
+		var stop func()
+		ctx, stop = h.untilReplayAdvances(ctx)
+		defer stop()
+	}
+	report, failed := h.run(ctx, checks)
 	h.metrics.Probed(!failed)
 	if failed {
 		http.Error(w, report, http.StatusServiceUnavailable)

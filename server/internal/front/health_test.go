@@ -2,6 +2,8 @@ package front
 
 import (
 	"context"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,6 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/member/setaside"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
+	"github.com/holdfast-db/holdfast/server/internal/metrics"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
@@ -24,7 +27,8 @@ func (m lagging) View(ctx context.Context, _ bool) (*state.View, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
-func (m lagging) Status() api.Status { return api.Status{DiskFull: m.full} }
+func (m lagging) ReplayedCommands() uint64 { return 0 }
+func (m lagging) Status() api.Status       { return api.Status{DiskFull: m.full} }
 func (m lagging) Report() reason.Report {
 	return reason.Report{Conditions: []reason.Condition{{Code: reason.DiskFull, Text: "the disk is full"}}}
 }
@@ -53,6 +57,7 @@ type readable struct {
 }
 
 func (m readable) View(context.Context, bool) (*state.View, error) { return nil, nil }
+func (m readable) ReplayedCommands() uint64                        { return 0 }
 func (m readable) Status() api.Status                              { return m.status }
 func (m readable) Report() reason.Report {
 	return reason.Report{Conditions: m.conditions, Alarms: m.alarms}
@@ -125,6 +130,46 @@ func TestStalledDiskDoesNotBlockReports(t *testing.T) {
 			if got := m.bytes(); got != 7 {
 				t.Errorf("%s scan: %d bytes", scan, got)
 			}
+		}
+	})
+}
+
+// replaying is a member whose reads wait behind a replay. It applies a command every 100 ms for some time.
+type replaying struct {
+	lagging
+	began      time.Time
+	stuckAfter time.Duration
+}
+
+func (m replaying) ReplayedCommands() uint64 {
+	return uint64(min(time.Since(m.began), m.stuckAfter) / (100 * time.Millisecond))
+}
+
+func TestLivenessDuringReplay(t *testing.T) {
+	counts := metrics.New(time.Second)
+	synctest.Test(t, func(t *testing.T) {
+		member := replaying{began: time.Now(), stuckAfter: time.Hour}
+		h := &healthHandler{member: member, serving: func() bool { return false }, metrics: counts, timeout: 7 * time.Second}
+		probes := []struct {
+			path     string
+			handler  http.HandlerFunc
+			liveness bool
+		}{
+			{"/livez", func(w http.ResponseWriter, r *http.Request) { h.probe(w, r, livez, "") }, true},
+			{"/health?serializable=true", h.health, true},
+			{"/readyz/serializable_read", func(w http.ResponseWriter, r *http.Request) { h.probe(w, r, readyz, "serializable_read") }, false},
+			{"/health", h.health, false},
+		}
+		for _, stuck := range []bool{false, true} {
+			for _, p := range probes {
+				response, began := httptest.NewRecorder(), time.Now()
+				p.handler(response, httptest.NewRequest(http.MethodGet, p.path, nil))
+				passed := response.Code == http.StatusOK && time.Since(began) < time.Second
+				if want := p.liveness && !stuck; passed != want || !want && response.Code != http.StatusServiceUnavailable {
+					t.Errorf("%s, stuck %t: status %d after %v, want success: %t", p.path, stuck, response.Code, time.Since(began), want)
+				}
+			}
+			h.member = replaying{began: member.began, stuckAfter: time.Second}
 		}
 	})
 }

@@ -75,6 +75,9 @@ func (m *Member) View(ctx context.Context, linearizable bool) (*state.View, erro
 	return reply.View, err
 }
 
+// ReplayedCommands implements front.Member.
+func (m *Member) ReplayedCommands() uint64 { return m.driver.replica.ReplayedCommands() }
+
 // Copies returns the log entries in the wanted range from this member's WAL. A peer requests them to replace
 // entries that are damaged in its own WAL.
 func (m *Member) Copies(ctx context.Context, wanted wal.Wanted) ([]raft.Entry, error) {
