@@ -23,6 +23,7 @@ const (
 	cpuPerRequest metric = "server CPU per request"
 	cpuPerCommand metric = "CPU per command"
 	cpuPerSecond  metric = "server CPU per second"
+	cpuUntilIdle  metric = "server CPU until idle"
 	elapsed       metric = "time"
 	lag           metric = "delay after the TTL"
 	survivors     metric = "leases still alive"
