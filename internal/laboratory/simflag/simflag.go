@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -48,9 +49,25 @@ func BuildProtocols(ctx context.Context, c *cobra.Command, sources *rebuild.Tree
 	return program, cli.ExitWith(cli.ExitData, err)
 }
 
+// scenarioBytesMax is the parser's limit. A larger file was probably named by mistake, and may not fit in memory.
+const scenarioBytesMax = 1 << 20
+
+func readScenario(name string) ([]byte, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	text, err := io.ReadAll(io.LimitReader(file, scenarioBytesMax+1))
+	if len(text) > scenarioBytesMax {
+		return nil, fmt.Errorf("%s exceeds the limit of %d MiB for a scenario: check the file name", name, scenarioBytesMax>>20)
+	}
+	return text, err
+}
+
 // ScenarioText returns the text of a file, or of the story that has this name.
 func ScenarioText(name string) (string, error) {
-	text, err := os.ReadFile(name)
+	text, err := readScenario(name)
 	if err == nil {
 		return string(text), nil
 	}
