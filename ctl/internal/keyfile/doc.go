@@ -1,5 +1,5 @@
 // Package keyfile writes and reads keys as an export in JSON or YAML, and as .env, .properties and TOML files. It also
-// reads nested JSON and YAML, and the output of "etcdctl get -w json" and "consul kv export".
+// writes and reads nested JSON and YAML, and reads the output of "etcdctl get -w json" and "consul kv export".
 //
 // An export has this form in both syntaxes:
 //

@@ -30,11 +30,26 @@ type UnfitError struct {
 	Format Format
 	Key    string
 	Cause  error
+	Nested bool // the error is from a NestedWriter
 }
 
 func (e *UnfitError) Error() string {
-	return fmt.Sprintf("the %s format can't hold the key %s, because %v: use another prefix, or -o yaml", e.Format, shown(e.Key), e.Cause)
+	action := "use another prefix, or -o yaml"
+	switch {
+	case e.Nested:
+		action += " without --nested"
+	case errors.Is(e.Cause, errSlashInName):
+		action = "pass --nested for names such as DB_PORT, or " + action
+	}
+	return fmt.Sprintf("the %s format can't hold the key %s, because %v: %s", e.Format, shown(e.Key), e.Cause, action)
 }
+
+var (
+	errNoName      = errors.New("no name remains after the prefix")
+	errBinary      = errors.New("the name or the value is binary data")
+	errSlashInName = errors.New("the name has a slash")
+	errTooLarge    = fmt.Errorf("the file would exceed %d MiB or %d keys", BytesMax>>20, KeysMax)
+)
 
 // NewSettingsWriter starts a file of a prefix. The format is Env, Properties or TOML.
 func NewSettingsWriter(to io.Writer, format Format, prefix string) *SettingsWriter {
@@ -42,33 +57,40 @@ func NewSettingsWriter(to io.Writer, format Format, prefix string) *SettingsWrit
 }
 
 // Add accepts one entry, or returns an UnfitError.
-func (w *SettingsWriter) Add(e keyspace.Entry) (err error) {
-	name, value := e.Key[len(w.prefix):], ""
-	switch {
-	case name == "":
-		err = errors.New("no name remains after the prefix")
-	case !keyspace.IsText(name) || !keyspace.IsText(e.Value):
-		err = errors.New("the name or the value is binary data")
-	case w.format == Env:
-		value, err = envLiteral(name, e.Value)
-	case w.format == Properties:
-		value = propertiesLiteral(e.Value, "")
-	default:
-		value = tomlLiteral(e.Value)
-	}
-	if w.values[name], w.bytes = value, w.bytes+len(name)+len(value); !w.Importable() {
-		err = fmt.Errorf("the file would exceed %d MiB or %d keys", BytesMax>>20, KeysMax)
-	}
-	if err != nil {
-		return &UnfitError{w.format, e.Key, err}
+func (w *SettingsWriter) Add(e keyspace.Entry) error {
+	if err := w.set(e.Key[len(w.prefix):], e.Value); err != nil {
+		return &UnfitError{Format: w.format, Key: e.Key, Cause: err}
 	}
 	return nil
 }
 
+func (w *SettingsWriter) set(name, value string) (err error) {
+	switch {
+	case name == "":
+		return errNoName
+	case !keyspace.IsText(name) || !keyspace.IsText(value):
+		return errBinary
+	case w.format == Env:
+		value, err = envLiteral(name, value)
+	case w.format == Properties:
+		value = propertiesLiteral(value, "")
+	default:
+		value = tomlLiteral(value)
+	}
+	if w.values[name], w.bytes = value, w.bytes+len(name)+len(value); !w.Importable() {
+		return errTooLarge
+	}
+	return err
+}
+
+// heading returns the comment that begins a file for an application.
+func heading(prefix string, revision int64) string {
+	return fmt.Sprintf("# The keys with the prefix %+q at revision %d\n", prefix, revision)
+}
+
 // Finish writes the file.
 func (w *SettingsWriter) Finish(revision int64) (err error) {
-	var b bytes.Buffer
-	fmt.Fprintf(&b, "# The keys with the prefix %+q at revision %d\n", w.prefix, revision)
+	b := bytes.NewBufferString(heading(w.prefix, revision))
 	tables := map[string][]string{} // the lines after each header; only TOML has a header other than ""
 	for _, name := range slices.Sorted(maps.Keys(w.values)) {
 		header, start := "", name+"="
@@ -103,6 +125,8 @@ var (
 func envLiteral(name, value string) (string, error) {
 	escaped := envQuoter.Replace(value)
 	switch {
+	case strings.Contains(name, "/"):
+		return "", errSlashInName
 	case !envWholeName.MatchString(name):
 		return "", fmt.Errorf("the name %s has a character other than letters, digits and _.-[]", shown(name))
 	case strings.ContainsFunc(escaped, unicode.IsControl) || strings.Contains(value, byteOrderMark):

@@ -187,3 +187,17 @@ func TestExportSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestExportNested(t *testing.T) {
+	f := start(t)
+	f.write("app.toml", "[db]\nport = 5432\nhosts = [\"a\", \"b\"]\n")
+	holdfast.Expect(t, "kv import app.toml --prefix /app/", 0)
+	holdfast.Expect(t, "kv export /app/ -o env", cli.ExitData, "--nested")
+	for format, want := range map[string]string{
+		"properties": "\ndb.port=5432\n", "env": "\nDB_PORT=5432\n", "toml": "\nhosts = [", "yaml": "\n  port: \"5432\"", "json": `"port": "5432"`,
+	} {
+		holdfast.Expect(t, "kv export /app/ --nested -o "+format, 0, want)
+	}
+	holdfast.ExpectStderr(t, "kv export /app/ --nested", "All values are strings")
+	holdfast.ExpectStderr(t, "kv export /ap/", "Warning: the export is empty")
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,6 +22,7 @@ type exportFlags struct {
 	format   string
 	revision int64
 	leased   bool
+	nested   bool
 }
 
 func newExport() *cobra.Command {
@@ -32,10 +34,16 @@ func newExport() *cobra.Command {
 restores the keys and values exactly; binary data is in base64. An export has no history,
 leases or users: for a backup, use "holdfast backup".
 
-The formats env, properties and toml are for applications: the names lack the prefix, and all
-values are strings. If the format can't hold a key exactly, nothing is printed.`,
+The formats env, properties and toml, and all formats with --nested, are for applications: the
+names lack the prefix, and all values are strings. If the format can't hold a key exactly,
+nothing is printed.
+
+With --nested, the key db/port becomes db.port in properties, DB_PORT in env, and a nested
+mapping in json, yaml and toml, where the names 0, 1, 2 become a list. Keys that would get the
+same name are refused.`,
 		Example: `  holdfast kv export /app/ -o yaml > app.yaml
   holdfast kv export /app/env/ -o env > .env
+  holdfast kv export /app/ -o properties --nested > application.properties
   holdfast kv export "" --revision 41 > all.json`,
 		Args: cli.ExactArgs(1),
 	}
@@ -43,6 +51,7 @@ values are strings. If the format can't hold a key exactly, nothing is printed.`
 	cmd.Flags().StringVarP(&f.format, "output", "o", "json", "output format: json, yaml, env, properties or toml")
 	cmd.Flags().Int64Var(&f.revision, "revision", 0, "read at this revision (0: the latest)")
 	cmd.Flags().BoolVar(&f.leased, "leased", false, "also export keys that have a lease")
+	cmd.Flags().BoolVar(&f.nested, "nested", false, "write a file for an application, with each slash as a level of nesting")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
 		w := f.writer(cmd.OutOrStdout(), args[0])
 		switch {
@@ -64,13 +73,16 @@ type exportWriter interface {
 
 // writer returns nil for an unknown format.
 func (f *exportFlags) writer(to io.Writer, prefix string) exportWriter {
-	switch format := keyfile.Format(f.format); format {
-	case "json", "yaml":
+	switch format := keyfile.Format(f.format); {
+	case !slices.Contains([]keyfile.Format{"json", "yaml", keyfile.Env, keyfile.Properties, keyfile.TOML}, format):
+		return nil
+	case f.nested:
+		return keyfile.NewNestedWriter(to, format, prefix)
+	case format == "json" || format == "yaml":
 		return keyfile.NewWriter(to, format == "yaml", prefix)
-	case keyfile.Env, keyfile.Properties, keyfile.TOML:
+	default:
 		return keyfile.NewSettingsWriter(to, format, prefix)
 	}
-	return nil
 }
 
 func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace.Store, w exportWriter, prefix string) error {
@@ -106,6 +118,11 @@ func (f *exportFlags) export(ctx context.Context, cmd *cobra.Command, s keyspace
 		return err
 	}
 	status.Say(fmt.Sprintf("Exported %s at revision %d.", count(keys, "key"), rev), false)
+	if keys == 0 {
+		status.Say("Warning: the export is empty: check the prefix "+keyspace.Text(prefix)+" with holdfast ls", false)
+	} else if f.nested {
+		status.Say("All values are strings, including numbers and Booleans.", false)
+	}
 	if outside > 0 {
 		status.Say(fmt.Sprintf("Warning: the prefix %s doesn't end with a separator, so the export also includes %s: %s",
 			keyspace.Text(prefix), count(outside, "key"), guard.NameKeys(firstOutside, outside)), false)
