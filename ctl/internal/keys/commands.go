@@ -56,16 +56,17 @@ func directory(name string) string {
 type row struct {
 	cli.JSONKey
 	cli.JSONValue
-	Create  int64  `json:"create_revision"`
-	Mod     int64  `json:"mod_revision"`
-	Version int64  `json:"version"`
-	Lease   int64  `json:"lease,omitempty"`
-	Type    string `json:"type,omitempty"` // of an event
+	Create  int64       `json:"create_revision"`
+	Mod     int64       `json:"mod_revision"`
+	Version int64       `json:"version"`
+	Lease   int64       `json:"lease,omitempty"`
+	LeaseID cli.LeaseID `json:"lease_id,omitempty"` // as the lease commands take it
+	Type    string      `json:"type,omitempty"`     // of an event
 }
 
 func rowOf(kv *mvccpb.KeyValue) row {
 	return row{
 		JSONKey: cli.KeyOf(kv.Key), JSONValue: cli.ValueOf(kv.Value), Create: kv.CreateRevision,
-		Mod: kv.ModRevision, Version: kv.Version, Lease: kv.Lease,
+		Mod: kv.ModRevision, Version: kv.Version, Lease: kv.Lease, LeaseID: cli.LeaseID(kv.Lease),
 	}
 }

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spf13/cobra"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -13,24 +14,32 @@ import (
 const binaryHelp = `
 
 In JSON, a key or value that isn't UTF-8 text also has the field key_base64 or value_base64,
-with the exact bytes.`
+with the exact bytes. The field lease_id has a key's lease in the form that "holdfast lease" takes.`
 
 func newGet() *cobra.Command {
 	var f conn.ClientFlags
-	var prefix, keys bool
+	var prefix, keys, raw bool
 	var revision, limit int64
 	cmd := &cobra.Command{
 		Use:   "get KEY",
 		Short: "Print the value of a key, or of all keys with a prefix",
-		Long:  "Print the value of a key, or of all keys with a prefix. A newline is added after each value." + binaryHelp,
+		Long: `Print the value of a key, or of all keys with a prefix. A newline is added after each value,
+unless you pass --raw.` + binaryHelp,
 		Example: `  holdfast get greeting
+  holdfast get config/pool --raw > pool.conf
   holdfast get --prefix /services/ -o json
   holdfast get greeting --revision 2   # the value at revision 2`,
-		Args: oneKey,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if raw && (prefix || keys || f.Output == "json" && cmd.Flags().Changed("output")) {
+				return errors.New("--raw prints only the bytes of one value: omit --prefix, --keys-only and -o json, or omit --raw")
+			}
+			return oneKey(cmd, args)
+		},
 	}
 	f.Bind(cmd)
 	cmd.Flags().BoolVar(&prefix, "prefix", false, "print all keys that begin with KEY, with their values")
 	cmd.Flags().BoolVar(&keys, "keys-only", false, "print keys without values")
+	cmd.Flags().BoolVar(&raw, "raw", false, "print the exact bytes of the value, without a newline")
 	cmd.Flags().Int64Var(&revision, "revision", 0, "read at this revision (0: the latest)")
 	cmd.Flags().Int64Var(&limit, "limit", 0, "maximum number of keys to print (0: all)")
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
@@ -52,6 +61,10 @@ func newGet() *cobra.Command {
 			}
 			if len(resp.Kvs) == 0 && !prefix && revision == 0 {
 				return notFound(ctx, c, args[0], "run holdfast ls %[1]s, or holdfast get --prefix %[1]s")
+			}
+			if raw && len(resp.Kvs) > 0 {
+				_, err := out.W.Write(resp.Kvs[0].Value)
+				return err
 			}
 			return printKVs(out, resp, prefix, keys)
 		})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -22,6 +23,9 @@ type putFlags struct {
 	lease      cli.LeaseID
 	ifRevision int64
 	ifHeld     string
+	renew      bool
+
+	compareRevision bool // --if-revision is given
 }
 
 func newPut() *cobra.Command {
@@ -31,11 +35,16 @@ func newPut() *cobra.Command {
 		Short: "Set a key to VALUE, or to standard input",
 		Long: `Set a key to VALUE, or to standard input. The conditions --if-revision and --if-held are
 checked in the same transaction as the write. If a condition is false, nothing is
-written and the exit code is 1.`,
+written and the exit code is 1.
+
+Each put with --ttl creates a lease. A repeated put, as in a health check, should add --renew:
+it renews and reuses the key's lease if that lease has the same TTL and no other key.
+--renew needs the permission to read the key.`,
 		Example: `  holdfast put greeting hello
   date | holdfast put now
   holdfast put -- offset -5                  # a value that begins with "-"
   holdfast put maintenance on --ttl 10m      # deleted after ten minutes
+  holdfast put web/a up --ttl 30 --renew     # repeat to keep the key
   holdfast put owner alice --if-revision 0   # only if the key doesn't exist`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -45,6 +54,8 @@ written and the exit code is 1.`,
 				return errors.New(`no VALUE was given, and standard input is not a pipe or a regular file; pass VALUE, or "" for an empty value`)
 			case f.ttl != 0 && f.lease != 0:
 				return errors.New("--ttl creates a lease, and --lease names an existing lease: pass only one of the flags")
+			case f.renew && f.ttl == 0:
+				return errors.New("--renew needs the lease's TTL: pass --ttl")
 			case f.ifRevision < 0:
 				return errors.New("--if-revision is negative: pass the key's mod_revision, or 0 for a new key")
 			case f.ifHeld == "" && cmd.Flags().Changed("if-held"):
@@ -56,6 +67,7 @@ written and the exit code is 1.`,
 	}
 	f.Bind(cmd)
 	cmd.Flags().Var(&f.ttl, "ttl", "attach the key to a new lease, which expires after this time: 30, 30s or 5m")
+	cmd.Flags().BoolVar(&f.renew, "renew", false, "with --ttl: renew and reuse the key's lease, if it has that TTL and no other key")
 	cmd.Flags().Var(&f.lease, "lease", "attach the key to this existing lease")
 	cmd.Flags().Int64Var(&f.ifRevision, "if-revision", 0, "write only if the key's mod_revision is `REV` (0: only if the key doesn't exist)")
 	cmd.Flags().StringVar(&f.ifHeld, "if-held", "", "write only if `LOCKKEY` still exists: the $ETCD_LOCK_KEY of lock or elect")
@@ -71,41 +83,97 @@ func (f *putFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	return f.With(cmd.Context(), func(ctx context.Context, c *clientv3.Client) error {
-		if f.ttl != 0 {
-			granted, err := c.Grant(ctx, int64(f.ttl))
-			if err != nil {
-				return err
-			}
-			f.lease = cli.LeaseID(granted.ID)
+	config, err := f.Config(cmd.Context())
+	if err != nil {
+		return err
+	}
+	config.MaxCallSendMsgSize = math.MaxInt32 // only the server's limit applies
+	f.compareRevision = cmd.Flags().Changed("if-revision")
+	return f.WithConfig(cmd.Context(), config, func(ctx context.Context, c *clientv3.Client) error {
+		write := f.put
+		if f.renew {
+			write = f.putAndRenew
+		} else if f.ttl != 0 {
+			write = f.putWithNewLease
 		}
-		revision, err := f.put(ctx, c, args[0], value, cmd.Flags().Changed("if-revision"))
-		switch {
+		switch revision, err := write(ctx, c, args[0], value); {
 		case errors.Is(err, rpctypes.ErrLeaseNotFound):
 			return fmt.Errorf(`lease %v has expired or was revoked: create a lease with "holdfast lease grant", or pass --ttl`, f.lease)
-		case errors.Is(err, errCondition) && f.ttl != 0:
-			_, _ = c.Revoke(ctx, clientv3.LeaseID(f.lease)) // otherwise the unused lease expires
-			return err
+		case keyspace.ExceedsLimit(err):
+			return fmt.Errorf("the key and value (%s) exceed the server's --max-request-bytes, which is 1.5 MiB by default: store less, or raise that limit",
+				cli.BytesText(int64(len(args[0])+len(value))))
 		case err != nil:
 			return err
 		case f.ttl != 0:
 			return out.Print(map[string]any{"revision": revision, "lease_id": f.lease}, "OK revision %d lease %v\n", revision, f.lease)
+		default:
+			return out.Print(map[string]int64{"revision": revision}, "OK revision %d\n", revision)
 		}
-		return out.Print(map[string]int64{"revision": revision}, "OK revision %d\n", revision)
 	})
+}
+
+// putWithNewLease sets f.lease to a new lease, and writes the key.
+func (f *putFlags) putWithNewLease(ctx context.Context, c *clientv3.Client, key, value string) (int64, error) {
+	granted, err := c.Grant(ctx, int64(f.ttl))
+	if err != nil {
+		return 0, err
+	}
+	f.lease = cli.LeaseID(granted.ID)
+	revision, err := f.put(ctx, c, key, value)
+	if errors.Is(err, errCondition) || keyspace.ExceedsLimit(err) {
+		_, _ = c.Revoke(ctx, granted.ID) // otherwise the unused lease expires
+	}
+	return revision, err
+}
+
+// putAndRenew renews the key's lease after the write, so that a false condition doesn't extend the old value's life.
+// A lease that is not reused is left to expire, because its owner may still use it.
+func (f *putFlags) putAndRenew(ctx context.Context, c *clientv3.Client, key, value string) (revision int64, err error) {
+	if f.lease, err = f.reusableLease(ctx, c, key); err != nil {
+		return 0, err
+	}
+	if f.lease == 0 {
+		return f.putWithNewLease(ctx, c, key, value)
+	}
+	if revision, err = f.put(ctx, c, key, value); err == nil {
+		_, err = c.KeepAliveOnce(ctx, clientv3.LeaseID(f.lease))
+	}
+	switch {
+	case !errors.Is(err, rpctypes.ErrLeaseNotFound):
+		return revision, err
+	case revision != 0 && (f.compareRevision || f.ifHeld != ""): // a second attempt could report that nothing was written
+		return 0, errors.New("the key was written, but its lease ended before the renewal, which deletes the key: write the key again")
+	}
+	return f.putWithNewLease(ctx, c, key, value)
+}
+
+// reusableLease returns the key's lease if it has the TTL of --ttl and no other key, and otherwise 0.
+func (f *putFlags) reusableLease(ctx context.Context, c *clientv3.Client, key string) (cli.LeaseID, error) {
+	current, err := c.Get(ctx, key) // a response with only keys can lack the lease
+	if err != nil || len(current.Kvs) == 0 || current.Kvs[0].Lease == 0 {
+		return 0, err
+	}
+	l, err := c.TimeToLive(ctx, clientv3.LeaseID(current.Kvs[0].Lease), clientv3.WithAttachedKeys())
+	if errors.Is(err, rpctypes.ErrPermissionDenied) { // the lease has another key, which this user can't read
+		return 0, nil
+	}
+	if err != nil || l.TTL <= 0 || l.GrantedTTL != int64(f.ttl) || len(l.Keys) != 1 || string(l.Keys[0]) != key {
+		return 0, err
+	}
+	return cli.LeaseID(l.ID), nil
 }
 
 var errCondition = errors.New("nothing was written")
 
 // put writes the key if the conditions hold, and returns the revision of the write.
-func (f *putFlags) put(ctx context.Context, c *clientv3.Client, key, value string, compareRevision bool) (int64, error) {
+func (f *putFlags) put(ctx context.Context, c *clientv3.Client, key, value string) (int64, error) {
 	var conditions []clientv3.Cmp
 	var reads []clientv3.Op // of each condition's key, to explain a failure
 	if f.ifHeld != "" {
 		conditions = append(conditions, clientv3.Compare(clientv3.CreateRevision(f.ifHeld), ">", 0))
 		reads = append(reads, clientv3.OpGet(f.ifHeld, clientv3.WithKeysOnly()))
 	}
-	if compareRevision {
+	if f.compareRevision {
 		conditions = append(conditions, clientv3.Compare(clientv3.ModRevision(key), "=", f.ifRevision))
 		reads = append(reads, clientv3.OpGet(key, clientv3.WithKeysOnly()))
 	}
@@ -140,11 +208,17 @@ func (f *putFlags) failedCondition(resp *clientv3.TxnResponse) string {
 	}
 }
 
+// valueBytesMax is the highest --max-request-bytes that a member supports.
+const valueBytesMax = 32 << 20
+
 // valueOf reads the value that wasn't given, or given as "-".
 func valueOf(args []string) (string, error) {
 	if len(args) > 0 && args[0] != "-" {
 		return args[0], nil
 	}
-	b, err := io.ReadAll(os.Stdin)
+	b, err := io.ReadAll(io.LimitReader(os.Stdin, valueBytesMax+1))
+	if len(b) > valueBytesMax {
+		return "", fmt.Errorf("standard input has more than %d MiB, and a value is limited by the server's --max-request-bytes, which is 1.5 MiB by default: check the input", valueBytesMax>>20)
+	}
 	return string(b), err
 }

@@ -106,8 +106,8 @@ func (s Store) send(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, err
 	return resp, err
 }
 
-// exceedsLimit reports whether a request was refused for its size or its number of operations.
-func exceedsLimit(err error) bool {
+// ExceedsLimit reports whether a request was refused for its size or its number of operations.
+func ExceedsLimit(err error) bool {
 	return errors.Is(err, rpctypes.ErrTooManyOps) || errors.Is(err, rpctypes.ErrRequestTooLarge) ||
 		status.Code(err) == codes.ResourceExhausted && strings.Contains(err.Error(), "larger than max")
 }
@@ -149,7 +149,7 @@ func (s Store) split(ctx context.Context, p *Plan) (steps []step, err error) {
 		switch _, err := s.send(ctx, trial); {
 		case err == nil:
 			steps, from, n = append(steps, t), t.to, min(2*n, most)
-		case !exceedsLimit(err):
+		case !ExceedsLimit(err):
 			return nil, t.named(err)
 		case t.to-t.from == 1:
 			return nil, t.tooLarge(err)
@@ -170,7 +170,7 @@ func (s Store) commit(ctx context.Context, t step, r *Result) error {
 	ctx = context.WithoutCancel(ctx) // abandoning the request would only leave its outcome unknown
 	resp, err := s.send(ctx, t.request())
 	switch {
-	case exceedsLimit(err):
+	case ExceedsLimit(err):
 		return t.tooLarge(err)
 	case refused(err):
 		return t.named(err)

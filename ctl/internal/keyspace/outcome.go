@@ -128,7 +128,7 @@ func (e *UnknownError) Error() string {
 func (e *UnknownError) Unwrap() error { return e.Err }
 
 // Unwritten reports whether the error of a transaction proves that the transaction wrote nothing.
-func Unwritten(err error) bool { return refused(err) || exceedsLimit(err) }
+func Unwritten(err error) bool { return refused(err) || ExceedsLimit(err) }
 
 // refused reports whether err proves that a transaction wrote nothing.
 func refused(err error) bool {

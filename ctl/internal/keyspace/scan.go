@@ -201,7 +201,7 @@ func (s Store) lookUp(ctx context.Context, keys []string) (found []*Entry, rev i
 			resp, err = s.Client.Txn(request).Then(gets...).Commit()
 			return err
 		})
-		if exceedsLimit(err) && len(gets) > 1 {
+		if ExceedsLimit(err) && len(gets) > 1 {
 			n = len(gets) / 2
 			continue
 		}
