@@ -24,16 +24,26 @@ type watchFlags struct {
 func newWatch() *cobra.Command {
 	var f watchFlags
 	cmd := &cobra.Command{
-		Use:   "watch KEY",
-		Short: "Print changes as they happen, until Ctrl-C",
+		Use:   "watch KEY [-- COMMAND [ARG...]]",
+		Short: "Print changes as they happen, or run a command after them, until Ctrl-C",
 		Long: `Print changes as they happen, until Ctrl-C: the revision, PUT or DELETE, the key and the value.
-The command fails if its member has no leader, because that member may be missing changes.` + binaryHelp,
+The command fails if its member has no leader, because that member may be missing changes.
+
+With a COMMAND, watch instead runs COMMAND once at the start, and again whenever the keys or
+values differ from those of the last run. Runs never overlap, and a burst of changes causes
+one run. COMMAND's standard input is the key's exact value or, with --prefix or -o json, a
+line of JSON for each current key. $HOLDFAST_WATCH_COUNT is the number of keys, which is 0 if
+KEY doesn't exist, and $HOLDFAST_WATCH_REVISION is their revision. A failed COMMAND runs again
+after the next write. After the first run, watch continues through outages of the cluster.` + binaryHelp,
 		Example: `  holdfast watch greeting
   holdfast watch --prefix /services/ --initial      # the current keys, then each change
-  holdfast watch --prefix /services/ --revision 1   # from the beginning`,
+  holdfast watch --prefix /services/ --revision 1   # from the beginning
+  holdfast watch config/pool -- ./reload.sh         # the script reads the value from standard input`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if dash := cmd.ArgsLenAtDash(); dash > 0 && dash < len(args) {
-				return fmt.Errorf("watch doesn't run commands: use %s KEY -o json | while read -r change; do COMMAND; done", cmd.CommandPath())
+				if args = args[:dash]; f.revision != 0 {
+					return errors.New("a COMMAND always gets the current keys: omit --revision")
+				}
 			}
 			return oneKey(cmd, args)
 		},
@@ -57,12 +67,16 @@ func (f *watchFlags) run(cmd *cobra.Command, args []string) error {
 	if !f.prefix && strings.HasSuffix(args[0], "/") {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: watching only the key %s: for the keys below, pass --prefix\n", keyspace.Text(args[0]))
 	}
+	scope := keyspace.Scope{Key: args[0], Prefix: f.prefix}
+	if len(args) > 1 {
+		return (&trigger{flags: &f.ClientFlags, cmd: cmd, scope: scope, command: args[1:]}).runUntilSignal()
+	}
 	s, err := f.Open(cmd.Context())
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	key, end := keyspace.Scope{Key: args[0], Prefix: f.prefix}.Bounds()
+	key, end := scope.Bounds()
 	if f.initial {
 		if f.revision, err = f.printCurrent(s, out, key, end); err != nil {
 			return f.NameTimeout(s.Explain(err))
