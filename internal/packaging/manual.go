@@ -15,6 +15,8 @@ var headings = map[string]string{
 var sections = []string{"SYNOPSIS", "DESCRIPTION", "COMMANDS", "OPTIONS", "EXIT STATUS", "EXAMPLES"}
 
 var (
+	// helpHint refers to the help of subcommands, which have pages of their own.
+	helpHint = regexp.MustCompile(`(?m)^Use ".* --help" for more .*$`)
 	// flagLine is a flag, and what stands behind it.
 	flagLine = regexp.MustCompile(`^ {2,6}(-\S.*?)(?:   +(\S.*))?$`)
 	// groupLine is a heading between flags.
@@ -26,7 +28,8 @@ var (
 // manualPage makes a help text into a page for man, in the language of troff.
 func manualPage(path []string, short, help string) []byte {
 	name := strings.Join(append([]string{"holdfast"}, path...), "-")
-	help, _, _ = strings.Cut(help, "\nUse \"") // … --help": the commands have pages of their own
+	help = helpHint.ReplaceAllString(help, "")
+	help = strings.Replace(help, "\nExit codes: ", "\nExit codes:\n", 1)
 	texts := map[string][]string{}
 	section := "DESCRIPTION"
 	for line := range strings.Lines(help) {
@@ -36,6 +39,9 @@ func manualPage(path []string, short, help string) []byte {
 			continue
 		}
 		texts[section] = append(texts[section], line)
+		if section == "SYNOPSIS" && line == "" {
+			section = "DESCRIPTION" // which has no heading
+		}
 	}
 	var out strings.Builder
 	fmt.Fprintf(&out, ".TH %s 1\n.SH NAME\n%s \\- %s\n", strings.ToUpper(escaped(name)), escaped(name), escaped(short))

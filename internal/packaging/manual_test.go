@@ -6,17 +6,13 @@ import (
 )
 
 func TestManualPage(t *testing.T) {
-	const help = `Does it, and doesn't stop.
+	const help = `Usage:
+  holdfast do [flags]
+
+Does it, and doesn't stop.
 
 Words:
   one  1
-
-Exit codes:
-  0   done
-      indeed
-
-Usage:
-  holdfast do [flags]
 
 Examples:
   .\do   # a-b
@@ -29,6 +25,12 @@ Flags:
 Member:
   --name 'default'
     Its name.
+
+Use "holdfast do [command] --help" for more information about a command.
+
+Exit codes:
+  0   done
+      indeed
 `
 	const want = `.TH HOLDFAST\-DO 1
 .SH NAME
@@ -74,10 +76,11 @@ indeed
 }
 
 func TestGroupedCommands(t *testing.T) {
-	help := withCommandsHeading(`Usage follows.
-
-Usage:
+	help := withCommandsHeading(`Usage:
   holdfast [command]
+
+Formats:
+  json        A description's list
 
 Examples:
   holdfast get k
@@ -91,6 +94,8 @@ Keys:
 
 Flags:
   -h, --help   help
+
+Exit codes: 0 done.
 `)
 	if list := subcommandsOf(help); len(list) != 2 || list[0][1] != "serve" || list[1][1] != "get" {
 		t.Errorf("commands: %q", list)
@@ -98,5 +103,7 @@ Flags:
 	const want = ".SH COMMANDS\n.SS Server\n.TP\n.B serve\nRun it\n.SS Keys\n.TP\n.B get\n"
 	if page := string(manualPage(nil, "Do it", help)); !strings.Contains(page, want) {
 		t.Errorf("no %q in:\n%s", want, page)
+	} else if !strings.Contains(page, ".SH EXIT STATUS\n0 done.\n") {
+		t.Errorf("want the exit codes in their own section:\n%s", page)
 	}
 }

@@ -53,7 +53,7 @@ const commandsHeading = "Available Commands:\n"
 
 // withCommandsHeading puts "Available Commands:" above groups of commands, which have only their own headings.
 func withCommandsHeading(help string) string {
-	_, rest, _ := strings.Cut(help, "\nUsage:\n")
+	_, rest, _ := strings.Cut(help, "\nExamples:\n") // the description can have headings too
 	for line := range strings.Lines(rest) {
 		if line == commandsHeading || line == "Flags:\n" {
 			break

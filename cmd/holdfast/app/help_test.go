@@ -24,6 +24,23 @@ func TestHelpIsGrouped(t *testing.T) {
 	}
 }
 
+func TestHelpBeginsWithUsageAndEndsWithExitCodes(t *testing.T) {
+	visit(newRoot(), func(cmd *cobra.Command) {
+		help := answer(t, strings.TrimPrefix(cmd.CommandPath(), "holdfast")+" --help")
+		if !strings.HasPrefix(help, "Usage:\n  "+cmd.CommandPath()) {
+			t.Errorf("want the usage line first:\n%s", help)
+		}
+		if last := help[strings.LastIndex(help, "\n\n")+2:]; !strings.HasPrefix(last, "Exit codes:") {
+			t.Errorf("%s: the last paragraph is %q, want the exit codes", cmd.CommandPath(), last)
+		}
+		for paragraph := range strings.SplitSeq(cmd.Long, "\n\n") {
+			if !strings.Contains(help, strings.TrimSpace(paragraph)) {
+				t.Errorf("%s: the help lacks %q", cmd.CommandPath(), paragraph)
+			}
+		}
+	})
+}
+
 func TestBooleanFlagsPrintWithoutValue(t *testing.T) {
 	suffix := regexp.MustCompile(`--\S+\[=true.*`)
 	visit(newRoot(), func(cmd *cobra.Command) {

@@ -41,8 +41,9 @@ func newConfigShow() *cobra.Command {
 		DisableFlagParsing: true, // package options reads flags the way etcd does
 		ValidArgsFunction:  CompleteSettings,
 	}
-	cmd.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
-		fmt.Fprintf(cmd.OutOrStdout(), "%s\n\nUsage:\n  %s\n\nExamples:\n%s\n", cmd.Long, cmd.UseLine(), cmd.Example)
+	cmd.SetUsageFunc(func(cmd *cobra.Command) error {
+		_, err := fmt.Fprintf(cmd.OutOrStderr(), "Usage:\n  %s\n\nExamples:\n%s\n", cmd.UseLine(), cmd.Example)
+		return err
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		set := options.New()

@@ -53,9 +53,10 @@ func newServe() *cobra.Command {
 		DisableFlagParsing: true, // package options reads flags the way etcd does
 		ValidArgsFunction:  CompleteSettings,
 	}
-	cmd.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
-		fmt.Fprintf(cmd.OutOrStdout(), "%s\n\nUsage:\n  %s\n\nExamples:\n%s\n\nFlags:\n", cmd.Long, cmd.UseLine(), cmd.Example)
-		options.New().Help(cmd.OutOrStdout())
+	cmd.SetUsageFunc(func(cmd *cobra.Command) error {
+		fmt.Fprintf(cmd.OutOrStderr(), "Usage:\n  %s\n\nExamples:\n%s\n\nFlags:\n", cmd.UseLine(), cmd.Example)
+		options.New().Help(cmd.OutOrStderr())
+		return nil
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		set := options.New()

@@ -1,7 +1,10 @@
 package cmdline
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -27,10 +30,27 @@ func Assemble(root *cobra.Command, groups ...[]*cobra.Command) {
 		}
 		root.AddCommand(cmd)
 	}
+	root.SetHelpFunc(printHelp)
 	shortenBooleans(root)
 	readDecimal(root)
 	addAliases(root)
 	root.SetFlagErrorFunc(explainFlag)
+}
+
+// printHelp prints the usage line first and the exit codes last. A command states its own exit codes in a paragraph of
+// its description that begins with "Exit codes:".
+func printHelp(cmd *cobra.Command, _ []string) {
+	usage, details, _ := strings.Cut(strings.TrimSpace(cmd.UsageString()), "\n\n")
+	codes := fmt.Sprintf(`Exit codes: 0 success, 1 failure, 64 invalid command line; "%s --help" lists the others.`, cmd.Root().Name())
+	paragraphs := []string{usage}
+	for paragraph := range strings.SplitSeq(strings.TrimSpace(cmp.Or(cmd.Long, cmd.Short+".")), "\n\n") {
+		if strings.HasPrefix(paragraph, "Exit codes:") {
+			codes = paragraph
+		} else {
+			paragraphs = append(paragraphs, paragraph)
+		}
+	}
+	fmt.Fprintln(cmd.OutOrStdout(), strings.Join(append(paragraphs, details, codes), "\n\n"))
 }
 
 // shortenBooleans makes the help of all commands print --help instead of --help[=true|false].
