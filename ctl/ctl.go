@@ -2,11 +2,12 @@
 // the packages below ctl/internal:
 //
 //	serve         serve, local, config, gateway, grpc-proxy, version
-//	keys          put, get, ls, del, watch
+//	keys          put, get, ls, del, watch, compaction
 //	kv            kv history, diff, rollback, export, import
 //	console       console
 //	coordination  lock, elect, lease
-//	admin         status, health, member, doctor, support, cert
+//	admin         status, health, member, move-leader, alarm, doctor, support, cert
+//	access        user, role, auth
 //	backup        backup, restore, archive, export, import, check, recover, salvage, set-aside, wal
 package ctl
 
@@ -17,6 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-db/holdfast/ctl/internal/access"
 	"github.com/holdfast-db/holdfast/ctl/internal/admin"
 	"github.com/holdfast-db/holdfast/ctl/internal/backup"
 	"github.com/holdfast-db/holdfast/ctl/internal/console"
@@ -82,6 +84,7 @@ func NewCommand(more ...*cobra.Command) *cobra.Command {
 		cmdline.Group("Keys", append(keys.Commands(), kv.NewCommand(), console.NewCommand())...),
 		cmdline.Group("Coordination", coordination.Commands()...),
 		cmdline.Group("Cluster", admin.ClusterCommands()...),
+		cmdline.Group("Access control", access.Commands()...),
 		cmdline.Group("Backup and recovery", backup.Commands()...),
 		more,
 		[]*cobra.Command{serve.NewVersion()},

@@ -54,7 +54,21 @@ func TestMistakesNameTheIntendedCommand(t *testing.T) {
 		"get a z":                  "use --prefix",
 		"del a z":                  "use --prefix",
 		"watch a z":                "use --prefix",
-		"watch a -- echo hi":       "| while read",
+		"watch a z -- echo":        "use --prefix",
+		"watch a --rev 2 -- echo":  "omit --revision",
+		"get k --raw --prefix":     "one value",
+		"get k --raw -w json":      "one value",
+		"put k v --renew":          "pass --ttl",
+		"compaction":               "shows the current revision",
+		"compaction now":           "is not a revision",
+		"defrag":                   "needs no defragmentation",
+		"user add ann:":            "password is empty",
+		"user add :pw":             "name is empty",
+		"role grant r":             "grant-permission",
+
+		"role grant-permission r all k":             "read, write or readwrite",
+		"role grant-permission r read z a":          "range is empty",
+		"role grant-permission r read a z --prefix": "only one of them",
 	} {
 		if out, err := runAsHoldfastd(args); err == nil || cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(out, want) {
 			t.Errorf("%s: %s; want a usage error with %q", args, out, want)
@@ -70,6 +84,8 @@ func TestNearMissesWork(t *testing.T) {
 		{"put -- n -5", "revision 2"},
 		{"put n 6 --write-out=json --command-timeout 1m", `{"revision":3}`},
 		{"get n --rev 2 -w json", `"value":"-5"`},
+		{"--command-timeout 1m -w json --insecure-skip-tls-verify=false get n", `"value":"6"`},
+		{"--timeout=1m user list -w json", `{"header":`},
 		{"member list -w table", "  PEER URLS  "},
 		{"put /env/A 1", "revision 4"},
 		{"elect /env --leader", "/env/A, which has no lease"},

@@ -54,16 +54,18 @@ func TestValidCommandLinesPassTheCheck(t *testing.T) {
 
 func TestAdviceForEtcdctlUsers(t *testing.T) {
 	for args, want := range map[string]string{
-		"--endpoints 127.0.0.1:1 get k":                     "before its flags: holdfast get",
-		"--endpoints=127.0.0.1:1 member list":               "before its flags: holdfast member",
-		"--insecure-skip-tls-verify --user a:b -w json del": "before its flags: holdfast del",
+		"--endpoints 127.0.0.1:1 get":                       "usage: holdfast get KEY",
+		"--endpoints=127.0.0.1:1 member lst":                "use one of: list",
+		"--insecure-skip-tls-verify --user a:b -w json del": "usage: holdfast del KEY",
+		"--peer-urls http://127.0.0.1:1 member add n":       "before its flags: holdfast member",
+		"--endpoints 127.0.0.1:1 local":                     "before its flags: holdfast local",
 		"--endpoints 127.0.0.1:1 endpoint health":           `"holdfast health"`,
 		"delete k":          `"holdfast del"`,
 		"snapshot save f":   `"holdfast export FILE"`,
 		"endpoint health":   `"holdfast health"`,
 		"endpoint nonsense": `"holdfast status"`,
-		"compact 5":         `"etcdctl compaction"`,
-		"user add ann":      `"etcdctl user"`,
+		"compact":           "usage: holdfast compaction REVISION",
+		"txn":               `"etcdctl txn"`,
 		"history /app/x":    `"holdfast kv history KEY"`,
 	} {
 		wantUsageError(t, args, want)

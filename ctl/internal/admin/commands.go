@@ -1,4 +1,5 @@
-// Package admin implements the commands for a running cluster: status, health, member, doctor, support and cert.
+// Package admin implements the commands for a running cluster: status, health, member, move-leader, alarm, doctor,
+// support and cert.
 //
 // status, doctor and "member replace" share one pipeline: survey.go queries every member, and
 // judge.go derives a state and the next step for each.
@@ -8,5 +9,5 @@ import "github.com/spf13/cobra"
 
 // ClusterCommands returns the commands that inspect or change a cluster.
 func ClusterCommands() []*cobra.Command {
-	return []*cobra.Command{newStatus(), newHealth(), newMember(), newDoctor(), newSupport(), newCert()}
+	return []*cobra.Command{newStatus(), newHealth(), newMember(), newMoveLeader(), newAlarm(), newDoctor(), newSupport(), newCert()}
 }

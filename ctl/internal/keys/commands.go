@@ -1,4 +1,4 @@
-// Package keys implements the everyday commands for keys: put, get, ls, del and watch.
+// Package keys implements the everyday commands for keys: put, get, ls, del, watch and compaction.
 package keys
 
 import (
@@ -18,7 +18,7 @@ import (
 
 // Commands returns the commands that read and write keys.
 func Commands() []*cobra.Command {
-	return []*cobra.Command{newPut(), newGet(), newLs(), newDel(), newWatch()}
+	return []*cobra.Command{newPut(), newGet(), newLs(), newDel(), newWatch(), newCompaction()}
 }
 
 // oneKey requires one argument. In etcdctl, a second argument is the end of a range.

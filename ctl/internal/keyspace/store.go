@@ -84,6 +84,20 @@ func (s Store) Revision(ctx context.Context, scope Scope) (int64, error) {
 	return resp.Header.Revision, nil
 }
 
+// Readable returns the oldest revision that is not compacted, and the current revision. It needs the permission to read
+// the lowest key.
+func (s Store) Readable(ctx context.Context) (oldest, latest int64, err error) {
+	const lowest = "\x00"
+	oldest = 1
+	if _, err = s.get(ctx, lowest, clientv3.WithRev(oldest), clientv3.WithCountOnly()); errors.Is(err, rpctypes.ErrCompacted) {
+		oldest, err = s.replay(ctx, lowest, oldest, oldest, func(Event) {}) // only a watch reports the compacted revision
+	}
+	if err == nil {
+		latest, err = s.Revision(ctx, Scope{Key: lowest})
+	}
+	return oldest, latest, err
+}
+
 // explain turns the failure of a read at rev into a RevisionError, if the revision is the cause.
 func (s Store) explain(ctx context.Context, err error, scope Scope, rev int64) error {
 	switch {

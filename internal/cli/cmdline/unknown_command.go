@@ -12,7 +12,7 @@ import (
 
 // equivalents maps commands that users know from etcd's tools to the advice for each.
 var equivalents = map[string]string{
-	"compact":          `use "etcdctl compaction", which works with Holdfast`,
+	"defrag":           `skip this step: Holdfast needs no defragmentation, because "holdfast compaction" frees the space`,
 	"endpoint":         `use "holdfast status" or "holdfast health"`,
 	"endpoint health":  `use "holdfast health"`,
 	"endpoint status":  `use "holdfast status"`,
@@ -26,7 +26,7 @@ var equivalents = map[string]string{
 var synonyms = map[string]string{"delete": "del", "rm": "del", "remove": "del", "set": "put", "cat": "get", "list": "ls"}
 
 // etcdctlOnly lists the commands of etcdctl that holdfast has no equivalent for.
-var etcdctlOnly = []string{"alarm", "auth", "compaction", "defrag", "make-mirror", "move-leader", "role", "txn", "user"}
+var etcdctlOnly = []string{"make-mirror", "txn"}
 
 // laboratory lists the commands that holdfast has and holdfastd lacks.
 var laboratory = []string{"sim", "explore", "lab", "torture", "history", "bench"}
@@ -59,7 +59,7 @@ func CheckCommand(root *cobra.Command, args []string) error {
 	return fmt.Errorf("unknown command %q for %q; use one of: %s", words[0], cmd.CommandPath(), strings.Join(names, ", "))
 }
 
-// explainFlagOrder adds advice to the server's usage error if args have a command after the flags, as etcdctl allows.
+// explainFlagOrder adds advice to the server's usage error if args have a command after the flags.
 func explainFlagOrder(root *cobra.Command, args []string, err error) error {
 	words := operands(subcommand(root, "get").Flags(), args) // get has the flags that etcdctl accepts before a command
 	if len(words) == 0 {

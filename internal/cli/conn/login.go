@@ -70,7 +70,12 @@ func askPassword(name string) (string, error) {
 	if runtime.GOOS == "windows" { // the console's input is no output
 		prompt = os.Stderr
 	}
-	fmt.Fprintf(prompt, "Password for %s: ", name)
+	return AskPassword(terminal, prompt, "Password for "+name+": ")
+}
+
+// AskPassword writes a question to prompt, and reads a password from a terminal without echo.
+func AskPassword(terminal, prompt *os.File, question string) (string, error) {
+	fmt.Fprint(prompt, question)
 	password, err := term.ReadPassword(int(terminal.Fd()))
 	fmt.Fprintln(prompt)
 	if err == nil && len(password) == 0 {

@@ -34,7 +34,7 @@ var (
 	subcommandLine = regexp.MustCompile(`(?m)^  ([a-z][a-z0-9-]*) +\S`)
 	flagLine       = regexp.MustCompile(`(?m)^(?:  -(\w), |      |  )--([a-z0-9-]+)(?:\[=true\|false\]| '| (\w+)|  )`)
 	// commandList matches a section of a help text that lists commands.
-	commandList = regexp.MustCompile(`(?m)^(?:Available Commands|Additional Commands|Server|Keys|Cluster|Backup and recovery|Simulation and testing|Benchmarks):\n(?:  .*\n)+`)
+	commandList = regexp.MustCompile(`(?m)^(?:Available Commands|Additional Commands|Server|Keys|Cluster|Access control|Backup and recovery|Simulation and testing|Benchmarks):\n(?:  .*\n)+`)
 )
 
 // section is what stands below a heading of a help text.

@@ -160,6 +160,8 @@ var rules = map[string]rule{
 	// Operators' commands.
 	"ctl": {[]string{"ctl/internal/...", "internal/base/logpipe", "internal/cli/...", cobra},
 		"only assembles the command tree"},
+	"ctl/internal/access": {[]string{"internal/cli/...", cobra, etcdAPI, etcdClient, xterm},
+		"is a client of any etcd server"},
 	"ctl/internal/admin": {[]string{"ctl/internal/advice", "ctl/internal/serve", "server", "server/api", "server/options", "wal", "internal/base/pki",
 		"internal/base/platform", "internal/cli/...", "internal/disk", "internal/member/capacity", "internal/member/reason", "internal/member/setaside", cobra,
 		etcdAPI, etcdClient, grpc},
@@ -186,7 +188,7 @@ var rules = map[string]rule{
 	"ctl/internal/keyfile": {[]string{"ctl/internal/keyspace", "internal/base/textfile", "github.com/magiconair/properties",
 		"github.com/pelletier/go-toml/v2/...", "go.yaml.in/yaml/v3"},
 		"reads and writes files of keys; it contacts no server"},
-	"ctl/internal/keys": {[]string{"ctl/internal/guard", "ctl/internal/keyspace", "internal/cli/...", cobra, etcdAPI, etcdClient},
+	"ctl/internal/keys": {[]string{"ctl/internal/guard", "ctl/internal/keyspace", "internal/base/platform", "internal/cli/...", cobra, etcdAPI, etcdClient},
 		"is a client of any etcd server"},
 	"ctl/internal/keyspace": {[]string{"internal/cli", "github.com/aymanbagabas/go-udiff/...", etcdAPI, etcdClient, grpc},
 		"is a client of any etcd server for the commands and the console, and prints nothing"},

@@ -1,0 +1,91 @@
+package access
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/term"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+)
+
+// newCredentials are the name and the password that "user add" or "user passwd" sets.
+type newCredentials struct {
+	name, password          string
+	noPassword, interactive bool
+}
+
+// passwordBytesMax is the limit of bcrypt, with which members hash passwords.
+const passwordBytesMax = 72
+
+func (u *newCredentials) readForAdd(args []string) error {
+	name, password, inArgument := strings.Cut(args[0], ":")
+	switch {
+	case u.noPassword && u.password != "":
+		return cli.ExitWith(cli.ExitUsage, errors.New("--no-password contradicts --new-user-password: pass only one of the flags"))
+	case u.noPassword || u.password != "":
+		u.name = args[0]
+	case inArgument:
+		u.name, u.password = name, password
+	default:
+		return u.readForChange(args)
+	}
+	return u.check()
+}
+
+func (u *newCredentials) readForChange(args []string) (err error) {
+	if u.name = args[0]; u.interactive && term.IsTerminal(int(os.Stdin.Fd())) {
+		u.password, err = askTwice(cli.Visible(u.name))
+	} else {
+		u.password, err = readLine(os.Stdin)
+	}
+	if err != nil {
+		return err
+	}
+	return u.check()
+}
+
+// check refuses what an unset variable in a script leaves. A member would accept an empty password.
+func (u *newCredentials) check() (err error) {
+	switch {
+	case u.name == "":
+		err = errors.New("the user name is empty: pass a name")
+	case u.password == "" && !u.noPassword:
+		err = errors.New("the password is empty: type a password at the prompt, or pass it on standard input")
+	case len(u.password) > passwordBytesMax:
+		err = fmt.Errorf("the password is longer than %d bytes, the limit: use a shorter password", passwordBytesMax)
+	}
+	return cli.ExitWith(cli.ExitUsage, err)
+}
+
+func askTwice(name string) (string, error) {
+	password, err := conn.AskPassword(os.Stdin, os.Stderr, "New password for "+name+": ")
+	if err != nil {
+		return "", err
+	}
+	again, err := conn.AskPassword(os.Stdin, os.Stderr, "Repeat the new password: ")
+	if err == nil && again != password {
+		err = errors.New("the passwords differ, so nothing was changed: run the command again")
+	}
+	return password, err
+}
+
+// readLine reads byte by byte, so that the following lines remain for a script's next command. It stops early in a
+// line that is too long for a password.
+func readLine(r io.Reader) (string, error) {
+	var line []byte
+	for b := make([]byte, 1); len(line) <= passwordBytesMax+len("\r"); line = append(line, b[0]) {
+		_, err := io.ReadFull(r, b)
+		if err != nil && !errors.Is(err, io.EOF) {
+			return "", fmt.Errorf("reading the password from standard input: %w", err)
+		}
+		if err != nil || b[0] == '\n' {
+			break
+		}
+	}
+	return strings.TrimSuffix(string(line), "\r"), nil
+}

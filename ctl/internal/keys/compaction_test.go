@@ -1,0 +1,24 @@
+package keys
+
+import (
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+)
+
+func TestCompactionStatesTheLossAndAsks(t *testing.T) {
+	c := start(t)
+	for range 9 {
+		must(c.Put(t.Context(), "k", "v"))
+	}
+	holdfast.ExpectStderr(t, "compaction 3", "discards 2 revisions of history (1 to 2), and keeps 8 (3 to 10)") // unattended
+	reply(t, "\n")
+	holdfast.Expect(t, "compaction 7", cli.ExitNo, "not confirmed")
+	holdfast.Expect(t, "get k --revision 3", 0)
+	holdfast.Expect(t, "compaction 11", cli.ExitNo, "the current revision is 10")
+	holdfast.Expect(t, "compaction 3", cli.ExitNo, "already discarded")
+	holdfast.Expect(t, "compaction 4 --yes", 0, "compacted revision 4")
+	reply(t, "y\n")
+	holdfast.ExpectStderr(t, "compact 7 --physical", "discards 3 revisions of history (4 to 6)", "[y/N]")
+	holdfast.Expect(t, "get k --revision 6", cli.ExitNo, "compacted")
+}
