@@ -1,7 +1,7 @@
 # A three-member test cluster on one machine. It tolerates the failure of one member, but not of the machine.
 #
 #   docker compose --file deploy/compose.yaml up --build --wait
-#   etcdctl --endpoints 127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379 endpoint status --cluster
+#   holdfast status --endpoints 127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379
 #
 # Clients on the host reach each member at its own port on 127.0.0.1.
 x-member: &member

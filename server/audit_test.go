@@ -125,12 +125,13 @@ func TestRestartRepeatsNoChange(t *testing.T) {
 	ok(c.client().Delete(ctx, "k")) // a write stores the commit index of the earlier entries
 	c.restart(t)
 	ok(c.client().RoleAdd(ctx, "after"))
+	const raised = "alarm raised action=fix the cause that holdfast status shows, then run holdfast alarm disarm"
 	awaitLines(t, logs[0], "member/audit.go",
 		"created a role role-name=before",
-		"alarm raised alarm=CORRUPT from=0",
+		raised+" alarm=CORRUPT from=0",
 		"alarm disarmed alarm=CORRUPT from=0",
-		"alarm raised alarm=NOSPACE from=0",
-		"alarm raised alarm=NOSPACE from=0 replayed=true",
+		raised+" alarm=NOSPACE from=0",
+		raised+" alarm=NOSPACE from=0 replayed=true",
 		"created a role role-name=after")
 }
 

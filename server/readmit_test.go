@@ -89,7 +89,7 @@ func TestRejoinNever(t *testing.T) {
 	c.halt(2)
 	remove(t, c.configs[2].DataDir, "super")
 	c.configs[2].Rejoin = "never"
-	if _, err := Start(c.configs[2]); err == nil || !strings.Contains(err.Error(), "etcdctl member remove") {
+	if _, err := Start(c.configs[2]); err == nil || !strings.Contains(err.Error(), "holdfast member remove") {
 		t.Errorf("it started, or ended with: %v", err)
 	}
 	c.configs[2].Rejoin = ""

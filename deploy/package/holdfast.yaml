@@ -24,7 +24,7 @@ initial-advertise-peer-urls: http://localhost:2380
 #initial-cluster: n1=https://10.0.0.1:2380,n2=https://10.0.0.2:2380,n3=https://10.0.0.3:2380
 #initial-cluster-token: my-cluster
 
-# "existing" makes this member join a running cluster, after "etcdctl member add". Set it on all members once the
+# "existing" makes this member join a running cluster, after "holdfast member add". Set it on all members once the
 # cluster is running, so that members with empty disks never bootstrap a second cluster.
 #initial-cluster-state: existing
 

@@ -49,7 +49,7 @@ func conditionOf(text string) reason.Condition {
 var alarmEffects = map[reason.Code]string{
 	reason.AlarmNoSpace:  ": the cluster refuses writes",
 	reason.AlarmCorrupt:  ": the cluster refuses requests",
-	reason.AlarmConflict: ", which committed different entries than the cluster did; etcdctl shows the alarm as CORRUPT",
+	reason.AlarmConflict: ", which committed different entries than the cluster did; holdfast alarm list shows the alarm as CORRUPT",
 }
 
 // alarmName returns "NOSPACE" for reason.AlarmNoSpace; alarmCode is the inverse.

@@ -98,7 +98,7 @@ func (d *doctor) checkMember(r *memberStatus) {
 	case r.State != "ok":
 	case r.quota > 0 && float64(r.DBBytes) > quotaNear*float64(r.quota):
 		d.add(levelWarning, name, fmt.Sprintf("%s of the %s quota is used", cli.BytesText(r.DBBytes), cli.BytesText(r.quota)),
-			"delete unneeded keys and compact, or raise --quota-backend-bytes if the machines have enough memory")
+			"delete unneeded keys and run holdfast compaction REVISION, or raise --quota-backend-bytes if the machines have enough memory")
 	default:
 		d.add(levelOK, name, r.Role+" at revision "+fmt.Sprint(r.Revision), "")
 	}

@@ -87,7 +87,7 @@ func (r *memberStatus) judgeServing(rows []memberStatus, majority bool) {
 // replaceDamaged is the next step for a member with a CORRUPT alarm. The member can rejoin only if
 // the others have a quorum without it.
 func (r *memberStatus) replaceDamaged(rows []memberStatus) string {
-	replace := fmt.Sprintf("stop the member, run holdfast member replace %s, then etcdctl alarm disarm", cli.Quoted(r.label()))
+	replace := fmt.Sprintf("stop the member, run holdfast member replace %s, then holdfast alarm disarm", cli.Quoted(r.label()))
 	self := voters([]memberStatus{*r}, true)
 	switch all := voters(rows, false); {
 	case voters(rows, true)-self > all/2:
@@ -95,9 +95,9 @@ func (r *memberStatus) replaceDamaged(rows []memberStatus) string {
 	case all-self > all/2:
 		return "the member's data differs from its peers': first start the other members, which need a quorum without it; then " + replace
 	case all > 1:
-		return fmt.Sprintf("the member's data differs from its peer's, which has no quorum without it: run holdfast member remove %s, then etcdctl alarm disarm; keep its data, and add the member again with a new data directory", cli.Quoted(r.label()))
+		return fmt.Sprintf("the member's data differs from its peer's, which has no quorum without it: run holdfast member remove %s, then holdfast alarm disarm; keep its data, and add the member again with a new data directory", cli.Quoted(r.label()))
 	}
-	return "no other voter has the data: restore a backup (holdfast restore --help), or run etcdctl alarm disarm to continue with this data"
+	return "no other voter has the data: restore a backup (holdfast restore --help), or run holdfast alarm disarm to continue with this data"
 }
 
 // judgeStalled is about a member that has a leader, but can't complete a linearizable read.
@@ -259,7 +259,7 @@ func (r *memberStatus) judgeFull(rows []memberStatus) {
 		r.Next = "free space on the member's disk, and the alarm clears automatically"
 	default:
 		r.Note = "alarm NOSPACE: the member's disk is full, or the quota was exhausted"
-		r.Next = "free space on the member's disk, and the alarm clears automatically; if the disk has free space: etcdctl alarm disarm"
+		r.Next = "free space on the member's disk, and the alarm clears automatically; if the disk has free space: holdfast alarm disarm"
 	}
 }
 

@@ -211,7 +211,7 @@ func (r *replacement) wait(ctx context.Context) error {
 			tell("%s is waiting to be readmitted …", own.label())
 		case slices.Contains([]string{"ok", "full", "damaged", "alarm"}, own.State) && !own.has(reason.Joining) && (r.learner || !own.member.IsLearner):
 			if own.State == "damaged" { // the alarm is of its old data
-				r.say("alarm", "The cluster accepts writes again after etcdctl alarm disarm.")
+				r.say("alarm", "The cluster accepts writes again after holdfast alarm disarm.")
 			}
 			r.say("joined", "%s has rejoined, with the data directory that it was started with.", own.label())
 			return nil

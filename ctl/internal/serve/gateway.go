@@ -34,7 +34,7 @@ requests and reduce the load on members, use "holdfast grpc-proxy".`
 
 const gatewayExample = `  # three members behind one address
   holdfast gateway start --listen-addr 127.0.0.1:23790 --endpoints 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379
-  etcdctl --endpoints 127.0.0.1:23790 put greeting hello
+  holdfast put greeting hello --endpoints 127.0.0.1:23790
 
   # members from DNS: the SRV records of _etcd-client-ssl._tcp.example.com
   holdfast gateway start --discovery-srv example.com --trusted-ca-file ca.crt`

@@ -33,7 +33,7 @@ describe the proxy.`
 const grpcProxyExample = `  # a proxy for three members, and a client of it
   holdfast grpc-proxy start --endpoints 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379 \
     --listen-addr 127.0.0.1:23790 --advertise-client-url 127.0.0.1:23790
-  etcdctl --endpoints 127.0.0.1:23790 watch greeting
+  holdfast watch greeting --endpoints 127.0.0.1:23790
 
   # an application that sees only the keys under app/
   holdfast grpc-proxy start --endpoints 10.0.0.1:2379 --namespace app/ --listen-addr 127.0.0.1:23791

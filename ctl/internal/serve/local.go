@@ -167,7 +167,7 @@ func (o *localOptions) greet(ctx context.Context, lines *lineWriter, children []
 		fmt.Fprintf(&b, "  %s  %s  pid %d\n", c.name, o.client(i), c.Cmd.Process.Pid)
 	}
 	list := strings.Join(endpoints, ",")
-	fmt.Fprintf(&b, "Try:\n  etcdctl --endpoints=%s put greeting hello\n  holdfast status --endpoints %[1]s\n  holdfast console --endpoints %[1]s\nCtrl-C stops the cluster.\n\n", list)
+	fmt.Fprintf(&b, "Try:\n  holdfast put greeting hello --endpoints %s\n  holdfast status --endpoints %[1]s\n  holdfast console --endpoints %[1]s\nCtrl-C stops the cluster.\n\n", list)
 	lines.write(b.String())
 }
 

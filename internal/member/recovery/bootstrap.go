@@ -151,15 +151,15 @@ func (s *starter) advise(failure error) string {
 		return s.cfg.Dir + " holds no data for this member, so the member will ask the cluster to readmit it; if its volume is not mounted, stop the member and mount the volume"
 	}
 	if errors.Is(failure, errBootstrapped) {
-		return fmt.Sprintf("%s holds no data for this member: start the member with its data, or remove it from the cluster (`etcdctl member remove`), %s",
+		return fmt.Sprintf("%s holds no data for this member: start the member with its data, or remove it from the cluster (`holdfast member remove`), %s",
 			s.cfg.Dir, s.howToAdd())
 	}
-	return "if this member is not in `etcdctl member list`, " + s.howToAdd() + "; otherwise correct --initial-cluster and --initial-cluster-token"
+	return "if this member is not in `holdfast member list`, " + s.howToAdd() + "; otherwise correct --initial-cluster and --initial-cluster-token"
 }
 
 // howToAdd returns instructions for adding this member to a running cluster.
 func (s *starter) howToAdd() string {
-	return fmt.Sprintf("add it with `etcdctl member add %s --peer-urls=%s`, "+
+	return fmt.Sprintf("add it with `holdfast member add %s --peer-urls=%s`, "+
 		"and start it with --initial-cluster-state=existing and the --initial-cluster "+
 		"value that the command prints",
 		s.set.Name, strings.Join(s.set.URLs, ","))

@@ -186,9 +186,9 @@ func (m *Monitor) adviseRefused(code transport.RefusalCode) string {
 			"If --data-dir %s belongs to another cluster, use this member's own directory. "+
 			"If this member was bootstrapped with a different --initial-cluster or --initial-cluster-token than its peers, "+
 			"move the directory away and start with the peers' values. To join a running cluster, "+
-			"run `etcdctl member add` and start with --initial-cluster-state=existing", m.dirs, m.cfg.Dir)
+			"run `holdfast member add` and start with --initial-cluster-state=existing", m.dirs, m.cfg.Dir)
 	default:
 		return fmt.Sprintf("Check that every member has its own volume mounted. Start this member with its original disk; "+
-			"or remove it from the cluster, move %s away, and add it as a new member: etcdctl member remove %v; etcdctl member add …", m.cfg.Dir, m.cfg.Member)
+			"or remove it from the cluster, move %s away, and add it as a new member: holdfast member remove %v; holdfast member add …", m.cfg.Dir, m.cfg.Member)
 	}
 }

@@ -146,7 +146,7 @@ func (r *rejoin) listen(request Readmission) error {
 
 func (r *rejoin) errNever() error {
 	return fmt.Errorf("--rejoin=never disables automatic rejoin. Remove the member from the cluster, move %s away, "+
-		"and add it as a new member (etcdctl member remove …; etcdctl member add …), or start it without that flag", r.cfg.Dir)
+		"and add it as a new member (holdfast member remove …; holdfast member add …), or start it without that flag", r.cfg.Dir)
 }
 
 func (r *rejoin) fault() string {

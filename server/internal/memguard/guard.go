@@ -134,7 +134,7 @@ func (g *Guard) refresh() {
 func (g *Guard) logChange(problem string) {
 	switch refusing := problem != ""; {
 	case refusing && !g.refusing:
-		g.log.Warn("memory is full", "reason", problem, "action", "delete keys and compact, or raise the memory limit")
+		g.log.Warn("memory is full", "reason", problem, "action", "delete keys and run holdfast compaction, or raise the memory limit")
 	case !refusing && g.refusing:
 		g.log.Info("memory is available again; writes are accepted")
 	}
