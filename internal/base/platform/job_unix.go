@@ -4,9 +4,13 @@ package platform
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
+	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -18,11 +22,14 @@ import (
 //
 // The job gets the terminal at once if a shell started this process by itself in the foreground. In a script or a
 // pipeline, other processes need the terminal too, so the job gets the terminal only when it is stopped for using it.
-// Ctrl-Z suspends neither this process nor the job.
+// The terminal returns to this process when the command exits. Ctrl-Z suspends neither this process nor the job.
 type Job struct {
-	Exited   <-chan int // receives the command's exit code, or 128 plus the number of the signal that killed it
-	group    int
-	terminal int // file descriptor, or -1
+	Exited      chan int // receives the command's exit code, or 128 plus the number of the signal that killed it
+	group       int
+	terminal    int       // file descriptor, or -1
+	sentinel    *sentinel // runs from the handover of the terminal to the command's exit
+	exited      bool      // the command was reaped
+	interrupted bool      // SIGINT killed the sentinel
 }
 
 // JobSignals are the signals to pass to a job, besides those that end a command gracefully.
@@ -30,8 +37,7 @@ var JobSignals = []os.Signal{syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2, 
 
 // StartJob starts cmd with this process's standard streams. On Linux, the command is killed if this process dies.
 func StartJob(cmd *exec.Cmd) (*Job, error) {
-	exited := make(chan int, 1)
-	j := &Job{Exited: exited, terminal: -1}
+	j := &Job{Exited: make(chan int, 1), terminal: -1}
 	if fd, err := unix.Open("/dev/tty", unix.O_RDWR|unix.O_CLOEXEC, 0); err == nil {
 		j.terminal = fd
 	}
@@ -50,27 +56,52 @@ func StartJob(cmd *exec.Cmd) (*Job, error) {
 		return nil, err
 	}
 	j.group = cmd.Process.Pid
-	go j.reap(exited)
+	if cmd.SysProcAttr.Foreground {
+		j.sentinel = startSentinel(j.group)
+	}
+	go j.reap()
 	return j, nil
 }
 
 // reap waits for the command and for adopted orphans, until this process has no child.
-func (j *Job) reap(exited chan<- int) {
+func (j *Job) reap() {
 	for {
 		var state syscall.WaitStatus
 		switch pid, err := syscall.Wait4(-1, &state, syscall.WUNTRACED, nil); {
 		case errors.Is(err, syscall.EINTR):
 		case err != nil:
 			return
-		case pid != j.group:
 		case state.Stopped():
-			j.resume(state.StopSignal())
-		case state.Signaled():
-			exited <- 128 + int(state.Signal())
-		default:
-			exited <- state.ExitStatus()
+			if group, _ := syscall.Getpgid(pid); pid == j.group || group == j.group {
+				j.resume(state.StopSignal())
+			}
+		case pid == j.group:
+			j.exited = true
+			j.reclaimTerminal()
+			if j.sentinel != nil {
+				j.sentinelExited(j.sentinel.stop())
+			}
+			j.Exited <- exitCode(state)
+		case j.sentinel != nil && pid == j.sentinel.pid:
+			j.sentinelExited(state)
 		}
 	}
+}
+
+func (j *Job) sentinelExited(state syscall.WaitStatus) {
+	j.sentinel.input.Close()
+	j.sentinel, j.interrupted = nil, j.interrupted || exitCode(state) == 128+int(syscall.SIGINT)
+}
+
+// Interrupted reports whether the job got SIGINT after it was given the terminal, which then sends Ctrl-C to the job
+// alone. Call it after a receive from Exited.
+func (j *Job) Interrupted() bool { return j.interrupted }
+
+func exitCode(state syscall.WaitStatus) int {
+	if state.Signaled() {
+		return 128 + int(state.Signal())
+	}
+	return state.ExitStatus()
 }
 
 // terminalRetry is the pause before a job in the background tries again to use the terminal.
@@ -83,6 +114,9 @@ func (j *Job) resume(cause syscall.Signal) {
 	case cause != syscall.SIGTTIN && cause != syscall.SIGTTOU:
 		return
 	case owner == syscall.Getpgrp():
+		if j.sentinel == nil && !j.exited { // a later sentinel would keep the group from becoming empty
+			j.sentinel = startSentinel(j.group)
+		}
 		_ = unix.IoctlSetPointerInt(j.terminal, unix.TIOCSPGRP, j.group)
 	default:
 		time.Sleep(terminalRetry)
@@ -105,18 +139,46 @@ func (j *Job) Signal(s syscall.Signal) { _ = syscall.Kill(-j.group, s) }
 // Running reports whether any process of the job remains.
 func (j *Job) Running() bool { return !errors.Is(syscall.Kill(-j.group, 0), syscall.ESRCH) }
 
-// Close takes the terminal back from a job that has ended.
-func (j *Job) Close() {
-	if j.terminal < 0 {
-		return
+// Processes returns the name and ID of each process of the job, as in "gzip (812)". It returns nil on a system without
+// Linux's /proc, and can block.
+func (j *Job) Processes() (found []string) {
+	paths, _ := filepath.Glob("/proc/[0-9]*/stat")
+	for _, path := range paths {
+		data, _ := os.ReadFile(path) // "ID (NAME) STATE PARENT GROUP ...", where NAME can contain any character
+		id, rest, _ := strings.Cut(string(data), " (")
+		end := strings.LastIndexByte(rest, ')')
+		if fields := strings.Fields(rest[end+1:]); end >= 0 && len(fields) > 2 && fields[2] == strconv.Itoa(j.group) {
+			found = append(found, fmt.Sprintf("%s (%s)", rest[:end], id))
+		}
 	}
+	return found
+}
+
+// CallersHaveTerminal reports whether Ctrl-C reaches this process's group.
+func (j *Job) CallersHaveTerminal() bool { return foreground(j.terminal) == syscall.Getpgrp() }
+
+func (j *Job) reclaimTerminal() {
 	if foreground(j.terminal) == j.group {
 		_ = unix.IoctlSetPointerInt(j.terminal, unix.TIOCSPGRP, syscall.Getpgrp())
 	}
-	_ = unix.Close(j.terminal)
 }
 
-// ExitInterrupted ends this process by SIGINT, unless the signal is ignored. After Ctrl-C, a shell abandons its script
+// Close takes the terminal back from a job that has ended.
+func (j *Job) Close() {
+	if j.terminal >= 0 {
+		j.reclaimTerminal()
+		_ = unix.Close(j.terminal)
+	}
+}
+
+// InterruptCallers sends SIGINT to this process's group, including this process. That group, which contains the
+// calling script, would have received Ctrl-C if it had kept the terminal.
+func InterruptCallers() { _ = syscall.Kill(0, syscall.SIGINT) }
+
+// Interruptible is false if this process started with SIGINT ignored, as a script's background process does.
+var Interruptible = !signal.Ignored(syscall.SIGINT)
+
+// ExitInterrupted ends this process by SIGINT, if it is Interruptible. After Ctrl-C, a shell abandons its script
 // only if the current command ended that way.
 func ExitInterrupted() {
 	signal.Reset(syscall.SIGINT)

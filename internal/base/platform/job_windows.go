@@ -60,8 +60,23 @@ func (j *Job) Running() bool {
 	return err == nil && jobAccounting.active > 0
 }
 
+// Processes returns nil on Windows.
+func (*Job) Processes() []string { return nil }
+
+// Interrupted returns false, because the job never has the console to itself.
+func (*Job) Interrupted() bool { return false }
+
+// CallersHaveTerminal returns false, because Ctrl-C needs no help to stop the callers.
+func (*Job) CallersHaveTerminal() bool { return false }
+
+// InterruptCallers does nothing, because the callers receive Ctrl-C from the console.
+func InterruptCallers() {}
+
 // Close has no terminal to take back on Windows.
 func (*Job) Close() {}
 
-// ExitInterrupted returns, because no process ends by a signal on Windows.
+// Interruptible is false, because no process ends by a signal on Windows.
+const Interruptible = false
+
+// ExitInterrupted returns.
 func ExitInterrupted() {}
