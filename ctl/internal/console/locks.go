@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 )
 
 // lock is a lock or an election. The store knows neither: both are conventions about keys.
@@ -15,6 +17,8 @@ import (
 // hexadecimal. The oldest key under NAME/ holds the lock, and the others wait in order of creation. A candidate in an
 // election stores a value, and a contender for a lock stores none. Services that register under their lease IDs create
 // the same keys as candidates, so the page presents the kind "election" as either.
+//
+// "holdfast lock" stores a marked value, which identifies a lock even after --hold-for has moved the key to another lease.
 //
 // The libraries for Python and Node create one key with a lease, and contenders retry without a queue. Only its name
 // distinguishes such a key from a service's registration, so only the folder that the Python libraries use counts.
@@ -32,9 +36,9 @@ const (
 )
 
 // lockOf returns the name of the lock or election that a key belongs to, or "". The name of a queue ends in a slash.
-func lockOf(k key, lease int64) key {
-	if name, queued := strings.CutSuffix(string(k), "/"+leaseText(lease)); queued {
-		return key(name + "/")
+func lockOf(k key, value []byte, lease int64) key {
+	if slash := strings.LastIndexByte(string(k), '/'); slash >= 0 && (string(k[slash+1:]) == leaseText(lease) || keyspace.LockOwnerOf(value) != nil) {
+		return k[:slash+1]
 	} else if strings.HasPrefix(strings.TrimPrefix(string(k), "/"), "locks/") && !strings.HasSuffix(string(k), "/") {
 		return k
 	}
@@ -79,8 +83,9 @@ func (l *lock) readQueue(ctx context.Context, c *session) error {
 	}
 	l.Count = r.Count
 	for _, kv := range r.Kvs {
-		l.Queue = append(l.Queue, leasedKeyOf(kv))
-		if len(kv.Value) > 0 && lockOf(key(kv.Key), kv.Lease) == l.Name {
+		k := leasedKeyOf(kv)
+		l.Queue = append(l.Queue, k)
+		if len(kv.Value) > 0 && k.Owner == "" && lockOf(k.Key, nil, kv.Lease) == l.Name {
 			l.Kind = "election"
 		}
 	}

@@ -15,11 +15,14 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
 )
 
 // The limits of the view.
 const (
 	leasesMax       = 200
+	leasesReadMax   = 1000 // that are asked for their keys
 	keysPerLeaseMax = 10
 	listBytesMax    = 1 << 20 // of a response that lists leases or a lease's keys; the API has no limit for those
 	parallelMax     = 8       // requests
@@ -31,11 +34,16 @@ type leasedKey struct {
 	Value   string `json:"value"` // an excerpt
 	Created int64  `json:"created"`
 	Lease   string `json:"lease"`
+	Owner   string `json:"owner"` // the process, if "holdfast lock" created the key
 	lease   int64
 }
 
 func leasedKeyOf(kv *mvccpb.KeyValue) leasedKey {
-	return leasedKey{key(kv.Key), excerpt(kv.Value), kv.CreateRevision, leaseText(kv.Lease), kv.Lease}
+	k := leasedKey{Key: key(kv.Key), Value: excerpt(kv.Value), Created: kv.CreateRevision, Lease: leaseText(kv.Lease), lease: kv.Lease}
+	if owner := keyspace.LockOwnerOf(kv.Value); owner != nil {
+		k.Owner = owner.String()
+	}
+	return k
 }
 
 type lease struct {
@@ -46,6 +54,16 @@ type lease struct {
 	More      bool        `json:"more"` // the lease has further keys
 	id        int64
 	locks     []key // in which the lease took part a moment ago
+}
+
+func (l *lease) empty() bool { return len(l.Keys) == 0 && !l.More }
+
+// keysFirst moves the leases without keys to the end, and returns the number of the others.
+func keysFirst(leases []*lease) int {
+	empty := slices.DeleteFunc(slices.Clone(leases), func(l *lease) bool { return !l.empty() })
+	n := len(slices.DeleteFunc(leases, (*lease).empty))
+	copy(leases[n:], empty)
+	return n
 }
 
 // serviceView is the view of services and locks.
@@ -80,6 +98,7 @@ func services(ctx context.Context, c *session, q *request) (any, error) {
 	}
 	err = v.addContenders(ctx, c)
 	v.Leases = slices.DeleteFunc(v.Leases, func(l *lease) bool { return l.Remaining < 0 })
+	keysFirst(v.Leases)
 	if slices.ContainsFunc(v.Leases, func(l *lease) bool { return l.More }) {
 		v.Notes = append(v.Notes, "Partial: a lease has more keys than are shown. Enter a longer prefix to see others.")
 	}
@@ -91,7 +110,7 @@ func (v *serviceView) addContenders(ctx context.Context, c *session) error {
 	known := len(v.Leases)
 	for _, l := range v.Locks {
 		for _, k := range l.Queue {
-			if k.lease != 0 && len(v.Leases) < known+leasesMax && !slices.ContainsFunc(v.Leases, func(l *lease) bool { return l.id == k.lease }) {
+			if k.lease != 0 && len(v.Leases) < known+leasesMax && !v.has(k.lease) {
 				v.Leases = append(v.Leases, &lease{ID: k.Lease, id: k.lease, Keys: []leasedKey{k}})
 			}
 		}
@@ -100,8 +119,8 @@ func (v *serviceView) addContenders(ctx context.Context, c *session) error {
 }
 
 // noteLock records the lock that a key belongs to, if any.
-func (l *lease) noteLock(k key) {
-	if name := lockOf(k, l.id); name != "" && len(l.locks) < keysPerLeaseMax {
+func (l *lease) noteLock(k key, value []byte) {
+	if name := lockOf(k, value, l.id); name != "" && len(l.locks) < keysPerLeaseMax {
 		l.locks = append(l.locks, name)
 	}
 }
@@ -116,10 +135,7 @@ func (v *serviceView) listLeases(ctx context.Context, c *session) (bool, error) 
 	all, err := clientv3.RetryLeaseClient(c.Client).LeaseLeases(ctx, &pb.LeaseLeasesRequest{}, grpc.MaxCallRecvMsgSize(listBytesMax))
 	if err == nil {
 		slices.SortFunc(all.Leases, func(a, b *pb.LeaseStatus) int { return cmp.Compare(a.ID, b.ID) })
-		for _, l := range all.Leases[:min(len(all.Leases), leasesMax)] {
-			v.Leases = append(v.Leases, &lease{ID: leaseText(l.ID), id: l.ID, Keys: []leasedKey{}})
-		}
-		err = inParallel(v.Leases, func(l *lease) error { return l.readKeys(ctx, c) })
+		err = v.selectLeases(ctx, c, all.Leases)
 	}
 	switch {
 	case denied(err):
@@ -128,12 +144,44 @@ func (v *serviceView) listLeases(ctx context.Context, c *session) (bool, error) 
 		v.Notes = append(v.Notes, "The cluster has too many leases to list. Leases were found through their keys.")
 	default:
 		if len(all.GetLeases()) > leasesMax {
-			v.Notes = append(v.Notes, fmt.Sprintf("Partial: %d of %d leases are shown. Enter a prefix to see others.", leasesMax, len(all.Leases)))
+			v.Notes = append(v.Notes, fmt.Sprintf("Partial: %d of %d leases are shown, those with keys first. Enter a prefix to see others.", leasesMax, len(all.Leases)))
 		}
 		return true, err
 	}
 	v.Leases = []*lease{}
 	return false, nil
+}
+
+// selectLeases fills the view with leases that have keys, and then with others. Leases without keys can be too many to
+// ask one by one, so the rest is found through the keys.
+func (v *serviceView) selectLeases(ctx context.Context, c *session, all []*pb.LeaseStatus) error {
+	var read []*lease
+	for batch := range slices.Chunk(all[:min(len(all), leasesReadMax)], leasesMax) {
+		for _, l := range batch {
+			read = append(read, &lease{ID: leaseText(l.ID), id: l.ID, Keys: []leasedKey{}})
+		}
+		if err := inParallel(read[len(read)-len(batch):], func(l *lease) error { return l.readKeys(ctx, c) }); err != nil {
+			return err
+		}
+		if keysFirst(read) >= leasesMax {
+			break
+		}
+	}
+	if len(read) < len(all) && keysFirst(read) < leasesMax {
+		if err := v.scanLeases(ctx, c, ""); err != nil {
+			return err
+		}
+	}
+	for _, l := range read {
+		if len(v.Leases) < leasesMax && !v.has(l.id) {
+			v.Leases = append(v.Leases, l)
+		}
+	}
+	return nil
+}
+
+func (v *serviceView) has(id int64) bool {
+	return slices.ContainsFunc(v.Leases, func(l *lease) bool { return l.id == id })
 }
 
 // readKeys reads the remaining time and the first keys of a lease.
@@ -147,15 +195,17 @@ func (l *lease) readKeys(ctx context.Context, c *session) error {
 	}
 	l.Remaining, l.Granted, l.More = r.TTL, r.GrantedTTL, len(r.Keys) > keysPerLeaseMax
 	slices.SortFunc(r.Keys, slices.Compare)
-	for _, k := range r.Keys {
-		l.noteLock(key(k))
-	}
-	for _, k := range r.Keys[:min(len(r.Keys), keysPerLeaseMax)] {
+	for i, k := range r.Keys {
+		if i >= keysPerLeaseMax {
+			l.noteLock(key(k), nil)
+			continue
+		}
 		got, err := c.get(ctx, key(k))
 		if err != nil {
 			return err
 		}
-		if kv := first(got.Kvs); kv.GetLease() == l.id {
+		kv := first(got.Kvs)
+		if l.noteLock(key(k), kv.GetValue()); kv.GetLease() == l.id {
 			l.Keys = append(l.Keys, leasedKeyOf(kv))
 		}
 	}
@@ -190,7 +240,7 @@ func (v *serviceView) scanLeases(ctx context.Context, c *session, prefix key) er
 			l = &lease{ID: leaseText(kv.Lease), id: kv.Lease}
 			found[kv.Lease] = l
 		}
-		if l.noteLock(key(kv.Key)); len(l.Keys) < keysPerLeaseMax {
+		if l.noteLock(key(kv.Key), kv.Value); len(l.Keys) < keysPerLeaseMax {
 			l.Keys = append(l.Keys, leasedKeyOf(kv))
 		} else {
 			l.More = true

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 )
@@ -73,5 +74,53 @@ func TestServices(t *testing.T) {
 	view := ask[serviceView](t, s, "services", nil)
 	if len(view.Leases) != 3 || !view.Leases[1].More || view.Leases[1].Granted != 3600 || view.Leases[1].Remaining <= 0 || len(view.Notes) != 1 {
 		t.Errorf("%d leases, notes %q, the large lease %+v", len(view.Leases), view.Notes, view.Leases[1])
+	}
+}
+
+func TestShellLockIsALock(t *testing.T) {
+	endpoint, client := startMember(t, manyOps)
+	s, ctx := startConsole(t, false, endpoint), t.Context()
+	granted, err := client.Grant(ctx, 3600)
+	must(t, err)
+	const value = `holdfast-lock {"host":"a\u001b","pid":7,"started":"2026-01-02T03:04:05Z"}`
+	// After --hold-for, the key's name is not that of its lease.
+	for _, k := range []string{"jobs/held/1f", fmt.Sprintf("jobs/running/%x", granted.ID)} {
+		ok(t)(client.Put(ctx, k, value, clientv3.WithLease(granted.ID)))
+	}
+	const owner = `process 7 on "a\x1b", started 2026-01-02T03:04:05Z`
+	for _, prefix := range []string{"", "jobs/"} {
+		var got []string
+		for _, l := range ask[serviceView](t, s, "services", fields{"key": prefix}).Locks {
+			got = append(got, fmt.Sprintf("%s %s %s", l.Kind, string(l.Name), l.Queue[0].Owner))
+		}
+		if want := []string{"lock jobs/held/ " + owner, "lock jobs/running/ " + owner}; !slices.Equal(got, want) {
+			t.Errorf("prefix %q: got %q, want %q", prefix, got, want)
+		}
+	}
+}
+
+func TestLeasesWithKeysComeFirst(t *testing.T) {
+	endpoint, client := startMember(t, manyOps)
+	s, ctx := startConsole(t, false, endpoint), t.Context()
+	granted := int64(0)
+	for i, total := range []int64{3, leasesMax + 1, leasesReadMax + 1} {
+		var ids []int64
+		for ; granted < total; granted++ {
+			ids = append(ids, granted+1)
+		}
+		must(t, inParallel(ids, func(id int64) error {
+			_, err := clientv3.RetryLeaseClient(client).LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: id, TTL: 3600})
+			return err
+		}))
+		ok(t)(client.Put(ctx, fmt.Sprint("services/", i), "", clientv3.WithLease(clientv3.LeaseID(total))))
+		leases := ask[serviceView](t, s, "services", nil).Leases
+		if want := min(int(total), leasesMax); len(leases) != want {
+			t.Fatalf("%d of %d leases are shown, want %d", len(leases), total, want)
+		}
+		for n, l := range leases {
+			if got, want := len(l.Keys) > 0, n <= i; got != want {
+				t.Errorf("of %d leases, number %d has keys: %v, want %v", total, n, got, want)
+			}
+		}
 	}
 }

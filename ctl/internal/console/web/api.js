@@ -14,7 +14,7 @@
  * @typedef {{groups: Group[], count: number, revision: number}} Comparison
  * @typedef {{conflict: boolean, current: KeyRecord, lines?: Line[]}} Saved
  * @typedef {{count: number, revision: number, sample?: string[]}} Outcome
- * @typedef {{key: string, value: string, created: number, lease: string}} LeasedKey
+ * @typedef {{key: string, value: string, created: number, lease: string, owner: string}} LeasedKey
  * @typedef {{id: string, remaining: number, granted: number, keys: LeasedKey[], more: boolean}} Lease
  * @typedef {{name: string, kind: string, queue: LeasedKey[], count: number, note: string}} Lock
  * @typedef {{endpoint: string, name?: string, id?: string, role: string, state: string, term?: number, revision?: number,

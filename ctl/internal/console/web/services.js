@@ -26,7 +26,8 @@ const task = new Task(async signal => {
     else lock.kind = earlier.kind; // only keys reveal the kind
   }
   const leaseById = new Map(leases.map(lease => [lease.id, lease]));
-  const ofLock = (/** @type {LeasedKey} */ k) => locks.some(lock => k.key === (lock.kind === "key" ? lock.name : lock.name + k.lease));
+  const ofLock = (/** @type {LeasedKey} */ k) =>
+    k.owner !== "" || locks.some(lock => k.key === (lock.kind === "key" ? lock.name : lock.name + k.lease));
   const registered = leases.flatMap(lease => lease.keys).filter(k => !ofLock(k)).sort((a, b) => a.key < b.key ? -1 : 1);
   const services = [...Map.groupBy(registered, k => foldersOf(k.key).at(-1) ?? "")];
   loaded = true;
@@ -81,8 +82,8 @@ function lockCard(lock, leases) {
   const contender = (/** @type {LeasedKey} */ k, /** @type {number} */ i) => h("li", {"data-id": k.key},
     election ? h("span", {class: "place hint"}, i ? "" : "oldest") :
     h("span", {class: i ? "place hint" : "place good"}, i ? `waiter ${i}` : h("b", {}, "holder")),
-    h("span", {class: "who"}, keyLink(k.key, k.value || k.lease || k.key), h("span", {class: "hint"}, `since revision ${k.created}`)),
-    timeLeft(leases.get(k.lease)));
+    h("span", {class: "who"}, keyLink(k.key, (k.owner ? k.key.slice(lock.name.length) : k.value) || k.lease || k.key), h("span", {class: "hint"}, `since revision ${k.created}`)),
+    timeLeft(leases.get(k.lease)), k.owner !== "" && h("span", {class: "owner"}, k.owner));
   return h("article", {class: "card stack", "data-id": lock.name},
     h("div", {class: "bar"}, h("h3", {}, single ? keyLink(lock.name) : keyLink(lock.name, lock.name.slice(0, -1) || "/", true)),
       h("span", {class: "badge accent push"}, election ? "election or service" : single ? "lock, by its name" : "lock")),
