@@ -6,9 +6,12 @@
 //
 //	cluster.go    repeats idempotent requests on other members
 //	renewal.go    renews a lease, and knows the earliest time at which the lease can expire
-//	queue.go      joins the queue, waits for the turn, and watches the key
+//	queue.go      joins the queue, reads the position, and watches a key
 //	holder.go     acquires, holds and releases, for lock and elect
+//	wait.go       waits for the turn, and reports who holds the lock
 //	supervise.go  stops the user's command before the lease can expire
+//	leftovers.go  limits the wait for processes that outlive the command
+//	hold_for.go   keeps a lock after this process has exited
 package coordination
 
 import "github.com/spf13/cobra"
@@ -20,6 +23,7 @@ func Commands() []*cobra.Command { return []*cobra.Command{newLock(), newElect()
 const (
 	exitBusy          = 75
 	exitLost          = 76
+	exitLeftovers     = 124 // as from timeout(1)
 	exitNotExecutable = 126
 	exitNoCommand     = 127
 	exitSignal        = 128 // plus the number of the signal

@@ -2,6 +2,7 @@ package coordination
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -20,20 +21,26 @@ lead until Ctrl-C. COMMAND's variables and signals, and the exit codes, are thos
 "holdfast lock". The election is the same as that of "etcdctl elect", the Election
 service and Go's concurrency package.
 
---leader and --listen take only NAME, and don't campaign.`
+--kill-after applies only after a signal has asked elect to stop. If COMMAND exits by itself,
+its remaining processes get SIGTERM after a second, so that they don't delay the next leader.
+
+--leader and --listen take only NAME, and don't campaign. With --show-vacancy, --listen prints
+two empty lines, or {"vacant":true} in JSON, when the election has no leader.`
 
 func newElect() *cobra.Command {
 	h := holder{election: true}
-	var leader, listen bool
+	var leader, listen, vacancy bool
 	cmd := &cobra.Command{
 		Use:   "elect NAME VALUE [flags] [-- COMMAND [ARG...]]",
 		Short: "Run a command while leading an election, or print the leader",
 		Long:  electHelp,
 		Example: `  holdfast elect elections/scheduler "$(hostname)" -- ./scheduler
   holdfast elect elections/scheduler --leader
-  holdfast elect elections/scheduler --listen`,
+  holdfast elect elections/scheduler --listen --show-vacancy`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch observes := leader || listen; {
+			case vacancy && !listen:
+				return errors.New("--show-vacancy requires --listen: add --listen, or check the exit code of --leader")
 			case observes && (len(args) != 1 || leader == listen):
 				return errors.New("an observer doesn't campaign: pass only NAME, and either --leader or --listen")
 			case observes:
@@ -41,11 +48,11 @@ func newElect() *cobra.Command {
 			case len(args) == 1:
 				return errors.New("no VALUE was given: pass VALUE to campaign, or --leader or --listen to print the leader")
 			}
-			return checkOperands(cmd, args, 2)
+			return cmp.Or(checkOperands(cmd, args, 2), h.checkFlags(len(args) > 2))
 		},
 		RunE: cli.Run(func(cmd *cobra.Command, args []string) error {
 			if leader || listen {
-				return h.ExplainRefusal(observe(cmd, &h.ClientFlags, args[0], listen))
+				return h.ExplainRefusal(observe(cmd, &h.ClientFlags, args[0], listen, vacancy))
 			}
 			h.name, h.value = args[0], args[1]
 			return h.run(cmd, args[2:])
@@ -54,11 +61,12 @@ func newElect() *cobra.Command {
 	h.bind(cmd)
 	cmd.Flags().BoolVar(&leader, "leader", false, "print the current leader's key and value; exit with code 1 if there is no leader")
 	cmd.Flags().BoolVarP(&listen, "listen", "l", false, "print the leader's key and value after each change, until Ctrl-C")
+	cmd.Flags().BoolVar(&vacancy, "show-vacancy", false, "with --listen, also report that there is no leader")
 	return cmd
 }
 
-// observe prints the current leader and, if listen is set, later leaders.
-func observe(cmd *cobra.Command, f *conn.ClientFlags, name string, listen bool) error {
+// observe prints the current leader and, if listen is set, later leaders. If vacancy is set, it also prints the absence of a leader.
+func observe(cmd *cobra.Command, f *conn.ClientFlags, name string, listen, vacancy bool) error {
 	out, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
 	if err != nil {
 		return err
@@ -70,11 +78,16 @@ func observe(cmd *cobra.Command, f *conn.ClientFlags, name string, listen bool) 
 	}
 	defer c.close()
 	var last *mvccpb.KeyValue
+	vacant := false // a vacancy was printed last
 	report := func(leader *mvccpb.KeyValue, err error) error {
+		if leader == nil && err == nil && vacancy && !vacant {
+			vacant = true
+			return out.Print(map[string]bool{"vacant": true}, "\n\n") // a leader's lines are never empty
+		}
 		if leader == nil || last != nil && leader.CreateRevision == last.CreateRevision && bytes.Equal(leader.Value, last.Value) {
 			return err
 		}
-		last = leader
+		last, vacant = leader, false
 		if leader.Lease == 0 {
 			fmt.Fprintln(cmd.ErrOrStderr(), "Warning: the leader is "+keyspace.Text(string(leader.Key))+unleasedAdvice)
 		}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
@@ -25,18 +24,22 @@ import (
 // holder is one run of lock, or of elect as a candidate.
 type holder struct {
 	conn.ClientFlags
-	ttl         cli.TTL
-	noWait      bool
-	election    bool
-	name, value string
-	command     *exec.Cmd // nil: hold until a signal arrives
+	ttl                      cli.TTL
+	wait, killAfter, holdFor duration
+	noWait, timeoutGiven     bool
+	election                 bool
+	name, value              string
+	command                  *exec.Cmd // nil: hold until a signal arrives
 
+	started     time.Time
 	out         *cli.Printer
 	log         *logpipe.Writer // standard error, which must not block the supervision of the command
 	signals     chan os.Signal
 	interrupted bool // SIGINT was received
+	ctrlC       bool // SIGINT came from the terminal, so the command's exit code is irrelevant
 	lease       *lease
-	key         string
+	place       *place
+	keepLease   bool  // --hold-for failed to move the key, so the lease is left to expire
 	token       int64 // the fencing token
 }
 
@@ -45,9 +48,31 @@ func (h *holder) bind(cmd *cobra.Command) {
 	h.ttl = 10
 	cmd.Flags().Var(&h.ttl, "ttl", "TTL of the lease, and so the delay after a holder crashes: 30, 30s or 5m")
 	cmd.Flags().BoolVar(&h.noWait, "no-wait", false, "exit with code 75 instead of waiting for another holder")
+	cmd.Flags().Var(&h.wait, "wait", "exit with code 75 after waiting this long for another holder: 30, 30s or 5m")
+	h.killAfter.Duration = time.Minute
+	cmd.Flags().Var(&h.killAfter, "kill-after", "time for COMMAND's remaining processes to finish after COMMAND has exited; 0 for no limit")
+}
+
+// checkFlags refuses flags that contradict each other.
+func (h *holder) checkFlags(hasCommand bool) error {
+	switch {
+	case h.noWait && h.wait.given:
+		return errors.New("--wait contradicts --no-wait: pass only one of them")
+	case h.holdFor.given && !h.noWait:
+		return errors.New("--hold-for requires --no-wait, because a waiter would repeat the job afterwards: add --no-wait")
+	case h.holdFor.given && !hasCommand:
+		return errors.New(`--hold-for requires a command: pass the command after "--"`)
+	}
+	return nil
+}
+
+func (h *holder) owner() keyspace.LockOwner {
+	host, _ := os.Hostname() // an unknown name doesn't prevent locking
+	return keyspace.LockOwner{Host: host, PID: os.Getpid(), Started: h.started.UTC().Truncate(time.Second)}
 }
 
 func (h *holder) run(cmd *cobra.Command, command []string) (err error) {
+	h.started, h.timeoutGiven = time.Now(), cmd.Flags().Changed("timeout")
 	if h.out, err = cli.NewPrinter(cmd.OutOrStdout(), h.Output); err != nil {
 		return err
 	}
@@ -68,14 +93,30 @@ func (h *holder) run(cmd *cobra.Command, command []string) (err error) {
 	h.log, h.signals = logpipe.New(cmd.ErrOrStderr(), nil), make(chan os.Signal, 8)
 	signal.Notify(h.signals, cli.EndSignals()...)
 	err = h.hold(cmd.Context(), c)
-	if err := h.lease.revoke(c); err != nil {
-		h.logf("can't revoke the lease, so the next holder waits until the lease expires: %v", err)
+	if !h.keepLease {
+		if err := h.lease.revoke(c); err != nil {
+			h.logf("can't revoke the lease, so the next holder waits until the lease expires: %v", err)
+		}
 	}
-	signal.Stop(h.signals)
-	if h.log.Flush(); cli.ExitCode(err) == exitSignal+int(syscall.SIGINT) && h.interrupted {
+	h.endIfInterrupted(err)
+	return h.ExplainRefusal(err)
+}
+
+// endIfInterrupted flushes the log, and ends this process by SIGINT after Ctrl-C, as flock(1) does. After any other
+// exit, bash continues the calling script.
+func (h *holder) endIfInterrupted(result error) {
+	for signal.Stop(h.signals); len(h.signals) > 0; { // signals that arrived during the release
+		if <-h.signals == os.Interrupt && !h.interrupted && h.command != nil {
+			h.ctrlC = true
+		}
+	}
+	end := h.ctrlC || h.interrupted && cli.ExitCode(result) == exitSignal+int(syscall.SIGINT)
+	if end = end && platform.Interruptible; end && result != nil && !errors.Is(result, cli.ErrSilent) {
+		h.logf("%v", result)
+	}
+	if h.log.Flush(); end {
 		platform.ExitInterrupted()
 	}
-	return h.ExplainRefusal(err)
 }
 
 // hold waits for the turn and runs the command. When hold returns, no process of the command remains.
@@ -84,7 +125,7 @@ func (h *holder) hold(ctx context.Context, c *cluster) error {
 	defer lose(nil)
 	go h.monitor(ctx, "renew the lease", lose, func() error { return h.lease.keepAlive(ctx, c) })
 	acquired := make(chan error, 1)
-	go func() { acquired <- h.acquire(ctx, c, lose) }()
+	go func() { acquired <- h.NameTimeout(h.acquire(ctx, c, lose)) }()
 	select {
 	case s := <-h.signals:
 		h.interrupted = s == os.Interrupt
@@ -100,7 +141,7 @@ func (h *holder) hold(ctx context.Context, c *cluster) error {
 	if h.command != nil {
 		return h.runCommand(ctx)
 	}
-	if err := printHolder(h.out, []byte(h.key), []byte(h.value), h.token, h.election); err != nil {
+	if err := printHolder(h.out, []byte(h.place.key), []byte(h.value), h.token, h.election); err != nil {
 		return err
 	}
 	for h.lease.last.Load().until(terminateAt) > 0 {
@@ -118,13 +159,19 @@ func (h *holder) hold(ctx context.Context, c *cluster) error {
 // acquire returns when this process is first in the queue and its lease is fresh. It calls lose if the key disappears,
 // also later.
 func (h *holder) acquire(ctx context.Context, c *cluster, lose context.CancelCauseFunc) error {
-	p, err := enqueue(ctx, c, h.name, h.value, h.lease.id)
+	limited, cancel := h.limitWait(ctx, h.Timeout) // an unavailable cluster must not prolong --wait indefinitely
+	defer cancel()
+	value := h.value
+	if !h.election {
+		value = h.owner().Value()
+	}
+	p, err := enqueue(limited, c, h.name, value, h.lease.id)
 	if err != nil {
 		return err
 	}
-	h.key = p.key
+	h.place = p
 	go h.monitor(ctx, "check the key", lose, func() error { return c.awaitDeletion(ctx, p.key, p.created) })
-	if h.token, err = p.awaitTurn(ctx, h.blocked); err != nil {
+	if h.token, err = h.awaitTurn(limited); err != nil {
 		return err
 	}
 	if h.election {
@@ -133,25 +180,10 @@ func (h *holder) acquire(ctx context.Context, c *cluster, lose context.CancelCau
 	for h.lease.last.Load().until(startBefore) <= 0 {
 		select {
 		case <-h.lease.renewed:
-		case <-ctx.Done():
-			return ctx.Err()
+		case <-limited.Done():
+			return limited.Err()
 		}
 	}
-	return nil
-}
-
-// unleasedAdvice follows the name of an ordinary key that is in the queue of a lock or an election.
-const unleasedAdvice = ", which has no lease and never expires: choose a name without other keys below it"
-
-func (h *holder) blocked(ahead *mvccpb.KeyValue) error {
-	key := keyspace.Text(string(ahead.Key))
-	if ahead.Lease == 0 {
-		key += unleasedAdvice
-	}
-	if h.noWait {
-		return cli.ExitWith(exitBusy, fmt.Errorf("%s is taken: not waiting behind %s", keyspace.Text(h.name), key))
-	}
-	h.logf("waiting behind %s", key)
 	return nil
 }
 

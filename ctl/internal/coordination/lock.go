@@ -1,6 +1,7 @@
 package coordination
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -19,24 +20,42 @@ after 70% of the TTL and SIGKILL after 90%, before the lease can expire. If the 
 deleted or the lease is revoked, the group gets SIGKILL at once. A lock process that is
 killed or paused can't stop the group: see docs/uses/lock.md.
 
-The exit code is that of COMMAND, 75 if --no-wait found the lock taken, or 76 if the lock
-was lost.`
+If COMMAND leaves processes behind, such as a filter of its output, the lock is held until
+they have exited. After --kill-after they get SIGTERM, and two seconds later SIGKILL.
+
+The lock's key records the host, process ID and start time, which waiters and --list print.
+
+The exit code is that of COMMAND, 75 if --no-wait or --wait found the lock taken, 76 if the
+lock was lost, or 124 if COMMAND succeeded but its remaining processes had to be stopped.`
 
 func newLock() *cobra.Command {
 	var h holder
+	var list bool
 	cmd := &cobra.Command{
 		Use:   "lock NAME [flags] [-- COMMAND [ARG...]]",
 		Short: "Run a command while holding a distributed lock",
 		Long:  lockHelp,
-		Example: `  holdfast lock locks/migration -- ./migrate.sh
-  holdfast lock locks/report --no-wait --ttl 30 -- sh -c 'report > report.txt'`,
-		Args: func(cmd *cobra.Command, args []string) error { return checkOperands(cmd, args, 1) },
+		Example: `  holdfast lock locks/migration --wait 5m -- ./migrate.sh
+  holdfast lock locks/report --no-wait --ttl 30 -- sh -c 'report > report.txt'
+  holdfast lock locks/hourly --no-wait --hold-for 10m -- ./job   # from cron on several hosts
+  holdfast lock locks/migration --list`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if list && len(args) > 1 {
+				return errors.New("--list doesn't take the lock or run a command: pass only NAME")
+			}
+			return cmp.Or(checkOperands(cmd, args, 1), h.checkFlags(len(args) > 1))
+		},
 		RunE: cli.Run(func(cmd *cobra.Command, args []string) error {
+			if list {
+				return h.ExplainRefusal(listQueue(cmd, &h.ClientFlags, args[0]))
+			}
 			h.name = args[0]
 			return h.run(cmd, args[1:])
 		}),
 	}
 	h.bind(cmd)
+	cmd.Flags().Var(&h.holdFor, "hold-for", "keep the lock at least this long after COMMAND's start, without delaying the exit; requires --no-wait")
+	cmd.Flags().BoolVar(&list, "list", false, "print the holder and the waiters instead of taking the lock")
 	return cmd
 }
 

@@ -62,9 +62,17 @@ func TestCommandsNeverOverlap(t *testing.T) {
 		f.Heal()
 		old.exits(exitLost)
 	})
+	t.Run("silent member during the wait for a leftover process", func(t *testing.T) {
+		f := start(t, 1)
+		address, cut := f.proxy(0)
+		old := f.run("lock l --ttl 6 --kill-after 0 --endpoints "+address, enter+orphan)
+		old.prints("waiting without a limit")
+		cut()
+		f.run("lock l --ttl 60", enter).entersAlone()
+	})
 	t.Run("leftover process", func(t *testing.T) {
 		f := start(t, 1)
-		first := f.run("lock l", enter+orphan+"exit 7")
+		first := f.run("lock l --kill-after 0.1", enter+orphan+"exit 7")
 		first.entersAlone()
 		f.run("lock l", enter).entersAlone()
 		first.exits(7)

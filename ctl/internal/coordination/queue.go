@@ -36,39 +36,35 @@ func enqueue(ctx context.Context, c *cluster, name, value string, id clientv3.Le
 	return p, nil
 }
 
-// predecessor returns the key just ahead, or nil, at a revision at which this place's key exists.
-func (p *place) predecessor(ctx context.Context) (ahead *mvccpb.KeyValue, revision int64, err error) {
-	resp, err := send(ctx, p.cluster, func(ctx context.Context, client *clientv3.Client) (*clientv3.TxnResponse, error) {
-		return client.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(p.key), "=", p.created)).
-			Then(clientv3.OpGet(p.prefix, append(clientv3.WithLastCreate(), clientv3.WithMaxCreateRev(p.created-1))...)).Commit()
-	})
-	if err != nil {
-		return nil, 0, err
-	}
-	if !resp.Succeeded {
-		return nil, 0, errKeyGone
-	}
-	if kvs := resp.Responses[0].GetResponseRange().Kvs; len(kvs) > 0 {
-		ahead = kvs[0]
-	}
-	return ahead, resp.Header.Revision, nil
+// position is a place's view of the queue at a revision at which its key exists.
+type position struct {
+	first, ahead *mvccpb.KeyValue // the holder's key and the preceding key; nil if the place is the first
+	revision     int64
 }
 
-// awaitTurn returns a revision at which this place is the first. Before each wait it calls blocked, whose error ends
-// the wait.
-func (p *place) awaitTurn(ctx context.Context, blocked func(ahead *mvccpb.KeyValue) error) (int64, error) {
-	for {
-		ahead, revision, err := p.predecessor(ctx)
-		if ahead == nil {
-			return revision, err
-		}
-		if err := blocked(ahead); err != nil {
-			return 0, err
-		}
-		if err := p.cluster.awaitDeletion(ctx, string(ahead.Key), ahead.CreateRevision); err != nil {
-			return 0, err
-		}
+func (p *place) position(ctx context.Context) (position, error) {
+	older := clientv3.WithMaxCreateRev(p.created - 1)
+	resp, err := send(ctx, p.cluster, func(ctx context.Context, client *clientv3.Client) (*clientv3.TxnResponse, error) {
+		return client.Txn(ctx).If(p.exists()).Then(
+			clientv3.OpGet(p.prefix, append(clientv3.WithFirstCreate(), older)...),
+			clientv3.OpGet(p.prefix, append(clientv3.WithLastCreate(), older)...)).Commit()
+	})
+	if err != nil {
+		return position{}, err
 	}
+	if !resp.Succeeded {
+		return position{}, errKeyGone
+	}
+	at := position{revision: resp.Header.Revision}
+	if kvs := resp.Responses[1].GetResponseRange().Kvs; len(kvs) > 0 {
+		at.first, at.ahead = resp.Responses[0].GetResponseRange().Kvs[0], kvs[0]
+	}
+	return at, nil
+}
+
+// exists is the condition that the place's key was never deleted.
+func (p *place) exists() clientv3.Cmp {
+	return clientv3.Compare(clientv3.CreateRevision(p.key), "=", p.created)
 }
 
 // awaitDeletion returns nil once the key with that create revision no longer exists.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -12,11 +13,11 @@ import (
 )
 
 // atTerminal runs a shell script with a new controlling terminal.
-func (f fixture) atTerminal(script string) *process {
+func (f fixture) atTerminal(shell, script string) *process {
 	fd := must(unix.Open("/dev/ptmx", unix.O_RDWR|unix.O_NOCTTY|unix.O_CLOEXEC|unix.O_NONBLOCK, 0))
 	must(0, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0))
 	terminal := must(os.OpenFile(fmt.Sprint("/dev/pts/", must(unix.IoctlGetUint32(fd, unix.TIOCGPTN))), os.O_RDWR|unix.O_NOCTTY, 0))
-	cmd := exec.Command("bash", "-c", strings.ReplaceAll(script, "holdfast", `"$`+programVariable+`"`))
+	cmd := exec.Command(shell, "-c", strings.ReplaceAll(script, "holdfast", `"$`+programVariable+`"`))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	return f.launch(cmd, os.NewFile(uintptr(fd), "ptmx"), terminal)
 }
@@ -25,7 +26,7 @@ func TestCommandReadsTheTerminal(t *testing.T) {
 	f := start(t, 1)
 	const lock = `holdfast lock l -- sh -c 'echo ready; read a; echo "got $a"; read a; echo "got $a"'`
 	for _, script := range []string{lock, "set -m; " + lock, "set -m; " + lock + " | cat"} {
-		p := f.atTerminal(script + `; read a; echo "shell got $a"`)
+		p := f.atTerminal("bash", script+`; read a; echo "shell got $a"`)
 		p.prints("ready")
 		p.send("1\n")
 		p.prints("got 1")
@@ -39,9 +40,49 @@ func TestCommandReadsTheTerminal(t *testing.T) {
 
 func TestCtrlCEndsTheCallingScript(t *testing.T) {
 	f := start(t, 1)
-	p := f.atTerminal(`holdfast lock l -- sh -c 'echo ready; while :; do :; done'; exit 3`)
+	const busy = `echo ready; while :; do :; done`
+	for _, c := range []struct{ name, shell, script, ready string }{
+		{"terminal unused", "bash", `holdfast lock l -- sh -c '` + busy + `'`, "ready"},
+		{"terminal read", "bash", `holdfast lock l -- sh -c 'read a; ` + busy + `'`, "ready"},
+		{"signal caught", "bash", `holdfast lock l -- sh -c 'trap "exit 0" INT; ` + busy + `'`, "ready"},
+		{"signal caught after a read", "bash", `holdfast lock l -- sh -c 'trap "exit 1" INT; read a; ` + busy + `'`, "ready"},
+		{"sh calls", "sh", `holdfast elect l v -- sh -c 'read a; ` + busy + `'`, "ready"},
+		{"remaining process", "bash", `holdfast lock l --kill-after 0 -- sh -c 'read a; sleep 3600 &'`, "remaining processes"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := fixture{f.Cluster, t, t.TempDir()}
+			p := f.atTerminal(c.shell, c.script+"; touch next-step")
+			p.send("yes\n")
+			p.prints(c.ready)
+			p.send("\x03")
+			p.exits(-1)
+			if _, err := os.Stat(filepath.Join(f.dir, "next-step")); err == nil {
+				t.Error("the script ran its next step, want it to end at Ctrl-C")
+			}
+			f.run("lock l", "true").exits(0)
+		})
+	}
+}
+
+func TestScriptContinuesWithoutCtrlC(t *testing.T) {
+	f := start(t, 1)
+	p := f.atTerminal("sh", `holdfast lock l -- sh -c 'read a; exit 130'; exit $(($? - 100))`)
+	p.send("yes\n")
+	p.exits(30)
+	p = f.run("lock l", `trap "exit 5" INT; echo ready; while :; do :; done`)
+	p.prints("ready")
+	p.signal(syscall.SIGINT)
+	p.exits(5)
+}
+
+func TestCommandThatSurvivesCtrlCKeepsTheTerminal(t *testing.T) {
+	f := start(t, 1)
+	p := f.atTerminal("sh", `holdfast lock l -- sh -c 'trap "go=1" INT; read a; echo ready; until [ "$go" ]; do :; done; echo caught; read a; echo "got $a"'; exit 3`)
+	p.send("1\n")
 	p.prints("ready")
 	p.send("\x03")
+	p.prints("caught")
+	p.send("2\n")
+	p.prints("got 2")
 	p.exits(-1)
-	f.run("lock l --no-wait", "true").exits(0)
 }

@@ -1,0 +1,117 @@
+package coordination
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-db/holdfast/ctl/internal/keyspace"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/cli/conn"
+)
+
+// unleasedAdvice follows the name of an ordinary key that is in the queue of a lock or an election.
+const unleasedAdvice = ", which has no lease and never expires: choose a name without other keys below it"
+
+// limitWait returns a context that ends grace after the limit of --wait, if that flag was given.
+func (h *holder) limitWait(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
+	if !h.wait.given {
+		return context.WithCancel(ctx)
+	}
+	return context.WithDeadline(ctx, h.started.Add(h.wait.Duration).Add(grace))
+}
+
+// awaitTurn returns a revision at which this process is the first in the queue. --wait limits only the waits for other
+// keys, so that even the shortest limit acquires a free lock.
+func (h *holder) awaitTurn(ctx context.Context) (int64, error) {
+	limited, cancel := h.limitWait(ctx, 0)
+	defer cancel()
+	for first := true; ; first = false {
+		at, err := h.place.position(ctx)
+		if at.ahead == nil {
+			return at.revision, err
+		}
+		if h.noWait {
+			return 0, cli.ExitWith(exitBusy, fmt.Errorf("%s is taken: not waiting behind %v", keyspace.Text(h.name), at))
+		}
+		if limited.Err() == nil {
+			h.logf("waiting behind %v", at)
+			if first && h.timeoutGiven && !h.wait.given {
+				h.logf("--timeout limits each request, not this wait: to limit the wait, pass --wait %v", h.Timeout)
+			}
+		}
+		err = h.place.cluster.awaitDeletion(limited, string(at.ahead.Key), at.ahead.CreateRevision)
+		if errors.Is(err, context.DeadlineExceeded) {
+			return 0, cli.ExitWith(exitBusy, fmt.Errorf("%s is taken: gave up after --wait %v behind %v", keyspace.Text(h.name), h.wait.Duration, at))
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+}
+
+// String describes the preceding key and the holder, for a place that isn't the first.
+func (at position) String() string {
+	text := keyspace.Text(string(at.ahead.Key))
+	if at.ahead.Lease == 0 {
+		text += unleasedAdvice
+	}
+	if owner := keyspace.LockOwnerOf(at.first.Value); owner != nil {
+		return text + "; the holder is " + owner.String()
+	}
+	if at.first.CreateRevision != at.ahead.CreateRevision {
+		return text + "; the holder is " + keyspace.Text(string(at.first.Key))
+	}
+	return text
+}
+
+// queueRow is a key of the queue in JSON.
+type queueRow struct {
+	Position int `json:"position"` // 0 for the holder
+	cli.JSONKey
+	CreateRevision int64       `json:"create_revision"`
+	Lease          cli.LeaseID `json:"lease_id,omitempty"`
+	*keyspace.LockOwner
+}
+
+// listQueue prints the holder of a lock, and then its waiters in order.
+func listQueue(cmd *cobra.Command, f *conn.ClientFlags, name string) error {
+	out, err := cli.NewPrinter(cmd.OutOrStdout(), f.Output)
+	if err != nil {
+		return err
+	}
+	c, err := newCluster(cmd.Context(), &f.Flags)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	resp, err := sendFirst(cmd.Context(), c, func(ctx context.Context, client *clientv3.Client) (*clientv3.GetResponse, error) {
+		return client.Get(ctx, name+"/", clientv3.WithPrefix(), clientv3.WithSort(clientv3.SortByCreateRevision, clientv3.SortAscend))
+	})
+	if err != nil {
+		return err
+	}
+	if len(resp.Kvs) == 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s is free\n", keyspace.Text(name))
+	}
+	for i, kv := range resp.Kvs {
+		row := queueRow{i, cli.KeyOf(kv.Key), kv.CreateRevision, cli.LeaseID(kv.Lease), keyspace.LockOwnerOf(kv.Value)}
+		role, detail := "waiter", ""
+		if i == 0 {
+			role = "holder"
+		}
+		if kv.Lease == 0 {
+			detail = unleasedAdvice
+		} else if row.LockOwner != nil {
+			detail = "  " + row.LockOwner.String()
+		}
+		if err := out.Print(row, "%s  %s%s\n", role, keyspace.Text(string(kv.Key)), detail); err != nil {
+			return err
+		}
+	}
+	return nil
+}

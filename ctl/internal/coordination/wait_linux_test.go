@@ -1,0 +1,161 @@
+package coordination
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/test/poll"
+)
+
+func TestWaitIsLimited(t *testing.T) {
+	f := start(t, 1)
+	first := f.run("lock l --wait 0", enter+"read line")
+	first.entersAlone()
+	began := time.Now()
+	impatient := f.run("lock l --wait 0.5", enter)
+	impatient.exits(exitBusy)
+	if waited := time.Since(began); waited < 500*time.Millisecond {
+		t.Errorf("lock gave up after %v, want 500ms or more", waited)
+	}
+	impatient.prints("l is taken: gave up after --wait 500ms")
+	f.run("elect l v --wait 0", enter).exits(exitBusy)
+	if n := must(f.Client().Get(t.Context(), "l/", clientv3.WithPrefix())).Count; n != 1 {
+		t.Errorf("the queue has %d keys, want only the holder's", n)
+	}
+	mistaken := f.run("lock l --timeout 50s", enter)
+	mistaken.prints("pass --wait 50s")
+	patient := f.run("lock l --timeout 50s --wait 1h", enter)
+	patient.prints("waiting behind")
+	first.send("\n")
+	mistaken.exits(0)
+	patient.entersAlone()
+	if output := patient.output.String(); strings.Contains(output, "--timeout") {
+		t.Errorf("got %q, want no advice about --timeout with --wait", output)
+	}
+}
+
+func TestContradictoryFlags(t *testing.T) {
+	for args, text := range map[string]string{
+		"lock l --wait 1 --no-wait -- true": "contradicts",
+		"elect e v --wait 1 --no-wait":      "contradicts",
+		"lock l --wait -1s -- true":         "not a duration",
+		"lock l --hold-for 1m -- true":      "requires --no-wait",
+		"lock l --hold-for 1m --no-wait":    "requires a command",
+		"lock l --list -- true":             "pass only NAME",
+		"elect e --leader --show-vacancy":   "requires --listen",
+	} {
+		holdfast.Expect(t, strings.Replace(args, " --", " --endpoints 127.0.0.1:0 --", 1), cli.ExitUsage, text)
+	}
+}
+
+func TestWaitersAndTheListNameTheHolder(t *testing.T) {
+	f := start(t, 1)
+	c, ctx, host := f.Client(), t.Context(), regexp.QuoteMeta(must(os.Hostname()))
+	describe := func(p *process) string { return fmt.Sprintf(`process %d on %s, started \S+Z`, p.Process.Pid, host) }
+	f.run("lock l --list", "").prints("^l is free\n$")
+	first := f.run("lock l", enter+"read secret")
+	key, _ := first.entersAlone()
+	if value := string(must(c.Get(ctx, key)).Kvs[0].Value); strings.Contains(value, "secret") {
+		t.Errorf("the key's value is %q, want no command line", value)
+	}
+	second := f.run("lock l", "")
+	second.prints("waiting behind " + key + "; the holder is " + describe(first))
+	f.run("lock l --no-wait", "").prints(`not waiting behind l/\w+; the holder is ` + describe(first))
+	poll.Until(t, "a queue of two", func() bool { return must(c.Get(ctx, "l/", clientv3.WithPrefix())).Count == 2 })
+	must(c.Put(ctx, "l/forged", `holdfast-lock {"host":"\u001b[2J\n","pid":1}`, clientv3.WithLease(must(c.Grant(ctx, 3600)).ID)))
+	f.run("lock l --list", "").prints(`^holder  ` + key + `  ` + describe(first) + `\nwaiter  l/\w+  ` + describe(second) +
+		`\nwaiter  l/forged  process 1 on "\\x1b\[2J\\n", started \S+\n$`)
+	f.run("lock l --list -o json", "").prints(fmt.Sprintf(`^{"position":0,"key":"%s",.*"host":"%s","pid":%d,`, key, host, first.Process.Pid))
+	first.send("\n")
+	second.prints(`(?m)^l/\w+\n\z`)
+}
+
+func TestHoldForKeepsTheSameKey(t *testing.T) {
+	f := start(t, 1)
+	c, ctx := f.Client(), t.Context()
+	p := f.run("lock l --no-wait --hold-for 1h", enter+"read line; exit 7")
+	key, _ := p.entersAlone()
+	before := must(c.Get(ctx, key)).Kvs[0]
+	waiter := f.run("lock l", enter)
+	waiter.prints("waiting behind")
+	p.send("\n")
+	p.exits(7)
+	after := must(c.Get(ctx, "l/", clientv3.WithFirstCreate()...)).Kvs[0]
+	if after.CreateRevision != before.CreateRevision {
+		t.Fatalf("the holder is %v, want the key created at revision %d", after, before.CreateRevision)
+	}
+	if ttl := must(c.TimeToLive(ctx, clientv3.LeaseID(after.Lease))).GrantedTTL; ttl < 3000 || ttl > 3600 {
+		t.Errorf("the key's lease has a TTL of %d s, want the remainder of an hour", ttl)
+	}
+	if ttl := must(c.TimeToLive(ctx, clientv3.LeaseID(before.Lease))).TTL; ttl >= 0 {
+		t.Errorf("the first lease has %d s left, want it revoked", ttl)
+	}
+	again := f.run("lock l --no-wait --hold-for 1h", enter)
+	again.prints("finished, held until")
+	again.exits(exitBusy)
+	must(c.Delete(ctx, key))
+	waiter.entersAlone()
+}
+
+func TestHoldForEnds(t *testing.T) {
+	f := start(t, 1)
+	began := time.Now()
+	f.run("lock l --no-wait --hold-for 2500ms", "true").exits(0)
+	f.run("lock l", enter).entersAlone()
+	if held := time.Since(began); held < 2500*time.Millisecond {
+		t.Errorf("the lock was free after %v, want 2.5s or more", held)
+	}
+	f.run("lock outlasted --no-wait --hold-for 1ns", "true").exits(0)
+	f.run("lock outlasted --no-wait", "true").exits(0)
+}
+
+// The key is deleted and created again before holdUntil, so it no longer holds the lock.
+func TestHoldForLeavesALostKeyAlone(t *testing.T) {
+	f := start(t, 1)
+	client, ctx, cmd := f.Client(), t.Context(), &cobra.Command{}
+	var h holder
+	h.bind(cmd)
+	must(0, cmd.ParseFlags([]string{"--endpoints", f.Addr(0), "--timeout", "1m"}))
+	c := must(newCluster(ctx, &h.Flags))
+	defer c.close()
+	id := must(client.Grant(ctx, 3600)).ID
+	h.place = must(enqueue(ctx, c, "l", "", id))
+	must(client.Delete(ctx, h.place.key))
+	must(client.Put(ctx, h.place.key, "other"))
+	if err := h.holdUntil(time.Now().Add(time.Hour)); err != errKeyGone {
+		t.Errorf("holdUntil returned %v, want %v", err, errKeyGone)
+	}
+	if kv := must(client.Get(ctx, h.place.key)).Kvs[0]; kv.Version != 1 {
+		t.Errorf("the key is %v, want it unchanged", kv)
+	}
+	if leases := must(client.Leases(ctx)).Leases; len(leases) != 1 {
+		t.Errorf("the leases are %v, want only %d", leases, id)
+	}
+}
+
+func TestListenReportsAVacancyOnRequest(t *testing.T) {
+	f := start(t, 1)
+	plain, text, json := f.run("elect e --listen", ""), f.run("elect e --listen --show-vacancy", ""), f.run("elect e --listen --show-vacancy -o json", "")
+	text.prints(`^\n\n$`)
+	json.prints(`^{"vacant":true}\n$`)
+	candidate := f.run("elect e a", "")
+	for _, p := range []*process{plain, text, json} {
+		p.prints(`e/\w+`)
+	}
+	candidate.signal(syscall.SIGTERM)
+	text.prints(`^\n\ne/\w+\na\n\n\n$`)
+	json.prints(`^{"vacant":true}\n{"key":.*}\n{"vacant":true}\n$`)
+	must(0, concurrency.NewElection(must(concurrency.NewSession(f.Client())), "e").Campaign(t.Context(), ""))
+	text.prints(`^\n\ne/\w+\na\n\n\ne/\w+\n""\n$`)
+	plain.prints(`^e/\w+\na\ne/\w+\n""\n$`)
+}
