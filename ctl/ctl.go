@@ -50,9 +50,10 @@ Exit codes:
   69  the cluster is unreachable, has no leader or is unhealthy; for a server, the
       machine doesn't have the listen IP address, or a DNS lookup failed
   74  disk error; a server exits so that no data is lost
-  75  lock, elect: --no-wait found another holder
+  75  lock, elect: --no-wait or --wait found another holder
   76  lock, elect: the lock, the leadership or the place in the queue was lost
-  78  invalid configuration; for a server, also a listen port that is already in use`
+  78  invalid configuration; for a server, also a listen port that is already in use
+  124 lock, elect: the command succeeded, but its remaining processes were stopped`
 
 const rootExample = `  # a single member on localhost; then, in another terminal, write and read a key
   holdfast
