@@ -51,7 +51,7 @@ func compactionHashes(t *testing.T, s *Store, seed uint64) (all []CompactionHash
 
 // Members of different releases compare the hashes of compactions, and one mismatch raises the CORRUPT alarm.
 func TestCompactionHashesEqualThoseOfRelease05(t *testing.T) {
-	const want = 0xeb4e3b96 // recorded at commit 302dcab5, which reads every record for each hash
+	const want uint32 = 0xeb4e3b96 // recorded at commit 302dcab5, which reads every record for each hash
 	for _, chunkBytes := range []int{100, 3000, 20_000, 0} {
 		for _, hashAll := range []bool{false, true} {
 			var sum uint32

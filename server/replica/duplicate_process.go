@@ -14,7 +14,7 @@ var ErrCopied = errors.New("replica: another process runs as this member")
 // other process, and instructions for the operator.
 func duplicateProcessError(cfg *Config, by peerStatus) error {
 	return fmt.Errorf("%w: member %x reports: %s. This process is exiting; the cluster has accepted nothing from it. "+
-		"To move the member here, first stop the other process and update the member's peer URLs (etcdctl member update %x --peer-urls=…). "+
+		"To move the member here, first stop the other process and update the member's peer URLs (holdfast member update %x --peer-urls=…). "+
 		"To inspect the data in %s, use holdfast salvage, or clone the cluster: start with --force-new-cluster, and a name and URLs that no member has",
 		ErrCopied, uint64(by.id), by.other, uint64(cfg.Member), cfg.Dir)
 }
