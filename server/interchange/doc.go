@@ -2,8 +2,8 @@
 // etcd to Holdfast and back with all client-visible state: keys with their history and revisions,
 // leases, users, roles and alarms.
 //
-// The file is a bbolt database. Maintenance.Snapshot streams one, etcdutl 3.7
-// accepts it (snapshot status, snapshot restore), and `etcdctl snapshot save`
+// The file is a bbolt database. Maintenance.Snapshot streams one, etcd 3.4 to 3.7
+// accept it (snapshot status, snapshot restore), and `etcdctl snapshot save`
 // writes it followed by 32 bytes of SHA-256. Its buckets:
 //
 //	key              revision                        → KeyValue
@@ -14,8 +14,8 @@
 //	authRoles        name                            → Role
 //	members          id in hex                       → JSON
 //	members_removed  id in hex                       → "removed"
-//	cluster          clusterVersion → "3.7.0"
-//	meta             consistent_index, term → 8 bytes · storageVersion → "3.7.0"
+//	cluster          clusterVersion → "3.7.0", only from etcd
+//	meta             consistent_index, term → 8 bytes · storageVersion → "3.7.0", only from etcd
 //	                 confState → JSON · scheduledCompactRev, finishedCompactRev → revision
 //
 // Numbers are big-endian, messages are etcd's protobufs. A revision is

@@ -40,7 +40,6 @@ func smallBuckets(v *state.View, removed []uint64) (map[string]table, error) {
 		gone.put(hexID(id), []byte("removed"))
 	}
 	tables[string(bucketRemoved)] = gone
-	tables[string(bucketCluster)] = table{{nameClusterVersion, []byte(StorageVersion)}}
 	for _, t := range tables {
 		slices.SortFunc(t, func(a, b struct{ key, value []byte }) int { return bytes.Compare(a.key, b.key) })
 	}
@@ -49,6 +48,8 @@ func smallBuckets(v *state.View, removed []uint64) (map[string]table, error) {
 
 func hexID(id uint64) []byte { return []byte(strconv.FormatUint(id, 16)) }
 
+// metaRows writes no storage version, and smallBuckets no cluster version, because etcd refuses a version above its
+// own. Without them, etcd 3.6 and 3.7 detect the schema of 3.5 by term and confState, which 3.4 ignores, and upgrade it.
 func metaRows(put func(bucket, key, value []byte), v *state.View) error {
 	voters := struct {
 		Voters    []uint64 `json:"voters"`
@@ -68,7 +69,6 @@ func metaRows(put func(bucket, key, value []byte), v *state.View) error {
 	}
 	put(bucketMeta, nameIndex, binary.BigEndian.AppendUint64(nil, v.AppliedIndex()))
 	put(bucketMeta, nameTerm, binary.BigEndian.AppendUint64(nil, v.AppliedTerm()))
-	put(bucketMeta, nameStorageVersion, []byte(StorageVersion))
 	put(bucketMeta, nameConfState, confState)
 	if compacted := v.CompactRevision(); compacted > 0 {
 		r := appendRevision(nil, mvcc.Revision{Main: compacted}, false)

@@ -14,7 +14,7 @@ import (
 // ErrBadFile is wrapped by all errors about a file's content.
 var ErrBadFile = errors.New("interchange: not a usable etcd snapshot")
 
-// StorageVersion is the version of the schema that is written.
+// StorageVersion is the newest version of etcd's schema that this package is tested with. Written files name no version.
 const StorageVersion = "3.7.0"
 
 var (
