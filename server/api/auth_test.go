@@ -86,6 +86,15 @@ func TestPasswordBounds(t *testing.T) {
 	refused[pb.AuthUserAddResponse](s, nil, err, errPasswordTooLong)
 	added, err := s.svc.UserAdd(bg, &pb.AuthUserAddRequest{Name: "u", Password: strings.Repeat("x", 72)})
 	ok(s, added, err)
+	for password, want := range map[string]bool{strings.Repeat("x", 96): true, strings.Repeat("x", 71) + "yx": false} {
+		view, err := s.svc.backend.View(bg, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := s.svc.passwords.compare(bg, view.Auth(), "u", password); got != want || err != nil {
+			t.Errorf("login with %q: %t, %v; want %t", password, got, err, want)
+		}
+	}
 	cheap, err := bcrypt.GenerateFromPassword([]byte("p"), 4)
 	ok(s, cheap, err)
 	for text, want := range map[string]error{

@@ -77,7 +77,8 @@ func (p *passwords) hash(ctx context.Context, password string) ([]byte, error) {
 }
 
 // compare reports whether a password is the named user's. It takes as long for a user that doesn't exist or has no
-// password as for a wrong password.
+// password as for a wrong password. As in etcd, only the first passwordBytesMax bytes count: older versions of etcd
+// accepted longer passwords, and their users may have been imported.
 //
 // The cache is consulted only inside a slot, which a miss holds for a whole comparison even if ctx ends. Otherwise a
 // client could test guesses against the cache, and cancel each guess that doesn't succeed at once.
@@ -89,7 +90,7 @@ func (p *passwords) compare(ctx context.Context, users *auth.View, name, passwor
 	defer done()
 	p.verified.prune(users)
 	u := users.User(name)
-	if u == nil || u.NoPassword || len(u.Hash) == 0 || len(password) > passwordBytesMax {
+	if u == nil || u.NoPassword || len(u.Hash) == 0 {
 		_ = p.compareHash(p.dummyHash(), []byte(password)) // only the duration matters
 		return false, nil
 	}
