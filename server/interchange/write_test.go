@@ -70,6 +70,9 @@ func TestWriteAndRead(t *testing.T) {
 					t.Errorf("no bucket %s", name)
 				}
 			}
+			if storage, cluster := tx.Bucket(bucketMeta).Get(nameStorageVersion), tx.Bucket(bucketCluster).Get(nameClusterVersion); storage != nil || cluster != nil {
+				t.Errorf("versions %q and %q, which an older etcd refuses; want none", storage, cluster)
+			}
 			if v := tx.Bucket(bucketRemoved).Get([]byte("99")); string(v) != "removed" {
 				t.Errorf("member 99: %q", v)
 			}

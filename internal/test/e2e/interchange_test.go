@@ -188,7 +188,7 @@ func TestExportToEtcd(t *testing.T) {
 	for name, file := range map[string]string{"snapshot save": save(t, endpoint), "export": exported} {
 		status := tool(t, etcdutl(t), "snapshot", "status", file, "-w", "json")
 		head := must(c.Get(patient(t), "k03"))(t).Header.Revision
-		if !strings.Contains(status, fmt.Sprintf(`"revision":%d,`, head)) || !strings.Contains(status, `"version":"3.7.0"`) {
+		if !strings.Contains(status, fmt.Sprintf(`"revision":%d,`, head)) || strings.Contains(status, `"version":"3`) {
 			t.Errorf("%s: status %s", name, status)
 		}
 		if text := tool(t, etcdutl(t), "hashkv", withoutDigest(t, file)); !strings.Contains(want, strings.Split(text, ",")[0]) {
