@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+
+	"go.etcd.io/bbolt"
 )
 
 // sectorBytes divides the size of every database; a remainder of 32 bytes is a
@@ -55,6 +57,22 @@ func Unwrap(from, to string, unchecked bool) (err error) {
 		}
 	}
 	return out.Truncate(size)
+}
+
+// Readable reports whether Load can read a snapshot file in place, with the same result as after Unwrap. A pipe, a
+// compressed or damaged file, and the database of a running etcd are not readable in place.
+func Readable(path string, unchecked bool) bool {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	if rest := info.Size() % sectorBytes; rest != 0 && rest != sha256.Size {
+		return false
+	}
+	if !unchecked {
+		_, err = verifyDigest(path)
+	}
+	return err == nil && inspect(path, func(*bbolt.Tx) error { return nil }) == nil
 }
 
 // decompress copies in to out, through gzip if in is compressed.

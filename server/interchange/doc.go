@@ -26,6 +26,11 @@
 // by "etcdutl snapshot restore --bump-revision". A file written by etcd may contain history that a
 // pending compaction has not removed yet; the reader skips that history.
 //
+// etcd serves rows that Holdfast's own snapshots must not contain, because etcd's bugs left them, or
+// because older versions validated less. [Load] adjusts such rows, and reports each adjustment. An
+// adjustment loses no key or value and grants no right, and its result satisfies the checks of a
+// snapshot in every release. Rows that allow no such adjustment are refused.
+//
 // Input files are untrusted. bbolt follows the offsets in its pages without validating them, so
 // this package validates all pages first (see pages.go), at the cost of one extra pass over the
 // file.

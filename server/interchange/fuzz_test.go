@@ -87,7 +87,7 @@ func FuzzImport(f *testing.F) {
 		if err := os.WriteFile(path, content, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		in, err := Read(path, mvcc.Options{ChunkBytes: 4 << 10})
+		in, _, err := Load(path, Options{Store: mvcc.Options{ChunkBytes: 4 << 10}})
 		if err != nil {
 			if !errors.Is(err, ErrBadFile) {
 				t.Fatal(err)

@@ -1,7 +1,9 @@
 package interchange
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -19,42 +21,38 @@ type outline struct {
 	compacted, last int64
 	raised          int64 // see mvcc.SnapshotMeta
 	records         uint64
-	ranks           map[string]uint64
 	newest          map[string]mvcc.Revision // at or below compacted
-	kept            map[string]bool          // keys with a record that stays
+	kept            map[string]keyOutline    // keys with a record that stays
+	irregular       map[string]bool          // kept keys whose records are not consecutive
 }
 
-// readKeys makes a store from the bucket "key". It reads the bucket four
-// times. See ReadRaised for raise.
-func readKeys(tx *bbolt.Tx, o mvcc.Options, raise int64) (*mvcc.Store, error) {
-	l := &outline{compacted: -1, last: 1, newest: map[string]mvcc.Revision{}, kept: map[string]bool{}}
+// keyOutline has a key's rank in the order of keys, and the numbers of its last record so far.
+type keyOutline struct {
+	rank            uint64
+	version, create int64
+}
+
+// readKeys makes a store from the bucket "key". It reads the bucket four times, or five if a key needs a repair.
+func readKeys(tx *bbolt.Tx, o Options, report *Report) (*mvcc.Store, error) {
+	l := &outline{compacted: -1, last: 1, newest: map[string]mvcc.Revision{}, kept: map[string]keyOutline{}, irregular: map[string]bool{}}
 	if err := l.readCompacted(tx); err != nil {
 		return nil, err
 	}
-	if err := l.findLast(tx, raise); err != nil {
+	if err := l.findLast(tx, o.Raise); err != nil {
 		return nil, err
 	}
 	if err := eachVersion(tx, l.findNewest); err != nil {
 		return nil, err
 	}
-	if err := eachVersion(tx, l.countKept); err != nil {
+	if err := l.eachKept(tx, l.count); err != nil {
 		return nil, err
 	}
 	l.rankKeys()
-	loader, err := mvcc.NewImporter(mvcc.SnapshotMeta{
-		Revision: l.last, CompactRevision: l.compacted, Keys: uint64(len(l.kept)), Records: l.records, Raised: l.raised,
-	}, o)
+	repaired, err := l.repairKeys(tx, report)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrBadFile, err)
-	}
-	if err := eachVersion(tx, func(k, v []byte) error { return l.load(loader, k, v) }); err != nil {
 		return nil, err
 	}
-	store, err := loader.Finish()
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrBadFile, err)
-	}
-	return store, nil
+	return l.load(tx, repaired, o, report)
 }
 
 // readCompacted finds the compacted revision. A scheduled compaction counts,
@@ -125,6 +123,9 @@ func decodeRow(k, v []byte) (r mvcc.Revision, tombstone bool, kv *mvccpb.KeyValu
 	if len(kv.Key) == 0 || !tombstone && kv.ModRevision != r.Main {
 		return r, tombstone, nil, fmt.Errorf("%w: key-value at %v has key %q and mod revision %d", ErrBadFile, r, kv.Key, kv.ModRevision)
 	}
+	if !tombstone && kv.Version < 1 {
+		return r, tombstone, nil, fmt.Errorf("%w: key-value at %v has key %q and version %d", ErrBadFile, r, kv.Key, kv.Version)
+	}
 	return r, tombstone, kv, nil
 }
 
@@ -150,43 +151,118 @@ func (l *outline) stays(r mvcc.Revision, tombstone bool, key []byte) bool {
 	return l.newest[string(key)] == r && (!tombstone || r.Main == l.compacted)
 }
 
-func (l *outline) countKept(k, v []byte) error {
-	r, tombstone, kv, err := decodeRow(k, v)
-	if err != nil {
-		return err
+// eachKept visits the records that stay, in the order of revisions. Their ranks are not set.
+func (l *outline) eachKept(tx *bbolt.Tx, visit func(mvcc.Record) error) error {
+	return eachVersion(tx, func(k, v []byte) error {
+		r, tombstone, kv, err := decodeRow(k, v)
+		if err != nil || !l.stays(r, tombstone, kv.Key) {
+			return err
+		}
+		record := mvcc.Record{Key: kv.Key, Revision: r}
+		if !tombstone {
+			record.Value, record.Lease = kv.Value, kv.Lease
+			record.Version, record.CreateRevision = kv.Version, kv.CreateRevision
+		}
+		return visit(record)
+	})
+}
+
+func (l *outline) count(r mvcc.Record) error {
+	key := string(r.Key)
+	before := l.kept[key]
+	if !follows(&r, before.version, before.create, l.compacted) {
+		l.irregular[key] = true
 	}
-	if l.stays(r, tombstone, kv.Key) {
-		l.records++
-		l.kept[string(kv.Key)] = true
-	}
+	l.records++
+	l.kept[key] = keyOutline{version: r.Version, create: r.CreateRevision}
 	return nil
 }
 
 // rankKeys gives each key its rank in the order of keys.
 func (l *outline) rankKeys() {
-	keys := make([]string, 0, len(l.kept))
-	for k := range l.kept { // sorted next
-		keys = append(keys, k)
-	}
+	keys := slices.AppendSeq(make([]string, 0, len(l.kept)), maps.Keys(l.kept))
 	slices.Sort(keys)
-	l.ranks = make(map[string]uint64, len(keys))
 	for i, k := range keys {
-		l.ranks[k] = uint64(i)
+		l.kept[k] = keyOutline{rank: uint64(i)}
 	}
 }
 
-func (l *outline) load(to *mvcc.Loader, k, v []byte) error {
-	r, tombstone, kv, err := decodeRow(k, v)
-	if err != nil || !l.stays(r, tombstone, kv.Key) {
+// repairKeys returns the records that replace those of the irregular keys, in the order of revisions.
+func (l *outline) repairKeys(tx *bbolt.Tx, report *Report) (repaired []mvcc.Record, err error) {
+	if len(l.irregular) == 0 {
+		return nil, nil
+	}
+	histories := map[string][]mvcc.Record{}
+	err = l.eachKept(tx, func(r mvcc.Record) error {
+		if l.irregular[string(r.Key)] {
+			histories[string(r.Key)] = append(histories[string(r.Key)], r)
+			l.records--
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range slices.Sorted(maps.Keys(histories)) {
+		records, err := repairHistory(histories[key], l.compacted, report)
+		if err != nil {
+			return nil, err
+		}
+		repaired = append(repaired, records...)
+	}
+	l.records += uint64(len(repaired))
+	slices.SortStableFunc(repaired, func(a, b mvcc.Record) int {
+		return cmp.Or(cmp.Compare(a.Revision.Main, b.Revision.Main), cmp.Compare(a.Revision.Sub, b.Revision.Sub))
+	})
+	return repaired, nil
+}
+
+// load builds the store from the regular keys' records, merged with the repaired records.
+func (l *outline) load(tx *bbolt.Tx, repaired []mvcc.Record, o Options, report *Report) (*mvcc.Store, error) {
+	loader, err := mvcc.NewImporter(mvcc.SnapshotMeta{
+		Revision: l.last, CompactRevision: l.compacted, Keys: uint64(len(l.kept)), Records: l.records, Raised: l.raised,
+	}, o.Store)
+	if err != nil {
+		return nil, badFile(err)
+	}
+	var last mvcc.Revision
+	add := func(r mvcc.Record) error {
+		if !last.Less(r.Revision) { // an added record shares its neighbor's sub-revision, which clients never see
+			r.Revision.Sub = last.Sub + 1
+		}
+		if o.WithoutValues {
+			report.Bytes += int64(len(r.Value))
+			r.Value = nil
+		}
+		last, r.Rank = r.Revision, l.kept[string(r.Key)].rank
+		return badFile(loader.Add(r))
+	}
+	addRepaired := func(below mvcc.Revision) (err error) {
+		for ; err == nil && len(repaired) > 0 && repaired[0].Revision.Less(below); repaired = repaired[1:] {
+			err = add(repaired[0])
+		}
 		return err
 	}
-	record := mvcc.Record{Rank: l.ranks[string(kv.Key)], Key: kv.Key, Revision: r}
-	if !tombstone {
-		record.Value, record.Lease = kv.Value, kv.Lease
-		record.Version, record.CreateRevision = kv.Version, kv.CreateRevision
+	err = l.eachKept(tx, func(r mvcc.Record) error {
+		if err := addRepaired(r.Revision); err != nil || l.irregular[string(r.Key)] {
+			return err
+		}
+		return add(r)
+	})
+	if err == nil {
+		err = addRepaired(mvcc.Revision{Main: math.MaxInt64})
 	}
-	if err := to.Add(record); err != nil {
-		return fmt.Errorf("%w: %w", ErrBadFile, err)
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	store, err := loader.Finish()
+	return store, badFile(err)
+}
+
+// badFile wraps an error of the loader, which may be nil.
+func badFile(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", ErrBadFile, err)
 }

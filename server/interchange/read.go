@@ -1,58 +1,102 @@
 package interchange
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
+	"time"
 
 	"go.etcd.io/bbolt"
-	"go.etcd.io/etcd/api/v3/authpb"
+	bolterrors "go.etcd.io/bbolt/errors"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-db/holdfast/mvcc"
-	"github.com/holdfast-db/holdfast/server/auth"
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// Read returns the content of a database that etcd or Write has made. The file
-// must be without a SHA-256 at its end (see Unwrap) and must not change. Errors
-// wrap ErrBadFile, or are the disk's.
-func Read(path string, o mvcc.Options) (*state.Import, error) { return ReadRaised(path, o, 0) }
+// Options are the options of [Load].
+type Options struct {
+	Store mvcc.Options
+	// Raise, if not 0, raises the last revision by this amount and compacts there, as "etcdutl snapshot restore" does
+	// with --bump-revision and --mark-compacted. Clients that have seen later revisions than the file must then reload.
+	Raise int64
+	// WithoutValues leaves all values empty, to examine a database that may not fit in memory.
+	WithoutValues bool
+}
 
-// ReadRaised is Read and, if by isn't 0, raises the last revision by it and
-// compacts there, as "etcdutl snapshot restore" does with --bump-revision and
-// --mark-compacted. What clients have seen after the snapshot was taken then
-// lies below, and their watches learn that they have to read again.
-func ReadRaised(path string, o mvcc.Options, by int64) (*state.Import, error) {
-	if err := checkFile(path); err != nil {
-		return nil, err
-	}
-	db, err := bbolt.Open(path, 0o400, &bbolt.Options{ReadOnly: true})
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrBadFile, err)
-	}
-	in := &state.Import{}
-	err = db.View(func(tx *bbolt.Tx) error {
+// Report describes a database that [Load] has read.
+type Report struct {
+	// Version is the version of the etcd cluster, such as "3.5.0". It is empty in a file that Holdfast wrote.
+	Version string
+	// Bytes is the size of the content as the quota counts it, including any omitted values.
+	Bytes int64
+	// Adjustments has one line for each difference between the database and the content.
+	Adjustments []string
+}
+
+func (r *Report) adjusted(format string, args ...any) {
+	r.Adjustments = append(r.Adjustments, fmt.Sprintf(format, args...))
+}
+
+// Load returns the content of a database that etcd or Write has made. The file must not change meanwhile, and its
+// SHA-256 is not verified (see Unwrap). Errors wrap ErrBadFile, or are the disk's.
+func Load(path string, o Options) (*state.Import, Report, error) {
+	in, report := &state.Import{}, Report{}
+	err := inspect(path, func(tx *bbolt.Tx) (err error) {
 		if tx.Bucket(bucketKey) == nil || tx.Bucket(bucketMeta) == nil {
 			return fmt.Errorf("%w: no bucket \"key\" or no bucket \"meta\"", ErrBadFile)
 		}
-		for _, read := range []func(*bbolt.Tx, *state.Import) error{readLeases, readAlarms, readAuth} {
-			if err := read(tx, in); err != nil {
+		if cluster := tx.Bucket(bucketCluster); cluster != nil {
+			report.Version = string(cluster.Get(nameClusterVersion))
+		}
+		report.Version = cmp.Or(report.Version, string(tx.Bucket(bucketMeta).Get(nameStorageVersion)))
+		for _, read := range []func(*bbolt.Tx, *state.Import, *Report) error{readLeases, readAlarms, readAuth} {
+			if err := read(tx, in, &report); err != nil {
 				return err
 			}
 		}
-		in.Store, err = readKeys(tx, o, by)
+		in.Store, err = readKeys(tx, o, &report)
 		return err
 	})
-	if err := errors.Join(err, db.Close()); err != nil {
-		return nil, err
+	if err != nil {
+		return nil, Report{}, err
 	}
-	return in, nil
+	addMissingLeases(in, &report)
+	report.Bytes += in.Bytes()
+	return in, report, nil
+}
+
+// Read is like Load, but refuses a database that needs an adjustment.
+func Read(path string, o mvcc.Options) (*state.Import, error) { return ReadRaised(path, o, 0) }
+
+// ReadRaised is like Read, and raises the revision as Options.Raise does.
+func ReadRaised(path string, o mvcc.Options, by int64) (*state.Import, error) {
+	in, report, err := Load(path, Options{Store: o, Raise: by})
+	if len(report.Adjustments) > 0 {
+		return nil, fmt.Errorf("%w without this adjustment: %s", ErrBadFile, report.Adjustments[0])
+	}
+	return in, err
+}
+
+// inspect validates the pages of a database, and then calls read.
+func inspect(path string, read func(*bbolt.Tx) error) error {
+	if err := checkFile(path); err != nil {
+		return err
+	}
+	// Without a timeout, bbolt waits until the etcd that uses the file has stopped.
+	db, err := bbolt.Open(path, 0o400, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
+	if errors.Is(err, bolterrors.ErrTimeout) {
+		return fmt.Errorf("%s is locked by another program, such as etcd: %w", path, err)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrBadFile, err)
+	}
+	return errors.Join(db.View(read), db.Close())
 }
 
 func checkFile(path string) error {
@@ -77,93 +121,64 @@ func each(tx *bbolt.Tx, bucket []byte, visit func(k, v []byte) error) error {
 	return b.ForEach(visit)
 }
 
-func readLeases(tx *bbolt.Tx, in *state.Import) error {
+func readLeases(tx *bbolt.Tx, in *state.Import, report *Report) error {
 	return each(tx, bucketLease, func(k, v []byte) error {
 		l, err := decodeLease(v)
 		if err != nil {
-			return err
+			return fmt.Errorf("%w, in row %x", err, k)
 		}
 		if len(k) != 8 || binary.BigEndian.Uint64(k) != uint64(l.ID) {
-			return fmt.Errorf("%w: lease %x under the key %x", ErrBadFile, l.ID, k)
+			return fmt.Errorf("%w: lease %x in row %x", ErrBadFile, l.ID, k)
+		}
+		if ttl := max(l.TTL, l.Remaining); ttl > state.LeaseTTLMax { // etcd had no maximum at first
+			report.adjusted("lease %016x: lowered its TTL of %d seconds to the maximum, %d", uint64(l.ID), ttl, int64(state.LeaseTTLMax))
+			l.TTL, l.Remaining = min(l.TTL, state.LeaseTTLMax), min(l.Remaining, state.LeaseTTLMax)
 		}
 		in.Leases = append(in.Leases, l)
 		return nil
 	})
 }
 
+// addMissingLeases creates the leases that existing keys name but the database lacks. etcd keeps such keys forever, and
+// still reports their lease IDs.
+func addMissingLeases(in *state.Import, report *Report) {
+	exists := make(map[int64]bool, len(in.Leases))
+	for _, l := range in.Leases {
+		exists[l.ID] = true
+	}
+	keys, first := map[int64]int{}, map[int64][]byte{}
+	in.Store.AscendLeased(func(id int64, key []byte) bool {
+		if !exists[id] {
+			if keys[id]++; keys[id] == 1 {
+				first[id] = key
+			}
+		}
+		return true
+	})
+	for _, id := range slices.Sorted(maps.Keys(keys)) {
+		in.Leases = append(in.Leases, state.Lease{ID: id, TTL: state.LeaseTTLMax})
+		report.adjusted("lease %016x: missing, so its keys never expire on etcd (%d, the first is %q); created it with the maximum TTL",
+			uint64(id), keys[id], first[id])
+	}
+}
+
 // readAlarms raises all alarms for member 0, which stands for no member in
 // particular. The members of the new cluster have new ids, and an alarm of a
 // member that doesn't exist could never be disarmed.
-func readAlarms(tx *bbolt.Tx, in *state.Import) error {
+func readAlarms(tx *bbolt.Tx, in *state.Import, report *Report) error {
 	err := each(tx, bucketAlarm, func(k, _ []byte) error {
 		var m pb.AlarmMember
 		if err := proto.Unmarshal(k, &m); err != nil {
 			return fmt.Errorf("%w: alarm %x: %w", ErrBadFile, k, err)
 		}
-		kind := state.AlarmKind(m.Alarm)
-		if m.Alarm <= 0 || m.Alarm > pb.AlarmType_CORRUPT {
-			return fmt.Errorf("%w: alarm %v", ErrBadFile, m.Alarm)
+		if m.Alarm != pb.AlarmType_NOSPACE && m.Alarm != pb.AlarmType_CORRUPT {
+			report.adjusted("alarm %v of member %x: dropped, because that type has no effect", m.Alarm, m.MemberID)
+			return nil
 		}
-		in.Alarms = append(in.Alarms, state.Alarm{Kind: kind})
+		in.Alarms = append(in.Alarms, state.Alarm{Kind: state.AlarmKind(m.Alarm)})
 		return nil
 	})
 	slices.SortFunc(in.Alarms, func(a, b state.Alarm) int { return cmp.Compare(a.Kind, b.Kind) })
 	in.Alarms = slices.Compact(in.Alarms)
 	return err
-}
-
-func readAuth(tx *bbolt.Tx, in *state.Import) error {
-	revision, enabled := uint64(1), false
-	if b := tx.Bucket(bucketAuth); b != nil {
-		if v := b.Get(nameAuthRevision); len(v) == 8 {
-			revision = max(binary.BigEndian.Uint64(v), 1)
-		}
-		enabled = bytes.Equal(b.Get(nameAuthEnabled), []byte{1})
-	}
-	var roles []*auth.Role
-	var users []*auth.User
-	err := errors.Join(
-		each(tx, bucketRoles, func(_, v []byte) error {
-			var r authpb.Role
-			if err := proto.Unmarshal(v, &r); err != nil {
-				return fmt.Errorf("%w: role: %w", ErrBadFile, err)
-			}
-			roles = append(roles, roleFromPB(&r))
-			return nil
-		}),
-		each(tx, bucketUsers, func(_, v []byte) error {
-			var u authpb.User
-			if err := proto.Unmarshal(v, &u); err != nil {
-				return fmt.Errorf("%w: user: %w", ErrBadFile, err)
-			}
-			users = append(users, userFromPB(&u, revision))
-			return nil
-		}))
-	if err != nil {
-		return err
-	}
-	enabledAt := uint64(0)
-	if enabled {
-		enabledAt = revision
-	}
-	if in.Auth, err = auth.Restore(revision, enabledAt, roles, users); err != nil {
-		return fmt.Errorf("%w: %w", ErrBadFile, err)
-	}
-	return nil
-}
-
-func roleFromPB(r *authpb.Role) *auth.Role {
-	out := &auth.Role{Name: string(r.Name)}
-	for _, p := range r.KeyPermission {
-		out.Permissions = append(out.Permissions, auth.Permission{Access: auth.Access(p.PermType), Key: p.Key, End: p.RangeEnd})
-	}
-	slices.SortStableFunc(out.Permissions, func(a, b auth.Permission) int { return bytes.Compare(a.Key, b.Key) })
-	return out
-}
-
-func userFromPB(u *authpb.User, since uint64) *auth.User {
-	return &auth.User{
-		Name: string(u.Name), Hash: u.Password, NoPassword: u.Options.GetNoPassword(),
-		Roles: slices.Compact(slices.Sorted(slices.Values(u.Roles))), Since: since,
-	}
 }

@@ -118,7 +118,7 @@ func decodeLease(b []byte) (l state.Lease, err error) {
 			l.Remaining = int64(v)
 		}
 	}
-	if l.ID == 0 || l.TTL > state.LeaseTTLMax {
+	if l.ID == 0 {
 		return l, fmt.Errorf("%w: lease %+v", ErrBadFile, l)
 	}
 	return l, nil

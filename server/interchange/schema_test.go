@@ -68,7 +68,7 @@ func FuzzDecodeRows(f *testing.F) {
 func draft(t *testing.T, fill func(put func(bucket, key, value []byte))) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "db")
-	db, err := bbolt.Open(path, 0o600, nil)
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true, NoGrowSync: true})
 	if err != nil {
 		t.Fatal(err)
 	}

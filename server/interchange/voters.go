@@ -3,8 +3,6 @@ package interchange
 import (
 	"encoding/binary"
 	"encoding/json"
-	"errors"
-	"fmt"
 
 	"go.etcd.io/bbolt"
 
@@ -49,15 +47,4 @@ func AppliedIndex(path string) (index uint64, err error) {
 		return nil
 	})
 	return index, err
-}
-
-func inspect(path string, read func(*bbolt.Tx) error) error {
-	if err := checkFile(path); err != nil {
-		return err
-	}
-	db, err := bbolt.Open(path, 0o400, &bbolt.Options{ReadOnly: true})
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrBadFile, err)
-	}
-	return errors.Join(db.View(read), db.Close())
 }

@@ -51,6 +51,9 @@ func (in *Import) Hash() uint64 {
 	return uint64(h)
 }
 
+// Bytes returns the size of the content, as [State.Bytes] counts it.
+func (in *Import) Bytes() int64 { return in.Store.Bytes() + int64(len(in.Leases))*leaseBytes }
+
 // ErrBadImport is wrapped by errors about an inconsistent [Import].
 var ErrBadImport = errors.New("state: bad import")
 

@@ -28,7 +28,7 @@ const (
 	lumberjack = "gopkg.in/natefinch/lumberjack.v2"
 	grpcweb    = "github.com/grpc-ecosystem/grpc-gateway/v2/..."
 	websocket  = "github.com/coder/websocket"
-	bbolt      = "go.etcd.io/bbolt"
+	bbolt      = "go.etcd.io/bbolt/..."
 	rapid      = "pgregory.net/rapid"
 	systemd    = "github.com/coreos/go-systemd/v22/daemon"
 	otel       = "go.opentelemetry.io/..."
@@ -174,7 +174,7 @@ var rules = map[string]rule{
 		"has only the flags and output that backup and kv share"},
 	"ctl/internal/backup": {[]string{"ctl/internal/advice", "ctl/internal/archive", "ctl/internal/archiveflag", "ctl/internal/keyfile",
 		"ctl/internal/keyspace", "ctl/internal/serve", "mvcc", "server", "server/api", "server/interchange", "server/options", "server/replica", "wal",
-		"internal/base/logpipe", "internal/base/platform", "internal/cli/...", "internal/disk", "internal/member/feed", "internal/member/reason", "internal/member/setaside", cobra,
+		"internal/base/logpipe", "internal/base/platform", "internal/cli/...", "internal/disk", "internal/member/capacity", "internal/member/feed", "internal/member/reason", "internal/member/setaside", cobra,
 		etcdAPI, etcdClient, grpc, prometheus, protobuf, xterm},
 		"has the flags and output for backups and for the offline procedures of package server"},
 	"ctl/internal/console": {[]string{"ctl/internal/admin", "ctl/internal/keyfile", "ctl/internal/keyspace", "internal/base/platform", "internal/cli/...",
