@@ -12,6 +12,14 @@ type Imported struct {
 	// Voters is the size of the new cluster. FormerVoters is the size of the cluster in the
 	// snapshot or in the member's earlier data, whichever is larger.
 	Voters, FormerVoters int
+	// SourceVersion is the version of the etcd cluster, such as "3.5.0". It is empty if Holdfast wrote the file.
+	SourceVersion string
+	// Bytes is the size of the data, as the quota counts it.
+	Bytes int64
+	// NoSpaceAlarm and CorruptAlarm are true for alarms that the new cluster inherits.
+	NoSpaceAlarm, CorruptAlarm bool
+	// Adjustments has one line for each row of the file that could not be kept as it was. Show it to the operator.
+	Adjustments string
 }
 
 // Import is ImportSnapshot without raising the revision.

@@ -13,7 +13,6 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/member/recovery"
-	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/interchange"
 	"github.com/holdfast-db/holdfast/server/internal/datadir"
@@ -278,9 +277,9 @@ func (in *installation) unpack(database string) error {
 // build writes a member with the content of a database into recovery.Prepared.
 func (in *installation) build(database string, member, cluster uint64, initial raft.Configuration) (got Imported, err error) {
 	in.progress("reading the keys (2/3)")
-	content, err := in.read(database)
+	content, got, err := in.read(database, false)
 	if err != nil {
-		return got, fmt.Errorf("%s: %w", in.file, err)
+		return got, err
 	}
 	c := replica.DefaultConfig()
 	c.FS, c.Dir, c.LogDir, c.Rand = in.fs, recovery.Prepared(in.set.DataDir), recovery.Prepared(in.set.WALDir), machine.NewRand()
@@ -290,26 +289,42 @@ func (in *installation) build(database string, member, cluster uint64, initial r
 	}
 	in.progress("writing the data directory (3/3)")
 	if err := replica.Restore(c, content); err != nil {
-		return got, err
+		return Imported{}, err
+	}
+	got.Member, got.Cluster, got.Voters = member, c.Cluster, len(c.Initial.Members)
+	return got, nil
+}
+
+// read returns the content of a database, and the part of its summary that doesn't depend on the member.
+func (in *installation) read(database string, withoutValues bool) (*state.Import, Imported, error) {
+	o := interchange.Options{Raise: int64(in.options.RaiseRevision), WithoutValues: withoutValues}
+	if o.Raise == 0 && in.command == restoreCommand {
+		revision, err := interchange.LastChange(database)
+		if err != nil {
+			return nil, Imported{}, in.unreadable(err)
+		}
+		o.Raise = recoveryRaise(revision)
+	}
+	content, report, err := interchange.Load(database, o)
+	if err != nil {
+		return nil, Imported{}, in.unreadable(err)
 	}
 	auth := content.Auth.Share()
-	return Imported{
-		Member: member, Cluster: c.Cluster, Voters: len(c.Initial.Members),
+	return content, Imported{
 		Revision: content.Store.Revision(), CompactRevision: content.Store.CompactRevision(), Keys: int(content.Store.Keys()),
 		Leases: len(content.Leases), Users: auth.Users(), Roles: auth.Roles(), AuthEnabled: auth.Enabled(),
+		SourceVersion: report.Version, Bytes: report.Bytes, Adjustments: strings.Join(report.Adjustments, "\n"),
+		NoSpaceAlarm: slices.Contains(content.Alarms, state.Alarm{Kind: state.AlarmNoSpace}),
+		CorruptAlarm: slices.Contains(content.Alarms, state.Alarm{Kind: state.AlarmCorrupt}),
 	}, nil
 }
 
-func (in *installation) read(database string) (*state.Import, error) {
-	raise := int64(in.options.RaiseRevision)
-	if raise == 0 && in.command == restoreCommand {
-		revision, err := interchange.LastChange(database)
-		if err != nil {
-			return nil, err
-		}
-		raise = recoveryRaise(revision)
+// unreadable adds the file's name to an error of package interchange, and advice if the content is damaged.
+func (in *installation) unreadable(err error) error {
+	if errors.Is(err, ErrBadSnapshot) {
+		return fmt.Errorf("%s: %w; another member's snapshot or an earlier backup may be intact", in.file, err)
 	}
-	return interchange.ReadRaised(database, mvcc.Options{}, raise)
+	return fmt.Errorf("%s: %w", in.file, err)
 }
 
 const listAllMembers = "list every member in --initial-cluster, or add --allow-fewer-members if the smaller cluster is intended"
@@ -321,7 +336,7 @@ const listAllMembers = "list every member in --initial-cluster, or add --allow-f
 func (in *installation) checkClusterSize(database string) (former int, err error) {
 	inFile, err := interchange.Voters(database)
 	if err != nil {
-		return 0, fmt.Errorf("%s: %w", in.file, err)
+		return 0, in.unreadable(err)
 	}
 	onDisk, _ := wal.LastKnown(in.fs, in.set.WALDir)
 	required := len(slices.DeleteFunc(onDisk.Members, func(m raft.Member) bool { return !m.Voter && !m.Joining }))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
+	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
 	"github.com/holdfast-db/holdfast/internal/member/recovery"
@@ -123,6 +124,9 @@ func (s *Server) importRestore(f memberFolder, restore datadir.Restore) (old []s
 	debug.FreeOSMemory() // the member is about to load the same data again
 	s.log.Info("imported etcd's database; member/snap and member/wal are no longer used, but removing the member folder resets this member",
 		"keys", got.Keys, "revision", got.Revision, "member-id", settings.Hex(got.Member), "cluster-id", settings.Hex(got.Cluster), "voters", got.Voters)
+	for adjustment := range strings.Lines(got.Adjustments) {
+		s.log.Warn("the import adjusted a row of etcd's database", "adjustment", strings.TrimSpace(adjustment))
+	}
 	if listed := len(s.settings.Initial.Members); got.Voters < listed {
 		s.log.Warn("etcdutl restored a smaller cluster than --initial-cluster lists; unless that is intended, repeat the restore with --initial-cluster on every member",
 			"restored-voters", got.Voters, "listed", listed)

@@ -3,7 +3,6 @@ package backup
 import (
 	"cmp"
 	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -14,7 +13,7 @@ import (
 // newImport takes the flags of "etcdutl snapshot restore".
 func newImport() *cobra.Command {
 	var f snapshotFlags
-	var markCompacted bool
+	var markCompacted, dryRun bool
 	cmd := &cobra.Command{
 		Use:   "import FILE [flags of serve]",
 		Short: "Create a member's data directory from an etcd snapshot",
@@ -22,6 +21,10 @@ func newImport() *cobra.Command {
 with their history and revisions, leases, users, roles and alarms. FILE is a snapshot
 from "etcdctl snapshot save" or "holdfast export", plain or gzipped. The command reads
 the same flags, ETCD_* variables and configuration file as serve.
+
+The command warns of active alarms, of data that exceeds the memory limit or the quota,
+and of each inconsistent row that it has to adjust. --dry-run prints the same warnings
+and a summary of FILE, and creates nothing.
 
 Run the command once for each member, with the same FILE, --initial-cluster and
 --initial-cluster-token; then start all members with the same flags. Members that were
@@ -31,6 +34,7 @@ Clients of the old cluster, such as Kubernetes, may have seen higher revisions t
 FILE contains. --bump-revision with --mark-compacted raises the revision above those,
 which makes the clients restart their watches and reload their caches.`,
 		Example: `  etcdctl snapshot save backup.db
+  holdfast import backup.db --dry-run
   holdfast import backup.db --data-dir /var/lib/holdfast
   holdfast serve --data-dir /var/lib/holdfast
 
@@ -39,9 +43,13 @@ which makes the clients restart their watches and reload their caches.`,
 	}
 	cmd.Flags().Uint64Var(&f.options.RaiseRevision, "bump-revision", 0, "raise the last revision by this amount (requires --mark-compacted)")
 	cmd.Flags().BoolVar(&markCompacted, "mark-compacted", false, "compact at the raised revision (requires --bump-revision)")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "report the contents, the memory needed and all adjustments, and import nothing")
 	f.bind(cmd, func(cfg server.Config, file string, p *cli.Printer) error {
 		if markCompacted != (f.options.RaiseRevision > 0) {
 			return errors.New("--bump-revision and --mark-compacted must be used together")
+		}
+		if dryRun {
+			return f.rehearse(cmd, cfg, file, p)
 		}
 		dir := cmp.Or(cfg.DataDir, server.DefaultDataDir(cfg.Name))
 		got, err := server.ImportSnapshot(cfg, file, f.options)
@@ -49,14 +57,18 @@ which makes the clients restart their watches and reload their caches.`,
 			return err
 		}
 		f.warnFewerMembers(cmd, got)
-		compacted := "never compacted"
-		if got.CompactRevision > 0 {
-			compacted = fmt.Sprintf("compacted at %d", got.CompactRevision)
-		}
-		return p.Print(installedOf(server.Restored{Imported: got, DataDir: dir}),
-			"member %x of cluster %x: revision %d, %s, %s, %s, %s, %s, auth enabled: %t\n",
-			got.Member, got.Cluster, got.Revision, compacted, cli.Plural(got.Keys, "key"), cli.Plural(got.Leases, "lease"),
-			cli.Plural(got.Users, "user"), cli.Plural(got.Roles, "role"), got.AuthEnabled)
+		return p.Print(installedOf(server.Restored{Imported: got, DataDir: dir}, reportImport(cmd, cfg, got)),
+			"member %x of cluster %x: %s\n", got.Member, got.Cluster, contentText(got))
 	})
 	return cmd
+}
+
+// rehearse describes a usable file even if the import would be refused for another reason.
+func (f *snapshotFlags) rehearse(cmd *cobra.Command, cfg server.Config, file string, p *cli.Printer) error {
+	got, err := server.RehearseImport(cfg, file, f.options)
+	if got == (server.Imported{}) {
+		return err
+	}
+	f.warnFewerMembers(cmd, got)
+	return errors.Join(printRehearsal(p, got, reportImport(cmd, cfg, got)), err)
 }

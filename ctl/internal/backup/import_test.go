@@ -1,9 +1,15 @@
 package backup
 
 import (
+	"bytes"
+	"compress/gzip"
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"go.etcd.io/bbolt"
 
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
@@ -29,5 +35,66 @@ func TestImportTakesConfigurationFile(t *testing.T) {
 		"--initial-cluster-token", "t", "--initial-advertise-peer-urls", "http://10.0.0.2:2380")
 	if err != nil || fromFile != fromFlags {
 		t.Errorf("from the file: %s, from flags: %s, %v", fromFile, fromFlags, err)
+	}
+}
+
+// A dry run, an import and a restore print the same warnings, and the dry run leaves no file.
+func TestDryRunWarnsLikeImportAndRestore(t *testing.T) {
+	database := filepath.Join(t.TempDir(), "db")
+	db, err := bbolt.Open(database, 0o600, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = db.Update(func(tx *bbolt.Tx) (err error) {
+		for bucket, row := range map[string][2]string{
+			"cluster": {"clusterVersion", "3.5.0"},
+			"meta":    {"term", "\x00\x00\x00\x00\x00\x00\x00\x01"},
+			"alarm":   {"\x08\x01\x10\x01", ""},
+			// The key "a" at revision 2, with a value of 5 MiB and the missing lease 7.
+			"key": {"\x00\x00\x00\x00\x00\x00\x00\x02_\x00\x00\x00\x00\x00\x00\x00\x00", "\x0a\x01a\x10\x02\x18\x02\x20\x01\x2a\x80\x80\xc0\x02" + strings.Repeat("v", 5<<20) + "\x30\x07"},
+		} {
+			b, err := tx.CreateBucket([]byte(bucket))
+			if err != nil {
+				return err
+			}
+			if err := b.Put([]byte(row[0]), []byte(row[1])); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	closed := db.Close()
+	content, unread := os.ReadFile(database)
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	_, unpacked := w.Write(content)
+	if err := errors.Join(err, closed, unread, unpacked, w.Close(), os.WriteFile(database+".gz", packed.Bytes(), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for _, command := range [][]string{{"import", database, "--dry-run"}, {"import", database + ".gz", "--dry-run"}, {"import", database}, {"restore", database}} {
+		dir, dry := t.TempDir(), len(command) == 3
+		t.Setenv("TMPDIR", dir)
+		root, out := program.Root(), &strings.Builder{}
+		root.SetOut(out)
+		root.SetErr(out)
+		root.SetArgs(append(command, "--skip-hash-check", "--data-dir", filepath.Join(dir, "data"), "--memory-limit-bytes=16777216", "--quota-backend-bytes=4194304"))
+		if err := root.Execute(); err != nil {
+			t.Fatalf("%q: %v", command, err)
+		}
+		want := []string{"warning: adjusted lease 0000000000000007", "warning: the NOSPACE alarm", "(5.0 MiB) exceeds the 4.6 MiB that a memory limit", "exceeds the quota"}
+		if dry {
+			want = append(want, "etcd 3.5\n", "1 key, 1 lease, 0 users", "264.8 MiB needed")
+		}
+		for _, text := range want {
+			if !strings.Contains(out.String(), text) {
+				t.Errorf("%q doesn't print %q:\n%s", command, text, out)
+			}
+		}
+		if files, err := os.ReadDir(dir); err != nil || dry != (len(files) == 0) {
+			t.Errorf("%q leaves %v, %v; want files only after a real run", command, files, err)
+		}
+		if out, err := holdfast(t, "import", database, "--dry-run", "--skip-hash-check", "--data-dir", filepath.Join(dir, "data")); dry != (err == nil) {
+			t.Errorf("a dry run after %q: %v; want a refusal only if the directory has a member\n%s", command, err, out)
+		}
 	}
 }

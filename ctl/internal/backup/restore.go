@@ -71,14 +71,14 @@ func newRestore() *cobra.Command {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s held the data of the member at %s, which is not a peer URL of %s; unless the address has changed, check --name and --data-dir and repeat the restore\n",
 				r.DataDir, cli.Visible(r.OtherOwner), cfg.Name)
 		}
-		return printRestored(p, r, point)
+		return printRestored(p, r, reportImport(cmd, cfg, r.Imported), point)
 	})
 	cmd.Flag("skip-hash-check").Usage += "; for an archive, ignore the recorded state hashes"
 	return cmd
 }
 
 // printRestored prints the result. point is nil unless the source is an archive.
-func printRestored(p *cli.Printer, r server.Restored, point *replayed) error {
+func printRestored(p *cli.Printer, r server.Restored, report importReport, point *replayed) error {
 	old := "there was no earlier data"
 	if len(r.OldData) > 0 {
 		old = "the earlier data was moved to " + strings.Join(r.OldData, ", ")
@@ -90,7 +90,7 @@ func printRestored(p *cli.Printer, r server.Restored, point *replayed) error {
 	return p.Print(struct {
 		installed
 		Point *replayed `json:"point,omitempty"`
-	}{installedOf(r), point}, `%smember %x of cluster %x in %s: %s; %s
+	}{installedOf(r, report), point}, `%smember %x of cluster %x in %s: %s; %s
 %s
 next: repeat this with the same %s for every other member, if any. Then start all members as before
 `, heading, r.Member, r.Cluster, r.DataDir, cli.Plural(r.Keys, "key"), old, revisionText(r.Revision, r.RevisionMin), source)

@@ -90,11 +90,12 @@ type installed struct {
 	Keys     int      `json:"keys"`
 	DataDir  string   `json:"data_dir"`
 	OldData  []string `json:"old_data,omitempty"`
+	importReport
 }
 
-func installedOf(r server.Restored) installed {
+func installedOf(r server.Restored, report importReport) installed {
 	return installed{
 		Member: fmt.Sprintf("%x", r.Member), Cluster: fmt.Sprintf("%x", r.Cluster), Voters: r.Voters,
-		Revision: r.Revision, Keys: r.Keys, DataDir: r.DataDir, OldData: r.OldData,
+		Revision: r.Revision, Keys: r.Keys, DataDir: r.DataDir, OldData: r.OldData, importReport: report,
 	}
 }

@@ -1,0 +1,105 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/member/capacity"
+	"github.com/holdfast-db/holdfast/server"
+)
+
+// importReport describes the content of a snapshot file, and how it fits a member. It is part of the JSON output of
+// import and restore.
+type importReport struct {
+	SourceVersion   string   `json:"source_version,omitempty"`
+	CompactRevision int64    `json:"compact_revision"`
+	Leases          int      `json:"leases"`
+	Users           int      `json:"users"`
+	Roles           int      `json:"roles"`
+	AuthEnabled     bool     `json:"auth_enabled"`
+	Alarms          []string `json:"alarms,omitempty"`
+	Bytes           int64    `json:"data_bytes"`
+	MemoryNeeded    int64    `json:"memory_needed_bytes"`
+	MemoryLimit     int64    `json:"memory_limit_bytes,omitempty"`
+	Adjustments     []string `json:"adjustments,omitempty"`
+	Warnings        []string `json:"warnings,omitempty"`
+
+	limitSource string
+}
+
+// reportImport prints the adjustments and warnings for a snapshot file, and returns the report.
+func reportImport(cmd *cobra.Command, cfg server.Config, got server.Imported) importReport {
+	limit, _ := capacity.LimitFor(cfg.MemoryLimitBytes) // after an error, the member uses the same fallback
+	r := importReport{
+		SourceVersion: got.SourceVersion, CompactRevision: max(got.CompactRevision, 0), Leases: got.Leases, Users: got.Users,
+		Roles: got.Roles, AuthEnabled: got.AuthEnabled, Bytes: got.Bytes, MemoryNeeded: capacity.Memory(max(got.Bytes, 1)),
+		MemoryLimit: limit.Bytes, limitSource: limit.Source,
+	}
+	if got.Adjustments != "" {
+		r.Adjustments = strings.Split(got.Adjustments, "\n")
+	}
+	if got.NoSpaceAlarm {
+		r.Alarms = append(r.Alarms, "NOSPACE")
+		r.warn("the NOSPACE alarm stays active, so the cluster rejects writes that add data; run etcdctl alarm disarm once the data is below the quota")
+	}
+	if got.CorruptAlarm {
+		r.Alarms = append(r.Alarms, "CORRUPT")
+		r.warn("the CORRUPT alarm stays active, so the cluster rejects reads and writes; make sure that the snapshot is from an intact member, then run etcdctl alarm disarm")
+	}
+	if allowed := capacity.DataFor(limit.Bytes); allowed > 0 && got.Bytes >= allowed {
+		r.warn("the data (%s) exceeds the %s that a memory limit of %s (%s) allows, so the member will reject writes that add data, and may run out of memory; give it more than %s, or delete keys and compact before the snapshot",
+			cli.BytesText(got.Bytes), cli.BytesText(allowed), cli.BytesText(limit.Bytes), limit.Source, cli.BytesText(r.MemoryNeeded))
+	}
+	if quota := cmp.Or(cfg.QuotaBytes, server.DefaultQuotaBytes); quota > 0 && got.Bytes >= quota {
+		r.warn("the data (%s) exceeds the quota of %s, so the cluster will reject writes that add data; raise --quota-backend-bytes",
+			cli.BytesText(got.Bytes), cli.BytesText(quota))
+	}
+	for _, line := range r.Adjustments {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: adjusted", line)
+	}
+	for _, line := range r.Warnings {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", line)
+	}
+	return r
+}
+
+func (r *importReport) warn(format string, args ...any) {
+	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
+}
+
+// printRehearsal prints the result of import --dry-run.
+func printRehearsal(p *cli.Printer, got server.Imported, r importReport) error {
+	source := "no version recorded, as in Holdfast's files"
+	if r.SourceVersion != "" {
+		source = "etcd " + cli.Visible(strings.TrimSuffix(r.SourceVersion, ".0"))
+	}
+	limit := "no limit"
+	if r.MemoryLimit > 0 {
+		limit = fmt.Sprintf("the limit is %s (%s), which allows %s of data", cli.BytesText(r.MemoryLimit), r.limitSource, cli.BytesText(capacity.DataFor(r.MemoryLimit)))
+	}
+	return p.Print(struct {
+		Revision int64 `json:"revision"`
+		Keys     int   `json:"keys"`
+		importReport
+	}{got.Revision, got.Keys, r}, `source:      %s
+content:     %s
+alarms:      %s
+data:        %s
+memory:      %s needed; %s
+adjustments: %d
+dry run: nothing was imported
+`, source, contentText(got), cmp.Or(strings.Join(r.Alarms, ", "), "none"), cli.BytesText(r.Bytes), cli.BytesText(r.MemoryNeeded), limit, len(r.Adjustments))
+}
+
+func contentText(got server.Imported) string {
+	compacted := "never compacted"
+	if got.CompactRevision > 0 {
+		compacted = fmt.Sprintf("compacted at %d", got.CompactRevision)
+	}
+	return fmt.Sprintf("revision %d, %s, %s, %s, %s, %s, auth enabled: %t", got.Revision, compacted, cli.Plural(got.Keys, "key"),
+		cli.Plural(got.Leases, "lease"), cli.Plural(got.Users, "user"), cli.Plural(got.Roles, "role"), got.AuthEnabled)
+}

@@ -1,0 +1,61 @@
+package server
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/holdfast-db/holdfast/internal/disk"
+	"github.com/holdfast-db/holdfast/server/interchange"
+)
+
+// RehearseImport returns what ImportSnapshot would return, except for the cluster ID, and creates no member. It keeps
+// no values in memory, so it also works on data that is too large for this machine. A file that can't be read in place,
+// such as a compressed file, is unpacked into a temporary directory.
+//
+// If the file is usable, but ImportSnapshot would refuse the directories or the cluster's size, RehearseImport returns
+// both the summary and that error.
+func RehearseImport(cfg Config, file string, o ImportOptions) (got Imported, err error) {
+	in, err := newInstallation(importCommand, cfg, file, o)
+	if err != nil {
+		return got, err
+	}
+	database := file
+	if o.Point != nil || !interchange.Readable(file, o.Unchecked) {
+		scratch, err := os.MkdirTemp("", "holdfast-import-")
+		if err != nil {
+			return got, err
+		}
+		defer os.RemoveAll(scratch)
+		database = filepath.Join(scratch, "db")
+		if err := in.unpack(database); err != nil {
+			return got, err
+		}
+	}
+	if _, got, err = in.read(database, true); err != nil {
+		return got, err
+	}
+	got.Member, got.Voters = in.set.Member, len(in.set.Initial.Members)
+	got.FormerVoters, err = in.checkClusterSize(database)
+	return got, cmp.Or(in.checkDirectories(), err)
+}
+
+// checkDirectories makes the checks of an import that concern existing data, without the lock.
+func (in *installation) checkDirectories() error {
+	if _, err := in.fs.List(in.set.DataDir); errors.Is(err, disk.ErrNotExist) {
+		return in.checkEmpty() // for a separate WAL directory
+	}
+	if err := in.checkFolder(); err != nil {
+		return err
+	}
+	if in.set.WALDir == in.set.DataDir {
+		if err := in.checkNoSeparateWAL(); err != nil {
+			return err
+		}
+	}
+	if repeated, err := hasInstallMarker(in.fs, in.set.DataDir); repeated || err != nil {
+		return err
+	}
+	return in.checkEmpty()
+}
