@@ -59,7 +59,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .PHONY: help build run local install package etcd-tools explore-site clean test-quick test test-full test-race
 .PHONY: test-simulator test-others test-applications test-failures
 .PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
-.PHONY: deploy-check sim sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential clients grpc-check
+.PHONY: deploy-check sim sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential migration clients grpc-check
 .PHONY: applications failures kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
 .PHONY: build-optimized profile sim-profile calibration console-etcd figures figures-list labs protocols peers pages secure
 
@@ -263,6 +263,11 @@ conformance: ## etcd's client test suite; CONFORMANCE='-run TestKV -v'
 
 differential: ## send REQUESTS=100000 random requests to Holdfast and etcd, and compare every response; TLS=1 uses TLS
 	$(GO) test -count=1 -timeout 0 -v ./internal/test/differential -seeds $(REQUESTS) -steps 1500 -requests $(REQUESTS) -seed $(SEED) $(if $(TLS),-tls)
+
+migration: ## from etcd 3.4 to 3.7 to Holdfast and back, on three members, and random requests through the Go clients 3.5 and 3.6 (needs Debian 12); SEED=1
+	$(GO) test -count=1 -timeout 0 -v ./internal/test/migration -versions 3.4,3.5,3.6,3.7 -members 3 -seed $(SEED)
+	$(GO) test -count=1 -timeout 0 -v ./internal/test/differential -run TestRandomStepsAgree -steps 1500 -seed $(SEED) -client 3.5
+	$(GO) test -count=1 -timeout 0 -v ./internal/test/differential -run TestRandomStepsAgree -steps 1500 -seed $(SEED) -client 3.6
 
 clients: ## client libraries for Go, Python, Node and Java
 	HOLDFAST_CLIENTS=$(CLIENTS) $(GO) test -count=1 -v ./internal/test/clients/...

@@ -22,6 +22,7 @@ var (
 	least     = flag.Int("least", 100, "with -requests: how often each RPC, field and error must have occurred")
 	duration  = flag.Duration("duration", 0, "begin no run after this time; 0: no limit")
 	overTLS   = flag.Bool("tls", false, "connect to both servers over TLS")
+	goClient  = flag.String("client", "", "send the gRPC calls through etcd's Go client 3.5 or 3.6; not with -tls")
 )
 
 var etcdBinary, holdfastBinary string
@@ -170,5 +171,14 @@ func startPair(t *testing.T) *Pair {
 		t.Fatal(err)
 	}
 	t.Cleanup(p.Stop)
+	if *goClient != "" {
+		program, err := proc.ClientRelay(t.Context(), *goClient)
+		if err == nil {
+			err = p.Relay(program)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
 	return p
 }

@@ -43,7 +43,8 @@
 //	go test -count=1 ./internal/test/differential -run TestRandomStepsAgree/auth -seed 7 -seeds 1 -steps 1500 -v
 //
 // The first command is the long run; the second runs one seed of one generator. A plain `go test` runs the scripted
-// steps and short random runs. `make differential TLS=1`, or the flag -tls, sends every request over TLS.
+// steps and short random runs. `make differential TLS=1`, or the flag -tls, sends every request over TLS. The flag
+// -client sends every gRPC call through etcd's Go client 3.5 or 3.6 ([Pair.Relay]), as `make migration` does.
 //
 // # Coverage
 //

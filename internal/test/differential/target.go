@@ -29,6 +29,7 @@ type target struct {
 	name    string
 	url     string
 	conn    *grpc.ClientConn
+	relay   relay // between conn and the server
 	web     *http.Client
 	member  uint64 // its id
 	peerURL string // the member's own
@@ -81,7 +82,7 @@ func (t *target) close() error {
 		w.cancel()
 	}
 	t.web.CloseIdleConnections()
-	return t.conn.Close()
+	return errors.Join(t.conn.Close(), t.relay.stop())
 }
 
 func (t *target) call(ctx context.Context, s Call) outcome {

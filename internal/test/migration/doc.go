@@ -1,0 +1,17 @@
+// Package migration moves a cluster from each version of etcd to Holdfast and back, with real processes and each
+// version's own etcdctl and etcdutl. etcd is the oracle.
+//
+// A seeded workload of transactions, compactions, leases, users and alarms runs at every stage:
+//
+//	etcd ──import──▶ Holdfast ──restore──▶ the same etcd ──▶ upgrades to 3.7 ──▶ downgrades to 3.5
+//
+// Each move must preserve all retained revisions and events, leases, alarms, users, roles, and the access that each
+// user really has. After the import, etcd runs the same workload as Holdfast, and the two must still agree. One more
+// run starts from a database that was upgraded through all the versions.
+//
+//	make migration
+//	go test -count=1 ./internal/test/migration -versions 3.5,3.6 -members 3 -seed 7 -v
+//
+// A plain `go test` uses the two versions that need no further build, 3.4 and 3.7. It skips 3.4 on systems other than
+// Debian 12.
+package migration

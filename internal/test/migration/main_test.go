@@ -1,0 +1,54 @@
+package migration
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+)
+
+var (
+	versionList = flag.String("versions", "", "minor versions of etcd, oldest first and separated by commas; default: 3.4, if available, and 3.7")
+	members     = flag.Int("members", 1, "members of each cluster")
+	seed        = flag.Uint64("seed", 1, "seed of the workloads")
+)
+
+// holdfast is the path of the program under test.
+var holdfast string
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	dir, err := os.MkdirTemp("", "holdfast-migration-")
+	if err == nil {
+		holdfast, err = proc.ServerUnderTest(context.Background(), dir)
+	}
+	code := 1
+	if err == nil {
+		code = m.Run()
+	} else {
+		fmt.Fprintln(os.Stderr, err)
+	}
+	os.RemoveAll(dir)
+	os.Exit(code)
+}
+
+// must returns a function that fails the test on err, and otherwise returns v.
+func must[T any](v T, err error) func(*testing.T) T {
+	return func(t *testing.T) T {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return v
+	}
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
