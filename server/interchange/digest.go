@@ -47,7 +47,7 @@ func Unwrap(from, to string, unchecked bool) (err error) {
 	case size%sectorBytes == sha256.Size:
 		size -= sha256.Size
 	case size%sectorBytes != 0 || size == 0:
-		return fmt.Errorf("%w: %s has %d bytes, which is not a multiple of %d, with or without a SHA-256 of %d", ErrBadFile, from, size, sectorBytes, sha256.Size)
+		return fmt.Errorf("%w: %s has %d bytes, which is not a multiple of %d, with or without a SHA-256 of %d; copy the file again, or use another snapshot", ErrBadFile, from, size, sectorBytes, sha256.Size)
 	case !unchecked:
 		return fmt.Errorf("%w: %s has no SHA-256 trailer (a database copied from a data directory has none; use --skip-hash-check to accept it)", ErrBadFile, from)
 	}
@@ -100,7 +100,7 @@ func compareDigest(file io.ReaderAt, size int64, name string) error {
 		return err
 	}
 	if got := hash.Sum(nil); !bytes.Equal(got, want) {
-		return fmt.Errorf("%w: %s: computed SHA-256 %x, but the trailer has %x", ErrBadFile, name, got, want)
+		return fmt.Errorf("%w: %s: computed SHA-256 %x, but the trailer has %x; copy the file again, or use another snapshot", ErrBadFile, name, got, want)
 	}
 	return nil
 }

@@ -44,18 +44,18 @@ func reportImport(cmd *cobra.Command, cfg server.Config, got server.Imported) im
 	}
 	if got.NoSpaceAlarm {
 		r.Alarms = append(r.Alarms, "NOSPACE")
-		r.warn("the NOSPACE alarm stays active, so the cluster rejects writes that add data; run etcdctl alarm disarm once the data is below the quota")
+		r.addWarning("the NOSPACE alarm stays active, so the cluster rejects writes that add data; run holdfast alarm disarm once the data is below the quota")
 	}
 	if got.CorruptAlarm {
 		r.Alarms = append(r.Alarms, "CORRUPT")
-		r.warn("the CORRUPT alarm stays active, so the cluster rejects reads and writes; make sure that the snapshot is from an intact member, then run etcdctl alarm disarm")
+		r.addWarning("the CORRUPT alarm stays active, so the cluster rejects reads and writes; make sure that the snapshot is from an intact member, then run holdfast alarm disarm")
 	}
 	if allowed := capacity.DataFor(limit.Bytes); allowed > 0 && got.Bytes >= allowed {
-		r.warn("the data (%s) exceeds the %s that a memory limit of %s (%s) allows, so the member will reject writes that add data, and may run out of memory; give it more than %s, or delete keys and compact before the snapshot",
+		r.addWarning("the data (%s) exceeds the %s that a memory limit of %s (%s) allows, so the member will reject writes that add data, and may run out of memory; give it more than %s, or delete keys and compact before the snapshot",
 			cli.BytesText(got.Bytes), cli.BytesText(allowed), cli.BytesText(limit.Bytes), limit.Source, cli.BytesText(r.MemoryNeeded))
 	}
 	if quota := cmp.Or(cfg.QuotaBytes, server.DefaultQuotaBytes); quota > 0 && got.Bytes >= quota {
-		r.warn("the data (%s) exceeds the quota of %s, so the cluster will reject writes that add data; raise --quota-backend-bytes",
+		r.addWarning("the data (%s) exceeds the quota of %s, so the cluster will reject writes that add data; raise --quota-backend-bytes",
 			cli.BytesText(got.Bytes), cli.BytesText(quota))
 	}
 	for _, line := range r.Adjustments {
@@ -67,7 +67,7 @@ func reportImport(cmd *cobra.Command, cfg server.Config, got server.Imported) im
 	return r
 }
 
-func (r *importReport) warn(format string, args ...any) {
+func (r *importReport) addWarning(format string, args ...any) {
 	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
 }
 

@@ -455,6 +455,8 @@ var rules = map[string]rule{
 		"has only black-box tests"},
 	"internal/test/library": {nil,
 		"has only black-box tests"},
+	"internal/test/migration": {nil,
+		"has only black-box tests"},
 	"internal/test/platforms": {nil,
 		"has only black-box tests"},
 	"internal/test/poll": {nil,

@@ -5,9 +5,9 @@
 //
 //	etcd ──import──▶ Holdfast ──restore──▶ the same etcd ──▶ upgrades to 3.7 ──▶ downgrades to 3.5
 //
-// Each move must preserve all retained revisions and events, leases, alarms, users, roles, and the access that each
-// user really has. After the import, etcd runs the same workload as Holdfast, and the two must still agree. One more
-// run starts from a database that was upgraded through all the versions.
+// Each move must preserve all retained revisions and events, leases, alarms, the cluster size, users, roles,
+// and the access that each user really has. After the import, etcd runs the same workload as Holdfast, and the two must
+// still agree. One more run starts from a database that was upgraded through all the versions.
 //
 //	make migration
 //	go test -count=1 ./internal/test/migration -versions 3.5,3.6 -members 3 -seed 7 -v

@@ -43,6 +43,7 @@ func (c *cluster) observeMember(m *proc.Member) (f facts) {
 	t, ctx, client := c.t, patient(c.t), c.root(m)
 	defer client.Close()
 	c.observeHistory(client, &f)
+	f.add("%d members", len(must(client.MemberList(ctx))(t).Members))
 	var unordered facts
 	for _, l := range must(client.Leases(ctx))(t).Leases {
 		lease := must(client.TimeToLive(ctx, l.ID, clientv3.WithAttachedKeys()))(t)

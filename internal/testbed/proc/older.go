@@ -34,7 +34,7 @@ func ClientRelay(ctx context.Context, version string) (string, error) {
 	return buildOlder(ctx, version, "relay", ".")
 }
 
-// buildOlder builds a package with the dependencies that testdata/older/etcd-VERSION.mod pins.
+// buildOlder builds a package with the dependencies that the version's module file in testdata/older pins.
 func buildOlder(ctx context.Context, version, name, pkg string) (string, error) {
 	root, err := checkout.Root()
 	if err != nil {
