@@ -21,6 +21,7 @@ A member that is starting or has lost quorum is not ready, but a restart would n
 Use --live to decide whether to restart a member.
 
 A member is ready once it serves clients and its vote counts. The probe needs no login.
+As in etcd, a NOSPACE alarm doesn't fail the probe, because reads and deletes still work.
 Each endpoint is checked separately; "holdfast status" compares the endpoints.`
 
 func newHealth() *cobra.Command {

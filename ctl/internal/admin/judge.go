@@ -248,6 +248,10 @@ func (r *memberStatus) judgeFull(rows []memberStatus) {
 		quota = true
 	}
 	switch {
+	case quota && r.DBBytes < r.quota/10*9:
+		r.Note = fmt.Sprintf("alarm NOSPACE: the quota has room (%s of %s are used), but the cluster refuses writes until the alarm is disarmed",
+			cli.BytesText(r.DBBytes), cli.BytesText(r.quota))
+		r.Next = "the data fits: holdfast alarm disarm"
 	case quota:
 		r.Note = "alarm NOSPACE: the quota is exhausted, and the cluster refuses writes"
 		if r.quota > 0 {

@@ -66,6 +66,7 @@ func TestJudge(t *testing.T) {
 		{"mended, and joining", []memberStatus{rowOfMember(1, "a", noting("etcdserver: the member doesn't vote yet, it is catching up", "memberID:1 alarm:CORRUPT"))}, "joining", "caught up"},
 		{"joining, with a full disk", []memberStatus{rowOfMember(1, "a", noting("etcdserver: the member doesn't vote yet, it is catching up", "memberID:1 alarm:NOSPACE")), rowOfMember(2, "b")}, "full", "free space"},
 		{"quota", []memberStatus{rowOfMember(1, "a", noting("memberID:1 alarm:NOSPACE")), rowOfMember(2, "b", noting("memberID:1 alarm:NOSPACE"))}, "full", "holdfast alarm disarm"},
+		{"quota with room", []memberStatus{rowOfMember(1, "a", noting("memberID:1 alarm:NOSPACE"), func(r *memberStatus) { r.DBBytes, r.quota = 1, 100 }), rowOfMember(2, "b", noting("memberID:1 alarm:NOSPACE"))}, "full", "the data fits: holdfast alarm disarm"},
 		{"disk", []memberStatus{rowOfMember(1, "a", noting("memberID:1 alarm:NOSPACE")), rowOfMember(2, "b")}, "full", "free space on the member's disk"},
 		{"memory", []memberStatus{rowOfMember(1, "a", noting("[memory-full] writes that add data are refused")), rowOfMember(2, "b")}, "full", "raise the memory limit"},
 		{"memory of the quorum", []memberStatus{rowOfMember(1, "a", noting("[memory-full] no quorum of connected members has memory")), rowOfMember(2, "b")}, "full", "is down: start it"},

@@ -33,9 +33,11 @@ func newPut() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "put KEY [VALUE]",
 		Short: "Set a key to VALUE, or to standard input",
-		Long: `Set a key to VALUE, or to standard input. The conditions --if-revision and --if-held are
-checked in the same transaction as the write. If a condition is false, nothing is
-written and the exit code is 1.
+		Long: `Set a key to VALUE, or to standard input if VALUE is missing or "-", even after "--". A script
+whose value may be "-" must pipe the value. An empty pipe stores an empty value.
+
+The conditions --if-revision and --if-held are checked in the same transaction as the write.
+If a condition is false, nothing is written and the exit code is 1.
 
 Each put with --ttl creates a lease. A repeated put, as in a health check, should add --renew:
 it renews and reuses the key's lease if that lease has the same TTL and no other key.
@@ -100,8 +102,8 @@ func (f *putFlags) run(cmd *cobra.Command, args []string) error {
 		case errors.Is(err, rpctypes.ErrLeaseNotFound):
 			return fmt.Errorf(`lease %v has expired or was revoked: create a lease with "holdfast lease grant", or pass --ttl`, f.lease)
 		case keyspace.ExceedsLimit(err):
-			return fmt.Errorf("the key and value (%s) exceed the server's --max-request-bytes, which is 1.5 MiB by default: store less, or raise that limit",
-				cli.BytesText(int64(len(args[0])+len(value))))
+			return fmt.Errorf("the key and value (%d bytes) exceed the server's --max-request-bytes, which is 1572864 (1.5 MiB) by default: store less, or raise that limit",
+				len(args[0])+len(value))
 		case err != nil:
 			return err
 		case f.ttl != 0:

@@ -44,7 +44,7 @@ func TestLeaseInJSONSuitsTheLeaseCommands(t *testing.T) {
 
 func TestOversizedValueNamesTheLimit(t *testing.T) {
 	c := start(t)
-	for size, want := range map[int]string{1_600_000: "(1.5 MiB) exceed", 3_000_000: "(2.9 MiB) exceed", valueBytesMax + 1: "more than 32 MiB"} {
+	for size, want := range map[int]string{1_600_000: "(1600001 bytes) exceed", 3_000_000: "(3000001 bytes) exceed", valueBytesMax + 1: "more than 32 MiB"} {
 		pipeText(t, strings.Repeat("x", size))
 		holdfast.Expect(t, "put k --ttl 1h", cli.ExitNo, want, "--max-request-bytes")
 	}
