@@ -74,7 +74,7 @@
 // the limit.
 //
 // Every response has the count of the whole range. At a past revision, that count
-// reads the leaves that have changed since. Inner nodes remember their counts at four
+// reads the leaves that have changed since. Inner nodes remember their counts at 32
 // past revisions, so only the first page of a list at a fixed revision has this cost.
 //
 // # Transactions

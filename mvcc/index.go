@@ -53,9 +53,9 @@ type node struct {
 	pastCounts atomic.Pointer[pastCounts]
 }
 
-// pastCounts has a subtree's numbers of keys at the last few past revisions that were counted, the most recent first.
+// pastCounts has a subtree's numbers of keys at the last 32 past revisions that were counted, the most recent first.
 // It never changes. An unused entry has the revision 0, at which no key exists.
-type pastCounts [4]struct{ rev, keys int64 }
+type pastCounts [32]struct{ rev, keys int64 }
 
 func newTree() tree {
 	own := new(cowOwner)

@@ -12,7 +12,7 @@ type reader struct {
 	tree      *tree
 	rev       int64 // the current revision, including a transaction in progress
 	compacted int64
-	work      *int64 // Store.work, or nil in a view
+	store     *Store // counts the work; nil in a view
 }
 
 // revision returns the revision at which to read for a request that asks for rev. A value ≤ 0 means the current

@@ -37,10 +37,11 @@ type Store struct {
 	writes  int64 // see Changes
 	state   stateHash
 
-	written   int64 // bytes of all versions ever stored, as counted for the quota
-	dead      int64 // bytes of the versions that were overwritten or deleted, and of tombstones
-	reclaimed int64 // dead bytes that compactions have subtracted from Bytes
-	work      int64 // see Work
+	written   int64  // bytes of all versions ever stored, as counted for the quota
+	dead      int64  // bytes of the versions that were overwritten or deleted, and of tombstones
+	reclaimed int64  // dead bytes that compactions have subtracted from Bytes
+	work      int64  // see Work
+	progress  func() // see OnProgress; may be nil
 
 	compactor compactor
 	hashes    []CompactionHash // HashKV results of the last ten compactions, oldest first; shared with views
@@ -97,6 +98,25 @@ func (s *Store) Changes() int64 { return s.writes }
 // the same commands again would repeat. The unit is a key that a comparison or delete has examined. Each compaction
 // adds its overhead in that unit. The result never decreases, and can differ between replicas.
 func (s *Store) Work() int64 { return s.work }
+
+// OnProgress sets a function that the store calls within a long command, every few thousand keys. The function must
+// not use the store.
+func (s *Store) OnProgress(f func()) { s.progress = f }
+
+const progressKeys = 4096
+
+func (s *Store) reportProgress() {
+	if s.progress != nil {
+		s.progress()
+	}
+}
+
+// examine adds to Work.
+func (s *Store) examine(keys int64) {
+	if s.work += keys; s.work%progressKeys < keys {
+		s.reportProgress()
+	}
+}
 
 // Keys returns the number of existing keys.
 func (s *Store) Keys() int64 { return s.tree.root.live }
@@ -161,7 +181,7 @@ func (s *Store) Range(req *RangeRequest) (*RangeResult, error) {
 
 // reader returns a reader of the current state, including the writes of a transaction in progress.
 func (s *Store) reader() reader {
-	return reader{tree: &s.tree, rev: s.writing(), compacted: s.compacted, work: &s.work}
+	return reader{tree: &s.tree, rev: s.writing(), compacted: s.compacted, store: s}
 }
 
 // writing returns the revision that reads see: the next revision if the current transaction has written
@@ -248,7 +268,7 @@ func (s *Store) deleteRange(req *DeleteRangeRequest, leases Leases) *DeleteRange
 // It stops when the slice has deleteBatch elements.
 func (s *Store) existing(in span, victims []item) []item {
 	s.tree.ascendLive(in, math.MaxInt64, func(it *item) bool {
-		s.work++
+		s.examine(1)
 		if !it.tombstone() {
 			victims = append(victims, *it)
 		}
@@ -287,7 +307,9 @@ func (s *Store) addVersion(it *item, r, prev *record) item {
 	}
 	next := it.with(s.log.append(r, s.dead), s.viewed)
 	s.changes++
-	s.writes++
+	if s.writes++; s.writes%progressKeys == 0 {
+		s.reportProgress()
+	}
 	s.written += r.quota()
 	s.dead += r.dead
 	s.state.write(r, prev)

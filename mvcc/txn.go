@@ -81,9 +81,11 @@ const comparedBytesPerKey = 1024
 // holds reports whether the comparison is true for every existing key in its range. If there is no such key, a
 // comparison of values is false, and any other comparison is made against zero.
 func (r reader) holds(c *Compare) bool {
-	found, ok, keys := false, true, int64(0)
+	found, ok, cost := false, true, int64(1+len(c.Value)/comparedBytesPerKey)
 	r.tree.ascendLive(spanOf(c.Key, c.End), math.MaxInt64, func(it *item) bool {
-		keys++
+		if r.store != nil {
+			r.store.examine(cost)
+		}
 		if it.tombstone() {
 			return true
 		}
@@ -91,9 +93,6 @@ func (r reader) holds(c *Compare) bool {
 		found, ok = true, c.match(&rec)
 		return ok
 	})
-	if r.work != nil {
-		*r.work += keys * int64(1+len(c.Value)/comparedBytesPerKey)
-	}
 	if !found {
 		return c.Target != CompareValue && c.match(&record{})
 	}

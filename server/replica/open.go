@@ -127,6 +127,7 @@ func assemble(cfg Config, log *wal.Log, rec *wal.Recovered) (*Replica, error) {
 		return nil, err
 	}
 	r.Apply.snapshotAt, r.Apply.workAt = r.Apply.state.Store().Written(), r.Apply.state.Work()
+	r.Apply.state.Store().OnProgress(r.Apply.replay.advance)
 	r.Apply.hub = mvcc.NewHub(r.Apply.state.Store(), hubOptions(&cfg))
 	r.Apply.stamps = meta.Stamps
 	stored := rec.DiskState(meta)
@@ -229,7 +230,7 @@ func (r *Replica) stateOptions(config raft.Configuration) state.Options {
 	return state.Options{
 		Members: membership(config).Members, LeaseChanged: r.Apply.leaseChanged,
 		AuthChanged: r.Apply.cfg.AuthChanged, AuthApplied: r.Apply.authApplied, AuthAudit: r.Apply.cfg.AuthAudit,
-		TokenAssigned: r.Apply.cfg.TokenAssigned, Awaited: r.Apply.awaited, Progress: r.Apply.replay.countCommand,
+		TokenAssigned: r.Apply.cfg.TokenAssigned, Awaited: r.Apply.awaited, Progress: r.Apply.replay.advance,
 		Store: mvcc.Options{ChunkBytes: r.Apply.cfg.HistoryChunkBytes},
 	}
 }

@@ -10,7 +10,7 @@ import (
 type replay struct {
 	last     raft.Index // the WAL's last entry at startup
 	over     bool       // a later entry has been applied
-	commands atomic.Uint64
+	progress atomic.Uint64
 }
 
 // noteReplay is called before the entry with the given index is applied.
@@ -21,14 +21,13 @@ func (a *Apply) noteReplay(index raft.Index) {
 	}
 }
 
-// countCommand implements state.Options.Progress.
-func (r *replay) countCommand() {
+// advance is called after each command, and repeatedly within a long command.
+func (r *replay) advance() {
 	if !r.over {
-		r.commands.Add(1)
+		r.progress.Add(1)
 	}
 }
 
-// ReplayedCommands returns the number of commands that have been applied from the entries that were in the WAL at
-// [Open]. The number also grows within a Step of the apply actor, which tells a long replay from a stuck actor. Any
-// goroutine may call it.
-func (r *Replica) ReplayedCommands() uint64 { return r.Apply.replay.commands.Load() }
+// ReplayProgress returns a number that grows as the entries that were in the WAL at [Open] are applied, also within a
+// Step of the apply actor. It tells a long replay from a stuck actor. Any goroutine may call it.
+func (r *Replica) ReplayProgress() uint64 { return r.Apply.replay.progress.Load() }

@@ -47,8 +47,8 @@ type Member interface {
 	api.Backend
 	// Report describes the member and its conditions.
 	Report() reason.Report
-	// ReplayedCommands counts the commands that the member has applied from its WAL since its start.
-	ReplayedCommands() uint64
+	// ReplayProgress grows while the member applies the commands from its WAL after a start.
+	ReplayProgress() uint64
 	// MemoryExhausted reports whether the process is near its memory limit.
 	MemoryExhausted() bool
 	// Draining is closed when streams without a natural end must end.

@@ -103,13 +103,13 @@ func (h *healthHandler) unhealthy(ctx context.Context, excluded []string, serial
 // errReplaying ends the read of a liveness probe, which then succeeds.
 var errReplaying = errors.New("the member is replaying its WAL")
 
-// untilReplayAdvances returns the context for a liveness probe, which ends with errReplaying once the member applies a
-// command from its WAL. Reads wait behind the replay, and a failed probe would only make the replay start again.
+// untilReplayAdvances returns the context for a liveness probe, which ends with errReplaying once the replay of the
+// WAL advances. Reads wait behind the replay, and a failed probe would only make the replay start again.
 func (h *healthHandler) untilReplayAdvances(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	before := h.member.ReplayedCommands()
+	before := h.member.ReplayProgress()
 	go func() {
-		for h.member.ReplayedCommands() == before {
+		for h.member.ReplayProgress() == before {
 			select {
 			case <-ctx.Done():
 				return

@@ -75,8 +75,8 @@ func (m *Member) View(ctx context.Context, linearizable bool) (*state.View, erro
 	return reply.View, err
 }
 
-// ReplayedCommands implements front.Member.
-func (m *Member) ReplayedCommands() uint64 { return m.driver.replica.ReplayedCommands() }
+// ReplayProgress implements front.Member.
+func (m *Member) ReplayProgress() uint64 { return m.driver.replica.ReplayProgress() }
 
 // Copies returns the log entries in the wanted range from this member's WAL. A peer requests them to replace
 // entries that are damaged in its own WAL.
