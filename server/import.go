@@ -20,6 +20,8 @@ type Imported struct {
 	NoSpaceAlarm, CorruptAlarm bool
 	// Adjustments has one line for each row of the file that could not be kept as it was. Show it to the operator.
 	Adjustments string
+	// Warning, if not empty, says that etcd's database in the data directory may have writes that the file lacks.
+	Warning string
 }
 
 // Import is ImportSnapshot without raising the revision.

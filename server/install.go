@@ -222,6 +222,7 @@ func (in *installation) checkEmpty() error {
 func (in *installation) prepareWithFloor() (r Restored, err error) {
 	if in.command != restoreCommand {
 		r.Imported, err = in.prepare()
+		r.Warning = folderOf(in.fs, in.set).newerEtcd(r.Revision)
 		return r, err
 	}
 	dirs := DataDirs{Data: in.set.DataDir, Log: in.set.WALDir}

@@ -93,6 +93,21 @@ func (f memberFolder) refuseEtcd(why error) error {
 	return fmt.Errorf("%w: %s: %w; %s; to start without that database, run `%s`", ErrForeign, f.Database(), why, serve, without)
 }
 
+// newerEtcd returns a warning if the folder has, or may get, writes after the revision of an imported file.
+func (f memberFolder) newerEtcd(revision int64) string {
+	const action = "to migrate all writes, import the stopped leader's member/snap/db into another --data-dir"
+	if _, err := os.Stat(f.Database()); err != nil {
+		return ""
+	}
+	if _, why := f.ReadRestore(); errors.Is(why, datadir.EtcdRuns) {
+		return fmt.Sprintf("etcd is running in %s, and Holdfast won't get its later writes; %s", shellPath(f.Data), action)
+	}
+	if last, _ := interchange.LastChange(f.Database()); last > revision { // an unreadable database proves nothing
+		return fmt.Sprintf("%s has revision %d, but the imported file ends at %d; %s", shellPath(f.Database()), last, revision, action)
+	}
+	return ""
+}
+
 // migration returns the commands that load etcd's database and move its folder.
 func (f memberFolder) migration(moved string, beside bool) string {
 	load := installation{command: importCommand, file: f.Database(), set: f.set, options: ImportOptions{Unchecked: true}}

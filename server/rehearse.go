@@ -37,6 +37,7 @@ func RehearseImport(cfg Config, file string, o ImportOptions) (got Imported, err
 		return got, err
 	}
 	got.Member, got.Voters = in.set.Member, len(in.set.Initial.Members)
+	got.Warning = folderOf(in.fs, in.set).newerEtcd(got.Revision)
 	got.FormerVoters, err = in.checkClusterSize(database)
 	return got, cmp.Or(in.checkDirectories(), err)
 }

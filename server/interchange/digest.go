@@ -31,6 +31,9 @@ func Unwrap(from, to string, unchecked bool) (err error) {
 		return err
 	}
 	defer in.Close()
+	if info, err := in.Stat(); err == nil && info.IsDir() {
+		return fmt.Errorf("%s is a directory: pass a snapshot file, or member/snap/db from etcd's data directory", from)
+	}
 	out, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
 		return err
@@ -46,7 +49,9 @@ func Unwrap(from, to string, unchecked bool) (err error) {
 		return fmt.Errorf("copy %s: %w", from, err)
 	case size%sectorBytes == sha256.Size:
 		size -= sha256.Size
-	case size%sectorBytes != 0 || size == 0:
+	case size == 0:
+		return fmt.Errorf("%w: %s is empty; copy the file again, or use another snapshot", ErrBadFile, from)
+	case size%sectorBytes != 0:
 		return fmt.Errorf("%w: %s has %d bytes, which is not a multiple of %d, with or without a SHA-256 of %d; copy the file again, or use another snapshot", ErrBadFile, from, size, sectorBytes, sha256.Size)
 	case !unchecked:
 		return fmt.Errorf("%w: %s has no SHA-256 trailer (a database copied from a data directory has none; use --skip-hash-check to accept it)", ErrBadFile, from)

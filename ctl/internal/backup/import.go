@@ -54,7 +54,7 @@ which makes the clients restart their watches and reload their caches.`,
 		dir := cmp.Or(cfg.DataDir, server.DefaultDataDir(cfg.Name))
 		got, err := server.ImportSnapshot(cfg, file, f.options)
 		if err = errors.Join(err, keepOwner(dir, cfg.WALDir)); err != nil {
-			return err
+			return importError(err)
 		}
 		f.warnFewerMembers(cmd, got)
 		return p.Print(installedOf(server.Restored{Imported: got, DataDir: dir}, reportImport(cmd, cfg, got)),
@@ -63,11 +63,18 @@ which makes the clients restart their watches and reload their caches.`,
 	return cmd
 }
 
+func importError(err error) error {
+	if errors.Is(err, server.ErrBadSnapshot) {
+		return cli.ExitWith(cli.ExitData, err)
+	}
+	return err
+}
+
 // rehearse describes a usable file even if the import would be refused for another reason.
 func (f *snapshotFlags) rehearse(cmd *cobra.Command, cfg server.Config, file string, p *cli.Printer) error {
 	got, err := server.RehearseImport(cfg, file, f.options)
 	if got == (server.Imported{}) {
-		return err
+		return importError(err)
 	}
 	f.warnFewerMembers(cmd, got)
 	return errors.Join(printRehearsal(p, got, reportImport(cmd, cfg, got)), err)

@@ -42,6 +42,9 @@ func reportImport(cmd *cobra.Command, cfg server.Config, got server.Imported) im
 	if got.Adjustments != "" {
 		r.Adjustments = strings.Split(got.Adjustments, "\n")
 	}
+	if got.Warning != "" {
+		r.Warnings = append(r.Warnings, got.Warning)
+	}
 	if got.NoSpaceAlarm {
 		r.Alarms = append(r.Alarms, "NOSPACE")
 		r.addWarning("the NOSPACE alarm stays active, so the cluster rejects writes that add data; run holdfast alarm disarm once the data is below the quota")

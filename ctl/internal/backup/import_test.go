@@ -11,6 +11,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
@@ -96,5 +97,31 @@ func TestDryRunWarnsLikeImportAndRestore(t *testing.T) {
 		if out, err := holdfast(t, "import", database, "--dry-run", "--skip-hash-check", "--data-dir", filepath.Join(dir, "data")); dry != (err == nil) {
 			t.Errorf("a dry run after %q: %v; want a refusal only if the directory has a member\n%s", command, err, out)
 		}
+	}
+}
+
+// An old snapshot that is imported into etcd's own directory lacks the writes of the database there.
+func TestImportWarnsOfNewerDatabase(t *testing.T) {
+	address, dir := servertest.Start(t, 1).Addr(0), t.TempDir()
+	old, database := filepath.Join(t.TempDir(), "old.db"), filepath.Join(dir, "member", "snap", "db")
+	if err := os.MkdirAll(filepath.Dir(database), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	succeeds(t, "export", old, "--endpoints", address)
+	newer, err := os.ReadFile(snapshotWithKey(t, "v"))
+	if err := errors.Join(err, os.WriteFile(database, newer, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		args []string
+		warn bool
+	}{{[]string{database, "--dry-run"}, false}, {[]string{old, "--dry-run"}, true}, {[]string{old}, true}} {
+		out, err := holdfast(t, append([]string{"import", "--data-dir", dir, "-o", "json"}, c.args...)...)
+		if err != nil || strings.Contains(out, "but the imported file ends at 1") != c.warn {
+			t.Errorf("import %v: %v, want a warning: %t\n%s", c.args, err, c.warn, out)
+		}
+	}
+	if _, err := holdfast(t, "import", "import_test.go", "--dry-run"); cli.ExitCode(err) != cli.ExitData {
+		t.Errorf("import of another kind of file: %v, want exit code %d", err, cli.ExitData)
 	}
 }

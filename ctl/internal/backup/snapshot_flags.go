@@ -28,7 +28,7 @@ const progressBytesMin = 8 << 20
 // bind makes cmd parse its command line and call do. Flags that cmd already has stay valid.
 func (f *snapshotFlags) bind(cmd *cobra.Command, do func(cfg server.Config, file string, p *cli.Printer) error) {
 	flags := cmd.Flags()
-	flags.BoolVar(&f.options.Unchecked, "skip-hash-check", false, "accept a file without a trailing SHA-256, such as an etcd member's own member/snap/db")
+	flags.BoolVar(&f.options.Unchecked, "skip-hash-check", false, "don't require or verify the trailing SHA-256, which an etcd member's own member/snap/db lacks")
 	flags.BoolVar(&f.options.AllowFewerMembers, "allow-fewer-members", false, "accept an --initial-cluster that is smaller than this member's former cluster")
 	flags.StringVarP(&f.output, "output", "o", "text", "output format: text or json")
 	own := map[string]flag.Value{"o": flags.Lookup("output").Value}
