@@ -28,7 +28,7 @@ func (m lagging) View(ctx context.Context, _ bool) (*state.View, error) {
 	return nil, ctx.Err()
 }
 func (m lagging) ReplayProgress() uint64 { return 0 }
-func (m lagging) Status() api.Status       { return api.Status{DiskFull: m.full} }
+func (m lagging) Status() api.Status     { return api.Status{DiskFull: m.full} }
 func (m lagging) Report() reason.Report {
 	return reason.Report{Conditions: []reason.Condition{{Code: reason.DiskFull, Text: "the disk is full"}}}
 }
@@ -57,7 +57,7 @@ type readable struct {
 }
 
 func (m readable) View(context.Context, bool) (*state.View, error) { return nil, nil }
-func (m readable) ReplayProgress() uint64                        { return 0 }
+func (m readable) ReplayProgress() uint64                          { return 0 }
 func (m readable) Status() api.Status                              { return m.status }
 func (m readable) Report() reason.Report {
 	return reason.Report{Conditions: m.conditions, Alarms: m.alarms}
