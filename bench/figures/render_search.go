@@ -16,7 +16,7 @@ func searchTable(o *output) string {
 		caught[m[1]] = append(caught[m[1]], m[0])
 	}
 	t := page.Table{Left: 4, Head: []string{"preset", "start", "bounds", "catches, among others", "states", "depth", "CPU time"}}
-	for _, m := range o.matches(`^preset (\S+): (.*)\n.*: complete within these bounds: (.*)\n.* (\d+) states, up to depth (\d+)\.\n(?:- .*\n)*(\S+ s) of CPU`) {
+	for _, m := range o.matches(`^preset (\S+): (.*)\n.*: complete within these bounds: (.*)\n.* (\d+) states, up to depth (\d+)\.\n(?:(?:- |Events |Messages |Warning: never ).*\n)*(\S+ s) of CPU`) {
 		t.Rows = append(t.Rows, []string{"`" + m[0] + "`", m[1], m[2], strings.Join(caught[m[0]], ", "), m[3], m[4], m[5]})
 	}
 	o.require(len(t.Rows) == len(o.matches(`^preset `)), "a search is not complete")

@@ -33,8 +33,9 @@ most 15. The search is breadth first, and begins with new members or at the end 
 SCENARIO. Without --protocol, it checks holdfast-raft, the server's package raft.
 
 The result is "complete within these bounds", or a shortest counterexample as a scenario
-file, or the depth at which a limit or Ctrl-C stopped the search. docs/search.md says
-what the search leaves out.
+file, or the depth at which a limit or Ctrl-C stopped the search. It lists the events
+and the kinds of messages that the search reached, and warns of the events that no run
+had. docs/search.md says what the search leaves out.
 
 Exit codes: 0 complete, 1 incomplete, 10 the code panicked or is not deterministic, 11 a
 safety check failed, 12 the code hung or a line of SCENARIO failed.`
@@ -81,6 +82,7 @@ func (f *searchFlags) addSpace(to *pflag.FlagSet) {
 	fs.IntVar(&f.nodes, "nodes", 3, "number of members, without SCENARIO")
 	fs.IntVar(&b.Messages, "messages", 1, "messages in flight at once; any others are lost")
 	fs.IntVar(&b.Timeouts, "timeouts", 2, "election timeouts")
+	fs.IntVar(&b.TickTimeouts, "tick-timeouts", 0, "how many of the timeouts may come from ticks, as PreVote and CheckQuorum need (default: all)")
 	fs.IntVar(&b.Heartbeats, "heartbeats", 0, "times that a leader gets ticks until it acts")
 	fs.IntVar(&b.Puts, "puts", 0, "writes by clients")
 	fs.IntVar(&b.Reads, "reads", 0, "reads by clients")
@@ -152,6 +154,9 @@ func (f *searchFlags) checkFile(args []string) error {
 // searches returns the presets that --preset names, or else one search without a name.
 func (f *searchFlags) searches(args []string) (_ []preset, err error) {
 	own := preset{bounds: f.bounds, start: fmt.Sprintf("nodes %d\n", f.nodes)}
+	if !f.spaceFlags.Changed("tick-timeouts") {
+		own.bounds.TickTimeouts = own.bounds.Timeouts
+	}
 	described := len(args) > 0 || len(f.set) > 0
 	f.spaceFlags.VisitAll(func(flag *pflag.Flag) { described = described || flag.Changed })
 	switch {
@@ -188,6 +193,7 @@ type searchJSON struct {
 	Start  string `json:"start,omitempty"`
 	harness.Verdict
 	Failure    *searchFailureJSON `json:"failure,omitempty"` // replaces the verdict's field
+	Missed     []string           `json:"missed,omitempty"`  // the events that the preset must reach, but did not
 	File       string             `json:"file,omitempty"`
 	CPUSeconds float64            `json:"cpu_seconds"`
 }
@@ -226,6 +232,10 @@ func (f *searchFlags) search(ctx context.Context, c *cobra.Command, p preset) er
 		heading = fmt.Sprintf("preset %s: %s\n", p.name, p.about)
 	}
 	row := searchJSON{Preset: p.name, Start: p.about, Verdict: v, CPUSeconds: (platform.CPUTime() - began).Seconds()}
+	missed := ""
+	if row.Missed = p.missed(&v); len(row.Missed) > 0 {
+		missed = fmt.Sprintf("Warning: the preset is meant to reach these events, but did not: %s.\n", strings.Join(row.Missed, ", "))
+	}
 	if failure := v.Failure; failure != nil {
 		row.Failure = &searchFailureJSON{failure.Class.String(), failure.Check, failure.Node, failure.Text}
 		if err := os.WriteFile(f.file, []byte(v.Scenario), 0o644); err != nil {
@@ -235,11 +245,15 @@ func (f *searchFlags) search(ctx context.Context, c *cobra.Command, p preset) er
 		}
 	}
 	out := cli.Printer{W: c.OutOrStdout(), JSON: f.output == "json"}
-	if err := out.Print(row, "%s%v\n%.1f s of CPU time\n", heading, v, row.CPUSeconds); err != nil {
+	if err := out.Print(row, "%s%v\n%s%.1f s of CPU time\n", heading, v, missed, row.CPUSeconds); err != nil {
 		return err
 	}
 	if row.File != "" {
 		fmt.Fprintf(c.ErrOrStderr(), "the scenario is in %s\n", f.scenarioCommands(row.File))
+	}
+	// Another protocol may lack a preset's subject, such as CheckQuorum, and still be correct.
+	if missed != "" && f.protocolArgs[0] == searchedByDefault {
+		return cli.ExitWith(cli.ExitNo, fmt.Errorf("%w: the preset %s did not reach its events; adjust its start or its bounds", errIncomplete, p.name))
 	}
 	return searchError(&v)
 }

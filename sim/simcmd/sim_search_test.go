@@ -18,16 +18,31 @@ func TestSearchPublishedBounds(t *testing.T) {
 			if testing.Short() {
 				p.bounds.Steps = 3
 			}
-			if v, err := harness.Exhaust(t.Context(), holdfastraft.Protocol, harness.Space{Bounds: p.bounds, Start: p.start}); err != nil || !v.Complete {
+			v, err := harness.Exhaust(t.Context(), holdfastraft.Protocol, harness.Space{Bounds: p.bounds, Start: p.start})
+			if err != nil || !v.Complete {
 				t.Fatal(v, err)
+			}
+			if missed := p.missed(&v); len(p.reaches) == 0 || len(missed) > 0 && !testing.Short() {
+				t.Errorf("the preset must reach some events, and has %q; it missed %q", p.reaches, missed)
 			}
 		})
 	}
 }
 
+func TestSearchPresetThatMissesItsEvents(t *testing.T) {
+	published := presets
+	defer func() { presets = published }()
+	presets = []preset{{"idle", "a leader", leader, harness.Bounds{Messages: 1, Timeouts: 1}, []string{harness.EventStepDown}}}
+	expect := expecter(t)
+	expect("search --preset idle", cli.ExitNo, `(?s)meant to reach these events, but did not: step-down\..*did not reach its events`)
+	expect("search --preset idle --protocol short-raft -o json", 0, `"missed": ?\[\s*"step-down"`)
+}
+
 func TestSearchCommand(t *testing.T) {
 	expect := expecter(t)
-	expect("search --timeouts 1", 0, `(?s)holdfast-raft: complete within these bounds: messages 1, timeouts 1\n.*Random values.*sync at once`)
+	expect("search --timeouts 1", 0, `(?s)holdfast-raft: complete within these bounds: messages 1, timeouts 1, tick timeouts 1\n.*Random values.*sync at once`)
+	expect("search --timeouts 1", 0, `Events reached: election, commit\.\nMessages delivered: .*RequestPreVote.*\nWarning: never reached.*: leader change, step-down,`)
+	expect("search --timeouts 1 --tick-timeouts 0", 0, `(?s)timeouts 1\n.*no tick timeouts`)
 	expect("search --nodes 5 --timeouts 1", 0, "No run applied")
 	expect("search --preset reads --states 50", cli.ExitNo, `(?s)incomplete, stopped by the limit of states.* 50 states.*raise --states`)
 	var row searchJSON
@@ -46,7 +61,7 @@ func TestSearchCommand(t *testing.T) {
 	expect("search --preset all --states 1", cli.ExitNo, `(?s)preset elections.* 1 state,.*preset snapshot-crashes: a deposed`)
 
 	for line, message := range map[string]string{
-		"--messages 0": "use 1 to 15", "--puts 16": "use 0 to 15", "--slow-disks 4": "members 1 to 3", "--states=-1": "negative",
+		"--messages 0": "use 1 to 15", "--puts 16": "use 0 to 15", "--tick-timeouts 3": "use 0 to 2", "--slow-disks 4": "members 1 to 3", "--states=-1": "negative",
 		"--memory-mib 1": "must be 64", "--nodes 10": "1 to 9", "-o xml": "text or json", "--set Protocol.X=1": "no parameter",
 		"--preset x": "no preset", "--preset all --puts 1": "its own start", "start.txt --nodes 5": "nodes line", "missing.txt": "no file",
 		"--file missing/c.txt": "no directory missing", "--file .": "is a directory", "start.txt --file ./start.txt": "would overwrite",

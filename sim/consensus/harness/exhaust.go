@@ -39,6 +39,9 @@ type Bounds struct {
 	// Terms bounds the growth of the highest term, and Steps the length of a run, up to 1000. For both, 0 is no bound.
 	Terms int `json:"terms,omitempty"`
 	Steps int `json:"steps,omitempty"`
+	// TickTimeouts of the Timeouts may be timeouts by ticks, which run code that Campaign can skip, such as PreVote and
+	// CheckQuorum. A leader gets ticks until it steps down, and any other member until its election timer expires.
+	TickTimeouts int `json:"tick_timeouts,omitempty"`
 }
 
 type bound struct {
@@ -49,7 +52,8 @@ type bound struct {
 func (b Bounds) list() []bound {
 	const most = search.BoundMax
 	return []bound{
-		{"messages", b.Messages, 1, most}, {"timeouts", b.Timeouts, 0, most}, {"heartbeats", b.Heartbeats, 0, most},
+		{"messages", b.Messages, 1, most}, {"timeouts", b.Timeouts, 0, most}, {"tick timeouts", b.TickTimeouts, 0, b.Timeouts},
+		{"heartbeats", b.Heartbeats, 0, most},
 		{"puts", b.Puts, 0, most}, {"reads", b.Reads, 0, most}, {"duplicates", b.Duplicates, 0, most},
 		{"crashes", b.Crashes, 0, most}, {"snapshots", b.Snapshots, 0, most},
 		{"terms", b.Terms, 0, search.DepthMax}, {"steps", b.Steps, 0, search.DepthMax},
@@ -145,6 +149,8 @@ func Exhaust(ctx context.Context, p consensus.Protocol, s Space) (Verdict, error
 		panic(outcome.Details) // outside the protocol's code
 	}
 	v = v.with(run.Result())
+	reach := run.Reach()
+	v.Reached, v.Unreached, v.Delivered = reach.Reached, reach.Unreached, reach.Delivered
 	v.Abstractions = v.abstractions(origin, run.Result().Served)
 	if outcome.State != coroutine.Returned || run.Result().Failed {
 		if err = s.confirm(p, run.Path(), &v); v.Failure == nil || v.Failure.Check == CheckScenario || v.Failure.Check == CheckNondeterminism {

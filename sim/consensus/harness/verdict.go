@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,6 +21,19 @@ const (
 	StoppedByNondeterminism = search.StoppedByNondeterminism
 	// StoppedBySources means that no state was left to search, but that [Verdict.Suspect] may have hidden states.
 	StoppedBySources = "state outside the Node"
+)
+
+// The events in [Verdict.Reached] and [Verdict.Unreached].
+const (
+	EventElection           = search.Election           // a member becomes a leader
+	EventLeaderChange       = search.LeaderChange       // that member is not the previous leader
+	EventStepDown           = search.StepDown           // a leader gives up its role without a newer term or a crash
+	EventCommit             = search.Commit             // a member applies an index that no member has applied before
+	EventWrite              = search.Write              // a put is acknowledged
+	EventWriteAfterFailover = search.WriteAfterFailover // by the new leader, after a leader change
+	EventRead               = search.Read               // a read is served
+	EventSnapshot           = search.Snapshot           // a member's Snapshot is called
+	EventSnapshotInstall    = search.SnapshotInstall    // a running member restores a snapshot
 )
 
 // Verdict is the outcome of [Exhaust]. At the end of a search, exactly one of Complete, Stopped and Failure is set.
@@ -44,6 +58,12 @@ type Verdict struct {
 	Memory int64 `json:"memory"`
 	// ByInputs reports that some Nodes could only be compared by their inputs, which makes the search larger.
 	ByInputs bool `json:"by_inputs"`
+	// Reached lists the events that occurred in some run, after Space.Start. Unreached lists the other events, except
+	// those that need a view or a method Snapshot that the Node lacks. The verdict says nothing about those events.
+	Reached   []string `json:"reached,omitempty"`
+	Unreached []string `json:"unreached,omitempty"`
+	// Delivered lists the kinds of the messages that some run delivered from one member to another.
+	Delivered []string `json:"delivered,omitempty"`
 	// Abstractions says, in sentences, what the search leaves out.
 	Abstractions []string `json:"abstractions,omitempty"`
 }
@@ -64,6 +84,9 @@ func (v Verdict) abstractions(origin *world.Origin, served bool) []string {
 		"A member's messages to itself arrive at once, and so do requests and responses.",
 		"Global variables and their addresses are not part of a state, so code that depends on either can have runs that the search misses.",
 		"Two states of a member, or of the checks, count as equal if their 128-bit hashes are equal.",
+	}
+	if v.Bounds.TickTimeouts == 0 {
+		list = append(list, "There are no tick timeouts, so a follower with Campaign gets no ticks, and a leader's ticks end at its next heartbeat.")
 	}
 	var fast, down, cut []string
 	for i, m := range origin.Members {
@@ -108,8 +131,8 @@ func (v Verdict) result() string {
 	case v.Failure != nil && len(v.Steps) == 0:
 		return fmt.Sprintf("%s failed the check %q before the search began.\n%s", v.Protocol, v.Failure.Check, v.Failure.Text)
 	case v.Failure != nil:
-		return fmt.Sprintf("%s failed the check %q after %s.\n%s\n\nA shortest counterexample within the bounds (%v):\n  %s",
-			v.Protocol, v.Failure.Check, counted(v.States, "state"), v.Failure.Text, v.Bounds, strings.Join(v.Steps, "\n  "))
+		return fmt.Sprintf("%s failed the check %q after %s.\n%s\n\n%s\n\nA shortest counterexample within the bounds (%v):\n  %s",
+			v.Protocol, v.Failure.Check, counted(v.States, "state"), v.Failure.Text, v.reach(), v.Bounds, strings.Join(v.Steps, "\n  "))
 	case v.Stopped == StoppedByNondeterminism:
 		return fmt.Sprintf("%s: incomplete, because the same inputs gave a Node different results. %s", v.Protocol, nondeterminismAdvice)
 	case v.Complete:
@@ -120,7 +143,15 @@ func (v Verdict) result() string {
 		text = fmt.Sprintf("%s: incomplete, stopped by %s. The bounds were: %v\nNo check failed in %s, including all runs of up to %s.",
 			v.Protocol, v.Stopped, v.Bounds, counted(v.States, "state"), counted(v.Depth, "step"))
 	}
+	if text += "\n" + v.reach(); len(v.Unreached) > 0 {
+		text += "\nWarning: never reached, and so not checked: " + strings.Join(v.Unreached, ", ") + "."
+	}
 	return strings.Join(append([]string{text}, v.Abstractions...), "\n- ")
+}
+
+func (v Verdict) reach() string {
+	list := func(names []string) string { return cmp.Or(strings.Join(names, ", "), "none") }
+	return fmt.Sprintf("Events reached: %s.\nMessages delivered: %s.", list(v.Reached), list(v.Delivered))
 }
 
 func counted(n int, noun string) string {

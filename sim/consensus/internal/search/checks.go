@@ -4,6 +4,7 @@ package search
 type history struct {
 	parent, report uint32 // 0 at the origin
 	requests       int
+	leaders        succession
 	// snapshots holds, by ID-1, the number of the call that gives the member a snapshot, or 0 if none is due.
 	snapshots []uint32
 }
@@ -15,8 +16,12 @@ func (s *Search) check(from, report uint32) uint32 {
 	}
 	to := s.historyEdges[[2]uint32{from, report}]
 	if to == 0 {
-		if s.rebuildHistory(from); s.origin.Monitor.Check(s.reports.at(report)) {
-			to = s.addHistory(from, report)
+		s.rebuildHistory(from)
+		monitor, r := s.origin.Monitor, s.reports.at(report)
+		before, leaders := monitor.Progress(), s.noteRoles(r, monitor.View(r.Member), s.histories.at(from).leaders)
+		if monitor.Check(r) {
+			s.noteProgress(r, before, monitor.Progress(), leaders)
+			to = s.addHistory(from, report, leaders)
 			s.historyEdges[[2]uint32{from, report}] = to
 			s.bytes += edgeBytes / 3
 		}
@@ -36,9 +41,9 @@ func (s *Search) rebuildHistory(number uint32) {
 }
 
 // addHistory returns the number of the Monitor's current state.
-func (s *Search) addHistory(parent, report uint32) uint32 {
+func (s *Search) addHistory(parent, report uint32, leaders succession) uint32 {
 	monitor := s.origin.Monitor
-	h := &history{parent: parent, report: report, requests: monitor.Requests()}
+	h := &history{parent: parent, report: report, requests: monitor.Requests(), leaders: leaders}
 	number, added := s.histories.add(monitor.Key(), h)
 	if !added {
 		return number

@@ -8,8 +8,11 @@ import (
 )
 
 // move is an input for a member: a verb, the member's ID and an argument. The argument is the number of a message, a
-// request or a snapshot, or a count of writes.
+// request or a snapshot, a count of writes, or untilTimeout.
 type move uint32
+
+// untilTimeout is the argument of a Tick move that is a timeout by ticks. With 0, the ticks end when the member acts.
+const untilTimeout = 1
 
 const argumentMax = 1<<24 - 1
 
@@ -102,10 +105,7 @@ func (s *Search) perform(from uint32, mv move) (ticks int32) {
 	case script.Campaign:
 		h.call(world.Call{Method: world.MethodCampaign}, false)
 	case script.Tick:
-		for ; int(ticks) < s.ticksMax() && h.effects == 0 && len(h.observed) == 0; ticks++ {
-			s.ticks.Store(ticks + 1)
-			h.call(world.Call{Method: world.MethodTick}, false)
-		}
+		ticks = s.tick(m, argument == untilTimeout)
 	case script.Sync:
 		h.call(world.Call{Method: world.MethodSynced, Number: h.synced + uint64(argument)}, false)
 	case script.Crash:
@@ -121,10 +121,27 @@ func (s *Search) perform(from uint32, mv move) (ticks int32) {
 	return ticks
 }
 
-// ticksMax is the longest election timeout.
-func (s *Search) ticksMax() int {
-	c := &s.origin.Members[0].Config
-	return c.ElectionTicks + c.ElectionSpreadTicks
+// tick gives the host's Node a burst of ticks, and returns their number.
+func (s *Search) tick(m *member, timeout bool) (ticks int32) {
+	h, c := s.host, &s.origin.Members[0].Config
+	longest := c.ElectionTicks + c.ElectionSpreadTicks
+	for done := false; !done; {
+		effects := h.effects
+		ticks++
+		s.ticks.Store(ticks)
+		h.call(world.Call{Method: world.MethodTick}, false)
+		switch acted := h.effects > effects; {
+		case timeout && m.leads:
+			// A leader that checks its quorum periodically may count earlier responses in its first check.
+			done = h.last.View.Role != consensus.Leader || int(ticks) >= 2*longest
+		case timeout:
+			// The start of a pre-vote need not change the view. An earlier message may have another timer as its cause.
+			done = len(h.observed) > 0 || acted && int(ticks) >= c.ElectionTicks || int(ticks) >= longest
+		default:
+			done = len(h.observed) > 0 || acted || int(ticks) >= longest
+		}
+	}
+	return ticks
 }
 
 // outcome describes the host's Node and its last step.
@@ -177,10 +194,19 @@ func (s *Search) edge(from uint32, mv move) edge {
 		s.result.Stopped = StoppedByNondeterminism
 		return edge{}
 	}
+	if mv.verb() == script.Deliver {
+		s.noteDelivery(s.messages.at(mv.argument()))
+	}
 	h, e := s.host, edge{ticks: s.perform(from, mv)}
 	if h.misused {
 		s.result.Failed = true
 		return edge{}
+	}
+	if mv == newMove(script.Tick, mv.member(), untilTimeout) && s.members.at(from).leads && h.last.View.Role == consensus.Leader {
+		// The leader has only sent heartbeats, which have their own bound.
+		s.edges[key] = edge{to: from, idle: true}
+		s.bytes += edgeBytes
+		return s.edges[key]
 	}
 	e.to, e.sent = s.addMember(from, mv), h.sent
 	e.idle = e.to == from && h.effects == 0 && mv.verb() != script.Snapshot

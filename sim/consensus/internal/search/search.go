@@ -16,7 +16,7 @@ import (
 type Bounds struct {
 	Messages, Timeouts, Heartbeats, Puts, Reads, Duplicates, Crashes, Snapshots int
 	SlowDisks                                                                   []int
-	Terms, Steps                                                                int
+	Terms, Steps, TickTimeouts                                                  int
 }
 
 // BoundMax is the highest bound on a kind of step.
@@ -31,14 +31,24 @@ const (
 	oneDuplicate
 	oneCrash
 	oneSnapshot
+	oneTickTimeout
 	free uint32 = 0
 )
 
 func (b *Bounds) budget() (budget uint32) {
-	for i, n := range []int{b.Timeouts, b.Heartbeats, b.Puts, b.Reads, b.Duplicates, b.Crashes, b.Snapshots} {
+	for i, n := range []int{b.Timeouts, b.Heartbeats, b.Puts, b.Reads, b.Duplicates, b.Crashes, b.Snapshots, b.TickTimeouts} {
 		budget |= uint32(n) << (4 * i)
 	}
 	return budget
+}
+
+// spend returns the budget after a step. A timeout by ticks is one of the timeouts, so it costs both units, and no more
+// of its units than of the timeouts' remain. A Campaign and ticks with the same result then lead to the same state.
+func spend(budget, cost uint32) uint32 {
+	if cost == oneTickTimeout || cost == oneTimeout && budget/oneTickTimeout == budget&BoundMax {
+		cost = oneTickTimeout + oneTimeout
+	}
+	return budget - cost
 }
 
 // The reasons for an incomplete search. Package harness documents them.
@@ -86,6 +96,8 @@ type Search struct {
 	termMax                         uint64
 	limits                          Limits
 	result                          Result
+	reached                         map[string]bool // by event
+	delivered                       []string        // the kinds of messages, sorted
 
 	keyer        value.Keyer
 	members      pool[member]
@@ -112,7 +124,7 @@ type Search struct {
 // New prepares a search.
 func New(p consensus.Protocol, origin *world.Origin, bounds Bounds, limits Limits) *Search {
 	s := &Search{protocol: p, origin: origin, bounds: bounds, limits: limits, edges: map[[2]uint32]edge{}, historyEdges: map[[2]uint32]uint32{}}
-	s.host = &host{s: s}
+	s.host, s.reached = &host{s: s}, map[string]bool{}
 	s.host.random = rand.New(s.host)
 	s.keyer.External = []any{s.host, s.host.random}
 	s.next = make(state, atMembers+len(origin.Members)+bounds.Messages)
@@ -167,7 +179,7 @@ func (s *Search) addFirstStates() {
 			s.inFlight = append(s.inFlight, number)
 		}
 	}
-	s.next[atChecks], s.next[atBudget] = s.addHistory(0, 0), s.bounds.budget()
+	s.next[atChecks], s.next[atBudget] = s.addHistory(0, 0, succession{leader: s.origin.Leader}), s.bounds.budget()
 	s.addNetworks()
 }
 
@@ -196,6 +208,9 @@ func (s *Search) expand(at int) {
 		} else if !m.leads {
 			try(script.Tick, 0, oneTimeout)
 		}
+		if m.leads || s.campaigner {
+			try(script.Tick, untilTimeout, oneTickTimeout)
+		}
 		try(script.Put, h.requests+1, onePut)
 		try(script.Get, h.requests+1, oneRead)
 		if h.snapshots[i] != 0 {
@@ -215,7 +230,7 @@ func (s *Search) try(at int, st state, mv move, cost uint32) {
 		return
 	}
 	copy(s.next, st)
-	s.next[atParent], s.next[atMove], s.next[atBudget] = uint32(at), uint32(mv), st[atBudget]-cost
+	s.next[atParent], s.next[atMove], s.next[atBudget] = uint32(at), uint32(mv), spend(st[atBudget], cost)
 	member := &s.next[atMembers+mv.member()-1]
 	e := s.edge(*member, mv)
 	if e.to == 0 || e.idle || s.bounds.Terms > 0 && s.members.at(e.to).term > s.termMax {

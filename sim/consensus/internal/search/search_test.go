@@ -80,6 +80,25 @@ func (n *scribe) Receive(_ consensus.ID, m any) { n.host.Write(m) }
 
 var scribes = consensus.Protocol{NotRaft: true, New: func() consensus.Node { return &scribe{toy{hidden: new(uint64)}} }}
 
+// sleeper acts at its first tick, and after each election timeout. Only its messages show that a timer has expired.
+type sleeper struct {
+	toy
+	period, ticks int
+}
+
+func (n *sleeper) Start(host consensus.Host, config consensus.Config, records []any) {
+	n.toy.Start(host, config, records)
+	n.period = config.ElectionTicks
+}
+
+func (n *sleeper) Tick() {
+	if n.ticks++; n.ticks == 1 || n.ticks%n.period == 0 {
+		n.host.Send(3-n.id, uint64(n.ticks))
+	}
+}
+
+var sleepers = consensus.Protocol{NotRaft: true, New: func() consensus.Node { return &sleeper{toy: toy{hidden: new(uint64)}} }}
+
 // simulate runs a scenario in the ordinary simulator, and returns its end and the members' views; nil if a line fails.
 func simulate(t *testing.T, p consensus.Protocol, text string) (*world.Origin, []world.Observation) {
 	scenario, err := world.Shared.Parse(text, nil)
@@ -172,6 +191,10 @@ func (n *naive) explore(text string, left Bounds, stays []stay, depth int) {
 			try(&left.Heartbeats, "tick %d", i+1)
 		}
 		try(&left.Timeouts, "campaign %d", i+1)
+		if left.TickTimeouts--; left.TickTimeouts >= 0 {
+			try(&left.Timeouts, "tick %d %d", i+1, m.Config.ElectionTicks)
+		}
+		left.TickTimeouts++
 		try(&left.Puts, "put %d", i+1)
 		try(&left.Reads, "get %d", i+1)
 		try(&left.Snapshots, "snapshot %d", i+1)
@@ -222,6 +245,7 @@ func TestSearchEqualsNaiveEnumeration(t *testing.T) {
 		"closures":  {toys(true), "nodes 2", Bounds{Messages: 3, Timeouts: 1, Duplicates: 1, Steps: 5}},
 		"disks":     {toys(false), "nodes 2", Bounds{Messages: 1, Puts: 2, Crashes: 2, SlowDisks: []int{1}, Steps: 4}},
 		"records":   {scribes, "nodes 2", Bounds{Messages: 2, Timeouts: 1, Crashes: 1, SlowDisks: []int{1}, Steps: 5}},
+		"timers":    {sleepers, "nodes 2", Bounds{Messages: 2, Timeouts: 2, TickTimeouts: 1, Steps: 5}},
 		"elections": {shortraft.Protocol, "", Bounds{Messages: 1, Timeouts: 2, Steps: 20}},
 		"snapshots": {shortraft.Protocol, busy, Bounds{Messages: 2, Heartbeats: 1, Snapshots: 1, Crashes: 1, SlowDisks: []int{1}, Steps: 4}},
 		"holdfast":  {holdfastraft.Protocol, busy, Bounds{Messages: 2, Puts: 1, Reads: 1, SlowDisks: []int{2}, Steps: 5}},

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/value"
 	"github.com/holdfast-db/holdfast/sim/internal/measure"
@@ -138,6 +139,25 @@ func (m *Monitor) Key() value.Key {
 
 // Requests returns the number of requests so far.
 func (m *Monitor) Requests() int { return len(m.w.clients.requests) }
+
+// Progress counts the indexes that any member has applied, and the requests that have succeeded.
+type Progress struct{ Applied, Writes, Reads int }
+
+// Progress returns the counts so far.
+func (m *Monitor) Progress() Progress {
+	p := Progress{Applied: len(m.w.log.slots)}
+	for _, r := range m.w.clients.requests {
+		if r.answer == sim.AnswerOK && r.isRead() {
+			p.Reads++
+		} else if r.answer == sim.AnswerOK {
+			p.Writes++
+		}
+	}
+	return p
+}
+
+// View returns a member's last view. Its Entry must not be called.
+func (m *Monitor) View(member int) consensus.View { return m.w.members[member-1].view }
 
 // Request returns the call with which a Node receives "step put" or "step get", as the request with this number.
 func (m *Monitor) Request(verb script.Verb, id int, n consensus.Node) Call {

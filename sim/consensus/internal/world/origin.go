@@ -12,6 +12,8 @@ type Origin struct {
 	// Messages lists the messages that "step deliver" counts, in order.
 	Messages []OriginMessage
 	Monitor  *Monitor
+	// Leader is the member that was elected last, or 0.
+	Leader int
 }
 
 // OriginMember is a member of an Origin.
@@ -40,6 +42,9 @@ func (w *World) Origin() (*Origin, error) {
 		return nil, errors.New(`the scenario ends in the section of another variant; end it with the line "both:"`)
 	}
 	o := &Origin{}
+	if w.elected != nil {
+		o.Leader = w.elected.id
+	}
 	for i, m := range w.members {
 		om := OriginMember{Config: w.config(m.id)}
 		for _, to := range w.members {
