@@ -34,13 +34,16 @@ below apply to each stage. --seed changes only the checks random-*.
 A run fails if it takes 20 s of CPU time or 1 GiB of memory, or stalls for 5 s. After two
 such runs, the remaining checks are skipped. The code runs with your permissions.
 
+--junit and --gradescope also write the grade for other programs, even if the code does not
+compile. Without a score, their files are left empty.
+
 Exit codes:
   0   every check that was run passed
   1   a check failed; if it was a safety check, the lab or stage scores 0
   64  invalid command line, or DIR is not a workspace
   65  the code does not compile; the score is 0
-  69  no score: Go is missing, the build failed for another reason, or grading was
-      interrupted`
+  69  no score: Go is missing, the build failed for another reason, grading was
+      interrupted, or a report could not be written`
 
 // labGrade is the output of "holdfast lab grade".
 type labGrade struct {
@@ -56,6 +59,7 @@ type labGradeFlags struct {
 	stage   string
 	seed    uint32
 	explore bool
+	reports reportFiles
 }
 
 func newLabGrade(sources *rebuild.Tree) *cobra.Command {
@@ -66,11 +70,15 @@ func newLabGrade(sources *rebuild.Tree) *cobra.Command {
 	c.Flags().StringVar(&f.stage, "stage", "", "lab raft: run only this stage ("+strings.Join(lab.Raft.Stages, ", ")+")")
 	addLabSeed(c, &f.seed)
 	c.Flags().BoolVar(&f.explore, "explore", true, "on a terminal, show the shortest failure in the explorer")
+	f.reports.addFlags(c.Flags())
 	f.addPage(c.Flags())
 	c.RunE = cli.Run(func(c *cobra.Command, args []string) error {
 		p, err := printer()
 		if err != nil {
 			return err
+		}
+		if err := f.reports.empty(); err != nil {
+			return cli.ExitWith(cli.ExitUsage, err)
 		}
 		w, checks, err := openLab(args[0], f.check, f.seed)
 		if err != nil {
@@ -126,6 +134,9 @@ func (f *labGradeFlags) grade(c *cobra.Command, p *cli.Printer, w *lab.Workspace
 	if failed := new(lab.CompileError); errors.As(err, &failed) {
 		r := w.Lab.Report(nil)
 		r.CompileErrors = failed.Messages
+		if err := f.reports.write(w.Lab, r); err != nil {
+			return cli.ExitWith(cli.ExitUnavailable, err)
+		}
 		return errors.Join(err, p.Print(labGrade{Report: r}, "score: 0 of %d\n", r.MaxScore))
 	}
 	if err != nil {
@@ -135,6 +146,9 @@ func (f *labGradeFlags) grade(c *cobra.Command, p *cli.Printer, w *lab.Workspace
 	r, err := b.Grade(ctx, checks, labProgress(c, p, len(checks)))
 	if err != nil {
 		return cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("grading did not finish: %w", err))
+	}
+	if err := f.reports.write(w.Lab, r); err != nil {
+		return cli.ExitWith(cli.ExitUnavailable, err)
 	}
 	grade := labGrade{Report: r}
 	if shortest := r.ShortestFailure(); shortest != nil {
@@ -191,11 +205,20 @@ func (g labGrade) summary() string {
 	if g.Explore != "" {
 		fmt.Fprintf(&text, "  step through this run: %s\n", g.Explore)
 	}
+	return text.String() + "\n" + g.scores()
+}
+
+// scores gives the score, and the reason for a score of 0.
+func (g labGrade) scores() string {
+	if g.Stages != nil {
+		return g.stageScores()
+	}
+	var text strings.Builder
 	notRun := ""
 	if n := g.Total - len(g.Checks); n > 0 {
 		notRun = fmt.Sprintf(", %d not run", n)
 	}
-	fmt.Fprintf(&text, "\nscore: %d of %d (%d of %d checks passed%s)\n", g.Score, g.MaxScore, g.Passed, g.Total, notRun)
+	fmt.Fprintf(&text, "score: %d of %d (%d of %d checks passed%s)\n", g.Score, g.MaxScore, g.Passed, g.Total, notRun)
 	if g.Unsafe {
 		text.WriteString("The code is unsafe. A failed safety check fails the whole lab.\n")
 	}

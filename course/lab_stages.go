@@ -46,7 +46,11 @@ func (g labGrade) stageSummary() string {
 	if g.Explore != "" {
 		fmt.Fprintf(&text, "\nstep through this run:  %s\nprint its whole trace:  %s\n", g.Explore, g.trace)
 	}
-	text.WriteString("\n")
+	return text.String() + "\n" + g.stageScores()
+}
+
+func (g labGrade) stageScores() string {
+	var text strings.Builder
 	for _, s := range g.Stages {
 		note := fmt.Sprintf("%d of %d checks passed", s.Passed, s.Total)
 		if s.Run == 0 {

@@ -1,0 +1,183 @@
+package course
+
+import (
+	"encoding/json"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/holdfast-db/holdfast/course/internal/lab"
+)
+
+// reportFiles are the files in which "holdfast lab grade" writes a grade for other programs. Students read these
+// reports, so the reports omit the commands and scenarios that would reveal a secret --seed.
+type reportFiles struct{ junit, gradescope string }
+
+func (f *reportFiles) addFlags(fs *pflag.FlagSet) {
+	fs.StringVar(&f.junit, "junit", "", "also write the grade to `FILE` as JUnit XML")
+	fs.StringVar(&f.gradescope, "gradescope", "", "also write the grade to `FILE` as Gradescope's results.json")
+}
+
+// empty creates or truncates the files, so that a run without a score can't leave an earlier submission's grade.
+func (f *reportFiles) empty() error {
+	if err := errors.Join(writeReport("--junit", f.junit, nil), writeReport("--gradescope", f.gradescope, nil)); err != nil {
+		return err
+	}
+	junit, _ := os.Stat(f.junit) // SameFile reports false for a file that was not named
+	if gradescope, _ := os.Stat(f.gradescope); os.SameFile(junit, gradescope) {
+		return errors.New("--junit and --gradescope name the same file; name two files")
+	}
+	return nil
+}
+
+func (f *reportFiles) write(l *lab.Lab, r *lab.Report) error {
+	junit, xmlErr := xml.MarshalIndent(junitOf(l, r), "", "  ")
+	gradescope, jsonErr := json.MarshalIndent(gradescopeOf(l, r), "", "  ")
+	if err := errors.Join(xmlErr, jsonErr); err != nil {
+		return err
+	}
+	return errors.Join(
+		writeReport("--junit", f.junit, fmt.Appendf(nil, "%s%s\n", xml.Header, junit)),
+		writeReport("--gradescope", f.gradescope, append(gradescope, '\n')))
+}
+
+func writeReport(flag, name string, data []byte) error {
+	if name == "" {
+		return nil
+	}
+	if err := os.WriteFile(name, data, 0o666); err != nil {
+		return fmt.Errorf("%s: %w; name a writable file in an existing directory", flag, err)
+	}
+	return nil
+}
+
+// allResults has a result for each check of the lab, because a check that was not run lowers the score too.
+func allResults(l *lab.Lab, r *lab.Report) (results []lab.Result) {
+	for _, c := range l.Checks() {
+		result := lab.Result{Name: c.Name, Stage: c.Stage, Verdict: lab.Skipped, Reason: "the check was not run"}
+		if i := slices.IndexFunc(r.Checks, func(r lab.Result) bool { return r.Name == c.Name }); i >= 0 {
+			result = r.Checks[i]
+		}
+		results = append(results, result)
+	}
+	return results
+}
+
+func failureText(r *lab.Result) string {
+	var text strings.Builder
+	describeStageFailure(&text, r)
+	return strings.TrimSpace(text.String())
+}
+
+type junitSuites struct {
+	XMLName xml.Name      `xml:"testsuites"`
+	Suites  []*junitSuite `xml:"testsuite"`
+}
+
+type junitSuite struct {
+	Name       string          `xml:"name,attr"`
+	Tests      int             `xml:"tests,attr"`
+	Failures   int             `xml:"failures,attr"`
+	Errors     int             `xml:"errors,attr"`
+	Skipped    int             `xml:"skipped,attr"`
+	Properties []junitProperty `xml:"properties>property"`
+	Cases      []junitCase     `xml:"testcase"`
+}
+
+type junitProperty struct {
+	Name  string `xml:"name,attr"`
+	Value int    `xml:"value,attr"`
+}
+
+type junitCase struct {
+	Name    string        `xml:"name,attr"`
+	Class   string        `xml:"classname,attr"`
+	Failure *junitProblem `xml:"failure"`
+	Error   *junitProblem `xml:"error"`
+	Skipped *junitProblem `xml:"skipped"`
+}
+
+type junitProblem struct {
+	Message string `xml:"message,attr"`
+	Type    string `xml:"type,attr,omitempty"`
+	Text    string `xml:",chardata"`
+}
+
+// junitOf returns one suite for each stage, or else one suite for the lab.
+func junitOf(l *lab.Lab, r *lab.Report) (all junitSuites) {
+	byStage := map[string]*junitSuite{}
+	addSuite := func(stage, name string, score, maxScore int) {
+		byStage[stage] = &junitSuite{Name: name, Properties: []junitProperty{{"score", score}, {"max_score", maxScore}}}
+		all.Suites = append(all.Suites, byStage[stage])
+	}
+	if r.Stages == nil || r.CompileErrors != "" {
+		addSuite("", r.Lab, r.Score, r.MaxScore)
+	}
+	if s := byStage[""]; r.CompileErrors != "" {
+		s.Tests, s.Errors = 1, 1
+		s.Cases = []junitCase{{Name: "compile", Class: s.Name, Error: &junitProblem{Message: "the code does not compile", Text: r.CompileErrors}}}
+		return all
+	}
+	for _, s := range r.Stages {
+		addSuite(s.Name, r.Lab+"."+s.Name, s.Score, s.MaxScore)
+	}
+	for _, result := range allResults(l, r) {
+		byStage[result.Stage].add(&result)
+	}
+	return all
+}
+
+func (s *junitSuite) add(r *lab.Result) {
+	c := junitCase{Name: r.Name, Class: s.Name}
+	switch r.Verdict {
+	case lab.Passed:
+	case lab.Skipped:
+		s.Skipped++
+		c.Skipped = &junitProblem{Message: r.Reason}
+	default:
+		s.Failures++
+		c.Failure = &junitProblem{Message: r.Reason, Type: r.Verdict, Text: failureText(r)}
+	}
+	s.Tests, s.Cases = s.Tests+1, append(s.Cases, c)
+}
+
+// gradescopeResults has one score and no points for single checks, because an unsafe check cancels the points of others.
+type gradescopeResults struct {
+	Score        int              `json:"score"`
+	Output       string           `json:"output"`
+	OutputFormat string           `json:"output_format"`
+	TestFormat   string           `json:"test_output_format"`
+	Tests        []gradescopeTest `json:"tests,omitempty"`
+}
+
+type gradescopeTest struct {
+	Name   string `json:"name"`
+	Status string `json:"status"`
+	Output string `json:"output,omitempty"`
+}
+
+func gradescopeOf(l *lab.Lab, r *lab.Report) gradescopeResults {
+	// The format "text" keeps a submission's output from being rendered as HTML.
+	g := gradescopeResults{Score: r.Score, OutputFormat: "text", TestFormat: "text"}
+	if r.CompileErrors != "" {
+		g.Output = "The code does not compile:\n" + r.CompileErrors
+		return g
+	}
+	g.Output = labGrade{Report: r}.scores()
+	for _, result := range allResults(l, r) {
+		test := gradescopeTest{Name: result.Name, Status: "passed", Output: result.Reason}
+		if result.Stage != "" {
+			test.Name = result.Stage + ": " + result.Name
+		}
+		if result.Verdict != lab.Passed {
+			test.Status, test.Output = "failed", failureText(&result)
+		}
+		g.Tests = append(g.Tests, test)
+	}
+	return g
+}
