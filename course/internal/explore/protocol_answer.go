@@ -68,7 +68,7 @@ func narrateSteps(film *sim.Film) {
 
 func stepSentence(film *sim.Film, step []string, at int64) string {
 	if i := slices.IndexFunc(film.Frames, func(f sim.FilmedFrame) bool { return f.Arrives == at }); i >= 0 && step[2] != "" {
-		return fmt.Sprintf("n%s receives from n%s: %s.", step[3], step[2], film.Frames[i].Text)
+		return fmt.Sprintf("n%s receives %s from n%s.", step[3], film.Frames[i].Kind, step[2])
 	}
 	return fmt.Sprintf("n%s %s.", step[3], stepPhrases[step[1]])
 }

@@ -6,6 +6,7 @@ import (
 	_ "embed"
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/sim"
@@ -20,12 +21,18 @@ const SearchLesson = "search"
 //go:embed search.txt
 var searchText string
 
+// lossText narrates the search's counterexample, and continues that run until an acknowledged write is lost.
+//
+//go:embed search_loss.txt
+var lossText string
+
 var (
 	searchRule   = sim.Rule{Bug: "6", Text: "A leader commits an entry by counting replicas only if the entry is from its current term."}
 	searchTale   = Tale{Name: SearchLesson, Title: "Searching for Figure 8: every order of events", Lesson: 21, Rule: searchRule.Text}
 	searchBounds = harness.Bounds{Messages: 2, Timeouts: 2}
 
 	narrationLine = regexp.MustCompile(`(?m)^(claim|tell|question|highlight|wrong) .*\n`)
+	stepLine      = regexp.MustCompile(`(?m)^step [\w> ]*\w`)
 )
 
 // Searched is the result of the lesson's search within Request.States.
@@ -79,6 +86,16 @@ func search(start string, budget int) (*Answer, error) {
 	}
 	v, err := harness.Exhaust(context.Background(), shortraft.Figure8, harness.Space{Bounds: searchBounds, Start: start, States: budget, Progress: record})
 	record(v)
-	s.Complete, s.Counterexample = v.Complete, v.Scenario
+	s.Complete, s.Counterexample = v.Complete, continued(start, &v)
 	return &Answer{Searched: s}, err
+}
+
+// continued returns the counterexample with its narration and its consequences, if lossText begins with the steps that
+// the search has found. The check of Raft's invariants would end that run at the commit, before anything is lost.
+func continued(start string, v *harness.Verdict) string {
+	found, told := stepLine.FindAllString(strings.Join(v.Steps, "\n"), -1), stepLine.FindAllString(lossText, -1)
+	if len(found) == 0 || !slices.Equal(found, told[:min(len(found), len(told))]) {
+		return v.Scenario
+	}
+	return strings.Replace(start, "\nset ", "\nset Host.RaftChecks 0\nset ", 1) + lossText
 }

@@ -32,10 +32,15 @@ func TestSearchLesson(t *testing.T) {
 		t.Errorf("with the rule: %+v", s)
 	}
 	s := ask(Request{States: 2e6, Bug: searchRule.Bug}).Searched
-	if a := ask(Request{Text: s.Counterexample, Bug: searchRule.Bug}); !strings.Contains(a.Summary, "Figure 8") {
-		t.Errorf("without the rule: %s\n%+v", a.Summary, s)
+	if a := ask(Request{Text: s.Counterexample, Bug: searchRule.Bug}); !strings.Contains(a.Summary, "received an acknowledgement") {
+		t.Errorf("without the rule, want the loss of an acknowledged write, got: %s\n%+v", a.Summary, s)
 	}
-	if steps := strings.Count(s.Counterexample, "\nstep ") - strings.Count(searchText, "\nstep "); steps != len(s.States) {
-		t.Errorf("the counterexample has %d steps, but the depths are %v", steps, s.States)
+	checked := strings.Replace(s.Counterexample, "RaftChecks 0", "RaftChecks 1", 1)
+	if a := ask(Request{Text: checked, Bug: searchRule.Bug}); !strings.Contains(a.Summary, "Figure 8") {
+		t.Errorf("with the checks of Raft's invariants, want Figure 8, got: %s", a.Summary)
+	}
+	found, _, _ := strings.Cut(lossText, "the search stops here")
+	if steps := strings.Count(found, "\nstep "); steps != len(s.States) {
+		t.Errorf("the narration says that the search stops after %d steps, but the depths are %v", steps, s.States)
 	}
 }

@@ -26,17 +26,24 @@ func TestSearchFindsFigure8(t *testing.T) {
 	p.click("#rule")
 	p.search("A check fails")
 	p.click("#search-begin")
-	if !strings.Contains(p.text("#verdict.failed"), "Figure 8") || p.count(".entry.lit") != 3 || p.count(".entry.lit.committed") != 1 ||
-		!strings.Contains(p.text("#why"), "commits entry 1") || p.is(overflow) {
-		t.Errorf("the counterexample shows:\n%s", p.text("main"))
+	p.await(query("#search[hidden]"))
+	for step := 0; !strings.Contains(p.text("#tell"), "no log has that write"); step++ {
+		if tell := p.text("#tell"); step > 30 || p.count("#verdict.failed") != 0 || strings.Contains(tell, "{") || p.is(overflow) {
+			t.Fatalf("want step %d in words, without a failure, and within the window; the page shows:\n%s", step, p.text("main"))
+		}
+		p.press(kb.PageDown)
 	}
-	p.press(kb.PageUp)
-	if p.count("#verdict.failed, .entry.lit") != 0 || !strings.Contains(p.text("#tell"), "AppendEntries") {
-		t.Errorf("the step before the failure shows:\n%s", p.text("main"))
+	if p.count(".entry.lit") != 3 || strings.Contains(p.text(".row[data-node='1']"), "k=1") {
+		t.Errorf("want three marked entries in the place of the write; the page shows:\n%s", p.text("main"))
+	}
+	p.press(kb.PageDown)
+	p.await(query("#verdict.failed"))
+	if !strings.Contains(p.text("#verdict.failed"), "acknowledgement") || !strings.Contains(p.text("#why"), "commits entry 2") || p.is(overflow) {
+		t.Errorf("want the loss of an acknowledged write; the page shows:\n%s", p.text("main"))
 	}
 	replay := exec.Command(binary(t), strings.Fields(p.text("#command code"))[1:]...)
-	replay.Dir = p.saveEndingIn("}\n")
-	if out, err := replay.CombinedOutput(); err == nil || !strings.Contains(string(out), "Figure 8 of the Raft paper") {
+	replay.Dir = p.saveEndingIn("step deliver 3>2 4\n")
+	if out, err := replay.CombinedOutput(); err == nil || !strings.Contains(string(out), "received an acknowledgement") {
 		t.Errorf("the saved counterexample: %v\n%s", err, out)
 	}
 	p.click("#rule")

@@ -51,7 +51,7 @@ export class Searching {
       if (found.counterexample) {
         $("depths").lastElementChild?.classList.add("failed");
         return this.#offer("Show the counterexample", `A check fails after ${found.states.length} more steps. The search visited ${count} states.`,
-          () => this.actions.change({text: found.counterexample, t: undefined, select: undefined}));
+          () => this.actions.change({text: found.counterexample, t: film.ends, select: undefined}));
       }
       if (found.complete) return this.#offer("Remove the rule", `Complete within these bounds: no check fails in ${count} states.`, () => $("rule").click());
     }

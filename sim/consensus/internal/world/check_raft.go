@@ -77,7 +77,7 @@ func (p *process) observe(started bool) {
 		w.tracef(p.number(), "has commit index %d", v.Commit)
 	}
 	// A single member may lead and commit in memory, and safely forget both if it has applied nothing.
-	if !w.setup.Protocol.NotRaft && len(w.members) > 1 {
+	if !w.setup.Protocol.NotRaft && w.plan.raftChecks == 1 && len(w.members) > 1 {
 		p.checkTermAndVote(&old)
 		if changed <= old.LastIndex && changed > old.SnapshotIndex {
 			p.checkRemoval(changed, replaced, !moved)

@@ -46,7 +46,7 @@ type plan struct {
 
 	tick, electionTicks, spreadTicks, heartbeatTicks             int64
 	delayMin, delayMean, dropPPM, dupPPM, slowPPM, slowMax       int64
-	syncMean, snapshotEntries                                    int64
+	syncMean, snapshotEntries, raftChecks                        int64
 	clients, keys, thinkMean, timeout, readPercent, eagerPercent int64
 	// electionsOnly is set by an explicit "Load.Clients 0": not even the faults and the closing phase send requests.
 	electionsOnly bool
@@ -73,6 +73,7 @@ func (p *plan) settings() []setting {
 		{"Net.SlowMax", &p.slowMax, 0, minute},
 		{"Disk.SyncMean", &p.syncMean, 0, minute},
 		{"Host.SnapshotEntries", &p.snapshotEntries, 0, million},
+		{"Host.RaftChecks", &p.raftChecks, 0, 1},
 		{"Load.Clients", &p.clients, 0, 100},
 		{"Load.Keys", &p.keys, 1, million},
 		{"Load.ThinkMean", &p.thinkMean, 100, minute},
@@ -88,7 +89,7 @@ func newPlan(setup *Setup, s *script.Script) (plan, error) {
 	p := plan{
 		faults: scenario.Faults, params: map[string]int{},
 		tick: 10 * millisecond, electionTicks: 20, heartbeatTicks: 2, delayMin: 100, delayMean: 100, slowMax: 400 * millisecond,
-		syncMean: 200, keys: 20, thinkMean: 20 * millisecond, timeout: 2 * second, readPercent: 30,
+		syncMean: 200, raftChecks: 1, keys: 20, thinkMean: 20 * millisecond, timeout: 2 * second, readPercent: 30,
 	}
 	maps.Copy(p.params, setup.Protocol.Params)
 	if scenario.Swarm {
