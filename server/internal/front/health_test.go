@@ -169,6 +169,7 @@ func TestLivenessDuringReplay(t *testing.T) {
 					t.Errorf("%s, stuck %t: status %d after %v, want success: %t", p.path, stuck, response.Code, time.Since(began), want)
 				}
 			}
+			synctest.Wait() // for the probes' goroutines
 			h.member = replaying{began: member.began, stuckAfter: time.Second}
 		}
 	})
