@@ -152,7 +152,14 @@ func queuedWork() {
 // workInProgress compacts again after each number of steps of the earlier compactions' physical work.
 func workInProgress() {
 	for steps := range 40 {
-		s, _ := compacted(3, 4)
+		s := newStore()
+		s.put(putRequest("x", "value"))
+		s.put(putRequest("x", "value"))
+		s.DeleteKeys([][]byte{[]byte("x")}, s.leases) // compacting at a delete takes further steps after the hash
+		s.put(putRequest("x", "value"))
+		s.put(putRequest("x", "value"))
+		s.compact(3)
+		s.compact(4)
 		for range steps {
 			s.CompactStep(1)
 		}
