@@ -15,8 +15,14 @@ import (
 type cost struct{ blocks, bytes uint64 }
 
 func main() {
-	if got := costOf(func() { loop(10_000) }).blocks; got < 10_000 || got > 10_100 {
-		log.Fatalf("a loop of 10,000 iterations counts %d blocks; adapt sumCounters to this version of Go", got)
+	iterations := 0
+	loop := func() {
+		for range 10_000 {
+			iterations++
+		}
+	}
+	if got := costOf(loop).blocks; got < 10_000 || got > 10_100 {
+		log.Fatalf("a loop of %d iterations counts %d blocks; adapt sumCounters to this version of Go", iterations, got)
 	}
 	out, operations := json.NewEncoder(os.Stdout), operations()
 	for _, size := range sizes {
@@ -27,13 +33,6 @@ func main() {
 				"Blocks": [2]uint64{a.blocks, b.blocks}, "Bytes": [2]uint64{a.bytes, b.bytes}}))
 		}
 	}
-}
-
-func loop(n int) (sum int) {
-	for i := range n {
-		sum += i
-	}
-	return sum
 }
 
 func check(err error) {
