@@ -319,7 +319,7 @@ func TestImportRefusesBadFile(t *testing.T) {
 		"flipped bit":   {flipped, "SHA-256"},
 		"cut short":     {b[:len(b)-100], "multiple of 512"},
 		"no digest":     {b[:len(b)-32], "--skip-hash-check"},
-		"empty":         {nil, "multiple of 512"},
+		"empty":         {nil, "is empty"},
 		"another thing": {append(make([]byte, 4096), make([]byte, 32)...), "SHA-256"},
 	} {
 		dir := t.TempDir()
