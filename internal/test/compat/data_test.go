@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
@@ -50,7 +51,11 @@ func TestDataOfReleases(t *testing.T) {
 				start(t, member)
 				// The hash at the compacted revision changes when the replayed compaction ends in the background.
 				poll.Within(t, poll.Limit, func() error {
-					if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(describe(t, member.ClientURL), "\n")); diff != "" {
+					var options cmp.Options
+					if time != "first" {
+						options = ignoreLostCompactionHash(t, member.ClientURL, string(want))
+					}
+					if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(describe(t, member.ClientURL), "\n"), options); diff != "" {
 						return fmt.Errorf("%s start: the release had (-), today's server has (+)\n%s", time, diff)
 					}
 					return nil
@@ -59,6 +64,27 @@ func TestDataOfReleases(t *testing.T) {
 			}
 		})
 	}
+}
+
+// ignoreLostCompactionHash omits the hash at the compacted revision from a comparison, if the member has not replayed
+// that compaction. As in etcd, a compaction's hash is kept only in memory, and a member that has been idle for ten
+// election timeouts takes a snapshot, after which the next start replays nothing. The hashes at later revisions still
+// cover the records that the compaction has kept.
+func ignoreLostCompactionHash(t *testing.T, endpoint, description string) cmp.Options {
+	t.Helper()
+	var newest, compacted int64
+	if _, err := fmt.Sscanf(description, "revision %d, compacted at %d", &newest, &compacted); err != nil {
+		t.Fatal(err)
+	}
+	hash, err := connect(t, endpoint, "root", passwords["root"]).HashKV(t.Context(), endpoint, compacted)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if hash.CompactRevision != compacted { // a compaction's own hash names the previous compaction
+		return nil
+	}
+	prefix := fmt.Sprintf("hash at revision %d:", compacted)
+	return cmp.Options{cmpopts.IgnoreSliceElements(func(line string) bool { return strings.HasPrefix(line, prefix) })}
 }
 
 // TestWriteData makes a data directory of the server under test.
