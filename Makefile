@@ -223,7 +223,7 @@ sim-networks: build-optimized ## simulate every graph of who can dial whom among
 	$(BIN)/holdfast sim operators --networks --members 5
 	$(BIN)/holdfast sim operators --networks --seeds $(SEEDS)
 
-experiments: ## regenerate the plots and tables of docs/experiments.md
+experiments: ## regenerate the plots and tables of docs/lab/experiments.md
 	$(GO) run ./bench/figures -again -only experiments,quorums
 
 mutants: ## mutation testing: check that the simulator detects each injected bug (needs a clean commit; resumes)
@@ -289,7 +289,7 @@ figures: ## measure the manual's figures that are older than the Go code (hours;
 figures-list: ## list the manual's figures with their commits, durations and requirements
 	@$(GO) run ./bench/figures -only '$(FIGURES)' -list
 
-results: ## measure Holdfast against etcd and update docs/benchmarks.md (needs an idle machine; resumes); ROWS=1,14 measures those rows again
+results: ## measure Holdfast against etcd and update docs/lab/benchmarks.md (needs an idle machine; resumes); ROWS=1,14 measures those rows again
 	$(GO) run ./bench/compare -results $(if $(filter-out quick,$(ROWS)),-rows $(ROWS)) $(BENCH_ARGS)
 
 compare: ## print each benchmark row against etcd 3.7.4 with its goal (about half an hour); ROWS=1,14 selects rows; ROWS=all takes hours and resumes
@@ -315,14 +315,14 @@ bench-zookeeper: ## ZooKeeper from Maven Central, etcd and Holdfast: create, set
 profile: ## record the CPU profile of the server and the simulator, with which the compiler optimizes releases (needs curl)
 	bench/profile.sh $(PROFILE)
 
-reference: ## generate docs/commands.md and docs/configuration.md from the help texts, and the list of embedded sources
+reference: ## generate docs/reference/commands.md and docs/reference/configuration.md from the help texts, and the list of embedded sources
 	$(GO) test -vet=off -count=1 -run '^TestEmbeddedSources$$' ./internal/test/lint -rewrite
 	$(GO) test -vet=off -count=1 -run '^TestReference$$' ./cmd/holdfast/app ./server/options -rewrite
 
-calibration: ## compare the simulator with real servers for each batching policy, and update docs/batching.md (needs an idle machine; six minutes)
+calibration: ## compare the simulator with real servers for each batching policy, and update docs/lab/batching.md (needs an idle machine; six minutes)
 	$(GO) run ./bench/figures -again -only calibration
 
-results-page: ## generate the results in docs/benchmarks.md and README.md from bench/results.json, without measuring
+results-page: ## generate the results in docs/lab/benchmarks.md and README.md from bench/results.json, without measuring
 	$(GO) run ./bench/compare -render
 
 proto: ## generate the Go code of the lock and election services

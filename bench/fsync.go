@@ -31,7 +31,7 @@ directory in DIR, which is removed at the end, also after Ctrl-C.
 
 --save-profile writes the latencies to a new text file, to which you can add the volume's
 limits. "holdfast sim" and "holdfast bench wal", "replication" and "calibrate" take that
-file as --disk-profile (docs/disk-profiles.md).
+file as --disk-profile (docs/lab/disk-profiles.md).
 
 Exit codes: 0 fit for a leader, 1 not fit, 74 measurement failed.`
 

@@ -22,7 +22,7 @@ import (
 )
 
 const benchStorageHelp = `Measure bytes written, disk space and restart time for several values of the server's
---snapshot-wal-bytes. docs/storage.md explains the trade between them.
+--snapshot-wal-bytes. docs/reference/storage.md explains the trade between them.
 
 For each value, a new member is filled with incompressible data. A load then overwrites
 some of its keys at a constant rate, and compacts their history. Once the WAL has stopped

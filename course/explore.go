@@ -35,7 +35,7 @@ file or --seed opens that run instead, such as a failing seed, and "sandbox" ope
 cluster without a script. The page is served on a loopback address only.
 
 With --protocol, the page shows your own implementation of consensus, and a failing run
-opens at its failure (docs/protocol-commands.md).`
+opens at its failure (docs/lab/protocol-commands.md).`
 
 // exploreFlags are the settings of "holdfast explore".
 type exploreFlags struct {

@@ -20,7 +20,7 @@ from Holdfast's code. The simulator then tests your versions in a whole cluster,
 faults, and the explorer shows each failure step by step. In the lab "raft" you write a
 whole Raft from the paper, in five stages.
 
-Grading needs Go, but no checkout. docs/teaching.md has a syllabus.`
+Grading needs Go, but no checkout. docs/lab/teaching.md has a syllabus.`
 
 func newLab(sources *rebuild.Tree) *cobra.Command {
 	c := &cobra.Command{

@@ -8,7 +8,7 @@
 // send, entries to apply and older entries to load. The same inputs and random
 // seed produce the same outputs, so the server and the simulator run the same code
 // and every simulated failure can be replayed. [DefaultConfig] returns a working
-// configuration, and docs/library.md lists the duties of a driver.
+// configuration, and docs/reference/library.md lists the duties of a driver.
 //
 // The sections from "Leader election" to "Differences from the paper" describe the
 // algorithm of the Raft paper and thesis. The sections titled "Extension" describe
@@ -56,7 +56,7 @@
 // A majority that is connected only through one member is not enough. If that
 // member's log is behind the others' logs, the others refuse it their votes
 // (§5.4.1) and cannot reach a quorum themselves, so there is no leader until a link
-// returns. docs/experiments.md shows this "constrained election". Package transport/tcp
+// returns. docs/lab/experiments.md shows this "constrained election". Package transport/tcp
 // avoids it by relaying connections through that member.
 //
 // The package assumes that a disk retains acknowledged writes, and that messages
@@ -314,7 +314,7 @@
 // (message dispatch), election.go, vote.go, append.go, replicate.go, commit.go and
 // persist.go. invariants.go states what holds between any two calls.
 // testdata/scripts/election.txt and replicate.txt show the messages of an election
-// and of a write; docs/tour.md follows both through the code.
+// and of a write; docs/lab/tour.md follows both through the code.
 //
 // # Sources
 //

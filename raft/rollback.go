@@ -26,7 +26,7 @@ type Life struct {
 // PeerMark is a high-water mark of a peer's durable state: the highest term and log index that the
 // peer has reported as durable. The peer's votes and acknowledgements depend on that state. If the
 // peer later starts with less, its disk has lost data, and the peer must not count toward any
-// quorum (docs/log-format.md, recovery step 11).
+// quorum (docs/reference/log-format.md, recovery step 11).
 type PeerMark struct {
 	ID          NodeID
 	Incarnation Incarnation

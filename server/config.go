@@ -172,7 +172,7 @@ type Config struct {
 	ScrubInterval time.Duration
 
 	// SnapshotWALBytes is the growth of the WAL after which the member takes a snapshot, if the disk has room. 0
-	// chooses the interval from the size of the last snapshot (docs/storage.md).
+	// chooses the interval from the size of the last snapshot (docs/reference/storage.md).
 	SnapshotWALBytes int64
 
 	// CorruptCheckTime is the time between two comparisons of all data with the

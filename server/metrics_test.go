@@ -182,9 +182,9 @@ func testDashboards(t *testing.T, c *cluster) {
 	}
 }
 
-// Every metric has a row in docs/metrics.md, and every row has a metric.
+// Every metric has a row in docs/reference/metrics.md, and every row has a metric.
 func TestMetricsDocumentIsComplete(t *testing.T) {
-	content, err := os.ReadFile("../docs/metrics.md")
+	content, err := os.ReadFile("../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -204,12 +204,12 @@ func TestMetricsDocumentIsComplete(t *testing.T) {
 	}
 	for name := range families {
 		if !rows[name] && !strings.HasPrefix(name, "go_") && !strings.HasPrefix(name, "process_") {
-			t.Errorf("docs/metrics.md has no row for %s", name)
+			t.Errorf("docs/reference/metrics.md has no row for %s", name)
 		}
 	}
 	for name := range rows {
 		if _, there := families[name]; !there {
-			t.Errorf("docs/metrics.md explains %s, which doesn't exist", name)
+			t.Errorf("docs/reference/metrics.md explains %s, which doesn't exist", name)
 		}
 	}
 }

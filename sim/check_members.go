@@ -178,7 +178,7 @@ func (n *Node) runsRemoved() bool {
 
 // removedThatMayRun returns the removed members that are allowed to keep running. Peers that know of a member's
 // removal refuse its connections. After one such refusal, the member may keep running only if a reachable peer still
-// accepts it, and the members that don't refuse it form a quorum (docs/differences.md). Removed members that accept
+// accepts it, and the members that don't refuse it form a quorum (docs/reference/differences.md). Removed members that accept
 // each other can therefore keep each other running.
 func (w *World) removedThatMayRun() []*Node {
 	list := slices.DeleteFunc(w.live(), func(n *Node) bool { return !n.runsRemoved() })

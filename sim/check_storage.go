@@ -103,7 +103,7 @@ func (n *Node) checkRecovered(repaired bool) {
 	case n.installed(found):
 	case n.disk.unproven != proofThere && n.shadow.keeps(found):
 		// The disk lost the newest write before any later write recorded that it had been synced.
-		// Recovery can't tell that from a torn write (docs/log-format.md, recovery step 6). Only entries
+		// Recovery can't tell that from a torn write (docs/reference/log-format.md, recovery step 6). Only entries
 		// can be lost this way, because terms and votes are written twice.
 		w.count.add("losses that nothing can tell")
 		n.loseDisk()
@@ -138,7 +138,7 @@ func (n *Node) matches(o *shadow, found raft.Status) bool {
 	return true
 }
 
-// installed reports whether recovery has finished an interrupted snapshot installation (docs/log-format.md, recovery
+// installed reports whether recovery has finished an interrupted snapshot installation (docs/reference/log-format.md, recovery
 // steps 9 and 10). The sign is an empty log that starts right after the member's snapshot, beyond the last entry
 // that the simulator saw become durable. In that case installed updates n.shadow, the simulator's record of the
 // member's durable state. A snapshot from a later term advances the term and clears the vote.

@@ -20,7 +20,7 @@ type spot struct {
 const snapDir = dataDir + "/snap"
 
 // spots lists the spots of a class on a member's disk, oldest first. It omits WAL batches that no later write proves
-// durable, because recovery can't distinguish their loss from a torn write (docs/log-format.md, recovery step 6).
+// durable, because recovery can't distinguish their loss from a torn write (docs/reference/log-format.md, recovery step 6).
 func (n *Node) spots(class string) []spot {
 	switch class {
 	case "super":

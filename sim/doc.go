@@ -11,7 +11,7 @@
 //
 // # Where to change what
 //
-// A simulated fault has three parts. docs/extending.md lists the steps for a new fault.
+// A simulated fault has three parts. docs/lab/extending.md lists the steps for a new fault.
 //
 //	how often it occurs     its row in faultTable (faults.go), which names its method
 //	its targets and timing  that method, usually in fault_*.go, which performs actions
@@ -50,7 +50,7 @@
 // # Your code as a client
 //
 // [Options.Program] runs a function of yours against the simulated cluster, through a [Client].
-// [Check] runs one seed, and shrinks the faults of a failure. docs/simulate-your-code.md has
+// [Check] runs one seed, and shrinks the faults of a failure. docs/lab/simulate-your-code.md has
 // a complete example.
 //
 // # Events and virtual time

@@ -224,7 +224,7 @@ func (f *faultPlanner) replacing(n, fresh *Node) {
 }
 
 // The following faults restart a member right after the damage. Within seconds the superblock records the log's durable
-// end (docs/log-format.md, "The superblock"), and then reveals any loss. Only an earlier restart tests detection by
+// end (docs/reference/log-format.md, "The superblock"), and then reveals any loss. Only an earlier restart tests detection by
 // marks and later batches.
 
 // crashSoon usually kills a member, or cuts its power, within a few milliseconds.

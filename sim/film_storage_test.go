@@ -55,7 +55,7 @@ func (f *storageFilm) bytesOf(sectors []int) []byte {
 	return data
 }
 
-// TestFilmedBytes decodes the filmed sectors by the offsets in docs/log-format.md. They must give the checksums and the
+// TestFilmedBytes decodes the filmed sectors by the offsets in docs/reference/log-format.md. They must give the checksums and the
 // states that the film shows beside them.
 func TestFilmedBytes(t *testing.T) {
 	seen := map[batchState]bool{}

@@ -153,7 +153,7 @@ var procedures = [...]procedure{
 	{"make a cluster of a survivor", (*operator).standAlone},
 }
 
-// replaceOne removes a member, and adds a member with a new ID and an empty directory (docs/log-format.md, recovery
+// replaceOne removes a member, and adds a member with a new ID and an empty directory (docs/reference/log-format.md, recovery
 // steps 9 and 11).
 func (o *operator) replaceOne() []operation {
 	old := o.otherVoter()

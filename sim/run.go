@@ -23,7 +23,7 @@ type Options struct {
 	// value of --batch-policy (CheckPolicy), which may name a policy that was registered with package batch.
 	BatchPolicy string
 	// DiskProfile, if not empty, replaces the sync times that the seed or the scenario chooses. It is the text of a
-	// disk profile (docs/disk-profiles.md), such as "aws-gp3". Run panics on an invalid profile; Check returns an error.
+	// disk profile (docs/lab/disk-profiles.md), such as "aws-gp3". Run panics on an invalid profile; Check returns an error.
 	DiskProfile string
 	// Script, if not nil, replaces the random faults with a list of actions, in order of time. Passing a run's
 	// Result.Script reproduces that run.

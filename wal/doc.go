@@ -1,7 +1,7 @@
 // Package wal implements a segmented write-ahead log (WAL) for Raft entries and
 // hard state (term, vote and commit index). Acknowledged writes survive power
 // loss, and recovery distinguishes a torn write from corruption of durable data.
-// docs/log-format.md specifies the on-disk format and the recovery steps.
+// docs/reference/log-format.md specifies the on-disk format and the recovery steps.
 //
 // [Create] makes a new log and [Open] recovers it. Only Options.Dir is required.
 //
@@ -92,7 +92,7 @@
 // that loses nothing, such as a corrupt batch that was later truncated, is listed in
 // Recovered.Damage. Any other damage is a [Fault], which identifies the lost entries
 // as far as the identity table, header or trailer allow (apply.go, gap.go).
-// docs/tour.md follows a restart through this code.
+// docs/lab/tour.md follows a restart through this code.
 //
 // Open then starts a new segment (unproven_tail.go). Its first batch links to the
 // last proven position and rewrites the net effect of all valid batches after it,
@@ -154,7 +154,7 @@
 //     The synced position comes from Pebble, and storing entry identities apart
 //     from the data comes from protocol-aware recovery (FAST '18).
 //   - Growing the file makes each fdatasync write file system metadata.
-//     Overwriting zero-filled or recycled blocks does not; see docs/fsync.md.
+//     Overwriting zero-filled or recycled blocks does not; see docs/lab/fsync.md.
 //   - Syncing the mark on another thread would keep it from delaying an append, but
 //     the kernel might report a write error to only one of two concurrent syncs.
 //

@@ -11,22 +11,22 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// documentedFields reads the table of docs/log-format.md whose third column has
+// documentedFields reads the table of docs/reference/log-format.md whose third column has
 // that title, under a heading: offset, size and name of each field.
 func documentedFields(t *testing.T, heading, title string) (fields []documentedField) {
 	t.Helper()
-	text, err := os.ReadFile("../docs/log-format.md")
+	text, err := os.ReadFile("../docs/reference/log-format.md")
 	must(t, err)
 	_, section, found := strings.Cut(string(text), "# "+heading+"\n")
 	_, table, hasTable := strings.Cut(section, "| offset | bytes | "+title+" | meaning |\n|---|---|---|---|\n")
 	if !found || !hasTable {
-		t.Fatalf("docs/log-format.md has no table of a %s under %q", title, heading)
+		t.Fatalf("docs/reference/log-format.md has no table of a %s under %q", title, heading)
 	}
 	table, _, _ = strings.Cut(table, "\n\n")
 	for line := range strings.Lines(table) {
 		m := documentedRow.FindStringSubmatch(line)
 		if m == nil {
-			t.Fatalf("docs/log-format.md, %s: not a field: %s", heading, line)
+			t.Fatalf("docs/reference/log-format.md, %s: not a field: %s", heading, line)
 		}
 		offset, _ := strconv.Atoi(m[1])
 		size, _ := strconv.Atoi(m[2])
@@ -42,7 +42,7 @@ type documentedField struct {
 
 var documentedRow = regexp.MustCompile(`^\| (\d+) \| (\d+) \| ([^|]+) \|`)
 
-// TestDocumentedLayout: each field stands where docs/log-format.md says, and the
+// TestDocumentedLayout: each field stands where docs/reference/log-format.md says, and the
 // document leaves out none.
 func TestDocumentedLayout(t *testing.T) {
 	super, superFields := documentSuper(t)

@@ -50,7 +50,7 @@ func (r *replay) applyCorrupt(im *segmentImage, sb scannedBatch) error {
 // by the next readable batch header or by the superblock. The gap may have contained truncations as well
 // as appends, so entries read before the gap may be obsolete.
 //
-// The numbered cases are the rows of the table in docs/log-format.md, recovery step 5.
+// The numbered cases are the rows of the table in docs/reference/log-format.md, recovery step 5.
 func (r *replay) resolveGap(prev raft.EntryID) {
 	g := r.gap
 	r.gap = nil

@@ -61,7 +61,7 @@ type segmentInfo struct {
 
 func (s *layout) path(seq uint64) string { return path.Join(s.dir, segmentName(seq)) }
 
-// readLayout reads the superblock and finds the log's segments (docs/log-format.md, recovery steps 1 and 2).
+// readLayout reads the superblock and finds the log's segments (docs/reference/log-format.md, recovery steps 1 and 2).
 func readLayout(fs vfs.FS, dir string) (*layout, error) {
 	s := &layout{fs: fs, dir: dir}
 	names, err := fs.List(dir)

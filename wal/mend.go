@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 )
 
-// Mend repairs a log that [Open] rejects because some entries are corrupt (docs/log-format.md, recovery
+// Mend repairs a log that [Open] rejects because some entries are corrupt (docs/reference/log-format.md, recovery
 // step 9). The caller fetches the entries that [Mend.Missing] lists from other members, passes them to
 // [Mend.Put], and calls [Mend.Finish]. The caller must call [Mend.Close] whether or not the repair
 // succeeds.

@@ -203,7 +203,7 @@ func (l *Log) openSegments(r *replay) error {
 	return nil
 }
 
-// startAfterRecovery makes the recovered state durable (docs/log-format.md, recovery step 8). The newest
+// startAfterRecovery makes the recovered state durable (docs/reference/log-format.md, recovery step 8). The newest
 // recovered batches may exist only in the page cache, so they are rewritten as the first batch of a new segment
 // (see [unprovenTail]). Once that batch is synced, the superblock is written with the next boot number. The
 // read callback returns the log's entries in [from, to].

@@ -8,7 +8,7 @@ import (
 
 // replay rebuilds the log's in-memory state by reading the batches of each segment in order. It classifies
 // each unusable batch as torn or corrupt (see [replay.replayBatches]), and modifies no file. It implements
-// recovery steps 3 to 7 of docs/log-format.md.
+// recovery steps 3 to 7 of docs/reference/log-format.md.
 type replay struct {
 	*layout
 	state state

@@ -34,13 +34,13 @@ type Floor struct {
 }
 
 // PeerMark is the most advanced state seen from a peer: its boot number, term and log index. If the peer
-// later restarts with an earlier state, its disk has lost data or was rolled back (docs/log-format.md,
+// later restarts with an earlier state, its disk has lost data or was rolled back (docs/reference/log-format.md,
 // recovery step 11). A PeerMark with the local member's own ID records that a peer has detected such a loss
 // in this member.
 type PeerMark = raft.PeerMark
 
 // superblock contains the metadata that recovery needs before it reads the segments: the log's owner, first
-// segment and durable position. It is stored in the file "super"; docs/log-format.md describes each field.
+// segment and durable position. It is stored in the file "super"; docs/reference/log-format.md describes each field.
 //
 // The file has four 4 KiB blocks. Each version is written twice, with a sync after each copy: even versions
 // to blocks 0 and 2, and odd versions to blocks 1 and 3. A complete version therefore survives any crash or

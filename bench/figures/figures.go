@@ -29,21 +29,21 @@ const (
 // figures has the short measurements first.
 var figures = []figure{
 	{
-		name: "wal", page: "docs/fsync.md", takes: "30 s", needs: idle, disk: workDir,
+		name: "wal", page: "docs/lab/fsync.md", takes: "30 s", needs: idle, disk: workDir,
 		command: holdfast + `bench wal -o json "$OUT"` + withPlots,
 		blocks:  []renderer{walLatency},
 		plots:   map[string]string{"wal-1.svg": "wal-1.svg"},
 	}, {
-		name: "fsync", page: "docs/fsync.md", takes: "30 s", needs: idle, disk: workDir,
+		name: "fsync", page: "docs/lab/fsync.md", takes: "30 s", needs: idle, disk: workDir,
 		command: holdfast + `bench fsync -o json "$OUT"` + withPlots,
 		blocks:  []renderer{image("Records stored per second, by the number of records in one sync", "fsync-2.svg"), fsyncLatency},
 		plots:   map[string]string{"fsync-1.svg": "fsync-1.svg", "fsync-2.svg": "fsync-2.svg"},
 	}, {
-		name: "replication", page: "docs/fsync.md", takes: "1 min", needs: idle, disk: workDir,
+		name: "replication", page: "docs/lab/fsync.md", takes: "1 min", needs: idle, disk: workDir,
 		command: holdfast + `bench replication -o json "$OUT"`,
 		blocks:  []renderer{replicationTable},
 	}, {
-		name: "batching", page: "docs/batching.md", takes: "1 min", needs: idle, disk: workDir,
+		name: "batching", page: "docs/lab/batching.md", takes: "1 min", needs: idle, disk: workDir,
 		command: holdfast + `bench replication --batch-policy group,always,adaptive --proposers 1,8,64 --rtt 10ms --sync-delay 5ms "$OUT"` + withPlots,
 		blocks:  []renderer{image("p50 latency against throughput for three policies", "batching-1.svg")},
 		plots:   map[string]string{"batching-1.svg": "replication-1.svg"},
@@ -65,32 +65,32 @@ var figures = []figure{
 		blocks:  []renderer{archiveTable},
 	}, {
 		// Exit code 1 means that the simulator missed some rows. The table publishes those misses.
-		name: "calibration", page: "docs/batching.md", takes: "6 min", needs: idle, disk: memoryDir(),
+		name: "calibration", page: "docs/lab/batching.md", takes: "6 min", needs: idle, disk: memoryDir(),
 		command: `go build -o "$OUT/policy" ./examples/policy
 			"$OUT/policy" bench calibrate --seed 1 --conditions 8 -o markdown ` + memoryDir() + ` || [ $? = 1 ]`,
 		blocks: []renderer{calibrationTable},
 	}, {
-		name: "experiments", page: "docs/experiments.md", takes: "2 min",
+		name: "experiments", page: "docs/lab/experiments.md", takes: "2 min",
 		command: experimentsCommand(),
 		blocks:  []renderer{figure16Table, partitionsTable, extensionsTable},
 		plots:   experimentsPlots(),
 	}, {
-		name: "waiting", page: "docs/waiting.md", takes: "30 s",
+		name: "waiting", page: "docs/lab/waiting.md", takes: "30 s",
 		command: waitingCommand,
 		blocks:  []renderer{waitingClosed, waitingOpen},
 		plots: map[string]string{"waiting-sync.svg": "sync/waiting-closed-1.svg", "waiting-rtt.svg": "rtt/waiting-closed-1.svg",
 			"waiting-rate.svg": "limited/waiting-open-1.svg"},
 	}, {
-		name: "quorums", page: "docs/experiments.md", takes: "30 s",
+		name: "quorums", page: "docs/lab/experiments.md", takes: "30 s",
 		command: quorumsCommand,
 		blocks:  []renderer{quorumsTable},
 		plots:   map[string]string{"flexible-quorums.svg": "flexible-quorums-1.svg"},
 	}, {
-		name: "protocols", page: "docs/protocol-commands.md", takes: "2 min",
+		name: "protocols", page: "docs/lab/protocol-commands.md", takes: "2 min",
 		command: protocolsCommand,
 		blocks:  []renderer{protocolsTable},
 	}, {
-		name: "storage", page: "docs/storage.md", takes: "3 min", needs: idle, disk: workDir,
+		name: "storage", page: "docs/reference/storage.md", takes: "3 min", needs: idle, disk: workDir,
 		command: "make -s etcd-tools >&2\n" + holdfast +
 			`bench storage --data-mib 64 --wal-mib 16,64,256 --rate 2500 --binary bin/etcd -o json --dir "$OUT"` + withPlots,
 		blocks: []renderer{storageTable},
@@ -107,7 +107,7 @@ var figures = []figure{
 			done; done`,
 		blocks: []renderer{simSpeedTable},
 	}, {
-		name: "search", page: "docs/search.md", takes: "10 min",
+		name: "search", page: "docs/lab/search.md", takes: "10 min",
 		command: searchCommand,
 		blocks:  []renderer{searchTable},
 	}, {
@@ -115,7 +115,7 @@ var figures = []figure{
 		command: holdfast + "sim operators --networks -o json; bin/holdfast sim operators --networks --members 5 -o json",
 		blocks:  []renderer{networksResult},
 	}, {
-		name: "bounds", page: "docs/benchmarks.md", takes: "15 min", needs: "3 GiB of memory", disk: os.TempDir(),
+		name: "bounds", page: "docs/lab/benchmarks.md", takes: "15 min", needs: "3 GiB of memory", disk: os.TempDir(),
 		command: `go run ./bench/memory -bound -quota 512 -members 3 -shapes large
 			go run ./bench/memory -bound -quota 128 -members 3 -shapes medium
 			go run ./bench/memory -bound -quota 128 -members 1 -shapes tiny
@@ -123,19 +123,19 @@ var figures = []figure{
 			go run ./bench/memory -bound -quota 64 -members 1 -shapes leases`,
 		blocks: []renderer{boundsTable},
 	}, {
-		name: "bounds-default", page: "docs/benchmarks.md", takes: "15 min", needs: "8 GiB of memory, 25 GiB of disk", disk: os.TempDir(),
+		name: "bounds-default", page: "docs/lab/benchmarks.md", takes: "15 min", needs: "8 GiB of memory, 25 GiB of disk", disk: os.TempDir(),
 		command: "go run ./bench/memory -bound -quota 2048 -members 3 -shapes large",
 		blocks:  []renderer{boundsTable},
 	}, {
-		name: "differential", page: "docs/benchmarks.md", takes: "15 min",
+		name: "differential", page: "docs/lab/benchmarks.md", takes: "15 min",
 		command: "make -s differential",
 		blocks:  []renderer{differentialResult},
 	}, {
-		name: "conformance", page: "docs/benchmarks.md", takes: "15 min",
+		name: "conformance", page: "docs/lab/benchmarks.md", takes: "15 min",
 		command: "make -s conformance CONFORMANCE=",
 		blocks:  []renderer{conformanceResult},
 	}, {
-		name: "conformance-proxy", page: "docs/benchmarks.md", takes: "15 min",
+		name: "conformance-proxy", page: "docs/lab/benchmarks.md", takes: "15 min",
 		command: "make -s conformance CONFORMANCE='-proxy -minimal'",
 		blocks:  []renderer{conformanceResult},
 	}, {
@@ -147,11 +147,11 @@ var figures = []figure{
 		command: holdfast + "sim operators --depth 3 -o json",
 		blocks:  []renderer{operatorsResult},
 	}, {
-		name: "torture", page: "docs/benchmarks.md", takes: "30 min", disk: os.TempDir(),
+		name: "torture", page: "docs/lab/benchmarks.md", takes: "30 min", disk: os.TempDir(),
 		command: holdfast + `torture --network proxy --for 30m --seed 20261201 -o json --report "$OUT"`,
 		blocks:  []renderer{tortureResult},
 	}, {
-		name: "results", page: "docs/benchmarks.md", takes: "1 h", needs: idle,
+		name: "results", page: "docs/lab/benchmarks.md", takes: "1 h", needs: idle,
 		command: "make -s results",
 	},
 }

@@ -11,12 +11,12 @@ import (
 // samples has, for each figure, text that its blocks must contain when they are rendered from its file in testdata. Those
 // files are the output of short runs on a busy machine, so their values say nothing about Holdfast.
 var samples = map[string][]string{
-	"wal":   {"(plots/wal-1.svg)", "`always` is 97 times"},
-	"fsync": {"(plots/fsync-1.svg)", "(plots/fsync-2.svg)", "is 8.21 ms, and 13.3 ms when"},
+	"wal":   {"(../plots/wal-1.svg)", "`always` is 97 times"},
+	"fsync": {"(../plots/fsync-1.svg)", "(../plots/fsync-2.svg)", "is 8.21 ms, and 13.3 ms when"},
 	"replication": {"always` | 0.21×", "2ms` | 0.42×", "none` | 4.36×", "gathering | 0.77×", "per command | 0.55×",
 		"per follower | 0.54×", "replicates | 0.41×"},
-	"storage":  {"| etcd | default | 2.48 | 155 | 822 ms |", "| holdfast | 8 | 4.90 | 107 | 242 ms |", "(plots/storage-1.svg)"},
-	"batching": {"(plots/batching-1.svg)"},
+	"storage":  {"| etcd | default | 2.48 | 155 | 822 ms |", "| holdfast | 8 | 4.90 | 107 | 242 ms |", "(../plots/storage-1.svg)"},
+	"batching": {"(../plots/batching-1.svg)"},
 	"index": {"insert | 4.77 µs | 5.03 µs", "look up a key | 0.61 µs | 3.83 µs", "100 keys | 46.7 µs | 174 µs", "of the keys | 7.23 µs | 839 µs",
 		"write a key | 49.9 µs, 6.9 KB allocated | 39.9 µs, 4.9 KB allocated", "per key | 47 bytes | 51 bytes"},
 	"grpc":        {"30 µs of CPU time and 25 allocations, against 43 µs and 62"},

@@ -12,7 +12,7 @@ import (
 )
 
 func image(description, file string) renderer {
-	return func(*output) string { return fmt.Sprintf("![%s](plots/%s)", description, file) }
+	return func(*output) string { return fmt.Sprintf("![%s](../plots/%s)", description, file) }
 }
 
 func duration(nanoseconds float64) string { return harness.Short(time.Duration(nanoseconds)) }

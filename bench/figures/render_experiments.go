@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/web/page"
 )
 
-// experiments are the sweeps of docs/experiments.md, with the numbers of seeds that the page states.
+// experiments are the sweeps of docs/lab/experiments.md, with the numbers of seeds that the page states.
 var experiments = []struct {
 	name  string
 	seeds int
@@ -59,7 +59,7 @@ func (o *output) sweepCell(experiment, title, column string, parameters ...strin
 func figure16Table(o *output) string {
 	row := func(half, timeout, paper string) []string {
 		name := "figure-16-" + half
-		cells := []string{fmt.Sprintf("[%s](../sim/sweep/experiments/%s.txt)", half, name), strings.NewReplacer("ms..", "–", "ms", " ms").Replace(timeout), paper}
+		cells := []string{fmt.Sprintf("[%s](../../sim/sweep/experiments/%s.txt)", half, name), strings.NewReplacer("ms..", "–", "ms", " ms").Replace(timeout), paper}
 		for _, column := range []string{"median", "mean", "max"} {
 			cells = append(cells, o.sweepCell(name, "failover: time without a leader over the seeds", column, timeout))
 		}

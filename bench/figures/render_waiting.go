@@ -9,7 +9,7 @@ import (
 
 const waitingDisks = "aws-gp3 azure-s10 azure-p4 aws-gp2"
 
-// waitingCommand runs the sweeps of docs/waiting.md.
+// waitingCommand runs the sweeps of docs/lab/waiting.md.
 const waitingCommand = build + `sweep() { echo "experiment $1"; mkdir "$OUT/$1"; bin/holdfast sim sweep "${@:2}" --seeds 1..3 --report "$OUT/$1"; }
 	sweep sync waiting-closed
 	sweep rtt waiting-closed --param fsync=17ms --param rtt=0s,2ms,4ms,6ms,8ms,15ms,30ms

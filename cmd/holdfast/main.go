@@ -6,7 +6,7 @@
 //	holdfast --name n1 --data-dir n1.etcd
 //
 // Package app assembles the commands of ctl, sim, linearizability, course and bench.
-// docs/commands.md is their reference.
+// docs/reference/commands.md is their reference.
 package main
 
 import "github.com/holdfast-db/holdfast/cmd/holdfast/app"

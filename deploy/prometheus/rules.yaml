@@ -7,7 +7,7 @@
 # The rules also select pods with the label app.kubernetes.io/name=holdfast, in any job and as one cluster per namespace.
 # Scrape every member: a member that is not a target counts as down.
 #
-# "critical" means that clients are affected, or will be after one more failure. docs/metrics.md explains each metric.
+# "critical" means that clients are affected, or will be after one more failure. docs/reference/metrics.md explains each metric.
 groups:
   - name: holdfast
     rules:

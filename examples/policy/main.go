@@ -1,5 +1,5 @@
 // Command policy is the holdfast program with one more batching policy, "paced", which starts at
-// most one WAL write per period. See docs/batching.md.
+// most one WAL write per period. See docs/lab/batching.md.
 package main
 
 import (

@@ -21,7 +21,7 @@ import (
 const historyCheckHelp = `Check whether a recorded history of client operations is linearizable. FILE is either
 Holdfast's NDJSON, as torture writes it, or a Jepsen history of registers: history.edn,
 its JSON equivalent, history.txt or jepsen.log. The format is recognized from the content.
-With "-", the history is read from stdin. The size limit is 256 MiB. docs/history.md
+With "-", the history is read from stdin. The size limit is 256 MiB. docs/lab/history.md
 describes the formats.
 
 A violation is explained on stdout and drawn in an HTML file, using Porcupine.

@@ -215,7 +215,7 @@ func TestLongCheckShowsProgress(t *testing.T) {
 
 // The manual's examples have the verdicts and the output that it shows.
 func TestHistoryManual(t *testing.T) {
-	page, err := os.ReadFile("../../docs/history.md")
+	page, err := os.ReadFile("../../docs/lab/history.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@
 // A policy sees counts and times, and returns a [Decision]. It has no access to the WAL or to
 // responses, so it can delay a sync, but cannot skip the sync or acknowledge a write before it.
 //
-// [Register] gives a policy a name for --batch-policy. docs/batching.md shows a complete program.
+// [Register] gives a policy a name for --batch-policy. docs/lab/batching.md shows a complete program.
 package batch
 
 import "time"

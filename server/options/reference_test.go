@@ -8,9 +8,9 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/reference"
 )
 
-// TestReference generates docs/configuration.md from the table of options.
+// TestReference generates docs/reference/configuration.md from the table of options.
 func TestReference(t *testing.T) {
-	reference.Check(t, "../../docs/configuration.md", configurationPage())
+	reference.Check(t, "../../docs/reference/configuration.md", configurationPage())
 }
 
 const configurationIntroduction = `# Configuration reference

@@ -8,7 +8,7 @@ import (
 // refusesForRoom reports whether the encoded command body must be rejected because disks are full. While a quorum has
 // space, commands are normally accepted: a leader without space transfers leadership (hand_over.go), and a follower
 // forwards them as long as it can append to its WAL. Once no quorum has space, what remains in the preallocated WAL
-// segments is saved for the commands that allowedOnFullDisk accepts (docs/disk-faults.md).
+// segments is saved for the commands that allowedOnFullDisk accepts (docs/reference/disk-faults.md).
 func (c *Core) refusesForRoom(body []byte) bool {
 	return c.shortOfRoom() && !c.allowedOnFullDisk(body)
 }

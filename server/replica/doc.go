@@ -22,7 +22,7 @@
 // an event never blocks.
 //
 // The actors are in core_actor.go, log_actor.go and apply_actor.go; frame.go handles
-// peer messages. docs/tour.md follows a write through the code.
+// peer messages. docs/lab/tour.md follows a write through the code.
 //
 // # Writes
 //

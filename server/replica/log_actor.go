@@ -121,7 +121,7 @@ func (l *Log) write(p *raft.Persist, entriesMax int, out *Output) error {
 }
 
 // append writes the batches in l.waiting to the WAL, and sends the core a PersistedEvent once all are durable. A full
-// disk is not fatal (docs/disk-faults.md): the remaining batches stay in l.waiting and are retried every second.
+// disk is not fatal (docs/reference/disk-faults.md): the remaining batches stay in l.waiting and are retried every second.
 // Meanwhile the member acknowledges no entries, but can still vote (full_disk_vote.go).
 func (l *Log) append(out *Output) error {
 	for len(l.waiting) > 0 {
@@ -222,7 +222,7 @@ func (l *Log) compact(ev compactEvent, out *Output) error {
 }
 
 // tick runs the log actor's periodic work. When the markTimer expires, it appends a mark to the WAL: a
-// batch without entries, which proves to recovery that the preceding batch was durable (docs/log-format.md, "Marks").
+// batch without entries, which proves to recovery that the preceding batch was durable (docs/reference/log-format.md, "Marks").
 // Once per second it may also update the superblock.
 func (l *Log) tick(passed int64, out *Output) error {
 	second := int64(l.cfg.ticksPerSecond())

@@ -4,7 +4,7 @@ import "github.com/holdfast-db/holdfast/raft"
 
 // A member whose disk was wiped, rolled back or corrupted has lost durable state and must not vote. It
 // can rejoin under the same member ID with a new disk, and so with a new incarnation
-// (docs/log-format.md, recovery step 11).
+// (docs/reference/log-format.md, recovery step 11).
 //
 // A voter's incarnation can't change (raft/incarnation.go), so readmission takes two configuration
 // changes. The first demotes the member to a learner. The second makes it a joining member with the new

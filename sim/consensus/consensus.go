@@ -1,6 +1,6 @@
 // Package consensus is the interface between a replicated log and the simulator. Implement [Node] with Raft,
 // Multi-Paxos, Viewstamped Replication or another protocol, and package harness runs the implementation under faults
-// and checks it. docs/protocols.md is the manual.
+// and checks it. docs/lab/protocols.md is the manual.
 //
 // A Node is a deterministic state machine. The host calls one method at a time, never from inside another method, and
 // no simulated time passes during a call. A Node must not start goroutines, read a clock, use a global random source or

@@ -48,7 +48,7 @@ func mutantsNamed(t *testing.T, ids string) (list []mutant) {
 	return list
 }
 
-// TestSearchedMutants checks the lists. With -search, it prints the lines from which docs/search.md is generated.
+// TestSearchedMutants checks the lists. With -search, it prints the lines from which docs/lab/search.md is generated.
 func TestSearchedMutants(t *testing.T) {
 	root, err := checkout.Root()
 	if err != nil {

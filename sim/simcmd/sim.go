@@ -33,7 +33,7 @@ in place of the summary, if it passes and has no claims or narration. --verbose 
 summary with the settings, all counters and, after a failure, the last events.
 
 --protocol simulates another implementation of consensus, such as your own (see "holdfast
-sim init" and docs/protocol-commands.md). A failing seed is then shrunk to a scenario file.
+sim init" and docs/lab/protocol-commands.md). A failing seed is then shrunk to a scenario file.
 
 Exit codes: 0 passed, 10 the code under test panicked or exited unexpectedly, 11 a
 safety check failed, 12 a liveness check or a scenario's expectation failed, or the

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
 )
 
-const initHelp = `Prepare a directory for your own implementation of a consensus protocol (docs/protocols.md).
+const initHelp = `Prepare a directory for your own implementation of a consensus protocol (docs/lab/protocols.md).
 
 Holdfast's Go module isn't published, so this command unpacks the simulator's sources into
 your cache directory, and points go.mod at them. It creates go.mod if DIR is in no module.

@@ -35,7 +35,7 @@ SCENARIO. Without --protocol, it checks holdfast-raft, the server's package raft
 The result is "complete within these bounds", or a shortest counterexample as a scenario
 file, or the depth at which a limit or Ctrl-C stopped the search. It lists the events
 and the kinds of messages that the search reached, and warns of the events that no run
-had. docs/search.md says what the search leaves out.
+had. docs/lab/search.md says what the search leaves out.
 
 Exit codes: 0 complete, 1 incomplete, 10 the code panicked or is not deterministic, 11 a
 safety check failed, 12 the code hung or a line of SCENARIO failed.`

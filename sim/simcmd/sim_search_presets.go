@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
 )
 
-// preset is a search whose result docs/search.md publishes for package raft. about describes the start.
+// preset is a search whose result docs/lab/search.md publishes for package raft. about describes the start.
 type preset struct {
 	name, about, start string
 	bounds             harness.Bounds

@@ -27,7 +27,7 @@ on all cores, and report throughput, latency, unavailability, elections, message
 syncs. All times are simulated. sim/scenarios/README.md defines the figures.
 
 FILE is a scenario file, a scenario of the library, or one of the experiments in
-docs/experiments.md:%s
+docs/lab/experiments.md:%s
 
 The text output has the medians over the seeds. CSV has one record for each run and
 window, and JSON one line for each run. The output is the same for any number of workers.

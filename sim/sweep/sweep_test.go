@@ -185,7 +185,7 @@ func TestReport(t *testing.T) {
 }
 
 // TestExperiments runs each experiment with few values and seeds, and checks the effect that
-// docs/experiments.md describes: a figure's median is within a range, for each combination.
+// docs/lab/experiments.md describes: a figure's median is within a range, for each combination.
 func TestExperiments(t *testing.T) {
 	type values = map[string][]string
 	cases := map[string]struct {

@@ -7,7 +7,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// The rows in this file measure requests whose cost must not follow the size of the store (docs/storage.md).
+// The rows in this file measure requests whose cost must not follow the size of the store (docs/reference/storage.md).
 
 const amongManyKeys topic = "Small requests among 100,000 keys (one member)"
 

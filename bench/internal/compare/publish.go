@@ -19,7 +19,7 @@ import (
 const ResultsFile = "bench/results.json"
 
 const (
-	pageFile   = "docs/benchmarks.md"
+	pageFile   = "docs/lab/benchmarks.md"
 	chartFile  = "docs/plots/throughput.svg"
 	readmeFile = "README.md"
 
@@ -130,7 +130,7 @@ func (r *results) section() string {
 		}
 		fmt.Fprintf(&b, "Rows marked <sup>%d</sup>: commit %s against etcd %s, on %s.\n", i+1, o.Commit, o.Etcd, machine)
 	}
-	fmt.Fprintf(&b, "\n![Throughput of Holdfast relative to etcd, by workload](%s)\n\n", strings.TrimPrefix(chartFile, "docs/"))
+	fmt.Fprintf(&b, "\n![Throughput of Holdfast relative to etcd, by workload](%s)\n\n", "../"+strings.TrimPrefix(chartFile, "docs/"))
 	fmt.Fprintf(&b, "%s\n### Where Holdfast is slower or larger\n\n%s", table(entries, from).Markdown(), losses(entries))
 	return b.String()
 }

@@ -32,7 +32,7 @@ func Profile(m harness.Machine, results []harness.Result) string {
 		}
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "# A disk profile for --disk-profile (docs/disk-profiles.md), measured by holdfast bench fsync.\n# Directory: %q\n# Machine: %q\n", m.Dir, m.Summary())
+	fmt.Fprintf(&b, "# A disk profile for --disk-profile (docs/lab/disk-profiles.md), measured by holdfast bench fsync.\n# Directory: %q\n# Machine: %q\n", m.Dir, m.Summary())
 	if why := m.Pointless(find(results, usual).Percentile(50)); why != "" {
 		fmt.Fprintf(&b, "# Warning: %s\n", why)
 	}

@@ -1,5 +1,5 @@
 // Package app is the holdfast program as a function, for a main package that first registers its
-// own batching policies. docs/batching.md has an example.
+// own batching policies. docs/lab/batching.md has an example.
 package app
 
 import (

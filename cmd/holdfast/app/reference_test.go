@@ -15,14 +15,14 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/reference"
 )
 
-// TestReference generates docs/commands.md from the command tree.
+// TestReference generates docs/reference/commands.md from the command tree.
 func TestReference(t *testing.T) {
 	for _, variable := range os.Environ() { // these variables change the defaults of flags
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "HOLDFAST_") || strings.HasPrefix(name, "ETCDCTL_") {
 			t.Setenv(name, "")
 		}
 	}
-	reference.Check(t, "../../../docs/commands.md", commandsPage(newRoot()))
+	reference.Check(t, "../../../docs/reference/commands.md", commandsPage(newRoot()))
 }
 
 const commandsIntroduction = `# Command reference

@@ -11,7 +11,7 @@ import (
 )
 
 func teachingPage(t *testing.T) string {
-	text, err := os.ReadFile("../../../docs/teaching.md")
+	text, err := os.ReadFile("../../../docs/lab/teaching.md")
 	if err != nil {
 		t.Fatal(err)
 	}

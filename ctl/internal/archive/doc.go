@@ -1,5 +1,5 @@
 // Package archive writes and reads the directory of a continuous backup. docs/archive.md is the manual, and
-// docs/archive-format.md specifies the files.
+// docs/reference/archive-format.md specifies the files.
 //
 // An archive has base snapshots, and segments with the committed entries that follow them. The files that continue one
 // cluster's log form a history. A span is a base and the unbroken run of segments after the base; each point in a span

@@ -1,6 +1,6 @@
 // Package diskmodel computes the duration of a sync on a disk with a latency distribution, limits on IOPS and
 // bandwidth, and burst credits. The simulator uses the model in virtual time, and package testdisk in real time.
-// docs/disk-profiles.md describes the model, its assumptions and the text of a [Profile].
+// docs/lab/disk-profiles.md describes the model, its assumptions and the text of a [Profile].
 //
 // The package is deterministic: the time and the random source are arguments, and the model uses only integers.
 package diskmodel

@@ -1,5 +1,5 @@
 // Package feed defines the gRPC stream on which a member sends its committed entries, state hashes and base snapshots
-// to "holdfast backup --follow". docs/archive-format.md specifies the messages.
+// to "holdfast backup --follow". docs/reference/archive-format.md specifies the messages.
 //
 // The follower pulls: the member sends one bounded [Response] for each [Request], and reads the entries from its WAL.
 // The member therefore queues nothing for a follower, and keeps no entry longer because of a follower.

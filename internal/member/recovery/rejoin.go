@@ -11,7 +11,7 @@ import (
 )
 
 // A member whose disk was emptied, damaged or replaced by an older copy may have lost votes and acknowledged entries,
-// so it must not vote under its old disk ID, or incarnation (docs/log-format.md, recovery step 11). If peers can't
+// so it must not vote under its old disk ID, or incarnation (docs/reference/log-format.md, recovery step 11). If peers can't
 // repair the disk, the member asks a quorum that shares its history to readmit it with a new incarnation. The old
 // data stays untouched until the quorum agrees, and is then moved to a subdirectory.
 

@@ -12,7 +12,7 @@ import (
 )
 
 // repair fetches missing or damaged entries and snapshots from peers that share this disk's history
-// (docs/log-format.md, recovery step 9). The member keeps its disk ID (incarnation), its vote and every entry that
+// (docs/reference/log-format.md, recovery step 9). The member keeps its disk ID (incarnation), its vote and every entry that
 // may have committed, so the repair needs no quorum.
 type repair struct {
 	*starter

@@ -1,6 +1,6 @@
 // Command applications runs the manual's example uses with real client libraries, while ordinary events happen to real
 // clusters of Holdfast and of etcd. It fails if Holdfast violates an application's invariant, or stops an application
-// that keeps running on etcd. docs/applications.md has the rules and the flags.
+// that keeps running on etcd. docs/reference/applications.md has the rules and the flags.
 //
 // In reading order: events.go lists the events, and trial.go runs one. application.go defines the applications and
 // their protocol. The applications are in go_program.go, go_uses.go and testdata, and libraries.go starts them.

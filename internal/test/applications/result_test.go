@@ -44,7 +44,7 @@ func TestCompare(t *testing.T) {
 
 // TestManual checks that the manual's tables list exactly the program's exceptions and events.
 func TestManual(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/applications.md")
+	page, err := os.ReadFile("../../../docs/reference/applications.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func TestManual(t *testing.T) {
 		section, _, _ = strings.Cut(section, "\n## ")
 		got := slices.DeleteFunc(strings.Split(section, "\n"), func(line string) bool { return !strings.HasPrefix(line, "| `") })
 		if !slices.Equal(got, want) {
-			t.Errorf("the table under %q in docs/applications.md must have these rows:\n%s", heading, strings.Join(want, "\n"))
+			t.Errorf("the table under %q in docs/reference/applications.md must have these rows:\n%s", heading, strings.Join(want, "\n"))
 		}
 	}
 }

@@ -11,7 +11,7 @@
 //	make conformance CONFORMANCE='-proxy'             # clients reach each member through a grpc-proxy
 //
 // The client suite (tests/common) measures compatibility, because it tests what any client can do. The process suite
-// (tests/e2e) also tests etcd's database file and tools, where Holdfast differs by design. docs/benchmarks.md has the
+// (tests/e2e) also tests etcd's database file and tools, where Holdfast differs by design. docs/lab/benchmarks.md has the
 // results.
 //
 // # Steps

@@ -28,7 +28,7 @@ type measurement struct {
 type row struct{ cpu, allocations string }
 
 func readTable(t *testing.T) map[string]row {
-	page, err := os.ReadFile("../../../docs/storage.md")
+	page, err := os.ReadFile("../../../docs/reference/storage.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-// Package costs enforces the table of costs in docs/storage.md.
+// Package costs enforces the table of costs in docs/reference/storage.md.
 //
 // The program in measure runs generated operations on two members of the production replica, once with N and once with
 // 10 N of each thing that a store holds. The test builds the program with the compiler's coverage counters, so that a

@@ -203,7 +203,7 @@ func (g *AuthGenerator) readUsers() Step {
 	}
 }
 
-// request draws a client's requests for keys and leases. No range ends before it begins: docs/differences.md has the
+// request draws a client's requests for keys and leases. No range ends before it begins: docs/reference/differences.md has the
 // permissions that an empty one needs.
 func (g *AuthGenerator) request() Step {
 	key, end := g.span()

@@ -24,7 +24,7 @@
 // and member IDs, terms, and the sizes and indexes in Status are ignored, and URLs are only counted. Remaining TTLs may
 // differ by two seconds plus the duration of the longest step. Lists of keys and leases that etcd builds from Go maps
 // are sorted first. For JSON, the comparison covers the message, HTTP status, content type and structure (field names,
-// order and value types). For a snapshot, it covers what a client verifies in the stream. docs/differences.md lists the
+// order and value types). For a snapshot, it covers what a client verifies in the stream. docs/reference/differences.md lists the
 // known differences, which the generators avoid. The exception is a repeated Lock or Campaign call: Holdfast rewrites
 // its key, so the test adds that write to etcd.
 //

@@ -61,7 +61,7 @@ func clearClusterSpecific(s Step, m proto.Message) {
 		if add, ok := m.(*pb.MemberAddResponse); ok {
 			clearMembers([]*pb.Member{add.Member})
 		}
-	case *healthpb.HealthListResponse: // etcd lists no named service (docs/differences.md)
+	case *healthpb.HealthListResponse: // etcd lists no named service (docs/reference/differences.md)
 		maps.DeleteFunc(r.Statuses, func(name string, _ *healthpb.HealthCheckResponse) bool { return name != "" })
 	case *pb.HashResponse: // of a file
 		r.Hash = min(r.Hash, 1)

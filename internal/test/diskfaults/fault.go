@@ -46,7 +46,7 @@ var logFaults = []fault{
 
 func zeroSector(s site) error { return zero(s.file, s.value/sectorBytes*sectorBytes, sectorBytes) }
 
-// formatFaults hit what Holdfast's log has besides (docs/log-format.md).
+// formatFaults hit what Holdfast's log has besides (docs/reference/log-format.md).
 var formatFaults = []fault{
 	{"the segment's header zeroed", func(s site) error { return zero(s.file, 0, blockBytes) }},
 	{"a bit flipped in an identity table", func(s site) error { return flip(s.file, s.start+headerBytes, 0) }},

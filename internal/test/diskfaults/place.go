@@ -103,7 +103,7 @@ func etcdRecords(dataDir string) (records []record, err error) {
 	return records, err
 }
 
-// holdfastRecords lists the batches of Holdfast's log (docs/log-format.md).
+// holdfastRecords lists the batches of Holdfast's log (docs/reference/log-format.md).
 func holdfastRecords(dataDir string) (records []record, err error) {
 	err = wal.Cat(disk.OS{}, dataDir, func(b wal.BatchRow) error {
 		at := int64(b.At.Block) * blockBytes

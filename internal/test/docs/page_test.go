@@ -164,7 +164,7 @@ date
 // pages returns the documents whose commands are run.
 func pages(t *testing.T) (pages []string) {
 	t.Helper()
-	for _, pattern := range []string{"README.md", "docs/operate.md", "docs/tls.md", "docs/backup.md", "docs/archive.md", "docs/keys.md", "docs/from-etcd.md", "docs/zookeeper.md", "docs/protocol-commands.md", "docs/search.md", "docs/uses/*.md"} {
+	for _, pattern := range []string{"README.md", "docs/operate.md", "docs/tls.md", "docs/backup.md", "docs/archive.md", "docs/keys.md", "docs/from-etcd.md", "docs/zookeeper.md", "docs/lab/protocol-commands.md", "docs/lab/search.md", "docs/uses/*.md"} {
 		found, err := filepath.Glob(filepath.Join(root, pattern))
 		if err != nil || len(found) == 0 {
 			t.Fatalf("%s: %v, %v", pattern, found, err)

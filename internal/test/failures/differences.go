@@ -108,5 +108,5 @@ var differences = []difference{{
 	`.*`, `Maintenance.Downgrade`, `InvalidArgument "invalid downgrade target version" early`, `.*`,
 	"`Downgrade`",
 	"supported, if there is a quorum",
-	"always refused at once; see [rollback](upgrade.md#rollback)",
+	"always refused at once; see [rollback](../upgrade.md#rollback)",
 }}

@@ -74,7 +74,7 @@ func TestJudge(t *testing.T) {
 }
 
 func TestManualHasTables(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/failures.md")
+	page, err := os.ReadFile("../../../docs/reference/failures.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +90,7 @@ func TestManualHasTables(t *testing.T) {
 		_, section, _ = strings.Cut(section, "---|\n")
 		section, _, _ = strings.Cut(section, "\n\n")
 		if got := strings.Split(strings.TrimSpace(section), "\n"); !slices.Equal(got, want) {
-			t.Errorf("the table under %q in docs/failures.md must have these rows:\n%s", heading, strings.Join(want, "\n"))
+			t.Errorf("the table under %q in docs/reference/failures.md must have these rows:\n%s", heading, strings.Join(want, "\n"))
 		}
 	}
 }

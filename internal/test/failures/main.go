@@ -1,6 +1,6 @@
 // Command failures makes every RPC through the Go client, without a deadline, while a member is in a lasting condition
 // such as a partition. It compares the results of Holdfast, its previous release and etcd, and fails at any difference
-// that the manual doesn't list. docs/failures.md has the rules and the flags.
+// that the manual doesn't list. docs/reference/failures.md has the rules and the flags.
 //
 // In reading order: conditions.go and calls.go are the two axes of the table. trial.go runs the calls of one condition
 // side by side, and survey.go finds what they left behind. result.go compares the servers, differences.go lists the

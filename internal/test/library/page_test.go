@@ -30,7 +30,7 @@ func TestGoBlocksAreTestedCode(t *testing.T) {
 			tested.WriteString(squeeze(string(code)))
 		}
 	}
-	for _, page := range []string{"docs/library.md", "docs/simulate-your-code.md", "docs/protocols.md"} {
+	for _, page := range []string{"docs/reference/library.md", "docs/lab/simulate-your-code.md", "docs/lab/protocols.md"} {
 		blocks := regexp.MustCompile("(?ms)^```go\r?\n(.*?)^```").FindAllStringSubmatch(readPage(t, page), -1)
 		if len(blocks) == 0 {
 			t.Fatalf("%s has no Go block", page)
@@ -49,12 +49,12 @@ func TestPageNamesEveryPackage(t *testing.T) {
 	cmd.Dir = root
 	out, err := cmd.Output()
 	must(t, err)
-	page := readPage(t, "docs/library.md")
+	page := readPage(t, "docs/reference/library.md")
 	for _, path := range strings.Fields(string(out)) {
 		name := strings.TrimPrefix(path, "github.com/holdfast-db/holdfast/")
 		top, _, _ := strings.Cut(name, "/")
 		if !strings.Contains(path+"/", "/internal/") && !strings.Contains(page, "`"+name+"`") && !strings.Contains(page, "`"+top+"/...`") {
-			t.Errorf("docs/library.md doesn't mention package %s", name)
+			t.Errorf("docs/reference/library.md doesn't mention package %s", name)
 		}
 	}
 }

@@ -10,12 +10,12 @@ import (
 	"testing"
 )
 
-// TestPolicyProgram builds the program of docs/batching.md in a module of its own, and gives its policy to each driver.
+// TestPolicyProgram builds the program of docs/lab/batching.md in a module of its own, and gives its policy to each driver.
 func TestPolicyProgram(t *testing.T) {
 	t.Parallel()
 	checkout, err := filepath.Abs(root)
 	must(t, err)
-	program := regexp.MustCompile("(?ms)^```go\r?\n(.*?)^```").FindStringSubmatch(readPage(t, "docs/batching.md"))
+	program := regexp.MustCompile("(?ms)^```go\r?\n(.*?)^```").FindStringSubmatch(readPage(t, "docs/lab/batching.md"))
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(program[1]), 0o644))
 	must(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module paced\n\ngo 1.26.0\n"), 0o644))

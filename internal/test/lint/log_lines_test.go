@@ -21,22 +21,22 @@ var logCalls = map[string]int{"Warn": 0, "Error": 0, "Log": 2, "warn": 0, "retry
 // noServer are the folders and files whose code doesn't run in a member.
 var noServer = regexp.MustCompile(`^(bench|examples|sim|internal/disk/disktest|internal/test|server/grpcproxy|server/tcpproxy)/|^ctl/internal/serve/(grpc_proxy|gateway)|_test\.go$`)
 
-// TestManualExplainsLogLines: docs/log-messages.md explains every message that a member logs above level info, and
+// TestManualExplainsLogLines: docs/reference/log-messages.md explains every message that a member logs above level info, and
 // no message that doesn't exist.
 func TestManualExplainsLogLines(t *testing.T) {
 	logged := loggedTexts(t)
 	if len(logged) < 50 {
 		t.Fatalf("only %d log lines were found: they are no longer recognized", len(logged))
 	}
-	explained := firstColumn(readProject(t, "docs/log-messages.md"))
+	explained := firstColumn(readProject(t, "docs/reference/log-messages.md"))
 	for _, text := range explained {
 		if !slices.ContainsFunc(logged, text.MatchString) {
-			t.Errorf("docs/log-messages.md explains a log line that no member writes: %v", text)
+			t.Errorf("docs/reference/log-messages.md explains a log line that no member writes: %v", text)
 		}
 	}
 	for _, text := range logged {
 		if !slices.ContainsFunc(explained, func(p *regexp.Regexp) bool { return p.MatchString(text) }) {
-			t.Errorf("docs/log-messages.md doesn't say what this line means: %s", text)
+			t.Errorf("docs/reference/log-messages.md doesn't say what this line means: %s", text)
 		}
 	}
 }

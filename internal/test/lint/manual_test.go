@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -47,12 +48,58 @@ func TestLinksNameSections(t *testing.T) {
 	}
 }
 
+// TestIndexListsEveryPage checks that docs/reference and docs/lab list their own pages, and docs/README.md all others.
 func TestIndexListsEveryPage(t *testing.T) {
-	index := readProject(t, "docs/README.md")
 	for _, file := range readTree(t).files {
-		page, ok := strings.CutPrefix(file, "docs/")
-		if ok && path.Ext(page) == ".md" && page != "README.md" && !strings.Contains(index, "]("+page+")") {
-			t.Errorf("docs/README.md doesn't list %s; add a link to its table", page)
+		if !strings.HasPrefix(file, "docs/") || path.Ext(file) != ".md" || file == "docs/README.md" || movedTo(readProject(t, file)) != "" {
+			continue
+		}
+		folder := path.Dir(file)
+		if folder == "docs/uses" || path.Base(file) == "README.md" {
+			folder = "docs"
+		}
+		if page := strings.TrimPrefix(file, folder+"/"); !strings.Contains(readProject(t, folder+"/README.md"), "]("+page+")") {
+			t.Errorf("%s/README.md doesn't list %s; add a link to its table", folder, page)
+		}
+	}
+}
+
+var pointerPage = regexp.MustCompile(`^This page has moved to \[.*\]\((.*)\)\.\n$`)
+
+// movedTo returns the target of a page that only points to its new place, or "" for any other page.
+func movedTo(page string) string {
+	if m := pointerPage.FindStringSubmatch(page); m != nil {
+		return m[1]
+	}
+	return ""
+}
+
+// TestEveryLinkHasTarget checks that relative links lead to a file, and that only releases rely on the pointer pages.
+func TestEveryLinkHasTarget(t *testing.T) {
+	files := readTree(t).files
+	pointers := slices.DeleteFunc(slices.Clone(files), func(file string) bool {
+		return path.Ext(file) != ".md" || movedTo(readProject(t, file)) == ""
+	})
+	for _, file := range files {
+		if !isSource(file) || strings.HasPrefix(file, "internal/test/lint/") {
+			continue
+		}
+		text := readProject(t, file)
+		for _, pointer := range pointers {
+			if strings.Contains(text, pointer) {
+				t.Errorf("%s names %s, which has moved; use the new path", file, pointer)
+			}
+		}
+		if path.Ext(file) != ".md" {
+			continue
+		}
+		for _, m := range link.FindAllStringSubmatch(fenced.ReplaceAllString(text, ""), -1) {
+			target := path.Join(path.Dir(file), m[1])
+			if _, err := os.Stat("../../../" + target); err != nil && !strings.Contains(m[1], "://") {
+				t.Errorf("%s links to %s, which doesn't exist", file, target)
+			} else if slices.Contains(pointers, target) {
+				t.Errorf("%s links to %s, which has moved; use the new path", file, target)
+			}
 		}
 	}
 }

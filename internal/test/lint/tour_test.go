@@ -9,29 +9,29 @@ import (
 )
 
 var (
-	// linkedName matches a Go name that links to its file: [`Tick`](../raft/node.go).
+	// linkedName matches a Go name that links to its file: [`Tick`](../../raft/node.go).
 	linkedName = regexp.MustCompile("\\[`(\\w+)`\\]\\(([\\w./-]+\\.go)\\)")
 	goBlock    = regexp.MustCompile("(?ms)^ *```go\n(.*?)^ *```")
 )
 
-// TestTourMatchesSource checks that each linked name in docs/tour.md is declared in the file that it links to, and
+// TestTourMatchesSource checks that each linked name in docs/lab/tour.md is declared in the file that it links to, and
 // that each excerpt occurs in the file named on its first line.
 func TestTourMatchesSource(t *testing.T) {
-	tour, p := readProject(t, "docs/tour.md"), readTree(t)
+	tour, p := readProject(t, "docs/lab/tour.md"), readTree(t)
 	links, excerpts := linkedName.FindAllStringSubmatch(tour, -1), goBlock.FindAllStringSubmatch(tour, -1)
 	if len(links) < 50 || len(excerpts) < 5 {
 		t.Fatalf("found only %d links and %d excerpts: the patterns no longer match", len(links), len(excerpts))
 	}
 	for _, m := range links {
-		if file := path.Join("docs", m[2]); !p.declared[file][m[1]] {
-			t.Errorf("docs/tour.md: %s does not declare %s", file, m[1])
+		if file := path.Join("docs/lab", m[2]); !p.declared[file][m[1]] {
+			t.Errorf("docs/lab/tour.md: %s does not declare %s", file, m[1])
 		}
 	}
 	for _, m := range excerpts {
 		first, excerpt, _ := strings.Cut(m[1], "\n")
 		file := strings.TrimPrefix(strings.TrimSpace(first), "// ")
 		if err := findExcerpt(readProject(t, file), excerpt); err != nil {
-			t.Errorf("docs/tour.md: excerpt of %s: %v", file, err)
+			t.Errorf("docs/lab/tour.md: excerpt of %s: %v", file, err)
 		}
 	}
 }

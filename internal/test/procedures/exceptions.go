@@ -17,14 +17,14 @@ var (
 	}
 	forgetfulMajority = &exception{
 		prevents: "Members that have lost durable state could elect a leader that lacks acknowledged writes.",
-		wayOut:   "Run `holdfast recover` on the [most advanced disk](recovery.md#loss-of-quorum).",
+		wayOut:   "Run `holdfast recover` on the [most advanced disk](../recovery.md#loss-of-quorum).",
 	}
 	mixedFiles = &exception{
 		prevents: "Files of different ages look like a disk that lost acknowledged writes. A start would hide that loss.",
 		wayOut:   "Replace the whole directory with an atomic copy, or run `holdfast recover --accept-loss`.",
 	}
 	dataOutsideFolder = &exception{
-		prevents: "Holdfast's data is [outside the folder `member`](from-etcd.md#the-member-folder), so the member would start empty.",
+		prevents: "Holdfast's data is [outside the folder `member`](../from-etcd.md#the-member-folder), so the member would start empty.",
 		wayOut:   "Copy the whole data directory, or write a database file with `holdfast salvage`.",
 	}
 	twoClusters = &exception{

@@ -14,7 +14,7 @@ import (
 
 // TestManual checks that the manual's tables list exactly the program's exceptions and procedures.
 func TestManual(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/procedures.md")
+	page, err := os.ReadFile("../../../docs/reference/procedures.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func TestManual(t *testing.T) {
 		section, _, _ = strings.Cut(section, "\n## ")
 		got := slices.DeleteFunc(strings.Split(section, "\n"), func(line string) bool { return !strings.HasPrefix(line, "| `") })
 		if !slices.Equal(got, want) {
-			t.Errorf("the table under %q in docs/procedures.md must have these rows:\n%s", heading, strings.Join(want, "\n"))
+			t.Errorf("the table under %q in docs/reference/procedures.md must have these rows:\n%s", heading, strings.Join(want, "\n"))
 		}
 	}
 }

@@ -1,4 +1,4 @@
-// Package reference supports the tests that generate docs/commands.md and docs/configuration.md.
+// Package reference supports the tests that generate docs/reference/commands.md and docs/reference/configuration.md.
 package reference
 
 import (

@@ -1,5 +1,5 @@
 // Package flexibleraft is the short Raft with separate sizes for the election quorum and the replication quorum.
-// It accepts unsafe sizes, so that the simulator can find them (docs/experiments.md).
+// It accepts unsafe sizes, so that the simulator can find them (docs/lab/experiments.md).
 package flexibleraft
 
 import (

@@ -3,9 +3,9 @@
 //	func TestPaxos(t *testing.T) { harness.Test(t, Protocol, harness.Search{}) }
 //
 // [Test] and [Check] run many seeds, and shrink the first failure to a scenario. [Run] performs one run, of a seed or
-// of a scenario from [ParseScenario]. docs/protocols.md describes the faults, the checks and the settings.
+// of a scenario from [ParseScenario]. docs/lab/protocols.md describes the faults, the checks and the settings.
 //
-// [TestExhaustive] and [Exhaust] check every order of events within bounds instead (docs/search.md).
+// [TestExhaustive] and [Exhaust] check every order of events within bounds instead (docs/lab/search.md).
 package harness
 
 import "github.com/holdfast-db/holdfast/sim/consensus/internal/world"

@@ -18,6 +18,6 @@ func TestRandomFaults(t *testing.T) {
 func TestFigure2StaysShort(t *testing.T) {
 	text, err := os.ReadFile("raft.go")
 	if lines := bytes.Count(text, []byte("\n")); err != nil || lines >= 500 {
-		t.Errorf("raft.go has %d lines, but docs/tour.md promises under 500 (%v)", lines, err)
+		t.Errorf("raft.go has %d lines, but docs/lab/tour.md promises under 500 (%v)", lines, err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// The parts of the WAL's format (docs/log-format.md) that the cases need to place their damage.
+// The parts of the WAL's format (docs/reference/log-format.md) that the cases need to place their damage.
 const (
 	blockBytes  = 4096
 	headerBytes = 128

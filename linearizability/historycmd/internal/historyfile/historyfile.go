@@ -1,5 +1,5 @@
 // Package historyfile parses the files that "holdfast history check" accepts: the NDJSON of package linearizability,
-// and Jepsen's histories of registers as a log, EDN or JSON. docs/history.md describes the formats.
+// and Jepsen's histories of registers as a log, EDN or JSON. docs/lab/history.md describes the formats.
 package historyfile
 
 import (

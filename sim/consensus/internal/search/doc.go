@@ -1,5 +1,5 @@
 // Package search visits all states that a cluster can reach within bounds, breadth first. It is deterministic; package
-// harness adds the watchdog, and confirms a counterexample in the ordinary simulator. docs/search.md is the manual.
+// harness adds the watchdog, and confirms a counterexample in the ordinary simulator. docs/lab/search.md is the manual.
 //
 // A step gives one input to one member. Members and checks are deterministic, and each has far fewer states than the
 // cluster. Their states are therefore numbered, and the result of each pair of a state and an input is computed once:

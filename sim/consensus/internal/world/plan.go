@@ -37,7 +37,7 @@ func FaultNames() []string {
 // ParamPrefix begins the settings that are parameters of the protocol.
 const ParamPrefix = "Protocol."
 
-// plan holds the settings of a run. docs/protocols.md describes them.
+// plan holds the settings of a run. docs/lab/protocols.md describes them.
 type plan struct {
 	nodes  int
 	faults []string // empty: all kinds

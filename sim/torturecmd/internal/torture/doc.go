@@ -1,5 +1,5 @@
 // Package torture injects faults into a cluster of real server processes under load, and checks the cluster's
-// consistency and durability guarantees. It implements `holdfast torture`; docs/torture.md is the user's guide.
+// consistency and durability guarantees. It implements `holdfast torture`; docs/lab/torture.md is the user's guide.
 //
 // # A round
 //
