@@ -19,28 +19,30 @@ import (
 )
 
 const (
-	// callWithin is how long a request waits for a peer's next dial. A running peer redials every second.
+	// callWithin is how long a request waits for a peer's next incoming connection. A running peer redials every
+	// second.
 	callWithin = 2 * time.Second
-	// retryAfter is how long requests wait for a peer's dials before this member dials again.
+	// retryAfter is how long after a failed request this member uses the peer's incoming connections instead of
+	// dialing.
 	retryAfter = 10 * time.Second
 	// helloWithin bounds the wait for the first bytes of a connection.
 	helloWithin = 5 * time.Second
 )
 
-// Callers are the running peers that dial a member while the member waits for repair or readmission.
-// Their Hellos show where they are now. If the member can't reach such a peer, the member sends its
-// request on the peer's next connection. The zero value is ready for use.
+// Callers tracks the running peers that dial a member while the member waits for repair or readmission. Their Hello
+// messages contain their current URLs. If the member cannot dial such a peer, it sends its request over the peer's next
+// incoming connection. The zero value is ready for use.
 type Callers struct {
 	mu      sync.Mutex
 	callers []*caller
 }
 
-// caller is a URL that a Hello has advertised.
+// caller is a peer URL that was advertised in a Hello.
 type caller struct {
 	url    string
 	hello  transport.Hello
 	ours   bool      // the Hello had this member's cluster ID
-	failed time.Time // of the last direct request, if that request has failed
+	failed time.Time // when the last direct request failed; zero if requests should dial
 	conns  chan net.Conn
 }
 
@@ -63,8 +65,8 @@ func (c *Callers) find(url string) *caller {
 	return nil
 }
 
-// Accept sorts the connections of a listener until the listener is closed. Connections that no request
-// needs go to rest, unread.
+// Accept routes a listener's connections until the listener is closed. A connection that no request is waiting for is
+// passed to rest, which can read it from the first byte.
 func (c *Callers) Accept(l net.Listener, cluster uint64, rest func(net.Conn)) {
 	var sorting sync.WaitGroup
 	var open portmux.Conns
@@ -89,7 +91,8 @@ func (c *Callers) Accept(l net.Listener, cluster uint64, rest func(net.Conn)) {
 	}
 }
 
-// peekHello returns the Hello with which a connection begins, or nil, and a connection that replays it.
+// peekHello returns the connection's initial Hello, or nil if it has none, and a connection that replays the bytes that
+// were read.
 func peekHello(conn net.Conn) (*transport.Hello, net.Conn) {
 	var head bytes.Buffer
 	_ = conn.SetDeadline(time.Now().Add(helloWithin)) // a closed connection fails in the next read
@@ -109,8 +112,8 @@ func peekHello(conn net.Conn) (*transport.Hello, net.Conn) {
 	return &hello, unread
 }
 
-// offer notes a Hello's URLs, and reports whether a waiting request has taken the connection. A
-// connection with TLS never stands for a URL without TLS, nor the reverse.
+// offer records the URLs in a Hello, and reports whether a waiting request took the connection. A connection matches a
+// URL only if both use TLS or neither does.
 func (c *Callers) offer(conn net.Conn, hello *transport.Hello, ours bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -137,8 +140,8 @@ func (c *Callers) offer(conn net.Conn, hello *transport.Hello, ours bool) bool {
 	return false
 }
 
-// Failed makes the next requests to a URL wait for the peer's dial. If such a request fails too, the
-// following request dials again.
+// Failed records a failed request, so that later requests to the URL wait for the peer's incoming connection. After a
+// second failure, requests dial again.
 func (c *Callers) Failed(peerURL string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -151,7 +154,7 @@ func (c *Callers) Failed(peerURL string) {
 	}
 }
 
-// Awaits reports whether the next request to a URL may wait for the peer's dial.
+// Awaits reports whether the next request to a URL will wait for the peer's incoming connection.
 func (c *Callers) Awaits(peerURL string) bool { return c.awaited(peerURL) != nil }
 
 func (c *Callers) awaited(peerURL string) *caller {

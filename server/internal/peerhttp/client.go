@@ -21,11 +21,11 @@ type Client struct {
 	// DialTLS returns the TLS configuration for a peer URL with https.
 	DialTLS func(host string) (*tls.Config, error)
 	Log     *slog.Logger
-	// Rejected, if not "", is why this member couldn't join after it was last answered.
-	// The members that it asks again write it into their logs.
+	// Rejected, if not empty, is the reason why this member's last attempt to join failed. It is sent with each
+	// request, so that the peers can log it.
 	Rejected string
-	// Indirect, if not nil, returns a connection to a peer that can't be dialed, past any TLS
-	// handshake. If both results are nil, the peer is dialed.
+	// Indirect, if not nil, returns a connection to a peer that cannot be dialed, with any TLS handshake completed. If
+	// both results are nil, the Client dials the peer.
 	Indirect func(ctx context.Context, peerURL *url.URL) (net.Conn, error)
 	// Failed, if not nil, is called when a request gets no response.
 	Failed func(peerURL string)
@@ -38,7 +38,7 @@ func (c *Client) send(ctx context.Context, method, peerURL, path string, body []
 	return c.sendWithin(ctx, c.Settings.HandshakeTimeout(), method, peerURL, path, body)
 }
 
-// sendWithin is send with a limit for the whole answer; 0: only ctx ends it.
+// sendWithin is like send, with a timeout that includes reading the response body. A limit of 0 means no timeout.
 func (c *Client) sendWithin(ctx context.Context, limit time.Duration, method, peerURL, path string, body []byte) (*http.Response, error) {
 	u, err := url.Parse(peerURL)
 	if err != nil {
@@ -61,8 +61,8 @@ func (c *Client) sendWithin(ctx context.Context, limit time.Duration, method, pe
 	return response, err
 }
 
-// transport returns the transport for a request. Only the periodic request for a peer's capacity reuses a connection.
-// All other requests must reach the process that is at the URL now.
+// transport returns the transport for a request. Only the periodic capacity poll reuses connections. All other requests
+// dial, so that they reach the process that currently listens at the URL.
 func (c *Client) transport(u *url.URL, path string) *http.Transport {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return c.dial(ctx, u) }
 	t := &http.Transport{DialContext: dial, DialTLSContext: dial, DisableKeepAlives: c.Polls == nil || path != memoryPath}
@@ -72,7 +72,7 @@ func (c *Client) transport(u *url.URL, path string) *http.Transport {
 	return c.Polls.loadOrStore(u.String(), t)
 }
 
-// dial connects to a peer URL, with TLS if the URL asks for it.
+// dial connects to a peer URL, and performs the TLS handshake if the URL's scheme requires it.
 func (c *Client) dial(ctx context.Context, u *url.URL) (conn net.Conn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Settings.HandshakeTimeout())
 	defer cancel()
@@ -101,8 +101,7 @@ func (c *Client) dial(ctx context.Context, u *url.URL) (conn net.Conn, err error
 	return secured, nil
 }
 
-// requestURL returns the URL of a request; its host is only a header, because
-// dial connects to the peer URL.
+// requestURL returns the URL of a request. Its host only sets the Host header, because dial chooses the address.
 func requestURL(u *url.URL, path string) string {
 	scheme := "http"
 	if settings.IsTLS(u) {

@@ -15,23 +15,22 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// entriesPath takes a POST of wal.Wanted and answers with those of the entries that the
-// member's log holds, as JSON. Members that run answer, and those that wait for others.
+// entriesPath accepts a POST of wal.Wanted, and returns as JSON the requested entries that the member's WAL contains.
+// Both running members and members that wait for repair serve it.
 const entriesPath = "/members/entries"
 
-// entriesMax bounds in bytes what is read of an answer: a part of a log, or one entry that
-// is larger.
+// entriesMax limits the size of a response, in bytes. A response contains a range of the log, or a single large entry.
 const entriesMax = 1 << 30
 
-// Intact is what a member's disk still has, for one that has lost it.
+// Intact provides a member's undamaged data to a peer that is repairing its WAL.
 type Intact interface {
-	// Copies returns those of the wanted entries that the member's log holds.
+	// Copies returns the wanted entries that the member's WAL contains.
 	Copies(ctx context.Context, wanted wal.Wanted) ([]raft.Entry, error)
-	// NewestSnapshot opens the member's newest snapshot, to be sent.
+	// NewestSnapshot opens the member's newest snapshot for sending.
 	NewestSnapshot() (*snapshot.Sender, error)
 }
 
-// serveIntact answers for a member of the cluster.
+// serveIntact handles requests for entriesPath and snapshotPath. It rejects requests from other clusters.
 func serveIntact(w http.ResponseWriter, r *http.Request, cluster uint64, from Intact) {
 	if r.Method != http.MethodPost {
 		w.Header().Set("Allow", http.MethodPost)
@@ -57,10 +56,10 @@ func serveIntact(w http.ResponseWriter, r *http.Request, cluster uint64, from In
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(entries) // a member that has left needs no answer
+	_ = json.NewEncoder(w).Encode(entries) // fails only if the peer has disconnected
 }
 
-// Entries asks one member for entries that this one has lost. It may have none of them.
+// Entries requests lost entries from a peer. The peer may return only some of them, or none.
 func (c *Client) Entries(ctx context.Context, peerURL string, wanted wal.Wanted) (entries []raft.Entry, err error) {
 	resp, err := c.sendWanted(ctx, c.Settings.HandshakeTimeout(), peerURL, entriesPath, wanted)
 	if err != nil {
@@ -73,7 +72,7 @@ func (c *Client) Entries(ctx context.Context, peerURL string, wanted wal.Wanted)
 	return entries, nil
 }
 
-// sendWanted returns an answer with status 200, or an error.
+// sendWanted posts wanted to a peer. Any response status other than 200 is an error.
 func (c *Client) sendWanted(ctx context.Context, limit time.Duration, peerURL, path string, wanted wal.Wanted) (*http.Response, error) {
 	body, err := json.Marshal(wanted)
 	if err != nil {

@@ -21,12 +21,10 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// hashKVPath is where a member answers etcd's HashKVRequest with a
-// HashKVResponse, both as JSON.
+// hashKVPath accepts etcd's HashKVRequest and returns a HashKVResponse, both as JSON.
 const hashKVPath = "/members/hashkv"
 
-// Limits in bytes of what is read of a request and its answer; both are a few
-// numbers.
+// Size limits of a request and its response, in bytes. Both contain only a few numbers.
 const (
 	hashRequestMax = 4 << 10
 	hashAnswerMax  = 64 << 10
@@ -39,10 +37,10 @@ type Hash struct {
 	Compacted int64 // the member's compacted revision at that time
 	At        int64 // the revision that was hashed
 	Present   int64 // the member's current revision at that time
-	Err       error // why there is no hash
+	Err       error // set if the member returned no hash
 }
 
-// HashAt hashes a member's applied data at a revision; 0 means the current one.
+// HashAt hashes a member's applied data at a revision. Revision 0 means the current revision.
 func HashAt(ctx context.Context, member Viewer, id uint64, revision int64) (Hash, error) {
 	view, err := member.View(ctx, false)
 	if err != nil {
@@ -54,8 +52,8 @@ func HashAt(ctx context.Context, member Viewer, id uint64, revision int64) (Hash
 
 var errClusterMismatch = errors.New("cluster ID mismatch")
 
-// serveHashKV answers a peer with a hash. Requests are served one at a time,
-// because each reads all data.
+// serveHashKV handles a peer's request for a hash. Requests are served one at a time, because each reads the whole
+// store.
 func (s *handler) serveHashKV(w http.ResponseWriter, r *http.Request) {
 	if !etcdhttp.AllowGet(w, r) {
 		return
@@ -81,14 +79,13 @@ func (s *handler) serveHashKV(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set(clusterIDHeader, settings.Hex(s.set.Cluster))
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(&pb.HashKVResponse{ // a peer that has left needs no answer
+	_ = json.NewEncoder(w).Encode(&pb.HashKVResponse{ // fails only if the peer has disconnected
 		Header: &pb.ResponseHeader{MemberId: h.Member, Revision: h.Present},
 		Hash:   h.Hash, CompactRevision: h.Compacted, HashRevision: h.At,
 	})
 }
 
-// Hashes asks all other members concurrently. A Hash has an Err if its member
-// didn't answer.
+// Hashes requests a hash from all other members concurrently. Hash.Err is set for each member whose request failed.
 func (c *Client) Hashes(ctx context.Context, members []state.Member, revision int64) []Hash {
 	ctx, cancel := context.WithTimeout(ctx, c.Settings.RequestTimeout())
 	defer cancel()
@@ -104,7 +101,7 @@ func (c *Client) Hashes(ctx context.Context, members []state.Member, revision in
 	return hashes
 }
 
-// hashOf asks a member, at one URL after the other until it answers.
+// hashOf tries a member's peer URLs in order until a request succeeds.
 func (c *Client) hashOf(ctx context.Context, m state.Member, revision int64) Hash {
 	h := Hash{Member: m.ID}
 	for _, u := range m.PeerURLs {
@@ -134,7 +131,7 @@ func (c *Client) askHash(ctx context.Context, peerURL string, revision int64) (*
 	return readHash(resp)
 }
 
-// readHash reads an answer; a refusal becomes an error.
+// readHash decodes a response, and converts an error response to the corresponding error.
 func readHash(resp *http.Response) (*pb.HashKVResponse, error) {
 	body, err := io.ReadAll(io.LimitReader(resp.Body, hashAnswerMax))
 	if err != nil {

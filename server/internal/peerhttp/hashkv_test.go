@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// oneState is a member that only has a state.
+// oneState is a Viewer over a fixed state.
 type oneState struct{ *state.State }
 
 func (s oneState) View(context.Context, bool) (*state.View, error) { return s.State.View(), nil }
@@ -36,13 +36,12 @@ func (s oneState) Copies(context.Context, wal.Wanted) ([]raft.Entry, error) {
 }
 func (s oneState) NewestSnapshot() (*snapshot.Sender, error) { return nil, errNoSnapshot }
 
-// TestReadHash: an unusable answer is an error, and etcd's refusals become the
-// errors that they name.
+// A malformed response is an error, and etcd's error texts are converted to the corresponding errors.
 func TestReadHash(t *testing.T) {
 	for _, tt := range []struct {
 		status int
 		body   string
-		want   error // nil: any
+		want   error // nil accepts any error
 		ok     bool
 	}{
 		{200, `{"header":{"revision":9},"hash":1,"compact_revision":-1,"hash_revision":8}`, nil, true},
@@ -66,7 +65,7 @@ func TestReadHash(t *testing.T) {
 	}
 }
 
-// FuzzReadHash: any answer of a peer becomes a hash or an error with a text.
+// Any response from a peer yields a hash or an error with a message.
 func FuzzReadHash(f *testing.F) {
 	f.Add(200, []byte(`{"header":{"revision":9},"hash":1,"compact_revision":-1,"hash_revision":8}`))
 	f.Add(200, []byte(`{"hash":"x"}`))
@@ -84,11 +83,11 @@ func FuzzReadHash(f *testing.F) {
 		if err == nil && (answer == nil || status != http.StatusOK) || err != nil && err.Error() == "" {
 			t.Fatalf("%d %q: %v, %v", status, body, answer, err)
 		}
-		_ = answer.GetHeader().GetRevision() // what the caller reads next
+		_ = answer.GetHeader().GetRevision() // the caller's next access must not panic
 	})
 }
 
-// FuzzHashKV: any request of a peer gets an answer, or a refusal with a text.
+// Any request from a peer gets a hash or an error response with a message.
 func FuzzHashKV(f *testing.F) {
 	h := &handler{set: &settings.Settings{Cluster: 7}, member: oneState{state.New(state.Options{})}, log: slog.New(slog.DiscardHandler)}
 	for _, body := range []string{`{"revision":0}`, `{"revision":1}`, `{"revision":-1}`, `{"revision":"1"}`, "null", "", `{"revision":1e99}`, "[]"} {

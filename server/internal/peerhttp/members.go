@@ -20,23 +20,22 @@ import (
 
 const membersPath = "/members"
 
-// Limits in bytes of what Client.Members reads of an answer.
+// Size limits of responses, in bytes.
 const (
 	membersMax = 4 << 20 // a list of members
-	reasonMax  = 1 << 10 // the text of a refusal
+	reasonMax  = 1 << 10 // an error message
 )
 
-// historyHeader has the sender's recovery.History in base64.
+// historyHeader contains the sender's recovery.History in base64.
 const historyHeader = "X-Holdfast-History"
 
-// membersTimeout is how long a member tries to confirm its list with a quorum.
-// After that a joining member asks another one.
+// membersTimeout is how long a member waits for a quorum to confirm the member list. After that, the joining member
+// tries another peer.
 const membersTimeout = 2 * time.Second
 
-// serveMembers lists the members as this one has applied them, like etcd; with
-// ?linearizable=true it lists them only if a quorum confirms. A member that was
-// cut off, or is still replaying its log, may otherwise list the joining
-// member's predecessor at the same address.
+// serveMembers returns the applied member list, as etcd does. With ?linearizable=true, a quorum must confirm the list.
+// Otherwise a member that is partitioned or still replaying its log could list the joining member's predecessor at the
+// same address.
 func (h *handler) serveMembers(w http.ResponseWriter, r *http.Request) {
 	if !etcdhttp.AllowGet(w, r) {
 		return
@@ -58,7 +57,7 @@ func (h *handler) serveMembers(w http.ResponseWriter, r *http.Request) {
 	roster := recovery.RosterOf(h.set.Cluster, h.member.Status().Raft, members)
 	setRosterHeaders(w.Header(), roster)
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(roster.Members) // a client that has left needs no answer
+	_ = json.NewEncoder(w).Encode(roster.Members) // fails only if the peer has disconnected
 }
 
 func setRosterHeaders(h http.Header, r recovery.Roster) {
@@ -78,13 +77,13 @@ func readRosterHeaders(h http.Header) (r recovery.Roster, err error) {
 	return r, err
 }
 
-// Members asks one member for the cluster's id and members, confirmed by a quorum.
+// Members requests the cluster ID and the member list from a peer, with a linearizable read.
 func (c *Client) Members(ctx context.Context, peerURL string) (r recovery.Roster, err error) {
 	return c.list(ctx, peerURL, "?linearizable=true")
 }
 
-// KnownMembers asks one member for the cluster's id and members as it knows them. It
-// answers at once, even without a quorum.
+// KnownMembers requests the cluster ID and the member list from a peer's local state. The peer responds immediately,
+// even without a quorum.
 func (c *Client) KnownMembers(ctx context.Context, peerURL string) (r recovery.Roster, err error) {
 	return c.list(ctx, peerURL, "")
 }
@@ -98,7 +97,7 @@ func (c *Client) list(ctx context.Context, peerURL, query string) (r recovery.Ro
 	switch resp.StatusCode {
 	case http.StatusOK:
 	case http.StatusConflict:
-		r, _ = readRosterHeaders(resp.Header) // earlier releases send none
+		r, _ = readRosterHeaders(resp.Header) // earlier releases don't send these headers
 		return r, recovery.ErrHasData
 	case http.StatusServiceUnavailable:
 		why, _ := io.ReadAll(io.LimitReader(resp.Body, reasonMax))

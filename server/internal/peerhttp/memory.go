@@ -26,10 +26,10 @@ func (h *handler) serveMemory(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(memoryResponse{h.set.Cluster, h.set.Member, h.member.OwnCapacity()}) // fails only if the peer has left
+	_ = json.NewEncoder(w).Encode(memoryResponse{h.set.Cluster, h.set.Member, h.member.OwnCapacity()}) // fails only if the peer has disconnected
 }
 
-// Capacity asks a member for its capacity, at one URL after the other until it responds.
+// Capacity requests a member's capacity. It tries the member's peer URLs in order until the member responds.
 func (c *Client) Capacity(ctx context.Context, m state.Member) (int64, error) {
 	err := errors.New("the member has no peer URL")
 	for _, u := range m.PeerURLs {

@@ -17,7 +17,7 @@ type Pool struct {
 	expires    time.Time
 }
 
-// loadOrStore returns the transport for a peer URL, which is fresh if the pool had none.
+// loadOrStore returns the transport for a peer URL. If the pool has none, it stores and returns fresh.
 func (p *Pool) loadOrStore(peerURL string, fresh *http.Transport) *http.Transport {
 	p.mu.Lock()
 	defer p.mu.Unlock()

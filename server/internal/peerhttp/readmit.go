@@ -15,13 +15,13 @@ import (
 	"github.com/holdfast-db/holdfast/server/replica"
 )
 
-// readmitPath takes a POST on a running member: a member whose disk has forgotten asks to
-// be taken in again. That one answers a GET of the same path at its own peer URL, which
-// proves that it is the process at the member's listed address.
+// readmitPath serves two requests. A member that has lost durable state sends a POST to a running member to request
+// readmission. The running member then sends a GET to the requester's listed peer URL, to verify that the requester is
+// the process at that address.
 const readmitPath = "/members/readmit"
 
-// readmitTimeout bounds one request, below the server's own limit. It takes two changes
-// of the configuration; what is missing comes with the next request.
+// readmitTimeout limits one request, and is shorter than the server's write timeout. Readmission takes two
+// configuration changes. If a request times out between them, the next request completes the readmission.
 const readmitTimeout = 4 * time.Second
 
 var readmitStatus = []struct {
@@ -34,7 +34,7 @@ var readmitStatus = []struct {
 	{http.StatusServiceUnavailable, recovery.ErrNoQuorum},
 }
 
-// serveReadmit takes a member in again.
+// serveReadmit verifies the requester's address and readmits the requester as a learner.
 func (h *handler) serveReadmit(w http.ResponseWriter, r *http.Request) {
 	var asked recovery.Readmission
 	if r.Method != http.MethodPost {
@@ -70,7 +70,7 @@ func (h *handler) serveReadmit(w http.ResponseWriter, r *http.Request) {
 	http.Error(w, err.Error(), http.StatusServiceUnavailable)
 }
 
-// Waiting asks which member waits at a peer URL to be taken in again.
+// Waiting asks the process at a peer URL for the readmission that it is waiting for.
 func (c *Client) Waiting(ctx context.Context, peerURL string) (r recovery.Readmission, err error) {
 	status, text, err := c.do(ctx, http.MethodGet, peerURL, nil)
 	if err == nil && status != http.StatusOK {
@@ -82,8 +82,7 @@ func (c *Client) Waiting(ctx context.Context, peerURL string) (r recovery.Readmi
 	return r, json.Unmarshal(text, &r)
 }
 
-// Readmit asks one member to take this one in again. When it returns nil the cluster
-// expects the new disk.
+// Readmit asks a peer to readmit this member. If it returns nil, the cluster expects this member's new incarnation.
 func (c *Client) Readmit(ctx context.Context, peerURL string, r recovery.Readmission) error {
 	body, err := json.Marshal(r)
 	if err != nil {
@@ -105,8 +104,8 @@ func (c *Client) Readmit(ctx context.Context, peerURL string, r recovery.Readmis
 	return fmt.Errorf("status %d: %s", status, why)
 }
 
-// knows returns recovery.ErrOldVersion if a member doesn't have a page that takes a POST. A GET asks,
-// because the first release takes a POST for a broken connection, and logs a line for each.
+// knows returns recovery.ErrOldVersion if the peer does not serve a path. It probes with a GET, because release 0.1
+// treats a POST as a broken peer connection and logs a line for each.
 func (c *Client) knows(ctx context.Context, peerURL, path string) error {
 	resp, err := c.send(ctx, http.MethodGet, peerURL, path, nil)
 	if err != nil {
@@ -119,7 +118,7 @@ func (c *Client) knows(ctx context.Context, peerURL, path string) error {
 	return nil
 }
 
-// do sends a request for readmitPath and reads the answer.
+// do sends a request to readmitPath and reads the response.
 func (c *Client) do(ctx context.Context, method, peerURL string, body []byte) (status int, answer []byte, err error) {
 	resp, err := c.send(ctx, method, peerURL, readmitPath, body)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// A member of the first release answers a GET, and logs a line for each POST: it gets none.
+// Release 0.1 handles a GET, but logs a line for each POST, so the client must not send it a POST.
 func TestFirstReleaseGetsNoPost(t *testing.T) {
 	first := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet {

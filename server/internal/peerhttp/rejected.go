@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )
 
-// A member that can't join finds that out by itself, from the list of members. These
-// headers of its next request tell the cluster's members, so that their logs name it.
+// A joining member detects from the member list that it cannot join. It sends these headers with its next request, so
+// that the rejection also appears in the logs of the cluster's members.
 const (
 	rejectedHeader     = "X-Holdfast-Rejected" // the reason
 	rejectedNameHeader = "X-Holdfast-Name"
@@ -26,7 +26,7 @@ func (c *Client) tellRejected(r *http.Request) {
 	r.Header.Set(rejectedURLsHeader, headerText(strings.Join(settings.URLStrings(c.Settings.AdvertisePeer), ",")))
 }
 
-// headerText makes one line of printable ASCII of a text, at most reasonMax long.
+// headerText converts s to one line of printable ASCII of at most reasonMax bytes.
 func headerText(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {
@@ -37,7 +37,7 @@ func headerText(s string) string {
 	return strings.TrimSpace(s[:min(len(s), reasonMax)])
 }
 
-// logRejected logs that a member which isn't in the cluster could not join it.
+// logRejected logs the reason for a failed join, if the request contains one.
 func (h *handler) logRejected(r *http.Request) {
 	reason, name := headerText(r.Header.Get(rejectedHeader)), headerText(r.Header.Get(rejectedNameHeader))
 	if reason == "" {

@@ -18,24 +18,24 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// Server answers other members' requests.
+// Server handles requests from other members.
 type Server struct {
 	conns  *portmux.Handoff
 	server *http.Server
 	open   atomic.Int64
 }
 
-// connectionsMax bounds the connections that are served at a time. Members need
-// few: each peer keeps one for its polls, and a joining member sends a single request.
+// connectionsMax limits the number of concurrent connections. Members need few: each peer keeps one connection for its
+// polls, and a joining member sends a single request.
 const connectionsMax = raft.MembersMax + 64
 
-// clusterIDHeader has the cluster's id, in hex.
+// clusterIDHeader contains the cluster ID in hexadecimal.
 const clusterIDHeader = "X-Etcd-Cluster-ID"
 
-// Member is the running member that the answers are about.
+// Member is the running member whose state the Server exposes.
 type Member interface {
 	Viewer
-	// Members lists the cluster's members as this one has applied them.
+	// Members returns the member list in the applied state.
 	Members() []state.Member
 	// StateHashes returns the newest hashes of the member's state.
 	StateHashes() replica.MemberHashes
@@ -46,13 +46,13 @@ type Member interface {
 	Intact
 }
 
-// Viewer gives views of a member's state.
+// Viewer provides read-only views of a member's state.
 type Viewer interface {
 	// View returns a view of the state, confirmed by a quorum if linearizable.
 	View(ctx context.Context, linearizable bool) (*state.View, error)
 }
 
-// NewServer returns a server for the connections that ServeConn is called with.
+// NewServer returns a server that handles the connections passed to ServeConn.
 func NewServer(set *settings.Settings, log *slog.Logger, member Member, peers *Client) *Server {
 	h := &handler{set: set, member: member, peers: peers, log: log}
 	mux := http.NewServeMux()
@@ -99,16 +99,16 @@ func (p *Server) ServeConn(conn net.Conn) {
 	p.conns.Give(conn)
 }
 
-// Serve runs until Close; it always ends with http.ErrServerClosed.
+// Serve runs until Close is called. The HTTP server's error is always http.ErrServerClosed.
 func (p *Server) Serve() { _ = p.server.Serve(p.conns) }
 
-// Close ends all connections.
+// Close closes all connections.
 func (p *Server) Close() {
 	p.server.Close()
 	p.conns.Close()
 }
 
-// handler answers the requests.
+// handler implements the Server's HTTP endpoints.
 type handler struct {
 	set     *settings.Settings
 	member  Member

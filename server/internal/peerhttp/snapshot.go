@@ -13,11 +13,11 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// snapshotPath takes a POST of wal.Wanted and answers with the member's newest snapshot, if
-// that covers the last of those entries: the file as it is, and in a header what it is.
+// snapshotPath accepts a POST of wal.Wanted, and returns the member's newest snapshot if it covers the last wanted
+// entry. The body is the snapshot file, and snapshotHeader describes it.
 const snapshotPath = "/members/snapshot"
 
-// snapshotHeader has a snapshot's last term and index, size and digest.
+// snapshotHeader contains a snapshot's last term, last index, size and digest.
 const snapshotHeader = "X-Holdfast-Snapshot"
 
 var errNoSnapshot = errors.New("this member has no snapshot that covers these entries")
@@ -32,17 +32,17 @@ func serveSnapshot(w http.ResponseWriter, wanted wal.Wanted, from Intact) {
 		return
 	}
 	defer file.Close()
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // it may be large; the receiver ends what stands still
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // the file may be large; the receiver aborts a stalled transfer
 	last := file.Meta().Last
 	w.Header().Set(snapshotHeader, fmt.Sprintf("%d %d %d %d", last.Term, last.Index, file.Size(), file.Digest()))
-	_, _ = io.Copy(w, io.NewSectionReader(file, 0, file.Size())) // an error cuts it off, which the receiver notices
+	_, _ = io.Copy(w, io.NewSectionReader(file, 0, file.Size())) // after an error, the receiver detects the truncated body
 }
 
-// snapshotIdle is how long a transfer may stand still.
+// snapshotIdle is how long a transfer may make no progress before the receiver aborts it.
 const snapshotIdle = 10 * time.Second
 
-// Snapshot asks one member for a snapshot that covers the wanted entries, and stores it if
-// one that ends there is of use.
+// Snapshot requests a snapshot that covers the wanted entries from a peer. It stores the snapshot in dir only if useful
+// accepts the snapshot's last entry.
 func (c *Client) Snapshot(ctx context.Context, peerURL string, wanted wal.Wanted, dir *snapshot.Dir, useful func(raft.EntryID) bool) (meta raft.SnapshotMeta, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -71,7 +71,7 @@ func (c *Client) Snapshot(ctx context.Context, peerURL string, wanted wal.Wanted
 			err = file.Write(at, buffer[:n])
 		}
 		if err != nil {
-			return meta, errors.Join(err, file.Close()) // what came is taken up by the next attempt
+			return meta, errors.Join(err, file.Close()) // the next attempt reuses the received part
 		}
 		at += int64(n)
 		idle.Reset(snapshotIdle)

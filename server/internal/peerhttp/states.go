@@ -17,18 +17,18 @@ import (
 	"github.com/holdfast-db/holdfast/server/state"
 )
 
-// statesPath is where a member tells the hashes of its state (replica.StateHash).
+// statesPath returns a member's recent state hashes (replica.StateHash).
 const statesPath = "/members/states"
 
-// statesMax bounds an answer, in bytes.
+// statesMax limits the size of a response, in bytes.
 const statesMax = 64 << 10
 
-// states is the answer.
+// states is the response of statesPath.
 type states struct {
 	Member uint64      `json:"member"`
-	Format int         `json:"format"` // of what is hashed: state.Format
+	Format int         `json:"format"` // state.Format of the hashed state
 	Hashes []stateHash `json:"hashes"`
-	Copied uint64      `json:"copied,omitempty"` // replica.MemberHashes has it
+	Copied uint64      `json:"copied,omitempty"` // see replica.MemberHashes
 }
 
 type stateHash struct {
@@ -48,11 +48,11 @@ func (h *handler) serveStates(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set(clusterIDHeader, settings.Hex(h.set.Cluster))
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(answer) // a peer that has left needs no answer
+	_ = json.NewEncoder(w).Encode(answer) // fails only if the peer has disconnected
 }
 
-// States asks all other members concurrently for the hashes of their states. It leaves out
-// those that don't answer, or whose hashes can't be compared with this member's.
+// States requests the state hashes of all other members concurrently. It omits members that don't respond, and members
+// whose hashes are not comparable with this member's.
 func (c *Client) States(ctx context.Context, members []state.Member) (list []replica.MemberHashes) {
 	ctx, cancel := context.WithTimeout(ctx, c.Settings.RequestTimeout())
 	defer cancel()
@@ -67,7 +67,8 @@ func (c *Client) States(ctx context.Context, members []state.Member) (list []rep
 	return slices.DeleteFunc(answers, func(a replica.MemberHashes) bool { return a.Member == 0 })
 }
 
-// statesOf asks a member, at one URL after the other until it answers.
+// statesOf tries a member's peer URLs in order until it gets comparable hashes. It returns the zero value if it gets
+// none.
 func (c *Client) statesOf(ctx context.Context, m state.Member) replica.MemberHashes {
 	for _, u := range m.PeerURLs {
 		answer, err := c.askStates(ctx, u)

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/wal"
 )
 
-// Waiting responds at the peer URLs of a member that can't start without its peers' help.
+// Waiting serves the peer URLs of a member that cannot start until its peers repair or readmit it.
 type Waiting struct {
 	Member recovery.Waiting
 
@@ -30,7 +30,7 @@ func (h *Waiting) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, recovery.ErrHasData.Error(), http.StatusConflict)
 	case r.Method == http.MethodGet && r.URL.Path == readmitPath:
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(h.Member.Readmission) // a peer that has left needs no response
+		_ = json.NewEncoder(w).Encode(h.Member.Readmission) // fails only if the peer has disconnected
 	default: // tools match "takes it in again"
 		http.Error(w, "this member waits until the cluster takes it in again", http.StatusServiceUnavailable)
 	}
