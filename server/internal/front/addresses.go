@@ -17,29 +17,29 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )
 
-// Addresses are a member's client URLs and --listen-metrics-urls. They are bound when its start
-// begins. Until clients are served, probes and metrics are answered on all of them, so that
-// anybody can see that the member is alive and what it waits for; every other request waits.
+// Addresses holds the listeners of a member's client URLs and --listen-metrics-urls. They are bound at the beginning of
+// startup. Until the member serves clients, all of them serve probes and metrics, so that an operator can see that the
+// member is alive and why it is not ready. Other requests block.
 type Addresses struct {
 	log       *slog.Logger
 	counts    *metrics.Metrics
 	endpoints []*endpoint // for clients
 	splitter  *splitter
-	web       *http.Server // gets from the splitter what isn't gRPC
-	monitors  *http.Server // serves --listen-metrics-urls: probes and metrics, and no data
+	web       *http.Server // serves the connections that the splitter does not route to gRPC
+	monitors  *http.Server // serves --listen-metrics-urls: only probes and metrics
 	monitored []net.Listener
 
 	name     string
 	setAside setAsideMeter
 	member   atomic.Pointer[Member] // nil until the member is open
 
-	why    atomic.Pointer[reason.Condition] // what a member waits for that isn't open yet
-	probes atomic.Pointer[http.ServeMux]    // replaced by the member's own once it is open
-	pages  http.Handler                     // all that clients get over HTTP; set before the splitter serves gRPC
+	why    atomic.Pointer[reason.Condition] // why the member is not open yet
+	probes atomic.Pointer[http.ServeMux]    // replaced by Front.Start once the member is open
+	pages  http.Handler                     // handles all HTTP requests of clients; set before the splitter serves gRPC
 	work   sync.WaitGroup
 }
 
-// Bind binds the addresses and answers probes there. The caller closes them.
+// Bind binds the addresses and starts serving probes. The caller must call Close.
 func Bind(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, certificates TLS) (a *Addresses, err error) {
 	a = &Addresses{log: log, counts: counts, name: set.Name, splitter: newSplitter(counts, certificates.Client, log, set)}
 	a.Say("starting: the member reads its data")
@@ -87,8 +87,8 @@ func (a *Addresses) start() {
 	}
 }
 
-// Say sets what the member waits for, until it is open. why has the form of
-// reason.Condition.String; the default code is reason.Starting.
+// Say sets the condition that probes report until the member is open. why has the format of reason.Condition.String;
+// the default code is reason.Starting.
 func (a *Addresses) Say(why string) {
 	c := reason.Parse(why)
 	c.Code = cmp.Or(c.Code, reason.Starting)
@@ -97,8 +97,8 @@ func (a *Addresses) Say(why string) {
 
 func (a *Addresses) probe(w http.ResponseWriter, r *http.Request) { a.probes.Load().ServeHTTP(w, r) }
 
-// beforeServing handles the client URLs: it answers probes, and holds other requests back until
-// clients are served.
+// beforeServing returns the handler of the client URLs. It serves probes immediately, and blocks other requests until
+// the member serves clients.
 func (a *Addresses) beforeServing(set *settings.Settings) http.Handler {
 	probe := newAccessFilter(set, http.HandlerFunc(a.probe))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -109,13 +109,13 @@ func (a *Addresses) beforeServing(set *settings.Settings) http.Handler {
 		select {
 		case <-a.splitter.serving:
 			a.pages.ServeHTTP(w, r)
-		case <-r.Context().Done(): // the client has left, or the member stops
+		case <-r.Context().Done(): // the client has disconnected, or the member is stopping
 		}
 	})
 }
 
-// waitingProbes are the answers of a member that isn't open yet: it reads its data, or waits until
-// its cluster takes it in. It is alive, since a restart wouldn't help.
+// waitingProbes returns the probes of a member that is still reading its data or waiting for its cluster to admit it.
+// The liveness probe succeeds, because a restart would not help.
 func (a *Addresses) waitingProbes() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/"+livez.name, func(page http.ResponseWriter, _ *http.Request) { _, _ = page.Write([]byte("ok\n")) })
@@ -131,7 +131,7 @@ func (a *Addresses) waitingProbes() *http.ServeMux {
 	return mux
 }
 
-// serveClients lets in those that wait, and all others.
+// serveClients starts serving client requests, including the blocked ones.
 func (a *Addresses) serveClients(pages http.Handler) {
 	a.pages = pages
 	a.splitter.serveGRPC()
@@ -142,12 +142,12 @@ func (a *Addresses) serveClients(pages http.Handler) {
 	}
 }
 
-// Close ends all connections.
+// Close closes all listeners and connections.
 func (a *Addresses) Close() {
 	closeEndpoints(a.endpoints)
 	a.web.Close()
 	a.monitors.Close()
-	CloseAll(a.monitored) // one that Serve hasn't seen yet
+	CloseAll(a.monitored) // in case Serve has not registered a listener yet
 	a.splitter.close()
 	a.work.Wait()
 }

@@ -15,21 +15,20 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
-// descriptorsReserved is the number of file descriptors that clients'
-// connections leave for files and peers (etcd's number). Without them the log
-// could not open its next segment, and a member whose log fails must end.
+// descriptorsReserved is the number of file descriptors reserved for files and peer connections, as in etcd. Without
+// the reserve, client connections could prevent the WAL from opening its next segment, which would stop the member.
 const descriptorsReserved = 150
 
-// connectionLimit bounds the number of clients' connections over all listeners.
-// Further ones wait in the listeners' backlogs.
+// connectionLimit limits the number of client connections across all listeners. Excess connections wait in the
+// listeners' backlogs.
 type connectionLimit struct {
-	slots       chan struct{} // a token for each connection; nil: no bound
-	stall       time.Duration // a write that takes longer fails
+	slots       chan struct{} // one token per connection; nil if there is no limit
+	stall       time.Duration // timeout of each write
 	disconnects logging.Disconnects
 }
 
-// newConnectionLimit returns a limit that leaves descriptorsReserved of the
-// process's descriptors. There is no limit if their number is unknown (0).
+// newConnectionLimit returns a limit that leaves descriptorsReserved of the process's descriptors free. If descriptors
+// is 0 (unknown), there is no limit.
 func newConnectionLimit(descriptors uint64, stall time.Duration, log *slog.Logger) *connectionLimit {
 	r := &connectionLimit{stall: stall, disconnects: logging.Disconnects{Log: log}}
 	if descriptors > descriptorsReserved {
@@ -38,7 +37,7 @@ func newConnectionLimit(descriptors uint64, stall time.Duration, log *slog.Logge
 	return r
 }
 
-// listener gives each connection a slot.
+// listener wraps l so that each accepted connection holds a slot.
 func (r *connectionLimit) listener(l net.Listener) net.Listener {
 	return &limitedListener{Listener: l, limit: r, done: make(chan struct{})}
 }
@@ -85,19 +84,19 @@ func (r *connectionLimit) release() {
 type clientConn struct {
 	net.Conn
 	limit       *connectionLimit
-	served      atomic.Bool // past the handshake, which has a deadline of its own
-	httpOnly    bool        // its address doesn't serve gRPC; set before it is served
+	served      atomic.Bool // the handshake, which has its own deadline, is complete
+	httpOnly    bool        // the listener doesn't serve gRPC; set before the connection is served
 	released    atomic.Bool
 	reported    atomic.Bool // see disconnected
 	interrupted atomic.Bool // see SetReadDeadline
 
-	memory  budget.Conn // its share of the memory for responses
+	memory  budget.Conn // the connection's share of response memory
 	local   budget.Addr
-	written atomic.Int64               // bytes, by Write
+	written atomic.Int64               // bytes sent by Write
 	stalls  atomic.Pointer[time.Timer] // see watchStalls
 }
 
-// LocalAddr implements net.Conn. Handlers find the connection's share of memory at this address.
+// LocalAddr implements net.Conn. The address also carries the connection's memory budget to the handlers.
 func (c *clientConn) LocalAddr() net.Addr { return &c.local }
 
 // Write fails and closes the connection if the client reads nothing for too long.
@@ -117,8 +116,8 @@ func (c *clientConn) Write(p []byte) (total int, err error) {
 	return total, err
 }
 
-// closeIfStalled closes the connection if err is the timeout of a write. After a failed write, grpc-go waits for a
-// read to fail too.
+// closeIfStalled closes the connection if err is a write timeout. Returning the error is not enough: after a failed
+// write, grpc-go waits for a read to fail too.
 func (c *clientConn) closeIfStalled(err error) {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		c.disconnected(stoppedReading)
@@ -126,12 +125,12 @@ func (c *clientConn) closeIfStalled(err error) {
 	}
 }
 
-// writeBytesMax is how much a client has to take within the stall limit. The gateway writes a
-// response of any size at once.
+// writeBytesMax is the number of bytes that a client must read within each stall timeout. Write splits larger buffers,
+// because the gateway writes a whole response in one call.
 const writeBytesMax = 256 << 10
 
-// WriteNow is socket.WriteNow. It writes nothing once the deadline of the last Write is over; the
-// next Write renews that.
+// WriteNow writes without blocking (see socket.WriteNow). It writes nothing after the deadline of the last Write has
+// expired; the next Write renews the deadline.
 func (c *clientConn) WriteNow(p []byte) int { return socket.WriteNow(c.Conn, p) }
 
 // tlsWriteNowMax limits how much writeNowThrough encrypts, and so the memory that it holds for a slow client.
@@ -156,7 +155,7 @@ func (c *clientConn) writeNowThrough(layer *tls.Conn, p []byte) int {
 	return n
 }
 
-// CloseWrite is socket.CloseWrite.
+// CloseWrite half-closes the connection (see socket.CloseWrite).
 func (c *clientConn) CloseWrite() error { return socket.CloseWrite(c.Conn) }
 
 // Close implements net.Conn.

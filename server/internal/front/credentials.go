@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
-// splitterCredentials pass the client's certificate to the services. The
-// splitter has done the TLS handshake already, or the connection has no TLS.
+// splitterCredentials passes the client's certificate to the gRPC services. It performs no handshake, because the
+// splitter has already completed it if the connection uses TLS.
 type splitterCredentials struct{ pingInterval, pingTimeout time.Duration }
 
 var _ credentials.TransportCredentials = splitterCredentials{}
@@ -22,7 +22,7 @@ func (s splitterCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentia
 	return logging.GRPCConn(conn, s.pingInterval, s.pingTimeout, reporter(conn)), authInfo(conn), nil
 }
 
-// authInfo says what is known of a connection's client.
+// authInfo returns a connection's TLS state in the form that gRPC handlers expect.
 func authInfo(conn net.Conn) credentials.AuthInfo {
 	if secured := tlsUnder(conn); secured != nil {
 		return credentials.TLSInfo{
@@ -39,7 +39,7 @@ type plaintextInfo struct{ credentials.CommonAuthInfo }
 // AuthType implements credentials.AuthInfo.
 func (plaintextInfo) AuthType() string { return "insecure" }
 
-// ClientHandshake implements credentials.TransportCredentials; a server has none.
+// ClientHandshake implements credentials.TransportCredentials. It always fails.
 func (splitterCredentials) ClientHandshake(context.Context, string, net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	return nil, nil, errors.New("server: client handshake on server-only credentials")
 }

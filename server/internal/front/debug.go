@@ -27,8 +27,8 @@ func (f *Front) handleDebug(mux *http.ServeMux) {
 	}
 }
 
-// serveVars prints the variables that etcd publishes. They are this member's,
-// not the process's as in package expvar: several members can live in one.
+// serveVars serves the variables that etcd publishes. It does not use package expvar, whose variables are global,
+// because one process can run several members.
 func (f *Front) serveVars(w http.ResponseWriter, r *http.Request) {
 	if !etcdhttp.AllowGet(w, r) {
 		return
@@ -50,7 +50,7 @@ func (f *Front) serveVars(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, "%s\n", body)
 }
 
-// raftVars is raft's status in the form of etcd's.
+// raftVars is the Raft status in etcd's JSON format.
 type raftVars struct {
 	ID         string                  `json:"id"`
 	Term       uint64                  `json:"term"`

@@ -46,7 +46,7 @@ func (f *Front) serveDirectly(s *rpc.Server, svc *api.Service) {
 	}
 }
 
-// directMethod is a method that has a fast path.
+// directMethod is a gRPC method that has a fast path.
 type directMethod struct {
 	front    *Front
 	service  *api.Service
@@ -86,7 +86,7 @@ type directRequest struct {
 	call    rpc.DirectCall
 	began   stopwatch.Watch
 	request proto.Message // points into call.Message
-	// The methods ready and answer, which are bound once because binding allocates.
+	// The method values ready and answer, cached because creating a method value allocates.
 	onReady    func()
 	onReserved func(any, error)
 	outcome    api.Outcome

@@ -37,8 +37,8 @@ func (c *clientConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// SetReadDeadline implements net.Conn. A deadline in the past is no limit: net/http interrupts its own read that
-// way after each request.
+// SetReadDeadline implements net.Conn. A deadline in the past is not reported as a timeout, because net/http sets one
+// to interrupt its own read after each request.
 func (c *clientConn) SetReadDeadline(t time.Time) error {
 	c.interrupted.Store(!t.IsZero() && time.Until(t) <= 0)
 	return c.Conn.SetReadDeadline(t)

@@ -13,16 +13,16 @@ import (
 // closeTimeout is the time that Close allows for sending the errors of interrupted requests.
 const closeTimeout = 300 * time.Millisecond
 
-// Drain refuses new connections and asks connected clients to leave. Requests that have arrived
-// are served as usual. The returned channel is closed when all clients have left, which requires
-// that the member ends its streams. Close must follow.
+// Drain refuses new connections and asks connected clients to disconnect. Requests in progress are served as usual. The
+// returned channel is closed when all clients have disconnected, which requires the member to end its streams. The
+// caller must then call Close.
 func (f *Front) Drain() <-chan struct{} {
 	closeEndpoints(f.addresses.endpoints)
 	drained := make(chan struct{})
 	f.work.Go(func() {
 		var servers sync.WaitGroup
 		servers.Go(f.grpc.GracefulStop)
-		if f.addresses.splitter.servesGRPC() { // else Shutdown would wait for the requests that are held back
+		if f.addresses.splitter.servesGRPC() { // otherwise Shutdown would wait for the requests that beforeServing blocks
 			_ = f.addresses.web.Shutdown(context.Background()) // returns after Addresses.Close at the latest
 		}
 		f.webSockets.wait()
@@ -33,8 +33,8 @@ func (f *Front) Drain() <-chan struct{} {
 	return drained
 }
 
-// Close fails the remaining requests and ends all connections. The member must have ended its
-// requests before. Wait waits for the goroutines that are left.
+// Close fails the remaining requests and closes all connections. The member must already have completed or failed its
+// pending requests. Use Wait to wait for the remaining goroutines.
 func (f *Front) Close() {
 	if s, ok := f.grpc.(*rpc.Server); ok {
 		s.EndDirect(rpctypes.ErrGRPCStopped)

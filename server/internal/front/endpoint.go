@@ -9,12 +9,12 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )
 
-// endpoint is a listener for clients. An address given both as http and as
-// https serves both; the first byte of a connection shows whether it uses TLS.
+// endpoint is a listener for clients. An address that is configured as both http and https serves both; the first byte
+// of a connection shows whether it uses TLS.
 type endpoint struct {
 	net.Listener
 	plain, secure bool
-	// only is "grpc" or "http" if the other is not served here; "": both are.
+	// only is "grpc" or "http" if the endpoint serves only that protocol, and empty if it serves both.
 	only string
 }
 
@@ -37,8 +37,7 @@ func (e *endpoint) messages() (out []string) {
 	return out
 }
 
-// listenClients binds the addresses for clients. If some are for HTTP only, the
-// others serve only gRPC.
+// listenClients binds the client addresses. If any address is configured for HTTP only, the others serve only gRPC.
 func listenClients(set *settings.Settings) (out []*endpoint, err error) {
 	if out, err = listenEndpoints(set, set.ListenClient); err != nil {
 		return nil, err

@@ -23,7 +23,7 @@ type Front struct {
 	set       *settings.Settings
 	log       *slog.Logger
 	metrics   *metrics.Metrics
-	tracer    *tracing.Tracer // nil: off
+	tracer    *tracing.Tracer // nil if tracing is disabled
 	member    Member
 	responses *api.Responses
 	slow      logging.Rate
@@ -34,7 +34,7 @@ type Front struct {
 	guard     *api.Guard
 	grpc      rpcServer
 	webGRPC   *grpc.Server // serves gRPC that arrives through net/http; nil unless --rpc-server=grpc-go
-	pages     http.Handler // for what isn't gRPC
+	pages     http.Handler // handles all requests other than gRPC
 	work      sync.WaitGroup
 
 	webSockets     webSockets
@@ -42,16 +42,16 @@ type Front struct {
 	failedLogins   logging.Repeats
 }
 
-// Member is what clients reach through a Front.
+// Member is the member that a Front exposes to clients.
 type Member interface {
 	api.Backend
 	// Report describes the member and its conditions.
 	Report() reason.Report
-	// ReplayProgress grows while the member applies the commands from its WAL after a start.
+	// ReplayProgress returns a counter that increases while the member replays its WAL at startup.
 	ReplayProgress() uint64
 	// MemoryExhausted reports whether the process is near its memory limit.
 	MemoryExhausted() bool
-	// Draining is closed when streams without a natural end must end.
+	// Draining returns a channel that is closed when long-lived streams, such as watches, must end.
 	Draining() <-chan struct{}
 }
 
@@ -72,11 +72,11 @@ func New(set *settings.Settings, log *slog.Logger, counts *metrics.Metrics, trac
 // ResponseBytes returns the memory that responses hold.
 func (f *Front) ResponseBytes() int64 { return f.responses.Held() }
 
-// Discard gives back what New took. It is called instead of Start.
-func (f *Front) Discard() { f.stopGRPC() } // grpc-go has goroutines since New
+// Discard releases the resources of a Front that was never started.
+func (f *Front) Discard() { f.stopGRPC() } // grpc.NewServer has already started goroutines
 
-// Start answers probes from what the member knows, because monitoring must also
-// see a member that isn't ready.
+// Start makes the probes report the member's state. It precedes Serve, because monitoring must also see a member that
+// is not ready.
 func (f *Front) Start() {
 	mux := http.NewServeMux()
 	f.handleProbes(mux)
@@ -85,7 +85,7 @@ func (f *Front) Start() {
 	f.work.Go(f.guard.Run)
 }
 
-// Serve serves clients, including those that wait already.
+// Serve starts serving clients, including those that are already waiting.
 func (f *Front) Serve() {
 	f.addresses.splitter.keepPaused = f.keepPaused
 	switch s := f.grpc.(type) {
@@ -101,7 +101,7 @@ func (f *Front) Serve() {
 	f.addresses.serveClients(f.pages)
 }
 
-// Wait returns when all goroutines of Front have ended.
+// Wait blocks until all of the Front's goroutines have exited.
 func (f *Front) Wait() { f.work.Wait() }
 
 // Addrs returns the addresses that clients are served on.

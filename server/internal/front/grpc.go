@@ -19,12 +19,12 @@ import (
 const (
 	grpcBufferBytes = 32 << 10
 	grpcWindowBytes = 1 << 20
-	// grpcWorkers is the number of goroutines that keep their grown stacks between
-	// requests. While all are busy, a request gets a goroutine of its own.
+	// grpcWorkers is the number of goroutines that are reused between requests, to avoid growing a new stack each time.
+	// While all are busy, each further request gets a new goroutine.
 	grpcWorkers = 512
 )
 
-// rpcServer is a gRPC server: this project's or grpc-go's, as --rpc-server says.
+// rpcServer is the gRPC server that --rpc-server selects: package rpc or grpc-go.
 type rpcServer interface {
 	grpc.ServiceRegistrar
 	metrics.Services
@@ -60,8 +60,8 @@ func (f *Front) newOwnServer() *rpc.Server {
 	})
 }
 
-// pingTime raises a keepalive interval or timeout to one second, as grpc-go does with the interval.
-// A number without a unit in a configuration file counts nanoseconds, and no client answers so fast.
+// pingTime raises a positive keepalive interval or timeout to at least one second, as grpc-go does with the interval.
+// In a configuration file, a number without a unit means nanoseconds, and no client responds that fast.
 func pingTime(d time.Duration) time.Duration {
 	if d <= 0 {
 		return d
@@ -69,7 +69,7 @@ func pingTime(d time.Duration) time.Duration {
 	return max(d, time.Second)
 }
 
-// serveHTTP2 serves all that a connection brings, until it ends.
+// serveHTTP2 serves a connection's gRPC and HTTP requests until the connection closes.
 func (f *Front) serveHTTP2(s *rpc.Server, conn net.Conn, e *endpoint) {
 	web := f.pages
 	if e.only == "grpc" {

@@ -15,10 +15,10 @@ import (
 
 type servingStatus = healthpb.HealthCheckResponse_ServingStatus
 
-// grpcHealth is gRPC's health service. The status of each named service follows /readyz. Package api answers for
-// unknown names and for the empty name, which liveness probes use.
+// grpcHealth implements gRPC's health service. The status of each named service follows /readyz. Package api handles
+// unknown names and the empty name, which liveness probes use.
 //
-// grpcHealth is also a grpc.ServiceRegistrar in front of server, and so learns the names of the services.
+// grpcHealth also wraps server as a grpc.ServiceRegistrar, to record the names of the services.
 type grpcHealth struct {
 	healthpb.HealthServer
 	server    grpc.ServiceRegistrar
@@ -27,7 +27,7 @@ type grpcHealth struct {
 	draining  <-chan struct{}
 }
 
-// register offers all services on a gRPC server.
+// register registers all services with a gRPC server.
 func (f *Front) register(s grpc.ServiceRegistrar, svc *api.Service) {
 	api.Register(&grpcHealth{server: s, readiness: &f.readiness, draining: f.member.Draining()}, svc)
 }
@@ -83,7 +83,7 @@ func (h *grpcHealth) Watch(r *healthpb.HealthCheckRequest, stream healthpb.Healt
 	}
 }
 
-// readinessPause is the time between two checks while a client watches.
+// readinessPause is the interval between checks while a health watch is open.
 const readinessPause = time.Second
 
 // readiness shares one periodic check among all health watches, because each check costs a round of messages to a
@@ -93,7 +93,7 @@ type readiness struct {
 
 	mu       sync.Mutex
 	watchers int
-	stop     context.CancelFunc // ends poll
+	stop     context.CancelFunc // stops poll
 	last     servingStatus      // UNKNOWN until the current poll has a result
 	changed  chan struct{}      // closed and replaced when last changes
 }
@@ -106,7 +106,7 @@ func (r *readiness) status(ctx context.Context) servingStatus {
 	return healthpb.HealthCheckResponse_NOT_SERVING
 }
 
-// watch keeps the result of latest current until leave is called.
+// watch keeps the result of latest up to date until the caller calls leave.
 func (r *readiness) watch() (leave func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

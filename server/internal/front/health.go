@@ -43,13 +43,13 @@ type healthHandler struct {
 	serving func() bool // whether client requests are accepted
 	metrics *metrics.Metrics
 	timeout time.Duration
-	// leaderlessMS is for how many milliseconds there may be no leader until a check fails
-	// without waiting for one: an election is over by then.
+	// leaderlessMS is the time without a leader, in milliseconds, after which a check fails immediately. It is long
+	// enough for an election.
 	leaderlessMS int64
 }
 
-// health is etcd's old probe: {"health":"true","reason":""}, or 503.
-// ?serializable=true needs no quorum, ?exclude=NOSPACE ignores an alarm.
+// health serves etcd's legacy probe, which returns {"health":"true","reason":""} or status 503. With ?serializable=true
+// it needs no quorum, and ?exclude=NOSPACE ignores that alarm.
 func (h *healthHandler) health(w http.ResponseWriter, r *http.Request) {
 	if !etcdhttp.AllowGet(w, r) {
 		return
@@ -62,20 +62,20 @@ func (h *healthHandler) health(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, string(body), http.StatusServiceUnavailable)
 		return
 	}
-	_, _ = w.Write(body) // a client that has left needs no answer
+	_, _ = w.Write(body) // fails only if the client has disconnected
 }
 
-// health is the answer of etcd's old probe.
+// health is the response of etcd's legacy probe.
 type health struct {
 	Health string `json:"health"`
 	Reason string `json:"reason"`
 }
 
-// unhealthyAlarms has etcd's names of the alarms under which a member refuses requests. A conflict
-// alarm is not among them: it describes another member's disk.
+// unhealthyAlarms maps the alarms that make a member refuse requests to their names in etcd. The conflict alarm is
+// excluded, because it describes another member's disk.
 var unhealthyAlarms = map[reason.Code]string{reason.AlarmNoSpace: "NOSPACE", reason.AlarmCorrupt: "CORRUPT"}
 
-// unhealthy returns the reason why the member isn't healthy, "" if it is.
+// unhealthy returns the reason why the member is unhealthy, or "" if it is healthy.
 func (h *healthHandler) unhealthy(ctx context.Context, excluded []string, serializable bool) string {
 	st := h.member.Status()
 	if !serializable && st.DataDirRemoved != "" { // a failed liveness probe would destroy the data in memory
@@ -100,11 +100,11 @@ func (h *healthHandler) unhealthy(ctx context.Context, excluded []string, serial
 	return ""
 }
 
-// errReplaying ends the read of a liveness probe, which then succeeds.
+// errReplaying cancels the read of a liveness probe. The probe then succeeds.
 var errReplaying = errors.New("the member is replaying its WAL")
 
-// untilReplayAdvances returns the context for a liveness probe, which ends with errReplaying once the replay of the
-// WAL advances. Reads wait behind the replay, and a failed probe would only make the replay start again.
+// untilReplayAdvances returns a context for a liveness probe that is canceled with errReplaying once the WAL replay
+// makes progress. Reads block during the replay, and a failed probe would only restart the member and the replay.
 func (h *healthHandler) untilReplayAdvances(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	before := h.member.ReplayProgress()
@@ -121,8 +121,8 @@ func (h *healthHandler) untilReplayAdvances(ctx context.Context) (context.Contex
 	return ctx, func() { cancel(nil) }
 }
 
-// read requests a view, the only part of a range that can fail. It skips
-// permissions, because probes have no password.
+// read acquires a view of the state, which is the only step of a range request that can fail. It skips the permission
+// check, because probes have no credentials.
 func (h *healthHandler) read(ctx context.Context, serializable bool) error {
 	ctx, cancel := context.WithTimeout(ctx, h.timeout)
 	defer cancel()
@@ -141,15 +141,14 @@ func (h *healthHandler) read(ctx context.Context, serializable bool) error {
 	return api.ToGRPC(err)
 }
 
-// leaderPause is how often a probe that waits looks whether there is a leader.
+// leaderPause is the interval at which a waiting probe polls the member's status.
 const leaderPause = 50 * time.Millisecond
 
-// fullPatience is for how long a member with a full disk may lack what the leader has.
+// fullPatience is how long a probe waits for a member with a full disk to catch up with the leader.
 const fullPatience = time.Second
 
-// whileLed returns a context that ends once there has been no leader for so long that no
-// election can be going on, or the disk has no room for what the leader sends: whoever asks
-// gets the reason before it gives up.
+// whileLed returns a context that is canceled if the member has had no leader for longer than an election takes, or if
+// its disk is too full to store the leader's entries. The probe's client then gets the reason before it times out.
 func (h *healthHandler) whileLed(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	led := func() bool { return h.member.Status().LeaderlessMS <= h.leaderlessMS }
@@ -182,7 +181,7 @@ var (
 	errNoVote     = errors.New("the member doesn't vote yet")
 )
 
-// probe is one of Kubernetes' two kinds of probes, with its checks.
+// probe is a Kubernetes liveness or readiness probe, and the checks that it runs.
 type probe struct {
 	name   string
 	checks []string
@@ -193,8 +192,8 @@ var (
 	readyz = probe{"readyz", []string{"data_corruption", "serializable_read", "linearizable_read", "non_learner"}}
 )
 
-// probe runs the checks of a probe, or one of them: /readyz/linearizable_read.
-// ?verbose lists them, ?exclude= leaves out one of them.
+// probe runs all checks of a probe, or a single check as in /readyz/linearizable_read. ?verbose lists the results, and
+// ?exclude=NAME skips a check.
 func (h *healthHandler) probe(w http.ResponseWriter, r *http.Request, p probe, only string) {
 	checks := p.checks
 	if only != "" {
@@ -249,8 +248,8 @@ func (h *healthHandler) run(ctx context.Context, checks []string) (report string
 	return lines.String(), failed
 }
 
-// because returns the condition that explains a failed check. The line of data_corruption is
-// etcd's, and stays unchanged.
+// because returns the condition that explains a failed check, as a suffix for the check's line. The line for
+// data_corruption has no suffix, so that it matches etcd's.
 func (h *healthHandler) because(check string) string {
 	switch c, found := reason.FirstProblem(h.member.Report().Conditions); {
 	case check == "data_corruption":
@@ -293,8 +292,8 @@ func (h *healthHandler) check(ctx context.Context, name string) error {
 	return nil
 }
 
-// awaitVote reports whether a committed entry binds this member's disk as a voter's. A new
-// cluster commits that entry up to an election timeout after it begins to serve.
+// awaitVote waits until a committed entry binds this member's incarnation as a voter, and reports false on a timeout. A
+// new cluster commits that entry up to an election timeout after it starts serving.
 func (h *healthHandler) awaitVote(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(h.leaderlessMS)*time.Millisecond)
 	defer cancel()

@@ -33,7 +33,7 @@ func (m lagging) Report() reason.Report {
 	return reason.Report{Conditions: []reason.Condition{{Code: reason.DiskFull, Text: "the disk is full"}}}
 }
 
-// TestFullDiskIsTold: a probe has the reason long before its client gives up.
+// A probe reports a full disk long before its client times out.
 func TestFullDiskIsTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, full := range []bool{true, false} {

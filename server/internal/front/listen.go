@@ -30,10 +30,8 @@ func Listen(set *settings.Settings, urls []*url.URL, source *tlsconf.Source) (ou
 	return out, nil
 }
 
-// listen binds the address of a URL. It replaces a socket file that a killed
-// process left. It binds localhost for both IPv4 and IPv6, as far as the
-// machine has them, because clients resolve it to either; so one URL may have
-// two listeners.
+// listen binds the address of a URL. It replaces a socket file left by a killed process. For localhost it returns a
+// listener for each of IPv4 and IPv6 that the machine supports, because clients may resolve the name to either.
 func listen(set *settings.Settings, u *url.URL) ([]net.Listener, error) {
 	awaitDescriptorCopies()
 	if settings.IsSocket(u) {
@@ -49,8 +47,9 @@ func listen(set *settings.Settings, u *url.URL) ([]net.Listener, error) {
 	return listenLocalhost(set, u.Port())
 }
 
-// awaitDescriptorCopies waits for the start of another member in this process. That member's transport briefly copies
-// all descriptors, which keeps a closed listener's port in use, and holds syscall.ForkLock meanwhile.
+// awaitDescriptorCopies waits while another member in this process is starting its transport. That transport briefly
+// duplicates all descriptors while holding syscall.ForkLock, and the duplicate of a closed listener keeps its port in
+// use.
 func awaitDescriptorCopies() {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
@@ -80,8 +79,8 @@ func listenSocket(path string) ([]net.Listener, error) {
 	return []net.Listener{l}, nil
 }
 
-// listenLocalhost needs one of the two address families. The machine may lack
-// the other, but a port taken there is an error.
+// listenLocalhost binds the loopback address of each address family. One family may be unavailable, but a port that is
+// in use in either family is an error.
 func listenLocalhost(set *settings.Settings, port string) ([]net.Listener, error) {
 	four, err4 := bind(set, "tcp4", net.JoinHostPort("127.0.0.1", port))
 	if err4 == nil && port == "0" {
@@ -101,7 +100,7 @@ func listenLocalhost(set *settings.Settings, port string) ([]net.Listener, error
 	return out, nil
 }
 
-// CloseAll closes listeners that serve nothing yet.
+// CloseAll closes listeners that no server owns yet.
 func CloseAll(ls []net.Listener) {
 	for _, l := range ls {
 		l.Close()

@@ -16,9 +16,9 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
-// logFailedLogin logs a request that was a login with wrong credentials. Clients repeat such a login, so the
-// failures of one machine for one user share a line. The line names only an existing user, because an unknown name
-// may be a password in the wrong field.
+// logFailedLogin logs an Authenticate request that failed because of wrong credentials. Clients retry such requests, so
+// the log is rate-limited per host and user. The user name is logged only if the user exists, because an unknown name
+// may be a password typed into the wrong field.
 func (f *Front) logFailedLogin(ctx context.Context, request any, err error) {
 	login, ok := request.(*pb.AuthenticateRequest)
 	if !ok || !errors.Is(err, rpctypes.ErrGRPCAuthFailed) {
@@ -40,7 +40,7 @@ func clientHost(ctx context.Context) string {
 		host, _, _ := net.SplitHostPort(p.Addr.String())
 		return host
 	}
-	// The JSON gateway appends the connection's address. The client has chosen the addresses before it.
+	// The JSON gateway appends the connection's address. Earlier addresses come from the client and are not trusted.
 	forwarded := strings.Join(metadata.ValueFromIncomingContext(ctx, "x-forwarded-for"), " ")
 	address, err := netip.ParseAddr(forwarded[strings.LastIndexByte(forwarded, ' ')+1:])
 	if err != nil {

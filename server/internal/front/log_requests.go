@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/api"
 )
 
-// requestStats are the numbers in a log line about a request; -1 means that this
-// kind of request has none. content never has the values that clients store.
+// requestStats holds the fields of a request's log line. A count or size is -1 if it does not apply to the request
+// type. content never includes stored values.
 type requestStats struct {
 	requests, requestBytes, responses, responseBytes int64
 	content                                          string
@@ -40,11 +40,11 @@ func (f *Front) logUnary(next grpc.UnaryServerInterceptor) grpc.UnaryServerInter
 	}
 }
 
-// slowLinesMax is how many slow requests are logged in a second. A member that is overloaded has
-// thousands, and the lines would cost it more than the requests.
+// slowLinesMax limits the slow requests that are logged per second. An overloaded member has thousands, and logging
+// them would cost more than serving them.
 const slowLinesMax = 10
 
-// logSlow logs a request that took long.
+// logSlow logs a slow request, subject to slowLinesMax.
 func (f *Front) logSlow(ctx context.Context, began time.Time, took time.Duration, method string, request, response any) {
 	ok, leftOut, first := f.slow.Take(time.Now(), slowLinesMax)
 	if !ok {

@@ -16,25 +16,23 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/portmux"
 )
 
-// Which server gets a connection that speaks HTTP/2?
+// This file chooses the server for an HTTP/2 connection.
 //
-// With --rpc-server=holdfast that server, which passes what isn't gRPC's to the HTTP
-// handler (package rpc). With grpc-go there are two, and one has to be chosen:
+// With --rpc-server=holdfast, package rpc serves the connection and passes requests other than gRPC to the HTTP
+// handler.
 //
-// grpc-go's own transport is fast and answers nothing but gRPC; net/http answers
-// everything, gRPC included, and slower. Clients of gRPC offer only h2 in the TLS
-// handshake. A client that offers http/1.1 as well, such as a reverse proxy or a
-// browser, may send anything, so it gets net/http. A client without that choice is
-// judged by its first request, if that comes in the same flight as the preface:
-// general clients send it at once.
+// With --rpc-server=grpc-go there are two candidates. grpc-go's transport is fast but serves only gRPC; net/http serves
+// everything, including gRPC, but is slower. gRPC clients offer only h2 in the TLS handshake. A client that also offers
+// http/1.1, such as a reverse proxy or a browser, may send any request, so it gets net/http. Other clients are
+// classified by their first request, if it arrives together with the preface. General HTTP clients send both at once.
 
-// offerConn keeps the protocols that a client offers in its TLS handshake.
+// offerConn records the ALPN protocols that a client offers in its TLS handshake.
 type offerConn struct {
 	*portmux.Conn
 	protocols []string
 }
 
-// noteOffers makes the handshakes of a configuration fill in offerConn.
+// noteOffers modifies config so that each handshake sets offerConn.protocols.
 func noteOffers(config *tls.Config) {
 	next := config.GetConfigForClient
 	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
@@ -47,22 +45,22 @@ func noteOffers(config *tls.Config) {
 
 func (c *offerConn) offersHTTP1() bool { return slices.Contains(c.protocols, "http/1.1") }
 
-// firstFlightMax bounds what is looked at: preface, settings and the header of a
-// first request take some hundred bytes.
+// firstFlightMax limits the bytes that peekFlight reads. The preface, the settings and the first request's headers take
+// a few hundred bytes.
 const firstFlightMax = 4 << 10
 
-// settingsHeaderBytes follow the preface in any case (RFC 9113 §3.4).
+// settingsHeaderBytes is the size of the SETTINGS frame header, which always follows the preface (RFC 9113 §3.4).
 const settingsHeaderBytes = 9
 
-// peekFlight reads what a client has sent so far of an HTTP/2 connection, and
-// returns a connection that still has it.
+// peekFlight reads the first bytes that a client has sent on an HTTP/2 connection, and returns them with a connection
+// that replays them.
 func peekFlight(conn net.Conn) (flight []byte, replay *portmux.Conn, err error) {
 	buffer := make([]byte, firstFlightMax)
 	n, err := io.ReadAtLeast(conn, buffer, len(http2.ClientPreface)+settingsHeaderBytes)
 	return buffer[:n], &portmux.Conn{Conn: conn, Head: buffer[:n]}, err
 }
 
-// otherThanGRPC reports whether a first flight holds a request that isn't gRPC's.
+// otherThanGRPC reports whether the first request in flight is complete and is not a gRPC request.
 func otherThanGRPC(flight []byte) bool {
 	rest, ok := bytes.CutPrefix(flight, []byte(http2.ClientPreface))
 	if !ok {
@@ -73,7 +71,7 @@ func otherThanGRPC(flight []byte) bool {
 	for {
 		frame, err := framer.ReadFrame()
 		if err != nil {
-			return false // no whole request is there yet
+			return false // no complete request has arrived yet
 		}
 		if headers, ok := frame.(*http2.MetaHeadersFrame); ok {
 			return !slices.ContainsFunc(headers.RegularFields(), func(f hpack.HeaderField) bool {
@@ -83,15 +81,15 @@ func otherThanGRPC(flight []byte) bool {
 	}
 }
 
-// connInfo is what the HTTP server's handler has to know of a connection.
+// connInfo passes properties of a connection to the HTTP handler.
 type connInfo struct {
-	tls    *tls.ConnectionState // where net/http can't see it
+	tls    *tls.ConnectionState // needed if a wrapper hides the TLS connection from net/http
 	noGRPC bool                 // the address is for HTTP only
 }
 
 type connInfoKey struct{}
 
-// withConnInfo is for http.Server.ConnContext.
+// withConnInfo implements http.Server.ConnContext.
 func withConnInfo(ctx context.Context, conn net.Conn) context.Context {
 	info := connInfo{}
 	if c, ok := rawConn(conn).(*clientConn); ok {
@@ -104,7 +102,7 @@ func withConnInfo(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, connInfoKey{}, info)
 }
 
-// orGRPC passes gRPC requests to the gRPC server and all others on.
+// orGRPC passes gRPC requests to the gRPC server, and all other requests to next.
 func (f *Front) orGRPC(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		info, _ := r.Context().Value(connInfoKey{}).(connInfo)

@@ -17,10 +17,10 @@ func (a *Addresses) serveReport(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(a.report()) // fails only if the client has left
+	_ = json.NewEncoder(w).Encode(a.report()) // fails only if the client has disconnected
 }
 
-// report describes the member at any stage of its start.
+// report describes the member at any stage of startup.
 func (a *Addresses) report() (report reason.Report) {
 	if member := a.member.Load(); member != nil {
 		report = (*member).Report()

@@ -35,7 +35,7 @@ var repeatable = []string{
 	pb.Auth_RoleGet_FullMethodName, pb.Auth_RoleList_FullMethodName,
 }
 
-// wronglyFinal reports whether err is transient, but would make a client give up.
+// wronglyFinal reports whether err is transient, but clients would not retry it.
 func wronglyFinal(ctx context.Context, method string, err error) bool {
 	if _, final := err.(interface{ Final() }); final {
 		return false
@@ -56,7 +56,7 @@ func wronglyFinal(ctx context.Context, method string, err error) bool {
 	return textDecides && ok && known.Code() == codes.Unavailable
 }
 
-// retryable returns the error to send for err. A changed text still begins with etcd's.
+// retryable returns the error to send in place of err. A rewritten message still begins with etcd's text.
 func retryable(ctx context.Context, method string, err error) error {
 	if !wronglyFinal(ctx, method, err) {
 		return err

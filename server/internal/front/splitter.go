@@ -27,22 +27,22 @@ import (
 // Under TLS, ALPN selects the protocol.
 type splitter struct {
 	grpc, http *portmux.Handoff
-	// http2 serves all of HTTP/2; nil: grpc and http share it (protocol.go). It is set before
-	// serving is closed.
+	// http2, if not nil, serves all HTTP/2 connections. Otherwise protocol.go chooses between grpc and http. The field
+	// is set before serving is closed.
 	http2            func(net.Conn, *endpoint)
 	keepPaused       func(*budget.Conn, net.Addr) bool // Front.keepPaused; set before serving is closed
 	metrics          *metrics.Metrics
 	tls              *tls.Config // nil without certificates
 	log              *slog.Logger
 	rejected         logging.Repeats
-	firstByteTimeout time.Duration // 0: none
-	handshakeTimeout time.Duration // for what follows the first byte, a TLS handshake included
+	firstByteTimeout time.Duration // 0 means no timeout
+	handshakeTimeout time.Duration // starts after the first byte, and includes the TLS handshake
 	limit            *connectionLimit
 	work             sync.WaitGroup
 	mu               sync.Mutex
 	listeners        []net.Listener
-	sniffing         portmux.Conns // connections whose protocol is not yet known, or that wait for serving
-	serving          chan struct{} // closed once clients of gRPC are served
+	sniffing         portmux.Conns // connections whose protocol is not yet known, or that are blocked in hold
+	serving          chan struct{} // closed once the member serves gRPC clients
 	closed           chan struct{}
 }
 
@@ -58,7 +58,7 @@ func newSplitter(m *metrics.Metrics, source *tlsconf.Source, log *slog.Logger, s
 	return s
 }
 
-// serve accepts from a listener until close.
+// serve accepts connections from an endpoint in the background, until close is called.
 func (s *splitter) serve(e *endpoint) {
 	s.mu.Lock()
 	l := s.limit.listener(e)
@@ -75,14 +75,14 @@ func (s *splitter) serve(e *endpoint) {
 			case errors.Is(err, net.ErrClosed):
 				return
 			default:
-				time.Sleep(10 * time.Millisecond) // out of descriptors until others close
+				time.Sleep(10 * time.Millisecond) // out of descriptors; wait for connections to close
 			}
 		}
 	})
 }
 
-// route finds out a connection's protocol and passes it on. Clients that keep
-// connections in store send nothing at first, for as long as they like.
+// route detects a connection's protocol and passes the connection to its server. A client with a connection pool may
+// leave a new connection idle for any length of time.
 func (s *splitter) route(conn net.Conn, e *endpoint) {
 	if !s.sniffing.Add(conn) {
 		conn.Close()
@@ -92,7 +92,7 @@ func (s *splitter) route(conn net.Conn, e *endpoint) {
 	sniffed := &portmux.Conn{Conn: conn, Head: head}
 	switch {
 	case err != nil:
-	case e.secure && (head[0] == portmux.TLSRecord || !e.plain): // without TLS the handshake fails with a clear error
+	case e.secure && (head[0] == portmux.TLSRecord || !e.plain): // a plaintext client gets a clear handshake error
 		err = s.routeTLS(sniffed, e)
 	case bytes.Equal(head, portmux.Preface):
 		err = s.giveHTTP2(sniffed, e)
@@ -105,8 +105,8 @@ func (s *splitter) route(conn net.Conn, e *endpoint) {
 	}
 }
 
-// sniff reads the first bytes: the first one within firstByteTimeout, the others
-// within handshakeTimeout, which also holds for what follows.
+// sniff reads enough bytes to identify the protocol. The first byte must arrive within firstByteTimeout. sniff then
+// sets a deadline of handshakeTimeout, which remains in effect after it returns.
 func (s *splitter) sniff(conn net.Conn) ([]byte, error) {
 	if s.firstByteTimeout > 0 {
 		if err := conn.SetDeadline(time.Now().Add(s.firstByteTimeout)); err != nil {
@@ -123,7 +123,7 @@ func (s *splitter) sniff(conn net.Conn) ([]byte, error) {
 	return portmux.Sniff(&portmux.Conn{Conn: conn, Head: first})
 }
 
-// give passes a connection on.
+// give hands a connection to grpc-go or net/http, and starts watching it for stalls.
 func (s *splitter) give(to *portmux.Handoff, conn net.Conn) error {
 	if err := s.release(conn); err != nil {
 		return err
@@ -148,7 +148,7 @@ func (s *splitter) release(conn net.Conn) error {
 	return nil
 }
 
-// serveGRPC lets clients of gRPC in.
+// serveGRPC starts serving gRPC clients, and unblocks hold.
 func (s *splitter) serveGRPC() { close(s.serving) }
 
 func (s *splitter) servesGRPC() bool {
@@ -160,11 +160,11 @@ func (s *splitter) servesGRPC() bool {
 	}
 }
 
-// heldMax is for how long a client of gRPC is held back before serveGRPC. It dials anew after some
-// 20 seconds, and nobody notices before that the old connection has ended.
+// heldMax limits how long hold blocks a connection. A gRPC client redials after about 20 seconds, and hold cannot
+// detect that the old connection was closed.
 const heldMax = 30 * time.Second
 
-// hold returns when clients of gRPC are served, or an error if this one has waited enough.
+// hold blocks until the member serves gRPC clients. It fails after heldMax, or if the splitter is closed.
 func (s *splitter) hold(conn net.Conn) error {
 	if s.servesGRPC() {
 		return nil
@@ -179,10 +179,10 @@ func (s *splitter) hold(conn net.Conn) error {
 	return errNotYet
 }
 
-// errNotYet ends a connection for which the member took too long to start.
+// errNotYet is the result of hold if the member did not start serving in time.
 var errNotYet = errors.New("server: the member doesn't serve clients yet")
 
-// errNotServed ends a connection whose protocol is not served on its address.
+// errNotServed rejects a connection whose protocol is not served on its address.
 var errNotServed = errors.New("server: protocol is not served on this address")
 
 func (s *splitter) giveGRPC(conn net.Conn, e *endpoint) error {
@@ -205,7 +205,7 @@ func (s *splitter) giveGRPC(conn net.Conn, e *endpoint) error {
 	return s.give(s.grpc, &countedConn{conn, s.metrics})
 }
 
-// giveHTTP2 is for clients that speak nothing but HTTP/2.
+// giveHTTP2 routes a connection whose client speaks only HTTP/2.
 func (s *splitter) giveHTTP2(conn net.Conn, e *endpoint) error {
 	if s.servesHTTP2(e) {
 		return s.giveGRPC(conn, e)
@@ -220,8 +220,7 @@ func (s *splitter) giveHTTP2(conn net.Conn, e *endpoint) error {
 	return s.giveGRPC(replay, e)
 }
 
-// servesHTTP2 reports whether one server takes all of an address's HTTP/2, whatever it
-// asks for.
+// servesHTTP2 reports whether package rpc serves all HTTP/2 connections of an endpoint, whatever their requests.
 func (s *splitter) servesHTTP2(e *endpoint) bool {
 	return s.servesGRPC() && s.http2 != nil && e.only != "http"
 }
@@ -240,7 +239,7 @@ func (s *splitter) routeTLS(conn *portmux.Conn, e *endpoint) error {
 	offer := &offerConn{Conn: conn}
 	secured := tls.Server(offer, s.tls)
 	if err := secured.Handshake(); err != nil {
-		if !errors.Is(err, net.ErrClosed) { // else the member is stopping
+		if !errors.Is(err, net.ErrClosed) { // ErrClosed means that the member is stopping
 			LogRejected(s.log, "rejected connection on client endpoint", secured, err, &s.rejected)
 		}
 		return err
@@ -251,7 +250,7 @@ func (s *splitter) routeTLS(conn *portmux.Conn, e *endpoint) error {
 	return s.giveHTTP(secured, e)
 }
 
-// rawConn returns the socket under the wrappers that route has put around it.
+// rawConn returns the socket underneath the wrappers that route added.
 func rawConn(conn net.Conn) net.Conn {
 	for {
 		switch c := conn.(type) {
@@ -269,7 +268,7 @@ func rawConn(conn net.Conn) net.Conn {
 	}
 }
 
-// tlsUnder returns the TLS connection under those wrappers; nil without TLS.
+// tlsUnder returns the TLS connection underneath the wrappers that route added, or nil for a plaintext connection.
 func tlsUnder(conn net.Conn) *tls.Conn {
 	for {
 		switch c := conn.(type) {
@@ -285,7 +284,7 @@ func tlsUnder(conn net.Conn) *tls.Conn {
 	}
 }
 
-// close stops accepting and ends the connections whose protocol is not yet known.
+// close closes the listeners, and the connections that have not been passed to a server.
 func (s *splitter) close() {
 	close(s.closed)
 	s.mu.Lock()
@@ -299,7 +298,7 @@ func (s *splitter) close() {
 	s.work.Wait()
 }
 
-// countedConn counts a gRPC client's bytes.
+// countedConn records the bytes sent to and received from a gRPC client in the metrics.
 type countedConn struct {
 	net.Conn
 	metrics *metrics.Metrics
@@ -317,7 +316,7 @@ func (c *countedConn) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// WriteNow is socket.WriteNow.
+// WriteNow writes without blocking (see socket.WriteNow).
 func (c *countedConn) WriteNow(p []byte) (n int) {
 	if secured := tlsUnder(c); secured == nil {
 		n = socket.WriteNow(c.Conn, p)

@@ -24,7 +24,7 @@ func flight(request map[string]string) string {
 	var out, header bytes.Buffer
 	out.WriteString(http2.ClientPreface)
 	framer := http2.NewFramer(&out, nil)
-	_ = framer.WriteSettings() // a Buffer takes everything
+	_ = framer.WriteSettings() // writes to a bytes.Buffer cannot fail
 	if request != nil {
 		coder := hpack.NewEncoder(&header)
 		for _, name := range slices.Sorted(maps.Keys(request)) {

@@ -8,19 +8,20 @@ import (
 )
 
 const (
-	// stallSamples is how often within the stall limit a connection's progress is sampled.
+	// stallSamples is the number of times per stall timeout that a connection's progress is sampled.
 	stallSamples = 8
-	// progressBytes is how much a client must take to count as reading. PING frames are far less.
+	// progressBytes is the number of bytes that a client must read to count as making progress. PING frames are much
+	// smaller.
 	progressBytes = 4 << 10
 )
 
-// watchStalls closes the connection once responses have waited for the stall limit while the client
-// took next to nothing. If only watch responses wait, splitter.keepPaused decides. watchStalls is for
-// grpc-go and net/http: over HTTP/2 a client can stall them by flow control, which the socket's write
-// deadline doesn't see, and a handler can't make them drop the data of one stream.
+// watchStalls closes the connection if responses have been pending for the stall timeout while the client read fewer
+// than progressBytes. If only watch responses are pending, splitter.keepPaused decides. Only grpc-go and net/http need
+// this check: an HTTP/2 client can stall them through flow control, which does not trigger the socket's write deadline,
+// and a handler cannot make them discard one stream's data.
 func (s *splitter) watchStalls(c *clientConn) {
 	interval := c.limit.stall / stallSamples
-	var written int64       // at the last progress
+	var written int64       // c.written when the client last made progress
 	var stalled, paused int // consecutive samples since then with unsent responses, and with unsent events
 	var sample func()
 	sample = func() {
@@ -51,8 +52,8 @@ func (f *Front) keepStalled(socket net.Conn, path string) bool {
 	return ok && budget.StreamKind(path) == budget.Events && f.keepPaused(local.Conn, socket.RemoteAddr())
 }
 
-// keepPaused reports whether a watch may stay although flow control has blocked it for the stall limit, and logs the
-// reason if not. A pull-style consumer pauses its stream whenever it is busy, and may not resume a dropped watch.
+// keepPaused reports whether to keep a watch that flow control has blocked for the stall timeout. If not, it logs the
+// reason. A pull-style consumer pauses its stream whenever it is busy, and may not resume a dropped watch.
 func (f *Front) keepPaused(conn *budget.Conn, client net.Addr) bool {
 	var reason string
 	switch {

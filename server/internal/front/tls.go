@@ -20,13 +20,12 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/tlsconf"
 )
 
-// TLS has the certificates for connections with clients and with other members;
-// nil means none.
+// TLS holds the certificates for client and peer connections. A field is nil if TLS is not configured for it.
 type TLS struct {
 	Client, Peer *tlsconf.Source
 }
 
-// OpenTLS reads the configured certificates, or makes self-signed ones.
+// OpenTLS loads the configured certificates, or generates self-signed certificates.
 func OpenTLS(set *settings.Settings, log *slog.Logger) (t TLS, err error) {
 	o := &tlsOpener{set: set, log: log}
 	if t.Client, err = o.newSource("client", set.ClientTLS, slices.Concat(set.ListenClient, set.ListenHTTP)); err != nil {
@@ -92,8 +91,8 @@ func (o *tlsOpener) warnTLS(plane string, t *settings.TLS, listen []*url.URL) {
 	}
 }
 
-// selfSign returns the pair of files for auto TLS. It makes them in etcd's
-// place, unless an earlier start has.
+// selfSign returns the certificate and key files for auto TLS. It generates them at the paths that etcd uses, unless
+// they exist from an earlier start.
 func (o *tlsOpener) selfSign(plane string, listen []*url.URL) (certFile, keyFile string, err error) {
 	if o.set.SelfSignedCertYears == 0 {
 		return "", "", errors.New("--self-signed-cert-validity must be >0")
@@ -109,7 +108,7 @@ func (o *tlsOpener) selfSign(plane string, listen []*url.URL) (certFile, keyFile
 	return certFile, keyFile, err
 }
 
-// secure puts TLS on a listener whose URL asks for it.
+// secure wraps a listener in TLS if the URL's scheme requires it.
 func secure(l net.Listener, u *url.URL, source *tlsconf.Source) net.Listener {
 	if !settings.IsTLS(u) {
 		return l
@@ -117,8 +116,8 @@ func secure(l net.Listener, u *url.URL, source *tlsconf.Source) net.Listener {
 	return tls.NewListener(socket.Listener{Listener: l}, source.Server())
 }
 
-// DialPeer returns the configuration for dialling another member. If this
-// member has no certificates, the machine's authorities verify the other's.
+// DialPeer returns the TLS configuration for dialing a peer. If this member has no peer certificates, the system's root
+// CAs verify the peer.
 func (t TLS) DialPeer(host string) (*tls.Config, error) {
 	if t.Peer == nil {
 		return &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}, nil
@@ -126,9 +125,9 @@ func (t TLS) DialPeer(host string) (*tls.Config, error) {
 	return t.Peer.Client(host), nil
 }
 
-// LogRejected logs a failed handshake with etcd's text. Clients and members try again and again, so equal failures of one
-// machine share a line of the log. If the other side just closed the connection it was probably a port probe, which is
-// logged at level debug.
+// LogRejected logs a failed TLS handshake with etcd's message. Clients and peers retry continually, so the log is
+// rate-limited per host and error. A connection that the other side simply closed was probably a port probe, and is
+// logged at debug level.
 func LogRejected(log *slog.Logger, message string, conn *tls.Conn, err error, lines *logging.Repeats) {
 	if errors.Is(err, io.EOF) {
 		log.Debug(message, "remote-addr", conn.RemoteAddr().String())
@@ -155,7 +154,7 @@ func LogRejected(log *slog.Logger, message string, conn *tls.Conn, err error, li
 	log.Warn(message, append(fields, "attempts", attempts, "error", err.Error())...)
 }
 
-// splitList splits a flag's list; "" has no items.
+// splitList splits a comma-separated flag value. It returns nil for "".
 func splitList(list string) []string {
 	if list == "" {
 		return nil

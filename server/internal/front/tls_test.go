@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
-// TestRejectedShareALine: a client with a wrong certificate, which tries for ever, doesn't fill the log.
+// A client that keeps retrying with a wrong certificate does not fill the log.
 func TestRejectedShareALine(t *testing.T) {
 	one, other := net.Pipe()
 	defer one.Close()

@@ -123,7 +123,7 @@ func TestSingleRenewalEndsInTime(t *testing.T) {
 	for name, c := range map[string]struct {
 		member *troubledMember
 		want   error
-		after  time.Duration // to half a second later
+		after  time.Duration // with a tolerance of half a second
 	}{
 		"no leader":              {&troubledMember{renewals: []phase{{always, nil}}, leaderless: true}, rpctypes.ErrNoLeader, 7 * s},
 		"no response":            {&troubledMember{renewals: []phase{{always, nil}}}, rpctypes.ErrTimeout, 7 * s},

@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/settings"
 )
 
-// webHandler serves everything that clients get over HTTP/1.1: the JSON
-// gateway, probes, metrics and debugging pages.
+// webHandler serves the HTTP endpoints of the client URLs: the JSON gateway, probes, metrics and debugging pages.
 func (f *Front) webHandler(svc *api.Service, guard *api.Guard) http.Handler {
 	mux := http.NewServeMux()
 	f.handleProbes(mux)
@@ -48,8 +47,8 @@ func (f *Front) newGateway(svc *api.Service, guard *api.Guard) http.Handler {
 // refuses unknown host names (against DNS rebinding), and adds the CORS headers.
 type accessFilter struct {
 	next    http.Handler
-	hosts   map[string]bool // nil: any
-	origins map[string]bool // nil: any
+	hosts   map[string]bool // nil allows any host
+	origins map[string]bool // nil allows any origin
 	alpha   bool            // serve /v3alpha/
 }
 
@@ -57,8 +56,8 @@ func newAccessFilter(set *settings.Settings, next http.Handler) *accessFilter {
 	return &accessFilter{next: next, hosts: whitelist(set.HostWhitelist), origins: allowedOrigins(set.CORS), alpha: set.EnableV3Alpha}
 }
 
-// whitelist reads a list of allowed names. It returns nil, for any, if the list
-// is "" or has "*".
+// whitelist parses a comma-separated list of allowed names. If the list is empty or contains "*", it returns nil, which
+// allows any name.
 func whitelist(list string) map[string]bool {
 	allowed := map[string]bool{}
 	for item := range strings.SplitSeq(list, ",") {
@@ -70,7 +69,7 @@ func whitelist(list string) map[string]bool {
 	return allowed
 }
 
-// allowedOrigins is whitelist for --cors. The keys are canonical.
+// allowedOrigins parses --cors like whitelist, and canonicalizes each origin.
 func allowedOrigins(list string) map[string]bool {
 	origins := strings.Split(list, ",")
 	for i := range origins {
@@ -95,7 +94,7 @@ func (a *accessFilter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	} else if rest, old := strings.CutPrefix(r.URL.Path, "/v3alpha/"); old && a.alpha {
 		r.URL.Path = "/v3/" + rest
 	}
-	// Over TLS the certificate has proved the name already.
+	// With TLS, the client has already verified the host name against the certificate.
 	if host := hostOf(r); r.TLS == nil && a.hosts != nil && !a.hosts[host] {
 		http.Error(w, unknownHostText(host), http.StatusMisdirectedRequest)
 		return

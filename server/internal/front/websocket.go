@@ -26,10 +26,10 @@ import (
 // deadline drops a client that stops reading (clientConn).
 type webSockets struct {
 	gateway         http.Handler
-	origins         map[string]bool // of --cors; nil: any
+	origins         map[string]bool // from --cors; nil allows any origin
 	messageBytesMax int64
 
-	sockets portmux.Conns // net/http forgets a connection after the upgrade
+	sockets portmux.Conns // net/http does not track a connection after the upgrade
 	running sync.RWMutex  // read-locked by each connection
 }
 
@@ -37,7 +37,7 @@ type webSockets struct {
 // is the whole request.
 var requestStreams = map[string]bool{"/v3/watch": true, "/v3/lease/keepalive": true}
 
-// closeEchoWait is how long a client may take to answer the close frame. Some clients never do.
+// closeEchoWait is how long to wait for the client to echo the close frame. Some clients never do.
 const closeEchoWait = 250 * time.Millisecond
 
 // ServeHTTP implements http.Handler.
@@ -69,8 +69,8 @@ func (s *webSockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.serve(conn, upgrade.socket, asPost(r, trusted))
 }
 
-// trustsOrigin reports whether a request comes from no page, from a page of this address, or from
-// one that --cors names.
+// trustsOrigin reports whether a request has no origin, the same origin as this address, or an origin that --cors
+// lists.
 func (s *webSockets) trustsOrigin(r *http.Request) bool {
 	origin := r.Header.Get("Origin")
 	if origin == "" || s.origins[canonicalOrigin(origin)] {
@@ -118,8 +118,8 @@ func (s *webSockets) serve(conn *websocket.Conn, socket net.Conn, post *http.Req
 	_ = conn.Close(websocket.StatusNoStatusRcvd, "") // closes the socket, even after an error
 }
 
-// readMessages passes complete messages to the request's body until the connection ends. It keeps
-// reading after the body is closed, because only a read answers pings and notices the end.
+// readMessages writes complete messages to the request's body until the connection closes. It keeps reading after the
+// body is closed, because only a read responds to pings and detects a closed connection.
 func readMessages(conn *websocket.Conn, body *io.PipeWriter, many bool) error {
 	for {
 		_, message, err := conn.Read(context.Background())
@@ -135,13 +135,13 @@ func readMessages(conn *websocket.Conn, body *io.PipeWriter, many bool) error {
 	}
 }
 
-// wait returns when no connection is left.
+// wait blocks until all connections are closed.
 func (s *webSockets) wait() {
 	s.running.Lock()
 	defer s.running.Unlock()
 }
 
-// close ends all connections.
+// close closes all connections.
 func (s *webSockets) close() { s.sockets.End() }
 
 // messageWriter sends a response as text messages. grpc-gateway writes each JSON object with one
@@ -164,7 +164,7 @@ func (w *messageWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// hijacker keeps the socket of an upgrade: closing the socket is the only way to interrupt a
+// hijacker records the socket of an upgraded connection, because closing the socket is the only way to interrupt a
 // closing handshake.
 type hijacker struct {
 	http.ResponseWriter
@@ -176,7 +176,7 @@ func (h *hijacker) Hijack() (_ net.Conn, buffers *bufio.ReadWriter, err error) {
 	return h.socket, buffers, err
 }
 
-// headerHas reports whether a header with a list of tokens contains one.
+// headerHas reports whether a comma-separated header contains token.
 func headerHas(h http.Header, name, token string) bool {
 	for _, value := range h.Values(name) {
 		for item := range strings.SplitSeq(value, ",") {
