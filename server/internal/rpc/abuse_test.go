@@ -38,7 +38,7 @@ func heapBytes() int {
 	return int(m.HeapAlloc)
 }
 
-// Connections that open, reset and vanish, each at another moment, leave nothing behind.
+// Connections that are opened, reset and dropped at arbitrary points leak no resources.
 func TestNothingIsLeft(t *testing.T) {
 	count := 10000
 	if testing.Short() {
@@ -78,7 +78,7 @@ func TestNothingIsLeft(t *testing.T) {
 			}
 		}
 		if tcp, ok := r.conn.(*net.TCPConn); ok && i%2 == 0 {
-			tcp.SetLinger(0) // a reset instead of an end
+			tcp.SetLinger(0) // close with a TCP reset
 		}
 	}
 	vanish(1)
@@ -95,7 +95,7 @@ func TestNothingIsLeft(t *testing.T) {
 	})
 }
 
-// A client that resets its requests keeps only so many handlers busy (CVE-2023-44487).
+// The number of handlers that run for reset streams is bounded (CVE-2023-44487).
 func TestRapidReset(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var running, most atomic.Int64
@@ -104,7 +104,7 @@ func TestRapidReset(t *testing.T) {
 			s.Unary = func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 				most.Store(max(most.Load(), running.Add(1)))
 				defer running.Add(-1)
-				<-finish // it doesn't look at its context
+				<-finish // ignores its context
 				return handler(ctx, r)
 			}
 		})
@@ -119,7 +119,7 @@ func TestRapidReset(t *testing.T) {
 			}
 		}()
 		poll.Until(t, "the limit of abandoned handlers", func() bool { return running.Load() >= abandonedMax })
-		time.Sleep(time.Second) // the server has read all that it will
+		time.Sleep(time.Second) // until the server stops reading
 		if n := running.Load(); n > abandonedMax+10 {
 			t.Errorf("%d handlers run", n)
 		}
@@ -129,8 +129,8 @@ func TestRapidReset(t *testing.T) {
 	})
 }
 
-// A client that reads nothing holds a bounded amount of memory: what it has asked for stays
-// with the handlers or as it is, and the server stops reading from it.
+// A client that reads nothing holds a bounded amount of memory: its handlers block, and the server stops reading from
+// it.
 func TestSlowReader(t *testing.T) {
 	s := startServer(t)
 	before := heapBytes()
@@ -138,7 +138,7 @@ func TestSlowReader(t *testing.T) {
 	r.framer.WriteWindowUpdate(0, 1<<30)
 	r.conn.SetWriteDeadline(time.Now().Add(time.Second))
 	sent := 0
-	for ; sent < 3_000_000; sent++ { // the answers to SETTINGS have no window
+	for ; sent < 3_000_000; sent++ { // SETTINGS acknowledgements are not flow-controlled
 		if r.framer.WriteSettings() != nil {
 			break
 		}
@@ -151,7 +151,7 @@ func TestSlowReader(t *testing.T) {
 	}
 }
 
-// Streams that were reset while their answers waited for the connection's window leave nothing behind.
+// Streams that are reset while their responses wait for the connection's window leak no resources.
 func TestResetWhileWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startPipeServer(t)
@@ -174,7 +174,7 @@ func TestResetWhileWaiting(t *testing.T) {
 	})
 }
 
-// Stop ends a connection whose reader waits for handlers that don't look at their contexts.
+// Stop closes a connection whose reader is waiting for handlers that ignore their contexts.
 func TestStopDoesntWaitForHandlers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		finish := make(chan struct{})
@@ -214,8 +214,8 @@ func TestStopDoesntWaitForHandlers(t *testing.T) {
 	})
 }
 
-// A complete response holds memory until its client takes it. One that goes on taking it, however
-// slowly, gets all.
+// A complete response holds memory until the client reads it. A client that keeps reading, however slowly, receives all
+// of it.
 func TestStalledResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startPipeServer(t, func(s *testServer) { s.StallTimeout = 300 * time.Millisecond })

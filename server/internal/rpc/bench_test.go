@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 )
 
-// BenchmarkUnary sends batches of calls on one connection and counts what the server needs for
-// each, beside grpc-go's. The client prepares its frames ahead and costs next to nothing.
+// BenchmarkUnary sends batches of calls on one connection, and compares the server's cost per call with grpc-go's. The
+// client encodes its frames in advance, so its own cost is negligible.
 func BenchmarkUnary(b *testing.B) {
 	for _, batch := range []int{1, 100} {
 		for _, name := range []string{"server=holdfast", "server=grpc-go"} {
@@ -41,8 +41,7 @@ func BenchmarkUnary(b *testing.B) {
 	}
 }
 
-// cpuTime is what this process has used, the client's part included: other processes don't change
-// it much.
+// cpuTime returns the CPU time of this process, including the client. Other processes affect it little.
 func cpuTime() int64 {
 	return platform.CPUTime().Nanoseconds()
 }

@@ -2,8 +2,9 @@ package rpc
 
 import "sync"
 
-// A large response is written in bulk buffers, which need a third of the system calls and wake-ups that readyMax does.
-// A client that stops reading keeps its buffer, so the server lends only a few. Other connections use readyMax.
+// Large responses are written from bulk buffers, which need a third of the system calls and wake-ups of a buffer
+// limited to readyMax. A client that stops reading holds its buffer, so the server lends only a few. Other connections
+// keep the limit of readyMax.
 const (
 	// bulkMax replaces readyMax in a bulk buffer. The last frame may exceed bulkMax, but not unreadMax.
 	bulkMax = unreadMax - 2*frameBytes
@@ -13,8 +14,8 @@ const (
 
 var bulkBuffers = sync.Pool{New: func() any { return new([unreadMax]byte) }}
 
-// fillBulk prepares the next write in a bulk buffer, if more data is waiting than an ordinary write takes. Only the
-// writing goroutine calls fillBulk, and calls returnBulk after that write.
+// fillBulk prepares the next write in a bulk buffer, if more data is queued than an ordinary write holds. Only the
+// writing goroutine calls fillBulk, and it calls returnBulk after that write.
 func (c *conn) fillBulk() {
 	if len(c.waiting) == 0 || c.waiting[0].queued <= readyMax || c.sendWindow <= readyMax || len(c.ready) > bulkMax/2 {
 		return

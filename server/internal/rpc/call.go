@@ -21,11 +21,11 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// call is one call of a method. To a handler it is the grpc.ServerStream, or what stands
-// behind its context.
+// call is one gRPC call. It implements grpc.ServerStream for streaming handlers, and backs the
+// grpc.ServerTransportStream in every handler's context.
 //
-// A method that takes one message gets a goroutine when that message is there and the
-// client has sent all; so a request that never becomes whole costs its bytes only.
+// If the method takes a single request, the handler's goroutine starts only after the client has sent the message and
+// half-closed the stream. An incomplete request therefore costs only its buffer.
 type call struct {
 	stream
 	method *method
@@ -33,28 +33,28 @@ type call struct {
 
 	// Guarded by conn.mu.
 	part     assembler
-	first    [1]message // where messages begins
+	first    [1]message // initial backing array of messages
 	messages []message
-	bytes    int           // that messages cost
-	problem  error         // what the client has done wrong, after messages
-	arrived  chan struct{} // a token when messages, problem or ended have changed while RecvMsg waited
-	waits    bool          // RecvMsg waits for that token
-	taker    func() bool   // see TakeDirectly; nil: none
+	bytes    int           // total cost of messages
+	problem  error         // the client's error; RecvMsg returns it after the queued messages
+	arrived  chan struct{} // wakes RecvMsg when messages, problem or ended change
+	waits    bool          // RecvMsg is blocked on arrived
+	taker    func() bool   // see TakeDirectly; may be nil
 
-	// What the handler wants to send beside its messages.
+	// Response metadata set by the handler.
 	responseHeader, responseTrailer metadata.MD
 	headerSent                      bool
-	inMessage                       bool      // a part of a message was sent, and the rest is not queued yet (pieces.go)
-	sentAt                          time.Time // the last message of a stream
+	inMessage                       bool      // a message is only partly queued (pieces.go)
+	sentAt                          time.Time // when the stream's last message was sent
 
-	// Memory that saves allocations.
+	// Embedded to avoid allocations.
 	received [1]mem.Buffer // for decode
-	last     response      // the only one of a unary method
+	last     response      // the response of a unary method
 }
 
 var _ grpc.ServerStream = (*call)(nil)
 
-// openCall begins a call. conn.mu is held, as in all that the reader calls.
+// openCall starts a gRPC call. Like all frame handlers, it runs on the reader with conn.mu held.
 func (c *conn) openCall(f *http2.MetaHeadersFrame, h *header, subtype string) error {
 	k := calls.Get().(*call)
 	k.messages = k.first[:0]
@@ -95,7 +95,7 @@ func (c *conn) openCall(f *http2.MetaHeadersFrame, h *header, subtype string) er
 	return nil
 }
 
-// refuse answers a call whose handler doesn't run.
+// refuse fails a call without running its handler.
 func (k *call) refuse(err error, ended bool) error {
 	k.ended = ended
 	k.conclude(nil, err)
@@ -127,7 +127,8 @@ func (k *call) take(data []byte, last bool) error {
 	return nil
 }
 
-// takeOnly is for methods that take one message.
+// takeOnly handles request data for a method that takes a single message. Once the request is complete, it starts the
+// handler or prepares a direct call.
 func (k *call) takeOnly(last bool) error {
 	switch {
 	case k.problem != nil:
@@ -157,12 +158,12 @@ func (k *call) wakeReceiver() {
 		k.waits = false
 		select {
 		case k.arrived <- struct{}{}:
-		default: // a call of RecvMsg has left it there when the context ended
+		default: // a token remains from a RecvMsg whose context ended
 		}
 	}
 }
 
-// start runs the handler.
+// start runs the handler on a new goroutine.
 func (k *call) start() {
 	ctx, cancel := k.header.ctx, context.CancelFunc(nil)
 	if k.header.deadline.IsZero() {
@@ -189,19 +190,19 @@ func (k *call) run() {
 	end(err)
 }
 
-// growStack gives a goroutine the stack that handlers need, while there is nothing on it that
-// would have to be copied. Otherwise it grows in several steps, each deeper inside a handler.
+// growStack grows the goroutine's stack to the size that handlers need, while the stack is nearly empty and cheap to
+// copy. Otherwise the stack would grow several times, deep inside the handler.
 //
 //go:noinline
 func growStack() (last byte) {
 	var frame [handlerStackBytes]byte
-	return frame[len(os.Args)%len(frame)] // a place that the compiler doesn't know
+	return frame[len(os.Args)%len(frame)] // the variable index keeps the compiler from removing the array
 }
 
 const handlerStackBytes = 6 << 10
 
-// handle calls the method. Its response is encoded, because another goroutine may
-// change the message once the handler has returned; a stream has sent its own.
+// handle calls the method's handler. It returns a unary response already encoded, because another goroutine may modify
+// the message after the handler returns. A streaming handler sends its own responses, so the result is nil.
 func (k *call) handle() (*response, error) {
 	server, m := k.conn.server, k.method
 	if m.unary != nil {
@@ -223,7 +224,7 @@ func (k *call) handle() (*response, error) {
 	return nil, server.Stream(m.service, k, info, m.stream.Handler)
 }
 
-// conclude sends the last message, if there is one, and the status.
+// conclude ends the call: it sends last, if not nil, and the status for err.
 func (k *call) conclude(last *response, err error) {
 	for _, m := range k.messages {
 		m.free()
@@ -241,7 +242,7 @@ func (k *call) conclude(last *response, err error) {
 		fields = appendMetadata(slices.Clip(fields), k.responseTrailer)
 	}
 	if !k.headerSent && len(k.responseHeader) == 0 {
-		fields = append(k.firstFields(), fields...) // header and trailer in one
+		fields = append(k.firstFields(), fields...) // a Trailers-Only response
 	} else {
 		k.sendHeader()
 	}
@@ -251,13 +252,13 @@ func (k *call) conclude(last *response, err error) {
 // Context implements grpc.ServerStream.
 func (k *call) Context() context.Context { return k.ctx }
 
-// RecvMsg implements grpc.ServerStream: it waits for the client's next message.
+// RecvMsg implements grpc.ServerStream. It blocks until the client's next message arrives.
 func (k *call) RecvMsg(into any) error {
 	for {
 		m, ok, err := k.nextMessage()
 		if ok {
 			if k.method.manyRequests() {
-				k.conn.flushSoon() // the client may wait for the window that this has opened
+				k.conn.flushSoon() // the client may be waiting for the window update
 			}
 			return k.spoiledBy(k.decodeCounted(m, into))
 		}
@@ -272,8 +273,8 @@ func (k *call) RecvMsg(into any) error {
 	}
 }
 
-// nextMessage returns the next message, or the error that has come after the last; both
-// may be missing yet.
+// nextMessage returns the next queued message, or the error that ended the request stream. If there is neither yet, it
+// sets waits and returns false and nil.
 func (k *call) nextMessage() (m message, ok bool, err error) {
 	c := k.conn
 	c.mu.Lock()
@@ -299,7 +300,7 @@ func (k *call) nextMessage() (m message, ok bool, err error) {
 	return m, false, nil
 }
 
-// spoiledBy notes an error after which the client's messages don't count any more.
+// spoiledBy records a decoding error, after which further request data is discarded. It returns err.
 func (k *call) spoiledBy(err error) error {
 	if err != nil {
 		k.conn.mu.Lock()
@@ -309,18 +310,17 @@ func (k *call) spoiledBy(err error) error {
 	return err
 }
 
-// Part is a message of a stream that encodes itself, as the server's codec would. It needs no memory
-// but that of the frames that wait for the socket.
+// Part is a stream message that encodes itself, with the same result as the server's codec. It is appended directly to
+// the outgoing frames, without an intermediate buffer.
 type Part interface {
-	// Size is no less than what Append appends.
+	// Size returns an upper bound of the bytes that Append appends.
 	Size() int
 	Append(to []byte) []byte
-	// More reports that the handler sends another message at once: they share a write.
+	// More reports whether another message follows immediately, so that both can share a write.
 	More() bool
 }
 
-// SendMsg implements grpc.ServerStream. It returns when little of the stream waits for
-// the client.
+// SendMsg implements grpc.ServerStream. It blocks while more than queuedMax bytes of the stream are queued.
 func (k *call) SendMsg(m any) error {
 	if p, ok := m.(Part); ok {
 		if sent, due := k.appendPart(p); sent {
@@ -342,18 +342,18 @@ func (k *call) SendMsg(m any) error {
 	k.sentAt = now
 	k.conn.mu.Unlock()
 	if many {
-		k.conn.flushSoon() // the next ones gather while the writer writes
+		k.conn.flushSoon() // further messages accumulate during the write
 	} else {
 		k.conn.flush()
 	}
 	return status.FromContextError(k.awaitSent()).Err()
 }
 
-// sentTogether is the longest time between messages of a stream that share writes.
+// sentTogether is the longest interval between a stream's messages at which they are batched into one write.
 const sentTogether = 100 * time.Microsecond
 
-// appendPart puts a message into a frame of its own, unless something keeps it from leaving now. due:
-// the frames shouldn't wait for more.
+// appendPart encodes m directly into a DATA frame, if the frame can be sent immediately. due reports whether the caller
+// should flush now instead of waiting for further messages.
 func (k *call) appendPart(m Part) (sent, due bool) {
 	c, sizeMax := k.conn, prefixBytes+m.Size()
 	c.mu.Lock()
@@ -378,7 +378,7 @@ func (k *call) appendMessage(encode func(to []byte) []byte) {
 	k.spend(size)
 }
 
-// sendMessage puts a message into a frame of its own, or queues it if that isn't possible.
+// sendMessage appends a message as a single DATA frame, or queues it if it cannot be sent immediately.
 func (k *call) sendMessage(r *response) {
 	if !k.sendAtOnce(r.prefix[:], r.body) {
 		k.enqueue(append(mem.BufferSlice{mem.SliceBuffer(r.prefix[:])}, r.body...))
@@ -417,7 +417,7 @@ func (k *call) SetTrailer(md metadata.MD) {
 
 var errHeaderSent = errors.New("rpc: the response header was already sent")
 
-// sendHeader sends the response's header, once.
+// sendHeader sends the response headers, unless they were already sent.
 func (k *call) sendHeader() {
 	if k.headerSent {
 		return
@@ -430,7 +430,7 @@ func (k *call) sendHeader() {
 	k.respond(appendMetadata(fields, k.responseHeader), false)
 }
 
-// plainHeader begins nearly every response.
+// plainHeader holds the response headers of nearly every call.
 var plainHeader = []hpack.HeaderField{{Name: ":status", Value: "200"}, {Name: "content-type", Value: grpcType}}
 
 func (k *call) firstFields() []hpack.HeaderField {
@@ -440,8 +440,8 @@ func (k *call) firstFields() []hpack.HeaderField {
 	return []hpack.HeaderField{plainHeader[0], {Name: "content-type", Value: grpcType + "+" + k.header.subtype}}
 }
 
-// transportStream is what grpc.SetHeader, grpc.SendHeader, grpc.SetTrailer and
-// grpc.Method find in a handler's context.
+// transportStream is the grpc.ServerTransportStream in a handler's context, which grpc.SetHeader, grpc.SendHeader,
+// grpc.SetTrailer and grpc.Method use.
 type transportStream call
 
 var _ grpc.ServerTransportStream = (*transportStream)(nil)

@@ -57,7 +57,7 @@ func TestStatus(t *testing.T) {
 	}
 }
 
-// Each wrong call gets grpc-go's code.
+// Each invalid call gets the same status code as with grpc-go.
 func TestRefusedCalls(t *testing.T) {
 	s := startServer(t)
 	conn := s.dial(t)
@@ -161,7 +161,7 @@ func output(sizes ...int32) *testpb.StreamingOutputCallRequest {
 	return r
 }
 
-// Many calls share a connection, with answers larger than its windows.
+// Many calls share a connection, with responses larger than its windows.
 func TestConcurrentCalls(t *testing.T) {
 	client := startServer(t).client(t)
 	ctx := within(t, 60*time.Second)
@@ -181,7 +181,7 @@ func TestConcurrentCalls(t *testing.T) {
 	work.Wait()
 }
 
-// A handler's context ends with the deadline, the client's call, or the connection.
+// A handler's context ends at the deadline, when the client cancels the call, and when the connection closes.
 func TestContextsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ended := make(chan error, 1)
@@ -217,7 +217,7 @@ func TestContextsEnd(t *testing.T) {
 	})
 }
 
-// A graceful stop answers the calls that have begun, and no client sees an error.
+// A graceful stop completes the calls in progress, and no client sees an error.
 func TestGracefulStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begun, finish := make(chan struct{}), make(chan struct{})
@@ -257,7 +257,7 @@ func TestGracefulStop(t *testing.T) {
 	})
 }
 
-// A client that has filled its window goes on when a handler that only reads has caught up.
+// A client that has filled its window resumes sending once the handler catches up, even if the handler sends nothing.
 func TestWindowOpensAgain(t *testing.T) {
 	read := make(chan struct{})
 	s := startServer(t, func(s *testServer) {
@@ -282,7 +282,7 @@ func TestWindowOpensAgain(t *testing.T) {
 	}
 }
 
-// Memory is used again from call to call. Nobody gets another's bytes, also while clients give up.
+// Buffers are reused between calls. No call receives another call's bytes, even while clients cancel calls.
 func TestEachGetsItsOwn(t *testing.T) {
 	s := startServer(t, func(s *testServer) {
 		s.Unary = func(_ context.Context, r any, _ *grpc.UnaryServerInfo, _ grpc.UnaryHandler) (any, error) {

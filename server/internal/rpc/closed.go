@@ -2,14 +2,14 @@ package rpc
 
 import "slices"
 
-// closedStreams is what a connection remembers of streams that are closed. conn.mu guards it.
+// closedStreams records enough about closed streams to classify frames that arrive for them. conn.mu guards it.
 type closedStreams struct {
-	// cut has the last streams that the server has ended while their client was sending. What
-	// still comes is no error: the client didn't know yet (§5.1).
+	// cut is a ring of the streams that the server most recently closed while the client was still sending. Frames that
+	// were already in flight for them are not errors (§5.1).
 	cut  [64]uint32
 	next int
-	// Numbers from skipped up to passed were left out when the client opened passed. They can't be
-	// used any more (§5.1.1). Clients use all numbers, so one gap is enough.
+	// The client skipped the stream IDs in [skipped, passed) when it opened stream passed, and may no longer use them
+	// (§5.1.1). Real clients skip no IDs, so only the latest gap is kept.
 	skipped, passed uint32
 }
 
@@ -20,7 +20,7 @@ func (s *closedStreams) addCut(id uint32) {
 
 func (s *closedStreams) wasCut(id uint32) bool { return slices.Contains(s.cut[:], id) }
 
-// opened notes the numbers between a new stream and the one before.
+// opened records any gap between a new stream's ID and the previous ID.
 func (s *closedStreams) opened(id, before uint32) {
 	if id > before+2 {
 		s.skipped, s.passed = before+1, id

@@ -20,33 +20,32 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
-// conn is a client's connection. This file is its life: it greets, takes one frame
-// after the other, and says goodbye. § are sections of RFC 9113.
+// conn is a client's HTTP/2 connection. This file implements its lifecycle: the handshake, the handling of each frame,
+// and the teardown. Section numbers refer to RFC 9113.
 //
-// One goroutine reads. Whoever has something to send adds whole frames to the
-// sender and flushes it (sender.go), so no goroutine exists only to write.
+// One goroutine, the reader, reads frames. Any goroutine with data to send appends complete frames to the sender and
+// flushes it (sender.go), so there is no permanent writer goroutine.
 //
 // Invariants:
-//  1. streams has the streams that are open or half-closed (§5.1). A stream with a
-//     lower id than lastStream that isn't there is closed, one with a higher id idle.
-//  2. abandoned is the number of handlers that run for closed streams, abandonedDirect that
-//     of direct calls.
+//  1. streams contains the streams that are open or half-closed (§5.1). Any other stream is closed if its ID is at most
+//     lastStream, and idle otherwise.
+//  2. abandoned counts the handlers that still run for closed streams, and abandonedDirect counts such direct calls.
 type conn struct {
 	server *Server
 	socket net.Conn
 	client Client
 	peer   peer.Peer
-	// ctx ends with the connection; the context of each call derives from it.
+	// ctx is canceled when the connection closes. The context of each call derives from it.
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	in     *bufio.Reader // the reader's own, like the next four
+	in     *bufio.Reader // this field and the next four are used only by the reader
 	frames *http2.Framer
 	short  shortHeader
-	whole  *call // can begin directly once conn.mu is free
-	begun  bool  // a direct call has begun since server.Begun was called
+	whole  *call // a direct call to begin after conn.mu is released
+	begun  bool  // a direct call has begun since the last call of server.Begun
 
-	mu sync.Mutex // guards what follows, and the streams
+	mu sync.Mutex // guards the following fields, and the streams
 	sender
 	pings      pings
 	timeouts   timeouts
@@ -54,13 +53,13 @@ type conn struct {
 	streams    map[uint32]*stream
 	lastStream uint32
 	closedStreams
-	lastServed uint32 // the highest that was served; GOAWAY names it (§6.8)
-	recvWindow int32  // what the client may still send, on all streams together
+	lastServed uint32 // highest accepted stream ID, which GOAWAY reports (§6.8)
+	recvWindow int32  // connection-level receive window, in bytes
 	abandoned  int
-	handlers   atomic.Int32 // that run
-	calmer     sync.Cond    // the client has less in work than before; only the reader waits
+	handlers   atomic.Int32 // number of running handlers
+	calmer     sync.Cond    // wakes the reader when isBusy may have become false
 	leaving    leaving
-	closed     bool // nothing is sent any more
+	closed     bool // nothing more is sent
 
 	abandonedDirect int
 }
@@ -69,13 +68,13 @@ const (
 	readBufferBytes = 32 << 10
 	// initialWindow is each window's size before it is changed (§6.9.2).
 	initialWindow = 1<<16 - 1
-	// abandonedMax is how many handlers may still run for streams that their client
-	// has reset before the server stops reading from it. So a client that opens and
-	// resets streams costs no more than one that waits for its answers (CVE-2023-44487).
+	// abandonedMax is the number of handlers that may still run for reset streams before the server stops reading from
+	// the client. A client that opens and resets streams therefore costs no more than a client that waits for its
+	// responses (CVE-2023-44487).
 	abandonedMax = 250
-	// abandonedDirectMax is the same for direct calls. A handler ends when its client leaves, but
-	// these wait for the cluster's answer, which may take seconds. They cost little, and the client
-	// may need the connection for its leases.
+	// abandonedDirectMax is the same limit for direct calls. Unlike handlers, they cannot be canceled, and wait for the
+	// cluster, which may take seconds. The limit is higher because they are cheap, and because the client may need the
+	// connection to renew its leases.
 	abandonedDirectMax = 10_000
 )
 
@@ -100,7 +99,8 @@ func newConn(s *Server, socket net.Conn, client Client) *conn {
 	return c
 }
 
-// queueSettings runs before the server knows the connection, so that no GOAWAY precedes SETTINGS.
+// queueSettings queues the server's SETTINGS. It runs before the connection is added to the server, so that no GOAWAY
+// can precede them.
 func (c *conn) queueSettings() {
 	var settings []http2.Setting
 	if c.server.StreamsMax <= streamMax {
@@ -109,10 +109,10 @@ func (c *conn) queueSettings() {
 	c.control.WriteSettings(append(settings,
 		http2.Setting{ID: http2.SettingInitialWindowSize, Val: uint32(c.server.Window)},
 		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: c.server.HeaderBytesMax})...)
-	c.refillWindow() // it has no setting (§6.9.2)
+	c.refillWindow() // no setting controls the connection's window (§6.9.2)
 }
 
-// connectionError ends the connection (§5.4.1). The client is told the reason.
+// connectionError closes the connection with a GOAWAY frame that contains the reason (§5.4.1).
 type connectionError struct {
 	code   http2.ErrCode
 	reason string
@@ -122,7 +122,7 @@ func (e *connectionError) Error() string { return fmt.Sprintf("%v: %s", e.code, 
 
 func connError(code http2.ErrCode, reason string) error { return &connectionError{code, reason} }
 
-// streamError ends one stream (§5.4.2).
+// streamError returns an error that resets one stream (§5.4.2).
 func streamError(id uint32, code http2.ErrCode) error {
 	return http2.StreamError{StreamID: id, Code: code}
 }
@@ -139,8 +139,8 @@ func (c *conn) serve() {
 	c.sayGoodbye(err)
 }
 
-// greet exchanges the prefaces (§3.4): the client's is a fixed text, and on both
-// sides SETTINGS are the first frame.
+// greet exchanges the connection prefaces (§3.4). The client sends a fixed string, and each side's first frame is
+// SETTINGS.
 func (c *conn) greet() error {
 	if err := c.socket.SetReadDeadline(time.Now().Add(c.server.HandshakeTimeout)); err != nil {
 		return err
@@ -169,8 +169,8 @@ func (c *conn) greet() error {
 	return c.socket.SetReadDeadline(time.Time{})
 }
 
-// input reads from the socket. What the frames so far have caused to be sent leaves
-// before the reader waits for more, in one write.
+// input is the reader's view of the socket. Before each read, which may block, it flushes in one write the output that
+// the frames read so far have produced.
 type input conn
 
 func (i *input) Read(p []byte) (int, error) {
@@ -189,7 +189,7 @@ func (i *input) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// takeFrame reads a frame and does what it says.
+// takeFrame reads and handles one frame. It returns an error only if the connection must close.
 func (c *conn) takeFrame() error {
 	c.awaitCalm()
 	frame, err := c.readFrame()
@@ -212,8 +212,8 @@ func (c *conn) takeFrame() error {
 	return err
 }
 
-// awaitCalm waits while the client doesn't read what it has caused, or has left much
-// undone behind.
+// awaitCalm applies backpressure: it blocks the reader while the client has too much unread output or too many
+// abandoned calls (see isBusy).
 func (c *conn) awaitCalm() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -236,8 +236,8 @@ func (c *conn) isBusy() bool {
 		c.abandoned > abandonedMax || c.abandonedDirect > abandonedDirectMax)
 }
 
-// badFrame says what follows from a frame that could not be read. The framer has
-// checked sizes, flags, paddings and the order of HEADERS and CONTINUATION (§4, §6).
+// badFrame converts an error of the framer to a connection or stream error. The framer validates sizes, flags, padding,
+// and the order of HEADERS and CONTINUATION (§4, §6).
 func (c *conn) badFrame(err error) error {
 	var code http2.ConnectionError
 	var bad http2.StreamError
@@ -252,7 +252,7 @@ func (c *conn) badFrame(err error) error {
 	case errors.As(err, &bad):
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.lastStream = max(c.lastStream, bad.StreamID) // a malformed request uses its id, too
+		c.lastStream = max(c.lastStream, bad.StreamID) // a malformed request also consumes its stream ID
 	}
 	return err
 }
@@ -277,13 +277,12 @@ func (c *conn) onFrame(frame http2.Frame) error {
 	case *http2.PushPromiseFrame:
 		return connError(http2.ErrCodeProtocol, "a client must not send PUSH_PROMISE") // §8.4
 	}
-	// GOAWAY announces that the client opens no more streams; those that are open go
-	// on (§6.8). PRIORITY has no meaning any more (§5.3.2), and frames of unknown types
-	// are ignored (§5.5).
+	// Other frames need no action. A client's GOAWAY does not affect open streams (§6.8), PRIORITY is deprecated
+	// (§5.3.2), and unknown frame types are ignored (§5.5).
 	return nil
 }
 
-// onHeaders begins a stream, or ends its request with trailers (§8.1).
+// onHeaders opens a stream, or ends an open stream's request with trailers (§8.1).
 func (c *conn) onHeaders(f *http2.MetaHeadersFrame) error {
 	id := f.StreamID
 	if s := c.streams[id]; s != nil {
@@ -303,7 +302,7 @@ func (c *conn) onHeaders(f *http2.MetaHeadersFrame) error {
 	c.lastStream = id
 	switch {
 	case c.leaving == left:
-		return nil // §6.8: it was opened before the client knew, and may be repeated elsewhere
+		return nil // §6.8: the stream crossed the final GOAWAY, and the client may retry it elsewhere
 	case uint32(len(c.streams)) >= c.server.StreamsMax:
 		return streamError(id, http2.ErrCodeRefusedStream) // §5.1.2
 	}
@@ -311,8 +310,8 @@ func (c *conn) onHeaders(f *http2.MetaHeadersFrame) error {
 	return c.open(f)
 }
 
-// onData passes on what a client sends on a stream, as far as the windows allow (§6.9).
-// All that the frame holds counts, its padding included.
+// onData enforces flow control and passes the data to its stream (§6.9). The whole payload counts against the windows,
+// including padding.
 func (c *conn) onData(f *http2.DataFrame) error {
 	size := int32(f.Length)
 	if size > c.recvWindow {
@@ -335,8 +334,8 @@ func (c *conn) onData(f *http2.DataFrame) error {
 	return s.receive(f.Data(), f.StreamEnded())
 }
 
-// refillWindow lets the client go on. The connection's window doesn't wait for handlers,
-// or a slow one would stop all others; the streams' windows do (stream.go).
+// refillWindow replenishes the connection's receive window. Unlike a stream's window (stream.go), it does not wait for
+// handlers to read, because one slow handler would then block all streams.
 func (c *conn) refillWindow() {
 	if missing := c.server.Window - c.recvWindow; missing >= c.server.Window/4 {
 		c.control.WriteWindowUpdate(0, uint32(missing))
@@ -344,7 +343,7 @@ func (c *conn) refillWindow() {
 	}
 }
 
-// onReset ends a stream that the client isn't interested in any more (§6.4).
+// onReset aborts a stream that the client has canceled (§6.4).
 func (c *conn) onReset(f *http2.RSTStreamFrame) error {
 	if f.StreamID > c.lastStream {
 		return connError(http2.ErrCodeProtocol, "RST_STREAM for a stream that is not open")
@@ -355,7 +354,7 @@ func (c *conn) onReset(f *http2.RSTStreamFrame) error {
 	return nil
 }
 
-// onSettings takes what the client wants, and says so (§6.5.3).
+// onSettings applies and acknowledges the client's settings (§6.5.3).
 func (c *conn) onSettings(f *http2.SettingsFrame) error {
 	if f.IsAck() {
 		return nil
@@ -370,12 +369,12 @@ func (c *conn) onSettings(f *http2.SettingsFrame) error {
 	})
 	if err == nil {
 		c.control.WriteSettingsAck()
-		c.fill() // after that: some clients hold to the old windows until they have read it
+		c.fill() // after the acknowledgement: until then, some clients enforce the old windows
 	}
 	return err
 }
 
-// onWindowUpdate lets the server send more, on a stream or on all of them (§6.9.1).
+// onWindowUpdate enlarges the send window of a stream or of the connection (§6.9.1).
 func (c *conn) onWindowUpdate(f *http2.WindowUpdateFrame) error {
 	more := int64(f.Increment)
 	if f.StreamID == 0 {
@@ -390,7 +389,7 @@ func (c *conn) onWindowUpdate(f *http2.WindowUpdateFrame) error {
 	case s == nil && f.StreamID > c.lastStream:
 		return connError(http2.ErrCodeProtocol, "WINDOW_UPDATE for a stream that is not open") // §5.1, idle
 	case s == nil:
-		return nil // §5.1: it may cross the stream's end
+		return nil // §5.1: the update may cross the frame that closed the stream
 	case s.sendWindow+more > windowMax:
 		return streamError(f.StreamID, http2.ErrCodeFlowControl)
 	}
@@ -400,7 +399,7 @@ func (c *conn) onWindowUpdate(f *http2.WindowUpdateFrame) error {
 	return nil
 }
 
-// end gives everything back that the connection holds.
+// end aborts all streams, closes the socket and releases the connection's resources.
 func (c *conn) end() {
 	c.mu.Lock()
 	c.closed = true

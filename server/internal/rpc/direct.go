@@ -9,37 +9,37 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// A direct call has no goroutine that waits for its outcome. Under load that is most of what
-// a short call costs.
+// A direct call has no goroutine that waits for its result. Under load, that goroutine is most of the cost of a short
+// call.
 //
-//	reader:  message ─▶ Begin ─▶ whoever does the work
-//	writer:  answer ◀─ Finish ◀─ Call.Ready, when it is done
+//	reader:  message  ─▶ Begin  ─▶ the goroutine that does the work
+//	writer:  response ◀─ Finish ◀─ DirectCall.Ready, when the work is done
 //
-// The reader begins all that has come with one read, and then calls Server.Begun. The writer
-// finishes all that is ready, and sends their answers with one write.
+// The reader begins all calls that arrived in one read, and then calls Server.Begun. The writer finishes all calls that
+// are ready, and sends their responses in one write.
 
-// DirectCall is a method's call that was begun on the connection's reader. Its owner ends it with exactly one call
-// of Answer or Handle, and must not use it afterwards, because it may then represent another client's call. Until
-// then it stays valid, even after a reset, a deadline or the end of the connection.
+// DirectCall is a unary call that was begun on the connection's reader. Its owner ends it with exactly one call of
+// Answer or Handle, and must not use it afterwards, because it may then represent another client's call. Until then it
+// stays valid, even after a reset, a deadline or the end of the connection.
 type DirectCall interface {
-	// Context has the client's metadata and address. It doesn't end with the call.
+	// Context returns a context with the client's metadata and address. It is not canceled when the call ends.
 	Context() context.Context
-	// Message is the request, encoded. It is valid for as long as the call is.
+	// Message returns the encoded request. The bytes are valid for as long as the call is.
 	Message() []byte
-	// Memo is a place for values that Begin derives from Context. Consecutive calls of a connection share the place if
+	// Memo returns a slot that caches a value derived from Context. Consecutive calls on a connection share the slot if
 	// their metadata is equal. Only Begin may use it.
 	Memo() *any
-	// Ready is called when the outcome is known, on any goroutine. It never waits. f is called soon
-	// after Server.FinishReady, where it may compute but mustn't wait. It calls Answer or Handle, or
-	// another goroutine does so later.
+	// Ready reports that the call's result is available. It may be called on any goroutine, and never blocks. f.Finish
+	// runs soon after the next Server.FinishReady, and must not block. It calls Answer or Handle, or arranges for
+	// another goroutine to do so later.
 	Ready(f Finisher)
-	// Left is nil while the client waits. Else it is the status of a call that was given up, or
-	// whose deadline has passed.
+	// Left returns nil while the client is waiting for the response, and a status error if the call was canceled or its
+	// deadline has passed.
 	Left() error
-	// Answer ends the call. It keeps no reference to the response.
+	// Answer ends the call with a response or an error. It does not retain the response.
 	Answer(response any, err error)
-	// Handle gives the call to the method's handler after all, as if nothing had happened. The
-	// handler's context derives from ctx, which is Context or derives from it.
+	// Handle falls back to the method's ordinary handler, as if Begin had returned false. The handler's context derives
+	// from ctx, which must be Context or a descendant of it.
 	Handle(ctx context.Context)
 }
 
@@ -50,15 +50,14 @@ type Appender interface {
 	Append(to []byte, message any) []byte
 }
 
-// Finisher makes the answer of a direct call.
+// Finisher builds the response of a direct call.
 type Finisher interface{ Finish() }
 
-// Begin begins a call if that is possible without waiting for anything. If not, it returns
-// false and has done nothing; then the method's handler is called.
+// Begin begins a call if it can do so without blocking. Otherwise it returns false without side effects, and the server
+// calls the method's handler.
 type Begin func(DirectCall) bool
 
-// Direct lets calls of a method that takes and returns one message begin directly. It is
-// called after the method was registered.
+// Direct enables direct calls for a unary method. The method must already be registered.
 func (s *Server) Direct(path string, begin Begin) { s.methods[path].begin = begin }
 
 // FinishReady flushes every connection that has ready calls. Call it once after a batch of calls
@@ -83,17 +82,17 @@ func (s *Server) FinishReady() {
 	}
 }
 
-// writtenTogether is for how many connections one goroutine is started: a thousand clients with an
-// answer each would cost a thousand. None holds up the next, since flushNow never waits.
+// writtenTogether is the number of connections that one goroutine flushes, so that a thousand clients with one response
+// each don't cost a thousand goroutines. No connection delays the next, because flushNow never blocks.
 const writtenTogether = 16
 
-// EndDirect answers all direct calls with an error: their outcome won't come any more.
+// EndDirect fails all pending direct calls with err. Call it when their results will never arrive.
 func (s *Server) EndDirect(err error) {
 	for _, c := range s.all() {
 		c.mu.Lock()
 		for _, st := range c.streams {
 			if k, ok := st.request.(*call); ok && k.direct {
-				k.messages = nil // and not freed: the call's owner may still read the message
+				k.messages = nil // not freed, because the call's owner may still read the message
 				k.endDirect(nil, err)
 			}
 		}
@@ -102,25 +101,26 @@ func (s *Server) EndDirect(err error) {
 	}
 }
 
-// directBytesMax is the largest message of a direct call. A larger one would keep the reader from
-// others while it is decoded, and its memory until it is answered.
+// directBytesMax is the size of the largest request of a direct call. Decoding a larger request would delay the
+// connection's other streams, and its buffer would be held until the response.
 const directBytesMax = 64 << 10
 
-// startsDirectly reports whether a call whose message is there can be begun on the reader.
+// startsDirectly reports whether a call with a complete request can be begun on the reader.
 func (k *call) startsDirectly() bool {
 	return k.method.begin != nil && k.messages[0].short() && !k.compresses() && k.conn.server.Stats == nil
 }
 
-// short reports whether the reader can decode a message.
+// short reports whether a message is cheap enough to decode on the reader.
 func (m *message) short() bool { return len(m.body) <= directBytesMax && m.compressed == 0 }
 
-// prepare lets the reader begin the call as soon as it holds no lock.
+// prepare marks the call as direct. The reader begins it in beginWhole, after releasing conn.mu.
 func (k *call) prepare() {
 	k.ctx, k.direct, k.handling = k.header.ctx, true, true
 	k.conn.whole = k
 }
 
-// beginWhole begins the direct call that the last frame has made whole, or gives a stream its message.
+// beginWhole handles the message that the last frame completed, if any: it begins a direct call, or passes the message
+// to a stream's TakeDirectly callback.
 func (c *conn) beginWhole() {
 	k := c.whole
 	if k == nil {
@@ -136,7 +136,8 @@ func (c *conn) beginWhole() {
 	}
 }
 
-// allBegun is called before the reader waits for anything, and when it ends.
+// allBegun calls Server.Begun if the reader has begun a direct call since the last time. The reader calls it before
+// blocking and before exiting.
 func (c *conn) allBegun() {
 	if c.begun {
 		c.begun = false
@@ -146,12 +147,12 @@ func (c *conn) allBegun() {
 	}
 }
 
-// directCall is a call as a DirectCall.
+// directCall implements DirectCall.
 type directCall call
 
 func (d *directCall) Context() context.Context { return d.ctx }
 func (d *directCall) Memo() *any               { return d.header.memo }
-func (d *directCall) Message() []byte          { return d.first[0].body } // messages is others', too
+func (d *directCall) Message() []byte          { return d.first[0].body } // not messages, which other goroutines may clear
 
 // Ready queues the call on its connection. The response is built and sent after the next
 // FinishReady.
@@ -195,11 +196,11 @@ func (d *directCall) Answer(message any, err error) {
 	c.mu.Lock()
 	k.endDirect(last, err)
 	c.mu.Unlock()
-	c.flushSoon() // nothing, if this is the writer
+	c.flushSoon() // does nothing if called on the writer
 }
 
-// answerAtOnce ends an open direct call whose response fits into one frame that may leave now. If it returns false,
-// it has done nothing.
+// answerAtOnce ends an open direct call whose response fits into one frame that can be sent immediately. Otherwise it
+// returns false without side effects.
 func (k *call) answerAtOnce(message any) bool {
 	c := k.conn
 	codec, ok := c.server.Codec.(Appender)
@@ -222,7 +223,7 @@ func (k *call) answerAtOnce(message any) bool {
 	return true
 }
 
-// calls holds calls that are zero, except for an empty buffer in the assembler.
+// calls is a pool of zeroed calls. A call's assembler may keep an empty buffer.
 var calls = sync.Pool{New: func() any { return new(call) }}
 
 // recycle makes a call available for reuse after answerAtOnce has ended it. No reference to such a call remains:
@@ -257,7 +258,7 @@ func (d *directCall) Handle(ctx context.Context) {
 	}
 }
 
-// endDirect ends a direct call, unless it was ended before. conn.mu is held.
+// endDirect ends a direct call, unless it has already ended. The caller holds conn.mu.
 func (k *call) endDirect(last *response, err error) {
 	if !k.direct {
 		if last != nil {

@@ -15,7 +15,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
-// relay is a handler that leaves its work to others. It answers with the sizes that it is asked for.
+// relay is a streaming handler that uses TakeDirectly and AnswerDirectly. It responds with payloads of the requested
+// sizes.
 type relay struct {
 	stream  grpc.ServerStream
 	offered *transportStream
@@ -26,9 +27,9 @@ type relay struct {
 	came             int
 	direct, received int // messages
 	answers          []int32
-	answering        bool          // somebody sends answers, or was told to
-	over             bool          // the client has sent all
-	wake             chan struct{} // a token: the handler has to send, or may return
+	answering        bool          // a goroutine is sending responses, or is scheduled to
+	over             bool          // the client has half-closed the stream
+	wake             chan struct{} // wakes the handler to send or to return
 }
 
 func (r *relay) receive(direct bool) error {
@@ -60,7 +61,7 @@ func (r *relay) take() bool {
 	return !refused && r.receive(true) == nil
 }
 
-// answer sends all answers, or lets the handler do that.
+// answer sends all pending responses, or wakes the handler to send them.
 func (r *relay) answer() {
 	if !r.offered.SendsAtOnce() {
 		r.wake <- struct{}{}
@@ -139,7 +140,7 @@ func (s *testServer) openStream(t *testing.T) testpb.TestService_FullDuplexCallC
 	return stream
 }
 
-// waitingCall returns the server's only stream when its RecvMsg waits.
+// waitingCall waits until the server's only stream is blocked in RecvMsg, and returns it.
 func (s *testServer) waitingCall(t *testing.T) (k *call) {
 	t.Helper()
 	poll.Until(t, "a handler that receives", func() bool {
@@ -162,7 +163,7 @@ func ask(size, bytes int32) *testpb.StreamingOutputCallRequest {
 
 var duplexCall = []string{":method", "POST", ":scheme", "http", ":path", testpb.TestService_FullDuplexCall_FullMethodName, "content-type", "application/grpc"}
 
-// Clients can't tell who takes their messages and answers them. Each is taken once, in their order.
+// Direct handling is invisible to clients: each message is processed once, in order.
 func TestStreamIsServedDirectly(t *testing.T) {
 	r := &relay{refuse: func(message int) bool { return message%5 == 0 }}
 	s := startRelay(t, r)
@@ -177,7 +178,7 @@ func TestStreamIsServedDirectly(t *testing.T) {
 				bytes = directBytesMax // too long for the reader
 			}
 			if i%3 == 0 {
-				time.Sleep(100 * time.Microsecond) // else some come together
+				time.Sleep(100 * time.Microsecond) // otherwise several messages arrive together
 			}
 			if err := stream.Send(ask(i, bytes)); err != nil {
 				sent <- err
@@ -204,7 +205,7 @@ func TestStreamIsServedDirectly(t *testing.T) {
 	poll.Until(t, "the handler count to reach 0", func() bool { return s.all()[0].handlers.Load() == 0 })
 }
 
-// A client's last message may say that it is the last.
+// END_STREAM may arrive in the same frame as the last message.
 func TestLastMessageEndsStream(t *testing.T) {
 	s := startRelay(t, &relay{})
 	raw := s.raw(t)
@@ -233,7 +234,7 @@ func TestBadMessageTakenDirectly(t *testing.T) {
 	}
 }
 
-// The reader doesn't wait for a message of a stream that has ended in the meantime.
+// The reader does not block in RecvMsg if the stream has ended in the meantime.
 func TestTakeAfterTheEnd(t *testing.T) {
 	s := startRelay(t, &relay{})
 	stream := s.openStream(t)

@@ -21,14 +21,14 @@ import (
 	"github.com/holdfast-db/holdfast/internal/test/poll"
 )
 
-// worker does the work of direct calls in batches, as an actor does.
+// worker processes direct calls in batches, as the member does.
 type worker struct {
 	server *Server
 	mu     sync.Mutex
 	calls  []*work
-	hold   atomic.Bool // nothing is done
+	hold   atomic.Bool // pauses the worker
 	count  atomic.Int64
-	// batches counts what has come together.
+	// batches counts the batches of calls.
 	batches atomic.Int64
 }
 
@@ -38,7 +38,7 @@ type work struct {
 	request testpb.SimpleRequest
 }
 
-// begin leaves one of five calls to the handler.
+// begin declines every fifth call, which falls back to the handler.
 func (w *worker) begin(call DirectCall) bool {
 	if len(call.Message()) > directBytesMax {
 		panic("a long message keeps the reader from others")
@@ -74,14 +74,14 @@ func (w *worker) work() {
 	w.server.FinishReady()
 }
 
-// begun works on the reader's goroutine, for half of what comes.
+// begun processes half of the batches on the reader's goroutine.
 func (w *worker) begun() {
 	if w.batches.Add(1)%2 == 0 && !w.hold.Load() {
 		w.work()
 	}
 }
 
-// Finish answers at once, or by another goroutine, or leaves it to the handler.
+// Finish responds immediately, responds from another goroutine, or falls back to the handler.
 func (k *work) Finish() {
 	if err := k.call.Left(); err != nil {
 		k.call.Answer(nil, err)
@@ -123,7 +123,7 @@ func startWorker(t *testing.T, s *testServer) *worker {
 	return w
 }
 
-// Clients can't tell how their calls are served.
+// Direct calls are indistinguishable from ordinary calls for clients.
 func TestDirectCalls(t *testing.T) {
 	s, _ := startDirect(t)
 	ctx := within(t, time.Minute)
@@ -150,7 +150,7 @@ func TestDirectCalls(t *testing.T) {
 	clients.Wait()
 }
 
-// The server says once that calls have begun that came together.
+// The server calls Begun once for calls that arrive together.
 func TestDirectCallsBegin(t *testing.T) {
 	s, w := startDirect(t)
 	w.hold.Store(true)
@@ -166,8 +166,8 @@ func TestDirectCallsBegin(t *testing.T) {
 	}
 }
 
-// A rule that a client breaks right after a call doesn't keep others' calls waiting: who works on all
-// of them is told of that one, too.
+// Begun is called even if a protocol error directly follows a call. Otherwise the worker would not be woken, and other
+// clients' calls would wait.
 func TestDirectCallBeforeBrokenRule(t *testing.T) {
 	s, w := startDirect(t)
 	w.hold.Store(true)
@@ -185,8 +185,7 @@ func TestDirectCallBeforeBrokenRule(t *testing.T) {
 	}
 }
 
-// Clients that leave before the answer cost nothing afterwards; while their calls are in work,
-// the server doesn't read on without end.
+// Canceled direct calls leak no resources, and the server stops reading while too many of them are pending.
 func TestDirectCallsWithoutClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startPipeServer(t)
@@ -204,7 +203,7 @@ func TestDirectCallsWithoutClient(t *testing.T) {
 		c := s.all()[0]
 		left := func() int { c.mu.Lock(); defer c.mu.Unlock(); return c.abandonedDirect }
 		poll.Until(t, "the limit of abandoned calls", func() bool { return left() > abandonedDirectMax })
-		time.Sleep(50 * time.Millisecond) // the server has read all that it will
+		time.Sleep(50 * time.Millisecond) // until the server stops reading
 		if n := left(); n > abandonedDirectMax+1 {
 			t.Errorf("%d calls without a client are in work", n)
 		}
@@ -217,7 +216,7 @@ func TestDirectCallsWithoutClient(t *testing.T) {
 	})
 }
 
-// A client that leaves its deadline to the server hears of it.
+// The server enforces the deadline of a direct call even if the client does not.
 func TestDirectCallAfterDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startPipeServer(t)
@@ -234,7 +233,7 @@ func TestDirectCallAfterDeadline(t *testing.T) {
 	})
 }
 
-// When nobody will do the work any more, all that wait for it are told.
+// EndDirect fails all pending direct calls.
 func TestEndDirect(t *testing.T) {
 	s, w := startDirect(t)
 	w.hold.Store(true)
@@ -254,7 +253,7 @@ func TestEndDirect(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	w.hold.Store(false) // late answers do no harm
+	w.hold.Store(false) // late responses are ignored
 	if _, err := client.UnaryCall(within(t, poll.Limit), &testpb.SimpleRequest{}); err != nil {
 		t.Error(err)
 	}
@@ -263,11 +262,11 @@ func TestEndDirect(t *testing.T) {
 // A server may end a call while the reader begins it.
 func TestEndDirectWhileBeginning(t *testing.T) {
 	s := startServer(t)
-	body := payload(20_000) // large enough for memory that is used again
+	body := payload(20_000) // large enough for a pooled buffer
 	s.Direct(testpb.TestService_UnaryCall_FullMethodName, func(call DirectCall) bool {
 		s.EndDirect(status.Error(codes.Unavailable, "stopped"))
 		for range 10 {
-			clear((*mem.DefaultBufferPool().Get(20_000))[:20_000]) // somebody else's
+			clear((*mem.DefaultBufferPool().Get(20_000))[:20_000]) // overwrites the buffer if it was freed
 		}
 		var r testpb.SimpleRequest
 		if err := proto.Unmarshal(call.Message(), &r); err != nil || !bytes.Equal(r.Payload.GetBody(), body.Body) {
@@ -281,8 +280,8 @@ func TestEndDirectWhileBeginning(t *testing.T) {
 	}
 }
 
-// Direct calls that a client has given up don't keep it from making others: a cluster that is slow
-// to answer would cut it off from its leases and watches.
+// Canceled direct calls don't block a client's later calls. Otherwise a slow cluster would cut the client off from its
+// leases and watches.
 func TestLeftDirectCallsBlockNobody(t *testing.T) {
 	s, w := startDirect(t)
 	w.hold.Store(true)

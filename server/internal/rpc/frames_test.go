@@ -19,7 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// rawClient sends frames as it likes.
+// rawClient sends arbitrary frames.
 type rawClient struct {
 	t      testing.TB
 	conn   net.Conn
@@ -43,7 +43,7 @@ func (s *testServer) rawConnect(t testing.TB) *rawClient {
 	return r
 }
 
-// raw connects and greets.
+// raw connects and sends the preface.
 func (s *testServer) raw(t testing.TB, settings ...http2.Setting) *rawClient {
 	t.Helper()
 	r := s.rawConnect(t)
@@ -70,12 +70,12 @@ func (r *rawClient) fields(more ...string) []byte {
 	return r.block.Bytes()
 }
 
-// open begins a stream; its last frame is yet to come.
+// open opens a stream without ending it.
 func (r *rawClient) open(id uint32, more ...string) {
 	r.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: r.fields(more...), EndHeaders: true})
 }
 
-// call sends a whole request for an answer of some bytes.
+// call sends a complete request for a response of the given size.
 func (r *rawClient) call(id uint32, size int32) {
 	r.open(id)
 	r.framer.WriteData(id, true, framed(&testpb.SimpleRequest{ResponseSize: size}))
@@ -86,8 +86,8 @@ func framed(m proto.Message) []byte {
 	return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(body))), body...)
 }
 
-// outcome reads until a stream or the connection ends, and says how: "reset CODE", "goaway CODE
-// TEXT", "status N" of gRPC or of HTTP, or the error.
+// outcome reads until a stream or the connection ends, and describes the end: "reset CODE", "goaway CODE TEXT", "status
+// N" for a gRPC or HTTP status, or the read error.
 func (r *rawClient) outcome(id uint32) string {
 	for {
 		f, err := r.framer.ReadFrame()
@@ -114,8 +114,7 @@ func (r *rawClient) outcome(id uint32) string {
 	}
 }
 
-// Each rule of RFC 9113 that a client may break, and what follows. After an error of a stream
-// the connection goes on.
+// Each violation of RFC 9113 gets the specified error. The connection stays usable after a stream error.
 func TestBrokenRules(t *testing.T) {
 	s := startServer(t)
 	const stream, connection = true, false
@@ -195,8 +194,7 @@ func TestBrokenRules(t *testing.T) {
 	}
 }
 
-// §5.1.2: a stream too many is refused before anything is done for it, so that the client may
-// repeat it.
+// §5.1.2: a stream above the limit is refused before any processing, so that the client may retry it.
 func TestStreamLimit(t *testing.T) {
 	r := startServer(t, func(s *testServer) { s.StreamsMax = 2 }).raw(t)
 	r.open(1)
@@ -212,7 +210,7 @@ func TestStreamLimit(t *testing.T) {
 	}
 }
 
-// A connection that doesn't begin as HTTP/2 does is closed, and so is one that never begins.
+// A connection is closed if its preface is invalid or never arrives.
 func TestGreeting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startPipeServer(t, func(s *testServer) { s.HandshakeTimeout = 200 * time.Millisecond })
@@ -220,7 +218,7 @@ func TestGreeting(t *testing.T) {
 			r := s.rawConnect(t)
 			io.WriteString(r.conn, say)
 			began := time.Now()
-			_, err := io.Copy(io.Discard, r.conn) // a reset is as good as an end
+			_, err := io.Copy(io.Discard, r.conn) // accepts both a TCP reset and EOF
 			if took := time.Since(began); took > 5*time.Second {
 				t.Errorf("%q: %v after %v", say, err, took)
 			}
@@ -228,7 +226,7 @@ func TestGreeting(t *testing.T) {
 	})
 }
 
-// A header longer than the limit is refused by name, and the connection goes on.
+// Headers above the limit get an error that names the limit, and the connection stays usable.
 func TestHeaderLimit(t *testing.T) {
 	r := startServer(t).raw(t)
 	long := strings.Repeat("x", 10<<10)
@@ -245,8 +243,7 @@ func TestHeaderLimit(t *testing.T) {
 	}
 }
 
-// A client that pings often is disconnected with the text that clients know, unless it gets
-// answers in between.
+// A client that pings too often is disconnected with "too_many_pings", unless it receives responses between the pings.
 func TestTooManyPings(t *testing.T) {
 	s := startServer(t)
 	r := s.raw(t)
@@ -292,7 +289,7 @@ func TestFrequentPings(t *testing.T) {
 	})
 }
 
-// A client that has vanished is found out by a ping without an answer; one that answers stays.
+// A client that does not acknowledge a keepalive ping is disconnected; a client that does stays connected.
 func TestSilentClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startPipeServer(t, func(s *testServer) { s.PingInterval, s.PingTimeout = 50*time.Millisecond, 300*time.Millisecond })
@@ -344,7 +341,7 @@ func TestPingsSwitchedOff(t *testing.T) {
 	})
 }
 
-// The windows of a client are respected, and an answer goes on as they open (§6.9).
+// The server respects the client's windows, and resumes a response as they open (§6.9).
 func TestClientsWindows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startPipeServer(t).raw(t, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 10})
@@ -380,8 +377,8 @@ func TestClientsWindows(t *testing.T) {
 	})
 }
 
-// Data that a larger window lets go follows the answer to its SETTINGS: until then gRPC's C core
-// and nghttp2 take it for a broken rule.
+// Data that a larger initial window unblocks must follow the SETTINGS acknowledgement. Otherwise gRPC's C core and
+// nghttp2 report a flow-control error.
 func TestSettingsAreAnsweredFirst(t *testing.T) {
 	r := startServer(t).raw(t, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 0})
 	r.call(1, 100)
@@ -415,7 +412,7 @@ func TestServersWindow(t *testing.T) {
 	s := startServer(t, func(s *testServer) { s.Window = 100_000 })
 	r := s.raw(t)
 	r.open(1, ":method", "POST", ":scheme", "http", ":path", testpb.TestService_FullDuplexCall_FullMethodName, ":authority", "x", "content-type", "application/grpc")
-	// The handler waits for its client, which reads nothing of this answer.
+	// The handler blocks, because the client does not read this response.
 	r.framer.WriteData(1, false, framed(output(1<<20)))
 	message := framed(&testpb.StreamingOutputCallRequest{Payload: payload(10_000)})
 	for range 12 {
@@ -426,7 +423,7 @@ func TestServersWindow(t *testing.T) {
 	}
 }
 
-// Messages without a content use up the window, too: a handler that doesn't read holds no more of them.
+// Empty messages also consume the window, which bounds the queue of a handler that doesn't read.
 func TestEmptyMessages(t *testing.T) {
 	s := startServer(t, func(s *testServer) {
 		s.Stream = func(_ any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, _ grpc.StreamHandler) error {

@@ -15,8 +15,8 @@ import (
 	testpb "google.golang.org/grpc/interop/grpc_testing"
 )
 
-// FuzzConnection reads whatever a client may send. Every connection ends when its client leaves,
-// with its streams, its handlers and its memory, and what the server says is valid HTTP/2.
+// FuzzConnection sends arbitrary frames. The server's output must be valid HTTP/2, and the connection's streams,
+// handlers and memory must be released when the client disconnects.
 func FuzzConnection(f *testing.F) {
 	add := func(write func(*rawClient)) {
 		var out bytes.Buffer
@@ -53,7 +53,7 @@ func FuzzConnection(f *testing.F) {
 	})
 }
 
-// serveAll sends the frames after the preface, reads all answers, and leaves.
+// serveAll sends the preface and the frames, reads all responses, and disconnects.
 func serveAll(t *testing.T, frames []byte) {
 	s := New(testOptions())
 	testpb.RegisterTestServiceServer(s, &testService{})
@@ -68,7 +68,7 @@ func serveAll(t *testing.T, frames []byte) {
 		defer close(left)
 		client.Write([]byte(http2.ClientPreface))
 		client.Write(frames)
-		time.Sleep(time.Second) // until nothing happens any more
+		time.Sleep(time.Second) // until the server is idle
 		client.Close()
 	}()
 	framer := http2.NewFramer(io.Discard, client)

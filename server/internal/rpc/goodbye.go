@@ -10,38 +10,37 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
-// A server that stops asks its clients to leave, in two steps (§6.8):
+// A graceful shutdown of a connection takes two steps (§6.8):
 //
-//	server ── GOAWAY, last stream 2^31-1, and PING ──▶ client     open no more streams
-//	server ◀── streams that were under way, PING's answer ── client
-//	server ── GOAWAY, last stream 41 ──▶ client                    these are answered, later ones were not seen
+//	server ── GOAWAY, last stream 2^31-1, and PING ──▶ client    open no more streams
+//	server ◀── streams in flight, PING acknowledgement ── client
+//	server ── GOAWAY, last stream 41 ──▶ client                  streams up to 41 are served, later ones are not
 //
-// After one step alone the client wouldn't know whether a request that crossed the
-// GOAWAY was served. A client that doesn't answer the PING within goAwayPingWait gets the second
-// GOAWAY anyway, and may repeat all later streams elsewhere.
+// With only one GOAWAY, the server would have to refuse the requests that are in flight. A client that doesn't
+// acknowledge the PING within goAwayPingWait gets the second GOAWAY anyway, and may retry all later streams elsewhere.
 
-// leaving is how far the connection has come with this.
+// leaving is the state of a connection's graceful shutdown.
 type leaving uint8
 
 const (
 	staying   leaving = iota
-	announced         // the first GOAWAY is out
-	left              // the second is; the connection ends with its last stream
+	announced         // the first GOAWAY was sent
+	left              // the second GOAWAY was sent; the connection closes after its last stream
 )
 
 const (
 	streamMax = 1<<31 - 1
-	// lingerMax is how long a client may take to read the reason of a disconnection.
-	// If the socket were closed at once, with frames unread, TCP could drop it.
+	// lingerMax is how long the server waits for the client to read the final GOAWAY. Closing a socket with unread
+	// input makes TCP send a reset, which can discard that frame.
 	lingerMax      = time.Second
 	lingerBytesMax = 1 << 20
 	goAwayPingWait = time.Second
 )
 
-// goAwayPing marks the PING whose answer proves that the client has read the first GOAWAY.
+// goAwayPing is the payload of the PING whose acknowledgement proves that the client has read the first GOAWAY.
 var goAwayPing = [8]byte{'g', 'o', 'o', 'd', 'b', 'y', 'e'}
 
-// leave begins a graceful end.
+// leave starts a graceful shutdown of the connection.
 func (c *conn) leave() {
 	c.mu.Lock()
 	if c.leaving == staying {
@@ -54,8 +53,8 @@ func (c *conn) leave() {
 	c.flushSoon()
 }
 
-// leaveUnanswered takes the second step if the client hasn't answered the PING. Some libraries
-// don't read from an idle connection.
+// leaveUnanswered sends the second GOAWAY if the client has not acknowledged the PING. Some client libraries don't read
+// from an idle connection.
 func (c *conn) leaveUnanswered() {
 	c.mu.Lock()
 	unanswered := c.leaving == announced && !c.closed
@@ -68,31 +67,31 @@ func (c *conn) leaveUnanswered() {
 	}
 }
 
-// leaveFinally says which streams the server has seen.
+// leaveFinally sends the second GOAWAY, with the ID of the last accepted stream.
 func (c *conn) leaveFinally() {
 	c.leaving = left
 	c.control.WriteGoAway(c.lastServed, http2.ErrCodeNo, nil)
 	c.leaveIfDone()
 }
 
-// leaveIfDone ends the connection after its last stream. The client closes it; if it
-// doesn't, the reader gives up after lingerMax.
+// leaveIfDone completes a graceful shutdown once the last stream has closed. The client should then close the
+// connection; otherwise the reader times out after lingerMax.
 func (c *conn) leaveIfDone() {
 	if c.leaving == left && len(c.streams) == 0 {
 		c.socket.SetReadDeadline(time.Now().Add(lingerMax)) // fails only if the socket is closed
 	}
 }
 
-// disconnect ends the connection without a word.
+// disconnect closes the connection without sending GOAWAY.
 func (c *conn) disconnect() {
 	c.mu.Lock()
 	c.closed = true
-	c.calmer.Signal() // the reader may wait for handlers
+	c.calmer.Signal() // the reader may be blocked in awaitCalm
 	c.mu.Unlock()
 	c.socket.Close()
 }
 
-// sayGoodbye ends the connection. If the client has broken a rule, it is told which.
+// sayGoodbye closes the connection. After a protocol error, it first sends a GOAWAY with the reason.
 func (c *conn) sayGoodbye(err error) {
 	defer c.end()
 	var broken *connectionError
@@ -115,10 +114,10 @@ func (c *conn) sayGoodbye(err error) {
 		return
 	}
 	c.flushSoon()
-	_, _ = io.CopyN(io.Discard, c.socket, lingerBytesMax) // until the client closes it, or the deadline
+	_, _ = io.CopyN(io.Discard, c.socket, lingerBytesMax) // until the client closes the connection, or the deadline passes
 }
 
-// report tells the server's owner why the client is disconnected.
+// report passes the reason for a disconnection to Client.Disconnected.
 func (c *conn) report(reason string) {
 	if c.client.Disconnected != nil {
 		c.client.Disconnected(reason)

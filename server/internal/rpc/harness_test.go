@@ -91,7 +91,7 @@ func startServer(t testing.TB, change ...func(*testServer)) *testServer {
 	return s
 }
 
-// fullSocket takes all of one write at once, half of the next, and nothing of the third.
+// fullSocket accepts all of the first non-blocking write, half of the second, and nothing of the third.
 type fullSocket struct {
 	net.Conn
 	writes int

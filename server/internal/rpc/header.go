@@ -10,10 +10,10 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// header is that of a request.
+// header holds a request's headers.
 type header struct {
 	method, scheme, authority, path string
-	length                          int64 // content-length; -1: unknown
+	length                          int64 // content-length, or -1 if absent
 	fields                          []hpack.HeaderField
 }
 
@@ -22,8 +22,8 @@ func perConnection(name string) bool {
 	return name == "connection" || name == "proxy-connection" || name == "keep-alive" || name == "transfer-encoding" || name == "upgrade"
 }
 
-// readHeader checks what the framer can't know: that this is a request. A malformed one
-// ends its stream (§8.1.1).
+// readHeader extracts the pseudo-headers, and applies the rules for requests that the framer does not check. A
+// malformed request is a stream error (§8.1.1).
 func readHeader(f *http2.MetaHeadersFrame) (h header, err error) {
 	malformed := func() (header, error) { return h, streamError(f.StreamID, http2.ErrCodeProtocol) }
 	for _, field := range f.PseudoFields() {
@@ -37,7 +37,7 @@ func readHeader(f *http2.MetaHeadersFrame) (h header, err error) {
 		case ":path":
 			h.path = field.Value
 		default:
-			return malformed() // :protocol is for servers that offer it (RFC 8441)
+			return malformed() // :protocol requires extended CONNECT, which is not offered (RFC 8441)
 		}
 	}
 	if h.method == "" || h.scheme == "" || h.path == "" { // §8.3.1; CONNECT, which has no path, isn't served
@@ -67,7 +67,7 @@ func readHeader(f *http2.MetaHeadersFrame) (h header, err error) {
 	return h, nil
 }
 
-// open begins a stream: a call of gRPC or, by its content type, another request.
+// open starts a stream as a gRPC call or as a plain HTTP request, according to its content type.
 func (c *conn) open(f *http2.MetaHeadersFrame) error {
 	if f.Truncated {
 		c.refuse(f, http.StatusRequestHeaderFieldsTooLarge,
@@ -92,7 +92,7 @@ func (c *conn) open(f *http2.MetaHeadersFrame) error {
 	return c.openWeb(f, &h)
 }
 
-// refuse answers a request that goes no further.
+// refuse rejects a request with an HTTP status and a gRPC status, without calling a handler.
 func (c *conn) refuse(f *http2.MetaHeadersFrame, httpStatus int, st *status.Status) {
 	s := &stream{ended: f.StreamEnded()}
 	c.add(s, f)

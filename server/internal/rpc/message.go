@@ -14,41 +14,41 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/bufferpool"
 )
 
-// A message travels in the data of a stream as
+// prefixBytes is the size of the prefix that precedes each gRPC message in a stream's data:
 //
 //	┌────────────┬──────────────────┬───────┐
 //	│ compressed │ length           │ bytes │
 //	│ 1 byte     │ 4, big-endian    │       │
 //	└────────────┴──────────────────┴───────┘
 //
-// The borders of frames mean nothing to it: one frame may hold several messages, and one
-// message may take many frames.
+// Messages are independent of frame boundaries: a frame may hold several messages, and a message may span many frames.
 
 const prefixBytes = 5
 
-// message is one that a client has sent.
+// message is an encoded message received from a client.
 type message struct {
 	compressed byte
 	body       []byte
 }
 
-// messageBytes is what a message costs beside its body. Without it a client could send empty
-// ones without end to a handler that doesn't read.
+// messageBytes is the overhead that each queued message counts against the stream's window. Without it, a client could
+// queue unlimited empty messages for a handler that doesn't read.
 const messageBytes = 64
 
 func (m *message) cost() int { return messageBytes + len(m.body) }
 
-// free gives the body's memory back.
+// free returns the body to the buffer pool.
 func (m *message) free() { freeBody(m.body) }
 
-// assembler puts a message together.
+// assembler reassembles a message from DATA frames.
 type assembler struct {
 	prefix [prefixBytes]byte
-	have   int    // bytes of the prefix
-	body   []byte // those that have come; its memory grows with them, whatever the prefix says
+	have   int    // bytes of the prefix received so far
+	body   []byte // grows as data arrives, regardless of the length in the prefix
 }
 
-// take uses up some data. whole: m is complete.
+// take consumes data up to the end of the current message, and returns the rest. If whole is true, m is the completed
+// message.
 func (a *assembler) take(data []byte, bytesMax int) (rest []byte, m message, whole bool, err error) {
 	if a.have < prefixBytes {
 		n := copy(a.prefix[a.have:], data)
@@ -72,11 +72,11 @@ func (a *assembler) take(data []byte, bytesMax int) (rest []byte, m message, who
 	return data[n:], m, true, nil
 }
 
-// begun reports whether there is a part of a message.
+// begun reports whether the assembler holds an incomplete message.
 func (a *assembler) begun() bool { return a.have > 0 }
 
-// grow makes room for n more bytes of a message of a given size. A message in one frame
-// is copied once; a longer one has at most twice the memory of what has arrived.
+// grow makes room for n more bytes of a message of the given size. A message in a single frame is copied once. The
+// buffer of a longer message is at most twice as large as the data received.
 func (a *assembler) grow(n, size int) {
 	if len(a.body)+n <= cap(a.body) {
 		return
@@ -87,7 +87,7 @@ func (a *assembler) grow(n, size int) {
 	a.body = larger
 }
 
-// newBody returns memory for a message, from the pool if it is worth that.
+// newBody returns an empty buffer with capacity for size bytes. Only large buffers come from the pool.
 func newBody(size int) []byte {
 	if mem.IsBelowBufferPoolingThreshold(size) {
 		return make([]byte, 0, size)
@@ -97,12 +97,12 @@ func newBody(size int) []byte {
 
 func freeBody(b []byte) {
 	if !mem.IsBelowBufferPoolingThreshold(cap(b)) {
-		pooled := b // only this one has to outlive the call
+		pooled := b // a copy, so that b does not escape to the heap for small buffers
 		bufferpool.Shared.Put(&pooled)
 	}
 }
 
-// decode turns a message into what its handler takes.
+// decode decompresses and unmarshals a message, and frees its body.
 func (k *call) decode(m message, into any) error {
 	codec, body := k.conn.server.Codec, m.body
 	defer m.free()
@@ -119,8 +119,7 @@ func (k *call) decode(m message, into any) error {
 	return nil
 }
 
-// decompress never makes more bytes than a message may have, however well they were
-// compressed.
+// decompress decompresses a message. It stops at MessageBytesMax, whatever the compression ratio.
 func (k *call) decompress(m message) ([]byte, error) {
 	name, bytesMax := k.header.encoding, k.conn.server.MessageBytesMax
 	switch {
@@ -143,7 +142,7 @@ func (k *call) decompress(m message) ([]byte, error) {
 	return body, nil
 }
 
-// response is a message on its way to a client.
+// response is an encoded message to be sent to a client.
 type response struct {
 	prefix [prefixBytes]byte
 	body   mem.BufferSlice
@@ -151,11 +150,11 @@ type response struct {
 
 func (r *response) size() int { return prefixBytes + r.body.Len() }
 
-// encode returns a message with its prefix. It is compressed if the client's are.
+// encode marshals a message and adds its prefix. It compresses the message if the request named an encoding.
 func (k *call) encode(m any) (*response, error) {
 	r := &k.last
 	if k.method.stream != nil {
-		r = &response{} // the one before may be on its way
+		r = &response{} // the previous message may still be queued
 	}
 	body, err := k.conn.server.Codec.Marshal(m)
 	if err != nil {
@@ -179,7 +178,7 @@ func (k *call) encode(m any) (*response, error) {
 	return r, nil
 }
 
-// compresses reports whether client and server have a compression in common.
+// compresses reports whether the request named a compression algorithm in grpc-encoding.
 func (k *call) compresses() bool {
 	return k.header.encoding != "" && k.header.encoding != encoding.Identity
 }

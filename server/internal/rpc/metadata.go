@@ -19,8 +19,8 @@ import (
 
 const grpcType = "application/grpc"
 
-// grpcSubtype reports whether a content type is gRPC's, and returns what follows in it:
-// "proto" of application/grpc+proto. (application/grpc-web is another protocol.)
+// grpcSubtype reports whether a content type denotes gRPC, and returns its subtype, such as "proto" for
+// application/grpc+proto. application/grpc-web is a different protocol, and does not match.
 func grpcSubtype(contentType string) (subtype string, ok bool) {
 	rest, ok := strings.CutPrefix(contentType, grpcType)
 	switch {
@@ -32,18 +32,17 @@ func grpcSubtype(contentType string) (subtype string, ok bool) {
 	return "", false
 }
 
-// callHeader is what gRPC's fields say about a call.
+// callHeader holds the parsed gRPC headers of a call.
 type callHeader struct {
 	subtype  string
-	encoding string    // of compressed messages
-	deadline time.Time // zero: none
+	encoding string    // compression algorithm
+	deadline time.Time // zero if the call has no timeout
 	metadata metadata.MD
-	ctx      context.Context // the connection's, with the metadata
+	ctx      context.Context // the connection's context, with the metadata added
 	memo     *any            // see DirectCall.Memo
 }
 
-// readCallHeader reads the fields of a call. Those that no handler needs are left out of
-// its metadata, by grpc-go's rules.
+// readCallHeader parses a call's headers. Like grpc-go, it omits the protocol's own headers from the metadata.
 func readCallHeader(h *header, subtype string) (k callHeader, err error) {
 	k.subtype, k.metadata = subtype, make(metadata.MD, len(h.fields)+1)
 	k.metadata[":authority"] = []string{h.authority}
@@ -67,15 +66,15 @@ func readCallHeader(h *header, subtype string) (k callHeader, err error) {
 	return k, nil
 }
 
-// headerCache has what the last call's header meant. A client's calls rarely differ in more than
-// path and timeout, and header compression gives them the same strings.
+// headerCache holds the parsed headers of the connection's previous call. A client's calls rarely differ in more than
+// path and timeout, and HPACK returns the same strings for repeated fields, so the comparison is cheap.
 type headerCache struct {
 	authority string
 	fields    []hpack.HeaderField // without the timeout
-	call      callHeader          // without the deadline; nobody changes its metadata
+	call      callHeader          // without the deadline; its metadata is read-only
 }
 
-// find returns what a header means, if the last one was the same.
+// find returns the cached metadata if the headers equal those of the previous request, apart from path and timeout.
 func (c *headerCache) find(h *header) (k callHeader, ok bool) {
 	if c.authority != h.authority {
 		return k, false
@@ -100,7 +99,7 @@ func (c *headerCache) keep(h *header, k callHeader) {
 	c.call.deadline = time.Time{}
 }
 
-// setTimeout sets the deadline; "": none.
+// setTimeout sets the deadline from a grpc-timeout value. An empty value means no deadline.
 func (k *callHeader) setTimeout(text string) error {
 	if text == "" {
 		return nil
@@ -113,12 +112,12 @@ func (k *callHeader) setTimeout(text string) error {
 	return nil
 }
 
-// timeoutUnits are those of grpc-timeout: "100m" is a tenth of a second.
+// timeoutUnits maps the unit suffixes of grpc-timeout to durations: "100m" is 100 milliseconds.
 var timeoutUnits = [256]time.Duration{
 	'H': time.Hour, 'M': time.Minute, 'S': time.Second, 'm': time.Millisecond, 'u': time.Microsecond, 'n': time.Nanosecond,
 }
 
-// readTimeout reads at most eight digits and a unit.
+// readTimeout parses a grpc-timeout value: at most eight digits, followed by a unit.
 func readTimeout(text string) (time.Duration, error) {
 	if len(text) < 2 || len(text) > 9 {
 		return 0, fmt.Errorf("%q must be one to eight digits and a unit", text)
@@ -137,7 +136,7 @@ func readTimeout(text string) (time.Duration, error) {
 	return time.Duration(n) * unit, nil
 }
 
-// binarySuffix is the end of the names of fields whose values are bytes, in base64.
+// binarySuffix marks the names of metadata fields whose values are base64-encoded bytes.
 const binarySuffix = "-bin"
 
 func decodeField(f hpack.HeaderField) (string, error) {
@@ -148,8 +147,7 @@ func decodeField(f hpack.HeaderField) (string, error) {
 	return string(value), err
 }
 
-// appendMetadata adds a handler's metadata to a header. Fields of the protocol itself are
-// left out.
+// appendMetadata appends a handler's metadata to fields. It skips names that the protocol reserves.
 func appendMetadata(fields []hpack.HeaderField, md metadata.MD) []hpack.HeaderField {
 	if len(md) == 0 {
 		return fields

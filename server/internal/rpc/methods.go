@@ -15,15 +15,15 @@ type method struct {
 	service any
 	unary   *grpc.MethodDesc
 	stream  *grpc.StreamDesc
-	begin   Begin // nil: its calls always have a goroutine
+	begin   Begin // nil if the method has no direct calls
 }
 
-// manyRequests reports whether a client may send more than one message. All other
-// methods are called when their message has arrived.
+// manyRequests reports whether the method is client-streaming. The handler of any other method starts only after the
+// request has arrived.
 func (m *method) manyRequests() bool { return m.stream != nil && m.stream.ClientStreams }
 
-// RegisterService implements grpc.ServiceRegistrar, so that generated code
-// registers its services here as with grpc-go.
+// RegisterService implements grpc.ServiceRegistrar, so that generated code can register services as it does with
+// grpc-go.
 func (s *Server) RegisterService(desc *grpc.ServiceDesc, service any) {
 	info := grpc.ServiceInfo{Metadata: desc.Metadata}
 	add := func(name string, m *method) {
@@ -47,7 +47,7 @@ func (s *Server) RegisterService(desc *grpc.ServiceDesc, service any) {
 // GetServiceInfo describes the registered services, by name.
 func (s *Server) GetServiceInfo() map[string]grpc.ServiceInfo { return s.info }
 
-// find returns the method that a path names, or says in grpc-go's words why there is none.
+// find returns the method for a path, or the status that grpc-go returns for an unknown method.
 func (s *Server) find(path string) (*method, *status.Status) {
 	if m := s.methods[path]; m != nil {
 		return m, nil

@@ -11,9 +11,9 @@ import (
 // holds one piece in memory instead of the whole message. A handler may return one only if the
 // grpc.ServerTransportStream of its context reports SendsPieces.
 type Piecewise interface {
-	// Pieces returns the exact size of the encoding, and a function that passes the encoding to send
-	// in order. send takes over each buffer and waits for the client. encode is called exactly once.
-	// If it is nil, the response goes to the codec like any other.
+	// Pieces returns the exact size of the encoding, and a function that passes the encoding to send, piece by piece.
+	// send takes ownership of each buffer, and blocks while the client is behind. encode is called exactly once. If it
+	// is nil, the codec encodes the response as usual.
 	Pieces() (size int, encode func(send func(mem.Buffer) error) error)
 }
 
@@ -23,7 +23,7 @@ func (t *transportStream) SendsPieces() bool {
 	return !(*call)(t).compresses() && t.conn.server.Stats == nil
 }
 
-// sendPieces sends one message. If that fails halfway, it resets the stream.
+// sendPieces sends one message in pieces. If encode fails, it resets the stream, because the message is incomplete.
 func (k *call) sendPieces(size int, encode func(send func(mem.Buffer) error) error) error {
 	c := k.conn
 	c.mu.Lock()

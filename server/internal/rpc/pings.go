@@ -9,41 +9,41 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
-// pings finds out whether a client is still there, and stops one that asks the same too
-// often. Both rules are grpc-go's, which clients are configured for.
+// pings implements keepalive: it detects a dead client, and disconnects a client that pings too often. Both rules
+// follow grpc-go, for which clients are configured.
 type pings struct {
 	began time.Time
 	heard atomic.Int64 // nanoseconds after began; see lastHeard
 
-	// The server's (guarded by conn.mu, as all that follows).
+	// The server's pings. conn.mu guards all following fields.
 	timer *time.Timer
-	asked time.Time // when the last one was sent
+	asked time.Time // when the last ping was sent
 
-	// The client's.
+	// The client's pings.
 	last     time.Time
 	strikes  int
-	second   time.Time // when the current counting period of a second began
+	second   time.Time // start of the current one-second counting period
 	inSecond int       // strikes in that period
-	excused  bool      // data or a header was sent since: clients measure the line after those
+	excused  bool      // data or headers were sent since the last ping; clients then ping to estimate bandwidth
 	probed   bool      // a bandwidthProbe has not been acknowledged yet
 	sample   int64     // bytes of data sent since the last acknowledgement of a probe
 }
 
-// strikesMax is how many pings may come too early until the client is disconnected.
+// strikesMax is the number of early pings that are tolerated before the client is disconnected.
 const strikesMax = 2
 
-// FloodPings is the highest number of pings in a second that is accepted from a client with Client.FrequentPings.
+// FloodPings is the maximum number of pings per second from a client with Client.FrequentPings.
 const FloodPings = 100
 
-// errTooManyPings has the text that makes clients ping less often.
+// errTooManyPings has the debug text that makes gRPC clients increase their ping interval.
 var errTooManyPings = connError(http2.ErrCodeEnhanceYourCalm, "too_many_pings")
 
 func (p *pings) hear() { p.heard.Store(int64(time.Since(p.began))) }
 
-// lastHeard returns when the client has last sent anything.
+// lastHeard returns the time of the last read from the client.
 func (p *pings) lastHeard() time.Time { return p.began.Add(time.Duration(p.heard.Load())) }
 
-// onPing answers a client's PING, or takes the answer to the server's (§6.7).
+// onPing acknowledges a client's PING, or handles the acknowledgement of the server's PING (§6.7).
 func (c *conn) onPing(f *http2.PingFrame) error {
 	if f.IsAck() {
 		if f.Data == goAwayPing && c.leaving == announced {
@@ -60,12 +60,11 @@ func (c *conn) onPing(f *http2.PingFrame) error {
 	return c.countPing(time.Now())
 }
 
-// bandwidthProbe is the payload of the PING with which a grpc-go client sizes its flow-control
-// windows. The client sends a probe whenever it receives data and has no probe outstanding, so a
-// sequential client sends one with nearly every request, and immediate acknowledgements would double
-// the writes to its socket. A probe has no timeout. If it arrives together with a direct call, its
-// acknowledgement therefore waits for the next write, which is at the latest the call's response.
-// So does that of a probe that follows little data (probeCanWait). Every other PING is acknowledged at once.
+// bandwidthProbe is the payload of the PING with which a grpc-go client sizes its flow-control windows. The client
+// sends a probe whenever it receives data and has no probe outstanding, so a sequential client sends one with nearly
+// every request, and immediate acknowledgements would double the writes to its socket. A probe has no timeout, so its
+// acknowledgement waits for the next write in two cases: if the probe arrives together with a direct call, whose
+// response causes a write, and if it follows little data (probeCanWait). Every other PING is acknowledged immediately.
 var bandwidthProbe = [8]byte{2, 4, 16, 16, 9, 14, 7, 7}
 
 // probeCanWait reports whether the data that caused a probe is too little to enlarge the client's windows. grpc-go
@@ -100,8 +99,8 @@ func (c *conn) countPing(now time.Time) error {
 	return nil
 }
 
-// startPings watches the client. One timer does it: it looks when the client's silence
-// could have become too long.
+// startPings starts the keepalive timer. Reads don't reset the timer; checkSilence reschedules it from the time of the
+// last read.
 func (c *conn) startPings() {
 	if c.server.PingInterval <= 0 {
 		return
@@ -122,7 +121,7 @@ func (c *conn) checkSilence() {
 		p.timer.Reset(s.PingInterval - now.Sub(heard))
 	case p.asked.After(heard) && s.PingTimeout > 0:
 		c.report(logging.PingUnanswered)
-		c.socket.Close() // the reader ends the connection
+		c.socket.Close() // the reader then cleans up
 	default:
 		p.asked = now
 		c.control.WritePing(false, [8]byte{})
@@ -131,7 +130,7 @@ func (c *conn) checkSilence() {
 		} else {
 			p.timer.Reset(s.PingInterval)
 		}
-		go c.flushSoon() // it takes the lock
+		go c.flushSoon() // flushSoon acquires conn.mu
 	}
 }
 

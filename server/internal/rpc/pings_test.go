@@ -45,7 +45,7 @@ func (r *rawClient) untilAcknowledged(payload [8]byte) (ended []uint32) {
 
 func TestBandwidthProbeIsAcknowledgedWithTheResponse(t *testing.T) {
 	s, w := startDirect(t)
-	w.count.Store(2) // the worker itself answers the third call
+	w.count.Store(2) // the worker itself responds to the third call
 	r := s.raw(t)
 	r.framer.WritePing(false, bandwidthProbe)
 	r.untilAcknowledged(bandwidthProbe) // without a call, there is nothing to wait for
@@ -84,7 +84,7 @@ func TestKeepalivePingDoesNotWaitForACall(t *testing.T) {
 	w.hold.Store(true)
 	r := s.raw(t)
 	r.framer.WritePing(false, [8]byte{1})
-	r.untilAcknowledged([8]byte{1}) // the greeting is over
+	r.untilAcknowledged([8]byte{1}) // the handshake is complete
 	r.pingAndCall([8]byte{}, 1)
 	r.untilAcknowledged([8]byte{})
 }

@@ -12,61 +12,61 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/socket"
 )
 
-// sender has what a client is to receive. Its fields are guarded by conn.mu.
+// sender holds a connection's outgoing frames. conn.mu guards its fields.
 //
 //	response ─▶ stream.queue ──fill: as far as windows and ready allow──▶ ready ──write──▶ socket
 //	PING, SETTINGS, WINDOW_UPDATE, HEADERS … ────────────────────────────▶ ready
 //
-// Nobody who holds a lock waits for the socket. Whoever finds that no write is under
-// way writes all that is ready; what gathers meanwhile is the next write. So under load
-// many answers share a system call, and alone an answer leaves at once.
+// No goroutine blocks on the socket while holding a lock. A goroutine that flushes while no write is in progress
+// becomes the writer, and writes all of ready. Frames that accumulate meanwhile form the next write. Under load many
+// responses therefore share a system call, while a single response is sent immediately.
 //
 // Invariants:
-//  1. ready holds whole frames, in the order in which header compression saw them.
-//  2. waiting has the streams with data that their own window lets go, each once.
-//  3. While writing, exactly one goroutine writes to the socket.
+//  1. ready holds complete frames, in the order in which HPACK encoded their headers.
+//  2. waiting contains, exactly once, each stream that has queued data and an open window.
+//  3. While writing is set, exactly one goroutine writes to the socket.
 type sender struct {
 	ready   []byte
 	control *http2.Framer // appends to ready
-	block   bytes.Buffer  // a header, compressed
+	block   bytes.Buffer  // output of coder
 	coder   *hpack.Encoder
 	known   [2]numbered
 	writing bool
 	bulk    *[unreadMax]byte // holds ready, or the frames that are being written
-	// finishers are direct calls whose answers the next writer makes.
+	// finishers are the ready direct calls, whose responses the next writer builds.
 	finishers []Finisher
 	// spareFinishers is an empty slice for the next batch. Only the writing goroutine uses it.
 	spareFinishers []Finisher
 
-	// What the client allows (§6.5.2, §6.9).
-	sendWindow   int64     // bytes of data on all streams together
-	streamWindow int64     // the same for each new stream
-	waiting      []*stream // and some that were reset since
+	// The client's flow-control limits (§6.5.2, §6.9).
+	sendWindow   int64     // connection-level send window, in bytes
+	streamWindow int64     // initial send window of a new stream
+	waiting      []*stream // may include streams that have since been reset
 }
 
 const (
-	// frameBytes is the largest frame that is sent or accepted: every peer takes this
-	// size (§4.2), and streams take turns after each frame.
+	// frameBytes is the largest frame payload that is sent or accepted. Every endpoint supports this size (§4.2), and
+	// streams take turns after each frame.
 	frameBytes       = 16 << 10
 	frameHeaderBytes = 9 // §4.1
-	// headerTableBytes bounds the memory of header compression, for each direction.
+	// headerTableBytes limits the HPACK dynamic table in each direction.
 	headerTableBytes = 4096
-	// readyMax is how much data is put into frames ahead of the socket.
+	// readyMax is the number of bytes of response data that are framed ahead of the socket.
 	readyMax = 64 << 10
-	// unreadMax is how much may be ready until the server stops reading from the client,
-	// whose PINGs, SETTINGS and requests have caused it.
+	// unreadMax is the size of ready at which the server stops reading from the client. Replies to PINGs, SETTINGS and
+	// requests are not subject to flow control, and would otherwise accumulate without limit.
 	unreadMax = 4 * readyMax
-	// finishersMax is the same for direct calls that wait for the writer.
+	// finishersMax is the corresponding limit for direct calls that are waiting for the writer.
 	finishersMax = 10_000
-	// keptBufferMax is the largest buffer that is used again.
+	// keptBufferMax is the capacity of the largest buffer that is reused.
 	keptBufferMax = 2 * readyMax
 	windowMax     = 1<<31 - 1 // §6.9.1
 )
 
-// buffers are those of connections that have something to send; an idle one has none.
+// buffers is the pool for sender.ready. An idle connection holds no buffer.
 var buffers = sync.Pool{New: func() any { b := make([]byte, 0, 4<<10); return &b }}
 
-// recycle keeps a buffer for reuse unless it is large, as a bulk buffer is.
+// recycle returns a buffer to the pool, unless it is as large as a bulk buffer or otherwise exceeds keptBufferMax.
 func recycle(frames []byte) {
 	if frames != nil && cap(frames) <= keptBufferMax {
 		frames = frames[:0]
@@ -81,7 +81,7 @@ func (o *sender) init() {
 	o.sendWindow, o.streamWindow = initialWindow, initialWindow
 }
 
-// Write appends whole frames. It is called by the framer, and never fails.
+// Write implements io.Writer for the framer. It appends complete frames to ready, and never fails.
 func (o *sender) Write(frames []byte) (int, error) {
 	o.reserve()
 	o.ready = append(o.ready, frames...)
@@ -94,7 +94,7 @@ func (o *sender) reserve() {
 	}
 }
 
-// writeHeaders adds a header, in as many frames as it needs (§6.2, §6.10).
+// writeHeaders appends a HEADERS frame, followed by CONTINUATION frames if necessary (§6.2, §6.10).
 func (o *sender) writeHeaders(id uint32, fields []hpack.HeaderField, last bool) {
 	kind, flags := http2.FrameHeaders, http2.Flags(0)
 	if last {
@@ -110,14 +110,14 @@ func (o *sender) writeHeaders(id uint32, fields []hpack.HeaderField, last bool) 
 	o.ready = append(o.ready, rest...)
 }
 
-// numbered is a header or trailer that most answers have, compressed: a byte for each field,
-// which is its number in the table (RFC 7541, §2.3). It is right until a field enters the table.
+// numbered caches the encoding of the headers or trailers that most responses have. The encoding is one table index per
+// field (RFC 7541 §2.3), so it is valid until a field is added to the table.
 type numbered struct {
-	first *hpack.HeaderField // of the fields
+	first *hpack.HeaderField // identifies the slice of fields
 	block []byte
 }
 
-// compress returns a header for the next frame. The bytes are valid until the call after it.
+// compress returns the HPACK encoding of fields. The bytes are valid until the next call.
 func (o *sender) compress(fields []hpack.HeaderField) []byte {
 	for _, r := range o.known {
 		if r.first == &fields[0] {
@@ -126,9 +126,9 @@ func (o *sender) compress(fields []hpack.HeaderField) []byte {
 	}
 	o.block.Reset()
 	for _, f := range fields {
-		_ = o.coder.WriteField(f) // into memory
+		_ = o.coder.WriteField(f) // writes to a bytes.Buffer cannot fail
 	}
-	if o.block.Len() > len(fields) { // not numbers alone
+	if o.block.Len() > len(fields) { // a literal field may have changed the table
 		clear(o.known[:])
 	} else if i := slices.Index([]*hpack.HeaderField{&plainHeader[0], &succeeded[0]}, &fields[0]); i >= 0 {
 		o.known[i] = numbered{&fields[0], bytes.Clone(o.block.Bytes())}
@@ -136,8 +136,8 @@ func (o *sender) compress(fields []hpack.HeaderField) []byte {
 	return o.block.Bytes()
 }
 
-// beginData adds the header of a DATA frame (§6.1), whose payload the caller appends.
-// With the framer a message would be copied once more.
+// beginData appends the header of a DATA frame (§6.1); the caller appends the payload. Using the framer would copy the
+// payload once more.
 func (o *sender) beginData(id uint32, size int, last bool) {
 	flags := http2.Flags(0)
 	if last {
@@ -146,31 +146,31 @@ func (o *sender) beginData(id uint32, size int, last bool) {
 	o.beginFrame(http2.FrameData, flags, id, size)
 }
 
-// beginFrame adds a frame header (§4.1).
+// beginFrame appends a frame header (§4.1).
 func (o *sender) beginFrame(kind http2.FrameType, flags http2.Flags, id uint32, size int) {
 	o.reserve()
 	o.ready = append(o.ready, byte(size>>16), byte(size>>8), byte(size), byte(kind), byte(flags),
 		byte(id>>24), byte(id>>16), byte(id>>8), byte(id))
 }
 
-// endData gives a frame its length, whose payload of that size begins at from.
+// endData sets the length of the frame whose payload starts at offset from in ready.
 func (o *sender) endData(from, size int) {
 	header := o.ready[from-frameHeaderBytes:]
 	header[0], header[1], header[2] = byte(size>>16), byte(size>>8), byte(size)
 }
 
-// enlist adds a stream to those that wait, if it has data that may leave.
+// enlist adds a stream to waiting, if it has queued data and an open window.
 func (o *sender) enlist(s *stream) {
 	if !s.waits && s.queued > 0 && s.sendWindow > 0 {
 		s.waits = true
-		if len(o.waiting) == cap(o.waiting) { // without those that were reset it may not have to grow
+		if len(o.waiting) == cap(o.waiting) { // removing reset streams may avoid growing the slice
 			o.waiting = slices.DeleteFunc(o.waiting, func(s *stream) bool { return s.closed })
 		}
 		o.waiting = append(o.waiting, s)
 	}
 }
 
-// fill turns waiting data into frames. Streams take turns, a frame each.
+// fill moves queued data into ready, round-robin with one frame per stream.
 func (o *sender) fill() { o.fillTo(readyMax) }
 
 func (o *sender) fillTo(limit int) {
@@ -184,13 +184,12 @@ func (o *sender) fillTo(limit int) {
 	}
 }
 
-// adopt takes one of the client's settings; §6.9.2 has the rule for the windows of
-// streams that are open.
+// adopt applies one of the client's settings. A new initial window size also adjusts the open streams (§6.9.2).
 func (c *conn) adopt(setting http2.Setting) error {
 	switch setting.ID {
 	case http2.SettingHeaderTableSize:
 		c.coder.SetMaxDynamicTableSize(setting.Val)
-		clear(c.known[:]) // the next header has to begin with the new size
+		clear(c.known[:]) // the next header block must start with a table size update
 	case http2.SettingInitialWindowSize:
 		more := int64(setting.Val) - c.streamWindow
 		c.streamWindow += more
@@ -204,15 +203,15 @@ func (c *conn) adopt(setting http2.Setting) error {
 	return nil
 }
 
-// flush writes what is ready, unless another goroutine is writing: that one takes it
-// along. It may wait for the client, so only handlers call it.
+// flush writes the pending frames, unless another goroutine is already writing and will send them. It may block on the
+// socket, so only handlers call it.
 func (c *conn) flush() {
 	if c.beginWrite() && c.writeReady() {
 		go c.write()
 	}
 }
 
-// flushSoon is for goroutines that must not wait.
+// flushSoon is like flush, but writes on a new goroutine, and so never blocks.
 func (c *conn) flushSoon() {
 	if c.beginWrite() {
 		go c.write()
@@ -234,11 +233,11 @@ func (c *conn) write() {
 	}
 }
 
-// writeReady writes what is ready and reports whether there is more by now. If not,
-// the caller is no longer the one that writes.
+// writeReady performs one write, and reports whether more output is pending. If it returns false, the caller is no
+// longer the writer.
 func (c *conn) writeReady() (more bool) {
 	if c.handlers.Load() > 0 {
-		runtime.Gosched() // their answers may be ready now, and leave with this one
+		runtime.Gosched() // lets running handlers add their responses to this write
 	}
 	c.finishReady()
 	frames := c.takeReady()
@@ -247,12 +246,12 @@ func (c *conn) writeReady() (more bool) {
 		_, err = c.socket.Write(frames)
 	}
 	if err != nil {
-		c.socket.Close() // the reader sees it and ends the connection
+		c.socket.Close() // the reader then fails and cleans up
 	}
 	return c.written(frames, err)
 }
 
-// takeReady empties ready, for the goroutine that writes.
+// takeReady removes and returns the frames in ready. Only the writer calls it.
 func (c *conn) takeReady() []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -264,7 +263,7 @@ func (c *conn) takeReady() []byte {
 	return frames
 }
 
-// written follows a write: what the windows let go is ready next.
+// written completes a write and refills ready. It reports whether the caller must write again.
 func (c *conn) written(frames []byte, err error) (more bool) {
 	recycle(frames)
 	c.mu.Lock()
@@ -281,11 +280,11 @@ func (c *conn) written(frames []byte, err error) (more bool) {
 	return c.writing
 }
 
-// finishNowMax is how many direct calls a goroutine finishes that has other things to do.
+// finishNowMax is the number of direct calls that flushNow finishes on the caller's goroutine.
 const finishNowMax = 3
 
-// flushNow is flushSoon, but writes itself if that is quickly done: then no goroutine has to
-// be woken. What the socket doesn't take at once is left to one.
+// flushNow is like flushSoon, but sends a few responses with a non-blocking write on the caller's goroutine, which
+// saves a wake-up. A new goroutine writes any output that remains.
 func (c *conn) flushNow() {
 	if !c.beginWrite() {
 		return

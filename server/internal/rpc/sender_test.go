@@ -10,7 +10,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// Whatever comes between them, the client decodes the headers that are known.
+// Cached header encodings decode correctly, whatever headers are sent between them.
 func TestKnownHeadersAreDecoded(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	c := &conn{}
@@ -20,7 +20,7 @@ func TestKnownHeadersAreDecoded(t *testing.T) {
 	for i := range 20_000 {
 		fields := plainHeader
 		switch random.IntN(40) {
-		case 0: // pushes others out of the table
+		case 0: // evicts other fields from the table
 			fields = []hpack.HeaderField{{Name: "grpc-status", Value: strconv.Itoa(i)}, {Name: "grpc-message", Value: strconv.Itoa(i * i)}}
 		case 1:
 			fields = []hpack.HeaderField{{Name: ":status", Value: "200"}}

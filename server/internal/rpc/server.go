@@ -17,52 +17,49 @@ import (
 	"google.golang.org/grpc/stats"
 )
 
-// Options are a server's settings. All must be set, except where a zero value has
-// a meaning.
+// Options configures a Server. Every field must be set, unless its comment gives a meaning for the zero value.
 type Options struct {
 	// Codec may also implement Appender.
 	Codec encoding.CodecV2
-	// Unary and Stream are around every handler; nil: none.
+	// Unary and Stream are the interceptors of all handlers. They may be nil.
 	Unary  grpc.UnaryServerInterceptor
 	Stream grpc.StreamServerInterceptor
-	// Begun is called when direct calls have begun that came together. It must not wait; nil: nobody
-	// wants to know.
+	// Begun, if not nil, is called after a batch of direct calls has begun. It must not block.
 	Begun func()
-	// Stats hears of connections and calls; nil: nobody does.
+	// Stats, if not nil, receives events about connections and calls.
 	Stats stats.Handler
 	Log   *slog.Logger
 
-	// MessageBytesMax limits a message that a client sends, before and after it is
-	// decompressed, and HeaderBytesMax a request's header.
+	// MessageBytesMax limits the size of a received message, before and after decompression. HeaderBytesMax limits the
+	// size of a request's headers.
 	MessageBytesMax int
 	HeaderBytesMax  uint32
 	// StreamsMax limits the streams that a client has open on one connection. A limit above 2^31-1
 	// is not announced: stream IDs run out first, and OkHttp reads such a value as negative.
 	StreamsMax uint32
-	// Window is how many bytes a client may send ahead of the handlers that read
-	// them: on a connection, and on each of its streams.
+	// Window is the receive window of each connection and each stream, in bytes.
 	Window int32
 
-	// HandshakeTimeout limits the time until a client has sent its settings.
+	// HandshakeTimeout limits the time for a client to send its preface and SETTINGS.
 	HandshakeTimeout time.Duration
 	// PingMinTime is the shortest time between a client's pings; a client that pings
 	// more often is disconnected.
 	PingMinTime time.Duration
-	// The server pings a client that has sent nothing for PingInterval (0: it doesn't), and
-	// disconnects it if it stays silent for PingTimeout (0: it may).
+	// The server pings a client that has been silent for PingInterval, and disconnects it after a further PingTimeout
+	// of silence. A PingInterval of 0 disables pings, and a PingTimeout of 0 disables the disconnection.
 	PingInterval, PingTimeout time.Duration
-	// StallTimeout is for how long a client may take nothing of a stream's queued data,
-	// which holds memory; 0: for ever.
+	// StallTimeout is how long a stream's queued data, which holds memory, may make no progress before the stream is
+	// reset. 0 means no limit.
 	StallTimeout time.Duration
-	// KeepStalled reports whether a stream with that path may stay after StallTimeout. It is asked again
-	// for as long as the stall lasts; nil: no stream stays.
+	// KeepStalled reports whether to keep a stream with the given path after StallTimeout. It is called repeatedly
+	// while the stall lasts. If it is nil, every stalled stream is reset.
 	KeepStalled func(socket net.Conn, path string) bool
 }
 
-// Server serves gRPC, and HTTP beside it, on connections that speak HTTP/2.
+// Server serves gRPC and plain HTTP on HTTP/2 connections.
 type Server struct {
 	Options
-	methods map[string]*method // by path; complete before the first connection
+	methods map[string]*method // by path; read-only after the first connection
 	info    map[string]grpc.ServiceInfo
 
 	mu      sync.Mutex
@@ -88,20 +85,20 @@ func New(o Options) *Server {
 	}
 }
 
-// Client says who is at the other end of a connection, and what it may reach.
+// Client describes the other end of a connection, and what it may access.
 type Client struct {
-	// Auth is what the handshake has proved: credentials.TLSInfo for TLS.
+	// Auth is the result of the handshake, such as credentials.TLSInfo.
 	Auth credentials.AuthInfo
-	// Web serves the streams that aren't gRPC's; nil: they are refused.
+	// Web serves requests other than gRPC. If it is nil, they are rejected.
 	Web http.Handler
 	// FrequentPings lets the client ping more often than Options.PingMinTime, up to FloodPings times a second.
 	FrequentPings bool
-	// Disconnected, if set, is called before the server closes the connection because the client has exceeded a
-	// limit or violated the protocol. The reason contains no text of the client's.
+	// Disconnected, if not nil, is called before the server closes the connection because the client has exceeded a
+	// limit or violated the protocol. The reason contains no client-supplied text.
 	Disconnected func(reason string)
 }
 
-// Serve serves a connection until it ends, and closes it.
+// Serve serves a connection until it ends, and then closes the socket.
 func (s *Server) Serve(socket net.Conn, client Client) {
 	c := newConn(s, socket, client)
 	if !s.add(c) {
@@ -130,7 +127,7 @@ func (s *Server) remove(c *conn) {
 	s.running.Done()
 }
 
-// each calls f for all connections and takes no further ones.
+// each stops accepting connections, and calls f for each existing connection.
 func (s *Server) each(f func(*conn)) {
 	s.mu.Lock()
 	s.leaving = true
@@ -146,21 +143,20 @@ func (s *Server) all() []*conn {
 	return slices.Collect(maps.Keys(s.conns))
 }
 
-// GracefulStop asks all clients to leave and returns when they have. Calls that
-// have begun are answered.
+// GracefulStop sends GOAWAY to all clients, and waits until their connections are closed. Calls in progress complete
+// normally.
 func (s *Server) GracefulStop() {
 	s.each((*conn).leave)
 	s.running.Wait()
 }
 
-// Stop disconnects all clients. The contexts of their calls end; Stop doesn't wait
-// for the handlers.
+// Stop closes all connections and cancels the contexts of their calls. It does not wait for the handlers.
 func (s *Server) Stop() {
 	s.each((*conn).disconnect)
 	s.running.Wait()
 }
 
-// context returns the context that all calls of a connection share.
+// connContext returns the context that all calls of a connection share.
 func (s *Server) connContext(c *conn) (context.Context, context.CancelFunc) {
 	ctx := context.Background()
 	if s.Stats != nil {

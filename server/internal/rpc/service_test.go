@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// testService answers with what it was asked for.
+// testService responds as each request specifies.
 type testService struct {
 	testpb.UnimplementedTestServiceServer
 }
@@ -51,7 +51,7 @@ func (*testService) EmptyCall(ctx context.Context, _ *testpb.Empty) (*testpb.Emp
 	}
 }
 
-// UnaryCall answers with a payload of the wanted size, or the wanted status.
+// UnaryCall returns a payload of the requested size, or the requested status.
 func (*testService) UnaryCall(ctx context.Context, r *testpb.SimpleRequest) (*testpb.SimpleResponse, error) {
 	if err := echo(ctx); err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func payload(size int32) *testpb.Payload {
 	return &testpb.Payload{Body: b}
 }
 
-// StreamingOutputCall answers one request with several messages, of which every second encodes itself.
+// StreamingOutputCall sends several messages for one request. Every second message is a Part.
 func (*testService) StreamingOutputCall(r *testpb.StreamingOutputCallRequest, s grpc.ServerStreamingServer[testpb.StreamingOutputCallResponse]) error {
 	for i, p := range r.ResponseParameters {
 		response := &testpb.StreamingOutputCallResponse{Payload: payload(p.Size)}
@@ -114,7 +114,7 @@ func (p *part) More() bool { return p.more }
 func (p *part) Append(to []byte) []byte {
 	to, err := proto.MarshalOptions{}.MarshalAppend(to, p.Message)
 	if err != nil {
-		panic(err) // the message has no texts
+		panic(err) // the message has no strings that could be invalid
 	}
 	return to
 }
@@ -139,7 +139,7 @@ func (partCodec) Append(to []byte, m any) []byte {
 	return (&part{Message: m.(proto.Message)}).Append(to)
 }
 
-// StreamingInputCall adds up what it gets.
+// StreamingInputCall sums the sizes of the received payloads.
 func (*testService) StreamingInputCall(s grpc.ClientStreamingServer[testpb.StreamingInputCallRequest, testpb.StreamingInputCallResponse]) error {
 	var total int32
 	for {
@@ -154,7 +154,7 @@ func (*testService) StreamingInputCall(s grpc.ClientStreamingServer[testpb.Strea
 	}
 }
 
-// FullDuplexCall answers each message as it comes.
+// FullDuplexCall responds to each message as it arrives.
 func (*testService) FullDuplexCall(s grpc.BidiStreamingServer[testpb.StreamingOutputCallRequest, testpb.StreamingOutputCallResponse]) error {
 	if err := echo(s.Context()); err != nil {
 		return err

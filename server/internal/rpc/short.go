@@ -17,12 +17,12 @@ type shortHeader struct {
 	// block is the encoding of fields if each of its bytes is an index (RFC 7541 §6.1), and otherwise empty. Such a block
 	// changes no table, so the same bytes mean the same fields until another block arrives.
 	block []byte
-	// fields is the last header. All its fields are valid. The next header overwrites them one by one.
+	// fields holds the previous header's fields, which are all valid. The next header overwrites them one by one.
 	fields []hpack.HeaderField
 
 	// The state while a block is decoded.
 	emit              func(hpack.HeaderField) // allocated once
-	room, trailerRoom int64                   // bytes until the limit; negative: exceeded
+	room, trailerRoom int64                   // bytes left until the limit; negative if it is exceeded
 	invalid           bool
 
 	frame   http2.MetaHeadersFrame // the result of readFrame
@@ -32,7 +32,7 @@ type shortHeader struct {
 // shortBytesMax is the largest block that shortHeader decodes.
 const shortBytesMax = 64
 
-// readFrame reads a frame. It is valid until the next one is read.
+// readFrame reads the next frame. The frame is valid until the next call.
 func (c *conn) readFrame() (http2.Frame, error) {
 	h, err := c.frames.ReadFrameHeader()
 	if err != nil {

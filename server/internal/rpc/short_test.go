@@ -23,7 +23,7 @@ func frameReader(sent []byte) *conn {
 	return c
 }
 
-// verdict describes how the server treats a header. fatal: the connection ends.
+// verdict describes how the server treats a header. fatal reports a connection error.
 func verdict(frame http2.Frame, err error) (text string, fatal bool) {
 	if err != nil && !errors.As(err, new(http2.StreamError)) {
 		return err.Error(), true
@@ -78,12 +78,11 @@ func FuzzShortHeader(f *testing.F) {
 	})
 }
 
-// TestRepeatedHeaders: a header that is sent again means what it says, also if the tables of header
-// compression have changed since.
+// A repeated header block is decoded correctly, even if the HPACK table has changed in between.
 func TestRepeatedHeaders(t *testing.T) {
 	var sent, block bytes.Buffer
 	framer, coder := http2.NewFramer(&sent, nil), hpack.NewEncoder(&block)
-	coder.SetMaxDynamicTableSize(300) // some six fields
+	coder.SetMaxDynamicTableSize(300) // about six fields
 	want := [][]hpack.HeaderField{}
 	for i := range 5000 {
 		fields := []hpack.HeaderField{{Name: ":method", Value: "POST"}, {Name: ":path", Value: "/" + strconv.Itoa(rand.IntN(2))}}
@@ -126,8 +125,8 @@ func TestRepeatedHeaders(t *testing.T) {
 	}
 }
 
-// TestCutHeader: a client that leaves in the middle of a header hasn't sent one, though what has come of it
-// is the whole header before.
+// A header block that is cut off by a disconnection is not a request, even if the received bytes equal the previous
+// block.
 func TestCutHeader(t *testing.T) {
 	var sent bytes.Buffer
 	framer := http2.NewFramer(&sent, nil)

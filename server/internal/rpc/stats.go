@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc/stats"
 )
 
-// beginStats tells the stats.Handler that a call begins. It may add to the context, as
-// tracing does. The returned function is called with the handler's error.
+// beginStats reports the start of a call to the stats.Handler, which may add values to the call's context, as tracing
+// does. The caller passes the handler's error to the returned function.
 func (k *call) beginStats() (end func(error)) {
 	to, c := k.conn.server.Stats, k.conn
 	if to == nil {
@@ -33,7 +33,7 @@ func (k *call) beginStats() (end func(error)) {
 	}
 }
 
-// decodeCounted decodes a message and tells the stats.Handler.
+// decodeCounted decodes a message and reports it to the stats.Handler.
 func (k *call) decodeCounted(m message, into any) error {
 	size := len(m.body)
 	err := k.decode(m, into)
@@ -43,7 +43,7 @@ func (k *call) decodeCounted(m message, into any) error {
 	return err
 }
 
-// encodeCounted encodes a message and tells the stats.Handler.
+// encodeCounted encodes a message and reports it to the stats.Handler.
 func (k *call) encodeCounted(m any) (*response, error) {
 	data, err := k.encode(m)
 	if to := k.conn.server.Stats; to != nil && err == nil {

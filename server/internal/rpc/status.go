@@ -11,16 +11,16 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A call ends with its status, in the fields that follow the last message:
+// A call's status is sent in the trailers, after the last message:
 //
 //	grpc-status: 5
 //	grpc-message: etcdserver: requested lease not found
 //	grpc-status-details-bin: the status as a protobuf, if it has details
 
-// succeeded is the end of a call without an error.
+// succeeded holds the trailers of a successful call.
 var succeeded = []hpack.HeaderField{{Name: "grpc-status", Value: "0"}}
 
-// statusOf returns the status that a handler's error stands for.
+// statusOf converts a handler's error to a gRPC status.
 func statusOf(err error) *status.Status {
 	if st, ok := status.FromError(err); ok {
 		return st
@@ -34,15 +34,15 @@ func statusFields(st *status.Status) []hpack.HeaderField {
 		fields = append(fields, hpack.HeaderField{Name: "grpc-message", Value: percentEncode(st.Message())})
 	}
 	if p := st.Proto(); len(p.GetDetails()) > 0 {
-		if encoded, err := proto.Marshal(p); err == nil { // else the client has code and message
+		if encoded, err := proto.Marshal(p); err == nil { // otherwise the client still gets the code and the message
 			fields = append(fields, hpack.HeaderField{Name: "grpc-status-details-bin", Value: base64.RawStdEncoding.EncodeToString(encoded)})
 		}
 	}
 	return fields
 }
 
-// percentEncode makes a text fit for a header: printable ASCII stays, all other bytes of
-// its UTF-8 become %XX.
+// percentEncode encodes text for grpc-message. Each byte of its UTF-8 encoding that is not printable ASCII, and the
+// percent sign, becomes %XX.
 func percentEncode(text string) string {
 	plain := func(b byte) bool { return b >= ' ' && b <= '~' && b != '%' }
 	text = strings.ToValidUTF8(text, "\uFFFD")

@@ -9,66 +9,64 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// stream is one request and its response (RFC 9113 §5, §8.1). conn.mu guards it. What
-// its bytes mean is the business of its request: a call of gRPC (call.go) or one of
-// HTTP (web.go).
+// stream is an HTTP/2 stream: one request and its response (RFC 9113 §5, §8.1). It implements flow control, and its
+// request interprets the data as a gRPC call (call.go) or a plain HTTP request (web.go). conn.mu guards the fields.
 //
 // Invariants:
-//  1. It is in conn.streams until both sides have ended it, or one has reset it.
-//  2. queue holds queued bytes, of which the first sent bytes of its first buffer have left.
+//  1. The stream is in conn.streams until both sides have ended it, or either has reset it.
+//  2. queue holds queued unsent bytes, which start at offset sent of its first buffer.
 type stream struct {
 	conn    *conn
 	id      uint32
-	ctx     context.Context // ends when the client leaves, or its deadline passes
+	ctx     context.Context // ends when the client cancels the stream, or at its deadline
 	cancel  context.CancelFunc
 	request request
 
-	// What the client sends.
+	// Receiving.
 	recvWindow int32
-	length     int64 // bytes that are left of what it has announced; negative: it has announced none
-	ended      bool  // it has sent all
+	length     int64 // remaining bytes of content-length; negative if the header is absent
+	ended      bool  // the client has sent END_STREAM
 
-	// What the client receives.
+	// Sending.
 	sendWindow int64 // may be negative (§6.9.2)
 	queue      []mem.Buffer
 	sent       int
 	queued     int
-	waits      bool          // it is in sender.waiting
-	less       chan struct{} // closed when little is queued; nil: nobody waits for that
-	finished   bool          // nothing will be queued any more
-	stalledAt  time.Time     // when a sweep first saw that queued data waits; zero after any progress
+	waits      bool          // the stream is in sender.waiting
+	less       chan struct{} // closed when queued drops to queuedMax; nil unless the handler is blocked
+	finished   bool          // nothing more will be queued
+	stalledAt  time.Time     // when a sweep first saw queued data; reset to zero by any progress
 	trailer    []hpack.HeaderField
 
-	handling  bool // a handler runs
-	direct    bool // … without a goroutine: it is a call that others will answer (direct.go)
-	abandoned bool // … and the client has left
+	handling  bool // a handler or direct call is in progress
+	direct    bool // the call is direct, and has no goroutine (direct.go)
+	abandoned bool // the stream was aborted while handling was set
 	closed    bool
-	timedOut  bool // closed at the deadline, at which ctx ends by itself with the right error
+	timedOut  bool // closed at the deadline; ctx is left to end with DeadlineExceeded
 }
 
-// request takes what a client sends on a stream. conn.mu is held.
+// request consumes the data that a client sends on a stream. Its methods are called with conn.mu held.
 type request interface {
-	// take is given the data of a frame, which is the framer's, and whether it was the
-	// last. An error ends the stream or the connection.
+	// take consumes the payload of a DATA frame, and must not retain data. last reports END_STREAM. An error closes the
+	// stream or the connection.
 	take(data []byte, last bool) error
-	// unread is how many bytes wait for the handler.
+	// unread returns the number of received bytes that the handler has not read.
 	unread() int
-	// path is the target of the request.
+	// path returns the request's :path.
 	path() string
 }
 
-// queuedMax is how much of a stream may wait for the client until its handler waits,
-// too.
+// queuedMax is the number of queued bytes above which a stream's handler blocks.
 const queuedMax = 64 << 10
 
-// add makes a stream one of the connection's.
+// add initializes a stream and adds it to the connection.
 func (c *conn) add(s *stream, f *http2.MetaHeadersFrame) {
 	s.conn, s.id = c, f.StreamID
 	s.recvWindow, s.sendWindow = c.server.Window, c.streamWindow
 	c.streams[s.id] = s
 }
 
-// onTrailers ends a request. gRPC's clients send no trailers, and nothing reads them.
+// onTrailers ends a request and discards its trailers. gRPC clients send none.
 func (s *stream) onTrailers(f *http2.MetaHeadersFrame) error {
 	switch {
 	case s.ended:
@@ -79,7 +77,7 @@ func (s *stream) onTrailers(f *http2.MetaHeadersFrame) error {
 	return s.receive(nil, true)
 }
 
-// receive passes data on, and lets the client send as much again as was read.
+// receive passes data to the request, and replenishes the stream's window.
 func (s *stream) receive(data []byte, last bool) error {
 	if s.length >= 0 {
 		if s.length -= int64(len(data)); s.length < 0 || last && s.length > 0 {
@@ -94,8 +92,8 @@ func (s *stream) receive(data []byte, last bool) error {
 	return nil
 }
 
-// refillWindow keeps the client at most a window ahead of its handler. A message that
-// isn't whole can't be read and doesn't count, or it could never become whole.
+// refillWindow replenishes the stream's receive window, so that the client is at most one window ahead of the handler.
+// An incomplete message does not count as unread; otherwise a message larger than the window could never be completed.
 func (s *stream) refillWindow() {
 	window := s.conn.server.Window
 	missing := window - int32(min(s.request.unread(), int(window))) - s.recvWindow
@@ -105,7 +103,8 @@ func (s *stream) refillWindow() {
 	}
 }
 
-// respond sends a header; last: it is the whole response, or its trailer.
+// respond sends a header block. If last is set, the block ends the stream: it is the trailers, or a response without a
+// body.
 func (s *stream) respond(fields []hpack.HeaderField, last bool) {
 	if s.closed {
 		return
@@ -117,13 +116,13 @@ func (s *stream) respond(fields []hpack.HeaderField, last bool) {
 	}
 }
 
-// fits reports whether so many bytes may leave now, in one frame.
+// fits reports whether size bytes can be sent immediately, in one frame.
 func (s *stream) fits(size int) bool {
 	c := s.conn
 	return !s.closed && s.queued == 0 && len(c.waiting) == 0 && len(c.ready) < readyMax && int64(size) <= min(frameBytes, s.sendWindow, c.sendWindow)
 }
 
-// spend takes what is sent from the windows (§6.9).
+// spend deducts sent data from the stream's and the connection's windows (§6.9).
 func (s *stream) spend(size int) {
 	s.sendWindow -= int64(size)
 	s.conn.sendWindow -= int64(size)
@@ -131,7 +130,8 @@ func (s *stream) spend(size int) {
 	s.conn.pings.excused = true
 }
 
-// sendAtOnce puts prefix and data into one frame, if nothing keeps them from leaving now.
+// sendAtOnce appends prefix and data as one DATA frame, if they can be sent immediately. It frees data only if it
+// returns true.
 func (s *stream) sendAtOnce(prefix []byte, data mem.BufferSlice) bool {
 	c, size := s.conn, len(prefix)+data.Len()
 	if !s.fits(size) {
@@ -147,7 +147,7 @@ func (s *stream) sendAtOnce(prefix []byte, data mem.BufferSlice) bool {
 	return true
 }
 
-// enqueue takes over buffers and sends them as the client's windows allow.
+// enqueue takes ownership of data, and sends it as flow control allows.
 func (s *stream) enqueue(data mem.BufferSlice) {
 	if s.closed || s.finished {
 		data.Free()
@@ -166,8 +166,7 @@ func (s *stream) enqueue(data mem.BufferSlice) {
 	}
 }
 
-// finish ends the response after what is queued; without a trailer, the last frame is
-// an empty one of data.
+// finish ends the response after the queued data. If trailer is nil, an empty DATA frame ends the stream.
 func (s *stream) finish(trailer []hpack.HeaderField) {
 	if s.finished || s.closed {
 		return
@@ -187,12 +186,12 @@ func (s *stream) sendEnd() {
 	s.end()
 }
 
-// sendPart puts one frame of what is queued into the sender.
+// sendPart moves one frame of queued data to the sender.
 func (s *stream) sendPart() {
 	c := s.conn
 	size := min(int64(s.queued), s.sendWindow, c.sendWindow, frameBytes)
 	if size <= 0 {
-		return // the window has shrunk since it was enlisted, or the stream was reset
+		return // the window has shrunk since enlist, or the stream was reset
 	}
 	s.spend(int(size))
 	s.queued -= int(size)
@@ -218,7 +217,7 @@ func (s *stream) sendPart() {
 	}
 }
 
-// awaitSent waits until little is queued.
+// awaitSent blocks until at most queuedMax bytes are queued, or the stream's context ends.
 func (s *stream) awaitSent() error {
 	c := s.conn
 	c.mu.Lock()
@@ -248,8 +247,8 @@ func (s *stream) wakeHandler() {
 	}
 }
 
-// end is called when the response is complete. A client that is still sending is told
-// that nobody listens (§8.1).
+// end closes the stream after a complete response. If the client is still sending, RST_STREAM with NO_ERROR tells it to
+// stop (§8.1).
 func (s *stream) end() {
 	if !s.ended {
 		s.conn.control.WriteRSTStream(s.id, http2.ErrCodeNo)
@@ -258,7 +257,7 @@ func (s *stream) end() {
 	s.remove()
 }
 
-// resetStream ends a stream that broke a rule (§5.4.2), or was refused.
+// resetStream sends RST_STREAM and aborts the stream (§5.4.2).
 func (c *conn) resetStream(id uint32, code http2.ErrCode) {
 	c.control.WriteRSTStream(id, code)
 	c.addCut(id)
@@ -267,7 +266,7 @@ func (c *conn) resetStream(id uint32, code http2.ErrCode) {
 	}
 }
 
-// abort ends a stream without a response, and its handler's context.
+// abort closes a stream without a response, and cancels its handler's context.
 func (s *stream) abort() {
 	if s.handling {
 		s.abandoned = true
@@ -293,7 +292,7 @@ func (s *stream) remove() {
 	s.conn.leaveIfDone()
 }
 
-// handled is called when the stream's handler has returned.
+// handled must be called when the stream's handler has returned.
 func (s *stream) handled() {
 	s.conn.mu.Lock()
 	s.leaveHandler()

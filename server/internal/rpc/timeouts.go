@@ -8,21 +8,20 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// timeouts ends the streams of a connection whose deadline has passed or whose client has stopped
-// reading. One timer serves all streams: it is set for the earliest time at which any of them needs
-// attention, and is not stopped when that stream ends. A call costs one comparison.
-// conn.mu guards the fields.
+// timeouts closes the streams of a connection whose deadline has passed or whose client has stopped reading. All
+// streams share one timer, which is set for the earliest time at which any stream needs a check, and is not stopped
+// when that stream ends. A call therefore costs only one comparison. conn.mu guards the fields.
 type timeouts struct {
 	timer *time.Timer
-	due   time.Time // when the timer fires; zero: it is not set
-	// sampling: the timer fires within StallTimeout/stallSamples, because a stream has queued data.
+	due   time.Time // when the timer fires; zero if it is not set
+	// sampling is set if a stream has queued data, and the timer therefore fires within StallTimeout/stallSamples.
 	sampling bool
 }
 
 const (
-	// stallSamples is how often within StallTimeout the progress of queued data is sampled.
+	// stallSamples is the number of times per StallTimeout that the progress of queued data is sampled.
 	stallSamples = 8
-	// The pause between two sweeps bounds their CPU time, however the deadlines are spread.
+	// A minimum pause between sweeps limits their CPU time, whatever the distribution of deadlines.
 	sweepPause          = 2 * time.Millisecond
 	sweepPausePerStream = 2 * time.Microsecond
 )
@@ -32,7 +31,8 @@ var errDeadline = status.FromContextError(context.DeadlineExceeded).Err()
 // expired reports whether the call's deadline has passed.
 func (h *callHeader) expired() bool { return !h.deadline.IsZero() && time.Until(h.deadline) <= 0 }
 
-// sweepBy schedules a sweep no later than at, or after the pause between sweeps.
+// sweepBy schedules a sweep for at, unless an earlier sweep is scheduled. The minimum pause between sweeps may delay
+// it.
 func (c *conn) sweepBy(at time.Time) {
 	t := &c.timeouts
 	if c.closed || !t.due.IsZero() && !at.Before(t.due) {
@@ -51,7 +51,7 @@ func (c *conn) sweepBy(at time.Time) {
 	}
 }
 
-// sampleProgress is called when a stream has data that could not be sent at once.
+// sampleProgress schedules a stall check. It is called when a stream has data that could not be sent immediately.
 func (c *conn) sampleProgress() {
 	if limit := c.server.StallTimeout; limit > 0 && !c.timeouts.sampling {
 		c.timeouts.sampling = true
@@ -87,8 +87,8 @@ func (c *conn) sweep() {
 	c.flushSoon()
 }
 
-// checkStalled reports whether the client has taken none of a stream's queued data for StallTimeout. The socket's
-// write deadline does not cover this: while the window is closed, nothing is written.
+// checkStalled reports whether a stream's queued data has made no progress for StallTimeout. The socket's write
+// deadline does not cover this case: while the window is closed, nothing is written.
 func (s *stream) checkStalled(now time.Time) bool {
 	if s.stalledAt.IsZero() {
 		s.stalledAt = now
@@ -98,10 +98,11 @@ func (s *stream) checkStalled(now time.Time) bool {
 	return limit > 0 && now.Sub(s.stalledAt) >= limit
 }
 
-// dropStalled resets a stalled stream, unless KeepStalled objects. conn.mu is not held, because KeepStalled may log.
+// dropStalled resets a stalled stream, unless KeepStalled returns true. The caller must not hold conn.mu, because
+// KeepStalled may log.
 //
-// Clients report INTERNAL_ERROR with the code Internal. That code makes no promise about a write, and
-// etcd's client resumes a watch after it.
+// Clients report INTERNAL_ERROR as the code Internal. That code leaves the outcome of a write unknown, and etcd's
+// client resumes a watch after it.
 func (s *stream) dropStalled() {
 	c := s.conn
 	if keep := c.server.KeepStalled; keep != nil && keep(c.socket, s.request.path()) {
@@ -122,7 +123,7 @@ func (k *call) expire() {
 		k.conn.resetStream(k.id, http2.ErrCodeCancel) // a trailer cannot follow half a message
 		return
 	}
-	k.messages = nil // and not freed: the owner of a direct call may still read the message
+	k.messages = nil // not freed, because the owner of a direct call may still read the message
 	k.conclude(nil, errDeadline)
 	k.abort()
 }

@@ -16,16 +16,16 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// webRequest is a request that isn't gRPC's, served by an http.Handler. To that it is the
-// body and, through webResponse, the http.ResponseWriter.
+// webRequest is a plain HTTP request, which an http.Handler serves. The handler reads the body through webBody, and
+// responds through webResponse.
 type webRequest struct {
 	stream
 	target  string
-	body    []byte        // what has come and wasn't read; guarded by conn.mu
-	arrived chan struct{} // a token when body or ended have changed
+	body    []byte        // received data that the handler has not read; guarded by conn.mu
+	arrived chan struct{} // wakes Read when body or ended changes
 }
 
-// openWeb begins a request of HTTP.
+// openWeb starts a plain HTTP request.
 func (c *conn) openWeb(f *http2.MetaHeadersFrame, h *header) error {
 	target, err := url.ParseRequestURI(h.path)
 	if err != nil && h.path != "*" { // OPTIONS *
@@ -75,7 +75,7 @@ func (w *webRequest) unread() int { return len(w.body) }
 // path implements request.
 func (w *webRequest) path() string { return w.target }
 
-// serve runs the handler. One that panics ends its own stream and no other, as with net/http.
+// serve runs the handler. As with net/http, a panic resets only the handler's own stream.
 func (w *webRequest) serve(r *http.Request) {
 	c := w.conn
 	response := &webResponse{request: w, header: http.Header{}, head: r.Method == http.MethodHead}
@@ -129,22 +129,22 @@ func (b *webBody) Read(p []byte) (int, error) {
 	}
 }
 
-// Close implements io.Closer. What is left of the body is refused when the response ends.
+// Close implements io.Closer. Any unread part of the body is refused when the response ends.
 func (b *webBody) Close() error { return nil }
 
-// webResponse is the http.ResponseWriter of a request. The first bytes are held back, so
-// that a small response has its length in the header.
+// webResponse implements http.ResponseWriter. It buffers the first bytes of the body, so that a small response gets a
+// Content-Length header.
 type webResponse struct {
 	request *webRequest
 	header  http.Header
-	head    bool // only the header is wanted
-	status  int  // 0: not yet set
+	head    bool // the request's method is HEAD
+	status  int  // 0 until WriteHeader is called
 	fields  http.Header
 	first   []byte
-	sent    bool // the header is
+	sent    bool // the headers were sent
 }
 
-// firstMax is how much is held back.
+// firstMax is the number of bytes that are buffered before the headers are sent.
 const firstMax = 4 << 10
 
 var (
@@ -155,8 +155,7 @@ var (
 // Header implements http.ResponseWriter.
 func (r *webResponse) Header() http.Header { return r.header }
 
-// EnableFullDuplex is for http.ResponseController: over HTTP/2 a handler may always read
-// while it writes.
+// EnableFullDuplex supports http.ResponseController. Over HTTP/2, a handler may always read while it writes.
 func (r *webResponse) EnableFullDuplex() error { return nil }
 
 // WriteHeader implements http.ResponseWriter.
@@ -164,7 +163,7 @@ func (r *webResponse) WriteHeader(status int) {
 	if r.status != 0 {
 		return
 	}
-	if status >= 100 && status < 200 { // another follows (RFC 9110 §15.2)
+	if status >= 100 && status < 200 { // informational: the final status follows (RFC 9110 §15.2)
 		r.sendHeader(status, r.header, false)
 		return
 	}
@@ -173,7 +172,7 @@ func (r *webResponse) WriteHeader(status int) {
 
 // Write implements http.ResponseWriter.
 func (r *webResponse) Write(p []byte) (int, error) {
-	r.WriteHeader(http.StatusOK) // unless there was another
+	r.WriteHeader(http.StatusOK) // does nothing if a status is already set
 	if r.status == http.StatusNoContent || r.status == http.StatusNotModified {
 		return 0, http.ErrBodyNotAllowed
 	}
@@ -199,8 +198,8 @@ func (r *webResponse) Flush() {
 	r.first = nil
 }
 
-// begin sends the header, once. beginning is the body's, from which its type is guessed if
-// the handler hasn't set one. last: there is no body.
+// begin sends the headers, unless they were already sent. If the handler set no Content-Type, it is detected from
+// beginning, the first bytes of the body. last means that there is no body.
 func (r *webResponse) begin(beginning []byte, last bool) {
 	if r.sent {
 		return
@@ -233,7 +232,7 @@ func (r *webResponse) sendHeader(status int, header http.Header, last bool) {
 	c.flush()
 }
 
-// cleanValue keeps a handler's text from breaking the header's form (§8.2.1), as net/http does.
+// cleanValue replaces the characters that are forbidden in a field value (§8.2.1), as net/http does.
 var cleanValue = strings.NewReplacer("\r", " ", "\n", " ", "\x00", " ")
 
 func (r *webResponse) send(p []byte) {

@@ -38,7 +38,7 @@ func webHandler() http.Handler {
 	return mux
 }
 
-// webClients are clients of HTTP/2: Go's, and a reverse proxy as people put before servers.
+// webClients returns two HTTP/2 clients: Go's client, and the same behind a reverse proxy.
 func webClients(t *testing.T, s *testServer) map[string]*http.Client {
 	h2 := &http.Transport{Protocols: new(http.Protocols)}
 	h2.Protocols.SetUnencryptedHTTP2(true)
@@ -102,7 +102,7 @@ func TestWebRequests(t *testing.T) {
 	}
 }
 
-// A handler that panics ends its own stream, and gRPC goes on beside HTTP on one connection.
+// A panicking handler resets only its own stream, and gRPC and plain HTTP share one connection.
 func TestWebBesideGRPC(t *testing.T) {
 	r := startServer(t, func(s *testServer) { s.web = webHandler() }).raw(t)
 	r.open(1, ":method", "GET", ":scheme", "http", ":path", "/panics", ":authority", "x")
