@@ -29,13 +29,13 @@ func asUser(user string) func(*clientv3.Config) {
 	return func(c *clientv3.Config) { c.Username, c.Password = user, user }
 }
 
-// TestTokensReachMembers: each request, watch and renewal has its client's permissions, and no answer from memory
-// goes to a client that may not read it.
+// Each request, watch and renewal has its client's permissions, and no cached response goes to a client that may not
+// read it.
 func TestTokensReachMembers(t *testing.T) {
 	p, anonymous, _ := startBehindProxy(t)
 	ctx := testContext(t)
 	must(anonymous.Put(ctx, "secret", "s"))(t)
-	must(anonymous.Get(ctx, "secret"))(t) // it is in memory now
+	must(anonymous.Get(ctx, "secret"))(t) // now cached
 	withAuth(t, anonymous)
 	root, alice := connect(t, p.Addr(), asUser("root")), connect(t, p.Addr(), asUser("alice"))
 	must(root.Get(ctx, "secret", clientv3.WithSerializable()))(t)
@@ -62,8 +62,7 @@ func TestTokensReachMembers(t *testing.T) {
 	}
 }
 
-// TestRefusedRenewalEndsNoOther: a member ends a stream when the caller may not renew one of the leases. The caller's
-// other renewals go on.
+// A member ends a stream if the caller may not renew one of its leases. The caller's other renewals must continue.
 func TestRefusedRenewalEndsNoOther(t *testing.T) {
 	p, anonymous, _ := startBehindProxy(t)
 	withAuth(t, anonymous)

@@ -10,19 +10,17 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Bounds of the cache. etcd's proxy has the same number of entries, but no bound for
-// their size and age.
+// Limits of the cache. etcd's proxy has the same limit on the number of entries, but none on their size or age.
 const (
 	cacheEntriesMax = 2048
 	cacheBytesMax   = 64 << 20
 	entryBytesMax   = 1 << 20
-	// entryAge is the longest time for which serializable reads may miss a change that
-	// didn't come through this proxy: a write by another client, the end of a lease,
-	// authentication switched on.
+	// entryAge limits how long a serializable read may miss a change that bypassed this proxy, such as a direct write,
+	// a lease expiry or the enabling of authentication.
 	entryAge = 10 * time.Second
 )
 
-// interval is a key, or a range with an end. The end \0 is that of all keys.
+// interval is a single key if end is empty, and the range [key, end) otherwise. An end of \0 means no upper bound.
 type interval struct{ key, end []byte }
 
 func (i interval) point() bool { return len(i.end) == 0 }
@@ -45,21 +43,21 @@ func (i interval) overlaps(j interval) bool {
 	return i.reaches(j.key)
 }
 
-// cache holds answers to serializable ranges. Invariants:
+// cache holds responses to serializable range requests. Invariants:
 //
-//  1. An entry for the newest revision (RangeRequest.revision is 0) is never older than
-//     an acknowledged write through this proxy that touches its range.
-//  2. An entry is used for entryAge at most.
+//  1. An entry for the latest revision (RangeRequest.revision is 0) is never older than an acknowledged write through
+//     this proxy that overlaps its range.
+//  2. An entry is used for at most entryAge.
 //
-// A write may overtake an answer that is on its way into the cache. So the cache
-// compares revisions instead of relying on the order of calls: written removes entries
-// that are older than the write, and raises the mark below which add accepts none.
+// A write may complete while an older range response is still in flight. The cache therefore compares revisions instead
+// of relying on the order of calls: written removes the entries that are older than the write, and raises mark, below
+// which add rejects responses.
 type cache struct {
 	now func() time.Time
 
 	mu      sync.Mutex
-	entries map[string]*list.Element // by request
-	recent  *list.List               // of *entry; the front was used last
+	entries map[string]*list.Element // by requestKey
+	recent  *list.List               // LRU list of *entry, most recently used first
 	points  map[string]map[*entry]struct{}
 	ranges  map[*entry]struct{}
 	bytes   int
@@ -69,7 +67,7 @@ type cache struct {
 type entry struct {
 	request  string
 	interval interval
-	fixed    int64 // the revision that was asked for; 0: the newest
+	fixed    int64 // the requested revision; 0 for the latest
 	response *pb.RangeResponse
 	bytes    int
 	until    time.Time
@@ -81,26 +79,26 @@ func newCache(now func() time.Time) *cache {
 	return c
 }
 
-// reset needs mu, except in newCache.
+// reset empties the cache. The caller holds mu, except in newCache.
 func (c *cache) reset() {
 	c.entries, c.recent, c.bytes = map[string]*list.Element{}, list.New(), 0
 	c.points, c.ranges = map[string]map[*entry]struct{}{}, map[*entry]struct{}{}
 }
 
-// requestKey is the same for a serializable and a linearizable range, since the answer
-// to the latter also answers the former.
+// requestKey returns the cache key of a request. It ignores the serializable flag, because a linearizable response is
+// also valid for a serializable request.
 func requestKey(r *pb.RangeRequest) string {
 	serializable := r.Serializable
 	r.Serializable = true
 	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(r)
 	r.Serializable = serializable
 	if err != nil {
-		return "" // add refuses it, so get never finds it
+		return "" // add rejects this key, so get never finds it
 	}
 	return string(b)
 }
 
-// get returns an answer or nil. Other requests share it, so it must not be changed.
+// get returns a cached response, or nil. The response is shared, and must not be modified.
 func (c *cache) get(request string) *pb.RangeResponse {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -117,7 +115,7 @@ func (c *cache) get(request string) *pb.RangeResponse {
 	return e.response
 }
 
-// add keeps an answer, which must not be changed afterwards.
+// add caches a response. The caller must not modify the response afterwards.
 func (c *cache) add(request string, i interval, fixed int64, resp *pb.RangeResponse) {
 	size := len(request) + proto.Size(resp)
 	if request == "" || size > entryBytesMax {
@@ -130,7 +128,7 @@ func (c *cache) add(request string, i interval, fixed int64, resp *pb.RangeRespo
 	}
 	if element, ok := c.entries[request]; ok {
 		if e := element.Value.(*entry); e.response.Header.GetRevision() > resp.Header.GetRevision() {
-			return // resp is the answer of a slower request
+			return // resp belongs to an older, slower request
 		}
 		c.remove(element.Value.(*entry))
 	}
@@ -143,8 +141,8 @@ func (c *cache) add(request string, i interval, fixed int64, resp *pb.RangeRespo
 	}
 }
 
-// index lets written find an entry by its keys. Entries at a fixed revision aren't
-// indexed, since writes don't change them.
+// index adds an entry to the indexes that written searches. Entries at a fixed revision are not indexed, because writes
+// don't change them.
 func (c *cache) index(e *entry) {
 	switch {
 	case e.fixed != 0:
@@ -159,7 +157,7 @@ func (c *cache) index(e *entry) {
 	}
 }
 
-// remove needs mu.
+// remove deletes an entry. The caller holds mu.
 func (c *cache) remove(e *entry) {
 	c.recent.Remove(c.entries[e.request])
 	delete(c.entries, e.request)
@@ -172,9 +170,8 @@ func (c *cache) remove(e *entry) {
 	c.bytes -= e.bytes
 }
 
-// written removes the entries that a write at a revision has made old. With revision 0,
-// for a write that may or may not have happened, it removes all entries that the write
-// touches.
+// written invalidates the entries that overlap a write and are older than its revision. Revision 0 stands for a write
+// with an unknown outcome, and invalidates all overlapping entries.
 func (c *cache) written(revision int64, touched ...interval) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -199,7 +196,7 @@ func (c *cache) expire(entries map[*entry]struct{}, i interval, revision int64) 
 	}
 }
 
-// compacted removes answers at revisions that no longer exist.
+// compacted removes the entries for revisions that have been compacted.
 func (c *cache) compacted(revision int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -210,7 +207,7 @@ func (c *cache) compacted(revision int64) {
 	}
 }
 
-// clear removes all entries, and makes add refuse answers from before a revision.
+// clear removes all entries, and makes add reject responses older than revision.
 func (c *cache) clear(revision int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -75,8 +75,8 @@ func (s *store) answer(r *pb.RangeRequest, revision int64) *pb.RangeResponse {
 	return resp
 }
 
-// TestCacheIsNeverOlderThanAWrite: answers and acknowledgements reach the cache in any order; no answer from the
-// cache is older than an acknowledged write to its keys.
+// Range responses and write acknowledgements reach the cache in any order. No cached response is older than an
+// acknowledged write to its keys.
 func TestCacheIsNeverOlderThanAWrite(t *testing.T) {
 	hits := 0
 	for seed := range uint64(300) {
@@ -111,9 +111,9 @@ func TestCacheIsNeverOlderThanAWrite(t *testing.T) {
 					c.written(revision, interval{key: []byte(keyOf[revision])})
 					newest[keyOf[revision]] = max(newest[keyOf[revision]], revision)
 				}
-			case 2: // a read is answered, by a member that may be behind; the answer is on its way
+			case 2: // a possibly lagging member serves a read; the response is in flight
 				late = append(late, answer{req, s.answer(req, max(1, s.revision-int64(rng.IntN(3))))})
-			case 3: // an answer arrives; then a client reads
+			case 3: // a response arrives; then a client reads
 				if n := len(late); n > 0 {
 					a := late[rng.IntN(n)]
 					c.add(requestKey(a.req), interval{a.req.Key, a.req.RangeEnd}, 0, a.resp)
@@ -140,7 +140,7 @@ func response(revision int64, bytes int) *pb.RangeResponse {
 	return &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: revision}, Kvs: []*mvccpb.KeyValue{{Value: make([]byte, bytes)}}}
 }
 
-// TestCacheBounds: entries are removed by age, number and bytes; large answers are not kept.
+// Entries are evicted by age, count and total size. Large responses are not cached.
 func TestCacheBounds(t *testing.T) {
 	now := time.Unix(0, 0)
 	c := newCache(func() time.Time { return now })
@@ -175,7 +175,7 @@ func TestCacheBounds(t *testing.T) {
 	}
 }
 
-// TestCacheFixedRevision: answers at a fixed revision stay until that revision is compacted.
+// A response for a fixed revision stays cached until that revision is compacted.
 func TestCacheFixedRevision(t *testing.T) {
 	c := newCache(time.Now)
 	c.add("old", interval{key: []byte("a")}, 5, response(9, 10))

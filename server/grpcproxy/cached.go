@@ -7,14 +7,13 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// cached answers serializable ranges from memory. Requests with a token always go to
-// the members and their answers aren't kept, since only the members know what the
-// caller may read at this moment.
+// cached serves serializable range requests from the cache. Requests with a token bypass the cache, because only the
+// members know the caller's current permissions.
 type cached struct {
 	keys
 	cache   *cache
 	metrics *metrics
-	// latest, if set, is the revision that an answer from memory must have reached.
+	// latest, if not nil, is the minimum revision of a response from the cache.
 	latest *latestRevision
 }
 
@@ -37,8 +36,7 @@ func (c *cached) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespon
 	return resp, err
 }
 
-// serves reports whether an answer from memory is new enough. One at a revision that
-// the client asked for always is.
+// serves reports whether a cached response is recent enough. A response for a fixed revision always is.
 func (c *cached) serves(fixed int64, resp *pb.RangeResponse) bool {
 	return c.latest == nil || fixed != 0 || resp.Header.GetRevision() >= c.latest.get()
 }
@@ -57,9 +55,8 @@ func (c *cached) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb
 	return resp, err
 }
 
-// Txn treats the keys of both branches as written, and the compared ones too: if a
-// comparison failed, the client will read that key again, and must not get the old
-// value from memory.
+// Txn invalidates the keys that either branch writes, and also the compared keys: after a failed comparison the client
+// rereads the key, and must not get the stale value from the cache.
 func (c *cached) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
 	touched, reads := touchedBy(r), readsOf(r)
 	resp, err := c.keys.Txn(ctx, r)
@@ -88,16 +85,15 @@ func touchedBy(r *pb.TxnRequest) (touched []interval) {
 	return touched
 }
 
-// read is a range of a transaction, from before the layers below change it.
+// read describes a range request in a transaction, as it was before the lower layers modified it.
 type read struct {
 	request string
 	span    interval
 	fixed   int64
 }
 
-// readsOf returns the ranges at the top of both branches, by branch (1 is success) and
-// position. It returns none if the transaction writes, since a range then sees only the
-// writes before it.
+// readsOf returns the top-level range requests of a read-only transaction, by branch (1 is success) and position. It
+// returns none for a transaction that writes, because a range then reflects only the writes that precede it.
 func readsOf(r *pb.TxnRequest) (reads [2]map[int]read) {
 	if !readsOnly(r) {
 		return reads

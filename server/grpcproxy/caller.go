@@ -7,11 +7,11 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// caller is the part of a request's header that decides how members answer it. Clients
-// share a stream to a member only if their callers are equal.
+// caller is the request metadata that affects how members respond. Clients share a stream to a member only if their
+// callers are equal.
 type caller struct {
-	token  string // of the user; "" without authentication
-	leader string // "true": the member must have a leader
+	token  string // authentication token; empty if there is none
+	leader string // "true" if the request requires a leader
 }
 
 // bareToken is the header in which HTTP clients send the token; members accept it too.
@@ -34,7 +34,7 @@ func first(md metadata.MD, key string) string {
 	return ""
 }
 
-// header is the header of requests to members.
+// header returns the caller as metadata for requests to members.
 func (c caller) header() metadata.MD {
 	md := metadata.MD{}
 	if c.token != "" {
@@ -46,7 +46,7 @@ func (c caller) header() metadata.MD {
 	return md
 }
 
-// outgoingContext is the context for requests to members on behalf of a client.
+// outgoingContext returns the context for requests to members on behalf of a client.
 func outgoingContext(ctx context.Context) context.Context {
 	out := callerOf(ctx).header()
 	in, _ := metadata.FromIncomingContext(ctx)

@@ -8,17 +8,16 @@ import (
 	"google.golang.org/grpc"
 )
 
-// clusterServer answers MemberList with the proxies, so that clients keep talking to
-// them. Other requests about members are forwarded.
+// clusterServer implements MemberList to return the proxies instead of the members, so that clients which sync their
+// endpoints keep using the proxies. Other membership requests are forwarded.
 type clusterServer struct {
 	pb.UnimplementedClusterServer
 	members   pb.ClusterClient
-	advertise string    // this proxy's address; "": clients see the members
-	resolver  *resolver // knows the other proxies; nil: there are none
+	advertise string    // this proxy's address; if empty, clients see the members
+	resolver  *resolver // discovers the other proxies; may be nil
 }
 
-// registerCluster registers MemberList alone, so that the other methods reach the
-// forwarder.
+// registerCluster registers only MemberList, so that the other methods reach the forwarder.
 func registerCluster(s *grpc.Server, c *clusterServer) {
 	desc := pb.Cluster_ServiceDesc
 	desc.Methods = nil
@@ -45,7 +44,7 @@ func (c *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest)
 	return resp, nil
 }
 
-// hostname is the proxy's name; "" if the machine has none.
+// hostname returns the proxy's name, or "" if the host name is unknown.
 func hostname() string {
 	name, _ := os.Hostname()
 	return name

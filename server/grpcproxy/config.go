@@ -11,49 +11,50 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/tlsconf"
 )
 
-// Config has an operator's settings. DefaultConfig returns etcd's defaults.
+// Config configures a proxy. DefaultConfig returns etcd's defaults.
 type Config struct {
-	// Endpoints are the members' addresses, with or without a scheme. AutoSync is the
-	// interval at which the cluster's own list replaces them; 0: never.
+	// Endpoints are the members' addresses, with or without a scheme. AutoSync is the interval at which they are
+	// replaced with the cluster's member list; 0 disables this.
 	Endpoints []string
 	AutoSync  time.Duration
-	// MembersTLS is for connections to members; nil: an endpoint's scheme decides.
+	// MembersTLS configures connections to members. If it is nil, each endpoint's scheme determines whether TLS is
+	// used.
 	MembersTLS *tls.Config
 
 	ListenAddr  string // host:port
-	MetricsAddr string // URL of another listener for HTTP; "" for none
+	MetricsAddr string // URL of an additional HTTP listener; empty for none
 	// AdvertiseURL is the address at which clients reach this proxy. MemberList returns
 	// it; if it is "", MemberList returns the members.
 	AdvertiseURL string
 
 	Namespace     string
-	LeasingPrefix string // "": no leasing
-	Ordering      bool   // serializable reads don't go back in time
+	LeasingPrefix string // empty disables leasing
+	Ordering      bool   // serializable reads never go back in time
 
-	ResolverPrefix string // "": proxies don't find each other
+	ResolverPrefix string // empty disables the discovery of other proxies
 	ResolverTTL    int    // seconds
 
-	// ClientTLS is for connections from clients. If it has no certificate, AutoTLS makes
-	// one in DataDir, which is valid for SelfSignedYears.
+	// ClientTLS configures connections from clients. If it has no certificate and AutoTLS is set, the proxy generates a
+	// certificate in DataDir that is valid for SelfSignedYears.
 	ClientTLS       ClientTLS
 	AutoTLS         bool
 	DataDir         string
 	SelfSignedYears uint
 
-	SendBytesMax, RecvBytesMax int // of a message to and from members
+	SendBytesMax, RecvBytesMax int // size limits of messages to and from members
 
-	DialKeepAliveTime, DialKeepAliveTimeout time.Duration // towards members; time 0: no pings
-	PermitWithoutStream                     bool          // pings without an open request
+	DialKeepAliveTime, DialKeepAliveTimeout time.Duration // pings to members; a time of 0 disables them
+	PermitWithoutStream                     bool          // ping members even while no request is open
 
-	KeepAliveMinTime, KeepAliveInterval, KeepAliveTimeout time.Duration // towards clients
-	MaxConcurrentStreams                                  uint32        // of a client's connection
+	KeepAliveMinTime, KeepAliveInterval, KeepAliveTimeout time.Duration // pings on client connections
+	MaxConcurrentStreams                                  uint32        // per client connection
 
 	LogCalls, EnablePprof bool
 	Log                   *slog.Logger
 }
 
-// ClientTLS has the certificate that the proxy shows to clients, and what it demands
-// of them. With TrustedCAFile each client needs a certificate from that authority.
+// ClientTLS holds the proxy's server certificate and its requirements for clients. If TrustedCAFile is set, each client
+// needs a certificate from that CA.
 type ClientTLS struct {
 	CertFile, KeyFile, TrustedCAFile, CRLFile string
 	CipherSuites                              string // Go's names, separated by commas
@@ -71,7 +72,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// check refuses settings that can't work, with etcd's error texts where it has any.
+// check rejects invalid settings, with etcd's error messages where etcd has the same check.
 func (c *Config) check() error {
 	switch {
 	case len(c.Endpoints) == 0:
@@ -93,9 +94,8 @@ func (c *Config) check() error {
 	return errors.Join(err, c.checkCertificate())
 }
 
-// checkCertificate refuses a certificate for members that has a common name. With
-// --client-cert-auth members take that name for the user's, so every client of the
-// proxy would be that user.
+// checkCertificate rejects a certificate for connections to members that has a common name. With --client-cert-auth,
+// members treat the common name as a user name, so every client of the proxy would act as that user.
 func (c *Config) checkCertificate() error {
 	if c.MembersTLS == nil {
 		return nil

@@ -12,9 +12,8 @@ import (
 
 const dialTimeout = 5 * time.Second
 
-// dialMembers makes the client whose connection carries all requests to members. It
-// retries none by itself, since only the proxy's clients know whether a write may be
-// sent again.
+// dialMembers creates the client whose connection carries all requests to members. The client never retries, because
+// only the proxy's clients know whether a write is safe to repeat.
 func dialMembers(c *Config) (*clientv3.Client, error) {
 	config := clientv3.Config{
 		Endpoints: c.Endpoints, DialTimeout: dialTimeout, TLS: c.MembersTLS, Logger: zap.NewNop(),
@@ -43,8 +42,7 @@ func sizes(c *Config) (out []grpc.CallOption) {
 	return out
 }
 
-// plainUnary and plainStream replace the interceptors with which the client library
-// retries.
+// plainUnary and plainStream replace the client library's retry interceptors.
 func plainUnary(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	return invoke(ctx, method, req, reply, cc, opts...)
 }
@@ -53,7 +51,7 @@ func plainStream(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn
 	return open(ctx, desc, cc, method, opts...)
 }
 
-// follow replaces the endpoints by the cluster's own list, once every AutoSync.
+// follow replaces the client's endpoints with the cluster's member list, at each AutoSync interval.
 func follow(ctx context.Context, c *Config, client *clientv3.Client) {
 	ticker := time.NewTicker(c.AutoSync)
 	defer ticker.Stop()

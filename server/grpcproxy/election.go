@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/api/v3electionpb"
 )
 
-// electionServer forwards requests, with names and keys in the namespace.
+// electionServer forwards election requests, and maps their names and keys into the namespace.
 type electionServer struct {
 	v3electionpb.UnsafeElectionServer
 	client    v3electionpb.ElectionClient
@@ -32,8 +32,7 @@ func (s *electionServer) Campaign(ctx context.Context, r *v3electionpb.CampaignR
 	return resp, nil
 }
 
-// addLeader puts the name and the key into the namespace, and returns the key as the
-// client knows it.
+// addLeader adds the namespace to the leader's name and key, and returns the key without it.
 func (s *electionServer) addLeader(l *v3electionpb.LeaderKey) (known interval) {
 	if l == nil {
 		return interval{}

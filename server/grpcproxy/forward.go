@@ -12,19 +12,18 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 )
 
-// forwarder forwards calls without decoding them: authentication, maintenance, members.
-// It reads each message as one without fields, which keeps all fields as unknown ones
-// and writes them unchanged. So methods that a later release adds to these services
-// work as well.
+// forwarder forwards authentication, maintenance, membership and health calls without interpreting them. It decodes
+// each message as an empty message, which preserves all fields as unknown fields. Methods that later releases add to
+// these services therefore work too.
 type forwarder struct {
 	conn  grpc.ClientConnInterface
 	cache *cache
 }
 
-// forwarded are the services whose calls may be forwarded. Auth is the first.
+// forwarded lists the services whose calls are forwarded. Auth must be first.
 var forwarded = []string{"/etcdserverpb.Auth/", "/etcdserverpb.Cluster/", "/etcdserverpb.Maintenance/", "/grpc.health.v1.Health/"}
 
-// handle is the grpc.StreamHandler for methods without a handler of their own.
+// handle is the grpc.StreamHandler for methods that have no registered handler.
 func (f *forwarder) handle(_ any, ss grpc.ServerStream) error {
 	method, _ := grpc.MethodFromServerStream(ss)
 	if !isForwarded(method) {
@@ -53,7 +52,7 @@ func isForwarded(method string) bool {
 	return false
 }
 
-// passRequests ends when the client has sent its last request, or the call is over.
+// passRequests forwards requests until the client half-closes the stream or the call ends.
 func passRequests(from grpc.ServerStream, to grpc.ClientStream, cancel func()) {
 	for {
 		m := &emptypb.Empty{}

@@ -110,8 +110,8 @@ func scrape(t *testing.T, url, name string) float64 {
 	return v
 }
 
-// memberWatchers is the number of watches at a member. The member publishes that number after it has answered a
-// watch's request, and before it answers the next request about a lease.
+// memberWatchers returns the number of watches on a member. The member updates that metric after it responds to a watch
+// request, and before it responds to the next lease request.
 func memberWatchers(t *testing.T, member string) (n int) {
 	t.Helper()
 	c := connect(t, member)

@@ -10,12 +10,11 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// interceptor sees each call first. It counts and logs the call, and puts the caller
-// into the context for requests to members.
+// interceptor counts and logs each call, and adds the caller's metadata to the context for requests to members.
 type interceptor struct {
 	metrics  *metrics
-	stopping context.Context // of all streams
-	log      *slog.Logger    // nil: calls aren't logged
+	stopping context.Context // canceled when the proxy stops, which ends all streams
+	log      *slog.Logger    // nil if calls are not logged
 }
 
 func (f *interceptor) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
@@ -46,8 +45,7 @@ func (f *interceptor) stream(srv any, ss grpc.ServerStream, info *grpc.StreamSer
 	return err
 }
 
-// report logs the method and the result of a call, but not the messages: they may
-// contain a password.
+// report logs the method and the result of a call. It omits the messages, which may contain a password.
 func (f *interceptor) report(ctx context.Context, method string, began time.Time, err error) {
 	if f.log == nil {
 		return
@@ -63,7 +61,7 @@ func (f *interceptor) report(ctx context.Context, method string, began time.Time
 	f.log.Info("finished call", fields...)
 }
 
-// outgoingStream is a client's stream whose context is that for requests to members.
+// outgoingStream wraps a client's stream so that Context returns the context for requests to members.
 type outgoingStream struct {
 	grpc.ServerStream
 	ctx context.Context

@@ -7,12 +7,11 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// keys answers requests about keys: the members do, and each layer above them. A layer
-// owns the requests that it gets and the responses that it receives, and may change
-// them.
+// keys is a layer that serves KV requests. The bottom layer sends them to the members. A layer owns the requests and
+// responses that it receives, and may modify them.
 type keys interface {
 	Range(context.Context, *pb.RangeRequest) (*pb.RangeResponse, error)
-	// RangeStream calls send for each part, from this goroutine.
+	// RangeStream calls send for each part of the response, on the calling goroutine.
 	RangeStream(ctx context.Context, r *pb.RangeRequest, send func(*pb.RangeStreamResponse) error) error
 	Put(context.Context, *pb.PutRequest) (*pb.PutResponse, error)
 	DeleteRange(context.Context, *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error)
@@ -20,7 +19,7 @@ type keys interface {
 	Compact(context.Context, *pb.CompactionRequest) (*pb.CompactionResponse, error)
 }
 
-// latestRevision is the highest revision of any response.
+// latestRevision tracks the highest revision in any response.
 type latestRevision struct{ revision atomic.Int64 }
 
 func (l *latestRevision) observe(header *pb.ResponseHeader) {

@@ -5,7 +5,7 @@ import (
 	"google.golang.org/grpc"
 )
 
-// kvServer serves the top layer.
+// kvServer exposes the top layer as the KV service.
 type kvServer struct {
 	pb.UnsafeKVServer
 	keys

@@ -7,7 +7,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// leaseServer forwards requests about leases. Renewals share streams.
+// leaseServer forwards lease requests. Keep-alives are multiplexed onto shared streams.
 type leaseServer struct {
 	pb.UnsafeLeaseServer
 	client    pb.LeaseClient
@@ -23,7 +23,7 @@ func (s *leaseServer) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (
 	return s.client.LeaseGrant(ctx, r)
 }
 
-// LeaseRevoke clears the cache, since the proxy doesn't know which keys have ended.
+// LeaseRevoke clears the cache, because the proxy doesn't know which keys the revocation deleted.
 func (s *leaseServer) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
 	resp, err := s.client.LeaseRevoke(ctx, r)
 	s.latest.observe(resp.GetHeader())

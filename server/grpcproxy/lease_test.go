@@ -67,8 +67,7 @@ func renew(t *testing.T, s pb.Lease_LeaseKeepAliveClient, lease clientv3.LeaseID
 	}
 }
 
-// TestRenewalAnswers: each request gets an answer, also for a lease that doesn't exist and after the client has
-// closed its side.
+// Each request gets a response, even for an unknown lease and after the client has half-closed the stream.
 func TestRenewalAnswers(t *testing.T) {
 	_, through, _ := startBehindProxy(t)
 	ctx := testContext(t)
@@ -92,7 +91,7 @@ func TestRenewalAnswers(t *testing.T) {
 	}
 }
 
-// leaseMember answers renewals when the test sends a reply.
+// leaseMember responds to a renewal when the test sends a reply.
 type leaseMember struct {
 	pb.LeaseClient
 	asked chan int64
@@ -123,8 +122,8 @@ func (s *leaseStream) Recv() (*pb.LeaseKeepAliveResponse, error) {
 	}
 }
 
-// TestLateRenewalGetsNextAnswer: clients that ask while a renewal is under way share the next one, since the answer
-// to the first may be from before their request.
+// Clients that ask while a renewal is in flight share the next renewal, because the first may have been processed
+// before their requests.
 func TestLateRenewalGetsNextAnswer(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -183,7 +182,7 @@ func TestRenewalIsRepeatedAfterBreak(t *testing.T) {
 	}
 }
 
-// TestNoRenewalAfterClientLeft: a renewal without an answer isn't sent again if its client has left.
+// A pending renewal is not resent if its client has disconnected.
 func TestNoRenewalAfterClientLeft(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -200,7 +199,7 @@ func TestNoRenewalAfterClientLeft(t *testing.T) {
 		<-m.asked
 	}
 	h.detach(u, gone)
-	u.renew(7, gone) // its last request was on the way
+	u.renew(7, gone) // its last request was still in flight
 	m.reply <- nil   // the member is gone
 	if got := <-m.asked; got != 8 {
 		t.Errorf("lease %d was renewed after its client had left", got)

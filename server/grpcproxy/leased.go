@@ -13,16 +13,15 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// leased answers linearizable reads of single keys from memory while the proxy owns the
-// key. Package leasing of etcd's client records the owner of each key under a prefix;
-// before another proxy writes the key, it makes the owner give it up. All proxies of a
-// cluster must use the same prefix, and all clients that write must use a proxy.
+// leased serves linearizable reads of single keys from memory while this proxy owns the key. It uses package leasing of
+// etcd's client, which records each key's owner under a prefix, and revokes the ownership before another proxy writes
+// the key. All proxies of a cluster must use the same prefix, and all writes must go through a proxy.
 type leased struct {
-	keys // the layer below, for requests that package leasing doesn't know
+	keys // the layer below, for requests that package leasing doesn't support
 	kv   clientv3.KV
 }
 
-// newLeased returns the layer and the function that ends it.
+// newLeased returns the layer and a function that closes it.
 func newLeased(inner *clientv3.Client, below keys, prefix string) (*leased, func(), error) {
 	kv, end, err := leasing.NewKV(inner, prefix)
 	if err != nil {
@@ -31,8 +30,7 @@ func newLeased(inner *clientv3.Client, below keys, prefix string) (*leased, func
 	return &leased{below, kv}, end, nil
 }
 
-// Range asks the members if the caller has a token, since only they know what it may
-// read.
+// Range bypasses leasing if the caller has a token, because only the members know the caller's permissions.
 func (l *leased) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	if callerOf(ctx).token != "" {
 		return l.keys.Range(ctx, r)
@@ -69,7 +67,7 @@ func (l *leased) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, er
 	return (*pb.TxnResponse)(resp.Txn()), fromClient(err)
 }
 
-// fromClient turns an error of the client library into one for the wire.
+// fromClient converts an error of the client library to a gRPC status error.
 func fromClient(err error) error {
 	var known rpctypes.EtcdError
 	switch {
@@ -83,8 +81,8 @@ func fromClient(err error) error {
 	return err
 }
 
-// newInner makes a client on top of the layer below, for leasing and the resolver. It
-// sees only the keys in the namespace.
+// newInner creates an in-process client of the layer below, for leasing and the resolver. The client sees only the keys
+// in the namespace.
 func newInner(ctx context.Context, client *clientv3.Client, below keys, n namespace) *clientv3.Client {
 	inner := clientv3.NewCtxClient(ctx)
 	inner.KV, inner.Watcher, inner.Lease = clientv3.NewKVFromKVClient(keysClient{below}, nil), clientv3.NewWatcher(client), clientv3.NewLease(client)
@@ -96,7 +94,7 @@ func newInner(ctx context.Context, client *clientv3.Client, below keys, n namesp
 	return inner
 }
 
-// keysClient makes a layer the server of a client library.
+// keysClient adapts a layer to pb.KVClient.
 type keysClient struct{ below keys }
 
 var _ pb.KVClient = keysClient{}
@@ -121,8 +119,7 @@ func (c keysClient) Compact(ctx context.Context, r *pb.CompactionRequest, _ ...g
 	return c.below.Compact(ctx, r)
 }
 
-// RangeStream is used by GetStream alone, which leasing refuses and the resolver never
-// calls.
+// RangeStream is unsupported. Only GetStream uses it, which package leasing rejects and the resolver never calls.
 func (c keysClient) RangeStream(context.Context, *pb.RangeRequest, ...grpc.CallOption) (grpc.ServerStreamingClient[pb.RangeStreamResponse], error) {
 	return nil, errors.New("grpcproxy: in-process streaming is not supported")
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
 
-// lockServer forwards requests, with names and keys in the namespace. So a client can
-// use a lock's key in its transactions, which are in the namespace as well.
+// lockServer forwards lock requests, and maps their names and keys into the namespace. A client can therefore use a
+// lock's key in its transactions, which are in the same namespace.
 type lockServer struct {
 	v3lockpb.UnsafeLockServer
 	client    v3lockpb.LockClient

@@ -8,8 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// members is the bottom layer. It sends each request to a member that can be reached,
-// in turn.
+// members is the bottom layer. It distributes requests round-robin over the reachable members.
 type members struct {
 	client pb.KVClient
 	latest *latestRevision
@@ -18,7 +17,7 @@ type members struct {
 
 var _ keys = (*members)(nil)
 
-// Range tries another member if one can't be reached, since a read may be repeated.
+// Range retries on another member if a member is unavailable, because reads are safe to repeat.
 func (m *members) Range(ctx context.Context, r *pb.RangeRequest) (resp *pb.RangeResponse, err error) {
 	for range m.count() + 1 {
 		resp, err = m.client.Range(ctx, r)

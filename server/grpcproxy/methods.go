@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
 
-// methods has the labels of each method that members serve, by its full name.
+// methods maps the full name of each method that members serve to its metric labels.
 var methods = knownMethods()
 
 func knownMethods() map[string][]string {

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// metrics are those of /proxy/metrics. Their names are etcd's.
+// metrics holds the metrics of /proxy/metrics, which have etcd's names.
 type metrics struct {
 	registry *prometheus.Registry
 
@@ -43,8 +43,8 @@ func newMetrics(cacheSize func() int) *metrics {
 	return m
 }
 
-// call counts one call. All unknown methods share the same labels, so that clients
-// can't create metrics.
+// call records the metrics of one call. All unknown methods share the same labels, so that clients cannot create new
+// time series.
 type call struct {
 	metrics *metrics
 	labels  []string

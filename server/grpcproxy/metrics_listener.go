@@ -9,7 +9,7 @@ import (
 	"net/url"
 )
 
-// openMetrics serves HTTP on MetricsAddr as well. secure reports whether there is a
+// openMetrics starts the additional HTTP listener on MetricsAddr, if configured. secure reports whether the proxy has a
 // certificate for https.
 func (p *Proxy) openMetrics(w *web, secure bool) error {
 	if p.config.MetricsAddr == "" {

@@ -9,17 +9,17 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 )
 
-// namespace is the prefix of the keys that clients see, without the prefix, as if there
-// were no others. The empty namespace has all keys.
+// namespace is a key prefix. Clients see only the keys with that prefix, with the prefix removed. The empty namespace
+// contains all keys.
 type namespace string
 
-// add turns a client's key into the member's.
+// add converts a client's key to the stored key.
 func (n namespace) add(key []byte) []byte {
 	return append([]byte(n), key...)
 }
 
-// addToKey is add for the key of a lock or an election. An empty key stays empty, so
-// that the member refuses it: it must not become the prefix itself.
+// addToKey is like add, for the key of a lock or an election. It leaves an empty key empty, so that the member rejects
+// it instead of using the bare prefix as the key.
 func (n namespace) addToKey(key []byte) []byte {
 	if len(key) == 0 {
 		return key
@@ -27,8 +27,7 @@ func (n namespace) addToKey(key []byte) []byte {
 	return n.add(key)
 }
 
-// addRange turns a client's range into the member's. The end \0, for all keys, becomes
-// the end of the namespace.
+// addRange converts a client's range to the stored range. An unbounded end (\0) becomes the end of the namespace.
 func (n namespace) addRange(key, end []byte) (from, to []byte) {
 	switch {
 	case n == "":
@@ -42,7 +41,7 @@ func (n namespace) addRange(key, end []byte) (from, to []byte) {
 	}
 }
 
-// end is the first key after the namespace.
+// end returns the first key after the namespace.
 func (n namespace) end() []byte {
 	end := []byte(n)
 	for i := len(end) - 1; i >= 0; i-- {
@@ -51,10 +50,10 @@ func (n namespace) end() []byte {
 			return end[:i+1]
 		}
 	}
-	return []byte{0} // no key comes after \xff…: the end of all keys
+	return []byte{0} // the prefix is all 0xff bytes, so the range is unbounded
 }
 
-// strip turns a member's key into the client's.
+// strip converts a stored key to the client's key.
 func (n namespace) strip(key []byte) []byte { return key[min(len(n), len(key)):] }
 
 func (n namespace) has(key []byte) bool { return bytes.HasPrefix(key, []byte(n)) }
@@ -120,8 +119,8 @@ func (k *namespaced) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse
 	return resp, err
 }
 
-// add adds the prefix to a key, and to the end of a range if there is one. It refuses
-// an empty key, as a member would: it must not become the prefix itself.
+// add adds the prefix to a key, and to the range end if there is one. Like a member, it rejects an empty key, which
+// would otherwise become the bare prefix.
 func (k *namespaced) add(key, end *[]byte) error {
 	if len(*key) == 0 {
 		return rpctypes.ErrGRPCEmptyKey
@@ -160,7 +159,7 @@ func (k *namespaced) addOp(op *pb.RequestOp) error {
 	case op.GetRequestTxn() != nil:
 		return k.addTxn(op.GetRequestTxn())
 	}
-	return nil // the member refuses an empty operation
+	return nil // the member rejects an empty operation
 }
 
 func (k *namespaced) stripTxn(r *pb.TxnResponse) {

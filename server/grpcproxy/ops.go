@@ -6,8 +6,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// These functions turn requests into operations of the client library, which turns them
-// into requests again. No field may be lost on the way; a test checks all fields.
+// These functions convert requests to operations of the client library, which converts them back to requests. A test
+// checks that every field survives the round trip.
 
 func rangeOp(r *pb.RangeRequest) clientv3.Op {
 	opts := []clientv3.OpOption{

@@ -56,7 +56,7 @@ func setNonZero(m proto.Message, field protoreflect.FieldDescriptor) {
 	m.ProtoReflect().Set(field, protoreflect.ValueOf(v))
 }
 
-// TestOpsLoseNothing: each field of a request survives the way through an operation of the client library.
+// Each field of a request survives the conversion to an operation of the client library and back.
 func TestOpsLoseNothing(t *testing.T) {
 	e := &echo{}
 	kv := clientv3.NewKVFromKVClient(keysClient{e}, nil)
@@ -73,7 +73,7 @@ func TestOpsLoseNothing(t *testing.T) {
 			request := c.request()
 			if field := fields.Get(i); field.Name() != "key" {
 				setNonZero(request, field)
-				if field.Name() == "sort_target" { // means something with an order only
+				if field.Name() == "sort_target" { // meaningful only together with a sort order
 					request.(*pb.RangeRequest).SortOrder = pb.RangeRequest_DESCEND
 				}
 			}

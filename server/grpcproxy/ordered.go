@@ -6,10 +6,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// ordered keeps serializable reads from going back in time. Any member may answer
-// them, and some are behind others. If an answer is older than the latest revision
-// that the proxy has seen, ordered asks the next members, and at last sends a
-// linearizable read.
+// ordered prevents serializable reads from going back in time, which they otherwise can because some members lag behind
+// others. If a response is older than the latest revision that the proxy has seen, ordered retries on other members,
+// and finally falls back to a linearizable read.
 type ordered struct {
 	keys
 	latest *latestRevision
@@ -20,7 +19,7 @@ func (o *ordered) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespo
 	if !r.Serializable {
 		return o.keys.Range(ctx, r)
 	}
-	mark := o.latest.get() // before the request: others may raise it meanwhile
+	mark := o.latest.get() // read before the request, because concurrent requests may raise it
 	for range 2 * o.count() {
 		resp, err := o.keys.Range(ctx, r)
 		if err != nil || resp.Header.GetRevision() >= mark {
@@ -31,15 +30,15 @@ func (o *ordered) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespo
 	return o.keys.Range(ctx, r)
 }
 
-// RangeStream is always linearizable: the revision comes with the last part, and the
-// parts before it can't be taken back.
+// RangeStream is always linearizable, because the revision arrives with the last part, after the earlier parts have
+// been sent to the client.
 func (o *ordered) RangeStream(ctx context.Context, r *pb.RangeRequest, send func(*pb.RangeStreamResponse) error) error {
 	r.Serializable = false
 	return o.keys.RangeStream(ctx, r, send)
 }
 
-// Txn repeats only transactions that write nothing: if all their ranges are
-// serializable, a member answers them alone.
+// Txn retries only read-only transactions. A member serves such a transaction locally if all its ranges are
+// serializable.
 func (o *ordered) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
 	if !readsOnly(r) {
 		return o.keys.Txn(ctx, r)
@@ -67,7 +66,7 @@ func readsOnly(r *pb.TxnRequest) bool {
 	return !writes
 }
 
-// walk calls f with each operation of both branches, nested ones included.
+// walk calls f for each operation in both branches, including those of nested transactions.
 func walk(r *pb.TxnRequest, f func(*pb.RequestOp)) {
 	for _, branch := range [][]*pb.RequestOp{r.Success, r.Failure} {
 		for _, op := range branch {

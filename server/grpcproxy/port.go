@@ -16,20 +16,19 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/logging"
 )
 
-// handshakeTimeout is how long a client may take to send its first bytes, a TLS
-// handshake included.
+// handshakeTimeout limits the time for a client to send its first bytes, including a TLS handshake.
 const handshakeTimeout = 10 * time.Second
 
 // port shares one listener between gRPC and HTTP/1.1.
 type port struct {
 	listener    net.Listener
-	tls         *tls.Config // nil: no TLS
+	tls         *tls.Config // nil without TLS
 	grpc, http  *portmux.Handoff
 	config      *Config
 	disconnects logging.Disconnects
 
 	work sync.WaitGroup
-	open portmux.Conns // whose protocol isn't known yet
+	open portmux.Conns // connections whose protocol is not yet known
 }
 
 func newPort(l net.Listener, secure *tls.Config, config *Config) *port {
@@ -39,7 +38,7 @@ func newPort(l net.Listener, secure *tls.Config, config *Config) *port {
 	}
 }
 
-// serve accepts until close; the error is the listener's.
+// serve accepts connections until close is called, and returns the listener's error.
 func (p *port) serve() error {
 	for {
 		conn, err := p.listener.Accept()
@@ -55,7 +54,7 @@ func (p *port) serve() error {
 	}
 }
 
-// route hands a connection to the server of its protocol.
+// route passes a connection to the server for its protocol.
 func (p *port) route(conn net.Conn) {
 	if !p.open.Add(conn) {
 		conn.Close()
@@ -80,7 +79,7 @@ func (p *port) route(conn net.Conn) {
 	to.Give(ready)
 }
 
-// identify finds a connection's protocol: with TLS by ALPN, else by the first bytes.
+// identify detects a connection's protocol: by ALPN with TLS, and otherwise by the first bytes.
 func (p *port) identify(conn net.Conn) (to *portmux.Handoff, ready net.Conn, err error) {
 	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return nil, nil, err
@@ -111,7 +110,7 @@ func (p *port) identify(conn net.Conn) (to *portmux.Handoff, ready net.Conn, err
 	return p.http, ready, nil
 }
 
-// close stops accepting, and ends connections whose protocol isn't known yet.
+// close closes the listener, and the connections whose protocol is not yet known.
 func (p *port) close() {
 	p.listener.Close()
 	p.open.End()

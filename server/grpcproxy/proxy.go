@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/api/v3lockpb"
 )
 
-// stopGrace is how long open requests may take when the proxy stops.
+// stopGrace is how long Stop waits for requests in progress.
 const stopGrace = 5 * time.Second
 
 // Proxy is a running proxy.
@@ -33,7 +33,7 @@ type Proxy struct {
 	port          *port
 	grpc          *grpc.Server
 	web           *http.Server
-	metricsServer *http.Server // nil: none
+	metricsServer *http.Server // nil without MetricsAddr
 	cache         *cache
 	metrics       *metrics
 	latest        *latestRevision
@@ -41,13 +41,12 @@ type Proxy struct {
 	ctx    context.Context // for background work
 	cancel context.CancelFunc
 	work   sync.WaitGroup
-	leased func() // ends leasing; nil without LeasingPrefix
+	leased func() // stops leasing; nil without LeasingPrefix
 	inner  *clientv3.Client
 	failed chan error
 }
 
-// Start returns a proxy that serves clients. With Ordering or LeasingPrefix it waits for
-// an answer from a member first, until ctx ends.
+// Start starts a proxy. With Ordering or LeasingPrefix, it first waits until a member responds or ctx ends.
 func Start(ctx context.Context, config Config) (*Proxy, error) {
 	if err := config.check(); err != nil {
 		return nil, err
@@ -79,7 +78,7 @@ func Start(ctx context.Context, config Config) (*Proxy, error) {
 	return p, nil
 }
 
-// open creates everything behind the port and begins to serve.
+// open connects to the members, creates the servers and starts serving.
 func (p *Proxy) open(secure bool) (err error) {
 	if p.client, err = dialMembers(&p.config); err != nil {
 		return err
@@ -104,7 +103,7 @@ func (p *Proxy) open(secure bool) (err error) {
 	return nil
 }
 
-// serve runs f, and reports it in Failed if it ends before the proxy does.
+// serve runs f in the background. If f returns before the proxy stops, its error is sent to Failed.
 func (p *Proxy) serve(what string, f func() error) {
 	p.work.Go(func() {
 		if err := f(); p.ctx.Err() == nil {
@@ -113,17 +112,17 @@ func (p *Proxy) serve(what string, f func() error) {
 	})
 }
 
-// Failed returns a channel with the error of a proxy that can't go on.
+// Failed returns a channel that receives an error if one of the proxy's servers fails.
 func (p *Proxy) Failed() <-chan error { return p.failed }
 
-// Addr is the address that the proxy listens on.
+// Addr returns the address that the proxy listens on.
 func (p *Proxy) Addr() string { return p.port.listener.Addr().String() }
 
-// layers builds the stack that answers requests about keys (see the package's comment).
+// layers builds the stack of KV layers that the package comment describes.
 func (p *Proxy) layers() (top, uncached keys, err error) {
 	count := func() int { return len(p.client.Endpoints()) }
 	var k keys = &members{client: pb.NewKVClient(p.client.ActiveConnection()), latest: p.latest, count: count}
-	var minimum *latestRevision // nil: reads may go back in time
+	var minimum *latestRevision // nil unless reads are ordered
 	if p.config.Ordering {
 		if err := p.waitForRevision(k); err != nil {
 			return nil, nil, err
@@ -148,13 +147,12 @@ func (p *Proxy) layers() (top, uncached keys, err error) {
 	return top, uncached, nil
 }
 
-// waitForRevision waits for a first answer from a member. Reads must not go back behind
-// its revision.
+// waitForRevision waits for a first linearizable read, whose revision becomes the lower bound for ordered reads.
 func (p *Proxy) waitForRevision(k keys) error {
 	p.config.Log.Info("waiting for linearized read from cluster to recover ordering")
 	for {
 		_, err := k.Range(p.ctx, &pb.RangeRequest{Key: []byte("_"), KeysOnly: true})
-		if err == nil || isDenied(err) { // with authentication, the first answer to a client sets it
+		if err == nil || isDenied(err) { // with authentication, the first response to a client sets the bound
 			return nil
 		}
 		p.config.Log.Warn("ordering recovery failed, retrying in 1s", "error", err.Error())
@@ -166,7 +164,8 @@ func (p *Proxy) waitForRevision(k keys) error {
 	}
 }
 
-// isDenied reports whether a member refused the caller; the cluster works then.
+// isDenied reports whether a member rejected the caller's credentials or permissions, which shows that the cluster is
+// reachable.
 func isDenied(err error) bool {
 	switch rpctypes.ErrorDesc(err) {
 	case rpctypes.ErrorDesc(rpctypes.ErrGRPCUserEmpty), rpctypes.ErrorDesc(rpctypes.ErrGRPCPermissionDenied):
@@ -202,7 +201,7 @@ func (p *Proxy) newGRPC() error {
 	return nil
 }
 
-// startResolver returns nil without ResolverPrefix.
+// startResolver starts the discovery of other proxies. It returns nil without ResolverPrefix.
 func (p *Proxy) startResolver() *resolver {
 	c := &p.config
 	if c.ResolverPrefix == "" {
@@ -213,7 +212,7 @@ func (p *Proxy) startResolver() *resolver {
 	return r
 }
 
-// requestOverhead is how much larger than its contents a message may be.
+// requestOverhead is the allowance for encoding overhead in the size limit of requests.
 const requestOverhead = 512 << 10
 
 func (p *Proxy) options() []grpc.ServerOption {
@@ -234,7 +233,7 @@ func (p *Proxy) options() []grpc.ServerOption {
 	return out
 }
 
-// dialSelf connects a client to this proxy, without a socket and a certificate.
+// dialSelf connects a client to this proxy through an in-memory pipe, which needs no certificate.
 func (p *Proxy) dialSelf() (*clientv3.Client, error) {
 	return clientv3.New(clientv3.Config{
 		Endpoints: []string{"http://proxy"}, Logger: zap.NewNop(),
@@ -249,12 +248,12 @@ func (p *Proxy) dialSelf() (*clientv3.Client, error) {
 	})
 }
 
-// Stop ends streams, waits for requests and closes everything. Clients get an error that
-// makes them try another endpoint.
+// Stop ends all streams, waits for requests in progress, and releases all resources. Clients get an error that makes
+// them try another endpoint.
 func (p *Proxy) Stop() {
 	p.cancel()
 	if p.self != nil {
-		p.self.Close() // its error is that its context ended
+		p.self.Close() // returns only its context's error
 	}
 	p.port.close()
 	p.stopServers()
@@ -264,7 +263,7 @@ func (p *Proxy) Stop() {
 	p.work.Wait()
 	for _, c := range []*clientv3.Client{p.inner, p.client} {
 		if c != nil {
-			c.Close() // its error is that its context ended
+			c.Close() // returns only its context's error
 		}
 	}
 }

@@ -13,37 +13,35 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// The pause before a stream is opened again: doubled after each failure.
+// Limits of the backoff before a stream is reopened. The pause doubles after each failure.
 const (
 	reconnectPauseMin = 20 * time.Millisecond
 	reconnectPauseMax = time.Second
 )
 
-// reconnectingStream is a stream to a member that survives the member's failure: when
-// it breaks, it is opened again at another member, and begins with the requests that
-// resume returns. It ends when ctx does, or when failed says so.
+// reconnectingStream is a stream to a member that survives the member's failure. When it breaks, it is reopened,
+// usually on another member, and first sends the requests that resume returns. It ends when its context ends, or when
+// failed returns false.
 //
-// Sending never blocks. Otherwise the goroutine that handles responses could wait for
-// a member that waits until its responses are read.
+// Sending never blocks. Otherwise the goroutine that handles responses could deadlock with a member that is waiting for
+// its responses to be read.
 type reconnectingStream[Q, R any] struct {
 	open func(context.Context) (grpc.BidiStreamingClient[Q, R], error)
-	// resume returns the first requests on a new stream. Requests that were not sent on
-	// the old one were dropped, so they have to be among them. mu is held.
+	// resume returns the initial requests of a new stream. They must cover the requests that were dropped with the old
+	// stream. It is called with mu held.
 	resume  func() []*Q
 	receive func(*R)
-	// failed is called with an error that any other member would return as well. It
-	// reports whether to open the stream again nevertheless.
+	// failed is called with an error that is not transient. It reports whether to reopen the stream anyway.
 	failed func(error) bool
 
-	mu     *sync.Mutex // the owner's
+	mu     *sync.Mutex // the owner's mutex
 	up     bool        // a stream is open
 	unsent []*Q        // requests to send; empty unless up
 	wake   chan struct{}
 }
 
-// send queues a request. Without an open stream it does nothing, since resume returns
-// what is needed then; a queue could grow for as long as no member answers. It needs
-// mu.
+// send queues a request. While no stream is open it drops the request, because resume recreates it, and because a queue
+// would grow for as long as no member is reachable. The caller holds mu.
 func (s *reconnectingStream[Q, R]) send(q *Q) {
 	if !s.up {
 		return
@@ -51,11 +49,11 @@ func (s *reconnectingStream[Q, R]) send(q *Q) {
 	s.unsent = append(s.unsent, q)
 	select {
 	case s.wake <- struct{}{}:
-	default: // it is awake
+	default: // a wake-up is already pending
 	}
 }
 
-// run keeps the stream open until it ends.
+// run reopens the stream after each failure, until ctx ends or failed returns false.
 func (s *reconnectingStream[Q, R]) run(ctx context.Context) {
 	for pause := reconnectPauseMin; ; pause = min(2*pause, reconnectPauseMax) {
 		began := time.Now()
@@ -113,7 +111,7 @@ func (s *reconnectingStream[Q, R]) sendLoop(ctx context.Context, stream grpc.Bid
 		s.mu.Unlock()
 		for _, q := range batch {
 			if stream.Send(q) != nil {
-				return // runOnce gets the error when it receives
+				return // runOnce gets the error from Recv
 			}
 		}
 		select {
@@ -124,8 +122,8 @@ func (s *reconnectingStream[Q, R]) sendLoop(ctx context.Context, stream grpc.Bid
 	}
 }
 
-// isTransient reports whether another member may answer without this error. A missing
-// leader isn't transient: the error is for clients that asked to be told of it.
+// isTransient reports whether a retry on another member may succeed. "No leader" is not transient, because members
+// return it only to clients that asked for it with require-leader.
 func isTransient(err error) bool {
 	if err == nil || errors.Is(err, io.EOF) {
 		return true

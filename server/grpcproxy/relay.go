@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-// relay calls send with each message until the stream ends. io.EOF is no error.
+// relay calls send for each message until the stream ends. It returns nil at io.EOF.
 func relay[T any](from interface{ Recv() (*T, error) }, send func(*T) error) error {
 	for {
 		m, err := from.Recv()

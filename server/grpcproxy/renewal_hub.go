@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// renewalHub has an upstream for each caller that renews leases.
+// renewalHub holds one renewalUpstream for each caller that renews leases.
 type renewalHub struct {
 	ctx    context.Context
 	client pb.LeaseClient
@@ -18,7 +18,7 @@ type renewalHub struct {
 	upstreams map[caller]*renewalUpstream
 }
 
-// attach returns the caller's upstream for a client's stream, until detach.
+// attach returns the caller's upstream, and creates it if necessary. Each call must be paired with detach.
 func (h *renewalHub) attach(c caller) *renewalUpstream {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -40,8 +40,7 @@ func (h *renewalHub) attach(c caller) *renewalUpstream {
 	return u
 }
 
-// detach removes a client's stream and its open requests. The upstream ends with its
-// last stream.
+// detach removes a client's stream and its pending requests. It closes the upstream if no other stream uses it.
 func (h *renewalHub) detach(u *renewalUpstream, s *renewalStream) {
 	u.forget(s)
 	h.mu.Lock()

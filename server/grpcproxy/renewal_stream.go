@@ -12,26 +12,25 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// renewalBacklog is the number of a client's requests without a sent answer at which
-// the proxy stops reading more.
+// renewalBacklog is the number of a client's pending requests at which the proxy stops reading from its stream.
 const renewalBacklog = 1024
 
 // renewalTimeout is the members' default request timeout. A client that waits this long for a response gets etcd's
-// timeout, because the proxy repeats a failed renewal without a limit, and a holder must learn of the failure before
-// its lease ends.
+// timeout error. The proxy itself retries a failed renewal indefinitely, but a holder must learn of the failure before
+// its lease expires.
 const renewalTimeout = 7 * time.Second
 
-// renewalStream is one client's stream.
+// renewalStream is one client's keep-alive stream.
 type renewalStream struct {
 	ready chan struct{}
-	// leases are those with a renewal under way; nil once the stream was detached. The
-	// upstream's lock guards it.
+	// leases contains the leases with a pending renewal, and is nil once the stream is detached. The upstream's mutex
+	// guards it.
 	leases map[int64]struct{}
 
 	mu         sync.Mutex
 	room       sync.Cond
 	items      []*pb.LeaseKeepAliveResponse
-	unanswered int // requests whose answers weren't sent yet
+	unanswered int // requests whose responses have not been sent
 	err        error
 	closed     bool
 }
@@ -45,7 +44,7 @@ func newRenewalStream() *renewalStream {
 func (s *renewalStream) wake() {
 	select {
 	case s.ready <- struct{}{}:
-	default: // it is awake
+	default: // a wake-up is already pending
 	}
 }
 
@@ -63,8 +62,7 @@ func (s *renewalStream) fail(err error) {
 	s.wake()
 }
 
-// waitForRoom waits while too many requests are unanswered. It returns false when the
-// stream has ended.
+// waitForRoom blocks while renewalBacklog requests are pending. It returns false if the stream has ended.
 func (s *renewalStream) waitForRoom() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -82,8 +80,7 @@ func (s *renewalStream) addUnanswered() {
 	}
 }
 
-// drain empties the queue of answers. settled means that no request is unanswered after
-// these.
+// drain removes and returns the queued responses. settled reports that no other request is pending.
 func (s *renewalStream) drain() (items []*pb.LeaseKeepAliveResponse, settled bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,7 +99,7 @@ func (s *renewalStream) close() {
 
 type keepAliveServer = grpc.BidiStreamingServer[pb.LeaseKeepAliveRequest, pb.LeaseKeepAliveResponse]
 
-// serve serves one client's stream: this goroutine sends, another one receives.
+// serve serves one client's stream. The calling goroutine sends responses, and a second goroutine receives requests.
 func (h *renewalHub) serve(conn keepAliveServer) error {
 	s := newRenewalStream()
 	defer s.close()
@@ -110,8 +107,8 @@ func (h *renewalHub) serve(conn keepAliveServer) error {
 	defer h.detach(u, s)
 	received := make(chan error, 1)
 	go func() { received <- s.receive(conn, u) }()
-	over := false                // the client sends no more requests
-	var overdue <-chan time.Time // nil while no request is unanswered
+	over := false                // the client has half-closed the stream
+	var overdue <-chan time.Time // nil while no request is pending
 	for {
 		select {
 		case <-s.ready:
@@ -131,7 +128,7 @@ func (h *renewalHub) serve(conn keepAliveServer) error {
 				return err
 			}
 			received, over = nil, true
-			s.nudge() // the client still gets its answers
+			s.nudge() // the client still gets its pending responses
 		case <-conn.Context().Done():
 			return status.FromContextError(conn.Context().Err()).Err()
 		case <-h.ctx.Done():

@@ -10,11 +10,10 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// renewalUpstream is the stream to a member that carries all renewals of one caller.
-// It has one request per lease under way; clients that ask meanwhile share the next
-// one. So a client never receives the answer to a renewal sent before its own request,
-// and may count the TTL from that request. The proxy renews no lease by itself, so a
-// lease ends as it would without a proxy.
+// renewalUpstream is the stream to a member that carries all renewals of one caller. It has at most one request per
+// lease in flight, and requests that arrive meanwhile share the next one. A client therefore never receives the
+// response to a renewal that was sent before its own request, and may count the TTL from that request. The proxy never
+// renews a lease on its own, so a lease expires as it would without a proxy.
 type renewalUpstream struct {
 	hub    *renewalHub
 	caller caller
@@ -23,14 +22,14 @@ type renewalUpstream struct {
 	stream reconnectingStream[pb.LeaseKeepAliveRequest, pb.LeaseKeepAliveResponse]
 
 	mu       sync.Mutex
-	renewals map[int64]*renewal // under way, by lease
-	users    int                // number of clients' streams; guarded by the hub's lock
+	renewals map[int64]*renewal // in flight, by lease ID
+	users    int                // number of client streams; guarded by the hub's mutex
 }
 
-// renewal is a request that is under way for one lease.
+// renewal is the request in flight for one lease.
 type renewal struct {
-	current []*renewalStream // get its answer
-	next    []*renewalStream // have asked since, and get the next answer
+	current []*renewalStream // receive this request's response
+	next    []*renewalStream // asked after this request was sent, and wait for the next one
 }
 
 func (r *renewal) all() []*renewalStream { return append(r.current, r.next...) }
@@ -39,7 +38,7 @@ func (r *renewal) has(s *renewalStream) bool {
 	return slices.Contains(r.current, s) || slices.Contains(r.next, s)
 }
 
-// renew asks the member to renew a lease for a client's stream.
+// renew requests a renewal of a lease on behalf of a client's stream.
 func (u *renewalUpstream) renew(lease int64, s *renewalStream) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -60,14 +59,14 @@ func (u *renewalUpstream) forget(s *renewalStream) {
 	defer u.mu.Unlock()
 	gone := func(other *renewalStream) bool { return other == s }
 	for lease := range s.leases {
-		if r := u.renewals[lease]; r != nil { // the answer is still to come, and may be for other streams
+		if r := u.renewals[lease]; r != nil { // keep the renewal: other streams may be waiting for its response
 			r.current, r.next = slices.DeleteFunc(r.current, gone), slices.DeleteFunc(r.next, gone)
 		}
 	}
 	s.leases = nil
 }
 
-// resume returns the requests that have no answer yet.
+// resume returns a request for each lease that still has waiting streams.
 func (u *renewalUpstream) resume() (requests []*pb.LeaseKeepAliveRequest) {
 	for lease, r := range u.renewals {
 		r.current, r.next = r.all(), nil
@@ -87,8 +86,8 @@ func (u *renewalUpstream) receive(resp *pb.LeaseKeepAliveResponse) {
 	}
 }
 
-// finish returns the streams that get the answer, and sends the next request for those
-// that have asked since.
+// finish completes the renewal in flight, and returns the streams that receive its response. If other streams are
+// waiting, it sends the next request.
 func (u *renewalUpstream) finish(lease int64) []*renewalStream {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -110,8 +109,8 @@ func (u *renewalUpstream) finish(lease int64) []*renewalStream {
 	return streams
 }
 
-// failed repeats each request on a stream of its own. A member ends the whole stream
-// because of one lease, and doesn't say which, so the others would fail with it.
+// failed retries each pending renewal on a separate stream. A member fails the whole stream because of one lease,
+// without identifying it, so the other renewals would otherwise fail too.
 func (u *renewalUpstream) failed(error) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -124,7 +123,7 @@ func (u *renewalUpstream) failed(error) bool {
 	return true
 }
 
-// aloneTimeout bounds one renewal on a stream of its own.
+// aloneTimeout limits a renewal on a separate stream.
 const aloneTimeout = 10 * time.Second
 
 func (u *renewalUpstream) renewAlone(lease int64, streams []*renewalStream) {

@@ -19,12 +19,12 @@ import (
 // resolverRetry is the pause after a failure.
 const resolverRetry = time.Second
 
-// resolver lets proxies with the same prefix find each other. Each proxy puts a key
+// resolver lets proxies with the same prefix discover each other. Each proxy puts a key
 //
 //	PREFIX/ADDRESS   {"Op":0,"Addr":"10.0.0.1:23790","Metadata":"{\"name\":\"host\"}"}
 //
-// with a lease that it renews. The format is that of etcd's package naming, so clients
-// can use that package's resolver with the same prefix.
+// with a lease that it keeps alive. The format is that of etcd's package naming, so clients can use that package's
+// resolver with the same prefix.
 type resolver struct {
 	client    *clientv3.Client
 	prefix    string
@@ -63,7 +63,7 @@ func (r *resolver) run(ctx context.Context) {
 	r.retry(ctx, "register the proxy", r.register)
 }
 
-// retry calls do again and again until ctx ends, with a pause after each call.
+// retry calls do repeatedly until ctx ends, with a pause after each call.
 func (r *resolver) retry(ctx context.Context, what string, do func(context.Context) error) {
 	for ctx.Err() == nil {
 		if err := do(ctx); err != nil && ctx.Err() == nil {
@@ -113,9 +113,9 @@ func (r *resolver) revoke(session *concurrency.Session) {
 	}
 }
 
-// watch keeps the list of proxies up to date. The channel begins with the proxies that
-// are registered already. Listing them in a separate request would be wrong: a proxy
-// that leaves between the two would stay on the list for ever.
+// watch keeps the list of proxies up to date. The channel's first batch contains the proxies that are already
+// registered. A separate list request would race with the watch: a proxy that left between the two would never be
+// removed.
 func (r *resolver) watch(ctx context.Context) error {
 	manager, err := endpoints.NewManager(r.client, r.prefix)
 	if err != nil {
@@ -132,7 +132,7 @@ func (r *resolver) watch(ctx context.Context) error {
 	return nil
 }
 
-// begin replaces the list by the first batch.
+// begin replaces the list with the first batch.
 func (r *resolver) begin(updates endpoints.WatchChannel) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

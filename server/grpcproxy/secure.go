@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/tlsconf"
 )
 
-// clientTLS is the TLS configuration of the listeners; nil: no TLS.
+// clientTLS returns the TLS configuration of the listeners, or nil if TLS is disabled.
 func (c *Config) clientTLS() (*tls.Config, error) {
 	t := c.ClientTLS
 	selfMade := t.CertFile == "" && t.KeyFile == "" && t.TrustedCAFile == "" && c.AutoTLS
@@ -35,7 +35,7 @@ func (c *Config) clientTLS() (*tls.Config, error) {
 	source, err := tlsconf.New(tlsconf.Options{
 		Files: tlsconf.Files{Cert: t.CertFile, Key: t.KeyFile, CA: t.TrustedCAFile, CRL: t.CRLFile}, SelfMade: selfMade,
 		MinVersion: oldest, MaxVersion: newest, CipherSuites: suites,
-		Protocols: []string{"http/1.1", "h2"}, // gRPC clients offer h2 alone
+		Protocols: []string{"http/1.1", "h2"}, // gRPC clients offer only h2
 		Logger:    c.Log,
 	})
 	if err != nil {

@@ -219,7 +219,7 @@ func TestLeasing(t *testing.T) {
 		one, two = two, one
 	}
 	must(one.Put(ctx, "calm", "1"))(t)
-	must(one.Get(ctx, "calm"))(t) // it has the key from here on
+	must(one.Get(ctx, "calm"))(t) // the proxy now owns the key
 	asked := func() float64 {
 		return scrape(t, "http://"+member+"/metrics", `grpc_server_started_total\{grpc_method="Range",grpc_service="etcdserverpb.KV",grpc_type="unary"\}`)
 	}
@@ -236,7 +236,7 @@ func TestLeasing(t *testing.T) {
 	}
 }
 
-// staleMember answers some serializable ranges at an old revision.
+// staleMember serves some serializable ranges at an old revision.
 type staleMember struct {
 	keys
 	times int
@@ -251,7 +251,7 @@ func (l *staleMember) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeR
 	return &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: revision}}, nil
 }
 
-// TestOrdering: an answer older than the latest revision isn't passed on, however many members are behind.
+// A response older than the latest revision is never returned, however many members lag.
 func TestOrdering(t *testing.T) {
 	for _, times := range []int{0, 1, 5, 100} {
 		latest := &latestRevision{}
@@ -264,7 +264,7 @@ func TestOrdering(t *testing.T) {
 	}
 }
 
-// TestCacheKeepsOrder: with ordered reads, answers from memory don't go back in time either.
+// With ordered reads, cached responses don't go back in time either.
 func TestCacheKeepsOrder(t *testing.T) {
 	p, through, _ := startBehindProxy(t, func(c *Config) { c.Ordering = true })
 	ctx := testContext(t)

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// progressRetry is the time after which a member is asked again for progress: it may
-// have been unable to answer, or have stopped.
+// progressRetry is the interval at which a progress request is repeated, because a member may ignore the request or
+// fail.
 const progressRetry = time.Second
 
 // errStopping ends streams and logins when the proxy stops. The text is not exactly etcd's, which the Go client treats
@@ -27,7 +27,7 @@ type watchServer struct {
 
 var _ pb.WatchServer = watchServer{}
 
-// Watch serves one client's stream: this goroutine sends, another one receives.
+// Watch serves one client's stream. The calling goroutine sends responses, and a second goroutine receives requests.
 func (w watchServer) Watch(conn grpc.BidiStreamingServer[pb.WatchRequest, pb.WatchResponse]) error {
 	s := newWatchStream(w.hub, conn.Context())
 	defer s.close()
@@ -45,7 +45,7 @@ func (w watchServer) Watch(conn grpc.BidiStreamingServer[pb.WatchRequest, pb.Wat
 			if err != nil {
 				return err
 			}
-			received = nil // the client sends no more requests, but still receives
+			received = nil // the client has half-closed the stream, but still receives events
 		case <-retry.C:
 			if s.awaitsProgress() {
 				w.hub.askProgress(s.caller)
@@ -58,8 +58,7 @@ func (w watchServer) Watch(conn grpc.BidiStreamingServer[pb.WatchRequest, pb.Wat
 	}
 }
 
-// flush sends the queue, and attaches the watches again that were detached because
-// the queue was full.
+// flush sends the queued responses, and reattaches the watches that were detached because the queue was full.
 func (s *watchStream) flush(conn grpc.BidiStreamingServer[pb.WatchRequest, pb.WatchResponse]) error {
 	items, behind, err := s.drain()
 	for _, item := range items {
@@ -97,12 +96,12 @@ func (s *watchStream) receive(conn grpc.BidiStreamingServer[pb.WatchRequest, pb.
 		case *pb.WatchRequest_ProgressRequest:
 			s.askProgress()
 		}
-		// Anything else is a newer client's.
+		// Request types of newer clients are ignored.
 	}
 	return nil
 }
 
-// create returns when the client has its answer, since clients match answers to
+// create creates a watch. It returns only once the response is queued, because clients match create responses to
 // requests by their order.
 func (s *watchStream) create(req *pb.WatchCreateRequest) {
 	if req.StartRevision < 0 {
@@ -125,8 +124,7 @@ func (s *watchStream) refuse(reason string) {
 	s.push(&pb.WatchResponse{Header: s.lastHeader(), WatchId: noWatch, Created: true, Canceled: true, CancelReason: reason})
 }
 
-// attach attaches a watch, and detaches it again if the client has left or canceled
-// the watch meanwhile.
+// attach attaches a watch, and detaches it again if the client has disconnected or canceled the watch in the meantime.
 func (s *watchStream) attach(w *clientWatch) {
 	s.hub.attach(w)
 	if !s.has(w) {
@@ -144,10 +142,8 @@ func (s *watchStream) cancel(id int64) {
 	s.push(&pb.WatchResponse{Header: s.lastHeader(), WatchId: id, Canceled: true})
 }
 
-// askProgress asks for the revision up to which the client has all events; it gets
-// one response for the whole stream. The member reports the progress of each shared
-// watch, after the events that come before it. A stream without watches gets no
-// response.
+// askProgress handles a progress request. The member reports the progress of each shared watch after all earlier
+// events, and the client gets one response for its whole stream. A stream without watches gets no response.
 func (s *watchStream) askProgress() {
 	if s.startProgress() {
 		s.hub.askProgress(s.caller)

@@ -12,28 +12,28 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// noWatch is the id in responses about no single watch: one that was refused, or the
-// progress of the whole stream.
+// noWatch is the watch ID in a response that rejects a create request, or that reports the progress of the whole
+// stream.
 const noWatch = -1
 
-// clientWatch is a watch that a client has created. The upstream's lock guards shared,
-// next and answered; the other fields don't change.
+// clientWatch is a watch that a client has created. The upstream's mutex guards shared, next and answered; the other
+// fields are immutable.
 type clientWatch struct {
 	stream *watchStream
 	caller caller
 	span   span
 	id     int64
 
-	skip     []mvccpb.Event_EventType // left out by the client's filters
+	skip     []mvccpb.Event_EventType // event types that the client filters out
 	prevKV   bool
 	fragment bool
 	progress bool
 
-	shared *sharedWatch // nil while it is attached to none
-	// next is the first revision whose events the client doesn't have. It is 0 for a
-	// watch without a start revision, until that revision is known.
+	shared *sharedWatch // nil while detached
+	// next is the first revision whose events have not been queued for the client. For a watch without a start
+	// revision, it is 0 until that revision is known.
 	next     int64
-	answered bool          // the client was told that the watch is created, or refused
+	answered bool          // the response to the create request has been queued
 	ready    chan struct{} // closed when answered becomes true
 }
 
@@ -53,10 +53,10 @@ func newClientWatch(s *watchStream, r *pb.WatchCreateRequest) *clientWatch {
 	return w
 }
 
-// created tells the client that its watch exists, once.
+// created queues the response to the create request, unless it was already queued.
 func (w *clientWatch) created(header *pb.ResponseHeader) {
 	if w.answered {
-		return // it fell behind and was attached again
+		return // the watch fell behind and was reattached
 	}
 	w.answered = true
 	w.stream.accepted.Store(true)
@@ -64,7 +64,7 @@ func (w *clientWatch) created(header *pb.ResponseHeader) {
 	close(w.ready)
 }
 
-// canceled tells the client that a member has ended or refused its watch.
+// canceled notifies the client that a member has canceled or rejected its watch.
 func (w *clientWatch) canceled(resp *pb.WatchResponse) {
 	if w.needsNewStream(resp.CancelReason) {
 		// The watch stays in the stream's list, so that no progress response covers the events that it misses.
@@ -84,9 +84,9 @@ func (w *clientWatch) canceled(resp *pb.WatchResponse) {
 	w.stream.push(out)
 }
 
-// needsNewStream reports whether a member's reason for ending or refusing the watch must end the client's stream,
-// as it would at a member. The proxy has no password, so only the client can replace a token that has expired or that
-// a restarted member has lost. On the new stream, the watch either resumes or is refused with the reason.
+// needsNewStream reports whether a member's reason for canceling or rejecting the watch must end the client's stream,
+// as it would on a member. The proxy has no password, so only the client can replace a token that has expired or that a
+// restarted member has lost. On the new stream, the watch either resumes or is rejected with the reason.
 func (w *clientWatch) needsNewStream(reason string) bool {
 	switch reason {
 	case rpctypes.ErrGRPCPermissionDenied.Error():
@@ -110,9 +110,8 @@ func (w *clientWatch) events(header *pb.ResponseHeader, events []*mvccpb.Event) 
 	return true
 }
 
-// wanted leaves out events that the client has or filters, and previous values that
-// it didn't ask for. If nothing is left out, it returns the slice that all clients
-// share.
+// wanted removes the events that the client has already received or filters out, and the previous values that it did
+// not request. If nothing needs removing, it returns the shared slice itself.
 func (w *clientWatch) wanted(events []*mvccpb.Event) []*mvccpb.Event {
 	whole := w.prevKV && len(w.skip) == 0 && events[0].Kv.ModRevision >= w.next
 	if whole {
@@ -136,7 +135,7 @@ func (w *clientWatch) progressed(header *pb.ResponseHeader) {
 	w.stream.progressed(w, header)
 }
 
-// fragmentBytes is the largest size of a fragment: that of etcd's largest request.
+// fragmentBytes is the maximum size of a fragment, which equals etcd's default limit for requests.
 const fragmentBytes = 3 << 19
 
 // fragments splits a response between events, for a client that accepts fragments.

@@ -8,11 +8,11 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// watchHub has an upstream for each caller that watches.
+// watchHub holds one watchUpstream for each caller that has watches.
 type watchHub struct {
 	ctx       context.Context
 	client    pb.WatchClient
-	keys      keys // in the namespace, uncached: to ask for the newest revision
+	keys      keys // the uncached, namespaced layer; used by newestRevision
 	namespace namespace
 	latest    *latestRevision
 	metrics   *metrics
@@ -21,8 +21,8 @@ type watchHub struct {
 	upstreams map[caller]*watchUpstream
 }
 
-// attach adds a client's watch to a shared watch, an existing or a new one. The
-// client gets the answer, like everything else, through its stream's queue.
+// attach adds a client's watch to an existing or new shared watch. The response to the create request goes through the
+// stream's queue, like all other responses.
 func (h *watchHub) attach(w *clientWatch) {
 	newest := int64(0)
 	if h.shareable(w) {
@@ -46,11 +46,9 @@ func (h *watchHub) shareable(w *clientWatch) bool {
 	return u != nil && u.has(w.span)
 }
 
-// newestRevision is the revision after which a watch without a start revision begins.
-// It is at least a member's revision, and at least the newest that the proxy has
-// seen. The request reads a key of the watched range, which a caller that may watch
-// the range may also read. 0 means that no member answered: the client then gets a
-// shared watch of its own.
+// newestRevision returns the revision after which a watch without a start revision begins: the maximum of a member's
+// revision and the latest revision that the proxy has seen. It reads a key in the watched range, because a caller that
+// may watch the range may also read it. If the read fails, it returns 0, and the client gets a separate shared watch.
 func (h *watchHub) newestRevision(w *clientWatch) int64 {
 	key := []byte(w.span.key)
 	if len(key) == 0 {
@@ -63,7 +61,7 @@ func (h *watchHub) newestRevision(w *clientWatch) int64 {
 	return max(resp.Header.GetRevision(), h.latest.get())
 }
 
-// newUpstream needs mu.
+// newUpstream creates and starts an upstream. The caller holds mu.
 func (h *watchHub) newUpstream(c caller) *watchUpstream {
 	ctx, cancel := context.WithCancel(metadata.NewOutgoingContext(h.ctx, c.header()))
 	u := &watchUpstream{hub: h, caller: c, cancel: cancel, watches: map[int64]*sharedWatch{}, bySpan: map[span][]*sharedWatch{}}
@@ -89,7 +87,7 @@ func (h *watchHub) detach(w *clientWatch) {
 	delete(h.upstreams, w.caller)
 }
 
-// prune ends an upstream that has no watches, unless it has got one meanwhile.
+// prune closes an upstream if it still has no watches.
 func (h *watchHub) prune(u *watchUpstream) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -99,7 +97,7 @@ func (h *watchHub) prune(u *watchUpstream) {
 	}
 }
 
-// drop forgets an upstream that has failed.
+// drop removes a failed upstream from the hub.
 func (h *watchHub) drop(u *watchUpstream) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -128,8 +128,8 @@ func (s *memberStream) Recv() (*pb.WatchResponse, error) {
 	}
 }
 
-// take returns the events that a watch hasn't had, in one response, as a member does: a watch that was behind catches
-// up at once. It needs the history's lock.
+// take returns a watch's undelivered events in one response, as a member does for a watch that is behind. The caller
+// holds the history's mutex.
 func (s *memberStream) take(id int64) (events []*mvccpb.Event) {
 	h := s.history
 	for revision := s.next[id]; revision <= h.revision(); revision++ {
@@ -179,7 +179,7 @@ func newHub(t *testing.T, h *history) *watchHub {
 	return &watchHub{ctx: ctx, client: h, keys: k, latest: &latestRevision{}, metrics: newMetrics(func() int { return 0 }), upstreams: map[caller]*watchUpstream{}}
 }
 
-// presentKeys answers only Range.
+// presentKeys implements only Range.
 type presentKeys struct {
 	keys
 	*history
@@ -250,7 +250,7 @@ func visit(t *testing.T, hub *watchHub, h *history, rng *rand.Rand) {
 	c := &clientStream{ctx: ctx, requests: make(chan *pb.WatchRequest), answers: make(chan *pb.WatchResponse)}
 	done := make(chan error, 1)
 	go func() { done <- watchServer{hub: hub}.Watch(c) }()
-	if rng.IntN(3) == 0 { // a client that leaves before it has its answer
+	if rng.IntN(3) == 0 { // a client that disconnects before the response to its create request
 		c.requests <- &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("k0")}}}
 		cancel()
 		<-done
@@ -310,8 +310,7 @@ func checkEvents(t *testing.T, h *history, r *pb.WatchResponse, keys map[int64]s
 	}
 }
 
-// TestErrorsAboutCallerEndStreams: an error about the caller reaches the client; after an error that another member
-// may not have, the stream goes on.
+// An error that concerns the caller reaches the client. After a transient error, the client's stream continues.
 func TestErrorsAboutCallerEndStreams(t *testing.T) {
 	for _, c := range []struct {
 		err  error
@@ -373,8 +372,8 @@ func TestRefusedWatchesLeaveNothing(t *testing.T) {
 	poll.Until(t, "all upstreams to close", func() bool { hub.mu.Lock(); defer hub.mu.Unlock(); return len(hub.upstreams) == 0 })
 }
 
-// TestProgressWaitsForAllWatches: the answer waits for watches that were created meanwhile, but not for canceled
-// ones, and has the lowest revision.
+// A progress response waits for watches created in the meantime, but not for canceled watches, and reports the lowest
+// revision.
 func TestProgressWaitsForAllWatches(t *testing.T) {
 	s := newWatchStream(newHub(t, newHistory()), t.Context())
 	watches := make([]*clientWatch, 4)
@@ -404,8 +403,7 @@ func TestProgressWaitsForAllWatches(t *testing.T) {
 	}
 }
 
-// TestNoLeftoversWhileNoMemberAnswers: while no member can be reached, clients that come and go leave no watches or
-// requests behind.
+// While no member is reachable, clients that connect and disconnect leak no watches or requests.
 func TestNoLeftoversWhileNoMemberAnswers(t *testing.T) {
 	h := newHistory()
 	h.refuse = rpctypes.ErrGRPCStopped

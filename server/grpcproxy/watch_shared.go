@@ -5,22 +5,22 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
-// sharedWatch is one watch at a member. It serves all clients that watch the same keys
-// as the same caller. The upstream's lock guards it.
+// sharedWatch is one watch on a member. It serves all clients that watch the same keys as the same caller. The
+// upstream's mutex guards it.
 type sharedWatch struct {
 	upstream *watchUpstream
 	id       int64
 	span     span
-	// next is the first revision whose events the clients may not have: a new stream
-	// begins there. It is 0, for the member's newest revision, until the member has
-	// said which revision that is.
+	// next is the first revision whose events may not have been delivered; the watch resumes there on a new stream. For
+	// a watch without a start revision, it is 0 until the member confirms the watch.
 	next      int64
 	clients   map[*clientWatch]struct{}
 	confirmed bool // a member has created the watch
 	header    *pb.ResponseHeader
 }
 
-// request asks for everything that any client may want.
+// request returns the create request, with previous values and progress notifications enabled in case any client needs
+// them.
 func (s *sharedWatch) request() *pb.WatchRequest {
 	from, to := s.upstream.hub.namespace.addWatchRange(s.span)
 	return &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{
@@ -28,7 +28,7 @@ func (s *sharedWatch) request() *pb.WatchRequest {
 	}}}
 }
 
-// addWatchRange is addRange for watches, where an empty key means the first of all.
+// addWatchRange is like addRange, for watches, where an empty key means the smallest key.
 func (n namespace) addWatchRange(w span) (from, to []byte) {
 	key := []byte(w.key)
 	if len(key) == 0 {
@@ -37,10 +37,9 @@ func (n namespace) addWatchRange(w span) (from, to []byte) {
 	return n.addRange(key, []byte(w.end))
 }
 
-// attach adds a client's watch and returns true, unless the client would miss events.
-// Events from before the client's start revision are filtered out for it later. A
-// shared watch that begins at a future revision gets no events until then, so a
-// client that wants earlier events isn't added.
+// attach adds a client's watch, or returns false if the client would miss events. Events before the client's start
+// revision are filtered out on delivery. A shared watch that starts at a future revision gets no events until then, so
+// it cannot serve a client that wants earlier events.
 func (s *sharedWatch) attach(w *clientWatch, newest int64) bool {
 	if !s.confirmed || w.next != 0 && w.next < s.next {
 		return false
@@ -66,7 +65,7 @@ func (s *sharedWatch) created(header *pb.ResponseHeader) {
 		s.next = header.GetRevision() + 1
 	}
 	if s.confirmed {
-		return // the watch was created again on a new stream
+		return // the watch was recreated on a new stream
 	}
 	s.confirmed = true
 	for w := range s.clients {
@@ -77,7 +76,7 @@ func (s *sharedWatch) created(header *pb.ResponseHeader) {
 	}
 }
 
-// events passes events on to all clients. A response holds whole revisions.
+// events delivers events to all clients. A response always contains complete revisions.
 func (s *sharedWatch) events(header *pb.ResponseHeader, events []*mvccpb.Event) {
 	s.header = header
 	n := s.upstream.hub.namespace
@@ -90,12 +89,12 @@ func (s *sharedWatch) events(header *pb.ResponseHeader, events []*mvccpb.Event) 
 			w.stream.fallBehind(w)
 		}
 	}
-	// With etcd or an older member, events up to the header's revision may still come.
+	// Don't advance to the header's revision: etcd and earlier releases may still send events up to it.
 	s.next = max(s.next, events[len(events)-1].Kv.ModRevision+1)
 	s.upstream.hub.metrics.eventsCoalescing.Add(float64(max(0, len(s.clients)-1)))
 }
 
-// progress records that all events up to the header's revision were passed on.
+// progress records that all events up to the header's revision have been delivered.
 func (s *sharedWatch) progress(header *pb.ResponseHeader) {
 	if !s.confirmed {
 		return

@@ -9,10 +9,9 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Bounds of a client's queue. When it is full, the client's watches fall behind: they
-// are detached from their shared watches. Once the queue was sent, they are attached
-// again, where they stopped. So a slow client delays no other, and needs no more
-// memory than this.
+// Limits of a client's response queue. When the queue is full, the client's watches are detached from their shared
+// watches. Once the queue has been sent, they are reattached at the same position. A slow client therefore delays no
+// other client, and uses bounded memory.
 const (
 	streamItemsMax = 1024
 	streamBytesMax = 8 << 20
@@ -23,7 +22,7 @@ type watchStream struct {
 	hub    *watchHub
 	ctx    context.Context
 	caller caller
-	ready  chan struct{} // the queue or behind isn't empty, or err is set
+	ready  chan struct{} // signals that items or behind is not empty, or that err is set
 	// accepted is true once a watch was created with the token of this stream.
 	accepted atomic.Bool
 
@@ -32,17 +31,16 @@ type watchStream struct {
 	watches map[int64]*clientWatch
 	nextID  int64
 	items   []*pb.WatchResponse
-	bytes   int                // of the events among items
-	behind  []*clientWatch     // detached, since the queue was full
-	header  *pb.ResponseHeader // the newest from a member
+	bytes   int                // total size of the event responses in items
+	behind  []*clientWatch     // watches that were detached because the queue was full
+	header  *pb.ResponseHeader // the newest header from a member
 	err     error              // ends the stream
 	closed  bool
-	// unreported are the watches whose progress is still missing in the answer to the
-	// client's progress request; nil if there is no such request. lowest is the lowest
-	// progress so far.
+	// unreported contains the watches whose progress is still needed for the response to the client's progress request.
+	// It is nil if no request is pending. lowest is the lowest progress reported so far.
 	unreported map[*clientWatch]struct{}
 	lowest     *pb.ResponseHeader
-	// withheld is the progress of each watch since its last event, if the client was not notified.
+	// withheld holds each watch's progress since its last event, if the client was not notified of it.
 	withheld map[*clientWatch]*pb.ResponseHeader
 }
 
@@ -56,11 +54,11 @@ func newWatchStream(h *watchHub, ctx context.Context) *watchStream {
 func (s *watchStream) wake() {
 	select {
 	case s.ready <- struct{}{}:
-	default: // it is awake
+	default: // a wake-up is already pending
 	}
 }
 
-// push queues any response but events.
+// push queues a response without events, regardless of the queue's limits.
 func (s *watchStream) push(resp *pb.WatchResponse) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,7 +67,7 @@ func (s *watchStream) push(resp *pb.WatchResponse) {
 	s.wake()
 }
 
-// noteHeader keeps the newest header. It needs mu.
+// noteHeader records header if it is the newest. The caller holds mu.
 func (s *watchStream) noteHeader(header *pb.ResponseHeader) {
 	if header.GetRevision() >= s.header.GetRevision() && header != nil {
 		s.header = header
@@ -103,7 +101,8 @@ func (s *watchStream) pushEvents(w *clientWatch, resp *pb.WatchResponse) bool {
 	return true
 }
 
-// drain empties the queue. If err is set, it ends the stream after these items.
+// drain removes and returns the queued responses and the detached watches. If err is not nil, the stream must end after
+// these responses.
 func (s *watchStream) drain() (items []*pb.WatchResponse, behind []*clientWatch, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,8 +112,8 @@ func (s *watchStream) drain() (items []*pb.WatchResponse, behind []*clientWatch,
 	return items, behind, s.err
 }
 
-// waitForRoom delays reading requests of a client that doesn't read the answers. It
-// returns false when the stream has ended.
+// waitForRoom blocks the reading of requests while the client is not reading its responses. It returns false if the
+// stream has ended.
 func (s *watchStream) waitForRoom() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -124,8 +123,8 @@ func (s *watchStream) waitForRoom() bool {
 	return !s.closed
 }
 
-// add gives a watch its id: the one that the client chose, or a free one. It returns
-// false if the client's choice is taken.
+// add registers a watch under the ID that the client chose, or under a free ID if it chose none. It returns false if
+// the ID is in use or the stream is closed.
 func (s *watchStream) add(w *clientWatch, chosen int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -145,7 +144,7 @@ func (s *watchStream) add(w *clientWatch, chosen int64) bool {
 	w.id = chosen
 	s.watches[chosen] = w
 	if s.unreported != nil {
-		s.unreported[w] = struct{}{} // the stream's progress has to hold for this watch as well
+		s.unreported[w] = struct{}{} // the pending progress response must also cover this watch
 	}
 	return true
 }
@@ -162,7 +161,7 @@ func (s *watchStream) has(w *clientWatch) bool {
 	return !s.closed && s.watches[w.id] == w
 }
 
-// remove takes a watch off the list; the stream's progress no longer waits for it.
+// remove unregisters a watch. A pending progress request no longer waits for it.
 func (s *watchStream) remove(w *clientWatch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -173,7 +172,7 @@ func (s *watchStream) remove(w *clientWatch) {
 	s.reported(w)
 }
 
-// fallBehind lets flush attach a watch again when the queue was sent.
+// fallBehind records a detached watch, which flush reattaches after sending the queue.
 func (s *watchStream) fallBehind(w *clientWatch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -194,8 +193,7 @@ func (s *watchStream) fail(err error) {
 	s.wake()
 }
 
-// startProgress begins to collect the progress of all watches. It returns false if
-// there are none.
+// startProgress starts collecting the progress of all watches. It returns false if there are none.
 func (s *watchStream) startProgress() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -236,8 +234,7 @@ func (s *watchStream) progressed(w *clientWatch, header *pb.ResponseHeader) {
 	s.reported(w)
 }
 
-// reported removes a watch from unreported, and answers the client's progress request
-// if it was the last. It needs mu.
+// reported removes a watch from unreported, and queues the progress response if it was the last. The caller holds mu.
 func (s *watchStream) reported(w *clientWatch) {
 	if s.unreported == nil {
 		return

@@ -275,7 +275,7 @@ func TestSlowClientDelaysNoOther(t *testing.T) {
 	}
 }
 
-// TestProgress: the answer has the progress of the whole stream, and comes after the events.
+// A progress response covers the whole stream, and follows the earlier events.
 func TestProgress(t *testing.T) {
 	_, through, direct := startBehindProxy(t)
 	ctx := testContext(t)

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc"
 )
 
-// span is the watched key or range, as in the client's request. It can be a map key.
+// span is the watched key or range, as in the client's request. Unlike interval, it can be a map key.
 type span struct{ key, end string }
 
 // watchUpstream is the stream to a member that carries all shared watches of one
@@ -25,10 +25,10 @@ type watchUpstream struct {
 
 	mu      sync.Mutex
 	lastID  int64
-	watches map[int64]*sharedWatch // by the id that the proxy chose
+	watches map[int64]*sharedWatch // by the watch ID that the proxy chose
 	bySpan  map[span][]*sharedWatch
-	// creating are the shared watches whose creation the member hasn't confirmed on
-	// this stream, in the order of the requests, which is that of the answers.
+	// creating lists the shared watches that the member has not yet confirmed on this stream. They are in request
+	// order, which is also the order of the responses.
 	creating []*sharedWatch
 }
 
@@ -48,8 +48,8 @@ func (u *watchUpstream) idle() bool {
 	return len(u.watches) == 0
 }
 
-// attach adds w to a shared watch that misses none of its events, or to a new one.
-// Without newest it is always a new one.
+// attach adds w to a shared watch on which it would miss no events, or to a new shared watch. If newest is 0, it always
+// creates a new shared watch.
 func (u *watchUpstream) attach(w *clientWatch, newest int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -69,8 +69,8 @@ func (u *watchUpstream) attach(w *clientWatch, newest int64) {
 	u.create(shared)
 }
 
-// create asks the member for a watch. Without a connection it does nothing, since
-// resume asks for all watches. It needs mu.
+// create sends the create request for a shared watch. While no stream is open it does nothing, because resume recreates
+// all watches. The caller holds mu.
 func (u *watchUpstream) create(shared *sharedWatch) {
 	if !u.stream.up {
 		return
@@ -91,7 +91,7 @@ func (u *watchUpstream) detach(w *clientWatch) bool {
 	return len(u.watches) == 0
 }
 
-// detachLocked removes w from its shared watch, which ends if w was the last. It needs
+// detachLocked removes w from its shared watch, and cancels the shared watch if w was its last client. The caller holds
 // mu.
 func (u *watchUpstream) detachLocked(w *clientWatch) {
 	shared := w.shared
@@ -105,7 +105,7 @@ func (u *watchUpstream) detachLocked(w *clientWatch) {
 	u.stream.send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{CancelRequest: &pb.WatchCancelRequest{WatchId: shared.id}}})
 }
 
-// forget needs mu.
+// forget removes a shared watch from the upstream's indexes. The caller holds mu.
 func (u *watchUpstream) forget(shared *sharedWatch) {
 	delete(u.watches, shared.id)
 	u.bySpan[shared.span] = slices.DeleteFunc(u.bySpan[shared.span], func(other *sharedWatch) bool { return other == shared })
@@ -114,8 +114,7 @@ func (u *watchUpstream) forget(shared *sharedWatch) {
 	}
 }
 
-// resume returns the requests for a new stream: all shared watches, each from where
-// it stopped.
+// resume returns the requests that recreate all shared watches on a new stream, each at its next revision.
 func (u *watchUpstream) resume() (requests []*pb.WatchRequest) {
 	u.creating = nil
 	for _, shared := range u.watches {
@@ -128,9 +127,8 @@ func (u *watchUpstream) resume() (requests []*pb.WatchRequest) {
 	return requests
 }
 
-// receive is called for one response after the other. If a member ends the last
-// shared watch, no client is left whose detach would close the upstream, so receive
-// does it.
+// receive handles the member's responses, one at a time. If the member cancels the last shared watch, no client remains
+// whose detach would close the upstream, so receive closes it.
 func (u *watchUpstream) receive(resp *pb.WatchResponse) {
 	u.mu.Lock()
 	u.handle(resp)
@@ -141,7 +139,7 @@ func (u *watchUpstream) receive(resp *pb.WatchResponse) {
 	}
 }
 
-// handle needs mu.
+// handle dispatches a response to its shared watches. The caller holds mu.
 func (u *watchUpstream) handle(resp *pb.WatchResponse) {
 	switch {
 	case resp.Created:
@@ -151,14 +149,14 @@ func (u *watchUpstream) handle(resp *pb.WatchResponse) {
 		shared := u.creating[0]
 		u.creating = u.creating[1:]
 		if u.watches[shared.id] != shared {
-			return // all its clients have left; the cancellation is on its way
+			return // all its clients have detached, and a cancel request has been sent
 		}
 		if resp.Canceled {
 			u.end(shared, resp)
 			return
 		}
 		shared.created(resp.Header)
-	case resp.WatchId == noWatch: // progress of the whole stream, or a refusal of an unused watch
+	case resp.WatchId == noWatch: // progress of the whole stream, or a rejection that concerns no current watch
 		if len(resp.Events) == 0 && !resp.Canceled {
 			for _, shared := range u.watches {
 				// The progress includes only created watches, and watches are created in the order of their IDs.
@@ -185,7 +183,7 @@ func (u *watchUpstream) deliver(resp *pb.WatchResponse) {
 	}
 }
 
-// end detaches all clients from a shared watch that a member has ended. It needs mu.
+// end cancels all clients of a shared watch that the member has canceled or rejected. The caller holds mu.
 func (u *watchUpstream) end(shared *sharedWatch, resp *pb.WatchResponse) {
 	u.forget(shared)
 	u.hub.metrics.watchersCoalescing.Sub(float64(len(shared.clients) - 1))
@@ -195,8 +193,8 @@ func (u *watchUpstream) end(shared *sharedWatch, resp *pb.WatchResponse) {
 	}
 }
 
-// failed ends the streams of all clients: the error is about their caller, such as a
-// token that has expired, so the clients have to react to it.
+// failed ends the streams of all clients. A non-transient error concerns their caller, for example an expired token, so
+// only the clients can handle it.
 func (u *watchUpstream) failed(err error) bool {
 	u.hub.drop(u)
 	u.cancel()

@@ -18,11 +18,10 @@ import (
 	"github.com/holdfast-db/holdfast/server/internal/profiling"
 )
 
-// web serves HTTP/1.1: /health and /metrics of the members, /proxy/health and
-// /proxy/metrics of the proxy itself.
+// web serves HTTP/1.1. /health and /metrics describe the members; /proxy/health and /proxy/metrics describe the proxy.
 type web struct {
 	members *clientv3.Client
-	self    *clientv3.Client // through the proxy
+	self    *clientv3.Client // connected to this proxy
 	metrics *metrics
 	http    *http.Client // for a member's /metrics
 	secure  bool         // use https for members without a scheme
@@ -44,7 +43,7 @@ func (w *web) handler(profile bool) http.Handler {
 	return mux
 }
 
-// serveHealth answers as a member does. check returns "" or the reason of a failure.
+// serveHealth responds in the format of a member's /health. check returns the reason for a failure, or "".
 func serveHealth(rw http.ResponseWriter, r *http.Request, check func(context.Context) (reason string)) {
 	if r.Method != http.MethodGet {
 		rw.Header().Set("Allow", http.MethodGet)
@@ -66,10 +65,10 @@ func serveHealth(rw http.ResponseWriter, r *http.Request, check func(context.Con
 	}
 	rw.Header().Set("Content-Type", "application/json")
 	rw.WriteHeader(code)
-	_, _ = rw.Write(body) // an error means that the client has gone
+	_, _ = rw.Write(body) // fails only if the client has disconnected
 }
 
-// membersHealth reads a key. A refusal for lack of a user counts as healthy.
+// membersHealth reads a key from the members. An authentication or permission error counts as healthy.
 func (w *web) membersHealth(ctx context.Context) string { return get(ctx, w.members) }
 
 func get(ctx context.Context, c *clientv3.Client) string {
@@ -84,7 +83,7 @@ func get(ctx context.Context, c *clientv3.Client) string {
 	return "GET ERROR:" + err.Error()
 }
 
-// proxyHealth reads a key through the proxy itself, and opens a watch as well.
+// proxyHealth reads a key and creates a watch through the proxy itself.
 func (w *web) proxyHealth(ctx context.Context) string {
 	if reason := get(ctx, w.self); reason != "" {
 		return reason
@@ -99,7 +98,7 @@ func (w *web) proxyHealth(ctx context.Context) string {
 	}
 }
 
-// serveMembersMetrics returns the metrics of one member, any that answers.
+// serveMembersMetrics returns the metrics of a random reachable member.
 func (w *web) serveMembersMetrics(rw http.ResponseWriter, r *http.Request) {
 	endpoints := w.members.Endpoints()
 	for _, i := range rand.Perm(len(endpoints)) {
@@ -110,7 +109,7 @@ func (w *web) serveMembersMetrics(rw http.ResponseWriter, r *http.Request) {
 		defer resp.Body.Close()
 		rw.Header().Set("Content-Type", resp.Header.Get("Content-Type"))
 		rw.WriteHeader(resp.StatusCode)
-		_, _ = io.Copy(rw, resp.Body) // an error means that the client has gone
+		_, _ = io.Copy(rw, resp.Body) // fails only if the client has disconnected
 		return
 	}
 	http.Error(rw, "no member responded", http.StatusBadGateway)
