@@ -6,24 +6,22 @@ import (
 	"slices"
 )
 
-// CrashOptions say how a power loss treats what was not synced. The zero value
-// draws one of three ways for each crash: all is kept, all is lost, or each
-// write and name is decided by itself.
+// CrashOptions control how a power loss treats unsynced changes. With the zero value, each crash randomly keeps all of
+// them, loses all of them, or decides each write and each directory change independently.
 type CrashOptions struct {
-	// KeepAll keeps every un-synced write and name.
+	// KeepAll keeps every unsynced write and directory change.
 	KeepAll bool
-	// DropAll loses every un-synced write and name.
+	// DropAll loses every unsynced write and directory change.
 	DropAll bool
-	// TearAll tears every un-synced write; each name is kept or lost by chance.
+	// TearAll tears every unsynced write. Each directory change is kept or lost at random.
 	TearAll bool
 	// NoGarbage never leaves random bytes in a torn sector.
 	NoGarbage bool
 }
 
-// Kill ends the process that uses the disk: open files become unusable and
-// locks are released. Nothing is lost, and nothing becomes durable either: what
-// was not synced is still in the page cache, where the next process reads it
-// and a later power loss may take it away. The injector is removed.
+// Kill simulates the death of the process that uses the disk: open files become unusable, locks are released, and the
+// injector is removed. No data is lost, but none becomes durable either. Unsynced data stays in the page cache, where
+// the next process can read it and a later power loss can still lose it.
 func (m *Mem) Kill() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -39,8 +37,7 @@ func (m *Mem) kill() {
 	}
 }
 
-// Clone returns a copy that shares content with m until either writes. Open
-// files, locks, the injector and the tracer stay with m.
+// Clone returns a copy-on-write copy of m. The copy has no open files, locks, injector or tracer.
 func (m *Mem) Clone() *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -67,7 +64,7 @@ func (m *Mem) Clone() *Mem {
 	return c
 }
 
-// clone copies an inode, which shares its pages with the copy.
+// clone returns a copy of an inode that shares its pages.
 func (n *inode) clone() *inode {
 	return &inode{
 		name:        n.name,
@@ -83,17 +80,15 @@ func (n *inode) clone() *inode {
 	}
 }
 
-// Crash returns the disk as a power loss at this moment may leave it, drawn
-// from rng. m itself is not changed, so many outcomes of one moment can be
-// drawn. Everything on the returned disk is durable.
+// Crash returns a state of the disk that a power loss at this moment could leave, chosen with rng. It does not modify
+// m, so a test can sample many outcomes of the same moment. Everything on the returned disk is durable.
 func (m *Mem) Crash(rng *rand.Rand, opts CrashOptions) *Mem {
 	c := m.Clone()
 	c.loseUnsynced(newDice(rng, opts))
 	return c
 }
 
-// PowerLoss is Crash for a machine that goes on with the outcome: m becomes that disk.
-// It ends the process, too, as Kill does.
+// PowerLoss is like Crash, but applies the outcome to m itself. It also has the effects of Kill.
 func (m *Mem) PowerLoss(rng *rand.Rand, opts CrashOptions) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -121,7 +116,7 @@ func (m *Mem) loseUnsynced(d *dice) {
 	clear(m.listings)
 }
 
-// crash leaves a file with its durable content and some of the rest.
+// crash reverts a file to its durable content, and then reapplies a random part of its unsynced changes.
 func (n *inode) crash(d *dice) {
 	pending := slices.Clone(n.pending)
 	n.revert(d)
@@ -130,7 +125,7 @@ func (n *inode) crash(d *dice) {
 		switch c.kind {
 		case OpWrite:
 			n.crashWrite(c, d)
-			// The size is metadata: it may come before or after the data.
+			// The size is metadata, and may persist independently of the data.
 			if end := c.off + int64(c.size); end > size && d.keep() {
 				size = end
 			}
@@ -151,8 +146,8 @@ func (n *inode) crash(d *dice) {
 	n.sync()
 }
 
-// revert puts the durable pages back. A page whose sync failed may have
-// reached the disk before the failure.
+// revert restores the durable pages. A page whose sync failed may keep its new content, because it may have reached the
+// disk before the failure.
 func (n *inode) revert(d *dice) {
 	for _, durable := range n.saved.list {
 		n.pages[durable.number] = durable.page
@@ -167,7 +162,7 @@ func (n *inode) revert(d *dice) {
 	n.size = int64(len(n.pages)) * pageBytes
 }
 
-// crashWrite lets one un-synced write reach the disk whole, in part or not.
+// crashWrite persists an unsynced write completely, partly or not at all.
 func (n *inode) crashWrite(c change, d *dice) {
 	switch fate := d.write(); fate {
 	case kept:
@@ -203,7 +198,7 @@ func randomBytes(rng *rand.Rand, n int) []byte {
 	return b
 }
 
-// dice decides the fate of what was not synced.
+// dice makes the random decisions of a power loss.
 type dice struct {
 	rng  *rand.Rand
 	opts CrashOptions

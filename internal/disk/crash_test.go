@@ -46,7 +46,7 @@ func content(m *disk.Mem, name string) string {
 
 func rng(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 7)) }
 
-// outcomes collects what a file may hold after a power loss, over many draws.
+// outcomes collects a file's contents after many random power losses.
 func outcomes(m *disk.Mem, name string, opts disk.CrashOptions) map[string]int {
 	seen := map[string]int{}
 	for seed := range uint64(300) {
@@ -70,8 +70,7 @@ func TestSyncedDataSurvives(t *testing.T) {
 	}
 }
 
-// TestUnsyncedSubset: of two un-synced writes any subset may survive, the second
-// without the first too.
+// Any subset of two unsynced writes may survive, including the second without the first.
 func TestUnsyncedSubset(t *testing.T) {
 	m := disk.NewMem()
 	f := create(t, m, "/a")
@@ -94,7 +93,7 @@ func TestUnsyncedSubset(t *testing.T) {
 	}
 }
 
-// TestTornAtSectors: within a write each sector has a fate of its own.
+// Each sector of a write is kept or lost independently.
 func TestTornAtSectors(t *testing.T) {
 	m := disk.NewMem()
 	f := create(t, m, "/a")
@@ -141,8 +140,7 @@ func sectorKind(s string) string {
 	return "garbage"
 }
 
-// TestNamesNeedSyncDir: a created, renamed or removed name is durable only
-// after its directory was synced, whatever was done to the file.
+// A creation, rename or removal is durable only after its directory is synced, even if the file was synced.
 func TestNamesNeedSyncDir(t *testing.T) {
 	m := disk.NewMem()
 	f := create(t, m, "/tmp")
@@ -186,7 +184,7 @@ func TestRenameBeforeData(t *testing.T) {
 	}
 }
 
-// TestSizeAndDataPersistApart: a longer file of zeros, and data cut off.
+// Size and data persist independently: a file may be extended with zeros, or its data may be cut off.
 func TestSizeAndDataPersistApart(t *testing.T) {
 	m := disk.NewMem()
 	f := create(t, m, "/a")
@@ -204,8 +202,7 @@ func TestSizeAndDataPersistApart(t *testing.T) {
 	}
 }
 
-// TestKillLosesNothing: nothing is lost at a kill, but nothing gets durable
-// either; old handles and locks are dead.
+// A kill loses nothing and makes nothing durable. It invalidates old handles and locks.
 func TestKillLosesNothing(t *testing.T) {
 	m := disk.NewMem()
 	f := create(t, m, "/a")
@@ -307,7 +304,7 @@ func TestFullDiskRefusesGrowth(t *testing.T) {
 	must(t, f.Truncate(4096))
 	g := create(t, m, "/b")
 	must(t, g.Allocate(4096))
-	must(t, m.Rename("/b", "/a")) // frees what it replaces
+	must(t, m.Rename("/b", "/a")) // frees the replaced file's space
 	if m.Used() != 4096 {
 		t.Errorf("used %d", m.Used())
 	}
@@ -404,7 +401,7 @@ func memModel(t *rapid.T) {
 		"go on with a copy": func(t *rapid.T) {
 			old := m
 			m = m.Clone()
-			// What happens to the original must not show in the copy.
+			// Changes to the original must not affect the copy.
 			_ = old.Poke("/a", 0, make([]byte, min(1, len(now))))
 			_, _ = f.WriteAt([]byte("original"), 3)
 			if f, err = m.Open("/a"); err != nil {

@@ -1,9 +1,9 @@
-// Package disk implements the file systems behind package vfs: the operating
-// system's (OS) and an in-memory one that can crash (Mem). It also has what only
-// Holdfast itself needs: read-only access, and fault injection for the simulator.
+// Package disk implements the file systems behind package vfs: the operating system's ([OS]) and an in-memory file
+// system that simulates crashes ([Mem]). It also contains the parts that vfs does not export: read-only access, and
+// fault injection for the simulator.
 //
-// Package vfs documents the durability contract and the methods of FS and File.
-// Every implementation passes disktest.Run.
+// Package vfs documents the durability contract and the methods of FS and File. Every implementation passes
+// disktest.Run.
 package disk
 
 import (

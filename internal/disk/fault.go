@@ -5,37 +5,35 @@ import (
 	"strings"
 )
 
-// ErrIO is an input/output error for injected faults.
+// ErrIO is the error of injected I/O faults.
 var ErrIO = errors.New("disk: input/output error (injected)")
 
-// ErrStopped is what every operation returns once a Mem was stopped.
+// ErrStopped is the error of every operation after StopAt has stopped a Mem.
 var ErrStopped = errors.New("disk: stopped (injected)")
 
-// Fault is what an Injector does to one operation. The zero Fault lets it pass.
+// Fault is an Injector's decision for one operation. The zero value lets the operation succeed.
 type Fault struct {
 	// Err makes the operation fail with this error.
 	Err error
-	// Stored bytes of a failing write reach the file all the same.
+	// Stored is the number of bytes of a failing write that still reach the file.
 	Stored int
-	// Lost acknowledges a write that is never stored. Ignored when Err is set
-	// and for all but writes.
+	// Lost makes a write report success without storing its data. It is ignored if Err is set, and for other
+	// operations.
 	Lost bool
-	// Shift lets a read return what lies so many bytes further on (a misdirected
-	// read). Ignored when Err is set and for all but reads.
+	// Shift makes a read return the data that is Shift bytes further into the file (a misdirected read). It is ignored
+	// if Err is set, and for other operations.
 	Shift int64
-	// Wait, if set, is called before the operation takes effect, without the
-	// Mem's lock: other operations and crashes may happen meanwhile. An error of
-	// Wait replaces Err.
+	// Wait, if not nil, is called before the operation takes effect. The Mem's lock is released during the call, so
+	// other operations and crashes can happen. An error from Wait replaces Err.
 	Wait func() error
 }
 
-// Injector decides about each operation of a Mem before it happens. It is
-// called with the Mem's lock held and must not call it back.
+// Injector chooses the fault for each operation of a Mem, before the operation runs. It is called with the Mem's lock
+// held, and must not call the Mem's methods.
 type Injector func(Op) Fault
 
-// StopAt lets the first k operations that change the disk pass and fails all
-// others from then on, the k-th included if k is 1: StopAt(1) lets none pass.
-// It returns the injector of "crash at disk operation k".
+// StopAt returns an injector that simulates a crash at the k-th operation that changes the disk. That operation and all
+// later operations fail with ErrStopped, so StopAt(1) allows no change.
 func StopAt(k int) Injector {
 	seen := 0
 	return func(op Op) Fault {
@@ -49,11 +47,11 @@ func StopAt(k int) Injector {
 	}
 }
 
-// Times is the count for a FailOn injector that fails operations for ever.
+// Times, as the count of FailOn, fails all operations from the n-th on.
 const Times = int(^uint(0) >> 1)
 
-// FailOn fails the n-th to (n+count-1)-th operations of a kind on names that
-// contain part, counted from 1, with err.
+// FailOn returns an injector that fails count operations with err, starting with the n-th (counted from 1). Only
+// operations of the given kind on names that contain part are counted.
 func FailOn(kind OpKind, part string, n, count int, err error) Injector {
 	seen := 0
 	return func(op Op) Fault {
@@ -68,8 +66,7 @@ func FailOn(kind OpKind, part string, n, count int, err error) Injector {
 	}
 }
 
-// LoseWrites acknowledges the n-th to (n+count-1)-th writes to names that
-// contain part without storing them.
+// LoseWrites is like FailOn for writes, but the affected writes report success and store nothing.
 func LoseWrites(part string, n, count int) Injector {
 	strike := FailOn(OpWrite, part, n, count, ErrIO)
 	return func(op Op) Fault { return Fault{Lost: strike(op).Err != nil} }

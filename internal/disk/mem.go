@@ -10,18 +10,15 @@ import (
 	"sync"
 )
 
-// Mem is a file system in memory that remembers what is durable. It tracks,
-// for each file, the durable content and every write since the last sync, and
-// for each directory the names that were changed since it was synced. Crash
-// turns that into a disk as a power loss may leave it.
+// Mem is an in-memory file system that tracks durability. For each file it keeps the durable content and every write
+// since the last sync, and for each directory the changes since its last sync. From these, Crash derives a state that a
+// power loss could leave.
 //
-// Equal calls give equal results: all randomness comes from the generators that
-// are passed in. Methods may be called from several goroutines; whether runs
-// are then repeatable depends on the callers.
+// Mem is deterministic: all randomness comes from the generators that callers pass in. It is safe for concurrent use,
+// but concurrent runs are repeatable only if the callers order their calls.
 //
 // Invariants:
-//  1. names is what a running process sees; durable plus a subset of changes
-//     is what a crash leaves.
+//  1. names is the view of a running process. A crash leaves durable plus a subset of changes.
 //  2. Pages are immutable, and shared between copies of a Mem.
 type Mem struct {
 	mu sync.Mutex
@@ -34,27 +31,27 @@ type Mem struct {
 	// listings caches the result of List by directory. link and unlink keep the cache current.
 	listings map[string][]string
 
-	// generation counts the kills; a handle of an older one is dead.
+	// generation counts the calls of Kill. A handle from an earlier generation is closed.
 	generation uint64
 	ops        uint64
 	inject     Injector
 	onOp       func(Op, error)
 
-	// space bounds used; negative means no bound.
+	// space is the limit for used, in bytes. A negative value means no limit.
 	space, used int64
 }
 
-// nameChange is a change of a name that is not durable yet.
+// nameChange is a directory change that is not yet durable.
 type nameChange struct {
 	kind     OpKind // OpCreate, OpRename or OpRemove
-	old, new string // new is the name that is made; old the name that goes
+	old, new string // the name that is removed, and the name that is created
 	node     *inode
 	op       uint64 // the number of the operation that made the change
-	// overtaken: a later rename of the file into another directory is durable.
+	// overtaken is set if a later rename of the file into another directory is already durable.
 	overtaken bool
 }
 
-// dir is the directory whose sync makes the change durable.
+// dir returns the directory whose sync makes the change durable.
 func (c nameChange) dir() string {
 	if c.new != "" {
 		return dirOf(c.new)
@@ -62,7 +59,7 @@ func (c nameChange) dir() string {
 	return dirOf(c.old)
 }
 
-// clean accepts the separator of the system, as OS does.
+// clean normalizes a name. Like OS, it accepts the platform's path separator.
 func clean(name string) string {
 	name = filepath.ToSlash(name)
 	if name != "" && name[0] != '.' && name[len(name)-1] != '/' && !strings.Contains(name, "/.") && !strings.Contains(name, "//") {
@@ -71,8 +68,7 @@ func clean(name string) string {
 	return path.Clean(name)
 }
 
-// dirOf is path.Dir for a clean name. It saves cleaning the result, which a listing would do
-// for every file.
+// dirOf is path.Dir for a clean name. It skips cleaning the result, which a listing would otherwise do for every file.
 func dirOf(name string) string {
 	if i := strings.LastIndexByte(name, '/'); i >= 0 {
 		return name[:max(i, 1)]
@@ -93,52 +89,52 @@ func NewMem() *Mem {
 	}
 }
 
-// SetInjector installs the function that decides about faults; nil removes it.
+// SetInjector installs an injector, or removes it if f is nil.
 func (m *Mem) SetInjector(f Injector) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.inject = f
 }
 
-// OnOp installs a tracer, which is called with each operation and its outcome;
-// nil removes it. It runs with the lock held and must not call the Mem.
+// OnOp installs a tracer, or removes it if f is nil. The tracer is called with each operation and its result. It runs
+// with the lock held, and must not call the Mem's methods.
 func (m *Mem) OnOp(f func(Op, error)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.onOp = f
 }
 
-// Ops counts the operations so far, failed ones included.
+// Ops returns the number of operations so far, including failed operations.
 func (m *Mem) Ops() uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.ops
 }
 
-// SetSpace bounds the bytes that all files may occupy, in whole pages; a
-// negative bound means none. Operations that need more fail with ErrNoSpace.
+// SetSpace limits the total size of all files, each rounded up to whole pages. Operations that need more space fail
+// with ErrNoSpace. A negative value removes the limit.
 func (m *Mem) SetSpace(bytes int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.space = bytes
 }
 
-// Space returns the bound that SetSpace has set, which is negative if there is none.
+// Space returns the limit set by SetSpace, or a negative value if there is none.
 func (m *Mem) Space() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.space
 }
 
-// Used is the space that all files occupy, in bytes.
+// Used returns the space that all files occupy, in bytes.
 func (m *Mem) Used() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.used
 }
 
-// Unsynced counts what a power loss could still take of a file: writes, and the
-// name itself.
+// Unsynced returns the number of a file's changes that a power loss could still undo, including the creation of its
+// name.
 func (m *Mem) Unsynced(name string) (n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -153,8 +149,7 @@ func (m *Mem) Unsynced(name string) (n int) {
 	return n
 }
 
-// do runs one operation: it calls the injector, carries the operation out and
-// calls the tracer.
+// do runs one operation: it calls the injector, executes the operation and calls the tracer.
 func (m *Mem) do(op Op, run func(Fault) error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -335,7 +330,8 @@ func (m *Mem) SyncDir(dir string) error {
 	})
 }
 
-// markOvertaken marks the earlier changes that must not take a file's durable name back.
+// markOvertaken marks a file's earlier unsynced directory changes after a rename of the file has become durable, so
+// that a crash cannot use them to undo the rename.
 func markOvertaken(earlier []nameChange, durable nameChange) {
 	if durable.kind != OpRename {
 		return
@@ -360,9 +356,8 @@ func (m *Mem) checkDir(dir string) error {
 	return nil
 }
 
-// applyName carries a change of a name over to the durable names. A file has
-// one name, so a rename whose older changes were lost takes the older durable
-// name along.
+// applyName applies a directory change to the durable names. A file has only one name, so a rename also removes the
+// file's previous durable name, even if the changes in between were lost.
 func applyName(names map[string]*inode, c nameChange) {
 	if c.kind == OpRemove {
 		if names[c.old] == c.node {

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 )
 
-// memFile is an open handle. It outlives a removal of the name, not a Kill.
+// memFile is an open file. It stays valid after its name is removed, but not after Kill.
 type memFile struct {
 	m          *Mem
 	node       *inode
@@ -69,7 +69,7 @@ func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 	return n, err
 }
 
-// grow takes the space that a size needs.
+// grow accounts for the space that the file needs at the given size, or returns ErrNoSpace.
 func (f *memFile) grow(size int64) error {
 	more := roundUp(max(size, f.node.size)) - f.node.space()
 	if f.m.space >= 0 && more > 0 && f.m.used+more > f.m.space {
@@ -130,8 +130,8 @@ func (f *memFile) SyncData() error {
 		}
 		switch {
 		case errors.Is(fault.Err, ErrStopped):
-			// The machine stops before the sync: what is pending stays pending, to
-			// be kept, lost or torn by the Crash that follows.
+			// The machine stops before the sync. The pending changes stay pending, and the following Crash keeps, loses
+			// or tears them.
 		case fault.Err != nil:
 			f.node.syncFailed()
 		default:

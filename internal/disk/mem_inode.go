@@ -3,26 +3,24 @@ package disk
 import "slices"
 
 const (
-	// pageBytes is the unit of copying and of the page cache's dirt.
+	// pageBytes is the granularity of copy-on-write and of dirty pages in the page cache.
 	pageBytes = 4096
-	// sectorBytes is the unit that a power loss tears.
+	// sectorBytes is the granularity of torn writes.
 	sectorBytes = 512
-	// pendingBytesMax bounds what a file remembers of its un-synced writes.
-	// Above it the oldest are written back, as a kernel does after a while.
+	// pendingBytesMax limits a file's unsynced data. Above it, the file is written back, as the kernel would eventually
+	// do.
 	pendingBytesMax = 32 << 20
 )
 
-// inode is a file's content.
+// inode holds a file's content.
 //
 // Invariants:
-//  1. pages is what a reader sees; a hole is zeros, and so is all of the
-//     last page above size.
-//  2. saved holds the durable content of every page that differs from it
-//     because of pending changes; stale of those whose sync failed.
-//  3. Replaying all of pending onto the durable content and size gives what a
-//     reader sees, except for stale pages.
+//  1. pages is the content that reads return. Holes, and the part of the last page beyond size, are zeros.
+//  2. saved holds the durable content of each page that pending has modified, and stale that of each page whose sync
+//     failed.
+//  3. Replaying pending onto the durable content and size yields pages, except for stale pages.
 type inode struct {
-	// name is the present name, linked whether it still has one.
+	// name is the file's current name. linked is false once the file is removed or replaced.
 	name   string
 	linked bool
 	// durableName is the last name that became durable.
@@ -36,15 +34,15 @@ type inode struct {
 	pending     []change
 	pendingSize int64
 
-	// handles counts the files that were opened and not closed.
+	// handles counts the open handles.
 	handles int
 }
 
-// change is an un-synced write, truncation or allocation.
+// change is an unsynced write, truncation or allocation.
 type change struct {
 	kind OpKind // OpWrite, OpTruncate, OpAllocate
-	off  int64  // OpWrite: where; else the size asked for
-	// OpWrite: the number of bytes, and the bytes, split at the file's page boundaries.
+	off  int64  // the offset for OpWrite; otherwise the requested size
+	// The length and the data of an OpWrite. The data is split at the file's page boundaries.
 	size   int
 	pieces []page
 }
@@ -65,7 +63,7 @@ func newInode(name string) *inode {
 	return &inode{name: name, linked: true}
 }
 
-// space is what the file occupies, in bytes: whole pages, holes counted.
+// space returns the bytes that the file occupies: its size rounded up to whole pages, including holes.
 func (n *inode) space() int64 { return roundUp(n.size) }
 
 func roundUp(size int64) int64 { return (size + pageBytes - 1) / pageBytes * pageBytes }
@@ -77,7 +75,7 @@ func (n *inode) page(i int) page {
 	return page{}
 }
 
-// setPage replaces page i in what readers see.
+// setPage replaces page i in the content that reads return.
 func (n *inode) setPage(i int, p page) {
 	if i >= len(n.pages) {
 		n.pages = append(n.pages, make([]page, i+1-len(n.pages))...)
@@ -98,8 +96,7 @@ func (n *inode) dirty(i int, p page) {
 	n.setPage(i, p)
 }
 
-// put copies data to off in what readers see, without touching the size. It returns a copy of
-// data, split at the page boundaries.
+// put writes data at off, without changing the size. It returns a copy of data, split at the page boundaries.
 func (n *inode) put(data []byte, off int64) []page {
 	pieces := splitPages(data, off)
 	n.pages = slices.Grow(n.pages, max(0, int(off/pageBytes)+len(pieces)-len(n.pages)))
@@ -116,7 +113,7 @@ func (n *inode) put(data []byte, off int64) []page {
 	return pieces
 }
 
-// get copies what readers see at off; the range must lie below size.
+// get reads data at off. The range must be within the file's size.
 func (n *inode) get(data []byte, off int64) {
 	for len(data) > 0 {
 		i, at, k := inPage(off, len(data))
@@ -125,8 +122,7 @@ func (n *inode) get(data []byte, off int64) {
 	}
 }
 
-// getShifted copies what lies shift bytes behind the range that was asked for;
-// zeros beyond the end.
+// getShifted reads data at off+shift, and fills the part beyond the end of the file with zeros.
 func (n *inode) getShifted(data []byte, off, shift int64) {
 	if shift == 0 {
 		n.get(data, off)
@@ -139,7 +135,7 @@ func (n *inode) getShifted(data []byte, off, shift int64) {
 	}
 }
 
-// setSize changes the size; what is cut off reads as zeros if it comes back.
+// setSize changes the size. Truncated data reads as zeros if the file grows again.
 func (n *inode) setSize(size int64) {
 	if size < n.size {
 		if i, at, _ := inPage(size, 0); at != 0 && !n.page(i).hole() {
@@ -170,7 +166,7 @@ func (n *inode) allocate(size int64) {
 	n.record(change{kind: OpAllocate, off: size})
 }
 
-// record remembers a change that readers already see as not durable.
+// record adds a change, which reads already see, to the unsynced changes.
 func (n *inode) record(c change) {
 	n.pending = append(n.pending, c)
 	n.pendingSize += int64(c.size)
@@ -179,8 +175,8 @@ func (n *inode) record(c change) {
 	}
 }
 
-// sync makes everything durable except pages whose earlier sync failed and
-// that were not written since: the kernel takes them for clean.
+// sync makes all changes durable, except for pages whose earlier sync failed and that were not rewritten since. The
+// kernel considers those pages clean.
 func (n *inode) sync() {
 	n.saved.clear()
 	clear(n.pending)
@@ -189,9 +185,9 @@ func (n *inode) sync() {
 	n.durableSize = n.size
 }
 
-// syncFailed models what Linux does (ATC'20, "Can applications recover from
-// fsync failures?"): the pages are marked clean, so reads return the new
-// content, a later sync has nothing to do, and a power loss returns the old.
+// syncFailed models a failed sync on Linux ("Can Applications Recover from fsync Failures?", ATC '20). The pages are
+// marked clean, so reads return the new content, a later sync writes nothing, and a power loss restores the old
+// content.
 func (n *inode) syncFailed() {
 	if n.stale == nil {
 		n.stale = map[int]page{}
@@ -204,7 +200,7 @@ func (n *inode) syncFailed() {
 	n.sync()
 }
 
-// poke changes content without an operation, durable content included.
+// poke overwrites both the visible and the durable content, without recording a change.
 func (n *inode) poke(data []byte, off int64) {
 	for len(data) > 0 {
 		i, at, k := inPage(off, len(data))

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// link gives a file a name, in place of the file that has the name.
+// link gives a file a name, replacing any file with that name.
 func (m *Mem) link(name string, node *inode) {
 	dir, base := dirOf(name), path.Base(name)
 	if list, cached := m.listings[dir]; cached && m.names[name] == nil {

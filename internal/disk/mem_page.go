@@ -6,12 +6,11 @@ import (
 	"strings"
 )
 
-// page is the content of one page, or of a part of one. It is immutable, so copies of a Mem,
-// durable content and un-synced writes share pages freely. The zero value is a hole, which
-// reads as zeros.
+// page is the content of a page, or of part of a page. It is immutable, so copies of a Mem, durable content and
+// unsynced writes can share pages. The zero value is a hole, which reads as zeros.
 //
-// A page omits the zeros between its head and its tail. Most blocks of a WAL consist of a short
-// batch, padding and a trailer, and copying the padding would dominate a simulated disk's cost.
+// A page omits the zeros between its head and its tail. Most blocks of a WAL consist of a short batch, padding and a
+// trailer, and copying the padding would dominate a simulated disk's cost.
 type page struct {
 	head, tail string
 }
@@ -88,7 +87,7 @@ func appendPage(memory *strings.Builder, b []byte, head int) page {
 
 func (p page) hole() bool { return p.tail == "" }
 
-// read fills b from offset at on. size is the length of the bytes that p was made from.
+// read fills b with the bytes at offset at. size is the length of the data that p was created from.
 func (p page) read(b []byte, at, size int) {
 	if at < len(p.head) {
 		k := copy(b, p.head[at:])
@@ -105,7 +104,7 @@ func (p page) read(b []byte, at, size int) {
 	}
 }
 
-// patched returns the whole page p with data at offset at.
+// patched returns a copy of the full page p, with data written at offset at.
 func (p page) patched(at int, data []byte) page {
 	if at >= len(p.head) && at+len(data) <= pageBytes-tailBytes { // an append
 		return page{head: p.head + string(zeros[len(p.head):at]) + string(data), tail: cmp.Or(p.tail, zeroTail)}
@@ -116,8 +115,8 @@ func (p page) patched(at int, data []byte) page {
 	return newPage(b[:])
 }
 
-// inPage returns the page that offset off lies in, the offset within that page, and how many
-// of size bytes from there on the page holds.
+// inPage returns the number i of the page that contains off, the offset at within that page, and the number k of bytes
+// of [off, off+size) in that page.
 func inPage(off int64, size int) (i, at, k int) {
 	at = int(off % pageBytes)
 	return int(off / pageBytes), at, min(size, pageBytes-at)

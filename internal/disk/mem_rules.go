@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// What OS refuses on Windows, Mem refuses everywhere, so that tests and the simulator find a violation on any system.
+// Mem rejects on every platform the operations that OS rejects on Windows, so that tests and the simulator detect a
+// violation anywhere.
 var (
 	errReplacesOpen = fmt.Errorf("on Windows, a file from another directory can't replace an open file: %w", fs.ErrPermission)
 	errNotPortable  = fmt.Errorf("the name is not valid on Windows: %w", fs.ErrInvalid)

@@ -6,7 +6,7 @@ import "slices"
 // proportional to its entries, which matters because every sync clears it.
 type savedPages struct {
 	list     []savedPage
-	position []int32 // by page number: 1 + the index in list, or 0
+	position []int32 // by page number: the index in list plus 1, or 0 if the page is not saved
 }
 
 type savedPage struct {

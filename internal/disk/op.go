@@ -35,8 +35,8 @@ func (k OpKind) String() string {
 	return fmt.Sprintf("op(%d)", uint8(k))
 }
 
-// Changes reports whether the operation may change what a later power loss
-// leaves behind. Crash tests need to stop only at these.
+// Changes reports whether the operation can affect the state after a power loss. Crash tests need to stop only at these
+// operations.
 func (k OpKind) Changes() bool {
 	switch k {
 	case OpOpen, OpList, OpRead, OpLock:
@@ -45,17 +45,17 @@ func (k OpKind) Changes() bool {
 	return true
 }
 
-// Op is one operation as a Mem sees it, before it is carried out.
+// Op describes an operation on a Mem, before it is executed.
 type Op struct {
-	// N numbers the operations of a Mem from 1.
+	// N is the operation's sequence number, starting at 1.
 	N    uint64
 	Kind OpKind
-	// Name is the file's or directory's path; for OpRename the old name.
+	// Name is the path of the file or directory. For OpRename it is the old name.
 	Name string
 	// NewName is OpRename's target.
 	NewName string
-	// Offset and Size are the byte range of OpRead and OpWrite; Size is the
-	// wanted size for OpTruncate and OpAllocate.
+	// Offset and Size are the byte range of OpRead and OpWrite. For OpTruncate and OpAllocate, Size is the requested
+	// size.
 	Offset, Size int64
 }
 

@@ -14,12 +14,11 @@ import (
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 )
 
-// OS is the operating system's file system. Names are used as they are, so a
-// relative name is relative to the working directory.
+// OS is the operating system's file system. Names are passed through unchanged, so a relative name is relative to the
+// working directory.
 //
-// On Linux it preallocates with fallocate, syncs with fdatasync, syncs
-// directories and locks with flock. Other systems don't preallocate and use
-// a full sync. os_windows.go has what Windows needs for names and locks.
+// On Linux it preallocates with fallocate, syncs with fdatasync, syncs directories and locks with flock. Other systems
+// don't preallocate and use a full sync. os_windows.go implements names and locks for Windows.
 type OS struct{}
 
 // Create implements FS.
@@ -40,8 +39,8 @@ func (OS) Open(name string) (File, error) {
 	return &osFile{f: f}, nil
 }
 
-// ReadOnly is OS for those who only look at files: it opens them for reading, also on a
-// disk that is mounted so, and every change fails.
+// ReadOnly is like OS, for tools that only inspect files. It opens files for reading, so it works on a read-only mount,
+// and every modification fails.
 type ReadOnly struct{ OS }
 
 // Open opens an existing file for reading.
@@ -53,8 +52,8 @@ func (ReadOnly) Open(name string) (File, error) {
 	return &osFile{f: f}, nil
 }
 
-// Lock takes the lock that Lock of OS takes, but makes no file for it: where there is none,
-// nobody holds a lock.
+// Lock takes the same lock as OS.Lock, but does not create the lock file. If the file does not exist, no process holds
+// the lock.
 func (ReadOnly) Lock(name string) (io.Closer, error) {
 	f, err := openFile(name, os.O_RDONLY)
 	if errors.Is(err, os.ErrNotExist) {
@@ -68,7 +67,7 @@ func (ReadOnly) Lock(name string) (io.Closer, error) {
 
 var errReadOnly = fmt.Errorf("disk: opened for reading only: %w", fs.ErrPermission)
 
-// Create fails, as all that follows.
+// Create fails.
 func (ReadOnly) Create(string) (File, error) { return nil, errReadOnly }
 
 // Rename fails.
@@ -145,8 +144,8 @@ type osLock struct {
 	unlock func()
 }
 
-// Close gives the lock up. The file stays: removing it would let two
-// processes hold locks on two files of one name.
+// Close releases the lock. It keeps the file, because removing it would let two processes lock two different files with
+// the same name.
 func (l *osLock) Close() error {
 	l.unlock()
 	return l.f.Close()
@@ -198,16 +197,15 @@ func (f *osFile) SyncData() error { return translate(syncData(f.f)) }
 
 func (f *osFile) Close() error { return f.f.Close() }
 
-// Uncache gives up what the system keeps in memory of a file that is synced, so that the
-// next reads come from the device. It does nothing where that can't be asked for.
+// Uncache asks the kernel to drop a synced file from the page cache, so that later reads come from the device. It does
+// nothing on platforms that don't support this.
 func Uncache(f File) {
 	if f, ok := f.(*osFile); ok {
 		uncache(f.f)
 	}
 }
 
-// translate makes a full device recognisable as ErrNoSpace on every system;
-// the original error stays in the chain.
+// translate wraps each platform's errors for a full disk or quota in ErrNoSpace. The original error stays in the chain.
 func translate(err error) error {
 	if err != nil && platform.Is(err, syscall.ENOSPC, syscall.EDQUOT) && !errors.Is(err, ErrNoSpace) {
 		return fmt.Errorf("%w: %w", ErrNoSpace, err)
@@ -215,15 +213,14 @@ func translate(err error) error {
 	return err
 }
 
-// OpenToOthers reports whether a file's mode lets other users access it. On Windows the mode
-// says nothing about that: access control lists decide.
+// OpenToOthers reports whether a file's mode lets other users access it. It returns false on Windows, where access
+// control lists decide instead.
 func OpenToOthers(info fs.FileInfo) bool {
 	return runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0
 }
 
-// Passing reports whether an error says nothing about the disk and its files: the process
-// or the machine lacks something else, file descriptors for example. The same operation may
-// succeed later.
+// Passing reports whether an error is transient and unrelated to the disk and its files, such as a shortage of file
+// descriptors or memory. The same operation may succeed later.
 func Passing(err error) bool {
 	return platform.Is(err, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EAGAIN, syscall.EINTR)
 }

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// retry repeats a system call that a signal interrupted before it began.
+// retry repeats a system call that fails with EINTR.
 func retry(call func() error) error {
 	for {
 		if err := call(); !errors.Is(err, unix.EINTR) {
@@ -16,8 +16,7 @@ func retry(call func() error) error {
 	}
 }
 
-// syncData uses fdatasync: it skips the inode's times, which are not needed,
-// but not its size.
+// syncData uses fdatasync, which persists the file's size but skips its timestamps.
 func syncData(f *os.File) error {
 	return wrapPath("fdatasync", f, retry(func() error { return unix.Fdatasync(int(f.Fd())) }))
 }
@@ -27,7 +26,7 @@ func allocate(f *os.File, size int64) error {
 	return wrapPath("fallocate", f, err)
 }
 
-// uncache only advises: if the system doesn't follow, reads come from memory as before.
+// uncache is only advice. If the kernel ignores it, reads still come from the page cache.
 func uncache(f *os.File) {
 	_ = retry(func() error { return unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) })
 }

@@ -11,7 +11,7 @@ import (
 // flush its cache, F_FULLFSYNC; on Windows it is FlushFileBuffers).
 func syncData(f *os.File) error { return f.Sync() }
 
-// allocate is not offered; the caller grows a sparse file.
+// allocate is unsupported, so the caller grows a sparse file instead.
 func allocate(*os.File, int64) error { return errors.ErrUnsupported }
 
 func uncache(*os.File) {}

@@ -8,5 +8,5 @@ func openFile(name string, flag int) (*os.File, error) { return os.OpenFile(name
 func rename(oldname, newname string) error             { return os.Rename(oldname, newname) }
 func remove(name string) error                         { return os.Remove(name) }
 
-// isRemoved is false: a removed file loses its name at once.
+// isRemoved returns false, because a removed file loses its name immediately.
 func isRemoved(string) bool { return false }

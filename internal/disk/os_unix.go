@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lockFile takes a flock: it belongs to the open file, so it ends with the
-// process however that ends, and two opens in one process exclude each other.
+// lockFile takes a flock. The lock belongs to the open file, so it is released however the process exits, and two opens
+// in one process exclude each other.
 func lockFile(f *os.File) (unlock func(), err error) {
 	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {

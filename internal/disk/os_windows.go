@@ -35,7 +35,8 @@ func openFile(name string, flag int) (*os.File, error) {
 	return os.NewFile(uintptr(h), name), nil
 }
 
-// createFile takes long names, too: Go's runtime has enabled them for the process.
+// createFile calls CreateFile with all sharing modes. Long paths work, because Go's runtime enables them for the
+// process.
 func createFile(name string, access, mode, attributes uint32) (windows.Handle, error) {
 	wide, err := windows.UTF16PtrFromString(name)
 	if err != nil {
@@ -48,7 +49,8 @@ func createFile(name string, access, mode, attributes uint32) (windows.Handle, e
 // busyPatience is how long an operation waits for another program, such as a virus scanner, to close a file.
 const busyPatience = 2 * time.Second
 
-// whileBusy repeats an operation while it fails with one of the given errors, none of which may leave an effect.
+// whileBusy retries an operation for up to busyPatience while it fails with one of the given errors. An operation that
+// fails with these errors must have had no effect.
 func whileBusy(operation func() error, busy ...error) error {
 	deadline := time.Now().Add(busyPatience)
 	for pause := time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
@@ -64,7 +66,8 @@ func isAny(err error, targets ...error) bool {
 	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
 }
 
-// rename replaces an open file only on NTFS. A member does that when it receives a snapshot that it has, and is reading.
+// rename can replace an open file only on NTFS. A member needs that when it receives a snapshot that it already has and
+// is reading.
 func rename(oldname, newname string) error {
 	return whileBusy(func() error {
 		err := os.Rename(oldname, newname)
@@ -89,13 +92,14 @@ func replaceOpen(oldname, newname string) bool {
 	return root.Rename(filepath.Base(oldname), filepath.Base(newname)) == nil
 }
 
-// removedPrefix begins the name of a file that was removed and may still be open.
+// removedPrefix is the name prefix of a removed file that may still be open.
 const removedPrefix = ".removed-"
 
 func isRemoved(base string) bool { return strings.HasPrefix(base, removedPrefix) }
 
-// remove frees a file's name at once. On some file systems a deleted file keeps its name until its last handle is
-// closed, and can be neither opened nor created meanwhile. So the file first gets a name that List omits.
+// remove frees a file's name immediately. On some file systems a deleted file keeps its name until its last handle is
+// closed, and the name can be neither opened nor created meanwhile. remove therefore first renames the file to a name
+// that List omits.
 func remove(name string) error {
 	info, err := os.Lstat(name)
 	if err != nil {
@@ -124,9 +128,9 @@ func sweep(dir string) {
 	}
 }
 
-// lockFile takes a lock that belongs to the open file, so it ends with the process, and two opens in one process
-// exclude each other. Windows blocks reads of a locked range: the range lies beyond the file's end, so that a copy of
-// the directory succeeds.
+// lockFile takes a lock that belongs to the open file, so it is released when the process exits, and two opens in one
+// process exclude each other. Windows blocks reads of a locked range, so the range is beyond the end of the file, and
+// the directory can still be copied.
 func lockFile(f *os.File) (unlock func(), err error) {
 	h, beyond := windows.Handle(f.Fd()), windows.Overlapped{OffsetHigh: 1}
 	err = windows.LockFileEx(h, windows.LOCKFILE_EXCLUSIVE_LOCK|windows.LOCKFILE_FAIL_IMMEDIATELY, 0, 1, 0, &beyond)
@@ -139,8 +143,8 @@ func lockFile(f *os.File) (unlock func(), err error) {
 	return func() { _ = windows.UnlockFileEx(h, 0, 1, 0, &beyond) }, nil
 }
 
-// syncDir flushes a directory where the file system and the directory's permissions allow that. Elsewhere names are
-// as durable as the file system makes them by itself.
+// syncDir flushes a directory, if the file system and the directory's permissions allow that. Otherwise the durability
+// of names depends on the file system alone.
 func syncDir(dir string) error {
 	h, err := createFile(dir, windows.GENERIC_WRITE, windows.OPEN_EXISTING, windows.FILE_FLAG_BACKUP_SEMANTICS)
 	if err == nil {

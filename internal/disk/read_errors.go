@@ -23,7 +23,7 @@ type ReadErrors struct {
 	first map[string]error // by file name
 }
 
-// RecordReadErrors returns fs with a record of its failed reads.
+// RecordReadErrors wraps fs to record its failed reads.
 func RecordReadErrors(fs FS) *ReadErrors {
 	return &ReadErrors{FS: fs, first: map[string]error{}}
 }
@@ -37,7 +37,7 @@ func (fs *ReadErrors) Open(name string) (File, error) {
 	return readErrorFile{file, fs, name}, nil
 }
 
-// record returns err.
+// record stores err if it is the file's first I/O error, and returns it.
 func (fs *ReadErrors) record(name string, err error) error {
 	if err == nil || errors.Is(err, io.EOF) || errors.Is(err, ErrNotExist) {
 		return err
@@ -60,7 +60,8 @@ func (fs *ReadErrors) Failed() (texts []string) {
 	return texts
 }
 
-// AfterReadErrors puts failed reads, if there are any, before an error that they may have caused.
+// AfterReadErrors wraps err in ErrUnreadable and lists the failed reads that may have caused it. Without failed reads,
+// it returns err unchanged.
 func AfterReadErrors(failed []string, err error) error {
 	if err == nil || len(failed) == 0 {
 		return err

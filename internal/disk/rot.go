@@ -5,11 +5,11 @@ import (
 	"math/rand/v2"
 )
 
-// The faults below change files at rest: durable content and the page cache
-// alike. They are not counted as operations and go through no injector. Each
-// returns ErrNotExist if there is no such file.
+// The following methods corrupt or inspect files at rest. Corruption affects both the durable content and the page
+// cache. The methods bypass the injector and are not counted as operations. Each returns ErrNotExist if the file does
+// not exist.
 
-// Poke overwrites bytes of a file; the range must lie inside it.
+// Poke overwrites bytes of a file. The range must be within the file.
 func (m *Mem) Poke(name string, off int64, data []byte) error {
 	return m.atRest(name, func(n *inode) error {
 		if off < 0 || off+int64(len(data)) > n.size {
@@ -20,7 +20,7 @@ func (m *Mem) Poke(name string, off int64, data []byte) error {
 	})
 }
 
-// FlipBit flips one bit, counted from the file's first.
+// FlipBit flips one bit, numbered from the start of the file.
 func (m *Mem) FlipBit(name string, bit int64) error {
 	b, err := m.Peek(name, bit/8, 1)
 	if err != nil {
@@ -40,8 +40,7 @@ func (m *Mem) Garbage(name string, off, size int64, rng *rand.Rand) error {
 	return m.Poke(name, off, randomBytes(rng, int(size)))
 }
 
-// Misdirect copies size bytes of one file over another place, as a write that
-// went to the wrong block does.
+// Misdirect copies size bytes of one file to another location, like a write that went to the wrong block.
 func (m *Mem) Misdirect(from string, fromOff int64, to string, toOff, size int64) error {
 	b, err := m.Peek(from, fromOff, size)
 	if err != nil {
@@ -94,7 +93,7 @@ func (m *Mem) Peek(name string, off, size int64) ([]byte, error) {
 	return b, err
 }
 
-// SizeOf is a file's size in bytes, without counting as an operation.
+// SizeOf returns a file's size in bytes, without counting as an operation.
 func (m *Mem) SizeOf(name string) (int64, error) {
 	var size int64
 	err := m.atRest(name, func(n *inode) error { size = n.size; return nil })

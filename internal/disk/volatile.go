@@ -2,9 +2,8 @@ package disk
 
 import "slices"
 
-// Volatile lists the files that a power loss at this moment could take away or
-// change: something that was written to them is not synced, or their name isn't,
-// or their sync has failed.
+// Volatile lists the files that a power loss at this moment could remove or change: those with unsynced data, an
+// unsynced name, or a failed sync.
 func (m *Mem) Volatile() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -18,7 +17,7 @@ func (m *Mem) Volatile() []string {
 	return names
 }
 
-// renamed reports whether a change of this name waits for its directory's sync.
+// renamed reports whether an unsynced directory change involves name.
 func (m *Mem) renamed(name string) bool {
 	return slices.ContainsFunc(m.changes, func(c nameChange) bool { return c.new == name || c.old == name })
 }

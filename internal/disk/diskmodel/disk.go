@@ -14,13 +14,13 @@ import (
 const (
 	// blockBytes is the unit in which a sync writes. A sync without new data, or of a directory, writes one block.
 	blockBytes = 4096
-	// window is the period over which a limit applies. An idle disk admits this period's I/O at once.
+	// window is the period over which a limit is averaged. An idle disk admits one window's I/O without delay.
 	window = 50 * time.Millisecond
 	// forever bounds computed durations, so that their sums can't overflow. It is about 36 years.
 	forever = 1 << 60
 )
 
-// Disk is the state of one disk: the balances of its limits. A Disk is not safe for concurrent use.
+// Disk is the state of one disk: the token balances of its limits. A Disk is not safe for concurrent use.
 type Disk struct {
 	profile         *Profile
 	random          *rand.Rand
@@ -32,16 +32,17 @@ func New(p *Profile, random *rand.Rand, now time.Duration) *Disk {
 	return &Disk{p, random, newLimiter(p.IOPS, p.Credits, now), newLimiter(p.Bandwidth, p.Credits, now)}
 }
 
-// Sync returns the duration of a sync that begins now and writes this many bytes. The sync ends when its latency has
-// passed and both limits have admitted all of its I/O. The latencies of concurrent syncs overlap, and the limits serve
-// syncs in the order of the calls. now must not decrease.
+// Sync returns the duration of a sync that begins at now and writes the given number of bytes. The sync ends when its
+// latency has passed and both limits have admitted all of its I/O. The latencies of concurrent syncs overlap, and the
+// limits serve syncs in the order of the calls. now must not decrease.
 func (d *Disk) Sync(now time.Duration, bytes int64) time.Duration {
 	bytes = max(1, ceilDiv(bytes, blockBytes)) * blockBytes
 	latency := d.profile.latency(bytes, d.random.Int64N(RankMax))
 	return max(latency, d.iops.take(now, ceilDiv(bytes, d.profile.ioBytes())), d.bandwidth.take(now, bytes))
 }
 
-// limiter enforces a Limit. The baseline's bucket holds the credits, and the burst's bucket bounds their use.
+// limiter enforces a Limit. The baseline bucket holds the burst credits, and the burst bucket limits the rate at which
+// they are spent.
 type limiter struct{ baseline, burst bucket }
 
 func newLimiter(l Limit, percent int64, now time.Duration) limiter {
@@ -58,9 +59,9 @@ func (m *limiter) take(now time.Duration, tokens int64) time.Duration {
 	return max(m.baseline.take(now, tokens), m.burst.take(now, tokens))
 }
 
-// bucket is a token bucket that counts tokens by the time that they take to accrue.
+// bucket is a token bucket that measures tokens by the time that they take to accrue.
 type bucket struct {
-	rate    int64         // tokens per second; 0: no limit
+	rate    int64         // tokens per second; 0 means no limit
 	depth   time.Duration // the capacity
 	emptyAt time.Duration // the balance is now − emptyAt, up to depth
 }
@@ -71,7 +72,7 @@ func newBucket(rate int64, now time.Duration) bucket {
 	return bucket{rate: rate, depth: depth, emptyAt: now - depth}
 }
 
-// take spends tokens, and returns the time until they have accrued.
+// take spends tokens, and returns how long the caller must wait until they have accrued.
 func (b *bucket) take(now time.Duration, tokens int64) time.Duration {
 	if b.rate == 0 {
 		return 0

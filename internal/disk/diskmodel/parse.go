@@ -49,7 +49,7 @@ var settings = []string{"latency", "iops", "bandwidth", "io-size", "credits"}
 // words are the unread words of a setting.
 type words []string
 
-// next consumes a word; "" at the end.
+// next consumes and returns a word, or returns "" at the end.
 func (w *words) next() (word string) {
 	if len(*w) > 0 {
 		word, *w = (*w)[0], (*w)[1:]
@@ -97,7 +97,7 @@ func (b *Builder) add(setting []string) (err error) {
 	return err
 }
 
-// Profile returns the result of the settings.
+// Profile returns the profile that the settings describe.
 func (b *Builder) Profile() (*Profile, error) {
 	if len(b.profile.Latencies) == 0 {
 		return nil, errors.New(`the profile has no latency; add a setting such as "latency 4KiB p50 1ms p99 5ms"`)
@@ -106,7 +106,7 @@ func (b *Builder) Profile() (*Profile, error) {
 	return &p, nil
 }
 
-// startFrom copies a built-in profile, whose settings later settings replace.
+// startFrom copies a built-in profile. Later settings override its values.
 func (b *Builder) startFrom(name string) error {
 	p := builtIn(name)
 	if p == nil {

@@ -10,7 +10,7 @@ import (
 
 // Profile describes a disk. A Profile doesn't change once a Disk uses it.
 type Profile struct {
-	// Latencies has at least one element, in increasing order of size.
+	// Latencies has at least one element, and is sorted by size.
 	Latencies       []Latency
 	IOPS, Bandwidth Limit
 	// IOBytes is the largest write that counts as one I/O; 0 means 256 KiB.
@@ -19,14 +19,14 @@ type Profile struct {
 	Credits int64
 }
 
-// Latency is the distribution of the time that a write of this size and its sync take, below the limits.
+// Latency is the latency distribution of a write of Bytes and its sync, while no limit is reached.
 type Latency struct {
 	Bytes int64
 	// Quantiles has at least one element. Ranks increase, and times don't decrease.
 	Quantiles []Quantile
 }
 
-// Quantile says that Rank of RankMax syncs take at most Time.
+// Quantile states that the fraction Rank/RankMax of all syncs takes at most Time.
 type Quantile struct {
 	Rank int64
 	Time time.Duration
@@ -35,7 +35,7 @@ type Quantile struct {
 // RankMax is the rank of the slowest sync.
 const RankMax = 1_000_000
 
-// Limit bounds I/Os or bytes per second. The zero value is no limit.
+// Limit limits I/Os or bytes per second. The zero value means no limit.
 type Limit struct {
 	Rate int64
 	// Full credits sustain the rate Burst for the duration For. Both are 0 for a disk without credits.
@@ -45,8 +45,8 @@ type Limit struct {
 
 func (p *Profile) ioBytes() int64 { return cmp.Or(p.IOBytes, 256<<10) }
 
-// latency interpolates linearly between the two nearest sizes. Beyond the largest size, it continues the line through
-// the last two sizes, unless that line falls.
+// latency interpolates linearly between the two nearest sizes. Beyond the largest size it extrapolates from the last
+// two sizes, but never below the smaller of their latencies.
 func (p *Profile) latency(bytes, rank int64) time.Duration {
 	list := p.Latencies
 	if len(list) == 1 || bytes <= list[0].Bytes {

@@ -47,8 +47,8 @@ const (
 	LatencyMax = time.Minute
 )
 
-// parse reads one word. A fraction of the smallest unit is an error only in a number of that unit: "3.000" IOPS is
-// probably meant as 3000.
+// parse parses one word. It rejects a decimal point in a number of the smallest unit, because "3.000" IOPS probably
+// means 3000. Other fractions of the smallest unit are truncated.
 func (q *quantity) parse(word string) (int64, error) {
 	name := strings.TrimLeft(word, "0123456789.")
 	digits := strings.TrimSuffix(word, name)

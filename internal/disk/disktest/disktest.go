@@ -1,4 +1,4 @@
-// Package disktest holds the one conformance test that every disk.FS passes.
+// Package disktest contains the conformance test that every disk.FS must pass.
 package disktest
 
 import (
@@ -12,9 +12,8 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 )
 
-// Run checks that a file system keeps the contract of package disk. open
-// returns a file system and an empty directory on it; it is called once for
-// each part of the test.
+// Run checks that a file system implements the contract of package disk. open returns a file system and an empty
+// directory on it, and is called once for each subtest.
 func Run(t *testing.T, open func(t *testing.T) (fsys disk.FS, dir string)) {
 	parts := []struct {
 		name string
@@ -115,7 +114,7 @@ func renameAndRemove(t *testing.T, fsys disk.FS, dir string) {
 	must(t, fsys.Rename(a, b))
 	must(t, fsys.SyncDir(dir))
 	wantList(t, fsys, dir, "b")
-	write(t, fa, "FROM", 0) // the renamed file lives on in its handle
+	write(t, fa, "FROM", 0) // a handle stays valid after a rename
 	f, err := fsys.Open(b)
 	must(t, err)
 	wantRead(t, f, 0, "FROM a")
@@ -141,7 +140,7 @@ func replaceOpen(t *testing.T, fsys disk.FS, dir string) {
 	must(t, fsys.Rename(a, b))
 	must(t, fsys.SyncDir(dir))
 	wantList(t, fsys, dir, "b")
-	wantRead(t, fb, 0, "from b") // the replaced file lives on in its handle
+	wantRead(t, fb, 0, "from b") // a handle stays valid after its file is replaced
 	f, err := fsys.Open(b)
 	must(t, err)
 	wantRead(t, f, 0, "from a")

@@ -5,19 +5,19 @@ import (
 	"time"
 )
 
-// chance decides which unsynced data reaches the disk early, and which syncs pause. It has a lock of its own, so that
-// no write waits for another file's sync.
+// chance decides which unsynced data reaches the disk early, and which syncs pause. It has its own mutex, so that a
+// write never waits for another file's sync.
 type chance struct {
 	o  VolatileOptions
-	mu sync.Mutex // of o.Rand
+	mu sync.Mutex // guards o.Rand
 }
 
-// draw returns true with a chance of so many thousandths; the caller holds d.mu.
+// draw returns true with the given probability, in thousandths. The caller holds d.mu.
 func (d *chance) draw(thousandths int) bool {
 	return d.o.Rand != nil && d.o.Rand.IntN(1000) < thousandths
 }
 
-// names returns how many of the waiting changes of names become durable now.
+// names returns how many of the pending directory changes become durable now.
 func (d *chance) names(waiting int) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -27,7 +27,7 @@ func (d *chance) names(waiting int) int {
 	return 1 + d.o.Rand.IntN(waiting)
 }
 
-// tear returns how long the next sync pauses half-way.
+// tear returns how long the next sync pauses halfway.
 func (d *chance) tear() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -37,8 +37,8 @@ func (d *chance) tear() time.Duration {
 	return 0
 }
 
-// writeBack decides whether some unsynced data is written back after a write, and returns nil if not. The function that
-// it returns draws the sectors of one page, one bit each.
+// writeBack decides whether some unsynced data is written back after a write, and returns nil if not. Each call of the
+// returned function chooses the sectors of one page, as a bit mask.
 func (d *chance) writeBack() func() uint8 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -46,7 +46,7 @@ func (d *chance) writeBack() func() uint8 {
 		return nil
 	}
 	bits := d.o.Rand.Uint64()
-	return func() uint8 { // a cheap generator (Knuth's MMIX) for a file's many pages, without the lock
+	return func() uint8 { // a cheap generator (Knuth's MMIX), which needs no lock for each of a file's pages
 		bits = bits*6364136223846793005 + 1442695040888963407
 		if bits>>63 == 0 {
 			return 0

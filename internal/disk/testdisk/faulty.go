@@ -14,22 +14,22 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 )
 
-// ErrInjected is the error of failing writes and syncs. It wraps EIO, so that errors.Is takes it for the kernel's
+// ErrInjected is the error of failing writes and syncs. It wraps EIO, so that errors.Is treats it like the kernel's
 // error.
 var ErrInjected = fmt.Errorf("testdisk: injected: %w", syscall.EIO)
 
-// checkEvery is the shortest time between two reads of the control file. A stalled sync reads it at this pace.
+// checkEvery is the minimum interval between reads of the control file. A stalled sync polls the file at this interval.
 const checkEvery = 10 * time.Millisecond
 
-// Condition is the present faults of a disk. The zero value is a healthy disk.
+// Condition describes a disk's current faults. The zero value is a healthy disk.
 type Condition struct {
 	// SyncDelay is added to each sync of a file.
 	SyncDelay time.Duration
-	// Stall keeps syncs from returning at all.
+	// Stall blocks syncs until the condition changes.
 	Stall bool
 	// WriteError is the error of operations that change files, other than syncs: ErrInjected or disk.ErrNoSpace.
 	WriteError error
-	// SyncError is the error of syncs, of files and of folders.
+	// SyncError is the error of file and directory syncs.
 	SyncError error
 	// profile is the valid text of a disk profile, or "".
 	profile string
@@ -46,7 +46,7 @@ var conditionWords = map[string]func(*Condition){
 	"":          func(*Condition) {},
 }
 
-// set reads one word into the condition.
+// set applies one word to the condition.
 func (c *Condition) set(word string) error {
 	if text, ok := strings.CutPrefix(word, "slow="); ok {
 		d, err := time.ParseDuration(text)
@@ -71,7 +71,7 @@ func (c *Condition) set(word string) error {
 	return nil
 }
 
-// ParseCondition reads words separated by commas.
+// ParseCondition parses a comma-separated list of words.
 func ParseCondition(text string) (c Condition, err error) {
 	for word := range strings.SplitSeq(strings.TrimSpace(text), ",") {
 		if err := c.set(strings.TrimSpace(word)); err != nil {
@@ -81,12 +81,11 @@ func ParseCondition(text string) (c Condition, err error) {
 	return c, nil
 }
 
-// Faulty is a disk that is slow, full or broken as its control file says. Methods may be called from several
-// goroutines.
+// Faulty is a disk that is slow, full or failing, as its control file specifies. It is safe for concurrent use.
 type Faulty struct {
 	base     disk.FS
 	preset   Condition
-	control  string    // path of the file; "" for none
+	control  string    // path of the control file; empty for none
 	modelled *Modelled // a layer of base that follows the condition's profile, or nil
 
 	mu      sync.Mutex
@@ -99,8 +98,8 @@ func NewFaulty(base disk.FS, preset Condition, control string) *Faulty {
 	return &Faulty{base: base, preset: preset, control: control, now: preset}
 }
 
-// condition returns the present condition, and reads the control file if that is due. Text that can't be parsed counts
-// as healthy: it may be half written, and is read again soon.
+// condition returns the current condition, and rereads the control file if checkEvery has passed. Invalid text counts
+// as healthy, because the file may be partly written and is reread soon.
 func (f *Faulty) condition() Condition {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -132,8 +131,8 @@ func (f *Faulty) change(op, name string, run func() error) error {
 	return run()
 }
 
-// sync runs a sync after the condition's delay, or fails. After a failed sync a real disk may hold some or all of the
-// data; this one holds none.
+// sync runs a sync after the condition's delay, or fails. After a failed sync, a real disk may have stored some or all
+// of the data; here the underlying sync is skipped.
 func (f *Faulty) sync(op, name string, run func() error) error {
 	c := f.condition()
 	for c.Stall {
@@ -172,7 +171,7 @@ func (f *Faulty) wrap(name string, file disk.File, err error) (disk.File, error)
 // List implements disk.FS.
 func (f *Faulty) List(dir string) ([]string, error) { return f.base.List(dir) }
 
-// Rename implements disk.FS. A full disk still renames.
+// Rename implements disk.FS. It succeeds on a full disk.
 func (f *Faulty) Rename(oldname, newname string) error {
 	if err := f.condition().WriteError; err != nil && !errors.Is(err, disk.ErrNoSpace) {
 		return pathError("rename", oldname, err)
@@ -180,7 +179,7 @@ func (f *Faulty) Rename(oldname, newname string) error {
 	return f.base.Rename(oldname, newname)
 }
 
-// Remove implements disk.FS. A full disk still removes.
+// Remove implements disk.FS. It succeeds on a full disk.
 func (f *Faulty) Remove(name string) error {
 	if err := f.condition().WriteError; err != nil && !errors.Is(err, disk.ErrNoSpace) {
 		return pathError("remove", name, err)
@@ -199,14 +198,14 @@ func (f *Faulty) SyncDir(dir string) error {
 // Lock implements disk.FS.
 func (f *Faulty) Lock(name string) (io.Closer, error) { return f.base.Lock(name) }
 
-// faultyFile is an open file. It passes the other methods on to the base.
+// faultyFile injects faults into the writes and syncs of an open file.
 type faultyFile struct {
 	disk.File
 	f    *Faulty
 	name string
 }
 
-// WriteAt implements disk.File. On a full disk only growing fails; existing blocks can be written.
+// WriteAt implements disk.File. On a full disk, only a write that extends the file fails.
 func (o *faultyFile) WriteAt(p []byte, off int64) (int, error) {
 	err := o.f.condition().WriteError
 	if errors.Is(err, disk.ErrNoSpace) {
@@ -220,7 +219,7 @@ func (o *faultyFile) WriteAt(p []byte, off int64) (int, error) {
 	return o.File.WriteAt(p, off)
 }
 
-// Truncate implements disk.File. A full disk still makes files shorter.
+// Truncate implements disk.File. On a full disk, only extending the file fails.
 func (o *faultyFile) Truncate(size int64) error {
 	return o.grow("truncate", size, func() error { return o.File.Truncate(size) })
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 )
 
-// Modelled is a disk whose syncs take the time that a profile gives them. The wait replaces the real sync, so the real
-// disk may be slower than the profile, and nothing is durable. Without a profile, syncs are real. Methods may be called
-// from several goroutines.
+// Modelled is a disk whose syncs take the time that a profile specifies. The wait replaces the real sync, so the model
+// can be faster than the real disk, and nothing is durable. Without a profile, syncs are real. It is safe for
+// concurrent use.
 type Modelled struct {
 	disk.FS
 	ctx context.Context
@@ -34,7 +34,7 @@ func (m *Modelled) Use(p *diskmodel.Profile) {
 	}
 }
 
-// timerSlack bounds how late a timer of Go's runtime is on an idle machine.
+// timerSlack is the maximum lateness of a Go timer on an idle machine.
 const timerSlack = 2 * time.Millisecond
 
 func (m *Modelled) sync(bytes int64, realSync func() error) error {
@@ -53,7 +53,7 @@ func (m *Modelled) sync(bytes int64, realSync func() error) error {
 	return m.ctx.Err()
 }
 
-// due returns the end of a sync that begins now, or false without a profile.
+// due returns the completion time of a sync that begins now, or false without a profile.
 func (m *Modelled) due(bytes int64) (time.Time, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -34,7 +34,7 @@ func TestProfileReplacesTheRealSync(t *testing.T) {
 		}{
 			{limited, 1 << 20, 950 * ms},              // a new disk admits the I/O of 50 ms at once
 			{limited, 1 << 20, 1000*ms - checkEvery},  // an unchanged profile keeps its balance
-			{limited + " # again", 1 << 20, 950 * ms}, // another text starts anew
+			{limited + " # again", 1 << 20, 950 * ms}, // a different text resets the balance
 			{limited + " # again", 1, 5 * ms},
 			{"healthy", 1, time.Minute},
 		} {

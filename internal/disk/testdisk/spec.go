@@ -11,24 +11,24 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 )
 
-// The chances with which unsynced data survives a power loss. A pause in a sync is longer than a kill takes, and rare
-// enough not to slow the server down.
+// Parameters for the survival of unsynced data in a power loss. The pause in a sync is longer than a kill takes, and
+// rare enough not to slow down the server.
 const (
 	writeBackThousandths = 30
 	tearThousandths      = 15
 	tearPause            = 4 * time.Millisecond
 )
 
-// Parse wraps a disk by a specification, words separated by commas:
+// Parse wraps a disk according to a specification, which is a comma-separated list of words:
 //
-//	powerloss       what was not synced is lost with the process (Volatile)
+//	powerloss       unsynced data is lost when the process exits (Volatile)
 //	slow=20ms       each sync takes this much longer
 //	profile=TEXT    a disk profile on one line, such as aws-gp3, replaces the real syncs (Modelled);
 //	                each change of the text restores the initial credits
-//	stall           syncs don't return
+//	stall           syncs block
 //	write-eio, sync-eio, eio, full
-//	                writes fail, syncs fail, both, or the disk is full
-//	control=PATH    a file with the present condition, in the same words; without it the words above count
+//	                writes fail, syncs fail, both fail, or the disk is full
+//	control=PATH    a file with the current condition, in the same words; while it exists, it overrides them
 func Parse(spec string, base disk.FS) (disk.FS, error) {
 	var preset Condition
 	control, powerloss := "", false
@@ -59,7 +59,8 @@ func Parse(spec string, base disk.FS) (disk.FS, error) {
 	return f, nil
 }
 
-// newRand returns a source with a random seed, since the moment of a kill can't be repeated anyway.
+// newRand returns a randomly seeded generator. A fixed seed would not help, because the timing of a kill is not
+// reproducible.
 func newRand() *rand.Rand {
 	var seed [16]byte
 	_, _ = crand.Read(seed[:]) // never fails (crypto/rand)

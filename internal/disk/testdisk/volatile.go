@@ -14,50 +14,50 @@ import (
 	"github.com/holdfast-db/holdfast/internal/disk"
 )
 
-// unnamedPrefix begins the names, in the base, of files without a durable name.
+// unnamedPrefix is the name prefix, in the base file system, of files that have no durable name yet.
 const unnamedPrefix = ".unnamed-"
 
-// VolatileOptions say how much unsynced data reaches the disk all the same; none with the zero value.
+// VolatileOptions control how much unsynced data still reaches the disk. With the zero value, none does.
 type VolatileOptions struct {
-	// Rand is the source of randomness; nil makes WriteBack and Tear count as zero.
+	// Rand is the source of randomness. If it is nil, WriteBack and Tear are ignored.
 	Rand *rand.Rand
-	// WriteBack is the chance, in thousandths, that some unsynced data is written back after a write or a change of
-	// names.
+	// WriteBack is the probability, in thousandths, that some unsynced data is written back after a write or a
+	// directory change.
 	WriteBack int
-	// Tear is the chance, in thousandths, that a sync pauses half-way, so that a kill is likely to interrupt it.
+	// Tear is the probability, in thousandths, that a sync pauses halfway, so that a kill is likely to interrupt it.
 	Tear int
-	// TearPause is how long it pauses.
+	// TearPause is the duration of that pause.
 	TearPause time.Duration
-	// SkipBaseSync makes a sync write to the base without syncing the base. That is faster, and enough while only
-	// processes are killed and the machine stays up. It doesn't depend on Rand.
+	// SkipBaseSync makes a sync write to the base file system without syncing it. That is faster, and sufficient if
+	// only processes are killed and the machine stays up. It does not depend on Rand.
 	SkipBaseSync bool
 }
 
-// Volatile is a disk that loses unsynced data when its process ends. Methods may be called from several goroutines.
+// Volatile is a disk that loses unsynced data when its process exits. It is safe for concurrent use.
 //
 // Invariants:
-//  1. nodes and gone are the names that the process sees; applying pending to the base gives the same names.
-//  2. A node is in nodes while it has handles, unsynced data, or a change in pending.
-//  3. At most one node stands for a file of the base, so that all handles see the same pages.
+//  1. The process sees the base's names, plus nodes, minus gone. Applying pending to the base yields the same names.
+//  2. A node stays in nodes while it has handles, unsynced data, or a change in pending.
+//  3. Each file of the base has at most one node, so that all handles see the same pages.
 type Volatile struct {
 	base   disk.FS
 	chance *chance
 
-	mu      sync.Mutex // of names; taken before a node's
+	mu      sync.Mutex // guards the names; acquired before a node's mutex
 	nodes   map[string]*node
 	gone    map[string]bool // names of the base that the process removed or renamed
 	pending []nameChange
-	unnamed map[string]bool // files without a name that this process made
+	unnamed map[string]bool // the unnamed files that this process created
 	made    int
 }
 
-// nameChange is a change of names that no SyncDir has made durable.
+// nameChange is a directory change that SyncDir has not yet made durable.
 type nameChange struct {
 	op       disk.OpKind // OpCreate, OpRename or OpRemove
-	old, new string      // new is the name that is made, old the one that goes
+	old, new string      // the name that is removed, and the name that is created
 }
 
-// concerns reports whether the change is of a name in dir.
+// concerns reports whether the change affects a name in dir.
 func (c nameChange) concerns(dir string) bool {
 	return c.new != "" && path.Dir(c.new) == dir || c.old != "" && path.Dir(c.old) == dir
 }
@@ -88,7 +88,7 @@ func (v *Volatile) Create(name string) (disk.File, error) {
 	return n.open(), v.change(nameChange{op: disk.OpCreate, old: unnamed, new: name})
 }
 
-// createUnnamed makes a file that List won't show. Numbers of an earlier process may be taken.
+// createUnnamed creates a file that List omits. It skips the numbers of files that an earlier process left.
 func (v *Volatile) createUnnamed(dir string) (string, disk.File, error) {
 	for {
 		v.made++
@@ -115,7 +115,7 @@ func (v *Volatile) Open(name string) (disk.File, error) {
 	return n.open(), nil
 }
 
-// lookup returns the file of a name. The caller holds v.mu.
+// lookup returns the node for a name, and opens the base's file if necessary. The caller holds v.mu.
 func (v *Volatile) lookup(name string) (*node, error) {
 	if n := v.nodes[name]; n != nil {
 		return n, nil
@@ -166,13 +166,13 @@ func (v *Volatile) Remove(name string) error {
 	return v.change(nameChange{op: disk.OpRemove, old: name})
 }
 
-// change adds a change of names, and sometimes makes the oldest ones durable at once.
+// change records a directory change, and occasionally makes the oldest pending changes durable.
 func (v *Volatile) change(c nameChange) error {
 	v.pending = append(v.pending, c)
 	return v.apply(v.chance.names(len(v.pending)))
 }
 
-// apply makes the first count changes of names in the base, in their order.
+// apply applies the first count pending directory changes to the base, in order.
 func (v *Volatile) apply(count int) error {
 	if count == 0 {
 		return nil
@@ -197,13 +197,13 @@ func (v *Volatile) apply(count int) error {
 	return v.forget()
 }
 
-// forget drops nodes that nothing keeps any more: their names are the base's, their data is synced.
+// forget closes and drops the idle nodes, once no directory change is pending. The base then has their names and data.
 func (v *Volatile) forget() error {
 	if len(v.pending) > 0 {
 		return nil
 	}
 	var first error
-	for name, n := range v.nodes { // in any order: each is closed for itself
+	for name, n := range v.nodes { // the order doesn't matter
 		if !n.idle() {
 			continue
 		}
@@ -267,10 +267,10 @@ func (v *Volatile) List(dir string) ([]string, error) {
 	return names, nil
 }
 
-// MkdirAll implements disk.FS: what it makes is durable when it returns, so there is nothing to keep back.
+// MkdirAll implements disk.FS. New directories are durable when it returns, so nothing is buffered.
 func (v *Volatile) MkdirAll(dir string) error { return v.base.MkdirAll(dir) }
 
-// Lock implements disk.FS, and removes what an earlier holder left without a name.
+// Lock implements disk.FS. It also removes the unnamed files that an earlier holder left.
 func (v *Volatile) Lock(name string) (io.Closer, error) {
 	l, err := v.base.Lock(name)
 	if err != nil {
@@ -281,11 +281,11 @@ func (v *Volatile) Lock(name string) (io.Closer, error) {
 	return l, v.sweep(path.Dir(path.Clean(name)))
 }
 
-// sweep goes through dir and all below it.
+// sweep removes other processes' unnamed files from dir and its subdirectories.
 func (v *Volatile) sweep(dir string) error {
 	names, err := v.base.List(dir)
 	if err != nil {
-		return nil // a file, not a folder
+		return nil // not a directory
 	}
 	for _, base := range names {
 		name := path.Join(dir, base)

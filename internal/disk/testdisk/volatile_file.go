@@ -24,23 +24,23 @@ type node struct {
 
 	mu      sync.Mutex
 	handles int
-	removed bool            // it has no name any more
-	pages   map[int64]*page // by number, those with changes
-	size    int64           // as the process sees it
-	// stored is how many bytes of the base count, −1 for all of them: after an unsynced truncation the base still has
-	// the old ones behind it.
+	removed bool            // the file has no name
+	pages   map[int64]*page // the modified pages, by number
+	size    int64           // including unsynced changes
+	// stored is the number of valid bytes in the base's file, or −1 if all are valid. After an unsynced truncation, the
+	// base still has obsolete data beyond that offset.
 	stored int64
-	dirty  bool // it has unsynced data
+	dirty  bool // the file has unsynced changes
 	err    error
 }
 
-// page is 4 KiB of content, with the sectors that were changed.
+// page holds 4 KiB of content, and records which of its sectors were modified.
 type page struct {
 	data    [pageBytes]byte
-	changed uint8 // a bit a sector
+	changed uint8 // one bit per sector
 }
 
-// newNode takes over an open file of the base.
+// newNode takes ownership of an open file of the base.
 func newNode(v *Volatile, base disk.File) *node {
 	n := &node{chance: v.chance, base: base, pages: map[int64]*page{}, stored: -1}
 	n.size, n.err = base.Size()
@@ -60,7 +60,7 @@ func (n *node) unlink() {
 	defer n.mu.Unlock()
 	n.removed = true
 	if n.handles == 0 {
-		_ = n.base.Close() // nothing can read or write it any more
+		_ = n.base.Close() // the file is no longer reachable
 	}
 }
 
@@ -71,7 +71,7 @@ func (n *node) open() *volatileFile {
 	return &volatileFile{n: n}
 }
 
-// readBase reads what the base has, as the process sees it: zeros behind its end.
+// readBase reads from the base's file. Bytes beyond its valid data are zeros.
 func (n *node) readBase(p []byte, off int64) error {
 	clear(p)
 	if n.stored >= 0 {
@@ -135,7 +135,7 @@ func (n *node) write(p []byte, off int64) error {
 	return nil
 }
 
-// truncate forgets what lies behind the new size, so that growing again shows zeros.
+// truncate sets the size and discards the data beyond it, so that the file reads as zeros if it grows again.
 func (n *node) truncate(size int64) {
 	if size < n.size {
 		for number, pg := range n.pages {
@@ -153,7 +153,7 @@ func (n *node) truncate(size int64) {
 	n.size, n.dirty = size, true
 }
 
-// sync writes all that waits to the base and syncs it. The caller drew tear: how long to pause half-way.
+// sync writes all unsynced changes to the base and syncs it. If tear is positive, it pauses halfway for that long.
 func (n *node) sync(tear time.Duration) error {
 	if n.err != nil {
 		return n.err
@@ -163,7 +163,7 @@ func (n *node) sync(tear time.Duration) error {
 			return n.fail(err)
 		}
 	}
-	numbers := slices.Collect(maps.Keys(n.pages)) // in map order: the kernel has an order of its own, too
+	numbers := slices.Collect(maps.Keys(n.pages)) // in map order, because the kernel's order is arbitrary too
 	for i, number := range numbers {
 		if tear > 0 && i == len(numbers)/2 {
 			time.Sleep(tear)
@@ -184,13 +184,13 @@ func (n *node) sync(tear time.Duration) error {
 	return nil
 }
 
-// fail makes an error of the base final: what the file holds is unknown now.
+// fail makes an error of the base permanent, because the file's content is now unknown.
 func (n *node) fail(err error) error {
 	n.err = err
 	return err
 }
 
-// setBaseSize makes the base as long as the process sees the file.
+// setBaseSize sets the size of the base's file to n.size.
 func (n *node) setBaseSize() error {
 	size, err := n.base.Size()
 	if err != nil || size == n.size {
@@ -199,7 +199,8 @@ func (n *node) setBaseSize() error {
 	return n.base.Truncate(n.size)
 }
 
-// store writes those changed sectors of a page that are in mask. It may write behind the end: the size is set after.
+// store writes the modified sectors of a page that mask selects. It may write beyond the file's size, which sync sets
+// afterwards.
 func (n *node) store(number int64, mask uint8) error {
 	pg := n.pages[number]
 	sectors := pg.changed & mask
@@ -220,8 +221,8 @@ func (n *node) store(number int64, mask uint8) error {
 	return nil
 }
 
-// writeBack stores some sectors of some pages, as a kernel may at any time. They still wait for a sync. A file with
-// a truncation that waits is left alone, for the base's end must go first.
+// writeBack writes random sectors to the base, as the kernel's background writeback may at any time. The sectors remain
+// unsynced. It skips a file with an unsynced truncation, because the truncation must reach the base first.
 func (n *node) writeBack(keep func() (mask uint8)) error {
 	if n.stored >= 0 {
 		return nil
@@ -292,11 +293,11 @@ func (f *volatileFile) Size() (size int64, err error) {
 	return size, err
 }
 
-// Allocate implements disk.File. Blocks are reserved at once, so that a full disk says so here; the size that this
-// gives the file may be durable early, which any disk is free to do.
+// Allocate implements disk.File. It reserves the blocks immediately, so that a full disk fails here. The new size may
+// therefore become durable before a sync, which the contract allows.
 func (f *volatileFile) Allocate(size int64) error {
 	return f.use(func(n *node) error {
-		if n.stored < 0 { // else the base's end is still in the way; growing shows zeros all the same
+		if n.stored < 0 { // otherwise a truncation is pending, and the new range reads as zeros anyway
 			if err := n.base.Allocate(size); err != nil {
 				return err
 			}
@@ -314,7 +315,7 @@ func (f *volatileFile) SyncData() error {
 	return f.use(func(n *node) error { return n.sync(tear) })
 }
 
-// Close implements disk.File. What was not synced stays in memory: closing syncs nothing.
+// Close implements disk.File. It does not sync; unsynced data stays in memory.
 func (f *volatileFile) Close() error {
 	return f.use(func(n *node) error {
 		f.closed = true

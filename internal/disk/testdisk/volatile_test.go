@@ -175,8 +175,7 @@ func compare(t *rapid.T, what string, got, want map[string]string) {
 	}
 }
 
-// TestUnsyncedSectorsMaySurviveKill: with writing back, each unsynced sector is old or new after a kill, and both
-// happen.
+// With writeback, each unsynced sector is either old or new after a kill, and both outcomes occur.
 func TestUnsyncedSectorsMaySurviveKill(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range uint64(200) {
@@ -208,8 +207,7 @@ func TestUnsyncedSectorsMaySurviveKill(t *testing.T) {
 	}
 }
 
-// TestNextLockHolderRemovesUnnamedFiles: files without a name stay while the process that made them holds the lock,
-// and go when the next one takes it.
+// Unnamed files remain while the process that created them holds the lock. The next holder removes them.
 func TestNextLockHolderRemovesUnnamedFiles(t *testing.T) {
 	base := disk.NewMem()
 	must(t, base.MkdirAll("/d/deep"))
