@@ -23,8 +23,8 @@ type Config struct {
 	DataDir string
 	// WALDir is the directory of the log; "" means DataDir.
 	WALDir string
-	// OtherDataDirs are directories in which the member's data may lie as well. Start
-	// doesn't begin a new member while one of them holds one.
+	// OtherDataDirs are other directories that may contain the member's data. Start refuses to create a new member if
+	// one of them does.
 	OtherDataDirs []string
 
 	ListenClientURLs         string
@@ -105,13 +105,13 @@ type Config struct {
 	// that pings more often is disconnected. A TLS port that also serves HTTP
 	// accepts 100 pings a second instead.
 	KeepAliveMinTime time.Duration
-	// The server pings an idle client every KeepAliveInterval and closes its
-	// connection if no answer comes within KeepAliveTimeout.
+	// The server pings an idle client every KeepAliveInterval, and closes the connection if the client doesn't respond
+	// within KeepAliveTimeout.
 	KeepAliveInterval time.Duration
 	KeepAliveTimeout  time.Duration
 
-	// RPCServer answers clients' gRPC: "holdfast" for this project's own server, or
-	// "grpc-go" for the server that etcd uses.
+	// RPCServer selects the gRPC server for clients: "holdfast" for this project's own server, or "grpc-go" for the
+	// server that etcd uses.
 	RPCServer string
 
 	// WatchProgressInterval is the time between progress notifications of an idle
@@ -157,8 +157,8 @@ type Config struct {
 	// ForceNewCluster makes this member, with its data, the only one of a new
 	// cluster.
 	ForceNewCluster bool
-	// Rejoin says what a member does whose disk was emptied, is damaged or is an older
-	// copy: "auto" (or "") lets the cluster take it in again, "never" ends it.
+	// Rejoin controls what a member does if its data directory is empty, corrupt or an older copy. With "auto" (or ""),
+	// it asks the cluster to readmit it. With "never", it stops.
 	Rejoin string
 	// PeerRelay lets members that can't dial each other connect through a common neighbor.
 	PeerRelay bool
@@ -184,8 +184,8 @@ type Config struct {
 	// FeatureGates is a list of NAME=true or NAME=false.
 	FeatureGates string
 
-	// The member logs a warning when it takes longer than WarningApply to apply an
-	// entry, or longer than WarningUnary to answer a unary request.
+	// The member logs a warning when it takes longer than WarningApply to apply an entry, or longer than WarningUnary
+	// to serve a unary request.
 	WarningApply time.Duration
 	WarningUnary time.Duration
 
@@ -220,8 +220,8 @@ type Config struct {
 	// BatchPolicy names a batching policy (package batch), a value of Sync, or one of each
 	// joined by "+". Empty is the default.
 	BatchPolicy string
-	// MaxInflightAppends bounds the unanswered append messages to one follower. 1 disables
-	// pipelining, and 0 is the default of 256.
+	// MaxInflightAppends limits the unacknowledged append messages to one follower. 1 disables pipelining, and 0 is the
+	// default of 256.
 	MaxInflightAppends uint
 
 	// Logger replaces the JSON lines on stderr, for programs that embed a server.
@@ -312,7 +312,7 @@ func (c Config) Check() error {
 	return err
 }
 
-// checkFounding checks also what counts only for a member without data.
+// checkFounding is like check, but also validates the settings that apply only to a member without data.
 func (c Config) checkFounding() (*settings.Settings, error) {
 	set, err := c.check()
 	if err == nil {

@@ -10,17 +10,16 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// Errors that end a join; the texts are etcd's.
+// Errors that abort a join. The messages are etcd's.
 var (
-	// ErrNoSize: the operator hasn't put the number of members.
+	// ErrNoSize means that the operator has not stored the cluster's size.
 	ErrNoSize = errors.New("discovery: size key not found")
-	// ErrBadSize: it is not a positive number.
+	// ErrBadSize means that the stored size is not a positive number.
 	ErrBadSize = errors.New("discovery: size key is bad")
-	// ErrFull: other members were first. The token was used for another
-	// cluster, or the size is too small.
+	// ErrFull means that enough other members have already registered. Either the token was used for another cluster,
+	// or the size is too small.
 	ErrFull = errors.New("discovery: cluster is full")
-	// ErrSameName: two members have the same name, which --initial-cluster,
-	// made from their values, would take for one member.
+	// ErrSameName means that two members have the same name, so that --initial-cluster would treat them as one member.
 	ErrSameName = errors.New("discovery: two members have the same name")
 )
 
@@ -48,13 +47,12 @@ func (s *Self) info() string {
 	return strings.Join(parts, ",")
 }
 
-// entry is the key of a member.
+// entry is a member's registration: its ID from the key, and its NAME=URL pairs from the value.
 type entry struct {
 	id, info string
 }
 
-// name returns the name in the entry's parts, before the "="; "" if the entry
-// is invalid.
+// name returns the member name that all of the entry's pairs share, or "" if the entry is invalid.
 func (e *entry) name() string {
 	first := ""
 	for part := range strings.SplitSeq(e.info, ",") {
@@ -67,17 +65,17 @@ func (e *entry) name() string {
 	return first
 }
 
-// registry is the service's content for one token.
+// registry is the state of the discovery service for one token.
 type registry struct {
 	size    int
-	entries []entry // valid ones, by creation; there may be more than size
+	entries []entry // valid entries in creation order; may be more than size
 	invalid []entry
 	// revision is the service's revision.
 	revision int64
 }
 
-// parseRegistry reads the answers for the size and the members, the latter
-// sorted by creation.
+// parseRegistry builds a registry from the responses for the size key and the member keys. The member keys must be
+// sorted by creation revision.
 func parseRegistry(token string, size, members *clientv3.GetResponse) (*registry, error) {
 	if len(size.Kvs) == 0 {
 		return nil, ErrNoSize
@@ -98,7 +96,7 @@ func parseRegistry(token string, size, members *clientv3.GetResponse) (*registry
 	return r, nil
 }
 
-// members returns the entries that make the cluster.
+// members returns the entries that form the cluster: the first size entries.
 func (r *registry) members() []entry { return r.entries[:min(r.size, len(r.entries))] }
 
 func (r *registry) complete() bool { return len(r.entries) >= r.size }
