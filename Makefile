@@ -319,7 +319,7 @@ reference: ## generate docs/reference/commands.md and docs/reference/configurati
 	$(GO) test -vet=off -count=1 -run '^TestEmbeddedSources$$' ./internal/test/lint -rewrite
 	$(GO) test -vet=off -count=1 -run '^TestReference$$' ./cmd/holdfast/app ./server/options -rewrite
 
-calibration: ## compare the simulator with real servers for each batching policy, and update docs/lab/batching.md (needs an idle machine; six minutes)
+calibration: ## compare the simulator with real servers for each batching policy, and update bench/calibration.md (needs an idle machine; six minutes)
 	$(GO) run ./bench/figures -again -only calibration
 
 results-page: ## generate the results in docs/lab/benchmarks.md and README.md from bench/results.json, without measuring

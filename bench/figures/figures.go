@@ -65,7 +65,7 @@ var figures = []figure{
 		blocks:  []renderer{archiveTable},
 	}, {
 		// Exit code 1 means that the simulator missed some rows. The table publishes those misses.
-		name: "calibration", page: "docs/lab/batching.md", takes: "6 min", needs: idle, disk: memoryDir(),
+		name: "calibration", page: "bench/calibration.md", takes: "6 min", needs: idle, disk: memoryDir(),
 		command: `go build -o "$OUT/policy" ./examples/policy
 			"$OUT/policy" bench calibrate --seed 1 --conditions 8 -o markdown ` + memoryDir() + ` || [ $? = 1 ]`,
 		blocks: []renderer{calibrationTable},

@@ -85,7 +85,7 @@ func (c Condition) MarshalJSON() ([]byte, error) {
 // kinds are the kinds of generated conditions, in the order in which they repeat.
 var kinds = []string{"disk", "network", "arrivals", "disk", "network", "iops", "bandwidth", "spread"}
 
-// Draw generates n conditions from a seed. A larger n keeps the first conditions. docs/lab/batching.md has a table of the
+// Draw generates n conditions from a seed. A larger n keeps the first conditions. bench/calibration.md has a table of the
 // kinds. Conditions alternate between 9 to 32 and 2 to 8 proposers, so that a short list has both.
 func Draw(seed uint64, n int) (list []Condition) {
 	random := rand.New(rand.NewPCG(seed, 0))
