@@ -296,7 +296,7 @@
 //     contradict its committed entries or its stamps. A stamp is a random value in
 //     a term's no-op entry.
 //
-// docs/recovery.md lists the cases that no member can detect.
+// docs/reference/recovery-rules.md lists the cases that no member can detect.
 //
 // # Not implemented
 //

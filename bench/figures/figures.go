@@ -56,11 +56,11 @@ var figures = []figure{
 		command: goBench + "'^BenchmarkUnary$//calls=100' -count 3 ./server/internal/rpc",
 		blocks:  []renderer{grpcCost},
 	}, {
-		name: "console", page: "docs/console.md", takes: "1 min", needs: idle,
+		name: "console", page: "docs/reference/console-limits.md", takes: "1 min", needs: idle,
 		command: goBench + "'^BenchmarkFirstScreen$/(flat|wide)' -benchtime 5x ./ctl/internal/console",
 		blocks:  []renderer{consoleTable},
 	}, {
-		name: "archive", page: "docs/archive.md", takes: "3 min", needs: idle,
+		name: "archive", page: "docs/reference/backups.md", takes: "3 min", needs: idle,
 		command: goBench + ". -benchtime 1x ./ctl/internal/archive",
 		blocks:  []renderer{archiveTable},
 	}, {
@@ -96,7 +96,7 @@ var figures = []figure{
 		blocks: []renderer{storageTable},
 		plots:  map[string]string{"storage-1.svg": "storage-1.svg"},
 	}, {
-		name: "zookeeper", page: "docs/zookeeper.md", takes: "7 min", needs: idle + ", Java, Maven", disk: os.TempDir(),
+		name: "zookeeper", page: "docs/reference/comparison.md", takes: "7 min", needs: idle + ", Java, Maven", disk: os.TempDir(),
 		command: "go run ./bench/zookeeper; grep -A 1 '<artifactId>zookeeper<' bench/zookeeper/pom.xml",
 		blocks:  []renderer{zookeeperTable},
 	}, {

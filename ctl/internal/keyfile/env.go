@@ -9,7 +9,7 @@ import (
 )
 
 // The .env format has no specification. parseEnv follows Docker Compose, but expands nothing and reads no environment;
-// docs/keys.md lists the other differences. It is not a library because the libraries change values: compose-go and
+// docs/reference/key-files.md lists the other differences. It is not a library because the libraries change values: compose-go and
 // godotenv always expand $NAME, and go-envparse cuts abc#1 to abc.
 var (
 	envName      = regexp.MustCompile(`^(?:export[ \t]+)?([\pL\pN_./\[\]-]+(?::[\pL\pN_./\[\]-]+)*)(?:[ \t]*=|:[ \t])`)

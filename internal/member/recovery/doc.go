@@ -21,6 +21,6 @@
 //     rejoin is called readmission.
 //   - To set data aside is to move it to a subdirectory, where it stays until an operator deletes it.
 //
-// No code in this package deletes a member's data. docs/recovery.md states the rules and
+// No code in this package deletes a member's data. docs/reference/recovery-rules.md states the rules and
 // their limits.
 package recovery

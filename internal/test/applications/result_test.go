@@ -42,26 +42,20 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// TestManual checks that the manual's tables list exactly the program's exceptions and events.
+// TestManual checks that the manual's table lists exactly the program's exceptions.
 func TestManual(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/reference/applications.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	tables := map[string][]string{}
-	for _, e := range events {
-		tables["Events"] = append(tables["Events"], fmt.Sprintf("| `%s` | %s |", e.name, e.summary))
-	}
+	var want []string
 	for _, e := range exceptions {
-		tables["Exceptions"] = append(tables["Exceptions"], fmt.Sprintf("| `%s` | %s | %s |", e.event, e.effect, e.reason))
+		want = append(want, fmt.Sprintf("| `%s` | %s | %s |", e.event, e.effect, e.reason))
 	}
-	for heading, want := range tables {
-		_, section, _ := strings.Cut(strings.ReplaceAll(string(page), "\r", ""), "\n## "+heading+"\n")
-		section, _, _ = strings.Cut(section, "\n## ")
-		got := slices.DeleteFunc(strings.Split(section, "\n"), func(line string) bool { return !strings.HasPrefix(line, "| `") })
-		if !slices.Equal(got, want) {
-			t.Errorf("the table under %q in docs/reference/applications.md must have these rows:\n%s", heading, strings.Join(want, "\n"))
-		}
+	_, section, _ := strings.Cut(strings.ReplaceAll(string(page), "\r", ""), "\n## Exceptions\n")
+	got := slices.DeleteFunc(strings.Split(section, "\n"), func(line string) bool { return !strings.HasPrefix(line, "| `") })
+	if !slices.Equal(got, want) {
+		t.Errorf("the table of exceptions in docs/reference/applications.md must have these rows:\n%s", strings.Join(want, "\n"))
 	}
 }
 

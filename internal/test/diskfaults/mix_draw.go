@@ -113,7 +113,7 @@ func newDraw(seed uint64) *draw {
 			d.beside = append(d.beside, besideDraw{i, r.IntN(3) == 0, r.IntN(2) == 0})
 		}
 	}
-	// Two emptied members that reach nobody else for an election timeout begin a new cluster (docs/recovery.md), so a
+	// Two emptied members that reach nobody else for an election timeout begin a new cluster (docs/reference/recovery-rules.md), so a
 	// member that has data starts first.
 	if d.count(emptied) == 2 {
 		slices.SortStableFunc(d.starts, func(a, b int) int { return d.isEmptied(a) - d.isEmptied(b) })

@@ -164,7 +164,10 @@ date
 // pages returns the documents whose commands are run.
 func pages(t *testing.T) (pages []string) {
 	t.Helper()
-	for _, pattern := range []string{"README.md", "docs/operate.md", "docs/tls.md", "docs/backup.md", "docs/archive.md", "docs/keys.md", "docs/from-etcd.md", "docs/zookeeper.md", "docs/lab/protocol-commands.md", "docs/lab/search.md", "docs/uses/*.md"} {
+	for _, pattern := range []string{
+		"README.md", "docs/operate.md", "docs/tls.md", "docs/troubleshooting.md", "docs/backup.md", "docs/archive.md", "docs/keys.md",
+		"docs/from-etcd.md", "docs/uses/*.md", "docs/reference/comparison.md", "docs/lab/protocol-commands.md", "docs/lab/search.md",
+	} {
 		found, err := filepath.Glob(filepath.Join(root, pattern))
 		if err != nil || len(found) == 0 {
 			t.Fatalf("%s: %v, %v", pattern, found, err)

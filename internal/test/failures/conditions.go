@@ -19,7 +19,7 @@ const (
 // condition is a state that lasts until all calls have ended.
 type condition struct {
 	name    string
-	summary string // for the manual
+	summary string // for readers of this table
 	target  int    // the member that gets the calls
 	// begin starts the condition, and returns the function that ends it.
 	begin func(t *trial) (end func())

@@ -73,24 +73,19 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-func TestManualHasTables(t *testing.T) {
+func TestManualListsDifferences(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/reference/failures.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	tables := map[string][]string{}
-	for _, c := range conditions {
-		tables["Conditions"] = append(tables["Conditions"], fmt.Sprintf("| `%s` | %s |", c.name, c.summary))
-	}
+	var want []string
 	for _, d := range differences {
-		tables["Differences"] = append(tables["Differences"], fmt.Sprintf("| %s | %s | %s |", d.subject, d.other, d.holdfast))
+		want = append(want, fmt.Sprintf("| %s | %s | %s |", d.subject, d.other, d.holdfast))
 	}
-	for heading, want := range tables {
-		_, section, _ := strings.Cut(strings.ReplaceAll(string(page), "\r", ""), "\n## "+heading+"\n")
-		_, section, _ = strings.Cut(section, "---|\n")
-		section, _, _ = strings.Cut(section, "\n\n")
-		if got := strings.Split(strings.TrimSpace(section), "\n"); !slices.Equal(got, want) {
-			t.Errorf("the table under %q in docs/reference/failures.md must have these rows:\n%s", heading, strings.Join(want, "\n"))
-		}
+	_, section, _ := strings.Cut(strings.ReplaceAll(string(page), "\r", ""), "\n## Differences\n")
+	_, section, _ = strings.Cut(section, "---|\n")
+	section, _, _ = strings.Cut(section, "\n\n")
+	if got := strings.Split(strings.TrimSpace(section), "\n"); !slices.Equal(got, want) {
+		t.Errorf("the table of differences in docs/reference/failures.md must have these rows:\n%s", strings.Join(want, "\n"))
 	}
 }

@@ -1,6 +1,27 @@
 // Command failures makes every RPC through the Go client, without a deadline, while a member is in a lasting condition
 // such as a partition. It compares the results of Holdfast, its previous release and etcd, and fails at any difference
-// that the manual doesn't list. docs/reference/failures.md has the rules and the flags.
+// that the manual doesn't list. docs/reference/failures.md has the results. The program needs Linux, and strace to make
+// syncs hang.
+//
+//	make failures FAILURES_ARGS='-run stop.password -v'
+//
+// A trial is named CONDITION.VARIANT, where the variant is plain, password, tls or password-tls. Six clusters run at the
+// same time. On a busy machine, use -parallel 3: a call that waits seconds for a CPU counts as a difference.
+//
+// For each call, the program records the error's code and text, the time, and the keys, leases, users, roles and members
+// that have changed 5 s after the cluster has recovered. The run fails in these cases, unless a listed difference covers
+// the result:
+//
+//   - Holdfast's outcome or effect differs from etcd's, or the times differ by more than 5 s. An earlier success is no
+//     difference, and neither is the effect of a write that timed out, except for a key in a lock's queue.
+//   - A call ends more than 5 s later than on the previous release, or succeeds on that release and now has another
+//     outcome or effect.
+//
+// A difference may let a call block or fail later only if no application's safety can depend on the error. None can
+// excuse a KeepAliveOnce that outlasts a lease of 10 s while another server's call returns.
+//
+// Each call has its own connection and data. AuthEnable and AuthDisable are called so that they change nothing, and
+// MemberPromote names a learner that never started.
 //
 // In reading order: conditions.go and calls.go are the two axes of the table. trial.go runs the calls of one condition
 // side by side, and survey.go finds what they left behind. result.go compares the servers, differences.go lists the

@@ -27,7 +27,7 @@ var elsewhere = map[string]string{
 }
 
 // ofOthers are documents that name functions of other systems.
-var ofOthers = regexp.MustCompile(`^docs/(zookeeper\.md|uses/)`)
+var ofOthers = regexp.MustCompile(`^docs/(zookeeper\.md|uses/|reference/(comparison|locks)\.md)`)
 
 var (
 	placeInCode = regexp.MustCompile(`([\w./-]+\.go):([A-Za-z_][\w.]*\w)`)

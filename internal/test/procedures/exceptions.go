@@ -24,7 +24,7 @@ var (
 		wayOut:   "Replace the whole directory with an atomic copy, or run `holdfast recover --accept-loss`.",
 	}
 	dataOutsideFolder = &exception{
-		prevents: "Holdfast's data is [outside the folder `member`](../from-etcd.md#the-member-folder), so the member would start empty.",
+		prevents: "Holdfast's data is [outside the folder `member`](etcd-data.md#the-member-folder), so the member would start empty.",
 		wayOut:   "Copy the whole data directory, or write a database file with `holdfast salvage`.",
 	}
 	twoClusters = &exception{

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -12,13 +11,13 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// TestManual checks that the manual's tables list exactly the program's exceptions and procedures.
+// TestManual checks that the manual's table lists exactly the program's exceptions.
 func TestManual(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/reference/procedures.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var exceptions, all []string
+	var exceptions []string
 	var order []*exception
 	names := map[*exception][]string{}
 	for _, p := range procedures {
@@ -29,38 +28,15 @@ func TestManual(t *testing.T) {
 			order = append(order, p.exception)
 		}
 		names[p.exception] = append(names[p.exception], "`"+p.name+"`")
-		all = append(all, manualRow(t, p))
 	}
 	for _, e := range order {
 		exceptions = append(exceptions, fmt.Sprintf("| %s | %s | %s |", strings.Join(names[e], ", "), e.prevents, e.wayOut))
 	}
-	for heading, want := range map[string][]string{"Exceptions": exceptions, "Procedures": all} {
-		_, section, _ := strings.Cut(strings.ReplaceAll(string(page), "\r", ""), "\n## "+heading+"\n")
-		section, _, _ = strings.Cut(section, "\n## ")
-		got := slices.DeleteFunc(strings.Split(section, "\n"), func(line string) bool { return !strings.HasPrefix(line, "| `") })
-		if !slices.Equal(got, want) {
-			t.Errorf("the table under %q in docs/reference/procedures.md must have these rows:\n%s", heading, strings.Join(want, "\n"))
-		}
+	_, section, _ := strings.Cut(strings.ReplaceAll(string(page), "\r", ""), "\n## Exceptions\n")
+	got := slices.DeleteFunc(strings.Split(section, "\n"), func(line string) bool { return !strings.HasPrefix(line, "| `") })
+	if !slices.Equal(got, exceptions) {
+		t.Errorf("the table of exceptions in docs/reference/procedures.md must have these rows:\n%s", strings.Join(exceptions, "\n"))
 	}
-}
-
-func manualRow(t *testing.T, p procedure) string {
-	mark, source := "", ""
-	if p.beyondEtcd {
-		mark = " †"
-	}
-	if p.source != "" {
-		u, err := url.Parse(p.source)
-		if err != nil {
-			t.Fatal(err)
-		}
-		label := strings.TrimPrefix(u.Host, "www.")
-		if label == "github.com" {
-			label = strings.Join(strings.Split(u.Path, "/")[1:3], "/")
-		}
-		source = fmt.Sprintf("[%s](%s) ", label, p.source)
-	}
-	return fmt.Sprintf("| `%s`%s | %s | %s|", p.name, mark, p.summary, source)
 }
 
 func TestFailure(t *testing.T) {

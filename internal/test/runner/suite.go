@@ -1,5 +1,14 @@
 // Package runner performs the same steps on real clusters of Holdfast and of etcd, for the commands diskfaults,
-// procedures, applications and failures. It needs no privileges, and its proxies need Linux.
+// procedures, applications and failures. It needs no privileges, and its proxies need Linux. Each command lists its flags
+// with -h, and its make target passes them on, as in make procedures PROCEDURES_ARGS='-run ^restore -v'.
+//
+// After the last step, a member serves if within 30 seconds it accepts a write and returns every acknowledged key in a
+// linearizable and a local read; a Holdfast member must also vote. Two seconds later it must do so again. After a
+// rollback, the later keys must be gone. Both servers get the same flags and default timeouts, and up to three restarts
+// if a member exits. Without etcd's result, every Holdfast member must serve.
+//
+// All addresses are on loopback, and TCP proxies stand in for firewalls and DNS. A blocked connection opens and then
+// hangs, and a name without a record is an address that refuses connections.
 //
 // suite.go has the command line, and run.go runs the trials. The steps of a trial are in trial.go (processes and files),
 // admin.go (requests), tls.go (certificates) and links.go (proxies). ledger.go records the acknowledged keys, and
