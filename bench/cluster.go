@@ -89,10 +89,12 @@ func (c *benchCluster) connect(ctx context.Context, f *conn.Flags, config client
 		if secure != nil {
 			o.TLS = d.TLSConfig()
 		}
-		if attempt > 0 && config.Username != "" { // a member that has restarted may know the first one no more
-			if o.Token, err = token(ctx); err != nil {
+		if attempt > 0 && config.Username != "" { // a restarted member may have lost the first token
+			fresh, err := token(ctx) // connections redial concurrently, so they must not share err
+			if err != nil {
 				return nil, err
 			}
+			o.Token = fresh
 		}
 		return grpcclient.Dial(ctx, o)
 	})
