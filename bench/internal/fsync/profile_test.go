@@ -42,11 +42,35 @@ func TestProfileOmitsWaitsForCPU(t *testing.T) {
 	for i := range results {
 		waited, count := results[i].Latency, results[i].Latency.TotalCount()
 		waited.Reset()
-		if err := waited.RecordValues(int64(5*time.Millisecond), count); err != nil {
+		harness.Record(waited, 200*time.Microsecond) // only one sync got a CPU immediately
+		if err := waited.RecordValues(int64(5*time.Millisecond), count-1); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if got := Profile(harness.Machine{}, results); got != want {
 		t.Errorf("with busy CPUs:\n%s\nwant:\n%s", got, want)
+	}
+}
+
+// Subtracting a wait for a CPU that overlapped the I/O can leave a duration of zero.
+func TestProfileHasNoSyncFasterThanMeasured(t *testing.T) {
+	results := measured(t, even(200*time.Microsecond))
+	for i := range results {
+		harness.Record(results[i].Undisturbed, 0)
+	}
+	if got, want := Profile(harness.Machine{}, results), "latency 4KiB min 200us "; !strings.Contains(got, want) {
+		t.Errorf("want %q in\n%s", want, got)
+	}
+}
+
+func TestProfileKeepsNoiseWarning(t *testing.T) {
+	const warning = "# Warning: The result is noisy"
+	results := measured(t, even(200*time.Microsecond))
+	if got := Profile(harness.Machine{}, results); strings.Contains(got, warning) {
+		t.Errorf("want no warning after equal rounds:\n%s", got)
+	}
+	find(results, usual).Rounds[1].P50 *= 2
+	if got := Profile(harness.Machine{}, results); !strings.Contains(got, warning) {
+		t.Errorf("want %q in\n%s", warning, got)
 	}
 }

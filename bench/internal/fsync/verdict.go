@@ -84,14 +84,21 @@ func (v *Verdict) explainLoad(one, busy *harness.Result) {
 		harness.Short(p99), harness.Short(idle), harness.Short(undisturbed)))
 }
 
-// doubt says so if the rounds disagree, in general or about the limit.
 func (v *Verdict) doubt(one *harness.Result) {
+	if warning := noise(one); warning != "" {
+		v.Advice = append(v.Advice, warning)
+	}
+}
+
+// noise returns a warning if the rounds disagree, in general or about the limit, and "" otherwise.
+func noise(one *harness.Result) string {
 	low, high := one.Range(harness.P50)
 	low99, high99 := one.Range(harness.P99)
 	if float64(high) > unsure*float64(low) || (low99 < slow) != (high99 < slow) {
-		v.Advice = append(v.Advice, fmt.Sprintf("The result is noisy: across rounds, p50 ranged from %s to %s and p99 from %s to %s. Other programs may be using the disk or the CPUs. Measure again when the machine is idle, or raise --rounds.",
-			harness.Short(low), harness.Short(high), harness.Short(low99), harness.Short(high99)))
+		return fmt.Sprintf("The result is noisy: across rounds, p50 ranged from %s to %s and p99 from %s to %s. Other programs may be using the disk or the CPUs. Measure again when the machine is idle, or raise --rounds.",
+			harness.Short(low), harness.Short(high), harness.Short(low99), harness.Short(high99))
 	}
+	return ""
 }
 
 // choosePolicy compares one record in a sync with 64. Where a batch gains nothing, a sync for each record is as good.
