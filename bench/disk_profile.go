@@ -6,8 +6,11 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/holdfast-db/holdfast/bench/internal/fsync"
+	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
 )
 
@@ -27,6 +30,36 @@ func loadDiskProfile(flags *pflag.FlagSet, name string) (*diskmodel.Profile, err
 		return nil, fmt.Errorf("--disk-profile: a sync of %v is too long for a benchmark; use a median of at most %v", p.Sustained(), delayMax)
 	}
 	return p, nil
+}
+
+// profileFromMetrics estimates a profile from a saved /metrics page. It prints the profile if profileFile is empty.
+func profileFromMetrics(cmd *cobra.Command, metricsFile, profileFile string) error {
+	page := cmd.InOrStdin()
+	if metricsFile != "-" {
+		file, err := os.Open(metricsFile)
+		if err != nil {
+			return cli.ExitWith(cli.ExitUsage, fmt.Errorf("--from-metrics: %w; name a file with the output of curl http://MEMBER:2379/metrics", err))
+		}
+		defer file.Close()
+		page = file
+	}
+	syncs, err := fsync.ReadHistogram(page)
+	if err != nil {
+		return cli.ExitWith(cli.ExitData, fmt.Errorf("--from-metrics %s: %w", metricsFile, err))
+	}
+	if profileFile != "" {
+		return saveAndNameProfile(cmd, profileFile, syncs.Profile(metricsFile))
+	}
+	_, err = fmt.Fprint(cmd.OutOrStdout(), syncs.Profile(metricsFile))
+	return err
+}
+
+func saveAndNameProfile(cmd *cobra.Command, name, text string) error {
+	if err := saveProfile(name, text); err != nil {
+		return cli.ExitWith(cli.ExitDisk, err)
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "profile: %s\n", name)
+	return nil
 }
 
 // saveProfile writes a new file. An existing profile may hold limits that were added by hand, so it is never replaced.

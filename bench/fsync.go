@@ -33,13 +33,21 @@ directory in DIR, which is removed at the end, also after Ctrl-C.
 limits. "holdfast sim" and "holdfast bench wal", "replication" and "calibrate" take that
 file as --disk-profile (docs/lab/disk-profiles.md).
 
-Exit codes: 0 fit for a leader, 1 not fit, 74 measurement failed.`
+--from-metrics measures nothing. It estimates a profile from a saved /metrics page of one
+etcd or Holdfast member, and prints it, or writes it to the file of --save-profile.
+
+Exit codes: 0 fit for a leader, or a profile was estimated; 1 not fit; 65 invalid metrics
+page; 74 measurement failed.`
 
 const benchFsyncExample = `  # the disk that will hold a member's WAL
   holdfast bench fsync /var/lib/holdfast
 
   # a profile, to model this disk on another machine
   holdfast bench fsync --save-profile disk.txt /var/lib/holdfast
+
+  # a profile of a running member's disk
+  curl -s http://127.0.0.1:2379/metrics > metrics.txt
+  holdfast bench fsync --from-metrics metrics.txt --save-profile production.txt
 
   # all combinations, for a spreadsheet
   holdfast bench fsync --full -o csv /var/lib/holdfast > fsync.csv
@@ -53,7 +61,7 @@ const benchFsyncExample = `  # the disk that will hold a member's WAL
   benchstat a.txt b.txt`
 
 func newBenchFsync() *cobra.Command {
-	p, profileFile := &benchPlan{}, ""
+	p, profileFile, metricsFile := &benchPlan{}, "", ""
 	cmd := &cobra.Command{
 		Use:     "fsync [DIR]",
 		Short:   "Measure fsync latency and check whether a disk is fit for a leader",
@@ -63,6 +71,10 @@ func newBenchFsync() *cobra.Command {
 	}
 	p.addFlags(cmd, 400*time.Millisecond)
 	cmd.Flags().StringVar(&profileFile, "save-profile", "", "also save the latencies as a disk profile in this new file")
+	cmd.Flags().StringVar(&metricsFile, "from-metrics", "", "estimate a disk profile from this saved /metrics page (- for stdin) instead of measuring")
+	for _, name := range []string{"full", "rounds", "slice", "output", "report", "svg"} {
+		cmd.MarkFlagsMutuallyExclusive("from-metrics", name)
+	}
 	cmd.RunE = cli.Run(func(cmd *cobra.Command, args []string) error {
 		if err := p.check(args); err != nil {
 			return err
@@ -72,7 +84,13 @@ func newBenchFsync() *cobra.Command {
 				return cli.ExitWith(cli.ExitUsage, err)
 			}
 		}
-		return p.runFsync(cmd, profileFile)
+		if !cmd.Flags().Changed("from-metrics") {
+			return p.runFsync(cmd, profileFile)
+		}
+		if len(args) > 0 {
+			return cli.ExitWith(cli.ExitUsage, errors.New("--from-metrics measures no directory; remove DIR, and name the new file with --save-profile"))
+		}
+		return profileFromMetrics(cmd, metricsFile, profileFile)
 	})
 	return cmd
 }
@@ -93,10 +111,9 @@ func (p *benchPlan) runFsync(cmd *cobra.Command, profileFile string) error {
 		return err
 	}
 	if profileFile != "" {
-		if err := saveProfile(profileFile, fsync.Profile(report.Machine, report.Results)); err != nil {
-			return cli.ExitWith(cli.ExitDisk, err)
+		if err := saveAndNameProfile(cmd, profileFile, fsync.Profile(report.Machine, report.Results)); err != nil {
+			return err
 		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "profile: %s\n", profileFile)
 	}
 	if !verdict.Fit {
 		return cli.ExitWith(cli.ExitNo, fmt.Errorf("%s is not fit for a leader", report.Machine.Dir))

@@ -14,6 +14,9 @@
 // The benchmark writes as package wal does: one write of whole 4 KiB blocks for a batch of records, then one sync. Quick
 // varies one choice at a time, starting from Holdfast's; Full runs all combinations.
 //
+// The results can be saved as a disk profile (profile.go). A profile can also be estimated from the sync histogram in a
+// member's metrics (histogram.go, histogram_profile.go).
+//
 // It does not measure reads, or the drive's behaviour in a power failure. A drive that acknowledges a flush too early
 // can be detected only by its speed, and not always (verdict.go).
 package fsync
