@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-db/holdfast/bench/internal/fsync"
 )
 
 const root = "../../.."
@@ -248,6 +250,33 @@ func TestParseTool(t *testing.T) {
 	} {
 		if s, err := parseTool(bad); err == nil {
 			t.Errorf("%s: accepted as %v", name, s)
+		}
+	}
+}
+
+func TestHeadlineLeadsWithOrdinaryClient(t *testing.T) {
+	type values = map[metric]map[string][]float64
+	r := exampleResults()
+	here := r.Rows[0].origin
+	r.Rows = append(r.Rows,
+		record{45, ordinaryPutRow, here, values{throughput: {"etcd": {100}, ours: {300}}, cpuPerRequest: {"etcd": {5 * ms}, ours: {ms}}}},
+		record{15, loneAppendRow, here, values{p50: {"etcd": {3 * ms}, ours: {2 * ms}}}},
+		record{14, defragmentationRow, here, values{maxLatency: {"etcd": {4000 * ms}, ours: {4 * ms}}}})
+	const disk = "On this disk, appending and syncing one WAL record takes 2.00 ms."
+	wantAll(t, r.headline(), "--:|\n| puts per second: etcd's Go client, 1000 callers, all members | 100 | 300 |\n| server CPU per put | 5.00 ms | 1.00 ms |\n| the server's limit",
+		"Measured on Z80.\n"+disk)
+	wantAll(t, r.section(), "--:|\n| **"+string(ordinary), disk, "| 4.00 s | 4.00 ms | (a no-op in Holdfast) |")
+}
+
+func TestUndelayedSyncsFailTheRow(t *testing.T) {
+	for fast, wantError := range map[string]bool{"0": false, "1": true} {
+		page := strings.ReplaceAll(`M_bucket{le="0.002"} `+fast+"\n"+`M_bucket{le="+Inf"} 9`+"\nM_sum 0.027\nM_count 9\n", "M", "etcd_disk_wal_fsync_duration_seconds")
+		syncs, err := fsync.ReadHistogram(strings.NewReader(page))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := checkDelayed(syncs); (err != nil) != wantError {
+			t.Errorf("%s syncs without the delay: got error %v, want an error: %v", fast, err, wantError)
 		}
 	}
 }

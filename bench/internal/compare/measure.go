@@ -119,12 +119,19 @@ func catchUp(ctx context.Context, s *subject) (sample, error) {
 	return sample{elapsed: float64(o.Latency.Max())}, failures(o)
 }
 
-func failover(ctx context.Context, s *subject) (sample, error) {
-	if err := s.Follow(ctx); err != nil {
-		return nil, err
+// failover measures the time from the failure of the leader's process, or of its whole machine, to the next put.
+func failover(wholeMachine bool) measure {
+	return func(ctx context.Context, s *subject) (sample, error) {
+		if err := s.Follow(ctx); err != nil {
+			return nil, err
+		}
+		fail := s.Failover
+		if wholeMachine {
+			fail = s.SilentFailover
+		}
+		took, err := fail(ctx)
+		return sample{elapsed: float64(took)}, err
 	}
-	took, err := s.Failover(ctx)
-	return sample{elapsed: float64(took)}, err
 }
 
 // stallRate is a rate of puts that a single member of either server sustains on a small machine.

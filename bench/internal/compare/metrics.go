@@ -24,6 +24,7 @@ const (
 	cpuPerCommand metric = "CPU per command"
 	cpuPerSecond  metric = "server CPU per second"
 	cpuUntilIdle  metric = "server CPU until idle"
+	meanSync      metric = "mean WAL sync"
 	elapsed       metric = "time"
 	lag           metric = "delay after the TTL"
 	survivors     metric = "leases still alive"

@@ -130,9 +130,20 @@ func (r *results) section() string {
 		}
 		fmt.Fprintf(&b, "Rows marked <sup>%d</sup>: commit %s against etcd %s, on %s.\n", i+1, o.Commit, o.Etcd, machine)
 	}
+	b.WriteString(r.diskSpeed(from[0].Machine))
 	fmt.Fprintf(&b, "\n![Throughput of Holdfast relative to etcd, by workload](%s)\n\n", "../"+strings.TrimPrefix(chartFile, "docs/"))
 	fmt.Fprintf(&b, "%s\n### Where Holdfast is slower or larger\n\n%s", table(entries, from).Markdown(), losses(entries))
 	return b.String()
+}
+
+// diskSpeed states how long a sync takes on a machine, or returns "" if that was not measured there.
+func (r *results) diskSpeed(machine string) string {
+	for _, e := range r.entries() {
+		if e.name == loneAppendRow && e.record.Machine == machine {
+			return fmt.Sprintf("On this disk, appending and syncing one WAL record takes %s.\n", e.record.pair(e.row, p50).ownText())
+		}
+	}
+	return ""
 }
 
 func table(entries []entry, from []origin) *page.Table {
@@ -147,7 +158,11 @@ func table(entries []entry, from []origin) *page.Table {
 		}
 		for _, f := range e.figures {
 			if p := e.record.pair(e.row, f.metric); p.publishable() {
-				t.Rows = append(t.Rows, []string{name, string(f.metric), p.otherText(), p.ownText(), p.advantage().String()})
+				advantage := p.advantage().String()
+				if e.name == defragmentationRow {
+					advantage = "(a no-op in Holdfast)"
+				}
+				t.Rows = append(t.Rows, []string{name, string(f.metric), p.otherText(), p.ownText(), advantage})
 				name = ""
 			}
 		}
@@ -179,7 +194,8 @@ func losses(entries []entry) string {
 func (r *results) chart() *page.Bars {
 	chart := &page.Bars{
 		Title: "Throughput relative to etcd", Series: []string{""}, Reference: 1,
-		Note: "Median requests per second, Holdfast ÷ etcd. The dashed line is etcd; thin lines span the rounds.",
+		Note: "Median requests per second, Holdfast ÷ etcd. The dashed line is etcd; thin lines span the rounds. " +
+			"Workloads that name neither Go clients nor etcd's benchmark use a lean client, and show the server's limit.",
 		Axis: page.Axis{Name: "higher is better", Write: func(v float64) string { return fmt.Sprintf("%g×", math.Round(100*v)/100) }},
 	}
 	for _, e := range r.entries() {
@@ -198,11 +214,15 @@ var headlines = []struct {
 	metric metric
 	label  string
 }{
-	{putRow, throughput, "puts per second, 1000 in flight"},
-	{lonePutRow, p50, "put latency with one client (p50)"},
-	{getRow, throughput, "linearizable gets per second, 1000 in flight"},
+	{ordinaryPutRow, throughput, "puts per second: etcd's Go client, 1000 callers, all members"},
+	{ordinaryPutRow, cpuPerRequest, "server CPU per put"},
+	{ordinaryGetRow, throughput, "linearizable gets per second, same client"},
+	{ordinaryGetRow, cpuPerRequest, "server CPU per get"},
+	{slowPutRow, throughput, "puts per second, same client, 2 ms added to each sync"},
+	{putRow, throughput, "the server's limit: puts per second from a lean client at the leader"},
 	{loneRenewalRow, throughput, "lease keep-alives per second, one at a time"},
 	{failoverRow, elapsed, "failover after SIGKILL of the leader"},
+	{lostMachineRow, elapsed, "failover after the loss of the leader's machine"},
 	{restartRow, elapsed, "restart of one member with a million keys"},
 }
 
@@ -213,11 +233,19 @@ func (r *results) headline() string {
 		return "No results have been recorded yet.\n"
 	}
 	t := &page.Table{Left: 1, Head: []string{"", "etcd " + origins(entries)[0].Etcd, "Holdfast"}}
+	var machines []string
 	for _, h := range headlines {
 		if i := slices.IndexFunc(entries, func(e entry) bool { return e.name == h.name }); i >= 0 {
 			p := entries[i].record.pair(entries[i].row, h.metric)
 			t.Rows = append(t.Rows, []string{h.label, p.otherText(), p.ownText()})
+			if m := entries[i].record.Machine; !slices.Contains(machines, m) {
+				machines = append(machines, m)
+			}
 		}
 	}
-	return t.Markdown()
+	text := t.Markdown()
+	for _, m := range machines {
+		text += fmt.Sprintf("\nMeasured on %s.\n%s", m, r.diskSpeed(m))
+	}
+	return text
 }

@@ -16,19 +16,20 @@ type stage struct {
 	within    time.Duration // since the start of a quick run; after that, rows get one round only
 	tls       bool          // mutual TLS on client and peer ports
 	roundTrip time.Duration // added to every link between members
+	syncDelay time.Duration // added to every sync of every member
 }
 
 const ours = "holdfast"
 
 var (
 	servers    = []string{"etcd", ours}
-	three      = &stage{name: "three members", programs: servers, members: 3, keys: 10_000, within: 9 * time.Minute}
-	secure     = &stage{name: "three members with mutual TLS", programs: servers, members: 3, keys: 10_000, within: 11 * time.Minute, tls: true}
-	large      = &stage{name: "three members with large values", programs: servers, members: 3, keys: 1000, within: 15 * time.Minute}
-	million    = &stage{name: "one member with a million keys", programs: servers, members: 1, keys: 1_000_000, within: 25 * time.Minute}
+	three      = &stage{name: "three members", programs: servers, members: 3, keys: 10_000, within: 14 * time.Minute}
+	secure     = &stage{name: "three members with mutual TLS", programs: servers, members: 3, keys: 10_000, within: 16 * time.Minute, tls: true}
+	large      = &stage{name: "three members with large values", programs: servers, members: 3, keys: 1000, within: 20 * time.Minute}
+	million    = &stage{name: "one member with a million keys", programs: servers, members: 1, keys: 1_000_000, within: 30 * time.Minute}
 	leased     = &stage{name: "one member with leases", programs: servers, members: 1}
-	logs       = &stage{name: "WAL libraries", programs: servers, within: 27 * time.Minute}
-	replicas   = &stage{name: "Raft libraries", programs: []string{"etcd", "dragonboat", "hashicorp", ours}, within: 30 * time.Minute}
+	logs       = &stage{name: "WAL libraries", programs: servers, within: 32 * time.Minute}
+	replicas   = &stage{name: "Raft libraries", programs: []string{"etcd", "dragonboat", "hashicorp", ours}, within: 35 * time.Minute}
 	files      = &stage{name: "snapshot file", programs: []string{ours}}
 	toolStage  = &stage{name: "three members for etcd's benchmark", programs: servers, members: 3}
 	tenMillion = &stage{name: "one member with ten million keys", programs: servers, members: 1, keys: 10_000_000}
@@ -38,8 +39,9 @@ var (
 type topic string
 
 const (
-	writes      topic = "Writes (three members)"
-	reads       topic = "Reads (three members)"
+	atLeader    topic = "etcd's Go client at the leader (three members)"
+	writes      topic = "The server's limit: writes from a lean client (three members)"
+	reads       topic = "The server's limit: reads from a lean client (three members)"
 	watches     topic = "Watches (three members)"
 	leases      topic = "Leases (three members, except expiry)"
 	largeValues topic = "Large values and STM (three members)"
@@ -49,7 +51,7 @@ const (
 	libraries   topic = "WAL and Raft without a server"
 )
 
-var topics = []topic{writes, reads, watches, leases, largeValues, bigStore, amongManyKeys, stalls, recovery, distantLinks, everydayLoad, atRest, bytesWritten, libraries}
+var topics = []topic{ordinary, slowDisks, atLeader, writes, reads, watches, leases, largeValues, bigStore, amongManyKeys, stalls, recovery, distantLinks, everydayLoad, atRest, bytesWritten, libraries}
 
 // row is one workload. Number and name together identify it in the results file.
 type row struct {
@@ -76,8 +78,7 @@ const (
 // These rows also appear in README.md.
 const (
 	putRow         = "put, 1000 in flight"
-	lonePutRow     = "put, 1 client"
-	getRow         = "linearizable get, 1000 in flight"
+	loneAppendRow  = "WAL append and fsync, 1 record"
 	failoverRow    = "SIGKILL of the leader to the next put"
 	loneRenewalRow = "keep-alive, one at a time"
 	restartRow     = "restart after SIGKILL with a million keys"
@@ -85,21 +86,21 @@ const (
 
 // rows lists all workloads in the order in which they run. Later rows of a stage see the data that earlier rows wrote.
 // Machines are noisy, so a goal is about half of a lasting advantage.
-var rows = slices.Concat([]row{
+var rows = slices.Concat(ordinaryRows, []row{
 	{1, writes, putRow, three, 3, []figure{{throughput, atLeast(5)}, {metric: p99}, {cpuPerRequest, atMost(0.2)}}, closed("put", 1000, 10)},
 	{2, writes, "put, 100 in flight", three, 3, []figure{{throughput, atLeast(4)}, {cpuPerRequest, atMost(0.2)}}, closed("put", 100, 10)},
-	{3, writes, lonePutRow, three, 3, []figure{{p50, atMost(0.5)}, {metric: p99}, {cpuPerRequest, atMost(0.4)}}, closed("put", 1, 1)},
-	{4, writes, "put, 1000 clients of etcd's benchmark", three, 3, []figure{{throughput, atLeast(2.2)}, {metric: p50}, {metric: p99}}, tool(20_000, 1000, smallPuts("put")...)},
-	{5, reads, getRow, three, 3, []figure{{throughput, atLeast(4)}, {metric: p99}, {cpuPerRequest, atMost(0.2)}}, closed("get", 1000, 10)},
+	{3, writes, "put, 1 client", three, 3, []figure{{p50, atMost(0.5)}, {metric: p99}, {cpuPerRequest, atMost(0.4)}}, closed("put", 1, 1)},
+	{4, atLeader, "put, 1000 clients of etcd's benchmark", three, 3, []figure{{throughput, atLeast(2.2)}, {metric: p50}, {metric: p99}}, tool(20_000, 1000, smallPuts("put")...)},
+	{5, reads, "linearizable get, 1000 in flight", three, 3, []figure{{throughput, atLeast(4)}, {metric: p99}, {cpuPerRequest, atMost(0.2)}}, closed("get", 1000, 10)},
 	{6, writes, "put through all members, 1000 in flight", three, 3, []figure{{throughput, atLeast(2.5)}, {cpuPerRequest, atMost(0.3)}}, spread("put", 1000, 12)},
 	{6, reads, "linearizable get through all members, 1000 in flight", three, 3, []figure{{metric: throughput}, {cpuPerRequest, atMost(0.3)}}, spread("get", 1000, 12)},
 	{7, leases, renewalRow, three, 3, []figure{{throughput, atLeast(1.5)}}, closed("renew", 1000, 1)},
 	{7, leases, loneRenewalRow, three, 3, []figure{{throughput, atLeast(0.7)}}, closed("renew", 1, 1)},
 	{7, leases, "keep-alive, 1000 streams", three, 3, []figure{{throughput, atLeast(1.5)}}, closed("renew", 1000, 1000)},
-	{8, writes, "txn-put, 1000 clients of etcd's benchmark", three, 3, []figure{{throughput, atLeast(2)}}, tool(15_000, 1000, smallPuts("txn-put")...)},
+	{8, atLeader, "txn-put, 1000 clients of etcd's benchmark", three, 3, []figure{{throughput, atLeast(2)}}, tool(15_000, 1000, smallPuts("txn-put")...)},
 	{8, writes, "transactions, two reads per write, 100 in flight", three, 3, []figure{{throughput, atLeast(3)}}, mixedTxns},
 	{10, watches, "put delivered to 10,000 watchers", three, 3, []figure{{p50, atMost(0.3)}, {cpuPerRequest, atMost(0.2)}}, closed("watch", 1, 10)},
-	{18, recovery, failoverRow, three, 5, []figure{{elapsed, below(50 * ms)}}, failover},
+	{18, recovery, failoverRow, three, 5, []figure{{elapsed, below(50 * ms)}}, failover(false)},
 	{11, watches, "one watcher catches up on 121,000 events", three, 1, []figure{{elapsed, atMost(1.0 / 100)}}, catchUp},
 
 	{21, writes, "put with mutual TLS, 1000 in flight", secure, 3, []figure{{throughput, atLeast(4)}}, closed("put", 1000, 10)},
@@ -116,7 +117,7 @@ var rows = slices.Concat([]row{
 	{14, stalls, "put during a compaction", million, 3, stalled, stall("compaction")},
 	{14, stalls, "put during a snapshot", million, 3, stalled, stall("snapshot")},
 	{14, stalls, "put during HashKV", million, 3, stalled, stall("hash")},
-	{14, stalls, "put during a defragmentation", million, 3, stalled, stall("defragmentation")},
+	{14, stalls, defragmentationRow, million, 3, stalled, stall("defragmentation")},
 	{14, stalls, "put during a list of all keys", million, 3, stalled, stall("list")},
 	{20, bigStore, "snapshot save", million, 1, []figure{{elapsed, atMost(0.55)}}, save},
 	{13, recovery, restartRow, million, 3, []figure{{elapsed, atMost(0.15)}}, restart(true)},
@@ -125,7 +126,7 @@ var rows = slices.Concat([]row{
 	expiryRow(leased, 20_000, 15),
 	registrationRow(leased, 10_000),
 
-	{15, libraries, "WAL append and fsync, 1 record", logs, 5, []figure{{p50, atMost(1.15)}}, appended(1)},
+	{15, libraries, loneAppendRow, logs, 5, []figure{{p50, atMost(1.15)}}, appended(1)},
 	{15, libraries, "WAL append and fsync, 64 records", logs, 5, []figure{{p50, atMost(0.55)}}, appended(64)},
 	{15, libraries, "WAL append and fsync, 512 records", logs, 5, []figure{{p50, atMost(0.4)}}, appended(512)},
 	{16, libraries, "three replicas in one process, 1024 proposers", replicas, 3, []figure{{commands, atLeast(1.7)}, {cpuPerCommand, atMost(0.6)}}, proposed(1024)},
@@ -136,6 +137,9 @@ var rows = slices.Concat([]row{
 	{13, "", "restart after SIGKILL with ten million keys", tenMillion, 1, []figure{{elapsed, below(6000 * ms)}}, restart(true)},
 	{20, "", "snapshot save with ten million keys", tenMillion, 1, []figure{{elapsed, atMost(0.55)}}, save},
 })
+
+// defragmentationRow is published without a ratio, because Holdfast has nothing to defragment.
+const defragmentationRow = "put during a defragmentation"
 
 const renewalRow = "keep-alive, 1000 in flight on one stream"
 

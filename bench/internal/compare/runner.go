@@ -142,7 +142,7 @@ func (s *subject) start(ctx context.Context, at *stage, dir string) (err error) 
 	if at.tls {
 		start = startMutualTLS
 	}
-	o := proc.Options{Binary: s.runner.servers[s.program], Members: at.members, Dir: dir, Args: args}
+	o := proc.Options{Binary: s.runner.servers[s.program], Members: at.members, Dir: dir, Args: args, SyncDelay: at.syncDelay}
 	if at.roundTrip > 0 {
 		s.proxies = delayLinks(&o, at.roundTrip)
 	}

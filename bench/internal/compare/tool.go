@@ -16,6 +16,15 @@ const toolRequestsMin = 120
 
 // tool runs etcd's benchmark tool against the leader. The tool competes with the servers for CPU.
 func tool(total, clients int, args ...string) measure {
+	return toolAt(func(s *subject) []string { return []string{s.Members[s.Leader].ClientURL} }, total, clients, args)
+}
+
+// spreadTool is like tool, but each of the tool's client objects sends its requests to all members in turn.
+func spreadTool(total, clients int, args ...string) measure {
+	return toolAt(func(s *subject) []string { return s.Endpoints() }, total, clients, args)
+}
+
+func toolAt(endpoints func(*subject) []string, total, clients int, args []string) measure {
 	return func(ctx context.Context, s *subject) (sample, error) {
 		program, err := s.runner.benchmark()
 		if err != nil {
@@ -26,7 +35,7 @@ func tool(total, clients int, args ...string) measure {
 		}
 		total := s.scaled(total, toolRequestsMin)
 		all := append([]string{
-			"--endpoints=" + strings.TrimPrefix(s.Members[s.Leader].ClientURL, "http://"), "--precise",
+			"--endpoints=" + strings.ReplaceAll(strings.Join(endpoints(s), ","), "http://", ""), "--precise",
 			fmt.Sprintf("--clients=%d", clients), fmt.Sprintf("--conns=%d", min(clients, 100)),
 		}, args...)
 		before, err := s.CPU()
@@ -67,14 +76,20 @@ func toolWrite(command string) func(total, clients int) measure {
 
 // toolRead reads one existing key, with consistency "l" (linearizable) or "s" (serializable).
 func toolRead(consistency string) func(total, clients int) measure {
-	const key = "a-key-of-thirty-two-bytes-to-read"
 	return func(total, clients int) measure {
-		return func(ctx context.Context, s *subject) (sample, error) {
-			if _, err := s.Client.Put(ctx, key, strings.Repeat("v", 256)); err != nil {
-				return nil, err
-			}
-			return tool(total, clients, "range", key, "--consistency="+consistency)(ctx, s)
+		return withReadKey(tool(total, clients, "range", readKey, "--consistency="+consistency))
+	}
+}
+
+const readKey = "a-key-of-thirty-two-bytes-to-read"
+
+// withReadKey writes a value of 256 bytes to readKey before a measurement.
+func withReadKey(m measure) measure {
+	return func(ctx context.Context, s *subject) (sample, error) {
+		if _, err := s.Client.Put(ctx, readKey, strings.Repeat("v", 256)); err != nil {
+			return nil, err
 		}
+		return m(ctx, s)
 	}
 }
 

@@ -2,11 +2,14 @@ package local
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
 // askAgain is how often each member that is left is asked to write while the cluster has no leader.
@@ -15,6 +18,19 @@ const askAgain = 2 * time.Millisecond
 // Failover kills the leader and returns the time from there to the next write that succeeds, at any other member. Then it
 // starts the member again.
 func (c *Cluster) Failover(ctx context.Context) (time.Duration, error) {
+	return c.failover(ctx, func(leader *proc.Member) error {
+		_, err := leader.BeginKill()
+		return err
+	})
+}
+
+// SilentFailover is like Failover, but freezes the leader's process. As after the loss of the leader's machine, no
+// connection closes, and the peers must wait for a timeout.
+func (c *Cluster) SilentFailover(ctx context.Context) (time.Duration, error) {
+	return c.failover(ctx, (*proc.Member).Pause)
+}
+
+func (c *Cluster) failover(ctx context.Context, fail func(leader *proc.Member) error) (time.Duration, error) {
 	var others []int
 	for i := range c.Members {
 		if i != c.Leader {
@@ -35,8 +51,7 @@ func (c *Cluster) Failover(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	written := &firstSuccess{after: before.RaftTerm, since: time.Now(), took: make(chan time.Duration, 1)}
-	exited, err := c.Members[c.Leader].BeginKill()
-	if err != nil {
+	if err := fail(c.Members[c.Leader]); err != nil {
 		return 0, err
 	}
 	for again := time.NewTicker(askAgain); ; {
@@ -48,18 +63,21 @@ func (c *Cluster) Failover(ctx context.Context) (time.Duration, error) {
 		select {
 		case took := <-written.took:
 			again.Stop()
-			<-exited
 			return took, c.recover(ctx)
 		case <-ctx.Done():
 			again.Stop()
+			_ = c.Members[c.Leader].Kill() // a frozen member would look healthy to the caller
 			return 0, ctx.Err()
 		case <-again.C:
 		}
 	}
 }
 
-// recover starts the dead member, and follows the new leader.
+// recover restarts the failed member, whose process may still exist, and follows the new leader.
 func (c *Cluster) recover(ctx context.Context) error {
+	if err := c.Members[c.Leader].Kill(); err != nil && !errors.Is(err, proc.ErrNotRunning) {
+		return err
+	}
 	if err := c.Members[c.Leader].Restart(ctx); err != nil {
 		return err
 	}

@@ -43,6 +43,8 @@ type Member struct {
 	extra  []string // of SetExtra
 	env    []string
 
+	syncDelay time.Duration // Options.SyncDelay
+
 	mu      sync.Mutex
 	process *process // that runs, or the last one; nil before the first start
 	starts  int
@@ -81,6 +83,9 @@ func (m *Member) StartCommand(edit func(*exec.Cmd)) error {
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = platform.ChildAttributes(syscall.SIGKILL)
 	edit(cmd)
+	if err := delaySyncs(cmd, m.syncDelay); err != nil {
+		return err
+	}
 	if err := m.spawn(cmd.Start); err != nil {
 		return fmt.Errorf("proc: start %s: %w", m.Name, err)
 	}
@@ -304,7 +309,7 @@ func newMember(index int, o Options) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &Member{Name: fmt.Sprintf("n%d", index+1), host: "127.0.0.1", ports: [2]int{client, peer}, binary: o.Binary}
+	m := &Member{Name: fmt.Sprintf("n%d", index+1), host: "127.0.0.1", ports: [2]int{client, peer}, binary: o.Binary, syncDelay: o.SyncDelay}
 	if o.Host != nil {
 		m.host = o.Host(index)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/holdfast-db/holdfast/internal/base/platform"
 )
@@ -38,4 +39,22 @@ func (m *Member) HangSyncs() (release func(), err error) {
 		return nil, fmt.Errorf("proc: hang the syncs of %s: %s", m.Name, strings.TrimSpace(line))
 	}
 	return release, nil
+}
+
+// delaySyncs makes a command run under strace, which delays the return of each fsync and fdatasync. With -D the tracer
+// is a separate process, so the member keeps its PID and its own CPU time.
+//
+// With --seccomp-bpf, strace stops a thread only at traced system calls, but only after the thread's first such call. Until
+// then it stops the thread at every call. Tracing sigaltstack, which each Go thread calls when it starts, avoids that cost.
+func delaySyncs(cmd *exec.Cmd, delay time.Duration) error {
+	if delay == 0 {
+		return nil
+	}
+	strace, err := exec.LookPath("strace")
+	if err != nil {
+		return fmt.Errorf("proc: delaying syncs needs Linux and strace: %w", err)
+	}
+	cmd.Path, cmd.Args = strace, append([]string{"strace", "-D", "-f", "--seccomp-bpf", "-o", "/dev/null",
+		"-e", "trace=fsync,fdatasync,sigaltstack", "-e", fmt.Sprintf("inject=fsync,fdatasync:delay_exit=%d", delay.Microseconds())}, cmd.Args...)
+	return nil
 }

@@ -1,0 +1,102 @@
+package compare
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/holdfast-db/holdfast/bench/internal/fsync"
+	"github.com/holdfast-db/holdfast/internal/testbed/proc"
+)
+
+// The rows in this file measure what an application gets: etcd's Go client (clientv3), which etcd's benchmark tool uses,
+// with all members as its endpoints.
+
+const (
+	ordinary  topic = "The ordinary case: etcd's Go client, spread over three members"
+	slowDisks topic = "The same client, with 2 ms added to every sync"
+)
+
+// slowSync is the delay of slowDisks, which is typical of network storage.
+const slowSync = 2 * time.Millisecond
+
+var (
+	allMembers = &stage{name: "three members for etcd's Go client", programs: servers, members: 3, within: 3 * time.Minute}
+	slowSyncs  = &stage{name: "three members with slow syncs", programs: servers, members: 3, within: 5 * time.Minute, syncDelay: slowSync}
+)
+
+// These rows also appear in README.md.
+const (
+	ordinaryPutRow = "put, 1000 Go clients"
+	ordinaryGetRow = "linearizable get, 1000 Go clients"
+	slowPutRow     = "put with slow syncs, 1000 Go clients"
+	lostMachineRow = "loss of the leader's machine to the next put"
+)
+
+var ordinaryRows = []row{
+	{45, ordinary, ordinaryPutRow, allMembers, 3, []figure{{throughput, atLeast(2)}, {metric: p50}, {cpuPerRequest, atMost(0.2)}},
+		spreadTool(60_000, 1000, smallPuts("put")...)},
+	{46, ordinary, ordinaryGetRow, allMembers, 3, []figure{{metric: throughput}, {metric: p50}, {metric: cpuPerRequest}},
+		withReadKey(spreadTool(100_000, 1000, "range", readKey, "--consistency=l"))},
+	{48, recovery, lostMachineRow, allMembers, 5, []figure{{metric: elapsed}}, failover(true)},
+
+	{47, slowDisks, slowPutRow, slowSyncs, 3, []figure{{metric: throughput}, {metric: cpuPerRequest}, {metric: meanSync}},
+		withSlowSyncs(spreadTool(40_000, 1000, smallPuts("put")...))},
+	{47, slowDisks, "put with slow syncs, 10 Go clients", slowSyncs, 3, []figure{{metric: throughput}, {metric: p50}, {metric: meanSync}},
+		withSlowSyncs(spreadTool(3000, 10, smallPuts("put")...))},
+}
+
+// withSlowSyncs adds the mean duration of a WAL sync to a measurement, which shows that both servers had the same disk.
+func withSlowSyncs(m measure) measure {
+	return func(ctx context.Context, s *subject) (sample, error) {
+		countBefore, timeBefore, err := delayedSyncs(ctx, s)
+		if err != nil {
+			return nil, err
+		}
+		got, err := m(ctx, s)
+		if err != nil {
+			return nil, err
+		}
+		count, total, err := delayedSyncs(ctx, s)
+		got[meanSync] = (total - timeBefore) / (count - countBefore)
+		return got, err
+	}
+}
+
+// delayedSyncs returns the number and total nanoseconds of all members' WAL syncs, from the members' own metrics.
+func delayedSyncs(ctx context.Context, s *subject) (count, total float64, err error) {
+	for _, member := range s.Members {
+		syncs, err := walSyncs(ctx, member)
+		if err == nil {
+			err = checkDelayed(syncs)
+		}
+		if err != nil {
+			return 0, 0, fmt.Errorf("metrics of %s: %w", member.Name, err)
+		}
+		count, total = count+syncs.Count, total+syncs.Count*float64(syncs.Mean())
+	}
+	return count, total, nil
+}
+
+// checkDelayed fails if any sync escaped the delay. A server that made its WAL durable in another way, such as with
+// O_DSYNC, would have an unfair advantage.
+func checkDelayed(syncs *fsync.Histogram) error {
+	if fast := syncs.AtMost(slowSync); fast > 0 {
+		return fmt.Errorf("%.0f of %.0f WAL syncs took at most %v, so the delay does not apply to them", fast, syncs.Count, slowSync)
+	}
+	return nil
+}
+
+func walSyncs(ctx context.Context, m *proc.Member) (*fsync.Histogram, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, m.ClientURL+"/metrics", nil)
+	if err != nil {
+		return nil, err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	return fsync.ReadHistogram(response.Body)
+}
