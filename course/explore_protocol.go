@@ -51,6 +51,11 @@ func (f *exploreFlags) runProtocol(c *cobra.Command, args []string) error {
 	}
 	ctx, cancel := cli.UntilSignal(c.Context())
 	defer cancel()
+	stop, err := simflag.StartPrograms(ctx, f.setup.Protocol)
+	if err != nil {
+		return err
+	}
+	defer stop()
 	program := ""
 	if len(dirs) > 0 {
 		out, err := os.MkdirTemp("", "holdfast-protocol-")

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -43,14 +45,56 @@ func (f *simFlags) addProtocol(c *cobra.Command, sources *rebuild.Tree) {
 		if len(dirs) > 0 && sources != nil {
 			return runWithProtocols(c, sources, dirs, args)
 		}
-		for _, name := range f.protocolArgs {
-			p, err := protocols.Find(name)
-			if err != nil {
-				return cli.ExitWith(cli.ExitUsage, err)
-			}
-			f.protocols = append(f.protocols, p)
+		if slices.ContainsFunc(f.protocolArgs, protocols.IsProgram) {
+			return f.runWithPrograms(c, func() error { return plain(c, args) })
+		}
+		if err := f.findProtocols(); err != nil {
+			return err
 		}
 		return plain(c, args)
+	}
+}
+
+func (f *simFlags) findProtocols() error {
+	for _, name := range f.protocolArgs {
+		p, err := protocols.Find(name)
+		if err != nil {
+			return cli.ExitWith(cli.ExitUsage, err)
+		}
+		f.protocols = append(f.protocols, p)
+	}
+	return nil
+}
+
+// runWithPrograms runs a command with protocols in other languages, and ends their processes even after a signal.
+func (f *simFlags) runWithPrograms(c *cobra.Command, run func() error) error {
+	ctx, cancel := cli.UntilSignal(cli.CommandContext(c))
+	defer cancel()
+	stop, err := simflag.StartPrograms(ctx, f.protocolArgs...)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	if err := f.findProtocols(); err != nil {
+		return err
+	}
+	done := make(chan error, 1)
+	go func() { done <- run() }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+	}
+	// All commands but a single run handle a signal themselves, and then print their results so far.
+	var grace time.Duration
+	if f.seeds != "" || c.Name() != "sim" && c.Name() != "replay" {
+		grace = 15 * time.Second
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(grace):
+		return cli.ExitWith(cli.ExitNo, errors.New("interrupted"))
 	}
 }
 

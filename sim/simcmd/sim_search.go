@@ -205,9 +205,9 @@ type searchFailureJSON struct {
 	Text   string `json:"text"`
 }
 
-// protocolDir returns "" for a built-in protocol.
+// protocolDir returns "" unless the protocol is a user's Go package.
 func (f *searchFlags) protocolDir() string {
-	if slices.Contains(protocols.Names(), f.protocolArgs[0]) {
+	if slices.Contains(protocols.Names(), f.protocolArgs[0]) || protocols.IsProgram(f.protocolArgs[0]) {
 		return ""
 	}
 	return f.protocolArgs[0]
@@ -238,6 +238,8 @@ func (f *searchFlags) search(ctx context.Context, c *cobra.Command, p preset) er
 	}
 	if failure := v.Failure; failure != nil {
 		row.Failure = &searchFailureJSON{failure.Class.String(), failure.Check, failure.Node, failure.Text}
+	}
+	if v.Scenario != "" {
 		if err := os.WriteFile(f.file, []byte(v.Scenario), 0o644); err != nil {
 			fmt.Fprintf(c.ErrOrStderr(), "no scenario was written: %v\n", err)
 		} else {

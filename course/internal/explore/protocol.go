@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/internal/laboratory/protocols"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
+	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
 )
@@ -40,14 +41,18 @@ type Job struct {
 func NewProtocolServer(sources *rebuild.Tree, setup Setup, runner rebuild.Runner) *Server {
 	s := NewServer(sources)
 	s.custom = func(ctx context.Context, q *Request) (*Answer, error) {
-		job := &Job{Request: *q, Setup: &setup}
-		if runner == "" {
-			return job.Play()
-		}
-		a := &Answer{}
-		return a, runner.Film(ctx, job, a)
+		return (&Job{Request: *q, Setup: &setup}).playIn(ctx, runner)
 	}
 	return s
+}
+
+// playIn runs the job in a runner, or in this process if runner is "".
+func (j *Job) playIn(ctx context.Context, runner rebuild.Runner) (*Answer, error) {
+	if runner == "" {
+		return j.Play()
+	}
+	a := &Answer{}
+	return a, runner.Film(ctx, j, a)
 }
 
 // Try returns the error that the page of a protocol's server would show for a request.
@@ -97,6 +102,9 @@ const hangAfter = 3 * time.Second
 
 func (j *Job) protocolOptions(p consensus.Protocol) (harness.Options, error) {
 	o := harness.Options{Seed: j.Seed, Set: j.Setup.Set, Do: j.Do, Film: true, FilmFrom: j.From, HangAfter: hangAfter}
+	if _, ok := p.New().(remote.Node); ok {
+		o.HangAfter = 0 // no runner limits a program in another language
+	}
 	if j.Seed != 0 {
 		o.Nodes, o.Faults = j.Setup.Nodes, j.Setup.Faults
 		return o, o.Validate(p)

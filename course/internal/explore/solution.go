@@ -13,6 +13,7 @@ import (
 
 // Solution is the simulator with a student's code for a lab.
 type Solution struct {
+	// Runner is "" if this process has the protocol of Setup.
 	Runner rebuild.Runner
 	// Changed has the files that differ from the embedded sources.
 	Changed map[string][]byte
@@ -28,8 +29,8 @@ func NewLabServer(sources *rebuild.Tree, solution Solution) *Server {
 	s := NewServer(sources)
 	s.solution = &solution
 	s.custom = func(ctx context.Context, q *Request) (*Answer, error) {
-		a := &Answer{}
-		if err := solution.Runner.Film(ctx, &Job{Request: *q, Setup: solution.Setup}, a); err != nil {
+		a, err := (&Job{Request: *q, Setup: solution.Setup}).playIn(ctx, solution.Runner)
+		if err != nil {
 			return nil, fmt.Errorf("with your code: %w", err)
 		}
 		a.Title, a.Command = "Your code: "+a.Title, solution.Command

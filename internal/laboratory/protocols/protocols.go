@@ -1,14 +1,16 @@
 // Package protocols resolves the values of --protocol: the implementations of package consensus that ship with Holdfast,
-// and users' implementations in a program that package rebuild has compiled.
+// users' implementations in a program that package rebuild has compiled, and programs in other languages.
 package protocols
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/base/suggest"
+	"github.com/holdfast-db/holdfast/internal/laboratory/external"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/flexibleraft"
 	"github.com/holdfast-db/holdfast/sim/consensus/holdfastraft"
@@ -46,10 +48,40 @@ func Find(name string) (consensus.Protocol, error) {
 	return p, nil
 }
 
-// Unlinked returns the names that are directories which this program has yet to be compiled with.
+// IsProgram reports whether a name is the directory of a program in another language.
+func IsProgram(name string) bool {
+	return !slices.Contains(Names(), name) && external.IsProgram(name)
+}
+
+// Start builds and starts the names that are programs in other languages. Find knows each of them until stop, which
+// ends their processes. ctx limits only the start.
+func Start(ctx context.Context, names ...string) (stop func(), err error) {
+	programs := map[string]*external.Program{}
+	stop = func() {
+		for name, program := range programs {
+			program.Close()
+			delete(linked, name)
+		}
+	}
+	for _, name := range names {
+		if !IsProgram(name) || programs[name] != nil {
+			continue
+		}
+		program, err := external.Open(ctx, name)
+		if err != nil {
+			stop()
+			return nil, err
+		}
+		programs[name] = program
+		Link(name, program.Protocol(context.WithoutCancel(ctx)))
+	}
+	return stop, nil
+}
+
+// Unlinked returns the names that are directories of Go packages which this program has yet to be compiled with.
 func Unlinked(names ...string) (dirs []string, err error) {
 	for _, name := range names {
-		if _, ok := linked[name]; ok || slices.Contains(Names(), name) {
+		if _, ok := linked[name]; ok || slices.Contains(Names(), name) || IsProgram(name) {
 			continue
 		}
 		if info, err := os.Stat(name); err != nil || !info.IsDir() {
@@ -61,6 +93,6 @@ func Unlinked(names ...string) (dirs []string, err error) {
 }
 
 func unknown(name string) error {
-	return fmt.Errorf("%q is neither a directory nor a built-in protocol%s; give the directory of your Go package, or one of %s",
-		name, suggest.DidYouMean(name, Names(), ""), strings.Join(Names(), ", "))
+	return fmt.Errorf("%q is neither a directory nor a built-in protocol%s; give the directory of your Go package, a directory with %s, or one of %s",
+		name, suggest.DidYouMean(name, Names(), ""), external.ManifestFile, strings.Join(Names(), ", "))
 }

@@ -31,7 +31,7 @@ func Program() string {
 }
 
 // ProtocolUsage describes --protocol.
-var ProtocolUsage = "simulate this consensus protocol in place of Holdfast's member: the directory of your Go package (needs Go), or one of " + strings.Join(protocols.Names(), ", ")
+var ProtocolUsage = "simulate this consensus protocol in place of Holdfast's member: the directory of your Go package (needs Go), a directory with protocol.json for a program in any language, or one of " + strings.Join(protocols.Names(), ", ")
 
 // SetUsage describes --set.
 const SetUsage = "with --protocol: change a setting, as a scenario's set line does: NAME=VALUE (may be repeated)"
@@ -47,6 +47,14 @@ func BuildProtocols(ctx context.Context, c *cobra.Command, sources *rebuild.Tree
 		return "", cli.ExitWith(cli.ExitNo, errors.New("interrupted"))
 	}
 	return program, cli.ExitWith(cli.ExitData, err)
+}
+
+// StartPrograms is protocols.Start with exit codes.
+func StartPrograms(ctx context.Context, names ...string) (stop func(), err error) {
+	if stop, err = protocols.Start(ctx, names...); errors.Is(err, context.Canceled) {
+		return nil, cli.ExitWith(cli.ExitNo, errors.New("interrupted"))
+	}
+	return stop, cli.ExitWith(cli.ExitData, err)
 }
 
 // scenarioBytesMax is the parser's limit. A larger file was probably named by mistake, and may not fit in memory.

@@ -8,7 +8,10 @@
 // [TestExhaustive] and [Exhaust] check every order of events within bounds instead (docs/lab/search.md).
 package harness
 
-import "github.com/holdfast-db/holdfast/sim/consensus/internal/world"
+import (
+	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
+	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
+)
 
 // The values of [sim.Failure.Check].
 const (
@@ -34,4 +37,7 @@ const (
 	CheckPanic          = world.CheckPanic          // the Node panicked
 	CheckNondeterminism = world.CheckNondeterminism // two runs with the same options differed
 	CheckInterface      = world.CheckInterface      // the Node passed an invalid argument or view
+
+	CheckProgramExit   = remote.CheckExit   // a program in another language ended
+	CheckProgramOutput = remote.CheckOutput // such a program wrote stray, invalid or too much output
 )

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
 	"github.com/holdfast-db/holdfast/internal/laboratory/suspect"
+	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/search"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
@@ -84,6 +86,8 @@ type Space struct {
 	Sources string
 	// States, if not 0, limits the number of states.
 	States int
+	// Calls, if not 0, limits the calls of the Nodes, which determine the duration for a program in another language.
+	Calls int
 	// Memory limits the estimated size of the search's tables, in bytes; 0 means 1 GiB. Garbage is not included.
 	Memory int64
 	// Progress, if not nil, receives the state of the search many times per second.
@@ -98,8 +102,8 @@ func (s *Space) validate(p consensus.Protocol) error {
 			return fmt.Errorf("the bound on %s is %d; use %d to %d", b.name, b.value, b.least, b.most)
 		}
 	}
-	if s.States < 0 || s.Memory < 0 {
-		return errors.New("the limit of states or memory is negative; use a positive number, or 0 for the default")
+	if s.States < 0 || s.Calls < 0 || s.Memory < 0 {
+		return errors.New("the limit of states, calls or memory is negative; use a positive number, or 0 for the default")
 	}
 	start, err := ParseScenario(s.Start, nil, p)
 	if err != nil {
@@ -137,14 +141,21 @@ func Exhaust(ctx context.Context, p consensus.Protocol, s Space) (Verdict, error
 	if origin == nil {
 		return v, err
 	}
-	limits := search.Limits{States: s.States, Memory: cmp.Or(s.Memory, 1<<30), Continue: func(r search.Result) bool {
+	limits := search.Limits{States: s.States, Calls: s.Calls, Memory: cmp.Or(s.Memory, 1<<30), Continue: func(r search.Result) bool {
 		if s.Progress != nil {
 			s.Progress(v.with(r))
 		}
 		return ctx.Err() == nil
 	}}
 	run := search.New(p, origin, search.Bounds(s.Bounds), limits)
-	outcome, _ := watch(run.Run, &run.Calls, &run.Abandoned, s.HangAfter)
+	outcome, _ := watch(run.Run, &run.Calls, &run.Abandoned, &run.Remote, s.HangAfter)
+	var fault *remote.Fault
+	if v.remote = run.Remote.Supervised.Load(); v.remote {
+		if run.Result().Stopped == StoppedByNondeterminism {
+			v.Difference = "last input: " + run.LastInput
+		}
+		fault = run.Remote.Close()
+	}
 	if outcome.State == coroutine.Panicked && run.Calls.Load()%2 == 0 {
 		panic(outcome.Details) // outside the protocol's code
 	}
@@ -152,10 +163,18 @@ func Exhaust(ctx context.Context, p consensus.Protocol, s Space) (Verdict, error
 	reach := run.Reach()
 	v.Reached, v.Unreached, v.Delivered = reach.Reached, reach.Unreached, reach.Delivered
 	v.Abstractions = v.abstractions(origin, run.Result().Served)
-	if outcome.State != coroutine.Returned || run.Result().Failed {
-		if err = s.confirm(p, run.Path(), &v); v.Failure == nil || v.Failure.Check == CheckScenario || v.Failure.Check == CheckNondeterminism {
-			v.Failure, v.Scenario, v.Steps, v.Stopped = nil, "", nil, StoppedByNondeterminism
+	if outcome.State == coroutine.Returned && !run.Result().Failed && fault == nil {
+		return v, nil
+	}
+	switch err = s.confirm(p, run.Path(), &v); {
+	case fault != nil && !programFailed(v.Failure): // only a search asks for dumps, for example
+		v.Failure = &sim.Failure{Class: world.ClassOf(fault.Check), Check: fault.Check, Text: fault.Text}
+		v.Scenario, v.Steps, v.Complete, v.Stopped = "", nil, false, ""
+	case v.Failure == nil || v.Failure.Check == CheckScenario || v.Failure.Check == CheckNondeterminism:
+		if v.remote && v.Failure != nil && v.Failure.Check == CheckNondeterminism {
+			_, v.Difference, _ = strings.Cut(v.Failure.Text, "\n")
 		}
+		v.Failure, v.Scenario, v.Steps, v.Stopped = nil, "", nil, StoppedByNondeterminism
 	}
 	return v, err
 }

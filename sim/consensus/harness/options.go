@@ -38,7 +38,8 @@ type Options struct {
 	// HangAfter is the real time after which a call of the Node counts as a hang; 0 means 10 s.
 	HangAfter time.Duration
 
-	actionsMax int // see world.Setup
+	actionsMax int                       // see world.Setup
+	transcript func(input, reply string) // see remote.Scope
 }
 
 // FaultNames lists the kinds of random faults.

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
@@ -31,9 +32,16 @@ func Run(p consensus.Protocol, o Options) sim.Result {
 		again.Trace = io.Discard
 	}
 	second, _ := runOnce(p, again)
-	if r.Recent = second.Recent; second.Hash != r.Hash || second.Class != r.Class {
-		lines, at := firstDifference(p, again)
-		setFailure(&r, CheckNondeterminism, "Two runs of the same seed differed, so the protocol is not deterministic. "+nondeterminismAdvice+lines)
+	switch {
+	case second.Hash == r.Hash && second.Class == r.Class:
+		r.Recent = second.Recent
+	case programFailed(r.Failure): // the cause may be outside the program, such as a lack of memory
+		r.Failure.Text += "\nA second run of the same seed did not fail in the same way."
+	case programFailed(second.Failure) && isRemote(p):
+		setFailure(&r, second.Failure.Check, second.Failure.Text+"\nThe first run of the same seed did not fail in this way.")
+	default:
+		text, at := nondeterminismOf(p, again)
+		setFailure(&r, CheckNondeterminism, text)
 		r.Failure.At = at
 	}
 	return r
@@ -68,6 +76,7 @@ func runOnce(p consensus.Protocol, o Options) (r sim.Result, line int) {
 		setFailure(&r, CheckScenario, err.Error())
 		return r, 0
 	}
+	w.Remote.Transcript = o.transcript
 	hungCall, stack := supervise(w, r.Seed, o.HangAfter)
 	if hungCall == 0 {
 		return w.Result()
@@ -92,7 +101,7 @@ func supervise(w *world.World, seed uint64, patience time.Duration) (hungCall ui
 		// No code runs after a stack overflow, but the runtime's report can show this label; see showSeedsInCrashes.
 		pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels("seed", strconv.FormatUint(seed, 10))))
 		w.Run()
-	}, &w.Calls, &w.Abandoned, patience)
+	}, &w.Calls, &w.Abandoned, &w.Remote, patience)
 	switch outcome.State {
 	case coroutine.Hung:
 		return calls, protocolFrames(outcome.Details)
@@ -101,18 +110,20 @@ func supervise(w *world.World, seed uint64, patience time.Duration) (hungCall ui
 	case coroutine.Exited:
 		w.Interrupted("it called runtime.Goexit, as t.Fatal does\n" + protocolFrames(outcome.Details))
 	}
+	w.Close()
 	return 0, ""
 }
 
 // watch runs f on another goroutine, and abandons f if the counter of its calls stays at one odd value for too long.
-func watch(f func(), counter *atomic.Uint64, abandoned *atomic.Bool, patience time.Duration) (outcome coroutine.Outcome, calls uint64) {
+func watch(f func(), counter *atomic.Uint64, abandoned *atomic.Bool, scope *remote.Scope, patience time.Duration) (outcome coroutine.Outcome, calls uint64) {
+	scope.HangAfter = max(cmp.Or(patience, 10*time.Second), time.Millisecond)
 	c := coroutine.New(f)
 	c.Busy = func() bool {
 		before := calls
 		calls = counter.Load()
-		return calls != before || calls%2 == 0
+		return calls != before || calls%2 == 0 || scope.Supervised.Load()
 	}
-	if outcome = c.Resume(max(cmp.Or(patience, 10*time.Second), time.Millisecond)); outcome.State == coroutine.Hung {
+	if outcome = c.Resume(scope.HangAfter); outcome.State == coroutine.Hung {
 		abandoned.Store(true)
 	}
 	return outcome, calls

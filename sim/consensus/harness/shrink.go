@@ -19,6 +19,9 @@ const shrinkEventsMax = 3_000_000
 // shrinkBytesMax keeps the candidates for a given scenario below the parser's limit.
 const shrinkBytesMax = 100 << 10
 
+// restartRuns is the additional cost, in runs, of a failure after which a program needs a new process.
+const restartRuns = 20
+
 // quieter lists the settings that remove background noise from a swarm's run.
 var quieter = []string{"Net.DropPPM", "Net.DupPPM", "Net.SlowPPM", "Host.SnapshotEntries", "Load.EagerPercent"}
 
@@ -99,6 +102,8 @@ func (s *shrinker) run(o Options) (r sim.Result) {
 	s.runsLeft--
 	if s.eventsLeft -= int64(r.Events); failed(&r, CheckHang) {
 		s.runsLeft = 0
+	} else if programFailed(r.Failure) {
+		s.runsLeft -= restartRuns
 	}
 	return r
 }

@@ -14,6 +14,7 @@ import (
 // The values of [Verdict.Stopped].
 const (
 	StoppedByStates  = search.StoppedByStates  // Space.States
+	StoppedByCalls   = search.StoppedByCalls   // Space.Calls
 	StoppedByMemory  = search.StoppedByMemory  // Space.Memory
 	StoppedByDepth   = search.StoppedByDepth   // a run reached 1000 steps
 	StoppedByContext = search.StoppedByContext // the context ended
@@ -46,8 +47,11 @@ type Verdict struct {
 	Stopped string `json:"stopped,omitempty"`
 	// Suspect describes the first place at which [Space.Sources] breaks a rule of determinism.
 	Suspect string `json:"suspect,omitempty"`
+	// Difference has the last input of a program in another language, after [StoppedByNondeterminism].
+	Difference string `json:"difference,omitempty"`
 	// Failure is the result of [Run] for Scenario, which is Space.Start followed by Steps. No failing run within the
-	// bounds has fewer steps. Steps is empty if Start itself fails.
+	// bounds has fewer steps. Steps is empty if Start itself fails. Scenario is empty if a program in another language
+	// failed in a way that no scenario repeats.
 	Failure  *sim.Failure `json:"failure,omitempty"`
 	Scenario string       `json:"scenario,omitempty"`
 	Steps    []string     `json:"steps,omitempty"`
@@ -66,6 +70,8 @@ type Verdict struct {
 	Delivered []string `json:"delivered,omitempty"`
 	// Abstractions says, in sentences, what the search leaves out.
 	Abstractions []string `json:"abstractions,omitempty"`
+
+	remote bool // the protocol is a program in another language
 }
 
 func (v Verdict) with(r search.Result) Verdict {
@@ -112,7 +118,12 @@ func (v Verdict) abstractions(origin *world.Origin, served bool) []string {
 	if v.Complete && !served {
 		list = append(list, "No run applied a command or served a read; that may need more messages, timeouts, heartbeats or puts.")
 	}
-	if v.ByInputs {
+	if v.remote {
+		list = append(list, "Nodes with equal dumps count as equal, so a dump that omits state can hide runs.")
+	}
+	if v.ByInputs && v.remote {
+		list = append(list, "Nodes without a dump are compared by their inputs, which is slower.")
+	} else if v.ByInputs {
 		list = append(list, "Nodes that hold a function, a channel, an error or a map with references in its keys are compared by their inputs, which is slower.")
 	}
 	return list
@@ -128,11 +139,15 @@ func (v Verdict) String() string {
 func (v Verdict) result() string {
 	var text string
 	switch {
+	case v.Failure != nil && v.Scenario == "":
+		return fmt.Sprintf("%s failed the check %q after %s.\n%s", v.Protocol, v.Failure.Check, counted(v.States, "state"), v.Failure.Text)
 	case v.Failure != nil && len(v.Steps) == 0:
 		return fmt.Sprintf("%s failed the check %q before the search began.\n%s", v.Protocol, v.Failure.Check, v.Failure.Text)
 	case v.Failure != nil:
 		return fmt.Sprintf("%s failed the check %q after %s.\n%s\n\n%s\n\nA shortest counterexample within the bounds (%v):\n  %s",
 			v.Protocol, v.Failure.Check, counted(v.States, "state"), v.Failure.Text, v.reach(), v.Bounds, strings.Join(v.Steps, "\n  "))
+	case v.Stopped == StoppedByNondeterminism && v.remote:
+		return strings.TrimSpace(fmt.Sprintf("%s: incomplete, because the same inputs gave a node different results or dumps. %s\n%s", v.Protocol, remoteNondeterminismAdvice, v.Difference))
 	case v.Stopped == StoppedByNondeterminism:
 		return fmt.Sprintf("%s: incomplete, because the same inputs gave a Node different results. %s", v.Protocol, nondeterminismAdvice)
 	case v.Complete:

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/value"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
@@ -186,6 +187,12 @@ func (h *host) effect(number uint64, v any) {
 
 func (h *host) Logf(string, ...any) {}
 func (h *host) Rand() *rand.Rand    { return h.random }
+
+// Scope implements [remote.Host].
+func (h *host) Scope() *remote.Scope { return &h.s.Remote }
+
+// Fail implements [remote.Host]. The session keeps the fault.
+func (h *host) Fail(*remote.Fault) { panic("search: the program failed") }
 
 // Uint64 is the source of Rand.
 func (h *host) Uint64() (n uint64) {

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/value"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
@@ -148,7 +149,14 @@ func (s *Search) tick(m *member, timeout bool) (ticks int32) {
 func (s *Search) outcome() (o outcome) {
 	h := s.host
 	h.normalize()
-	if key, _ := s.keyer.Key(h.node, h.machine); !s.keyer.HasError() {
+	if node, ok := h.node.(remote.Node); ok {
+		// A view omits state, such as timers and votes received, so only a dump can show that two Nodes are equal.
+		var dump string
+		s.LastInput = s.Remote.Session.LastInput()
+		if h.guarded(func() { dump = node.Dump() }); dump != "" {
+			o.key, _ = s.keyer.Key(dump, value.DigestOf(h.last), h.machine)
+		}
+	} else if key, _ := s.keyer.Key(h.node, h.machine); !s.keyer.HasError() {
 		o.key = key
 	}
 	o.outputs = value.DigestOf(h.observed)
@@ -189,6 +197,15 @@ func (s *Search) edge(from uint32, mv move) edge {
 	key := [2]uint32{from, uint32(mv)}
 	if e, ok := s.edges[key]; ok {
 		return e
+	}
+	if s.limits.Calls > 0 && s.Calls.Load()/2 >= uint64(s.limits.Calls) {
+		s.result.Stopped = StoppedByCalls
+		return edge{}
+	}
+	// The steps of a remote Node are so slow that visit would poll too rarely.
+	if s.Remote.Session != nil && !s.limits.Continue(s.Result()) {
+		s.result.Stopped = StoppedByContext
+		return edge{}
 	}
 	if !s.verify(from) {
 		s.result.Stopped = StoppedByNondeterminism

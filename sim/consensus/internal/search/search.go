@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/value"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/world"
@@ -54,6 +55,7 @@ func spend(budget, cost uint32) uint32 {
 // The reasons for an incomplete search. Package harness documents them.
 const (
 	StoppedByStates         = "the limit of states"
+	StoppedByCalls          = "the limit of calls"
 	StoppedByMemory         = "the memory limit"
 	StoppedByDepth          = "an exchange of messages without end"
 	StoppedByContext        = "an interruption"
@@ -65,8 +67,8 @@ const DepthMax = 1000
 
 // Limits end a search before it is complete.
 type Limits struct {
-	States int // 0: none
-	Memory int64
+	States, Calls int // 0: none
+	Memory        int64
 	// Continue is called at each new depth, and often in between.
 	Continue func(Result) bool
 }
@@ -87,6 +89,9 @@ type Search struct {
 	// Calls and Abandoned serve a watchdog, as those of a world.World do.
 	Calls     atomic.Uint64
 	Abandoned atomic.Bool
+	// Remote serves Nodes whose state is in another process. LastInput is the last call of their last step.
+	Remote    remote.Scope
+	LastInput string
 
 	protocol                        consensus.Protocol
 	campaigner, snapshotter, viewer bool

@@ -9,6 +9,7 @@
 //	world.go, trace.go, film.go   the event loop, failures, the trace, the explorer's data
 //	plan.go, validate.go          the settings of a run; the scenario lines that this driver accepts
 //	member.go, call.go, host.go   calls into a Node, and calls from a Node
+//	remote.go                     Nodes in another process
 //	network.go, disk.go           messages and records
 //	capacity.go                   their sizes; a member's bandwidth and CPU
 //	client.go, load.go            requests, and their sources

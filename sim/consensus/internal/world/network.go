@@ -1,8 +1,6 @@
 package world
 
 import (
-	"reflect"
-
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/consensus/internal/value"
 	"github.com/holdfast-db/holdfast/sim/internal/capacity"
@@ -210,7 +208,7 @@ func (h *history) keep(m *message) {
 		return
 	}
 	for i := len(h.replies) - 1; i >= 0 && h.replies[i].term == term; i-- {
-		if r := &h.replies[i]; r.from == m.from && reflect.TypeOf(r.body) == reflect.TypeOf(m.body) {
+		if r := &h.replies[i]; r.from == m.from && sameType(r.body, m.body) {
 			r.message = m
 			return
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-db/holdfast/internal/disk/diskmodel"
+	"github.com/holdfast-db/holdfast/internal/laboratory/remote"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus"
 	"github.com/holdfast-db/holdfast/sim/internal/capacity"
@@ -48,7 +49,7 @@ func ClassOf(check string) sim.Class {
 	switch check {
 	case CheckLiveness, CheckScenario, CheckHang, CheckFlood:
 		return sim.Stuck
-	case CheckPanic, CheckNondeterminism, CheckInterface:
+	case CheckPanic, CheckNondeterminism, CheckInterface, remote.CheckExit, remote.CheckOutput:
 		return sim.Crashed
 	}
 	return sim.Unsafe
@@ -117,6 +118,8 @@ type World struct {
 	// calling is the process whose Node runs. strayCall records that a Node used its Host at another time.
 	calling   atomic.Pointer[process]
 	strayCall atomic.Bool
+	// Remote serves Nodes whose state is in another process.
+	Remote remote.Scope
 
 	setup  Setup
 	script *script.Script

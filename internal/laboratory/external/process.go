@@ -1,0 +1,172 @@
+package external
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// The limits on the output of one call.
+const (
+	replyBytesMax  = 16 << 20
+	stderrBytesMax = 1 << 20
+)
+
+// The reasons why an exchange has no reply.
+var (
+	errExited     = errors.New("exited")
+	errHung       = errors.New("hung")
+	errCanceled   = errors.New("canceled")
+	errLongReply  = errors.New("long reply")
+	errLongStderr = errors.New("long stderr")
+)
+
+// process is a running program. One goroutine at a time calls exchange.
+type process struct {
+	kill   context.CancelCauseFunc
+	killed context.Context
+	exited chan struct{}
+	state  *os.ProcessState // valid once exited is closed
+
+	stdin, stdout *os.File
+	replies       *bufio.Scanner
+	// stderr is a file, not a pipe. A call's text is then complete when its reply arrives, a read never blocks, and
+	// neither does the program. stderrRead is the offset of the first byte that no call has returned.
+	stderr     *os.File
+	stderrRead atomic.Int64
+	probe      [1]byte
+
+	current atomic.Pointer[wait] // nil between exchanges
+	once    sync.Once
+}
+
+// wait holds the limits of one exchange.
+type wait struct {
+	ctx   context.Context
+	limit time.Duration
+}
+
+func startProcess(dir string, words []string) (*process, error) {
+	p := &process{exited: make(chan struct{})}
+	p.killed, p.kill = context.WithCancelCause(context.Background())
+	c := command(p.killed, dir, words)
+	stdin, stdout, stderr, err := p.openFiles()
+	defer stdin.Close()
+	defer stdout.Close()
+	defer stderr.Close()
+	if c.Stdin, c.Stdout, c.Stderr = stdin, stdout, stderr; err == nil {
+		err = startCommand(c)
+	}
+	if err != nil {
+		close(p.exited)
+		p.close()
+		return nil, err
+	}
+	p.replies = bufio.NewScanner(p.stdout)
+	p.replies.Buffer(make([]byte, 64<<10), replyBytesMax)
+	go func() {
+		_ = c.Wait()   // ProcessState has the result
+		_ = c.Cancel() // a child of the program could keep stdout open
+		p.state = c.ProcessState
+		close(p.exited)
+	}()
+	go p.watch()
+	return p, nil
+}
+
+// openFiles returns the program's ends of the standard files.
+func (p *process) openFiles() (stdin, stdout, stderr *os.File, err error) {
+	if stdin, p.stdin, err = os.Pipe(); err == nil {
+		p.stdout, stdout, err = os.Pipe()
+	}
+	if err == nil {
+		p.stderr, err = os.CreateTemp("", "holdfast-stderr-")
+	}
+	if err == nil {
+		stderr, err = os.OpenFile(p.stderr.Name(), os.O_WRONLY|os.O_APPEND, 0)
+		_ = os.Remove(p.stderr.Name()) // Windows refuses, so close tries again
+	}
+	return stdin, stdout, stderr, err
+}
+
+// watch kills the process when an exchange exceeds a limit. It counts its own polls instead of reading the clock, so the
+// time for which the whole machine stalls doesn't count.
+func (p *process) watch() {
+	const pollEvery = 50 * time.Millisecond
+	ticker := time.NewTicker(pollEvery)
+	defer ticker.Stop()
+	var last *wait
+	var waited time.Duration
+	for p.killed.Err() == nil {
+		<-ticker.C
+		w := p.current.Load()
+		if waited += pollEvery; w != last {
+			last, waited = w, 0
+		}
+		switch info, err := p.stderr.Stat(); {
+		case err == nil && info.Size() > p.stderrRead.Load()+2*stderrBytesMax: // takeStderr may be emptying the file
+			p.kill(errLongStderr)
+		case w == nil:
+		case w.ctx.Err() != nil:
+			p.kill(errCanceled)
+		case waited > w.limit:
+			p.kill(errHung)
+		}
+	}
+	// A descendant outside the process group may still hold the pipes.
+	p.stdin.Close()
+	p.stdout.Close()
+}
+
+// exchange writes a line, and returns the next line of stdout and the new text of stderr. After an error, the process
+// has ended. The reply is valid until the next exchange.
+func (p *process) exchange(ctx context.Context, input []byte, limit time.Duration) (reply []byte, stderr string, err error) {
+	p.current.Store(&wait{ctx, limit})
+	defer p.current.Store(nil)
+	_, _ = p.stdin.Write(input) // if the program has ended, stdout still has its last output
+	if !p.replies.Scan() || p.killed.Err() != nil {
+		if errors.Is(p.replies.Err(), bufio.ErrTooLong) {
+			p.kill(errLongReply)
+		}
+		<-p.exited // or watch kills a program that has only closed stdout
+		p.kill(errExited)
+		return nil, p.takeStderr(), context.Cause(p.killed)
+	}
+	if stderr = p.takeStderr(); len(stderr) > stderrBytesMax {
+		p.kill(errLongStderr)
+		return nil, stderr, errLongStderr
+	}
+	return p.replies.Bytes(), stderr, nil
+}
+
+// takeStderr returns the unread text, up to one byte more than the limit.
+func (p *process) takeStderr() string {
+	from := p.stderrRead.Load()
+	if n, _ := p.stderr.ReadAt(p.probe[:], from); n == 0 {
+		return ""
+	}
+	text, _ := io.ReadAll(io.NewSectionReader(p.stderr, from, stderrBytesMax+1)) // an error only shortens a log
+	if from += int64(len(text)); from > stderrBytesMax/2 && p.stderr.Truncate(0) == nil {
+		from = 0
+	}
+	p.stderrRead.Store(from)
+	return string(text)
+}
+
+// close ends the process, and returns when the process has ended.
+func (p *process) close() {
+	p.once.Do(func() {
+		p.kill(errCanceled)
+		<-p.exited
+		p.stdin.Close()
+		p.stdout.Close()
+		if p.stderr.Close() == nil {
+			_ = os.Remove(p.stderr.Name()) // see openFiles
+		}
+	})
+}
