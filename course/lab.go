@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/course/internal/lab"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/laboratory/external"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/internal/laboratory/simflag"
 )
@@ -18,9 +19,9 @@ import (
 const labHelp = `Write parts of Raft, the WAL and the MVCC store yourself. A lab removes a few functions
 from Holdfast's code. The simulator then tests your versions in a whole cluster, under
 faults, and the explorer shows each failure step by step. In the lab "raft" you write a
-whole Raft from the paper, in five stages.
+whole Raft from the paper, in five stages and in any language.
 
-Grading needs Go, but no checkout. docs/lab/teaching.md has a syllabus.`
+Grading Go code needs Go, but no checkout. docs/lab/teaching.md has a syllabus.`
 
 func newLab(sources *rebuild.Tree) *cobra.Command {
 	c := &cobra.Command{
@@ -29,6 +30,7 @@ func newLab(sources *rebuild.Tree) *cobra.Command {
   holdfast lab start vote my-vote
   holdfast lab grade my-vote
   holdfast lab start raft my-raft
+  holdfast lab start raft py-raft --language python
   holdfast lab grade my-raft --stage election`,
 	}
 	c.AddCommand(newLabList(), newLabStart(sources), newLabGrade(sources), newLabExplore(sources), newLabTrace(sources))
@@ -67,9 +69,15 @@ func newLabList() *cobra.Command {
 
 func newLabStart(sources *rebuild.Tree) *cobra.Command {
 	c := &cobra.Command{
-		Use: "start NAME DIR", Short: "Write a lab's workspace and handout into a new directory", Args: cli.ExactArgs(2),
+		Use: "start NAME [DIR]", Short: "Write a lab's workspace and handout into a new directory", Args: cobra.RangeArgs(1, 2),
 		Long: `Write a lab's workspace: a Go module with the handout, the lab's package, and one file in
-which functions are left to write. DIR must be empty or absent; no file is ever replaced.`,
+which functions are left to write. DIR must be empty or absent; no file is ever replaced.
+DIR defaults to my-NAME.
+
+The lab "raft" can be solved in any language, without Go. --language python and --language
+javascript write a skeleton. For any other language, such as java or rust, the workspace has
+the handout, the specification of the JSON lines that your program exchanges with the
+simulator, and a protocol.json that says how to build and run the program.`,
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) (names []string, _ cobra.ShellCompDirective) {
 			if len(args) > 0 {
 				return nil, cobra.ShellCompDirectiveFilterDirs
@@ -81,6 +89,7 @@ which functions are left to write. DIR must be empty or absent; no file is ever 
 		},
 	}
 	printer := addLabOutput(c)
+	language := c.Flags().String("language", "go", "lab raft: the language of your solution")
 	c.RunE = cli.Run(func(_ *cobra.Command, args []string) error {
 		p, err := printer()
 		if err != nil {
@@ -90,13 +99,27 @@ which functions are left to write. DIR must be empty or absent; no file is ever 
 		if err != nil {
 			return cli.ExitWith(cli.ExitUsage, err)
 		}
-		dir := args[1]
-		if err := l.Start(sources.Files, dir); err != nil {
-			return err
-		}
-		handout, file := filepath.Join(dir, lab.HandoutFile), filepath.Join(dir, l.File())
-		return p.Print(map[string]string{"lab": l.Name, "handout": handout, "file": file},
-			"Lab %s: %s\n  read   %s\n  edit   %s\n  grade  %s lab grade %s\n", l.Name, l.Title, handout, file, simflag.Program(), cli.Quoted(dir))
+		return startWorkspace(p, sources, l, append(args, "my-"+l.Name)[1], strings.ToLower(*language))
 	})
 	return c
+}
+
+func startWorkspace(p *cli.Printer, sources *rebuild.Tree, l *lab.Lab, dir, language string) (err error) {
+	file, note := l.File(), ""
+	switch {
+	case language == "go":
+		err = l.Start(sources.Files, dir)
+	case l != lab.Raft:
+		return cli.ExitWith(cli.ExitUsage, fmt.Errorf("lab %s replaces functions of Holdfast, so its language is Go; omit --language, or choose the lab raft", l.Name))
+	default:
+		if file, err = lab.StartProgram(sources.Files, language, dir); file == external.ManifestFile {
+			note = fmt.Sprintf("Only python and javascript have skeletons. For %q, follow %s.\n", language, filepath.Join(dir, lab.SpecificationFile))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	handout, file := filepath.Join(dir, lab.HandoutFile), filepath.Join(dir, file)
+	return p.Print(map[string]string{"lab": l.Name, "handout": handout, "file": file},
+		"Lab %s: %s\n  read   %s\n  edit   %s\n  grade  %s lab grade %s\n%s", l.Name, l.Title, handout, file, simflag.Program(), cli.Quoted(dir), note)
 }

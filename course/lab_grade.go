@@ -34,6 +34,10 @@ below apply to each stage. --seed changes only the checks random-*.
 A run fails if it takes 20 s of CPU time or 1 GiB of memory, or stalls for 5 s. After two
 such runs, the remaining checks are skipped. The code runs with your permissions.
 
+If DIR has a protocol.json instead, the grader builds and runs that program, and needs no Go.
+A call may then take 10 s, and a check 5 minutes, of real time. The checks search-* and
+random-* have smaller budgets, which the grade states.
+
 --junit and --gradescope also write the grade for other programs, even if the code does not
 compile. Without a score, their files are left empty.
 
@@ -42,8 +46,8 @@ Exit codes:
   1   a check failed; if it was a safety check, the lab or stage scores 0
   64  invalid command line, or DIR is not a workspace
   65  the code does not compile; the score is 0
-  69  no score: Go is missing, the build failed for another reason, grading was
-      interrupted, or a report could not be written`
+  69  no score: Go or the program's runtime is missing, the build failed for another
+      reason, grading was interrupted, or a report could not be written`
 
 // labGrade is the output of "holdfast lab grade".
 type labGrade struct {
@@ -119,7 +123,9 @@ func buildLab(ctx context.Context, progress io.Writer, sources *rebuild.Tree, w 
 	if w.Lab == lab.Raft {
 		code = w.Lab.Package + "/*.go"
 	}
-	fmt.Fprintf(progress, "compiling the simulator with %s (the first build takes longer)\n", code)
+	if !w.External {
+		fmt.Fprintf(progress, "compiling the simulator with %s (the first build takes longer)\n", code)
+	}
 	b, err := w.Build(ctx, sources)
 	if failed := new(lab.CompileError); errors.As(err, &failed) {
 		return nil, cli.ExitWith(cli.ExitData, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
 	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/laboratory/protocols"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/sim"
 	"github.com/holdfast-db/holdfast/sim/consensus/harness"
@@ -62,6 +63,9 @@ func (g labGrade) stageScores() string {
 			note += "; unsafe code scores 0"
 		}
 		fmt.Fprintf(&text, "%-12s %2d of %d  %s\n", s.Name, s.Score, s.MaxScore, note)
+	}
+	if g.Budgets != "" {
+		fmt.Fprintln(&text, g.Budgets)
 	}
 	fmt.Fprintf(&text, "score: %d of %d\n", g.Score, g.MaxScore)
 	return text.String()
@@ -145,6 +149,9 @@ func (f *exploreFlags) showStageCheck(ctx context.Context, c *cobra.Command, b *
 	r, err := replayLab(ctx, b, check)
 	if err != nil {
 		return err
+	}
+	if b.External {
+		protocols.Link(stage.ProtocolName, b.Protocol(ctx))
 	}
 	server := explore.NewLabServer(f.sources, explore.Solution{
 		Runner: b.Runner, Command: labCommand("explore", b.Workspace, check.Name),

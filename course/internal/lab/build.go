@@ -12,17 +12,20 @@ import (
 	"strings"
 
 	"github.com/holdfast-db/holdfast/internal/base/textfile"
+	"github.com/holdfast-db/holdfast/internal/laboratory/external"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 )
 
-// Build is the simulator, compiled with a student's file.
+// Build is the simulator, compiled with a student's file, or else a student's program in another language.
 type Build struct {
 	*Workspace
 	Runner rebuild.Runner
 	// Changed has the files that differ from the embedded sources.
 	Changed map[string][]byte
 	temp    string
+	// program is nil for Go. Otherwise Runner is "".
+	program *external.Program
 	// cause is the result of suspect.
 	cause string
 }
@@ -35,8 +38,12 @@ func (e *CompileError) Error() string { return "the code does not compile:\n" + 
 // limitsFile starts the watchdog before any initialization code of the student.
 const limitsFile = "package %s\n\nimport _ \"" + checkout.ModulePath + "/internal/laboratory/runlimit\"\n"
 
-// Build compiles the student's code with the embedded sources. It reads no other file of the workspace.
+// Build compiles the student's code with the embedded sources. It reads no other file of the workspace. A program in
+// another language has its own build.
 func (w *Workspace) Build(ctx context.Context, tree *rebuild.Tree) (*Build, error) {
+	if w.External {
+		return w.buildProgram(ctx)
+	}
 	if err := rebuild.NeedGo("a lab"); err != nil {
 		return nil, err
 	}
@@ -84,8 +91,13 @@ func (w *Workspace) readCode(file string) ([]byte, error) {
 	return []byte(code), nil
 }
 
-// Close removes the compiled program.
-func (b *Build) Close() error { return os.RemoveAll(b.temp) }
+// Close removes the compiled simulator, or ends the processes of the student's program.
+func (b *Build) Close() error {
+	if b.program != nil {
+		b.program.Close()
+	}
+	return os.RemoveAll(b.temp)
+}
 
 // explain tells the student's mistakes from failures of the go command, such as a module that can't be downloaded.
 func (w *Workspace) explain(err error) error {

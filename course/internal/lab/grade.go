@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/holdfast-db/holdfast/course/internal/lab/stage"
 	"github.com/holdfast-db/holdfast/course/internal/lab/unit"
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 )
@@ -72,6 +73,8 @@ type Report struct {
 	Stages        []StageScore `json:"stages,omitempty"`
 	// Seed is the set of seeds that the stages used.
 	Seed uint32 `json:"seed,omitempty"`
+	// Budgets says which checks had a smaller budget than a solution in Go has.
+	Budgets string `json:"budgets,omitempty"`
 }
 
 // Report scores the results.
@@ -124,7 +127,9 @@ func (b *Build) Grade(ctx context.Context, checks []Check, done func(Result)) (*
 		return nil, err
 	}
 	r := b.Lab.Report(results)
-	r.Seed = b.Seed
+	if r.Seed = b.Seed; b.External {
+		r.Budgets = stage.ExternalBudgets
+	}
 	return r, nil
 }
 

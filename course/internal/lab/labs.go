@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-db/holdfast/internal/laboratory/rebuild"
 )
 
-//go:embed handouts scenarios
+//go:embed handouts scenarios skeletons
 var texts embed.FS
 
 // Lab is one exercise.

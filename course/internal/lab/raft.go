@@ -57,6 +57,11 @@ func raftWorkspace(sources fs.FS) (map[string][]byte, error) {
 	for name, text := range copied {
 		files["holdfast/"+name] = text
 	}
+	addStageScenarios(files)
+	return files, nil
+}
+
+func addStageScenarios(files map[string][]byte) {
 	for _, s := range stage.Stages {
 		for _, c := range s.Checks {
 			if c.Script != "" {
@@ -64,7 +69,6 @@ func raftWorkspace(sources fs.FS) (map[string][]byte, error) {
 			}
 		}
 	}
-	return files, nil
 }
 
 // raftLinkFile adds the student's package to the runner.

@@ -165,12 +165,12 @@ func (b *Build) stageResult(c Check, o stage.Outcome, output string) Result {
 
 // search runs a check's seeds. A second process shrinks a failure, so that a limit during shrinking can't change the verdict.
 func (b *Build) search(ctx context.Context, c Check) (o stage.Outcome, output string, err error) {
-	output, err = b.Runner.Stage(ctx, stage.Job{Check: c.Name, Seeds: b.Seed, Suspect: b.cause != ""}, &o)
+	output, err = b.perform(ctx, stage.Job{Check: c.Name, Seeds: b.Seed, Suspect: b.cause != ""}, &o)
 	if err != nil || o.Verdict == Passed || o.Verdict == Limit || o.Scenario == "" || o.Steps != nil {
 		return o, output, err
 	}
 	var short stage.Outcome
-	if printed, err := b.Runner.Stage(ctx, stage.Job{Check: c.Name, Shrink: o.Seed}, &short); err == nil && short.Verdict == o.Verdict {
+	if printed, err := b.perform(ctx, stage.Job{Check: c.Name, Shrink: o.Seed}, &short); err == nil && short.Verdict == o.Verdict {
 		return short, printed, nil
 	}
 	return o, output, ctx.Err()
@@ -187,6 +187,6 @@ func (b *Build) Replay(ctx context.Context, c Check) (Result, error) {
 		}
 	}
 	var o stage.Outcome
-	output, err := b.Runner.Stage(ctx, job, &o)
+	output, err := b.perform(ctx, job, &o)
 	return b.stageResult(c, o, output), err
 }

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-db/holdfast/internal/laboratory/external"
 	"github.com/holdfast-db/holdfast/internal/testbed/checkout"
 )
 
@@ -24,6 +25,8 @@ type Workspace struct {
 	Dir string
 	// Seed selects the set of seeds for the checks of stages.
 	Seed uint32
+	// External is set if the solution of the lab "raft" is a program in another language than Go.
+	External bool
 }
 
 // ErrNotEmpty means that Start would have to write among existing files.
@@ -35,6 +38,10 @@ func (l *Lab) Start(sources fs.FS, dir string) error {
 	if err != nil {
 		return err
 	}
+	return writeWorkspace(dir, files)
+}
+
+func writeWorkspace(dir string, files map[string][]byte) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -120,7 +127,7 @@ func addPackage(files map[string][]byte, sources fs.FS, dir string) error {
 	return nil
 }
 
-// Open recognizes a workspace by the student's file.
+// Open recognizes a workspace by the student's Go file, or else by the manifest of a program.
 func Open(dir string) (*Workspace, error) {
 	var found []*Lab
 	for _, l := range All {
@@ -130,10 +137,12 @@ func Open(dir string) (*Workspace, error) {
 			return nil, err
 		}
 	}
-	switch len(found) {
-	case 0:
+	switch {
+	case len(found) == 0 && external.IsProgram(dir):
+		return &Workspace{Lab: Raft, Dir: dir, External: true}, nil
+	case len(found) == 0:
 		return nil, notWorkspace(dir)
-	case 1:
+	case len(found) == 1:
 		return &Workspace{Lab: found[0], Dir: dir}, nil
 	}
 	return nil, fmt.Errorf("%s has the files of several labs (%s, %s); keep each lab in its own directory", dir, found[0].File(), found[1].File())
@@ -153,5 +162,5 @@ func notWorkspace(name string) error {
 			}
 		}
 	}
-	return fmt.Errorf("%s is not a lab workspace: it has no file PACKAGE/lab_NAME.go, such as %s; %s", name, Labs[0].File(), action)
+	return fmt.Errorf("%s is not a lab workspace: it has no file PACKAGE/lab_NAME.go, such as %s, and no %s; %s", name, Labs[0].File(), external.ManifestFile, action)
 }

@@ -46,6 +46,8 @@ var checkHarms = map[string]string{
 	harness.CheckPanic:              "the code panicked, which crashes the member",
 	harness.CheckNondeterminism:     "the code is not deterministic, so its failures can't be replayed",
 	harness.CheckInterface:          "the code broke a rule of package consensus, so the run can't be checked",
+	harness.CheckProgramExit:        "the program ended during a call, so the run can't be checked",
+	harness.CheckProgramOutput:      "the program's output was not a valid reply, so the run can't be checked",
 }
 
 // stepHarms has the sentences for the lines that have no comment, by their first words.
@@ -74,8 +76,15 @@ func Explain(failure *sim.Failure, scenario string) Feedback {
 	f.Detail, f.Stack, _ = strings.Cut(failure.Text, "\n")
 	switch failure.Check {
 	case harness.CheckHang:
-		f.Verdict = Limit
-	case harness.CheckNondeterminism:
+		if f.Verdict = Limit; strings.HasPrefix(f.Stack, "last input: ") { // a program in another language has no Go stack
+			f.Detail, f.Stack = failure.Text, ""
+		}
+	case harness.CheckProgramExit:
+		if words := placeholder.FindAllString(failure.Text, -1); words != nil {
+			return Feedback{Verdict: Unwritten, Reason: words[len(words)-1]}
+		}
+		fallthrough
+	case harness.CheckNondeterminism, harness.CheckProgramOutput:
 		f.Detail, f.Stack = failure.Text, ""
 	case harness.CheckPanic:
 		if words := placeholder.FindString(f.Detail); words != "" {

@@ -58,7 +58,10 @@ func (j Job) Perform(p consensus.Protocol) (Outcome, error) {
 		if i < 0 {
 			continue
 		}
-		if method := s.missingMethod(p.New()); method != "" {
+		if method := s.missingMethod(p.New()); method != "" && isExternal(p) {
+			feature, _, _ := strings.Cut(strings.ToLower(method), "(")
+			return Outcome{Feedback: Feedback{Verdict: Unwritten, Reason: fmt.Sprintf(`the reply to "hello" lacks the feature %q`, feature)}}, nil
+		} else if method != "" {
 			return Outcome{Feedback: Feedback{Verdict: Unwritten, Reason: "the node has no method " + method}}, nil
 		}
 		o, err := j.check(p, s.Checks[i])
@@ -71,6 +74,9 @@ func (j Job) Perform(p consensus.Protocol) (Outcome, error) {
 }
 
 func (j Job) check(p consensus.Protocol, c Check) (Outcome, error) {
+	if c.Script == "" && isExternal(p) {
+		c.seeds = externalRandomSeeds
+	}
 	switch {
 	case c.bounds != nil:
 		return c.exhaust(p, j.Suspect)
@@ -123,7 +129,7 @@ func (c Check) runSeeds(p consensus.Protocol, first uint64) (worst Outcome, err 
 	var failedEvents uint64
 	for i := 0; i < c.seeds && failedEvents < failedEventsMax; i++ {
 		o, err := c.run(p, first+uint64(i), i < repeatedSeeds)
-		if err != nil || o.Verdict == unsafe || o.Verdict == Limit || o.Scenario == "" {
+		if err != nil || o.Verdict == unsafe || o.Verdict == Limit || o.Scenario == "" || o.Invariant == harness.CheckProgramExit || o.Invariant == harness.CheckProgramOutput {
 			return o, err
 		}
 		if o.Verdict != passed {
@@ -212,7 +218,9 @@ func (c Check) shrink(p consensus.Protocol, seed uint64) (Outcome, error) {
 		return play(p, strings.Join(lines[:needed], ""), harness.Options{Film: true})
 	}
 	s := harness.Search{Options: c.random, Seeds: c.seeds, Workers: 1, ShrinkRuns: shrinkRuns}
-	s.Seed = seed
+	if s.Seed = seed; isExternal(p) {
+		s.ShrinkRuns = externalShrinkRuns
+	}
 	report, err := harness.Check(context.Background(), p, s)
 	if err != nil {
 		return whole, err

@@ -57,10 +57,16 @@ func search(name, start string, b bounds) Check {
 
 // exhaust performs a search. An exhausted budget passes, and the outcome's Reason says how far the search got.
 func (c Check) exhaust(p consensus.Protocol, suspect bool) (Outcome, error) {
-	v, err := harness.Exhaust(context.Background(), p, harness.Space{Bounds: *c.bounds, Start: c.Script, States: searchStates, Memory: searchTables})
+	space := harness.Space{Bounds: *c.bounds, Start: c.Script, States: searchStates, Memory: searchTables}
+	if isExternal(p) {
+		space.Calls = externalSearchCalls
+	}
+	v, err := harness.Exhaust(context.Background(), p, space)
 	switch {
 	case err != nil:
 		return Outcome{}, err
+	case v.Failure != nil && v.Scenario == "":
+		return Outcome{Feedback: Explain(v.Failure, "")}, nil
 	case v.Failure != nil:
 		return play(p, v.Scenario, harness.Options{Film: true, Twice: true})
 	}

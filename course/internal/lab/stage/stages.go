@@ -40,6 +40,9 @@ type Check struct {
 // seedsPerSet separates the sets of seeds. No check has more seeds.
 const seedsPerSet = 1000
 
+// randomSeeds is the number of runs in a check of random runs.
+const randomSeeds = 300
+
 const (
 	networkFaults = "partition loss delay duplicate pause clock"
 	allFaults     = ""
@@ -120,5 +123,5 @@ func random(name, about, faults, settings string) []Check {
 		key, value, _ := strings.Cut(setting, "=")
 		o.Set[key] = value
 	}
-	return []Check{{Name: name, About: about, seeds: 300, random: o}}
+	return []Check{{Name: name, About: about, seeds: randomSeeds, random: o}}
 }

@@ -1,0 +1,69 @@
+package course
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-db/holdfast"
+	"github.com/holdfast-db/holdfast/course/internal/lab"
+	"github.com/holdfast-db/holdfast/internal/cli"
+	"github.com/holdfast-db/holdfast/internal/test/clitest"
+	"github.com/holdfast-db/holdfast/sim"
+	"github.com/holdfast-db/holdfast/sim/simcmd"
+)
+
+// TestPythonWithoutGo uses every kind of command on a Raft in Python, with a PATH that has only Python.
+func TestPythonWithoutGo(t *testing.T) {
+	python, err := exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output()
+	if err != nil {
+		t.Skipf("python3: %v", err)
+	}
+	solution, err := os.ReadFile("internal/lab/testdata/pythonraft/raft.py")
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := t.TempDir()
+	if err := os.Symlink(string(python), filepath.Join(path, "python3")); err != nil {
+		t.Skip(err) // Windows needs a privilege
+	}
+	t.Setenv("PATH", path)
+	t.Chdir(t.TempDir())
+	program := clitest.Program{func() []*cobra.Command {
+		return append(Commands(holdfast.Sources()), simcmd.NewCommand(holdfast.Sources()))
+	}}
+	program.Expect(t, "lab start raft --language python", 0, filepath.Join("my-raft", "raft.py"))
+
+	writeLabFile(t, "my-raft/raft.py", "def (")
+	if g := gradeLab(t, cli.ExitData, "my-raft"); !strings.Contains(g.CompileErrors, "SyntaxError") {
+		t.Errorf("got the errors %q, want Python's message", g.CompileErrors)
+	}
+
+	writeLabFile(t, "my-raft/raft.py", strings.Replace(string(solution), "self.quorum = len(self.members) // 2 + 1", "self.quorum = 1; print('my', 'quorum')", 1))
+	program.Expect(t, "lab trace my-raft no-majority", cli.ExitNo, "n1 decision: my quorum")
+	g := gradeLab(t, cli.ExitNo, "my-raft", "--check", "search-votes")
+	if !g.Unsafe || g.Budgets == "" {
+		t.Fatalf("got %+v, want an unsafe grade that states its budgets", g.Report)
+	}
+	exploreLab(t, "my-raft", *g.Report.ShortestFailure())
+	unsafe := sim.Unsafe.ExitCode()
+	program.Expect(t, "sim --protocol my-raft --seeds 1..2", unsafe, "seed 1: unsafe")
+	program.Expect(t, "sim replay seed-1.txt --protocol my-raft", unsafe, "became the leader")
+	program.Expect(t, "sim search --protocol my-raft", unsafe, "A shortest counterexample")
+}
+
+func TestLanguageWithoutSkeleton(t *testing.T) {
+	t.Chdir(t.TempDir())
+	labProgram.Expect(t, "lab start vote --language python", cli.ExitUsage, "its language is Go")
+	labProgram.Expect(t, "lab start raft --language Zig", 0, lab.SpecificationFile, "protocol.json")
+	for file, want := range map[string]string{lab.HandoutFile: "Stage 5", lab.SpecificationFile: `"call":"hello"`} {
+		if text, err := os.ReadFile(filepath.Join("my-raft", file)); !strings.Contains(string(text), want) {
+			t.Errorf("%s lacks %q (%v)", file, want, err)
+		}
+	}
+	labProgram.Expect(t, "lab grade my-raft", cli.ExitUnavailable, "correct "+filepath.Join("my-raft", "protocol.json"))
+}
