@@ -27,7 +27,7 @@ func TestSavedProfile(t *testing.T) {
 	if err := os.WriteFile(name, []byte(edited), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := execute(save); cli.ExitCode(err) != cli.ExitUsage {
+	if err := execute(save); err == nil || cli.ExitCode(err) != cli.ExitUsage {
 		t.Errorf("saving over the edited file: %v", err)
 	}
 	if err := execute([]string{"wal", "--disk-profile", name, "--batch-policy", "group", "--proposers", "2", "--rounds", "1", "--slice", "1ms", "--report", dir, dir}); err != nil {
@@ -70,7 +70,7 @@ M_count 5000
 		"missing.txt": cli.ExitUsage, "metrics.txt .": cli.ExitUsage, "metrics.txt --rounds 3": cli.ExitUsage,
 		"metrics.txt --save-profile disk.txt": cli.ExitUsage, "disk.txt --save-profile new.txt": cli.ExitData,
 	} {
-		if err := execute(strings.Fields("fsync --from-metrics " + args)); cli.ExitCode(err) != want {
+		if err := execute(strings.Fields("fsync --from-metrics " + args)); err == nil || cli.ExitCode(err) != want {
 			t.Errorf("%s: exit code %d (%v), want %d", args, cli.ExitCode(err), err, want)
 		}
 	}
