@@ -20,6 +20,8 @@ import (
 type commonLog struct {
 	slots []slot // by index-1
 	keys  map[string]*keyHistory
+	// stateBytes is the least size of a snapshot.
+	stateBytes int
 }
 
 type slot struct {
@@ -69,7 +71,8 @@ func (l *commonLog) state(index uint64) []byte {
 	if index == 0 {
 		return nil
 	}
-	return fmt.Appendf(nil, "state at index %d, %08x", index, l.at(index).digest.Hash>>32)
+	state := fmt.Appendf(nil, "state at index %d, %08x", index, l.at(index).digest.Hash>>32)
+	return bytes.Repeat(state, 1+l.stateBytes/len(state))
 }
 
 func (l *commonLog) add(s slot) {
@@ -154,6 +157,8 @@ func (w *World) restore(p *process, index uint64, state []byte) {
 	switch {
 	case index < p.applied:
 		w.fail(CheckSnapshot, p.member, "Member %d restored a snapshot at index %d after it had applied index %d, so its state machine went back in time.", p.id, index, p.applied)
+	case w.log.stateBytes > 0 && index <= w.log.last() && len(state) != len(w.log.state(index)):
+		w.fail(CheckSnapshot, p.member, "Member %d restored a snapshot at index %d with %d bytes, but the state at that index has %d bytes.", p.id, index, len(state), len(w.log.state(index)))
 	case index > w.log.last() || !bytes.Equal(state, w.log.state(index)):
 		w.fail(CheckSnapshot, p.member, "Member %d restored a snapshot at index %d with the state %q, which is not the state at that index.", p.id, index, value.Shorten(string(state)))
 	default:

@@ -64,6 +64,7 @@ func (p *process) observe(started bool) {
 	changed := p.firstChange(&v, moved || w.manual.on)
 	replaced, _ := p.entry(changed)
 	p.adopt(&v, changed)
+	w.crashes.routine = !moved && v.Vote == old.Vote && v.SnapshotIndex == old.SnapshotIndex && changed > old.LastIndex
 	if started || p.written == p.synced {
 		p.durable = v.LastIndex
 	}

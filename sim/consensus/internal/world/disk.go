@@ -45,7 +45,7 @@ func (m *member) cutPower() {
 }
 
 func (p *process) beginSync() {
-	if p.syncing || p.written == p.synced || slices.Contains(p.w.manual.slowDisks, p.id) {
+	if p.syncing || p.doomed || p.written == p.synced || slices.Contains(p.w.manual.slowDisks, p.id) {
 		return
 	}
 	w, d, upTo := p.w, &p.disk, p.written

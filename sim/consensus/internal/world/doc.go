@@ -14,6 +14,7 @@
 //	capacity.go                   their sizes; a member's bandwidth and CPU
 //	client.go, load.go            requests, and their sources
 //	action.go, nemesis.go         faults, and their random choice
+//	crash.go                      power cuts at a sample of the writes
 //	scenario.go, condition.go     a scenario's steps
 //	manual.go                     steps that choose each event
 //	origin.go, monitor.go         the start and the checks of an exhaustive search

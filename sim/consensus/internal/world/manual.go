@@ -96,7 +96,7 @@ func (w *World) playManual(do script.Manual) {
 	w.manual.on, w.manual.slowDisks = true, do.SlowDisks
 	for _, m := range w.members {
 		if m.up() {
-			m.proc.syncing, m.proc.crashAtSync = false, 0
+			m.proc.syncing, m.proc.doomed, m.proc.crashAtSync = false, false, 0
 			m.proc.beginSync()
 		}
 	}

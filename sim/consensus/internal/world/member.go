@@ -44,6 +44,7 @@ type process struct {
 	applied, snapshotAt uint64
 	written, synced     uint64 // numbers of writes
 	syncing             bool
+	doomed              bool  // no sync begins, because sampleWrites has scheduled a power cut
 	unsyncedBytes       int64 // written since the last sync began; only with a disk profile
 	// crashAtSync counts down the syncs until a power cut, which then lasts for crashFor.
 	crashAtSync, crashFor int64
@@ -186,7 +187,7 @@ func (p *process) resume() {
 
 // call calls a method of the Node, and then checks the Node's view. All of a protocol's code runs here.
 func (p *process) call(c Call) (accepted bool) {
-	w, method := p.w, c.Method
+	w, method, written := p.w, c.Method, p.written
 	if w.Calls.Add(1) == w.setup.StopAtCall {
 		w.fail(CheckHang, p.member, "Member %d did not return from %s, or from the View after it. Look for an endless loop or a blocking operation.", p.id, method)
 		w.stopIfFailed()
@@ -209,6 +210,7 @@ func (p *process) call(c Call) (accepted bool) {
 	}
 	w.film.look(p.member)
 	w.stopIfFailed()
+	p.sampleWrites(written)
 	p.beginSync()
 	if every := uint64(w.plan.snapshotEntries); every != 0 && p.applied >= p.snapshotAt+every {
 		p.takeSnapshot()

@@ -47,6 +47,7 @@ type plan struct {
 	tick, electionTicks, spreadTicks, heartbeatTicks             int64
 	delayMin, delayMean, dropPPM, dupPPM, slowPPM, slowMax       int64
 	syncMean, snapshotEntries, raftChecks                        int64
+	crashPercent, snapshotBytes                                  int64
 	clients, keys, thinkMean, timeout, readPercent, eagerPercent int64
 	// electionsOnly is set by an explicit "Load.Clients 0": not even the faults and the closing phase send requests.
 	electionsOnly bool
@@ -74,6 +75,8 @@ func (p *plan) settings() []setting {
 		{"Disk.SyncMean", &p.syncMean, 0, minute},
 		{"Host.SnapshotEntries", &p.snapshotEntries, 0, million},
 		{"Host.RaftChecks", &p.raftChecks, 0, 1},
+		{"Host.SnapshotBytes", &p.snapshotBytes, 0, 16 << 20},
+		{"Host.CrashPercent", &p.crashPercent, 0, 30},
 		{"Load.Clients", &p.clients, 0, 100},
 		{"Load.Keys", &p.keys, 1, million},
 		{"Load.ThinkMean", &p.thinkMean, 100, minute},
@@ -199,6 +202,9 @@ func (p *plan) text(setup *Setup) string {
 	}
 	previous := ""
 	for _, s := range p.settings() {
+		if *s.field == 0 && (s.field == &p.snapshotBytes || s.field == &p.crashPercent) { // rarely used
+			continue
+		}
 		if group, _, _ := strings.Cut(s.name, "."); group != previous {
 			previous = group
 			b.WriteString("\n ")

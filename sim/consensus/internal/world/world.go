@@ -136,6 +136,7 @@ type World struct {
 	raft    raftHistory
 	player  player
 	manual  manual
+	crashes writeCrashes
 
 	actions []sim.Action
 	repairs []*repair
@@ -168,7 +169,8 @@ func New(setup Setup) (*World, error) {
 	if w.plan, err = newPlan(&setup, w.script); err != nil {
 		return nil, err
 	}
-	w.reactions = w.stream("reactions", 0)
+	w.reactions, w.crashes.random = w.stream("reactions", 0), w.stream("crashes", 0)
+	w.log.stateBytes = int(w.plan.snapshotBytes)
 	return w, w.validate()
 }
 
