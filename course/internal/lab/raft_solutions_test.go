@@ -20,6 +20,8 @@ import (
 
 var seedSets = flag.Uint("seed-sets", 3, "with -labs: the sets of seeds with which each solution of the lab raft is graded")
 
+var onlySolutions = flag.String("solutions", "", "with -labs: compile and grade only the solutions of the lab raft whose names match this `regexp`")
+
 var raftRequirements = slices.Concat(generalRaftRequirements, electionStageRequirements, replicationStageRequirements,
 	persistenceStageRequirements, snapshotStageRequirements, readStageRequirements)
 
@@ -100,8 +102,8 @@ func raftSolutions(t *testing.T) map[string]string {
 }
 
 // buildRaftSolutions links all solutions into one runner, in which variantVariable selects the solution.
-func buildRaftSolutions(t *testing.T) rebuild.Runner {
-	solutions, changed := raftSolutions(t), map[string][]byte{raftLinkFile: []byte(raftLink)}
+func buildRaftSolutions(t *testing.T, solutions map[string]string) rebuild.Runner {
+	changed := map[string][]byte{raftLinkFile: []byte(raftLink)}
 	var imports, rows strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(solutions)) {
 		dir := regexp.MustCompile(`\W+`).ReplaceAllString(name, "_")
@@ -122,8 +124,13 @@ func TestRaftSolutions(t *testing.T) {
 	if !*matrix {
 		t.Skip("takes minutes; run make labs")
 	}
-	runner, solutions := buildRaftSolutions(t), raftSolutions(t)
+	solutions, selected := raftSolutions(t), regexp.MustCompile(*onlySolutions)
+	maps.DeleteFunc(solutions, func(name, _ string) bool { return !selected.MatchString(name) })
+	runner := buildRaftSolutions(t, solutions)
 	run := func(kind, name string, sets uint, test func(*testing.T, *Build)) {
+		if !selected.MatchString(name) {
+			return
+		}
 		t.Run(kind+"/"+name, func(t *testing.T) {
 			t.Setenv(variantVariable, name)
 			for set := range uint32(sets) {

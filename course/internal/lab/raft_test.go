@@ -80,10 +80,10 @@ func TestStageScores(t *testing.T) {
 		fixFirst string
 	}{
 		{nil, 100, ""},
-		{map[string]string{"timeouts": "stuck"}, 98, "timeouts"},
+		{map[string]string{"timeouts": "stuck"}, 99, "timeouts"},
 		{map[string]string{"compaction": "stuck"}, 80, "compaction"},
 		{map[string]string{"long-repair": "stuck", "figure-8": Unsafe}, 80, "figure-8"},
-		{map[string]string{"timeouts": "stuck", "figure-8": Unsafe, "random-reads": Unsafe}, 58, "timeouts"},
+		{map[string]string{"timeouts": "stuck", "figure-8": Unsafe, "random-reads": Unsafe}, 59, "timeouts"},
 	} {
 		var results []Result
 		for _, check := range Raft.Checks() {

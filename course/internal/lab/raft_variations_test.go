@@ -1,5 +1,7 @@
 package lab
 
+import "slices"
+
 // Code of testdata/paperraft that several solutions edit.
 const (
 	appendFollows   = "n.follow(from)\n\tif m.PrevIndex"
@@ -14,9 +16,30 @@ const (
 	spareFields     = "type Node struct {"
 )
 
+// windowOf256 limits the unacknowledged messages to each follower. Only an acknowledgement or a rejection reopens the window.
+var windowOf256 = []string{
+	spareFields, spareFields + "\ninflight map[ID][]uint64", "n.marks = nil", "n.marks, n.inflight = nil, map[ID][]uint64{}",
+	"end := min(n.last(), prev+maxBatch)", `if at := max(n.match[p], n.snapIndex); len(n.inflight[p]) >= 256 {
+			n.host.Send(p, AppendEntries{n.term, at, n.termAt(at), nil, n.commit, n.round})
+			return
+		}
+		end := min(n.last(), prev+maxBatch)
+		if end > prev { n.inflight[p] = append(n.inflight[p], end) }`,
+	"if n.next[from] <= n.last() {", `n.inflight[from] = slices.DeleteFunc(n.inflight[from], func(i uint64) bool { return i <= m.Match })
+		if n.next[from] <= n.last() && len(n.inflight[from]) < 256 {`,
+	"n.next[from] = next", "n.next[from], n.inflight[from] = next, nil",
+}
+
+// twoRecords writes the term and then the vote, so a power cut can leave the vote of an earlier term in a new term.
+var twoRecords = []string{
+	"n.written = n.host.Write(hardState{n.term, n.vote})", "n.host.Write(n.term); n.written = n.host.Write(n.vote)",
+	"case hardState:", "case uint64:\nn.term = r\ncase ID:\nn.vote = r\ncase hardState:",
+}
+
 var paperDesigns = []variant{
 	edit("pipelining, backtracking by terms, and read indexes"),
 	withFollowerReads("reads at followers"),
+	edit("a window that each heartbeat reopens, and the term and the vote in two records", slices.Concat(windowOf256, twoRecords, []string{"n.beat = 0", "n.beat = 0\nclear(n.inflight)"})...),
 	edit("no pipelining, and no refusals of votes", pipelines, "", skipsSnapshot, "", "if n.next[from] <= n.last() {", "if moved && n.next[from] <= n.last() {",
 		"if m.Success {", "if moved := m.Match > n.match[from]; m.Success {", "n.sendDurable(from, VoteReply{n.term, grant})", "if grant { n.sendDurable(from, VoteReply{n.term, true}) }"),
 	edit("one record for each entry, and early refusals", saveSuffix, "n.host.Write(appended{i, nil})\nfor j, e := range m.Entries[k:] { n.written = n.host.Write(appended{i + uint64(j), []Entry{e}}) }",
@@ -60,8 +83,11 @@ var paperMistakes = []variant{
 	edit("lost-replies: a full window stops the heartbeats", "prev := n.next[p] - 1", "prev := n.next[p] - 1\nif n.match[p] > 0 && prev > n.match[p]+64 { return }"),
 	unsafe("figure-7: a deposed leader handles acknowledgements", "n.role != consensus.Leader || m.ReqTerm != n.term", "n.match == nil || m.Term != n.term"),
 	edit("idle-restart: the commit index is sent only while it is news", "n.commit, n.round})", "n.commit * min(1, n.commit-min(n.commit, n.acked[-p])), n.round})", "if m.Success {", "if m.Success {\nn.acked[-from] = max(n.acked[-from], m.ConflictTerm)", "reply.Success, reply.Match = true, lastNew", "reply.Success, reply.Match, reply.ConflictTerm = true, lastNew, n.commit"),
+	edit("backlog-writes: a window that is full of lost messages never reopens", windowOf256...),
 
 	// Persistence
+	unsafe("mixed-crashes: the term and the vote are two records, and a repeated request skips the comparison of the logs",
+		append([]string{"(n.vote == 0 || n.vote == from) && upToDate", "(n.vote == from || n.vote == 0 && upToDate)"}, twoRecords...)...),
 	unsafe("unsynced-follower: repeated entries are acknowledged before their sync", "for k, e := range m.Entries {",
 		"if i := m.PrevIndex + 1; len(m.Entries) == 1 && i <= n.last() && n.termAt(i) == m.Term { reply.Success, reply.Match = true, i; n.host.Send(from, reply) }\nfor k, e := range m.Entries {"),
 	unsafe("returning-leader: syncs of an earlier term count", "n.marks = nil", "", "n.match[n.cfg.ID] = n.marks[0].index", "n.match[n.cfg.ID] = max(n.match[n.cfg.ID], n.marks[0].index)"),

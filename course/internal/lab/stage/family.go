@@ -13,20 +13,30 @@ import (
 type features int
 
 const (
-	withLog features = iota
+	withVotes features = iota - 1
+	withLog
 	withDisk
 	withSnapshots
 	withReads
 )
 
+// family returns a check whose scripts begin with an elected leader and equal logs.
 func family(name, about string, has features, body func(*author)) Check {
+	return generated(name, about, has, 80, func(a *author) {
+		a.begin(pick(a, 3, 3, 5), a.snapshots(1, 2, 3, 5, 20))
+		body(a)
+	})
+}
+
+// generated returns a family whose body writes the whole script, apart from the title.
+func generated(name, about string, has features, seeds int, body func(*author)) Check {
 	write := func(seed uint64) string {
-		a := &author{random: rand.New(rand.NewPCG(seed, uint64(has))), has: has, leader: 1, follower: 2, spare: 3}
-		a.begin(about)
+		a := &author{random: rand.New(rand.NewPCG(seed, uint64(has))), has: has, variation: int(seed - 1), leader: 1, follower: 2, spare: 3}
+		a.add("# %s", about)
 		body(a)
 		return a.text.String()
 	}
-	return Check{Name: name, About: about, Script: write(1), seeds: 80, write: write}
+	return Check{Name: name, About: about, Script: write(1), seeds: seeds, write: write}
 }
 
 // author writes one script of a family. All requests use the key of "burst".
@@ -34,6 +44,8 @@ type author struct {
 	text   strings.Builder
 	random *rand.Rand
 	has    features
+	// variation counts the family's scripts from 0.
+	variation int
 	// The members 1 to 3 exchange three roles.
 	nodes, leader, follower, spare int
 	labels                         int
@@ -49,16 +61,50 @@ func (a *author) add(format string, args ...any) {
 	a.text.WriteString(strings.ReplaceAll(text, "$S", fmt.Sprint(a.spare)) + "\n")
 }
 
-func (a *author) begin(about string) {
-	a.nodes = pick(a, 3, 3, 5)
-	a.add("# %s\nseed 1\nnodes %d\nelection 30s heartbeat 20ms\nset Load.Timeout 20000000", about, a.nodes)
-	if a.has >= withSnapshots {
-		a.add("set Host.SnapshotEntries %d", pick(a, 1, 2, 3, 5, 20))
+// snapshots returns a setting with one of the intervals, or "" if the stage has no snapshots.
+func (a *author) snapshots(intervals ...int) string {
+	if a.has < withSnapshots {
+		return ""
 	}
-	a.add("closing off\n")
+	return fmt.Sprintf("set Host.SnapshotEntries %d\n", pick(a, intervals...))
+}
+
+// configure writes the settings of a cluster in which only "campaign" starts an election. Each further setting ends its line.
+func (a *author) configure(nodes int, further string) {
+	a.nodes = nodes
+	a.add("seed 1\nnodes %d\nelection 30s heartbeat 20ms\nset Load.Timeout 20000000\n%sclosing off\n", nodes, further)
+}
+
+func (a *author) begin(nodes int, settings string) {
+	a.configure(nodes, settings)
 	a.elect()
 	a.commit()
 	a.settle()
+}
+
+// members returns all members in a random order.
+func (a *author) members() []int {
+	order := a.random.Perm(a.nodes)
+	for i := range order {
+		order[i]++
+	}
+	return order
+}
+
+// separate ends all partitions, and cuts the first members of the order off from the others.
+func (a *author) separate(order []int, first int) {
+	if a.add("reconnect"); first < len(order) {
+		a.add("partition %s | %s", strings.Trim(fmt.Sprint(order[:first]), "[]"), strings.Trim(fmt.Sprint(order[first:]), "[]"))
+	}
+}
+
+// restart cuts the power of the members, and starts them again.
+func (a *author) restart(members ...int) {
+	for _, verb := range []string{"crash", "start"} {
+		for _, member := range members {
+			a.add("%s %d", verb, member)
+		}
+	}
 }
 
 func (a *author) elect() { a.add("campaign $L\nexpect leads $L within 1s") }

@@ -147,7 +147,7 @@ func (c Check) run(p consensus.Protocol, seed uint64, twice bool) (Outcome, erro
 		c.Script = c.write(seed)
 	}
 	if c.Script != "" {
-		return play(p, strings.Replace(c.Script, "\nseed 1\n", fmt.Sprintf("\nseed %d\n", seed), 1), harness.Options{Twice: twice})
+		return play(p, strings.Replace(c.Script, "\nseed 1\n", fmt.Sprintf("\nseed %d\n", seed), 1), harness.Options{Twice: twice && !c.costly})
 	}
 	o := c.random
 	o.Seed, o.Twice = seed, twice

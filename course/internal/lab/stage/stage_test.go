@@ -43,7 +43,11 @@ func TestShortRaftPasses(t *testing.T) {
 func TestExpectationsHaveSentences(t *testing.T) {
 	for _, s := range Stages {
 		for _, c := range s.Checks {
-			for line := range strings.Lines(c.Script) {
+			text := c.Script
+			for seed := 2; c.write != nil && seed <= min(c.seeds, 10); seed++ {
+				text += c.write(uint64(seed))
+			}
+			for line := range strings.Lines(text) {
 				var f Feedback
 				if f.explainLine(line); strings.HasPrefix(line, "expect") && f.Reason == "" && !strings.Contains(line, optionalComment) {
 					t.Errorf("%s has no sentence for %q", c.Name, line)
@@ -79,6 +83,54 @@ func TestFailureEndsItsScenario(t *testing.T) {
 	short, err := Job{Check: "unsynced-vote", Shrink: found.Seed}.Perform(p)
 	if err != nil || short.Feedback != found.Feedback || !strings.HasSuffix(short.Scenario, found.Reason+"\n") {
 		t.Errorf("%+v, %v\n%s", short.Feedback, err, short.Scenario)
+	}
+}
+
+// careless stores each record by erasing the disk and writing all records again, and restores at most 64 KiB of a snapshot.
+type careless struct{ shortraft.ReadNode }
+
+type carelessHost struct {
+	consensus.Host
+	records []any
+}
+
+func (h *carelessHost) Write(record any) (write uint64) {
+	h.records = append(h.records, record)
+	h.Host.Replace("erased")
+	for _, r := range h.records {
+		write = h.Host.Write(r)
+	}
+	return write
+}
+
+func (h *carelessHost) Restore(index uint64, state []byte) {
+	h.Host.Restore(index, state[:min(len(state), 64<<10)])
+}
+
+func (n *careless) Start(host consensus.Host, config consensus.Config, records []any) {
+	n.ReadNode.Start(&carelessHost{host, records}, config, records)
+}
+
+func TestPowerCutsBetweenWrites(t *testing.T) {
+	p := Graded(consensus.Protocol{New: func() consensus.Node { return new(careless) }})
+	found, err := Job{Check: "interrupted-writes"}.Perform(p)
+	if err != nil || found.Verdict != unsafe {
+		t.Fatalf("got %+v, %v; want an unsafe run", found.Feedback, err)
+	}
+	again, err := Job{Scenario: found.Scenario}.Perform(p)
+	if err != nil || again.Feedback != found.Feedback {
+		t.Errorf("the scenario gives %+v, %v; want %+v", again.Feedback, err, found.Feedback)
+	}
+	if trace := strings.Join(again.Trace, "\n"); !strings.Contains(trace, "loses power, and keeps") {
+		t.Errorf("the trace doesn't mark the power cut:\n%s", trace)
+	}
+}
+
+func TestLargeSnapshot(t *testing.T) {
+	p := Graded(consensus.Protocol{New: func() consensus.Node { return new(careless) }})
+	o, err := Job{Scenario: backlogs("", "Title", withSnapshots, (*author).largeSnapshot).Script}.Perform(p)
+	if want := "with 65536 bytes"; err != nil || !strings.Contains(o.Detail, want) {
+		t.Errorf("got %q, %v; want a snapshot %s", o.Detail, err, want)
 	}
 }
 

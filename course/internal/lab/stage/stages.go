@@ -33,6 +33,7 @@ type Check struct {
 
 	seeds  int
 	write  func(seed uint64) string // nil except in a family, whose Script is that of seed 1
+	costly bool                     // no run is repeated to detect nondeterminism
 	random harness.Options
 	bounds *bounds // nil except in a search
 }
@@ -50,40 +51,81 @@ const (
 	noSnapshots   = "Host.SnapshotEntries=0 "
 )
 
+var (
+	electionScripts    = scripts("first-leader lone-candidate no-majority one-vote two-candidates late-votes timeouts patient-voter stale-leader silent-leader stale-heartbeats stale-candidate refused-candidate newer-term")
+	replicationScripts = scripts("agreement lone-leader no-quorum half-quorum prompt-commit outdated-candidates hopeless-candidate long-repair stale-tail late-append unanswered-entry longer-follower late-replies lost-replies rejecting-follower outdated-rival hasty-candidate returning-candidate stale-commit first-conflict figure-7 figure-8")
+	persistenceScripts = scripts("power-loss durable-vote durable-term unsynced-vote unsynced-follower unsynced-leader unsynced-alone unsynced-term unsynced-conflict replaced-entries returning-leader idle-restart")
+	snapshotScripts    = scripts("compaction empty-log busy-snapshots late-snapshot lost-snapshot unsynced-snapshot prefix-snapshot conflicting-suffix compacted-figure-7 compacted-follower snapshot-boundary snapshot-heartbeat slow-snapshot overtaken-snapshot snapshot-term snapshot-last-term stale-snapshot relayed-snapshot")
+	readScripts        = scripts("read-only lone-reader deposed-reader new-leader-read late-confirmation restarted-reader forgotten-reads late-requests refused-reader returning-reader lagging-reader busy-reader")
+)
+
 // Stages lists the stages in order.
 var Stages = []Stage{
 	{"election", slices.Concat(
-		scripts("first-leader lone-candidate no-majority one-vote two-candidates late-votes timeouts patient-voter stale-leader silent-leader stale-heartbeats stale-candidate refused-candidate newer-term"),
-		[]Check{script("tied-votes", 300)}, // a timeout that is chosen only once ties in one run of 20
+		electionScripts,
+		[]Check{
+			script("tied-votes", 300), // a timeout that is chosen only once ties in one run of 20
+			script("long-outage", 1),
+			generated("sizes-timeouts", "In clusters of one to five members with various timeouts, a bare majority elects a leader and keeps that leader.", withVotes, 10, (*author).keepLeader),
+			sizes("sizes-elections", "In clusters of one to five members, any majority elects a leader, and one member fewer doesn't.", withVotes),
+		},
 		electionSearches,
 		random("random-elections", "Random partitions, lost, late and duplicated messages, pauses and wrong clocks.", networkFaults, noSnapshots+"Load.Clients=0"),
 	)},
 	{"replication", slices.Concat(
-		scripts("agreement lone-leader no-quorum half-quorum prompt-commit outdated-candidates hopeless-candidate long-repair stale-tail late-append unanswered-entry longer-follower late-replies lost-replies rejecting-follower outdated-rival hasty-candidate returning-candidate stale-commit first-conflict figure-7 figure-8"),
+		replicationScripts,
 		[]Check{longFigure8()},
-		[]Check{family("quiet-network", "A write needs one follower, and messages are lost or late. No write follows until it commits. Followers then receive writes.", withLog, (*author).stalls)},
+		[]Check{
+			family("quiet-network", "A write needs one follower, and messages are lost or late. No write follows until it commits. Followers then receive writes.", withLog, (*author).stalls),
+			sizes("sizes-writes", "Like `sizes-elections`, and any majority commits a write.", withLog),
+			backlogs("backlog-writes", "Long series of lost messages, conflicting entries, terms or writes, and a large command.", withLog,
+				missedEntries(0), (*author).lostRequests, (*author).lostReplies, (*author).conflictingEntries, (*author).longSilence, (*author).manyTerms, (*author).largeCommand, endlessWrites("slow $L-$F 15ms")),
+			mixed("mixed-network", "Campaigns, writes, partitions and late messages in quick succession, with one to five members.", withLog, 100),
+		},
 		replicationSearches,
 		random("random-network", "Clients write during the faults of `random-elections`.", networkFaults, noReads+noSnapshots),
 	)},
 	{"persistence", slices.Concat(
-		scripts("power-loss durable-vote durable-term unsynced-vote unsynced-follower unsynced-leader unsynced-alone unsynced-term unsynced-conflict replaced-entries returning-leader idle-restart"),
-		[]Check{family("quiet-crashes", "Like `quiet-network`, with restarts and slow disks.", withDisk, (*author).stalls)},
+		persistenceScripts,
+		[]Check{
+			family("quiet-crashes", "Like `quiet-network`, with restarts and slow disks.", withDisk, (*author).stalls),
+			sizes("sizes-crashes", "Like `sizes-writes`, and the majority has a slow disk and restarts.", withDisk),
+			backlogs("backlog-crashes", "Long series of unsynced writes, records or restarts. All members then lose power.", withDisk,
+				unsyncedWrites("$F"), unsyncedWrites("$L"), missedEntries(0), (*author).lostRequests, (*author).conflictingEntries, (*author).manyTerms, (*author).largeCommand, endlessWrites("slowdisk $F 15ms"), endlessWrites("slowdisk $L 15ms")),
+			interrupted("interrupted-writes", "The scripts so far, with power cuts at some writes, after which the last messages arrive again. Only safety counts.", withDisk,
+				4, slices.Concat(persistenceScripts, replicationScripts, electionScripts)),
+			mixed("mixed-crashes", "Like `mixed-network`, with slow disks and the power cuts of `interrupted-writes`.", withDisk, 200),
+		},
 		persistenceSearches,
 		random("random-crashes", "Clients write during all faults, including power cuts and slow disks.", allFaults, noReads+noSnapshots),
 	)},
 	{"snapshots", slices.Concat(
-		scripts("compaction empty-log busy-snapshots late-snapshot lost-snapshot unsynced-snapshot prefix-snapshot conflicting-suffix compacted-figure-7 compacted-follower snapshot-boundary snapshot-heartbeat slow-snapshot overtaken-snapshot snapshot-term snapshot-last-term stale-snapshot relayed-snapshot"),
+		snapshotScripts,
 		[]Check{script("repeated-snapshot", 100)}, // the snapshot must be the last of the repeated messages
-		[]Check{family("quiet-snapshots", "Like `quiet-crashes`, with snapshots.", withSnapshots, (*author).stalls)},
+		[]Check{
+			family("quiet-snapshots", "Like `quiet-crashes`, with snapshots.", withSnapshots, (*author).stalls),
+			sizes("sizes-snapshots", "Like `sizes-crashes`, with snapshots.", withSnapshots),
+			backlogs("backlog-snapshots", "Backlogs with many snapshots, with long logs after a snapshot, and with a large snapshot.", withSnapshots,
+				missedEntries(3), missedEntries(600), (*author).lostReplies, (*author).conflictingEntries, (*author).longSilence, (*author).largeSnapshot, endlessWrites("slowdisk $F 15ms")),
+			interrupted("interrupted-snapshots", "Like `interrupted-writes`, with snapshots.", withSnapshots,
+				2, slices.Concat(snapshotScripts, snapshotScripts, persistenceScripts, replicationScripts)),
+			mixed("mixed-snapshots", "Like `mixed-crashes`, with snapshots.", withSnapshots, 200),
+		},
 		snapshotSearches,
 		random("random-snapshots", "Clients write during all faults, with a snapshot after every five entries.", allFaults, noReads+"Host.SnapshotEntries=5"),
 	)},
 	{"reads", slices.Concat(
-		scripts("read-only lone-reader deposed-reader new-leader-read late-confirmation restarted-reader forgotten-reads late-requests refused-reader returning-reader lagging-reader busy-reader"),
+		readScripts,
 		[]Check{
 			family("quiet-reads", "Like `quiet-snapshots`, with concurrent reads at all members during and after the faults.", withReads, (*author).stalls),
 			family("replayed-reads", "An outdated leader or follower receives reads, and copies of the messages of earlier reads.", withReads, (*author).echoes),
 			family("handover-reads", "A new leader and its follower receive reads while the first commit of the term is delayed.", withReads, (*author).handover),
+			sizes("sizes-reads", "Like `sizes-snapshots`, with reads at all members.", withReads),
+			backlogs("backlog-reads", "Many concurrent or unconfirmed reads, and reads behind many writes.", withReads,
+				(*author).concurrentReads, (*author).unconfirmedReads, missedEntries(0), (*author).conflictingEntries, endlessWrites("slow $L-$F 15ms")),
+			interrupted("interrupted-reads", "Like `interrupted-snapshots`, with a read after each write and election.", withReads,
+				2, slices.Concat(readScripts, readScripts, snapshotScripts)),
+			mixed("mixed-reads", "Like `mixed-snapshots`, with reads.", withReads, 150),
 		},
 		readSearches,
 		random("random-reads", "Clients read and write during all faults, with snapshots in some runs.", allFaults, "Load.ReadPercent=50"),
