@@ -97,7 +97,10 @@ func TestMemoryOfTinyKeys(t *testing.T) {
 	g.atMost("compacted at the delete", 0.35, quota)
 	g.fill(quota, 1)
 	g.atMost("filled again", 1.25, quota)
+	readers := g.s.View() // a server's readers use the old index until a request has been applied
 	g.deleteAll()
+	g.atMost("deleted again, beside readers", 2.4, quota)
+	runtime.KeepAlive(readers)
 	g.compact()
 	g.work()
 	g.atMost("compacted", 0.1, quota)

@@ -208,6 +208,11 @@ func (r *boundRun) catchUp(ctx context.Context) error {
 	if len(r.cluster.Members) == 1 {
 		return errLeftOut
 	}
+	// The formula doesn't cover a second delete of all keys while the tombstones of the first delete are still at
+	// the compacted revision. docs/capacity.md names this remedy.
+	if err := r.compactFully(ctx); err != nil {
+		return err
+	}
 	follower := r.cluster.Members[0]
 	if follower == r.leader {
 		follower = r.cluster.Members[1]
