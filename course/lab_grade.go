@@ -35,7 +35,7 @@ A run fails if it takes 20 s of CPU time or 1 GiB of memory, or stalls for 5 s. 
 such runs, the remaining checks are skipped. The code runs with your permissions.
 
 If DIR has a protocol.json instead, the grader builds and runs that program, and needs no Go.
-A call may then take 10 s, and a check 5 minutes, of real time. The checks search-* and
+A call may then take 10 s, and a check 15 minutes, of real time. The checks search-* and
 random-* have smaller budgets, which the grade states.
 
 --junit and --gradescope also write the grade for other programs, even if the code does not

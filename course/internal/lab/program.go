@@ -91,7 +91,7 @@ func (b *Build) Protocol(ctx context.Context) consensus.Protocol {
 }
 
 // programCheckTime is real time, because no portable call measures the CPU time of a running process and its children.
-const programCheckTime = 5 * time.Minute
+const programCheckTime = 15 * time.Minute
 
 // perform does a job in a runner, or in this process for a program in another language. It returns the runner's output.
 func (b *Build) perform(ctx context.Context, job stage.Job, o *stage.Outcome) (output string, err error) {
