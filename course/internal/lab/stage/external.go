@@ -7,12 +7,15 @@ import (
 	"github.com/holdfast-db/holdfast/sim/consensus"
 )
 
-// A call of a program in another language takes about a hundred times as long as a call in Go. Such a program runs the same
+// A call of a program in another language takes far longer than a call in Go. Such a program runs the same
 // scripts with the same seeds, but its searches and random checks have smaller budgets.
 const (
 	externalSearchCalls = 40_000
 	externalRandomSeeds = 20
-	externalShrinkRuns  = 150
+	// The other limits are those of job.go. None changes whether a deterministic program passes a check.
+	externalRepeatedSeeds   = 2
+	externalFailedEventsMax = 20_000
+	externalShrinkRuns      = 100
 )
 
 // ExternalBudgets states those budgets in a grade.

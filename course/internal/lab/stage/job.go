@@ -126,9 +126,12 @@ const (
 )
 
 func (c Check) runSeeds(p consensus.Protocol, first uint64) (worst Outcome, err error) {
-	var failedEvents uint64
-	for i := 0; i < c.seeds && failedEvents < failedEventsMax; i++ {
-		o, err := c.run(p, first+uint64(i), i < repeatedSeeds)
+	repeated, failedEvents, failedMax := repeatedSeeds, uint64(0), uint64(failedEventsMax)
+	if isExternal(p) {
+		repeated, failedMax = externalRepeatedSeeds, externalFailedEventsMax
+	}
+	for i := 0; i < c.seeds && failedEvents < failedMax; i++ {
+		o, err := c.run(p, first+uint64(i), i < repeated)
 		if err != nil || o.Verdict == unsafe || o.Verdict == Limit || o.Scenario == "" || o.Invariant == harness.CheckProgramExit || o.Invariant == harness.CheckProgramOutput {
 			return o, err
 		}
