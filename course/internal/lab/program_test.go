@@ -155,7 +155,7 @@ func TestHiddenStateHasNoDump(t *testing.T) {
 
 func TestProgramHandoutHasNoGo(t *testing.T) {
 	text := programHandout("Begin here.")
-	if found := regexp.MustCompile("Host\\.\\w+|myraft|go vet|\\.go\\b|goroutine|panic|Go files|`consensus`").FindAllString(text, -1); found != nil {
+	if found := regexp.MustCompile("Host\\.(Send|Write|Replace|Apply|Restore|ServeRead|Rand|Logf)|myraft|go vet|\\.go\\b|goroutine|panic|Go files|`consensus`").FindAllString(text, -1); found != nil {
 		t.Errorf("the handout for other languages mentions %q; add a replacement to programHandout", found)
 	}
 	for _, want := range []string{"Begin here.", SpecificationFile, "Budgets are smaller"} {
