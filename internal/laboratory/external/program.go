@@ -155,6 +155,8 @@ func (p *Program) Protocol(ctx context.Context) consensus.Protocol {
 	}
 }
 
+var errClosed = errors.New("the command was interrupted")
+
 // startTimeMax allows for a runtime that compiles the program at every start.
 const startTimeMax = time.Minute
 
@@ -172,7 +174,7 @@ func (p *Program) start(ctx context.Context) (_ *process, h hello, err error) {
 	p.mu.Unlock()
 	if closed {
 		proc.close()
-		return nil, h, errors.New("the command is ending")
+		return nil, h, errClosed
 	}
 	s := &session{program: p, process: proc, ctx: ctx, limit: startTimeMax}
 	s.input = []byte(`{"seq":0,"call":"hello","version":1}` + "\n")

@@ -1,6 +1,7 @@
 package external
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,7 +111,7 @@ func (s *session) describe(err error, line []byte, stderr string) *remote.Fault 
 		f.Check = remote.CheckHang
 		f.Text = fmt.Sprintf("The program did not reply to %s within %v. Look for an endless loop, or for a reply without a newline or a flush.", call, s.limit)
 	case errors.Is(err, errCanceled):
-		f.Check, f.Text = remote.CheckHang, fmt.Sprintf("The program was stopped at %s: %v.", call, context.Cause(s.ctx))
+		f.Check, f.Text = remote.CheckHang, fmt.Sprintf("The program was stopped at %s: %v.", call, cmp.Or(context.Cause(s.ctx), errClosed))
 	case errors.Is(err, errLongReply):
 		f.Text = fmt.Sprintf("The program wrote a line of more than %d MiB to stdout during %s. Look for an endless loop.", replyBytesMax>>20, call)
 	case errors.Is(err, errLongStderr):
