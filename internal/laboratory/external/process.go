@@ -56,11 +56,11 @@ func startProcess(dir string, words []string) (*process, error) {
 	p.killed, p.kill = context.WithCancelCause(context.Background())
 	c := command(p.killed, dir, words)
 	stdin, stdout, stderr, err := p.openFiles()
-	defer stdin.Close()
-	defer stdout.Close()
-	defer stderr.Close()
 	if c.Stdin, c.Stdout, c.Stderr = stdin, stdout, stderr; err == nil {
 		err = startCommand(c)
+	}
+	for _, f := range []*os.File{stdin, stdout, stderr} {
+		f.Close() // nil if it could not be opened
 	}
 	if err != nil {
 		close(p.exited)
