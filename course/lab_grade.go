@@ -45,7 +45,7 @@ Exit codes:
   0   every check that was run passed
   1   a check failed; if it was a safety check, the lab or stage scores 0
   64  invalid command line, or DIR is not a workspace
-  65  the code does not compile; the score is 0
+  65  the code does not compile, or the program does not start; the score is 0
   69  no score: Go or the program's runtime is missing, the build failed for another
       reason, grading was interrupted, or a report could not be written`
 

@@ -60,7 +60,7 @@ func TestLanguageWithoutSkeleton(t *testing.T) {
 	t.Chdir(t.TempDir())
 	labProgram.Expect(t, "lab start vote --language python", cli.ExitUsage, "its language is Go")
 	labProgram.Expect(t, "lab start raft --language Zig", 0, lab.SpecificationFile, "protocol.json")
-	for file, want := range map[string]string{lab.HandoutFile: "Stage 5", lab.SpecificationFile: `"call":"hello"`} {
+	for file, want := range map[string]string{lab.HandoutFile: "Stage 5", lab.SpecificationFile: `"call":"hello"`, "scenarios/README.md": "## Language"} {
 		if text, err := os.ReadFile(filepath.Join("my-raft", file)); !strings.Contains(string(text), want) {
 			t.Errorf("%s lacks %q (%v)", file, want, err)
 		}

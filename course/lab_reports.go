@@ -120,7 +120,7 @@ func junitOf(l *lab.Lab, r *lab.Report) (all junitSuites) {
 	}
 	if s := byStage[""]; r.CompileErrors != "" {
 		s.Tests, s.Errors = 1, 1
-		s.Cases = []junitCase{{Name: "compile", Class: s.Name, Error: &junitProblem{Message: "the code does not compile", Text: r.CompileErrors}}}
+		s.Cases = []junitCase{{Name: "compile", Class: s.Name, Error: &junitProblem{Message: "the code does not compile or start", Text: r.CompileErrors}}}
 		return all
 	}
 	for _, s := range r.Stages {
@@ -165,7 +165,7 @@ func gradescopeOf(l *lab.Lab, r *lab.Report) gradescopeResults {
 	// The format "text" keeps a submission's output from being rendered as HTML.
 	g := gradescopeResults{Score: r.Score, OutputFormat: "text", TestFormat: "text"}
 	if r.CompileErrors != "" {
-		g.Output = "The code does not compile:\n" + r.CompileErrors
+		g.Output = "The code does not compile or start:\n" + r.CompileErrors
 		return g
 	}
 	g.Output = labGrade{Report: r}.scores()

@@ -30,10 +30,11 @@ type Build struct {
 	cause string
 }
 
-// CompileError has the compiler's messages about a student's file, with paths in the workspace.
+// CompileError has the compiler's messages about a student's file, with paths in the workspace, or the reason why a
+// program in another language did not start.
 type CompileError struct{ Messages string }
 
-func (e *CompileError) Error() string { return "the code does not compile:\n" + e.Messages }
+func (e *CompileError) Error() string { return "the code does not compile or start:\n" + e.Messages }
 
 // limitsFile starts the watchdog before any initialization code of the student.
 const limitsFile = "package %s\n\nimport _ \"" + checkout.ModulePath + "/internal/laboratory/runlimit\"\n"

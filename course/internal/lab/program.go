@@ -32,7 +32,8 @@ var languages = map[string]language{
 
 // StartProgram writes a workspace of the lab "raft" for any language, and returns the file to edit first.
 func StartProgram(sources fs.FS, name, dir string) (file string, err error) {
-	files, start := map[string][]byte{}, "Implement Raft as a program in the language of your choice, and say in `protocol.json` how to build and run the program."
+	files, start := map[string][]byte{}, "Implement Raft as a program in the language of your choice, and say in `protocol.json` how to build and run the program. "+
+		"The build may be any command, such as Cargo or Maven with a JSON library."
 	l, known := languages[name]
 	if !known {
 		l = language{external.ManifestFile, `{"build": [], "run": ["./raft"]}`}
@@ -48,6 +49,9 @@ func StartProgram(sources fs.FS, name, dir string) (file string, err error) {
 	if files[SpecificationFile], err = fs.ReadFile(sources, "docs/lab/external.md"); err != nil {
 		return "", err
 	}
+	if files["scenarios/README.md"], err = fs.ReadFile(sources, "sim/scenarios/README.md"); err != nil {
+		return "", err
+	}
 	files[HandoutFile] = []byte(programHandout(start))
 	addStageScenarios(files)
 	return l.file, writeWorkspace(dir, files)
@@ -59,7 +63,8 @@ func programHandout(start string) string {
 	for pattern, replacement := range map[string]string{
 		"Implement Raft in the directory .*?\\.go`\\.": start,
 		"Read the interface first: .*?consensus`\\.":   "Read the interface first: `" + SpecificationFile + "`.",
-		"go vet .*?\n": "",
+		"go vet .*?\n":                                   "",
+		"In Holdfast's repository, `sim/":                "To try random runs or a search of your own, see `holdfast sim --help` for `--protocol DIR`. `",
 		"The grader reads the Go files .*?consensus`\\.": "The grader builds and runs your program as `protocol.json` says. " + stage.ExternalBudgets,
 	} {
 		text = regexp.MustCompile("(?s)"+strings.ReplaceAll(pattern, " ", `\s`)).ReplaceAllLiteralString(text, replacement)

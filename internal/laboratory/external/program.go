@@ -109,7 +109,7 @@ func command(ctx context.Context, dir string, words []string) *exec.Cmd {
 
 func startCommand(c *exec.Cmd) error {
 	if err := c.Start(); err != nil {
-		return fmt.Errorf("%w; install that program, or correct %s", err, filepath.Join(c.Dir, ManifestFile))
+		return fmt.Errorf("%w; install that program, or correct \"build\" or \"run\" in %s", err, filepath.Join(c.Dir, ManifestFile))
 	}
 	platform.Adopt(c.Process)
 	return nil

@@ -187,7 +187,7 @@ func TestFaults(t *testing.T) {
 		"print":          {harness.CheckProgramOutput, "stray output", "debugging", atCampaign},
 		"two replies":    {harness.CheckProgramOutput, "stray output", "last input: "},
 		"endless stdout": {harness.CheckProgramOutput, "16 MiB to stdout", atCampaign},
-		"endless stderr": {harness.CheckProgramOutput, "1 MiB to stderr", atCampaign},
+		"endless stderr": {harness.CheckHang, "1 MiB to stderr", atCampaign},
 		"misspelled":     {harness.CheckProgramOutput, `unknown field "efects"`, atCampaign},
 		"global":         {harness.CheckNondeterminism, "another reply", atCampaign},
 	} {

@@ -115,6 +115,7 @@ func (s *session) describe(err error, line []byte, stderr string) *remote.Fault 
 	case errors.Is(err, errLongReply):
 		f.Text = fmt.Sprintf("The program wrote a line of more than %d MiB to stdout during %s. Look for an endless loop.", replyBytesMax>>20, call)
 	case errors.Is(err, errLongStderr):
+		f.Check = remote.CheckHang // a loop that prints reaches this limit or the time limit, depending on the machine's speed
 		f.Text = fmt.Sprintf("The program wrote more than %d MiB to stderr during %s. Look for an endless loop.", stderrBytesMax>>20, call)
 	case errors.Is(err, errStray):
 		f.Text = fmt.Sprintf("The program wrote stray output to stdout during or before %s. Write one reply for each call, and any other text to stderr.", call)
