@@ -17,7 +17,7 @@ var upward = map[string]rule{
 	"internal/laboratory/protocols": {[]string{"sim/consensus", "sim/consensus/flexibleraft", "sim/consensus/holdfastraft", "sim/consensus/shortraft"},
 		"sim and course both use it, and course can't import sim/internal"},
 	"internal/laboratory/external": {[]string{"sim/consensus"}, "sim and course both use it, and course can't import sim/internal"},
-	"internal/laboratory/simflag": {[]string{"sim", "sim/sweep"}, "sim and course both use it, and course can't import sim/internal"},
+	"internal/laboratory/simflag":  {[]string{"sim", "sim/sweep"}, "sim and course both use it, and course can't import sim/internal"},
 	"internal/member/recovery": {[]string{"raft", "wal", "snapshot", "transport", "server/state", "server/replica"},
 		"server and sim both drive it, and sim can't import server/internal"},
 	"internal/member/peering":    {[]string{"raft", "transport"}, "transport/tcp, server and sim all drive it, and users don't need it"},
