@@ -39,6 +39,9 @@ func TestAdvisedFlagsExist(t *testing.T) {
 		"internal/laboratory", "internal/cli", "internal/base/pki", "server", "wal", "snapshot", "transport")
 	for file, texts := range stringLiterals(t, sources...) {
 		for _, text := range texts {
+			if strings.HasPrefix(text, `{"build":`) { // a lab's protocol.json has a compiler's flags
+				continue
+			}
 			program, commands := "", messagesOf[file]
 			for _, m := range advisedWord.FindAllStringSubmatch(text, -1) {
 				switch flag := m[3]; {
