@@ -227,6 +227,12 @@ func addMember(t *testing.T, client *clientv3.Client, m *proc.Member) {
 	poll.Within(t, poll.Limit, func() error { return errorOf(client.MemberAdd(patient(t), []string{m.PeerURL})) })
 }
 
+// removeStopped removes a member that is down. A young cluster refuses the change until it has noticed the exit.
+func removeStopped(t *testing.T, client *clientv3.Client, id uint64) {
+	t.Helper()
+	poll.Within(t, poll.Limit, func() error { return errorOf(client.MemberRemove(patient(t), id)) })
+}
+
 // replace removes a member, and adds one without data at the same address.
 func replace(t *testing.T, c *proc.Cluster, m *proc.Member) {
 	t.Helper()
@@ -235,7 +241,7 @@ func replace(t *testing.T, c *proc.Cluster, m *proc.Member) {
 	if err := m.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	must(cli.MemberRemove(patient(t), id))(t)
+	removeStopped(t, cli, id)
 	addMember(t, cli, m)
 	if err := m.Wipe(); err != nil {
 		t.Fatal(err)

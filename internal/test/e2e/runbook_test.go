@@ -134,7 +134,7 @@ func TestEntryPointScripts(t *testing.T) {
 
 	check(t, m.Stop(poll.Limit))
 	must(c.Get(patient(t), "k"))(t)
-	must(c.MemberRemove(patient(t), id))(t)
+	removeStopped(t, c, id)
 	catchUp(t, cluster.Members[:2]...) // a member accepts the removed one until it has applied the removal
 	check(t, m.Start())
 	awaitExit(t, m)
