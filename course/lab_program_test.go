@@ -65,5 +65,5 @@ func TestLanguageWithoutSkeleton(t *testing.T) {
 			t.Errorf("%s lacks %q (%v)", file, want, err)
 		}
 	}
-	labProgram.Expect(t, "lab grade my-raft", cli.ExitUnavailable, "correct "+filepath.Join("my-raft", "protocol.json"))
+	labProgram.Expect(t, "lab grade my-raft", cli.ExitUnavailable, `correct "build" or "run" in `+filepath.Join("my-raft", "protocol.json"))
 }
