@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -25,12 +26,29 @@ func (f *reportFiles) addFlags(fs *pflag.FlagSet) {
 
 // empty creates or truncates the files, so that a run without a score can't leave an earlier submission's grade.
 func (f *reportFiles) empty() error {
+	if err := errors.Join(checkReplaceable("--junit", f.junit), checkReplaceable("--gradescope", f.gradescope)); err != nil {
+		return err
+	}
 	if err := errors.Join(writeReport("--junit", f.junit, nil), writeReport("--gradescope", f.gradescope, nil)); err != nil {
 		return err
 	}
 	junit, _ := os.Stat(f.junit) // SameFile reports false for a file that was not named
 	if gradescope, _ := os.Stat(f.gradescope); os.SameFile(junit, gradescope) {
 		return errors.New("--junit and --gradescope name the same file; name two files")
+	}
+	return nil
+}
+
+// reportStart matches the beginning of a report of either kind.
+var reportStart = regexp.MustCompile(`^\s*(<\?xml[^>]*>\s*<testsuite|\{\s*"score":|$)`)
+
+// checkReplaceable refuses an existing file that is no report, because a mistyped name may be that of a student's code.
+func checkReplaceable(flag, name string) error {
+	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() {
+		return nil // writeReport reports an unusable name
+	}
+	if text, err := os.ReadFile(name); err != nil || !reportStart.Match(text) {
+		return fmt.Errorf("%s: %s exists and is not an earlier report; name another file, or delete that file", flag, name)
 	}
 	return nil
 }

@@ -25,6 +25,9 @@ func requireReports(t *testing.T, junit, gradescope []string) {
 		if err := c.parse(data, &struct{}{}); err != nil {
 			t.Errorf("%s is malformed: %v", name, err)
 		}
+		if err := checkReplaceable("the flag", name); err != nil {
+			t.Errorf("want the next grade to replace the report, got %v", err)
+		}
 		text := strings.Join(strings.Fields(string(data)), " ")
 		for _, want := range c.want {
 			if !strings.Contains(text, want) {
@@ -71,10 +74,12 @@ func TestReportsOfCodeThatDoesNotCompile(t *testing.T) {
 func TestReportFilesWithoutScore(t *testing.T) {
 	dir, _ := startLab(t)
 	writeLabFile(t, "results.json", `{"score": 100}`)
+	writeLabFile(t, "raft.py", "a student's only copy")
 	for want, args := range map[string][]string{
-		"not a lab workspace": {".", "--gradescope", "results.json"},
-		"existing directory":  {dir, "--junit", "missing/junit.xml"},
-		"the same file":       {dir, "--junit", "both", "--gradescope", "./both"},
+		"is not an earlier report": {dir, "--junit", "raft.py"},
+		"not a lab workspace":      {".", "--gradescope", "results.json"},
+		"existing directory":       {dir, "--junit", "missing/junit.xml"},
+		"the same file":            {dir, "--junit", "both", "--gradescope", "./both"},
 	} {
 		if _, err := labProgram.Run(t, append([]string{"lab", "grade"}, args...)...); err == nil || cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: want a usage error with %q, got %v", args, want, err)
@@ -82,5 +87,8 @@ func TestReportFilesWithoutScore(t *testing.T) {
 	}
 	if data, err := os.ReadFile("results.json"); err != nil || len(data) > 0 {
 		t.Errorf("want the earlier grade to be erased, got %q, %v", data, err)
+	}
+	if data, err := os.ReadFile("raft.py"); len(data) == 0 {
+		t.Errorf("want a file that is no report to be kept, got %q, %v", data, err)
 	}
 }
