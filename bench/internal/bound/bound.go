@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/holdfast-db/holdfast/bench/internal/harness"
@@ -234,6 +235,31 @@ func (r *boundRun) catchUp(ctx context.Context) error {
 	}
 	if after, err := installs(follower); err != nil || after == before {
 		return errors.Join(err, errors.New("the follower caught up without a snapshot"))
+	}
+	return nil
+}
+
+// compactFully compacts, and waits until every member has freed the memory. A physical compaction would wait only for the
+// leader.
+func (r *boundRun) compactFully(ctx context.Context) error {
+	now, err := r.kv.Range(ctx, &pb.RangeRequest{Key: []byte("any")})
+	if err != nil {
+		return err
+	}
+	if err := r.compact(ctx); err != nil {
+		return err
+	}
+	finished := fmt.Appendf(nil, `"finished scheduled compaction","compact-revision":%d}`, now.Header.Revision)
+	for _, m := range r.cluster.Members {
+		err := retry(ctx, func() error {
+			if log, err := m.Log(); err != nil || bytes.Contains(log, finished) {
+				return err
+			}
+			return fmt.Errorf("%s has not finished the compaction at revision %d", m.Name, now.Header.Revision)
+		})
+		if err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -162,18 +162,13 @@ func (w *writer) deleteAll(ctx context.Context) error {
 }
 
 // compact is the manual's remedy for a full store. It does not wait until the memory is free.
-func (w *writer) compact(ctx context.Context) error { return w.requestCompaction(ctx, false) }
-
-// compactFully is like compact, but waits until the leader has freed the memory.
-func (w *writer) compactFully(ctx context.Context) error { return w.requestCompaction(ctx, true) }
-
-func (w *writer) requestCompaction(ctx context.Context, physical bool) error {
+func (w *writer) compact(ctx context.Context) error {
 	return retry(ctx, func() error {
 		now, err := w.kv.Range(ctx, &pb.RangeRequest{Key: []byte("any")})
 		if err != nil {
 			return err
 		}
-		_, err = w.kv.Compact(ctx, &pb.CompactionRequest{Revision: now.Header.Revision, Physical: physical})
+		_, err = w.kv.Compact(ctx, &pb.CompactionRequest{Revision: now.Header.Revision})
 		if err != nil && !errors.Is(err, rpctypes.ErrGRPCCompacted) {
 			return err
 		}
