@@ -7,7 +7,7 @@
 // rollback, the later keys must be gone. Both servers get the same flags and default timeouts, and up to three restarts
 // if a member exits. Without etcd's result, every Holdfast member must serve.
 //
-// All addresses are on loopback, and TCP proxies stand in for firewalls and DNS. A blocked connection opens and then
+// All addresses are on loopback, and TCP proxies simulate firewalls and DNS. A blocked connection opens and then
 // hangs, and a name without a record is an address that refuses connections.
 //
 // suite.go has the command line, and run.go runs the trials. The steps of a trial are in trial.go (processes and files),
