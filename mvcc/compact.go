@@ -84,8 +84,8 @@ const (
 )
 
 // CompactStep performs part of the pending physical compaction. The budget is the approximate number of keys or
-// records to visit. Call CompactStep between transactions. Its only effect on responses is to cache each compaction's
-// hash for [View.HashKV].
+// records to visit; a large record counts once more for each 4 KiB that is hashed or copied. Call CompactStep between
+// transactions. Its only effect on responses is to cache each compaction's hash for [View.HashKV].
 //
 // It returns true if no work remains, or if the next compaction must wait for the [Hub] to publish the events up to
 // that compaction's revision.
@@ -188,7 +188,12 @@ const (
 	// searchedBytesPerKey converts a chunk's size to the cost of the three searches for a revision with which every
 	// compaction reads part of a chunk.
 	searchedBytesPerKey = 128
+	// copiedBytesPerKey is the number of bytes that compaction hashes or copies for one unit of CompactStep's budget.
+	copiedBytesPerKey = 4096
 )
+
+// copyCost returns the cost of hashing or copying r, in units of CompactStep's budget.
+func (r *record) copyCost() int { return (len(r.key) + len(r.value)) / copiedBytesPerKey }
 
 // finishCompaction resets the compactor after its last phase. It removes the completed compaction from the queue,
 // unless the phases ran only to tidy up, without a queued compaction.

@@ -54,6 +54,7 @@ func (s *Store) hashStep(c compaction, left int) int {
 		}
 		if r.rev.Main > c.prev || s.hashedOld(&r) {
 			k.hash.add(&r)
+			left -= r.copyCost()
 		}
 	}
 	return 0
@@ -171,6 +172,7 @@ func (s *Store) readCRC(ch *chunk, from, to int, prev int64, left int) (_ partCR
 		if allIndexed := ch.live == ch.used; allIndexed && !r.tombstone() || s.hashedOld(&r) {
 			row := h.encode(&r)
 			sum, bytes = crc32.Update(sum, castagnoli, row), bytes+len(row)
+			left -= r.copyCost()
 		}
 		end = next
 	}

@@ -101,3 +101,38 @@ func TestReadsDuringMerge(t *testing.T) {
 		t.Errorf("%d steps ended during a merge, want at least 10", merging)
 	}
 }
+
+// Clients wait while a step runs, so its length must not grow with the size of the values.
+func TestCompactStepCountsLargeValues(t *testing.T) {
+	const values, budget = 32, 256 // the budget pays for one value
+	s := mvcc.NewStore(mvcc.Options{ChunkBytes: 8 << 20})
+	put := func(key string, size int) {
+		if _, err := s.Put(&mvcc.PutRequest{Key: []byte(key), Value: make([]byte, size)}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	compact := func(work string, stepsMin int) {
+		put("last", 1)
+		if err := s.Compact(s.Revision()); err != nil {
+			t.Fatal(err)
+		}
+		steps := 1
+		for !s.CompactStep(budget) {
+			steps++
+		}
+		if steps < stepsMin {
+			t.Errorf("%s took %d steps, want at least %d", work, steps, stepsMin)
+		}
+	}
+	for i := range values {
+		put(fmt.Sprint(i), 1<<20)
+	}
+	compact("hashing new values", values)
+	compact("computing the CRCs of old values", values)
+	for i := range values {
+		if i%4 != 0 {
+			put(fmt.Sprint(i), 1)
+		}
+	}
+	compact("moving the remaining values", values/4-1) // the last chunk is not merged
+}

@@ -137,12 +137,12 @@ func (s *Store) move(r *record) int {
 		next, last := it.nth(i+1), s.log.chunks[m.next+m.sources-1].last
 		if next.main <= last.Main && !last.Less(next.revision()) {
 			m.copied[next.revision()] = append(earlier, v)
-			return keysPerChange
+			return keysPerChange + r.copyCost()
 		}
 	}
 	moved := it.moved(i, v, earlier)
 	s.tree.set(&moved)
-	return keysPerChange + moved.count()/versionsPerKey
+	return keysPerChange + r.copyCost() + moved.count()/versionsPerKey
 }
 
 // install completes a merge: it replaces the source chunks in the history with the new chunk, or just removes them

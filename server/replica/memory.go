@@ -49,6 +49,9 @@ type compactionDebt struct {
 // little, because compaction then already has most of the actor's time.
 const keysOwed = 48
 
+// bytesPerKeyOwed adds to the debt of a large change, whose bytes compaction hashes and may copy.
+const bytesPerKeyOwed = 1024
+
 // compactionLags reports whether a compaction was requested before the previous compaction had finished.
 func (a *Apply) compactionLags() bool { return a.state.Store().Compactions() > 1 }
 
@@ -57,7 +60,7 @@ func (a *Apply) withhold(bytes int, changes int64) int {
 	if !a.compactionLags() || !a.replay.over {
 		return bytes
 	}
-	a.debt.keys += changes * keysOwed
+	a.debt.keys += changes*keysOwed + int64(bytes/bytesPerKeyOwed)
 	a.debt.bytes += bytes
 	return 0
 }
