@@ -49,6 +49,7 @@ func TestDataOfReleases(t *testing.T) {
 					member.SetBinary(releasedBinary(t, commit))
 				}
 				start(t, member)
+				awaitLogin(t, member.ClientURL)
 				// The hash at the compacted revision changes when the replayed compaction ends in the background.
 				poll.Within(t, poll.Limit, func() error {
 					var options cmp.Options
@@ -64,6 +65,17 @@ func TestDataOfReleases(t *testing.T) {
 			}
 		})
 	}
+}
+
+// awaitLogin waits until a login succeeds. A start replays and hashes up to 700 MiB in the background, which can
+// delay a request beyond its timeout on a busy machine.
+func awaitLogin(t *testing.T, endpoint string) {
+	t.Helper()
+	anonymous := connect(t, endpoint, "", "")
+	poll.Within(t, poll.Limit, func() error {
+		_, err := anonymous.Authenticate(t.Context(), "root", passwords["root"])
+		return err
+	})
 }
 
 // ignoreLostCompactionHash omits the hash at the compacted revision from a comparison, if the member has not replayed
