@@ -80,7 +80,12 @@ type forwardBatch struct {
 // appendForward returns a complete frame that forwards requests to the leader. incarnation and boot are the sender's,
 // and form part of each request's ID.
 func appendForward(incarnation, boot uint64, requests []*Request) []byte {
-	b := []byte{forwardVersion}
+	const headerBytes = 32 // usually enough for the batch's header, and for each request's header
+	size := headerBytes
+	for _, r := range requests {
+		size += headerBytes + len(r.Body)
+	}
+	b := append(make([]byte, 0, size), forwardVersion)
 	b = binary.LittleEndian.AppendUint64(b, incarnation)
 	b = binary.AppendUvarint(b, boot)
 	b = binary.AppendUvarint(b, uint64(len(requests)))
