@@ -37,6 +37,8 @@ const (
 var ordinaryRows = []row{
 	{45, ordinary, ordinaryPutRow, allMembers, 3, []figure{{throughput, atLeast(2)}, {metric: p50}, {cpuPerRequest, atMost(0.2)}},
 		spreadTool(60_000, 1000, smallPuts("put")...)},
+	{45, ordinary, "put, 1000 Go clients with one connection per member", allMembers, 3, []figure{{metric: throughput}, {metric: cpuPerRequest}},
+		spreadTool(60_000, 1000, append(smallPuts("put"), "--conns=1")...)},
 	{46, ordinary, ordinaryGetRow, allMembers, 3, []figure{{metric: throughput}, {metric: p50}, {metric: cpuPerRequest}},
 		withReadKey(spreadTool(100_000, 1000, "range", readKey, "--consistency=l"))},
 	{48, recovery, lostMachineRow, allMembers, 5, []figure{{metric: elapsed}}, failover(true)},
