@@ -11,7 +11,7 @@ import (
 // slowCluster has a server's timing. Clients in the region "far" take 4 ms longer to send again.
 const slowCluster = `seed %d
 set Replica.Sync %s
-fsync %s
+%s
 region near 1 2 3
 region far
 rtt near near %s
@@ -28,14 +28,18 @@ put a 1
 %s
 `
 
-// gatherCase is a load on slowCluster. Its steps open the window "w".
+// gatherCase is a load on slowCluster. sync is a duration or the name of a disk model. The steps open the window "w".
 type gatherCase struct{ name, sync, rtt, steps string }
 
 // run returns the window's sorted latencies, and its syncs on all members, over two seeds.
 func (c gatherCase) run(t *testing.T, policy string) (latencies []time.Duration, syncs int64) {
 	t.Helper()
+	disk := "fsync " + c.sync
+	if !strings.HasSuffix(c.sync, "ms") {
+		disk = "disk " + c.sync
+	}
 	for seed := 1; seed <= 2; seed++ {
-		r := runText(t, slowCluster, seed, policy, c.sync, c.rtt, c.steps)
+		r := runText(t, slowCluster, seed, policy, disk, c.rtt, c.steps)
 		if r.Failure != nil {
 			t.Fatalf("%s, %s: %v", c.name, policy, r.Failure)
 		}
@@ -82,6 +86,15 @@ func TestGatheredSpeedsUpClosedLoops(t *testing.T) {
 	}
 }
 
+// At an IOPS limit, gathering shortens the syncs. The policy must not conclude that the disk has become fast.
+func TestGatheredAtAnIOPSLimit(t *testing.T) {
+	c := gatherCase{"at all members", "azure-p4", "1ms", "load put clients 8\nwait 1s\nmeasure w\nwait 3s"}
+	got, _ := c.run(t, "gathered")
+	if base, _ := c.run(t, "at-once"); 2*len(got) < 3*len(base) {
+		t.Errorf("%d puts, against %d without gathering; want 1.5 times as many", len(got), len(base))
+	}
+}
+
 // evenPuts returns the steps for evenly spaced puts.
 func evenPuts(gap string) string {
 	var b strings.Builder
@@ -102,6 +115,9 @@ func TestGatheredSparesOtherLoads(t *testing.T) {
 		{"a heavy open loop on a fast disk", "1ms", "0s", "load put rate 1000/s on leader\nwait 1s\nmeasure w\nwait 15s"},
 		{"a lone client after a closed loop and a stall", "17ms", "0s", eightClients + "wait 1s\n" + stall + "load off drain\n" + lone + "\nwait 7s"},
 		{"an open loop after a closed loop", "17ms", "0s", eightClients + "wait 1s\nload off\nload put rate 200/s\nwait 500ms\nmeasure w\nwait 4s"},
+		{"a lone client after a closed loop", "azure-p4", "1ms", "load put clients 8\nwait 2s\nload off drain\n" + lone},
+		{"an open loop after a closed loop", "azure-p4", "1ms", "load put clients 8\nwait 2s\nload off\nload put rate 200/s\nwait 500ms\nmeasure w\nwait 10s"},
+		{"an open loop below the IOPS limit", "azure-p4", "1ms", "load put clients 8\nwait 2s\nload off\nload put rate 50/s\nwait 500ms\nmeasure w\nwait 25s"},
 	}
 	for _, disk := range [][2]string{{"17ms", "0s"}, {"17ms", "10ms"}, {"6ms", "2ms"}} {
 		add := func(name, steps string) { cases = append(cases, gatherCase{name, disk[0], disk[1], steps}) }

@@ -31,7 +31,7 @@ type gathered struct {
 
 	syncs     [8]time.Duration // the durations of the last WAL writes, newest first
 	lastEnded time.Duration
-	sync      time.Duration // the median of syncs if the disk is slow, or else 0
+	sync      time.Duration // the median of syncs while slowDisk decides, or else 0
 }
 
 func (g *gathered) Propose(c Commands) Decision {
@@ -43,7 +43,8 @@ func (g *gathered) Propose(c Commands) Decision {
 }
 
 // Sync never waits. A disk becomes slow when all recent syncs were slow, so a stall or a busy CPU
-// doesn't change the rule. The disk becomes fast again when most recent syncs were fast.
+// doesn't change the rule. The disk becomes fast again when most recent syncs were fast, but not while
+// slowDisk gathers: at an IOPS limit, syncs are short precisely because gathering has made them rarer.
 func (g *gathered) Sync(e Entries) Decision {
 	if e.LastEnded == g.lastEnded {
 		return Decision{}
@@ -53,7 +54,7 @@ func (g *gathered) Sync(e Entries) Decision {
 	if g.sync > 0 || slices.Min(g.syncs[:]) >= slowSync {
 		sorted := g.syncs
 		slices.Sort(sorted[:])
-		if g.sync = sorted[len(sorted)/2]; g.sync < slowSync {
+		if g.sync = sorted[len(sorted)/2]; g.sync < slowSync && g.slow.together == 0 {
 			g.sync, g.slow = 0, slowDisk{}
 		}
 	}
