@@ -77,7 +77,7 @@ var figures = []figure{
 	}, {
 		name: "waiting", page: "docs/lab/waiting.md", takes: "30 s",
 		command: waitingCommand,
-		blocks:  []renderer{waitingClosed, waitingOpen},
+		blocks:  []renderer{waitingSpread, waitingClosed, waitingOpen},
 		plots: map[string]string{"waiting-sync.svg": "sync/waiting-closed-1.svg", "waiting-rtt.svg": "rtt/waiting-closed-1.svg",
 			"waiting-rate.svg": "limited/waiting-open-1.svg"},
 	}, {

@@ -14,6 +14,7 @@ const waitingCommand = build + `sweep() { echo "experiment $1"; mkdir "$OUT/$1";
 	sweep sync waiting-closed
 	sweep rtt waiting-closed --param fsync=17ms --param rtt=0s,2ms,4ms,6ms,8ms,15ms,30ms
 	for disk in ` + waitingDisks + `; do
+		sweep spread-$disk waiting-spread --disk-profile $disk
 		sweep $disk waiting-closed --disk-profile $disk --param fsync=1ms --param clients=1,2,8,32
 	done
 	sweep limited waiting-open
@@ -21,19 +22,35 @@ const waitingCommand = build + `sweep() { echo "experiment $1"; mkdir "$OUT/$1";
 
 const steadyMedians = "steady: medians over the seeds"
 
-func waitingClosed(o *output) string {
-	t := page.Table{Left: 2, Head: []string{"puts/s", "policy", "1 client", "2 clients", "8 clients", "32 clients"}}
+// throughputTable has a row for each disk and policy, and a column for each of the values of a parameter.
+func throughputTable(columns, values []string, cell func(disk, policy, value string) string) string {
+	t := page.Table{Left: 2, Head: append([]string{"puts/s", "policy"}, columns...)}
 	for disk := range strings.FieldsSeq(waitingDisks) {
 		for _, policy := range []string{"at-once", "at-once+interval=2ms", "gathered"} {
 			row := []string{"`" + disk + "`", "`" + policy + "`"}
-			for _, clients := range []string{"1", "2", "8", "32"} {
-				row = append(row, strings.TrimSuffix(o.sweepCell(disk, steadyMedians, "throughput", policy, "1ms", "0s", clients), "/s"))
+			for _, value := range values {
+				row = append(row, strings.TrimSuffix(cell(disk, policy, value), "/s"))
 			}
 			t.Rows = append(t.Rows, row)
 		}
 	}
+	return t.Markdown()
+}
+
+func waitingSpread(o *output) string {
+	return throughputTable([]string{"LAN", "round trips of 1 ms", "2 ms", "4 ms"}, []string{"0s", "1ms", "2ms", "4ms"},
+		func(disk, policy, rtt string) string {
+			return o.sweepCell("spread-"+disk, steadyMedians, "throughput", policy, rtt, "8")
+		})
+}
+
+func waitingClosed(o *output) string {
+	table := throughputTable([]string{"1 client", "2 clients", "8 clients", "32 clients"}, []string{"1", "2", "8", "32"},
+		func(disk, policy, clients string) string {
+			return o.sweepCell(disk, steadyMedians, "throughput", policy, "1ms", "0s", clients)
+		})
 	return image("Throughput of 8 clients against the duration of a sync", "waiting-sync.svg")(o) + "\n\n" +
-		image("Throughput of 8 clients with syncs of 17 ms, against the round-trip time", "waiting-rtt.svg")(o) + "\n\n" + t.Markdown()
+		image("Throughput of 8 clients with syncs of 17 ms, against the round-trip time", "waiting-rtt.svg")(o) + "\n\n" + table
 }
 
 func waitingOpen(o *output) string {

@@ -202,6 +202,7 @@ func TestExperiments(t *testing.T) {
 		"prevote-checkquorum":  {values{"prevote": {"on"}}, 1, "deaf-leader", "unavailable", [][2]float64{{4.9, 5}, {0.5, 3}}},
 		"group-commit-rate":    {values{"rate": {"400/s"}}, 1, "steady", "throughput", [][2]float64{{0, 210}, {340, 460}}},
 		"waiting-closed":       {values{"policy": {"at-once", "gathered"}, "fsync": {"17ms"}}, 1, "steady", "throughput", [][2]float64{{220, 300}, {390, 470}}},
+		"waiting-spread":       {values{"policy": {"at-once", "gathered"}, "rtt": {"1ms"}}, 1, "steady", "throughput", [][2]float64{{430, 490}, {700, 960}}},
 		"waiting-open":         {values{"policy": {"gathered"}, "rate": {"25/s", "200/s"}}, 1, "steady", "fsyncs", [][2]float64{{1100, 1700}, {2900, 3100}}},
 		"flexible-quorums":     {values{"leader": {"3"}, "quorum": {"2", "3", "5"}}, 1, "steady", "p50", [][2]float64{{0.001, 0.005}, {0.071, 0.076}, {0.151, 0.156}}},
 		"three-regions":        {values{"leader": {"1"}}, 1, "steady", "p50", [][2]float64{{0.071, 0.076}, {0.141, 0.146}, {0.161, 0.166}}},
