@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // TestMoveListedAfterHeal: an operator asked for a member's new address, and it is listed
@@ -233,6 +234,28 @@ func TestRemovedMembersKeepEachOther(t *testing.T) {
 				t.Error("n4 does not exit")
 			}
 		})
+	}
+}
+
+// A removed member that reaches no peer keeps running. V1 expects its watchers to catch up at another member.
+func TestWatchersLeaveRemovedMember(t *testing.T) {
+	w := newWorld(Options{Seed: 1, Nodes: 3})
+	t.Cleanup(w.close)
+	w.build()
+	w.runUntil(3*second, nil)
+	w.faults.cut([][2]raft.NodeID{{1, 3}, {3, 1}, {2, 3}, {3, 2}})
+	w.runUntil(w.now+3*second, nil)
+	performAll(t, w, 2*second, Action{Verb: "remove", Who: byID(3), Word: "running"})
+	s, removed := w.load.streams[0], w.node(3)
+	s.node.enqueue(replica.WatchCloseEvent{Stream: s.id})
+	s.story = &storyWatch{on: removed} // a stream of a scenario doesn't move at random
+	s.reconnect(0)
+	w.runUntil(w.now+second, nil)
+	if !removed.runsRemoved() || s.node != removed {
+		t.Fatalf("the stream is not at a removed member: %s", w.clusterStatus())
+	}
+	if w.leaveRemovedMembers(); !w.runUntil(w.now+5*second, func() bool { return s.node != nil && s.node != removed }) {
+		t.Errorf("the stream has not moved: %s", w.clusterStatus())
 	}
 }
 
