@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"os/signal"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -27,6 +28,9 @@ const programVariable = "COORDINATION_TEST_PROGRAM"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(programVariable) == "" {
+		if signal.Ignored(syscall.SIGHUP) { // under nohup; children inherit an ignored signal, but not a handler
+			signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+		}
 		must(0, proc.WaitInParallel())
 		os.Exit(m.Run())
 	}
