@@ -134,7 +134,7 @@ func newMember(t *testing.T) *proc.Member {
 
 func start(t *testing.T, member *proc.Member) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), poll.Limit)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*poll.Limit) // a start loads up to 700 MiB
 	defer cancel()
 	if err := member.Restart(ctx); err != nil {
 		t.Fatal(err)

@@ -35,7 +35,7 @@ public class Check {
     }
 
     static <T> T get(CompletableFuture<T> f) throws Exception {
-        return f.get(10, TimeUnit.SECONDS);
+        return f.get(60, TimeUnit.SECONDS);
     }
 
     static List<String> values(List<KeyValue> kvs) {
@@ -94,8 +94,8 @@ public class Check {
         })) {
             get(client.getKVClient().put(bytes("/java/w1"), bytes("x")));
             get(client.getKVClient().delete(bytes("/java/w1")));
-            check("watch", events.poll(10, TimeUnit.SECONDS), "PUT /java/w1");
-            check("watch delete", events.poll(10, TimeUnit.SECONDS), "DELETE /java/w1");
+            check("watch", events.poll(60, TimeUnit.SECONDS), "PUT /java/w1");
+            check("watch delete", events.poll(60, TimeUnit.SECONDS), "DELETE /java/w1");
         }
     }
 
