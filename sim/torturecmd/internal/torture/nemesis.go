@@ -296,10 +296,14 @@ func (n *nemesis) failDisk(ctx context.Context) error {
 	return n.start(victim)
 }
 
-// fillDisk fills a member's disk for a while; the member must neither end nor lose anything.
+// fillDisk fills a member's disk for a while; the member must neither exit nor lose anything. That holds only after
+// startup, so fillDisk first waits for a member that the previous action has just started.
 func (n *nemesis) fillDisk(ctx context.Context) error {
 	victim, length := n.anyMember(), n.between(500*time.Millisecond, 3*time.Second)
 	m := n.cluster.Members[victim]
+	if err := n.awaitReady(victim); err != nil {
+		return err
+	}
 	defer n.journal.begin(diskFull, "", m.Name)()
 	if err := n.disks.set(m, byNemesis, "full"); err != nil {
 		return err
@@ -320,12 +324,16 @@ func (n *nemesis) startOnFullDisk(ctx context.Context) error {
 	defer cancel()
 	select {
 	case <-m.Exited():
-		if err := n.endedForDisk(victim, "a full disk"); err != nil {
-			return err
-		}
 	case <-wait.Done():
 	}
 	if err := n.disks.set(m, byNemesis, ""); err != nil {
+		return err
+	}
+	// A slow start may already have met the full disk, and exit only now.
+	if err := n.awaitReady(victim); m.Running() {
+		return err
+	}
+	if err := n.endedForDisk(victim, "a full disk"); err != nil {
 		return err
 	}
 	return n.start(victim)
