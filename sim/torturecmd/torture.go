@@ -146,10 +146,11 @@ func (f *tortureFlags) run(c *cobra.Command) error {
 	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	fmt.Fprintf(c.ErrOrStderr(), "%s\n", f.config.Command())
-	f.config.OnStatus = func(s torture.Status) { fmt.Fprintf(c.ErrOrStderr(), "\r\x1b[K%v", s) }
-	f.config.OnRound = func(r torture.Round) { fmt.Fprintf(c.ErrOrStderr(), "\r\x1b[K%v\n", r) }
+	status := cli.NewStatusLine(c.ErrOrStderr())
+	f.config.OnStatus = func(s torture.Status) { status.Show(s.String(), false) }
+	f.config.OnRound = func(r torture.Round) { status.Say(r.String(), false) }
 	result, err := torture.Run(ctx, f.config)
-	fmt.Fprint(c.ErrOrStderr(), "\r\x1b[K")
+	status.Clear()
 	if err != nil {
 		return cli.ExitWith(cli.ExitNo, err)
 	}
