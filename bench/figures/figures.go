@@ -100,10 +100,10 @@ var figures = []figure{
 		command: "go run ./bench/zookeeper; grep -A 1 '<artifactId>zookeeper<' bench/zookeeper/pom.xml",
 		blocks:  []renderer{zookeeperTable},
 	}, {
-		name: "sim-speed", page: "sim/README.md", takes: "10 min", needs: idle,
+		name: "sim-speed", page: "sim/README.md", takes: "5 min", needs: idle,
 		command: `make -s build-optimized BIN="$OUT/optimized"; make -s build BIN="$OUT/plain"
 			for round in 1 2 3; do for build in optimized plain; do
-				echo "$build: $("$OUT/$build/holdfast" sim --seeds 1..300 | tail -n 1)"
+				echo "$build: $("$OUT/$build/holdfast" sim --seeds 1..100 | tail -n 1)"
 			done; done`,
 		blocks: []renderer{simSpeedTable},
 	}, {
