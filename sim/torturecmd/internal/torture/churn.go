@@ -3,7 +3,10 @@ package torture
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -65,10 +68,35 @@ func (n *nemesis) replaceMember(victim, asked int, learner bool) error {
 	if err := n.start(victim); err != nil {
 		return err
 	}
-	if learner {
-		return c.promote(ctx)
+	if err := n.awaitJoin(ctx, victim); err != nil || !learner {
+		return err
 	}
-	return nil
+	return c.promote(ctx)
+}
+
+// awaitJoin waits until a new member has stored its identity. Until then, the member exits by design if no peer responds
+// for some seconds; a cut link can cause that, so awaitJoin starts the member again. The member may still be catching up
+// when the next action begins.
+func (n *nemesis) awaitJoin(ctx context.Context, member int) error {
+	m := n.cluster.Members[member]
+	for ctx.Err() == nil {
+		poll, cancel := context.WithTimeout(ctx, 20*time.Millisecond)
+		notReady := m.WaitReady(poll) // other servers have no superblock
+		cancel()
+		if _, err := os.Stat(filepath.Join(m.DataDir, "super")); err == nil || notReady == nil {
+			return nil
+		}
+		if m.Running() {
+			continue
+		}
+		if m.ExitCode() != exitConfig || !strings.Contains(m.LogTail(1), "if no cluster is running yet") {
+			return n.allAlive()
+		}
+		if err := n.start(member); err != nil {
+			return err
+		}
+	}
+	return &verdictError{NotBack, fmt.Errorf("%s did not join within %v\n%s", m.Name, churnTimeout, m.LogTail(30))}
 }
 
 // killIfRunning kills a member that may also end by itself at this moment, since it was removed.

@@ -13,8 +13,11 @@ import (
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// exitDisk is the exit code of a server whose disk failed.
-const exitDisk = 74
+// Exit codes of the server.
+const (
+	exitDisk   = 74 // its disk failed
+	exitConfig = 78 // its settings are wrong, or no peer responded to a new member
+)
 
 // The kinds of event that a nemesis causes, as reports name them.
 const (
