@@ -150,7 +150,7 @@ func (r *Receiver) sync() error {
 
 // Finish syncs the received file, durably gives it its final name, and returns its metadata. If the file is
 // valid but is not the announced snapshot, Finish deletes it and returns [ErrForeign]. Finish panics unless
-// [Receiver.Done] is true.
+// [Receiver.Done] is true. Finish closes the Receiver, even after an error.
 func (r *Receiver) Finish() (raft.SnapshotMeta, error) {
 	if !r.verifier.done {
 		panic(fmt.Sprintf("snapshot: Finish at %d of %d bytes", r.offset, r.in.Size))
@@ -158,10 +158,7 @@ func (r *Receiver) Finish() (raft.SnapshotMeta, error) {
 	if err := r.checkIdentity(); err != nil {
 		return raft.SnapshotMeta{}, errors.Join(err, r.Discard())
 	}
-	if err := r.sync(); err != nil {
-		return raft.SnapshotMeta{}, err
-	}
-	if err := r.Close(); err != nil {
+	if err := errors.Join(r.sync(), r.Close()); err != nil {
 		return raft.SnapshotMeta{}, err
 	}
 	if err := r.dir.fs.Rename(r.name, r.dir.path(snapName(r.in.Last))); err != nil {

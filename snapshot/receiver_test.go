@@ -296,8 +296,8 @@ func TestReceiveAfterAFailedSync(t *testing.T) {
 		if err := r.Write(0, content); err != nil {
 			t.Fatal(err)
 		}
-		_, err = r.Finish()
-		return errors.Join(err, r.Close())
+		_, err = r.Finish() // without Close, which Finish must make unnecessary
+		return err
 	}
 	fs.SetInjector(disk.FailOn(disk.OpSync, ".part", 1, 1, disk.ErrIO))
 	if err := receive(); !errors.Is(err, disk.ErrIO) {

@@ -49,7 +49,7 @@ var snapshotMutants = []mutant{
 		{"snapshot/writer.go", "	return w.dir.fs.SyncDir(w.dir.options.Path)", "	return nil"},
 	}},
 	{id: "46c", name: "a received snapshot is not synced", edits: []edit{
-		{"snapshot/receiver.go", "	if err := r.sync(); err != nil {\n		return raft.SnapshotMeta{}, err\n	}\n", ""},
+		{"snapshot/receiver.go", "errors.Join(r.sync(), r.Close())", "r.Close()"},
 	}},
 	{id: "46d", name: "the directory is not synced after a received snapshot is renamed", edits: []edit{
 		{"snapshot/receiver.go", "	if err := r.dir.fs.SyncDir(r.dir.options.Path); err != nil {\n		return raft.SnapshotMeta{}, fmt.Errorf(\"snapshot: sync directory: %w\", err)\n	}\n", ""},
