@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/holdfast-db/holdfast/raft"
@@ -45,7 +46,7 @@ func doTransfer(w *World, a *Action) bool {
 // requestChange sends a change of the membership to the leader.
 func (w *World) requestChange(change raft.ConfigChange) bool {
 	n := w.leader()
-	if n == nil {
+	if n == nil || w.setsRemoved(n, change) {
 		return false
 	}
 	w.changeAskedAt = w.now
@@ -63,6 +64,17 @@ func (w *World) requestChange(change raft.ConfigChange) bool {
 	}
 	n.enqueue(replica.SubmitEvent{Requests: []*replica.Request{r}})
 	return true
+}
+
+// setsRemoved reports whether a change sets a member whose removal the leader has committed, but no member has applied.
+// The oracle still lists that member, and Raft would add it again. The membership API refuses such a request itself.
+func (w *World) setsRemoved(leader *Node, change raft.ConfigChange) bool {
+	committed := raftOf(leader.rep).Status().Committed
+	return int(committed.At.Index) > len(w.oracle.log) && slices.ContainsFunc(change.Set, func(m raft.Member) bool {
+		_, listed := w.oracle.config.Find(m.ID)
+		_, remains := committed.Config.Find(m.ID)
+		return listed && !remains
+	})
 }
 
 // doAdd creates a machine, and asks the leader to add it as a learner.

@@ -31,6 +31,30 @@ func TestMoveListedAfterHeal(t *testing.T) {
 	}
 }
 
+// A request to promote a member that is gone would add that member as a voter, and could cost the quorum (seed 3949).
+func TestOperatorChangesNoRemovedMember(t *testing.T) {
+	w := worldWithHistory(t, 1)
+	leader := w.leader()
+	w.perform(Action{Verb: "add", Who: byID(4)})
+	if !w.runUntil(w.now+5*second, func() bool { _, listed := w.oracle.config.Find(4); return listed }) {
+		t.Fatal("n4 was not added")
+	}
+	for _, n := range w.nodes { // the oracle learns of a configuration when a member applies it
+		w.perform(Action{Verb: "stall", Who: byID(n.id), Word: "apply", Micros: 10 * second})
+	}
+	w.perform(Action{Verb: "remove", Who: byID(4)})
+	removed := func() bool { return len(raftOf(leader.rep).Status().Committed.Config.Members) == 3 }
+	if !w.runUntil(w.now+5*second, removed) {
+		t.Fatal("the removal was not committed")
+	}
+	if _, listed := w.oracle.config.Find(4); !listed {
+		t.Fatal("the oracle already knows of the removal")
+	}
+	if w.perform(Action{Verb: "promote", Who: byID(4)}) {
+		t.Error("the operator asked to promote n4")
+	}
+}
+
 // TestFullDiskStaysFull: what the leader sets free on a full disk is taken by others, so
 // it hands over although it has cut its log.
 func TestFullDiskStaysFull(t *testing.T) {
