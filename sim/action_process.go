@@ -103,6 +103,9 @@ func doPause(w *World, a *Action) bool {
 	if n == nil || !n.up {
 		return false
 	}
+	if n.pausedUntil <= w.now {
+		n.pausedAt = w.now
+	}
 	n.sleepUntil(&n.pausedUntil, a.Micros)
 	return true
 }

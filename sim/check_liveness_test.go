@@ -55,6 +55,23 @@ func TestOperatorChangesNoRemovedMember(t *testing.T) {
 	}
 }
 
+// A paused member keeps a membership request beyond its timeout. The damage budget must allow for that (seed 4550).
+func TestChangeStaysPendingAtPausedMember(t *testing.T) {
+	w := worldWithHistory(t, 1)
+	leader := w.leader()
+	timeout := int64(w.plan.Replica.RequestTimeoutTicks) * w.plan.Raft.TickMicros
+	w.perform(Action{Verb: "pause", Who: byID(leader.id), Micros: 6 * timeout})
+	if !w.perform(Action{Verb: "ask", Who: byID(leader.id), Word: "add-learner", Peer: byID(4)}) {
+		t.Fatal("nobody was asked")
+	}
+	if w.runUntil(w.now+6*timeout, w.faults.noChangePending) {
+		t.Error("the request counts as finished while its member is paused")
+	}
+	if !w.runUntil(w.now+6*timeout, w.faults.noChangePending) {
+		t.Error("the request counts as pending long after the pause")
+	}
+}
+
 // TestFullDiskStaysFull: what the leader sets free on a full disk is taken by others, so
 // it hands over although it has cut its log.
 func TestFullDiskStaysFull(t *testing.T) {

@@ -39,8 +39,7 @@ func (f *faultPlanner) withinBudget(n *Node) bool {
 
 // noChangePending reports whether it is certain that no membership change is in progress.
 func (f *faultPlanner) noChangePending() bool {
-	quiet := 3 * int64(f.w.plan.Replica.RequestTimeoutTicks) * f.w.plan.Raft.TickMicros
-	if f.w.oracle.config.Joint() || f.w.changeAskedAt > 0 && f.w.now < f.w.changeAskedAt+quiet {
+	if f.w.oracle.config.Joint() || f.changeMayWait() {
 		return false
 	}
 	last := f.w.oracle.configs[len(f.w.oracle.configs)-1].index
@@ -50,6 +49,14 @@ func (f *faultPlanner) noChangePending() bool {
 		}
 	}
 	return true
+}
+
+// changeMayWait reports whether a membership request may still be queued at a member. A request's timeout doesn't run
+// while that member is paused.
+func (f *faultPlanner) changeMayWait() bool {
+	asked, timeout := f.w.changeAskedAt, int64(f.w.plan.Replica.RequestTimeoutTicks)*f.w.plan.Raft.TickMicros
+	holds := func(n *Node) bool { return n.pausedAt < asked+timeout && f.w.now < n.pausedUntil+timeout }
+	return asked > 0 && (f.w.now < asked+3*timeout || slices.ContainsFunc(f.w.nodes, holds))
 }
 
 // countVoters counts the voters, and those with a damaged disk.
