@@ -33,6 +33,8 @@ type snapshotDamage struct {
 	// The log must be compacted through this index to remove the corruption; 0 means that no compaction is needed. It
 	// is at least the index of every unreliable entry, and of every corrupt snapshot other than the newest.
 	to raft.Index
+	// wanted is true if a follower was refused a snapshot because of the corruption.
+	wanted bool
 }
 
 func (d *snapshotDamage) found() bool { return d.unreadable || d.to > 0 }
@@ -52,6 +54,20 @@ func (s *snapshots) damaged(ev damagedEvent) {
 // the snapshot or in the log after it.
 func (s *snapshots) needsRepair() bool {
 	return s.damage.unreadable || s.newest.Last.Index < s.damage.to
+}
+
+// unfitToSend reports whether a follower should wait for a new snapshot: the newest is corrupt, or applied entries after
+// it may be. Corruption after the applied entries is no reason to wait, because those entries may be unable to commit
+// without that follower.
+func (s *snapshots) unfitToSend(applied raft.Index) bool {
+	return s.damage.unreadable || s.newest.Last.Index < min(s.damage.to, applied)
+}
+
+// repairDue reports whether corruption requires a snapshot now. The snapshot normally waits until it covers all corrupt
+// entries, but not if a follower is waiting for it.
+func (s *snapshots) repairDue(applied raft.Index) bool {
+	return s.damage.found() && applied >= max(s.newest.Last.Index, s.recoveredFrom) &&
+		(applied >= s.damage.to || s.damage.wanted && s.unfitToSend(applied))
 }
 
 // heal clears the record of corrupt entries if the log, which now starts at the given index, no longer contains them.

@@ -233,6 +233,40 @@ func TestLeaderWithUnreadableNewEntriesEnds(t *testing.T) {
 	c.leader().mustPut("key", "another value")
 }
 
+// A repair waits until the corrupt part of the WAL is applied. If that part can't commit without a follower that needs a
+// snapshot, the snapshot must not wait for the repair.
+func TestDamageAfterCommitDelaysNoSnapshot(t *testing.T) {
+	for _, unreadable := range []bool{false, true} {
+		t.Run(fmt.Sprint("unreadable snapshot=", unreadable), func(t *testing.T) {
+			c := newCluster(t, 3, func(cfg *Config) { cfg.SnapshotLogBytesMin, cfg.CatchUpEntries = 64<<10, 1 })
+			l, f := c.leader(), c.follower()
+			c.cutOff(f)
+			for i := range 250 {
+				l.mustPut(fmt.Sprintf("k%03d", i%50), strings.Repeat("v", 3000))
+			}
+			for _, m := range c.nodes {
+				if m != l && m != f {
+					m.crash()
+				}
+			}
+			reply := l.begin(write(&mvcc.PutRequest{Key: []byte("last")}))
+			l.step(damagedEvent{To: l.r.Core.node.Status().Last})
+			if unreadable {
+				l.step(damagedEvent{Snapshot: l.r.Core.snaps.newest.Last})
+			}
+			before := l.snapshotsBegun
+			c.deliver = nil
+			c.tick(100)
+			if *reply == nil || (*reply).Err != nil || f.r.Core.snaps.newest.Last.Index < 100 {
+				t.Fatalf("the write got %+v; the follower has the snapshot %v", *reply, f.r.Core.snaps.newest.Last)
+			}
+			if written := l.snapshotsBegun - before; l.healed.Places == 0 || written > 2 {
+				t.Errorf("healed %+v with %d snapshots; want one for the follower at most, and one for the repair", l.healed, written)
+			}
+		})
+	}
+}
+
 // A peer's snapshot takes the place of a log whose damaged part reached further, with entries
 // that were never committed. The member can send it at once.
 func TestInstalledSnapshotEndsDamage(t *testing.T) {

@@ -96,8 +96,8 @@ func (s *snapshots) maybeBegin(c *Core, out *Output) {
 	if s.writing || s.ready != nil || c.now < s.notBefore {
 		return
 	}
-	if s.damage.found() && c.applied >= max(s.newest.Last.Index, s.recoveredFrom, s.damage.to) {
-		s.writing = true
+	if s.repairDue(c.applied) {
+		s.writing, s.damage.wanted = true, false
 		out.Events = append(out.Events, snapshotEvent{})
 		return
 	}
@@ -229,7 +229,8 @@ func (c *Core) snapshotArrived(ev SnapshotArrivedEvent) {
 
 // send asks the driver to stream the newest snapshot to a follower.
 func (s *snapshots) send(c *Core, to raft.NodeID, out *Output) {
-	if s.newest.Last.Index == 0 || s.needsRepair() {
+	if s.newest.Last.Index == 0 || s.unfitToSend(c.applied) {
+		s.damage.wanted = s.damage.found()
 		c.node.SnapshotSent(to, raft.EntryID{}, false) // no usable snapshot yet; Raft retries later
 		return
 	}
