@@ -95,16 +95,20 @@ func newCert() *cobra.Command {
 			return f.addRevoked(cmd, args[0])
 		}
 		f.keepHosts, f.keepUser = !cmd.Flags().Changed("hosts"), !cmd.Flags().Changed("user")
-		f.userOnly = f.ca != "" && f.keepHosts && (!f.keepUser || f.renew && isUsers(args[0]))
+		member, user := existingCertificates(args[0])
+		if f.renew && f.keepHosts && f.keepUser && !member && !user {
+			return fmt.Errorf("%s has no certificate to renew: check the directory's name, or omit --renew to create certificates", args[0])
+		}
+		f.userOnly = f.ca != "" && f.keepHosts && (!f.keepUser || f.renew && !member)
 		return f.makeAll(cmd, args[0])
 	})
 	return cmd
 }
 
-// isUsers reports whether a directory has a user's certificate, and none of a member.
-func isUsers(dir string) bool {
+// existingCertificates reports whether a directory has a member's certificate, and a user's.
+func existingCertificates(dir string) (member, user bool) {
 	has := func(name string) bool { _, err := os.Stat(filepath.Join(dir, name)); return err == nil }
-	return has("client.crt") && !has("server.crt") && !has("peer.crt")
+	return has("server.crt") || has("peer.crt"), has("client.crt")
 }
 
 func (f *certFlags) makeAll(cmd *cobra.Command, dir string) error {
@@ -183,6 +187,8 @@ func (f *certFlags) authority(cmd *cobra.Command, dir string) (*pki.Authority, e
 		return ca, errors.Join(pki.Replace(path, pair.Cert, 0o644), printFile(cmd, path, "copied", ca.Cert))
 	case f.ca != "" || !errors.Is(err, fs.ErrNotExist):
 		return nil, err
+	case f.renew && f.keepHosts: // the cluster would not trust a new CA
+		return nil, fmt.Errorf("a renewal needs the CA (%w): put ca.crt and ca.key back, or pass their directory as --ca", err)
 	}
 	return newAuthority(cmd, dir)
 }

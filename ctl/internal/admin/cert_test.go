@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/base/pki"
+	"github.com/holdfast-db/holdfast/internal/cli"
 	"github.com/holdfast-db/holdfast/server"
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
@@ -128,6 +129,24 @@ func TestRenewedCertificateIsForTheSame(t *testing.T) {
 		if hosts, user := renew(strings.Fields(c.args)...); hosts != c.hosts || user != c.user {
 			t.Errorf("%s: for %s, %s", c.args, hosts, user)
 		}
+	}
+}
+
+// A renewal must not replace a cluster's CA, or issue default certificates into a mistyped directory.
+func TestRenewalNeedsTheOldFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	expectRun(t, "cert tls --renew --hosts 10.0.0.1", 0, "created tls/ca.crt")
+	for _, command := range []string{"cert typo --renew", "cert typo --renew --ca tls"} {
+		expectRun(t, command, cli.ExitNo, "no certificate to renew")
+		if _, err := os.Stat("typo"); err == nil {
+			t.Fatalf("%s created the directory", command)
+		}
+	}
+	for _, file := range []string{"tls/ca.key", "tls/ca.crt"} {
+		if err := os.Remove(file); err != nil {
+			t.Fatal(err)
+		}
+		expectRun(t, "cert tls --renew", cli.ExitNo, "--ca")
 	}
 }
 
