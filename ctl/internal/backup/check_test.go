@@ -14,6 +14,16 @@ import (
 	"github.com/holdfast-db/holdfast/server/servertest"
 )
 
+func TestFileInsteadOfDataDirectory(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "backup.db")
+	if err := os.WriteFile(file, []byte("a backup"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, command := range []string{"check %s", "salvage %s %[1]s.out", "recover %s", "recover --plan %s", "wal verify %s"} {
+		expectRun(t, fmt.Sprintf(command, file), cli.ExitNo, "holdfast import FILE --dry-run")
+	}
+}
+
 // Every command names a failed read before it mentions a loss.
 func TestReadErrorsComeFirst(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")

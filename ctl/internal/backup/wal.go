@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -122,6 +123,8 @@ func walError(err error) error {
 		return cli.ExitWith(cli.ExitDisk, err)
 	case errors.Is(err, wal.ErrNew), errors.Is(err, disk.ErrNotExist):
 		return cli.ExitWith(cli.ExitNo, fmt.Errorf("no WAL found: %w", err))
+	case errors.Is(err, syscall.ENOTDIR):
+		return fmt.Errorf("%w: pass a member's data directory; to verify a backup file, run holdfast import FILE --dry-run", err)
 	case serve.Unusable(err):
 		return cli.ExitWith(cli.ExitData, err)
 	default:

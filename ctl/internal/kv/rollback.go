@@ -81,7 +81,7 @@ func (f *changeFlags) rollBack(cmd *cobra.Command, keys keyspace.Selection, to a
 			return nil, err
 		}
 		if f.remarks = emptyScopes(keys, p, to.Revision); len(f.remarks) == len(keys) {
-			return nil, errors.New(strings.Join(f.remarks, "\n"))
+			return nil, errors.New(strings.Join(f.remarks, "\n") + "\nTo restore deleted keys, pass a revision before the deletion.")
 		}
 		if f.onlyMissing {
 			if kept := p.OnlyMissing(); len(kept) > 0 {

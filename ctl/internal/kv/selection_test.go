@@ -44,6 +44,7 @@ func TestRollbackAndDiffOfASelection(t *testing.T) {
 	holdfast.Expect(t, "kv rollback --to 1 --pattern=", cli.ExitUsage, "the pattern is empty")
 	holdfast.Expect(t, "kv rollback --to 1 /r/ns/shop --pattern **", cli.ExitUsage, "--all")
 	holdfast.Expect(t, "kv rollback --to 1 /r/*/web/ --prefix", cli.ExitNo, "pass --pattern '/r/*/web/'")
+	holdfast.Expect(t, "kv rollback --to 8 /typo/ --prefix", cli.ExitNo, "check the prefix", "a revision before the deletion")
 	holdfast.Expect(t, "kv rollback --to 8 /r/ /typo/ --prefix -o json", 0, `"warnings":["no key has the prefix /typo/`)
 	holdfast.Expect(t, "kv rollback --to 1 --pattern /** --dry-run -o json", 0, "the pattern /** can cover the whole store")
 	holdfast.Expect(t, "kv rollback --to 7 /r/pods/ /r/svc/ --prefix --dry-run -o json", 0, "none of the current keys with the prefix /r/svc/")
