@@ -32,7 +32,7 @@ certificates, run this command with --renew and copy the files to the members.
 
 A member refuses peer connections from a host that is not listed in peer.crt. List the
 names and addresses of all members in --hosts, or create one set of files per member,
-signed by the same CA (--ca).
+signed by the same CA (--ca), whose ca.crt is copied into DIR.
 
 With --ca and --user but without --hosts, only a client certificate is created. That
 certificate is accepted on members' client URLs, but not on their peer URLs.`
@@ -178,19 +178,30 @@ func (f *certFlags) authority(cmd *cobra.Command, dir string) (*pki.Authority, e
 	switch {
 	case err == nil && from == dir:
 		return ca, printFile(cmd, filepath.Join(dir, "ca.crt"), "kept", ca.Cert)
-	case err == nil: // members need ca.crt beside the other files
-		pair, err := ca.Pair()
-		if err != nil {
-			return nil, err
-		}
-		path := filepath.Join(dir, "ca.crt")
-		return ca, errors.Join(pki.Replace(path, pair.Cert, 0o644), printFile(cmd, path, "copied", ca.Cert))
+	case err == nil:
+		return ca, copyAuthority(cmd, ca, dir)
 	case f.ca != "" || !errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	case f.renew && f.keepHosts: // the cluster would not trust a new CA
 		return nil, fmt.Errorf("a renewal needs the CA (%w): put ca.crt and ca.key back, or pass their directory as --ca", err)
 	}
 	return newAuthority(cmd, dir)
+}
+
+// copyAuthority puts ca.crt beside the certificates that it verifies.
+func copyAuthority(cmd *cobra.Command, ca *pki.Authority, dir string) error {
+	path := filepath.Join(dir, "ca.crt")
+	if old, err := pki.LoadCertificate(path); err == nil && !old.Equal(ca.Cert) {
+		if _, err := pki.LoadAuthority(path, filepath.Join(dir, "ca.key")); err == nil {
+			return fmt.Errorf("%s has its own CA, which differs from --ca: omit --ca, or name another directory", dir)
+		}
+		fmt.Fprintf(cmd.OutOrStdout(), "Warning: %s was the certificate of another CA: install new certificates only once the cluster trusts their CA.\n", path)
+	}
+	pair, err := ca.Pair()
+	if err != nil {
+		return err
+	}
+	return errors.Join(pki.Replace(path, pair.Cert, 0o644), printFile(cmd, path, "copied", ca.Cert))
 }
 
 func newAuthority(cmd *cobra.Command, dir string) (*pki.Authority, error) {

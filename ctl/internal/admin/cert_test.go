@@ -150,6 +150,19 @@ func TestRenewalNeedsTheOldFiles(t *testing.T) {
 	}
 }
 
+// --ca may replace a directory's copy of a CA certificate, as in a CA rotation, but not the directory's own CA.
+func TestRenewalWithAnotherCA(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, command := range []string{"cert tls", "cert next", "cert app --ca tls --user app", "cert tls --ca ./tls --renew"} {
+		if out := expectRun(t, command, 0); strings.Contains(out, "Warning") {
+			t.Errorf("%s: %s", command, out)
+		}
+	}
+	expectRun(t, "cert tls --ca next --renew", cli.ExitNo, "has its own CA")
+	expectRun(t, "cert tls --renew", 0, "kept    tls/ca.crt")
+	expectRun(t, "cert app --ca next --renew", 0, "was the certificate of another CA")
+}
+
 // TestCertRevoke: the list of revoked certificates grows, and accepts only those that
 // its authority signed.
 func TestCertRevoke(t *testing.T) {
