@@ -265,7 +265,7 @@ func (n *network) corrupt(frame []byte) []byte {
 	case 3:
 		other := n.past.any(n.draw)
 		c = append(c[:at], other[min(at, len(other)):]...)
-		if bytes.HasPrefix(c, frame) || bytes.HasPrefix(c, other) {
+		if len(c) > 0 && (bytes.HasPrefix(c, frame) || bytes.HasPrefix(c, other)) {
 			c[0] ^= 1 // the splice left a valid frame
 		}
 	default:

@@ -37,3 +37,14 @@ func TestMisframe(t *testing.T) {
 		t.Errorf("the frame that was copied has changed: %v", err)
 	}
 }
+
+// The first frame of a run has no earlier frame to be spliced with (seed 5482).
+func TestCorruptFirstFrame(t *testing.T) {
+	w := newWorld(Options{Seed: 1})
+	frame := transport.AppendMessageFrame(nil, &raft.Message{Type: raft.AppendEntries, From: 1, To: 2, Term: 1})
+	for range 10_000 {
+		if _, _, err := transport.DecodeFrame(w.net.corrupt(frame)); err == nil {
+			t.Fatal("a corrupted frame is valid")
+		}
+	}
+}
