@@ -24,22 +24,13 @@ func (n *Node) Promised(h HardState) {
 	if _, due := n.Promise(); due {
 		return
 	}
-	after, held := w.after, w.held
-	w.after, w.held = nil, nil
-	for _, m := range after {
+	w.removeWaiting(func(m Message) bool {
 		if m.acknowledgesEntries() {
-			w.after = append(w.after, m)
-			continue
+			return false
 		}
 		n.out.Send = append(n.out.Send, m)
-	}
-	for _, h := range held {
-		if h.message.acknowledgesEntries() {
-			w.held = append(w.held, h)
-			continue
-		}
-		n.out.Send = append(n.out.Send, h.message)
-	}
+		return true
+	})
 	n.countOwnVote()
 }
 

@@ -91,6 +91,7 @@ func CheckState(n *Node) error {
 	failed.unless(c.Config.Index <= c.End.Index, "the configuration is in the log")
 	failed.unless(n.configs.stack[0].At.Index <= c.Commit, "the lowest configuration is committed")
 	failed.unless(w.waitingBytes >= 0, "the count of non-durable bytes is not negative")
+	failed.unless(w.waitingBounded(), "messages that wait for the disk are bounded")
 	if failed != "" {
 		return violated(c.ID, string(failed), c)
 	}
@@ -101,6 +102,24 @@ func CheckState(n *Node) error {
 		return n.checkLeader()
 	}
 	return nil
+}
+
+// waitingBounded reports whether each list of waiting messages has, after the first waitingMax, no earlier message of
+// the same kind as its last message.
+func (w *writer) waitingBounded() bool {
+	bounded := func(ms []Message) bool {
+		for k := waitingMax; k < len(ms)-1; k++ {
+			if ms[k].sameKind(&ms[len(ms)-1]) {
+				return false
+			}
+		}
+		return true
+	}
+	ok := bounded(w.after)
+	for k := range w.inflight {
+		ok = ok && bounded(w.inflight[k].held)
+	}
+	return ok
 }
 
 func (n *Node) checkLeader() error {

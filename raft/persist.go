@@ -16,8 +16,8 @@ import (
 //
 // A message that depends on non-durable state waits in one of two lists. If no write includes that state yet,
 // the message waits in writer.after, and is given to the driver with the next write, as Persist.After. If a
-// write in flight includes the state, the message waits in writer.held until Persisted reports that write as
-// durable.
+// write in flight includes the state, the message waits in that write's record until Persisted reports the
+// write as durable.
 //
 // Invariants:
 //  1. persisted < next ≤ last index + 1.
@@ -37,7 +37,6 @@ type writer struct {
 	idleTicks int
 
 	inflight  []writeRecord
-	held      []heldMessage
 	persisted Index
 	// waitingBytes is the payload size of the entries that are not durable yet, and that must therefore stay
 	// in memory.
@@ -51,13 +50,7 @@ type writeRecord struct {
 	validTo   Index // the last index that the write makes durable; lowered if the log is truncated
 	hardState HardState
 	reset     *SnapshotMeta
-}
-
-// heldMessage is a message that waits for a write in flight. Persisted releases the message when
-// that write is durable.
-type heldMessage struct {
-	write   Write
-	message Message
+	held      []Message // to send when the write is durable
 }
 
 func (w *writer) start(h HardState, last Index) {
@@ -126,13 +119,8 @@ func (n *Node) Persisted(write Write) {
 		r := w.inflight[0]
 		w.inflight = w.inflight[1:]
 		n.writeDone(r)
+		n.out.Send = append(n.out.Send, r.held...)
 	}
-	k := 0
-	for k < len(w.held) && w.held[k].write <= write {
-		n.out.Send = append(n.out.Send, w.held[k].message)
-		k++
-	}
-	w.held = w.held[k:]
 	w.waitingBytes -= n.payloadWithin(before+1, w.persisted)
 	n.countOwnVote()
 	n.advanceLeaderCommit()
@@ -201,14 +189,21 @@ func (w *writer) replaced(meta SnapshotMeta) {
 
 // dropAcks discards the unsent acknowledgements whose match index is at least `from`.
 func (w *writer) dropAcks(from Index) {
-	gone := func(m *Message) bool { return m.Type == AppendEntriesReply && !m.Reject && m.Match >= from }
-	w.after = slices.DeleteFunc(w.after, func(m Message) bool { return gone(&m) })
-	w.held = slices.DeleteFunc(w.held, func(h heldMessage) bool { return gone(&h.message) })
+	gone := func(m Message) bool { return m.Type == AppendEntriesReply && !m.Reject && m.Match >= from }
+	w.removeWaiting(gone)
 }
 
 // dropUnsent discards all messages that wait for the disk. It is called when the term advances,
 // which makes those messages obsolete.
-func (w *writer) dropUnsent() { w.after, w.held = nil, nil }
+func (w *writer) dropUnsent() { w.removeWaiting(func(Message) bool { return true }) }
+
+// removeWaiting removes the messages that wait for the disk and for which remove returns true.
+func (w *writer) removeWaiting(remove func(Message) bool) {
+	w.after = slices.DeleteFunc(w.after, remove)
+	for k := range w.inflight {
+		w.inflight[k].held = slices.DeleteFunc(w.inflight[k].held, remove)
+	}
+}
 
 // sendDurable sends m once the current term, the vote and all entries appended so far are durable.
 // It is used for acknowledgements of entries.
@@ -244,28 +239,37 @@ func (n *Node) sendInTerm(m Message) {
 
 // hold delays m until the most recently issued write is durable.
 func (w *writer) hold(m Message) {
-	for k := range w.held {
-		if h := &w.held[k]; h.write == w.issued && h.message.merge(&m) {
-			return
-		}
-	}
-	w.held = append(w.held, heldMessage{w.issued, m})
+	last := &w.inflight[len(w.inflight)-1]
+	last.held = coalesce(last.held, m)
 }
 
-// coalesce merges m into a message of ms if possible, and otherwise appends m.
+// waitingMax is the number of messages that can wait for one write before coalesce discards any.
+const waitingMax = 128
+
+// coalesce adds m to the messages that wait for one write, merging m into one of them if possible.
+//
+// The list stays bounded while the disk hangs, although peers and clients keep causing messages. After the first
+// waitingMax, the list holds only the latest message of each kind. Raft tolerates the loss of any message.
 func coalesce(ms []Message, m Message) []Message {
 	for k := range ms {
 		if ms[k].merge(&m) {
+			return ms
+		}
+		if k >= waitingMax && ms[k].sameKind(&m) {
+			ms[k] = m
 			return ms
 		}
 	}
 	return append(ms, m)
 }
 
+func (m *Message) sameKind(o *Message) bool {
+	return m.Type == o.Type && m.To == o.To && m.Reject == o.Reject
+}
+
 // merge tries to fold a later message into m, which is waiting for a disk write, and reports whether it
 // succeeded. Two messages can be merged if they have the same recipient and term, and both are
-// acknowledgements of entries or both are heartbeat responses. Merging keeps the queue of waiting messages
-// from growing with every heartbeat while the disk is stalled.
+// acknowledgements of entries or both are heartbeat responses.
 func (m *Message) merge(later *Message) bool {
 	if m.Type != later.Type || m.To != later.To || m.Term != later.Term {
 		return false

@@ -226,3 +226,43 @@ func TestSilentMemberIsServedAfterCompaction(t *testing.T) {
 		t.Error("the member answers again and gets nothing")
 	}
 }
+
+// TestMessagesForHungDiskAreBounded: while a term waits for the disk, peers and clients keep causing messages. Few of
+// those messages wait, and the latest is among them.
+func TestMessagesForHungDiskAreBounded(t *testing.T) {
+	const causes, most = 1000, 140
+	receive := func(from raft.NodeID, m raft.Message) func(*singleNode, int) {
+		return func(s *singleNode, i int) {
+			m.Prev, m.Read = raft.EntryID{Term: 2, Index: raft.Index(10 + i)}, raft.ReadID{Node: from, Seq: uint64(i)}
+			s.receive(from, m)
+		}
+	}
+	for name, cause := range map[string]func(s *singleNode, i int){
+		"rejected entries":   receive(2, raft.Message{Type: raft.AppendEntries, Term: 3}),
+		"deposed leader":     receive(3, raft.Message{Type: raft.AppendEntries, Term: 2}),
+		"refused votes":      receive(3, raft.Message{Type: raft.RequestVote, Term: 2}),
+		"refused pre-votes":  receive(3, raft.Message{Type: raft.RequestPreVote, Term: 2}),
+		"misdirected reads":  receive(3, raft.Message{Type: raft.ReadIndex, Term: 3}),
+		"the member's reads": func(s *singleNode, _ int) { s.node.ReadIndex(); s.run() },
+	} {
+		// The messages wait either for the hung write, or for the next write if the hung write has an earlier term.
+		for _, hungTerm := range []raft.Term{3, 2} {
+			s := newSingleNode(t, diskWith(3, 1, 1))
+			s.hold = true
+			s.receive(2, raft.Message{Type: raft.Heartbeat, Term: hungTerm})
+			s.receive(2, raft.Message{Type: raft.Heartbeat, Term: 3})
+			for i := 1; i <= causes; i++ {
+				cause(s, i)
+			}
+			s.hold = false
+			s.run()
+			if len(s.sent) < 2 || len(s.sent) > most {
+				t.Fatalf("%s: %d messages waited, want 2 to %d", name, len(s.sent), most)
+			}
+			last := s.sent[len(s.sent)-1]
+			if last.Type == raft.AppendEntriesReply && last.RejectedPrev.Index != 10+causes || last.Read.Seq != 0 && last.Read.Seq != causes {
+				t.Errorf("%s: the last message is %v, want the response to the last cause", name, last)
+			}
+		}
+	}
+}

@@ -18,7 +18,7 @@ const snapshotFilesMax = 6
 // checkBounded checks at the end of a run that disk usage is bounded (property V4): members delete old
 // snapshots, and the WAL segments that precede the older of the two retained snapshots. Other resources
 // are checked elsewhere: World.runUntil bounds the number of events, and raft.CheckState bounds the
-// messages in flight.
+// messages in flight and the messages that wait for the disk.
 func (w *World) checkBounded() {
 	for _, n := range w.survivors() {
 		if !n.up {
