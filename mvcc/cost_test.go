@@ -69,6 +69,33 @@ func TestCostOfLastKey(t *testing.T) {
 	}
 }
 
+// A range at a past revision skips the keys created since, once a request has counted them. The test erases the leaves
+// that are far from the range's ends and from the old keys, so that reading one of their keys panics.
+func TestCostOfKeysCreatedSince(t *testing.T) {
+	const created, near = 30_000, 2 * nodeMax
+	for prefix, order := range map[string]SortOrder{"k/+": SortAscend, "k/~": SortDescend} {
+		s := numberedStore(t, 10)
+		q := &RangeRequest{Key: []byte("k/"), End: []byte("k0"), Limit: 1, SortOrder: order, Revision: s.rev}
+		for i := range created {
+			mustPut(t, s, fmt.Appendf(nil, "%s%07d", prefix, i), nil)
+		}
+		read := func() string {
+			res, err := s.Range(q)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return fmt.Sprint(res)
+		}
+		want, leaves := read(), s.tree.root.leaves()
+		for _, leaf := range leaves[near : len(leaves)-near] {
+			clear(leaf.items)
+		}
+		if got := read(); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 func TestCostOfSortsAndFilters(t *testing.T) {
 	small, large := numberedStore(t, 1000), numberedStore(t, 10_000)
 	for target := SortByKey; target <= SortByValue; target++ {

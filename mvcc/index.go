@@ -420,13 +420,20 @@ func (n *node) ascendLeaves(s span, rev int64, bounded bool, f func([]item) bool
 		i = n.child(s.lo)
 	}
 	for ; i < len(n.children); i++ {
-		if !n.children[i].ascendLeaves(s, rev, bounded, f) {
+		c := n.children[i]
+		skip := c.changedSince(rev) && !bounded && i < len(n.keys) && s.below(n.keys[i]) && c.countPast(rev) == 0
+		if !skip && !c.ascendLeaves(s, rev, bounded, f) {
 			return false
 		}
 		bounded = false
 	}
 	return true
 }
+
+// changedSince reports whether n is an inner node with a version above the revision rev, which is 0 in a walk of all
+// items. A walk skips such a node if all its keys were created after rev. To find out, the walk uses the remembered
+// count, but only of a node within the range, because counting must not read keys outside the range.
+func (n *node) changedSince(rev int64) bool { return n.newest > rev && rev > 0 && !n.leaf() }
 
 // descendLive is like ascendLive, in reverse key order.
 func (t *tree) descendLive(s span, rev int64, f func(*item) bool) {
@@ -460,7 +467,9 @@ func (n *node) descendLive(s span, rev int64, bounded bool, f func(*item) bool) 
 		end = n.child(s.hi) + 1
 	}
 	for i := end - 1; i >= 0; i-- {
-		if !n.children[i].descendLive(s, rev, bounded && i == end-1, f) {
+		c, last := n.children[i], bounded && i == end-1
+		skip := c.changedSince(rev) && !last && i > 0 && bytes.Compare(n.keys[i-1], s.lo) >= 0 && c.countPast(rev) == 0
+		if !skip && !c.descendLive(s, rev, last, f) {
 			return false
 		}
 	}
