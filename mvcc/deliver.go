@@ -50,57 +50,37 @@ func (h *Hub) liveCursor(from int64) *cursor {
 // Step sends past events to watchers that have fallen behind. It picks a lagging watcher whose stream has [Credit],
 // and reads the history from the next revision that the watcher needs. It stops at the end of a revision, once the
 // records read plus the events to send reach about budget. Other lagging watchers with credit receive their events
-// too, if their next revision is in the range that was read. Step reports whether any watcher with credit is still
-// behind.
+// too, if their next revision is in the range that was read. Streams take turns, and so do the watchers of one stream.
+// Step reports whether any watcher with credit is still behind.
 func (h *Hub) Step(budget int, emit Emit) (more bool) {
 	h.cancelCompacted()
-	if w := h.next(); w != nil {
+	if w, ready := h.next(); w != nil {
 		from := w.cursor
 		cur := h.store.log.extent().seek(from)
-		budget = max(budget, h.ready.len/watchersPerRecord, 1)
-		end := h.gather(&cur, h.published, budget, func(g *group) int { return g.ready })
+		budget = max(budget, ready/watchersPerRecord, 1)
+		end := h.gather(&cur, h.published, budget, func(g *group) int { return min(g.ready, groupWeightMax) })
 		h.serve(from, end)
 		h.endPass(nil)
 	}
 	h.flush(emit)
-	for w := h.ready.first; w != nil; w = w.next {
-		if w.stream.credit.available() {
+	for e := h.ready.Front(); e != nil; e = e.Next() {
+		if e.Value.(*stream).credit.available() {
 			return true
 		}
 	}
 	return false
 }
 
-// watchersPerRecord is the number of ready watchers that Step examines in about the time in which it reads one record.
-// Step examines all of them, so with very many it raises its budget, or examining would dominate a catch-up.
-const watchersPerRecord = 4
+const (
+	// watchersPerRecord is the number of watchers that Step examines in about the time in which it reads one record.
+	// Step examines all lagging watchers with credit, so with very many it raises its budget, or examining would
+	// dominate a catch-up.
+	watchersPerRecord = 4
 
-// next pauses the ready watchers whose stream has no flow-control credit, and returns the remaining watcher from
-// whose cursor Step should read, or nil.
-//
-// Two choices alternate. The lowest cursor collects the other watchers as it advances, so that one pass over the
-// history serves any number of them. The watcher that has waited longest keeps a long pass from delaying those that
-// are only a little behind.
-func (h *Hub) next() *watcher {
-	var lowest *watcher
-	for w := h.ready.first; w != nil; {
-		next := w.next
-		if !w.stream.credit.available() {
-			h.dequeue(w)
-			h.enqueue(w)
-		} else if lowest == nil || w.cursor < lowest.cursor {
-			lowest = w
-		}
-		w = next
-	}
-	if lowest == nil {
-		return nil
-	}
-	if h.lowestTurn = !h.lowestTurn; h.lowestTurn {
-		return lowest
-	}
-	return h.ready.first
-}
+	// groupWeightMax limits the budget that one event costs for the watchers of one key or range, who share the event.
+	// Without a limit, responses would shrink as watchers are added, and their number would grow quadratically.
+	groupWeightMax = 16
+)
 
 // cancelCompacted cancels the watchers whose next revision has been compacted, because events that they
 // need may be gone. A watcher at exactly the compacted revision continues, because all events from that
@@ -118,34 +98,52 @@ func (h *Hub) cancelCompacted() {
 	}
 }
 
-// serve delivers the events that gather has collected for the revisions [from, end] to each ready watcher whose
-// cursor is in that range.
+// serve delivers the events that gather has collected for the revisions [from, end] to the ready streams. A stream
+// whose turn this serves goes behind the other streams.
 func (h *Hub) serve(from, end int64) {
-	w := h.ready.first
-	for range h.ready.len { // advance moves watchers to the end of the queue
-		next := w.next
-		if from <= w.cursor && w.cursor <= end && (len(w.group.hits) == 0 || h.deliver(w, end)) {
-			h.advance(w, end)
+	e := h.ready.Front()
+	for range h.ready.Len() {
+		s, next := e.Value.(*stream), e.Next()
+		if s.turn().within(from, end) {
+			h.ready.MoveToBack(e)
 		}
-		w = next
+		h.serveStream(s, from, end)
+		e = next
 	}
 }
 
-// advance updates a ready watcher that has received all events through the revision end. If the watcher still lags,
-// its next turn comes after those of the other ready watchers.
+// serveStream serves the lagging watchers of s whose cursor is in [from, end]. Once a watcher is refused credit, only
+// watchers without events advance.
+func (h *Hub) serveStream(s *stream, from, end int64) {
+	e, refused := s.lagging.Front(), false
+	for range s.lagging.Len() { // advance moves watchers to the end of the queue
+		w, next := e.Value.(*watcher), e.Next()
+		switch {
+		case !w.within(from, end):
+		case len(w.group.hits) == 0 || !refused && h.deliver(w, end):
+			h.advance(w, end)
+		default:
+			refused = true
+		}
+		e = next
+	}
+}
+
+func (w *watcher) within(from, end int64) bool { return from <= w.cursor && w.cursor <= end }
+
+// advance updates a lagging watcher that has received all events through the revision end.
 func (h *Hub) advance(w *watcher, end int64) {
 	w.cursor = end + 1
 	if w.cursor > h.published {
 		h.markCaughtUp(w)
-		return
+	} else if w.steps++; w != w.stream.turn() || w.steps == turnSteps {
+		w.endTurn()
 	}
-	h.ready.remove(w)
-	h.ready.push(w)
 }
 
 // gather reads records from c through revision `to`, and matches them against the watcher groups (one per watched key
 // or range). It appends each matching record to h.hits, and the record's index to each matching group's hits. The
-// function weight returns how many of a group's watchers the caller will deliver to; groups of weight 0 are skipped.
+// function weight returns the cost of delivering an event to a group's watchers; groups of weight 0 are skipped.
 //
 // Each record costs one unit of budget, plus the weight of each matching group. If a positive budget runs out, gather
 // stops at the end of the revision that it is reading. It returns the last revision covered.
@@ -205,14 +203,14 @@ func reusable[T any](list []T) []T {
 	return list[:0]
 }
 
-// deliver queues responses for w with the events that gather has collected through the revision end. If w's
-// stream runs out of flow-control credit, w is marked as lagging at the first undelivered revision, and deliver
+// deliver queues responses for w with the events that gather has collected through the revision end. If w is
+// refused flow-control credit, w is marked as lagging at the first undelivered revision, and deliver
 // returns false.
 func (h *Hub) deliver(w *watcher, end int64) (complete bool) {
 	parts := h.partsOf(w, w.cursor)
-	for _, p := range parts {
-		// Stop if the stream has no credit, but never between the fragments of one revision.
-		if !w.inFragment && !w.stream.credit.available() {
+	for i, p := range parts {
+		// The fragments of one revision are paid for together, so that delivery never stops between them.
+		if !w.inFragment && !h.charge(w, firstCost(parts[i:])) {
 			if w.behind {
 				w.cursor = p.rev
 			} else {
@@ -220,8 +218,6 @@ func (h *Hub) deliver(w *watcher, end int64) (complete bool) {
 			}
 			return false
 		}
-		w.stream.credit.Responses--
-		w.stream.credit.Bytes -= p.bytes
 		w.sent, w.inFragment, w.resume = true, p.fragment, p.lastRevision()+1
 		// Clients keep the header as their position, so the header must not cover the events of a later response.
 		header := p.lastRevision()

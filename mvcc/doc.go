@@ -113,6 +113,9 @@
 // skips the watchers of a stream without credit. A slow client thus costs only a cursor and loses no events (etcd
 // #17529). After a snapshot is installed, each watcher resumes from its cursor in the new history (etcd #15271).
 //
+// Streams take turns at Step, and the watchers of one stream take turns at the stream's credit (turns.go). No watcher
+// therefore waits for the whole catch-up of another.
+//
 // # Hashes
 //
 // [View.HashKV] computes the same value as etcd, so the two can be compared at any

@@ -146,20 +146,19 @@ func (s *Store) DropViewIfMerging() bool {
 // CheckInvariants checks that each lagging watcher is in the right queue, and that the groups count the queues.
 func (h *Hub) CheckInvariants() error {
 	queued, ready := 0, map[*group]int{}
-	for w := h.ready.first; w != nil; w = w.next {
-		if !w.behind || w.paused {
-			return fmt.Errorf("ready watcher %d: behind %v, paused %v", w.id, w.behind, w.paused)
+	for e := h.ready.Front(); e != nil; e = e.Next() {
+		s := e.Value.(*stream)
+		if s.inReady != e || s.turn() == nil {
+			return fmt.Errorf("stream %d is ready with %d lagging watchers", s.id, s.lagging.Len())
 		}
-		ready[w.group]++
-		queued++
-	}
-	if queued != h.ready.len {
-		return fmt.Errorf("the queue counts %d ready watchers of %d", h.ready.len, queued)
+		for l := s.lagging.Front(); l != nil; l = l.Next() {
+			ready[l.Value.(*watcher).group]++
+		}
 	}
 	for _, s := range h.order {
-		for w := s.paused.first; w != nil; w = w.next {
-			if !w.behind || !w.paused || s.credit.available() {
-				return fmt.Errorf("paused watcher %d: behind %v, paused %v, credit %v", w.id, w.behind, w.paused, s.credit)
+		for l := s.lagging.Front(); l != nil; l = l.Next() {
+			if w := l.Value.(*watcher); !w.behind || w.inLagging != l || s.inReady == nil && s.credit.available() {
+				return fmt.Errorf("queued watcher %d: behind %v, ready %v, credit %v", w.id, w.behind, s.inReady != nil, s.credit)
 			}
 			queued++
 		}

@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"cmp"
+	"container/list"
 	"fmt"
 )
 
@@ -36,10 +37,10 @@ type Hub struct {
 	count   int
 	behind  []*watcher
 
-	// Each lagging watcher is either in ready or in its stream's queue of paused watchers. Step examines only the
-	// ready watchers, so a client that has stopped reading costs Step nothing. A stream with credit has no paused
-	// watchers; a stream without credit may have ready watchers until the next Step.
-	ready      watcherQueue
+	// ready has each *stream with credit and lagging watchers, in the order of the streams' turns. Step examines only
+	// these streams, so a client that has stopped reading costs Step nothing. A stream that has run out of credit
+	// stays until the next Step.
+	ready      list.List
 	lowestTurn bool  // the last Step read from the lowest cursor; see Hub.next
 	cursorMin  int64 // no lagging watcher has a lower cursor; spares Step a scan of Hub.behind
 
@@ -112,10 +113,8 @@ func (h *Hub) Grant(id StreamID, more Credit) {
 	if s := h.streams[id]; s != nil {
 		s.credit.Responses += more.Responses
 		s.credit.Bytes += more.Bytes
-		for s.credit.available() && s.paused.first != nil {
-			w := s.paused.first
-			h.dequeue(w)
-			h.enqueue(w)
+		if s.credit.available() {
+			h.resume(s)
 		}
 	}
 }
@@ -232,7 +231,7 @@ func (h *Hub) upToDate(w *watcher) bool { return !w.behind && w.start <= h.publi
 func (h *Hub) ProgressTick(emit Emit) {
 	for _, s := range h.order {
 		for _, w := range s.list {
-			if w.progress && !w.sent && h.upToDate(w) && s.credit.available() {
+			if w.progress && !w.sent && h.upToDate(w) && s.admits(w, Credit{Responses: 1}) {
 				s.credit.Responses--
 				h.respond(s, WatchResponse{ID: w.id, Revision: h.published})
 			}
@@ -313,26 +312,6 @@ func (h *Hub) markCaughtUp(w *watcher) {
 	w.group.swap(w, w.group.current())
 	w.group.behind--
 	h.dequeue(w)
-}
-
-// enqueue adds a lagging watcher to the ready watchers if its stream has credit, and otherwise to the paused watchers.
-func (h *Hub) enqueue(w *watcher) {
-	if w.paused = !w.stream.credit.available(); w.paused {
-		w.stream.paused.push(w)
-		return
-	}
-	h.ready.push(w)
-	w.group.ready++
-}
-
-// dequeue undoes enqueue.
-func (h *Hub) dequeue(w *watcher) {
-	if w.paused {
-		w.stream.paused.remove(w)
-		return
-	}
-	h.ready.remove(w)
-	w.group.ready--
 }
 
 // respond queues a response until the next flush.

@@ -26,6 +26,8 @@ type streamModel struct {
 	credit   mvcc.Credit
 	watchers map[mvcc.WatchID]*watchModel
 	used     map[mvcc.WatchID]bool
+	last     *watchModel // the last watcher that was sent events on credit
+	borrowed int         // bytes sent to other watchers since then
 }
 
 type watchModel struct {
@@ -251,12 +253,16 @@ func (h *hubModel) emit(t *rapid.T) mvcc.Emit {
 
 // events checks a response with events.
 func (h *hubModel) events(t *rapid.T, s *streamModel, w *watchModel, r mvcc.WatchResponse) {
-	if !w.torn && (s.credit.Responses <= 0 || s.credit.Bytes <= 0) {
-		t.Fatalf("sent without credit: %+v", s.credit)
-	}
 	size := 0
 	for _, e := range r.Events {
 		size += h.event(t, w, e)
+	}
+	if s.credit.Responses > 0 && s.credit.Bytes > 0 {
+		s.borrowed, s.last = 0, w
+	} else if !w.torn {
+		if s.borrowed += size; s.credit.Responses <= 0 || s.last == nil || s.last == w || s.borrowed > modelFragmentBytes/2 {
+			t.Fatalf("sent without credit: %+v", s.credit)
+		}
 	}
 	s.credit.Responses--
 	s.credit.Bytes -= size

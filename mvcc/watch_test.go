@@ -257,7 +257,7 @@ func TestWatchSlices(t *testing.T) {
 	for x.h.Step(1, x.emit) {
 		steps++
 	}
-	x.expect("0: put a=1@2", "1: put b=1@3", "0: put b=1@3", "1: del a=@4 del b=@4", "0: del a=@4 del b=@4")
+	x.expect("0: put a=1@2", "0: put b=1@3", "1: put b=1@3", "0: del a=@4 del b=@4", "1: del a=@4 del b=@4")
 	if steps != 3 {
 		t.Errorf("%d steps", steps)
 	}

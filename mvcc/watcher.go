@@ -1,5 +1,7 @@
 package mvcc
 
+import "container/list"
+
 // watcher is one watch on a stream. The watcher's position is the next revision that it needs. For a lagging
 // watcher, the position is the field cursor. For an up-to-date watcher, the position is max(cursor,
 // Hub.published+1), so that Publish need not update watchers for which it has no events.
@@ -20,45 +22,13 @@ type watcher struct {
 	progress   bool // the watcher requested periodic progress notifications
 	sent       bool // events were sent since the last ProgressTick
 	behind     bool
-	paused     bool // if behind: the watcher is in stream.paused rather than in Hub.ready
 	inFragment bool // the last response was a fragment, and more must follow
+	steps      int  // if behind: the Steps that have served the watcher in its current turn
 
-	inGroup    int      // position in group.watchers
-	inStream   int      // position in stream.list
-	inBehind   int      // position in Hub.behind
-	prev, next *watcher // neighbors in Hub.ready or stream.paused
-}
-
-// watcherQueue is a doubly linked list of lagging watchers. A watcher is in at most one queue.
-type watcherQueue struct {
-	first, last *watcher
-	len         int
-}
-
-// push adds w at the end.
-func (q *watcherQueue) push(w *watcher) {
-	if w.prev = q.last; w.prev == nil {
-		q.first = w
-	} else {
-		w.prev.next = w
-	}
-	q.last = w
-	q.len++
-}
-
-func (q *watcherQueue) remove(w *watcher) {
-	if w.prev == nil {
-		q.first = w.next
-	} else {
-		w.prev.next = w.next
-	}
-	if w.next == nil {
-		q.last = w.prev
-	} else {
-		w.next.prev = w.prev
-	}
-	w.prev, w.next = nil, nil
-	q.len--
+	inGroup   int           // position in group.watchers
+	inStream  int           // position in stream.list
+	inBehind  int           // position in Hub.behind
+	inLagging *list.Element // position in stream.lagging
 }
 
 // variant is a bit set of the watch options that affect the content of responses.
@@ -92,17 +62,23 @@ type stream struct {
 	id       StreamID
 	watchers map[WatchID]*watcher // for lookup; never ranged over
 	list     []*watcher
-	paused   watcherQueue // lagging watchers that wait for credit
 	nextID   WatchID
 	credit   Credit
 	out      []WatchResponse // responses queued for the next flush
 	inOrder  int             // position in Hub.order
+
+	// The remaining fields divide the credit among the watchers (turns.go).
+	lagging  list.List     // of *watcher; the first has the turn
+	inReady  *list.Element // position in Hub.ready, or nil
+	spender  *watcher      // used up the credit; nil once the stream has credit again
+	borrowed int           // bytes sent to other watchers since then
 }
 
 // Credit is a stream's flow-control allowance: the number of responses and the total bytes that the code sending
 // to the client can still accept. Each key-value pair counts its key, its value and 64 bytes. A stream receives
 // responses while both numbers are positive. The credit may be overdrawn, because a revision is never delivered
-// partially.
+// partially. After one watcher has used up the bytes, the stream's up-to-date watchers may also overdraw them, together
+// by half of [HubOptions.FragmentBytes].
 type Credit struct {
 	Responses int
 	Bytes     int
@@ -129,6 +105,17 @@ type part struct {
 }
 
 func (p *part) lastRevision() int64 { return p.events[len(p.events)-1].KV.ModRevision }
+
+// firstCost returns the credit that the first part needs, including the parts that continue its revision.
+func firstCost(parts []part) (c Credit) {
+	for _, p := range parts {
+		c.Responses, c.Bytes = c.Responses+1, c.Bytes+p.bytes
+		if !p.fragment {
+			break
+		}
+	}
+	return c
+}
 
 // split divides events into parts, one per response. It splits between revisions, aiming for at most limit bytes per
 // part. A revision that exceeds the limit by itself is split only if fragments is true. A single event is never

@@ -16,7 +16,7 @@ type group struct {
 	span     span
 	watchers []*watcher // the lagging watchers are last, so that Publish doesn't visit them
 	behind   int        // number of lagging watchers
-	ready    int        // number of lagging watchers in Hub.ready
+	ready    int        // number of lagging watchers whose stream is in Hub.ready
 	hits     []int      // indexes in Hub.hits of the changes that the current Publish or Step matched
 	parts    [variants][]part
 	built    [variants]bool

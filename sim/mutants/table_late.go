@@ -36,7 +36,7 @@ var creditMutants = []mutant{
 		{"server/replica/core_actor.go", "			c.applyCredit -= bytes\n", ""},
 	}},
 	{id: "79d", name: "events are sent to a watcher without backpressure", edits: []edit{
-		{"mvcc/deliver.go", "		if !w.inFragment && !w.stream.credit.available() {\n", "		if false {\n"},
+		{"mvcc/deliver.go", "		if !w.inFragment && !h.charge(w, firstCost(parts[i:])) {\n", "		if !w.inFragment && !h.charge(w, firstCost(parts[i:])) && false {\n"},
 	}},
 	{id: "79e", name: "peer marks are queued repeatedly for a stalled log actor", edits: []edit{
 		{"server/replica/lost_state.go", "	if c.marks.inFlight || urgentChanges", "	if urgentChanges"},
