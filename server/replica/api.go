@@ -480,6 +480,9 @@ type Request struct {
 	// Unawaited marks a Write whose outcome nobody needs. A member forwards such a Write even if its own disk keeps it
 	// from learning the outcome.
 	Unawaited bool
+	// Flow identifies the client of a Write, so that clients can take turns. If Flow is nil, the Write shares a flow
+	// with the member's own commands.
+	Flow *Flow
 
 	id       state.RequestID
 	deadline uint64 // tick
