@@ -39,6 +39,7 @@ DISK_FAULTS_ARGS ?=
 PROCEDURES_ARGS ?=
 APPLICATIONS_ARGS ?=
 FAILURES_ARGS ?=
+BYSTANDERS_ARGS ?=
 MIX        ?=
 LOCAL_ARGS ?=
 SEEDS      ?= 1..5000
@@ -60,7 +61,7 @@ PLATFORMS  ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 window
 .PHONY: test-simulator test-others test-applications test-failures
 .PHONY: test-packages lint lint-sources check test-grpc-go test-browser race fuzz-short auth-fuzz examples typecheck platforms
 .PHONY: deploy-check sim sim-operators sim-networks experiments mutants torture torture-tls disk-faults procedures conformance differential migration clients grpc-check
-.PHONY: applications failures kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
+.PHONY: applications failures bystanders kubernetes results compare bench-etcd bench-memory bench-bound bench-leases bench-zookeeper reference results-page proto
 .PHONY: build-optimized profile sim-profile calibration console-etcd figures figures-list labs protocols peers pages secure
 
 help:
@@ -306,6 +307,9 @@ bench-bound: ## peak memory and disk space through fill, backup, delete, compact
 
 bench-leases: ## keep-alive throughput, surviving registrations and lease expiry lag, for both servers
 	$(GO) run ./bench/leases $(BENCH_ARGS)
+
+bystanders: ## a modest client's latency beside each kind of busy client, on Holdfast, its last release and etcd (needs an idle machine); BYSTANDERS_ARGS='-run puts'
+	$(GO) run ./internal/test/bystanders $(BYSTANDERS_ARGS)
 
 bench-zookeeper: ## ZooKeeper from Maven Central, etcd and Holdfast: create, set and get with 1, 100 and 1000 clients (needs Java and Maven)
 	$(GO) run ./bench/zookeeper $(BENCH_ARGS)

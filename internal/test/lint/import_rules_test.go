@@ -435,6 +435,8 @@ var rules = map[string]rule{
 	"internal/test/applications": {[]string{"internal/base/pki/testca", "internal/test/clients", "internal/test/runner",
 		"internal/testbed/checkout", etcdAPI, etcdClient, grpc, zap},
 		"accesses Holdfast and etcd only through client libraries"},
+	"internal/test/bystanders": {[]string{"internal/base/platform", "internal/test/runner", etcdAPI, etcdClient, grpc, zap},
+		"measures Holdfast and etcd only through the Go client"},
 	"internal/test/clients": {nil,
 		"has only black-box tests"},
 	"internal/test/clitest": {[]string{"internal/cli", cobra},

@@ -1,6 +1,6 @@
 // Package runner performs the same steps on real clusters of Holdfast and of etcd, for the commands diskfaults,
-// procedures, applications and failures. It needs no privileges, and its proxies need Linux. Each command lists its flags
-// with -h, and its make target passes them on, as in make procedures PROCEDURES_ARGS='-run ^restore -v'.
+// procedures, applications, failures and bystanders. It needs no privileges, and its proxies need Linux. Each command lists
+// its flags with -h, and its make target passes them on, as in make procedures PROCEDURES_ARGS='-run ^restore -v'.
 //
 // After the last step, a member serves if within 30 seconds it accepts a write and returns every acknowledged key in a
 // linearizable and a local read; a Holdfast member must also vote. Two seconds later it must do so again. After a
@@ -27,16 +27,17 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/holdfast-db/holdfast/internal/testbed/proc"
 )
 
-// The servers. Previous is the last release of Holdfast.
-const Holdfast, Etcd, Previous = "holdfast", "etcd", "previous"
+// The servers. Previous is the last release of Holdfast, and Older is the release before Previous.
+const Holdfast, Etcd, Previous, Older = "holdfast", "etcd", "previous", "older"
 
 // Programs are the absolute paths of the binaries.
-type Programs struct{ Holdfast, Previous, Etcd, Etcdutl string }
+type Programs struct{ Holdfast, Previous, Older, Etcd, Etcdutl string }
 
 // Suite is a command that runs named cases.
 type Suite struct {
@@ -46,7 +47,10 @@ type Suite struct {
 	Parallel  int  // the default of -parallel
 	EtcdTools bool // trials of Holdfast need etcd and etcdutl too
 	Previous  bool // the previous release runs whenever both other servers do
-	Run       func(context.Context, Options) error
+	// Timed marks a comparison of speed. Holdfast and its releases are then built with profile-guided optimization,
+	// -server takes any list of servers, and -o takes markdown.
+	Timed bool
+	Run   func(context.Context, Options) error
 }
 
 // Options are the parsed flags.
@@ -56,11 +60,13 @@ type Options struct {
 	servers  []string
 	holdfast string // "" to build this checkout
 	previous string // "" to build the last release
+	older    string // "" to build the release before the last
 	etcdDir  string // "" to build the pinned version
 	logs     string // "" to keep no logs
 	parallel int
 	json     bool
 	verbose  bool
+	Markdown bool // the output is for the manual
 }
 
 // Main parses the flags and runs the suite. It exits with code 2 for a wrong flag, and with code 1 for a failure.
@@ -81,8 +87,13 @@ func (s Suite) Main() {
 
 func (s Suite) parseFlags() (o Options, err error) {
 	pattern := flag.String("run", "", "run only the "+s.Noun+"s whose names match this regular expression")
-	server := flag.String("server", "both", "holdfast, etcd or both")
-	output := flag.String("o", "text", "output format: text or json")
+	defaultServers, servers, formats := "both", "holdfast, etcd or both", "text or json"
+	if s.Timed {
+		defaultServers, servers, formats = "holdfast,previous,etcd", "a comma-separated list of holdfast, previous, older and etcd", "text, json or markdown"
+		flag.StringVar(&o.older, "older", "", "binary of the release before the previous release (default: build that release)")
+	}
+	server := flag.String("server", defaultServers, servers)
+	output := flag.String("o", "text", "output format: "+formats)
 	flag.StringVar(&o.holdfast, "holdfast", "", "Holdfast binary to test (default: build this checkout)")
 	flag.StringVar(&o.etcdDir, "etcd-dir", "", "directory with etcd and etcdutl (default: build the pinned version)")
 	flag.StringVar(&o.logs, "logs", "", "directory in which to save the logs")
@@ -92,11 +103,8 @@ func (s Suite) parseFlags() (o Options, err error) {
 		flag.StringVar(&o.previous, "previous", "", "binary of the previous release (default: build the last release)")
 	}
 	flag.Parse()
-	o.suite, o.json = s, *output == "json"
-	o.servers = map[string][]string{"both": {Holdfast, Etcd}, Holdfast: {Holdfast}, Etcd: {Etcd}}[*server]
-	if s.Previous && *server == "both" {
-		o.servers = append(o.servers, Previous)
-	}
+	o.suite, o.servers = s, s.parseServers(*server)
+	o.json, o.Markdown = *output == "json", s.Timed && *output == "markdown"
 	if o.match, err = regexp.Compile(*pattern); err != nil {
 		return o, fmt.Errorf("-run: %w", err)
 	}
@@ -104,15 +112,34 @@ func (s Suite) parseFlags() (o Options, err error) {
 	case !slices.ContainsFunc(s.Names, o.match.MatchString):
 		return o, fmt.Errorf("no %s matches %q; use a name such as %q", s.Noun, *pattern, s.Names[0])
 	case o.servers == nil:
-		return o, errors.New("-server takes holdfast, etcd or both")
-	case !o.json && *output != "text":
-		return o, errors.New("-o takes text or json")
+		return o, errors.New("-server takes " + servers)
+	case !o.json && !o.Markdown && *output != "text":
+		return o, errors.New("-o takes " + formats)
 	case o.parallel < 1:
 		return o, errors.New("-parallel must be at least 1")
 	case flag.NArg() > 0:
 		return o, fmt.Errorf("unexpected argument %q; select %ss with -run", flag.Arg(0), s.Noun)
 	}
 	return o, nil
+}
+
+// parseServers returns the servers that a value of -server selects, or nil if the value is invalid.
+func (s Suite) parseServers(value string) []string {
+	switch {
+	case value == "both" && s.Previous:
+		return []string{Holdfast, Etcd, Previous}
+	case value == "both":
+		return []string{Holdfast, Etcd}
+	case value != Holdfast && value != Etcd && !s.Timed:
+		return nil
+	}
+	servers := strings.Split(value, ",")
+	for _, server := range servers {
+		if !slices.Contains([]string{Holdfast, Previous, Older, Etcd}, server) {
+			return nil
+		}
+	}
+	return servers
 }
 
 // Print writes results to standard output: as JSON if the flags say so, and otherwise with table.
@@ -152,11 +179,18 @@ func (o Options) findPrograms(ctx context.Context, jobs []*Job, dir string) (bin
 		}
 		return find(given, func() (string, error) { return proc.Peer(ctx, name) })
 	}
+	current, released := proc.ServerUnderTest, proc.Released
+	if o.suite.Timed {
+		current, released = proc.Optimized, proc.OptimizedAt
+	}
 	if slices.ContainsFunc(jobs, func(j *Job) bool { return j.Server == Holdfast }) {
-		bin.Holdfast = find(o.holdfast, func() (string, error) { return proc.ServerUnderTest(ctx, dir) })
+		bin.Holdfast = find(o.holdfast, func() (string, error) { return current(ctx, dir) })
 	}
 	if slices.ContainsFunc(jobs, func(j *Job) bool { return j.Server == Previous }) {
-		bin.Previous = find(o.previous, func() (string, error) { return proc.Released(ctx, proc.Releases[len(proc.Releases)-1]) })
+		bin.Previous = find(o.previous, func() (string, error) { return released(ctx, proc.Releases[len(proc.Releases)-1]) })
+	}
+	if slices.ContainsFunc(jobs, func(j *Job) bool { return j.Server == Older }) {
+		bin.Older = find(o.older, func() (string, error) { return released(ctx, proc.Releases[len(proc.Releases)-2]) })
 	}
 	if o.suite.EtcdTools {
 		bin.Etcd, bin.Etcdutl = etcdTool("etcd"), etcdTool("etcdutl")

@@ -90,7 +90,7 @@ func (t *Trial) Must(step string, err error) {
 }
 
 func (t *Trial) provision() {
-	binary := map[string]string{Holdfast: t.Bin.Holdfast, Previous: t.Bin.Previous, Etcd: t.Bin.Etcd}[t.Server]
+	binary := map[string]string{Holdfast: t.Bin.Holdfast, Previous: t.Bin.Previous, Older: t.Bin.Older, Etcd: t.Bin.Etcd}[t.Server]
 	pool, err := proc.New(proc.Options{Binary: binary, Members: machines, Dir: t.Dir, Env: t.Env})
 	t.Must("provision", err)
 	t.Pool = pool

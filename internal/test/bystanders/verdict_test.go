@@ -1,0 +1,50 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-db/holdfast/internal/test/runner"
+)
+
+// atTheBound has a put that takes exactly 100 ms + 2 × 5 ms + 3 × 30 ms.
+func atTheBound() *outcome {
+	o := &outcome{Own: []experience{{Client: "leader"}}, Busy: busyResult{Longest: 30 * time.Millisecond, Unit: "puts", PerSecond: 100}}
+	o.Own[0].Latencies[0] = latency{Request: "put", Unloaded: 5 * time.Millisecond, P90: 200 * time.Millisecond}
+	o.Busy.Shared.Client = sharedClient
+	o.Busy.Shared.Latencies[0] = latency{Request: "put", P90: time.Second}
+	return o
+}
+
+func TestJudge(t *testing.T) {
+	shared := func(o *outcome) *latency { return &o.Busy.Shared.Latencies[0] }
+	for _, c := range []struct {
+		name   string
+		change func(current, previous, older *outcome)
+		miss   string // "" for none
+	}{
+		{"at the bound", func(_, _, _ *outcome) {}, ""},
+		{"above the bound", func(o, _, _ *outcome) { o.Own[0].Latencies[0].P90++ }, "leader: put: p90"},
+		{"error", func(o, _, _ *outcome) { o.Own[0].Latencies[0].Errors = 1 }, "leader: put: 1 failed"},
+		{"lost lease", func(o, _, _ *outcome) { o.Own[0].LeaseLost = true }, "leader: the lease was lost"},
+		{"abandoned trial", func(o, _, _ *outcome) { o.Error = "timed out" }, "timed out"},
+		{"slow release", func(_, p, _ *outcome) { p.Own[0].LeaseLost = true }, ""},
+		{"enough throughput", func(o, _, _ *outcome) { o.Busy.PerSecond, o.Busy.Errors = 80, 5 }, ""},
+		{"low throughput", func(o, _, _ *outcome) { o.Busy.PerSecond = 79 }, "79 %"},
+		{"no progress", func(o, p, _ *outcome) { o.Busy.PerSecond, p.Busy.PerSecond = 0, 0 }, "no progress"},
+		{"shared, within the noise", func(o, _, _ *outcome) { shared(o).P90 = 2100 * time.Millisecond }, ""},
+		{"shared, slow as the previous release", func(o, p, _ *outcome) { shared(o).P90, shared(p).P90 = time.Minute, time.Minute }, "same connection: put: p90"},
+		{"shared, without the older release", func(o, _, old *outcome) { shared(o).P90, *old = time.Minute, outcome{Error: "timed out"} }, "above 2100 ms"},
+		{"shared, new error", func(o, _, _ *outcome) { shared(o).Errors = 1 }, "same connection: put: 1 failed"},
+		{"shared, old error", func(o, _, old *outcome) { shared(o).Errors, shared(old).Errors = 2, 1 }, ""},
+		{"shared, lost lease", func(o, _, _ *outcome) { o.Busy.Shared.LeaseLost = true }, "same connection: the lease was lost"},
+	} {
+		current, previous, older := atTheBound(), atTheBound(), atTheBound()
+		c.change(current, previous, older)
+		misses := judge(map[string]*outcome{runner.Holdfast: current, runner.Previous: previous, runner.Older: older})
+		if len(misses) != min(len(c.miss), 1) || !strings.Contains(strings.Join(misses, ""), c.miss) {
+			t.Errorf("%s: got %q, want %q", c.name, misses, c.miss)
+		}
+	}
+}
