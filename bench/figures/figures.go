@@ -127,6 +127,12 @@ var figures = []figure{
 		command: "go run ./bench/memory -bound -quota 2048 -members 3 -shapes large",
 		blocks:  []renderer{boundsTable},
 	}, {
+		// Exit code 1 means that Holdfast missed a target. The table publishes those misses.
+		name: "bystanders", page: "docs/reference/busy-clients.md", takes: "15 min", needs: idle + ", 10 GiB of memory", disk: os.TempDir(),
+		command: `go build -o "$OUT/bystanders" ./internal/test/bystanders
+			"$OUT/bystanders" -server holdfast,previous,older,etcd -o markdown || [ $? = 1 ]`,
+		blocks: []renderer{bystandersTable},
+	}, {
 		name: "differential", page: "docs/lab/benchmarks.md", takes: "15 min",
 		command: "make -s differential",
 		blocks:  []renderer{differentialResult},

@@ -36,6 +36,7 @@ var samples = map[string][]string{
 	"networks":  {"All 2 sequences of three members and all 3 of five"},
 	"bounds": {"| values of 2,000 bytes | 16 | 1 | 137 | 137 | 160 | – | 119 | 284 | 80 | 1088 |\n" +
 		"| values of 1 MB | 16 | 3 | 118 | 121 | 144 | 172 | 150 | 284 | 606 | 1088 |"},
+	"bystanders":   {"| 5005, 189 failed, lease lost |", "| 2 txns/s", "in 1 of 3 activities."},
 	"differential": {"No response differed in 422 requests."},
 	"conformance":  {"Of 119 cases, 119 passed, 0 failed and 0 were skipped."},
 	"sim":          {"All 2 seeds passed, in 0.1 simulated hours. 0 of them"},

@@ -61,6 +61,10 @@ func calibrationTable(o *output) string {
 	return o.match(`(?s)^(\| condition \|.*of the server's in \d+ of \d+ rows\..*)^Machine: `)[0]
 }
 
+func bystandersTable(o *output) string {
+	return o.match(`(?s)^(\| activity .*^Holdfast meets the targets in \d+ of \d+ activities\.)$`)[0]
+}
+
 func indexTable(o *output) string {
 	t := page.Table{Left: 1, Head: []string{"a million random keys of 32 bytes", "our tree", "google/btree"}, Rows: [][]string{
 		{"insert"}, {"look up a key"}, {"scan 100 keys"}, {"count a tenth of the keys"}, {"clone, then write a key"}, {"index memory per key"},
