@@ -159,6 +159,20 @@ type client struct {
 	heard     int64
 	heardNode *Node
 	heardLife uint64
+	// flows holds the client's flow at each process that it has reached.
+	flows map[process]*replica.Flow
+}
+
+// flowAt returns the client's flow at a member's current process.
+func (c *client) flowAt(n *Node) *replica.Flow {
+	p := process{n, n.life}
+	if c.flows == nil {
+		c.flows = map[process]*replica.Flow{}
+	}
+	if c.flows[p] == nil {
+		c.flows[p] = &replica.Flow{}
+	}
+	return c.flows[p]
 }
 
 // clientRole replaces a client's random operations with specific behavior.
@@ -237,7 +251,7 @@ func (c *client) arrive(o *op) {
 	}
 	o.life, o.arrived = n.life, c.w.now
 	o.caller = n.caller(c.user)
-	r := &replica.Request{Done: func(rep replica.Reply) { c.replied(o, rep) }, Lease: o.lease, Caller: o.caller}
+	r := &replica.Request{Done: func(rep replica.Reply) { c.replied(o, rep) }, Lease: o.lease, Caller: o.caller, Flow: c.flowAt(n)}
 	o.request = r
 	n.expectAnswer(o)
 	switch {
@@ -283,7 +297,7 @@ func (c *client) replied(o *op, rep replica.Reply) {
 // does.
 func (c *client) clearCheckpoint(o *op, renewed replica.Reply) {
 	n := o.node
-	r := &replica.Request{Kind: replica.Write, Body: state.AppendBody(nil, &state.LeaseCheckpointRequest{
+	r := &replica.Request{Kind: replica.Write, Flow: c.flowAt(n), Body: state.AppendBody(nil, &state.LeaseCheckpointRequest{
 		Checkpoints: []state.LeaseCheckpoint{{ID: o.lease}},
 	})}
 	r.Done = func(rep replica.Reply) {
