@@ -12,7 +12,7 @@ import (
 )
 
 // TestArchivesOfReleases verifies, lists and restores continuous backups that releases wrote. Each follower was
-// killed, so the last segment is still open. Release 302dcab5 continued the archive of 406f07d2.
+// killed, so the last segment is still open. Each later release continued the archive of the release before it.
 func TestArchivesOfReleases(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -21,6 +21,7 @@ func TestArchivesOfReleases(t *testing.T) {
 	}{
 		{"406f07d2", "31081054822972", numberedKeys{298, "six", "by-alice"}},
 		{"302dcab5", "31081054822980", keysOf302dcab5},
+		{"75b31be2", "31081054822986", keysOf75b31be2},
 	} {
 		t.Run(c.commit, func(t *testing.T) {
 			name, dir := filepath.Join("testdata", "archives", c.commit), t.TempDir()
@@ -40,19 +41,30 @@ func TestArchivesOfReleases(t *testing.T) {
 	}
 }
 
-// TestDataUpgradedByReleases opens the member whose writes the archives hold. Every release from 7399a92 to 302dcab5
-// has written to that directory.
+// TestDataUpgradedByReleases opens the member whose writes the archives hold. Every release from 7399a92 to the named
+// commit has written to that directory.
 func TestDataUpgradedByReleases(t *testing.T) {
 	t.Parallel()
-	const revision, hash = 31081054822980, 1997121444 // as 302dcab5 reported them
-	member := newMember(t)
-	must(t, unpack(filepath.Join("testdata", "data", "302dcab5-upgraded.tar.zst"), member.DataDir))
-	start(t, member)
-	wantNumberedKeys(t, member, keysOf302dcab5)
-	got, err := connect(t, member.ClientURL, "root", "rootpw").HashKV(t.Context(), member.ClientURL, 0)
-	must(t, err)
-	if got.HashRevision != revision || got.Hash != hash {
-		t.Errorf("hash %d at revision %d, want %d at %d", got.Hash, got.HashRevision, hash, int64(revision))
+	for _, c := range []struct {
+		commit   string
+		revision int64
+		hash     uint32 // as the release reported it
+		want     numberedKeys
+	}{
+		{"302dcab5", 31081054822980, 1997121444, keysOf302dcab5},
+		{"75b31be2", 31081054822986, 1303204557, keysOf75b31be2},
+	} {
+		t.Run(c.commit, func(t *testing.T) {
+			member := newMember(t)
+			must(t, unpack(filepath.Join("testdata", "data", c.commit+"-upgraded.tar.zst"), member.DataDir))
+			start(t, member)
+			wantNumberedKeys(t, member, c.want)
+			got, err := connect(t, member.ClientURL, "root", "rootpw").HashKV(t.Context(), member.ClientURL, 0)
+			must(t, err)
+			if got.HashRevision != c.revision || got.Hash != c.hash {
+				t.Errorf("hash %d at revision %d, want %d at %d", got.Hash, got.HashRevision, c.hash, c.revision)
+			}
+		})
 	}
 }
 
@@ -62,7 +74,7 @@ type numberedKeys struct {
 	key1, key150 string
 }
 
-var keysOf302dcab5 = numberedKeys{297, "c5", "written-by-0.5"}
+var keysOf302dcab5, keysOf75b31be2 = numberedKeys{297, "c5", "written-by-0.5"}, numberedKeys{296, "0.6-c", "sixth"}
 
 func wantNumberedKeys(t *testing.T, member *proc.Member, want numberedKeys) {
 	t.Helper()

@@ -69,11 +69,6 @@ var differences = []difference{{
 	"succeeds, although the next leader doesn't know of it",
 	"needs a quorum: the renewal fails, and the client repeats `TimeToLive`",
 }, {
-	noQuorum, `Maintenance.Alarm list`, `blocks`, `succeeds .*`,
-	"the list of alarms without a quorum",
-	"release 0.5 returns a list that may be stale",
-	"blocks like other linearizable reads, as on etcd",
-}, {
 	`stop`, `Lock.Lock waiting|Election.(Campaign waiting|Observe established)`, `Unavailable "server stopped" early`, `\w+ ".*" .*`,
 	"a waiting `Lock`, `Campaign` or `Observe` at a graceful stop",
 	"delays the stop by the request timeout, and loses its connection; with a password the key remains",

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// releasedPaths are the pages that releases 0.1 to 0.5 name in help texts, messages, generated files, scenarios and
+// releasedPaths are the pages that releases 0.1 to 0.6 name in help texts, messages, generated files, scenarios and
 // deployment files. Each has the heading of the subject that a reader expects there.
 var releasedPaths = map[string]string{
 	"docs/archive.md":           "# Continuous backup",
@@ -26,6 +26,20 @@ var releasedPaths = map[string]string{
 	"sim/README.md":             "# Deterministic simulation",
 	"sim/mutants/README.md":     "# Mutation testing",
 	"sim/scenarios/README.md":   "# Scenarios",
+
+	// Release 0.6 names the pages in folders.
+	"docs/lab/benchmarks.md":        "# Benchmarks",
+	"docs/lab/disk-profiles.md":     "# Disk profiles",
+	"docs/lab/experiments.md":       "# Experiments",
+	"docs/lab/external.md":          "# A protocol in any language",
+	"docs/lab/history.md":           "# Checking a history",
+	"docs/lab/protocol-commands.md": "# Check, view and compare protocols",
+	"docs/lab/protocols.md":         "# Write your own consensus protocol",
+	"docs/lab/search.md":            "# Search every order of events",
+	"docs/lab/teaching.md":          "## A syllabus",
+	"docs/reference/log-format.md":  "## Recovery",
+	"docs/reference/metrics.md":     "# Metrics",
+	"docs/reference/storage.md":     "# Storage costs",
 }
 
 func TestReleasedPathsLeadToTheirSubject(t *testing.T) {
