@@ -20,7 +20,7 @@ type Imported struct {
 	NoSpaceAlarm, CorruptAlarm bool
 	// Adjustments has one line for each row of the file that could not be kept as it was. Show it to the operator.
 	Adjustments string
-	// Warning, if not empty, says that etcd's database in the data directory may have writes that the file lacks.
+	// Warning has one line for each sign that etcd has writes that the file lacks. Show it to the operator.
 	Warning string
 }
 
@@ -37,6 +37,8 @@ type ImportOptions struct {
 	RaiseRevision uint64
 	// AllowFewerMembers accepts a new cluster that is smaller than the member's former cluster.
 	AllowFewerMembers bool
+	// AllowMissingWrites accepts etcd's own database although it lacks committed writes that are in etcd's WAL.
+	AllowMissingWrites bool
 	// Progress, if not nil, receives a line at the start of each phase.
 	Progress io.Writer
 	// Point, if not nil, supplies the data. The file name is then the name of the archive.

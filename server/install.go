@@ -222,7 +222,7 @@ func (in *installation) checkEmpty() error {
 func (in *installation) prepareWithFloor() (r Restored, err error) {
 	if in.command != restoreCommand {
 		r.Imported, err = in.prepare()
-		r.Warning = folderOf(in.fs, in.set).newerEtcd(r.Revision)
+		in.warnOfNewerEtcd(&r.Imported)
 		return r, err
 	}
 	dirs := DataDirs{Data: in.set.DataDir, Log: in.set.WALDir}
@@ -254,8 +254,9 @@ func (in *installation) prepare() (got Imported, err error) {
 	}
 	defer os.RemoveAll(scratch)
 	database := filepath.Join(scratch, "db")
+	warning, backlogErr := in.checkBacklog() // before the copy, in case etcd stops meanwhile
 	in.progress("unpacking the file (1/3)")
-	if err := in.unpack(database); err != nil {
+	if err := cmp.Or(in.unpack(database), backlogErr); err != nil {
 		return got, err
 	}
 	former, err := in.checkClusterSize(database)
@@ -263,7 +264,7 @@ func (in *installation) prepare() (got Imported, err error) {
 		return got, err
 	}
 	got, err = in.build(database, in.set.Member, in.set.Cluster, in.set.Initial)
-	got.FormerVoters = former
+	got.FormerVoters, got.Warning = former, warning
 	return got, err
 }
 

@@ -101,6 +101,7 @@ func (in *installation) commandLine() string {
 	add(set.InitialClusterToken != preset.InitialClusterToken, "--initial-cluster-token="+reason.ShellWord(set.InitialClusterToken))
 	add(in.options.Unchecked, "--skip-hash-check")
 	add(in.options.AllowFewerMembers, "--allow-fewer-members")
+	add(in.options.AllowMissingWrites, "--allow-missing-writes")
 	add(in.options.RaiseRevision > 0, fmt.Sprintf("--bump-revision=%d --mark-compacted", in.options.RaiseRevision))
 	return strings.Join(words, " ")
 }

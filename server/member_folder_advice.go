@@ -86,7 +86,11 @@ func (f memberFolder) refuseEtcd(why error) error {
 	if f.HasWAL() { // the command is a restore
 		purpose = "to replace Holdfast's data with etcd's database (Holdfast's data is set aside, revisions jump, and history is compacted)"
 	}
-	serve := fmt.Sprintf("%s, stop all members, the leader last, give each the leader's copy, and run `%s`", purpose, f.migration(moved, beside))
+	lossy := datadir.ReadBacklog(f.Database(), f.WAL).Committed > 0
+	if lossy {
+		purpose += " without the committed writes that are only in etcd's WAL"
+	}
+	serve := fmt.Sprintf("%s, stop all members, the leader last, give each the leader's copy, and run `%s`", purpose, f.migration(moved, beside, lossy))
 	if beside && f.HasWAL() {
 		return fmt.Errorf("%w: %s: %w; to keep Holdfast's data, run `%s`; %s", ErrForeign, f.Database(), why, without, serve)
 	}
@@ -109,8 +113,8 @@ func (f memberFolder) newerEtcd(revision int64) string {
 }
 
 // migration returns the commands that load etcd's database and move its folder.
-func (f memberFolder) migration(moved string, beside bool) string {
-	load := installation{command: importCommand, file: f.Database(), set: f.set, options: ImportOptions{Unchecked: true}}
+func (f memberFolder) migration(moved string, beside, lossy bool) string {
+	load := installation{command: importCommand, file: f.Database(), set: f.set, options: ImportOptions{Unchecked: true, AllowMissingWrites: lossy}}
 	if !beside {
 		load.set = f.withEtcdMembers()
 	}

@@ -233,6 +233,14 @@ var folderStories = map[string]func(m *folderMember){
 		m.follow(m.refuses(ErrForeign)[0])
 		m.serves("old", "new")
 	},
+	"committed write only in etcd's WAL": func(m *folderMember) {
+		m.addEtcdFiles("stopped")
+		older, err := os.ReadFile(filepath.Join("internal", "datadir", "testdata", "restored", "snap", "db"))
+		noError(m.T, err, os.WriteFile(m.Database(), older, 0o600))
+		if command := m.refuses(ErrForeign)[1]; !strings.Contains(command, "--allow-missing-writes") {
+			m.Errorf("%s would be refused, after moving etcd's folder", command)
+		}
+	},
 	"commands override a removal, --wal-dir": func(m *folderMember) {
 		file := m.backup()
 		for _, command := range []func() error{

@@ -14,13 +14,14 @@ import (
 // no values in memory, so it also works on data that is too large for this machine. A file that can't be read in place,
 // such as a compressed file, is unpacked into a temporary directory.
 //
-// If the file is usable, but ImportSnapshot would refuse the directories or the cluster's size, RehearseImport returns
-// both the summary and that error.
+// If the file is usable, but ImportSnapshot would refuse the directories, the cluster's size or missing writes,
+// RehearseImport returns both the summary and that error.
 func RehearseImport(cfg Config, file string, o ImportOptions) (got Imported, err error) {
 	in, err := newInstallation(importCommand, cfg, file, o)
 	if err != nil {
 		return got, err
 	}
+	warning, backlogErr := in.checkBacklog()
 	database := file
 	if o.Point != nil || !interchange.Readable(file, o.Unchecked) {
 		scratch, err := os.MkdirTemp("", "holdfast-import-")
@@ -37,9 +38,10 @@ func RehearseImport(cfg Config, file string, o ImportOptions) (got Imported, err
 		return got, err
 	}
 	got.Member, got.Voters = in.set.Member, len(in.set.Initial.Members)
-	got.Warning = folderOf(in.fs, in.set).newerEtcd(got.Revision)
+	got.Warning = warning
+	in.warnOfNewerEtcd(&got)
 	got.FormerVoters, err = in.checkClusterSize(database)
-	return got, cmp.Or(in.checkDirectories(), err)
+	return got, cmp.Or(backlogErr, in.checkDirectories(), err)
 }
 
 // checkDirectories makes the checks of an import that concern existing data, without the lock.

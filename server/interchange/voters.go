@@ -38,6 +38,17 @@ func LastChange(path string) (revision int64, err error) {
 	return revision, err
 }
 
+// ClusterVersion returns the version of the etcd cluster that wrote a database, such as "3.5.0", or "".
+func ClusterVersion(path string) (version string, err error) {
+	err = inspect(path, func(tx *bbolt.Tx) error {
+		if cluster := tx.Bucket(bucketCluster); cluster != nil {
+			version = string(cluster.Get(nameClusterVersion))
+		}
+		return nil
+	})
+	return version, err
+}
+
 // AppliedIndex returns the index of the last Raft entry that a database reflects, or 0.
 func AppliedIndex(path string) (index uint64, err error) {
 	err = inspect(path, func(tx *bbolt.Tx) error {

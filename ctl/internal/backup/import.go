@@ -26,6 +26,9 @@ The command warns of active alarms, of data that exceeds the memory limit or the
 and of each inconsistent row that it has to adjust. --dry-run prints the same warnings
 and a summary of FILE, and creates nothing.
 
+If FILE is member/snap/db in etcd's data directory, the command also reads etcd's WAL,
+and refuses a database that lacks committed writes, as after a crash of etcd.
+
 Run the command once for each member, with the same FILE, --initial-cluster and
 --initial-cluster-token; then start all members with the same flags. Members that were
 created from different files, or from no file, refuse each other.
@@ -64,7 +67,7 @@ which makes the clients restart their watches and reload their caches.`,
 }
 
 func importError(err error) error {
-	if errors.Is(err, server.ErrBadSnapshot) {
+	if errors.Is(err, server.ErrBadSnapshot) || errors.Is(err, server.ErrMissingWrites) {
 		return cli.ExitWith(cli.ExitData, err)
 	}
 	return err
@@ -77,5 +80,5 @@ func (f *snapshotFlags) rehearse(cmd *cobra.Command, cfg server.Config, file str
 		return importError(err)
 	}
 	f.warnFewerMembers(cmd, got)
-	return errors.Join(printRehearsal(p, got, reportImport(cmd, cfg, got)), err)
+	return errors.Join(printRehearsal(p, got, reportImport(cmd, cfg, got)), importError(err))
 }

@@ -43,7 +43,7 @@ func reportImport(cmd *cobra.Command, cfg server.Config, got server.Imported) im
 		r.Adjustments = strings.Split(got.Adjustments, "\n")
 	}
 	if got.Warning != "" {
-		r.Warnings = append(r.Warnings, got.Warning)
+		r.Warnings = strings.Split(got.Warning, "\n")
 	}
 	if got.NoSpaceAlarm {
 		r.Alarms = append(r.Alarms, "NOSPACE")

@@ -116,7 +116,7 @@ func warnLongRevision(cmd *cobra.Command, revision int64) {
 
 func restoreCode(err error) int {
 	switch {
-	case errors.Is(err, server.ErrBadSnapshot):
+	case errors.Is(err, server.ErrBadSnapshot), errors.Is(err, server.ErrMissingWrites):
 		return cli.ExitData
 	case errors.Is(err, server.ErrRunning), errors.Is(err, os.ErrNotExist):
 		return cli.ExitNo

@@ -9,6 +9,8 @@
 // and the access that each user really has. After the import, etcd runs the same workload as Holdfast, and the two must
 // still agree. One more run starts from a database that was upgraded through all the versions.
 //
+// TestUnderLoad stops or kills each version while clients write, and expects every acknowledged key after the import.
+//
 //	make migration
 //	go test -count=1 ./internal/test/migration -versions 3.5,3.6 -members 3 -seed 7 -v
 //

@@ -91,7 +91,7 @@ func migrate(t *testing.T, source *cluster, adjustments int) *cluster {
 	if out := run(t, holdfast, "import", snapshot, "--dry-run"); !strings.Contains(out, "etcd "+source.version+"\n") {
 		t.Errorf("the dry run doesn't name version %s:\n%s", source.version, out)
 	}
-	database := filepath.Join(source.stop().DataDir, "member", "snap", "db")
+	database := databaseOf(source.stop())
 	ours := source.restored(holdfast, snapshot)
 	ours.expect("restored with etcdutl", want)
 	check(t, ours.KillAll())

@@ -113,10 +113,11 @@ func (d Dirs) ReadRestore() (Restore, error) {
 		if len(segments) == 0 {
 			continue
 		}
-		if found, err = readEtcdSegment(segments[len(segments)-1]); err != nil {
+		found = &etcdWAL{}
+		if err := found.scanFile(segments[len(segments)-1]); err != nil {
 			return Restore{}, err
 		}
-		if found.ran && found.last > applied {
+		if writes, _, _ := writesAfter(dir, applied); found.ran && len(writes) > 0 {
 			return Restore{}, EtcdCrashed
 		} else if found.ran {
 			return Restore{}, EtcdRan
@@ -135,14 +136,7 @@ func (d Dirs) appliedIndex() (uint64, error) {
 	if _, err := os.Stat(d.Database()); errors.Is(err, fs.ErrNotExist) {
 		return 0, NoDatabase
 	}
-	lock, err := disk.ReadOnly{}.Lock(d.Database()) // bbolt would wait for etcd's lock forever
-	if errors.Is(err, disk.ErrLocked) {
-		return 0, EtcdRuns
-	}
-	if err != nil {
-		return 0, err
-	}
-	if err := lock.Close(); err != nil {
+	if err := checkStopped(d.Database()); err != nil {
 		return 0, err
 	}
 	applied, err := interchange.AppliedIndex(d.Database())
@@ -152,11 +146,23 @@ func (d Dirs) appliedIndex() (uint64, error) {
 	return applied, err
 }
 
-func readEtcdSegment(name string) (*etcdWAL, error) {
+// checkStopped returns EtcdRuns if a process holds the lock of a database.
+func checkStopped(database string) error {
+	lock, err := disk.ReadOnly{}.Lock(database)
+	if errors.Is(err, disk.ErrLocked) {
+		return EtcdRuns
+	}
+	if err != nil {
+		return err
+	}
+	return lock.Close()
+}
+
+func (w *etcdWAL) scanFile(name string) error {
 	file, err := os.Open(name)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer file.Close()
-	return scanEtcdWAL(file)
+	return w.scan(file)
 }

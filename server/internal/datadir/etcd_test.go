@@ -3,8 +3,10 @@ package datadir
 import (
 	"bytes"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/holdfast-db/holdfast/internal/disk"
@@ -19,6 +21,11 @@ func read(t testing.TB, name string) []byte {
 		t.Fatal(err)
 	}
 	return content
+}
+
+func scanEtcdWAL(segment io.Reader) (*etcdWAL, error) {
+	w := &etcdWAL{}
+	return w, w.scan(segment)
 }
 
 func TestReadRestore(t *testing.T) {
@@ -83,6 +90,9 @@ func FuzzEtcdWAL(f *testing.F) {
 		w, err := scanEtcdWAL(bytes.NewReader(segment))
 		if err != nil {
 			t.Fatal(err)
+		}
+		if n := len(w.writes); !slices.IsSorted(w.writes) || n > 0 && w.writes[n-1] > w.last {
+			t.Errorf("writes at %v in a log that ends at %d", w.writes, w.last)
 		}
 		if w.restored() && w.last != uint64(len(w.Initial.Members)) {
 			t.Errorf("a restore of %d members with %d entries", len(w.Initial.Members), w.last)

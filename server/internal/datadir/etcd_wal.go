@@ -26,8 +26,9 @@ import (
 //	record     1 type, 2 CRC-32C of all data so far, 3 data
 //	metadata   1 member, 2 cluster
 //	entry      1 type, 2 term, 3 index, 4 data
+//	request    one of writeRequests, or another field for a request that changes no imported data
 //	change     2 type (0 adds a voter), 4 the member as JSON
-//	state      1 term
+//	state      1 term, 3 commit index
 //	snapshot   1 index
 //
 // A restore of N members writes N changes in term 1, and a snapshot at index N.
@@ -38,13 +39,25 @@ const (
 	recordCRC
 	recordSnapshot
 
-	entryChange = 1
+	entryRequest, entryChange = 0, 1
 )
 
-// etcdWAL summarizes one segment.
+// writeRequests are the fields of etcd's InternalRaftRequest that change keys, leases, users or roles.
+var writeRequests = []protowire.Number{
+	4, 5, 6, 8, 9, // put, delete, transaction, grant and revoke a lease
+	1000, 1011, // enable and disable auth
+	1100, 1101, 1103, 1104, 1105, // users
+	1200, 1201, 1203, 1204, // roles
+}
+
+// etcdWAL summarizes consecutive segments.
 type etcdWAL struct {
 	Restore
-	last, snapshot uint64 // indexes
+	last, snapshot, commit uint64 // indexes
+	// writes are the ascending indexes of the entries that hold writes. A snapshot from the leader counts as one write.
+	writes []uint64
+	// damaged is true if a segment ends with a torn or damaged frame.
+	damaged bool
 	// ran is true if the segment holds anything that a restore does not write, a torn frame included.
 	ran bool
 }
@@ -55,25 +68,25 @@ func (w *etcdWAL) restored() bool {
 	return !w.ran && listed && w.snapshot == w.last && len(w.Initial.Members) <= raft.MembersMax
 }
 
-// scanEtcdWAL returns an error only if reading fails.
-func scanEtcdWAL(segment io.Reader) (*etcdWAL, error) {
-	w, in := &etcdWAL{}, bufio.NewReader(segment)
+// scan adds a segment. It returns an error only if reading fails.
+func (w *etcdWAL) scan(segment io.Reader) error {
+	in := bufio.NewReader(segment)
 	var frame bytes.Buffer
 	for crc := uint32(0); ; {
 		encoded, err := readFrame(in, &frame)
 		if errors.Is(err, io.EOF) {
-			return w, nil
+			return nil
 		}
 		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
-			return nil, err
+			return err
 		}
 		r, ok := parseFields(encoded)
 		if crc = crc32.Update(crc, castagnoli, r[3].bytes); r[1].number == recordCRC {
 			crc = uint32(r[2].number)
 		}
 		if err != nil || !ok || crc != uint32(r[2].number) {
-			w.ran = true
-			return w, nil
+			w.ran, w.damaged = true, true
+			return nil
 		}
 		w.ran = !w.add(r[1].number, r[3].bytes) || w.ran
 	}
@@ -104,17 +117,44 @@ func (w *etcdWAL) add(kind uint64, data []byte) bool {
 	case recordMetadata:
 		w.Member, w.Cluster = f[1].number, f[2].number
 	case recordEntry:
-		w.last = f[3].number
+		w.addEntry(f[3].number, f[1].number == entryRequest && isWrite(f[4].bytes))
 		return ok && !w.ran && f[1].number == entryChange && f[2].number == 1 && w.addVoter(f[4].bytes)
 	case recordState:
+		w.commit = max(w.commit, f[3].number)
 		return ok && f[1].number == 1
 	case recordSnapshot:
-		w.snapshot = f[1].number
+		if w.snapshot = f[1].number; w.ran && w.snapshot > w.last {
+			w.addEntry(w.snapshot, true)
+		}
 	case recordCRC:
 	default:
 		return false
 	}
 	return ok
+}
+
+// addEntry replaces the entries from an index on, as a new leader's entry does.
+func (w *etcdWAL) addEntry(index uint64, write bool) {
+	kept, _ := slices.BinarySearch(w.writes, index)
+	if w.writes, w.last = w.writes[:kept], index; write {
+		w.writes = append(w.writes, index)
+	}
+}
+
+// isWrite reports whether an entry's data is one of writeRequests.
+func isWrite(request []byte) bool {
+	const v2 = 2 // the request of the v2 API, or its method if the data is such a request itself
+	for len(request) > 0 {
+		number, _, size := protowire.ConsumeField(request)
+		if size < 0 || number == v2 {
+			return false
+		}
+		if slices.Contains(writeRequests, number) {
+			return true
+		}
+		request = request[size:]
+	}
+	return false
 }
 
 // addVoter accepts voters in the order of their IDs, as a restore writes them.

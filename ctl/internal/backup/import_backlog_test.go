@@ -1,0 +1,69 @@
+package backup
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/holdfast-db/holdfast/internal/cli"
+)
+
+// etcdDatabase combines the database of one folder that etcd wrote with the WAL of another, or with none.
+func etcdDatabase(t *testing.T, database, wal string) string {
+	fixtures, folder := filepath.Join("..", "..", "..", "server", "internal", "datadir", "testdata"), t.TempDir()
+	err := os.CopyFS(filepath.Join(folder, "snap"), os.DirFS(filepath.Join(fixtures, database, "snap")))
+	if wal != "" {
+		err = errors.Join(err, os.CopyFS(filepath.Join(folder, "wal"), os.DirFS(filepath.Join(fixtures, wal, "wal"))))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(folder, "snap", "db")
+}
+
+func TestCommandsCheckEtcdWAL(t *testing.T) {
+	behind, running := etcdDatabase(t, "restored", "stopped"), etcdDatabase(t, "restored", "stopped")
+	db, err := bbolt.Open(running, 0o600, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	for name, c := range map[string]struct {
+		args    []string
+		refused bool
+		want    string // in the error or a warning
+	}{
+		"committed write":   {[]string{behind}, true, "--allow-missing-writes"},
+		"accepted loss":     {[]string{behind, "--allow-missing-writes"}, false, "at least 1 of them committed"},
+		"commit index lags": {[]string{etcdDatabase(t, "killed", "killed")}, false, "may lack the last 1 of the writes"},
+		"running":           {[]string{running}, false, "etcd is running"},
+		"stopped":           {[]string{etcdDatabase(t, "stopped", "stopped")}, false, ""},
+		"copy":              {[]string{etcdDatabase(t, "killed", "")}, false, ""},
+	} {
+		for _, command := range [][]string{{"import"}, {"import", "--dry-run"}, {"restore"}} {
+			dir := filepath.Join(t.TempDir(), "data")
+			root, printed := program.Root(), &strings.Builder{}
+			root.SetOut(printed)
+			root.SetErr(printed)
+			root.SetArgs(slices.Concat(command, c.args, []string{"--skip-hash-check", "--data-dir", dir}))
+			err := root.Execute()
+			out := printed.String()
+			if c.refused && err != nil && cli.ExitCode(err) == cli.ExitData {
+				out = err.Error()
+				if _, err := os.Stat(dir); err == nil {
+					t.Errorf("%s, %v: the refusal leaves a data directory", name, command)
+				}
+			} else if c.refused || err != nil {
+				t.Errorf("%s, %v: %v; want a refusal with code %d: %t", name, command, err, cli.ExitData, c.refused)
+			}
+			if !strings.Contains(out, c.want) || strings.Contains(out, "etcd's WAL") != (c.want != "") {
+				t.Errorf("%s, %v: want %q about etcd's WAL, got:\n%s", name, command, c.want, out)
+			}
+		}
+	}
+}
