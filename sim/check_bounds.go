@@ -108,9 +108,9 @@ func (n *Node) checkQueue(a *actor) {
 	bounded("loads of older entries", q.Loads, 2*(len(n.w.nodes)+1)) // a refused load may be requested again
 	bounded("peer marks", q.Marks, 2)                                // one regular update, and one if the member must halt
 	bounded("bytes of committed entries", q.EntryBytes, k.ApplyBytesMax+q.LargestEntry)
-	bounded("requests in flight", q.Registered, k.PendingMax)
+	bounded("requests in flight", q.Registered, k.PendingMax+k.PendingMax/16)
 	bounded("refusals", q.Refused, k.PendingMax+others)
-	bounded("pending reads", q.Reads, k.PendingMax)
+	bounded("pending reads", q.Reads, 2*k.PendingMax) // renewals may double the limit
 	bounded("other events", q.Others, others)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
 )
@@ -32,6 +33,11 @@ type Direct interface {
 	Look(linearizable bool, ready func(*state.View, error)) bool
 	// Renew is the asynchronous form of Backend.KeepAlive, with the same contract as Submit.
 	Renew(lease int64, ready func(ttl int64, err error)) bool
+}
+
+// flowSubmitter is a Direct whose clients take turns. SubmitFrom is Submit for the client with the given flow.
+type flowSubmitter interface {
+	SubmitFrom(flow *replica.Flow, caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool
 }
 
 // Outcome holds the state and the result of one direct request. It must not be copied after Begin.
@@ -144,6 +150,9 @@ func (o *Outcome) write(cost int64, body state.Body) bool {
 		if caller, err = s.authorizer.caller(o.ctx, v); err != nil || state.PermitKeys(v, caller, body) != nil {
 			return false
 		}
+	}
+	if s.flows != nil {
+		return s.flows.SubmitFrom(budget.FlowOf(o.ctx), caller, body, o.onApplied)
 	}
 	return s.direct.Submit(caller, body, o.onApplied)
 }

@@ -3,9 +3,13 @@ package api
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/server/state"
 )
 
 // renewingUser is the user of a keep-alive stream. Like a watch, the stream outlives its token, but not its user's
@@ -35,16 +39,30 @@ func (u *renewingUser) authorize(ctx context.Context, a authorizer, v *auth.View
 
 // authorizeKeepAlive permits a renewal only if the caller could also revoke the lease. It reads the latest state,
 // because this member may not have applied all puts that attach keys to the lease.
+//
+// A backlog must not cost the caller its lease. If committed entries keep the read waiting for half an election timeout,
+// the applied state may therefore permit the renewal, as it always does in etcd.
 func (s *Service) authorizeKeepAlive(ctx context.Context, user *renewingUser, lease int64) error {
 	markChecked(ctx)
 	if v := s.backend.Auth(); !v.Enabled() || user.authorize(ctx, s.authorizer, v, v.Admin) == nil {
 		return nil
 	}
-	view, err := s.backend.View(ctx, true)
-	if err != nil || !view.Auth().Enabled() {
-		return ToGRPC(err)
+	check := func(view *state.View, err error) error {
+		if err != nil || !view.Auth().Enabled() {
+			return ToGRPC(err)
+		}
+		return ToGRPC(user.authorize(ctx, s.authorizer, view.Auth(), func(c auth.Caller) error {
+			return cmp.Or(view.Auth().Login(c), view.PermitLease(c, auth.Write, lease))
+		}))
 	}
-	return ToGRPC(user.authorize(ctx, s.authorizer, view.Auth(), func(c auth.Caller) error {
-		return cmp.Or(view.Auth().Login(c), view.PermitLease(c, auth.Write, lease))
-	}))
+	wait, cancel := context.WithTimeout(ctx, time.Duration(s.limits.ElectionMS)*time.Millisecond/2)
+	defer cancel()
+	view, err := s.backend.View(wait, true)
+	if delayed := errors.Is(err, replica.ErrTooManyRequests) || errors.Is(err, context.DeadlineExceeded); !delayed {
+		return check(view, err)
+	}
+	if status := s.backend.Status(); uint64(status.Raft.Commit) > status.Applied && check(s.backend.View(ctx, false)) == nil {
+		return nil
+	}
+	return check(s.backend.View(ctx, true))
 }

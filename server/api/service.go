@@ -13,7 +13,8 @@ import (
 // register.go connects them to a server.
 type Service struct {
 	backend    Backend
-	direct     Direct // nil: the backend has no direct requests
+	direct     Direct        // nil: the backend has no direct requests
+	flows      flowSubmitter // nil: direct requests don't name their client
 	limits     Limits
 	authorizer authorizer
 	passwords  *passwords
@@ -29,7 +30,8 @@ type Service struct {
 func NewService(b Backend) *Service {
 	limits := b.Limits()
 	direct, _ := b.(Direct)
-	return &Service{backend: b, direct: direct, limits: limits,
+	flows, _ := b.(flowSubmitter)
+	return &Service{backend: b, direct: direct, flows: flows, limits: limits,
 		authorizer: authorizer{backend: b, certUsers: limits.CertUsers}, passwords: newPasswords(limits.BcryptCost),
 		watchers: newPerClientLimit(limits.WatchersMax), rejected: new(rejectedTokens), queues: new(queueOrders)}
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"math/rand/v2"
+	"time"
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
@@ -71,7 +72,7 @@ type Config struct {
 	// sync. "" selects the default policy. The WAL's sync policy, Sync, applies in addition.
 	BatchPolicy string
 	// Clock returns the member's monotonic time in microseconds. Only the core calls it, for the batching
-	// policy. If Clock is nil, the policy's time advances in ticks.
+	// policy and to time writes. If Clock is nil, time advances in ticks.
 	Clock func() int64
 	// LogClock is the log actor's clock, and may be Clock if that function is safe for concurrent use. If LogClock is
 	// nil, the WAL's idle marks may delay a steady stream of writes on a slow disk.
@@ -80,10 +81,11 @@ type Config struct {
 	// BatchCommandsMax and BatchBytesMax bound the size of one log entry.
 	BatchCommandsMax int
 	BatchBytesMax    int
-	// PendingMax bounds the number of pending requests on this member.
+	// PendingMax bounds the number of pending writes on this member, and the number of pending reads. A client with few
+	// writes may exceed the bound by a sixteenth, and renewals may double the bound.
 	PendingMax int
 	// ApplyGapMax bounds the number of entries that are committed but not yet applied. Beyond it, new
-	// requests fail with [ErrTooManyRequests].
+	// requests other than renewals fail with [ErrTooManyRequests].
 	ApplyGapMax int
 	// CheckpointTicks is the interval at which a leader writes the leases' remaining TTLs to the log (lease
 	// checkpoints), so that the next leader doesn't restart them at their full TTL. If CheckpointTicks is 0, this
@@ -308,7 +310,7 @@ type (
 		// Index is the applied index.
 		Index raft.Index
 		// Bytes is the size of the entries applied since the last AppliedEvent. The core may now send that many more
-		// bytes to the apply actor (see Config.ApplyBytesMax). Bytes are reported late while compaction lags.
+		// bytes to the apply actor (see Config.ApplyBytesMax).
 		Bytes int
 		// PendingFrom is the lowest sequence number that a pending request from this member's clients may have. All
 		// requests with lower numbers have completed.
@@ -327,6 +329,10 @@ type (
 		changes, stateBytes int64
 		// work is the growth of [state.State.Work] since the last snapshot began.
 		work int64
+		// cost is the cost of the commands applied since the last AppliedEvent (see [state.State.Cost]), and completed
+		// lists this member's requests that have completed since. A pointer keeps the event comparable.
+		cost      time.Duration
+		completed *[]*Request
 	}
 	// DiskSpaceEvent reports how much disk space this member can use: the free space of the WAL's file system, plus the
 	// size of the member's WAL and snapshots. Bytes is 0 if that is unknown. A driver may send the event every few
@@ -475,7 +481,7 @@ type Request struct {
 	// calling its Done, so Done may reuse such a Request.
 	Done func(Reply)
 	// Client, if set, returns an error once the client has canceled a Write. If the Write is still waiting
-	// for a leader, it fails with that error and is never proposed.
+	// for its turn or for a leader, it fails with that error and is never proposed.
 	Client interface{ Err() error }
 	// Unawaited marks a Write whose outcome nobody needs. A member forwards such a Write even if its own disk keeps it
 	// from learning the outcome.
@@ -492,6 +498,8 @@ type Request struct {
 	duplicated  bool   // the request was resent while an earlier copy could still take effect
 	resentAt    uint64 // 1 + the tick of the last resend; 0 if never resent
 	term        raft.Term
+	turn        turn
+	unrevoked   bool // a confirmed KeepAlive whose lease no unapplied entry revokes
 	// checkedAt records that a ChangeMember request was found not to be a duplicate (see duplicate_change.go). It is
 	// 1 + the log index of the configuration that was active at that check, or 0 before the first check.
 	checkedAt raft.Index

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
@@ -34,6 +35,8 @@ type Apply struct {
 	lessor      lessor
 	stalls      stalls
 	checkpoints checkpoints
+	expiry      expiryPace
+	estimator   state.Estimator
 	// leadTerm is the term in which this member is the leader, as last reported by the core, or 0 if it isn't the
 	// leader. Tracking of lease deadlines starts once an entry of that term is applied (see checkLead).
 	leadTerm raft.Term
@@ -45,6 +48,9 @@ type Apply struct {
 	// unreported is the size of the entries applied since the last AppliedEvent was sent to the core.
 	unreported int
 	reported   AppliedEvent
+	// cost and completed are for the next AppliedEvent.
+	cost       time.Duration
+	completed  []*Request
 	answered   uint64 // number of confirmed reads and lease requests that have completed or timed out
 	continuing bool   // a continueEvent is queued
 	compacting bool
@@ -55,8 +61,8 @@ type Apply struct {
 	snapshot   func(*state.State, raft.SnapshotMeta) Job
 
 	// These fields limit memory use; see memory.go.
-	slicedAt int64 // the store's Written counter (bytes written so far) at the last compaction step
-	debt     compactionDebt
+	slicedAt int64            // the store's Written counter (bytes written so far) at the last compaction step
+	owed     int64            // the keys that the next compaction step visits on behalf of the commands since the last step
 	signals  *snapshotSignals // shared with the latest snapshot job
 	// discarded is true if the state was freed to make room for a peer's snapshot, and loading that snapshot failed.
 	// The actor then has no state and ignores all events.
@@ -91,7 +97,12 @@ func (a *Apply) Step(ev Event, out *Output) {
 		for _, r := range ev.Requests {
 			r.deadline = a.fromCore(r.deadline, ev.Now)
 		}
+		a.renewEarly(&ev, out)
 		a.ready = append(a.ready, ev)
+	case renewingEvent:
+		a.noteRenewals(ev)
+	case estimateEvent:
+		a.estimate(ev, out)
 	case strandedEvent:
 		a.expireReady(math.MaxUint64, ErrDiskStalled)
 	case leadEvent:
@@ -135,6 +146,7 @@ func (a *Apply) Flush(out *Output) {
 		return
 	}
 	a.serveReady(out)
+	a.expireLeases(out)
 	a.hub.Publish(a.emit)
 	a.workSlice(out)
 	a.report(out)
@@ -148,9 +160,7 @@ func (a *Apply) workSlice(out *Output) {
 		return
 	}
 	if a.compacting {
-		budget := a.compactionBudget()
-		a.compacting = !a.state.CompactStep(budget)
-		a.unreported += a.repay(budget)
+		a.compacting = !a.state.CompactStep(a.compactionBudget())
 	}
 	if behind := a.hub.Step(a.cfg.WatchStepEvents, a.emit); a.compacting || behind {
 		a.continuing = true
@@ -165,13 +175,17 @@ func (a *Apply) report(out *Output) {
 	ev := AppliedEvent{Index: raft.Index(a.state.AppliedIndex()), Bytes: a.unreported, PendingFrom: a.pendingFrom(),
 		Answered: a.reported.Answered, Watched: len(a.sinks) > 0 || a.now < a.readUntil, ManyChanges: a.manyChanges(),
 		changes: a.changes(), work: a.state.Work() - a.workAt, stateBytes: a.state.Bytes()}
-	if ev.Bytes == 0 && ev == a.reported && a.answered-ev.Answered <= uint64(a.cfg.PendingMax/4) {
+	if ev.Bytes == 0 && len(a.completed) == 0 && ev == a.reported && a.answered-ev.Answered <= uint64(a.cfg.PendingMax/4) {
 		return
 	}
 	ev.Answered = a.answered
 	a.unreported = 0
 	a.reported = ev
 	a.reported.Bytes = 0
+	if completed := a.completed; len(completed) > 0 {
+		ev.completed, a.completed = &completed, nil
+	}
+	ev.cost, a.cost = a.cost, 0
 	out.Events = append(out.Events, ev)
 }
 
@@ -188,7 +202,8 @@ func (a *Apply) pendingFrom() uint64 { return a.pending.low }
 
 // apply applies committed entries in order. An error is fatal to the member.
 func (a *Apply) apply(ev applyEvent, out *Output) {
-	before := a.state.Store().Changes()
+	changes := a.state.Store().Changes()
+	_, costBefore := a.state.Cost()
 	for i := range ev.Entries {
 		a.noteReplay(ev.Entries[i].Index)
 		if err := a.applyEntry(&ev.Entries[i]); err != nil {
@@ -196,7 +211,9 @@ func (a *Apply) apply(ev applyEvent, out *Output) {
 			return
 		}
 	}
-	a.unreported += a.withhold(ev.Bytes, a.state.Store().Changes()-before)
+	_, costAfter := a.state.Cost()
+	a.unreported, a.cost = a.unreported+ev.Bytes, a.cost+costAfter-costBefore
+	a.owe(ev.Bytes, a.state.Store().Changes()-changes)
 	a.signalLate()
 	a.compacting = true // checking is cheap when there is nothing to compact
 }
@@ -262,8 +279,15 @@ func (a *Apply) reply(id state.RequestID, r *state.Result) {
 		return // the command is in the log twice; the client got its reply from the first occurrence
 	}
 	if req := a.pending.take(id.Seq); req != nil {
-		req.Done(Reply{Result: r, Term: raft.Term(a.state.AppliedTerm())})
+		req.turn.cost, _ = a.state.Cost()
+		a.complete(req, Reply{Result: r, Term: raft.Term(a.state.AppliedTerm())})
 	}
+}
+
+// complete replies to a request that has been taken from a.pending, and notes the request for the core.
+func (a *Apply) complete(r *Request, reply Reply) {
+	a.completed = append(a.completed, r)
+	r.Done(reply)
 }
 
 // refused reacts to the leader's refusal to propose a pending request. If ev.Err is set, the request fails with that
@@ -274,7 +298,7 @@ func (a *Apply) refused(ev refusedEvent, out *Output) {
 			if r.duplicated {
 				ev.Err = a.timeoutOf(r)
 			}
-			r.Done(Reply{Err: ev.Err, Term: raft.Term(a.state.AppliedTerm())})
+			a.complete(r, Reply{Err: ev.Err, Term: raft.Term(a.state.AppliedTerm())})
 		}
 		return
 	}
@@ -317,6 +341,7 @@ func (a *Apply) serveRound(round *readyEvent, out *Output) {
 		case Read:
 			reply.View = a.state.View()
 		case KeepAlive:
+			a.lessor.served(r)
 			reply = a.keepAlive(r.Lease, round)
 		case TimeToLive:
 			reply = a.timeToLive(r.Lease, round)
@@ -339,13 +364,13 @@ func (a *Apply) serveRound(round *readyEvent, out *Output) {
 func (a *Apply) tick(passed uint64, out *Output) {
 	before := a.now
 	a.now++
-	for r := a.pending.expired(a.now); r != nil; r = a.pending.expired(a.now) {
-		r.Done(Reply{Err: a.timeoutOf(r)})
+	for _, r := range a.pending.expired(a.now) {
+		a.complete(r, Reply{Err: a.timeoutOf(r)})
 	}
 	a.expireReady(a.now, ErrTimeoutApplied)
 	a.now = before + passed
 	a.stalls.tick(before, passed, &a.cfg)
-	a.expireLeases(out)
+	a.expiry.tick(passed, &a.cfg)
 	a.checkpointLeases(out)
 	a.tickWatch(before)
 }

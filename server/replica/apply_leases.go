@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"time"
+
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/state"
 )
@@ -86,18 +88,37 @@ func (a *Apply) timeToLive(id int64, round *readyEvent) Reply {
 // fewer TickEvents, and therefore proposes fewer revocations.
 const leasesPerTick = 200
 
-// expireLeases proposes the revocation of up to leasesPerTick expired leases.
+// expiryPace limits the cost of expiries to half of the time. Expiries take no turns, so leases with many keys that
+// expire together would otherwise fill the log ahead of all clients.
+type expiryPace struct {
+	ticked bool          // a tick has passed since the last expireLeases
+	debt   time.Duration // the cost of the issued expiries that time hasn't paid for; negative if time is left
+}
+
+func (p *expiryPace) tick(passed uint64, cfg *Config) {
+	share := time.Duration(cfg.TickMicros) * time.Microsecond / 2
+	p.ticked, p.debt = true, max(p.debt-time.Duration(passed)*share, -share)
+}
+
+// expireLeases proposes the revocation of up to leasesPerTick expired leases. It runs at the end of a turn with a tick,
+// so that it sees the renewals that have arrived with the tick.
 func (a *Apply) expireLeases(out *Output) {
+	if !a.expiry.ticked {
+		return
+	}
+	a.expiry.ticked = false
 	var commands []state.Encoded
 	retry := uint64(2 * a.cfg.ElectionTicks)
 	due := a.stalls.due(a.now)
-	for len(commands) < leasesPerTick {
+	for len(commands) < leasesPerTick && a.expiry.debt < 0 {
+		a.lessor.deferRenewed(due, a.now, uint64(a.cfg.HeartbeatTicks))
 		id, again, ok := a.lessor.expired(due, a.now+retry)
 		if !ok {
 			break
 		}
 		if !again {
 			a.expiries++
+			a.expiry.debt += a.state.RevokeCost(id, expiryCostMax)
 		}
 		body := state.AppendBody(nil, &state.LeaseRevokeRequest{ID: id, Expired: true})
 		commands = append(commands, state.Encoded{Term: uint64(a.lessor.term), Body: body})
@@ -106,3 +127,6 @@ func (a *Apply) expireLeases(out *Output) {
 		out.Events = append(out.Events, proposeEvent{Term: a.lessor.term, Commands: commands})
 	}
 }
+
+// expiryCostMax limits the cost of one expiry, so that the next expiry waits at most twice that long.
+const expiryCostMax = 500 * time.Millisecond

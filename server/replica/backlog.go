@@ -1,6 +1,9 @@
 package replica
 
-import "github.com/holdfast-db/holdfast/server/state"
+import (
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/state"
+)
 
 // A leader appends at most Config.UncommittedBytesMax bytes beyond the entries that are committed and
 // durable. Further commands wait in the write queue (the backlog), so that a burst of large values
@@ -70,27 +73,17 @@ func dropFirst[T any](list []T, n int) []T {
 	return list[n:]
 }
 
-// shedBacklog trims the queue of commands that wait to be proposed. If the commands from this member's clients exceed
-// their size limit (backlogFactor), the newest fail with ErrTooManyRequests. shedBacklog scans the queue, so it runs
-// at most once per tick.
+// shedBacklog trims the commands that wait on a leader, at each tick. If the commands of this member's clients exceed
+// their size limit (backlogFactor) and the room in the log, the newest commands of the busiest clients fail with
+// ErrTooManyRequests.
 func (c *Core) shedBacklog() {
-	w := &c.writes
-	if w.shedAt == c.now {
+	if c.role != raft.Leader {
 		return
 	}
-	w.shedAt = c.now
+	w := &c.writes
 	internal, _ := prefixReaching(w.internal, c.cfg.UncommittedBytesMax/4, encodedBytes)
 	w.internal = w.internal[:internal] // the apply actor will propose the dropped commands again
-	own, _ := prefixReaching(w.own, backlogFactor*c.cfg.UncommittedBytesMax, requestBytes)
-	for _, r := range w.own[own:] {
-		if r.Done == nil {
-			// A request without Done is being resent. It must not fail, because an earlier attempt may have been
-			// proposed.
-			w.sendLater(r)
-			continue
-		}
-		r.Done(Reply{Err: ErrTooManyRequests})
-	}
-	clear(w.own[own:])
-	w.own = w.own[:own]
+	limit := backlogFactor*c.cfg.UncommittedBytesMax + c.node.ProposalRoom()
+	_, admitted := prefixReaching(w.own, limit, requestBytes)
+	c.turns.shed(limit - admitted)
 }

@@ -85,7 +85,7 @@ func (c *Core) forwarded(from raft.NodeID, f *forwardBatch) {
 				c.writes.reconfigure = append(c.writes.reconfigure, r)
 				continue
 			}
-			c.reads.waiting = append(c.reads.waiting, r)
+			c.queueRead(r)
 		}
 	}
 }

@@ -21,7 +21,8 @@ import (
 //	outcome  = code u8 | seq uvarint | ttl varint | granted varint
 //
 // The leader sends no reply for a write that it has proposed: the follower recognizes the request ID
-// when it applies the entry. The enclosing frame carries the length and CRC.
+// when it applies the entry. The enclosing frame carries the length and CRC. A forward frame without
+// items, which any member may send to any other, reports that the sender lags (lag.go).
 const forwardVersion = 2
 
 // forwardItemsMax bounds the number of items in a frame. It is checked before any memory is allocated.

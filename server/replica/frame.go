@@ -55,6 +55,8 @@ func (c *Core) receiveFrame(ev FrameEvent, out *Output) {
 	switch {
 	case ev.message != nil:
 		c.node.Receive(*ev.message)
+	case ev.forward != nil && len(ev.forward.items) == 0:
+		c.lag.notice(ev.from, c.now)
 	case ev.forward != nil:
 		c.forwarded(ev.from, ev.forward)
 	case ev.replies != nil && ev.replies.boot == c.origin.Boot:

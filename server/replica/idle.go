@@ -40,7 +40,7 @@ func (c *Config) ticksPerSecond() uint64 { return uint64(max(1_000_000/c.TickMic
 func (c *Core) idleTicks() int {
 	w := &c.writes
 	requests := len(w.own) + len(w.later) + len(w.foreign) + len(w.internal) + len(w.reconfigure) +
-		len(c.reads.waiting) + len(c.leaseRequests.order) + len(c.transfers)
+		len(c.reads.waiting) + len(c.leaseRequests.order) + len(c.transfers) + c.turns.count
 	if requests > 0 || c.log.low || len(c.joining) > 0 || c.outvoted.at != 0 {
 		return 0
 	}
@@ -55,6 +55,9 @@ func (c *Core) idleTicks() int {
 			since = min(since, c.handOver.lateSince)
 		}
 		idle = min(idle, ticksBefore(since+uint64(c.cfg.ElectionTicks/2), c.now))
+	}
+	if !c.lag.idle() {
+		idle = min(idle, ticksBefore(c.lag.handed[0].tick+c.cfg.lagTicks(), c.now))
 	}
 	if _, changes := c.node.MarksMoved(); changes != c.marks.changes {
 		idle = min(idle, ticksBefore(c.marks.due, c.now))
@@ -97,7 +100,7 @@ func (a *Apply) idleTicks() int {
 	// event, so a longer sleep would delay that event.
 	due := nextMultiple(a.cfg.ticksPerSecond(), a.now)
 	if p := &a.pending; p.low < p.high {
-		due = min(due, (*p.slot(p.low)).deadline)
+		due = min(due, p.earliest)
 	}
 	if a.readUntil > a.now {
 		due = min(due, a.readUntil)

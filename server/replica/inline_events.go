@@ -34,6 +34,9 @@ func Short(ev Event) bool {
 
 // CanWait reports whether the driver may delay an event until the actor's next event or the next tick.
 func CanWait(ev Event) bool {
-	_, ok := ev.(registerEvent)
-	return ok
+	switch ev.(type) {
+	case registerEvent, renewingEvent:
+		return true
+	}
+	return false
 }

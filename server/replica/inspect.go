@@ -107,7 +107,7 @@ func (r *Replica) Waiting() Waiting {
 	c, a := r.Core, r.Apply
 	w := Waiting{
 		Writes: len(c.writes.own) + len(c.writes.later) + len(c.writes.laterSeq) + len(c.writes.foreign) + len(c.writes.internal) +
-			len(c.writes.reconfigure) + len(c.writes.refused) + len(c.writes.refusedSeq),
+			len(c.writes.reconfigure) + len(c.writes.refused) + len(c.writes.refusedSeq) + c.turns.count,
 		Reads: len(c.reads.waiting) + c.reads.inFlight, Asked: len(c.leaseRequests.bySeq) + len(c.leaseRequests.order), Moves: len(c.transfers),
 		Streams: a.hub.Streams(), Sinks: len(a.sinks), Deadlines: a.lessor.count(),
 	}
@@ -168,7 +168,7 @@ func QueuedIn(events []Event) (q Queued) {
 					q.Reads++
 				}
 			}
-		case FrameEvent, SubmitEvent, DiskSpaceEvent, CopiesEvent, ReadLocalEvent, WatchOpenEvent, WatchCreateEvent, WatchCancelEvent, WatchProgressEvent, WatchGrantEvent, WatchFinishEvent, WatchCloseEvent:
+		case FrameEvent, SubmitEvent, renewingEvent, DiskSpaceEvent, CopiesEvent, ReadLocalEvent, WatchOpenEvent, WatchCreateEvent, WatchCancelEvent, WatchProgressEvent, WatchGrantEvent, WatchFinishEvent, WatchCloseEvent:
 			q.Outside++
 		default:
 			q.Others++

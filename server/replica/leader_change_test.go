@@ -43,9 +43,8 @@ func TestQuestionsSurviveTransfer(t *testing.T) {
 func TestRenewalSurvivesStepDown(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	old := c.leader()
-	grant(c, old, 7, 60)
 	old.still = func(ev Event) bool { _, ok := ev.(applyEvent); return ok }
-	c.follower().mustPut("k", "v")
+	grant(c, c.follower(), 7, 60) // the renewal must wait for the grant
 	reply := old.begin(&Request{Kind: KeepAlive, Lease: 7})
 	if r := old.ask(&Request{Kind: TransferLeader, Member: c.follower().id}); r.Err != nil || *reply != nil {
 		t.Fatalf("transfer: %v; renewal: %+v", r.Err, *reply)

@@ -20,6 +20,7 @@ import (
 //     #15247).
 //   - An expiration never follows a new grant of the same ID in the log (see revocations).
 //   - After a stall, the leader processes queued keep-alives before it expires any lease (see stalls).
+//   - A keep-alive that waits on the leader defers its lease's expiration (renewals.go).
 //   - Once an expiration is proposed, keep-alives report that the lease doesn't exist. Otherwise a
 //     keep-alive could succeed just before the revocation is applied.
 type lessor struct {
@@ -28,6 +29,8 @@ type lessor struct {
 	// unless this member is the leader. A change to a deadline's flags may be stored in byID only, so flags must be
 	// read from there.
 	byID, queue *sorted.Set[leaseDeadline]
+	// waiting holds the renewals that defer an expiry (renewals.go), by lease. It is never ranged over.
+	waiting map[int64]waitingRenewal
 }
 
 // leaseDeadline is a lease's deadline, packed into 16 bytes because there may be tens of millions of leases.
@@ -52,7 +55,7 @@ func (d leaseDeadline) tick() uint64 { return d.bits >> leaseFlagBits }
 // lead resets the lessor when this member becomes the leader of term. The caller then adds the deadlines.
 func (l *lessor) lead(term raft.Term) {
 	*l = lessor{
-		term: term,
+		term: term, waiting: map[int64]waitingRenewal{},
 		byID: sorted.New(func(a, b leaseDeadline) int { return cmp.Compare(a.id, b.id) }),
 		// Order by tick, then by ID, so that the order of expiry is deterministic.
 		queue: sorted.New(func(a, b leaseDeadline) int {
@@ -110,6 +113,33 @@ func (l *lessor) replace(old leaseDeadline, had bool, id int64, tick uint64) {
 func (l *lessor) remove(id int64) {
 	if d, had := l.byID.Delete(leaseDeadline{id: id}); had {
 		l.queue.Delete(d)
+	}
+	delete(l.waiting, id)
+}
+
+// live reports whether the lease exists, and its expiry has not been proposed.
+func (l *lessor) live(id int64) bool {
+	d, ok := l.get(id)
+	return ok && d.bits&leaseRevoking == 0
+}
+
+// served ends the deferral by a renewal, unless a newer renewal of the lease waits.
+func (l *lessor) served(r *Request) {
+	if l.waiting[r.Lease].request == r {
+		delete(l.waiting, r.Lease)
+	}
+}
+
+// deferRenewed postpones the first deadlines up to the tick `due` whose leases have a waiting renewal. It moves a
+// deadline by at most step ticks, so that the renewal's TTL decides once the renewal is served.
+func (l *lessor) deferRenewed(due, now, step uint64) {
+	for len(l.waiting) > 0 {
+		first, _ := l.queue.Min()
+		until := l.waiting[first.id].until
+		if first.tick() > due || until <= now || !l.live(first.id) {
+			return
+		}
+		l.set(first.id, min(now+step, until))
 	}
 }
 

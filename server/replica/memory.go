@@ -23,58 +23,37 @@ const (
 	compactionBudgetMax = 1 << 20
 )
 
-// compactionBudget returns the number of keys that the next step of MVCC compaction may visit, normally
-// Config.CompactStepKeys. While memory use exceeds the quota by more than a sixteenth, the budget grows with the bytes
-// written since the last step.
+// compactionBudget returns the number of keys that the next step of MVCC compaction may visit: Config.CompactStepKeys,
+// plus the keys that recent commands owe. While memory use exceeds the quota by more than a sixteenth, the budget
+// grows with the bytes written since the last step. Only then may a step take so long that the member lags.
 func (a *Apply) compactionBudget() int {
 	s, quota := a.state.Store(), a.cfg.QuotaBytes
-	written := s.Written() - a.slicedAt
-	a.slicedAt = s.Written()
-	if quota == 0 || !s.Compacting() || a.state.Bytes()+s.Unfreed() <= quota+quota/16 {
-		return a.cfg.CompactStepKeys
+	written, extra := s.Written()-a.slicedAt, min(a.owed, keysOwedMax)
+	a.slicedAt, a.owed = s.Written(), 0
+	if quota != 0 && s.Compacting() && a.state.Bytes()+s.Unfreed() > quota+quota/16 {
+		extra = max(extra, min(written/compactionPaceBytes, compactionBudgetMax))
 	}
-	return a.cfg.CompactStepKeys + int(min(written/compactionPaceBytes, compactionBudgetMax))
+	return a.cfg.CompactStepKeys + int(extra)
 }
 
-// compactionDebt slows the writers down while compactions are requested faster than they finish, which can happen far
-// below the quota. Each change then owes compaction some work, and the core gets the credit for the change's entry
-// (Config.ApplyBytesMax) back only as that work is done. The steps stay short, and the actor serves other events
-// between them. A replay is exempt: the snapshot interval bounds its backlog, and clients wait for its end.
-type compactionDebt struct {
-	keys  int64 // in units of the compaction's budget
-	bytes int   // the credit that is withheld
-}
+const (
+	// keysOwed is the work that a change owes, in units of the compaction's budget. Compacting a change usually costs 10
+	// to 30 units.
+	keysOwed = 48
+	// bytesPerKeyOwed adds to the debt of a large change, whose bytes compaction hashes and may copy.
+	bytesPerKeyOwed = 1024
+	// keysOwedMax keeps a step short. It is several times the debt of the smallest window of writes (windowMin). The
+	// excess is forgiven: a command that deletes a million keys must not pass its debt to other clients.
+	keysOwedMax = 1 << 16
+)
 
-// keysOwed is the work that a change owes. Compacting a change usually costs 10 to 30 units. A higher value would gain
-// little, because compaction then already has most of the actor's time.
-const keysOwed = 48
-
-// bytesPerKeyOwed adds to the debt of a large change, whose bytes compaction hashes and may copy.
-const bytesPerKeyOwed = 1024
-
-// compactionLags reports whether a compaction was requested before the previous compaction had finished.
-func (a *Apply) compactionLags() bool { return a.state.Store().Compactions() > 1 }
-
-// withhold takes the size of applied entries and the number of their changes, and returns the credit to report now.
-func (a *Apply) withhold(bytes int, changes int64) int {
-	if !a.compactionLags() || !a.replay.over {
-		return bytes
+// owe makes applied entries pay for compaction, if compactions are requested faster than they finish. That can happen
+// far below the quota. The entries then take longer, so the members admit fewer writes of their busy clients (see
+// window). A replay is exempt: the snapshot interval bounds its backlog, and clients wait for its end.
+func (a *Apply) owe(bytes int, changes int64) {
+	if a.state.Store().Compactions() > 1 && a.replay.over {
+		a.owed += changes*keysOwed + int64(bytes/bytesPerKeyOwed)
 	}
-	a.debt.keys += changes*keysOwed + int64(bytes/bytesPerKeyOwed)
-	a.debt.bytes += bytes
-	return 0
-}
-
-// repay returns the credit that a compaction step with the given budget releases.
-func (a *Apply) repay(budget int) (bytes int) {
-	d := &a.debt
-	if !a.compacting || !a.compactionLags() || int64(budget) >= d.keys {
-		bytes, *d = d.bytes, compactionDebt{}
-		return bytes
-	}
-	bytes = int(int64(d.bytes) * int64(budget) / d.keys)
-	d.keys, d.bytes = d.keys-int64(budget), d.bytes-bytes
-	return bytes
 }
 
 // snapshotSignals holds the flags that the apply actor sets for a running snapshot job.

@@ -125,35 +125,27 @@ func TestCompactionKeepsPaceWithRefill(t *testing.T) {
 	}
 }
 
-// Far below the quota, writers that use all their credit don't outrun compaction, whose steps keep their size.
+// Far below the quota, writers don't outrun compaction, and the core gets the credit for each entry back at once.
 func TestCompactionBacklogIsBounded(t *testing.T) {
-	const keys, batch, window = 20_000, 1000, 4
+	const keys, batch = 20_000, 1000
 	f := newFeeder(t, 0)
 	f.put(keys, 1, 0)
-	credit, longest := window*batch, 0
+	longest := 0
 	for written := 0; written < 10*keys; {
+		var bodies []state.Body
+		for range batch {
+			written++
+			bodies = append(bodies, &mvcc.PutRequest{Key: binary.BigEndian.AppendUint64(nil, uint64(written*7919%keys))})
+		}
+		if written%(5*batch) == 0 {
+			bodies = append(bodies, &state.CompactRequest{Revision: f.a.state.Revision()})
+		}
 		var out Output
 		f.a.Step(continueEvent{}, &out)
-		if credit > 0 {
-			var bodies []state.Body
-			for range batch {
-				written++
-				bodies = append(bodies, &mvcc.PutRequest{Key: binary.BigEndian.AppendUint64(nil, uint64(written*7919%keys))})
-			}
-			if written%(5*batch) == 0 {
-				bodies = append(bodies, &state.CompactRequest{Revision: f.a.state.Revision()})
-			}
-			credit -= batch
-			f.a.Step(applyEvent{Entries: []raft.Entry{f.entry(bodies)}, Bytes: batch}, &out)
-		}
+		f.a.Step(applyEvent{Entries: []raft.Entry{f.entry(bodies)}, Bytes: batch}, &out)
 		f.a.Flush(&out)
-		for _, ev := range out.Events {
-			if applied, ok := ev.(AppliedEvent); ok {
-				credit += applied.Bytes
-			}
-		}
-		if credit <= 0 && !f.a.continuing {
-			t.Fatal("the actor is idle, but still withholds credit")
+		if applied, _ := out.Events[len(out.Events)-1].(AppliedEvent); applied.Bytes != batch {
+			t.Fatalf("%d bytes of credit are returned for %d", applied.Bytes, batch)
 		}
 		longest = max(longest, f.a.state.Store().Compactions())
 	}

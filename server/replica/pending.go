@@ -1,20 +1,24 @@
 package replica
 
+import "math"
+
 // pendingSlots is the maximum span of sequence numbers of local requests in flight. It equals the size
 // of the state machine's deduplication window, so a pending request is always inside that window.
 const pendingSlots = 1 << 16
 
 // pending holds the local requests that have been proposed or forwarded and whose outcome isn't known yet.
 //
-// Sequence numbers are assigned in order and all requests have the same timeout, so the table is a ring
+// Sequence numbers are assigned in order, so the table is a ring
 // buffer indexed by seq modulo its size. The size doubles as needed, up to pendingSlots.
 //
 // Invariants:
 //  1. Every waiting request has low ≤ id.Seq < high, and high-low ≤ len(slots) ≤ pendingSlots.
 //  2. The slot of low is waiting, or low == high.
+//  3. No waiting request has a deadline before earliest.
 type pending struct {
 	slots     []*Request
 	low, high uint64
+	earliest  uint64
 }
 
 // pendingSlotsFirst is the ring's initial size. Most members never need more.
@@ -44,7 +48,7 @@ func (p *pending) grow(seq uint64) {
 func (p *pending) add(r *Request) {
 	seq := r.id.Seq
 	if p.low == p.high {
-		p.low = seq
+		p.low, p.earliest = seq, r.deadline
 	}
 	if seq < p.low || seq-p.low >= pendingSlots {
 		panic("replica: request window overrun")
@@ -53,7 +57,7 @@ func (p *pending) add(r *Request) {
 		p.grow(seq)
 	}
 	*p.slot(seq) = r
-	p.high = max(p.high, seq+1)
+	p.high, p.earliest = max(p.high, seq+1), min(p.earliest, r.deadline)
 }
 
 // take removes and returns the request, or nil if it is no longer there.
@@ -76,15 +80,23 @@ func (p *pending) peek(seq uint64) *Request {
 	return *p.slot(seq)
 }
 
-// expired removes and returns the oldest request if its deadline has passed.
-func (p *pending) expired(now uint64) *Request {
-	if p.low == p.high {
+// expired removes and returns the requests whose deadline has passed. Requests wait for their turns for different
+// times, so their deadlines aren't in order.
+func (p *pending) expired(now uint64) (rs []*Request) {
+	if p.earliest > now {
 		return nil
 	}
-	if r := *p.slot(p.low); r.deadline <= now {
-		return p.take(r.id.Seq)
+	p.earliest = math.MaxUint64
+	for seq := p.low; seq < p.high; seq++ {
+		switch r := p.peek(seq); {
+		case r == nil:
+		case r.deadline <= now:
+			rs = append(rs, p.take(seq))
+		default:
+			p.earliest = min(p.earliest, r.deadline)
+		}
 	}
-	return nil
+	return rs
 }
 
 func (p *pending) advance() {

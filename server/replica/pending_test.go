@@ -20,7 +20,7 @@ func pendingModel(t *rapid.T) {
 	t.Repeat(map[string]func(*rapid.T){
 		"add": func(t *rapid.T) {
 			seq += uint64(rapid.IntRange(1, 3).Draw(t, "gap"))
-			r := &Request{id: state.RequestID{Seq: seq}, deadline: now + 10}
+			r := &Request{id: state.RequestID{Seq: seq}, deadline: now + rapid.Uint64Range(1, 10).Draw(t, "timeout")}
 			p.add(r)
 			model[seq] = r
 		},
@@ -33,7 +33,7 @@ func pendingModel(t *rapid.T) {
 		},
 		"tick": func(t *rapid.T) {
 			now += uint64(rapid.IntRange(0, 12).Draw(t, "ticks"))
-			for r := p.expired(now); r != nil; r = p.expired(now) {
+			for _, r := range p.expired(now) {
 				if model[r.id.Seq] != r || r.deadline > now {
 					t.Fatalf("expired %d wrongly", r.id.Seq)
 				}

@@ -16,10 +16,11 @@ import (
 // at each tick. The leader's heartbeat rounds follow the same rule (raft/read_pipeline.go).
 type readQueue struct {
 	waiting  []*Request
-	rounds   []readRound // the rounds in flight that have requests, oldest first
-	inFlight int         // total number of requests in the rounds in flight
-	start    uint64      // tick at which the newest round began
-	slow     bool        // the last confirmed round took slowRoundTicks or more
+	renewals []arrivedRenewal // for the next renewingEvent
+	rounds   []readRound      // the rounds in flight that have requests, oldest first
+	inFlight int              // total number of requests in the rounds in flight
+	start    uint64           // tick at which the newest round began
+	slow     bool             // the last confirmed round took slowRoundTicks or more
 	// passedOn counts the requests sent to the apply actor, and answered counts those that it has reported as complete
 	// (see Apply.report). The difference is the number still outstanding.
 	passedOn, answered uint64
@@ -113,6 +114,7 @@ func (c *Core) readReady(ready raft.ReadReady, out *Output) {
 
 func (c *Core) passOnReads(round []*Request, ready raft.ReadReady, out *Output) {
 	c.reads.passedOn += uint64(len(round))
+	c.markUnrevoked(round, ready.Term)
 	out.Events = append(out.Events, readyEvent{Index: ready.Index, Term: ready.Term, Now: c.now, Requests: round})
 }
 

@@ -406,13 +406,13 @@ func TestTooManyReadsAreRefused(t *testing.T) {
 	c.deliver = func(raft.NodeID, raft.NodeID, transport.Frame) int { return 0 }
 	for _, kind := range []RequestKind{KeepAlive, TimeToLive, Read} {
 		refused := 0
-		for range 20 {
+		for range 30 { // renewals have twice the limit
 			if r := f.begin(&Request{Kind: kind, Lease: 1}); *r != nil && (*r).Err == ErrTooManyRequests {
 				refused++
 			}
 		}
 		if refused < 10 {
-			t.Errorf("kind %d: %d of 20 refused", kind, refused)
+			t.Errorf("kind %d: %d of 30 refused", kind, refused)
 		}
 	}
 }

@@ -1,5 +1,11 @@
 package replica
 
+import (
+	"slices"
+
+	"github.com/holdfast-db/holdfast/raft"
+)
+
 // A member whose WAL write hangs keeps serving its clients from memory (raft/stalled_disk.go). If it can't catch up
 // without its disk, its clients' requests could only time out, with an unknown outcome. The member is then stranded: it
 // rejects new requests before they have any effect, so that clients can use another member.
@@ -21,23 +27,35 @@ type strandedEvent struct{}
 
 func (strandedEvent) actor() ActorID { return ToApply }
 
-// failStrandedReads fails the pending reads and lease requests once this member is stranded, rather than at their
-// deadlines. It is called at every tick.
+// failStrandedReads fails the pending reads, and the writes that wait for a turn, once this member is stranded, rather
+// than at their deadlines. It is called at every tick.
 func (c *Core) failStrandedReads(out *Output) {
 	was := c.log.stranded
 	if c.log.stranded = c.Stranded(); was || !c.log.stranded {
 		return
 	}
 	c.reads.requeue()
-	for _, r := range c.reads.waiting {
-		if r.forwardedBy == 0 {
-			r.Done(Reply{Err: ErrDiskStalled})
-		} else {
+	c.reads.waiting = slices.DeleteFunc(c.reads.waiting, func(r *Request) bool {
+		switch {
+		case r.forwardedBy != 0:
 			c.refuse(r.id, replyLeaderChanged)
+		case c.forwardsWhileStranded(r):
+			return false
+		default:
+			r.Done(Reply{Err: ErrDiskStalled})
 		}
+		return true
+	})
+	for _, f := range c.turns.flows {
+		c.turns.fail(f, func(*Request) error { return ErrDiskStalled })
 	}
-	c.reads.waiting = nil
 	out.Events = append(out.Events, strandedEvent{})
+}
+
+// forwardsWhileStranded reports whether a request needs nothing from this member's disk or state. The leader confirms
+// and answers a renewal. With a lease checkpoint, the client also waits for a write, which this member rejects.
+func (c *Core) forwardsWhileStranded(r *Request) bool {
+	return r.Kind == KeepAlive && c.leader != 0 && c.role != raft.Leader
 }
 
 // Stranded reports whether this member rejects requests with [ErrDiskStalled], because it has needed the same WAL write

@@ -7,8 +7,8 @@ import (
 
 // writeQueue holds requests until they are proposed or forwarded to the leader.
 type writeQueue struct {
-	// own holds the requests of this member's clients. They wait here while there is no leader. A request
-	// that has never left this member can safely be failed at any time.
+	// own holds the admitted requests of this member's clients (see turns). They wait here while there is no leader, or
+	// no room in the log. A request that has never left this member can safely be failed at any time.
 	own []*Request
 	// later holds requests that an overloaded leader refused, to be resent at the next tick.
 	later    []*Request
@@ -26,7 +26,6 @@ type writeQueue struct {
 	// refused holds, for each follower, the replies that reject its forwarded requests and have yet to be sent.
 	refused      map[raft.NodeID]*refusals
 	refusedOrder []raft.NodeID // the keys of refused, in insertion order
-	shedAt       uint64        // tick of the last shedBacklog
 }
 
 // submit queues or rejects a request from one of this member's clients.
@@ -47,9 +46,9 @@ func (c *Core) submit(r *Request) {
 	switch r.Kind {
 	case Write:
 		r.term = c.term
-		c.writes.own = append(c.writes.own, r)
+		c.awaitTurn(r)
 	case Read, KeepAlive, TimeToLive:
-		c.reads.waiting = append(c.reads.waiting, r)
+		c.queueRead(r)
 	case Reconfigure, ChangeMember:
 		r.term = c.term
 		c.writes.reconfigure = append(c.writes.reconfigure, r)
@@ -64,7 +63,7 @@ func (c *Core) checkDisks(r *Request) error {
 	case r.Unawaited:
 	case r.Kind == Write && c.refusesForRoom(r.Body):
 		return state.ErrNoSpace
-	case c.Stranded():
+	case c.Stranded() && !c.forwardsWhileStranded(r):
 		return ErrDiskStalled
 	}
 	return nil
@@ -101,9 +100,18 @@ func (c *Core) checkOverload(r *Request) error {
 	if c.overloaded(r.Kind, r.Body) {
 		return ErrTooManyRequests
 	}
-	unanswered := int(c.origin.Seq+1-c.pendingFrom) + len(c.writes.own) + len(c.writes.reconfigure)
+	unanswered := int(c.origin.Seq+1-c.pendingFrom) + len(c.writes.own) + len(c.writes.reconfigure) + c.turns.count
 	asking := len(c.reads.waiting) + c.reads.inFlight + len(c.leaseRequests.bySeq) + int(c.reads.passedOn-c.reads.answered)
-	if max(unanswered, asking) >= c.cfg.PendingMax {
+	pending, limit := unanswered, c.cfg.PendingMax
+	switch f := c.turns.flowOf(r); {
+	case r.Kind == KeepAlive:
+		pending, limit = asking, 2*limit
+	case r.Kind == Read || r.Kind == TimeToLive:
+		pending = asking
+	case len(f.waiting) < limit/64 && f.inFlight.cost() <= modestCost:
+		limit += limit / 16 // the refusals fall on the busy clients
+	}
+	if pending >= limit {
 		return ErrTooManyRequests
 	}
 	return nil
@@ -111,13 +119,14 @@ func (c *Core) checkOverload(r *Request) error {
 
 // overloaded reports whether the number of committed but unapplied entries is too high to accept a
 // request. With Config.PriorityRevoke, the limit for lease revocations is doubled (etcd's
-// PriorityRequest), so that heavy write load can't keep the keys of a departed client alive.
+// PriorityRequest), so that heavy write load can't keep the keys of a departed client alive. A renewal,
+// and the command that clears its lease's checkpoint, are always accepted.
 func (c *Core) overloaded(kind RequestKind, body []byte) bool {
 	gap, limit := int64(c.node.Commit())-int64(c.applied), int64(c.cfg.ApplyGapMax)
 	if gap > limit && c.cfg.PriorityRevoke && kind == Write && state.IsLeaseRevoke(body) {
 		limit *= 2
 	}
-	return gap > limit
+	return gap > limit && kind != KeepAlive && !(kind == Write && state.IsLeaseCheckpoint(body))
 }
 
 // flushWrites proposes the queued writes on a leader, and forwards them on a follower. Without a
@@ -153,7 +162,6 @@ func (c *Core) propose(out *Output) {
 	}
 	room := c.node.ProposalRoom()
 	if room == 0 {
-		c.shedBacklog()
 		return
 	}
 	ownCount, foreignCount := w.fitting(room)
@@ -181,9 +189,6 @@ func (c *Core) propose(out *Output) {
 	c.revoking.proposed(commands, last)
 	c.register(own, out)
 	w.proposed(ownCount, foreignCount)
-	if len(commands) < waiting {
-		c.shedBacklog()
-	}
 }
 
 // register passes requests to the apply actor, which replies to the clients when the commands are applied. It skips
@@ -263,14 +268,16 @@ func (w *writeQueue) resend() {
 func (w *writeQueue) expire(c *Core) {
 	keep := w.own[:0]
 	for _, r := range w.own {
-		if r.Client != nil && r.Client.Err() != nil {
-			r.Done(Reply{Err: r.Client.Err()})
+		if err := r.canceled(); err != nil {
+			c.complete(r)
+			r.Done(Reply{Err: err})
 			continue
 		}
 		if r.deadline > c.now {
 			keep = append(keep, r)
 			continue
 		}
+		c.complete(r)
 		if r.Done != nil {
 			r.Done(Reply{Err: c.timeout(r)})
 		}

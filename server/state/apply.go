@@ -66,10 +66,12 @@ func (s *State) eachCommand(index, term uint64, data []byte, apply func(*Encoded
 // Those rejections are reported in Result.Err. Even a rejected command's request ID is recorded as applied, so that a
 // duplicate can't succeed later. Unless the result is awaited, it may be incomplete.
 func (s *State) applyCommand(c *Encoded, body Body, awaited bool) (result Result) {
+	before := s.countedCost()
 	if result.Err = s.checkCommand(c, body); result.Err == nil {
 		s.run(c, body, awaited, &result)
 	}
 	result.Revision = s.store.Revision()
+	s.noteCost(c, body, &result, before)
 	if s.options.Progress != nil {
 		s.options.Progress()
 	}

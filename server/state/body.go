@@ -197,6 +197,11 @@ func IsLeaseGrant(encoded []byte) bool {
 	return len(encoded) > 0 && bodyKind(encoded[0]) == kindLeaseGrant
 }
 
+// IsLeaseCheckpoint reports whether an encoded body records or clears the remaining TTLs of leases.
+func IsLeaseCheckpoint(encoded []byte) bool {
+	return len(encoded) > 0 && bodyKind(encoded[0]) == kindLeaseCheckpoint
+}
+
 // IsLeaseRevoke reports whether an encoded body revokes a lease.
 func IsLeaseRevoke(encoded []byte) bool {
 	return len(encoded) > 0 && bodyKind(encoded[0]) == kindLeaseRevoke

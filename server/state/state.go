@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/auth"
@@ -54,6 +55,8 @@ type State struct {
 
 	view  *View // cached view of the current state, or nil
 	ahead lookahead
+
+	lastCost, totalCost time.Duration // see State.Cost
 }
 
 // New returns the state before the first entry.

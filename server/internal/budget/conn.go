@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 
 	"google.golang.org/grpc/peer"
+
+	"github.com/holdfast-db/holdfast/server/replica"
 )
 
 // Conn is a client connection's part of one Budget. The zero value is ready for use.
@@ -17,6 +19,9 @@ type Conn struct {
 	OwnServer bool
 	// Sending counts the streams that are sending a message, by StreamKind, unless OwnServer is set.
 	Sending [kinds]atomic.Int32
+
+	// Writes is the connection's share of the member's writes.
+	Writes replica.Flow
 
 	accounts [lanes]account
 	watches  atomic.Int32           // open streams of Events
@@ -96,6 +101,14 @@ func ConnOf(ctx context.Context) *Conn {
 	}
 	if a, ok := ctx.Value(http.LocalAddrContextKey).(*Addr); ok {
 		return a.Conn
+	}
+	return nil
+}
+
+// FlowOf returns the flow of the connection on which a request came, or nil.
+func FlowOf(ctx context.Context) *replica.Flow {
+	if c := ConnOf(ctx); c != nil {
+		return &c.Writes
 	}
 	return nil
 }

@@ -43,12 +43,17 @@ type directWrite struct {
 // stay queued until the next call of Begun. If Submit returns false, nothing was queued, and the caller must use
 // Propose instead.
 func (m *Member) Submit(caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool {
+	return m.SubmitFrom(nil, caller, body, ready)
+}
+
+// SubmitFrom is Submit for the client with the given flow. Package api finds this method through a type assertion.
+func (m *Member) SubmitFrom(flow *replica.Flow, caller auth.Caller, body state.Body, ready func(*state.Result, error)) bool {
 	encoded, err := state.EncodeBody(body)
 	if err != nil || len(encoded) > m.set.RequestBytesMax() || m.unavailable() {
 		return false
 	}
 	w := &directWrite{member: m, body: body, began: stopwatch.Start(), ready: ready}
-	w.request = replica.Request{Kind: replica.Write, Body: encoded, Caller: caller, Done: w.done}
+	w.request = replica.Request{Kind: replica.Write, Body: encoded, Caller: caller, Flow: flow, Done: w.done}
 	m.metrics.Pending.Add(1)
 	m.driver.enqueue(&w.request)
 	return true

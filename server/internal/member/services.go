@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/api"
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/replica"
 	"github.com/holdfast-db/holdfast/server/state"
 	"github.com/holdfast-db/holdfast/server/token"
@@ -22,6 +23,10 @@ const slowWrite = 500 * time.Millisecond
 
 // Propose implements api.Backend.
 func (m *Member) Propose(ctx context.Context, body state.Body) (*state.Result, error) {
+	return m.propose(ctx, budget.FlowOf(ctx), body)
+}
+
+func (m *Member) propose(ctx context.Context, flow *replica.Flow, body state.Body) (*state.Result, error) {
 	encoded, err := state.EncodeBody(body)
 	if err != nil {
 		return nil, fmt.Errorf("server: validated request cannot be encoded: %w", err)
@@ -31,7 +36,7 @@ func (m *Member) Propose(ctx context.Context, body state.Body) (*state.Result, e
 	}
 	began := time.Now()
 	m.metrics.Pending.Add(1)
-	c := m.newCall(replica.Request{Kind: replica.Write, Body: encoded, Caller: api.CallerOf(ctx), Client: ctx})
+	c := m.newCall(replica.Request{Kind: replica.Write, Body: encoded, Caller: api.CallerOf(ctx), Client: ctx, Flow: flow})
 	m.tracer.Event(ctx, "Send raft proposal")
 	reply, err := c.submit(ctx)
 	m.metrics.Pending.Add(-1)
@@ -114,7 +119,8 @@ func (m *Member) finishRenewal(ctx context.Context, lease int64, reply replica.R
 	}
 	if reply.GrantedTTL == 0 {
 		taken := &state.LeaseCheckpointRequest{Checkpoints: []state.LeaseCheckpoint{{ID: lease}}}
-		if _, err := m.Propose(ctx, taken); err != nil {
+		// The member's own flow keeps the renewal from waiting behind the writes of its connection.
+		if _, err := m.propose(ctx, nil, taken); err != nil {
 			return 0, err
 		}
 	}

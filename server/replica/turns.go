@@ -1,0 +1,217 @@
+package replica
+
+import (
+	"cmp"
+	"container/heap"
+	"slices"
+	"time"
+
+	"github.com/holdfast-db/holdfast/server/state"
+)
+
+// turns decides when the writes of this member's clients are admitted, which means that they may be proposed or
+// forwarded. The log is applied in order, so every admitted write delays all later writes, reads and watch events.
+// A member therefore limits the cost of its writes between admission and apply (window.go), and the other writes wait:
+//
+//	flow A ▮▮▮▮▮▮▮▮ ─┐ lowest finish  ┌ main lane ──┐
+//	flow B      ▮▮▮ ─┴─────time──────▶│             ├─▶ request ID ─▶ log ─▶ apply
+//	flow C        ▪ ─────────────────▶└ modest lane ┘
+//
+// Waiting flows take turns by cost (self-clocked fair queueing). A flow with little in flight uses a second lane, so that
+// it doesn't also wait for the long command that fills the main lane. The leader and the followers follow the same
+// rules, so the leader needs no knowledge of a follower's clients.
+//
+// Invariants:
+//  1. A flow's writes are admitted in the order of their submission. A waiting write has no request ID.
+//  2. A flow with waiting writes is in flows. It is in ready if its first write is estimated, and otherwise
+//     in unestimated or in the estimateEvent in flight.
+type turns struct {
+	own          Flow // of the requests without a Flow
+	flows        []*Flow
+	ready        flowHeap
+	count, bytes int           // of all waiting writes
+	now          time.Duration // virtual time: the finish time of the last write that has had to wait
+
+	main, modest outstanding
+	window       window
+	movedAt      uint64 // tick of the last admission or completion
+
+	estimator   state.Estimator
+	unestimated []*Flow
+	estimating  bool // an estimateEvent is in flight
+}
+
+// modestCost is the most that a flow may have in flight in the modest lane: about fifty small puts, or 30 KiB.
+const modestCost = 250 * time.Microsecond
+
+func (t *turns) flowOf(r *Request) *Flow { return cmp.Or(r.Flow, &t.own) }
+
+// awaitTurn admits a new write, or queues the write in its flow.
+func (c *Core) awaitTurn(r *Request) {
+	t := &c.turns
+	f := t.flowOf(r)
+	r.turn.estimate, r.turn.fixed = t.estimator.Estimate(r.Body, nil)
+	r.turn.estimated = r.turn.fixed
+	switch lane := c.laneFor(f, r.turn.estimate); {
+	case r.Unawaited: // may never complete
+		c.writes.own = append(c.writes.own, r)
+	case r.turn.fixed && len(f.waiting) == 0 && (lane == &t.modest || lane != nil && len(t.ready) == 0):
+		c.admit(r, lane, r.turn.estimate)
+	case t.count == 0 && t.main.cost() == 0 && !c.lag.pauses(c.now):
+		c.admit(r, &t.main, t.window.size/2) // one command is always admitted, so an estimate would only delay this one
+	default:
+		f.waiting, f.bytes = append(f.waiting, r), f.bytes+requestBytes(r)
+		t.count, t.bytes = t.count+1, t.bytes+requestBytes(r)
+		if !f.listed {
+			f.listed, t.flows = true, append(t.flows, f)
+		}
+		if len(f.waiting) == 1 {
+			f.start = t.now
+			t.schedule(f)
+		}
+	}
+}
+
+// laneFor returns the lane that has room for a flow's next write, or nil. An empty lane has room for any write.
+func (c *Core) laneFor(f *Flow, cost time.Duration) *outstanding {
+	switch t := &c.turns; {
+	case f.inFlight.cost()+cost <= modestCost && t.modest.cost() < t.window.size:
+		return &t.modest
+	case t.main.cost() < t.window.size && !c.lag.pauses(c.now):
+		return &t.main
+	}
+	return nil
+}
+
+func (c *Core) admit(r *Request, lane *outstanding, cost time.Duration) {
+	t := &c.turns
+	t.window.admitted(r, t.main.cost()+t.modest.cost())
+	r.turn.lane, r.turn.laneMark, r.turn.flowMark = lane, lane.add(cost), t.flowOf(r).inFlight.add(cost)
+	t.movedAt = c.now
+	c.writes.own = append(c.writes.own, r)
+}
+
+// schedule restores invariant 2 after a flow's first write has changed.
+func (t *turns) schedule(f *Flow) {
+	if f.heapAt != 0 {
+		heap.Remove(&t.ready, f.heapAt-1)
+	}
+	switch {
+	case len(f.waiting) == 0:
+	case f.waiting[0].turn.estimated:
+		f.finish = f.start + f.costOf(f.waiting[0])
+		heap.Push(&t.ready, f)
+	case !f.asking:
+		f.asking, t.unestimated = true, append(t.unestimated, f)
+	}
+}
+
+// takeTurns admits waiting writes while their lanes have room.
+func (c *Core) takeTurns(out *Output) {
+	t := &c.turns
+	for len(t.ready) > 0 {
+		f := t.ready[0]
+		cost := f.finish - f.start
+		lane := c.laneFor(f, cost)
+		if lane == nil {
+			t.window.full = true
+			break
+		}
+		r := f.takeFirst()
+		t.count, t.bytes = t.count-1, t.bytes-requestBytes(r)
+		if err := r.canceled(); err != nil {
+			r.Done(Reply{Err: err})
+		} else {
+			t.now, f.start = max(t.now, f.finish), f.finish
+			c.admit(r, lane, cost)
+		}
+		t.schedule(f)
+	}
+	t.askForEstimates(out)
+}
+
+func (r *Request) canceled() error {
+	if r.Client == nil {
+		return nil
+	}
+	return r.Client.Err()
+}
+
+// complete releases the cost of a write that has been applied or has failed.
+func (c *Core) complete(r *Request) {
+	t := &c.turns
+	if r.turn.lane == nil {
+		return
+	}
+	f := t.flowOf(r)
+	r.turn.lane.release(r.turn.laneMark)
+	f.inFlight.release(r.turn.flowMark)
+	f.learn(&r.turn)
+	t.window.completed(r)
+	t.movedAt = c.now
+}
+
+// forgetInFlight empties the lanes, because their writes may have been lost. Such writes complete only at their deadline.
+func (t *turns) forgetInFlight() {
+	t.main.release(t.main.admitted)
+	t.modest.release(t.modest.admitted)
+	t.window.sample = sample{}
+}
+
+// tickTurns fails the waiting writes that can't succeed any more, and keeps lost writes from blocking the lanes.
+func (c *Core) tickTurns() {
+	t := &c.turns
+	if t.count > 0 && c.leader != 0 && len(c.writes.own) == 0 && c.lag.idle() && c.now-t.movedAt >= c.readRetryTicks() {
+		t.forgetInFlight()
+	}
+	// A write that is admitted just before its deadline times out anyway. If its whole flow did that, the flow would
+	// make no progress.
+	margin := min(uint64(2*t.window.latency.Microseconds()/c.cfg.TickMicros), uint64(c.cfg.RequestTimeoutTicks/4))
+	for _, f := range t.flows {
+		t.fail(f, func(r *Request) error {
+			if err := r.canceled(); err != nil || r.deadline > c.now+margin {
+				return err
+			}
+			return c.timeout(r)
+		})
+	}
+	t.flows = slices.DeleteFunc(t.flows, func(f *Flow) bool {
+		f.listed = len(f.waiting) > 0
+		return !f.listed
+	})
+}
+
+// fail completes and removes each waiting write of a flow for which reason returns an error.
+func (t *turns) fail(f *Flow, reason func(*Request) error) {
+	before := len(f.waiting)
+	f.waiting = slices.DeleteFunc(f.waiting, func(r *Request) bool {
+		err := reason(r)
+		if err != nil {
+			f.bytes, t.count, t.bytes = f.bytes-requestBytes(r), t.count-1, t.bytes-requestBytes(r)
+			r.Done(Reply{Err: err})
+		}
+		return err != nil
+	})
+	if len(f.waiting) < before {
+		t.schedule(f)
+	}
+}
+
+// shed refuses the newest writes of the largest flows, until the waiting writes have at most limit bytes. A flow keeps
+// at least an equal share of the limit.
+func (t *turns) shed(limit int) {
+	if t.bytes <= limit {
+		return
+	}
+	slices.SortStableFunc(t.flows, func(a, b *Flow) int { return cmp.Compare(b.bytes, a.bytes) })
+	for _, f := range t.flows {
+		room := max(f.bytes-(t.bytes-limit), limit/len(t.flows))
+		t.fail(f, func(r *Request) error {
+			if room <= 0 {
+				return ErrTooManyRequests
+			}
+			room -= requestBytes(r)
+			return nil
+		})
+	}
+}

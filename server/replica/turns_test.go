@@ -1,0 +1,231 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/holdfast-db/holdfast/mvcc"
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/state"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// outcomes records the replies to writes, in the order of their arrival.
+type outcomes struct {
+	order []string
+	errs  map[string][]error // failures by name
+}
+
+// send submits n copies of a command as one client, without running the cluster.
+func (o *outcomes) send(m *member, name string, flow *Flow, n int, body state.Body) {
+	var rs []*Request
+	for range n {
+		r := write(body)
+		r.Flow, r.Done = flow, func(reply Reply) {
+			if reply.Err == nil {
+				o.order = append(o.order, name)
+				return
+			}
+			if o.errs == nil {
+				o.errs = map[string][]error{}
+			}
+			o.errs[name] = append(o.errs[name], reply.Err)
+		}
+		rs = append(rs, r)
+	}
+	m.queue = append(m.queue, SubmitEvent{Requests: rs})
+}
+
+func putOf(bytes int) state.Body {
+	return &mvcc.PutRequest{Key: []byte("k"), Value: make([]byte, bytes)}
+}
+
+// guard compares all keys that fillPrefix has written, many times.
+func guard() state.Body {
+	compare := mvcc.Compare{Key: []byte("p/"), End: []byte("p0"), Op: mvcc.CompareGreater, Target: mvcc.CompareMod}
+	return &mvcc.TxnRequest{Compare: slices.Repeat([]mvcc.Compare{compare}, 100), Success: []mvcc.Op{{Put: &mvcc.PutRequest{Key: []byte("k")}}}}
+}
+
+func (m *member) fillPrefix(keys int, lease int64) {
+	var ops []mvcc.Op
+	for i := range keys {
+		ops = append(ops, mvcc.Op{Put: &mvcc.PutRequest{Key: fmt.Appendf(nil, "p/%d/%d", lease, i), Lease: lease}})
+	}
+	if r := m.ask(write(&mvcc.TxnRequest{Success: ops})); r.Err != nil || r.Result.Err != nil {
+		m.c.t.Fatalf("fill: %+v", r)
+	}
+}
+
+// A write that arrives after another client's backlog overtakes that backlog, at the leader and at a follower.
+func TestClientsTakeTurns(t *testing.T) {
+	for name, busy := range map[string]state.Body{"large puts": putOf(256 << 10), "comparisons": guard()} {
+		for _, size := range []int{10, 100 << 10} { // for each lane
+			c := newCluster(t, 3, nil)
+			c.leader().fillPrefix(1000, 0)
+			for _, m := range []*member{c.leader(), c.follower()} {
+				var o outcomes
+				o.send(m, "busy", new(Flow), 40, busy)
+				o.send(m, "modest", new(Flow), 1, putOf(size))
+				c.tick(1)
+				if at := slices.Index(o.order, "modest"); at < 0 || at > 20 || len(o.order) != 41 {
+					t.Errorf("%s, member %d: a put of %d bytes is reply %d of %d", name, m.id, size, at, len(o.order))
+				}
+			}
+		}
+	}
+}
+
+// Two busy clients get equal cost, not equal numbers of commands, and the long commands don't starve.
+func TestTurnsFollowCost(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	l := c.leader()
+	var o outcomes
+	o.send(l, "short", new(Flow), 400, putOf(32<<10))
+	o.send(l, "long", new(Flow), 40, putOf(320<<10))
+	c.tick(1)
+	long := 0
+	for _, name := range o.order[:220] {
+		if name == "long" {
+			long++
+		}
+	}
+	if long < 14 || long > 22 {
+		t.Errorf("%d of the first 220 commands are long, want about a tenth", long)
+	}
+}
+
+// A comparison that ends at its first key is estimated by its whole range, until the flow has learned better.
+func TestEstimatesAreCorrected(t *testing.T) {
+	c := newCluster(t, 1, nil)
+	l := c.leader()
+	l.fillPrefix(1000, 0)
+	failing := guard().(*mvcc.TxnRequest)
+	failing.Compare[0].Op = mvcc.CompareLess
+	var o outcomes
+	before := l.r.Core.node.Commit()
+	o.send(l, "busy", new(Flow), 200, failing)
+	c.tick(1)
+	if entries := l.r.Core.node.Commit() - before; len(o.order) != 200 || entries > 40 {
+		t.Errorf("%d commands took %d entries", len(o.order), entries)
+	}
+}
+
+func TestRefusalsFallOnTheBusiestClient(t *testing.T) {
+	for name, limit := range map[string]func(*Config){"bytes": smallLimits, "count": func(cfg *Config) { cfg.PendingMax = 128 }} {
+		c := newCluster(t, 3, limit)
+		l := c.leader()
+		c.stopCommits()
+		var o outcomes
+		o.send(l, "busy", new(Flow), 300, putOf(valueBytes))
+		c.tick(1)
+		o.send(l, "modest", new(Flow), 2, putOf(valueBytes))
+		c.tick(1)
+		c.deliver = nil
+		c.tick(10)
+		if busy := o.errs["busy"]; len(o.errs["modest"]) > 0 || len(busy) == 0 || busy[0] != ErrTooManyRequests || len(o.order)+len(busy) != 302 {
+			t.Errorf("limit on %s: %d writes succeeded; %d of the busy client failed; the modest client got %v", name, len(o.order), len(busy), o.errs["modest"])
+		}
+	}
+}
+
+// A lost write completes only at its deadline, and must not hold its lane until then.
+func TestLostWritesLeaveTheWindow(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	f := c.follower()
+	c.deliver = func(_, _ raft.NodeID, frame transport.Frame) int {
+		if frame.Kind == transport.KindForward {
+			return 0
+		}
+		return 1
+	}
+	var o outcomes
+	o.send(f, "lost", new(Flow), 2, putOf(1<<20))
+	c.settle()
+	c.deliver = nil
+	o.send(f, "later", new(Flow), 10, putOf(1<<20))
+	if c.tick(f.r.Core.cfg.ElectionTicks); len(o.order) != 10 {
+		t.Errorf("replies within an election timeout: %v", o.order)
+	}
+}
+
+// A write that waits for its turn has no request ID. It has no effect if its client leaves, and times out at its deadline.
+func TestWaitingWritesEnd(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	l := c.leader()
+	resume := l.stall(ToApply)
+	var o outcomes
+	o.send(l, "first", new(Flow), 1, putOf(4<<20))
+	ctx, cancel := context.WithCancel(t.Context())
+	left, stays := write(putOf(1<<20)), write(putOf(1<<20))
+	left.Client = ctx
+	leftReply, staysReply := l.begin(left), l.begin(stays)
+	cancel()
+	if c.tick(1); *leftReply == nil || (*leftReply).Err != context.Canceled || *staysReply != nil {
+		t.Fatalf("after the cancellation: %+v and %+v", *leftReply, *staysReply)
+	}
+	if c.tick(l.r.Core.cfg.RequestTimeoutTicks); *staysReply == nil || (*staysReply).Err != ErrTimeout {
+		t.Errorf("after the deadline: %+v", *staysReply)
+	}
+	if resume(); RequestIDOf(left).Seq != 0 || RequestIDOf(stays).Seq != 0 || l.r.Waiting().Writes != 0 {
+		t.Errorf("IDs %v and %v; %+v", RequestIDOf(left), RequestIDOf(stays), l.r.Waiting())
+	}
+}
+
+// Busy clients wait for a member whose apply actor lags: briefly for a follower, and without a limit for the leader.
+// Modest clients wait for neither.
+func TestPeersWaitForLaggingMember(t *testing.T) {
+	for _, leaderLags := range []bool{false, true} {
+		c := newCluster(t, 3, func(cfg *Config) { cfg.ElectionTicks = 20 })
+		lagging, other := c.follower(), c.leader()
+		if leaderLags {
+			lagging, other = other, lagging
+		}
+		resume := lagging.stall(ToApply)
+		for range 4 {
+			other.mustPut("k", "v")
+			c.tick(1)
+		}
+		var o outcomes
+		o.send(other, "busy", new(Flow), 1, putOf(1<<20))
+		o.send(other, "modest", new(Flow), 1, putOf(1))
+		if c.tick(2); !slices.Equal(o.order, []string{"modest"}) {
+			t.Errorf("the leader lags: %t; replies at first: %v", leaderLags, o.order)
+		}
+		if c.tick(8); slices.Contains(o.order, "busy") == leaderLags {
+			t.Errorf("the leader lags: %t; replies after half an election timeout: %v", leaderLags, o.order)
+		}
+		resume()
+		if c.tick(noticeTicks); len(o.order) != 2 {
+			t.Errorf("the leader lags: %t; replies at the end: %v", leaderLags, o.order)
+		}
+	}
+}
+
+// The window converges on a pipeline with a fixed latency and rate: the pipeline is full, and its queue is short.
+func TestWindowFollowsLatencyAndRate(t *testing.T) {
+	for _, base := range []time.Duration{time.Millisecond, 20 * time.Millisecond, 100 * time.Millisecond} {
+		for _, speed := range []float64{0.2, 1, 5} {
+			var now time.Duration
+			w := newWindow(time.Hour, func() int64 { return now.Microseconds() })
+			round := func(cost, ahead time.Duration) {
+				first, rest := &Request{turn: turn{cost: time.Microsecond}}, &Request{turn: turn{cost: cost}}
+				w.admitted(first, ahead)
+				now += max(base, time.Duration(float64(cost)/speed))
+				w.completed(first)
+				w.completed(rest)
+				w.adjust(cost + time.Microsecond)
+			}
+			round(time.Microsecond, 0)
+			for range 200 {
+				w.full = true
+				round(w.size, w.size)
+			}
+			if queue := time.Duration(float64(w.size) / speed); queue < 2*base || queue > 2*base+2*queueTarget {
+				t.Errorf("latency %v, speed %v: the window holds %v of work", base, speed, queue)
+			}
+		}
+	}
+}
