@@ -366,6 +366,7 @@ func (n *Node) after(a *actor, t *turnInfo, out *replica.Output) bool {
 	switch a.id {
 	case replica.ToCore:
 		n.checkPolicy(out)
+		n.noteRenewals()
 		n.afterCore(t, out)
 		n.w.meter.noteRoles()
 	case replica.ToLog:
@@ -440,7 +441,7 @@ func (n *Node) afterCore(t *turnInfo, out *replica.Output) {
 	if commit > n.last.commit && w.trace.verbose() {
 		w.trace.line(w.now, eventCommit, uint8(n.id), "committed up to %d", commit)
 	}
-	n.last.role, n.last.term, n.last.commit, n.last.persisted = role, term, commit, node.PersistedIndex()
+	n.last.role, n.last.term, n.last.leader, n.last.commit, n.last.persisted = role, term, node.Leader(), commit, node.PersistedIndex()
 	n.tailMax = max(n.tailMax, node.PersistedIndex()-min(node.PersistedIndex(), commit))
 	n.noteConfig(node)
 	n.noteDisowned(node)

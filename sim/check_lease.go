@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"errors"
+
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/raft"
 	"github.com/holdfast-db/holdfast/server/replica"
@@ -36,6 +38,61 @@ func (b *leaseBook) checkGap(l *leaseRecord, term raft.Term) {
 				l.id, l.ttl, micros(w.now-gap.until), micros(gap.until-gap.from))
 		}
 		w.count.add("lease ends after a standstill")
+	}
+}
+
+// checkRenewalRefusal checks the reason for which a member has refused a renewal (property L6). Only a flood of reads and
+// lease requests may overload a renewal, and a follower needs no disk to forward a renewal to its leader.
+func (n *Node) checkRenewalRefusal(o *op) {
+	const check = "L6 load costs no lease"
+	node := raftOf(n.rep)
+	switch reads := n.rep.Core.PendingReads(); {
+	case errors.Is(o.err, replica.ErrTooManyRequests) && reads < n.w.plan.Replica.PendingMax:
+		n.w.unsafe(check, uint8(n.id), "%s of lease %d is refused (%v), but only %d reads are pending", o.text(), o.lease, o.err, reads)
+	case errors.Is(o.err, replica.ErrDiskStalled) && n.last.role == raft.Follower && n.last.leader != 0 && node.Leader() == n.last.leader:
+		n.w.unsafe(check, uint8(n.id), "%s of lease %d is refused (%v), but n%d leads", o.text(), o.lease, o.err, node.Leader())
+	}
+}
+
+// renewalArrival is the time at which the core of a term's leader has processed a renewal.
+type renewalArrival struct {
+	at   int64
+	term raft.Term
+}
+
+// noteRenewals records the renewals that a leader has accepted in the core's last turn, unless their leases were nearly
+// due. Until the apply actor sees a renewal, its clock may advance by a heartbeat interval without counting as a stall (L5).
+func (n *Node) noteRenewals() {
+	w, core, term := n.w, n.rep.Core, raftOf(n.rep).Term()
+	led := raftOf(n.rep).Role() == raft.Leader && n.last.role == raft.Leader && n.last.term == term
+	if !led || core.Stranded() || core.PendingReads() >= w.plan.Replica.PendingMax {
+		return
+	}
+	for _, ev := range n.actors[replica.ToCore].events {
+		for _, id := range replica.RenewalsOf(ev) {
+			if left, _ := n.rep.LeaseTicks(id); left > uint64(w.plan.Raft.HeartbeatTicks)+1 {
+				w.load.leases.byID[id].awaited = renewalArrival{w.now, term}
+			}
+		}
+	}
+}
+
+// checkDeferred checks that a renewal that reached the leader in time has kept that leader from expiring the lease
+// (property L6). The renewal has either extended the lease by its TTL, or waits until its deadline. expiry is the entry
+// that holds the revocation.
+func (b *leaseBook) checkDeferred(l *leaseRecord, expiry raft.EntryID) {
+	w, k := b.w, &b.w.plan
+	if l.awaited.term != expiry.Term {
+		return
+	}
+	deadline := int64(k.Replica.RequestTimeoutTicks-2) * k.Raft.TickMicros
+	deadline -= deadline * (k.DriftPPM + k.ClockPPM) / 1_000_000
+	written := w.now
+	if origin, ok := w.oracle.entries[expiry]; ok {
+		written = origin.at
+	}
+	if written < l.awaited.at+min(b.minLifetime(l), deadline) {
+		w.unsafe("L6 load costs no lease", 0, "lease %d of %ds expired %s after a renewal had reached the leader in time", l.id, l.ttl, micros(written-l.awaited.at))
 	}
 }
 

@@ -282,6 +282,9 @@ func (c *client) replied(o *op, rep replica.Reply) {
 		w.unsafe("R10 one answer a request", uint8(n.id), "%s received two responses", o.text())
 	}
 	o.serverAnswer, o.err = classify(rep.Err), rep.Err
+	if o.kind == opKeepAlive && !o.clearing {
+		n.checkRenewalRefusal(o)
+	}
 	if n.memory == memorySpoilt {
 		return // a corrupt member's responses are discarded
 	}
@@ -297,6 +300,7 @@ func (c *client) replied(o *op, rep replica.Reply) {
 // does.
 func (c *client) clearCheckpoint(o *op, renewed replica.Reply) {
 	n := o.node
+	o.clearing = true
 	r := &replica.Request{Kind: replica.Write, Flow: c.flowAt(n), Body: state.AppendBody(nil, &state.LeaseCheckpointRequest{
 		Checkpoints: []state.LeaseCheckpoint{{ID: o.lease}},
 	})}

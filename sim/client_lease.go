@@ -23,6 +23,8 @@ type leaseRecord struct {
 	renewed int64
 	// touched is when a client last asked to renew it, or gave up waiting.
 	touched int64
+	// awaited is the last renewal that reached a leader in time.
+	awaited renewalArrival
 	gone    bool
 	expired bool // revoked by the leader, not by a client
 	goneAt  int64
@@ -85,15 +87,16 @@ func (b *leaseBook) committed(body state.Body, r *state.Result) {
 	}
 }
 
-// internal checks and records a committed expiry or checkpoint, which the leader of term proposed.
-func (b *leaseBook) internal(term raft.Term, body state.Body, r *state.Result) {
+// internal checks and records a committed expiry or checkpoint, which the entry id holds.
+func (b *leaseBook) internal(id raft.EntryID, body state.Body, r *state.Result) {
 	if r.Err != nil {
 		return
 	}
 	switch q := body.(type) {
 	case *state.LeaseRevokeRequest:
 		b.checkExpiry(b.byID[q.ID])
-		b.checkGap(b.byID[q.ID], term)
+		b.checkGap(b.byID[q.ID], id.Term)
+		b.checkDeferred(b.byID[q.ID], id)
 		b.checkExpiryDue(b.byID[q.ID])
 		b.byID[q.ID].expired = true
 		b.end(q.ID)

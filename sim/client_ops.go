@@ -93,6 +93,7 @@ type op struct {
 	given        bool             // not from the random workload, so its value need not be unique
 	by           string           // the client's name in the scenario
 	unconfirmed  bool             // a variant served this linearizable read without ReadIndex
+	clearing     bool             // a keep-alive has been confirmed, and waits for the write that clears its lease's checkpoint
 	answer       Answer
 	serverAnswer Answer // the member's response, even if it was lost
 	err          error

@@ -135,7 +135,7 @@ func (o *oracle) commands(n *Node, e *raft.Entry) {
 func (o *oracle) command(e *raft.Entry, c *state.Encoded, body state.Body) {
 	if c.ID.Seq == 0 {
 		r := o.run(e, c, body)
-		o.w.load.leases.internal(raft.Term(e.Term), body, &r)
+		o.w.load.leases.internal(e.ID(), body, &r)
 		return
 	}
 	out := o.outcomes[c.ID]
