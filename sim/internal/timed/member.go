@@ -1,0 +1,185 @@
+package timed
+
+import (
+	"time"
+
+	"github.com/holdfast-db/holdfast/raft"
+	"github.com/holdfast-db/holdfast/server/replica"
+	"github.com/holdfast-db/holdfast/transport"
+)
+
+// Member drives a replica as the server does. Each actor and each job has its own processor.
+type Member struct {
+	*replica.Replica
+	// Slowness multiplies the duration of the apply actor's steps.
+	Slowness time.Duration
+	// LongestCommand is the highest mean time of the commands in one event of the apply actor. It is exact for a command
+	// that is applied alone, and otherwise too low.
+	LongestCommand time.Duration
+
+	c            *Cluster
+	id           raft.NodeID
+	actors       [3]actor
+	requests     []*replica.Request
+	links        []pipe // to each member
+	disconnected bool
+	applying     pipe // only accounts for the time of the applied commands
+	streams      uint64
+}
+
+type actor struct {
+	queue   []replica.Event
+	ticks   int
+	owed    time.Duration // for decoding the queued frames
+	running bool
+	out     replica.Output
+}
+
+// Worked returns for how long the member has applied commands, and for how long it has used its busiest link.
+func (m *Member) Worked() (applying, sending time.Duration) {
+	for _, link := range m.links {
+		sending = max(sending, link.worked(m.c.Now))
+	}
+	return m.applying.worked(m.c.Now), sending
+}
+
+// Disconnect drops the member's frames in both directions.
+func (m *Member) Disconnect() { m.disconnected = true }
+
+// Connect ends a Disconnect.
+func (m *Member) Connect() {
+	m.disconnected = false
+	for _, peer := range m.c.Members {
+		if peer != m {
+			m.post(replica.PeerConnectedEvent{Peer: peer.id})
+			peer.post(replica.PeerConnectedEvent{Peer: m.id})
+		}
+	}
+}
+
+func (m *Member) tick() {
+	for id := range m.actors {
+		m.actors[id].ticks++
+		m.wake(replica.ActorID(id))
+	}
+	m.c.After(time.Duration(m.c.options.Config.TickMicros)*time.Microsecond, m.tick)
+}
+
+func (m *Member) post(ev replica.Event) {
+	id := replica.ActorOf(ev)
+	m.actors[id].queue = append(m.actors[id].queue, ev)
+	m.wake(id)
+}
+
+// wake schedules a turn if the actor is idle and has input.
+func (m *Member) wake(id replica.ActorID) {
+	a := &m.actors[id]
+	if a.running || len(a.queue) == 0 && a.ticks == 0 && (id != replica.ToCore || len(m.requests) == 0) {
+		return
+	}
+	a.running = true
+	m.c.After(0, func() {
+		m.c.perform(func() { m.turn(id) }, func() {
+			m.carryOut(&a.out)
+			a.running = false
+			m.wake(id)
+		})
+	})
+}
+
+// turn lets an actor process its ticks and all of its queue.
+func (m *Member) turn(id replica.ActorID) {
+	a, machine, cost := &m.actors[id], m.Actor(id), &m.c.step.cost
+	events := a.queue
+	*cost += turnCost + a.owed + time.Duration(len(events))*eventCost
+	if a.ticks > 0 {
+		machine.Step(replica.TickEvent{To: id, Ticks: a.ticks}, &a.out)
+	}
+	a.queue, a.ticks, a.owed = nil, 0, 0
+	if id == replica.ToCore && len(m.requests) > 0 {
+		*cost += time.Duration(len(m.requests)) * requestCost
+		events, m.requests = append(events, replica.SubmitEvent{Requests: m.requests}), nil
+	}
+	if id == replica.ToApply {
+		m.applyTurn(events, &a.out)
+	} else {
+		for _, ev := range events {
+			machine.Step(ev, &a.out)
+		}
+		machine.Flush(&a.out)
+	}
+	check(a.out.Fatal)
+	for _, f := range a.out.Frames {
+		*cost += perKiB(frameKiB, int64(len(f.Frame)))
+	}
+}
+
+// applyTurn runs the apply actor. Callbacks add the cost of responses while it runs.
+func (m *Member) applyTurn(events []replica.Event, out *replica.Output) {
+	s, cost := m.Apply.State(), &m.c.step.cost
+	for _, ev := range events {
+		began, before, commands := *cost, counted(s), commandsIn(ev)
+		m.Apply.Step(ev, out)
+		*cost += counted(s) - before + commands*commandCost
+		if took := (*cost - began) * m.Slowness; commands > 0 {
+			m.applying.pass(m.c.Now, took)
+			m.LongestCommand = max(m.LongestCommand, took/commands)
+		}
+	}
+	// The store doesn't count a compaction's work. Every step but the last uses all of its budget.
+	if s.Store().Compacting() {
+		*cost += time.Duration(m.Apply.CompactionBudget()) * compactedCost
+	}
+	m.Apply.Flush(out)
+	*cost *= m.Slowness
+}
+
+func (m *Member) carryOut(out *replica.Output) {
+	for _, f := range out.Frames {
+		m.send(m.c.Members[f.To-1], f.Frame)
+	}
+	for _, ev := range out.Events {
+		m.post(ev)
+	}
+	for _, job := range out.Jobs {
+		m.runJob(job)
+	}
+	for _, t := range out.Timers {
+		m.c.After(time.Duration(t.Micros)*time.Microsecond, func() { m.post(t.Event) })
+	}
+	if len(out.Snapshots) > 0 {
+		panic("timed: a follower needs a snapshot, but transfers aren't simulated; shorten its lag")
+	}
+	out.Reset()
+}
+
+func (m *Member) send(to *Member, frame []byte) {
+	if m.disconnected || to.disconnected {
+		return
+	}
+	size := int64(len(frame))
+	m.c.After(m.links[to.id-1].pass(m.c.Now, perKiB(peerKiB, size))+m.c.options.RoundTrip/2, func() {
+		f, _, err := transport.DecodeFrame(frame)
+		check(err)
+		ev, err := replica.DecodeFrame(m.id, f)
+		check(err)
+		to.actors[replica.ToCore].owed += perKiB(frameKiB, size)
+		to.post(ev)
+	})
+}
+
+func (m *Member) runJob(job replica.Job) {
+	var done bool
+	m.c.perform(func() {
+		var err error
+		done, err = job.Step()
+		check(err)
+		m.c.step.cost += jobStepCost
+	}, func() {
+		if done {
+			m.post(replica.JobDoneEvent{Job: job})
+		} else {
+			m.runJob(job)
+		}
+	})
+}
