@@ -1,0 +1,35 @@
+package main
+
+// timedTable is the package whose test measures bystanders beside a busy client.
+const timedTable = "./sim/internal/timed"
+
+// loadMutants let one client's load harm the other clients.
+var loadMutants = []mutant{
+	{id: "161a", name: "a renewal is refused because too many entries are unapplied", edits: []edit{
+		{"server/replica/writes.go", " && kind != KeepAlive && ", " && "},
+	}, tests: "./sim", run: "TestRenewalBehindUnappliedEntries"},
+	{id: "161b", name: "a renewal is refused because too many writes are pending", edits: []edit{
+		{"server/replica/writes.go", "pending, limit = asking, 2*limit", "pending = max(pending, asking)"},
+	}},
+	{id: "161c", name: "a lease expires while its renewal waits on the leader", edits: []edit{
+		{"server/replica/apply_leases.go", "		a.lessor.deferRenewed(due, a.now, uint64(a.cfg.HeartbeatTicks))\n", ""},
+	}},
+	{id: "161d", name: "a renewal overtakes an unapplied revocation of its lease", edits: []edit{
+		{"server/replica/renewals.go", "r.unrevoked = !revoked && ", "r.unrevoked = (revoked || !revoked) && "},
+	}, tests: "./sim", run: "TestRenewalBehindUnappliedRevocation"},
+	{id: "161e", name: "a follower with a hung disk refuses renewals", edits: []edit{
+		{"server/replica/writes.go", "c.Stranded() && !c.forwardsWhileStranded(r)", "c.Stranded()"},
+	}, faults: "hung-sync"},
+	{id: "161f", name: "a confirmed renewal waits for all committed entries", edits: []edit{
+		{"server/replica/apply_actor.go", "		a.renewEarly(&ev, out)\n", ""},
+	}, tests: "./server/replica", run: "Renewal"},
+	{id: "162a", name: "all clients of a member share one flow", edits: []edit{
+		{"server/replica/turns.go", "return cmp.Or(r.Flow, &t.own)", "return &t.own"},
+	}, tests: timedTable, run: "TestTable/^small_puts/leader"},
+	{id: "162b", name: "writes are admitted without a limit on their cost", edits: []edit{
+		{"server/replica/turns.go", "case t.main.cost() < t.window.size && ", "case "},
+	}, tests: timedTable, run: "TestTable/^range_deletes/leader"},
+	{id: "162c", name: "expiries are issued without regard to their cost", edits: []edit{
+		{"server/replica/apply_leases.go", " && a.expiry.debt < 0", ""},
+	}, tests: timedTable, run: "TestTable/^mass_expiry"},
+}
