@@ -2,12 +2,14 @@ package api
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/holdfast-db/holdfast/mvcc"
 	"github.com/holdfast-db/holdfast/server/auth"
+	"github.com/holdfast-db/holdfast/server/internal/budget"
 	"github.com/holdfast-db/holdfast/server/internal/stopwatch"
 	"github.com/holdfast-db/holdfast/server/state"
 )
@@ -186,11 +188,24 @@ func (s *Service) readTxn(ctx context.Context, r *pb.TxnRequest, txn *mvcc.TxnRe
 	if err := s.reserveMemory(ctx, view, r); err != nil {
 		return nil, err
 	}
+	if comparesRanges(r) { // other long reads take turns by the memory of their rows
+		done, err := budget.ConnOf(ctx).Scan(ctx)
+		if err != nil {
+			return nil, ToGRPC(err)
+		}
+		defer done()
+	}
 	res, err := view.KV.ReadTxn(txn)
 	if err != nil {
 		return nil, ToGRPC(err)
 	}
 	return txnPB(s.header(res.Revision), res), nil
+}
+
+// comparesRanges reports whether a transaction, or a transaction inside it, compares a range.
+func comparesRanges(r *pb.TxnRequest) bool {
+	nested := func(op *pb.RequestOp) bool { return op.GetRequestTxn() != nil && comparesRanges(op.GetRequestTxn()) }
+	return slices.ContainsFunc(r.Compare, comparesRange) || slices.ContainsFunc(r.Success, nested) || slices.ContainsFunc(r.Failure, nested)
 }
 
 // readsOfTxn holds the properties that select a transaction's read path.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -22,6 +23,9 @@ type Conn struct {
 
 	// Writes is the connection's share of the member's writes.
 	Writes replica.Flow
+
+	scans     chan struct{} // a semaphore; see Scan
+	makeScans sync.Once
 
 	accounts [lanes]account
 	watches  atomic.Int32           // open streams of Events
@@ -82,6 +86,22 @@ func (c *Conn) Close() {
 	c.mu.Unlock()
 	for r := range unsent {
 		r.Release()
+	}
+}
+
+// Scan waits until the connection may run another long read. Its reads leave one CPU free, unless the process has only
+// one, because all other goroutines would queue behind them. Unless Scan fails, the caller must call done.
+// A nil Conn has no limit.
+func (c *Conn) Scan(ctx context.Context) (done func(), err error) {
+	if c == nil {
+		return func() {}, nil
+	}
+	c.makeScans.Do(func() { c.scans = make(chan struct{}, max(runtime.GOMAXPROCS(0)-1, 1)) })
+	select {
+	case c.scans <- struct{}{}:
+		return func() { <-c.scans }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
 }
 
